@@ -97,16 +97,16 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 	RaRecent   *open = palloc0(fs->nlookups * sizeof(RaRecent));
 	List	   *reservations;
 	List	   *questions = NIL;
-	bool		reserve_first = new->shared.combined;
+	bool		reserve_first = new->question->combined;
 
 	*consultation = (Consultation) {
 		{palloc0(fs->nlookups * sizeof(bool)), NULL, fetch, open}, CurrentMemoryContext, look->row,
 		new, {fs, .barrier = true, .load = true},
 		{.until = look->later != NULL ? look->later->until : look->row->time,
-		.later_too = new->later_too},
+		.later_too = new->question->later_too},
 		palloc0(fs->nlookups * sizeof(Consulted)), open
 	};
-	reservations = new->shared.reserves ? reserve(consultation, look) : NIL;
+	reservations = new->question->reserves ? reserve(consultation, look) : NIL;
 	for (int l = 0; l < fs->nlookups; l++)
 	{
 		RaRequest  *request = make_question(consultation, look, trust, l);
@@ -126,7 +126,8 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 		if (consultation->lookups[l].request != NULL)
 			take_answer(consultation, l);
 	}
-	new->shared.reserved = consultation->inquiry.reservation != 0 && ra_missing_nodes(fs) == NULL;
+	new->answer->shared.reserved = consultation->inquiry.reservation != 0 &&
+		ra_missing_nodes(fs) == NULL;
 	return &consultation->known;
 }
 
@@ -139,12 +140,14 @@ reserve(Consultation *consultation, const RaWindowAccess *look)
 	RaRow	   *row = memcpy(palloc(sizeof(RaRow)), look->row, sizeof(RaRow));
 	const RaReservation *reservation;
 
-	if (new->marked != NULL)
-		*row = (RaRow) {new->marked->values, new->marked->nulls, row->timed, row->time, row->key};
-	reservation = ra_reserve_screened(fs, row, new->replaced != NULL, new->shared.subxact);
+	if (new->question->marked != NULL)
+		*row = (RaRow) {new->question->marked->values, new->question->marked->nulls,
+		row->timed, row->time, row->key};
+	reservation = ra_reserve_screened(fs, row, new->question->replaced != NULL,
+									  new->question->subxact);
 	if (reservation == NULL)
 	{
-		new->open_missing = true;
+		new->answer->open_missing = true;
 		return NIL;
 	}
 
@@ -152,7 +155,7 @@ reserve(Consultation *consultation, const RaWindowAccess *look)
 	 * Each owner has its own order of reservations.  So for a limit on several entities, the row
 	 * counts the later ones too.  Of two rows, at least one then counts the other everywhere.
 	 */
-	consultation->screened.reservation = new->shared.combined ?
+	consultation->screened.reservation = new->question->combined ?
 		(RaReservation) {.xid = reservation->xid} : *reservation;
 	consultation->inquiry.reservation = reservation->id;
 	consultation->inquiry.barrier = false;
@@ -199,8 +202,8 @@ make_question(Consultation *consultation, const RaWindowAccess *look, const RaCa
 		own = RA_OWN_TOO_MANY;
 	if (own == RA_OWN_TOO_MANY || ra_routing(fs, false)->features[lookup] == NIL)
 	{
-		new->shared.unguarded |= reserved;
-		new->open_missing |= reserved;
+		new->answer->shared.unguarded |= reserved;
+		new->answer->open_missing |= reserved;
 		return NULL;
 	}
 	if (own == RA_OWN_UNKNOWN || !trust->recorded)
@@ -209,12 +212,14 @@ make_question(Consultation *consultation, const RaWindowAccess *look, const RaCa
 		set_step(consultation, request, NULL);
 		return reserved ? request : NULL;
 	}
-	if (new->marked != NULL)
+	if (new->question->marked != NULL)
 		request->parts = lappend(request->parts,
-								 ra_make_request(RA_MARKED_ROW, new->marked, lookup, NULL));
-	if (new->replaced != NULL)
+								 ra_make_request(RA_MARKED_ROW, new->question->marked, lookup,
+												 NULL));
+	if (new->question->replaced != NULL)
 		request->parts = lappend(request->parts,
-								 ra_make_request(RA_REPLACED_ROW, new->replaced, lookup, NULL));
+								 ra_make_request(RA_REPLACED_ROW, new->question->replaced, lookup,
+												 NULL));
 	set_step(consultation, request, &first);
 	return request;
 }
@@ -245,10 +250,10 @@ take_answer(Consultation *consultation, int lookup)
 	if (request->status == RA_REQUEST_DONE || request->status == RA_REQUEST_UNABLE)
 		take_open_rows(consultation, lookup);
 	if (request->status == RA_REQUEST_UNABLE && reply_number(request, RA_REPLY_OPEN) > 0)
-		new->open_missing = new->shared.blocked = true;
+		new->answer->open_missing = new->answer->shared.blocked = true;
 	consultation->known.lookups[lookup] =
 		request->status == RA_REQUEST_DONE || request->status == RA_REQUEST_LATE;
-	new->shared.reserving = consultation->inquiry.reserving;
+	new->answer->shared.reserving = consultation->inquiry.reserving;
 }
 
 /* Take what a reply says of other transactions' open rows */
@@ -259,7 +264,7 @@ take_open_rows(Consultation *consultation, int lookup)
 	Consulted  *consulted = &consultation->lookups[lookup];
 	const RaRequest *request = consulted->request;
 	RaRecent   *open = &consultation->open[lookup];
-	RaSharedRow *shared = &consultation->new->shared;
+	RaSharedRow *shared = &consultation->new->answer->shared;
 
 	shared->undecided |= reply_number(request, RA_REPLY_UNDECIDED) != 0;
 	if (consulted->version >= 0)
@@ -358,23 +363,23 @@ step_for(const Consultation *consultation, const RaWindowAccess *look, int featu
 	RaStep		step = {RA_OUTCOME_MOST, RA_SCORE_SCREENED, look->row->time, look->order,
 	look->row != consultation->row, look->restart != NULL, look->ids != NULL};
 
-	if (new->marked != NULL && look->row->values == new->marked->values)
+	if (new->question->marked != NULL && look->row->values == new->question->marked->values)
 		step.version = RA_MARKED_ROW;
-	else if (new->replaced != NULL && look->row->values == new->replaced->values)
+	else if (new->question->replaced != NULL && look->row->values == new->question->replaced->values)
 		step.version = RA_REPLACED_ROW;
 
 	/* without open rows, all outcomes are the same as the one that was asked for first */
 	if (consultation->inquiry.reservation != 0 && consultation->lookups[it->lookup].nopen == 0)
 		return step;
-	if (consultation->inquiry.reservation == 0 || !new->open_too)
+	if (consultation->inquiry.reservation == 0 || !new->outcome.open_too)
 		step.outcome = RA_OUTCOME_NONE;
-	else if (new->as_committed)
+	else if (new->outcome.as_committed)
 	{
 		step.outcome = RA_OUTCOME_COMMITTED;
-		step.rolled_back = new->rolled_back;
+		step.rolled_back = new->outcome.rolled_back;
 	}
-	else if (new->least != NULL &&
-			 (new->least[fs->lookups[it->lookup].entity] & RA_MEASURE_BIT(it->measure)) != 0)
+	else if (new->outcome.least != NULL &&
+			 (new->outcome.least[fs->lookups[it->lookup].entity] & RA_MEASURE_BIT(it->measure)) != 0)
 		step.outcome = RA_OUTCOME_LEAST;
 	return step;
 }

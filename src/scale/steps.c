@@ -34,7 +34,7 @@ typedef struct Answering
 	RaWindowAccess look;		/* for the row itself */
 	List	   *open;			/* RaOpenRows */
 	RaRecent	own;			/* the changes of the asking transaction */
-	const RaRow *marked;		/* see RaNewRow; these two may be NULL */
+	const RaRow *marked;		/* see RaQuestion; these two may be NULL */
 	const RaRow *replaced;
 	RaFeatureResult *results;
 } Answering;

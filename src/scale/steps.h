@@ -39,7 +39,7 @@ typedef struct RaScreened
 {
 	RaReservation reservation;	/* zeros if the row is not reserved; then no open row counts */
 	int64		until;			/* see RaLaterEvents */
-	bool		later_too;		/* see RaNewRow */
+	bool		later_too;		/* see RaQuestion */
 	const RaStep *step;			/* NULL to learn only whether there are open rows */
 } RaScreened;
 

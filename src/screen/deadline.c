@@ -45,6 +45,7 @@ static const RaExpression *volatile interrupted = NULL;
 
 static TimeoutId timer;
 static int	limit_ms;			/* of the running step */
+static TimestampTz ends_at;
 
 static struct sigaction server_action;
 
@@ -108,7 +109,8 @@ start_timer(int periods)
 {
 	int			ms = (int) Min((int64) limit_ms * periods, INT_MAX);
 
-	enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ms), limit_ms);
+	ends_at = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ms);
+	enable_timeout_every(timer, ends_at, limit_ms);
 	ra_nodes_limit(ms - limit_ms / 4);
 }
 
@@ -117,6 +119,12 @@ ra_deadline_restart(int periods)
 {
 	if (running && !late)
 		start_timer(periods);
+}
+
+int
+ra_deadline_left(void)
+{
+	return (int) Max(TimestampDifferenceMilliseconds(GetCurrentTimestamp(), ends_at), 1);
 }
 
 const RaExpression *

@@ -18,6 +18,9 @@ extern bool ra_within_time(int ms, void (*step) (void *arg), void *arg);
 /* Give the running step its time again, or a multiple of it, for work that is done only once */
 extern void ra_deadline_restart(int periods);
 
+/* After ra_within_time() has returned true: the ms that the step has not used, and at least 1 */
+extern int	ra_deadline_left(void);
+
 /* After ra_within_time() has returned false: the expression that was running then, or NULL */
 extern const RaExpression *ra_interrupted_expression(void);
 

@@ -1,28 +1,20 @@
 /*
  * decide.c
- *	  Scores the row that the trigger screen() has fired for.
+ *	  The steps that score the row that the trigger screen() has fired for; screen.c chooses them.
  *
  * An error in scoring must not fail the payment by itself.  So everything that can fail, except
  * locking, runs in a subtransaction.  After an error or a timeout, the rules that it does not
  * concern are still evaluated (rules/newrow/salvage.c).  The option on_failure applies if the
  * others could have changed the decision (rules/score/unknown.c).
- *
- * A feature's filter may read the columns that the screen fills in.  How the row counts for later
- * and concurrent rows then depends on its own result.  So it is first assumed to be approved with a
- * score of 0, and is scored again if it passes with another result.
  */
 #include "postgres.h"
 
 #include "common/pg_prng.h"
 #include "miscadmin.h"
-#include "utils/inval.h"
 #include "utils/rel.h"
 
-#include "citus.h"
 #include "extension.h"
 #include "features/eval/identity.h"
-#include "features/load/large_reads.h"
-#include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
 #include "features/reference/changes.h"
 #include "features/spread/placement.h"
@@ -43,9 +35,6 @@
 #include "screen/stored/statements.h"
 #include "shmem.h"
 
-/* How often a row is scored again because shards have moved */
-#define MAX_RETRIES 3
-
 /* For this long after a change of rules, a row with shared entities gets several timeouts */
 #define LOADING_MS 1000
 #define LOADING_PERIODS 3
@@ -53,21 +42,26 @@
 /* A row that waits for reserved ones pauses for up to 1 ms at first, and this often twice as long */
 #define MOST_DOUBLINGS 6
 
-static void decide(void *arg);
-static bool awaits_other_nodes(const RaScreen *screen, bool first);
-static void let_nodes_catch_up(RaScreen *screen, int waits);
-static void lock_in_time(void *arg);
-static void score_once(RaScreen *screen);
-static bool run_in_time(const RaScreen *screen, void (*step) (void *arg), void *arg);
-static bool salvage(RaScreen *screen, bool timed_out);
+/* A step, and the time that it may take */
+typedef struct Timed
+{
+	void		(*step) (void *arg);
+	void	   *arg;
+	int			ms;				/* 0: no limit */
+	bool		exceeded;
+} Timed;
+
+static void score_in_time(RaScreen *screen, void (*step) (void *arg), int ms);
+static bool run_in_time(const RaScreen *screen, int ms, void (*step) (void *arg), void *arg);
+static void run_timed(void *arg);
+static void read_and_score(void *arg);
+static void read_and_lock(void *arg);
+static void pose_question(RaScreen *screen);
+static bool has_unreported_rows(const RaScreen *screen);
+static void score_row(void *arg);
+static void read_marked(void *arg);
 static void read_without_waiting(void *arg);
 static void try_reading(void *arg);
-static void assess_current(void *arg);
-static void assess(void *arg);
-static bool has_unreported_rows(const RaScreen *screen);
-static void assess_as(RaScreen *screen, RaDecision decision, int score);
-static void read_marked(void *arg);
-static void read_and_lock(void *arg);
 static char *attempt(RaScreen *screen, void (*step) (void *arg));
 static void read_row(void *arg);
 static MemoryContext decided_context(const RaScreen *screen);
@@ -85,146 +79,199 @@ ra_screen_read(RaScreen *screen)
 }
 
 void
-ra_screen_decide(RaScreen *screen)
+ra_screen_score(RaScreen *screen)
 {
-	ra_large_read[0] = '\0';
-	ra_run_watched(screen->stream_id, decide, screen);
-
-	/* a row without a complete score has a failure to report, and no other row has one yet */
-	Assert(ra_screen_is_complete(screen) == (screen->failure == NULL));
-	Assert(!screen->scored || (screen->readable && is_valid_score(screen->rs, &screen->score)));
-	Assert(is_valid_decision(screen));
-
-	if (ra_large_read[0] != '\0' && screen->rs != NULL)
-		ra_screen_large_read(screen->stream_id, screen->rs->fs.version, ra_large_read);
+	screen->answer = (RaAnswer) {0};
+	screen->assumed_decision = RA_APPROVE;
+	screen->assumed_score = 0;
+	score_in_time(screen, read_and_score, screen->options.timeout);
 }
 
-/* Score the row.  If running statements may have caused a refusal, wait for them and try again. */
+void
+ra_screen_rescore(RaScreen *screen)
+{
+	score_in_time(screen, score_row, screen->options.timeout > 0 ? ra_deadline_left() : 0);
+}
+
+/* Run a step that scores the row, and note a timeout as its failure */
 static void
-decide(void *arg)
+score_in_time(RaScreen *screen, void (*step) (void *arg), int ms)
 {
-	RaScreen   *screen = arg;
-	int			locks = ra_screen_locks();
-
-	score_once(screen);
-	for (int waits = 0; awaits_other_nodes(screen, waits == 0); waits++)
-	{
-		ra_screen_unlock(locks);
-		let_nodes_catch_up(screen, waits);
-		score_once(screen);
-	}
-	if (!ra_screen_refuses(screen) || screen->new.statements == NIL || *screen->patience <= 0)
-		return;
-	ra_screen_unlock(locks);
-	ra_running_wait(screen->new.statements, screen->patience);
-	screen->new.statements = NIL;
-	score_once(screen);
-}
-
-/*
- * Should the row be scored again because of rows that the owners of shared entities have reserved?
- * These may have been committed or rolled back a moment ago, or be about to be refused themselves.
- */
-static bool
-awaits_other_nodes(const RaScreen *screen, bool first)
-{
-	const RaSharedRow *shared = &screen->new.shared;
-
-	return ra_screen_is_complete(screen) && *screen->patience > 0 && shared->reserving != NIL &&
-		(shared->blocked || (shared->decisive && (first || shared->undecided)));
-}
-
-/* Have the owners told what has become of those rows, and use up that much of our patience */
-static void
-let_nodes_catch_up(RaScreen *screen, int waits)
-{
-	const RaSharedRow *shared = &screen->new.shared;
-	TimestampTz start = GetCurrentTimestamp();
-	int			most = 1 << Min(waits, MOST_DOUBLINGS);
-	int			pause = most / 4;
-
-	/* those rows may be waiting for this one at another owner, so withdraw its reservation */
-	if (shared->undecided && (!shared->blocked || shared->combined))
-	{
-		ra_owner_hooks->settle(false);
-		pause = (int) pg_prng_uint64_range(&pg_global_prng_state, 0, most);
-	}
-	ra_nodes_limit(*screen->patience);
-	PG_TRY();
-	{
-		ra_owner_hooks->catch_up(&screen->rs->fs, shared->reserving, pause);
-	}
-	PG_FINALLY();
-	{
-		ra_nodes_limit(0);
-	}
-	PG_END_TRY();
-	*screen->patience -=
-		(int) Max(TimestampDifferenceMilliseconds(start, GetCurrentTimestamp()), 1);
-}
-
-/* Score the row within the time limit */
-static void
-score_once(RaScreen *screen)
-{
-	static const RaDecision decisions[] = {RA_APPROVE, RA_REVIEW, RA_DENY};
-	RaDecision	on_failure = decisions[screen->options.on_failure];
-	bool		timed_out = !run_in_time(screen, assess_current, screen);
-
-	if (timed_out)
+	screen->timed_out = !run_in_time(screen, ms, step, screen);
+	if (screen->timed_out)
 	{
 		screen->failure = psprintf("it took longer than %d ms", screen->options.timeout);
 		screen->errcode = ERRCODE_QUERY_CANCELED;
 		ra_screen_count(screen->stream_id, RA_SCREEN_TIMED_OUT);
 		ra_after_row_limit(screen->stream_id, screen->options.timeout);
 	}
-	screen->scored = screen->failure == NULL || salvage(screen, timed_out);
-	if (!screen->scored)
-	{
-		screen->decision = on_failure;
-		return;
-	}
-	if (screen->new.missing_nodes != NULL)
-		ra_note_missing_nodes(screen->rs, &screen->score);
-	if (screen->unguarded)
-		ra_note_missing_payments(screen->rs, &screen->score);
-	screen->decision = ra_decision_or(screen->rs, &screen->score, on_failure);
+	screen->scored = screen->failure == NULL;
 }
 
-/* Run a step within the screen's timeout, if it has one.  Returns false if that was exceeded. */
+/* Run a step so that a stall shows in view protection.  Returns false if it exceeded "ms". */
 static bool
-run_in_time(const RaScreen *screen, void (*step) (void *arg), void *arg)
+run_in_time(const RaScreen *screen, int ms, void (*step) (void *arg), void *arg)
 {
-	if (screen->options.timeout > 0)
-		return ra_within_time(screen->options.timeout, step, arg);
-	step(arg);
-	return true;
+	Timed		timed = {step, arg, ms};
+
+	ra_run_watched(screen->stream_id, run_timed, &timed);
+	return !timed.exceeded;
+}
+
+/* The callback of run_in_time() */
+static void
+run_timed(void *arg)
+{
+	Timed	   *timed = arg;
+
+	if (timed->ms > 0)
+		timed->exceeded = !ra_within_time(timed->ms, timed->step, timed->arg);
+	else
+		timed->step(timed->arg);
+}
+
+/* Read the row, lock its entities and score it; an error is left in screen->failure */
+static void
+read_and_score(void *arg)
+{
+	RaScreen   *screen = arg;
+
+	read_and_lock(screen);
+	if (screen->failure != NULL)
+		return;
+	pose_question(screen);
+	score_row(screen);
+}
+
+/* Read the row and lock its entities.  Rules that change during the wait may name others. */
+static void
+read_and_lock(void *arg)
+{
+	RaScreen   *screen = arg;
+	int			locks = ra_screen_locks();
+	int			long_locks = ra_screen_long_locks();
+
+	screen->failure = attempt(screen, read_row);
+	while (screen->failure == NULL && screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
+	{
+		RaScreenEntities locked = screen->entities;
+
+		screen->unguarded = !ra_screen_lock(&locked,
+											screen->options.concurrency == RA_CONCURRENCY_SERIAL);
+		if (!screen->rs->stale)
+			return;
+		screen->failure = attempt(screen, read_row);
+		if (screen->failure != NULL || screen->entities.n == 0 ||
+			(screen->entities.n == locked.n &&
+			 memcmp(screen->entities.keys, locked.keys, locked.n * sizeof(uint64)) == 0))
+			return;
+
+		/* locks must be taken in ascending order */
+		ra_screen_unlock(locks);
+		ra_screen_unlock_long(long_locks);
+	}
+}
+
+/* Fill in the parts of screen->question that depend on the locks and the rules */
+static void
+pose_question(RaScreen *screen)
+{
+	RaQuestion *question = &screen->question;
+
+	question->noted = screen->noted && !has_unreported_rows(screen) && !ra_stream_invalidated() &&
+		!ra_references_unreported(&screen->rs->fs);
+	question->stored = screen->partial && screen->replaced == NULL ?
+		ra_statement_stored(screen->rows) : 0;
+	question->found = &screen->rows->found;
+	question->all_features = screen->unguarded || ra_result_is_wanted(screen);
+	question->pending = screen->options.concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
+	question->as_new = screen->baseline;
+	question->zone = session_timezone;
+	question->reserves = question->pending && screen->entities.reserved;
+	question->subxact = screen->subxact;
+	question->combined = screen->entities.combined;
+
+	/* a deleted row that comes back must also fit beside the rows that have taken its place */
+	question->later_too = screen->options.concurrency != RA_CONCURRENCY_COMMITTED ||
+		screen->takes_deleted || screen->baseline;
+	question->marked = question->later_too && !screen->baseline &&
+		ra_screen_reads(screen->rel, &screen->rs->fs, ra_marked_columns(screen)) ?
+		&screen->marked_row : NULL;
 }
 
 /*
- * After scoring has failed, evaluate the rules that still can be.  Returns false if there are none.
- * The locks of the row's entities were released, or never taken, so concurrent rows may be missed.
+ * May running statements have changed rows that capture has yet to report?  For a new row, the
+ * earlier rows of its own INSERT are no obstacle, since statement_rows.c records them.
  */
 static bool
-salvage(RaScreen *screen, bool timed_out)
+has_unreported_rows(const RaScreen *screen)
 {
+	if (screen->replaced != NULL)
+		return ra_statements_copying(screen->stream_id) ||
+			ra_statements_change(screen->stream_id, true, NULL, 0);
+	return ra_statements_change(screen->stream_id, screen->partial, screen->cxt,
+								screen->rows->unchanged);
+}
+
+/* Score the row, assuming that it is going to be stored with the assumed decision and score */
+static void
+score_row(void *arg)
+{
+	RaScreen   *screen = arg;
+
+	if (screen->question.marked != NULL)
+	{
+		RaScreen	assumed = {.options = screen->options, .rel = screen->rel, .rs = screen->rs,
+							   .tuple = screen->tuple, .scored = true,
+							   .score.score = screen->assumed_score,
+							   .decision = screen->assumed_decision};
+
+		screen->failure = ra_attempt(GetUserId(), read_marked, &assumed);
+		if (screen->failure != NULL)
+		{
+			screen->errcode = ra_attempt_errcode();
+			return;
+		}
+		screen->marked_row = assumed.row;
+	}
+	Assert(ra_screen_locks_suffice(screen));
+	screen->failure = ra_assess_new(screen->rs, &screen->row, &screen->question, &screen->answer,
+									&screen->score, &screen->errcode);
+	screen->unguarded |= screen->answer.open_missing;
+}
+
+/* Fill in the row's columns and extract it; a domain or a generated column can fail */
+static void
+read_marked(void *arg)
+{
+	RaScreen   *screen = arg;
+
+	ra_screen_row(screen->rel, screen->rs, ra_screen_slot(screen->rel, ra_mark(screen)), false,
+				  &screen->row);
+}
+
+void
+ra_screen_salvage(RaScreen *screen)
+{
+	bool		timed_out = screen->timed_out;
 	RaSalvage  *state;
 
-	/* a session that has not loaded the rules yet may have waited for a table that one of them reads */
+	/* a session that is loading the rules may have waited for a table that one of them reads */
 	if (!screen->readable && (timed_out || screen->errcode == ERRCODE_LOCK_NOT_AVAILABLE))
 	{
-		(void) run_in_time(screen, read_without_waiting, screen);
+		(void) run_in_time(screen, screen->options.timeout, read_without_waiting, screen);
 		timed_out = false;
 	}
 	if (!screen->readable)
-		return false;
-	state = ra_salvage_begin(screen->rs, &screen->row, &screen->new, &screen->score, timed_out,
+		return;
+	state = ra_salvage_begin(screen->rs, &screen->row, &screen->question, &screen->answer,
+							 &screen->score, timed_out,
 							 timed_out ? ra_interrupted_expression() : NULL);
-	(void) run_in_time(screen, ra_salvage_run, state);
-	if (!ra_salvage_end(state, screen->errcode, screen->failure))
-		return false;
-	screen->unguarded |= screen->options.concurrency != RA_CONCURRENCY_COMMITTED;
-	return true;
+	(void) run_in_time(screen, screen->options.timeout, ra_salvage_run, state);
+	screen->scored = ra_salvage_end(state, screen->errcode, screen->failure);
+
+	/* the locks of the row's entities may have been released, or never taken */
+	screen->unguarded |= screen->scored && screen->options.concurrency != RA_CONCURRENCY_COMMITTED;
 }
 
 /* Read the row with a rule set that leaves out the locked tables */
@@ -246,6 +293,53 @@ try_reading(void *arg)
 }
 
 void
+ra_screen_conclude(RaScreen *screen)
+{
+	static const RaDecision decisions[] = {RA_APPROVE, RA_REVIEW, RA_DENY};
+	RaDecision	on_failure = decisions[screen->options.on_failure];
+
+	if (screen->scored && screen->answer.missing_nodes != NULL)
+		ra_note_missing_nodes(screen->rs, &screen->score);
+	if (screen->scored && screen->unguarded)
+		ra_note_missing_payments(screen->rs, &screen->score);
+	screen->decision = screen->scored ? ra_decision_or(screen->rs, &screen->score, on_failure) :
+		on_failure;
+
+	/* a row without a complete score has a failure to report, and no other row has one yet */
+	Assert(ra_screen_is_complete(screen) == (screen->failure == NULL));
+	Assert(!screen->scored || (screen->readable && is_valid_score(screen->rs, &screen->score)));
+	Assert(is_valid_decision(screen));
+}
+
+void
+ra_screen_await_nodes(RaScreen *screen, int waits)
+{
+	const RaSharedRow *shared = &screen->answer.shared;
+	TimestampTz start = GetCurrentTimestamp();
+	int			most = 1 << Min(waits, MOST_DOUBLINGS);
+	int			pause = most / 4;
+
+	/* those rows may be waiting for this one at another owner, so withdraw its reservation */
+	if (shared->undecided && (!shared->blocked || screen->question.combined))
+	{
+		ra_owner_hooks->settle(false);
+		pause = (int) pg_prng_uint64_range(&pg_global_prng_state, 0, most);
+	}
+	ra_nodes_limit(*screen->patience);
+	PG_TRY();
+	{
+		ra_owner_hooks->catch_up(&screen->rs->fs, shared->reserving, pause);
+	}
+	PG_FINALLY();
+	{
+		ra_nodes_limit(0);
+	}
+	PG_END_TRY();
+	*screen->patience -=
+		(int) Max(TimestampDifferenceMilliseconds(start, GetCurrentTimestamp()), 1);
+}
+
+void
 ra_screen_describe(const RaScreen *screen, void (*step) (void *arg), void *arg)
 {
 	if (screen->options.timeout > 0 || screen->score.partial)
@@ -262,161 +356,7 @@ ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored)
 	if (screen->options.concurrency != RA_CONCURRENCY_SERIAL)
 		return;
 	other.slot = stored;
-	ra_run_watched(screen->stream_id, lock_in_time, &other);
-}
-
-/* The step of ra_screen_lock_stored() */
-static void
-lock_in_time(void *arg)
-{
-	(void) run_in_time(arg, read_and_lock, arg);
-}
-
-bool
-ra_screen_refuses(const RaScreen *screen)
-{
-	return screen->decision == RA_DENY && screen->options.on_deny != RA_DENY_MARK;
-}
-
-/*
- * Call assess().  Citus may meanwhile have moved and dropped a shard that the rule set names, or
- * the owners may have new features.  So if rows could not be read and the rule set has changed, try
- * again with the new one.
- */
-static void
-assess_current(void *arg)
-{
-	RaScreen   *screen = arg;
-
-	assess(screen);
-	for (int retries = 0; retries < MAX_RETRIES; retries++)
-	{
-		if ((screen->failure == NULL && screen->new.missing_nodes == NULL) || screen->rs == NULL ||
-			(!ra_citus_installed() && screen->new.missing_nodes == NULL))
-			return;
-		AcceptInvalidationMessages();
-		if (!screen->rs->stale)
-			return;
-		assess(screen);
-	}
-}
-
-/* Read the row, lock its entities and score it; an error is left in screen->failure */
-static void
-assess(void *arg)
-{
-	RaScreen   *screen = arg;
-	RaNewRow   *new = &screen->new;
-	int			rank;
-
-	read_and_lock(screen);
-	if (screen->failure != NULL)
-		return;
-	new->noted = screen->noted && !has_unreported_rows(screen) && !ra_stream_invalidated() &&
-		!ra_references_unreported(&screen->rs->fs);
-	new->stored = screen->partial && screen->replaced == NULL ?
-		ra_statement_stored(screen->rows) : 0;
-	new->found = &screen->rows->found;
-	new->all_features = screen->unguarded || ra_result_is_wanted(screen);
-	new->open_missing = false;
-	new->open_too = screen->options.concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
-	new->as_new = screen->baseline;
-	new->shared = (RaSharedRow) {new->open_too && screen->entities.reserved, screen->subxact,
-	screen->entities.combined};
-
-	/* a deleted row that comes back must also fit beside the rows that have taken its place */
-	new->later_too = screen->options.concurrency != RA_CONCURRENCY_COMMITTED ||
-		screen->takes_deleted || screen->baseline;
-	new->marked = new->later_too && !screen->baseline &&
-		ra_screen_reads(screen->rel, &screen->rs->fs, ra_marked_columns(screen)) ?
-		&screen->marked_row : NULL;
-
-	assess_as(screen, RA_APPROVE, 0);
-	rank = ra_score_rank(&screen->score);
-	if (screen->failure != NULL || new->marked == NULL || rank == 0 ||
-		screen->score.decision == RA_DENY)
-		return;
-	assess_as(screen, screen->score.decision, screen->score.score);
-
-	/* the higher result counts, and the rule set must be left with its values */
-	if (screen->failure == NULL && ra_score_rank(&screen->score) < rank)
-		assess_as(screen, RA_APPROVE, 0);
-}
-
-/*
- * May running statements have changed rows that capture has yet to report?  For a new row, the
- * earlier rows of its own INSERT are no obstacle, since statement_rows.c records them.
- */
-static bool
-has_unreported_rows(const RaScreen *screen)
-{
-	if (screen->replaced != NULL)
-		return ra_statements_copying(screen->stream_id) ||
-			ra_statements_change(screen->stream_id, true, NULL, 0);
-	return ra_statements_change(screen->stream_id, screen->partial, screen->cxt,
-								screen->rows->unchanged);
-}
-
-/* Score the row, assuming that it is going to be stored with this decision and score */
-static void
-assess_as(RaScreen *screen, RaDecision decision, int score)
-{
-	if (screen->new.marked != NULL)
-	{
-		RaScreen	assumed = {.options = screen->options, .rel = screen->rel, .rs = screen->rs,
-							   .tuple = screen->tuple, .scored = true, .score.score = score,
-							   .decision = decision};
-
-		screen->failure = ra_attempt(GetUserId(), read_marked, &assumed);
-		if (screen->failure != NULL)
-		{
-			screen->errcode = ra_attempt_errcode();
-			return;
-		}
-		screen->marked_row = assumed.row;
-	}
-	Assert(ra_screen_locks_suffice(screen));
-	screen->failure = ra_assess_new(screen->rs, &screen->row, &screen->new, &screen->score,
-									&screen->errcode);
-	screen->unguarded |= screen->new.open_missing;
-
-	/* a simultaneous row may have come first at one owner and second at another */
-	if (screen->failure == NULL && screen->new.shared.reserved && !screen->new.shared.combined &&
-		screen->score.decision != RA_DENY && ra_screen_sums_owners(screen->rs, &screen->score))
-	{
-		screen->new.shared.combined = true;
-		assess_as(screen, decision, score);
-	}
-}
-
-/* Fill in the row's columns and extract it; a domain or a generated column can fail */
-static void
-read_marked(void *arg)
-{
-	RaScreen   *screen = arg;
-
-	ra_screen_row(screen->rel, screen->rs, ra_screen_slot(screen->rel, ra_mark(screen)), false,
-				  &screen->row);
-}
-
-static void
-read_and_lock(void *arg)
-{
-	RaScreen   *screen = arg;
-
-	screen->failure = attempt(screen, read_row);
-	if (screen->failure != NULL || screen->options.concurrency == RA_CONCURRENCY_COMMITTED)
-		return;
-	screen->unguarded = !ra_screen_lock(&screen->entities,
-										screen->options.concurrency == RA_CONCURRENCY_SERIAL);
-
-#ifdef USE_ASSERT_CHECKING
-	screen->reloaded = screen->rs->stale;
-#endif
-
-	/* while we waited, somebody may have changed the rules */
-	if (screen->rs->stale)
-		screen->failure = attempt(screen, read_row);
+	(void) run_in_time(screen, screen->options.timeout, read_and_lock, &other);
 }
 
 /*
@@ -476,12 +416,12 @@ read_row(void *arg)
 	if (screen->replaced != NULL)
 	{
 		ra_screen_row(screen->rel, rs, screen->replaced, true, &screen->old_row);
-		screen->new.replaced = &screen->old_row;
+		screen->question.replaced = &screen->old_row;
 		ra_row_identify(&rs->fs, &screen->row);
 		screen->identified = true;
 	}
-	if (screen->new.check_move)
-		ra_screen_row(screen->rel, rs, screen->slot, false, &screen->new.given);
+	if (screen->question.check_move)
+		ra_screen_row(screen->rel, rs, screen->slot, false, &screen->question.given);
 	screen->readable = true;
 	rs->fs.busy_lookup = -1;
 	if (screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
@@ -507,7 +447,7 @@ ra_screen_decided(RaScreen *screen)
 								 offsetof(RaDecided, fired) + n * sizeof(int32));
 	decided->draft = screen->draft;
 	decided->fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row);
-	decided->reserved = screen->new.shared.reserved;
+	decided->reserved = screen->answer.shared.reserved;
 	decided->nfired = n;
 	for (int i = 0; i < n; i++)
 		decided->fired[i] = ra_score_fired(screen->rs, score, i)->expr.id;

@@ -1,6 +1,6 @@
 /*
  * decide.h
- *	  Scores the row that the trigger screen() has fired for.
+ *	  The steps that score the row that the trigger screen() has fired for.
  */
 #ifndef RA_SCREEN_DECIDE_H
 #define RA_SCREEN_DECIDE_H
@@ -13,16 +13,28 @@
 extern bool ra_screen_read(RaScreen *screen);
 
 /*
- * Score the row.  Before it is refused because of reserved rows, wait until these are stored: they
- * may be left out after all, or this row may turn out to be their duplicate.
+ * Load the rules, read the row, lock its entities and score it, within the screen's timeout.  This
+ * sets either screen->scored or screen->failure.
  */
-extern void ra_screen_decide(RaScreen *screen);
+extern void ra_screen_score(RaScreen *screen);
+
+/* Score it again after the question or the assumed result has changed, in the time that is left */
+extern void ra_screen_rescore(RaScreen *screen);
+
+/* After a failure, evaluate the rules that still can be, and set screen->scored if there are any */
+extern void ra_screen_salvage(RaScreen *screen);
+
+/* Set the decision from the score, the unknown rules and the option on_failure */
+extern void ra_screen_conclude(RaScreen *screen);
+
+/*
+ * Have the owners of shared entities told what has become of the rows that they have reserved, and
+ * use up that much of the statement's patience.  "waits" is the number of earlier calls for the row.
+ */
+extern void ra_screen_await_nodes(RaScreen *screen, int waits);
 
 /* With concurrency=serial, lock the entities of a stored row, within the screen's time limit */
 extern void ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored);
-
-/* Is the row denied, and is it then not stored? */
-extern bool ra_screen_refuses(const RaScreen *screen);
 
 /*
  * Collect the row's fired rules and the draft of its alert.  Returns NULL if a rule has failed.

@@ -18,7 +18,7 @@ typedef struct RaScreenEntities
 	int			n;
 	uint64	   *keys;			/* ascending */
 	bool		reserved;		/* the owners of shared entities order their rows instead */
-	bool		combined;		/* see RaSharedRow */
+	bool		combined;		/* see RaQuestion */
 } RaScreenEntities;
 
 /*

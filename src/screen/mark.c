@@ -181,7 +181,7 @@ ra_screen_skipped(const RaScreen *screen)
 	initStringInfo(&text);
 	if (screen->unguarded && (!score->partial || !bms_is_empty(score->lacking)))
 		appendStringInfoString(&text, "(waiting)");
-	else if (screen->new.missing_nodes != NULL)
+	else if (screen->answer.missing_nodes != NULL)
 		appendStringInfoString(&text, "(nodes)");
 	foreach(lc, ra_rule_names(screen->rs, bms_difference(score->unknown, score->lacking)))
 	{

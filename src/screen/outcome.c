@@ -56,9 +56,9 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 	}
 	else if (screen->unguarded)
 	{
-		bool		missing = screen->new.open_missing;
+		bool		missing = screen->answer.open_missing;
 
-		screen->failure = screen->new.shared.unguarded ?
+		screen->failure = screen->answer.shared.unguarded ?
 			psprintf("a transaction can hold %d rows of one shared entity to a limit",
 					 RA_MOST_OWN_ROWS) : missing ?
 			"an open transaction has rows that cannot be counted" :
@@ -72,29 +72,29 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 							"further rows of table \"%s\" are scored without waiting for others",
 							table_name(screen)),
 					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
-					 errhint("%s", screen->new.shared.unguarded ? "Insert fewer rows at a time." :
+					 errhint("%s", screen->answer.shared.unguarded ? "Insert fewer rows at a time." :
 							 missing ?
 							 "This lasts until that transaction ends. It uses different features, "
 							 "or risk_alert.feature_memory is too small for its rows." :
 							 "Insert fewer rows at a time, or raise max_locks_per_transaction.")));
 		*told_once = true;
 	}
-	else if (screen->new.missing_nodes != NULL)
+	else if (screen->answer.missing_nodes != NULL)
 	{
-		screen->failure = psprintf("no answer came from %s", screen->new.missing_nodes);
+		screen->failure = psprintf("no answer came from %s", screen->answer.missing_nodes);
 		screen->errcode = ERRCODE_CONNECTION_FAILURE;
 		count_failure(screen);
 	}
 
 	/* also beside a failed rule, since the missing rows may be the cause */
-	if (screen->scored && screen->new.missing_nodes != NULL && !told)
+	if (screen->scored && screen->answer.missing_nodes != NULL && !told)
 	{
 		ereport(WARNING,
 				(errcode(ERRCODE_CONNECTION_FAILURE),
 				 errmsg("rows of table \"%s\" are scored without the rows of some nodes",
 						table_name(screen)),
 				 errdetail("Option on_failure applies to them, since no answer came from %s.",
-						   screen->new.missing_nodes),
+						   screen->answer.missing_nodes),
 				 errhint("SELECT * FROM risk_alert.cluster_health")));
 		*told_once = true;
 	}
@@ -151,7 +151,7 @@ log_refusal(void *arg)
 		.rs = screen->row.values != NULL ? screen->rs : NULL,
 		.row = &screen->row,
 		.score = screen->scored ? &screen->score : NULL,
-		.read = screen->new.read,
+		.read = screen->answer.read,
 		.error = screen->failure
 	});
 }
@@ -178,7 +178,7 @@ may_lose_row(const RaScreen *screen)
 	/* rows that a running statement has yet to delete, or of a detached partition, may be missed */
 	if (ra_statements_deleting(screen->stream_id) || screen->detached != NIL)
 		return true;
-	if (screen->sources == NIL)
+	if (screen->sources == NIL || screen->replaced != NULL)
 		return false;
 	return !ra_screen_is_complete(screen) ||
 		ra_deleted_may_include(screen->rel, screen->slot, screen->sources, &screen->rs->fs,
@@ -213,12 +213,12 @@ write_reasons(void *arg)
 	if (score->partial)
 		appendStringInfoString(&lines, "\nIt could be scored only in part.");
 	else if (screen->unguarded)
-		appendStringInfoString(&lines, screen->new.shared.unguarded ?
+		appendStringInfoString(&lines, screen->answer.shared.unguarded ?
 							   "\nIts transaction has too many rows of a shared entity." :
-							   screen->new.open_missing ?
+							   screen->answer.open_missing ?
 							   "\nRows of an open transaction are not known." :
 							   "\nIts transaction has too many entities.");
-	if (screen->new.missing_nodes != NULL)
-		appendStringInfo(&lines, "\nNo answer came from %s.", screen->new.missing_nodes);
+	if (screen->answer.missing_nodes != NULL)
+		appendStringInfo(&lines, "\nNo answer came from %s.", screen->answer.missing_nodes);
 	screen->reasons = lines.data;
 }

@@ -16,9 +16,9 @@
 #include "screen/reserve.h"
 
 void
-ra_reserve(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new, bool recorded)
+ra_reserve(const RaFeatureSet *fs, const RaRow *row, const RaAnswer *answer, bool replaces,
+		   bool recorded)
 {
-	bool		replaces = new->replaced != NULL;
 
 	/*
 	 * An UPDATE keeps its reservation until the transaction ends.  If it is a cascade, it is
@@ -28,8 +28,8 @@ ra_reserve(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new, bool r
 
 	for (int i = 0; i < fs->nentities; i++)
 	{
-		if (new->ids[i].present && new->effects[i].changed != 0)
-			ra_recent_reserve(fs, &fs->entities[i], new->ids[i].hash, row, new->measures[i],
+		if (answer->ids[i].present && answer->effects[i].changed != 0)
+			ra_recent_reserve(fs, &fs->entities[i], answer->ids[i].hash, row, answer->measures[i],
 							  replaces, statement);
 	}
 }

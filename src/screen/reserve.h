@@ -15,8 +15,8 @@
  * Make other transactions count a scored row from now on.  "recorded" says that the capture trigger
  * records the row when the statement ends.
  */
-extern void ra_reserve(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new,
-					   bool recorded);
+extern void ra_reserve(const RaFeatureSet *fs, const RaRow *row, const RaAnswer *answer,
+					   bool replaces, bool recorded);
 
 /* Cancel the reservations that are still running when the transaction ends */
 extern void ra_reserve_xact(XactEvent event);

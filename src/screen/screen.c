@@ -3,38 +3,28 @@
  *	  risk_alert.screen(): a BEFORE trigger that scores a row before it is stored.
  *
  * The trigger writes the score and the decision into the row's columns.  If the decision is deny,
- * it can also skip the row or fail the statement.  This file finds out what kind of row it is;
- * decide.c scores it, mark.c fills in its columns, and outcome.c refuses it.  The alert is written
- * once the row is stored (after_row.c).
+ * it can also skip the row or fail the statement.  A row goes through three phases:
+ *
+ * 1. classify() finds out what kind of row it is.  An INSERT trigger also fires for rows that are
+ *	  already stored, and these keep their decision (stored/).
+ * 2. decide() scores it.  That is a loop over the steps of decide.c, and choose_step() is the only
+ *	  place that has a row scored again.  An ordinary payment takes one step.
+ * 3. carry_out() refuses the row (outcome.c), or fills in its columns (mark.c).  The alert is
+ *	  written once the row is stored (after_row.c).
  *
  * Features count the rows that are committed when the row is scored, plus the transaction's own
  * changes, regardless of the isolation level and of the worker's lag
  * (features/overlay/unapplied.h).  Concurrent payments do not see each other unless entity locks
  * serialize them (entities.c).
- *
- * Only new rows are screened as inserts.  An INSERT trigger also fires for rows that are already
- * stored: one that an UPDATE moves to another partition (statements.c), one that the transaction
- * deleted and puts back (reinsert.c), and the retry of a stored one (retry.c).  If ON CONFLICT DO
- * UPDATE changes a stored row, that change is screened as an update, by an INSERT trigger too.
- * If further screens fire for that update, each accepts the decision of an earlier one that is at
- * least as strict.
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
-#include "catalog/pg_trigger.h"
-#include "commands/trigger.h"
 #include "portability/instr_time.h"
-#include "storage/proc.h"
-#include "utils/lsyscache.h"
-#include "utils/rel.h"
+#include "utils/inval.h"
 
-#include "capture/capture.h"
-#include "capture/restoring.h"
 #include "citus.h"
-#include "extension.h"
+#include "features/load/large_reads.h"
 #include "features/overlay/running.h"
-#include "features/overlay/statement_rows.h"
 #include "rules/newrow/owners.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
@@ -42,661 +32,495 @@
 #include "screen/outcome.h"
 #include "screen/reserve.h"
 #include "screen/result.h"
-#include "screen/stored/detached.h"
 #include "screen/stored/reinsert.h"
-#include "screen/stored/retry.h"
-#include "screen/stored/statements.h"
 #include "screen/stored/updates.h"
+#include "screen/stored/upsert.h"
 
-/* State of the trigger for one statement and table */
-typedef struct Statement
+/* How often a row is scored again because shards have moved */
+#define MAX_RELOADS 3
+
+/* What the trigger has fired for.  Only the first two kinds get a decision of their own. */
+typedef enum RowKind
+{
+	ROW_NEW,
+	ROW_CHANGED,				/* the new version of an updated row */
+	ROW_SETTLED,				/* an UPDATE moves it to another partition, or an earlier trigger
+								 * has screened it */
+	ROW_RETURNING,				/* the transaction has deleted it, and puts it back */
+	ROW_DUPLICATE,				/* a unique index has it already; see Row.duplicate */
+	ROW_RETRY					/* an upsert's update that repeats the stored row */
+} RowKind;
+
+typedef enum Step
+{
+	STEP_SCORE,					/* load the rules, read the row, lock its entities, and score it */
+	STEP_RESCORE,				/* score it under another assumption, in the time that is left */
+	STEP_SALVAGE,				/* after a failure, evaluate the rules that still can be */
+	STEP_AWAIT_NODES,			/* wait for rows that other nodes have reserved */
+	STEP_AWAIT_STATEMENTS,		/* the same for running statements of this node */
+	STEP_AWAIT_DUPLICATE,		/* wait for the transaction that stores a row with the same key */
+	STEP_COMPARE,				/* score the stored version of an upserted row */
+	STEP_DONE
+} Step;
+
+/* Which result the row is assumed to be stored with; see assumes_other_result() */
+typedef enum Assumption
+{
+	ASSUME_APPROVED, ASSUME_OWN_RESULT, ASSUME_SETTLED
+} Assumption;
+
+/* A row on its way through the trigger */
+typedef struct Row
 {
 	RaScreen	screen;
-	RaStatementTarget target;
-	MemoryContextCallback ended;
-	int			proposals;		/* proposed rows when it began */
-	bool		nested;			/* in a statement that had reserved rows by then */
-	int			patience;
-	bool		restoring;		/* it loads rows of a dump */
-	bool		told_unguarded;
-	bool		later_triggers; /* other BEFORE INSERT triggers fire after this one */
-	Bitmapset  *unsettled;		/* if so: see unsettled_columns(); NULL until needed */
-	bool		guarded;		/* ra_retry_guard() has been called */
-	HeapTuple	upserted;		/* the last update of an upsert that it has screened, with the
-								 * stored row's TID; or NULL */
-} Statement;
+	RaScreening *statement;
+	const TriggerData *call;
+	instr_time	start;
+	int			locks;			/* ra_screen_locks() at the start */
+
+	RowKind		kind;
+	TupleTableSlot *original;	/* ROW_RETURNING: the deleted row */
+	RaRetryKind duplicate;		/* ROW_DUPLICATE: what the INSERT does with it */
+	RaRetry		retry;
+
+	/* the steps so far */
+	Assumption	assumption;
+	int			approved_rank;	/* of its result under ASSUME_APPROVED */
+	int			reloads;
+	int			node_waits;
+	bool		awaited_statements;
+} Row;
 
 PG_FUNCTION_INFO_V1(ra_screen);
 
-static Datum screen_row(FunctionCallInfo fcinfo);
-static HeapTuple pass_unscored(Statement *statement, HeapTuple tuple);
-static HeapTuple pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call);
-static bool blanks_result(const RaScreen *screen);
-static TupleTableSlot *find_original(RaScreen *screen, const TriggerData *call,
-									 const List *sources);
-static RaRetryKind score_insert(RaScreen *screen, Statement *statement, RaRetry *retry);
-static RaRetryKind find_duplicate(RaScreen *screen, const Statement *statement, RaRetry *retry);
-static bool score_update(RaScreen *screen, const Statement *statement, const TriggerData *call);
-static bool is_screened_already(RaScreen *screen, const Statement *statement,
-								const TriggerData *call);
-static bool is_as_strict(const RaScreenOptions *a, const RaScreenOptions *b);
-static bool same_entities(const List *a, const List *b);
-static void remember_upsert(Statement *statement, const TriggerData *call, HeapTuple tuple);
-static Bitmapset *identifying_columns(const RaScreen *screen);
-static bool is_no_worse(const RaScreen *screen, const RaScreen *stored);
-static Bitmapset *fired_rules(const RaScreen *screen, bool *attempts);
-static bool reads_only_attempts(const RaFeatureSet *fs, const RaRule *rule);
-static void start_over(RaScreen *screen, const Statement *statement);
-static bool guard_update(Statement *statement);
-static Statement *begin_statement(FunctionCallInfo fcinfo);
-static void statement_ended(void *arg);
-static bool is_capture_deferred(Relation rel);
-static bool has_later_triggers(const TriggerData *call, int16 event);
-static void propose(RaScreen *screen, Statement *statement);
-static Bitmapset *unsettled_columns(const RaScreen *screen);
+static RowKind classify(Row *row);
+static TupleTableSlot *find_original(RaScreen *screen, const TriggerData *call);
+static void decide(Row *row);
+static Step choose_step(Row *row, Step last);
+static bool needs_all_owners(const RaScreen *screen);
+static bool assumes_other_result(Row *row);
+static bool has_outdated_rules(const RaScreen *screen);
+static bool awaits_other_nodes(const RaScreen *screen, bool first);
+static RaRetryKind examine_duplicate(Row *row);
+static void compare_with_stored(Row *row);
+static void start_over(Row *row);
+static HeapTuple carry_out(Row *row);
+static HeapTuple pass_unscored(Row *row, HeapTuple tuple);
+static HeapTuple apply_decision(Row *row);
 
 Datum
 ra_screen(PG_FUNCTION_ARGS)
 {
-	int			locks = ra_screen_locks();
-	Datum		result = screen_row(fcinfo);
-
-	ra_screen_unlock(locks);
-	if (ra_owner_hooks != NULL)
-		ra_owner_hooks->settle(DatumGetPointer(result) != NULL);
-	return result;
-}
-
-static Datum
-screen_row(FunctionCallInfo fcinfo)
-{
 	TriggerData *call = (TriggerData *) fcinfo->context;
-	Statement  *statement = fcinfo->flinfo->fn_extra;
-	RaScreen	screen;
-	RaRetry		retry = {.call = call};
-	RaRetryKind kind = RA_RETRY_NONE;
-	List	   *sources;
-	TupleTableSlot *original;
-	bool		duplicate;
-	HeapTuple	marked;
-	instr_time	start;
+	Row			row = {.statement = fcinfo->flinfo->fn_extra, .call = call, .retry.call = call,
+	.locks = ra_screen_locks()};
+	HeapTuple	result;
 
-	INSTR_TIME_SET_CURRENT(start);
+	INSTR_TIME_SET_CURRENT(row.start);
 	if (ra_citus_applies_move() && CALLED_AS_TRIGGER(fcinfo))
 		return PointerGetDatum(call->tg_newtuple != NULL ? call->tg_newtuple : call->tg_trigtuple);
-	if (statement == NULL)
-		statement = begin_statement(fcinfo);
-	if (statement->restoring)
+	if (row.statement == NULL)
+		row.statement = ra_screening_begin(fcinfo);
+	if (row.statement->restoring)
 		return PointerGetDatum(call->tg_trigtuple);
-	screen = statement->screen;
-	screen.tuple = call->tg_trigtuple;
-	screen.slot = call->tg_trigslot;
-	sources = list_concat(ra_statements_deleted_from(screen.stream_id), screen.detached);
-	if (TRIGGER_FIRED_BY_UPDATE(call->tg_event))
-	{
-		screen.replaced = call->tg_trigslot;
-		screen.slot = call->tg_newslot;
-		screen.tuple = call->tg_newtuple;
-		if (is_screened_already(&screen, statement, call))
-			return PointerGetDatum(pass_unscored(statement, screen.tuple));
-		if (!score_update(&screen, statement, call))
-			return PointerGetDatum(pass_retry(&screen, statement, call));
-	}
-	else if (ra_statement_moves_row(statement->target))
-		return PointerGetDatum(pass_unscored(statement, screen.tuple));
-	else if ((original = find_original(&screen, call, sources)) != NULL)
-		return PointerGetDatum(pass_unscored(statement, ra_mark_as_stored(&screen, original)));
-	else
-		kind = score_insert(&screen, statement, &retry);
 
-	if (kind == RA_RETRY_UPDATE)
-		return PointerGetDatum(pass_unscored(statement,
-											 ra_mark_as_stored(&screen, retry.conflict.stored)));
+	row.kind = classify(&row);
+	if (row.kind == ROW_NEW || row.kind == ROW_CHANGED)
+		decide(&row);
+	result = carry_out(&row);
 
-	/* a later trigger may skip a duplicate; if not, the index or the guard raises the error */
-	if (kind == RA_RETRY_VIOLATION && ra_screen_refuses(&screen) && statement->later_triggers &&
-		!retry.conflict.deferrable && guard_update(statement))
-		return PointerGetDatum(pass_unscored(statement, ra_mark_as_approved(&screen)));
-
-	/* a duplicate that is not refused goes on if it might be stored after all */
-	duplicate = kind == RA_RETRY_VIOLATION || kind == RA_RETRY_IGNORED;
-	if (duplicate &&
-		(ra_screen_refuses(&screen) || !(statement->later_triggers || retry.conflict.deferrable)))
-	{
-		if (kind == RA_RETRY_VIOLATION)
-			ra_unique_violation(screen.rel, &retry.conflict, retry.row);
-		if (!statement->later_triggers)
-			ra_retry_check_constraints(&retry);
-		return PointerGetDatum(NULL);
-	}
-
-	ra_screen_report_failure(&screen, &statement->told_unguarded);
-	if (!duplicate)
-	{
-		ra_screen_time(screen.stream_id, start);
-		ra_screen_count(screen.stream_id, RA_SCREEN_APPROVED + screen.decision);
-	}
-	if (ra_screen_refuses(&screen))
-	{
-		ra_screen_refuse(&screen);
-		return PointerGetDatum(NULL);
-	}
-	ra_result_record(&screen);
-
-	/* the next row of the entity must not be scored before this one is reserved */
-	Assert(!ra_screen_is_complete(&screen) || ra_screen_locks_suffice(&screen));
-	if (ra_screen_is_complete(&screen) && screen.options.concurrency == RA_CONCURRENCY_PENDING)
-		ra_reserve(&screen.rs->fs, &screen.row, &screen.new, screen.noted);
-	if (ra_screen_is_complete(&screen) && sources != NIL)
-		ra_reinsert_admitted(&screen.rs->fs, screen.new.ids);
-	if (ra_screen_is_complete(&screen) && screen.noted && screen.replaced == NULL &&
-		!screen.likely_duplicate)
-		propose(&screen, statement);
-	else
-		statement->screen.partial = true;
-	if (screen.replaced == NULL)
-		return PointerGetDatum(ra_mark(&screen));
-	if (screen.identified)
-		ra_updates_remember(&screen.rs->fs, &screen.row,
-							ra_screen_is_complete(&screen) ? ra_screen_decided(&screen) : NULL);
-	marked = ra_mark_generated(&screen, ra_mark(&screen));
-	remember_upsert(statement, call, marked);
-	return PointerGetDatum(marked);
+	ra_screen_unlock(row.locks);
+	if (ra_owner_hooks != NULL)
+		ra_owner_hooks->settle(result != NULL);
+	return PointerGetDatum(result);
 }
 
-/* Hand the row on.  The statement's further rows find it in the table. */
-static HeapTuple
-pass_unscored(Statement *statement, HeapTuple tuple)
-{
-	statement->screen.partial = true;
-	return tuple;
-}
-
-/* Hand on the retry of an upsert.  The worker scores it if a later trigger makes it a change. */
-static HeapTuple
-pass_retry(RaScreen *screen, Statement *statement, const TriggerData *call)
-{
-	if (blanks_result(screen))
-	{
-		screen->tuple = ra_mark_generated(screen, ra_mark_as_stored(screen, screen->replaced));
-		screen->slot = ra_screen_slot(screen->rel, screen->tuple);
-	}
-
-	Assert(!ra_screen_is_complete(screen) || ra_screen_locks_suffice(screen));
-
-	/* other transactions must count the row at its new time */
-	if (ra_screen_is_complete(screen) && screen->options.concurrency == RA_CONCURRENCY_PENDING)
-		ra_reserve(&screen->rs->fs, &screen->row, &screen->new, screen->noted);
-	if (screen->identified && has_later_triggers(call, TRIGGER_TYPE_UPDATE))
-	{
-		RaDecided	unchanged = {
-			.fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row)
-		};
-
-		ra_updates_remember(&screen->rs->fs, &screen->row, &unchanged);
-	}
-	else if (screen->identified && !statement->later_triggers &&
-			 ra_screen_same(screen->rel, ra_screen_inputs(call, &screen->rs->fs), screen->slot,
-							screen->replaced))
-		screen->rows->unchanged++;	/* further rows can still use the cached windows */
-	return pass_unscored(statement, screen->tuple);
-}
 
 /*
- * Does the update overwrite the stored score or decision with NULL, 0, approve, or a text that is
- * no decision?  Applications that write all fields back do that in a retry.
+ * 1. What kind of row is it?
  */
-static bool
-blanks_result(const RaScreen *screen)
+
+static RowKind
+classify(Row *row)
 {
-	return !ra_screen_same(screen->rel, ra_marked_columns(screen), screen->slot,
-						   screen->replaced) &&
-		ra_mark_reset(screen) == screen->slot;
+	RaScreen   *screen = &row->screen;
+	const RaScreening *statement = row->statement;
+	const TriggerData *call = row->call;
+
+	*screen = statement->screen;
+	screen->sources = list_concat(ra_statements_deleted_from(screen->stream_id), screen->detached);
+	if (TRIGGER_FIRED_BY_UPDATE(call->tg_event))
+	{
+		screen->replaced = call->tg_trigslot;
+		screen->slot = call->tg_newslot;
+		screen->tuple = call->tg_newtuple;
+		if (ra_upsert_is_screened(screen, statement, call))
+			return ROW_SETTLED;
+		if (ra_statement_is_upsert(statement->target) && ra_upsert_is_unchanged(screen, call))
+			return ROW_RETRY;
+		return ROW_CHANGED;
+	}
+
+	screen->slot = call->tg_trigslot;
+	screen->tuple = call->tg_trigtuple;
+	if (ra_statement_moves_row(statement->target))
+		return ROW_SETTLED;
+	if ((row->original = find_original(screen, call)) != NULL)
+		return ROW_RETURNING;
+	row->retry.target = statement->target;
+	if (ra_retry_is_expected(&row->retry))
+		row->duplicate = ra_upsert_find_duplicate(screen, statement, &row->retry);
+	return row->duplicate != RA_RETRY_NONE ? ROW_DUPLICATE : ROW_NEW;
 }
 
-/* If the transaction puts back a row that it has deleted from one of these tables, return that */
+/* If the transaction puts back a row that it has deleted, return that */
 static TupleTableSlot *
-find_original(RaScreen *screen, const TriggerData *call, const List *sources)
+find_original(RaScreen *screen, const TriggerData *call)
 {
 	RaOrigin	origin = RA_ORIGIN_REPLACEMENT;
 	TupleTableSlot *original = NULL;
 
-	if (sources == NIL)
+	if (screen->sources == NIL)
 		return NULL;
 	if (ra_screen_read(screen))
-		origin = ra_reinsert_origin(call, sources, &screen->rs->fs, &screen->row,
+		origin = ra_reinsert_origin(call, screen->sources, &screen->rs->fs, &screen->row,
 									ra_marked_columns(screen), &original);
-	screen->sources = sources;
 	screen->takes_deleted = origin != RA_ORIGIN_NEW;
 	return original;
 }
 
+
 /*
- * Score a row of an INSERT and, unless it is approved, find out whether it is a duplicate.  An
- * upsert asks for approved rows too, since EXCLUDED must not bring a new decision to a retry.
+ * 2. What is its decision?
  */
-static RaRetryKind
-score_insert(RaScreen *screen, Statement *statement, RaRetry *retry)
+
+/* Set the row's decision.  A row that turns out to be a duplicate or a retry changes its kind. */
+static void
+decide(Row *row)
 {
-	int			locks = ra_screen_locks();
-	bool		always = ra_statement_is_upsert(statement->target) && !statement->later_triggers;
-	RaRetryKind kind;
+	RaScreen   *screen = &row->screen;
 
-	retry->target = statement->target;
-	kind = ra_retry_is_expected(retry) ? find_duplicate(screen, statement, retry) : RA_RETRY_NONE;
-	if (kind != RA_RETRY_NONE)
-		return kind;
-
-	for (;;)
+	ra_large_read[0] = '\0';
+	for (Step step = STEP_SCORE; step != STEP_DONE; step = choose_step(row, step))
 	{
-		ra_screen_decide(screen);
-		if (screen->decision == RA_APPROVE && !always)
-			return RA_RETRY_NONE;
-		retry->tuple = ra_mark_as_approved(screen);
-		kind = ra_retry_examine(retry, true);
-		if (kind != RA_RETRY_UNDECIDED)
-			break;
+		switch (step)
+		{
+			case STEP_SCORE:
+				row->assumption = ASSUME_APPROVED;
+				ra_screen_score(screen);
+				break;
+			case STEP_RESCORE:
+				ra_screen_rescore(screen);
+				break;
+			case STEP_SALVAGE:
+				ra_screen_salvage(screen);
+				break;
+			case STEP_AWAIT_NODES:
+				ra_screen_unlock(row->locks);
+				ra_screen_await_nodes(screen, row->node_waits++);
+				break;
+			case STEP_AWAIT_STATEMENTS:
+				ra_screen_unlock(row->locks);
+				ra_running_wait(screen->answer.statements, screen->patience);
+				row->awaited_statements = true;
+				break;
+			case STEP_AWAIT_DUPLICATE:
+				/* the other transaction may need this row's entities to finish */
+				ra_screen_unlock(row->locks);
+				if (screen->question.reserves)
+					ra_owner_hooks->settle(false);
+				ra_retry_wait(&row->retry);
+				start_over(row);
+				break;
+			case STEP_COMPARE:
+				compare_with_stored(row);
+				break;
+			case STEP_DONE:
+				break;
+		}
+	}
+	if (ra_large_read[0] != '\0' && screen->rs != NULL)
+		ra_screen_large_read(screen->stream_id, screen->rs->fs.version, ra_large_read);
+}
 
-		/*
-		 * The other transaction may need this row's entities to finish.  If it is rolled back, the
-		 * score counts a row that never was, so the row is scored again in any case.
-		 */
-		ra_screen_unlock(locks);
-		if (screen->new.shared.reserves)
-			ra_owner_hooks->settle(false);
-		ra_retry_wait(retry);
-		start_over(screen, statement);
+/* Return the step that follows "last" */
+static Step
+choose_step(Row *row, Step last)
+{
+	RaScreen   *screen = &row->screen;
+
+	if (row->kind == ROW_RETRY)
+		return STEP_DONE;
+
+	/* a wait outdates the score, and a comparison overwrites what the rule set knows of the row */
+	if (last != STEP_SCORE && last != STEP_RESCORE && last != STEP_SALVAGE)
+		return STEP_SCORE;
+
+	/* Is the score as good as it can be? */
+	if (last != STEP_SALVAGE)
+	{
+		if (needs_all_owners(screen))
+		{
+			screen->question.combined = true;
+			return STEP_RESCORE;
+		}
+		if (assumes_other_result(row))
+			return STEP_RESCORE;
+		if (has_outdated_rules(screen) && row->reloads++ < MAX_RELOADS)
+			return STEP_SCORE;
+		if (screen->failure != NULL)
+			return STEP_SALVAGE;
+	}
+	ra_screen_conclude(screen);
+
+	/* Does it rest on reserved rows?  They may be left out after all, or be this row's duplicate. */
+	if (*screen->patience > 0 && !row->awaited_statements)
+	{
+		if (awaits_other_nodes(screen, row->node_waits == 0))
+			return STEP_AWAIT_NODES;
+		if (ra_screen_refuses(screen) && screen->answer.statements != NIL)
+			return STEP_AWAIT_STATEMENTS;
 	}
 
-	if (kind == RA_RETRY_UPDATE)
-		return guard_update(statement) ? kind : RA_RETRY_NONE;
-	return screen->decision == RA_APPROVE ? RA_RETRY_NONE : kind;
+	/* Is the row stored already?  Then it must not be refused for counting twice. */
+	if (row->kind == ROW_NEW)
+	{
+		row->duplicate = examine_duplicate(row);
+		if (row->duplicate == RA_RETRY_UNDECIDED)
+			return STEP_AWAIT_DUPLICATE;
+		if (row->duplicate != RA_RETRY_NONE)
+			row->kind = ROW_DUPLICATE;
+	}
+	else if (screen->decision != RA_APPROVE && screen->answer.adds_nothing && !screen->unguarded)
+		return STEP_COMPARE;
+	else if (screen->decision == RA_APPROVE && screen->rs == NULL &&
+			 ra_statement_is_upsert(row->statement->target))
+		row->kind = ROW_RETRY;	/* it may be one, so fail-open keeps the stored decision */
+	return STEP_DONE;
 }
 
 /*
- * Find out, before the row is scored, whether ON CONFLICT applies to it.  Scoring a duplicate would
- * take time, and would lock entities that the statement does not change.  If later triggers
- * can change the key, the row must be scored in any case.
- */
-static RaRetryKind
-find_duplicate(RaScreen *screen, const Statement *statement, RaRetry *retry)
-{
-	int			locks = ra_screen_long_locks();
-	RaRetryKind kind;
-
-	retry->tuple = ra_mark_as_approved(screen);
-	for (;;)
-	{
-		kind = ra_retry_examine(retry, false);
-		if (statement->later_triggers)
-		{
-			screen->likely_duplicate = kind == RA_RETRY_IGNORED || kind == RA_RETRY_UPDATE;
-			return RA_RETRY_NONE;
-		}
-
-		/* the entities come first: a transaction that holds them may want this row next */
-		if (kind == RA_RETRY_UPDATE)
-		{
-			ra_screen_lock_stored(screen, retry->conflict.stored);
-			kind = ra_retry_examine(retry, true);
-		}
-		if (kind != RA_RETRY_UNDECIDED)
-			return kind == RA_RETRY_VIOLATION ? RA_RETRY_NONE : kind;
-
-		/* the transaction that holds the row may need the entities to finish */
-		ra_screen_unlock_long(locks);
-		ra_retry_wait(retry);
-	}
-}
-
-/*
- * Score the new version of a row.  Returns false if the update is the retry of an upsert, which
- * changes nothing that active rules read, or only brings a new event time or key that does no harm.
+ * May a denial have been missed because a simultaneous row came first at one owner and second at
+ * another?
  */
 static bool
-score_update(RaScreen *screen, const Statement *statement, const TriggerData *call)
+needs_all_owners(const RaScreen *screen)
 {
-	Bitmapset  *columns;
-	RaScreen	stored;
+	return screen->failure == NULL && screen->answer.shared.reserved &&
+		!screen->question.combined && screen->score.decision != RA_DENY &&
+		ra_screen_sums_owners(screen->rs, &screen->score);
+}
 
-	if (!ra_statement_is_upsert(statement->target) || !ra_screen_read(screen))
-	{
-		ra_screen_decide(screen);
+/*
+ * Choose another result to score the row with, if that is needed.  A feature's filter may read the
+ * columns that the screen fills in.  How the row counts for later and concurrent rows then depends
+ * on its own result.  So it is first assumed to be approved with a score of 0, and is scored again
+ * if it passes with another result.  The higher score counts.
+ */
+static bool
+assumes_other_result(Row *row)
+{
+	RaScreen   *screen = &row->screen;
+	int			rank = ra_score_rank(&screen->score);
 
-		/* without rules, an upsert may be a retry, so fail-open keeps the stored decision */
-		return screen->rs != NULL || screen->decision != RA_APPROVE ||
-			!ra_statement_is_upsert(statement->target);
-	}
-	columns = bms_join(ra_screen_active_inputs(call, screen->rs), ra_marked_columns(screen));
-	if (blanks_result(screen))
-		columns = bms_del_members(columns, ra_marked_columns(screen));
-	if (ra_screen_same(screen->rel, columns, screen->slot, screen->replaced))
+	if (screen->failure != NULL || screen->question.marked == NULL)
 		return false;
-	columns = bms_del_members(columns, identifying_columns(screen));
-	screen->new.check_move = ra_screen_same(screen->rel, columns, screen->slot, screen->replaced);
-	ra_screen_decide(screen);
-	if (screen->decision == RA_APPROVE || !screen->new.adds_nothing || screen->unguarded)
+	if (row->assumption == ASSUME_APPROVED && rank > 0 && screen->score.decision != RA_DENY)
+	{
+		row->assumption = ASSUME_OWN_RESULT;
+		row->approved_rank = rank;
+		screen->assumed_decision = screen->score.decision;
+		screen->assumed_score = screen->score.score;
 		return true;
+	}
 
-	/*
-	 * It is a retry only if the stored row fires the same rules.  Only committed rows count for
-	 * that, since others may only seem to exceed a limit.  Scoring overwrites what the rule set
-	 * knows of the new row.
-	 */
-	stored = *screen;
-	start_over(&stored, statement);
-	stored.slot = stored.replaced;
-	stored.baseline = true;
-	ra_screen_decide(&stored);
-	if (is_no_worse(screen, &stored))
-		return false;
-	start_over(screen, statement);
-	ra_screen_decide(screen);
-	return true;
-}
-
-/* Has an earlier trigger screened this update of an upsert, so that nothing is left to do? */
-static bool
-is_screened_already(RaScreen *screen, const Statement *statement, const TriggerData *call)
-{
-	const ResultRelInfo *table = statement->target.table;
-
-	if (!ra_statement_is_upsert(statement->target))
-		return false;
-	for (int i = 0; table->ri_TrigDesc->triggers[i].tgoid != call->tg_trigger->tgoid; i++)
+	/* the rule set must be left with the values of the higher score */
+	if (row->assumption == ASSUME_OWN_RESULT && rank < row->approved_rank)
 	{
-		const Statement *other = table->ri_TrigFunctions[i].fn_extra;
-
-		if (table->ri_TrigDesc->triggers[i].tgfoid != call->tg_trigger->tgfoid || other == NULL ||
-			other->upserted == NULL ||
-			!ItemPointerEquals(&other->upserted->t_self, &call->tg_trigslot->tts_tid) ||
-			!is_as_strict(&other->screen.options, &screen->options))
-			continue;
-
-		/* a trigger in between may have changed the row */
-		if (ra_screen_same(screen->rel,
-						   ra_screen_inputs(call, ra_screen_read(screen) ? &screen->rs->fs : NULL),
-						   screen->slot, ra_screen_slot(screen->rel, other->upserted)))
-			return true;
+		row->assumption = ASSUME_SETTLED;
+		screen->assumed_decision = RA_APPROVE;
+		screen->assumed_score = 0;
+		return true;
 	}
 	return false;
 }
 
-/* Does a screen with the options a enforce and record everything that one with b would? */
+/*
+ * Could rows not be read, with rules that have changed since?  Citus may have moved and dropped a
+ * shard that the rule set names, or the owners may have new features.
+ */
 static bool
-is_as_strict(const RaScreenOptions *a, const RaScreenOptions *b)
+has_outdated_rules(const RaScreen *screen)
 {
-	return a->on_deny >= b->on_deny && a->on_failure >= b->on_failure &&
-		(b->concurrency == RA_CONCURRENCY_COMMITTED ||
-		 (a->concurrency == b->concurrency && same_entities(a->entities, b->entities))) &&
-		(b->score_attno == 0 || a->score_attno == b->score_attno) &&
-		(b->decision_attno == 0 || a->decision_attno == b->decision_attno) &&
-		(b->skipped_attno == 0 || a->skipped_attno == b->skipped_attno) &&
-		(b->result_attno == 0 || a->result_attno == b->result_attno);
-}
-
-/* Do two lists of entities, each a list of column names, have the same elements in order? */
-static bool
-same_entities(const List *a, const List *b)
-{
-	if (list_length(a) != list_length(b))
+	if (screen->rs == NULL || screen->timed_out ||
+		(screen->answer.missing_nodes == NULL && (screen->failure == NULL || !ra_citus_installed())))
 		return false;
-	for (int e = 0; e < list_length(a); e++)
-	{
-		const List *of_a = list_nth(a, e);
-		const List *of_b = list_nth(b, e);
-
-		if (list_length(of_a) != list_length(of_b))
-			return false;
-		for (int c = 0; c < list_length(of_a); c++)
-		{
-			if (strcmp(list_nth(of_a, c), list_nth(of_b, c)) != 0)
-				return false;
-		}
-	}
-	return true;
-}
-
-/* Keep the screened update of an upsert for is_screened_already() of later triggers */
-static void
-remember_upsert(Statement *statement, const TriggerData *call, HeapTuple tuple)
-{
-	MemoryContext caller;
-
-	if (!ra_statement_is_upsert(statement->target))
-		return;
-	if (statement->upserted != NULL)
-		heap_freetuple(statement->upserted);
-	caller = MemoryContextSwitchTo(statement->screen.cxt);
-	statement->upserted = heap_copytuple(tuple);
-	statement->upserted->t_self = call->tg_trigslot->tts_tid;
-	MemoryContextSwitchTo(caller);
-}
-
-/* The event time and the key, as columns of the trigger's table */
-static Bitmapset *
-identifying_columns(const RaScreen *screen)
-{
-	const RaFeatureSet *fs = &screen->rs->fs;
-	Oid			relid = RelationGetRelid(screen->rel);
-	const char *time = get_attname(fs->relid, fs->time_attno, false);
-	Bitmapset  *columns = bms_make_singleton(get_attnum(relid, time));
-
-	for (int k = 0; k < fs->key.n; k++)
-		columns = bms_add_member(columns, get_attnum(relid, fs->key.names[k]));
-	return columns;
+	AcceptInvalidationMessages();
+	return screen->rs->stale;
 }
 
 /*
- * Is the row's result no worse than that of the stored one?  Rules over refused attempts are left
- * out: the retry of a stored payment is no further attempt, however many were made since.
+ * Should the row be scored again because of rows that the owners of shared entities have reserved?
+ * These may have been committed or rolled back a moment ago, or be about to be refused themselves.
  */
 static bool
-is_no_worse(const RaScreen *screen, const RaScreen *stored)
+awaits_other_nodes(const RaScreen *screen, bool first)
 {
-	bool		attempts = false;
-	bool		unused;
-	Bitmapset  *fired;
-	Bitmapset  *before;
+	const RaSharedRow *shared = &screen->answer.shared;
 
-	if (!ra_screen_is_complete(screen) || !ra_screen_is_complete(stored) || screen->rs != stored->rs)
-		return false;
-	fired = fired_rules(screen, &attempts);
-	before = fired_rules(stored, &unused);
-	if (stored->decision >= screen->decision)
-		return bms_is_subset(fired, before);
-
-	/* a rule that has failed, or that no longer subtracts points, may be the cause too */
-	return attempts && screen->score.failed < 0 && bms_equal(fired, before);
+	return ra_screen_is_complete(screen) && shared->reserving != NIL &&
+		(shared->blocked || (shared->decisive && (first || shared->undecided)));
 }
 
-/* The rules that fired, except for those over refused attempts; *attempts is set if there is one */
-static Bitmapset *
-fired_rules(const RaScreen *screen, bool *attempts)
+/*
+ * Find out whether a scored row is a duplicate, unless it is approved.  An upsert asks for approved
+ * rows too, since EXCLUDED must not bring a new decision to a retry.
+ */
+static RaRetryKind
+examine_duplicate(Row *row)
 {
-	Bitmapset  *fired = NULL;
+	RaScreening *statement = row->statement;
+	bool		approved = row->screen.decision == RA_APPROVE;
+	RaRetryKind kind;
 
-	for (int i = 0; i < screen->score.nfired; i++)
-	{
-		if (reads_only_attempts(&screen->rs->fs, ra_score_fired(screen->rs, &screen->score, i)))
-			*attempts = true;
-		else
-			fired = bms_add_member(fired, screen->score.fired[i]);
-	}
-	return fired;
+	if (approved && (!ra_statement_is_upsert(statement->target) || statement->later_triggers))
+		return RA_RETRY_NONE;
+	row->retry.tuple = ra_mark_as_approved(&row->screen);
+	kind = ra_retry_examine(&row->retry, true);
+	if (kind == RA_RETRY_UPDATE)
+		return ra_screening_guard(statement) ? kind : RA_RETRY_NONE;
+	return approved && kind != RA_RETRY_UNDECIDED ? RA_RETRY_NONE : kind;
 }
 
-/* Does the rule read features, and do all of them count only refused rows? */
-static bool
-reads_only_attempts(const RaFeatureSet *fs, const RaRule *rule)
+/*
+ * An upsert has only brought a new time or key, and is not approved.  It is a retry if the stored
+ * row fires the same rules.  Only committed rows count for that, since others may only seem to
+ * exceed a limit.
+ */
+static void
+compare_with_stored(Row *row)
 {
-	for (int l = -1; (l = bms_next_member(rule->lookups, l)) >= 0;)
-	{
-		if (fs->entities[fs->lookups[l].entity].counts != RA_COUNTS_REFUSED)
-			return false;
-	}
-	return !bms_is_empty(rule->lookups);
+	Row			stored = *row;
+
+	start_over(&stored);
+	stored.locks = ra_screen_locks();
+	stored.screen.slot = stored.screen.replaced;
+	stored.screen.baseline = true;
+	decide(&stored);
+	if (ra_upsert_is_no_worse(&row->screen, &stored.screen))
+		row->kind = ROW_RETRY;
+	else
+		start_over(row);
 }
 
 /* Discard the result of scoring the row */
 static void
-start_over(RaScreen *screen, const Statement *statement)
+start_over(Row *row)
 {
-	RaScreen	fresh = statement->screen;
+	RaScreen	fresh = row->statement->screen;
 
-	fresh.tuple = screen->tuple;
-	fresh.slot = screen->slot;
-	fresh.replaced = screen->replaced;
-	fresh.sources = screen->sources;
-	fresh.takes_deleted = screen->takes_deleted;
-	*screen = fresh;
+	fresh.tuple = row->screen.tuple;
+	fresh.slot = row->screen.slot;
+	fresh.replaced = row->screen.replaced;
+	fresh.sources = row->screen.sources;
+	fresh.takes_deleted = row->screen.takes_deleted;
+	row->screen = fresh;
+	row->reloads = row->node_waits = 0;
+	row->awaited_statements = false;
 }
+
 
 /*
- * Make sure that no later trigger turns a duplicate into a new row that should have been refused.
- * Returns false if that would go unnoticed.
+ * 3. What becomes of it?
  */
-static bool
-guard_update(Statement *statement)
+
+/* Return the row to store, or NULL to leave it out */
+static HeapTuple
+carry_out(Row *row)
 {
-	const RaScreen *screen = &statement->screen;
+	RaScreen   *screen = &row->screen;
+	RaScreening *statement = row->statement;
+	RaConflict *conflict = &row->retry.conflict;
 
-	if (!statement->later_triggers || screen->options.on_deny == RA_DENY_MARK || statement->guarded)
-		return true;
-	if (!screen->noted)
-		return false;
-	ra_retry_guard(screen->stream_id, screen->cxt);
-	statement->guarded = true;
-	return true;
-}
-
-/*
- * Set up the trigger's state for a statement and table.  Its memory is freed with the statement,
- * after all row triggers have fired.
- */
-static Statement *
-begin_statement(FunctionCallInfo fcinfo)
-{
-	TriggerData *call = (TriggerData *) fcinfo->context;
-	Statement  *statement;
-	MemoryContext old;
-
-	if (!CALLED_AS_TRIGGER(fcinfo) || !TRIGGER_FIRED_BEFORE(call->tg_event) ||
-		!TRIGGER_FIRED_FOR_ROW(call->tg_event) || TRIGGER_FIRED_BY_DELETE(call->tg_event))
-		ereport(ERROR,
-				(errcode(ERRCODE_E_R_I_E_TRIGGER_PROTOCOL_VIOLATED),
-				 errmsg("risk_alert.screen() must be called by a trigger BEFORE INSERT OR UPDATE "
-						"... FOR EACH ROW")));
-
-	ra_capture_await_stream(call->tg_relation);
-	statement = MemoryContextAllocZero(fcinfo->flinfo->fn_mcxt, sizeof(Statement));
-	statement->screen.rel = call->tg_relation;
-	statement->screen.cxt = fcinfo->flinfo->fn_mcxt;
-	statement->screen.subxact = GetCurrentSubTransactionId();
-	old = MemoryContextSwitchTo(fcinfo->flinfo->fn_mcxt);
-	ra_screen_options(call->tg_relation, call->tg_trigger->tgnargs, call->tg_trigger->tgargs,
-						&statement->screen.options);
-	statement->screen.stream_id = ra_capture_stream(RelationGetRelid(call->tg_relation),
-													&statement->screen.noted);
-
-	/* a dump with INSERT commands may have the rows before their stream */
-	statement->restoring = TRIGGER_FIRED_BY_INSERT(call->tg_event) &&
-		(ra_restoring(RelationGetRelid(call->tg_relation)) ||
-		 (statement->screen.stream_id == 0 && ra_is_restore_session()));
-	statement->screen.noted &= !is_capture_deferred(call->tg_relation);
-	if (call->tg_relation->rd_rel->relispartition)
-		statement->screen.detached = ra_detached_in_use(statement->screen.stream_id);
-	MemoryContextSwitchTo(old);
-	statement->target = ra_statement_target(fcinfo->flinfo);
-	if (TRIGGER_FIRED_BY_INSERT(call->tg_event) && ra_statement_is_upsert(statement->target))
-		ra_statement_screen_upserts(statement->target, call->tg_trigger);
-	statement->screen.cascade = ra_statement_is_cascade(statement->target);
-	statement->later_triggers = has_later_triggers(call, TRIGGER_TYPE_INSERT);
-	statement->screen.partial = statement->later_triggers || call->tg_trigger->tgqual != NULL;
-	statement->screen.rows = ra_statement_rows(call, fcinfo->flinfo->fn_mcxt);
-	statement->nested = ra_running_has_begun();
-	statement->patience = statement->screen.options.timeout > 0 ?
-		Min(statement->screen.options.timeout, DeadlockTimeout) : DeadlockTimeout;
-	statement->screen.patience = &statement->patience;
-	statement->proposals = ra_proposed_count();
-	statement->ended.func = statement_ended;
-	statement->ended.arg = statement;
-	MemoryContextRegisterResetCallback(fcinfo->flinfo->fn_mcxt, &statement->ended);
-	fcinfo->flinfo->fn_extra = statement;
-	return statement;
-}
-
-static void
-statement_ended(void *arg)
-{
-	Statement  *statement = arg;
-
-	ra_proposed_settle(statement->proposals);
-	if (!statement->nested)
-		ra_running_end();
-}
-
-/* May the table's rows be captured only at COMMIT, by a constraint trigger of the user's? */
-static bool
-is_capture_deferred(Relation rel)
-{
-	for (int i = 0; i < rel->trigdesc->numtriggers; i++)
+	switch (row->kind)
 	{
-		const Trigger *trigger = &rel->trigdesc->triggers[i];
-
-		if (trigger->tgdeferrable && !trigger->tgisinternal &&
-			strcmp(get_func_name(trigger->tgfoid), "capture") == 0 &&
-			strcmp(get_namespace_name(get_func_namespace(trigger->tgfoid)), RA_EXTENSION) == 0)
-			return true;
+		case ROW_NEW:
+		case ROW_CHANGED:
+			return apply_decision(row);
+		case ROW_SETTLED:
+			return pass_unscored(row, screen->tuple);
+		case ROW_RETURNING:
+			return pass_unscored(row, ra_mark_as_stored(screen, row->original));
+		case ROW_RETRY:
+			return pass_unscored(row, ra_upsert_pass_retry(screen, statement, row->call));
+		case ROW_DUPLICATE:
+			break;
 	}
-	return false;
-}
+	if (row->duplicate == RA_RETRY_UPDATE)
+		return pass_unscored(row, ra_mark_as_stored(screen, conflict->stored));
 
-/* Do other triggers come after this one, which may change the row? */
-static bool
-has_later_triggers(const TriggerData *call, int16 event)
-{
-	const TriggerDesc *desc = call->tg_relation->trigdesc;
-	int			i = 0;
-
-	while (i < desc->numtriggers && desc->triggers[i].tgoid != call->tg_trigger->tgoid)
-		i++;
-	for (i++; i < desc->numtriggers; i++)
+	/* a duplicate that is not refused goes on if it might be stored after all */
+	if (!ra_screen_refuses(screen) && (statement->later_triggers || conflict->deferrable))
+		return apply_decision(row);
+	if (row->duplicate == RA_RETRY_VIOLATION)
 	{
-		if (TRIGGER_TYPE_MATCHES(desc->triggers[i].tgtype, TRIGGER_TYPE_ROW, TRIGGER_TYPE_BEFORE,
-								 event))
-			return true;
+		/* a later trigger may skip the row; if not, the index or the guard raises the error */
+		if (statement->later_triggers && !conflict->deferrable && ra_screening_guard(statement))
+			return pass_unscored(row, ra_mark_as_approved(screen));
+		ra_unique_violation(screen->rel, conflict, row->retry.row);
 	}
-	return false;
+	if (!statement->later_triggers)
+		ra_retry_check_constraints(&row->retry);
+	return NULL;
 }
 
-/* Register a new row that is going to be stored, until the end of the statement */
-static void
-propose(RaScreen *screen, Statement *statement)
+/* Hand the row on.  The statement's further rows find it in the table. */
+static HeapTuple
+pass_unscored(Row *row, HeapTuple tuple)
 {
-	if (statement->later_triggers && statement->unsettled == NULL)
-		statement->unsettled = unsettled_columns(screen);
-	ra_proposed_add(&screen->rs->fs, &screen->row, screen->new.ids, ra_screen_decided(screen),
-					statement->unsettled, screen->cxt, &screen->rows->found);
+	row->statement->screen.partial = true;
+	return tuple;
 }
 
-/* The root table's key and time, which a later trigger may set, and the columns that we fill in */
-static Bitmapset *
-unsettled_columns(const RaScreen *screen)
+/* Refuse a scored row, or make it known to the rows that follow and return it with its result */
+static HeapTuple
+apply_decision(Row *row)
 {
-	const RaFeatureSet *fs = &screen->rs->fs;
-	MemoryContext caller = MemoryContextSwitchTo(screen->cxt);
-	Bitmapset  *marked = ra_marked_columns(screen);
-	Bitmapset  *columns = bms_make_singleton(fs->time_attno);
+	RaScreen   *screen = &row->screen;
+	RaScreening *statement = row->statement;
+	bool		complete = ra_screen_is_complete(screen);
+	HeapTuple	marked;
 
-	for (int k = 0; k < fs->key.n; k++)
-		columns = bms_add_member(columns, fs->key.attnos[k]);
-	for (int attno = -1; (attno = bms_next_member(marked, attno)) >= 0;)
+	ra_screen_report_failure(screen, &statement->told_unguarded);
+	if (row->kind != ROW_DUPLICATE)
 	{
-		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(screen->rel), attno - 1);
-
-		columns = bms_add_member(columns, get_attnum(fs->relid, NameStr(att->attname)));
+		ra_screen_time(screen->stream_id, row->start);
+		ra_screen_count(screen->stream_id, RA_SCREEN_APPROVED + screen->decision);
 	}
-	MemoryContextSwitchTo(caller);
-	return columns;
+	if (ra_screen_refuses(screen))
+	{
+		ra_screen_refuse(screen);
+		return NULL;
+	}
+	ra_result_record(screen);
+
+	/* the next row of the entity must not be scored before this one is reserved */
+	Assert(!complete || ra_screen_locks_suffice(screen));
+	if (complete && screen->options.concurrency == RA_CONCURRENCY_PENDING)
+		ra_reserve(&screen->rs->fs, &screen->row, &screen->answer, screen->replaced != NULL,
+				   screen->noted);
+	if (complete && screen->sources != NIL)
+		ra_reinsert_admitted(&screen->rs->fs, screen->answer.ids);
+	if (complete && screen->noted && screen->replaced == NULL && !screen->likely_duplicate)
+		ra_screening_propose(statement, screen);
+	else
+		statement->screen.partial = true;
+	if (screen->replaced == NULL)
+		return ra_mark(screen);
+	if (screen->identified)
+		ra_updates_remember(&screen->rs->fs, &screen->row,
+							complete ? ra_screen_decided(screen) : NULL);
+	marked = ra_mark_generated(screen, ra_mark(screen));
+	ra_upsert_remember(statement, row->call, marked);
+	return marked;
 }

@@ -35,7 +35,7 @@ typedef struct RaScreen
 	HeapTuple	tuple;
 	TupleTableSlot *slot;		/* the same row */
 	TupleTableSlot *replaced;	/* the old row of an UPDATE, or NULL */
-	const List *sources;		/* INSERT: tables that a stored row may come back from */
+	const List *sources;		/* tables that a stored row may come back from */
 	bool		takes_deleted;	/* it may have the key of one of those rows */
 	bool		likely_duplicate;	/* ON CONFLICT applies, unless a later trigger changes it */
 	bool		baseline;		/* it is a stored row, scored for comparison with its update */
@@ -44,42 +44,47 @@ typedef struct RaScreen
 	RaRuleSet  *rs;
 	RaRow		row;
 	RaRow		old_row;
-	RaRow		marked_row;		/* see RaNewRow.marked */
+	RaRow		marked_row;		/* see RaQuestion.marked */
 	bool		readable;		/* the rules are loaded, and "row" is complete */
 	bool		identified;		/* UPDATE: row.key is set */
-	RaNewRow	new;
+	RaDecision	assumed_decision;	/* the result that marked_row has */
+	int			assumed_score;
+	RaQuestion	question;
+	RaAnswer	answer;
 	RaScreenEntities entities;
 	RaScore		score;
 	RaAlertDraft *draft;
 	char	   *failure;		/* why scoring or a rule failed, or NULL */
 	int			errcode;		/* SQLSTATE of the failure */
+	bool		timed_out;		/* the failure is the screen's timeout */
 	bool		unguarded;		/* concurrent rows may have been missed */
 	bool		scored;			/* "score" is valid, but may be partial */
 	RaDecision	decision;
 	char	   *reasons;
 	char	   *result;			/* as JSON, once the decision is final; see result.c */
-#ifdef USE_ASSERT_CHECKING
-	bool		reloaded;		/* the rules have changed while its entities were locked */
-#endif
 } RaScreen;
 
-/* Has the row been scored in the normal way, so that all of RaScreen.new is filled in? */
+/* Has the row been scored in the normal way, so that all of RaScreen.answer is filled in? */
 static inline bool
 ra_screen_is_complete(const RaScreen *screen)
 {
 	return screen->scored && !screen->score.partial;
 }
 
+/* Is the row denied, and is it then not stored? */
+static inline bool
+ra_screen_refuses(const RaScreen *screen)
+{
+	return screen->decision == RA_DENY && screen->options.on_deny != RA_DENY_MARK;
+}
+
 #ifdef USE_ASSERT_CHECKING
-/*
- * Does the row hold the locks that its option concurrency calls for, or is it known not to?  If the
- * rules were reloaded, it holds those of the former rules.
- */
+/* Does the row hold the locks that its option concurrency calls for, or is it known not to? */
 static inline bool
 ra_screen_locks_suffice(const RaScreen *screen)
 {
 	return screen->options.concurrency == RA_CONCURRENCY_COMMITTED || screen->unguarded ||
-		screen->reloaded || ra_screen_is_locked(&screen->entities);
+		ra_screen_is_locked(&screen->entities);
 }
 #endif
 

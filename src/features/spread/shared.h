@@ -20,7 +20,7 @@ typedef enum RaRequestKind
 	RA_ADD_ROW = '+',
 	RA_REMOVE_ROW = '-',
 
-	/* only as parts of RA_SCORE_SCREENED: see RaNewRow */
+	/* only as parts of RA_SCORE_SCREENED: see RaQuestion */
 	RA_MARKED_ROW = 'm',
 	RA_REPLACED_ROW = 'x'
 } RaRequestKind;

@@ -315,12 +315,13 @@ ra_assess(RaRuleSet *rs, RaRow *row, bool active_only, RaScore *score)
 }
 
 char *
-ra_assess_new(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, int *errcode)
+ra_assess_new(RaRuleSet *rs, RaRow *row, const RaQuestion *question, RaAnswer *answer,
+			  RaScore *score, int *errcode)
 {
-	NewRowTask	task = {rs, row, new, score};
+	RaNewRow	new = {question, answer, {.open_too = question->pending}};
+	NewRowTask	task = {rs, row, &new, score};
 
-	new->zone = session_timezone;
-	new->missing_nodes = NULL;
+	answer->missing_nodes = NULL;
 	return ra_assess_step(rs, score_new_row, &task, errcode);
 }
 
@@ -333,19 +334,19 @@ score_new_row(RaReading *reading, void *arg)
 	RaNewRow   *new = task->new;
 
 	ra_failures_begin(&rs->fs, task->row);
-	if (rs->nature.may_fail || rs->fs.nature.may_fail || new->open_too || new->replaced != NULL ||
-		ra_proposed_count() > 0)
+	if (rs->nature.may_fail || rs->fs.nature.may_fail || new->question->pending ||
+		new->question->replaced != NULL || ra_proposed_count() > 0)
 		ra_reading_try(reading);
 	ra_row_identify(&rs->fs, task->row);
 	if (!task->row->timed)
 		ra_reading_try(reading);
 	check_time(rs, task->row);
-	if (new->replaced != NULL)
-		ra_row_identify(&rs->fs, new->replaced);
+	if (new->question->replaced != NULL)
+		ra_row_identify(&rs->fs, new->question->replaced);
 	ra_session_score(rs, task->row, new, reading, task->score);
 	ra_note_failed_features(rs, task->score);
-	new->read = reading->snapshot != NULL;
-	new->missing_nodes = ra_missing_nodes(&rs->fs);
+	new->answer->read = reading->snapshot != NULL;
+	new->answer->missing_nodes = ra_missing_nodes(&rs->fs);
 }
 
 char *

@@ -48,7 +48,8 @@ extern void ra_assess(RaRuleSet *rs, RaRow *row, bool active_only, RaScore *scor
  * Score a row that is about to be stored, counting all committed changes and those of our own
  * transaction.  Returns NULL on success, else an error message, with its SQLSTATE in *errcode.
  */
-extern char *ra_assess_new(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, int *errcode);
+extern char *ra_assess_new(RaRuleSet *rs, RaRow *row, const RaQuestion *question, RaAnswer *answer,
+						   RaScore *score, int *errcode);
 
 /*
  * Run step(reading, arg) under the settings for scoring, and return its error like ra_assess_new().

@@ -63,7 +63,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 	ra_row_store(fs, row);
 
 	/* line 2; a kept window would include the row that is being replaced */
-	if (recorded && new->replaced == NULL)
+	if (recorded && new->question->replaced == NULL)
 	{
 		trust.kept = palloc0(Max(fs->nlookups, 1) * sizeof(RaWindow *));
 		for (int l = 0; l < fs->nlookups; l++)
@@ -96,7 +96,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 			continue;
 		if (trust.kept != NULL && trust.kept[l] != NULL)
 			recent[l].unknown = true;	/* bypass the shared cache */
-		else if (trusted[entity].serial != 0 || new->open_too || trust.all_noted)
+		else if (trusted[entity].serial != 0 || new->outcome.open_too || trust.all_noted)
 			collect(fs, new, row->time, l, lookups[l], trusted[entity], &recent[l]);
 
 		if (recent[l].has_open)
@@ -112,7 +112,8 @@ ra_add_uncertainty(const RaFeatureSet *fs, const RaNewRow *new, int entity, cons
 	if (trust->uncertain == NULL)
 		trust->uncertain = palloc0(fs->nentities * sizeof(uint64));
 	trust->uncertain[entity] |= recent->applicable.lowering | recent->applicable.omitted;
-	trust->restarts |= recent->may_restart || (new->effects[entity].changed & recent->since) != 0;
+	trust->restarts |= recent->may_restart ||
+		(new->answer->effects[entity].changed & recent->since) != 0;
 	for (int i = 0; i < recent->nwriters && list_length(trust->writers) <= RA_MAX_WRITERS; i++)
 		trust->writers = list_append_unique_oid(trust->writers, recent->writers[i]);
 }
@@ -120,11 +121,12 @@ ra_add_uncertainty(const RaFeatureSet *fs, const RaNewRow *new, int entity, cons
 static RaOpenPolicy
 policy_for(const RaNewRow *new, int entity)
 {
-	uint64		least = new->least != NULL ? new->least[entity] : 0;
-	RaOpenPolicy policy = {.lowering = least, .omitted = least, .as_committed = new->as_committed};
+	uint64		least = new->outcome.least != NULL ? new->outcome.least[entity] : 0;
+	RaOpenPolicy policy = {.lowering = least, .omitted = least,
+	.as_committed = new->outcome.as_committed};
 	ListCell   *lc;
 
-	foreach(lc, new->rolled_back)
+	foreach(lc, new->outcome.rolled_back)
 		policy.rolled_back = hash_combine64(policy.rolled_back, lfirst_oid(lc));
 	return policy;
 }
@@ -137,7 +139,8 @@ usable_kept(const RaFeatureSet *fs, const RaRow *row, const RaNewRow *new, int l
 	int			i = fs->lookups[lookup].entity;
 	const RaEntity *entity = &fs->entities[i];
 	RaRecent	found = {0};
-	RaWindow   *kept = ra_kept_window(entity, id.hash, new->open_too, policy_for(new, i), &found);
+	RaWindow   *kept = ra_kept_window(entity, id.hash, new->outcome.open_too, policy_for(new, i),
+									  &found);
 
 	if (kept == NULL || kept->complete_from > ra_time_before(row->time, entity->max_span) ||
 		ra_window_find(kept, row->time, row->key) >= 0 || !ra_new_row_fits(fs, new, i))
@@ -161,7 +164,7 @@ collect(const RaFeatureSet *fs, RaNewRow *new, int64 time, int lookup, RaEntityI
 	 * One that is published meanwhile is counted in recent->others, so a kept window would miss it.
 	 */
 	outdated = ra_outdated_from(fs, entity, time, &by_others);
-	ra_recent_collect(entity, id.hash, new->open_too, new->rolled_back, recent);
+	ra_recent_collect(entity, id.hash, new->outcome.open_too, new->outcome.rolled_back, recent);
 	outdated = Min(outdated, ra_outdated_from(fs, entity, time, &by_others));
 	recent->outdated_from = Min(recent->outdated_from, outdated);
 	recent->others_outdate = by_others;
@@ -169,16 +172,17 @@ collect(const RaFeatureSet *fs, RaNewRow *new, int64 time, int lookup, RaEntityI
 	/* a transaction may have lost changes and committed since line 3 was checked */
 	if (instance.serial != 0 && entity->counts != RA_COUNTS_REFUSED && !ra_recent_suffices(instance))
 		recent->unknown = recent->others_outdate = true;
-	if (new->replaced != NULL && new->replaced->timed && entity->counts != RA_COUNTS_REFUSED)
-		ra_recent_remove(recent, new->replaced);
+	if (new->question->replaced != NULL && new->question->replaced->timed &&
+		entity->counts != RA_COUNTS_REFUSED)
+		ra_recent_remove(recent, new->question->replaced);
 	else if (recent->own > MANY_OWN && !by_others &&
 			 is_worth_keeping(entity, id.hash, instance, recent))
 		recent->unknown = true;
 	if (!recent->unknown && recent->outdated_from != PG_INT64_MAX)
 		recent->unknown = recent->partly_valid = true;
-	if (recent->nopen > 0 || (new->rolled_back != NIL && recent->nwriters > 0))
+	if (recent->nopen > 0 || (new->outcome.rolled_back != NIL && recent->nwriters > 0))
 		ra_open_rows_prepare(fs, entity, policy_for(new, i), recent);
-	new->statements = list_concat(new->statements, recent->statements);
+	new->answer->statements = list_concat(new->answer->statements, recent->statements);
 }
 
 /*
@@ -201,12 +205,12 @@ is_worth_keeping(const RaEntity *entity, RaEntityHash hash, RaInstance instance,
 /*
  * Record the rows that the current statement has stored so far, and return whether that accounts
  * for all of its changes.  It does not if the trigger could not follow the statement (see
- * RaNewRow.noted), if too many rows are in flight, or if the statement has stored more rows than
+ * RaQuestion.noted), if too many rows are in flight, or if the statement has stored more rows than
  * were found again in the table.
  */
 static bool
 own_changes_recorded(RaFeatureSet *fs, const RaNewRow *new, const RaEntityId *lookups)
 {
-	return new->noted && ra_proposed_note(fs, lookups, new->stored > 0) &&
-		*new->found >= new->stored;
+	return new->question->noted && ra_proposed_note(fs, lookups, new->question->stored > 0) &&
+		*new->question->found >= new->question->stored;
 }

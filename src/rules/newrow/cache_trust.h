@@ -10,7 +10,7 @@
 #include "features/overlay/unapplied.h"
 #include "rules/newrow/session_windows.h"
 
-/* Each combination of so many open transactions can be tried: see score_new() */
+/* Each combination of so many open transactions can be tried: see outcomes.c */
 #define RA_MAX_WRITERS 6
 
 /* Where the windows of one row come from */
@@ -22,7 +22,7 @@ typedef struct RaCacheTrust
 	const RaRecent *recent;		/* by lookup: changes that the cached window lacks */
 	bool		recorded;		/* all changes of our own running statement are known */
 	bool		all_noted;		/* changes are also known for entities without an instance */
-	uint64	   *uncertain;		/* by entity: the measures that RaNewRow.least affects; NULL if
+	uint64	   *uncertain;		/* by entity: the measures that RaOpenOutcome.least affects; NULL if
 								 * no window has uncommitted rows */
 	List	   *writers;		/* their (sub)transactions, up to RA_MAX_WRITERS + 1, as OIDs */
 	bool		restarts;		/* where such a window begins depends on them or on the row */

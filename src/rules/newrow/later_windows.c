@@ -82,7 +82,7 @@ typedef struct Walk
 	int64	   *filled_at;		/* by feature: the first step that has enough later rows for that */
 	bool	   *follows;		/* by feature: its value is still wanted in this step */
 	bool	   *only;			/* by feature: it is being computed, or answers for that one */
-	RaValue   **measures;		/* like look->measures, for new->marked */
+	RaValue   **measures;		/* like look->measures, for new->question->marked */
 	RaFeatureResult *results;
 	RaSourceWindows *sources;	/* kept from step to step; NULL if there is no source */
 	RaFeatureValues own;		/* the values as of the row's own time */
@@ -162,7 +162,7 @@ ra_score_later_windows(RaRuleSet *rs, const RaWindowAccess *look, RaNewRow *new,
 		CHECK_FOR_INTERRUPTS();
 		for (int l = 0; l < fs->nlookups; l++)
 			followed |= follow_lookup(&walk, l, each);
-		if (followed && new->later_too)
+		if (followed && new->question->later_too)
 			score_step(&walk, rs, &highest, score);
 		else if (followed)
 			latest = walk.time;
@@ -219,7 +219,7 @@ begin_walk(Walk *walk, const RaRuleSet *rs)
 	walk->measures = palloc(Max(fs->nentities, 1) * sizeof(RaValue *));
 	walk->results = ra_feature_results(fs);
 	for (int i = 0; i < fs->nentities; i++)
-		walk->measures[i] = walk->look->measures[i] != NULL ? walk->new->measures[i] : NULL;
+		walk->measures[i] = walk->look->measures[i] != NULL ? walk->new->answer->measures[i] : NULL;
 	for (int l = 0; l < fs->nlookups; l++)
 	{
 		walk->look->later->resets[l] = 0;
@@ -267,8 +267,8 @@ counts_only_marked(const Walk *walk, const RaFeature *feature)
 {
 	int			entity = walk->fs->lookups[feature->lookup].entity;
 
-	return ra_value_counts(&walk->new->measures[entity][feature->measure]) &&
-		!ra_value_counts(&walk->new->own_measures[entity][feature->measure]);
+	return ra_value_counts(&walk->new->answer->measures[entity][feature->measure]) &&
+		!ra_value_counts(&walk->new->answer->own_measures[entity][feature->measure]);
 }
 
 /* Does one comparison of the condition read both feature f and one of these columns? */
@@ -333,7 +333,7 @@ static RaEffect
 effect_on(const Walk *walk, int lookup)
 {
 	return ra_look_is_own(walk->fs, walk->look, lookup) ?
-		walk->new->effects[walk->fs->lookups[lookup].entity] : (RaEffect) {0};
+		walk->new->answer->effects[walk->fs->lookups[lookup].entity] : (RaEffect) {0};
 }
 
 /* Can the row change the feature's later values, by what it adds or by where they begin? */
@@ -356,11 +356,12 @@ choice_for(const Walk *walk, const RaFeature *feature)
 
 	/* the row that it pushes out of the last ones may be larger or smaller */
 	if (feature->last != NULL)
-		return is_followable(walk->fs, feature->lookup) && walk->new->later_too ? EACH : LATEST;
+		return is_followable(walk->fs, feature->lookup) && walk->new->question->later_too ?
+			EACH : LATEST;
 
 	/* what a restart cuts off may be positive or negative */
 	if (restarts(walk, feature, NEW_VERSION) != restarts(walk, feature, OLD_VERSION) &&
-		is_followable(walk->fs, feature->lookup) && walk->new->later_too)
+		is_followable(walk->fs, feature->lookup) && walk->new->question->later_too)
 		return EACH;
 	return feature->function == RA_AGG_SUM && lowered ? SMALLEST : LARGEST;
 }
@@ -441,7 +442,7 @@ can_combine(const Walk *walk, const RaFeature *feature)
 	return ra_is_limit(feature) && is_followable(walk->fs, feature->lookup) &&
 		!(restarts(walk, feature, NEW_VERSION) &&
 		  ((walk->swapped[feature - walk->fs->features] && feature->written != RA_AGG_SUM) ||
-		   !walk->new->later_too));
+		   !walk->new->question->later_too));
 }
 
 /* Go to the next event time of any lookup; false if there is none */
@@ -511,12 +512,12 @@ restarts(const Walk *walk, const RaFeature *feature, Version version)
 	if (feature->since < 0 || version == NO_VERSION ||
 		!ra_look_is_own(walk->fs, walk->look, feature->lookup))
 		return false;
-	now = ra_value_counts(&new->measures[entity][feature->since]);
+	now = ra_value_counts(&new->answer->measures[entity][feature->since]);
 	if (version == NEW_VERSION)
 		return now;
-	if (new->before != NULL && new->before[entity] != NULL)
-		return ra_value_counts(&new->before[entity][feature->since]);
-	return now != ((new->effects[entity].changed & RA_MEASURE_BIT(feature->since)) != 0);
+	if (new->answer->before != NULL && new->answer->before[entity] != NULL)
+		return ra_value_counts(&new->answer->before[entity][feature->since]);
+	return now != ((new->answer->effects[entity].changed & RA_MEASURE_BIT(feature->since)) != 0);
 }
 
 /*
@@ -526,7 +527,8 @@ restarts(const Walk *walk, const RaFeature *feature, Version version)
 static bool
 is_cut_off(const Walk *walk, const RaFeature *feature)
 {
-	const uint64 *resets = walk->new->later_too ? walk->restarted : walk->look->later->resets;
+	const uint64 *resets = walk->new->question->later_too ? walk->restarted :
+		walk->look->later->resets;
 
 	return walk->displaced[feature - walk->fs->features] ||
 		(feature->since >= 0 && (resets[feature->lookup] & RA_MEASURE_BIT(feature->since)) != 0);
@@ -593,9 +595,9 @@ score_step(Walk *walk, RaRuleSet *rs, RaHighest *highest, RaScore *score)
 			walk->follows[f] = walk->choices[f] != LATEST && can_combine(walk, &fs->features[f]);
 		for (int l = 0; l < fs->nlookups; l++)
 			take_values(walk, l, true);
-		if (walk->new->may_excuse && is_blameless(walk, rs, &walk->actual, score))
+		if (walk->new->outcome.may_excuse && is_blameless(walk, rs, &walk->actual, score))
 		{
-			walk->new->excused = true;
+			walk->new->answer->excused = true;
 			return;
 		}
 		ra_values_load(fs, &walk->actual);
@@ -649,7 +651,7 @@ is_blameless(Walk *walk, RaRuleSet *rs, const RaFeatureValues *with, RaScore *sc
 	RaInfluence *influences;
 	RaFeatureValues without = {0};
 
-	if (update && walk->new->before == NULL)
+	if (update && walk->new->answer->before == NULL)
 		return false;
 	influences = palloc(fs->nfeatures * sizeof(RaInfluence));
 	ra_values_load(fs, with);
@@ -673,7 +675,7 @@ is_blameless(Walk *walk, RaRuleSet *rs, const RaFeatureValues *with, RaScore *sc
 			influences[f] = RA_INFLUENCE_NONE;
 	}
 	ra_row_store(fs, walk->look->row);
-	return !walk->new->shared.drifted &&
+	return !walk->new->answer->shared.drifted &&
 		ra_is_blameless(rs, with, &without, influences, own, score);
 }
 
@@ -729,7 +731,7 @@ compare_values(const RaFeature *feature, Datum a, Datum b)
 static RaPeerOrder
 order_for(const Walk *walk, int f)
 {
-	if (!walk->new->later_too || walk->time == walk->look->row->time ||
+	if (!walk->new->question->later_too || walk->time == walk->look->row->time ||
 		walk->choices[f] == LATEST ||
 		!ra_look_is_own(walk->fs, walk->look, walk->fs->features[f].lookup))
 		return RA_AFTER_ALL_PEERS;
@@ -761,12 +763,12 @@ compute(Walk *walk, int f, Version version)
 		counts = false;
 	}
 	if (version == OLD_VERSION)
-		step.measures = walk->new->before;
-	else if (walk->new->marked != NULL && step.order != RA_AFTER_ALL_PEERS &&
+		step.measures = walk->new->answer->before;
+	else if (walk->new->question->marked != NULL && step.order != RA_AFTER_ALL_PEERS &&
 			 !(walk->swapped[f] && feature->include_current))
 	{
-		moved.values = walk->new->marked->values;
-		moved.nulls = walk->new->marked->nulls;
+		moved.values = walk->new->question->marked->values;
+		moved.nulls = walk->new->question->marked->nulls;
 		step.measures = walk->measures;
 	}
 	if (!counts)
@@ -791,7 +793,7 @@ compute(Walk *walk, int f, Version version)
 	if (step.restart != NULL && step.order != RA_AFTER_ALL_PEERS && walk->swapped[f] &&
 		feature->written == RA_AGG_SUM && version == NEW_VERSION)
 		subtract_row(walk, f);
-	if (walk->new->marked != NULL)
+	if (walk->new->question->marked != NULL)
 		ra_row_store(fs, walk->look->row);
 }
 
@@ -838,7 +840,8 @@ subtract_row(Walk *walk, int f)
 	Datum		summand;
 	bool		isnull;
 
-	ra_row_store(fs, walk->new->marked != NULL ? walk->new->marked : walk->look->row);
+	ra_row_store(fs, walk->new->question->marked != NULL ? walk->new->question->marked :
+				 walk->look->row);
 	if (!ra_measure_evaluate(fs, measure, &summand, &isnull))
 		return;
 	if (fs->values->tts_isnull[f])
@@ -867,7 +870,7 @@ take(Walk *walk, int f, bool actual)
 	bool		isnull = fs->values->tts_isnull[f];
 
 	/* if only the latest window is scored, the values of those in between do not count */
-	if (extreme && !walk->new->later_too)
+	if (extreme && !walk->new->question->later_too)
 	{
 		values->datums[f] = walk->own.datums[f];
 		values->nulls[f] = walk->own.nulls[f];

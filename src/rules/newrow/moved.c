@@ -29,9 +29,10 @@ bool
 ra_move_adds(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new)
 {
 	RaFeatureSet *fs = &rs->fs;
-	bool		adds = !new->replaced->timed || changes_values(rs, new);
+	bool		adds = !new->question->replaced->timed || changes_values(rs, new);
+	bool		moves = new->question->replaced->time != look->row->time;
 
-	for (int l = 0; l < fs->nlookups && !adds && new->replaced->time != look->row->time; l++)
+	for (int l = 0; l < fs->nlookups && !adds && moves; l++)
 	{
 		if (ra_look_is_own(fs, look, l) && fs->entities[fs->lookups[l].entity].delay == 0)
 			adds = meets_rows(rs, look, new, l);
@@ -50,8 +51,8 @@ changes_values(RaRuleSet *rs, const RaNewRow *new)
 	RaEntityId *new_ids;
 	RaValue   **new_measures;
 
-	ra_measure_entities_wide(fs, &new->given, &new_ids, &new_measures);
-	ra_measure_entities_wide(fs, new->replaced, &ids, &measures);
+	ra_measure_entities_wide(fs, &new->question->given, &new_ids, &new_measures);
+	ra_measure_entities_wide(fs, new->question->replaced, &ids, &measures);
 	for (const RaFeature *f = fs->features; f < fs->features + fs->nfeatures; f++)
 	{
 		int			e = fs->lookups[f->lookup].entity;
@@ -75,7 +76,7 @@ meets_rows(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, int l
 	RaFeatureSet *fs = &rs->fs;
 	const RaLookup *lookup = &fs->lookups[l];
 	const RaEntity *entity = &fs->entities[lookup->entity];
-	const RaRow *old = new->replaced;
+	const RaRow *old = new->question->replaced;
 	int64		to = look->row->time;
 	RaRebuild	range = {.values = ra_entity_values(fs, &lookup->columns, look->row), .lower = to};
 	int64		upper;
@@ -88,7 +89,7 @@ meets_rows(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, int l
 	int			unused;
 
 	/* uncommitted rows come first, so that one that commits meanwhile is found in the table */
-	ra_recent_collect(entity, look->lookups[l].hash, new->open_too, NIL, &recent);
+	ra_recent_collect(entity, look->lookups[l].hash, new->outcome.open_too, NIL, &recent);
 	for (int i = 0; i < recent.nopen; i++)
 	{
 		if (meets_event(rs, l, old->time, to, recent.open[i].time))

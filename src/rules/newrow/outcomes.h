@@ -7,25 +7,35 @@
 
 #include "postgres.h"
 
-#include "rules/load/ruleset.h"
+#include "rules/newrow/cache_trust.h"
 
 /* This many sums and counts are varied independently; the manual states the number */
 #define RA_MAX_VARIED 4
 
-/* Groups of measures that take their smallest or their largest value together */
+/* An iterator over outcomes; its fields are private */
 typedef struct RaOutcomes
 {
-	int			ngroups;
+	int			nentities;
+	int			ngroups;		/* of measures that take their smallest or largest value together */
 	uint64	   *groups[RA_MAX_VARIED];	/* each is a set of measures, by entity */
+	const List *writers;		/* see RaCacheTrust */
+	bool		restarts;
+	int			extreme;		/* the last one returned; bit g is set if group g is smallest */
+	int			nvaried;		/* the first writers, whose combinations are tried; -1 until known */
+	int			combination;	/* the next one; bit i is set if writer i rolls back */
 } RaOutcomes;
 
-/* "uncertain" has, by entity, the measures that depend on the outcome of open transactions */
-extern RaOutcomes ra_outcomes(RaRuleSet *rs, const uint64 *uncertain);
+/*
+ * Begin with the outcomes after the first, in which all uncommitted rows add as much as they can.
+ * "trust" is what scoring that one has left.
+ */
+extern RaOutcomes ra_outcomes(RaRuleSet *rs, const RaCacheTrust *trust);
 
 /*
- * Return the measures, by entity, that are at their smallest in an outcome.  Outcomes are numbered
- * from 0, where all are at their largest, to 2^ngroups - 1.
+ * Set *outcome to the next one, or return false.  The flags say whether a window has been excused,
+ * and whether the row has been denied, in any outcome so far.
  */
-extern uint64 *ra_outcome_least(const RaFeatureSet *fs, const RaOutcomes *outcomes, int outcome);
+extern bool ra_outcomes_next(RaOutcomes *outcomes, bool excused, bool denied,
+							 RaOpenOutcome *outcome);
 
 #endif							/* RA_OUTCOMES_H */

@@ -15,7 +15,7 @@
 typedef struct RaOwnerHooks
 {
 	/*
-	 * Ask the owners about a new row, and reserve it there if new->shared.reserves is set.  The
+	 * Ask the owners about a new row, and reserve it there if RaQuestion.reserves is set.  The
 	 * result serves all outcomes and times for which the row is scored.
 	 */
 	const RaKnownFeatures *(*consult) (RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new,

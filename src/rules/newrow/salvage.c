@@ -41,7 +41,8 @@ struct RaSalvage
 {
 	RaRuleSet  *rs;
 	RaRow	   *row;
-	RaNewRow   *new;
+	const RaQuestion *question;
+	RaAnswer   *answer;
 	RaScore    *score;
 	Turn	   *turns;			/* by rule */
 	Bitmapset  *unusable;		/* lookups that are slow or have failed */
@@ -60,12 +61,13 @@ static void compute_lookup(RaSalvage *salvage, RaReading *reading, int l);
 
 
 RaSalvage *
-ra_salvage_begin(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score, bool timed_out,
-				 const RaExpression *slow)
+ra_salvage_begin(RaRuleSet *rs, RaRow *row, const RaQuestion *question, RaAnswer *answer,
+				 RaScore *score, bool timed_out, const RaExpression *slow)
 {
 	RaSalvage  *salvage = palloc(sizeof(RaSalvage));
 
-	*salvage = (RaSalvage) {rs, row, new, score, palloc((rs->nrules + 1) * sizeof(Turn))};
+	*salvage = (RaSalvage) {rs, row, question, answer, score,
+	palloc((rs->nrules + 1) * sizeof(Turn))};
 	salvage->slow_measure = is_measure(&rs->fs, slow);
 	if (timed_out && !salvage->slow_measure)
 		salvage->unusable = slow_lookups(&rs->fs, slow);
@@ -197,8 +199,8 @@ evaluate_rule(RaReading *reading, void *arg)
 	ra_row_identify(&rs->fs, salvage->row);
 	if (!salvage->row->timed && !bms_is_empty(rule->lookups))
 		return;
-	if (salvage->new->replaced != NULL)
-		ra_row_identify(&rs->fs, salvage->new->replaced);
+	if (salvage->question->replaced != NULL)
+		ra_row_identify(&rs->fs, salvage->question->replaced);
 	ra_row_store(&rs->fs, salvage->row);
 	for (int l = -1; (l = bms_next_member(rule->lookups, l)) >= 0;)
 	{
@@ -247,7 +249,7 @@ compute_lookup(RaSalvage *salvage, RaReading *reading, int l)
 	for (int f = -1; (f = bms_next_member(spoiled, f)) >= 0;)
 		former[f] = (NullableDatum) {fs->values->tts_values[f], fs->values->tts_isnull[f]};
 
-	ra_session_lookup(rs, salvage->row, salvage->new, reading, l, left_out);
+	ra_session_lookup(rs, salvage->row, salvage->question, reading, l, left_out);
 
 	for (int f = -1; (f = bms_next_member(spoiled, f)) >= 0;)
 	{
@@ -277,6 +279,6 @@ ra_salvage_end(RaSalvage *salvage, int errcode, const char *error)
 	}
 	ra_withdraw_unknown(rs, score);
 	ra_row_store(&rs->fs, salvage->row);
-	salvage->new->missing_nodes = ra_missing_nodes(&rs->fs);
+	salvage->answer->missing_nodes = ra_missing_nodes(&rs->fs);
 	return !bms_is_empty(salvage->evaluated);
 }

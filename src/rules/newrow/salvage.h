@@ -15,8 +15,9 @@ typedef struct RaSalvage RaSalvage;
  * Prepare to salvage a row.  *score is what the failed attempt has left, or zeroed, and is reset.
  * "slow" is the expression that was running when time ran out, or NULL.
  */
-extern RaSalvage *ra_salvage_begin(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaScore *score,
-								   bool timed_out, const RaExpression *slow);
+extern RaSalvage *ra_salvage_begin(RaRuleSet *rs, RaRow *row, const RaQuestion *question,
+								   RaAnswer *answer, RaScore *score, bool timed_out,
+								   const RaExpression *slow);
 
 /* Evaluate the rules one by one.  This may be cancelled at any point without losing results. */
 extern void ra_salvage_run(void *salvage);

@@ -41,9 +41,6 @@
 #include "rules/newrow/owners.h"
 #include "rules/newrow/session_windows.h"
 
-/* For a denied row, vary at most this many transactions: each combination costs a round trip */
-#define MAX_WRITERS_IF_DENIED 2
-
 /* Private data of the RaWindowMethods */
 typedef struct Making
 {
@@ -55,7 +52,7 @@ typedef struct Making
 	int64		recent;			/* the latest time as of which delayed features are computed */
 	RaCacheTrust trust;			/* zero unless the row is about to be stored */
 	const RaKnownFeatures *shared;	/* for such a row, from the owners; NULL until asked */
-	const RaSharedRow *shared_row;
+	const RaNewRow *consulted;	/* that row, once they are */
 } Making;
 
 const RaOwnerHooks *ra_owner_hooks = NULL;
@@ -69,10 +66,6 @@ static RaWindowAccess begin_look(RaRuleSet *rs, const RaRow *row, const RaEntity
 								 Making *making);
 static void choose_sources(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score);
-static void score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new,
-							   const List *writers, RaHighest *highest, RaScore *score);
-static void score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *highest,
-						  RaScore *score);
 static void score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score);
 static bool seeks_pass(const Making *making, const RaNewRow *new);
 static const RaKnownFeatures *ask_owners(const RaWindowAccess *look);
@@ -123,7 +116,7 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 		measure_new(fs, &look, new);
 	else
 		ra_measure_entities(fs, row, &ids, &look.measures);
-	look.ids = new != NULL ? new->ids : ids;
+	look.ids = new != NULL ? new->answer->ids : ids;
 	for (int l = 0; l < fs->nlookups; l++)
 		lookups[l] = ra_look_lookup_id(fs, &look, l);
 
@@ -131,8 +124,8 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 	if (new != NULL)
 	{
 		score_new(rs, &look, new, score);
-		new->shared.decisive = new->shared.reserving != NIL && score->decision == RA_DENY &&
-			making.may_pass;
+		new->answer->shared.decisive = new->answer->shared.reserving != NIL &&
+			score->decision == RA_DENY && making.may_pass;
 	}
 	else
 	{
@@ -143,8 +136,8 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 }
 
 void
-ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options, RaReading *reading, int l,
-				  uint64 left_out)
+ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaQuestion *question, RaReading *reading,
+				  int l, uint64 left_out)
 {
 	RaFeatureSet *fs = &rs->fs;
 	int			e = fs->lookups[l].entity;
@@ -152,27 +145,32 @@ ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaNewRow *options, RaReading 
 	Making		making = {fs, reading};
 	RaEntityId *lookups = palloc0(fs->nlookups * sizeof(RaEntityId));
 	RaWindowAccess look = begin_look(rs, row, lookups, &making);
-	RaNewRow	new = *options;
+	RaQuestion	unmarked = *question;
+	RaAnswer	answer = {0};
+	RaNewRow	new = {&unmarked, &answer, {.open_too = question->pending}};
 
-	new.marked = NULL;
-	new.least = NULL;
-	new.as_committed = false;
-	new.rolled_back = NIL;
-	look.ids = new.ids = palloc0(fs->nentities * sizeof(RaEntityId));
+	unmarked.marked = NULL;
+	look.ids = answer.ids = palloc0(fs->nentities * sizeof(RaEntityId));
 	look.measures = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *));
-	new.measures = new.own_measures = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *));
-	new.effects = palloc0(fs->nentities * sizeof(RaEffect));
+	answer.own_measures = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *));
+	answer.measures = answer.own_measures;
+	answer.effects = palloc0(fs->nentities * sizeof(RaEffect));
+
+	/* changes are collected again, and a snapshot must not be older than that */
+	if (reading->snapshot != NULL)
+		UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
+	reading->snapshot = NULL;
 
 	ra_row_store(fs, row);
 	fs->busy_lookup = l;
 	lookups[l] = ra_entity_id(fs, &fs->lookups[l].columns, row);
-	new.ids[e] = fs->lookups[l].own ? lookups[l] : ra_own_id(fs, entity, row, false);
-	new.measures[e] = palloc(Max(entity->spec.nmeasures, 1) * sizeof(RaValue));
+	answer.ids[e] = fs->lookups[l].own ? lookups[l] : ra_own_id(fs, entity, row, false);
+	answer.measures[e] = palloc(Max(entity->spec.nmeasures, 1) * sizeof(RaValue));
 	PG_TRY();
 	{
 		entity->left_out = left_out;
-		if (ra_measure_row(fs, entity, new.measures[e]))
-			look.measures[e] = new.measures[e];
+		if (ra_measure_row(fs, entity, answer.measures[e]))
+			look.measures[e] = answer.measures[e];
 
 		/* this can record earlier rows for other sessions, which need all measures */
 		entity->left_out = 0;
@@ -266,12 +264,12 @@ consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 		for (int l = 0; l < fs->nlookups; l++)
 			fs->busy_lookup = fs->entities[fs->lookups[l].entity].shared ? l : fs->busy_lookup;
 		making->shared = ra_owner_hooks->consult(fs, look, new, &making->trust);
-		making->shared_row = &new->shared;
+		making->consulted = new;
 		fs->busy_lookup = busy;
 		ra_row_store(fs, look->row);
 	}
 	look->known = making->shared;
-	for (int l = 0; l < fs->nlookups && new->open_too; l++)
+	for (int l = 0; l < fs->nlookups && new->outcome.open_too; l++)
 	{
 		if (making->shared->open[l].has_open)
 			ra_add_uncertainty(fs, new, fs->lookups[l].entity, &making->shared->open[l],
@@ -281,29 +279,22 @@ consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 
 /*
  * Score a row that is about to be stored.  If its windows have uncommitted rows, it gets the
- * highest score of several outcomes (outcomes.c), and of the one where they are all rolled back.
- *
- * The extreme outcomes may be impossible, so they do not count where the row only improves them.
- * They also leave out what an uncommitted restart of a window does.  So if a window was excused, or
- * a restart is uncertain, the row is scored for every combination of transactions that may commit.
- * Scoring stops at the first denial, except as seeks_pass() says.
+ * highest score of their possible outcomes (outcomes.c).  Scoring stops at the first denial, except
+ * as seeks_pass() says.
  */
 static void
 score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 {
 	Making	   *making = look->arg;
+	RaReading  *reading = making->reading;
 	RaHighest	highest = {0};
 	RaOutcomes	outcomes;
-	List	   *writers;
-	bool		restarts;
 
 	prefetch(&rs->fs, look);
-	if (new->open_too)
+	if (new->question->pending)
 		ra_recent_require_prepared();
-	new->adds_nothing = new->check_move && !ra_move_adds(rs, look, new);
-	new->least = NULL;
-	new->as_committed = new->excused = false;
-	new->rolled_back = NIL;
+	new->answer->adds_nothing = new->question->check_move && !ra_move_adds(rs, look, new);
+	new->answer->excused = false;
 	score_once(rs, *look, new, score);
 	if (making->trust.uncertain == NULL ||
 		(making->charged && score->decision == RA_DENY && !seeks_pass(making, new)))
@@ -311,68 +302,27 @@ score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 
 	if (making->charged)
 		ra_highest_note(&highest, rs, score);
-	outcomes = ra_outcomes(rs, making->trust.uncertain);
-	writers = making->trust.writers;
-	restarts = making->trust.restarts;
-	for (int i = 1; i <= 1 << outcomes.ngroups; i++)
+	outcomes = ra_outcomes(rs, &making->trust);
+	for (;;)
 	{
-		new->least = ra_outcome_least(&rs->fs, &outcomes, i);
-		new->open_too = i < 1 << outcomes.ngroups;
-		score_outcome(rs, look, new, &highest, score);
+		bool		denied = highest.rank >= ra_rank(RA_DENY, 0);
+
+		if ((denied && !seeks_pass(making, new)) ||
+			!ra_outcomes_next(&outcomes, new->answer->excused, denied, &new->outcome))
+			break;
+
+		/* changes are collected again, and a snapshot must not be older than that */
+		if (reading->snapshot != NULL)
+			UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
+		reading->snapshot = NULL;
+		score_once(rs, *look, new, score);
+
+		/* keep the first denial, as on one server */
+		if (!denied && making->charged &&
+			(highest.values.datums == NULL || ra_score_rank(score) > highest.rank))
+			ra_highest_note(&highest, rs, score);
 	}
-	new->open_too = true;
-	if (new->excused || restarts)
-		score_combinations(rs, look, new, writers, &highest, score);
 	ra_highest_restore(&highest, rs, score);
-}
-
-/* Score the row for each way in which these transactions can end.  Those beyond a limit commit. */
-static void
-score_combinations(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, const List *writers,
-				   RaHighest *highest, RaScore *score)
-{
-	bool		denied = highest->rank >= ra_rank(RA_DENY, 0);
-	int			n = Min(list_length(writers), denied ? MAX_WRITERS_IF_DENIED : RA_MAX_WRITERS);
-
-	/* the outcome in which all roll back has been scored already */
-	int			ncombinations = (1 << n) - (n == list_length(writers));
-
-	new->as_committed = true;
-	for (int combination = 0; combination < ncombinations; combination++)
-	{
-		new->rolled_back = NIL;
-		for (int i = 0; i < n; i++)
-		{
-			if ((combination & (1 << i)) != 0)
-				new->rolled_back = lappend_oid(new->rolled_back, list_nth_oid(writers, i));
-		}
-		score_outcome(rs, look, new, highest, score);
-	}
-}
-
-/* Score the row for the outcome that "new" describes, if that is still needed */
-static void
-score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *highest,
-			  RaScore *score)
-{
-	Making	   *making = look->arg;
-	RaReading  *reading = making->reading;
-	bool		first = highest->values.datums == NULL;
-	bool		denied = highest->rank >= ra_rank(RA_DENY, 0);
-
-	if (denied && !seeks_pass(making, new))
-		return;
-
-	/* changes are collected again, and a snapshot must not be older than that */
-	if (reading->snapshot != NULL)
-		UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
-	reading->snapshot = NULL;
-
-	score_once(rs, *look, new, score);
-
-	/* keep the first denial, as on one server */
-	if (!denied && making->charged && (first || ra_score_rank(score) > highest->rank))
-		ra_highest_note(highest, rs, score);
 }
 
 /*
@@ -383,7 +333,7 @@ score_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaHighest *hig
 static bool
 seeks_pass(const Making *making, const RaNewRow *new)
 {
-	return new->shared.reserving != NIL && !making->may_pass;
+	return new->answer->shared.reserving != NIL && !making->may_pass;
 }
 
 /* May the decision depend on uncommitted rows that cannot be counted?  "recent" is by lookup. */
@@ -413,7 +363,7 @@ choose_sources(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 	making->wide = palloc0(Max(fs->nlookups, 1) * sizeof(bool));
 	look->instances = making->trust.instances;
 	look->recent = making->trust.recent;
-	look->replaced = new->replaced;
+	look->replaced = new->question->replaced;
 	if (ra_has_shared(fs))
 		consult_owners(fs, look, new);
 }
@@ -425,8 +375,8 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	RaFeatureSet *fs = &rs->fs;
 	Making	   *making = look.arg;
 	int			n = Max(fs->nlookups, 1);
-	int64		recent = recent_until(fs, look.row->time, new->zone);
-	RaLaterEvents later = {.until = new->later_too ? PG_INT64_MAX - 1 : recent};
+	int64		recent = recent_until(fs, look.row->time, new->question->zone);
+	RaLaterEvents later = {.until = new->question->later_too ? PG_INT64_MAX - 1 : recent};
 
 	making->recent = recent;
 	if (later.until > look.row->time)
@@ -442,10 +392,11 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	/* an older snapshot would miss a row that commits before the changes are collected */
 	Assert(making->reading->snapshot == NULL);
 	choose_sources(fs, &look, new);
-	new->open_missing |= new->open_too && lacks_open_rows(rs, making->trust.recent);
-	new->may_excuse = new->as_committed || list_length(making->trust.writers) <= RA_MAX_WRITERS;
+	new->answer->open_missing |= new->outcome.open_too && lacks_open_rows(rs, making->trust.recent);
+	new->outcome.may_excuse = new->outcome.as_committed ||
+		list_length(making->trust.writers) <= RA_MAX_WRITERS;
 
-	if (!new->all_features && !new->open_missing)
+	if (!new->question->all_features && !new->answer->open_missing)
 		ra_score_lazily(rs, &look, score);
 	else
 	{
@@ -455,52 +406,53 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	making->charged = true;
 	if (look.later != NULL)
 	{
-		bool		excused = making->trust.uncertain != NULL && !new->as_committed &&
-			new->may_excuse && ra_improves_own_window(rs, &look, new, score);
+		bool		excused = making->trust.uncertain != NULL && !new->outcome.as_committed &&
+			new->outcome.may_excuse && ra_improves_own_window(rs, &look, new, score);
 
-		new->excused |= excused;
+		new->answer->excused |= excused;
 		making->charged = ra_score_later_windows(rs, &look, new, recent, excused, score);
 	}
 
 	/* a combination that the owner has failed to answer must not put a denial in doubt */
 	making->may_pass |= score->decision != RA_DENY &&
-		!(new->as_committed && ra_missing_nodes(fs) != NULL);
+		!(new->outcome.as_committed && ra_missing_nodes(fs) != NULL);
 }
 
 /* Compute what the row adds to each entity's windows, compared with the row that it replaces */
 static void
 measure_new(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 {
-	const RaRow *old = new->replaced;
+	const RaRow *old = new->question->replaced;
 	bool		same_time = old != NULL && old->timed && old->time == look->row->time &&
-		!new->as_new;
+		!new->question->as_new;
 	RaEntityId *old_ids = NULL;
 	RaValue   **old_measures = NULL;
 
 	if (same_time)
 		ra_measure_entities_wide(fs, old, &old_ids, &old_measures);
-	ra_measure_entities_wide(fs, look->row, &new->ids, &new->own_measures);
-	new->measures = new->own_measures;
-	if (new->marked != NULL)
+	ra_measure_entities_wide(fs, look->row, &new->answer->ids, &new->answer->own_measures);
+	new->answer->measures = new->answer->own_measures;
+	if (new->question->marked != NULL)
 	{
 		RaEntityId *unused;
 
-		ra_measure_entities_wide(fs, new->marked, &unused, &new->measures);
+		ra_measure_entities_wide(fs, new->question->marked, &unused, &new->answer->measures);
 		ra_row_store(fs, look->row);
 	}
-	new->effects = palloc(Max(fs->nentities, 1) * sizeof(RaEffect));
-	new->before = old_measures;
+	new->answer->effects = palloc(Max(fs->nentities, 1) * sizeof(RaEffect));
+	new->answer->before = old_measures;
 	look->measures = palloc(Max(fs->nentities, 1) * sizeof(RaValue *));
 	for (int i = 0; i < fs->nentities; i++)
 	{
 		const RaEntity *entity = &fs->entities[i];
 		bool		stays = same_time && old_ids[i].present &&
-			memcmp(&old_ids[i].hash, &new->ids[i].hash, sizeof(RaEntityHash)) == 0;
+			memcmp(&old_ids[i].hash, &new->answer->ids[i].hash, sizeof(RaEntityHash)) == 0;
 
-		new->effects[i] = ra_effect(entity, new->measures[i], stays ? old_measures[i] : NULL);
-		look->measures[i] = ra_new_row_fits(fs, new, i) ? new->own_measures[i] : NULL;
-		if (same_time && !stays && (old_ids[i].present || new->ids[i].present))
-			new->before = NULL;
+		new->answer->effects[i] = ra_effect(entity, new->answer->measures[i],
+											stays ? old_measures[i] : NULL);
+		look->measures[i] = ra_new_row_fits(fs, new, i) ? new->answer->own_measures[i] : NULL;
+		if (same_time && !stays && (old_ids[i].present || new->answer->ids[i].present))
+			new->answer->before = NULL;
 		if (stays && !ra_values_fit(entity, old_measures[i]))
 			old_measures[i] = NULL;
 	}
@@ -608,8 +560,8 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	RaWindow   *window;
 
 	/* a kept window misses other nodes' new rows, so it cannot hold a limit on a shared entity */
-	if (entity->shared && making->shared_row != NULL && making->shared_row->reserves &&
-		!making->shared_row->unguarded)
+	if (entity->shared && making->consulted != NULL && making->consulted->question->reserves &&
+		!making->consulted->answer->shared.unguarded)
 		keep = false;
 	else if (kept != NULL)
 		return kept;

@@ -1,0 +1,165 @@
+/*
+ * screening.c
+ *	  The state of the trigger screen() for one statement and table.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_trigger.h"
+#include "storage/proc.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "capture/capture.h"
+#include "capture/restoring.h"
+#include "extension.h"
+#include "features/overlay/running.h"
+#include "features/overlay/statement_rows.h"
+#include "screen/decide.h"
+#include "screen/mark.h"
+#include "screen/screening.h"
+#include "screen/stored/detached.h"
+#include "screen/stored/retry.h"
+
+static void statement_ended(void *arg);
+static bool is_capture_deferred(Relation rel);
+static Bitmapset *unsettled_columns(const RaScreen *screen);
+
+RaScreening *
+ra_screening_begin(FunctionCallInfo fcinfo)
+{
+	TriggerData *call = (TriggerData *) fcinfo->context;
+	RaScreening *statement;
+	MemoryContext old;
+
+	if (!CALLED_AS_TRIGGER(fcinfo) || !TRIGGER_FIRED_BEFORE(call->tg_event) ||
+		!TRIGGER_FIRED_FOR_ROW(call->tg_event) || TRIGGER_FIRED_BY_DELETE(call->tg_event))
+		ereport(ERROR,
+				(errcode(ERRCODE_E_R_I_E_TRIGGER_PROTOCOL_VIOLATED),
+				 errmsg("risk_alert.screen() must be called by a trigger BEFORE INSERT OR UPDATE "
+						"... FOR EACH ROW")));
+
+	ra_capture_await_stream(call->tg_relation);
+	statement = MemoryContextAllocZero(fcinfo->flinfo->fn_mcxt, sizeof(RaScreening));
+	statement->screen.rel = call->tg_relation;
+	statement->screen.cxt = fcinfo->flinfo->fn_mcxt;
+	statement->screen.subxact = GetCurrentSubTransactionId();
+	old = MemoryContextSwitchTo(fcinfo->flinfo->fn_mcxt);
+	ra_screen_options(call->tg_relation, call->tg_trigger->tgnargs, call->tg_trigger->tgargs,
+						&statement->screen.options);
+	statement->screen.stream_id = ra_capture_stream(RelationGetRelid(call->tg_relation),
+													&statement->screen.noted);
+
+	/* a dump with INSERT commands may have the rows before their stream */
+	statement->restoring = TRIGGER_FIRED_BY_INSERT(call->tg_event) &&
+		(ra_restoring(RelationGetRelid(call->tg_relation)) ||
+		 (statement->screen.stream_id == 0 && ra_is_restore_session()));
+	statement->screen.noted &= !is_capture_deferred(call->tg_relation);
+	if (call->tg_relation->rd_rel->relispartition)
+		statement->screen.detached = ra_detached_in_use(statement->screen.stream_id);
+	MemoryContextSwitchTo(old);
+	statement->target = ra_statement_target(fcinfo->flinfo);
+	if (TRIGGER_FIRED_BY_INSERT(call->tg_event) && ra_statement_is_upsert(statement->target))
+		ra_statement_screen_upserts(statement->target, call->tg_trigger);
+	statement->screen.cascade = ra_statement_is_cascade(statement->target);
+	statement->later_triggers = ra_has_later_triggers(call, TRIGGER_TYPE_INSERT);
+	statement->screen.partial = statement->later_triggers || call->tg_trigger->tgqual != NULL;
+	statement->screen.rows = ra_statement_rows(call, fcinfo->flinfo->fn_mcxt);
+	statement->nested = ra_running_has_begun();
+	statement->patience = statement->screen.options.timeout > 0 ?
+		Min(statement->screen.options.timeout, DeadlockTimeout) : DeadlockTimeout;
+	statement->screen.patience = &statement->patience;
+	statement->proposals = ra_proposed_count();
+	statement->ended.func = statement_ended;
+	statement->ended.arg = statement;
+	MemoryContextRegisterResetCallback(fcinfo->flinfo->fn_mcxt, &statement->ended);
+	fcinfo->flinfo->fn_extra = statement;
+	return statement;
+}
+
+/* Forget the statement's proposed rows, and let its reservations expire */
+static void
+statement_ended(void *arg)
+{
+	RaScreening *statement = arg;
+
+	ra_proposed_settle(statement->proposals);
+	if (!statement->nested)
+		ra_running_end();
+}
+
+/* May the table's rows be captured only at COMMIT, by a constraint trigger of the user's? */
+static bool
+is_capture_deferred(Relation rel)
+{
+	for (int i = 0; i < rel->trigdesc->numtriggers; i++)
+	{
+		const Trigger *trigger = &rel->trigdesc->triggers[i];
+
+		if (trigger->tgdeferrable && !trigger->tgisinternal &&
+			strcmp(get_func_name(trigger->tgfoid), "capture") == 0 &&
+			strcmp(get_namespace_name(get_func_namespace(trigger->tgfoid)), RA_EXTENSION) == 0)
+			return true;
+	}
+	return false;
+}
+
+bool
+ra_has_later_triggers(const TriggerData *call, int16 event)
+{
+	const TriggerDesc *desc = call->tg_relation->trigdesc;
+	int			i = 0;
+
+	while (i < desc->numtriggers && desc->triggers[i].tgoid != call->tg_trigger->tgoid)
+		i++;
+	for (i++; i < desc->numtriggers; i++)
+	{
+		if (TRIGGER_TYPE_MATCHES(desc->triggers[i].tgtype, TRIGGER_TYPE_ROW, TRIGGER_TYPE_BEFORE,
+								 event))
+			return true;
+	}
+	return false;
+}
+
+bool
+ra_screening_guard(RaScreening *statement)
+{
+	const RaScreen *screen = &statement->screen;
+
+	if (!statement->later_triggers || screen->options.on_deny == RA_DENY_MARK || statement->guarded)
+		return true;
+	if (!screen->noted)
+		return false;
+	ra_retry_guard(screen->stream_id, screen->cxt);
+	statement->guarded = true;
+	return true;
+}
+
+void
+ra_screening_propose(RaScreening *statement, RaScreen *screen)
+{
+	if (statement->later_triggers && statement->unsettled == NULL)
+		statement->unsettled = unsettled_columns(screen);
+	ra_proposed_add(&screen->rs->fs, &screen->row, screen->answer.ids, ra_screen_decided(screen),
+					statement->unsettled, screen->cxt, &screen->rows->found);
+}
+
+/* The root table's key and time, which a later trigger may set, and the columns that we fill in */
+static Bitmapset *
+unsettled_columns(const RaScreen *screen)
+{
+	const RaFeatureSet *fs = &screen->rs->fs;
+	MemoryContext caller = MemoryContextSwitchTo(screen->cxt);
+	Bitmapset  *marked = ra_marked_columns(screen);
+	Bitmapset  *columns = bms_make_singleton(fs->time_attno);
+
+	for (int k = 0; k < fs->key.n; k++)
+		columns = bms_add_member(columns, fs->key.attnos[k]);
+	for (int attno = -1; (attno = bms_next_member(marked, attno)) >= 0;)
+	{
+		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(screen->rel), attno - 1);
+
+		columns = bms_add_member(columns, get_attnum(fs->relid, NameStr(att->attname)));
+	}
+	MemoryContextSwitchTo(caller);
+	return columns;
+}

@@ -1,0 +1,48 @@
+/*
+ * screening.h
+ *	  The state of the trigger screen() for one statement and table.
+ */
+#ifndef RA_SCREENING_H
+#define RA_SCREENING_H
+
+#include "postgres.h"
+
+#include "screen/state.h"
+
+/* State of the trigger for one statement and table */
+typedef struct RaScreening
+{
+	RaScreen	screen;			/* what each row starts with */
+	RaStatementTarget target;
+	MemoryContextCallback ended;
+	int			proposals;		/* proposed rows when it began */
+	bool		nested;			/* in a statement that had reserved rows by then */
+	int			patience;
+	bool		restoring;		/* it loads rows of a dump */
+	bool		told_unguarded;
+	bool		later_triggers; /* other BEFORE INSERT triggers fire after this one */
+	Bitmapset  *unsettled;		/* if so: see unsettled_columns(); NULL until needed */
+	bool		guarded;		/* ra_retry_guard() has been called */
+	HeapTuple	upserted;		/* the last update of an upsert that it has screened, with the
+								 * stored row's TID; or NULL */
+} RaScreening;
+
+/*
+ * Set up the state at the trigger's first call, and store it in fn_extra.  Its memory is freed with
+ * the statement, after all row triggers have fired.
+ */
+extern RaScreening *ra_screening_begin(FunctionCallInfo fcinfo);
+
+/* Do other row triggers fire before this kind of event, after this one?  They may change the row. */
+extern bool ra_has_later_triggers(const TriggerData *call, int16 event);
+
+/*
+ * Make sure that no later trigger turns a duplicate into a new row that should have been refused.
+ * Returns false if that would go unnoticed.
+ */
+extern bool ra_screening_guard(RaScreening *statement);
+
+/* Register a new row that is going to be stored, until the end of the statement */
+extern void ra_screening_propose(RaScreening *statement, RaScreen *screen);
+
+#endif							/* RA_SCREENING_H */

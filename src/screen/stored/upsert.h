@@ -1,0 +1,45 @@
+/*
+ * upsert.h
+ *	  Tells the retry of an INSERT ... ON CONFLICT from a new payment.
+ */
+#ifndef RA_UPSERT_H
+#define RA_UPSERT_H
+
+#include "postgres.h"
+
+#include "screen/screening.h"
+#include "screen/stored/retry.h"
+
+/*
+ * Find out, before a row is scored, whether ON CONFLICT applies to it.  Scoring a duplicate would
+ * take time, and would lock entities that the statement does not change.  If later triggers can
+ * change the key, the row must be scored in any case.
+ */
+extern RaRetryKind ra_upsert_find_duplicate(RaScreen *screen, const RaScreening *statement,
+											RaRetry *retry);
+
+/* Has an earlier trigger screened this update of an upsert, so that nothing is left to do? */
+extern bool ra_upsert_is_screened(RaScreen *screen, const RaScreening *statement,
+								  const TriggerData *call);
+
+/* Keep the screened update of an upsert for ra_upsert_is_screened() of later triggers */
+extern void ra_upsert_remember(RaScreening *statement, const TriggerData *call, HeapTuple tuple);
+
+/*
+ * Does the update of an upsert change nothing that active rules read?  If it only brings a new
+ * event time or key, this sets RaQuestion.check_move and returns false.
+ */
+extern bool ra_upsert_is_unchanged(RaScreen *screen, const TriggerData *call);
+
+/*
+ * Is the result of such a moved row no worse than that of the stored one?  Rules over refused
+ * attempts are left out: the retry of a stored payment is no further attempt, however many were made
+ * since.
+ */
+extern bool ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored);
+
+/* Return the row to store for a retry.  The worker scores it if a later trigger changes it. */
+extern HeapTuple ra_upsert_pass_retry(RaScreen *screen, const RaScreening *statement,
+									  const TriggerData *call);
+
+#endif							/* RA_UPSERT_H */
