@@ -440,7 +440,7 @@ read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upp
 {
 	RaFeatureSet *source = ((Reading *) look->arg)->source;
 	Snapshot	snapshot = outer_snapshot(look);	/* may begin a trial, which comes first */
-	int			level = ra_settings_enter();
+	int			level = source->nature.by_settings ? ra_settings_enter() : -1;
 	RaWindow   *window;
 
 	rebuild.arg = look->arg;

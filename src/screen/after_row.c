@@ -409,7 +409,8 @@ try_to_measure(void *arg)
 		ereport(ERROR,
 				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				 errmsg("could not lock the tables of the stream's references and sources")));
-	level = ra_settings_enter_scoring();
+	level = change->rs->fs.nature.by_settings || ra_screen_computes(change->rel) ?
+		ra_settings_enter_scoring() : -1;
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{

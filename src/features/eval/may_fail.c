@@ -18,6 +18,7 @@
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/primnodes.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
@@ -239,7 +240,7 @@ is_safe_divisor(Node *node)
 /*
  * Can the function's result depend on settings?  Built-in immutable functions do not, except for
  * output functions and two that are only declared immutable: age() counts months in the session's
- * time zone, and quote_ident() obeys quote_all_identifiers.
+ * time zone, and quote_ident() obeys quote_all_identifiers.  Nor do our two geographic functions.
  */
 static bool
 depends_on_settings(Oid function, void *context)
@@ -251,6 +252,14 @@ depends_on_settings(Oid function, void *context)
 		proc->prorettype == CSTRINGOID || function == F_AGE_TIMESTAMPTZ_TIMESTAMPTZ ||
 		function == F_QUOTE_IDENT;
 
+	if (proc->prolang == ClanguageId)
+	{
+		bool		isnull;
+		char	   *symbol = TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc,
+																 &isnull));
+
+		depends = strcmp(symbol, "ra_distance_km") != 0 && strcmp(symbol, "ra_speed_kmh") != 0;
+	}
 	ReleaseSysCache(tuple);
 	return depends;
 }

@@ -3,34 +3,26 @@
  *	  Lets windows be read by index-only scans.
  *
  * An entity's rows are usually on as many pages as there are rows, while their index entries are
- * adjacent.  So the query that builds windows selects only the columns that the windows need, and
- * no system column, which would rule out an index-only scan.
+ * adjacent.  So windows are built from only the columns that they need.
  *
  * During a backlog, however, the worker needs each row's xmin to leave out the rows of later
- * batches (RaSkipEvent).  We take it from the scan node that has produced the current row, which is
- * also how WHERE CURRENT OF finds its row.  For an index-only scan that means a visit to the heap,
- * unless the worker has certainly processed the row.  An all-visible page does not prove that,
- * because VACUUM does not wait for the worker.  The LSN of the visibility map's page does:
+ * batches (RaSkipEvent).  That means a visit to the heap, unless the worker has certainly processed
+ * the row.  An all-visible page does not prove that, because VACUUM does not wait for the worker.
+ * The LSN of the visibility map's page does:
  *
  * 1. From time to time we take a mark: the WAL insert position, and then the next transaction ID.
  * 2. Setting a bit in the map advances the LSN of the map's page.  So if a row's bit is set and
  *    that LSN is not past the mark, the row was written before the mark, by a lower ID.
  * 3. Once the worker has processed all lower IDs, such a row cannot belong to a later batch.
  *
- * Two parts depend on the server's internals: reading the state of scan nodes, and misleading the
- * planner (ra_open_by_index()).  Without the first, a backlog must select xmin.  Without the
- * second, the planner can prefer a plain index that exists beside the covering one.  Losing either
- * one makes a cold event 40 % slower if the table is in memory, and three times as slow on disk.
- * risk_alert.use_server_internals turns both off, and 134_server_internals.pl tests them.
+ * Where a query has to read the rows instead of index_scan.c, ra_open_by_index() misleads the
+ * planner, which could otherwise prefer a plain index that exists beside the covering one.  That
+ * depends on the server's internals, so risk_alert.use_server_internals turns it off.
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
-#include "access/sysattr.h"
-#include "access/tableam.h"
 #include "access/visibilitymap.h"
 #include "access/xlog.h"
-#include "lib/binaryheap.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/plancat.h"
 #include "parser/parsetree.h"
@@ -58,9 +50,6 @@ static const RaIndexUse *index_use; /* of the query that is being opened */
 
 static void guide_planner(RA_REL_HOOK_PARAMS);
 static bool is_suitable(Oid relid, const IndexOptInfo *index);
-static PlanState *skip_to_scans(PlanState *node);
-static RaRowVersion index_only_version(IndexOnlyScanState *scan);
-static RaRowVersion slot_version(TupleTableSlot *slot);
 
 Bitmapset *
 ra_window_columns(const RaFeatureSet *fs, const RaEntity *entity)
@@ -159,100 +148,6 @@ is_suitable(Oid relid, const IndexOptInfo *index)
 }
 
 bool
-ra_can_find_version(PlanState *plan)
-{
-	PlanState  *node = skip_to_scans(plan);
-	PlanState **children;
-	int			n;
-
-	if (node == NULL || IsA(node, IndexScanState) || IsA(node, IndexOnlyScanState))
-		return true;
-	if (IsA(node, AppendState))
-	{
-		children = ((AppendState *) node)->appendplans;
-		n = ((AppendState *) node)->as_nplans;
-	}
-	else if (IsA(node, MergeAppendState))
-	{
-		children = ((MergeAppendState *) node)->mergeplans;
-		n = ((MergeAppendState *) node)->ms_nplans;
-	}
-	else
-		return false;			/* a sort, for example, has read ahead */
-	while (n > 0 && ra_can_find_version(children[n - 1]))
-		n--;
-	return n == 0;
-}
-
-RaRowVersion
-ra_current_version(PlanState *plan)
-{
-	PlanState  *node = skip_to_scans(plan);
-
-	if (IsA(node, AppendState))
-	{
-		AppendState *append = (AppendState *) node;
-
-		return ra_current_version(append->appendplans[append->as_whichplan]);
-	}
-	if (IsA(node, MergeAppendState))
-	{
-		MergeAppendState *merge = (MergeAppendState *) node;
-		int			child = DatumGetInt32(binaryheap_first(merge->ms_heap));
-
-		return ra_current_version(merge->mergeplans[child]);
-	}
-	if (IsA(node, IndexOnlyScanState))
-		return index_only_version((IndexOnlyScanState *) node);
-	return slot_version(castNode(IndexScanState, node)->ss.ss_ScanTupleSlot);
-}
-
-/*
- * Descend through the nodes that pass on the table's rows one at a time.  Returns NULL if the
- * planner has found that there are no rows.
- */
-static PlanState *
-skip_to_scans(PlanState *node)
-{
-	while (node != NULL)
-	{
-		if (IsA(node, NestLoopState))
-			node = innerPlanState(node);	/* the outer side has the entities */
-		else if (IsA(node, SubqueryScanState))
-			node = ((SubqueryScanState *) node)->subplan;
-		else if (IsA(node, LimitState) || IsA(node, ResultState))
-			node = outerPlanState(node);
-		else
-			break;
-	}
-	return node;
-}
-
-/* Return the version of an index-only scan's current row */
-static RaRowVersion
-index_only_version(IndexOnlyScanState *scan)
-{
-	Relation	rel = scan->ss.ss_currentRelation;
-	Snapshot	snapshot = scan->ss.ps.state->es_snapshot;
-	TupleTableSlot *slot = scan->ioss_TableSlot;
-	ItemPointerData tid = scan->ioss_ScanDesc->xs_heaptid;
-	RaRowVersion version = {FrozenTransactionId};
-
-	if (ra_page_is_processed(rel, ItemPointerGetBlockNumber(&tid), &scan->ioss_VMBuffer))
-		return version;
-
-	/* If the scan has not visited the heap, tid may be the root of a HOT chain; follow that */
-	if (!table_tuple_fetch_row_version(rel, &tid, snapshot, slot) &&
-		!(table_index_fetch_tuple_check(rel, &tid, snapshot, NULL) &&
-		  table_tuple_fetch_row_version(rel, &tid, snapshot, slot)))
-		elog(ERROR, "could not find a row of index \"%s\" in its table",
-			 RelationGetRelationName(scan->ioss_RelationDesc));
-	version = slot_version(slot);
-	ExecClearTuple(slot);
-	return version;
-}
-
-bool
 ra_page_is_processed(Relation rel, BlockNumber block, Buffer *map)
 {
 	XLogRecPtr	lsn;
@@ -267,25 +162,6 @@ ra_page_is_processed(Relation rel, BlockNumber block, Buffer *map)
 
 	/* the map of an unlogged table has no LSNs */
 	return lsn != InvalidXLogRecPtr && lsn <= passed.lsn;
-}
-
-/* Return the version of the table's row in a slot */
-static RaRowVersion
-slot_version(TupleTableSlot *slot)
-{
-	bool		isnull;
-	Datum		xmin = slot_getsysattr(slot, MinTransactionIdAttributeNumber, &isnull);
-	RaRowVersion version = {DatumGetTransactionId(xmin), slot->tts_tableOid, slot->tts_tid};
-
-	/* this saves a second fetch for most rows of a long backlog */
-	if (TTS_IS_BUFFERTUPLE(slot))
-	{
-		HeapTupleHeader header = ExecFetchSlotHeapTuple(slot, false, NULL)->t_data;
-
-		version.inserted = (header->t_infomask & HEAP_UPDATED) == 0 &&
-			!HeapTupleHeaderXminFrozen(header);
-	}
-	return version;
 }
 
 /* Take a new mark only when the previous one is passed, or a worker that lags would pass none */

@@ -25,18 +25,9 @@ typedef struct RaIndexUse
 /* Open a read-only cursor, without NULL arguments.  If the query must be planned, "use" applies. */
 extern Portal ra_open_by_index(SPIPlanPtr plan, Datum *args, const RaIndexUse *use);
 
-/* Does ra_current_version() work for this plan of a query of entities? */
-extern bool ra_can_find_version(PlanState *plan);
-
 /*
- * Return the version of the row that the plan has just returned.  If the row is known to be older
- * than the bound of ra_note_processed_before(), only xmin is set, to FrozenTransactionId.
- */
-extern RaRowVersion ra_current_version(PlanState *plan);
-
-/*
- * Can ra_current_version() do without this heap page in an index-only scan?  *map keeps a page of
- * the visibility map pinned, as for visibilitymap_get_status().
+ * Are all rows of this heap page visible, and older than the bound of ra_note_processed_before()?
+ * *map keeps a page of the visibility map pinned, as for visibilitymap_get_status().
  */
 extern bool ra_page_is_processed(Relation rel, BlockNumber block, Buffer *map);
 

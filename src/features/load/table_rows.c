@@ -2,14 +2,16 @@
  * table_rows.c
  *	  Reads the rows of entities from the watched table.
  *
- * An entity is read by an index scan on (entity, event time).  When a batch misses many windows,
- * one query reads many entities.  Only plain columns are selected.  Refused rows come from another
- * table (refused_rows.c) and are merged in.
+ * An entity is read by a scan of an index on (entity, event time), through index_scan.c.  If the
+ * previous read had to wait for storage, the pages are prefetched.  Windows are built from "narrow"
+ * rows, which an index-only scan can serve (covering.c).  Refused rows come from another table
+ * (refused_rows.c) and are merged in.
  *
- * Windows are built from a "narrow" query, which an index-only scan can serve (covering.c).  If the
- * previous query had to wait for storage, the pages are prefetched (prefetch.c).
+ * A query reads the rest: entities that are computed or have no index, virtual generated columns,
+ * and everything in a SERIALIZABLE transaction.  When a batch misses many windows, one query reads
+ * many entities.
  *
- * If other nodes may have rows of the entities, the same query runs there too (ra_gather_hook).
+ * If other nodes may have rows of the entities, a query runs there too (ra_gather_hook).
  *
  * Each event of a large window is read again when it leaves a time range, so the cost per row must
  * be low: the executor passes the values to our own DestReceiver, and no tuple is formed.
@@ -20,12 +22,17 @@
  */
 #include "postgres.h"
 
+#include <sys/resource.h>
+
+#include "access/stratnum.h"
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
+#include "executor/instrument.h"
 #include "executor/spi.h"
+#include "nodes/makefuncs.h"
 #include "optimizer/cost.h"
 #include "storage/proc.h"
 #include "tcop/pquery.h"
@@ -41,6 +48,7 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
+#include "utils/typcache.h"
 
 #include "capture/row_origin.h"
 #include "features/cache/invariants.h"
@@ -53,7 +61,6 @@
 #include "features/load/large_reads.h"
 #include "features/load/owner.h"
 #include "features/load/partitions.h"
-#include "features/load/prefetch.h"
 #include "features/load/refused_rows.h"
 #include "features/load/table_rows.h"
 #include "features/load/unlocked.h"
@@ -68,10 +75,13 @@
 #define NODE_PORTION 4000
 
 /* Rows that are read for a window of the first events; some may have to be left out */
-#define EARLIEST_ROWS "10"
+#define EARLIEST_ROWS 10
 
-/* Prefetch if a query reads at least one page from storage per this many entities */
+/* Prefetch after a read that took at least one page from storage per this many entities */
 #define ENTITIES_PER_READ 8
+
+/* The unit of ru_inblock, in bytes */
+#define RUSAGE_BLOCK 512
 
 /* For kept_plan(): the query of one row, rather than of an entity */
 #define BY_KEY (-1)
@@ -90,6 +100,14 @@ typedef struct KeptPlan
 	SPIPlanPtr	plan;			/* NULL until it is prepared */
 } KeptPlan;
 
+/* How index scans read the rows of an entity */
+typedef struct EntityScans
+{
+	RaScanPlan *plan;			/* NULL until it is needed */
+	int		   *positions;		/* see RaTableRows */
+	bool		on_disk;		/* the latest read had to wait for storage */
+} EntityScans;
+
 /* Prepared queries of one rule set, found again by its context */
 typedef struct RebuildPlans
 {
@@ -97,7 +115,7 @@ typedef struct RebuildPlans
 	int			n;
 	List	  **kept;			/* of KeptPlans, in that context; see kept_plan() */
 	Oid			owner;			/* whom to run as */
-	bool	   *on_disk;		/* by entity: its latest query had to wait for storage */
+	EntityScans *scans;			/* by entity: of whole rows, and of narrow ones */
 	MemoryContextCallback callback;
 } RebuildPlans;
 
@@ -133,20 +151,27 @@ struct RaTableRows
 	RaFeatureSet *fs;
 	Snapshot	snapshot;
 	MemoryContext caller;
+	MemoryContext cxt;			/* of all this */
 	RaTrial		trial;			/* in which rows are evaluated, but not read */
+	bool		connected;		/* to SPI ... */
+	int			settings;		/* ... after ra_settings_enter() */
 
 	/* rows of the table come in portions */
 	const RaEntity *entity;
 	int			nentities;
-	bool		narrow;			/* use the narrow query; open_entities() may clear this */
+	bool		narrow;			/* only ra_window_columns() are read */
 	bool		skips;			/* see ra_table_rows_open_narrow() */
-	int		   *positions;		/* of the captured columns in the query's result; 0: not there */
+	int		   *positions;		/* of the captured columns among those read; -1: not there */
 	Oid			salt;			/* see RaTableQuery; 0 while this node's rows are received */
-	int64		pages_before;	/* ra_pages_from_storage() at the start */
+	int64		pages_before;	/* read into shared buffers, at the start */
 	int64		received;		/* number of rows so far ... */
 	int64		accessed;		/* ... and of the pages that the executor has needed for them */
 	RaEntityFilter *filter;		/* for a computed entity; else NULL */
 	bool		several;		/* rows come in no order, so all are read at once and sorted */
+	EntityScans *how;			/* NULL if a query reads the rows */
+	RaIndexScan **scans;		/* by entity; those before ... */
+	int			scan;			/* ... this one have ended */
+	int			scanned;		/* rows of that one so far */
 	Portal		portal;			/* NULL: the last portion is there */
 	MemoryContext portion_cxt;	/* of the rows' values */
 	MemoryContext spare_cxt;	/* the next portion's */
@@ -175,6 +200,15 @@ static List *plan_cache = NIL;	/* of RebuildPlans, in TopMemoryContext */
 
 static RaTableRows *open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds,
 							  int64 upper, Snapshot snapshot, bool narrow, bool skips);
+static bool open_scans(RaTableRows *rows, const RaRebuild *rebuilds, int64 lower, int64 upper);
+static EntityScans *plan_scans(const RaTableRows *rows);
+static RaScanCondition *make_condition(const RaFeatureSet *fs, AttrNumber attno,
+									   StrategyNumber strategy);
+static void fetch_from_scans(RaTableRows *rows);
+static void end_scans(RaTableRows *rows);
+static bool has_waited_for_storage(const RaTableRows *rows);
+static void connect_reader(RaTableRows *rows);
+static StoredRow *add_stored(RaTableRows *rows);
 static RebuildPlans *plans_get(RaFeatureSet *fs);
 static void plans_forget(void *arg);
 static RaRow *copy_result_row(RaFeatureSet *fs, const SPITupleTable *table, uint64 r);
@@ -190,7 +224,7 @@ static RaTableQuery entities_query(RaFeatureSet *fs, int entity, int shard, Datu
 								   bool narrow, int64 floor);
 static void append_floor(StringInfo sql, const RaFeatureSet *fs, int64 floor);
 static void append_selected(StringInfo sql, RaFeatureSet *fs, const RaEntity *entity, bool narrow);
-static void find_positions(RaTableRows *rows);
+static int *find_positions(const RaFeatureSet *fs, const RaEntity *entity, int first);
 static Portal open_cursor(RaTableRows *rows, int shard, Datum *args, int64 lower);
 static void set_planner(int *level, const char *name, bool present, bool wanted);
 static bool reread(RaFeatureSet *fs, RaRow *row, bool by_time, Snapshot snapshot);
@@ -221,6 +255,13 @@ static void order_ties(RaTableRows *rows);
 static int	compare_keys(const void *a, const void *b, void *fs);
 static bool precedes(const RaFeatureSet *fs, const RaRow *a, const RaRow *b);
 
+/* Has the reader's cursor, or one of its index scans, yet to end? */
+static inline bool
+has_more(const RaTableRows *rows)
+{
+	return rows->portal != NULL || (rows->how != NULL && rows->scan < rows->nentities);
+}
+
 RaTableRows *
 ra_table_rows_open(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int64 upper,
 				   Snapshot snapshot)
@@ -232,16 +273,8 @@ RaTableRows *
 ra_table_rows_open_narrow(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds,
 						  int64 upper, Snapshot snapshot, bool skips)
 {
-	const RaEntity *entity = &fs->entities[entity_no];
-
-	/*
-	 * unlocked.c cannot keep an index-only scan from taking predicate locks.  Skipping rows needs
-	 * their xmin, which only the executor's state has for a narrow query.
-	 */
-	bool		narrow = entity->has_index && !entity->columns.computed &&
-		!IsolationIsSerializable() && (!skips || ra_use_server_internals);
-
-	return open_rows(fs, entity_no, n, rebuilds, upper, snapshot, narrow, skips);
+	return open_rows(fs, entity_no, n, rebuilds, upper, snapshot,
+					 !fs->entities[entity_no].columns.computed, skips);
 }
 
 /* Begin reading; see the two functions above */
@@ -251,12 +284,12 @@ open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int
 {
 	RaEntity   *entity = &fs->entities[entity_no];
 	MemoryContext caller = CurrentMemoryContext;
+	MemoryContext cxt = AllocSetContextCreate(caller, "risk_alert reader", ALLOCSET_DEFAULT_SIZES);
 	int64		lower = PG_INT64_MAX;
-	RaTableRows *rows;
+	RaTableRows *rows = MemoryContextAllocZero(cxt, sizeof(RaTableRows));
 
 	Assert(ra_holds_no_lock());
-	SPI_connect();
-	rows = palloc0(sizeof(RaTableRows));
+	MemoryContextSwitchTo(cxt);
 	rows->receiver = (DestReceiver) {receive_row, begin_receiving, end_receiving, NULL,
 		DestTuplestore};
 	rows->fs = fs;
@@ -266,6 +299,7 @@ open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int
 	rows->skips = skips;
 	rows->snapshot = snapshot;
 	rows->caller = caller;
+	rows->cxt = cxt;
 	for (int k = 0; k < n; k++)
 	{
 		if (!rebuilds[k].distant)
@@ -277,13 +311,16 @@ open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int
 												  ALLOCSET_DEFAULT_SIZES);
 		rows->spare_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert rows",
 												ALLOCSET_DEFAULT_SIZES);
-		rows->pages_before = ra_pages_from_storage();
-		rows->room = 64;
+		rows->pages_before = pgBufferUsage.shared_blks_read;
+		rows->room = 32;
 		rows->stored = palloc(rows->room * sizeof(StoredRow));
 
-		if (ra_is_spread(fs) && fs->placement->purpose != RA_FOR_HISTORY &&
-			ra_is_elsewhere(fs, entity, common_shard(fs, entity, n, rebuilds)))
+		if (open_scans(rows, rebuilds, lower, upper))
+			read_portion(rows);
+		else if (ra_is_spread(fs) && fs->placement->purpose != RA_FOR_HISTORY &&
+				 ra_is_elsewhere(fs, entity, common_shard(fs, entity, n, rebuilds)))
 		{
+			connect_reader(rows);
 			rows->series = (Series) {memcpy(palloc(n * sizeof(RaRebuild)), rebuilds,
 											n * sizeof(RaRebuild)),
 			lower, upper, 0, lower, n, NODE_PORTION};
@@ -291,15 +328,18 @@ open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int
 		}
 		else
 		{
+			connect_reader(rows);
 			rows->portal = open_query(rows, n, rebuilds, lower, upper);
 			read_portion(rows);
 		}
 	}
 	if (lower != PG_INT64_MAX && entity->counts != RA_COUNTS_STORED)
 	{
-		int			level = ra_plan_settings(true);
+		int			level;
 		int			lock_timeout = ra_budget_wait_briefly();
 
+		connect_reader(rows);
+		level = ra_plan_settings(true);
 		rows->reader = ra_refused_rows_find(fs, entity, n, rebuilds, lower, upper, snapshot);
 		LockTimeout = lock_timeout;
 		if (level >= 0)
@@ -310,19 +350,35 @@ open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int
 	return rows;
 }
 
+/* Prepare the reader for running queries, unless that is done */
+static void
+connect_reader(RaTableRows *rows)
+{
+	if (rows->connected)
+		return;
+	rows->settings = ra_settings_enter();
+	SPI_connect();
+	rows->connected = true;
+}
+
 void
 ra_table_rows_close(RaTableRows *rows)
 {
-	MemoryContext caller = rows->caller;
-
 	ra_trial_end(&rows->trial);
 	if (rows->portal != NULL)
 		SPI_cursor_close(rows->portal);
-	if (rows->stored != NULL)
-		plans_get(rows->fs)->on_disk[rows->entity - rows->fs->entities] =
-			(ra_pages_from_storage() - rows->pages_before) * ENTITIES_PER_READ >= rows->nentities;
-	SPI_finish();
-	MemoryContextSwitchTo(caller);
+	if (rows->how != NULL)
+	{
+		end_scans(rows);
+		rows->how->on_disk = has_waited_for_storage(rows);
+	}
+	if (rows->connected)
+	{
+		SPI_finish();
+		ra_settings_leave(rows->settings);
+	}
+	MemoryContextSwitchTo(rows->caller);
+	MemoryContextDelete(rows->cxt);
 }
 
 const RaRow *
@@ -333,12 +389,12 @@ ra_table_rows_next(RaTableRows *rows, int *entity)
 		rows->refused = ra_refused_rows_next(rows->reader, &rows->refused_entity);
 	rows->refused_taken = false;
 	if (rows->next == rows->nready &&
-		(rows->portal != NULL ||
+		(has_more(rows) ||
 		 (rows->series.rebuilds != NULL && rows->series.first < rows->nentities)))
 	{
 		/* what an expression's error undoes must not be a part of reading */
 		ra_trial_end(&rows->trial);
-		if (rows->portal != NULL)
+		if (has_more(rows))
 			read_portion(rows);
 		else
 			read_series(rows);
@@ -673,6 +729,155 @@ is_tie(const StoredRow *a, const StoredRow *b)
 	return a->entity == b->entity && a->row.time == b->row.time;
 }
 
+/* Begin an index scan for each of the reader's entities.  Returns false if a query is needed. */
+static bool
+open_scans(RaTableRows *rows, const RaRebuild *rebuilds, int64 lower, int64 upper)
+{
+	RaFeatureSet *fs = rows->fs;
+	const RaEntity *entity = rows->entity;
+	int			ncolumns = entity->columns.n;
+	int			shard = common_shard(fs, entity, rows->nentities, rebuilds);
+	Datum	   *values = palloc((ncolumns + 2) * sizeof(Datum));
+	Oid			relid = fs->relid;
+	int			n = 0;
+	Reader		reader;
+
+	if ((entity->columns.computed && ncolumns > 0) || ra_is_elsewhere(fs, entity, shard))
+		return false;
+	if (ra_shard_count(fs) > 0)
+		relid = shard != RA_ANY_SHARD ? fs->placement->citus->shards[shard].relid : InvalidOid;
+	if (!OidIsValid(relid))
+		return false;
+
+	ra_owner_check(fs);
+	rows->how = plan_scans(rows);
+	rows->scans = (RaIndexScan **) palloc0(rows->nentities * sizeof(RaIndexScan *));
+	begin_reading(fs, plans_get(fs), &reader);
+	for (; n < rows->nentities; n++)
+	{
+		for (int i = 0; i < ncolumns; i++)
+			values[i] = rebuilds[n].values[i];
+		values[ncolumns] = ra_time_datum(fs, Max(lower, rebuilds[n].lower));
+		values[ncolumns + 1] = ra_time_datum(fs, entity->hops != NULL ?
+											 Min(upper, rebuilds[n].upper) : upper);
+		rows->scans[n] = ra_scan_begin(rows->how->plan, relid, values, rows->snapshot,
+									   !rows->narrow ? RA_ALL_VERSIONS :
+									   rows->skips ? RA_RECENT_VERSIONS : RA_NO_VERSIONS);
+		if (rows->scans[n] == NULL || !ra_scan_is_ordered(rows->scans[n]))
+			break;
+		if (rows->how->on_disk && entity->spec.earliest == 0 && entity->hops == NULL)
+			ra_scan_prefetch(rows->scans[n]);
+	}
+	end_reading(&reader);
+	if (n == rows->nentities)
+	{
+		rows->positions = rows->how->positions;
+		return true;
+	}
+	end_scans(rows);
+	rows->how = NULL;
+	return false;
+}
+
+/* Return how the reader's entity is scanned, and plan that first if necessary */
+static EntityScans *
+plan_scans(const RaTableRows *rows)
+{
+	RaFeatureSet *fs = rows->fs;
+	const RaEntity *entity = rows->entity;
+	EntityScans *how = &plans_get(fs)->scans[2 * (entity - fs->entities) + rows->narrow];
+	List	   *conditions = NIL;
+	Bitmapset  *columns = NULL;
+	MemoryContext caller;
+
+	if (how->plan != NULL)
+		return how;
+	caller = MemoryContextSwitchTo(fs->cxt);
+	for (int i = 0; i < entity->columns.n; i++)
+		conditions = lappend(conditions,
+							 make_condition(fs, entity->columns.attnos[i], BTEqualStrategyNumber));
+	conditions = lappend(conditions, make_condition(fs, fs->time_attno, BTGreaterStrategyNumber));
+	conditions = lappend(conditions, make_condition(fs, fs->time_attno, BTLessEqualStrategyNumber));
+	if (rows->narrow)
+	{
+		columns = ra_window_columns(fs, entity);
+		how->positions = find_positions(fs, entity, 0);
+	}
+	for (int i = 0; i < fs->ncaptured && !rows->narrow; i++)
+		columns = bms_add_member(columns, fs->captured[i]);
+	how->plan = ra_scan_plan(fs->relid, conditions, columns, fs->time_attno, false);
+	MemoryContextSwitchTo(caller);
+	return how;
+}
+
+/* Make a condition that compares a column with a value of its own type */
+static RaScanCondition *
+make_condition(const RaFeatureSet *fs, AttrNumber attno, StrategyNumber strategy)
+{
+	Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, attno - 1);
+	TypeCacheEntry *type = lookup_type_cache(att->atttypid, TYPECACHE_BTREE_OPFAMILY);
+
+	return ra_scan_condition((Node *) makeVar(1, attno, att->atttypid, att->atttypmod,
+											  att->attcollation, 0),
+							 get_opfamily_member(type->btree_opf, type->btree_opintype,
+												 type->btree_opintype, (int16) strategy),
+							 att->attcollation, att->atttypid, RA_SCAN_REQUIRED);
+}
+
+/* Receive the next portion of rows from the index scans */
+static void
+fetch_from_scans(RaTableRows *rows)
+{
+	begin_receiving(&rows->receiver, CMD_SELECT, NULL);
+	for (int n = 0; n < PORTION && has_more(rows);)
+	{
+		const RaScannedRow *row = rows->entity->spec.earliest > 0 &&
+			rows->scanned == EARLIEST_ROWS ? NULL : ra_scan_next(rows->scans[rows->scan]);
+		StoredRow  *stored;
+
+		if (row == NULL)
+		{
+			ra_scan_end(rows->scans[rows->scan++]);
+			rows->scanned = 0;
+			continue;
+		}
+		stored = add_stored(rows);
+		stored->entity = rows->scan;
+		stored->version = row->version;
+		copy_values(rows, &stored->row, row->values, row->nulls, rows->positions,
+					rows->portion_cxt);
+		rows->scanned += rows->entity->spec.earliest > 0;
+		n++;
+	}
+	end_receiving(&rows->receiver);
+}
+
+/* End the index scans that have begun and not ended yet */
+static void
+end_scans(RaTableRows *rows)
+{
+	for (; has_more(rows) && rows->scans[rows->scan] != NULL; rows->scan++)
+		ra_scan_end(rows->scans[rows->scan]);
+}
+
+/*
+ * Have many of the reader's pages come from storage, and not from the kernel's cache?  The kernel is
+ * asked only if many were not in shared buffers, so its count includes what was read in between.
+ */
+static bool
+has_waited_for_storage(const RaTableRows *rows)
+{
+	static int64 blocks = 0;
+	int64		before = blocks;
+	int64		pages = pgBufferUsage.shared_blks_read - rows->pages_before;
+	struct rusage usage;
+
+	if (pages * ENTITIES_PER_READ < rows->nentities || getrusage(RUSAGE_SELF, &usage) != 0)
+		return false;
+	blocks = usage.ru_inblock;
+	return (blocks - before) / (BLCKSZ / RUSAGE_BLOCK) * ENTITIES_PER_READ >= rows->nentities;
+}
+
 /* Open the query of some entities, and receive the rows that other nodes have for it */
 static Portal
 open_query(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, int64 upper)
@@ -792,19 +997,21 @@ read_portion(RaTableRows *rows)
 	MemoryContextReset(done);
 
 	rows->next = rows->nready = 0;
-	while (rows->nready == 0 && rows->portal != NULL)
+	while (rows->nready == 0 && has_more(rows))
 	{
 		Size		before = rows->nstored;
 
 		begin_reading(rows->fs, plans_get(rows->fs), &reader);
-		if (PortalRunFetch(rows->portal, FETCH_FORWARD, PORTION, &rows->receiver) < PORTION)
+		if (rows->how != NULL)
+			fetch_from_scans(rows);
+		else if (PortalRunFetch(rows->portal, FETCH_FORWARD, PORTION, &rows->receiver) < PORTION)
 		{
 			SPI_cursor_close(rows->portal);
 			rows->portal = NULL;
 		}
 		end_reading(&reader);
 		identify_rows(rows, before);
-		if (rows->portal == NULL)
+		if (!has_more(rows))
 			rows->nready = rows->nstored;
 	}
 	if (rows->several)
@@ -909,26 +1116,31 @@ begin_receiving(DestReceiver *self, int operation, TupleDesc desc)
 	((RaTableRows *) self)->accessed -= ra_pages_accessed();
 }
 
-static bool
-receive_row(TupleTableSlot *slot, DestReceiver *self)
+/* Return the place for another row of the portion */
+static StoredRow *
+add_stored(RaTableRows *rows)
 {
-	RaTableRows *rows = (RaTableRows *) self;
-	StoredRow  *stored;
-
 	if (rows->nstored == rows->room)
 	{
 		rows->room *= 2;
 		rows->stored = repalloc_huge(rows->stored, rows->room * sizeof(StoredRow));
 	}
 	rows->received++;
-	stored = &rows->stored[rows->nstored++];
+	return &rows->stored[rows->nstored++];
+}
+
+static bool
+receive_row(TupleTableSlot *slot, DestReceiver *self)
+{
+	RaTableRows *rows = (RaTableRows *) self;
+	StoredRow  *stored = add_stored(rows);
+
 	slot_getallattrs(slot);
 	stored->entity = (int) DatumGetInt64(slot->tts_values[MANY_ORDINALITY]) - 1;
 	if (rows->narrow)
 	{
-		stored->version = rows->skips ? ra_current_version(rows->portal->queryDesc->planstate) :
-			(RaRowVersion) {.xmin = rows->salt != 0 ? InvalidTransactionId : FrozenTransactionId,
-		.table = rows->salt};
+		stored->version = (RaRowVersion) {rows->salt != 0 ? InvalidTransactionId :
+		FrozenTransactionId, rows->salt};
 		copy_values(rows, &stored->row, slot->tts_values, slot->tts_isnull, rows->positions,
 					rows->portion_cxt);
 		return true;
@@ -971,7 +1183,7 @@ copy_values(RaTableRows *rows, RaRow *row, const Datum *values, const bool *null
 		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
 		int			from = positions != NULL ? positions[i] : i;
 
-		row->nulls[i] = nulls[from] || (positions != NULL && from == 0);
+		row->nulls[i] = from < 0 || nulls[from];
 		row->values[i] = row->nulls[i] ? (Datum) 0 :
 			att->attbyval ? values[from] : datumCopy(values[from], false, att->attlen);
 	}
@@ -1051,7 +1263,7 @@ plans_get(RaFeatureSet *fs)
 	plans->owner = owner;
 	plans->n = 2 * (fs->nentities + 1) * (ra_shard_count(fs) + 1);
 	plans->kept = (List **) palloc0(plans->n * sizeof(List *));
-	plans->on_disk = palloc0(fs->nentities * sizeof(bool));
+	plans->scans = palloc0(2 * fs->nentities * sizeof(EntityScans));
 	plan_cache = lcons(plans, plan_cache);
 	MemoryContextSwitchTo(old);
 
@@ -1121,7 +1333,7 @@ plans_forget(void *arg)
 		}
 	}
 	pfree((void *) plans->kept);
-	pfree(plans->on_disk);
+	pfree(plans->scans);
 	pfree(plans);
 }
 
@@ -1239,7 +1451,8 @@ entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args, bool nar
 	/* order_ties() does what the index doesn't: a sort would double the cost of a row */
 	if (entity->has_index)
 		appendStringInfo(&sql, " ORDER BY t.%s%s) AS t", time,
-						 entity->spec.earliest > 0 ? " LIMIT " EARLIEST_ROWS : " OFFSET 0");
+						 entity->spec.earliest > 0 ?
+						 " LIMIT " CppAsString2(EARLIEST_ROWS) : " OFFSET 0");
 	else
 		appendStringInfo(&sql, " ORDER BY e.ordinality, t.%s", time);
 	return (RaTableQuery) {sql, table_at, nargs, types, args, shard, .by_index = entity->has_index};
@@ -1277,16 +1490,16 @@ append_selected(StringInfo sql, RaFeatureSet *fs, const RaEntity *entity, bool n
 						 quote_identifier(get_attname(fs->relid, (AttrNumber) attno, false)));
 }
 
-/* Find out where the result of a narrow query has the captured columns */
-static void
-find_positions(RaTableRows *rows)
+/* Return RaTableRows.positions for a narrow row whose columns begin at position "first" */
+static int *
+find_positions(const RaFeatureSet *fs, const RaEntity *entity, int first)
 {
-	const RaFeatureSet *fs = rows->fs;
-	Bitmapset  *columns = ra_window_columns(fs, rows->entity);
+	Bitmapset  *columns = ra_window_columns(fs, entity);
+	int		   *positions = palloc(fs->ncaptured * sizeof(int));
 
-	rows->positions = palloc(fs->ncaptured * sizeof(int));
 	for (int i = 0; i < fs->ncaptured; i++)
-		rows->positions[i] = bms_member_index(columns, fs->captured[i]) + 1;
+		positions[i] = bms_is_member(fs->captured[i], columns) ? first++ : -1;
+	return positions;
 }
 
 /*
@@ -1420,27 +1633,12 @@ open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, 
 		set_planner(&level, "enable_sort", enable_sort, false);
 	}
 
-	/* only this node's executor knows the versions of a narrow query's rows */
-	rows->narrow &= !rows->skips || (!elsewhere && rows->series.rebuilds == NULL);
+	/* unlocked.c cannot keep an index-only scan from taking predicate locks */
+	rows->narrow &= entity->has_index && !rows->skips && !IsolationIsSerializable();
 	begin_reading(fs, plans, &reader);
 	portal = open_cursor(rows, shard, args, lower);
-	if (rows->narrow && rows->skips && !ra_can_find_version(portal->queryDesc->planstate))
-	{
-		SPI_cursor_close(portal);
-		rows->narrow = false;
-		portal = open_cursor(rows, shard, args, lower);
-	}
-	if (plans->on_disk[entity_no] && entity->has_index && entity->spec.earliest == 0 &&
-		entity->hops == NULL && !IsolationIsSerializable())
-	{
-		RaPrefetch	wanted = {&entity->columns, n, rebuilds,
-			get_attname(fs->relid, fs->time_attno, false), fs->time_type,
-			args[ncolumns], args[ncolumns + 1], rows->skips};
-
-		ra_prefetch(portal->queryDesc, &wanted);
-	}
 	if (rows->narrow)
-		find_positions(rows);
+		rows->positions = find_positions(fs, entity, MANY_ORDINALITY + 1);
 	ra_scan_unlocked(portal->queryDesc);
 	end_reading(&reader);
 	if (level >= 0)

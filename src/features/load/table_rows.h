@@ -8,14 +8,14 @@
 #include "postgres.h"
 
 #include "lib/stringinfo.h"
-#include "storage/itemptr.h"
 
+#include "features/load/index_scan.h"
 #include "features/load/rebuild.h"
 
 /*
  * Begin reading the rows that count for n entities, from the smallest of their lower bounds up to
- * "upper".  Until ra_table_rows_close(), the caller is connected to SPI, is in a trial (trial.h),
- * and runs in a memory context that ends with the reader.
+ * "upper".  Until ra_table_rows_close(), the caller is in a trial (trial.h), and runs in a memory
+ * context that ends with the reader.
  *
  * For an entity with "hops", only the rows within each RaRebuild's own bounds are read, and those
  * of equal time come in no particular order.
@@ -41,14 +41,6 @@ extern RaTableRows *ra_table_rows_open_narrow(RaFeatureSet *fs, int entity, int 
 extern const RaRow *ra_table_rows_next(RaTableRows *rows, int *entity);
 
 /* Where the current row is stored, and who has written it */
-typedef struct RaRowVersion
-{
-	TransactionId xmin;
-	Oid			table;
-	ItemPointerData ctid;
-	bool		inserted;		/* true: ra_row_inserted_by_xmin() is known to be true */
-	bool		refused;		/* it is in refused_event, and "table" is not set */
-} RaRowVersion;
 extern RaRowVersion ra_table_rows_version(const RaTableRows *rows);
 
 /* Were the rows of one of the entities left out because of RaPlacement.only_small? */

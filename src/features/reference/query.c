@@ -45,9 +45,6 @@
 #include "features/reference/shared_index.h"
 #include "features/reference/table_index.h"
 
-/* The prefixes of a text with more bytes than this are not listed; an index in memory serves */
-#define LONGEST_PREFIXED 1000
-
 /* Comparing the names on a page takes so many times as long as reading it */
 #define NAME_COST 10
 
@@ -143,7 +140,6 @@ static char *table_sql(const RaReference *reference);
 static bool take_row(TupleTableSlot *slot, void *arg);
 static bool take_key(TupleTableSlot *slot, void *arg);
 static SPIPlanPtr prepare(const char *sql, int nargs, Oid *types, int options);
-static void push_snapshot(const RaReference *reference);
 static int64 run(SPIPlanPtr plan, Form form, ParamListInfo params, RaReferenceReceiver receive,
 				 void *arg);
 static bool receive_slot(TupleTableSlot *slot, DestReceiver *self);
@@ -198,7 +194,7 @@ query_matches(RaFeatureSet *fs, RaReference *reference, const char *more,
 		param->pflags = PARAM_FLAG_CONST;
 	}
 
-	push_snapshot(reference);
+	ra_reference_push_snapshot(reference);
 	SPI_connect();
 	choose_form(fs, reference);
 	if (more == NULL)
@@ -250,7 +246,7 @@ complete_params(RaFeatureSet *fs, RaReference *reference, ParamExternData *param
 
 		if (*nothing)
 			return AS_WRITTEN;
-		if (shape->span == RA_SPAN_PREFIX && toast_raw_datum_size(value) > LONGEST_PREFIXED)
+		if (shape->span == RA_SPAN_PREFIX && toast_raw_datum_size(value) > RA_LONGEST_PREFIXED)
 			form = AS_WRITTEN;
 		else
 			*param = (ParamExternData) {value, false, PARAM_FLAG_CONST, shape->value_type};
@@ -590,7 +586,7 @@ ra_reference_scan(RaReference *reference, RaReferenceReceiver receive, void *arg
 	StringInfoData sql;
 	Snapshot	snapshot;
 
-	push_snapshot(reference);
+	ra_reference_push_snapshot(reference);
 	snapshot = RegisterSnapshot(GetActiveSnapshot());
 	SPI_connect();
 	initStringInfo(&sql);
@@ -609,7 +605,7 @@ ra_reference_select(const RaReference *reference, const char *columns, const cha
 {
 	int			level = ra_settings_enter();
 
-	push_snapshot(reference);
+	ra_reference_push_snapshot(reference);
 	SPI_connect();
 	(void) run(prepare(psprintf("SELECT %s FROM %s %s", columns, table_sql(reference), tail), 0,
 					   NULL, 0), SORTED, NULL, receive, arg);
@@ -691,9 +687,9 @@ prepare(const char *sql, int nargs, Oid *types, int options)
 	return plan;
 }
 
-/* Activate the snapshot for a lookup.  The lock comes first, since TRUNCATE ignores snapshots. */
-static void
-push_snapshot(const RaReference *reference)
+/* The lock comes first, since TRUNCATE ignores snapshots */
+void
+ra_reference_push_snapshot(const RaReference *reference)
 {
 	if (ra_references_read_latest())
 	{

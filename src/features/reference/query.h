@@ -14,6 +14,9 @@
 /* Return the row for the event in fs->row, or NULL.  It is valid until the next call. */
 extern const RaReferenceRow *ra_reference_query_row(RaFeatureSet *fs, RaReference *reference);
 
+/* Activate the snapshot for a lookup; the caller pops it */
+extern void ra_reference_push_snapshot(const RaReference *reference);
+
 /* How lookups find their row */
 typedef enum RaIndexing
 {

@@ -8,8 +8,8 @@
  * for a feature.
  *
  * A lookup is answered from a copy of the table in this process (copy.c) if there is one and the
- * row cannot have changed since (changes.c).  Otherwise it runs a query (query.c).  Both give the
- * same row, and both run as the reference's owner.
+ * row cannot have changed since (changes.c).  Otherwise it scans an index (probe.c), or else runs a
+ * query (query.c).  All give the same row, and all run as the reference's owner.
  *
  * Rules skip the entries that analysts have cleared for a name (alerts/hits.c).  Features do not,
  * since their windows would otherwise change with each clearance.
@@ -35,6 +35,7 @@
 #include "features/load/owner.h"
 #include "features/eval/trial.h"
 #include "features/reference/copy.h"
+#include "features/reference/probe.h"
 #include "features/reference/query.h"
 #include "features/reference/reference.h"
 
@@ -106,6 +107,7 @@ ra_reference_need(RaFeatureSet *fs, RaReference *reference, AttrNumber attno)
 	for (int column = -1; (column = bms_next_member(reference->columns, column)) >= 0;)
 		reference->place[column] = (int16) reference->ncolumns++;
 	reference->row_serial = fs->row_serial - 1;
+	ra_probe_forget(reference);
 	ra_reference_query_forget(reference);
 	ra_reference_copy_forget(reference);
 }
@@ -238,8 +240,9 @@ find_row(RaFeatureSet *fs, RaReference *reference)
 {
 	const RaReferenceRow *row;
 
-	return ra_reference_copy_find(fs, reference, &row) ? row :
-		ra_reference_query_row(fs, reference);
+	if (ra_reference_copy_find(fs, reference, &row) || ra_probe_find(fs, reference, &row))
+		return row;
+	return ra_reference_query_row(fs, reference);
 }
 
 /* Comparing many names takes longer than a rule may, and a timeout would let a listed name pass */
@@ -286,6 +289,14 @@ ra_reference_column_name(const RaReference *references, int paramid)
 RaReferenceRow *
 ra_reference_row(const RaReference *reference, TupleTableSlot *slot, MemoryContext cxt)
 {
+	slot_getallattrs(slot);
+	return ra_reference_make_row(reference, slot->tts_values, slot->tts_isnull, cxt);
+}
+
+RaReferenceRow *
+ra_reference_make_row(const RaReference *reference, const Datum *given, const bool *nulls,
+					  MemoryContext cxt)
+{
 	int			n = reference->ncolumns;
 	Datum	   *values = palloc(n * sizeof(Datum));
 	Size		fixed = MAXALIGN(offsetof(RaReferenceRow, values) + n * (sizeof(Datum) + 1));
@@ -293,13 +304,12 @@ ra_reference_row(const RaReference *reference, TupleTableSlot *slot, MemoryConte
 	RaReferenceRow *row;
 	char	   *next;
 
-	slot_getallattrs(slot);
-	for (int i = 0; i < n; i++)
+	for (int i = 0, attno = 0; (attno = bms_next_member(reference->columns, attno)) >= 0; i++)
 	{
-		Form_pg_attribute att = TupleDescAttr(slot->tts_tupleDescriptor, i);
+		Form_pg_attribute att = TupleDescAttr(reference->desc, attno - 1);
 
-		values[i] = slot->tts_values[i];
-		if (slot->tts_isnull[i] || att->attbyval)
+		values[i] = given[i];
+		if (nulls[i] || att->attbyval)
 			continue;
 		if (att->attlen == -1)
 			values[i] = PointerGetDatum(PG_DETOAST_DATUM(values[i]));
@@ -309,21 +319,22 @@ ra_reference_row(const RaReference *reference, TupleTableSlot *slot, MemoryConte
 	/* one piece, so that a lookup touches few cache lines */
 	row = MemoryContextAlloc(cxt, size);
 	row->n = n;
-	row->xmin = reference->reads_xmin ? DatumGetTransactionId(slot->tts_values[n]) :
+	row->xmin = reference->reads_xmin ? DatumGetTransactionId(given[n]) :
 		InvalidTransactionId;
 	next = (char *) row + fixed;
-	for (int i = 0; i < n; i++)
+	for (int i = 0, attno = 0; (attno = bms_next_member(reference->columns, attno)) >= 0; i++)
 	{
-		Form_pg_attribute att = TupleDescAttr(slot->tts_tupleDescriptor, i);
+		Form_pg_attribute att = TupleDescAttr(reference->desc, attno - 1);
 
 		row->values[i] = values[i];
-		((bool *) (row->values + n))[i] = slot->tts_isnull[i];
-		if (slot->tts_isnull[i] || att->attbyval)
+		((bool *) (row->values + n))[i] = nulls[i];
+		if (nulls[i] || att->attbyval)
 			continue;
 		size = datumGetSize(values[i], false, att->attlen);
 		row->values[i] = PointerGetDatum(memcpy(next, DatumGetPointer(values[i]), size));
 		next += MAXALIGN(size);
 	}
+	pfree(values);
 	return row;
 }
 

@@ -92,6 +92,7 @@ typedef struct RaReference
 	char	   *identity;		/* changes if windows that used the reference become invalid */
 	uint64		definition_hash;	/* the same without the table's files; see shared_index.c */
 	bool		calls_users;	/* its match or order calls a user's function */
+	bool		no_settings;	/* they are known not to depend on settings, nor is the table */
 	List	   *relids;			/* the table and its partitions */
 	bool		followed;		/* their triggers report all changes (changes.c) */
 
@@ -111,6 +112,7 @@ typedef struct RaReference
 	const RaReferenceRow *candidate;	/* the row that is being tested */
 	bool		observed;		/* the last lookup was reported to ra_reference_observer ... */
 	bool		reads_xmin;		/* ... and the owner may read that column */
+	struct RaProbe *probe;		/* probe.c; NULL if it compares names */
 	struct RaReferenceQuery *query; /* query.c */
 	struct RaReferenceCopy *copy;	/* copy.c */
 	struct RaEntryReader *reader;	/* entries.c */
@@ -151,6 +153,10 @@ extern char *ra_reference_column_name(const RaReference *references, int paramid
 /* Build a row from a tuple with the reference's columns, in the given memory context */
 extern RaReferenceRow *ra_reference_row(const RaReference *reference, TupleTableSlot *slot,
 										MemoryContext cxt);
+
+/* The same from their values */
+extern RaReferenceRow *ra_reference_make_row(const RaReference *reference, const Datum *given,
+											 const bool *nulls, MemoryContext cxt);
 
 /* Does the candidate row meet the reference's match?  The caller has become its owner. */
 extern bool ra_reference_matches(RaFeatureSet *fs, RaReference *reference,

@@ -42,16 +42,7 @@ typedef enum Scale
 	SCALE_NONE, SCALE_NUMBER, SCALE_TIME, SCALE_ADDRESS, SCALE_BYTES
 } Scale;
 
-/* A part of the match with two operands: one of the row, and one of the event */
-typedef struct Part
-{
-	Oid			opno;			/* InvalidOid for a function call */
-	Oid			function;
-	Oid			collation;
-	Expr	   *row;
-	Expr	   *event;
-	bool		row_first;
-} Part;
+typedef RaShapePart Part;
 
 PG_FUNCTION_INFO_V1(ra_reference_span);
 
@@ -88,6 +79,7 @@ ra_shape_find(RaShape *shape, Expr *match, int index, TupleDesc desc)
 	foreach(lc, parts)
 		add_key(shape, lfirst(lc), desc);
 	find_span(shape, parts);
+	shape->parts = parts;
 }
 
 static bool

@@ -12,6 +12,17 @@
 
 #include "core/name/name.h"
 
+/* A part of the match with two operands: one of the row, and one of the event */
+typedef struct RaShapePart
+{
+	Oid			opno;			/* InvalidOid for a function call */
+	Oid			function;
+	Oid			collation;
+	Expr	   *row;
+	Expr	   *event;
+	bool		row_first;
+} RaShapePart;
+
 /* A part "row's value = event's value" */
 typedef struct RaShapeKey
 {
@@ -35,6 +46,7 @@ typedef enum RaSpanKind
 
 typedef struct RaShape
 {
+	List	   *parts;			/* RaShapeParts */
 	int			nkeys;
 	RaShapeKey *keys;
 

@@ -21,6 +21,7 @@
 #include "utils/ruleutils.h"
 
 #include "features/columns.h"
+#include "features/load/index_scan.h"
 #include "features/reference/query.h"
 #include "features/reference/table_index.h"
 
@@ -31,15 +32,13 @@ static bool index_probes(const RaReference *reference, Oid index, const List *qu
 static char *operand_sql(const RaReference *reference, const ExprState *operand, bool qualified);
 static Node *column_mutator(Node *node, void *unused);
 
-/* Return an operand without casts that change nothing */
-static inline Node *
-uncast(Node *node)
-{
-	while (IsA(node, RelabelType))
-		node = (Node *) ((RelabelType *) node)->arg;
-	return node;
-}
 
+bool
+ra_lists_prefixes(const RaShape *shape)
+{
+	return shape->span == RA_SPAN_PREFIX || (shape->span == RA_SPAN_NETWORK &&
+		 getBaseType(exprType(ra_uncast((Node *) shape->low->expr))) == CIDROID);
+}
 
 char *
 ra_index_condition(const RaReference *reference, int param)
@@ -53,8 +52,7 @@ ra_index_condition(const RaReference *reference, int param)
 	if (shape->span == RA_SPAN_PREFIX)
 		return psprintf("%s = ANY (ARRAY(SELECT left($%d, n)"
 						" FROM generate_series(0, length($%d)) n))", low, param, param);
-	if (shape->span == RA_SPAN_NETWORK &&
-		getBaseType(exprType(uncast((Node *) shape->low->expr))) == CIDROID)
+	if (ra_lists_prefixes(shape))
 		return psprintf("%s = ANY (ARRAY(SELECT set_masklen($%d::cidr, n)"
 						" FROM generate_series(0, masklen($%d)) n))", low, param, param);
 	return NULL;
@@ -131,11 +129,11 @@ index_probes(const RaReference *reference, Oid index, const List *quals, bool or
 		bool		equality;
 
 		if (args == NIL ||
-			(method == BTREE_AM_OID && ((Var *) uncast(linitial(args)))->varattno != first + 1))
+			(method == BTREE_AM_OID && ((Var *) ra_uncast(linitial(args)))->varattno != first + 1))
 			continue;
 		equality = method != BTREE_AM_OID || !IsA(qual, OpExpr) ||
 			get_op_opfamily_strategy(qual->opno, rel->rd_opfamily[first]) == BTEqualStrategyNumber;
-		if (IsA(uncast(lsecond(args)), Const) && reference->inputs != NIL)
+		if (IsA(ra_uncast(lsecond(args)), Const) && reference->inputs != NIL)
 			first += equality;
 		else
 			bounds += equality ? 2 : 1;
@@ -163,7 +161,7 @@ ra_index_definition(const RaReference *reference)
 	for (const RaShapeKey *key = shape->keys; key < shape->keys + shape->nkeys; key++)
 	{
 		appendStringInfo(&columns, ", %s", operand_sql(reference, key->row, false));
-		if (key->collation != exprCollation(uncast((Node *) key->row->expr)))
+		if (key->collation != exprCollation(ra_uncast((Node *) key->row->expr)))
 			appendStringInfo(&columns, " COLLATE %s", generate_collation_name(key->collation));
 	}
 	if (reference->time_attno != 0)
@@ -177,7 +175,7 @@ ra_index_definition(const RaReference *reference)
 static char *
 operand_sql(const RaReference *reference, const ExprState *operand, bool qualified)
 {
-	Node	   *expr = column_mutator(uncast((Node *) operand->expr), NULL);
+	Node	   *expr = ra_candidate_columns(ra_uncast((Node *) operand->expr));
 	char	   *sql = deparse_expression(expr, deparse_context_for(reference->name,
 																   reference->relid),
 										 qualified, true);
@@ -185,7 +183,13 @@ operand_sql(const RaReference *reference, const ExprState *operand, bool qualifi
 	return IsA(expr, Var) ? sql : psprintf("(%s)", sql);
 }
 
-/* Replace the Params of the candidate row by Vars */
+Node *
+ra_candidate_columns(Node *operand)
+{
+	return column_mutator(operand, NULL);
+}
+
+/* The mutator of ra_candidate_columns() */
 static Node *
 column_mutator(Node *node, void *unused)
 {

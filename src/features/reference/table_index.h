@@ -11,6 +11,15 @@
 
 #include "features/reference/reference.h"
 
+/* The prefixes of a text with more bytes than this are not listed; an index in memory serves */
+#define RA_LONGEST_PREFIXED 1000
+
+/* Can a B-tree find the matching rows among all prefixes, or all networks, of the event's value? */
+extern bool ra_lists_prefixes(const RaShape *shape);
+
+/* Copy an operand of a match, replacing the Params of the candidate row by Vars of its table */
+extern Node *ra_candidate_columns(Node *operand);
+
 /*
  * Return a condition that follows from the match and that an index can serve, or NULL.  The
  * parameter with this number is RaShape.value.

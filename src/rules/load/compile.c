@@ -76,13 +76,19 @@ ra_compile(RaLoader *loader, Node *expr, RaNature *nature)
 	ExprState  *state;
 	MemoryContext old;
 	RaIdentity	caller;
+	ListCell   *lc;
 
 	ra_become(ra_stored_role(&loader->stored), &caller);
 	planned = ra_plan_expression((Expr *) expr, &relids, &inval_items);
 	domains_walker((Node *) planned, &inval_items);
 	ra_expr_nature((Node *) planned, nature);
-	if (ra_use_references(&rs->fs, expr, true))
-		nature->may_fail = nature->by_settings = true;
+	nature->may_fail |= ra_use_references(&rs->fs, expr, true);
+	foreach(lc, ra_reference_params(expr, NIL))
+	{
+		int			index = ra_paramid_reference(lfirst_node(Param, lc)->paramid);
+
+		nature->by_settings |= !rs->fs.references[index].no_settings;
+	}
 	planned = (Expr *) slots_mutator((Node *) planned, loader);
 
 	old = MemoryContextSwitchTo(rs->fs.cxt);

@@ -18,6 +18,7 @@
 #include "executor/executor.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
+#include "parser/parse_collate.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
@@ -32,6 +33,7 @@
 #include "features/load/owner.h"
 #include "features/reference/by_name.h"
 #include "features/reference/entries.h"
+#include "features/reference/probe.h"
 #include "features/reference/uses.h"
 #include "rules/load/loader.h"
 #include "rules/parse/references.h"
@@ -54,6 +56,8 @@ static bool may_read_table(Oid relid, Oid role);
 static char *order_sql(Draft *draft, RaReference *reference, bool as_row);
 static void take_inputs(Draft *draft, Node *expr);
 static void compile_match(Draft *draft, Node *match);
+static void compile_probe(Draft *draft, const List *order);
+static bool is_free_of_settings(const Draft *draft, const List *order);
 static void compile_names(Draft *draft, Node *match);
 static ExprState *compile_operand(Draft *draft, Expr *operand);
 static Node *candidate_mutator(Node *node, const int *index);
@@ -144,11 +148,14 @@ load_reference(void *arg)
 	reference->compares_names = ra_contains_name_score((Node *) list_make2(match, order));
 	compile_names(draft, match);
 	ra_reference_find_names(fs, reference);
-	ra_unbecome(&caller);
 	reference->shape.ranked = reads_only(order, draft->index);
 	reference->shape.latest_first = order == NULL && reference->shape.span == RA_SPAN_BOUNDS &&
 		ra_is_reference_param((Node *) reference->shape.low->expr) &&
 		ra_paramid_attno(((Param *) reference->shape.low->expr)->paramid) == reference->time_attno;
+	if (!reference->compares_names)
+		compile_probe(draft, (List *) order);
+	ra_unbecome(&caller);
+	reference->no_settings = is_free_of_settings(draft, (List *) order);
 	find_identity(draft, (Node *) list_make2(match, order));
 
 	if (loader->uses != NULL)
@@ -302,6 +309,49 @@ compile_match(Draft *draft, Node *match)
 	ra_shape_find(&reference->shape, planned, draft->index + RA_MAX_REFERENCES, reference->desc);
 	rs->inval_items = list_concat(rs->inval_items, copyObject(inval_items));
 	MemoryContextSwitchTo(old);
+}
+
+/* Prepare the lookups that scan an index directly */
+static void
+compile_probe(Draft *draft, const List *order)
+{
+	RaFeatureSet *fs = &draft->loader->rs->fs;
+	RaReference *reference = &fs->references[draft->index];
+	MemoryContext old = MemoryContextSwitchTo(fs->cxt);
+	ListCell   *lc;
+
+	ra_probe_prepare(reference);
+	foreach(lc, order)
+	{
+		const TargetEntry *item = lfirst(lc);
+		bool		descending = (item->resno & RA_ORDER_DESCENDING) != 0;
+
+		assign_expr_collations(NULL, (Node *) item->expr);
+		ra_probe_add_order(reference, compile_operand(draft, item->expr), descending,
+						   descending != ((item->resno & RA_ORDER_NULLS_REVERSED) != 0));
+	}
+	MemoryContextSwitchTo(old);
+}
+
+/* Is the reference's row the same under all settings?  A policy of its table may read any. */
+static bool
+is_free_of_settings(const Draft *draft, const List *order)
+{
+	const RaFeatureSet *fs = &draft->loader->rs->fs;
+	const RaReference *reference = &fs->references[draft->index];
+	Relation	rel = table_open(reference->relid, AccessShareLock);
+	RaNature	nature = {.by_settings = rel->rd_rel->relrowsecurity};
+	ListCell   *lc;
+
+	for (int i = 0; i < rel->rd_att->natts; i++)
+		nature.by_settings |= TupleDescAttr(rel->rd_att, i)->attgenerated == 'v';
+	table_close(rel, NoLock);
+	ra_expr_nature((Node *) reference->match->expr, &nature);
+	foreach(lc, order)
+		ra_expr_nature((Node *) lfirst_node(TargetEntry, lc)->expr, &nature);
+	for (int r = 0; r < draft->index; r++)
+		nature.by_settings |= (reference->needs & (1U << r)) != 0 && !fs->references[r].no_settings;
+	return !nature.by_settings;
 }
 
 /* If the match compares names, compile its operands */

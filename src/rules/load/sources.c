@@ -43,7 +43,8 @@ ra_load_sources(RaLoader *loader, List *rows)
 		fs->sources = lappend(fs->sources, &source->fs);
 		loader->rs->inval_items = list_concat(loader->rs->inval_items, source->inval_items);
 		MemoryContextSwitchTo(old);
-		fs->nature.may_fail = fs->nature.by_settings = true;
+		fs->nature.may_fail = true;
+		fs->nature.by_settings |= source->fs.nature.by_settings;
 	}
 }
 

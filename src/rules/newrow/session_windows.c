@@ -624,7 +624,7 @@ read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upp
 	RaFeatureSet *fs = ((const Making *) look->arg)->fs;
 	Snapshot	snapshot = latest_snapshot(look);	/* begins the trial, which must enclose the
 													 * settings */
-	int			level = ra_settings_enter();
+	int			level = fs->nature.by_settings ? ra_settings_enter() : -1;
 	RaWindow   *window = ra_look_read(fs, look, lookup, &rebuild, upper, snapshot, NULL);
 
 	ra_settings_leave(level);
