@@ -147,10 +147,9 @@ ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeature
 	int64		needed;
 
 	ra_look_check(look);
-	if (take_known(fs, look, l))
+	if (take_known(fs, look, l) || !features_bounds(fs, look, l, lower, &needed))
 		return;
 	fs->busy_lookup = l;
-	(void) features_bounds(fs, look, l, lower, &needed);
 	if (fs->entities[fs->lookups[l].entity].source != NULL)
 		ra_source_compute(fs, look, l, look->row);
 	else if (fs->entities[fs->lookups[l].entity].hops != NULL)
@@ -264,24 +263,13 @@ ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const Ra
 }
 
 bool
-ra_features_cached(RaFeatureSet *fs, const RaWindowAccess *look, const bool *wanted,
-				   RaFeatureResult *results)
+ra_lookup_cached(RaFeatureSet *fs, const RaWindowAccess *look, int l, RaFeatureResult *results)
 {
 	int64		few[FEW_FEATURES];
 	int64	   *lower = fs->nfeatures <= FEW_FEATURES ? few : palloc(fs->nfeatures * sizeof(int64));
-	RaWindowAccess	some = *look;
 
 	ra_look_check(look);
-	some.only = wanted;
-	ExecClearTuple(fs->values);
-	memset(fs->values->tts_isnull, true, fs->nfeatures * sizeof(bool));
-	for (int l = 0; l < fs->nlookups; l++)
-	{
-		if (!compute_cached(fs, &some, l, lower, results))
-			return false;
-	}
-	ExecStoreVirtualTuple(fs->values);
-	return true;
+	return compute_cached(fs, look, l, lower, results);
 }
 
 static bool

@@ -31,19 +31,18 @@ extern RaFeatureResult *ra_feature_results(const RaFeatureSet *fs);
 extern void ra_features_compute(RaFeatureSet *fs, const RaWindowAccess *look,
 								RaFeatureResult *results);
 
-/*
- * Compute the wanted features from the cache alone, and set the others to NULL.  "wanted" is
- * indexed by feature and must include the RaFeature.answer of each wanted feature.  Returns false
- * if the cache cannot supply them all; then no value is valid.
- */
-extern bool ra_features_cached(RaFeatureSet *fs, const RaWindowAccess *look, const bool *wanted,
-							   RaFeatureResult *results);
-
 /* Compute the features of one lookup, without marking the slot fs->values as valid */
 extern void ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							  RaFeatureResult *results);
 
-/* The same, but return false instead of computing them from the table row by row */
+/*
+ * The same for those that look->only wants, but from the cache alone.  Returns false if the cache
+ * cannot supply them all.
+ */
+extern bool ra_lookup_cached(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
+							 RaFeatureResult *results);
+
+/* Like ra_lookup_compute(), but return false instead of computing them from the table row by row */
 extern bool ra_lookup_from_windows(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 								   RaFeatureResult *results);
 

@@ -46,6 +46,7 @@
 
 static bool walker(Node *node, RaNature *nature);
 static bool is_comparison(const OpExpr *op);
+static bool is_comparison_with_list(const ScalarArrayOpExpr *op);
 static bool always_fits(OpExpr *op);
 static bool is_widening(const FuncExpr *function);
 static int	count_digits(Node *node, int depth);
@@ -91,9 +92,12 @@ walker(Node *node, RaNature *nature)
 			nature->may_fail |= !is_widening((FuncExpr *) node);
 			nature->by_settings |= check_functions_in_node(node, depends_on_settings, NULL);
 			break;
+		case T_ScalarArrayOpExpr:
+			nature->may_fail |= !is_comparison_with_list((ScalarArrayOpExpr *) node);
+			nature->by_settings |= check_functions_in_node(node, depends_on_settings, NULL);
+			break;
 		case T_DistinctExpr:
 		case T_NullIfExpr:
-		case T_ScalarArrayOpExpr:
 		case T_CaseExpr:
 		case T_CaseWhen:
 		case T_CaseTestExpr:
@@ -123,6 +127,15 @@ is_comparison(const OpExpr *op)
 		get_op_btree_interpretation(op->opno) != NIL &&
 		(OidIsValid(op->inputcollid) || !type_is_collatable(type)) &&
 		OidIsValid(lookup_type_cache(type, TYPECACHE_CMP_PROC)->cmp_proc);
+}
+
+/* The same for IN with constants */
+static bool
+is_comparison_with_list(const ScalarArrayOpExpr *op)
+{
+	OpExpr		one = {.opno = op->opno, .inputcollid = op->inputcollid, .args = op->args};
+
+	return IsA(lsecond(op->args), Const) && is_comparison(&one);
 }
 
 /* Is this arithmetic that cannot overflow or divide by zero?  The walker checks the arguments. */

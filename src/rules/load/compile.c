@@ -15,6 +15,7 @@
 #include "utils/syscache.h"
 
 #include "compat.h"
+#include "features/effect.h"
 #include "features/eval/identity.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
@@ -22,6 +23,10 @@
 static Node *slots_mutator(Node *node, RaLoader *loader);
 static bool domains_walker(Node *node, List **items);
 
+
+static bool is_gate(Node *conjunct);
+static void add_part(const RaRuleSet *rs, RaRule *rule, List *conjuncts, Bitmapset *features);
+static ExprState *compile_conjuncts(const RaRule *rule, List *conjuncts);
 
 static Node *
 slots_mutator(Node *node, RaLoader *loader)
@@ -97,6 +102,87 @@ ra_compile(RaLoader *loader, Node *expr, RaNature *nature)
 	MemoryContextSwitchTo(old);
 	ra_unbecome(&caller);
 	return state;
+}
+
+void
+ra_split_condition(RaLoader *loader, RaRule *rule)
+{
+	RaRuleSet  *rs = loader->rs;
+	List	   *conjuncts = make_ands_implicit(rule->condition->expr);
+	List	   *gate = NIL;
+	List	   *pending = NIL;
+	Bitmapset  *features = bms_copy(rule->hops);	/* a failed search fails the whole rule */
+	Bitmapset  *limited = NULL;
+	RaIdentity	caller;
+	ListCell   *lc;
+
+	ra_become(ra_stored_role(&loader->stored), &caller);
+	foreach(lc, conjuncts)
+	{
+		Bitmapset  *used = ra_features_used(rs, &(ExprState) {.expr = lfirst(lc)});
+
+		if (is_gate(lfirst(lc)))
+		{
+			gate = lappend(gate, lfirst(lc));
+			continue;
+		}
+		if (pending != NIL && !bms_is_subset(used, features))
+		{
+			add_part(rs, rule, pending, features);
+			pending = NIL;
+			features = NULL;
+		}
+		pending = lappend(pending, lfirst(lc));
+		features = bms_join(features, used);
+	}
+	add_part(rs, rule, pending, features);
+	rule->gate = gate != NIL ? compile_conjuncts(rule, gate) : NULL;
+	ra_unbecome(&caller);
+
+	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
+	{
+		const RaFeature *feature = &rs->fs.features[f];
+
+		if (ra_is_limit(feature) || rs->fs.entities[rs->fs.lookups[feature->lookup].entity].source)
+			limited = bms_add_member(limited, feature->lookup);
+	}
+	rule->combines = bms_num_members(limited) > 1;
+}
+
+/* Does a conjunct read only the row, and can it be evaluated before the others without failing? */
+static bool
+is_gate(Node *conjunct)
+{
+	RaNature	nature = {0};
+	Bitmapset  *slots = NULL;
+
+	ra_expr_nature(conjunct, &nature);
+	pull_varattnos(conjunct, OUTER_VAR, &slots);
+	return !nature.may_fail && !nature.by_settings && slots == NULL &&
+		ra_reference_params(conjunct, NIL) == NIL;
+}
+
+/* Append a part to a screen's rule */
+static void
+add_part(const RaRuleSet *rs, RaRule *rule, List *conjuncts, Bitmapset *features)
+{
+	RaRulePart *part;
+
+	if (rs->kind != RA_FOR_SCREENS)
+		return;
+	part = palloc(sizeof(RaRulePart));
+	*part = (RaRulePart) {conjuncts != NIL ? compile_conjuncts(rule, conjuncts) : rule->condition,
+	features};
+	rule->parts = lappend(rule->parts, part);
+}
+
+/* Compile the AND of some conjuncts of a rule's condition */
+static ExprState *
+compile_conjuncts(const RaRule *rule, List *conjuncts)
+{
+	if (list_length(conjuncts) == list_length(make_ands_implicit(rule->condition->expr)))
+		return rule->condition;
+	return ExecInitExpr(make_ands_explicit(conjuncts), NULL);
 }
 
 int

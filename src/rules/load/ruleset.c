@@ -1096,6 +1096,7 @@ load_rule(void *arg)
 		draft->rule.hops = ra_hops_used(rs, draft->rule.condition);
 		if (draft->rule.wait == 0 && !draft->rule.changing)
 			draft->rule.guard = ra_guard_find(draft->rule.condition->expr);
+		ra_split_condition(loader, &draft->rule);
 		MemoryContextSwitchTo(old);
 	}
 

@@ -49,6 +49,13 @@ typedef struct RaReasonPart
 	FmgrInfo	output;			/* output function of that value */
 } RaReasonPart;
 
+/* Consecutive conjuncts of a rule's condition; a screen evaluates them once it has their features */
+typedef struct RaRulePart
+{
+	ExprState  *test;
+	Bitmapset  *features;
+} RaRulePart;
+
 /*
  * While a change of a rule is rolled out, the rule is loaded twice, with one ID and name: first as
  * it is now, and directly after that with its former condition, points and owner.  Exactly one of
@@ -59,6 +66,9 @@ typedef struct RaRule
 	RaExpression expr;			/* first: whose it is, for who catches an error */
 	ExprState  *condition;		/* NULL: invalid, see error */
 	struct RaGuard *guard;		/* or NULL, see guard.c */
+	ExprState  *gate;			/* its conjuncts that read only the row and cannot fail; or NULL */
+	List	   *parts;			/* for screens: the RaRuleParts of the other conjuncts */
+	bool		combines;		/* it reads the sums or counts of several lookups */
 	char	   *error;			/* why it can't be used, or NULL */
 	int			errcode;		/* SQLSTATE of that error */
 	Oid			owner;

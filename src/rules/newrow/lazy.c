@@ -2,181 +2,255 @@
  * lazy.c
  *	  Scores a new row, computing only the features that its rules need.
  *
- * The predicate index (guard.c) excludes most rules, so their other features are never read, and no
- * features are stored for an approved row.  So the "usual" features are computed first.  If the
- * index selects a rule that needs another feature, all features are computed before any rule is
- * evaluated.
+ * A rule's condition is split at AND.  Its gate, the conjuncts that read only the row and cannot
+ * fail, is evaluated first.  The other conjuncts follow in the order in which they are written, up
+ * to the first that is not true, and a feature is computed when one of them is about to read it.
+ * Reading a table overwrites what an expression is working with, so evaluation pauses for that.
  *
- * Each session learns which features are usual.  It starts with those of the predicate index, and
- * adds those of rules that are selected too often.
+ * 1. Compute the features that the predicate index (guard.c) and the models read.
+ * 2. Of the rules that the index selects, keep those whose gates are open.  Compute the features of
+ *	  their first conjuncts together, so that most windows are locked only once.
+ * 3. Evaluate these rules, and compute further features on demand.
+ * 4. If an alert, a refusal or the result column shows the features, compute the rest.
  *
- * An alert or a refusal shows all features.  In that case the remaining features are computed
- * afterwards, and those that determined the decision keep their values.
+ * A feature is computed once, so what is shown is what has decided.
  */
 #include "postgres.h"
 
+#include "common/pg_prng.h"
+#include "executor/executor.h"
+#include "port/pg_bitutils.h"
+
+#include "rules/load/models.h"
 #include "rules/newrow/lazy.h"
 #include "rules/score/guard.h"
 
-/* One row for which the usual features were not enough offsets this many for which they were */
-#define MISS_WEIGHT		16
-#define MOST_DEBT		(2 * MISS_WEIGHT)
-
+/* What is kept with a rule set */
 typedef struct RaLazy
 {
-	bool	   *usual;			/* by feature */
-	int			nusual;
-	RaWindowReads *reads;		/* by lookup: what the usual features read */
-	uint64	   *served;			/* bitmap (see guard.h) of rules that read only these */
-	int			debt;			/* weighted count of recent misses */
+	Bitmapset  *always;			/* the features of step 1 */
 	RaFeatureResult *results;
 } RaLazy;
 
-static RaLazy *create_lazy(RaRuleSet *rs);
-static void prefetch(const RaFeatureSet *fs, const RaWindowAccess *look,
-					 const RaWindowReads *reads);
-static void learn_usual(RaRuleSet *rs, const RaScore *score);
-static void make_usual(const RaFeatureSet *fs, RaLazy *lazy, const Bitmapset *features);
-static void find_served(const RaRuleSet *rs, RaLazy *lazy);
-static void compute_rest(RaFeatureSet *fs, const RaWindowAccess *look, const bool *known);
-
-void
-ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, RaScore *score)
+/* The features of one row */
+typedef struct Fetcher
 {
-	RaLazy	   *lazy = rs->lazy != NULL ? rs->lazy : create_lazy(rs);
+	RaFeatureSet *fs;
+	RaWindowAccess look;		/* its "only" is "wanted" */
+	RaFeatureResult *results;
+	RaFetched	fetched;
+	bool	   *wanted;			/* by feature: the next fetch() computes it */
+	bool	   *touched;		/* by lookup: one of its features is wanted */
+	NullableDatum *values;		/* of the known features */
+} Fetcher;
 
-	prefetch(&rs->fs, look, lazy->reads);
-	if (lazy->nusual < rs->fs.nfeatures &&
-		ra_features_cached(&rs->fs, look, lazy->usual, lazy->results))
+static RaLazy *create_lazy(RaRuleSet *rs);
+static void close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nwords,
+						bool later_too);
+static void want_features(Fetcher *fetcher, const Bitmapset *features);
+static void want_feature(Fetcher *fetcher, int f);
+static void fetch(Fetcher *fetcher);
+static void prefetch(const Fetcher *fetcher);
+static void fetch_lookup(Fetcher *fetcher, int l);
+
+bool *
+ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, RaScore *score)
+{
+	RaFeatureSet *fs = &rs->fs;
+	RaLazy	   *lazy = rs->lazy != NULL ? rs->lazy : create_lazy(rs);
+	Size		n = fs->nfeatures;
+	bool	   *flags = palloc0(3 * n + fs->nlookups);
+	Fetcher    *fetcher = palloc(sizeof(Fetcher));
+	uint64	   *candidates;
+
+	*fetcher = (Fetcher) {fs, *look, lazy->results, {flags, flags + n}, flags + 2 * n, flags + 3 * n,
+	palloc(n * sizeof(NullableDatum))};
+	fetcher->look.only = fetcher->wanted;
+	fetcher->fetched.timed = pg_prng_uint32(&pg_global_prng_state) % RA_TIME_SAMPLE == 0;
+	ExecClearTuple(fs->values);
+	memset(fs->values->tts_isnull, true, n * sizeof(bool));
+	ExecStoreVirtualTuple(fs->values);
+
+	for (int f = -1; (f = bms_next_member(lazy->always, f)) >= 0;)
+		fetcher->fetched.used[f] = true;
+	want_features(fetcher, lazy->always);
+	fetch(fetcher);
+	if (rs->nmodels > 0)
 	{
-		if (ra_score_among(rs, lazy->served, score))
-		{
-			lazy->debt = Max(lazy->debt - 1, 0);
-			if (score->decision != RA_APPROVE || score->nfailed > 0)
-				compute_rest(&rs->fs, look, lazy->usual);
-			return;
-		}
-		lazy->debt += MISS_WEIGHT;
-		if (lazy->debt > MOST_DEBT)
-			learn_usual(rs, score);
+		ra_models_take(rs, 0);
+		ra_models_predict(rs, 1);
+		ra_models_store(rs, 0);
 	}
-	ra_features_compute(&rs->fs, look, ra_feature_results(&rs->fs));
-	ra_score_rules(rs, score);
+
+	ra_score_begin(score);
+	candidates = ra_score_select(rs, score);
+	close_gates(fetcher, rs, candidates, score->nwords, new->question->later_too);
+	fetch(fetcher);
+
+	score->fetched = &fetcher->fetched;
+	while (!ra_score_resume(rs, score))
+	{
+		want_features(fetcher, fetcher->fetched.needed);
+		fetch(fetcher);
+	}
+	score->fetched = NULL;
+	ra_score_end(rs, score);
+
+	if (score->decision != RA_APPROVE || score->nfailed > 0 || new->question->all_features ||
+		new->answer->open_missing)
+	{
+		for (int f = 0; f < fs->nfeatures; f++)
+			want_feature(fetcher, f);
+		fetch(fetcher);
+	}
+	return fetcher->fetched.used;
 }
 
+/* Set rs->lazy, and return it */
 static RaLazy *
 create_lazy(RaRuleSet *rs)
 {
+	Bitmapset  *guarded = ra_guard_features(rs);
 	MemoryContext caller = MemoryContextSwitchTo(rs->fs.cxt);
-	RaLazy	   *lazy = palloc0(sizeof(RaLazy));
+	RaLazy	   *lazy = palloc(sizeof(RaLazy));
 
-	lazy->usual = palloc0(Max(rs->fs.nfeatures, 1) * sizeof(bool));
-	lazy->reads = palloc0(Max(rs->fs.nlookups, 1) * sizeof(RaWindowReads));
-	lazy->served = palloc0((rs->nrules / 64 + 1) * sizeof(uint64));
-	lazy->results = ra_feature_results(&rs->fs);
+	*lazy = (RaLazy) {NULL, ra_feature_results(&rs->fs)};
+
+	/* a guard may also compare a model's prediction, whose slot follows those of the features */
+	for (int f = -1; (f = bms_next_member(guarded, f)) >= 0 && f < rs->fs.nfeatures;)
+		lazy->always = bms_add_member(lazy->always, f);
+	for (int m = 0; m < rs->nmodels; m++)
+		lazy->always = bms_add_members(lazy->always, rs->models[m].features);
 	MemoryContextSwitchTo(caller);
-
-	/* a model's inputs include most features, so compute them all */
-	if (rs->nmodels > 0)
-		make_usual(&rs->fs, lazy, bms_add_range(NULL, 0, rs->fs.nfeatures - 1));
-	else
-	{
-		make_usual(&rs->fs, lazy, ra_guard_features(rs));
-
-		/* whether a search fails a rule must not depend on what this session has learned */
-		for (int i = 0; i < rs->nrules; i++)
-			make_usual(&rs->fs, lazy, rs->rules[i].wait == 0 ? rs->rules[i].hops : NULL);
-		find_served(rs, lazy);
-	}
 	rs->lazy = lazy;
 	return lazy;
 }
 
-/* Prefetch all windows together, so that the CPU cache misses overlap */
+/*
+ * Remove the candidates whose gates are closed, and want the first features of the others.
+ *
+ * A late row is scored at later times only if a window that was read has later events.  At an event
+ * of one window, a sum of another one can have another value too (later_windows.c).  So for a limit
+ * to hold, a rule that combines several windows reads them all.
+ */
 static void
-prefetch(const RaFeatureSet *fs, const RaWindowAccess *look, const RaWindowReads *reads)
+close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nwords, bool later_too)
 {
+	for (int w = 0; w < nwords; w++)
+	{
+		for (uint64 bits = candidates[w]; bits != 0; bits &= bits - 1)
+		{
+			int			bit = pg_rightmost_one_pos64(bits);
+			const RaRule *rule = &rs->rules[w * 64 + bit];
+
+			if (!ra_gate_is_open(rs, rule))
+				candidates[w] &= ~(UINT64CONST(1) << bit);
+			else if (rule->combines && later_too)
+				want_features(fetcher, rule->features);
+			else if (rule->parts != NIL)
+				want_features(fetcher, ((const RaRulePart *) linitial(rule->parts))->features);
+		}
+	}
+}
+
+/* Have the next fetch() compute these features, unless they are known */
+static void
+want_features(Fetcher *fetcher, const Bitmapset *features)
+{
+	for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
+		want_feature(fetcher, f);
+}
+
+/* The same for one feature */
+static void
+want_feature(Fetcher *fetcher, int f)
+{
+	const RaFeature *feature = &fetcher->fs->features[f];
+
+	if (!fetcher->fetched.known[f])
+		fetcher->wanted[f] = fetcher->wanted[feature->answer] =
+			fetcher->touched[feature->lookup] = true;
+}
+
+/* Compute the wanted features */
+static void
+fetch(Fetcher *fetcher)
+{
+	prefetch(fetcher);
+	for (int l = 0; l < fetcher->fs->nlookups; l++)
+	{
+		if (fetcher->touched[l])
+			fetch_lookup(fetcher, l);
+		fetcher->touched[l] = false;
+	}
+}
+
+/* Prefetch the cached windows together, so that their misses in the CPU's cache overlap */
+static void
+prefetch(const Fetcher *fetcher)
+{
+	const RaFeatureSet *fs = fetcher->fs;
+	const RaWindowAccess *look = &fetcher->look;
+
 	for (int l = 0; l < fs->nlookups; l++)
 	{
-		if (look->lookups[l].present && reads[l].all != 0)
+		if (fetcher->touched[l] && look->lookups[l].present)
 			ra_cache_prefetch_entry(look->instances[fs->lookups[l].entity], look->lookups[l].hash);
 	}
 	for (int l = 0; l < fs->nlookups; l++)
 	{
-		RaInstance	instance = look->instances[fs->lookups[l].entity];
+		const RaLookup *lookup = &fs->lookups[l];
+		RaInstance	instance = look->instances[lookup->entity];
+		RaWindowReads reads;
 		const RaWindow *window;
 		bool		wide;
 
-		if (!look->lookups[l].present || reads[l].all == 0)
+		if (!fetcher->touched[l] || !look->lookups[l].present ||
+			!ra_entity_has_windows(&fs->entities[lookup->entity]))
 			continue;
+		memset(&reads, 0, sizeof(reads));
+		for (int i = 0; i < lookup->nfeatures; i++)
+		{
+			const RaFeature *feature = &fs->features[lookup->features[i]];
+
+			if (fetcher->wanted[lookup->features[i]])
+				ra_window_reads(&reads, feature->measure, feature->begin,
+								ra_aggregates[feature->function].want);
+		}
 		window = ra_cache_lock(instance, look->lookups[l].hash, RA_CACHE_PEEK, &wide);
 		if (window != NULL && !wide)
-			ra_window_prefetch_ranges(window, &fs->entities[fs->lookups[l].entity].spec, &reads[l],
-									  false);
+			ra_window_prefetch_ranges(window, &fs->entities[lookup->entity].spec, &reads, false);
 		ra_cache_unlock(instance, look->lookups[l].hash);
 	}
 }
 
-/* Add the features of the rules that were just selected to the usual ones */
+/* Compute the wanted features of a lookup.  If that takes the table, read it once for all. */
 static void
-learn_usual(RaRuleSet *rs, const RaScore *score)
+fetch_lookup(Fetcher *fetcher, int l)
 {
-	for (int i = 0; i < rs->nrules; i++)
+	RaFeatureSet *fs = fetcher->fs;
+	const RaLookup *lookup = &fs->lookups[l];
+
+	if (!ra_entity_has_windows(&fs->entities[lookup->entity]) ||
+		!ra_lookup_cached(fs, &fetcher->look, l, fetcher->results))
 	{
-		if ((score->candidates[i / 64] >> (i % 64) & 1) && rs->rules[i].wait == 0)
-			make_usual(&rs->fs, rs->lazy, rs->rules[i].features);
+		for (int i = 0; i < lookup->nfeatures; i++)
+			want_feature(fetcher, lookup->features[i]);
+		ra_lookup_compute(fs, &fetcher->look, l, fetcher->results);
 	}
-	find_served(rs, rs->lazy);
-	rs->lazy->debt = 0;
-}
 
-static void
-make_usual(const RaFeatureSet *fs, RaLazy *lazy, const Bitmapset *features)
-{
-	for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
+	/* a known feature may have been computed again, if another one takes its raw result */
+	for (int i = 0; i < lookup->nfeatures; i++)
 	{
-		const RaFeature *feature = &fs->features[f];
-		int			answer = feature->answer;
+		int			f = lookup->features[i];
 
-		lazy->nusual += !lazy->usual[f];
-		lazy->usual[f] = true;
-		lazy->nusual += !lazy->usual[answer];
-		lazy->usual[answer] = true;
-		ra_window_reads(&lazy->reads[feature->lookup], feature->measure, feature->begin,
-						ra_aggregates[feature->function].want);
-	}
-}
-
-static void
-find_served(const RaRuleSet *rs, RaLazy *lazy)
-{
-	for (int i = 0; i < rs->nrules; i++)
-	{
-		const Bitmapset *features = rs->rules[i].features;
-		int			f = bms_next_member(features, -1);
-
-		while (f >= 0 && lazy->usual[f])
-			f = bms_next_member(features, f);
-		if (f < 0 || rs->rules[i].wait != 0)
-			lazy->served[i / 64] |= UINT64CONST(1) << (i % 64);
-	}
-}
-
-/* Compute the features that are not yet known, keeping the values of the known ones */
-static void
-compute_rest(RaFeatureSet *fs, const RaWindowAccess *look, const bool *known)
-{
-	Size		n = fs->nfeatures;
-	Datum	   *values = memcpy(palloc(n * sizeof(Datum)), fs->values->tts_values,
-								n * sizeof(Datum));
-	bool	   *nulls = memcpy(palloc(n), fs->values->tts_isnull, n);
-
-	ra_features_compute(fs, look, ra_feature_results(fs));
-	for (int f = 0; f < fs->nfeatures; f++)
-	{
-		if (!known[f])
-			continue;
-		fs->values->tts_values[f] = values[f];
-		fs->values->tts_isnull[f] = nulls[f];
+		if (fetcher->fetched.known[f])
+		{
+			fs->values->tts_values[f] = fetcher->values[f].value;
+			fs->values->tts_isnull[f] = fetcher->values[f].isnull;
+		}
+		fetcher->values[f] = (NullableDatum) {fs->values->tts_values[f], fs->values->tts_isnull[f]};
+		fetcher->fetched.known[f] |= fetcher->wanted[f];
+		fetcher->wanted[f] = false;
 	}
 }

@@ -8,12 +8,15 @@
 #include "postgres.h"
 
 #include "features/look.h"
+#include "rules/newrow/new_row.h"
 #include "rules/score/score.h"
 
 /*
- * Equivalent to ra_features_compute() followed by ra_score_rules(), except that features that no
- * rule read may be left NULL if the row is approved and no rule failed.
+ * Like ra_features_compute() followed by ra_score_rules(), except that features on which the score
+ * does not depend may be left NULL if nothing shows them.  Returns, by feature, those on which it
+ * does.
  */
-extern void ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, RaScore *score);
+extern bool *ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new,
+							 RaScore *score);
 
 #endif							/* RA_LAZY_H */

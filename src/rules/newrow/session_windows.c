@@ -396,13 +396,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	new->outcome.may_excuse = new->outcome.as_committed ||
 		list_length(making->trust.writers) <= RA_MAX_WRITERS;
 
-	if (!new->question->all_features && !new->answer->open_missing)
-		ra_score_lazily(rs, &look, score);
-	else
-	{
-		ra_features_compute(fs, &look, ra_feature_results(fs));
-		ra_score_rules(rs, score);
-	}
+	(void) ra_score_lazily(rs, &look, new, score);
 	making->charged = true;
 	if (look.later != NULL)
 	{

@@ -52,9 +52,6 @@
 #include "rules/score/suspend.h"
 #include "rules/score/unknown.h"
 
-/* One evaluation in so many is timed: reading the clock costs as much as a rule */
-#define TIME_SAMPLE 64
-
 /* Bytes of a value that a reason shows at most */
 #define REASON_VALUE_MAX 200
 
@@ -71,13 +68,14 @@
 const char *const ra_decision_names[] = {"approve", "challenge", "review", "deny"};
 const char *const ra_severity_names[] = {"low", "medium", "high", "critical"};
 
-static bool score_rules(RaRuleSet *rs, const uint64 *rules, int64 wait, RaScore *result);
-static bool try_rules(RaRuleSet *rs, const uint64 *rules, RaScore *result);
+static void score_rules(RaRuleSet *rs, int64 wait, RaScore *result);
+static void try_rules(RaRuleSet *rs, bool evaluate, RaScore *result);
 static bool has_effect(const RaRule *rule);
 static void evaluate_rules(RaRuleSet *rs, RaScore *result);
 static void note_fired(RaRuleSet *rs, RaScore *result, int i);
 static void note_unusable(const RaRuleSet *rs, RaScore *result);
-static bool rule_evaluate(RaRuleSet *rs, RaRule *rule);
+static bool evaluate_parts(RaRuleSet *rs, RaRule *rule, RaFetched *fetched);
+static bool rule_evaluate(RaRuleSet *rs, RaRule *rule, ExprState *condition);
 static void show_reference(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text);
 static void show_expression(RaFeatureSet *fs, RaReasonPart *part, bool plain, StringInfo text);
 static void show_matched_words(RaFeatureSet *fs, const RaRule *rule, StringInfo text);
@@ -119,19 +117,13 @@ ra_score_wait(RaRuleSet *rs, int64 wait, RaScore *result)
 		ra_models_predict(rs, 1);
 		ra_models_store(rs, 0);
 	}
-	(void) score_rules(rs, NULL, wait, result);
+	score_rules(rs, wait, result);
 }
 
 void
 ra_score_predicted(RaRuleSet *rs, RaScore *result)
 {
-	(void) score_rules(rs, NULL, 0, result);
-}
-
-bool
-ra_score_among(RaRuleSet *rs, const uint64 *rules, RaScore *result)
-{
-	return score_rules(rs, rules, 0, result);
+	score_rules(rs, 0, result);
 }
 
 void
@@ -151,9 +143,39 @@ ra_score_chosen(RaRuleSet *rs, const Bitmapset *rules, RaScore *result)
 	result->candidates = words;
 	result->nwords = nwords;
 	result->chosen = true;
-	(void) try_rules(rs, NULL, result);
+	result->rule = 0;
+	try_rules(rs, true, result);
 	result->candidates = NULL;
 	pfree(words);
+}
+
+uint64 *
+ra_score_select(RaRuleSet *rs, RaScore *result)
+{
+	uint64	   *copy;
+
+	try_rules(rs, false, result);
+	copy = palloc(result->nwords * sizeof(uint64));
+	result->candidates = memcpy(copy, result->candidates, result->nwords * sizeof(uint64));
+	return copy;
+}
+
+bool
+ra_score_resume(RaRuleSet *rs, RaScore *result)
+{
+	if (result->fetched != NULL)
+		result->fetched->needed = NULL;
+	try_rules(rs, true, result);
+	return result->fetched == NULL || result->fetched->needed == NULL;
+}
+
+bool
+ra_gate_is_open(const RaRuleSet *rs, const RaRule *rule)
+{
+	bool		isnull;
+
+	return rule->gate == NULL || rule->suspended ||
+		(DatumGetBool(ExecEvalExprSwitchContext(rule->gate, rs->fs.econtext, &isnull)) && !isnull);
 }
 
 void
@@ -163,44 +185,39 @@ ra_score_end(const RaRuleSet *rs, RaScore *result)
 	ra_decide(rs, result);
 }
 
-static bool
-score_rules(RaRuleSet *rs, const uint64 *rules, int64 wait, RaScore *result)
+static void
+score_rules(RaRuleSet *rs, int64 wait, RaScore *result)
 {
-	bool		among;
-
 	ra_score_begin(result);
 	result->wait = wait;
 	if (wait != 0)
 		result->candidates = ra_guard_all(rs, &result->nwords);
-	among = try_rules(rs, rules, result);
+	try_rules(rs, true, result);
 	ra_score_end(rs, result);
-	return among;
 }
 
 /*
- * Evaluate result->candidates, or those that the guards let through if it is NULL, and catch their
- * errors.  Returns false, without evaluating any, if "rules" is given and lacks one of them.
+ * If result->candidates is NULL, set it to the rules that the guards let through.  Then, if asked,
+ * evaluate them from result->rule on, and catch their errors.
  */
-static bool
-try_rules(RaRuleSet *rs, const uint64 *rules, RaScore *result)
+static void
+try_rules(RaRuleSet *rs, bool evaluate, RaScore *result)
 {
 	MemoryContext cxt = CurrentMemoryContext;
 	volatile bool done = false;
-	volatile bool among = true;
 
-	result->rule = 0;
 	result->again = false;
 	while (!done)
 	{
 		PG_TRY();
 		{
 			if (result->candidates == NULL)
+			{
 				result->candidates = ra_guard_candidates(rs, &result->nwords);
-			if (!result->chosen && ra_guard_is_blind(rs))
-				result->candidates = ra_guard_all(rs, &result->nwords);
-			for (int w = 0; rules != NULL && w < result->nwords; w++)
-				among = among && (result->candidates[w] & ~rules[w]) == 0;
-			if (among)
+				if (ra_guard_is_blind(rs))
+					result->candidates = ra_guard_all(rs, &result->nwords);
+			}
+			if (evaluate)
 				evaluate_rules(rs, result);
 			done = true;
 		}
@@ -209,6 +226,8 @@ try_rules(RaRuleSet *rs, const uint64 *rules, RaScore *result)
 			RaFailure	failure;
 
 			ra_trial_failed(&failure, cxt);
+			if (result->fetched != NULL)
+				result->fetched->part = 0;
 			if (result->candidates == NULL)
 			{
 				/* a value that can't be read: let each rule find out for itself */
@@ -229,7 +248,6 @@ try_rules(RaRuleSet *rs, const uint64 *rules, RaScore *result)
 		}
 		PG_END_TRY();
 	}
-	return among;
 }
 
 /* Go on with result->rule, which tells after an error whose it was */
@@ -276,19 +294,22 @@ evaluate_rules(RaRuleSet *rs, RaScore *result)
 		}
 		if (result->again)
 			rule->included = ra_rollout_includes(rs, rule);
-		if (rule->samples++ % TIME_SAMPLE == 0)
+		if (result->fetched != NULL ? result->fetched->timed :
+			rule->samples++ % RA_TIME_SAMPLE == 0)
 		{
 			instr_time	start,
 						end;
 
 			INSTR_TIME_SET_CURRENT(start);
-			fired = rule_evaluate(rs, rule);
+			fired = evaluate_parts(rs, rule, result->fetched);
 			INSTR_TIME_SET_CURRENT(end);
 			INSTR_TIME_SUBTRACT(end, start);
-			rule->time_ns += INSTR_TIME_GET_DOUBLE(end) * 1e9 * TIME_SAMPLE;
+			rule->time_ns += INSTR_TIME_GET_DOUBLE(end) * 1e9 * RA_TIME_SAMPLE;
 		}
 		else
-			fired = rule_evaluate(rs, rule);
+			fired = evaluate_parts(rs, rule, result->fetched);
+		if (result->fetched != NULL && result->fetched->needed != NULL)
+			break;
 		result->again = false;
 		if (unlikely(rule->errors_in_row > 0 || rule->expr.hung > 0))
 			rule->errors_in_row = rule->expr.hung = 0;
@@ -372,9 +393,35 @@ note_unusable(const RaRuleSet *rs, RaScore *result)
 						"it is suspended");
 }
 
-/* The caller has become the rule's owner */
+/* Does the rule fire?  With "fetched", stop at a part whose features are missing, and say so. */
+static inline bool
+evaluate_parts(RaRuleSet *rs, RaRule *rule, RaFetched *fetched)
+{
+	bool		fired = true;
+
+	if (fetched == NULL)
+		return rule_evaluate(rs, rule, rule->condition);
+	for (; fired && fetched->part < list_length(rule->parts); fetched->part++)
+	{
+		const RaRulePart *part = list_nth(rule->parts, fetched->part);
+
+		for (int f = -1; (f = bms_next_member(part->features, f)) >= 0;)
+		{
+			fetched->used[f] = true;
+			if (!fetched->known[f])
+				fetched->needed = part->features;
+		}
+		if (fetched->needed != NULL)
+			return false;
+		fired = rule_evaluate(rs, rule, part->test);
+	}
+	fetched->part = 0;
+	return fired;
+}
+
+/* Evaluate a rule's condition or a part of it.  The caller has become the rule's owner. */
 static bool
-rule_evaluate(RaRuleSet *rs, RaRule *rule)
+rule_evaluate(RaRuleSet *rs, RaRule *rule, ExprState *condition)
 {
 	bool		isnull;
 	Datum		d;
@@ -384,7 +431,7 @@ rule_evaluate(RaRuleSet *rs, RaRule *rule)
 		ra_models_require(rs, rule->models);
 	if (unlikely(rs->fs.hops != NULL))
 		ra_hops_require(&rs->fs, rule->hops);
-	d = ExecEvalExprSwitchContext(rule->condition, rs->fs.econtext, &isnull);
+	d = ExecEvalExprSwitchContext(condition, rs->fs.econtext, &isnull);
 	ra_evaluation_end();
 	rule->worth = rule->points;
 	if (rule->graded != NULL && !isnull)

@@ -11,6 +11,19 @@
 #include "rules/load/ruleset.h"
 #include "utils/jsonb.h"
 
+/* Which features a screen has computed for its row so far; see rules/newrow/lazy.c */
+typedef struct RaFetched
+{
+	bool	   *known;			/* by feature */
+	bool	   *used;			/* by feature: the score depends on it */
+	const Bitmapset *needed;	/* those that the rule under way is waiting for, or NULL */
+	int			part;			/* of that rule */
+	bool		timed;			/* the rules are timed for this row */
+} RaFetched;
+
+/* One evaluation in so many is timed: reading the clock costs as much as a rule */
+#define RA_TIME_SAMPLE 64
+
 typedef struct RaScore
 {
 	int			score;			/* 0..100 */
@@ -38,6 +51,7 @@ typedef struct RaScore
 	bool		chosen;			/* the caller has chosen them, and guards were not asked */
 	int			rule;			/* index of the one under way */
 	bool		again;			/* it has failed, and is tried once more */
+	RaFetched  *fetched;		/* NULL if all features are stored */
 } RaScore;
 
 extern const char *const ra_decision_names[];
@@ -96,12 +110,6 @@ extern void ra_score_wait(RaRuleSet *rs, int64 wait, RaScore *result);
 extern void ra_score_predicted(RaRuleSet *rs, RaScore *result);
 
 /*
- * The same if guards let no others through than these rules, a set as in guard.h.  Else false: none
- * was evaluated, and result->candidates tells which would be.
- */
-extern bool ra_score_among(RaRuleSet *rs, const uint64 *rules, RaScore *result);
-
-/*
  * Scoring in steps.  ra_score_begin() leaves an empty result; result->fired must be allocated.
  * ra_score_chosen() adds some rules to it, whose features and models must be stored.
  * ra_score_end() sets the score and the decision.
@@ -109,6 +117,18 @@ extern bool ra_score_among(RaRuleSet *rs, const uint64 *rules, RaScore *result);
 extern void ra_score_begin(RaScore *result);
 extern void ra_score_chosen(RaRuleSet *rs, const Bitmapset *rules, RaScore *result);
 extern void ra_score_end(const RaRuleSet *rs, RaScore *result);
+
+/*
+ * Instead of ra_score_chosen(): ra_score_select() sets result->candidates by the guards, and returns
+ * a copy that the caller may thin out.  ra_score_resume() evaluates the candidates.  With
+ * result->fetched, it leaves their gates to the caller, and returns false whenever features are
+ * missing.  The caller then stores these, and calls it again.
+ */
+extern uint64 *ra_score_select(RaRuleSet *rs, RaScore *result);
+extern bool ra_score_resume(RaRuleSet *rs, RaScore *result);
+
+/* Can a rule fire for the stored row, as far as its gate tells?  Needs no trial. */
+extern bool ra_gate_is_open(const RaRuleSet *rs, const RaRule *rule);
 
 /* The i-th rule that has fired; the first score->nfired count, the next score->nshadow do not */
 static inline RaRule *
