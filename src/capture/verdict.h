@@ -26,6 +26,7 @@ typedef struct RaVerdict
 	int			nfired;			/* number of fired rules, including shadow rules */
 	const int32 *fired;			/* their rule_ids */
 	const char *notification;	/* payload for NOTIFY, or NULL */
+	const struct RaBasis *basis;	/* or NULL; it begins with its size as a uint32 */
 	const char *draft;			/* a deferred alert, from ra_alert_pack() */
 	Size		draft_len;
 } RaVerdict;

@@ -10,7 +10,7 @@
  * If the screen's decision calls for an alert, the alert is written here, in the same transaction,
  * and the row's event in the queue carries a verdict that says so.  Where writing it could fail
  * the transaction or slow it down, the verdict carries the alert, and the worker writes it.  The
- * worker scores every new row again, and an updated one if it is not the row that was scored.
+ * worker scores a row again if it is not the row that was scored; see also worker/verdicts.c.
  */
 #include "postgres.h"
 
@@ -468,6 +468,7 @@ judge_insert(const Change *change, const RaDecided *decided, Size *len)
 		alert.verdict.draft = ra_alert_pack(decided->draft, &alert.verdict.draft_len);
 	alert.verdict.rescore =
 		decided->fingerprint != ra_screen_fingerprint(&change->rs->fs, &change->rows[0]);
+	alert.verdict.basis = alert.verdict.rescore ? NULL : decided->basis;
 	alert.verdict.reserved = decided->reserved;
 	alert.verdict.nfired = decided->nfired;
 	alert.verdict.fired = decided->fired;

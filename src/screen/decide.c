@@ -23,6 +23,7 @@
 #include "rules/ddl/depend.h"
 #include "rules/newrow/owners.h"
 #include "rules/newrow/salvage.h"
+#include "rules/score/basis.h"
 #include "rules/score/unknown.h"
 #include "screen/after_row.h"
 #include "screen/counters.h"
@@ -434,6 +435,7 @@ RaDecided *
 ra_screen_decided(RaScreen *screen)
 {
 	const RaScore *score = &screen->score;
+	const RaBasis *basis = screen->answer.basis;
 	int			n = score->nfired + score->nshadow;
 	RaDecided  *decided;
 
@@ -448,6 +450,10 @@ ra_screen_decided(RaScreen *screen)
 	decided->draft = screen->draft;
 	decided->fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row);
 	decided->reserved = screen->answer.shared.reserved;
+	decided->basis = NULL;
+	if (basis != NULL && bms_is_empty(score->unknown))
+		decided->basis = memcpy(MemoryContextAlloc(decided_context(screen), basis->size), basis,
+							   basis->size);
 	decided->nfired = n;
 	for (int i = 0; i < n; i++)
 		decided->fired[i] = ra_score_fired(screen->rs, score, i)->expr.id;

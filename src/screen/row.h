@@ -61,6 +61,7 @@ typedef struct RaDecided
 	RaAlertDraft *draft;		/* NULL: it deserves no alert */
 	uint64		fingerprint;	/* of the row that was scored */
 	bool		reserved;		/* see RaVerdict */
+	const struct RaBasis *basis;	/* likewise */
 	int			nfired;
 	int32		fired[FLEXIBLE_ARRAY_MEMBER];	/* rules, by rule_id */
 } RaDecided;

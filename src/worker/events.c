@@ -115,6 +115,8 @@ ra_events_replace(RaStream *stream, const RaQueueEvent *queued, Snapshot snapsho
 	const char *end = queued->data + queued->len;
 
 	outdate_verdict(event);
+	if (event->verdict != NULL)
+		event->verdict->basis = NULL;
 	if (map->layout == NULL)
 		return;
 	if (queued->op == RA_OP_UPDATE)
@@ -208,6 +210,8 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	if (image == RA_IMAGE_COMPLETE)
 		return;
 	stream->feed.settled = true;
+	if (event->verdict != NULL)
+		event->verdict->basis = NULL;	/* the row as it was screened is not known */
 	if (image == RA_IMAGE_SUPERSEDED)
 		outdate_verdict(event);
 	if (queued->op == RA_OP_DELETE)

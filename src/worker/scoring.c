@@ -10,8 +10,7 @@
  * A sample of the events that pass is reviewed like alerts (set_audit_sample()).  A hash of the key
  * selects the sample, so every worker and node selects the same events.
  *
- * Rows that screen() has scored are scored again.  The screen could not see concurrent payments or
- * what the row's transaction did afterwards, so it may have missed an alert.
+ * A row that screen() has scored is scored again unless its verdict stands (verdicts.c).
  */
 #include "postgres.h"
 
@@ -36,6 +35,7 @@
 #include "worker/stats/failure.h"
 #include "worker/stats/inputs.h"
 #include "worker/timers.h"
+#include "worker/verdicts.h"
 
 /* A group whose features take so much memory is complete */
 #define GROUP_BYTES ((Size) 1 << 20)
@@ -55,6 +55,8 @@ static int	settings_level;		/* between ra_scoring_begin() and ra_scoring_end() *
 static int	write_alerts(void);
 static void note_scored(RaStream *stream, const RaBatchEvent *event);
 static int	take_screened_alerts(RaStream *stream);
+static bool keep_verdict(RaStream *stream, RaVerdicts *verdicts, RaBatchEvent *event,
+						 RaFeatureResult *results, RaScore *score);
 static bool add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event,
 					  RaFeatureResult *results);
 static void score_group(RaStream *stream, EventGroup *group, RaScore *score);
@@ -103,6 +105,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	RaFeatureResult *results;
 	RaTrial		trial;
 	RaScore		score;
+	RaVerdicts	verdicts;
 	EventGroup	group;
 	int			alerts = 0;
 	int			e;
@@ -118,6 +121,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
 	ra_referenced_mend(&stream->feed, snapshot, skip);
 	ra_scoring_identify(stream);
+	ra_verdicts_begin(&verdicts, stream);
 	ra_apply(&stream->feed, snapshot, skip);
 	if (rs->nstages > 0)
 		ra_timers_set(stream);
@@ -137,7 +141,10 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 		CHECK_FOR_INTERRUPTS();
 		if (stream->feed.events[e].features == NULL)
 			ra_apply_prefetch(&stream->feed, e);
-		if (!add_event(stream, &group, &stream->feed.events[e], results))
+		if (group.n == 0)
+			MemoryContextReset(event_cxt);
+		if (keep_verdict(stream, &verdicts, &stream->feed.events[e], results, &score) ||
+			!add_event(stream, &group, &stream->feed.events[e], results))
 			continue;
 		score_group(stream, &group, &score);
 		if (ra_alert_many())
@@ -150,6 +157,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	if (group.n > 0)
 		score_group(stream, &group, &score);
 	ra_trial_end(&trial);
+	ra_verdicts_end(&verdicts);
 	ra_guard_settle(rs);
 	ra_source_store(&stream->feed);
 	ra_summaries_store(&stream->feed);
@@ -232,6 +240,30 @@ take_screened_alerts(RaStream *stream)
 	return written;
 }
 
+/* Return true if the screen's verdict stands.  Otherwise prepare the event for being scored. */
+static bool
+keep_verdict(RaStream *stream, RaVerdicts *verdicts, RaBatchEvent *event, RaFeatureResult *results,
+			 RaScore *score)
+{
+	RaRuleSet  *rs = stream->rs;
+	MemoryContext old;
+	bool		stands;
+
+	if (event->wanted == NULL)
+		return false;
+	old = MemoryContextSwitchTo(event_cxt);
+	ResetExprContext(rs->fs.econtext);
+	ra_row_store(&rs->fs, &event->row);
+	ra_batch_features(&stream->feed, event, results);
+	stands = !is_sampled(rs, &event->row) && ra_verdicts_accept(verdicts, event, score);
+	if (stands)
+		note_scored(stream, event);
+	MemoryContextSwitchTo(old);
+	event->wanted = event->unread = NULL;
+	event->features = NULL;
+	return stands;
+}
+
 /* Add an event to the group.  Returns true if the group is now complete. */
 static bool
 add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event, RaFeatureResult *results)
@@ -239,11 +271,8 @@ add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event, RaFeatureRes
 	RaRuleSet  *rs = stream->rs;
 	Size		n = rs->fs.nfeatures;
 	int			place = group->n++;
-	MemoryContext old;
+	MemoryContext old = MemoryContextSwitchTo(event_cxt);
 
-	if (place == 0)
-		MemoryContextReset(event_cxt);
-	old = MemoryContextSwitchTo(event_cxt);
 	ResetExprContext(rs->fs.econtext);
 	ra_row_store(&rs->fs, &event->row);
 	ra_batch_features(&stream->feed, event, results);

@@ -106,7 +106,7 @@ ra_reference_need(RaFeatureSet *fs, RaReference *reference, AttrNumber attno)
 	reference->ncolumns = 0;
 	for (int column = -1; (column = bms_next_member(reference->columns, column)) >= 0;)
 		reference->place[column] = (int16) reference->ncolumns++;
-	reference->row_serial = fs->row_serial - 1;
+	reference->row_serial = PG_UINT64_MAX;
 	ra_probe_forget(reference);
 	ra_reference_query_forget(reference);
 	ra_reference_copy_forget(reference);
@@ -204,7 +204,7 @@ look_up(RaFeatureSet *fs, RaReference *reference)
 		ra_reference_query_forget(reference);
 		ra_reference_copy_forget(reference);
 	}
-	reference->row_serial = fs->row_serial - 1;
+	reference->row_serial = PG_UINT64_MAX;
 	ra_owner_become(reference->owner, &caller);
 	row = reference->compares_names ? find_by_name(fs, reference) : find_row(fs, reference);
 	ra_unbecome(&caller);

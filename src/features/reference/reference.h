@@ -105,7 +105,8 @@ typedef struct RaReference
 	int16	   *place;			/* by column number: index in RaReferenceRow.values */
 
 	/* lookups */
-	uint64		row_serial;		/* RaFeatureSet.row_serial for which "row" is valid */
+	uint64		row_serial;		/* RaFeatureSet.row_serial for which "row" is valid, or
+								 * PG_UINT64_MAX */
 	const RaReferenceRow *row;	/* NULL: no row matches */
 	RaRowFor	row_for;
 	struct RaEntries *entries;	/* all that match; NULL until they are needed */

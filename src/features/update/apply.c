@@ -39,11 +39,15 @@
 #define PREFETCH_WINDOW 2
 #define PREFETCH_VALUES 1
 
+/* A window that no rule has needed is loaded after this many events */
+#define FREQUENT_EVENTS 32
+
 /* What a change is part of */
 typedef enum Purpose
 {
 	CHANGED,
 	SCORED,						/* the event reads the window that it goes into */
+	UNREAD,						/* it would, but no rule has needed that */
 	REORDERED					/* it is there already */
 } Purpose;
 
@@ -52,6 +56,7 @@ static const char *describe_rows(const RaEntity *entity);
 static void begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
 static bool is_update(const RaBatchEvent *event);
 static bool may_fit_again(const RaEntity *entity, const RaWindow *window, int64 time);
+static bool is_frequent(RaEntityHash hash);
 static void note_foreign(RaFeed *feed, RaBatchEvent *event);
 static void apply_in_order(RaFeed *feed, int n);
 static bool apply_by_window(RaFeed *feed, int n);
@@ -293,6 +298,26 @@ may_fit_again(const RaEntity *entity, const RaWindow *window, int64 time)
 }
 
 /*
+ * Count an event of a window that is missing and not needed, and return whether to load it anyway.
+ * The window of a busy entity could take too long for the first screen that does need it.
+ */
+static bool
+is_frequent(RaEntityHash hash)
+{
+	static struct
+	{
+		uint32		tag;
+		uint32		events;
+	}			counts[4096], *count;
+
+	count = &counts[hash.h[0] % lengthof(counts)];
+	if (count->tag != (uint32) hash.h[1])
+		count->events = 0;
+	count->tag = (uint32) hash.h[1];
+	return ++count->events % FREQUENT_EVENTS == 0;
+}
+
+/*
  * Windows that an event reads without being in them: those of other lookups.  Who was refused may
  * try again, so all that he reads is kept at hand.
  */
@@ -323,7 +348,7 @@ note_foreign(RaFeed *feed, RaBatchEvent *event)
 			present = ra_past_from(window) <= ra_needed_from(&fs->entities[lookup->entity],
 															 event->row.time);
 		ra_cache_unlock(feed->instances[lookup->entity], id.hash);
-		if (!present)
+		if (!present && (ra_reads_entity(event, lookup->entity) || is_frequent(id.hash)))
 			ra_missing_note(feed, lookup->entity, id.hash, &lookup->columns, &event->row,
 							event->row.time);
 	}
@@ -441,8 +466,8 @@ apply_event(RaFeed *feed, int n, const RaBatchEvent *event)
 	if (event->op == RA_OP_DELETE)
 		apply_remove(feed, n, event->ids[n], &event->row);
 	else
-		apply_add(feed, n, event,
-				  event->score && feed->fs->entities[n].read_own ? SCORED : CHANGED);
+		apply_add(feed, n, event, !event->score || !feed->fs->entities[n].read_own ? CHANGED :
+				  ra_reads_entity(event, n) ? SCORED : UNREAD);
 }
 
 /* A new row, as it is by now, goes behind all others of its time so far */
@@ -519,7 +544,7 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 			if (window && event.values == NULL)
 				window->complete_from = Max(window->complete_from, event.time);
 			ra_cache_unlock(instance, hash);
-			if (incomplete && purpose == SCORED)
+			if (incomplete && (purpose == SCORED || (purpose == UNREAD && is_frequent(hash))))
 				note_incomplete(feed, n, added, false, newest);
 			return;
 		}

@@ -76,6 +76,8 @@ ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
 		Looking		looking;
 
 		begin_looking(&looking, feed, event);
+		if (event->wanted != NULL)
+			memset(fs->values->tts_isnull, true, fs->nfeatures * sizeof(bool));
 		ra_features_compute(fs, &looking.look, results);
 		for (int l = 0; l < fs->nlookups; l++)
 			correct_for_peers(feed, event, l, results);
@@ -97,7 +99,7 @@ ra_batch_read_sources(RaFeed *feed)
 		return;
 	for (int e = 0; e < feed->nevents; e++)
 	{
-		if (feed->events[e].score)
+		if (feed->events[e].score && feed->events[e].wanted == NULL)
 			rows = lappend(rows, &feed->events[e].row);
 	}
 	feed->sources = ra_source_windows();
@@ -193,6 +195,7 @@ correct_for_peers(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult
 	RaWindow   *view;
 
 	if (event->rescores || !fs->entities[fs->lookups[lookup].entity].spec.ordered ||
+		!ra_reads_entity(event, fs->lookups[lookup].entity) ||
 		fs->entities[fs->lookups[lookup].entity].shared ||
 		(view = ra_peers_view(feed, event, lookup)) == NULL)
 		return;
@@ -234,7 +237,8 @@ begin_looking(Looking *looking, RaFeed *feed, RaBatchEvent *event)
 		.instances = feed->instances,
 		.hints = true,
 		.known = event->shared,
-		.sources = feed->sources
+		.sources = feed->sources,
+		.only = event->wanted
 	};
 }
 
@@ -255,7 +259,7 @@ look_ahead(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult *resul
 		int			f = fs->lookups[lookup].features[i];
 		Datum		value = fs->values->tts_values[f];
 
-		nulls[f] = fs->values->tts_isnull[f];
+		nulls[f] = fs->values->tts_isnull[f] || !ra_look_wants(&looking.look, f);
 		event->features[f] = nulls[f] || fs->features[f].result_typbyval ? value
 			: datumCopy(value, false, fs->features[f].result_typlen);
 	}

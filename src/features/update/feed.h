@@ -36,9 +36,18 @@ typedef struct RaBatchEvent
 	RaEntityId *old_ids;		/* the same for "old" */
 	RaEntityId *lookups;		/* the entities that "row" looks up, by lookup */
 	RaValue   **measures;		/* values of "row", by entity; NULL if too large */
+	const bool *wanted;			/* by feature: NULL, or those that confirm its verdict ... */
+	const bool *unread;			/* ... and by entity: it has none of them */
 	Datum	   *features;		/* if computed in advance: values, then null flags */
 	struct RaKnownFeatures *shared; /* its features over shared entities, or NULL */
 } RaBatchEvent;
+
+/* Does scoring the event read a window of this entity? */
+static inline bool
+ra_reads_entity(const RaBatchEvent *event, int entity)
+{
+	return event->score && (event->unread == NULL || !event->unread[entity]);
+}
 
 /* Is this a screened row that the screen could not score, or that has changed since? */
 static inline bool

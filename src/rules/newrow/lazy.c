@@ -23,6 +23,7 @@
 
 #include "rules/load/models.h"
 #include "rules/newrow/lazy.h"
+#include "rules/score/basis.h"
 #include "rules/score/guard.h"
 
 /* What is kept with a rule set */
@@ -53,7 +54,7 @@ static void fetch(Fetcher *fetcher);
 static void prefetch(const Fetcher *fetcher);
 static void fetch_lookup(Fetcher *fetcher, int l);
 
-bool *
+void
 ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, RaScore *score)
 {
 	RaFeatureSet *fs = &rs->fs;
@@ -61,6 +62,7 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 	Size		n = fs->nfeatures;
 	bool	   *flags = palloc0(3 * n + fs->nlookups);
 	Fetcher    *fetcher = palloc(sizeof(Fetcher));
+	uint64		since = fs->row_serial - 1;
 	uint64	   *candidates;
 
 	*fetcher = (Fetcher) {fs, *look, lazy->results, {flags, flags + n}, flags + 2 * n, flags + 3 * n,
@@ -95,6 +97,9 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 	}
 	score->fetched = NULL;
 	ra_score_end(rs, score);
+	new->answer->used = fetcher->fetched.used;
+	if (new->question->replaced == NULL)
+		new->answer->basis = ra_basis_make(rs, fetcher->fetched.used, fetcher->fetched.timed, since);
 
 	if (score->decision != RA_APPROVE || score->nfailed > 0 || new->question->all_features ||
 		new->answer->open_missing)
@@ -103,7 +108,6 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 			want_feature(fetcher, f);
 		fetch(fetcher);
 	}
-	return fetcher->fetched.used;
 }
 
 /* Set rs->lazy, and return it */

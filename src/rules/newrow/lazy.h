@@ -13,10 +13,10 @@
 
 /*
  * Like ra_features_compute() followed by ra_score_rules(), except that features on which the score
- * does not depend may be left NULL if nothing shows them.  Returns, by feature, those on which it
- * does.
+ * does not depend may be left NULL if nothing shows them.  This sets RaAnswer.used and, for a new
+ * row, RaAnswer.basis.
  */
-extern bool *ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new,
-							 RaScore *score);
+extern void ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new,
+							RaScore *score);
 
 #endif							/* RA_LAZY_H */

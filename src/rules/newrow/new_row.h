@@ -69,6 +69,8 @@ typedef struct RaAnswer
 	RaValue   **before;			/* what the replaced row added, if it has the same time and
 								 * entities; an element is NULL if it does not fit a window */
 
+	const bool *used;			/* by feature: the score depends on it */
+	struct RaBasis *basis;		/* for the worker; NULL if it must score the row again */
 	bool		read;			/* some window was not in memory */
 	bool		adds_nothing;	/* see moved.h */
 	bool		excused;		/* a window did not count; see RaOpenOutcome.may_excuse */

@@ -396,7 +396,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	new->outcome.may_excuse = new->outcome.as_committed ||
 		list_length(making->trust.writers) <= RA_MAX_WRITERS;
 
-	(void) ra_score_lazily(rs, &look, new, score);
+	ra_score_lazily(rs, &look, new, score);
 	making->charged = true;
 	if (look.later != NULL)
 	{
@@ -406,6 +406,11 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 		new->answer->excused |= excused;
 		making->charged = ra_score_later_windows(rs, &look, new, recent, excused, score);
 	}
+
+	/* the worker knows one outcome and one time, and cannot confirm the highest of several */
+	if (making->trust.uncertain != NULL || new->outcome.least != NULL || new->outcome.as_committed ||
+		later.exact != NULL)
+		new->answer->basis = NULL;
 
 	/* a combination that the owner has failed to answer must not put a denial in doubt */
 	making->may_pass |= score->decision != RA_DENY &&

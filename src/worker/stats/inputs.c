@@ -22,6 +22,7 @@
 
 #include "features/reference/reference.h"
 #include "kept_plan.h"
+#include "rules/score/basis.h"
 #include "worker/lane.h"
 #include "worker/protection/has_rows.h"
 #include "worker/protection/local_time.h"
@@ -66,7 +67,10 @@ typedef struct Input
 static HTAB *inputs = NULL;
 
 static Input *find_input(int32 stream_id, int32 reference_id, int32 attnum);
-static void note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event);
+static void count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event,
+						 const bool *nulls);
+static void note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event,
+						const bool *nulls);
 static void note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaReference *reference,
 						  const RaBatchEvent *event);
 static void note_if_empty(Input *row, const RaReference *reference);
@@ -80,22 +84,56 @@ ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool 
 	for (int i = 0; i < fs->nreferences && (event->score || event->again); i++)
 	{
 		const RaReference *reference = &fs->references[i];
-		Input	   *input;
+		const RaReferenceRow *row = reference->row;
 
-		if (reference->row_serial != fs->row_serial || reference->error != NULL ||
-			(reference->in_windows != NULL) != of_windows)
-			continue;
-		input = find_input(fs->stream_id, reference->id, WHOLE_ROW);
-		if (reference->time_attno != 0 && ra_versions_replaced(&input->versions, reference))
-			ra_inputs_note_replaced(fs->stream_id, reference->id);
-		if (event->score)
-			count_outcome(input, reference->row != NULL);
-		note_presence(input, reference->row != NULL, fs, reference, event);
-		if (reference->row != NULL)
-			note_values(input, fs, reference, event);
-		else if (event->score)
-			note_if_empty(input, reference);
+		if (reference->row_serial == fs->row_serial && reference->error == NULL &&
+			(reference->in_windows != NULL) == of_windows)
+			count_lookup(fs, reference, event, row != NULL ? (const bool *) (row->values + row->n) : NULL);
 	}
+}
+
+void
+ra_inputs_count_basis(const RaFeatureSet *fs, const RaBatchEvent *event)
+{
+	const RaBasis *basis = event->verdict->basis;
+
+	for (const RaReference *reference = fs->references; reference < fs->references + fs->nreferences; reference++)
+	{
+		bool	   *nulls = NULL;
+		bool		looked_up = false;
+
+		if (reference->row_serial == fs->row_serial || reference->error != NULL || reference->in_windows != NULL)
+			continue;
+		for (const RaBasisNote *note = basis->notes; note < basis->notes + basis->nnotes; note++)
+		{
+			if (note->kind == RA_BASIS_TIME || note->id != reference->id)
+				continue;
+			looked_up = true;
+			if (note->kind == RA_BASIS_ROW)
+				nulls = palloc0(reference->ncolumns);
+			else if (nulls != NULL && bms_is_member(note->value, reference->columns))
+				nulls[reference->place[note->value]] = true;
+		}
+		if (looked_up)
+			count_lookup(fs, reference, event, nulls);
+	}
+}
+
+/* Count a lookup for the stored event.  "nulls" are those of the row that it has found, or NULL if there is none. */
+static void
+count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event, const bool *nulls)
+{
+	Input	   *input = find_input(fs->stream_id, reference->id, WHOLE_ROW);
+
+	if (reference->time_attno != 0 && ra_versions_replaced(&input->versions, reference))
+		ra_inputs_note_replaced(fs->stream_id, reference->id);
+	if (event->score)
+		count_outcome(input, nulls != NULL);
+	note_presence(input, nulls != NULL, fs, reference, event);
+	if (nulls != NULL)
+		note_values(input, fs, reference, event, nulls);
+	else if (event->score)
+		note_if_empty(input, reference);
 }
 
 void
@@ -216,10 +254,9 @@ find_input(int32 stream_id, int32 reference_id, int32 attnum)
 
 /* Note which columns are NULL in the row that a reference has found */
 static void
-note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event)
+note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event,
+			const bool *nulls)
 {
-	const bool *nulls = (const bool *) (reference->row->values + reference->ncolumns);
-
 	for (int attnum = 0; (attnum = bms_next_member(reference->columns, attnum)) >= 0;)
 	{
 		bool		isnull = nulls[reference->place[attnum]];

@@ -1,0 +1,53 @@
+/*
+ * basis.h
+ *	  What a screen has read to decide a row, so that the worker need not score the row again.
+ */
+#ifndef RA_BASIS_H
+#define RA_BASIS_H
+
+#include "postgres.h"
+
+#include "rules/load/ruleset.h"
+
+typedef enum RaBasisKind
+{
+	RA_BASIS_ROW,				/* reference "id" has found a row ... */
+	RA_BASIS_NULL,				/* ... whose column "value" is NULL */
+	RA_BASIS_NO_ROW,
+	RA_BASIS_TIME				/* rule "id" has taken "value" microseconds, by a sample */
+} RaBasisKind;
+
+/* Something that the worker's statistics would otherwise miss */
+typedef struct RaBasisNote
+{
+	int32		kind;
+	int32		id;
+	int32		value;
+} RaBasisNote;
+
+/* This travels in the row's verdict, so a change of it needs a new flag there (capture/verdict.c) */
+typedef struct RaBasis
+{
+	uint32		size;			/* of all this */
+	int32		nnotes;
+	int64		version;		/* of the rule set */
+	uint64		digest;			/* of the values of the features that were used */
+
+	/* these are followed by a bit for each of the screen's features: is it in the digest? */
+	RaBasisNote	notes[FLEXIBLE_ARRAY_MEMBER];
+} RaBasis;
+
+/*
+ * In a screen that has just scored a row: describe that, in the current memory context.  "used"
+ * has, by feature, those on which the score depends, and "timed" says that the rules were timed.
+ * The references' lookups after row_serial "since" were for this row.
+ */
+extern RaBasis *ra_basis_make(RaRuleSet *rs, const bool *used, bool timed, uint64 since);
+
+/* In the worker: set wanted[f] for the features of its own rule set that are in the digest */
+extern void ra_basis_features(const RaFeatureSet *fs, const RaBasis *basis, bool *wanted);
+
+/* Do these features, as stored in fs->values, have the values that the screen saw? */
+extern bool ra_basis_matches(const RaFeatureSet *fs, const RaBasis *basis);
+
+#endif							/* RA_BASIS_H */

@@ -1,0 +1,234 @@
+/*
+ * verdicts.c
+ *	  Finds the screened rows of a batch whose verdicts stand, and spares them a second scoring.
+ *
+ * A screen cannot see concurrent payments, or what happens to the row afterwards, so it may have
+ * missed an alert.  Its verdict stands if all of this holds:
+ *
+ * 1. The rules are of the same version.
+ * 2. The row is as it was screened, or differs only in columns that cannot make a rule fire.  That
+ *	  is the usual case of an outcome that an UPDATE sets a moment later.
+ * 3. The features that the screen has used still have the same values (rules/score/basis.h).
+ *
+ * The active rules, their sources and their references are then not evaluated.  Shadow rules are,
+ * since no screen has them.  Windows that are shared between nodes are always scored again.
+ */
+#include "postgres.h"
+
+#include "executor/executor.h"
+
+#include "features/spread/placement.h"
+#include "rules/score/basis.h"
+#include "rules/score/guard.h"
+#include "worker/stats/inputs.h"
+#include "worker/verdicts.h"
+
+static bool *prepare_shadow_rules(RaVerdicts *verdicts);
+static bool may_stand(RaRuleSet *rs, const RaBatchEvent *event);
+static bool is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event);
+static bool has_fired(const RaVerdict *verdict, const RaRule *rule);
+static void want_features(const RaFeatureSet *fs, RaBatchEvent *event, const bool *for_shadow);
+static RaRule *find_rule(const RaRuleSet *rs, int32 rule_id);
+
+
+void
+ra_verdicts_begin(RaVerdicts *verdicts, RaStream *stream)
+{
+	RaRuleSet  *rs = stream->rs;
+	const bool *for_shadow = NULL;
+
+	*verdicts = (RaVerdicts) {rs};
+	for (int e = 0; e < stream->feed.nevents && !ra_has_shared(&rs->fs); e++)
+	{
+		RaBatchEvent *event = &stream->feed.events[e];
+
+		if (!may_stand(rs, event))
+			continue;
+		if (for_shadow == NULL)
+			for_shadow = prepare_shadow_rules(verdicts);
+
+		/* predictions are made for all rules at once */
+		if (verdicts->shadow != NULL && rs->nmodels > 0)
+			return;
+		want_features(&rs->fs, event, for_shadow);
+	}
+}
+
+/* Set verdicts->shadow, and return by feature what evaluating those rules takes */
+static bool *
+prepare_shadow_rules(RaVerdicts *verdicts)
+{
+	RaRuleSet  *rs = verdicts->rs;
+	bool	   *wanted = palloc0(rs->fs.nfeatures + rs->nmodels);
+	Bitmapset  *features = NULL;
+
+	for (int i = 0; i < rs->nrules; i++)
+	{
+		if (rs->rules[i].status == RA_RULE_ACTIVE || rs->rules[i].wait != 0)
+			continue;
+		if (verdicts->shadow == NULL)
+		{
+			verdicts->shadow = palloc0((rs->nrules / 64 + 1) * sizeof(uint64));
+			features = ra_guard_features(rs);
+		}
+		verdicts->shadow[i / 64] |= UINT64CONST(1) << (i % 64);
+		features = bms_add_members(features, rs->rules[i].features);
+	}
+	for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
+		wanted[f] = true;
+	return wanted;
+}
+
+/* Does an event meet conditions 1 and 2, and does nothing else need its features? */
+static bool
+may_stand(RaRuleSet *rs, const RaBatchEvent *event)
+{
+	const RaVerdict *verdict = event->verdict;
+
+	if (!event->score || event->op != RA_OP_INSERT || !event->arrived || verdict == NULL ||
+		verdict->basis == NULL || verdict->basis->version != rs->fs.version)
+		return false;
+
+	/* an alert gets the features that the screen does not have, and the row's later values */
+	if (verdict->alert != RA_VERDICT_NONE)
+		return !rs->screens_less && !verdict->rescore;
+	return !verdict->rescore || is_harmless_change(rs, event);
+}
+
+/*
+ * Would an updated row get the score that it got when it was inserted, if the features are the same?
+ * It does if the rules that read a changed column have not fired, and their gates are now closed.
+ */
+static bool
+is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event)
+{
+	RaFeatureSet *fs = &rs->fs;
+	Bitmapset  *changed = NULL;
+
+	if (rs->nmodels > 0 || event->old.key != event->row.key || event->old.time != event->row.time)
+		return false;
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		if (ra_rows_differ(fs, &event->old, &event->row, fs->captured[i]))
+			changed = bms_add_member(changed, fs->captured[i]);
+	}
+	for (int f = 0; f < fs->nfeatures && fs->sources != NIL; f++)
+	{
+		if (fs->entities[fs->lookups[fs->features[f].lookup].entity].source != NULL &&
+			bms_overlap(rs->feature_columns[f], changed))
+			return false;
+	}
+	ResetExprContext(fs->econtext);
+	ra_row_store(fs, &event->row);
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (!ra_rule_is_screened(rule))
+			continue;
+
+		/* the change may also have moved the row into a rollout */
+		if (rule->rollout < 100 ||
+			(bms_overlap(rule->columns, changed) &&
+			 (has_fired(event->verdict, rule) || ra_gate_is_open(rs, rule))))
+			return false;
+	}
+	return true;
+}
+
+/* Has the rule fired in the screen? */
+static bool
+has_fired(const RaVerdict *verdict, const RaRule *rule)
+{
+	for (int i = 0; i < verdict->nfired; i++)
+	{
+		if (verdict->fired[i] == rule->expr.id)
+			return true;
+	}
+	return false;
+}
+
+/* Set the event's wanted features, and the entities that have none of them */
+static void
+want_features(const RaFeatureSet *fs, RaBatchEvent *event, const bool *for_shadow)
+{
+	bool	   *wanted = palloc(fs->nfeatures + fs->nentities);
+	bool	   *unread = memset(wanted + fs->nfeatures, true, fs->nentities);
+
+	memcpy(wanted, for_shadow, fs->nfeatures);
+	ra_basis_features(fs, event->verdict->basis, wanted);
+	for (int f = 0; f < fs->nfeatures; f++)
+	{
+		if (!wanted[f])
+			continue;
+		wanted[fs->features[f].answer] = true;
+		unread[fs->lookups[fs->features[f].lookup].entity] = false;
+	}
+	event->wanted = wanted;
+	event->unread = unread;
+}
+
+bool
+ra_verdicts_accept(RaVerdicts *verdicts, const RaBatchEvent *event, RaScore *score)
+{
+	RaRuleSet  *rs = verdicts->rs;
+	const RaVerdict *verdict = event->verdict;
+	RaRule	   *rule;
+
+	if (!ra_basis_matches(&rs->fs, verdict->basis))
+		return false;
+	if (verdicts->shadow != NULL)
+	{
+		uint64	   *candidates;
+
+		ra_score_begin(score);
+		candidates = ra_score_select(rs, score);
+		for (int w = 0; w < score->nwords; w++)
+			candidates[w] &= w <= rs->nrules / 64 ? verdicts->shadow[w] : 0;
+		(void) ra_score_resume(rs, score);
+	}
+
+	verdicts->accepted++;
+	for (int i = 0; i < verdict->nfired; i++)
+	{
+		if ((rule = find_rule(rs, verdict->fired[i])) != NULL)
+			rule->fired++;
+	}
+	for (const RaBasisNote *note = verdict->basis->notes;
+		 note < verdict->basis->notes + verdict->basis->nnotes; note++)
+	{
+		if (note->kind == RA_BASIS_TIME && (rule = find_rule(rs, note->id)) != NULL)
+			rule->time_ns += note->value * 1000.0;
+	}
+	ra_inputs_count_basis(&rs->fs, event);
+	return true;
+}
+
+/* Return the first entry of a rule, or NULL */
+static RaRule *
+find_rule(const RaRuleSet *rs, int32 rule_id)
+{
+	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->expr.id == rule_id)
+			return rule;
+	}
+	return NULL;
+}
+
+void
+ra_verdicts_end(const RaVerdicts *verdicts)
+{
+	RaRuleSet  *rs = verdicts->rs;
+
+	for (RaRule *rule = rs->rules; verdicts->accepted > 0 && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (!ra_rule_is_screened(rule) || rule->condition == NULL || rule->suspended)
+			continue;
+
+		/* with shadow rules, guard.c has counted the events as ruled out */
+		if (!rule->former && (verdicts->shadow == NULL || !rule->guarded))
+			rule->evaluated += verdicts->accepted;
+
+		/* a row for which a rule has failed gets no verdict */
+		rule->errors_in_row = 0;
+	}
+}
