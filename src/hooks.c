@@ -21,6 +21,7 @@
 #include "capture/restoring.h"
 #include "capture/rewrites.h"
 #include "capture/untriggered.h"
+#include "capture/waking.h"
 #include "cluster/recovery/part.h"
 #include "cluster/twophase/xact.h"
 #include "command.h"
@@ -150,7 +151,7 @@ xact_callback(XactEvent event, void *arg)
 	ra_disorder_xact(event);
 	ra_summary_xact(event);
 	ra_assess_xact(event);
-	ra_capture_xact(event);
+	ra_waking_xact(event);
 	ra_shared_indexes_xact(event);
 	ra_ruleset_xact(event);
 

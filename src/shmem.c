@@ -63,6 +63,8 @@ typedef struct Awaited
 static void share_init(RaShare *share, bool first);
 static void wake_share(RaShare *share);
 static void wake_share_soon(RaShare *share);
+static void wake_share_later(RaShare *share);
+static void wake_within(RaShare *share, pg_atomic_uint32 *request, uint32 ms);
 static void wake(uint64 streams, void (*wake_one) (RaShare *share));
 static bool is_unsettled(RaShare *share);
 static void await(RaDatabase *db, Awaited *awaited);
@@ -153,6 +155,7 @@ share_init(RaShare *share, bool first)
 	pg_atomic_init_u64(&share->wakes_at, 0);
 	pg_atomic_init_u32(&share->look_soon, 0);
 	pg_atomic_init_u32(&share->soon_ms, RA_SOON_MS);
+	pg_atomic_init_u32(&share->look_later, 0);
 	pg_atomic_init_u64(&share->alive_at, 0);
 	pg_atomic_init_u64(&share->caught_up_at, 0);
 }
@@ -192,6 +195,8 @@ ra_slot_make(Oid dboid)
 	db->last_errcode = 0;
 	pg_atomic_write_u32(&db->queue_current, 0);
 	pg_atomic_write_u32(&db->empty_queue, 0);
+	for (int g = 0; g < RA_STREAM_GROUPS; g++)
+		pg_atomic_init_u64(&db->quiet_events[g], 0);
 	pg_atomic_write_u64(&db->drain_requested, 0);
 	pg_atomic_write_u64(&db->refused_changes, 0);
 	pg_atomic_write_u64(&db->rules_written, 0);
@@ -365,6 +370,12 @@ ra_wake_workers_soon(uint64 streams)
 	wake(streams, wake_share_soon);
 }
 
+void
+ra_wake_workers_later(uint64 streams)
+{
+	wake(streams, wake_share_later);
+}
+
 /* A worker that does not run is the first one's affair: it starts the others */
 static void
 wake(uint64 streams, void (*wake_one) (RaShare *share))
@@ -409,20 +420,30 @@ wake_share(RaShare *share)
 		SetLatch(latch);
 }
 
-/*
- * Who is awake looks at look_soon before he sleeps, after he has said until when.  Who sleeps until
- * soon anyway sees us then.
- */
 static void
 wake_share_soon(RaShare *share)
 {
-	TimestampTz wakes_at;
+	wake_within(share, &share->look_soon, pg_atomic_read_u32(&share->soon_ms));
+}
 
-	if (pg_atomic_read_u32(&share->look_soon) == 0)
-		pg_atomic_write_u32(&share->look_soon, 1);
+static void
+wake_share_later(RaShare *share)
+{
+	wake_within(share, &share->look_later, RA_LATER_MS);
+}
+
+/*
+ * Have a worker run a batch within some time.  Before it sleeps, it publishes until when, and then
+ * reads the request.  So it either sees our request, or we see that it sleeps for too long.
+ */
+static void
+wake_within(RaShare *share, pg_atomic_uint32 *request, uint32 ms)
+{
+	if (pg_atomic_read_u32(request) == 0)
+		pg_atomic_write_u32(request, 1);
 	pg_memory_barrier();
-	wakes_at = (TimestampTz) pg_atomic_read_u64(&share->wakes_at);
-	if (wakes_at > GetCurrentTimestamp() + pg_atomic_read_u32(&share->soon_ms) * INT64CONST(1000))
+	if ((TimestampTz) pg_atomic_read_u64(&share->wakes_at) >
+		TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ms))
 		wake_share(share);
 }
 

@@ -70,6 +70,7 @@ typedef struct RaShare
 	pg_atomic_uint64 wakes_at;	/* TimestampTz when it wakes by itself; 0: it does not sleep */
 	pg_atomic_uint32 look_soon; /* 1: it must not sleep for long */
 	pg_atomic_uint32 soon_ms;	/* what that means: RA_SOON_MS or RA_SOON_SPREAD_MS */
+	pg_atomic_uint32 look_later;	/* 1: it must not sleep for more than RA_LATER_MS */
 	pg_atomic_uint64 alive_at;	/* TimestampTz when it last woke up or began a batch */
 	pg_atomic_uint64 caught_up_at;	/* TimestampTz when it last had nothing left to do */
 } RaShare;
@@ -92,6 +93,7 @@ typedef struct RaDatabase
 	pg_atomic_uint32 empty_queue;	/* 1: another one should, so that it can be emptied */
 	pg_atomic_uint32 changing[RA_MAX_CHANGING]; /* transaction ids, 0: free */
 	pg_atomic_uint64 prepared[RA_MAX_CHANGING]; /* with epoch, since they may stay for long */
+	pg_atomic_uint64 quiet_events[RA_STREAM_GROUPS];	/* see capture/waking.c */
 	pg_atomic_uint64 drain_requested;	/* number of the latest drain() call */
 	pg_atomic_uint64 refused_changes;	/* how often refused rows were written */
 	pg_atomic_uint64 rules_written; /* and statistics of rules */
@@ -161,6 +163,10 @@ extern void ra_wake_workers_of(uint64 streams);
 #define RA_SOON_MS 5
 #define RA_SOON_SPREAD_MS 100
 extern void ra_wake_workers_soon(uint64 streams);
+
+/* The same for events that cannot raise an alert */
+#define RA_LATER_MS 100
+extern void ra_wake_workers_later(uint64 streams);
 
 /* The stream's share, which one worker processes */
 static inline int

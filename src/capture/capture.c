@@ -47,7 +47,6 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
-#include "utils/resowner.h"
 #include "utils/syscache.h"
 #include "utils/wait_event.h"
 
@@ -58,6 +57,7 @@
 #include "capture/restoring.h"
 #include "capture/stream.h"
 #include "capture/verdict.h"
+#include "capture/waking.h"
 #include "citus.h"
 #include "compat.h"
 #include "extension.h"
@@ -93,6 +93,7 @@ typedef struct CaptureTarget
 	bool		changed;		/* invalidated while it was loaded */
 	Oid			root;			/* see ra_root_table() */
 	int32		stream_id;		/* 0: not watched */
+	int64		version;		/* of its rule set */
 	bool		screened;
 	RaLayout   *layout;
 	CaptureColumn *columns;
@@ -110,13 +111,6 @@ void		(*ra_source_changed_hook) (Oid root, const TriggerData *call) = NULL;
 
 static HTAB *targets = NULL;
 
-/* Is the worker to be woken at commit? */
-static enum
-{
-	WAKE_NOT, WAKE_SOON, WAKE_NOW
-}			wake_at_commit = WAKE_NOT;
-static uint64 wake_streams = 0;	/* whose workers; see RA_STREAM_BIT */
-
 PG_FUNCTION_INFO_V1(ra_capture);
 PG_FUNCTION_INFO_V1(ra_forget_windows);
 
@@ -126,8 +120,6 @@ static CaptureTarget *capture_target(Oid relid);
 static void target_load(CaptureTarget *target);
 static bool has_screen_trigger(Oid relid);
 static void target_invalidate(Oid relid);
-static void capture_release_callback(ResourceReleasePhase phase, bool is_commit, bool is_top_level,
-									 void *arg);
 static bool find_columns(CaptureTarget *target, const RaLayout *layout);
 static void column_init(CaptureColumn *column, AttrNumber attno, Form_pg_attribute att);
 static void capture(CaptureTarget *target, Relation rel, char op, TupleTableSlot *row,
@@ -253,8 +245,7 @@ ra_capture_notice(Oid root_relid, char op, const char *data, Size length)
 	if (data != NULL)
 		memcpy(row.data, data, length);
 	ra_queue_append(&row, target->stream_id, 0, op);
-	wake_at_commit = WAKE_NOW;
-	wake_streams |= RA_STREAM_BIT(target->stream_id);
+	ra_waking_note_urgent(target->stream_id);
 	if (op == RA_OP_FORGET && ra_source_changed_hook)
 		ra_source_changed_hook(root_relid, NULL);
 	if (op == RA_OP_FORGET && target->screened && ra_screened_changed_hook)
@@ -420,7 +411,6 @@ capture_target(Oid relid)
 		targets = hash_create("risk_alert capture targets", 16, &ctl,
 							  HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 		ra_on_relcache(target_invalidate);
-		RegisterResourceReleaseCallback(capture_release_callback, NULL);
 	}
 
 	target = hash_search(targets, &relid, HASH_ENTER, &found);
@@ -474,6 +464,7 @@ target_load(CaptureTarget *target)
 	}
 	if (target->stream_id != 0)
 	{
+		target->version = ra_stream_version(target->stream_id);
 		target->screened = has_screen_trigger(target->root);
 		if (!target->screened && ra_unscreened_hook)
 			ra_unscreened_hook(target->stream_id);
@@ -581,35 +572,6 @@ target_invalidate(Oid relid)
 	}
 }
 
-void
-ra_capture_xact(XactEvent event)
-{
-	if (event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
-	{
-		wake_at_commit = WAKE_NOT;
-		wake_streams = 0;
-	}
-}
-
-/*
- * The worker is woken once, when the rows can be seen, and not before others have been
- * told what else the transaction changed: a list, say, that its rows are
- * to be judged by.  (For COMMIT PREPARED, which runs in another session, src/utility.c does it.)
- */
-static void
-capture_release_callback(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *arg)
-{
-	if (wake_at_commit == WAKE_NOT || phase != RESOURCE_RELEASE_AFTER_LOCKS || !is_commit ||
-		!is_top_level)
-		return;
-	if (wake_at_commit == WAKE_NOW)
-		ra_wake_workers_of(wake_streams);
-	else
-		ra_wake_workers_soon(wake_streams);
-	wake_at_commit = WAKE_NOT;
-	wake_streams = 0;
-}
-
 /* Append an event with the images of one or two rows, and perhaps a verdict */
 static void
 append(CaptureTarget *target, char op, TupleTableSlot *first, TupleTableSlot *second,
@@ -651,11 +613,7 @@ append(CaptureTarget *target, char op, TupleTableSlot *first, TupleTableSlot *se
 	if (verdict_len > 0)
 		memcpy(out, verdict, verdict_len);
 	ra_queue_append(&row, target->stream_id, target->layout->layout_id, op);
-
-	/* of what is decided, nobody waits to hear */
-	wake_at_commit = Max(wake_at_commit, verdict_len > 0 && !ra_verdict_tells(verdict) ? WAKE_SOON
-						 : WAKE_NOW);
-	wake_streams |= RA_STREAM_BIT(target->stream_id);
+	ra_waking_note_event(target->stream_id, target->version, op, verdict);
 }
 
 bool

@@ -84,9 +84,6 @@ typedef enum RaImage
 extern RaImage ra_image_unpack(const RaLayout *layout, const char **data, const char *end,
 							Datum *values, bool *nulls);
 
-/* Cancel the wake-up of workers when the transaction aborts or is prepared */
-extern void ra_capture_xact(XactEvent event);
-
 /*
  * If a trigger's table is a shard whose stream this node has yet to fetch (scale/citus_sync.c),
  * wait for that.  Raises an error after risk_alert.node_timeout.

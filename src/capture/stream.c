@@ -25,6 +25,7 @@
 #define STREAM_ID			1
 #define STREAM_NAME			2
 #define STREAM_RELATION		3
+#define STREAM_VERSION		9
 #define STREAM_LAYOUT_ID	10
 
 static int32 read_stream_column(ScanKey key, AttrNumber column);
@@ -71,6 +72,15 @@ ra_stream_layout(int32 stream_id)
 
 	ScanKeyInit(&key, STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	return read_stream_column(&key, STREAM_LAYOUT_ID);
+}
+
+int32
+ra_stream_version(int32 stream_id)
+{
+	ScanKeyData key;
+
+	ScanKeyInit(&key, STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
+	return read_stream_column(&key, STREAM_VERSION);
 }
 
 Oid

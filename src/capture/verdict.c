@@ -68,6 +68,12 @@ ra_verdict_tells(const char *data)
 		(head.alert & VERDICT_RESCORE) != 0;
 }
 
+bool
+ra_verdict_has_basis(const char *data)
+{
+	return (data[offsetof(VerdictHead, alert)] & VERDICT_BASIS) != 0;
+}
+
 RaVerdict *
 ra_verdict_unpack(const char *data, Size len)
 {

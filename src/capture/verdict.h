@@ -37,6 +37,9 @@ extern char *ra_verdict_pack(const RaVerdict *verdict, Size *len);
 /* Could anybody be waiting for what the worker does with this serialized verdict? */
 extern bool ra_verdict_tells(const char *data);
 
+/* Does it have a basis, so that the worker may let it stand? */
+extern bool ra_verdict_has_basis(const char *data);
+
 /* Deserialize a verdict; NULL if the format is unknown.  The result points into data. */
 extern RaVerdict *ra_verdict_unpack(const char *data, Size len);
 

@@ -25,6 +25,7 @@
 #include "alerts/alert.h"
 #include "capture/capture.h"
 #include "capture/verdict.h"
+#include "capture/waking.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
@@ -136,6 +137,8 @@ ra_after_row_xact(XactEvent event)
 	{
 		limited_stream = 0;
 		latest_command = FirstCommandId;
+		if (ra_recent_overlapped())
+			ra_waking_hurry();
 	}
 }
 

@@ -21,7 +21,9 @@
 #include "utils/memutils.h"
 
 #include "capture/capture.h"
+#include "capture/waking.h"
 #include "features/source.h"
+#include "features/spread/placement.h"
 #include "features/update/batch_look.h"
 #include "features/checkpoint/summary.h"
 #include "features/eval/identity.h"
@@ -52,6 +54,7 @@ typedef struct EventGroup
 static MemoryContext event_cxt;
 static int	settings_level;		/* between ra_scoring_begin() and ra_scoring_end() */
 
+static int	find_quiet_events(const RaRuleSet *rs);
 static int	write_alerts(void);
 static void note_scored(RaStream *stream, const RaBatchEvent *event);
 static int	take_screened_alerts(RaStream *stream);
@@ -116,6 +119,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	if (stream->feed.forget)
 		ra_apply_forget(&stream->feed);
 	ra_guard_begin(rs);
+	ra_waking_publish(stream->stream_id, rs->fs.version, find_quiet_events(rs));
 
 	ra_events_settle(stream);
 	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
@@ -164,6 +168,23 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	if (ra_summaries_untended(&stream->feed))
 		ra_resume_note(stream->stream_id);
 	return alerts + write_alerts();
+}
+
+/* Return the kinds of events that cannot raise an alert or start a wait; see capture/waking.h */
+static int
+find_quiet_events(const RaRuleSet *rs)
+{
+	bool		any_active = false;
+
+	/* other nodes wait for these events */
+	if (ra_has_shared(&rs->fs))
+		return 0;
+	if (rs->audit_share > 0 || rs->nwaits > 0)
+		return rs->rescored == NIL ? RA_QUIET_CHANGES : 0;
+	for (int i = 0; i < rs->nrules; i++)
+		any_active |= rs->rules[i].status == RA_RULE_ACTIVE;
+	return RA_QUIET_SCREENED | (any_active ? 0 : RA_QUIET_INSERTS) |
+		(any_active && rs->rescored != NIL ? 0 : RA_QUIET_CHANGES);
 }
 
 static int

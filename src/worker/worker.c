@@ -28,9 +28,8 @@
  * one dropped and created anew is not mistaken for the old one.  Its tables'
  * relcache invalidations tell us when to look whether it is still there.
  *
- * Batch size.  The worker never waits for more events.  A batch has whatever was committed while
- * the worker was busy or waiting for a processor, so batches grow only when the machine is loaded
- * or the worker falls behind.
+ * Batch size.  A batch has whatever was committed while the worker was busy or asleep.  Only events
+ * that cannot raise an alert leave it asleep for long (capture/waking.c).
  *
  * Errors.  An error in a batch is logged, and the batch is tried again after a
  * pause that grows to ten seconds; the process stays.  Only FATAL ends it.
@@ -147,7 +146,7 @@ static bool look_after(const RaWorkerDuties *duties);
 static void leave_duties(void);
 static void check_signals(void);
 static bool may_process(void);
-static bool wait_for_work(long ms);
+static void wait_for_work(long ms);
 
 void
 ra_worker_main(Datum main_arg)
@@ -248,12 +247,7 @@ ra_worker_main(Datum main_arg)
 		{
 			pg_atomic_write_u64(&my_share->caught_up_at, GetCurrentTimestamp());
 			ra_window_check();
-
-			/* who has not woken us since has left a note in the queue, or there is nothing new */
-			if (events > 0 &&
-				(wait_for_work(pg_atomic_read_u32(&my_share->soon_ms)) || ra_my_queue_unsettled()))
-				continue;
-			wait_for_work(ra_timers_pause(Min(ra_batch_waiting() ? BUSY_POLL_MS :
+			wait_for_work(ra_timers_pause(Min(events > 0 || ra_batch_waiting() ? BUSY_POLL_MS :
 											  lazy ? LAZY_POLL_MS : POLL_MS,
 											  Min(tend, ra_protection_sleep_ms()))));
 		}
@@ -720,29 +714,27 @@ check_signals(void)
 	}
 }
 
-/* Sleep until woken, which the result tells, or for that long */
-static bool
+/* Sleep until woken, or for that long */
+static void
 wait_for_work(long ms)
 {
 	static uint32 wait_event = 0;
 
 	TimestampTz now = GetCurrentTimestamp();
-	bool		woken;
 
 	/* what others say from here on has our latch set, or can wait until then */
 	pg_atomic_write_u64(&my_share->wakes_at, TimestampTzPlusMilliseconds(now, ms));
 	pg_memory_barrier();
 	if (pg_atomic_exchange_u32(&my_share->look_soon, 0) != 0)
-	{
 		ms = Min(ms, pg_atomic_read_u32(&my_share->soon_ms));
-		pg_atomic_write_u64(&my_share->wakes_at, TimestampTzPlusMilliseconds(now, ms));
-	}
-	woken = (WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, ms,
-					   ra_wait_event(&wait_event, "RiskAlertWorker")) & WL_LATCH_SET) != 0;
+	if (pg_atomic_exchange_u32(&my_share->look_later, 0) != 0)
+		ms = Min(ms, RA_LATER_MS);
+	pg_atomic_write_u64(&my_share->wakes_at, TimestampTzPlusMilliseconds(now, ms));
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, ms,
+					 ra_wait_event(&wait_event, "RiskAlertWorker"));
 	pg_atomic_write_u64(&my_share->alive_at, GetCurrentTimestamp());
 	pg_write_barrier();
 	pg_atomic_write_u64(&my_share->wakes_at, 0);
 	ResetLatch(MyLatch);
 	pg_atomic_fetch_add_u64(&my_slot->wakeups, 1);
-	return woken;
 }

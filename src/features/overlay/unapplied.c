@@ -78,6 +78,12 @@
 /* A reader that finds this many rolled-back changes of an entity removes them */
 #define MANY_ABORTED	16
 
+/* A transaction watches this many windows; any more count as overlapped */
+#define MAX_WATCHED		32
+
+/* Replaying this many changes for each screened row costs more than a batch of the worker */
+#define MANY_UNAPPLIED	32
+
 /* What a row has changed for one entity */
 typedef struct Change
 {
@@ -139,6 +145,15 @@ static RecentShared *recent_shared = NULL;
 
 /* This process's share of "additions" */
 static uint32 own_additions[CHAINS];
+
+/* See ra_recent_watch() */
+static struct
+{
+	bool		overlapped;
+	int			n;
+	uint32		chains[MAX_WATCHED];
+	uint32		others[MAX_WATCHED];	/* additions to each by other processes */
+}			watched;
 
 static Size recent_limit(void);
 static bool is_addition(const Change *change);
@@ -576,9 +591,7 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 	if (recent_shared == NULL)
 		return;
 
-	/* needed only by a transaction that has changes of its own */
-	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		recent->others = ra_recent_others(entity, hash);
+	recent->others = ra_recent_others(entity, hash);
 
 	/*
 	 * Most chains are empty, which is tested without the lock.  The pointer is read in one piece
@@ -825,6 +838,30 @@ ra_recent_stays_quiet(const RaEntity *entity, RaEntityHash hash, uint64 others)
 	rows[chain] = seen[chain] == (uint32) others ? Min(rows[chain] + 1, MANY_QUIET) : 0;
 	seen[chain] = (uint32) others;
 	return rows[chain] == MANY_QUIET;
+}
+
+void
+ra_recent_watch(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent)
+{
+	watched.overlapped |= recent->nwriters > 0 || recent->unknown ||
+		recent->nrows >= MANY_UNAPPLIED || watched.n == MAX_WATCHED;
+	if (watched.overlapped)
+		return;
+	watched.chains[watched.n] = chain_of(entity->identity_hash, hash);
+	watched.others[watched.n++] = (uint32) recent->others;
+}
+
+bool
+ra_recent_overlapped(void)
+{
+	bool		overlapped = watched.overlapped;
+
+	for (int i = 0; i < watched.n && recent_shared != NULL; i++)
+		overlapped |= pg_atomic_read_u32(&recent_shared->additions[watched.chains[i]]) -
+			own_additions[watched.chains[i]] != watched.others[i];
+	watched.overlapped = false;
+	watched.n = 0;
+	return overlapped;
 }
 
 /* Copy the entity's changes as far as there is room; returns how much is needed */

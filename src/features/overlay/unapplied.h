@@ -48,7 +48,7 @@ typedef struct RaRecent
 	int64		outdated_from;	/* ... from this time on; PG_INT64_MAX if none is outdated */
 	bool		others_outdate; /* see ra_outdated_from() */
 	int			own;			/* number of changes by our own transaction */
-	uint64		others;			/* ra_recent_others() before collecting, if we have an xid */
+	uint64		others;			/* ra_recent_others() before collecting */
 	int			nrows;
 	RaUnappliedRow *rows;			/* committed and own changes, sorted by time */
 	bool		open_too;		/* as passed to ra_recent_collect() */
@@ -93,6 +93,14 @@ extern bool ra_recent_stays_quiet(const RaEntity *entity, RaEntityHash hash, uin
 
 /* Prefetch the memory that collecting and adding changes of the entity will touch */
 extern void ra_recent_prefetch(const RaEntity *entity, RaEntityHash hash);
+
+/*
+ * ra_recent_watch() notes that a screen of our transaction has decided with these changes of an
+ * entity.  Once the transaction has ended, ra_recent_overlapped() forgets them, and returns whether
+ * another transaction may have changed one of the entities meanwhile, or many changes are waiting.
+ */
+extern void ra_recent_watch(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent);
+extern bool ra_recent_overlapped(void);
 
 /* Have all transactions with lost changes ended? */
 extern bool ra_recent_all_noted(void);

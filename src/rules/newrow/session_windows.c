@@ -71,6 +71,7 @@ static bool seeks_pass(const Making *making, const RaNewRow *new);
 static const RaKnownFeatures *ask_owners(const RaWindowAccess *look);
 static void consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static bool lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent);
+static void watch_windows(const RaFeatureSet *fs, const RaWindowAccess *look, const bool *used);
 static void measure_new(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void prefetch(const RaFeatureSet *fs, const RaWindowAccess *look);
 static int64 recent_until(const RaFeatureSet *fs, int64 time, pg_tz *zone);
@@ -411,10 +412,33 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	if (making->trust.uncertain != NULL || new->outcome.least != NULL || new->outcome.as_committed ||
 		later.exact != NULL)
 		new->answer->basis = NULL;
+	if (new->answer->basis != NULL)
+		watch_windows(fs, &look, new->answer->used);
 
 	/* a combination that the owner has failed to answer must not put a denial in doubt */
 	making->may_pass |= score->decision != RA_DENY &&
 		!(new->outcome.as_committed && ra_missing_nodes(fs) != NULL);
+}
+
+/* Find out at commit whether a concurrent payment may have changed the features that were used */
+static void
+watch_windows(const RaFeatureSet *fs, const RaWindowAccess *look, const bool *used)
+{
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		const RaLookup *lookup = &fs->lookups[l];
+		const RaEntity *entity = &fs->entities[lookup->entity];
+		bool		any = false;
+
+		for (int i = 0; i < lookup->nfeatures; i++)
+			any |= used[lookup->features[i]];
+
+		/* any row may be part of a chain of transfers */
+		if (any && entity->hops != NULL)
+			ra_recent_watch(entity, look->lookups[l].hash, &(RaRecent) {.unknown = true});
+		else if (any && entity->source == NULL && entity->delay == 0 && look->lookups[l].present)
+			ra_recent_watch(entity, look->lookups[l].hash, &look->recent[l]);
+	}
 }
 
 /* Compute what the row adds to each entity's windows, compared with the row that it replaces */
