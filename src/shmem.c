@@ -462,12 +462,6 @@ ra_queue_unsettled(void)
 	return false;
 }
 
-bool
-ra_my_queue_unsettled(void)
-{
-	return is_unsettled(&ra_my_database()->shares[ra_my_share]);
-}
-
 static bool
 is_unsettled(RaShare *share)
 {

@@ -201,7 +201,6 @@ extern bool ra_is_worker_of(int32 stream_id);
  * it has, if nothing was written since.
  */
 extern bool ra_queue_unsettled(void);
-extern bool ra_my_queue_unsettled(void);	/* of the streams that are this worker's */
 
 /*
  * A number for the event at hand, larger than any given before: microseconds

@@ -105,6 +105,9 @@ typedef struct StreamLog
 	List	   *partitions;		/* RaRowChanges for removed partitions and conversions */
 } StreamLog;
 
+/* How long a session relies on having seen a record in row_change, which pruning may remove */
+#define REMEMBER_MS 10000
+
 /* The StreamLogs of this transaction, in TopTransactionContext */
 static List *logs = NIL;
 
@@ -128,6 +131,7 @@ static List *pending_changes(const StreamLog *log);
 static RaRowChange *make_change(DateADT day, char kind, AttrNumber attnum);
 static RaRowChange *change_of_tuple(Relation rel, HeapTuple tuple);
 static void write_log(const StreamLog *log);
+static bool is_remembered(const StreamLog *log, const RaRowChange *change, bool remember);
 static Relation open_records(const char *name);
 static bool still_exists(const StreamLog *log);
 static bool is_recorded(Relation rel, Oid index, int32 stream_id, const RaRowChange *change);
@@ -640,24 +644,27 @@ ra_change_log_xact(XactEvent event)
 static void
 write_log(const StreamLog *log)
 {
-	Relation	rel = open_records("row_change");
-	Oid			index = ra_extension_relid("row_change_day");
 	Datum		stream_id = Int32GetDatum(log->stream_id);
-	List	   *changes = pending_changes(log);
+	Relation	rel = NULL;
 	ListCell   *lc;
 
-	if (rel == NULL)
-		return;
-	foreach(lc, changes)
+	foreach(lc, pending_changes(log))
 	{
 		const RaRowChange *change = lfirst(lc);
 
-		if (!is_recorded(rel, index, log->stream_id, change) && still_exists(log))
+		if (is_remembered(log, change, false))
+			continue;
+		if (rel == NULL && (rel = open_records("row_change")) == NULL)
+			return;
+		if (is_recorded(rel, ra_extension_relid("row_change_day"), log->stream_id, change))
+			(void) is_remembered(log, change, change->kind == RA_CHANGE_UPDATE);
+		else if (still_exists(log))
 			insert_record(rel, (Datum[]) {stream_id, DateADTGetDatum(change->first_day),
 					DateADTGetDatum(change->last_day), CharGetDatum(change->kind),
 					Int16GetDatum(change->attnum)});
 	}
-	table_close(rel, NoLock);
+	if (rel != NULL)
+		table_close(rel, NoLock);
 	if (log->moves == NIL || !still_exists(log) || (rel = open_records("row_move")) == NULL)
 		return;
 	foreach(lc, log->moves)
@@ -665,6 +672,36 @@ write_log(const StreamLog *log)
 				DateADTGetDatum(list_member_oid(log->rewrites, lfirst_oid(lc)) ?
 								REWRITE_DAY : log->last_moved)});
 	table_close(rel, NoLock);
+}
+
+/*
+ * Has this session recently found the record of an update in row_change?  With "remember", it just
+ * has.  A transaction writes each of these once, so the record was committed.
+ */
+static bool
+is_remembered(const StreamLog *log, const RaRowChange *change, bool remember)
+{
+	static struct
+	{
+		Oid			root;
+		int32		stream_id;
+		RaRowChange change;
+		TimestampTz at;
+	}			records[16], *record;
+	TimestampTz now = GetCurrentTransactionStartTimestamp();
+
+	record = &records[murmurhash32(log->stream_id * 1600 + change->attnum) % lengthof(records)];
+	if (remember)
+	{
+		record->root = log->root;
+		record->stream_id = log->stream_id;
+		record->change = *change;
+		record->at = now;
+	}
+	return record->root == log->root && record->stream_id == log->stream_id &&
+		record->change.kind == change->kind && record->change.attnum == change->attnum &&
+		record->change.first_day == change->first_day &&
+		!TimestampDifferenceExceeds(record->at, now, REMEMBER_MS);
 }
 
 /*

@@ -77,6 +77,34 @@ ra_rows_differ(const RaFeatureSet *fs, const RaRow *a, const RaRow *b, AttrNumbe
 		(!a->nulls[i] && !datum_image_eq(a->values[i], b->values[i], att->attbyval, att->attlen));
 }
 
+Bitmapset *
+ra_changed_columns(const RaFeatureSet *fs, const RaRow *a, const RaRow *b)
+{
+	Bitmapset  *columns = NULL;
+
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		if (ra_rows_differ(fs, a, b, fs->captured[i]))
+			columns = bms_add_member(columns, fs->captured[i]);
+	}
+	return columns;
+}
+
+bool
+ra_affects_entity(const RaFeatureSet *fs, const RaEntity *entity, const Bitmapset *columns)
+{
+	bool		affects = bms_is_member(fs->time_attno, columns) ||
+		(entity->columns.computed && entity->columns.n > 0);
+
+	for (int i = 0; i < fs->key.n; i++)
+		affects |= bms_is_member(fs->key.attnos[i], columns);
+	for (int i = 0; i < entity->columns.n && !affects; i++)
+		affects = bms_is_member(entity->columns.attnos[i], columns);
+	for (int m = 0; m < entity->spec.nmeasures && !affects; m++)
+		affects = entity->measures[m].is_packed || bms_overlap(entity->measures[m].columns, columns);
+	return affects;
+}
+
 Datum *
 ra_entity_values(const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row)
 {
@@ -319,6 +347,30 @@ ra_measure_entities_wide(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids, R
 		(*ids)[i] = ra_own_id(fs, entity, row, false);
 		(*measures)[i] = palloc(Max(entity->spec.nmeasures, 1) * sizeof(RaValue));
 		(void) ra_measure_row(fs, entity, (*measures)[i]);
+	}
+}
+
+void
+ra_measure_update(RaFeatureSet *fs, const RaRow *rows, RaEntityId **ids, RaValue ***measures)
+{
+	Bitmapset  *changed = ra_changed_columns(fs, &rows[0], &rows[1]);
+
+	for (int v = 0; v < 2; v++)
+	{
+		ids[v] = palloc0(fs->nentities * sizeof(RaEntityId));
+		measures[v] = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *));
+		ResetExprContext(fs->econtext);
+		ra_row_store(fs, &rows[v]);
+		for (int i = 0; i < fs->nentities; i++)
+		{
+			RaEntity   *entity = &fs->entities[i];
+
+			if (!ra_affects_entity(fs, entity, changed))
+				continue;
+			ids[v][i] = ra_own_id(fs, entity, &rows[v], false);
+			measures[v][i] = palloc(entity->spec.nmeasures * sizeof(RaValue));
+			(void) ra_measure_row(fs, entity, measures[v][i]);
+		}
 	}
 }
 

@@ -59,6 +59,13 @@ extern Datum ra_row_value(const RaFeatureSet *fs, const RaRow *row, AttrNumber a
 /* Do two rows have different bytes in a captured column? */
 extern bool ra_rows_differ(const RaFeatureSet *fs, const RaRow *a, const RaRow *b, AttrNumber attno);
 
+/* Return the captured columns in which they do */
+extern Bitmapset *ra_changed_columns(const RaFeatureSet *fs, const RaRow *a, const RaRow *b);
+
+/* Can an update of these columns change what a row adds to an entity's windows, or where? */
+extern bool ra_affects_entity(const RaFeatureSet *fs, const RaEntity *entity,
+							  const Bitmapset *columns);
+
 /* The row's values of those columns, in the current context */
 extern Datum *ra_entity_values(const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row);
 
@@ -111,6 +118,13 @@ extern void ra_measure_entities(RaFeatureSet *fs, const RaRow *row, RaEntityId *
 /* The same, but with the values also where some are wide */
 extern void ra_measure_entities_wide(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids,
 									 RaValue ***measures);
+
+/*
+ * The same for the old and the new version of an updated row, in elements 0 and 1.  An entity that
+ * the update does not affect is not present in either.
+ */
+extern void ra_measure_update(RaFeatureSet *fs, const RaRow *rows, RaEntityId **ids,
+							  RaValue ***measures);
 
 /*
  * Filter and value of one measure of the stored row, with its owner's rights; false: it does

@@ -434,12 +434,19 @@ measure_rows(Change *change)
 {
 	RaRuleSet  *rs = change->rs;
 
+	/* the owners of shared entities need all values of a row */
+	bool		only_changes = change->slots[1] != NULL && !ra_has_shared(&rs->fs);
+
 	for (int s = 0; s < 2 && change->slots[s] != NULL; s++)
 	{
 		ra_screen_row(change->rel, rs, change->slots[s], true, &change->rows[s]);
 		ra_row_identify(&rs->fs, &change->rows[s]);
-		ra_measure_entities_wide(&rs->fs, &change->rows[s], &change->ids[s], &change->measures[s]);
+		if (!only_changes)
+			ra_measure_entities_wide(&rs->fs, &change->rows[s], &change->ids[s],
+									 &change->measures[s]);
 	}
+	if (only_changes)
+		ra_measure_update(&rs->fs, change->rows, change->ids, change->measures);
 }
 
 /* Write an inserted row's alert, if any, and return the packed verdict */

@@ -501,7 +501,12 @@ ra_scoring_identify(RaStream *stream)
 	{
 		RaBatchEvent *event = &stream->feed.events[e];
 		RaValue    *values;
+		const Bitmapset *changed = NULL;
 
+		/* an UPDATE that is not scored concerns only the entities that read a changed column */
+		if (event->op == RA_OP_UPDATE && !event->score && !event->gone && !event->again &&
+			!stream->feed.settled && !stream->feed.forget)
+			changed = ra_changed_columns(&rs->fs, &event->old, &event->row);
 		if (!event->row.timed && event->score)
 		{
 			event->score = false;
@@ -514,10 +519,16 @@ ra_scoring_identify(RaStream *stream)
 		event->measures = (RaValue **) ((char *) event->ids + ids_size);
 		values = (RaValue *) (event->measures + rs->fs.nentities);
 		for (i = 0; i < rs->fs.nentities; i++)
-			event->ids[i] = ra_own_id(&rs->fs, &rs->fs.entities[i], &event->row, event->refused);
-		if (event->op == RA_OP_UPDATE)
-			for (i = 0; i < rs->fs.nentities; i++)
-				event->old_ids[i] = ra_own_id(&rs->fs, &rs->fs.entities[i], &event->old, false);
+		{
+			const RaEntity *entity = &rs->fs.entities[i];
+
+			event->ids[i] = event->old_ids[i] = (RaEntityId) {false};
+			if (changed != NULL && !ra_affects_entity(&rs->fs, entity, changed))
+				continue;
+			event->ids[i] = ra_own_id(&rs->fs, entity, &event->row, event->refused);
+			if (event->op == RA_OP_UPDATE)
+				event->old_ids[i] = ra_own_id(&rs->fs, entity, &event->old, false);
+		}
 		if (event->op == RA_OP_DELETE || !event->row.timed)
 			continue;
 		for (i = 0; i < rs->fs.nlookups; i++)
@@ -531,7 +542,8 @@ ra_scoring_identify(RaStream *stream)
 		{
 			RaEntity   *entity = &rs->fs.entities[i];
 
-			event->measures[i] = ra_measure_row(&rs->fs, entity, values) ? values : NULL;
+			event->measures[i] = (changed == NULL || event->ids[i].present) &&
+				ra_measure_row(&rs->fs, entity, values) ? values : NULL;
 			values += entity->spec.nmeasures;
 		}
 		ra_inputs_count_lookups(&rs->fs, event, true);

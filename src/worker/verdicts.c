@@ -103,15 +103,10 @@ static bool
 is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event)
 {
 	RaFeatureSet *fs = &rs->fs;
-	Bitmapset  *changed = NULL;
+	Bitmapset  *changed = ra_changed_columns(fs, &event->old, &event->row);
 
 	if (rs->nmodels > 0 || event->old.key != event->row.key || event->old.time != event->row.time)
 		return false;
-	for (int i = 0; i < fs->ncaptured; i++)
-	{
-		if (ra_rows_differ(fs, &event->old, &event->row, fs->captured[i]))
-			changed = bms_add_member(changed, fs->captured[i]);
-	}
 	for (int f = 0; f < fs->nfeatures && fs->sources != NIL; f++)
 	{
 		if (fs->entities[fs->lookups[fs->features[f].lookup].entity].source != NULL &&
