@@ -107,6 +107,7 @@ int			ra_rule_timeout = 100;
 int			ra_session_timeout = 10000;
 int			ra_startup_wait = 10000;
 bool		ra_use_server_internals = true;
+bool		ra_warm_cache = true;
 int			ra_window_check_interval = 10000;
 int			ra_workers = 2;
 char	   *ra_zookeeper_hosts = "";
@@ -649,6 +650,17 @@ define_settings(void)
 							 &ra_use_server_internals,
 							 true,
 							 PGC_SUSET, 0,
+							 NULL, NULL, NULL);
+
+	DefineCustomBoolVariable("risk_alert.warm_cache",
+							 "Loads the windows of all recently active entities of screened "
+							 "streams in the background.",
+							 "The worker does so after a restart and after features have changed, "
+							 "until feature_memory is two thirds full. When off, it loads only "
+							 "large windows, and an entity's first row reads the others.",
+							 &ra_warm_cache,
+							 true,
+							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.window_check_interval",

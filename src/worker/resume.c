@@ -1,12 +1,13 @@
 /*
  * resume.c
- *	  Loads large windows after the worker has started, and after the rules have changed.
+ *	  Loads windows after the worker has started, and after the rules have changed.
  *
  * The worker does not wait for a window's next event, because sessions that screen rows need the
  * window earlier.  It first loads the largest windows of screened streams
  * (features/update/preload.c), and then the others that have a checkpoint.  Afterwards it verifies
- * the restored windows against the table (features/checkpoint/summary.c).  All steps run at the end
- * of a batch of the main lane, with that batch's snapshot, for a short time each.
+ * the restored windows against the table (features/checkpoint/summary.c), and loads the small
+ * windows of screened streams (features/update/warm.c).  All steps run at the end of a batch of the
+ * main lane, with that batch's snapshot, for a short time each.
  */
 #include "postgres.h"
 
@@ -19,6 +20,7 @@
 #include "features/checkpoint/summary.h"
 #include "features/checkpoint/summary_table.h"
 #include "features/update/preload.h"
+#include "features/update/warm.h"
 #include "shmem.h"
 #include "warm_start.h"
 #include "worker/batch.h"
@@ -36,11 +38,15 @@
 /* If a turn fails, or can't be taken */
 #define RETRY_MS		1000
 
+/* Small windows are loaded without pauses if no event has come for so long */
+#define IDLE_MS			1000
+
 #define LONGEST_PAUSE_MS 60000
 
 static MemoryContext resume_cxt;
 static List *untended;			/* ids of streams; the first one is next */
 static List *unloaded;			/* those of them that ra_preload() has not finished with */
+static List *cold;				/* those that ra_warm() has not finished with */
 static bool any_large;			/* ra_preload() has found a large window */
 static bool listed;				/* those are among them that had summaries at our start */
 static TimestampTz next_turn;
@@ -54,7 +60,7 @@ void
 ra_resume_init(MemoryContext cxt)
 {
 	resume_cxt = cxt;
-	untended = unloaded = NIL;
+	untended = unloaded = cold = NIL;
 	listed = false;
 	next_turn = 0;
 	known_generation = ra_config_generation - 1;
@@ -78,7 +84,7 @@ ra_resume_waiting(void)
 bool
 ra_resume_is_urgent(void)
 {
-	return unloaded != NIL && next_turn <= GetCurrentTimestamp();
+	return (unloaded != NIL || cold != NIL) && next_turn <= GetCurrentTimestamp();
 }
 
 int32
@@ -153,6 +159,7 @@ note_large_streams(void)
 			continue;
 		caller = MemoryContextSwitchTo(resume_cxt);
 		unloaded = list_append_unique_int(unloaded, stream_id);
+		cold = list_append_unique_int(cold, stream_id);
 		MemoryContextSwitchTo(caller);
 		next_turn = 0;
 	}
@@ -165,8 +172,10 @@ void
 ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 {
 	TimestampTz began = GetCurrentTimestamp();
+	TimestampTz last_event;
 	RaFeed	   *feed = &stream->feed;
 	bool		preloading = false;
+	bool		warming = false;
 	bool		more = false;
 
 	if (stream->rs != NULL && !stream->rs->broken)
@@ -187,14 +196,21 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 			preloading = ra_summary_written() ||
 				ra_preload(feed, TimestampTzPlusMilliseconds(began, PRELOAD_MS), &any_large);
 		more = ra_summaries_tend(feed, TimestampTzPlusMilliseconds(began, TURN_MS)) || preloading;
+		if (list_member_int(cold, stream->stream_id))
+			warming = more || ra_summary_written() ||
+				ra_warm(feed, TimestampTzPlusMilliseconds(began, TURN_MS));
 		ra_scoring_end();
 	}
 	if (!preloading)
 		unloaded = list_delete_int(unloaded, stream->stream_id);
-	if (!more)
+	if (!warming)
+		cold = list_delete_int(cold, stream->stream_id);
+	if (!more && !warming)
 		untended = list_delete_int(untended, stream->stream_id);
 	ra_warm_start_report(ra_my_share, any_large, unloaded == NIL);
 	next_turn = GetCurrentTimestamp();
-	if (unloaded == NIL)
+	last_event = (TimestampTz) pg_atomic_read_u64(&ra_my_database()->last_batch_at);
+	if (unloaded == NIL &&
+		(more || !warming || !TimestampDifferenceExceeds(last_event, began, IDLE_MS)))
 		next_turn += (next_turn - began) * PAUSE_FACTOR;
 }

@@ -148,6 +148,20 @@ extern void ra_cache_drop(RaInstance instance, RaEntityHash hash);
 /* How many windows an instance has, and how many bytes these take */
 extern void ra_cache_usage(RaInstance instance, uint64 *windows, uint64 *bytes);
 
+/* Does the cache have the entity's window?  This does not count as a use of it. */
+static inline bool
+ra_cache_has(RaInstance instance, RaEntityHash hash)
+{
+	bool		wide;
+	bool		has = ra_cache_lock(instance, hash, RA_CACHE_PEEK, &wide) != NULL;
+
+	ra_cache_unlock(instance, hash);
+	return has;
+}
+
+/* Return the part of the cache, from 0 to 1, that the windows of all live instances take */
+extern double ra_cache_fullness(void);
+
 /* Windows larger than this are not cached (bytes) */
 extern Size ra_cache_max_window(void);
 

@@ -260,6 +260,20 @@ ra_cache_usage(RaInstance instance, uint64 *windows, uint64 *bytes)
 	*bytes = pg_atomic_read_u64(&ra_cache_shared->instances[instance.slot].bytes);
 }
 
+double
+ra_cache_fullness(void)
+{
+	CacheShared *shared = ra_cache_shared;
+	uint64		bytes = 0;
+
+	for (int i = 0; i < shared->ninstances; i++)
+	{
+		if (pg_atomic_read_u32(&shared->instances[i].serial) != 0)
+			bytes += pg_atomic_read_u64(&shared->instances[i].bytes);
+	}
+	return (double) bytes / (double) shared->size;
+}
+
 pg_atomic_uint64 *
 ra_cache_followed(RaInstance instance)
 {

@@ -76,25 +76,52 @@ ra_latest_begin(const RaFeatureSet *fs, Snapshot snapshot)
 bool
 ra_latest_next(RaLatestRows *latest, RaRow *row)
 {
-	bool		more = true;
-	MemoryContext old;
-
-	while (more)
+	while (!ra_latest_next_in_block(latest, row))
 	{
-		CHECK_FOR_INTERRUPTS();
-		if (latest->scan != NULL && next_of_block(latest))
-		{
-			take_row(latest, row);
-			return true;
-		}
-		old = MemoryContextSwitchTo(latest->cxt);
-		if (latest->rel != NULL && latest->blocks > 0)
-			begin_block(latest, --latest->blocks);
-		else
-			more = open_table(latest);
-		MemoryContextSwitchTo(old);
+		if (!ra_latest_next_block(latest))
+			return false;
 	}
-	return false;
+	return true;
+}
+
+bool
+ra_latest_next_block(RaLatestRows *latest)
+{
+	MemoryContext old = MemoryContextSwitchTo(latest->cxt);
+	bool		more = (latest->rel != NULL && latest->blocks > 0) || open_table(latest);
+
+	CHECK_FOR_INTERRUPTS();
+	if (more)
+		begin_block(latest, --latest->blocks);
+	MemoryContextSwitchTo(old);
+	return more;
+}
+
+bool
+ra_latest_next_in_block(RaLatestRows *latest, RaRow *row)
+{
+	if (latest->scan == NULL || !next_of_block(latest))
+		return false;
+	take_row(latest, row);
+	return true;
+}
+
+void
+ra_latest_tell(const RaLatestRows *latest, RaLatestPosition *position)
+{
+	if (latest->rel != NULL)
+		*position = (RaLatestPosition) {RelationGetRelid(latest->rel), latest->blocks};
+}
+
+void
+ra_latest_seek(RaLatestRows *latest, const RaLatestPosition *position)
+{
+	if (!OidIsValid(position->table))
+		return;
+	while (latest->tables != NIL && llast_oid(latest->tables) > position->table)
+		latest->tables = list_delete_last(latest->tables);
+	if (open_table(latest) && RelationGetRelid(latest->rel) == position->table)
+		latest->blocks = Min(latest->blocks, position->blocks);
 }
 
 void

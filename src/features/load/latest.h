@@ -7,11 +7,19 @@
 
 #include "postgres.h"
 
+#include "storage/block.h"
 #include "utils/snapshot.h"
 
 #include "features/feature.h"
 
 typedef struct RaLatestRows RaLatestRows;
+
+/* Where a scan is.  Zeroed, it is the beginning. */
+typedef struct RaLatestPosition
+{
+	Oid			table;			/* tables with higher OIDs have been read */
+	BlockNumber blocks;			/* of that table that are not read yet */
+} RaLatestPosition;
 
 /* Begin a scan that returns rows roughly latest first.  Allocates in the current context. */
 extern RaLatestRows *ra_latest_begin(const RaFeatureSet *fs, Snapshot snapshot);
@@ -21,6 +29,14 @@ extern RaLatestRows *ra_latest_begin(const RaFeatureSet *fs, Snapshot snapshot);
  * generated columns are NULL.  Returns false at the end.
  */
 extern bool ra_latest_next(RaLatestRows *latest, RaRow *row);
+
+/* The same in two loops, over the blocks and over the rows of each */
+extern bool ra_latest_next_block(RaLatestRows *latest);
+extern bool ra_latest_next_in_block(RaLatestRows *latest, RaRow *row);
+
+/* Get the position after the current block, and let a new scan continue there */
+extern void ra_latest_tell(const RaLatestRows *latest, RaLatestPosition *position);
+extern void ra_latest_seek(RaLatestRows *latest, const RaLatestPosition *position);
 
 extern void ra_latest_end(RaLatestRows *latest);
 

@@ -12,6 +12,7 @@
 #include "capture/capture.h"
 #include "capture/verdict.h"
 #include "features/cache/cache.h"
+#include "features/load/latest.h"
 #include "features/load/rebuild.h"
 
 /* A captured event, unpacked */
@@ -56,6 +57,15 @@ ra_needs_rescoring(const RaBatchEvent *event)
 	return event->verdict != NULL && event->verdict->rescore;
 }
 
+/* How far warm.c has come */
+typedef struct RaWarming
+{
+	uint64		instances;		/* sum of the serials of the instances that it loads */
+	RaLatestPosition position;
+	int			old_rows;		/* consecutive rows that were in no window */
+	bool		done;
+} RaWarming;
+
 /* The windows that this process maintains for a stream, and the events to apply to them */
 typedef struct RaFeed
 {
@@ -69,6 +79,7 @@ typedef struct RaFeed
 	int			nstamps;
 	struct RaSummaries *summaries;	/* summary.c; NULL: not looked up yet */
 	int			unruly;			/* > 0 if a recent batch had many late events */
+	RaWarming	warming;
 	int64		newest;			/* latest time of a scored event so far; see disorder.c */
 
 	/* Transactions before these may have been visible to a batch that processed ... */

@@ -67,7 +67,6 @@ static List *read_sample(const RaFeed *feed);
 static int	compare_times(const ListCell *a, const ListCell *b);
 static List *find_large_windows(const RaFeed *feed, const List *sample, double period);
 static int	compare_sizes(const ListCell *a, const ListCell *b);
-static bool is_cached(const RaFeed *feed, const Candidate *candidate);
 
 
 bool
@@ -106,7 +105,8 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 		}
 		else
 		{
-			if (is_cached(feed, next) || !try_once(feed->instances[entity], next->key.hash.h[0]))
+			if (ra_cache_has(feed->instances[entity], next->key.hash) ||
+				!try_once(feed->instances[entity], next->key.hash.h[0]))
 				continue;
 			feed->missing = NULL;
 			ra_missing_note(feed, entity, next->key.hash, &feed->fs->entities[entity].columns,
@@ -127,6 +127,16 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 	}
 	load_sources(feed, sample);
 	return false;
+}
+
+bool
+ra_can_preload(const RaFeed *feed, int n)
+{
+	const RaEntity *entity = &feed->fs->entities[n];
+
+	return ra_entity_has_windows(entity) && !entity->apart && !entity->columns.computed &&
+		entity->counts != RA_COUNTS_REFUSED && entity->spec.earliest == 0 && entity->has_index &&
+		feed->instances[n].serial != 0;
 }
 
 /*
@@ -248,9 +258,7 @@ find_large_windows(const RaFeed *feed, const List *sample, double period)
 	{
 		const RaEntity *entity = &feed->fs->entities[n];
 
-		if (!ra_entity_has_windows(entity) || entity->apart ||
-			entity->columns.computed || entity->counts == RA_COUNTS_REFUSED ||
-			entity->spec.earliest > 0 || !entity->has_index || feed->instances[n].serial == 0)
+		if (!ra_can_preload(feed, n))
 			continue;
 		foreach(lc, sample)
 		{
@@ -290,16 +298,4 @@ compare_sizes(const ListCell *a, const ListCell *b)
 	double		y = ((const Candidate *) lfirst(b))->events;
 
 	return (x < y) - (x > y);
-}
-
-/* Does the cache have the candidate's window? */
-static bool
-is_cached(const RaFeed *feed, const Candidate *candidate)
-{
-	RaInstance	instance = feed->instances[candidate->key.entity];
-	bool		wide;
-	bool		cached = ra_cache_lock(instance, candidate->key.hash, RA_CACHE_PEEK, &wide) != NULL;
-
-	ra_cache_unlock(instance, candidate->key.hash);
-	return cached;
 }

@@ -15,4 +15,7 @@
  */
 extern bool ra_preload(RaFeed *feed, TimestampTz until, bool *found);
 
+/* Can the windows of the feed's n-th entity be loaded from a stored row's columns and an index? */
+extern bool ra_can_preload(const RaFeed *feed, int n);
+
 #endif							/* RA_PRELOAD_H */

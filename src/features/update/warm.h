@@ -1,0 +1,18 @@
+/*
+ * warm.h
+ *	  Loads the windows of all recently active entities in the background.
+ */
+#ifndef RA_WARM_H
+#define RA_WARM_H
+
+#include "postgres.h"
+
+#include "features/update/feed.h"
+
+/*
+ * Load more windows of a screened stream, until the time "until" or until the worker's latch is
+ * set.  Call after ra_apply().  Returns true if more remain.
+ */
+extern bool ra_warm(RaFeed *feed, TimestampTz until);
+
+#endif							/* RA_WARM_H */
