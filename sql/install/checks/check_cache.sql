@@ -64,7 +64,9 @@ COMMENT ON FUNCTION risk_alert_internal._expected_windows(risk_alert.stream) IS
     'internal: for each entity of stat_features, estimates of the windows that have events; none without statistics';
 
 -- Covering indexes for the given entities of stat_features.  All windows with the same entity
--- columns share one index.
+-- columns share one index.  None is advised that would include a column that is set after the
+-- INSERT, since that UPDATE could not be HOT and would write to every index.  Such a column is one
+-- that the stream rescores or has seen updated lately, or a nullable boolean or enum.
 CREATE FUNCTION risk_alert_internal._check_covering(s risk_alert.stream, entities text[])
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -97,11 +99,17 @@ AS $$
                                  AND NOT (t.typcategory = 'S' AND a.atttypmod BETWEEN 0 AND 260)
                            ) AS unbounded,
                            count(*) FILTER (WHERE a.attgenerated = 'v') AS virtual,
+                           bool_or(t.typcategory IN ('B', 'E') AND NOT a.attnotnull
+                                   OR EXISTS (SELECT FROM risk_alert.rescore r
+                                               WHERE r.stream_id = s.stream_id AND a.attname = ANY (r.columns))
+                                   OR EXISTS (SELECT FROM risk_alert.row_change u
+                                               WHERE u.stream_id = s.stream_id AND u.kind = 'U' AND u.attnum = a.attnum
+                                                 AND u.first_day >= current_date - 2)) AS is_set_later,
                            count(*) + cardinality(n.entity) + 1 AS width
                       FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
                      WHERE a.attrelid = s.relation AND a.attnum = ANY (n.attnums)
                        AND a.attname <> ALL (n.entity || s.event_time)) c
-     WHERE c.virtual = 0 AND c.width <= current_setting('max_index_keys')::int
+     WHERE c.virtual = 0 AND c.is_set_later IS NOT TRUE AND c.width <= current_setting('max_index_keys')::int
        -- the index could not be built if a value is long, and such a value is in a TOAST table
        AND (c.unbounded IS NULL OR NOT EXISTS (
                 SELECT FROM pg_class
