@@ -34,6 +34,7 @@ ra_warm(RaFeed *feed, TimestampTz until)
 	uint64		instances = 0;
 	RaLatestRows *latest;
 	RaRow		row;
+	bool		full;
 
 	for (int n = 0; n < feed->nentities; n++)
 		instances += feed->instances[n].serial;
@@ -47,7 +48,8 @@ ra_warm(RaFeed *feed, TimestampTz until)
 	do
 	{
 		feed->missing = NULL;
-		warming->done = ra_cache_fullness() > 2.0 / 3 || !ra_latest_next_block(latest);
+		full = ra_cache_fullness() > 2.0 / 3;
+		warming->done = full || !ra_latest_next_block(latest);
 		while (!warming->done && ra_latest_next_in_block(latest, &row))
 			warming->old_rows = note_windows(feed, &row, now) ? 0 : warming->old_rows + 1;
 		ra_missing_read(feed);
@@ -60,6 +62,11 @@ ra_warm(RaFeed *feed, TimestampTz until)
 		}
 	} while (!warming->done && !MyLatch->is_set && GetCurrentTimestamp() < until);
 	ra_latest_end(latest);
+	if (warming->done)
+		ereport(LOG,
+				errmsg("finished loading the windows of stream \"%s\"", feed->fs->name),
+				full ? errdetail("They take as much of risk_alert.feature_memory as may be loaded "
+								 "in advance.") : 0);
 	return !warming->done;
 }
 
