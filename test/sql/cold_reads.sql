@@ -21,7 +21,7 @@ BEGIN
      WHERE l.pid = pg_backend_pid() AND c.relispartition AND c.relkind = 'r';
 END $$;
 
--- claim: older partitions are not locked, in whatever order the times come and whatever the session's settings
+-- claim: other partitions are not locked, in whatever order the times come and whatever the session's settings
 SET datestyle = 'SQL, DMY';
 SET timezone = 'Asia/Kolkata';
 SELECT * FROM cr_read('2026-02-10 01:00Z');

@@ -101,7 +101,7 @@ VACUUM TAB});
 	$node->restart;    # completes the statistics
 	is(sql(q{SELECT string_agg(DISTINCT (pg_get_indexdef(indexrelid) ~ 'INCLUDE')::text, ' '), count(*)
 FROM pg_stat_user_indexes WHERE indexrelname ~ '^(plain|by_).*_card_' AND idx_scan >= 20}),
-		$on ? 'true|5' : 'false|5', "$setting: a backlog's windows are read from the " . ($on ? 'covering' : 'plain') . ' index');
+		'true|5', "$setting: a backlog's windows are read from the covering index");
 	is(for_tables(qq{SELECT count(*) FROM risk_alert.alerts WHERE stream = 'TAB' AND features ->> 'total' = '11'
 AND substring(event_key, '[0-9]+')::int - 10000 BETWEEN $first AND $first + 59}),
 		'60 60 60', '  without the rows of later batches');

@@ -1,0 +1,237 @@
+# A screened payment does only the work that its decision needs.  The tests count with PostgreSQL's own means:
+# pg_stat_statements for queries, the statistics of indexes for reads, and functions that log their calls.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Test::More;
+
+my $node = new_node('cost', conf => q{shared_preload_libraries = 'risk_alert, pg_stat_statements'
+pg_stat_statements.track = all
+pg_stat_statements.track_utility = off
+autovacuum = off
+risk_alert.warm_cache = off
+risk_alert.window_check_interval = 0});
+my $id = 0;
+
+sub sql
+{
+	my ($sql) = @_;
+	return one_line($node->safe_psql('postgres', "SET client_min_messages = error; $sql"));
+}
+
+# Returns an INSERT of the next payment
+sub payment
+{
+	my ($table, $card, $amount) = @_;
+
+	$id++;
+	return "INSERT INTO $table (id, card, shop, amount, ip) VALUES ($id, $card, $card % 50, $amount, $card * 10 + 1)";
+}
+
+# How often has logged() been called with this label since the last time that we asked?
+my %logged;
+sub calls
+{
+	my ($label) = @_;
+	my $before = $logged{$label} // 0;
+
+	drain($node);
+	$logged{$label} = () = slurp_file($node->logfile) =~ /LOG:  called for \Q$label\E$/mg;
+	return $logged{$label} - $before;
+}
+
+sql(q{CREATE EXTENSION pg_stat_statements;
+CREATE FUNCTION logged(label text, anyelement) RETURNS bool LANGUAGE plpgsql IMMUTABLE
+AS $$ BEGIN RAISE LOG 'called for %', label; RETURN true; END $$;
+CREATE TABLE holders (card int PRIMARY KEY, blocked bool);
+INSERT INTO holders SELECT i, i = 13 FROM generate_series(1, 20000) i;
+CREATE TABLE nets (low int PRIMARY KEY, high int, country text);
+INSERT INTO nets SELECT 10 * i, 10 * i + 5, CASE i WHEN 14 THEN 'XX' ELSE 'DE' END FROM generate_series(1, 20000) i;
+CREATE TABLE logins (id serial PRIMARY KEY, card int, ok bool, at timestamptz DEFAULT now());
+INSERT INTO logins (card, ok) SELECT i % 5000, i % 5000 <> 15 FROM generate_series(1, 15000) i;
+CREATE INDEX logins_card ON logins (card, at);
+CREATE TABLE refunds (id serial PRIMARY KEY, shop int, amount int, at timestamptz DEFAULT now());
+INSERT INTO refunds (shop, amount) SELECT i, 1000 FROM generate_series(1, 5000) i;
+CREATE INDEX refunds_shop ON refunds (shop, at);
+SELECT risk_alert.watch('logins', 'at'), risk_alert.watch('refunds', 'at')});
+
+my $columns = 'id int, card int, shop int, amount int, ip int, declined bool, note text, at timestamptz DEFAULT now(), '
+  . 'score int, PRIMARY KEY (id, at)';
+sql(qq{CREATE TABLE plain ($columns) WITH (fillfactor = 90);
+CREATE TABLE parted ($columns) PARTITION BY RANGE (at);
+CREATE TABLE parted_old PARTITION OF parted FOR VALUES FROM (MINVALUE) TO (now() - interval '1 day');
+CREATE TABLE parted_new PARTITION OF parted FOR VALUES FROM (now() - interval '1 day') TO (MAXVALUE)});
+
+# Each of 1,000 cards has spent 10 in each of the last 12 periods of 6 hours
+foreach my $table (qw(plain parted))
+{
+	sql(qq{INSERT INTO $table (id, card, shop, amount, at)
+	SELECT -i, i % 1000, i % 50, 10, now() - (12000 - i) * interval '21.6 s' FROM generate_series(1, 12000) i;
+CREATE INDEX ${table}_card ON $table (card, at);
+CREATE INDEX ${table}_shop ON $table (shop, at);
+ANALYZE;
+SELECT risk_alert.watch('$table', 'at', suppress => '0');
+SELECT risk_alert.create_reference('$table', 'holder', 'holders', 'holder.card = event.card');
+SELECT risk_alert.create_reference('$table', 'net', 'nets', 'event.ip BETWEEN net.low AND net.high');
+SELECT risk_alert.create_feature('$table', 'spent', 'card', 'sum(amount)', '7 days');
+SELECT risk_alert.create_feature('$table', 'declines', 'shop', 'count(*)', '7 days', filter => 'declined');
+SELECT risk_alert.create_feature('$table', 'failed', 'card', 'count(*)', '1 day', filter => 'NOT ok', source => 'logins');
+SELECT risk_alert.create_feature('$table', 'refunded', 'shop', 'sum(amount)', '1 day', source => 'refunds');
+SELECT risk_alert.create_rule('$table', name, condition, points) FROM (VALUES
+	('limit', 'spent > 1120', 50), ('blocked', 'holder.blocked', 51), ('embargo', 'amount > 5 AND net.country = ''XX''', 52),
+	('guessed', 'failed >= 3', 53), ('refunds', 'refunded > 5000 AND amount > 200', 54),
+	('declines', 'declines >= 2 AND declined', 55)) r (name, condition, points);
+SELECT risk_alert.add_screen('$table', 'score')});
+}
+sql(q{SELECT replace(line, 'CONCURRENTLY ', '') FROM risk_alert.check_setup(), regexp_split_to_table(remediation, '\n') line
+	WHERE name = 'tuning' AND line ~ '^CREATE INDEX.*nets' \gexec});
+settle($node);
+
+
+# No query reads a window, a source or a reference.  The cards are new, and some payments raise alerts.
+foreach my $table (qw(plain parted))
+{
+	my $pay = sub { sql(join(';', map { payment($table, $_->[0], $_->[1]) . ' RETURNING score' } @_)) };
+
+	$pay->([ 1, 300 ], [ 2, 2000 ]);
+	drain($node);
+	sql('SELECT pg_stat_statements_reset()');
+	is($pay->([ 11, 1000 ], [ 12, 1001 ], [ 13, 10 ], [ 14, 10 ], [ 15, 10 ], [ 16, 300 ]),
+		'0 50 51 52 53 0', "$table: windows, references and sources decide");
+	sql("UPDATE $table SET declined = true WHERE id = $id");
+	drain($node);
+	is(sql(q{SELECT query FROM pg_stat_statements
+		WHERE query ~ 'FROM (ONLY )?"?public"?\."?(plain|parted|holders|nets|logins|refunds)'}),
+		'', '  and neither the session nor the worker runs a query for them');
+}
+
+# The test above would see such queries
+sql(q{SELECT pg_stat_statements_reset(); BEGIN ISOLATION LEVEL SERIALIZABLE;} . payment('plain', 17, 10) . '; COMMIT');
+cmp_ok(sql(q{SELECT count(*) FROM pg_stat_statements
+	WHERE query ~ 'FROM (ONLY )?"?public"?\."?(plain|parted|holders|nets|logins|refunds)'}),
+	'>', 0, 'SERIALIZABLE still reads by queries');
+
+
+# Only what a rule's outcome depends on is read.  The session's first payment loads the rules.
+sub indexes_read
+{
+	my ($card, $amount) = @_;
+
+	return sql(payment('plain', 99, 1) . q{;
+BEGIN;
+CREATE TEMP TABLE before AS SELECT indexrelid, indrelid, pg_stat_get_xact_numscans(indexrelid) n FROM pg_index;}
+		  . payment('plain', $card, $amount) . q{;
+SELECT DISTINCT CASE WHEN indrelid = 'plain'::regclass THEN indexrelid ELSE indrelid END::regclass::text FROM before
+ WHERE pg_stat_get_xact_numscans(indexrelid) > n AND indrelid::regclass::text IN ('plain', 'holders', 'nets', 'logins', 'refunds')
+ ORDER BY 1;
+ROLLBACK});
+}
+is(indexes_read(21, 5), 'holders logins plain_card', 'a small payment reads neither the shop, the refunds nor the address');
+is(indexes_read(22, 6), 'holders logins nets plain_card', 'a larger one reads the address');
+is(indexes_read(23, 201), 'holders logins nets plain_card refunds', 'a large one also reads the refunds');
+
+
+# The worker scores a screened row again only if something differs
+sql(q{SELECT risk_alert.create_rule('plain', 'counted', 'NOT logged(''active'', amount)', 1)});
+settle($node);
+calls('active');
+sql(join(';', map { payment('plain', $_, 10) } 31 .. 35, 31, 31));
+is(calls('active'), 7, 'a rule is evaluated once for each screened payment');
+
+my $worker = stop_worker($node);
+sql(payment('plain', 36, 10) . "; UPDATE plain SET declined = false WHERE id = $id");
+kill('CONT', $worker);
+is(calls('active'), 1, '  also if its outcome is set before the worker comes to it');
+
+sql(q{SELECT risk_alert.create_rule('plain', 'trial', 'NOT logged(''shadow'', amount)', 1, status => 'shadow')});
+settle($node);
+calls($_) foreach qw(active shadow);
+sql(payment('plain', 37, 10));
+is(calls('active') . ' ' . calls('shadow'), '1 1', 'the worker evaluates only the shadow rules');
+sql(q{SELECT risk_alert.drop_rule('plain', 'trial')});
+
+sub alerted
+{
+	drain($node);
+	return sql(qq{SELECT string_agg(score::text, ' ') FROM risk_alert.alerts
+		WHERE stream = 'plain' AND substring(event_key, '[0-9]+')::int = $id});
+}
+
+# The screens of two payments do not see each other
+my @sessions = map { $node->background_psql('postgres') } 1 .. 2;
+is(join(' ', map { $_->query_safe('BEGIN;' . payment('plain', 41, 600) . ' RETURNING score') } @sessions), '0 0',
+	'two concurrent payments pass the screen');
+foreach my $session (@sessions)
+{
+	$session->query_safe('COMMIT');
+	$session->quit;
+}
+is(alerted(), '50', '  and the worker raises the alert for the second');
+
+sql(q{CREATE FUNCTION raise_amount() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.amount := 5000; RETURN NEW; END $$;
+CREATE TRIGGER zz_later BEFORE INSERT ON plain FOR EACH ROW WHEN (NEW.card = 42) EXECUTE FUNCTION raise_amount()});
+is(sql(payment('plain', 42, 10) . ' RETURNING score') . ' ' . alerted(), '0 50', 'a later trigger\'s change raises an alert');
+sql('DROP TRIGGER zz_later ON plain');
+sql(q{SELECT risk_alert.drop_rule('plain', 'counted')});
+
+
+# An UPDATE measures a row only for the entities that read a changed column
+sql(q{SELECT risk_alert.create_feature('plain', 'n', 'ip', 'count(*)', '1 hour', filter => 'logged(''measure'', amount)');
+CREATE INDEX ON plain (ip, at);
+SELECT risk_alert.create_rule('plain', 'busy', 'n > 100', 1)});
+settle($node);
+sql(payment('plain', 51, 10));
+cmp_ok(calls('measure'), '>', 0, 'an INSERT is measured');
+sql("UPDATE plain SET declined = true WHERE id = $id");
+is(calls('measure'), 0, '  its outcome is not, for an entity that does not read it');
+sql("UPDATE plain SET amount = 11 WHERE id = $id");
+cmp_ok(calls('measure'), '>', 0, '  but a new amount is');
+sql(q{SELECT risk_alert.drop_rule('plain', 'busy'), risk_alert.drop_feature('plain', 'n')});
+
+
+# Events that cannot raise an alert share batches, at most one every 100 ms.  Each transaction waits for
+# a millisecond, in which a worker that was woken would finish.
+sub batches_beyond_polling
+{
+	my ($statement) = @_;
+
+	settle($node);
+	sql(payment('plain', 61, 1) . '; INSERT INTO logins (card, ok) VALUES (61, true)');
+	drain($node);
+	return sql(q{SELECT batches, clock_timestamp() AS began FROM risk_alert.stat_workers \gset
+} . join('', map { $statement->($_) . ";\nDO \$\$ BEGIN PERFORM pg_sleep(0.001); END \$\$;\n" } 1 .. 200)
+		  . q{SELECT batches - :batches - ceil(extract(epoch FROM clock_timestamp() - :'began') / 0.09)
+				FROM risk_alert.stat_workers});
+}
+cmp_ok(batches_beyond_polling(sub { "INSERT INTO logins (card, ok) VALUES ($_[0], true)" }), '<=', 3,
+	'rows of a source do not wake the worker');
+cmp_ok(batches_beyond_polling(sub { payment('plain', 100 + $_[0], 1) }), '<=', 3, 'nor do approved payments');
+my $last = $id;
+cmp_ok(batches_beyond_polling(sub { "UPDATE plain SET declined = false WHERE id = $last - $_[0]" }), '<=', 3,
+	'nor do their outcomes');
+
+
+# After a restart, the worker loads all cards without a payment
+sql('ALTER SYSTEM RESET risk_alert.warm_cache');
+my $logged = () = slurp_file($node->logfile) =~ /finished loading the windows/g;
+$node->restart;
+wait_for_logged($node, qr/finished loading the windows of stream "(?:plain|parted)"/, $logged + 2);
+is(sql(q{SELECT entities FROM risk_alert.stat_features WHERE entity = 'card' AND stream IN ('plain', 'parted')}),
+	'1000 1000', 'after a restart, all cards are loaded in the background');
+is(indexes_read(700, 5), 'holders logins', '  and a first payment reads no window');
+is(sql(payment('parted', 701, 1000) . ' RETURNING score;' . payment('parted', 701, 1) . ' RETURNING score'), '0 50',
+	'  whose sum is right');
+
+sql(q{INSERT INTO plain (id, card, shop, amount) SELECT -i, i, 1000 + i % 1000, 1 FROM generate_series(20000, 40000) i;
+ALTER SYSTEM SET risk_alert.feature_memory = '2MB'});
+drain($node);
+$node->restart;
+wait_for_logged($node, qr/finished loading the windows of stream "(?:plain|parted)"/, $logged + 4);
+is(sql(q{SELECT sum(memory) BETWEEN 1e6 AND 1.6e6, sum(evictions) FROM risk_alert.stat_features}),
+	't|0', 'loading stops before it would evict a window');
+
+$node->stop;
+done_testing();
