@@ -52,6 +52,7 @@
 
 #include "capture/capture.h"
 #include "capture/change_log.h"
+#include "capture/later_changes.h"
 #include "capture/queue.h"
 #include "capture/replicated.h"
 #include "capture/restoring.h"
@@ -192,6 +193,7 @@ ra_capture(PG_FUNCTION_ARGS)
 	}
 
 	ra_change_log_row(target->stream_id, target->screened, trigdata);
+	ra_later_changes_report(target->root);
 	if (ra_source_changed_hook)
 		ra_source_changed_hook(target->root, trigdata);
 	if (TRIGGER_FIRED_BY_INSERT(trigdata->tg_event))

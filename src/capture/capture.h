@@ -19,7 +19,7 @@
 #define RA_OP_UPDATE	'U'
 #define RA_OP_DELETE	'D'
 #define RA_OP_FORGET	'T'		/* TRUNCATE and the like: windows are void */
-#define RA_OP_REFERENCE	'R'		/* a row of a referenced table has changed */
+#define RA_OP_REFERENCE	'R'		/* a referenced row has changed; see also later_changes.c */
 
 /*
  * Values larger than this (bytes, uncompressed) are not carried by an event;

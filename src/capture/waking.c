@@ -70,8 +70,8 @@ quiet_events(int32 stream_id, int64 version)
 void
 ra_waking_note_event(int32 stream_id, int64 version, char op, const char *verdict)
 {
-	int			kind = op != RA_OP_INSERT ? RA_QUIET_CHANGES :
-		verdict == NULL ? RA_QUIET_INSERTS : ra_verdict_has_basis(verdict) ? RA_QUIET_SCREENED : 0;
+	int			kind = verdict != NULL ? (ra_verdict_has_basis(verdict) ? RA_QUIET_SCREENED : 0) :
+		op == RA_OP_INSERT ? RA_QUIET_INSERTS : RA_QUIET_CHANGES;
 	bool		quiet = (quiet_events(stream_id, version) & kind) != 0;
 
 	/* what a transaction does after a screened row can change that row's score */

@@ -336,41 +336,26 @@ ra_measure_entities(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids, RaValu
 void
 ra_measure_entities_wide(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids, RaValue ***measures)
 {
-	*ids = palloc(Max(fs->nentities, 1) * sizeof(RaEntityId));
-	*measures = palloc(Max(fs->nentities, 1) * sizeof(RaValue *));
+	ra_measure_affected(fs, row, NULL, ids, measures);
+}
+
+void
+ra_measure_affected(RaFeatureSet *fs, const RaRow *row, const Bitmapset *changed, RaEntityId **ids,
+					RaValue ***measures)
+{
+	*ids = palloc0(Max(fs->nentities, 1) * sizeof(RaEntityId));
+	*measures = (RaValue **) palloc0(Max(fs->nentities, 1) * sizeof(RaValue *));
 	ResetExprContext(fs->econtext);
 	ra_row_store(fs, row);
 	for (int i = 0; i < fs->nentities; i++)
 	{
 		RaEntity   *entity = &fs->entities[i];
 
+		if (changed != NULL && !ra_affects_entity(fs, entity, changed))
+			continue;
 		(*ids)[i] = ra_own_id(fs, entity, row, false);
 		(*measures)[i] = palloc(Max(entity->spec.nmeasures, 1) * sizeof(RaValue));
 		(void) ra_measure_row(fs, entity, (*measures)[i]);
-	}
-}
-
-void
-ra_measure_update(RaFeatureSet *fs, const RaRow *rows, RaEntityId **ids, RaValue ***measures)
-{
-	Bitmapset  *changed = ra_changed_columns(fs, &rows[0], &rows[1]);
-
-	for (int v = 0; v < 2; v++)
-	{
-		ids[v] = palloc0(fs->nentities * sizeof(RaEntityId));
-		measures[v] = (RaValue **) palloc0(fs->nentities * sizeof(RaValue *));
-		ResetExprContext(fs->econtext);
-		ra_row_store(fs, &rows[v]);
-		for (int i = 0; i < fs->nentities; i++)
-		{
-			RaEntity   *entity = &fs->entities[i];
-
-			if (!ra_affects_entity(fs, entity, changed))
-				continue;
-			ids[v][i] = ra_own_id(fs, entity, &rows[v], false);
-			measures[v][i] = palloc(entity->spec.nmeasures * sizeof(RaValue));
-			(void) ra_measure_row(fs, entity, measures[v][i]);
-		}
 	}
 }
 

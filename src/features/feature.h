@@ -119,12 +119,9 @@ extern void ra_measure_entities(RaFeatureSet *fs, const RaRow *row, RaEntityId *
 extern void ra_measure_entities_wide(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids,
 									 RaValue ***measures);
 
-/*
- * The same for the old and the new version of an updated row, in elements 0 and 1.  An entity that
- * the update does not affect is not present in either.
- */
-extern void ra_measure_update(RaFeatureSet *fs, const RaRow *rows, RaEntityId **ids,
-							  RaValue ***measures);
+/* The same, but entities that an update of these columns does not affect are not present */
+extern void ra_measure_affected(RaFeatureSet *fs, const RaRow *row, const Bitmapset *changed,
+								RaEntityId **ids, RaValue ***measures);
 
 /*
  * Filter and value of one measure of the stored row, with its owner's rights; false: it does

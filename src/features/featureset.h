@@ -177,6 +177,7 @@ typedef struct RaFeature
 	int			begin;			/* number of this window length among the entity's */
 	int			noted;			/* number of its hint among the measure's, in a window */
 	int			answer;			/* feature whose raw result it uses; usually itself */
+	bool		screened;		/* the rule set of screens has it too */
 	bool		include_current;
 	bool		needs_values;	/* see ra_aggregate_needs_values() */
 	Oid			collation;		/* of its values */

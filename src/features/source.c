@@ -86,6 +86,15 @@ static const RaRow *visible_row(const RaWindowAccess *look, const RaTableRows *r
 								const RaRow *other);
 static uint64 latest_arrival(const RaPrivateWindow *kept, int64 time);
 
+uint64		ra_large_source_reads = 0;
+
+/* Return the number of events from which a window is cached */
+static inline uint32
+least_cached(void)
+{
+	return ra_debug_fold_events > 0 ? 1 : CACHED_EVENTS;
+}
+
 static const RaWindowMethods methods = {
 	.load = load_window,
 	.load_range = load_range,
@@ -194,7 +203,6 @@ is_cached(const RaSourceWindows *windows, int own_no, RaEntityHash hash)
 void
 ra_source_store(RaFeed *feed)
 {
-	uint32		least = ra_debug_fold_events > 0 ? 1 : CACHED_EVENTS;
 	HASH_SEQ_STATUS seq;
 	RaPrivateWindow *kept;
 
@@ -213,8 +221,8 @@ ra_source_store(RaFeed *feed)
 		int			n = (int) kept->key.ahead;
 		const RaEntity *own = &feed->fs->entities[n];
 
-		if (kept->window == NULL || (kept->window->past == 0 && kept->window->count < least) ||
-			!can_cache(own))
+		if (kept->window == NULL ||
+			(kept->window->past == 0 && kept->window->count < least_cached()) || !can_cache(own))
 			continue;
 		if (ra_source_follow(feed->stream_id, own, feed->instances[n], feed->snapshot))
 			(void) ra_cache_replace(feed->instances[n], kept->key.hash,
@@ -441,10 +449,12 @@ read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upp
 	RaFeatureSet *source = ((Reading *) look->arg)->source;
 	Snapshot	snapshot = outer_snapshot(look);	/* may begin a trial, which comes first */
 	int			level = source->nature.by_settings ? ra_settings_enter() : -1;
+	uint32		cached = rebuild.window != NULL ? rebuild.window->count : 0;
 	RaWindow   *window;
 
 	rebuild.arg = look->arg;
 	window = ra_look_read(source, look, lookup, &rebuild, upper, snapshot, NULL);
+	ra_large_source_reads += window != NULL && window->count >= cached + least_cached();
 	ra_settings_leave(level);
 	return window;
 }

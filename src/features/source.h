@@ -29,6 +29,9 @@ typedef struct RaSourceWindows
 	void	   *arg;
 } RaSourceWindows;
 
+/* How often this process has read so many rows of a source that the worker should cache them */
+extern uint64 ra_large_source_reads;
+
 /* Create an empty set of windows that lasts as long as the current memory context */
 extern RaSourceWindows *ra_source_windows(void);
 

@@ -433,20 +433,20 @@ static void
 measure_rows(Change *change)
 {
 	RaRuleSet  *rs = change->rs;
-
-	/* the owners of shared entities need all values of a row */
-	bool		only_changes = change->slots[1] != NULL && !ra_has_shared(&rs->fs);
+	const Bitmapset *changed = NULL;
 
 	for (int s = 0; s < 2 && change->slots[s] != NULL; s++)
 	{
 		ra_screen_row(change->rel, rs, change->slots[s], true, &change->rows[s]);
 		ra_row_identify(&rs->fs, &change->rows[s]);
-		if (!only_changes)
-			ra_measure_entities_wide(&rs->fs, &change->rows[s], &change->ids[s],
-									 &change->measures[s]);
 	}
-	if (only_changes)
-		ra_measure_update(&rs->fs, change->rows, change->ids, change->measures);
+
+	/* the owners of shared entities need all values of a row */
+	if (change->slots[1] != NULL && !ra_has_shared(&rs->fs))
+		changed = ra_changed_columns(&rs->fs, &change->rows[0], &change->rows[1]);
+	for (int s = 0; s < 2 && change->slots[s] != NULL; s++)
+		ra_measure_affected(&rs->fs, &change->rows[s], changed, &change->ids[s],
+							&change->measures[s]);
 }
 
 /* Write an inserted row's alert, if any, and return the packed verdict */

@@ -13,10 +13,12 @@
 #include "miscadmin.h"
 #include "utils/rel.h"
 
+#include "capture/later_changes.h"
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/overlay/statement_rows.h"
 #include "features/reference/changes.h"
+#include "features/reference/reference.h"
 #include "features/spread/placement.h"
 #include "no_wait.h"
 #include "rules/api/assess.h"
@@ -65,6 +67,7 @@ static void read_without_waiting(void *arg);
 static void try_reading(void *arg);
 static char *attempt(RaScreen *screen, void (*step) (void *arg));
 static void read_row(void *arg);
+static void watch_inputs(const RaFeatureSet *fs);
 static MemoryContext decided_context(const RaScreen *screen);
 static void draft_alert(void *arg);
 static void make_draft(void *arg);
@@ -451,13 +454,32 @@ ra_screen_decided(RaScreen *screen)
 	decided->fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row);
 	decided->reserved = screen->answer.shared.reserved;
 	decided->basis = NULL;
-	if (basis != NULL && bms_is_empty(score->unknown))
+
+	/* all changes of the rules in one transaction get the same version */
+	if (basis != NULL && bms_is_empty(score->unknown) && !ra_has_shared(&screen->rs->fs) &&
+		!ra_stream_invalidated())
+	{
 		decided->basis = memcpy(MemoryContextAlloc(decided_context(screen), basis->size), basis,
-							   basis->size);
+								basis->size);
+		watch_inputs(&screen->rs->fs);
+	}
 	decided->nfired = n;
 	for (int i = 0; i < n; i++)
 		decided->fired[i] = ra_score_fired(screen->rs, score, i)->expr.id;
 	return decided;
+}
+
+/* Have the row scored again if this transaction goes on to change a list, source or reference */
+static void
+watch_inputs(const RaFeatureSet *fs)
+{
+	ListCell   *lc;
+
+	ra_later_changes_watch(fs->relid, InvalidOid);
+	foreach(lc, fs->sources)
+		ra_later_changes_watch(fs->relid, ((const RaFeatureSet *) lfirst(lc))->relid);
+	for (int r = 0; r < fs->nreferences; r++)
+		ra_later_changes_watch(fs->relid, fs->references[r].relid);
 }
 
 /* A new row's decision lasts as long as the statement; updates.c copies that of an update */

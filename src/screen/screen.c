@@ -252,7 +252,7 @@ choose_step(Row *row, Step last)
 	if (row->kind == ROW_RETRY)
 		return STEP_DONE;
 
-	/* a wait outdates the score, and a comparison overwrites what the rule set knows of the row */
+	/* a wait outdates the score, and STEP_COMPARE overwrites the feature values in the rule set */
 	if (last != STEP_SCORE && last != STEP_RESCORE && last != STEP_SALVAGE)
 		return STEP_SCORE;
 

@@ -167,7 +167,10 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	}
 	if (queued->op == RA_OP_REFERENCE)
 	{
-		take_reference_change(stream, queued);
+		if (queued->len == 0)
+			stream->feed.inputs_changed = true;
+		else
+			take_reference_change(stream, queued);
 		return;
 	}
 

@@ -9,6 +9,7 @@
  * 2. The row is as it was screened, or differs only in columns that cannot make a rule fire.  That
  *	  is the usual case of an outcome that an UPDATE sets a moment later.
  * 3. The features that the screen has used still have the same values (rules/score/basis.h).
+ * 4. The transaction has not gone on to change a list, source or reference (later_changes.c).
  *
  * The active rules, their sources and their references are then not evaluated.  Shadow rules are,
  * since no screen has them.  Windows that are shared between nodes are always scored again.
@@ -17,7 +18,6 @@
 
 #include "executor/executor.h"
 
-#include "features/spread/placement.h"
 #include "rules/score/basis.h"
 #include "rules/score/guard.h"
 #include "worker/stats/inputs.h"
@@ -38,7 +38,9 @@ ra_verdicts_begin(RaVerdicts *verdicts, RaStream *stream)
 	const bool *for_shadow = NULL;
 
 	*verdicts = (RaVerdicts) {rs};
-	for (int e = 0; e < stream->feed.nevents && !ra_has_shared(&rs->fs); e++)
+	if (stream->feed.inputs_changed)
+		return;
+	for (int e = 0; e < stream->feed.nevents; e++)
 	{
 		RaBatchEvent *event = &stream->feed.events[e];
 
@@ -89,7 +91,7 @@ may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 		verdict->basis == NULL || verdict->basis->version != rs->fs.version)
 		return false;
 
-	/* an alert gets the features that the screen does not have, and the row's later values */
+	/* an alerted row is scored again if its alert needs unscreened features or updated values */
 	if (verdict->alert != RA_VERDICT_NONE)
 		return !rs->screens_less && !verdict->rescore;
 	return !verdict->rescore || is_harmless_change(rs, event);
@@ -219,7 +221,7 @@ ra_verdicts_end(const RaVerdicts *verdicts)
 		if (!ra_rule_is_screened(rule) || rule->condition == NULL || rule->suspended)
 			continue;
 
-		/* with shadow rules, guard.c has counted the events as ruled out */
+		/* with shadow rules, guard.c has already counted these events for the guarded rules */
 		if (!rule->former && (verdicts->shadow == NULL || !rule->guarded))
 			rule->evaluated += verdicts->accepted;
 

@@ -39,6 +39,25 @@ SET LOCAL effective_cache_size = '300MB';
 SELECT detail, substring(remediation, 'ALTER.*') FROM tu_advice;
 ROLLBACK;
 
+-- claim: no index has a column that is set later, so setting it is a HOT update
+CREATE TABLE tu_hot (id int PRIMARY KEY, card int, shop int, ip int, amount int, declined bool, state int, at timestamptz)
+    WITH (autovacuum_enabled = off, fillfactor = 50);
+INSERT INTO tu_hot SELECT i, i % 200, i % 200, i % 200, 5, NULL, 0, now() - i * interval '432 s' FROM generate_series(0, 5999) i;
+ANALYZE tu_hot;
+SELECT risk_alert.watch('tu_hot', 'at');
+SELECT count(risk_alert.create_feature('tu_hot', 'by_' || entity, entity, 'sum(amount)', '30 days', filter => filter))
+  FROM (VALUES ('card', 'declined IS NOT TRUE'), ('shop', 'state = 0'), ('ip', 'amount > 0')) f (entity, filter);
+UPDATE tu_hot SET state = 1 WHERE id = 0;
+UPDATE pg_class SET reltuples = 3e6 WHERE relname = 'tu_hot';
+SELECT line FROM tu_statements WHERE line ~ 'tu_hot';
+SELECT line FROM tu_statements WHERE line ~ 'tu_hot' \gexec
+BEGIN;
+SELECT pg_stat_get_xact_tuples_hot_updated('tu_hot'::regclass) AS before \gset
+UPDATE tu_hot SET declined = true, state = 2 WHERE id BETWEEN 1 AND 10;
+SELECT pg_stat_get_xact_tuples_hot_updated('tu_hot'::regclass) - :before AS hot;
+COMMIT;
+DROP TABLE tu_hot;
+
 -- claim: a partition's index that the table's index could not attach does not count
 BEGIN;
 CREATE INDEX ON tu_pay_1 (card, at) WHERE amount > 5;

@@ -82,6 +82,7 @@ typedef struct Choice
 	uint32		invalidations;	/* of the table, before the choice was made */
 	Oid			index;			/* InvalidOid if none serves */
 	bool		unique;			/* the keys select at most one row */
+	bool		sufficient;		/* it tests a condition that is RA_SCAN_SUFFICIENT */
 	bool		ordered;
 	bool		covers;			/* it has all of the plan's columns */
 	ScanDirection direction;
@@ -134,7 +135,7 @@ static bool examine_index(const RaScanPlan *plan, const List *operands, Relation
 						  Relation index, Choice *choice);
 static bool add_keys(const RaScanPlan *plan, const List *operands, Relation index, int column,
 					 const Node *expression, Choice *choice);
-static bool is_served(const RaScanPlan *plan, const Choice *choice);
+static bool is_served(const RaScanPlan *plan, Choice *choice);
 static bool is_better(const Choice *a, const Choice *b);
 static void start_leaf(const RaIndexScan *scan, Leaf *leaf);
 static bool needs_heap(const RaIndexScan *scan, Leaf *leaf, ItemPointer tid);
@@ -206,7 +207,7 @@ ra_scan_begin(RaScanPlan *plan, Oid relid, const Datum *values, Snapshot snapsho
 	*scan = (RaIndexScan) {plan, CurrentMemoryContext, RegisterSnapshot(snapshot), versions,
 	palloc(list_length(plan->conditions) * sizeof(Datum))};
 
-	/* an index compares the values while it has a page locked */
+	/* detoast first, since an index compares the values while it has a page locked */
 	foreach(lc, plan->conditions)
 	{
 		const RaScanCondition *condition = lfirst(lc);
@@ -404,9 +405,9 @@ add_keys(const RaScanPlan *plan, const List *operands, Relation index, int colum
 	return has_equality;
 }
 
-/* See RaScanNeed */
+/* Does the index test the conditions that the plan needs?  Also sets choice->sufficient. */
 static bool
-is_served(const RaScanPlan *plan, const Choice *choice)
+is_served(const RaScanPlan *plan, Choice *choice)
 {
 	bool		any = false;
 	bool		sufficient = false;
@@ -425,6 +426,7 @@ is_served(const RaScanPlan *plan, const Choice *choice)
 		sufficient |= tested && need == RA_SCAN_SUFFICIENT;
 		whole_key &= tested || need != RA_SCAN_PART_OF_KEY;
 	}
+	choice->sufficient = sufficient;
 	return any && (whole_key || sufficient || choice->unique);
 }
 
@@ -434,6 +436,8 @@ is_better(const Choice *a, const Choice *b)
 {
 	if (!OidIsValid(b->index) || a->unique != b->unique)
 		return !OidIsValid(b->index) || a->unique;
+	if (a->sufficient != b->sufficient)
+		return a->sufficient;
 	if (a->nkeys != b->nkeys)
 		return a->nkeys > b->nkeys;
 	if (a->ordered != b->ordered)

@@ -843,12 +843,17 @@ ra_recent_stays_quiet(const RaEntity *entity, RaEntityHash hash, uint64 others)
 void
 ra_recent_watch(const RaEntity *entity, RaEntityHash hash, const RaRecent *recent)
 {
-	watched.overlapped |= recent->nwriters > 0 || recent->unknown ||
+	uint32		chain = chain_of(entity->identity_hash, hash);
+
+	watched.overlapped |= recent_shared == NULL || recent->nwriters > 0 || recent->unknown ||
 		recent->nrows >= MANY_UNAPPLIED || watched.n == MAX_WATCHED;
 	if (watched.overlapped)
 		return;
-	watched.chains[watched.n] = chain_of(entity->identity_hash, hash);
-	watched.others[watched.n++] = (uint32) recent->others;
+	watched.chains[watched.n] = chain;
+
+	/* for an entity that counts refused rows, recent->others is a hash */
+	watched.others[watched.n++] = entity->counts == RA_COUNTS_STORED ? (uint32) recent->others :
+		pg_atomic_read_u32(&recent_shared->additions[chain]) - own_additions[chain];
 }
 
 bool

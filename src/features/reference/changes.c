@@ -34,6 +34,7 @@
 
 #include "capture/capture.h"
 #include "capture/commit_order.h"
+#include "capture/later_changes.h"
 #include "capture/stream.h"
 #include "citus.h"
 #include "compat.h"
@@ -209,6 +210,7 @@ ra_follow_reference(PG_FUNCTION_ARGS)
 	row = trigger->tg_trigslot;
 	updated = TRIGGER_FIRED_BY_UPDATE(trigger->tg_event) ? trigger->tg_newslot : NULL;
 
+	ra_later_changes_report(statement->root);
 	if (marks != NULL)
 		set_mark(mark_of(statement->root, 0, 0));
 	if (!TRIGGER_FIRED_BY_DELETE(trigger->tg_event))

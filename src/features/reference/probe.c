@@ -44,6 +44,9 @@
 #include "features/reference/query.h"
 #include "features/reference/table_index.h"
 
+/* If a scan returns more rows, a query is likely to do better, with an index for order_by */
+#define MAX_ROWS 64
+
 /* An item of order_by */
 typedef struct Order
 {
@@ -57,6 +60,7 @@ typedef struct RaProbe
 	List	   *values;			/* ... and the ExprState of each one's value */
 	List	   *orders;
 	RaScanPlan *plan;			/* NULL until needed, since rules add columns while they load */
+	bool		too_wide;		/* a scan has exceeded MAX_ROWS */
 	MemoryContext cxt;			/* holds the latest scan and its result */
 } RaProbe;
 
@@ -180,7 +184,7 @@ ra_probe_find(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow **r
 	int			level;
 	bool		found;
 
-	if (probe == NULL || probe->conditions == NIL || reference->reads_xmin ||
+	if (probe == NULL || probe->conditions == NIL || probe->too_wide || reference->reads_xmin ||
 		!may_read_directly(reference))
 		return false;
 	caller = MemoryContextSwitchTo(fs->cxt);
@@ -263,7 +267,7 @@ list_prefixes(const RaShape *shape, Datum value)
 	return makeArrayResult(prefixes, CurrentMemoryContext);
 }
 
-/* Set *best to the scan's first matching row in the reference's order.  False if several tie. */
+/* Set *best to the first matching row in the reference's order.  False if a query has to choose. */
 static bool
 choose_row(RaFeatureSet *fs, RaReference *reference, RaIndexScan *scan, const RaReferenceRow **best)
 {
@@ -271,12 +275,17 @@ choose_row(RaFeatureSet *fs, RaReference *reference, RaIndexScan *scan, const Ra
 	bool		tied = false;
 	const RaScannedRow *next;
 
-	while ((next = ra_scan_next(scan)) != NULL)
+	for (int n = 0; (next = ra_scan_next(scan)) != NULL; n++)
 	{
 		RaReferenceRow *row = ra_reference_make_row(reference, next->values, next->nulls,
 													CurrentMemoryContext);
 		int			order = 1;
 
+		if (n == MAX_ROWS)
+		{
+			reference->probe->too_wide = true;
+			return false;
+		}
 		if (*best != NULL && latest_first && compare_versions(reference, row, *best) > 0)
 			break;
 		if (ra_reference_matches(fs, reference, row))

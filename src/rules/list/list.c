@@ -54,6 +54,7 @@
 #include "utils/xid8.h"
 
 #include "announce.h"
+#include "capture/later_changes.h"
 #include "capture/xidset.h"
 #include "compat.h"
 #include "extension.h"
@@ -280,6 +281,7 @@ ra_config_changed(PG_FUNCTION_ARGS)
 				 errmsg("function \"%s\" must be called as a trigger",
 						"risk_alert_internal._config_changed")));
 	ra_announce_change();
+	ra_later_changes_report(InvalidOid);
 
 	/* that of the table would have each statement about it planned anew */
 	index = ra_primary_key_index(((TriggerData *) fcinfo->context)->tg_relation);

@@ -21,6 +21,7 @@
 #include "executor/executor.h"
 #include "port/pg_bitutils.h"
 
+#include "features/source.h"
 #include "rules/load/models.h"
 #include "rules/newrow/lazy.h"
 #include "rules/score/basis.h"
@@ -37,21 +38,21 @@ typedef struct RaLazy
 typedef struct Fetcher
 {
 	RaFeatureSet *fs;
-	RaWindowAccess look;		/* its "only" is "wanted" */
+	RaWindowAccess look;		/* look.only points to "wanted" */
 	RaFeatureResult *results;
 	RaFetched	fetched;
 	bool	   *wanted;			/* by feature: the next fetch() computes it */
 	bool	   *touched;		/* by lookup: one of its features is wanted */
 	NullableDatum *values;		/* of the known features */
+	bool		may_query;		/* a candidate may read tables by a user's function */
 } Fetcher;
 
 static RaLazy *create_lazy(RaRuleSet *rs);
-static void close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nwords,
-						bool later_too);
+static void close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nwords);
+static void want_combined(Fetcher *fetcher, const RaRuleSet *rs);
 static void want_features(Fetcher *fetcher, const Bitmapset *features);
 static void want_feature(Fetcher *fetcher, int f);
 static void fetch(Fetcher *fetcher);
-static void prefetch(const Fetcher *fetcher);
 static void fetch_lookup(Fetcher *fetcher, int l);
 
 void
@@ -63,6 +64,7 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 	bool	   *flags = palloc0(3 * n + fs->nlookups);
 	Fetcher    *fetcher = palloc(sizeof(Fetcher));
 	uint64		since = fs->row_serial - 1;
+	uint64		source_reads = ra_large_source_reads;
 	uint64	   *candidates;
 
 	*fetcher = (Fetcher) {fs, *look, lazy->results, {flags, flags + n}, flags + 2 * n, flags + 3 * n,
@@ -86,7 +88,9 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 
 	ra_score_begin(score);
 	candidates = ra_score_select(rs, score);
-	close_gates(fetcher, rs, candidates, score->nwords, new->question->later_too);
+	close_gates(fetcher, rs, candidates, score->nwords);
+	if (new->question->later_too)
+		want_combined(fetcher, rs);
 	fetch(fetcher);
 
 	score->fetched = &fetcher->fetched;
@@ -98,7 +102,10 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 	score->fetched = NULL;
 	ra_score_end(rs, score);
 	new->answer->used = fetcher->fetched.used;
-	if (new->question->replaced == NULL)
+
+	/* without a basis the worker scores the row again, and caches the source's window as it does */
+	if (new->question->replaced == NULL && !fetcher->may_query &&
+		ra_large_source_reads == source_reads)
 		new->answer->basis = ra_basis_make(rs, fetcher->fetched.used, fetcher->fetched.timed, since);
 
 	if (score->decision != RA_APPROVE || score->nfailed > 0 || new->question->all_features ||
@@ -130,15 +137,9 @@ create_lazy(RaRuleSet *rs)
 	return lazy;
 }
 
-/*
- * Remove the candidates whose gates are closed, and want the first features of the others.
- *
- * A late row is scored at later times only if a window that was read has later events.  At an event
- * of one window, a sum of another one can have another value too (later_windows.c).  So for a limit
- * to hold, a rule that combines several windows reads them all.
- */
+/* Remove the candidates whose gates are closed, and want the first features of the others */
 static void
-close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nwords, bool later_too)
+close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nwords)
 {
 	for (int w = 0; w < nwords; w++)
 	{
@@ -149,11 +150,27 @@ close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nword
 
 			if (!ra_gate_is_open(rs, rule))
 				candidates[w] &= ~(UINT64CONST(1) << bit);
-			else if (rule->combines && later_too)
-				want_features(fetcher, rule->features);
 			else if (rule->parts != NIL)
+			{
 				want_features(fetcher, ((const RaRulePart *) linitial(rule->parts))->features);
+				fetcher->may_query |= rule->may_query;
+			}
 		}
+	}
+}
+
+/*
+ * Want all features of the rules that combine several windows.  A late row is scored at later times
+ * only if a window that was read has later events (later_windows.c).  With "paid_in < 100 AND
+ * paid_out > 1000", those of paid_out matter even if paid_in decides at the row's own time.
+ */
+static void
+want_combined(Fetcher *fetcher, const RaRuleSet *rs)
+{
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->combines && ra_gate_is_open(rs, rule))
+			want_features(fetcher, rule->features);
 	}
 }
 
@@ -180,51 +197,11 @@ want_feature(Fetcher *fetcher, int f)
 static void
 fetch(Fetcher *fetcher)
 {
-	prefetch(fetcher);
 	for (int l = 0; l < fetcher->fs->nlookups; l++)
 	{
 		if (fetcher->touched[l])
 			fetch_lookup(fetcher, l);
 		fetcher->touched[l] = false;
-	}
-}
-
-/* Prefetch the cached windows together, so that their misses in the CPU's cache overlap */
-static void
-prefetch(const Fetcher *fetcher)
-{
-	const RaFeatureSet *fs = fetcher->fs;
-	const RaWindowAccess *look = &fetcher->look;
-
-	for (int l = 0; l < fs->nlookups; l++)
-	{
-		if (fetcher->touched[l] && look->lookups[l].present)
-			ra_cache_prefetch_entry(look->instances[fs->lookups[l].entity], look->lookups[l].hash);
-	}
-	for (int l = 0; l < fs->nlookups; l++)
-	{
-		const RaLookup *lookup = &fs->lookups[l];
-		RaInstance	instance = look->instances[lookup->entity];
-		RaWindowReads reads;
-		const RaWindow *window;
-		bool		wide;
-
-		if (!fetcher->touched[l] || !look->lookups[l].present ||
-			!ra_entity_has_windows(&fs->entities[lookup->entity]))
-			continue;
-		memset(&reads, 0, sizeof(reads));
-		for (int i = 0; i < lookup->nfeatures; i++)
-		{
-			const RaFeature *feature = &fs->features[lookup->features[i]];
-
-			if (fetcher->wanted[lookup->features[i]])
-				ra_window_reads(&reads, feature->measure, feature->begin,
-								ra_aggregates[feature->function].want);
-		}
-		window = ra_cache_lock(instance, look->lookups[l].hash, RA_CACHE_PEEK, &wide);
-		if (window != NULL && !wide)
-			ra_window_prefetch_ranges(window, &fs->entities[lookup->entity].spec, &reads, false);
-		ra_cache_unlock(instance, look->lookups[l].hash);
 	}
 }
 
@@ -243,7 +220,7 @@ fetch_lookup(Fetcher *fetcher, int l)
 		ra_lookup_compute(fs, &fetcher->look, l, fetcher->results);
 	}
 
-	/* a known feature may have been computed again, if another one takes its raw result */
+	/* if a known feature was computed again for another one, restore the value that rules saw */
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
 		int			f = lookup->features[i];

@@ -420,7 +420,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 		!(new->outcome.as_committed && ra_missing_nodes(fs) != NULL);
 }
 
-/* Find out at commit whether a concurrent payment may have changed the features that were used */
+/* Register the windows that were used, so that a concurrent change of them hurries the worker */
 static void
 watch_windows(const RaFeatureSet *fs, const RaWindowAccess *look, const bool *used)
 {

@@ -7,8 +7,8 @@
  * hash is the same, so is the score (worker/verdicts.c).  Features of sources are left out, like
  * references: other tables count as they were when the row was screened.
  *
- * The screen's rule set has only a part of the stream's features, in the same order.  In the
- * worker's, they are those whose entities are not kept apart (rules/load/screened.c).
+ * The screen's rule set has only a part of the stream's features, in the same order
+ * (rules/load/screened.c).
  */
 #include "postgres.h"
 
@@ -46,7 +46,7 @@ ra_basis_make(RaRuleSet *rs, const bool *used, bool timed, uint64 since)
 	{
 		const RaReference *reference = &fs->references[r];
 
-		/* those that windows depend on were also looked up for other rows; the worker has its own */
+		/* the worker counts its own lookups of a reference that a window's values depend on */
 		if (reference->in_windows == NULL && reference->row_serial > since &&
 			reference->row_serial <= fs->row_serial)
 			note_reference(&data, reference);
@@ -152,7 +152,7 @@ next_feature(const RaFeatureSet *fs, const RaBasis *basis, int f, int *place)
 	{
 		int			bit = *place;
 
-		if (entity_of(fs, f)->apart)
+		if (!fs->features[f].screened)
 			continue;
 		(*place)++;
 		if ((bits[bit / 8] >> (bit % 8) & 1) != 0)

@@ -30,6 +30,7 @@ while ($out =~ /^  (\S.*?) +\d+(?: +\d+\.\d){5} +(\d+) +(\d+) +(\d+)$/mg)
 	is("$unscored $wrong", '0 0', '  none is unscored or wrong');
 }
 is($phases, 8, 'all phases are reported');
-is(scalar(() = $out =~ /^  target: .* measured \d.*(?:reached|missed)$/mg), 7, 'and all ratios');
+is(scalar(() = $out =~ /^  target: .* measured \d.*(?:reached|missed)$/mg), 6, 'and all ratios');
+is(scalar(() = $out =~ /^  \S.*?(?: +[\d.]+){3} {8,}\d+\.\d\d$/mg), 5, 'and the figures beside the trigger');
 
 done_testing();

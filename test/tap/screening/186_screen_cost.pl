@@ -177,6 +177,53 @@ is(sql(payment('plain', 42, 10) . ' RETURNING score') . ' ' . alerted(), '0 50',
 sql('DROP TRIGGER zz_later ON plain');
 sql(q{SELECT risk_alert.drop_rule('plain', 'counted')});
 
+# What a transaction changes after the screen counts, as if a trigger had done it
+sql(q{SELECT risk_alert.create_list('stolen');
+SELECT risk_alert.create_rule('plain', 'stolen', 'in_list(''stolen'', card)', 56)});
+foreach my $case (
+	[ 43, 51, 'reference', 'UPDATE holders SET blocked = true WHERE card = 43' ],
+	[ 44, 53, 'source', 'INSERT INTO logins (card, ok) SELECT 44, false FROM generate_series(1, 3)' ],
+	[ 45, 56, 'list', q{DO $$ BEGIN PERFORM risk_alert.list_add('stolen', ARRAY['45']); END $$} ])
+{
+	my ($card, $score, $kind, $change) = @$case;
+
+	settle($node);
+	is(sql('BEGIN;' . payment('plain', $card, 10) . " RETURNING score; SAVEPOINT s; $change; ROLLBACK TO s; $change; COMMIT")
+		  . ' ' . alerted(), "0 $score", "a $kind that the transaction changes after the screen raises an alert");
+}
+sql(q{BEGIN; SELECT risk_alert.drop_rule('plain', 'stolen');} . payment('plain', 46, 10) . q{;
+SELECT risk_alert.create_rule('plain', 'late', 'card = 46', 57); COMMIT});
+is(alerted(), '57', 'so does a rule that it creates');
+
+sql(q{CREATE FUNCTION paid(of_card int) RETURNS bigint LANGUAGE plpgsql STABLE
+AS $$ BEGIN RETURN (SELECT count(*) FROM public.plain WHERE card = of_card); END $$;
+SELECT risk_alert.alter_rule('plain', 'late', condition => 'paid(card) > 12')});
+settle($node);
+is(sql(payment('plain', 47, 10) . ' RETURNING score') . ' ' . alerted(), '0 57', 'a function that reads tables is called again');
+sql(q{SELECT risk_alert.drop_rule('plain', 'late')});
+
+# A feature that only the worker has must not keep verdicts from standing
+sql(q{SELECT risk_alert.create_feature('plain', 'unused', 'shop', 'count(*)', '1 hour', source => 'refunds');
+SELECT risk_alert.create_feature('plain', 'largest', 'card', 'max(amount)', '1 day');
+SELECT risk_alert.create_rule('plain', 'counted', 'largest > 0 AND NOT logged(''active'', amount)', 1)});
+settle($node);
+calls('active');
+sql(payment('plain', 48, 10));
+is(calls('active'), 1, 'a verdict stands beside an unused feature of a source');
+sql(q{SELECT risk_alert.drop_rule('plain', 'counted'), risk_alert.drop_feature('plain', 'unused'),
+	risk_alert.drop_feature('plain', 'largest')});
+
+# The worker caches a large window of a source once a screen has read it
+sql(q{INSERT INTO refunds (shop, amount) SELECT 49, 1 FROM generate_series(1, 1000)});
+wait_for
+{
+	drain($node);
+	sql('BEGIN;' . payment('plain', 49, 201) . q{;
+		SELECT pg_stat_get_xact_tuples_returned('refunds_shop'::regclass) < 100; COMMIT}) eq 't';
+}
+'a screen to find the large window of the source in the cache';
+pass('a large window of a source is cached for screens');
+
 
 # An UPDATE measures a row only for the entities that read a changed column
 sql(q{SELECT risk_alert.create_feature('plain', 'n', 'ip', 'count(*)', '1 hour', filter => 'logged(''measure'', amount)');
