@@ -183,7 +183,7 @@ SELECT risk_alert.create_rule('plain', 'stolen', 'in_list(''stolen'', card)', 56
 foreach my $case (
 	[ 43, 51, 'reference', 'UPDATE holders SET blocked = true WHERE card = 43' ],
 	[ 44, 53, 'source', 'INSERT INTO logins (card, ok) SELECT 44, false FROM generate_series(1, 3)' ],
-	[ 45, 56, 'list', q{DO $$ BEGIN PERFORM risk_alert.list_add('stolen', ARRAY['45']); END $$} ])
+	[ 45, 56, 'list', q{DO $$ BEGIN PERFORM risk_alert.list_add('stolen', '45'); END $$} ])
 {
 	my ($card, $score, $kind, $change) = @$case;
 
