@@ -7,7 +7,8 @@ use warnings FATAL => 'all';
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('preload', conf => "autovacuum = off\nrisk_alert.window_check_interval = 0\nrisk_alert.startup_wait = 50000");
+my $node = new_node('preload', conf => "autovacuum = off\nrisk_alert.window_check_interval = 0\nrisk_alert.startup_wait = 50000
+risk_alert.warm_cache = off");
 my $id = 100_000;
 
 # Shops 1 and 2 have 20,000 and 10,000 rows, and each of the other shops has one.  The UPDATE

@@ -239,8 +239,8 @@ cmp_ok(calls('measure'), '>', 0, '  but a new amount is');
 sql(q{SELECT risk_alert.drop_rule('plain', 'busy'), risk_alert.drop_feature('plain', 'n')});
 
 
-# Events that cannot raise an alert share batches, at most one every 100 ms.  Each transaction waits for
-# a millisecond, in which a worker that was woken would finish.
+# Events that cannot raise an alert share batches.  The worker's own timers start one every 50 ms at most.
+# Each transaction waits for a millisecond, in which a worker that was woken would finish.
 sub batches_beyond_polling
 {
 	my ($statement) = @_;
@@ -250,7 +250,7 @@ sub batches_beyond_polling
 	drain($node);
 	return sql(q{SELECT batches, clock_timestamp() AS began FROM risk_alert.stat_workers \gset
 } . join('', map { $statement->($_) . ";\nDO \$\$ BEGIN PERFORM pg_sleep(0.001); END \$\$;\n" } 1 .. 200)
-		  . q{SELECT batches - :batches - ceil(extract(epoch FROM clock_timestamp() - :'began') / 0.09)
+		  . q{SELECT batches - :batches - ceil(extract(epoch FROM clock_timestamp() - :'began') / 0.045)
 				FROM risk_alert.stat_workers});
 }
 cmp_ok(batches_beyond_polling(sub { "INSERT INTO logins (card, ok) VALUES ($_[0], true)" }), '<=', 3,
@@ -262,10 +262,9 @@ cmp_ok(batches_beyond_polling(sub { "UPDATE plain SET declined = false WHERE id 
 
 
 # After a restart, the worker loads all cards without a payment
-sql('ALTER SYSTEM RESET risk_alert.warm_cache');
-my $logged = () = slurp_file($node->logfile) =~ /finished loading the windows/g;
+sql('ALTER SYSTEM SET risk_alert.warm_cache = on');
 $node->restart;
-wait_for_logged($node, qr/finished loading the windows of stream "(?:plain|parted)"/, $logged + 2);
+wait_for_logged($node, 'finished loading the windows of stream', 2);
 is(sql(q{SELECT entities FROM risk_alert.stat_features WHERE entity = 'card' AND stream IN ('plain', 'parted')}),
 	'1000 1000', 'after a restart, all cards are loaded in the background');
 is(indexes_read(700, 5), 'holders logins', '  and a first payment reads no window');
@@ -276,7 +275,7 @@ sql(q{INSERT INTO plain (id, card, shop, amount) SELECT -i, i, 1000 + i % 1000, 
 ALTER SYSTEM SET risk_alert.feature_memory = '2MB'});
 drain($node);
 $node->restart;
-wait_for_logged($node, qr/finished loading the windows of stream "(?:plain|parted)"/, $logged + 4);
+wait_for_logged($node, 'finished loading the windows of stream', 4);
 is(sql(q{SELECT sum(memory) BETWEEN 1e6 AND 1.6e6, sum(evictions) FROM risk_alert.stat_features}),
 	't|0', 'loading stops before it would evict a window');
 
