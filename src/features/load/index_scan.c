@@ -94,7 +94,7 @@ typedef struct Choice
 	AttrNumber	attnos[FLEXIBLE_ARRAY_MEMBER];
 } Choice;
 
-#define CHOICE_SIZE(plan) (offsetof(Choice, attnos) + 2 * (plan)->ncolumns * sizeof(AttrNumber))
+#define CHOICE_SIZE(plan) (offsetof(Choice, attnos) + sizeof(AttrNumber) * 2 * (plan)->ncolumns)
 
 /* The scan of one table */
 typedef struct Leaf

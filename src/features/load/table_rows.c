@@ -1263,7 +1263,7 @@ plans_get(RaFeatureSet *fs)
 	plans->owner = owner;
 	plans->n = 2 * (fs->nentities + 1) * (ra_shard_count(fs) + 1);
 	plans->kept = (List **) palloc0(plans->n * sizeof(List *));
-	plans->scans = palloc0(2 * fs->nentities * sizeof(EntityScans));
+	plans->scans = palloc0(sizeof(EntityScans) * 2 * fs->nentities);
 	plan_cache = lcons(plans, plan_cache);
 	MemoryContextSwitchTo(old);
 
