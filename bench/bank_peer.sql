@@ -151,7 +151,7 @@ BEGIN
     IF denials > 0 OR s >= 80 THEN
         RAISE 'denied' USING ERRCODE = 'RA001';
     END IF;
-    NEW.s := s;
+    NEW.score := s;
     NEW.decision := CASE WHEN s > 0 THEN 'review' ELSE 'approve' END;
     IF s > 0 THEN
         INSERT INTO peer.alerts VALUES (NEW.id, t, NEW.card, s, fired);
