@@ -690,7 +690,7 @@ is_remembered(const StreamLog *log, const RaRowChange *change, bool remember)
 	}			records[16], *record;
 	TimestampTz now = GetCurrentTransactionStartTimestamp();
 
-	record = &records[murmurhash32(log->stream_id * 1600 + change->attnum) % lengthof(records)];
+	record = &records[((uint32) log->stream_id * 7 + change->attnum) % lengthof(records)];
 	if (remember)
 	{
 		record->root = log->root;

@@ -35,6 +35,7 @@ ra_warm(RaFeed *feed, TimestampTz until)
 	RaLatestRows *latest;
 	RaRow		row;
 	bool		full;
+	bool		done;
 
 	for (int n = 0; n < feed->nentities; n++)
 		instances += feed->instances[n].serial;
@@ -43,14 +44,16 @@ ra_warm(RaFeed *feed, TimestampTz until)
 	if (warming->done || !ra_warm_cache)
 		return false;
 
+	/* an error fails the batch too, so it must end the loading instead of being repeated */
+	warming->done = true;
 	latest = ra_latest_begin(feed->fs, feed->snapshot);
 	ra_latest_seek(latest, &warming->position);
 	do
 	{
 		feed->missing = NULL;
 		full = ra_cache_fullness() > 2.0 / 3;
-		warming->done = full || !ra_latest_next_block(latest);
-		while (!warming->done && ra_latest_next_in_block(latest, &row))
+		done = full || !ra_latest_next_block(latest);
+		while (!done && ra_latest_next_in_block(latest, &row))
 			warming->old_rows = note_windows(feed, &row, now) ? 0 : warming->old_rows + 1;
 		ra_missing_read(feed);
 		ra_latest_tell(latest, &warming->position);
@@ -60,14 +63,15 @@ ra_warm(RaFeed *feed, TimestampTz until)
 			warming->position.blocks = 0;
 			break;
 		}
-	} while (!warming->done && !MyLatch->is_set && GetCurrentTimestamp() < until);
+	} while (!done && !MyLatch->is_set && GetCurrentTimestamp() < until);
 	ra_latest_end(latest);
-	if (warming->done)
+	warming->done = done;
+	if (done)
 		ereport(LOG,
 				errmsg("finished loading the windows of stream \"%s\"", feed->fs->name),
 				full ? errdetail("They take as much of risk_alert.feature_memory as may be loaded "
 								 "in advance.") : 0);
-	return !warming->done;
+	return !done;
 }
 
 /* Note the missing windows that the row is still in.  Returns false if it is too old for all. */
