@@ -2,10 +2,10 @@
  * waking.c
  *	  Decides how soon the worker must process a transaction's events, and wakes it at commit.
  *
- * A batch costs more than several events, and screens do not depend on the worker.  So an event that
- * cannot raise an alert waits for up to RA_LATER_MS.  Which events can is known only to the worker,
- * which has all of a stream's rules.  It publishes that for a version of the rule set, and a session
- * that finds another version wakes it at once.
+ * A batch costs more than several events, and screens do not depend on the worker.  So an event
+ * that cannot raise an alert waits for up to RA_LATER_MS.  Which events can is known only to the
+ * worker, which has all of a stream's rules.  It publishes that for a version of the rule set, and
+ * a session that finds another version wakes it at once.
  */
 #include "postgres.h"
 
@@ -38,7 +38,8 @@ static struct
 
 static int	quiet_events(int32 stream_id, int64 version);
 static void raise_urgency(int32 stream_id, Urgency urgency);
-static void wake_at_commit(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *arg);
+static void wake_at_commit(ResourceReleasePhase phase, bool is_commit, bool is_top_level,
+						   void *arg);
 
 /* Return an entry of RaDatabase.quiet_events without its flags */
 static inline uint64

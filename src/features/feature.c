@@ -101,7 +101,8 @@ ra_affects_entity(const RaFeatureSet *fs, const RaEntity *entity, const Bitmapse
 	for (int i = 0; i < entity->columns.n && !affects; i++)
 		affects = bms_is_member(entity->columns.attnos[i], columns);
 	for (int m = 0; m < entity->spec.nmeasures && !affects; m++)
-		affects = entity->measures[m].is_packed || bms_overlap(entity->measures[m].columns, columns);
+		affects = entity->measures[m].is_packed ||
+			bms_overlap(entity->measures[m].columns, columns);
 	return affects;
 }
 

@@ -29,7 +29,7 @@ typedef struct RaSourceWindows
 	void	   *arg;
 } RaSourceWindows;
 
-/* How often this process has read so many rows of a source that the worker should cache them */
+/* Number of reads of a source by this process that were large enough to be worth caching */
 extern uint64 ra_large_source_reads;
 
 /* Create an empty set of windows that lasts as long as the current memory context */

@@ -365,7 +365,8 @@ step_for(const Consultation *consultation, const RaWindowAccess *look, int featu
 
 	if (new->question->marked != NULL && look->row->values == new->question->marked->values)
 		step.version = RA_MARKED_ROW;
-	else if (new->question->replaced != NULL && look->row->values == new->question->replaced->values)
+	else if (new->question->replaced != NULL &&
+			 look->row->values == new->question->replaced->values)
 		step.version = RA_REPLACED_ROW;
 
 	/* without open rows, all outcomes are the same as the one that was asked for first */
@@ -379,7 +380,8 @@ step_for(const Consultation *consultation, const RaWindowAccess *look, int featu
 		step.rolled_back = new->outcome.rolled_back;
 	}
 	else if (new->outcome.least != NULL &&
-			 (new->outcome.least[fs->lookups[it->lookup].entity] & RA_MEASURE_BIT(it->measure)) != 0)
+			 (new->outcome.least[fs->lookups[it->lookup].entity] &
+			  RA_MEASURE_BIT(it->measure)) != 0)
 		step.outcome = RA_OUTCOME_LEAST;
 	return step;
 }

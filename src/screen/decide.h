@@ -29,7 +29,8 @@ extern void ra_screen_conclude(RaScreen *screen);
 
 /*
  * Have the owners of shared entities told what has become of the rows that they have reserved, and
- * use up that much of the statement's patience.  "waits" is the number of earlier calls for the row.
+ * use up that much of the statement's patience.  "waits" is the number of earlier calls for the
+ * row.
  */
 extern void ra_screen_await_nodes(RaScreen *screen, int waits);
 

@@ -72,7 +72,8 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 							"further rows of table \"%s\" are scored without waiting for others",
 							table_name(screen)),
 					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
-					 errhint("%s", screen->answer.shared.unguarded ? "Insert fewer rows at a time." :
+					 errhint("%s", screen->answer.shared.unguarded ?
+							 "Insert fewer rows at a time." :
 							 missing ?
 							 "This lasts until that transaction ends. It uses different features, "
 							 "or risk_alert.feature_memory is too small for its rows." :

@@ -273,7 +273,9 @@ choose_step(Row *row, Step last)
 	}
 	ra_screen_conclude(screen);
 
-	/* Does it rest on reserved rows?  They may be left out after all, or be this row's duplicate. */
+	/*
+	 * Does it rest on reserved rows?  They may be left out after all, or be this row's duplicate.
+	 */
 	if (*screen->patience > 0 && !row->awaited_statements)
 	{
 		if (awaits_other_nodes(screen, row->node_waits == 0))
@@ -353,7 +355,8 @@ static bool
 has_outdated_rules(const RaScreen *screen)
 {
 	if (screen->rs == NULL || screen->timed_out ||
-		(screen->answer.missing_nodes == NULL && (screen->failure == NULL || !ra_citus_installed())))
+		(screen->answer.missing_nodes == NULL &&
+		 (screen->failure == NULL || !ra_citus_installed())))
 		return false;
 	AcceptInvalidationMessages();
 	return screen->rs->stale;

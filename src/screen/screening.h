@@ -33,7 +33,9 @@ typedef struct RaScreening
  */
 extern RaScreening *ra_screening_begin(FunctionCallInfo fcinfo);
 
-/* Do other row triggers fire before this kind of event, after this one?  They may change the row. */
+/*
+ * Do other row triggers fire before this kind of event, after this one?  They may change the row.
+ */
 extern bool ra_has_later_triggers(const TriggerData *call, int16 event);
 
 /*

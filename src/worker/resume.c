@@ -38,7 +38,7 @@
 /* If a turn fails, or can't be taken */
 #define RETRY_MS		1000
 
-/* Small windows are loaded without pauses if no event has come for so long */
+/* Small windows are loaded without pauses if no event has come for this long */
 #define IDLE_MS			1000
 
 #define LONGEST_PAUSE_MS 60000

@@ -98,8 +98,9 @@ may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 }
 
 /*
- * Would an updated row get the score that it got when it was inserted, if the features are the same?
- * It does if the rules that read a changed column have not fired, and their gates are now closed.
+ * Would an updated row get the score that it got when it was inserted, if the features are the
+ * same? It does if the rules that read a changed column have not fired, and their gates are now
+ * closed.
  */
 static bool
 is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event)

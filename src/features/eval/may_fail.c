@@ -268,7 +268,8 @@ depends_on_settings(Oid function, void *context)
 	if (proc->prolang == ClanguageId)
 	{
 		bool		isnull;
-		char	   *symbol = TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc,
+		char	   *symbol = TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple,
+																 Anum_pg_proc_prosrc,
 																 &isnull));
 
 		depends = strcmp(symbol, "ra_distance_km") != 0 && strcmp(symbol, "ra_speed_kmh") != 0;

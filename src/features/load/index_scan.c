@@ -90,7 +90,9 @@ typedef struct Choice
 	int			nkeys;
 	Key			keys[MAX_KEYS];
 
-	/* for each of the plan's columns its number in the table, and then for each that in the index */
+	/*
+	 * for each of the plan's columns its number in the table, and then for each that in the index
+	 */
 	AttrNumber	attnos[FLEXIBLE_ARRAY_MEMBER];
 } Choice;
 

@@ -83,8 +83,8 @@ extern RaScanPlan *ra_scan_plan(Oid root, List *conditions, const Bitmapset *col
 /*
  * Lock the table, which is the plan's root or a shard of it, and the partitions that may have such
  * rows.  "values" has one value for each condition, and none is NULL.  Returns NULL if one of these
- * tables has no index that serves, or must be read by a query for another reason.  The scan lives in
- * the current memory context, and belongs to the current resource owner.
+ * tables has no index that serves, or must be read by a query for another reason.  The scan lives
+ * in the current memory context, and belongs to the current resource owner.
  *
  * The caller must have checked privileges, and that no row-level security applies.
  */
@@ -98,8 +98,8 @@ extern bool ra_scan_is_ordered(const RaIndexScan *scan);
 extern void ra_scan_prefetch(RaIndexScan *scan);
 
 /*
- * Return the next row, which is valid until the next call, or NULL.  If the scan is ordered, the row
- * meets all required conditions.  Otherwise the caller must test them all.
+ * Return the next row, which is valid until the next call, or NULL.  If the scan is ordered, the
+ * row meets all required conditions.  Otherwise the caller must test them all.
  */
 extern const RaScannedRow *ra_scan_next(RaIndexScan *scan);
 

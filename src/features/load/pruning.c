@@ -3,8 +3,8 @@
  *	  Finds the partitions that can have the rows of an index scan.
  *
  * The server's partition pruning needs the planner to prepare its steps.  Ours searches the same
- * bounds, but only for conditions on plain columns: the first one of a range or list key, and all of
- * a hash key.  Other keys leave all partitions.  A partition that is pruned is not locked, so a
+ * bounds, but only for conditions on plain columns: the first one of a range or list key, and all
+ * of a hash key.  Other keys leave all partitions.  A partition that is pruned is not locked, so a
  * payment does not wait for the maintenance of one that is older than its windows.
  */
 #include "postgres.h"
@@ -95,7 +95,8 @@ prune_ranges(const Pruning *pruning)
 	bool		has_upper;
 	int			i = -1;
 
-	if (find_condition(pruning, 0, BTEqualStrategyNumber, BTGreaterStrategyNumber, &value, &compare))
+	if (find_condition(pruning, 0, BTEqualStrategyNumber, BTGreaterStrategyNumber, &value,
+					   &compare))
 	{
 		i = partition_range_datum_bsearch(&compare, pruning->key->partcollation, bounds, 1, &value,
 										  &is_equal);
@@ -118,7 +119,8 @@ prune_ranges(const Pruning *pruning)
 			needed = bms_add_member(needed, bounds->default_index);
 		if (partition >= 0)
 			needed = bms_add_member(needed, partition);
-	} while (i < bounds->ndatums && (!has_upper || compare_bound(pruning, i, &compare, value) <= 0));
+	} while (i < bounds->ndatums &&
+			 (!has_upper || compare_bound(pruning, i, &compare, value) <= 0));
 	return needed;
 }
 
@@ -132,8 +134,8 @@ compare_bound(const Pruning *pruning, int bound, FmgrInfo *compare, Datum value)
 }
 
 /*
- * Set *partition to the one of a list or hash key that has the conditions' values, or to -1 if there
- * is none.  Returns false unless each column of the key has a condition with one value.
+ * Set *partition to the one of a list or hash key that has the conditions' values, or to -1 if
+ * there is none.  Returns false unless each column of the key has a condition with one value.
  */
 static bool
 prune_by_values(const Pruning *pruning, int *partition)
@@ -189,7 +191,8 @@ find_condition(const Pruning *pruning, int column, StrategyNumber least, Strateg
 		Oid			right;
 		Oid			function;
 
-		if (!IsA(condition->operand, Var) || ((const Var *) condition->operand)->varattno != attno ||
+		if (!IsA(condition->operand, Var) ||
+			((const Var *) condition->operand)->varattno != attno ||
 			condition->any || !op_in_opfamily(condition->opno, family) ||
 			(OidIsValid(key->partcollation[column]) &&
 			 key->partcollation[column] != condition->collation))

@@ -861,8 +861,8 @@ end_scans(RaTableRows *rows)
 }
 
 /*
- * Have many of the reader's pages come from storage, and not from the kernel's cache?  The kernel is
- * asked only if many were not in shared buffers, so its count includes what was read in between.
+ * Have many of the reader's pages come from storage, and not from the kernel's cache?  The kernel
+ * is asked only if many were not in shared buffers, so its count includes what was read in between.
  */
 static bool
 has_waited_for_storage(const RaTableRows *rows)

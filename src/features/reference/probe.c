@@ -133,7 +133,8 @@ make_span(Expr *low, Expr *high)
 										   CStringGetDatum("reference_span"),
 										   PointerGetDatum(buildoidvector((Oid[]) {ANYOID, ANYOID},
 																		  2)),
-										   ObjectIdGetDatum(get_namespace_oid(RA_EXTENSION, false)));
+										   ObjectIdGetDatum(get_namespace_oid(RA_EXTENSION,
+																			  false)));
 
 	low = (Expr *) ra_uncast((Node *) low);
 	high = (Expr *) ra_uncast((Node *) high);

@@ -20,7 +20,7 @@
 #include "features/update/warm.h"
 #include "guc.h"
 
-/* The rest of a table or partition is skipped after so many consecutive rows that are too old */
+/* The rest of a table or partition is skipped after this many consecutive old rows */
 #define OLD_ROWS 5000
 
 static bool note_windows(RaFeed *feed, const RaRow *row, int64 now);

@@ -61,7 +61,9 @@ extern void ra_mark_short(List *rows, bool by_screened);
  */
 extern ExprState *ra_compile(RaLoader *loader, Node *expr, RaNature *nature);
 
-/* Set the gate and the parts of a rule whose condition is compiled, in the current memory context */
+/*
+ * Set the gate and the parts of a rule whose condition is compiled, in the current memory context
+ */
 extern void ra_split_condition(RaLoader *loader, RaRule *rule);
 
 /*

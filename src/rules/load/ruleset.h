@@ -49,7 +49,9 @@ typedef struct RaReasonPart
 	FmgrInfo	output;			/* output function of that value */
 } RaReasonPart;
 
-/* Consecutive conjuncts of a rule's condition; a screen evaluates them once it has their features */
+/*
+ * Consecutive conjuncts of a rule's condition; a screen evaluates them once it has their features
+ */
 typedef struct RaRulePart
 {
 	ExprState  *test;

@@ -10,7 +10,7 @@
 #include "features/overlay/unapplied.h"
 #include "rules/newrow/session_windows.h"
 
-/* Each combination of so many open transactions can be tried: see outcomes.c */
+/* Maximum number of open transactions whose combinations are all tried; see outcomes.c */
 #define RA_MAX_WRITERS 6
 
 /* Where the windows of one row come from */

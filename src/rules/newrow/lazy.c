@@ -67,8 +67,8 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 	uint64		source_reads = ra_large_source_reads;
 	uint64	   *candidates;
 
-	*fetcher = (Fetcher) {fs, *look, lazy->results, {flags, flags + n}, flags + 2 * n, flags + 3 * n,
-	palloc(n * sizeof(NullableDatum))};
+	*fetcher = (Fetcher) {fs, *look, lazy->results, {flags, flags + n}, flags + 2 * n,
+	flags + 3 * n, palloc(n * sizeof(NullableDatum))};
 	fetcher->look.only = fetcher->wanted;
 	fetcher->fetched.timed = pg_prng_uint32(&pg_global_prng_state) % RA_TIME_SAMPLE == 0;
 	ExecClearTuple(fs->values);
@@ -106,7 +106,8 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 	/* without a basis the worker scores the row again, and caches the source's window as it does */
 	if (new->question->replaced == NULL && !fetcher->may_query &&
 		ra_large_source_reads == source_reads)
-		new->answer->basis = ra_basis_make(rs, fetcher->fetched.used, fetcher->fetched.timed, since);
+		new->answer->basis = ra_basis_make(rs, fetcher->fetched.used, fetcher->fetched.timed,
+										   since);
 
 	if (score->decision != RA_APPROVE || score->nfailed > 0 || new->question->all_features ||
 		new->answer->open_missing)

@@ -21,7 +21,7 @@ typedef struct RaOutcomes
 	const List *writers;		/* see RaCacheTrust */
 	bool		restarts;
 	int			extreme;		/* the last one returned; bit g is set if group g is smallest */
-	int			nvaried;		/* the first writers, whose combinations are tried; -1 until known */
+	int			nvaried;		/* leading writers whose combinations are tried; -1: unknown */
 	int			combination;	/* the next one; bit i is set if writer i rolls back */
 } RaOutcomes;
 

@@ -409,7 +409,8 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	}
 
 	/* the worker knows one outcome and one time, and cannot confirm the highest of several */
-	if (making->trust.uncertain != NULL || new->outcome.least != NULL || new->outcome.as_committed ||
+	if (making->trust.uncertain != NULL || new->outcome.least != NULL ||
+		new->outcome.as_committed ||
 		later.exact != NULL)
 		new->answer->basis = NULL;
 	if (new->answer->basis != NULL)

@@ -25,7 +25,9 @@ typedef struct RaBasisNote
 	int32		value;
 } RaBasisNote;
 
-/* This travels in the row's verdict, so a change of it needs a new flag there (capture/verdict.c) */
+/*
+ * This travels in the row's verdict, so a change of it needs a new flag there (capture/verdict.c)
+ */
 typedef struct RaBasis
 {
 	uint32		size;			/* of all this */

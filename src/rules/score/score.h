@@ -21,7 +21,7 @@ typedef struct RaFetched
 	bool		timed;			/* the rules are timed for this row */
 } RaFetched;
 
-/* One evaluation in so many is timed: reading the clock costs as much as a rule */
+/* Only one in this many evaluations is timed, since reading the clock costs as much as a rule */
 #define RA_TIME_SAMPLE 64
 
 typedef struct RaScore
@@ -119,8 +119,8 @@ extern void ra_score_chosen(RaRuleSet *rs, const Bitmapset *rules, RaScore *resu
 extern void ra_score_end(const RaRuleSet *rs, RaScore *result);
 
 /*
- * Instead of ra_score_chosen(): ra_score_select() sets result->candidates by the guards, and returns
- * a copy that the caller may thin out.  ra_score_resume() evaluates the candidates.  With
+ * Instead of ra_score_chosen(): ra_score_select() sets result->candidates by the guards, and
+ * returns a copy that the caller may thin out.  ra_score_resume() evaluates the candidates.  With
  * result->fetched, it leaves their gates to the caller, and returns false whenever features are
  * missing.  The caller then stores these, and calls it again.
  */

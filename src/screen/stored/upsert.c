@@ -3,9 +3,9 @@
  *	  Tells the retry of an INSERT ... ON CONFLICT from a new payment.
  *
  * If ON CONFLICT DO UPDATE changes a stored row, that change is screened as an update, by an INSERT
- * trigger too.  It is a retry, and keeps its decision, if it changes nothing that active rules read,
- * or only brings a new event time or key that does no harm.  If further screens fire for the update,
- * each accepts the decision of an earlier one that is at least as strict.
+ * trigger too.  It is a retry, and keeps its decision, if it changes nothing that active rules
+ * read, or only brings a new event time or key that does no harm.  If further screens fire for the
+ * update, each accepts the decision of an earlier one that is at least as strict.
  */
 #include "postgres.h"
 
@@ -186,7 +186,8 @@ ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored)
 	Bitmapset  *fired;
 	Bitmapset  *before;
 
-	if (!ra_screen_is_complete(screen) || !ra_screen_is_complete(stored) || screen->rs != stored->rs)
+	if (!ra_screen_is_complete(screen) || !ra_screen_is_complete(stored) ||
+		screen->rs != stored->rs)
 		return false;
 	fired = fired_rules(screen, &attempts);
 	before = fired_rules(stored, &unused);

@@ -33,8 +33,8 @@ extern bool ra_upsert_is_unchanged(RaScreen *screen, const TriggerData *call);
 
 /*
  * Is the result of such a moved row no worse than that of the stored one?  Rules over refused
- * attempts are left out: the retry of a stored payment is no further attempt, however many were made
- * since.
+ * attempts are left out: the retry of a stored payment is no further attempt, however many were
+ * made since.
  */
 extern bool ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored);
 

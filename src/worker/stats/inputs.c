@@ -67,9 +67,11 @@ typedef struct Input
 static HTAB *inputs = NULL;
 
 static Input *find_input(int32 stream_id, int32 reference_id, int32 attnum);
-static void count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event,
+static void count_lookup(const RaFeatureSet *fs, const RaReference *reference,
+						 const RaBatchEvent *event,
 						 const bool *nulls);
-static void note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event,
+static void note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference,
+						const RaBatchEvent *event,
 						const bool *nulls);
 static void note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaReference *reference,
 						  const RaBatchEvent *event);
@@ -88,7 +90,8 @@ ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool 
 
 		if (reference->row_serial == fs->row_serial && reference->error == NULL &&
 			(reference->in_windows != NULL) == of_windows)
-			count_lookup(fs, reference, event, row != NULL ? (const bool *) (row->values + row->n) : NULL);
+			count_lookup(fs, reference, event,
+						 row != NULL ? (const bool *) (row->values + row->n) : NULL);
 	}
 }
 
@@ -97,12 +100,14 @@ ra_inputs_count_basis(const RaFeatureSet *fs, const RaBatchEvent *event)
 {
 	const RaBasis *basis = event->verdict->basis;
 
-	for (const RaReference *reference = fs->references; reference < fs->references + fs->nreferences; reference++)
+	for (const RaReference *reference = fs->references;
+		 reference < fs->references + fs->nreferences; reference++)
 	{
 		bool	   *nulls = NULL;
 		bool		looked_up = false;
 
-		if (reference->row_serial == fs->row_serial || reference->error != NULL || reference->in_windows != NULL)
+		if (reference->row_serial == fs->row_serial || reference->error != NULL ||
+			reference->in_windows != NULL)
 			continue;
 		for (const RaBasisNote *note = basis->notes; note < basis->notes + basis->nnotes; note++)
 		{
@@ -119,9 +124,13 @@ ra_inputs_count_basis(const RaFeatureSet *fs, const RaBatchEvent *event)
 	}
 }
 
-/* Count a lookup for the stored event.  "nulls" are those of the row that it has found, or NULL if there is none. */
+/*
+ * Count a lookup for the stored event.  "nulls" are those of the row that it has found, or NULL if
+ * there is none.
+ */
 static void
-count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event, const bool *nulls)
+count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event,
+			 const bool *nulls)
 {
 	Input	   *input = find_input(fs->stream_id, reference->id, WHOLE_ROW);
 
@@ -254,7 +263,8 @@ find_input(int32 stream_id, int32 reference_id, int32 attnum)
 
 /* Note which columns are NULL in the row that a reference has found */
 static void
-note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event,
+note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference,
+			const RaBatchEvent *event,
 			const bool *nulls)
 {
 	for (int attnum = 0; (attnum = bms_next_member(reference->columns, attnum)) >= 0;)

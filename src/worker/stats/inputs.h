@@ -16,7 +16,10 @@
  */
 extern void ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool of_windows);
 
-/* Count the lookups that a screen has made for the stored event, unless the worker has repeated them */
+/*
+ * Count the lookups that a screen has made for the stored event, unless the worker has repeated
+ * them
+ */
 extern void ra_inputs_count_basis(const RaFeatureSet *fs, const RaBatchEvent *event);
 
 /* Note that an UPDATE has raised the valid_from of a referenced row that was in force */
