@@ -18,6 +18,7 @@
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/commit_order.h"
+#include "capture/later_changes.h"
 #include "capture/restoring.h"
 #include "capture/rewrites.h"
 #include "capture/untriggered.h"
@@ -158,6 +159,7 @@ xact_callback(XactEvent event, void *arg)
 	/* Work before commit, which may write or fail */
 	ra_replication_xact(event);
 	ra_untriggered_xact(event);
+	ra_later_changes_xact(event);
 	ra_change_log_xact(event);
 	ra_commit_order_xact(event);
 	ra_warm_start_xact(event);

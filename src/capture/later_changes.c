@@ -5,15 +5,23 @@
  * A trigger that fires after the screen may put the card on a list, or update a referenced balance.
  * The worker must then score the row again, but it compares only the stream's own windows
  * (worker/verdicts.c).  So such a change queues an RA_OP_REFERENCE event without data.
+ *
+ * Changes by other transactions are not tracked.  Those that commit within moments of the screen
+ * are a race that the worker could lose as well.  A transaction that stays open for longer, or is
+ * prepared, queues the event in any case.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
+#include "utils/timestamp.h"
 
 #include "capture/capture.h"
 #include "capture/later_changes.h"
+
+/* A COMMIT that comes this long after the last screened row has the rows scored again */
+#define LONG_OPEN_MS 50
 
 typedef struct Watch
 {
@@ -24,6 +32,9 @@ typedef struct Watch
 
 /* The Watches of this transaction, in TopTransactionContext */
 static List *watches = NIL;
+
+/* When the latest of them was made or renewed */
+static TimestampTz watched_at;
 
 /* The reset callback of TopTransactionContext */
 static void
@@ -40,6 +51,7 @@ ra_later_changes_watch(Oid root, Oid input)
 	MemoryContext caller;
 	ListCell   *lc;
 
+	watched_at = GetCurrentTimestamp();
 	foreach(lc, watches)
 	{
 		Watch	   *known = lfirst(lc);
@@ -72,4 +84,18 @@ ra_later_changes_report(Oid input)
 		ra_capture_notice(watch->root, RA_OP_REFERENCE, NULL, 0);
 		watch->reported_in = GetCurrentSubTransactionId();
 	}
+}
+
+void
+ra_later_changes_xact(XactEvent event)
+{
+	ListCell   *lc;
+
+	if (watches == NIL || (event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE))
+		return;
+	if (event == XACT_EVENT_PRE_COMMIT &&
+		!TimestampDifferenceExceeds(watched_at, GetCurrentStatementStartTimestamp(), LONG_OPEN_MS))
+		return;
+	foreach(lc, watches)
+		ra_later_changes_report(((Watch *) lfirst(lc))->input);
 }

@@ -31,6 +31,7 @@
 
 #include "capture/capture.h"
 #include "capture/change_log.h"
+#include "capture/later_changes.h"
 #include "capture/untriggered.h"
 #include "citus.h"
 #include "compat.h"
@@ -248,6 +249,8 @@ report_affected(const Affected *what)
 	{
 		Oid			root = ra_root_table(lfirst_oid(lc));
 
+		ra_later_changes_report(root);
+
 		/* a truncated root has fired its own trigger */
 		if (!list_member_oid(what->truncated, root))
 			roots = list_append_unique_oid(roots, root);
@@ -302,6 +305,7 @@ report_root(Oid root)
 	/* an insert needs a snapshot, and there is none after DETACH CONCURRENTLY or before commit */
 	PushActiveSnapshot(GetTransactionSnapshot());
 	ra_capture_truncate(root);
+	ra_later_changes_report(root);
 	PopActiveSnapshot();
 }
 

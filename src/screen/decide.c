@@ -67,7 +67,7 @@ static void read_without_waiting(void *arg);
 static void try_reading(void *arg);
 static char *attempt(RaScreen *screen, void (*step) (void *arg));
 static void read_row(void *arg);
-static void watch_inputs(const RaFeatureSet *fs);
+static void watch_inputs(const RaRuleSet *rs);
 static MemoryContext decided_context(const RaScreen *screen);
 static void draft_alert(void *arg);
 static void make_draft(void *arg);
@@ -461,7 +461,7 @@ ra_screen_decided(RaScreen *screen)
 	{
 		decided->basis = memcpy(MemoryContextAlloc(decided_context(screen), basis->size), basis,
 								basis->size);
-		watch_inputs(&screen->rs->fs);
+		watch_inputs(screen->rs);
 	}
 	decided->nfired = n;
 	for (int i = 0; i < n; i++)
@@ -469,13 +469,15 @@ ra_screen_decided(RaScreen *screen)
 	return decided;
 }
 
-/* Have the row scored again if this transaction goes on to change a list, source or reference */
+/* Have the row scored again if a list, source or reference may change before the commit */
 static void
-watch_inputs(const RaFeatureSet *fs)
+watch_inputs(const RaRuleSet *rs)
 {
+	const RaFeatureSet *fs = &rs->fs;
 	ListCell   *lc;
 
-	ra_later_changes_watch(fs->relid, InvalidOid);
+	if (rs->reads_lists || rs->nmodels > 0)
+		ra_later_changes_watch(fs->relid, InvalidOid);
 	foreach(lc, fs->sources)
 		ra_later_changes_watch(fs->relid, ((const RaFeatureSet *) lfirst(lc))->relid);
 	for (int r = 0; r < fs->nreferences; r++)

@@ -9,7 +9,8 @@
  * 2. The row is as it was screened, or differs only in columns that cannot make a rule fire.  That
  *	  is the usual case of an outcome that an UPDATE sets a moment later.
  * 3. The features that the screen has used still have the same values (rules/score/basis.h).
- * 4. The transaction has not gone on to change a list, source or reference (later_changes.c).
+ * 4. The transaction has not gone on to change a list, source or reference, or stayed open for so
+ *	  long that others may have (capture/later_changes.c).
  *
  * The active rules, their sources and their references are then not evaluated.  Shadow rules are,
  * since no screen has them.  Windows that are shared between nodes are always scored again.

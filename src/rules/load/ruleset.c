@@ -979,6 +979,7 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 	draft.rule.rollout = row->rollout;
 	draft.rule.changing = row->former_condition != NULL;
 	draft.rule.former = former;
+	rs->reads_lists |= strstr(row->condition, "risk_alert.in_list(") != NULL;
 
 	draft.error = ra_load_object(loader, row->owner, draft.rule.status != RA_RULE_RETIRED, load_rule,
 								 &draft);

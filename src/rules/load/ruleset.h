@@ -175,6 +175,7 @@ typedef struct RaRuleSet
 	int			nrules;			/* shadow and active ones, by id */
 	RaRule	   *rules;
 	RaNature	nature;			/* of their conditions */
+	bool		reads_lists;	/* one of them calls in_list() */
 	int			nwaits;
 	int64	   *waits;			/* those of rules that wait, ascending and distinct */
 	int			nstages;

@@ -6,6 +6,7 @@ use warnings FATAL => 'all';
 
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Test::More;
 
 my $node = new_node('cost', conf => q{shared_preload_libraries = 'risk_alert, pg_stat_statements'
@@ -191,9 +192,26 @@ foreach my $case (
 	is(sql('BEGIN;' . payment('plain', $card, 10) . " RETURNING score; SAVEPOINT s; $change; ROLLBACK TO s; $change; COMMIT")
 		  . ' ' . alerted(), "0 $score", "a $kind that the transaction changes after the screen raises an alert");
 }
+
+# So does what others commit while the payment's transaction stays open
+my $payer = session($node);
+answer($payer, 'BEGIN;' . payment('plain', 1048, 10));
+sql('UPDATE holders SET blocked = true WHERE card = 1048');
+answer($payer, "SELECT pg_sleep_until(clock_timestamp() + '60 ms'); COMMIT");
+$payer->quit;
+is(alerted(), '51', 'a customer who is blocked long before the COMMIT raises an alert');
+
+sql(q{CREATE TABLE shops (shop int PRIMARY KEY); INSERT INTO shops VALUES (49);
+SELECT risk_alert.create_reference('plain', 'known', 'shops', 'known.shop = event.shop');
+SELECT risk_alert.create_rule('plain', 'unknown_shop', 'card = 1049 AND known.shop IS NULL', 58)});
+settle($node);
+is(sql('BEGIN;' . payment('plain', 1049, 10) . ' RETURNING score; TRUNCATE shops; COMMIT') . ' ' . alerted(),
+	'0 58', 'so does a reference that the transaction truncates');
+sql(q{SELECT risk_alert.drop_rule('plain', 'unknown_shop')});
+
 sql(q{BEGIN; SELECT risk_alert.drop_rule('plain', 'stolen');} . payment('plain', 46, 10) . q{;
 SELECT risk_alert.create_rule('plain', 'late', 'card = 46', 57); COMMIT});
-is(alerted(), '57', 'so does a rule that it creates');
+is(alerted(), '57', 'and a rule that it creates');
 
 sql(q{CREATE FUNCTION paid(of_card int) RETURNS bigint LANGUAGE plpgsql STABLE
 AS $$ BEGIN RETURN (SELECT count(*) FROM public.plain WHERE card = of_card); END $$;
