@@ -351,6 +351,7 @@ ra_events_settle(RaStream *stream)
 					if (at->event >= 0)
 					{
 						stream->feed.events[at->event].scored_row = &event->row;
+						stream->feed.events[at->event].updated_by = 0;
 						stream->feed.events[at->event].gone = false;
 					}
 				}
@@ -363,6 +364,8 @@ ra_events_settle(RaStream *stream)
 					stream->feed.events[inserted].scored_row = &event->row;
 					event->score &= !stream->feed.events[inserted].score;
 				}
+				else if (inserted >= 0)
+					stream->feed.events[inserted].updated_by = e;
 				to = at;
 				if (event->row.key != event->old.key)
 				{

@@ -474,13 +474,16 @@ apply_event(RaFeed *feed, int n, const RaBatchEvent *event)
 static void
 apply_arrival(RaFeed *feed, RaBatchEvent *event)
 {
-	if (!ra_has_arrived(event) || event - feed->events < feed->forgotten)
+	const RaBatchEvent *latest = ra_latest_version(feed, event);
+
+	if (!ra_has_arrived(event) || event - feed->events < feed->forgotten || latest->gone ||
+		!latest->row.timed)
 		return;
 	for (int n = 0; n < feed->nentities; n++)
 	{
-		if (event->row.time <= ra_cache_past_until && event->measures[n] != NULL)
-			ra_older_arrive(feed, n, event);
-		apply_add(feed, n, event, REORDERED);
+		if (latest->row.time <= ra_cache_past_until && latest->measures[n] != NULL)
+			ra_older_arrive(feed, n, latest);
+		apply_add(feed, n, latest, REORDERED);
 	}
 }
 

@@ -337,11 +337,11 @@ read_events(const RaWindowAccess *look, int lookup, RaLack *lack)
 		RaEvent		again = {event->row.time, event->row.key};
 
 		if (!ra_has_arrived(event) || event - feed->events < feed->forgotten ||
-			!event->ids[entity].present || event->measures[entity] == NULL ||
+			!event->ids[entity].present || ra_latest_measures(feed, event, entity) == NULL ||
 			!ra_same_entity(event->ids[entity].hash, look->lookups[lookup].hash) ||
 			ra_window_find(rebuild.window, again.time, again.key) < 0)
 			continue;
-		again.values = event->measures[entity];
+		again.values = ra_latest_measures(feed, event, entity);
 		rebuild.window = ra_window_append(rebuild.window, &fs->entities[entity].spec, &again);
 
 		/* a later batch may have given the row other values */

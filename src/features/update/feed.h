@@ -33,6 +33,7 @@ typedef struct RaBatchEvent
 	RaRow		row;			/* the new row; for a DELETE, the old one */
 	RaRow		old;			/* the old row of an UPDATE; of a screened INSERT, as inserted */
 	RaRow	   *scored_row;		/* row of a later UPDATE, which replaces "row" */
+	int			updated_by;		/* a later UPDATE that is scored by itself, or 0 */
 	RaEntityId *ids;			/* the entities of "row", by entity definition */
 	RaEntityId *old_ids;		/* the same for "old" */
 	RaEntityId *lookups;		/* the entities that "row" looks up, by lookup */
@@ -126,6 +127,25 @@ static inline bool
 ra_has_arrived(const RaBatchEvent *event)
 {
 	return event->usable && event->arrived && !event->gone && event->row.timed;
+}
+
+/*
+ * Return the event that has an inserted row's values as the windows must hold them after the batch.
+ * With "rescore", the INSERT keeps its own values, with which it is scored.
+ */
+static inline const RaBatchEvent *
+ra_latest_version(const RaFeed *feed, const RaBatchEvent *event)
+{
+	return event->updated_by > 0 ? &feed->events[event->updated_by] : event;
+}
+
+/* Return that version's measures for an entity, or NULL if it has none */
+static inline const RaValue *
+ra_latest_measures(const RaFeed *feed, const RaBatchEvent *event, int entity)
+{
+	const RaBatchEvent *latest = ra_latest_version(feed, event);
+
+	return latest->row.timed && latest->ids[entity].present ? latest->measures[entity] : NULL;
 }
 
 /* Append a zeroed event to the batch.  Pointers to other events may become invalid. */

@@ -273,8 +273,10 @@ adopt_window(RaFeed *feed, Window *window, RaRebuild *rebuild, bool cache)
 		replay_event(feed, window, lfirst(lc), rebuild);
 	foreach(lc, window->events)
 	{
-		if (feed->any_update && ra_has_arrived(lfirst(lc)))
-			replay_event(feed, window, lfirst(lc), rebuild);
+		const RaBatchEvent *latest = ra_latest_version(feed, lfirst(lc));
+
+		if (feed->any_update && ra_has_arrived(lfirst(lc)) && !latest->gone)
+			replay_event(feed, window, latest, rebuild);
 	}
 	window->wide = rebuild->wide;
 	if (cache && !rebuild->distant && !is_elsewhere(feed->fs, entity, rebuild) &&

@@ -223,9 +223,11 @@ link_peers(RaFeed *feed, RaPeers *peers, int entity)
 			bool		found;
 			PeerGroup  *group = hash_search(groups, &key, HASH_ENTER, &found);
 			Peer	   *next = found ? group->first : NULL;
+			const RaValue *latest = ra_latest_measures(feed, event, entity);
 
 			peer = group->first = &all[e];
-			*peer = (Peer) {event, event->measures[entity], next, next ? next->count + 1 : 1};
+			*peer = (Peer) {event, latest != NULL ? latest : event->measures[entity], next,
+							next ? next->count + 1 : 1};
 			peer->sorted = next == NULL ||
 				(next->sorted &&
 				 ra_key_order_compare(fs, &peer->values[order], &next->values[order]) <= 0);
