@@ -1084,7 +1084,8 @@ load_rule(void *arg)
 		uint32		by_name = ra_references_by_name(&rs->fs, condition);
 
 		draft->rule.may_wait = loader->stored.needs_role || ra_reference_params(condition, NIL) != NIL;
-		draft->rule.may_query = loader->stored.needs_role && contain_mutable_functions(condition);
+		draft->rule.may_vary = ra_expr_reads_clock(condition) ||
+			(loader->stored.needs_role && contain_mutable_functions(condition));
 		draft->rule.shown_names = ra_readable_names(&rs->fs, by_name, draft->reason_owner);
 
 		/* analysts must still see the names after the rule's owner has left */

@@ -44,7 +44,7 @@ typedef struct Fetcher
 	bool	   *wanted;			/* by feature: the next fetch() computes it */
 	bool	   *touched;		/* by lookup: one of its features is wanted */
 	NullableDatum *values;		/* of the known features */
-	bool		may_query;		/* a candidate may read tables by a user's function */
+	bool		may_vary;		/* a candidate may have another result in a moment */
 } Fetcher;
 
 static RaLazy *create_lazy(RaRuleSet *rs);
@@ -104,7 +104,7 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 	new->answer->used = fetcher->fetched.used;
 
 	/* without a basis the worker scores the row again, and caches the source's window as it does */
-	if (new->question->replaced == NULL && !fetcher->may_query &&
+	if (new->question->replaced == NULL && !fetcher->may_vary &&
 		ra_large_source_reads == source_reads)
 		new->answer->basis = ra_basis_make(rs, fetcher->fetched.used, fetcher->fetched.timed,
 										   since);
@@ -154,7 +154,7 @@ close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nword
 			else if (rule->parts != NIL)
 			{
 				want_features(fetcher, ((const RaRulePart *) linitial(rule->parts))->features);
-				fetcher->may_query |= rule->may_query;
+				fetcher->may_vary |= rule->may_vary;
 			}
 		}
 	}

@@ -103,6 +103,7 @@ static Node *as_type(const RaExprContext *cxt, Node *expr, Oid wanted);
 static bool check_walker(Node *node, RaExprContext *cxt);
 static bool check_function(Oid funcid, void *context);
 static void check_type(RaExprContext *cxt, Oid type);
+static bool is_clock(Oid funcid, void *context);
 static bool is_for_rules(Oid funcid);
 static void check_not_temporary(RaExprContext *cxt, Oid classid, Oid objid);
 static void check_domain(RaExprContext *cxt, Oid type);
@@ -1012,10 +1013,7 @@ check_function(Oid funcid, void *context)
 	 * pg_catalog mostly depend on settings, which are fixed here.
 	 */
 	if ((!is_of_event(cxt) || cxt->kind == RA_EXPR_REASON) && volatility == PROVOLATILE_STABLE &&
-		(funcid >= FirstNormalObjectId ||
-		 funcid == F_NOW || funcid == F_TRANSACTION_TIMESTAMP ||
-		 funcid == F_STATEMENT_TIMESTAMP || funcid == F_AGE_TIMESTAMPTZ ||
-		 funcid == F_AGE_TIMESTAMP || funcid == F_AGE_XID))
+		(funcid >= FirstNormalObjectId || is_clock(funcid, NULL)))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 				 errmsg("%s cannot call function %s, which is not immutable",
@@ -1038,6 +1036,28 @@ check_function(Oid funcid, void *context)
 
 	check_not_temporary(cxt, ProcedureRelationId, funcid);
 	return false;
+}
+
+static bool
+is_clock(Oid funcid, void *context)
+{
+	return funcid == F_NOW || funcid == F_TRANSACTION_TIMESTAMP ||
+		funcid == F_STATEMENT_TIMESTAMP || funcid == F_AGE_TIMESTAMPTZ ||
+		funcid == F_AGE_TIMESTAMP || funcid == F_AGE_XID;
+}
+
+static bool
+clock_walker(Node *node, void *context)
+{
+	return node != NULL &&
+		(IsA(node, SQLValueFunction) || check_functions_in_node(node, is_clock, NULL) ||
+		 expression_tree_walker(node, clock_walker, NULL));
+}
+
+bool
+ra_expr_reads_clock(Node *expr)
+{
+	return clock_walker(expr, NULL);
 }
 
 /* Check a type of which the expression makes a value */

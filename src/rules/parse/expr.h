@@ -111,6 +111,9 @@ extern Bitmapset *ra_expr_columns(Node *expr, Bitmapset *attnos);
 extern int	ra_expr_first_feature(Node *expr);	/* index in names, or -1 */
 extern bool ra_expr_uses_feature(Node *expr, int feature);
 
+/* Does it call now(), CURRENT_DATE or the like? */
+extern bool ra_expr_reads_clock(Node *expr);
+
 /*
  * Attribute number of a column by exact name; 0 if there is none that events have (they have no
  * virtual generated ones).  The second is for names that a user gives: it says why, by an ERROR.

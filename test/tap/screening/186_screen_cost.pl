@@ -218,6 +218,10 @@ AS $$ BEGIN RETURN (SELECT count(*) FROM public.plain WHERE card = of_card); END
 SELECT risk_alert.alter_rule('plain', 'late', condition => 'paid(card) > 12')});
 settle($node);
 is(sql(payment('plain', 47, 10) . ' RETURNING score') . ' ' . alerted(), '0 57', 'a function that reads tables is called again');
+sql(q{SELECT risk_alert.alter_rule('plain', 'late', condition => 'card = 1047 AND at < now()')});
+settle($node);
+is(sql("INSERT INTO plain (id, card, at) VALUES (-1047, 1047, now()) RETURNING score") . ' ' . alerted(), '0 57',
+	'so is one that reads the clock');
 sql(q{SELECT risk_alert.drop_rule('plain', 'late')});
 
 # A feature that only the worker has must not keep verdicts from standing
