@@ -273,6 +273,9 @@ ra_index_insert_cleanup(Relation index, struct IndexInfo *info)
 
 #if PG_VERSION_NUM < 160000
 #define pgstat_get_local_beentry_by_index(i) pgstat_fetch_stat_local_beentry(i)
+#define RA_COUNTED_TABLE(status) ((status)->t_id)
+#else
+#define RA_COUNTED_TABLE(status) ((status)->id)
 #endif
 
 /* Does this process have the lock in this very mode? */

@@ -19,6 +19,7 @@
 #include "capture/change_log.h"
 #include "capture/commit_order.h"
 #include "capture/later_changes.h"
+#include "capture/missed.h"
 #include "capture/restoring.h"
 #include "capture/rewrites.h"
 #include "capture/untriggered.h"
@@ -39,6 +40,7 @@
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/ddl/dropped.h"
+#include "rules/ddl/enabled.h"
 #include "rules/ddl/former_names.h"
 #include "rules/ddl/hint.h"
 #include "rules/ddl/maintenance.h"
@@ -74,6 +76,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_part_command,			/* record a branch of a global transaction before PREPARE */
 	ra_screen_follow_command,	/* keep column names in screen() triggers up to date */
 	ra_untriggered_command,		/* report rows that come or go without firing triggers */
+	ra_enabled_command,			/* undo what ENABLE TRIGGER ALL does to our triggers */
 	ra_repack_command,			/* refuse REPACK (CONCURRENTLY) of tables in use */
 	ra_maintenance_command,		/* limit the wait of VACUUM FULL for our tables */
 	ra_rewrites_command,		/* record rewrites of watched tables for backtests */
@@ -159,6 +162,7 @@ xact_callback(XactEvent event, void *arg)
 	/* Work before commit, which may write or fail */
 	ra_replication_xact(event);
 	ra_untriggered_xact(event);
+	ra_missed_xact(event);
 	ra_later_changes_xact(event);
 	ra_change_log_xact(event);
 	ra_commit_order_xact(event);
@@ -178,6 +182,7 @@ static void
 subxact_callback(SubXactEvent event, SubTransactionId subid, SubTransactionId parent, void *arg)
 {
 	ra_screen_entities_subxact(event);
+	ra_missed_subxact(event);
 	ra_reservations_subxact(event, subid);
 	ra_kept_subxact(event);
 	ra_change_notice_subxact(event, subid);

@@ -78,6 +78,7 @@ PG_FUNCTION_INFO_V1(ra_rescan);
 PG_FUNCTION_INFO_V1(ra_rescan_as_owner);
 
 static Datum run_rescan(FunctionCallInfo fcinfo, bool as_owner);
+static void close_gap(int32 stream_id, int64 scored);
 static RaRuleSet *load_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
 static List *choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
 static void check_feeds(Rescan *rescan);
@@ -177,6 +178,8 @@ run_rescan(FunctionCallInfo fcinfo, bool as_owner)
 			warn_of_changed_lists(&rescan);
 	}
 	write_alerts(&rescan);
+	if (!rescan.reviews && !rescan.named && !as_owner)
+		close_gap(rs->fs.stream_id, rescan.filter != NULL ? rescan.counters.scored : PG_INT64_MAX);
 
 	/* a replay has warned by itself */
 	if (rescan.failed > 0 && rescan.reviews)
@@ -193,6 +196,21 @@ run_rescan(FunctionCallInfo fcinfo, bool as_owner)
 		Int64GetDatum(rescan.written - counters->alerts), Int64GetDatum(counters->repeated),
 		Int64GetDatum(counters->snoozed)
 	}, (bool[5]) {false})));
+}
+
+/* Tell view protection how many rows have been scored, which may be those that were missed */
+static void
+close_gap(int32 stream_id, int64 scored)
+{
+	RaIdentity	caller;
+
+	ra_become(ra_owner_of(ra_extension_relid("gap")), &caller);
+	SPI_connect();
+	if (SPI_execute(psprintf("SELECT risk_alert_internal._close_gap(%d, " INT64_FORMAT ")",
+							 stream_id, scored), false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not close the gap of stream %d", stream_id);
+	SPI_finish();
+	ra_unbecome(&caller);
 }
 
 /* Load a private rule set in which just the chosen rules are active */

@@ -53,6 +53,7 @@
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/later_changes.h"
+#include "capture/missed.h"
 #include "capture/queue.h"
 #include "capture/replicated.h"
 #include "capture/restoring.h"
@@ -96,6 +97,7 @@ typedef struct CaptureTarget
 	int32		stream_id;		/* 0: not watched */
 	int64		version;		/* of its rule set */
 	bool		screened;
+	bool		has_limits;
 	RaLayout   *layout;
 	CaptureColumn *columns;
 	AttrNumber	max_attno;
@@ -178,6 +180,7 @@ ra_capture(PG_FUNCTION_ARGS)
 	if (target->stream_id == 0)
 		return PointerGetDatum(NULL);
 
+	ra_missed_count(target->stream_id, trigdata->tg_event);
 	if (TRIGGER_FIRED_BY_INSERT(trigdata->tg_event) &&
 		(ra_restoring(target->relid) ||
 		 ra_replicated_is_history(target->root, trigdata->tg_trigslot)))
@@ -261,6 +264,12 @@ ra_capture_stream(Oid relid, bool *screened)
 
 	*screened = target->screened;
 	return target->stream_id;
+}
+
+bool
+ra_capture_has_limits(Oid relid)
+{
+	return capture_target(relid)->has_limits;
 }
 
 /*
@@ -438,7 +447,7 @@ target_load(CaptureTarget *target)
 											ALLOCSET_SMALL_SIZES);
 	target->root = target->relid;
 	target->stream_id = 0;
-	target->screened = false;
+	target->screened = target->has_limits = false;
 	target->layout = NULL;
 	target->columns = NULL;
 
@@ -468,6 +477,7 @@ target_load(CaptureTarget *target)
 	{
 		target->version = ra_stream_version(target->stream_id);
 		target->screened = has_screen_trigger(target->root);
+		target->has_limits = target->screened && ra_stream_has_limits(target->stream_id);
 		if (!target->screened && ra_unscreened_hook)
 			ra_unscreened_hook(target->stream_id);
 	}

@@ -65,6 +65,9 @@ extern bool ra_capture_superseded(TupleTableSlot *slot);
  */
 extern int32 ra_capture_stream(Oid relid, bool *screened);
 
+/* Is the table screened, and has its stream an active limit? */
+extern bool ra_capture_has_limits(Oid relid);
+
 /*
  * What a row image holds.  SUPERSEDED: its transaction had updated or deleted
  * the row already when it was captured, and that was captured first (a trigger

@@ -484,7 +484,7 @@ ra_queue_fetch(RaQueueReader *reader, const RaQueueItem *item, RaQueueEvent *eve
 
 		event->data = VARDATA(b);
 		event->len = VARSIZE(b) - VARHDRSZ;
-		if (event->layout_id == 0 && event->op != RA_OP_REFERENCE)
+		if (event->layout_id == 0 && event->op != RA_OP_REFERENCE && event->op != RA_OP_FORGET)
 			event->layout_id = ra_layout_described(&event->data, &event->len);
 	}
 }

@@ -19,6 +19,7 @@
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
 
 #include "capture/restoring.h"
 #include "capture/stream.h"
@@ -28,6 +29,7 @@
 static Oid	restored_table = InvalidOid;
 
 static bool is_restored(Oid relid);
+static bool finds_row(const char *query);
 
 bool
 ra_restoring(Oid relid)
@@ -43,6 +45,22 @@ ra_is_restore_session(void)
 {
 	return !check_function_bodies && namespace_search_path[0] == '\0' && !IsBinaryUpgrade &&
 		superuser();
+}
+
+/* Statistics are not dumped, so a stream that has some has been in use here */
+bool
+ra_restores_stream(int32 stream_id, Oid relid)
+{
+	bool		in_use;
+
+	if (!ra_is_restore_session())
+		return false;
+	PushActiveSnapshot(GetTransactionSnapshot());
+	in_use = finds_row(psprintf("SELECT FROM risk_alert.stream_stat s, pg_trigger g"
+								" WHERE s.stream_id = %d AND s.scored > 0 AND g.tgrelid = %u"
+								" AND g.tgname = 'risk_alert_capture'", stream_id, relid));
+	PopActiveSnapshot();
+	return !in_use;
 }
 
 void
@@ -80,7 +98,6 @@ is_restored(Oid relid)
 {
 	int32		stream_id = ra_stream_by_relid(relid);
 	char	   *query;
-	bool		in_use;
 
 	if (stream_id == 0)
 		return true;
@@ -96,10 +113,18 @@ is_restored(Oid relid)
 					 " UNION ALL SELECT FROM ONLY %s LIMIT 1", stream_id, stream_id,
 					 quote_qualified_identifier(get_namespace_name(get_rel_namespace(relid)),
 												get_rel_name(relid)));
+	return !finds_row(query);
+}
+
+static bool
+finds_row(const char *query)
+{
+	bool		found;
+
 	SPI_connect();
 	if (SPI_execute(query, false, 1) != SPI_OK_SELECT)
-		elog(ERROR, "could not find out whether stream %d is in use", stream_id);
-	in_use = SPI_processed > 0;
+		elog(ERROR, "could not find out whether a stream is in use");
+	found = SPI_processed > 0;
 	SPI_finish();
-	return !in_use;
+	return found;
 }

@@ -15,6 +15,9 @@ extern bool ra_restoring(Oid relid);
 /* Does this session have the privileges and settings with which a dump is restored? */
 extern bool ra_is_restore_session(void);
 
+/* Does this session restore a stream that has not been in use with this table yet? */
+extern bool ra_restores_stream(int32 stream_id, Oid relid);
+
 /* Keep track of such a COPY */
 extern void ra_restoring_command(RaCommand *command);
 

@@ -2,8 +2,8 @@
  * stream.c
  *	  Looks up streams by table, name or ID.
  *
- * This is all that capture needs of the table risk_alert.stream.  rules/load/config.c reads the
- * rest of the configuration, and explains why plain scans with the catalog snapshot are used.
+ * This is all that capture needs of the configuration.  rules/load/config.c reads the rest, and
+ * explains why plain scans with the catalog snapshot are used.
  */
 #include "postgres.h"
 
@@ -27,6 +27,11 @@
 #define STREAM_RELATION		3
 #define STREAM_VERSION		9
 #define STREAM_LAYOUT_ID	10
+#define RULE_STREAM_ID		2
+#define RULE_CONDITION		4
+#define RULE_STATUS			8
+
+#define LIMIT_CALL "risk_alert.over_limit("
 
 static int32 read_stream_column(ScanKey key, AttrNumber column);
 
@@ -90,6 +95,32 @@ ra_stream_relation(int32 stream_id)
 
 	ScanKeyInit(&key, STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	return (Oid) read_stream_column(&key, STREAM_RELATION);
+}
+
+bool
+ra_is_limit_condition(const char *condition)
+{
+	return strncmp(condition, LIMIT_CALL, strlen(LIMIT_CALL)) == 0;
+}
+
+bool
+ra_stream_has_limits(int32 stream_id)
+{
+	Relation	rel = table_open(ra_extension_relid("rule"), AccessShareLock);
+	ScanKeyData keys[3];
+	SysScanDesc scan;
+	bool		found;
+
+	ScanKeyInit(&keys[0], RULE_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
+	ScanKeyInit(&keys[1], RULE_STATUS, BTEqualStrategyNumber, F_TEXTEQ,
+				CStringGetTextDatum("active"));
+	ScanKeyInit(&keys[2], RULE_CONDITION, InvalidStrategy, F_STARTS_WITH,
+				CStringGetTextDatum(LIMIT_CALL));
+	scan = systable_beginscan(rel, InvalidOid, false, NULL, lengthof(keys), keys);
+	found = HeapTupleIsValid(systable_getnext(scan));
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return found;
 }
 
 /* An integer column of the stream that matches the key, or 0 */

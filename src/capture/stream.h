@@ -27,4 +27,10 @@ extern int32 ra_stream_layout(int32 stream_id);
 /* The lower half of the version of its rule set */
 extern int32 ra_stream_version(int32 stream_id);
 
+/* Is this stored condition that of a limit? */
+extern bool ra_is_limit_condition(const char *condition);
+
+/* Has the stream an active limit?  This is known even if its rules cannot be loaded. */
+extern bool ra_stream_has_limits(int32 stream_id);
+
 #endif							/* RA_STREAM_H */

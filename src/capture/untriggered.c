@@ -13,6 +13,8 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
+#include "access/tableam.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/objectaccess.h"
@@ -32,6 +34,8 @@
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/later_changes.h"
+#include "capture/missed.h"
+#include "capture/restoring.h"
 #include "capture/untriggered.h"
 #include "citus.h"
 #include "compat.h"
@@ -67,6 +71,8 @@ static void object_access(ObjectAccessType access, Oid class_id, Oid object_id, 
 static bool removes_partition(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id);
 static bool forgets_rows(AlterTableStmt *stmt);
 static bool detaches(const AlterTableStmt *stmt);
+static RangeVar *attached_table(const AlterTableStmt *stmt);
+static void report_attached(Oid root, const RangeVar *attached);
 static void report_affected(const Affected *what);
 static void report_root(Oid root);
 static void note_reduced(Oid root);
@@ -90,6 +96,7 @@ ra_untriggered_command(RaCommand *command)
 	Affected	what = {NULL, NIL, NIL};
 	bool		collect = false;
 	RangeVar   *altered = NULL;
+	RangeVar   *attached = NULL;
 	bool		detached = false;
 
 	/* the statement may be gone after the command */
@@ -97,6 +104,7 @@ ra_untriggered_command(RaCommand *command)
 	{
 		if (forgets_rows((AlterTableStmt *) stmt) && ra_extension_concerned())
 			altered = copyObject(((AlterTableStmt *) stmt)->relation);
+		attached = attached_table((AlterTableStmt *) stmt);
 		detached = detaches((AlterTableStmt *) stmt);
 		collect = what.detaching = detached && altered != NULL;
 	}
@@ -115,6 +123,8 @@ ra_untriggered_command(RaCommand *command)
 
 		if (OidIsValid(relid))
 			report_root(ra_root_table(relid));
+		if (OidIsValid(relid) && attached != NULL)
+			report_attached(ra_root_table(relid), attached);
 		if (OidIsValid(relid) && detached)
 			note_reduced(ra_root_table(relid));
 	}
@@ -236,6 +246,48 @@ detaches(const AlterTableStmt *stmt)
 {
 	return stmt->cmds != NIL &&
 		linitial_node(AlterTableCmd, stmt->cmds)->subtype == AT_DetachPartition;
+}
+
+/* Return a copy of the name of the table that the command attaches, or NULL */
+static RangeVar *
+attached_table(const AlterTableStmt *stmt)
+{
+	const AlterTableCmd *cmd = stmt->cmds != NIL ? linitial(stmt->cmds) : NULL;
+
+	return cmd != NULL && cmd->subtype == AT_AttachPartition ?
+		copyObject(((PartitionCmd *) cmd->def)->name) : NULL;
+}
+
+/* Report the rows of a table that has become a partition, since nothing has scored them */
+static void
+report_attached(Oid root, const RangeVar *attached)
+{
+	bool		screened;
+	bool		any = false;
+	ListCell   *lc;
+
+	if (ra_capture_stream(root, &screened) == 0 || ra_is_restore_session())
+		return;
+	PushActiveSnapshot(GetLatestSnapshot());
+	foreach(lc, find_all_inheritors(RangeVarGetRelid(attached, NoLock, false), NoLock, NULL))
+	{
+		Relation	rel;
+		TupleTableSlot *slot;
+		TableScanDesc scan;
+
+		if (any || get_rel_relkind(lfirst_oid(lc)) != RELKIND_RELATION)
+			continue;
+		rel = table_open(lfirst_oid(lc), AccessShareLock);
+		slot = table_slot_create(rel, NULL);
+		scan = ra_table_beginscan(rel, GetActiveSnapshot(), 0, NULL);
+		any = table_scan_getnextslot(scan, ForwardScanDirection, slot);
+		table_endscan(scan);
+		ExecDropSingleTupleTableSlot(slot);
+		table_close(rel, NoLock);
+	}
+	if (any)
+		ra_missed_report(root, 1);
+	PopActiveSnapshot();
 }
 
 /* Tell the streams whose partitions were truncated or dropped */

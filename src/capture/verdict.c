@@ -13,6 +13,11 @@
 
 #define VERDICT_FORMAT 1
 
+/* Flags in VerdictHead.format */
+#define VERDICT_DENIED 0x80
+#define VERDICT_RAISED 0x40
+#define FORMAT_FLAGS (VERDICT_DENIED | VERDICT_RAISED)
+
 /* Flags in VerdictHead.alert */
 #define VERDICT_RESCORE 0x80
 #define VERDICT_RESERVED 0x40
@@ -33,7 +38,8 @@ char *
 ra_verdict_pack(const RaVerdict *verdict, Size *len)
 {
 	VerdictHead head = {
-		.format = VERDICT_FORMAT,
+		.format = VERDICT_FORMAT | (verdict->denied ? VERDICT_DENIED : 0) |
+		(verdict->raised ? VERDICT_RAISED : 0),
 		.alert = (uint8) verdict->alert | (verdict->rescore ? VERDICT_RESCORE : 0) |
 		(verdict->reserved ? VERDICT_RESERVED : 0) | (verdict->confirms ? VERDICT_CONFIRMS : 0) |
 		(verdict->basis != NULL ? VERDICT_BASIS : 0),
@@ -89,7 +95,7 @@ ra_verdict_unpack(const char *data, Size len)
 	memcpy(&head, data, sizeof(head));
 	rules = head.nfired * sizeof(int32);
 	fixed = sizeof(head) + rules + head.notification;
-	if (head.format != VERDICT_FORMAT || head.nfired < 0 || len < fixed)
+	if ((head.format & ~FORMAT_FLAGS) != VERDICT_FORMAT || head.nfired < 0 || len < fixed)
 		return NULL;
 	if ((head.alert & VERDICT_BASIS) != 0 && len - fixed >= sizeof(basis))
 		memcpy(&basis, data + fixed, sizeof(basis));
@@ -101,6 +107,8 @@ ra_verdict_unpack(const char *data, Size len)
 	memcpy(fired, data + sizeof(head), rules);
 	verdict = palloc(sizeof(RaVerdict));
 	verdict->alert = (RaVerdictAlert) (head.alert & ~VERDICT_FLAGS);
+	verdict->denied = (head.format & VERDICT_DENIED) != 0;
+	verdict->raised = (head.format & VERDICT_RAISED) != 0;
 	verdict->confirms = (head.alert & VERDICT_CONFIRMS) != 0;
 	verdict->reserved = (head.alert & VERDICT_RESERVED) != 0;
 	verdict->rescore = (head.alert & VERDICT_RESCORE) != 0;

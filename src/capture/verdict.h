@@ -23,6 +23,8 @@ typedef struct RaVerdict
 	bool		rescore;		/* the row is not the one that was scored, or no longer */
 	bool		reserved;		/* the owners of its shared entities had reserved it */
 	bool		confirms;		/* a replicated row replaces its reservation */
+	bool		denied;			/* the screen has denied the row, and stored it */
+	bool		raised;			/* an unscreened UPDATE, which needs an alert only if it is denied */
 	int			nfired;			/* number of fired rules, including shadow rules */
 	const int32 *fired;			/* their rule_ids */
 	const char *notification;	/* payload for NOTIFY, or NULL */

@@ -20,13 +20,24 @@
 static int	sign(const RaMeasure *measure, const RaValue *value);
 
 bool
-ra_is_limit(const RaFeature *feature)
+ra_is_cumulative(const RaFeature *feature)
 {
 	RaAggregateFunction function = feature->last != NULL && !feature->last->reads_inner ?
 		feature->written : feature->function;
 
 	return function == RA_AGG_SUM || function == RA_AGG_COUNT ||
 		function == RA_AGG_COUNT_DISTINCT || function == RA_AGG_COUNT_SAME;
+}
+
+bool
+ra_is_plain_total(const RaFeatureSet *fs, const RaFeature *feature)
+{
+	const RaLookup *lookup = &fs->lookups[feature->lookup];
+	const RaEntity *entity = &fs->entities[lookup->entity];
+
+	return ra_is_cumulative(feature) && feature->function != RA_AGG_COUNT_SAME &&
+		feature->last == NULL && feature->include_current && lookup->own &&
+		ra_entity_has_windows(entity) && entity->delay == 0;
 }
 
 RaEffect

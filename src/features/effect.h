@@ -22,7 +22,17 @@ typedef struct RaEffect
  * Is the feature a sum or a count over the stream's own rows?  Screening enforces limits on these
  * in any order of arrival.  With "last", it must read neither the event nor another feature.
  */
-extern bool ra_is_limit(const RaFeature *feature);
+extern bool ra_is_cumulative(const RaFeature *feature);
+
+/* Is it a sum or count of all rows of the row's own entity, up to and including the row? */
+extern bool ra_is_plain_total(const RaFeatureSet *fs, const RaFeature *feature);
+
+/* Return the measure that a feature with windows reads */
+static inline RaMeasure *
+ra_feature_measure(const RaFeatureSet *fs, const RaFeature *feature)
+{
+	return &fs->entities[fs->lookups[feature->lookup].entity].measures[feature->measure];
+}
 
 /* "before" is the row's former version if that had the same entity and time, otherwise NULL */
 extern RaEffect ra_effect(const RaEntity *entity, const RaValue *values, const RaValue *before);

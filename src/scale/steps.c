@@ -362,7 +362,7 @@ steps_at_events(const Answering *answering, const RaStep *first)
 		const RaFeature *feature = &answering->fs->features[lookup->features[i]];
 		const RaValue *own = answering->look.measures[lookup->entity];
 
-		only_limits &= ra_is_limit(feature) && own != NULL &&
+		only_limits &= ra_is_cumulative(feature) && own != NULL &&
 			ra_value_counts(&own[feature->measure]);
 	}
 	return only_limits ? list_make1(limits) : list_make2(limits, others);

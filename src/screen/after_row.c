@@ -5,7 +5,7 @@
  * The capture trigger reports each change here after it has happened.  The change is recorded in
  * shared memory, so that the next row to be scored counts it (features/overlay/unapplied.c).  A
  * change that cannot be recorded makes screens read the table for a while (overlay/outdated.c).
- * Only the guard of retry.c raises an error here.
+ * Only the guard of retry.c and the check of limits (limits.c) raise an error here.
  *
  * If the screen's decision calls for an alert, the alert is written here, in the same transaction,
  * and the row's event in the queue carries a verdict that says so.  Where writing it could fail
@@ -41,9 +41,13 @@
 #include "rules/ddl/depend.h"
 #include "rules/load/locks.h"
 #include "rules/newrow/owners.h"
+#include "rules/newrow/raised.h"
 #include "screen/after_row.h"
 #include "screen/deadline.h"
+#include "screen/limits.h"
+#include "screen/mark.h"
 #include "screen/row.h"
+#include "screen/screen.h"
 #include "screen/stalls.h"
 #include "screen/stored/deleted.h"
 #include "screen/stored/reinsert.h"
@@ -70,7 +74,9 @@ typedef struct Change
 	RaRow		rows[2];
 	RaEntityId *ids[2];			/* by entity */
 	RaValue   **measures[2];
-	bool		measured;		/* the result of attempt_measuring() */
+	bool		measured;		/* the rest is valid */
+	bool		raises_limit;	/* an UPDATE may exceed a limit ... */
+	bool		raises_rule;	/* ... or make another denying rule fire */
 	RaAlertDraft *draft;		/* for identify_alert() */
 	RaEntityId *announced;		/* these two are for announce() */
 	SubTransactionId subxact;
@@ -92,6 +98,8 @@ static CommandId latest_command = FirstCommandId;
 
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *verdict_len);
+static void check_limits(const Change *change, char op);
+static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
 static void announce_unscreened(Change *change);
 static void announce(void *arg);
@@ -99,7 +107,7 @@ static void skip_recording(int32 stream_id, const Change *deleted);
 static bool must_be_first(TupleTableSlot *slot, bool old);
 static bool is_changing(const RaFeatureSet *source);
 static char *judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *row, Size *verdict_len);
-static char *judge_update(Change *change, Size *len);
+static char *judge_update(Change *change, bool raised, Size *len);
 static RaDecided *adopt_decision(Change *change);
 static void identify_alert(void *arg);
 static bool are_many_deleted(void);
@@ -149,17 +157,63 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 {
 	Change		change = {stream_id, rel, {row, new_row}};
 	void	   *decided = NULL;
+	const Trigger *trigger;
+	bool		raised;
 
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
 		ra_retry_check_stored(stream_id, rel);
+	if (op != RA_OP_FORGET && ra_capture_has_limits(RelationGetRelid(rel)))
+		check_limits(&change, op);
 	if (decided != NULL)
 		return judge_insert(&change, decided, verdict_len);
 	if (op != RA_OP_INSERT && op != RA_OP_UPDATE)
 		return NULL;
 
 	/* an UPDATE that moves a row to another partition is captured as DELETE and INSERT */
+	raised = op == RA_OP_UPDATE && (change.raises_rule || !change.measured) &&
+		(trigger = ra_screen_trigger(rel)) != NULL && !ra_is_marked(rel, trigger, new_row, RA_DENY);
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
-	return judge_update(&change, verdict_len);
+	return judge_update(&change, raised, verdict_len);
+}
+
+/* Raise an error if the stored row exceeds a limit, unless that has been ruled out already */
+static void
+check_limits(const Change *change, char op)
+{
+	int			stored = op == RA_OP_UPDATE ? 1 : 0;
+	TupleTableSlot *old;
+	const Trigger *trigger;
+
+	if (op == RA_OP_DELETE)
+	{
+		ra_limits_note_deleted(change->rel, change->slots[0]);
+		return;
+	}
+	old = op == RA_OP_UPDATE ? change->slots[0] : ra_limits_take_moved(change->rel);
+	if (change->measured && (ra_limits_have_passed(change->rs, &change->rows[stored]) ||
+							 (op == RA_OP_UPDATE && !change->raises_limit)))
+		return;
+
+	/* measuring may have failed for the sake of another rule */
+	if (!change->measured && op == RA_OP_UPDATE && change->rs != NULL && !change->rs->stale &&
+		change->rs->has_limits && !ra_screen_computes(change->rel) &&
+		leaves_limits_alone(change))
+		return;
+	trigger = ra_screen_trigger(change->rel);
+	if (trigger != NULL)
+		ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored]);
+}
+
+/* Does an update keep the values of all columns that limits read? */
+static bool
+leaves_limits_alone(const Change *change)
+{
+	RaRow		rows[2];
+
+	for (int s = 0; s < 2; s++)
+		ra_screen_row(change->rel, change->rs, change->slots[s], true, &rows[s]);
+	return !bms_overlap(ra_changed_columns(&change->rs->fs, &rows[0], &rows[1]),
+						change->rs->limit_columns);
 }
 
 /*
@@ -371,7 +425,7 @@ measure(Change *change)
 		ra_referenced_lock_measured(&change->rs->fs))
 	{
 		measure_rows(change);
-		return true;
+		return change->measured = true;
 	}
 	ra_run_watched(change->stream_id, measure_in_time, change);
 	return change->measured;
@@ -441,12 +495,21 @@ measure_rows(Change *change)
 		ra_row_identify(&rs->fs, &change->rows[s]);
 	}
 
-	/* the owners of shared entities need all values of a row */
-	if (change->slots[1] != NULL && !ra_has_shared(&rs->fs))
+	if (change->slots[1] != NULL)
 		changed = ra_changed_columns(&rs->fs, &change->rows[0], &change->rows[1]);
+
+	/* the owners of shared entities need all values of a row */
 	for (int s = 0; s < 2 && change->slots[s] != NULL; s++)
-		ra_measure_affected(&rs->fs, &change->rows[s], changed, &change->ids[s],
-							&change->measures[s]);
+		ra_measure_affected(&rs->fs, &change->rows[s], ra_has_shared(&rs->fs) ? NULL : changed,
+							&change->ids[s], &change->measures[s]);
+
+	for (const RaRule *rule = rs->rules; changed != NULL && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (ra_update_raises(rs, rule, changed,
+							 &(RaMeasured) {&change->rows[0], change->ids[0], change->measures[0]},
+							 &(RaMeasured) {&change->rows[1], change->ids[1], change->measures[1]}))
+			*(rule->is_limit ? &change->raises_limit : &change->raises_rule) = true;
+	}
 }
 
 /* Write an inserted row's alert, if any, and return the packed verdict */
@@ -480,6 +543,7 @@ judge_insert(const Change *change, const RaDecided *decided, Size *len)
 		decided->fingerprint != ra_screen_fingerprint(&change->rs->fs, &change->rows[0]);
 	alert.verdict.basis = alert.verdict.rescore ? NULL : decided->basis;
 	alert.verdict.reserved = decided->reserved;
+	alert.verdict.denied = decided->denied;
 	alert.verdict.nfired = decided->nfired;
 	alert.verdict.fired = decided->fired;
 	return ra_verdict_pack(&alert.verdict, len);
@@ -537,17 +601,21 @@ judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *row, Size *verdic
 {
 	Change		change = {stream_id, rel, {row}};
 
-	return judge_update(&change, verdict_len);
+	return judge_update(&change, false, verdict_len);
 }
 
-/* Return the packed verdict for the new version of a row; NULL if the worker has nothing to do */
+/*
+ * Return the packed verdict for the new version of a row; NULL if the worker has nothing to do.
+ * "raised" says that the update may make a denying rule fire on a row that is not denied.
+ */
 static char *
-judge_update(Change *change, Size *len)
+judge_update(Change *change, bool raised, Size *len)
 {
 	RaVerdict	verdict;
 
 	if (!ra_updates_waiting() || !measure(change) ||
 		!ra_updates_take(&change->rs->fs, &change->rows[0], &verdict))
-		return NULL;
-	return ra_verdict_pack(&verdict, len);
+		verdict = (RaVerdict) {.rescore = raised, .raised = true};
+	return verdict.rescore || verdict.alert != RA_VERDICT_NONE ? ra_verdict_pack(&verdict, len) :
+		NULL;
 }

@@ -36,6 +36,9 @@
 /* A series of large reads ends after a pause of this length */
 #define SERIES_MS 60000
 
+/* An error is a repetition if it follows another within this time */
+#define REPEAT_MS 600000
+
 typedef struct Place
 {
 	Oid			dboid;			/* 0: free */
@@ -48,6 +51,8 @@ typedef struct Place
 	TimestampTz error_at;		/* 0: there was none */
 	int			errcode;
 	char		error[256];
+	TimestampTz mattered_at;	/* the last error that could have changed a decision ... */
+	TimestampTz repeated_at;	/* ... and the last that came soon after another such error */
 
 	/* the latest series of large reads, all for one object and one version of the rule set */
 	int64		large_version;
@@ -67,6 +72,7 @@ static Places *shared = NULL;
 
 PG_FUNCTION_INFO_V1(ra_screen_status);
 PG_FUNCTION_INFO_V1(ra_list_large_reads);
+PG_FUNCTION_INFO_V1(ra_screen_failed_again);
 
 static Place *find_place(int32 stream_id);
 
@@ -130,7 +136,7 @@ ra_screen_time(int32 stream_id, instr_time since)
 }
 
 void
-ra_screen_error(int32 stream_id, const char *error, int sqlerrcode)
+ra_screen_error(int32 stream_id, const char *error, int sqlerrcode, bool matters)
 {
 	Place	   *place = find_place(stream_id);
 	int			len;
@@ -147,6 +153,11 @@ ra_screen_error(int32 stream_id, const char *error, int sqlerrcode)
 		place->error[len] = '\0';
 		place->errcode = sqlerrcode;
 		place->error_at = GetCurrentTimestamp();
+		if (matters && place->mattered_at != 0 &&
+			!TimestampDifferenceExceeds(place->mattered_at, place->error_at, REPEAT_MS))
+			place->repeated_at = place->error_at;
+		if (matters)
+			place->mattered_at = place->error_at;
 	}
 	LWLockRelease(shared->lock);
 }
@@ -211,7 +222,7 @@ find_place(int32 stream_id)
 		latest->dboid = MyDatabaseId;
 		latest->stream_id = stream_id;
 		latest->last_at = GetCurrentTimestamp();
-		latest->error_at = latest->large_read_at = 0;
+		latest->error_at = latest->mattered_at = latest->repeated_at = latest->large_read_at = 0;
 		for (int c = 0; c < RA_SCREEN_COUNTS; c++)
 			pg_atomic_write_u64(&latest->counts[c], 0);
 		pg_atomic_write_u64(&latest->time, 0);
@@ -260,6 +271,27 @@ ra_screen_status(PG_FUNCTION_ARGS)
 		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
 	}
 	PG_RETURN_NULL();
+}
+
+/* risk_alert_internal._screen_failed_again(stream_id int): Place.repeated_at, or NULL */
+Datum
+ra_screen_failed_again(PG_FUNCTION_ARGS)
+{
+	TimestampTz repeated_at = 0;
+
+	for (int i = 0; shared != NULL && i < PLACES; i++)
+	{
+		const Place *place = &shared->places[i];
+
+		if (place->dboid != MyDatabaseId || place->stream_id != PG_GETARG_INT32(0))
+			continue;
+		LWLockAcquire(shared->lock, LW_SHARED);
+		repeated_at = place->repeated_at;
+		LWLockRelease(shared->lock);
+	}
+	if (repeated_at == 0)
+		PG_RETURN_NULL();
+	PG_RETURN_TIMESTAMPTZ(repeated_at);
 }
 
 /*

@@ -28,10 +28,13 @@ typedef enum RaScreenCount
 extern void ra_counters_shmem_request(void);
 extern void ra_counters_shmem_startup(void);
 
-/* Count an outcome, add the time elapsed, record the last error.  None of these throws. */
+/*
+ * Count an outcome, add the time elapsed, record the last error and whether it could have changed
+ * the decision.  None of these throws.
+ */
 extern void ra_screen_count(int32 stream_id, RaScreenCount what);
 extern void ra_screen_time(int32 stream_id, instr_time since);
-extern void ra_screen_error(int32 stream_id, const char *error, int sqlerrcode);
+extern void ra_screen_error(int32 stream_id, const char *error, int sqlerrcode, bool matters);
 
 /* Count a statement that has read much of a table for "object" (features/load/large_reads.h) */
 extern void ra_screen_large_read(int32 stream_id, int64 version, const char *object);

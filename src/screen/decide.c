@@ -24,6 +24,7 @@
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/newrow/owners.h"
+#include "rules/newrow/raised.h"
 #include "rules/newrow/salvage.h"
 #include "rules/score/basis.h"
 #include "rules/score/unknown.h"
@@ -31,6 +32,7 @@
 #include "screen/counters.h"
 #include "screen/deadline.h"
 #include "screen/decide.h"
+#include "screen/limits.h"
 #include "screen/mark.h"
 #include "screen/result.h"
 #include "screen/row.h"
@@ -66,6 +68,7 @@ static void read_marked(void *arg);
 static void read_without_waiting(void *arg);
 static void try_reading(void *arg);
 static char *attempt(RaScreen *screen, void (*step) (void *arg));
+static bool misses_limits(const RaScreen *screen);
 static void read_row(void *arg);
 static void watch_inputs(const RaRuleSet *rs);
 static MemoryContext decided_context(const RaScreen *screen);
@@ -189,7 +192,7 @@ pose_question(RaScreen *screen)
 	question->found = &screen->rows->found;
 	question->all_features = screen->unguarded || ra_result_is_wanted(screen);
 	question->pending = screen->options.concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
-	question->as_new = screen->baseline;
+	question->as_new = screen->baseline || question->limits == RA_LIMITS_ONLY;
 	question->zone = session_timezone;
 	question->reserves = question->pending && screen->entities.reserved;
 	question->subxact = screen->subxact;
@@ -306,13 +309,23 @@ ra_screen_conclude(RaScreen *screen)
 		ra_note_missing_nodes(screen->rs, &screen->score);
 	if (screen->scored && screen->unguarded)
 		ra_note_missing_payments(screen->rs, &screen->score);
-	screen->decision = screen->scored ? ra_decision_or(screen->rs, &screen->score, on_failure) :
-		on_failure;
+	if (screen->scored)
+		screen->decision = ra_decision_or(screen->rs, &screen->score, on_failure);
+	else
+		screen->decision = misses_limits(screen) ? RA_DENY : on_failure;
 
 	/* a row without a complete score has a failure to report, and no other row has one yet */
 	Assert(ra_screen_is_complete(screen) == (screen->failure == NULL));
 	Assert(!screen->scored || (screen->readable && is_valid_score(screen->rs, &screen->score)));
 	Assert(is_valid_decision(screen));
+}
+
+/* Must a row without a score be denied?  An update passes here, and is checked once it is stored. */
+static bool
+misses_limits(const RaScreen *screen)
+{
+	return screen->has_limits &&
+		(screen->replaced == NULL || screen->question.limits == RA_LIMITS_ONLY);
 }
 
 void
@@ -424,10 +437,17 @@ read_row(void *arg)
 		ra_row_identify(&rs->fs, &screen->row);
 		screen->identified = true;
 	}
+	if (screen->overwritten != NULL)
+	{
+		ra_screen_row(screen->rel, rs, screen->overwritten, true, &screen->overwritten_row);
+		screen->question.overwritten = &screen->overwritten_row;
+	}
 	if (screen->question.check_move)
 		ra_screen_row(screen->rel, rs, screen->slot, false, &screen->question.given);
 	screen->readable = true;
 	rs->fs.busy_lookup = -1;
+	ra_idle_reset(rs, &screen->question);
+	ra_limits_strengthen(screen);
 	if (screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
 		ra_screen_entities(rs, &screen->row, screen->options.entities,
 						   screen->options.concurrency == RA_CONCURRENCY_PENDING,
@@ -453,6 +473,7 @@ ra_screen_decided(RaScreen *screen)
 	decided->draft = screen->draft;
 	decided->fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row);
 	decided->reserved = screen->answer.shared.reserved;
+	decided->denied = screen->decision == RA_DENY;
 	decided->basis = NULL;
 
 	/* all changes of the rules in one transaction get the same version */
@@ -546,7 +567,9 @@ is_valid_decision(const RaScreen *screen)
 	RaDecision	on_failure = option == 0 ? RA_APPROVE : option == 1 ? RA_REVIEW : RA_DENY;
 
 	if (!screen->scored)
-		return screen->decision == on_failure;
+		return screen->decision == (misses_limits(screen) ? RA_DENY : on_failure);
+	if (ra_unknown_limit(screen->rs, &screen->score) != NULL)
+		return screen->decision == RA_DENY;
 	return screen->decision == screen->score.decision ||
 		(screen->decision == on_failure && on_failure > screen->score.decision &&
 		 !bms_is_empty(screen->score.unknown));

@@ -65,7 +65,8 @@ static int	taken_before(const HeldLocks *held, int level);
  * A row locks the entities whose windows the rules read, and the entities to whose windows it adds,
  * so that readers and writers of a window wait for each other.  Only rules that can deny are
  * considered or, if entities are chosen, all rules with points.  Windows of refused rows need no
- * lock, because storing a row does not change them, and neither do those of other streams.
+ * lock, because storing a row does not change them, and neither do those of other streams.  The
+ * entities of limits are locked whether or not they are chosen.
  */
 void
 ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pending,
@@ -73,6 +74,7 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 {
 	int			least = chosen != NIL ? 1 : ra_deny_points(rs);
 	Bitmapset  *lookups = NULL;
+	Bitmapset  *limited = NULL;
 	int			l = -1;
 
 	entities->combined = false;
@@ -80,6 +82,10 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 	{
 		const RaRule *rule = &rs->rules[r];
 
+		if (rule->is_limit)
+			limited = bms_add_members(limited, rule->lookups);
+		else if (rule->idle)
+			continue;
 		if (ra_rule_weight(rule) >= least)
 			lookups = bms_add_members(lookups, rule->lookups);
 		if (pending && ra_has_shared(&rs->fs) && ra_rule_weight(rule) >= ra_deny_points(rs))
@@ -95,8 +101,9 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 		const RaLookup *lookup = &rs->fs.lookups[l];
 		const RaEntity *entity = &rs->fs.entities[lookup->entity];
 
+		entities->reserved |= entity->shared && pending && bms_is_member(l, limited);
 		if (entity->counts == RA_COUNTS_REFUSED || !ra_entity_has_windows(entity) ||
-			!is_chosen(entity, chosen) || (entity->shared && pending))
+			!(is_chosen(entity, chosen) || bms_is_member(l, limited)) || (entity->shared && pending))
 			continue;
 		add_key(entities, &rs->fs, entity, &lookup->columns, row);
 		if (!lookup->own)

@@ -6,6 +6,8 @@
 
 #include "access/htup_details.h"
 #include "executor/spi.h"
+#include "utils/builtins.h"
+#include "utils/jsonb.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -18,6 +20,7 @@
 
 static char *column_text(const RaScreen *screen, AttrNumber attno);
 static bool is_adverse(const char *text);
+static bool names_decision(const char *text, RaDecision decision);
 static void set_column(const RaScreen *screen, AttrNumber attno, char *text, int *n, int *attnos,
 					   Datum *values, bool *nulls);
 
@@ -121,6 +124,26 @@ ra_mark_reset(const RaScreen *screen)
 													values, nulls));
 }
 
+bool
+ra_is_marked(Relation rel, const Trigger *trigger, TupleTableSlot *row, RaDecision decision)
+{
+	RaScreen	screen = {.rel = rel, .slot = row};
+	Datum		path = CStringGetTextDatum("decision");
+	Datum		value;
+	bool		isnull;
+	const char *marked;
+
+	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &screen.options);
+	if (screen.options.decision_attno != InvalidAttrNumber ||
+		screen.options.result_attno == InvalidAttrNumber)
+		return (marked = column_text(&screen, screen.options.decision_attno)) != NULL &&
+			names_decision(marked, decision);
+	value = slot_getattr(row, screen.options.result_attno, &isnull);
+	if (!isnull)
+		value = jsonb_get_element(DatumGetJsonbP(value), &path, 1, &isnull, true);
+	return !isnull && names_decision(TextDatumGetCString(value), decision);
+}
+
 /* Return the row's value as text; NULL if it has none, or the screen does not have the column */
 static char *
 column_text(const RaScreen *screen, AttrNumber attno)
@@ -140,19 +163,26 @@ column_text(const RaScreen *screen, AttrNumber attno)
 	return OidOutputFunctionCall(output, value);
 }
 
-/* Is the text a decision other than approve?  A column of type char(n) pads it with spaces. */
+/* Is the text a decision other than approve? */
 static bool
 is_adverse(const char *text)
 {
 	for (int d = RA_APPROVE + 1; d <= RA_DENY; d++)
 	{
-		Size		len = strlen(ra_decision_names[d]);
-
-		if (strncmp(text, ra_decision_names[d], len) == 0 &&
-			(text[len] == '\0' || text[len] == ' '))
+		if (names_decision(text, (RaDecision) d))
 			return true;
 	}
 	return false;
+}
+
+/* Is the text this decision?  A column of type char(n) pads it with spaces. */
+static bool
+names_decision(const char *text, RaDecision decision)
+{
+	Size		len = strlen(ra_decision_names[decision]);
+
+	return strncmp(text, ra_decision_names[decision], len) == 0 &&
+		(text[len] == '\0' || text[len] == ' ');
 }
 
 Bitmapset *

@@ -12,6 +12,10 @@
 /* Return the row with the screen's columns filled in */
 extern HeapTuple ra_mark(const RaScreen *screen);
 
+/* Does a stored row show this decision in a column of the screen that a trigger makes? */
+extern bool ra_is_marked(Relation rel, const Trigger *trigger, TupleTableSlot *row,
+						 RaDecision decision);
+
 /*
  * Compute the generated columns of an updated row, which may depend on the decision.  The server
  * does that itself if the catalog has a trigger for the update.

@@ -33,12 +33,14 @@ typedef struct Option
 static const char *const deny_values[] = {"mark", "skip", "error", NULL};
 static const char *const concurrency_values[] = {"committed", "pending", "serial", NULL};
 static const char *const failure_values[] = {"open", "review", "closed", NULL};
+static const char *const boolean_values[] = {"false", "true", NULL};
 
 static const Option options[] = {
 	{"on_deny", offsetof(RaScreenOptions, on_deny), deny_values},
 	{"concurrency", offsetof(RaScreenOptions, concurrency), concurrency_values},
 	{"timeout", offsetof(RaScreenOptions, timeout), NULL},
-	{"on_failure", offsetof(RaScreenOptions, on_failure), failure_values}
+	{"on_failure", offsetof(RaScreenOptions, on_failure), failure_values},
+	{"updates", offsetof(RaScreenOptions, updates), boolean_values}
 };
 
 /* What hold_values() tries */
@@ -175,7 +177,7 @@ read_option(Relation rel, const char *argument, RaScreenOptions *found)
 			 errmsg("risk_alert.screen() has no option \"%s\"", argument),
 			 errhint("There are on_deny=mark|skip|error, concurrency=committed|pending|serial, "
 					 "entity=card_id, timeout=50ms, on_failure=open|review|closed, "
-					 "skipped_column=risk_skipped and result_column=risk.")));
+					 "updates=true, skipped_column=risk_skipped and result_column=risk.")));
 }
 
 /* Columns are written as in create_feature() */

@@ -30,6 +30,7 @@ typedef struct RaScreenOptions
 	int			concurrency;	/* RaConcurrency */
 	List	   *entities;		/* whose payments wait: lists of column names; NIL: all */
 	int			timeout;		/* ms; 0: none */
+	int			updates;		/* 1: it passes the updates that change nothing for the rules */
 	int			on_failure;		/* 0, 1 or 2 for open, review or closed */
 } RaScreenOptions;
 

@@ -17,6 +17,7 @@
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/spread/own_rows.h"
+#include "rules/score/unknown.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
 #include "screen/mark.h"
@@ -112,7 +113,8 @@ static void
 count_failure(RaScreen *screen)
 {
 	ra_screen_count(screen->stream_id, RA_SCREEN_FAILED);
-	ra_screen_error(screen->stream_id, screen->failure, screen->errcode);
+	ra_screen_error(screen->stream_id, screen->failure, screen->errcode,
+					!screen->scored || ra_unknown_matters(screen->rs, &screen->score));
 }
 
 void
@@ -194,6 +196,7 @@ write_reasons(void *arg)
 	const RaScore *score = &screen->score;
 	int			level = ra_settings_enter_scoring();
 	Datum		reasons = JsonbPGetDatum(ra_score_reasons(screen->rs, score, false));
+	const RaRule *unchecked = ra_unknown_limit(screen->rs, score);
 	StringInfoData lines;
 
 	ra_settings_leave(level);
@@ -211,6 +214,8 @@ write_reasons(void *arg)
 	if (score->failed >= 0 && !score->partial)
 		appendStringInfo(&lines, "\nRule \"%s\" failed.",
 						 screen->rs->rules[score->failed].expr.name);
+	if (unchecked != NULL)
+		appendStringInfo(&lines, "\nLimit \"%s\" could not be checked.", unchecked->expr.name);
 	if (score->partial)
 		appendStringInfoString(&lines, "\nIt could be scored only in part.");
 	else if (screen->unguarded)

@@ -254,14 +254,41 @@ same_value(Form_pg_attribute att, Datum a, Datum b)
 uint64
 ra_screen_fingerprint(const RaFeatureSet *fs, const RaRow *row)
 {
+	return ra_screen_fingerprint_of(fs, row, NULL);
+}
+
+/* An empty set stands for all columns */
+uint64
+ra_screen_fingerprint_of(const RaFeatureSet *fs, const RaRow *row, const Bitmapset *columns)
+{
 	uint64		hash = fs->version;
 
 	for (int i = 0; i < fs->ncaptured; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(fs->row->tts_tupleDescriptor, fs->captured[i] - 1);
 
-		hash = hash_combine64(hash, row->nulls[i] ? PG_UINT64_MAX :
-							  datum_image_hash(row->values[i], att->attbyval, att->attlen));
+		if (columns == NULL || bms_is_member(fs->captured[i], columns))
+			hash = hash_combine64(hash, row->nulls[i] ? PG_UINT64_MAX :
+								  datum_image_hash(row->values[i], att->attbyval, att->attlen));
 	}
 	return hash;
+}
+
+RaRow
+ra_screen_marked_row(Relation rel, const RaFeatureSet *fs, const RaRow *row,
+					 const Bitmapset *columns, HeapTuple tuple)
+{
+	RaRow		copy = *row;
+	int			n = fs->ncaptured;
+
+	copy.values = memcpy(palloc(n * sizeof(Datum)), row->values, n * sizeof(Datum));
+	copy.nulls = memcpy(palloc(n), row->nulls, n);
+	for (int i = 0; i < n; i++)
+	{
+		AttrNumber	attno = attno_in(rel, fs, i);
+
+		if (bms_is_member(attno, columns))
+			copy.values[i] = heap_getattr(tuple, attno, RelationGetDescr(rel), &copy.nulls[i]);
+	}
+	return copy;
 }

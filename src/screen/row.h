@@ -55,12 +55,21 @@ extern bool ra_screen_same(Relation rel, const Bitmapset *columns, TupleTableSlo
 /* A hash of all captured columns, to tell whether a row was stored as it was scored */
 extern uint64 ra_screen_fingerprint(const RaFeatureSet *fs, const RaRow *row);
 
+/* The same for some of the captured columns */
+extern uint64 ra_screen_fingerprint_of(const RaFeatureSet *fs, const RaRow *row,
+									   const Bitmapset *columns);
+
+/* Return a copy of a row in which these columns of rel have the values of a tuple */
+extern RaRow ra_screen_marked_row(Relation rel, const RaFeatureSet *fs, const RaRow *row,
+								  const Bitmapset *columns, HeapTuple tuple);
+
 /* What was decided about a row that is about to be stored */
 typedef struct RaDecided
 {
 	RaAlertDraft *draft;		/* NULL: it deserves no alert */
 	uint64		fingerprint;	/* of the row that was scored */
 	bool		reserved;		/* see RaVerdict */
+	bool		denied;			/* likewise */
 	const struct RaBasis *basis;	/* likewise */
 	int			nfired;
 	int32		fired[FLEXIBLE_ARRAY_MEMBER];	/* rules, by rule_id */

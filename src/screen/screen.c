@@ -12,6 +12,9 @@
  * 3. carry_out() refuses the row (outcome.c), or fills in its columns (mark.c).  The alert is
  *	  written once the row is stored (after_row.c).
  *
+ * A stored row that the screen has not checked against the limits, such as that of a plain UPDATE,
+ * goes through phase 2 afterwards (ra_screen_stored(), and limits.c).
+ *
  * Features count the rows that are committed when the row is scored, plus the transaction's own
  * changes, regardless of the isolation level and of the worker's lag
  * (features/overlay/unapplied.h).  Concurrent payments do not see each other unless entity locks
@@ -19,19 +22,25 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_trigger.h"
 #include "portability/instr_time.h"
+#include "replication/logicalworker.h"
 #include "utils/inval.h"
+#include "utils/rel.h"
 
+#include "capture/capture.h"
 #include "citus.h"
 #include "features/load/large_reads.h"
 #include "features/overlay/running.h"
 #include "rules/newrow/owners.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
+#include "screen/limits.h"
 #include "screen/mark.h"
 #include "screen/outcome.h"
 #include "screen/reserve.h"
 #include "screen/result.h"
+#include "screen/screen.h"
 #include "screen/stored/reinsert.h"
 #include "screen/stored/updates.h"
 #include "screen/stored/upsert.h"
@@ -44,8 +53,8 @@ typedef enum RowKind
 {
 	ROW_NEW,
 	ROW_CHANGED,				/* the new version of an updated row */
-	ROW_SETTLED,				/* an UPDATE moves it to another partition, or an earlier trigger
-								 * has screened it */
+	ROW_SETTLED,				/* an UPDATE moves it to another partition or changes nothing for
+								 * the rules, or an earlier trigger has screened it */
 	ROW_RETURNING,				/* the transaction has deleted it, and puts it back */
 	ROW_DUPLICATE,				/* a unique index has it already; see Row.duplicate */
 	ROW_RETRY					/* an upsert's update that repeats the stored row */
@@ -94,17 +103,20 @@ typedef struct Row
 PG_FUNCTION_INFO_V1(ra_screen);
 
 static RowKind classify(Row *row);
+static bool changes_no_input(RaScreen *screen, const TriggerData *call);
 static TupleTableSlot *find_original(RaScreen *screen, const TriggerData *call);
 static void decide(Row *row);
 static Step choose_step(Row *row, Step last);
 static bool needs_all_owners(const RaScreen *screen);
 static bool assumes_other_result(Row *row);
+static bool postpones_limits(const Row *row);
 static bool has_outdated_rules(const RaScreen *screen);
 static bool awaits_other_nodes(const RaScreen *screen, bool first);
 static RaRetryKind examine_duplicate(Row *row);
 static void compare_with_stored(Row *row);
 static void start_over(Row *row);
 static HeapTuple carry_out(Row *row);
+static bool needs_no_check(const Row *row);
 static HeapTuple pass_unscored(Row *row, HeapTuple tuple);
 static HeapTuple apply_decision(Row *row);
 
@@ -128,11 +140,79 @@ ra_screen(PG_FUNCTION_ARGS)
 	if (row.kind == ROW_NEW || row.kind == ROW_CHANGED)
 		decide(&row);
 	result = carry_out(&row);
+	if (result != NULL && row.screen.has_limits && needs_no_check(&row))
+		ra_limits_pass(&row.screen, result);
 
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
 		ra_owner_hooks->settle(result != NULL);
 	return PointerGetDatum(result);
+}
+
+/* Is the trigger enabled in this session? */
+static inline bool
+fires(const Trigger *trigger)
+{
+	return trigger->tgenabled != TRIGGER_DISABLED &&
+		trigger->tgenabled != (SessionReplicationRole == SESSION_REPLICATION_ROLE_REPLICA ?
+							   TRIGGER_FIRES_ON_ORIGIN : TRIGGER_FIRES_ON_REPLICA);
+}
+
+const Trigger *
+ra_screen_trigger(Relation rel)
+{
+	Oid			function = ra_screen_function();
+
+	/* the source has committed a replicated row, so refusing it would only stop the subscription */
+	for (int i = 0; i < rel->trigdesc->numtriggers && !IsLogicalWorker(); i++)
+	{
+		const Trigger *trigger = &rel->trigdesc->triggers[i];
+
+		if (trigger->tgfoid == function && TRIGGER_FOR_INSERT(trigger->tgtype) && fires(trigger))
+			return trigger;
+	}
+	return NULL;
+}
+
+/*
+ * The row is scored like an update that replaces it by itself.  Of the trigger's options, only
+ * those for concurrency and time apply.
+ */
+void
+ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+				 TupleTableSlot *stored)
+{
+	RaScreening statement = {0};
+	RaStatementRows rows = {0};
+	Row			row = {.statement = &statement, .kind = ROW_CHANGED, .locks = ra_screen_locks()};
+	RaScreen   *screen = &row.screen;
+	RaScreenOptions given;
+
+	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &given);
+	statement.patience = ra_screening_patience(&given);
+	*screen = (RaScreen) {
+		.options = {.on_deny = RA_DENY_ERROR, .concurrency = given.concurrency,
+					.entities = given.entities, .timeout = given.timeout},
+		.stream_id = stream_id, .rel = rel, .has_limits = true,
+		.cxt = CurrentMemoryContext, .subxact = GetCurrentSubTransactionId(),
+		.patience = &statement.patience, .rows = &rows,
+		.slot = stored, .replaced = stored, .overwritten = old,
+		.question.limits = RA_LIMITS_ONLY
+	};
+	decide(&row);
+
+	/* the limits may have been dropped since the statement began */
+	if (screen->rs == NULL || screen->rs->has_limits)
+	{
+		ra_screen_report_failure(screen, &statement.told_unguarded);
+		if (ra_screen_refuses(screen))
+			ra_screen_refuse(screen);
+		if (ra_screen_is_complete(screen) && screen->options.concurrency == RA_CONCURRENCY_PENDING)
+			ra_reserve(&screen->rs->fs, &screen->row, &screen->answer, true, false);
+	}
+	ra_screen_unlock(row.locks);
+	if (ra_owner_hooks != NULL)
+		ra_owner_hooks->settle(true);
 }
 
 
@@ -158,6 +238,9 @@ classify(Row *row)
 			return ROW_SETTLED;
 		if (ra_statement_is_upsert(statement->target) && ra_upsert_is_unchanged(screen, call))
 			return ROW_RETRY;
+		if (screen->options.updates && !ra_statement_is_upsert(statement->target) &&
+			changes_no_input(screen, call))
+			return ROW_SETTLED;
 		return ROW_CHANGED;
 	}
 
@@ -171,6 +254,17 @@ classify(Row *row)
 	if (ra_retry_is_expected(&row->retry))
 		row->duplicate = ra_upsert_find_duplicate(screen, statement, &row->retry);
 	return row->duplicate != RA_RETRY_NONE ? ROW_DUPLICATE : ROW_NEW;
+}
+
+/* Does an update leave alone all that active rules read, apart from the screen's own columns? */
+static bool
+changes_no_input(RaScreen *screen, const TriggerData *call)
+{
+	return ra_screen_read(screen) &&
+		ra_screen_same(screen->rel,
+					   bms_del_members(ra_screen_active_inputs(call, screen->rs),
+									   ra_marked_columns(screen)),
+					   screen->slot, screen->replaced);
 }
 
 /* If the transaction puts back a row that it has deleted, return that */
@@ -264,6 +358,11 @@ choose_step(Row *row, Step last)
 			screen->question.combined = true;
 			return STEP_RESCORE;
 		}
+		if (postpones_limits(row))
+		{
+			screen->question.limits = RA_LIMITS_LATER;
+			return STEP_RESCORE;
+		}
 		if (assumes_other_result(row))
 			return STEP_RESCORE;
 		if (has_outdated_rules(screen) && row->reloads++ < MAX_RELOADS)
@@ -343,6 +442,30 @@ assumes_other_result(Row *row)
 		screen->assumed_decision = RA_APPROVE;
 		screen->assumed_score = 0;
 		return true;
+	}
+	return false;
+}
+
+/* Has a limit fired for a row that a later trigger may still change? */
+static bool
+postpones_limits(const Row *row)
+{
+	const RaScreen *screen = &row->screen;
+
+	if (!screen->has_limits || screen->failure != NULL || screen->baseline ||
+		screen->question.limits != RA_LIMITS_TOO || !ra_limits_postpone(screen))
+		return false;
+	if (screen->replaced != NULL ? !ra_has_later_triggers(row->call, TRIGGER_TYPE_UPDATE) :
+		!row->statement->later_triggers)
+		return false;
+
+	/* only the capture trigger can check the stored row */
+	for (int i = 0; i < screen->rel->trigdesc->numtriggers; i++)
+	{
+		const Trigger *trigger = &screen->rel->trigdesc->triggers[i];
+
+		if (ra_is_capture_trigger(trigger) && fires(trigger) && trigger->tgqual == NULL)
+			return true;
 	}
 	return false;
 }
@@ -477,6 +600,19 @@ carry_out(Row *row)
 	return NULL;
 }
 
+/* Is a row that goes on known to keep the limits, if it is stored as it is now? */
+static bool
+needs_no_check(const Row *row)
+{
+	if (row->kind == ROW_RETURNING)
+		return row->screen.readable;
+
+	/* a retry with a new time may be over a limit, but adds nothing */
+	if (row->kind == ROW_RETRY)
+		return ra_screen_is_complete(&row->screen);
+	return row->kind != ROW_SETTLED && ra_limits_are_settled(&row->screen);
+}
+
 /* Hand the row on.  The statement's further rows find it in the table. */
 static HeapTuple
 pass_unscored(Row *row, HeapTuple tuple)
@@ -500,6 +636,8 @@ apply_decision(Row *row)
 		ra_screen_time(screen->stream_id, row->start);
 		ra_screen_count(screen->stream_id, RA_SCREEN_APPROVED + screen->decision);
 	}
+	if (screen->has_limits && screen->replaced != NULL)
+		ra_limits_keep_stored(screen, row->call->tg_trigger);
 	if (ra_screen_refuses(screen))
 	{
 		ra_screen_refuse(screen);

@@ -48,6 +48,7 @@ ra_screening_begin(FunctionCallInfo fcinfo)
 						&statement->screen.options);
 	statement->screen.stream_id = ra_capture_stream(RelationGetRelid(call->tg_relation),
 													&statement->screen.noted);
+	statement->screen.has_limits = ra_capture_has_limits(RelationGetRelid(call->tg_relation));
 
 	/* a dump with INSERT commands may have the rows before their stream */
 	statement->restoring = TRIGGER_FIRED_BY_INSERT(call->tg_event) &&
@@ -65,8 +66,7 @@ ra_screening_begin(FunctionCallInfo fcinfo)
 	statement->screen.partial = statement->later_triggers || call->tg_trigger->tgqual != NULL;
 	statement->screen.rows = ra_statement_rows(call, fcinfo->flinfo->fn_mcxt);
 	statement->nested = ra_running_has_begun();
-	statement->patience = statement->screen.options.timeout > 0 ?
-		Min(statement->screen.options.timeout, DeadlockTimeout) : DeadlockTimeout;
+	statement->patience = ra_screening_patience(&statement->screen.options);
 	statement->screen.patience = &statement->patience;
 	statement->proposals = ra_proposed_count();
 	statement->ended.func = statement_ended;
@@ -74,6 +74,12 @@ ra_screening_begin(FunctionCallInfo fcinfo)
 	MemoryContextRegisterResetCallback(fcinfo->flinfo->fn_mcxt, &statement->ended);
 	fcinfo->flinfo->fn_extra = statement;
 	return statement;
+}
+
+int
+ra_screening_patience(const RaScreenOptions *options)
+{
+	return options->timeout > 0 ? Min(options->timeout, DeadlockTimeout) : DeadlockTimeout;
 }
 
 /* Forget the statement's proposed rows, and let its reservations expire */
@@ -95,12 +101,18 @@ is_capture_deferred(Relation rel)
 	{
 		const Trigger *trigger = &rel->trigdesc->triggers[i];
 
-		if (trigger->tgdeferrable && !trigger->tgisinternal &&
-			strcmp(get_func_name(trigger->tgfoid), "capture") == 0 &&
-			strcmp(get_namespace_name(get_func_namespace(trigger->tgfoid)), RA_EXTENSION) == 0)
+		if (trigger->tgdeferrable && ra_is_capture_trigger(trigger))
 			return true;
 	}
 	return false;
+}
+
+bool
+ra_is_capture_trigger(const Trigger *trigger)
+{
+	return !trigger->tgisinternal && TRIGGER_FOR_ROW(trigger->tgtype) &&
+		strcmp(get_func_name(trigger->tgfoid), "capture") == 0 &&
+		strcmp(get_namespace_name(get_func_namespace(trigger->tgfoid)), RA_EXTENSION) == 0;
 }
 
 bool

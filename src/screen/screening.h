@@ -33,6 +33,12 @@ typedef struct RaScreening
  */
 extern RaScreening *ra_screening_begin(FunctionCallInfo fcinfo);
 
+/* Is this a row trigger with the function capture()? */
+extern bool ra_is_capture_trigger(const Trigger *trigger);
+
+/* Return the milliseconds that a statement may wait for reserved rows */
+extern int	ra_screening_patience(const RaScreenOptions *options);
+
 /*
  * Do other row triggers fire before this kind of event, after this one?  They may change the row.
  */

@@ -84,6 +84,17 @@ ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg)
 	PG_END_TRY();
 }
 
+bool
+ra_any_screening(void)
+{
+	for (int i = 0; entries != NULL && i < MaxBackends; i++)
+	{
+		if (pg_atomic_read_u64(&entries[i].since) != 0)
+			return true;
+	}
+	return false;
+}
+
 /* Clear the entry of a backend that is terminated while it screens a row */
 static void
 clear_at_exit(int code, Datum arg)

@@ -14,4 +14,7 @@ extern void ra_stalls_shmem_startup(void);
 /* Run a step in the screening of a row, and let other sessions see how long it is taking */
 extern void ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg);
 
+/* Is any session of the server screening a row right now? */
+extern bool ra_any_screening(void);
+
 #endif							/* RA_STALLS_H */

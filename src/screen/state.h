@@ -20,6 +20,7 @@ typedef struct RaScreen
 	/* the table */
 	int32		stream_id;
 	Relation	rel;
+	bool		has_limits;		/* even if the rules cannot be loaded */
 	bool		noted;			/* all its changes are recorded in unapplied.c */
 
 	/* the statement */
@@ -35,6 +36,7 @@ typedef struct RaScreen
 	HeapTuple	tuple;
 	TupleTableSlot *slot;		/* the same row */
 	TupleTableSlot *replaced;	/* the old row of an UPDATE, or NULL */
+	TupleTableSlot *overwritten;	/* see RaQuestion */
 	const List *sources;		/* tables that a stored row may come back from */
 	bool		takes_deleted;	/* it may have the key of one of those rows */
 	bool		likely_duplicate;	/* ON CONFLICT applies, unless a later trigger changes it */
@@ -44,6 +46,7 @@ typedef struct RaScreen
 	RaRuleSet  *rs;
 	RaRow		row;
 	RaRow		old_row;
+	RaRow		overwritten_row;
 	RaRow		marked_row;		/* see RaQuestion.marked */
 	bool		readable;		/* the rules are loaded, and "row" is complete */
 	bool		identified;		/* UPDATE: row.key is set */

@@ -29,6 +29,22 @@ extern bool ra_batch_run(RaDatabase *db);
 /* How many events this process has processed */
 extern uint64 ra_batch_events;
 
+/* What outcomes.c counts of a stream's scored events */
+typedef struct RaOutcomeCounts
+{
+	/* in the current minute */
+	TimestampTz minute;			/* its start */
+	int64		scored;
+	int64		passed;			/* screened rows that should have been denied ... */
+	int64		reported;		/* ... and their number when that was last reported */
+
+	/* under one version of the rules, with older events weighing less */
+	int64		version;
+	TimestampTz weighed_at;
+	double		weight;
+	double		approved;		/* by a rule that overrides the others */
+} RaOutcomeCounts;
+
 /* A stream as this worker maintains it */
 typedef struct RaStream
 {
@@ -49,6 +65,7 @@ typedef struct RaStream
 	const char *last_skip;		/* why an event could not be scored ... */
 	const char *last_skip_plain;	/* ... for those who may not see values; NULL: it has none */
 	char	   *broken;			/* what its rule set said last of that; outlives it */
+	RaOutcomeCounts outcomes;
 	int64		last_event_time;
 	bool		has_event_time;
 	ItemPointerData stat_place; /* of its row in stream_stat, when we wrote it last */

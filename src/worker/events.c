@@ -22,6 +22,7 @@
 #include "features/overlay/outdated.h"
 #include "features/reference/changes.h"
 #include "worker/batch.h"
+#include "worker/outcomes.h"
 #include "worker/stats/inputs.h"
 
 /* A layout of captured rows, and where its columns go in a rule set */
@@ -159,6 +160,7 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	if (queued->op == RA_OP_FORGET)
 	{
 		ra_queue_empty_soon();	/* forget() counts on it */
+		ra_outcomes_note_missed(queued);
 		ra_overtaken_all(&stream->order, queued->arrived);
 		forget_windows(stream);
 		if (stream->feed.nevents == 0)
@@ -207,6 +209,8 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 			differs_from_reservation(&rs->fs, &event->old, &event->row);
 	event->rescores = queued->op == RA_OP_UPDATE && rs->rescored != NIL &&
 		(!old_known || image != RA_IMAGE_COMPLETE || changes_rescored(rs, &event->old, &event->row));
+	if (event->rescores && event->verdict != NULL && event->verdict->raised)
+		event->verdict = NULL;
 	event->score |= ra_needs_rescoring(event) || event->rescores;
 	if (event->verdict != NULL && queued->op == RA_OP_INSERT)
 		event->old = event->row;

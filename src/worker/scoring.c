@@ -32,7 +32,9 @@
 #include "rules/load/models.h"
 #include "alerts/alert.h"
 #include "alerts/complete.h"
+#include "rules/newrow/raised.h"
 #include "worker/batch.h"
+#include "worker/outcomes.h"
 #include "worker/referenced.h"
 #include "worker/stats/failure.h"
 #include "worker/stats/inputs.h"
@@ -56,8 +58,9 @@ static int	settings_level;		/* between ra_scoring_begin() and ra_scoring_end() *
 
 static int	find_quiet_events(const RaRuleSet *rs);
 static int	write_alerts(void);
-static void note_scored(RaStream *stream, const RaBatchEvent *event);
+static void note_scored(RaStream *stream, const RaBatchEvent *event, const RaScore *score);
 static int	take_screened_alerts(RaStream *stream);
+static void look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results);
 static bool keep_verdict(RaStream *stream, RaVerdicts *verdicts, RaBatchEvent *event,
 						 RaFeatureResult *results, RaScore *score);
 static bool add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event,
@@ -121,6 +124,8 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_guard_begin(rs);
 	ra_waking_publish(stream->stream_id, rs->fs.version, find_quiet_events(rs));
 
+	ra_inputs_count_nulls(rs, &stream->feed);
+	ra_outcomes_begin(stream);
 	ra_events_settle(stream);
 	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
 	ra_referenced_mend(&stream->feed, snapshot, skip);
@@ -147,6 +152,8 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 			ra_apply_prefetch(&stream->feed, e);
 		if (group.n == 0)
 			MemoryContextReset(event_cxt);
+		if (stream->feed.events[e].overtaken)
+			look_later(stream, &stream->feed.events[e], results);
 		if (keep_verdict(stream, &verdicts, &stream->feed.events[e], results, &score) ||
 			!add_event(stream, &group, &stream->feed.events[e], results))
 			continue;
@@ -162,6 +169,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 		score_group(stream, &group, &score);
 	ra_trial_end(&trial);
 	ra_verdicts_end(&verdicts);
+	ra_outcomes_end(stream);
 	ra_guard_settle(rs);
 	ra_source_store(&stream->feed);
 	ra_summaries_store(&stream->feed);
@@ -197,8 +205,9 @@ write_alerts(void)
 	return written;
 }
 
+/* Count a scored event.  "score" is NULL if the screen's verdict stands. */
 static void
-note_scored(RaStream *stream, const RaBatchEvent *event)
+note_scored(RaStream *stream, const RaBatchEvent *event, const RaScore *score)
 {
 	RaRuleSet  *rs = stream->rs;
 
@@ -208,6 +217,7 @@ note_scored(RaStream *stream, const RaBatchEvent *event)
 	stream->has_event_time = true;
 	ra_inputs_count_lookups(&rs->fs, event, false);
 	ra_inputs_count_arrival(rs, event);
+	ra_outcomes_count(stream, event, score);
 	ra_inputs_note_time(&rs->fs, event);
 
 	rs->null_events++;
@@ -261,6 +271,17 @@ take_screened_alerts(RaStream *stream)
 	return written;
 }
 
+/* Call ra_outcomes_look_later() in the memory of an event */
+static void
+look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
+{
+	MemoryContext old = MemoryContextSwitchTo(event_cxt);
+
+	ResetExprContext(stream->rs->fs.econtext);
+	ra_outcomes_look_later(stream, event, results);
+	MemoryContextSwitchTo(old);
+}
+
 /* Return true if the screen's verdict stands.  Otherwise prepare the event for being scored. */
 static bool
 keep_verdict(RaStream *stream, RaVerdicts *verdicts, RaBatchEvent *event, RaFeatureResult *results,
@@ -278,7 +299,7 @@ keep_verdict(RaStream *stream, RaVerdicts *verdicts, RaBatchEvent *event, RaFeat
 	ra_batch_features(&stream->feed, event, results);
 	stands = !is_sampled(rs, &event->row) && ra_verdicts_accept(verdicts, event, score);
 	if (stands)
-		note_scored(stream, event);
+		note_scored(stream, event, NULL);
 	MemoryContextSwitchTo(old);
 	event->wanted = event->unread = NULL;
 	event->features = NULL;
@@ -341,8 +362,14 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	RaRuleSet  *rs = stream->rs;
 	bool		may_be_higher = true;
 
+	/* the row has met its limits when it was stored; by now, a maximum may have been lowered */
+	ra_idle_limits(rs, event->verdict != NULL && !event->verdict->denied &&
+				   !event->verdict->confirms);
 	ra_score_predicted(rs, score);
-	note_scored(stream, event);
+	ra_idle_limits(rs, false);
+	note_scored(stream, event, score);
+	if (event->verdict != NULL && event->verdict->raised && score->decision != RA_DENY)
+		return;
 	if (event->verdict != NULL && !event->verdict->rescore)
 		may_be_higher = compare_with_screen(rs, event->verdict, score);
 	if (has_screened_alert(event) && rs->screens_less && event->op == RA_OP_INSERT)

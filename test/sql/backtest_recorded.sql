@@ -45,6 +45,7 @@ SELECT risk_alert.drain();
 SET session_replication_role = replica;
 INSERT INTO br_bypass VALUES (2, 2, 30);
 RESET session_replication_role;
+SELECT risk_alert.drain();
 EXECUTE br_both('br_bypass');
 
 -- claim: the warning has no key for a role under row-level security
@@ -119,6 +120,7 @@ SELECT fired FROM risk_alert.backtest('br_quiet') WHERE rule IS NULL;
 SET session_replication_role = replica;
 INSERT INTO br_quiet VALUES (7, 7, 30);
 RESET session_replication_role;
+SELECT risk_alert.drain();
 SELECT fired FROM risk_alert.backtest('br_quiet') WHERE rule IS NULL;
 
 -- claim: records are matched across portions, also if many have one event time

@@ -271,15 +271,12 @@ SELECT * FROM scored();
 SELECT * FROM windows(12);
 ALTER TABLE pay ENABLE TRIGGER risk_alert_capture;
 
--- what a session without triggers has changed is there after alter_stream()
+-- what a session without triggers has changed is there too
 INSERT INTO pay VALUES (844, 12, 1, '2026-01-01 10:00Z');
 SELECT * FROM scored();
 SET session_replication_role = replica;
 UPDATE pay SET amount = 1000 WHERE id = 83;
 RESET session_replication_role;
-SELECT * FROM scored();
-SELECT * FROM windows(12);
-SELECT risk_alert.alter_stream('cap_pay');
 SELECT * FROM scored();
 SELECT * FROM windows(12);
 

@@ -70,20 +70,13 @@ DROP TRIGGER risk_alert_screen ON pr;
 :show
 INSERT INTO pr (card, amount) VALUES (1, 5000);
 
--- claim: session_replication_role = replica for the database, unless the triggers are always enabled
+-- claim: check_setup() warns of session_replication_role = replica, and its remedy works
 BEGIN;
 ALTER DATABASE :"DBNAME" SET session_replication_role = replica;
-SELECT state, cause FROM risk_alert.protection WHERE stream = 'pr';
-SELECT level, object FROM risk_alert.check_setup() WHERE name = 'replication_role' AND object IN ('pr', :'DBNAME');
-SAVEPOINT ordinary;
-ALTER TABLE pr ENABLE ALWAYS TRIGGER risk_alert_capture, ENABLE ALWAYS TRIGGER risk_alert_screen;
-SELECT state FROM risk_alert.protection WHERE stream = 'pr';
-ROLLBACK TO ordinary;
-\set ECHO none
-:remedy
-\set ECHO all
-ALTER ROLE risk_alert_monitor SET session_replication_role = replica;
-SELECT state FROM risk_alert.protection WHERE stream = 'pr';
+SELECT level, remediation FROM risk_alert.check_setup() WHERE name = 'replication_role' AND object = :'DBNAME' \gset
+\echo :level
+:remediation;
+SELECT count(*) FROM risk_alert.check_setup() WHERE name = 'replication_role' AND object = :'DBNAME';
 ROLLBACK;
 
 -- claim: drop_screen() confirms that a screen was dropped on purpose

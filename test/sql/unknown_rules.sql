@@ -155,7 +155,7 @@ CREATE TRIGGER own BEFORE INSERT ON ur_part FOR EACH ROW EXECUTE FUNCTION risk_a
 SELECT decision FROM risk_alert.risk_assess('ur_pay', :'event');
 DROP TRIGGER own ON ur_part;
 SELECT decision FROM risk_alert.risk_assess('ur_pay', :'event');
-INSERT INTO ur_pay (card, amount) VALUES (1, '-Infinity');
+INSERT INTO ur_pay (card, amount) VALUES (1, '-Infinity'), (1, '-Infinity');
 SELECT risk_alert.drain();
 SELECT state, cause FROM risk_alert.protection_causes WHERE stream = 'ur_pay' AND name = 'feature';
 SELECT features -> '_unknown_rules' AS later FROM risk_alert.risk_assess('ur_pay', '{"card": 1, "amount": 5000}');

@@ -200,4 +200,35 @@ await run({
     await install();
     assert.equal(inCents(), 't');
   },
+
+  'a limit is added and lowered, and refuses a payment': async () => {
+    const left = () => sql(`SELECT risk_alert.limit_left('tickets', 'daily', '{"card": 1}')`);
+
+    sql(`CREATE TABLE tickets (id int PRIMARY KEY, card int, price int, at timestamptz DEFAULT now());
+         CREATE INDEX ON tickets (card, at);
+         GRANT SELECT, TRIGGER ON tickets TO ada;
+         SELECT risk_alert.watch('tickets', 'at')`);
+    await ada.goto('/rules?stream=tickets');
+    await button(ada, 'Add a limit').click();
+    await submitDialog(ada, 'Propose', {
+      Name: 'daily',
+      'For each': 'card',
+      Amount: 'price',
+      Within: '1 day',
+      Maximum: '1000',
+      Why: 'policy',
+    });
+    approve();
+    sql('INSERT INTO tickets VALUES (1, 1, 600)');
+    assert.equal(left(), '400');
+
+    await ada.goto('/rules?stream=tickets');
+    await panel(ada, 'Limits').getByText('At most 1000 of price for each card within 1 day').waitFor();
+    await checkBothLooks(ada);
+    await button(ada, 'Change limit daily').click();
+    await submitDialog(ada, 'Propose', { Maximum: '700', Why: 'stricter' });
+    approve();
+    assert.equal(left(), '100');
+    assert.throws(() => sql('INSERT INTO tickets VALUES (2, 1, 200)'), /800 is over the limit of 700/);
+  },
 });

@@ -614,6 +614,7 @@ CREATE FUNCTION risk_alert_internal._renew_definition(of_stream int) RETURNS voi
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
+    PERFORM risk_alert_internal._check_limit_rules(of_stream);
     UPDATE risk_alert.rule_set r SET definition = NULL
       FROM risk_alert.stream s
      WHERE s.stream_id = of_stream AND r.stream_id = s.stream_id AND r.version = s.version

@@ -15,7 +15,7 @@ DECLARE
     ['risk_alert_admin', 'confirm()'],
 
     -- these only compute, and a reference may call them as the owner of its table
-    ['PUBLIC', 'distance_km() speed_kmh() name_score() name_score_in_text() reference_span()'],
+    ['PUBLIC', 'distance_km() speed_kmh() name_score() name_score_in_text() reference_span() over_limit()'],
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()
@@ -26,7 +26,8 @@ DECLARE
     -- configure
     ['risk_alert_admin',
      'watch() unwatch() alter_stream() _watch() _unwatch() _alter_stream()
-      screen() add_screen() drop_screen() _add_screen() _drop_screen()
+      screen() add_screen() alter_screen() drop_screen() _add_screen() _alter_screen() _drop_screen()
+      create_limit() alter_limit() drop_limit() _change_limit() _drop_limit()
       create_reference() drop_reference() _create_reference() _drop_reference()
       alter_reference() _alter_reference()
       create_feature() alter_feature() drop_feature()
@@ -78,7 +79,8 @@ DECLARE
     ['risk_alert_admin risk_alert_scorer', 'decide() ingest() update_event()'],
 
     -- score; conditions call in_list() and the like with the rights of their owner
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess() limit_left()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'limits check_limits() _limit_queries()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() backtest() backtest_events() rule_impact() explain_event()
       explain_name_score() name_score_version() match_names()
       rule_variants() training_data() backtest_proposal() _proposed_rule_set()

@@ -871,6 +871,7 @@ BEGIN
             DELETE FROM risk_alert.sanctions_comparison c USING gone g WHERE c.stream_id = g.stream_id;
             DELETE FROM risk_alert.known_table k USING gone g WHERE k.stream_id = g.stream_id;
             DELETE FROM risk_alert.input_stat t USING gone g WHERE t.stream_id = g.stream_id;
+            DELETE FROM risk_alert.gap t USING gone g WHERE t.stream_id = g.stream_id;
         WHEN 'list DELETE' THEN
             DELETE FROM risk_alert.list_entry e USING gone g WHERE e.list_id = g.list_id;
             DELETE FROM risk_alert.list_deletion d USING gone g WHERE d.list_id = g.list_id;
@@ -891,7 +892,7 @@ BEGIN
                      risk_alert.alarm, risk_alert.alarm_state, risk_alert.model, risk_alert.model_file,
                      risk_alert.reference, risk_alert.reference_use, risk_alert.rescore, risk_alert.timer,
                      risk_alert.cluster_stream, risk_alert.stream_option, risk_alert.accepted_cause,
-                     risk_alert.known_table, risk_alert.input_stat;
+                     risk_alert.known_table, risk_alert.input_stat, risk_alert.gap;
         WHEN 'list TRUNCATE' THEN
             TRUNCATE risk_alert.list_entry, risk_alert.list_deletion;
         WHEN 'alert TRUNCATE' THEN

@@ -136,7 +136,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_worker_process(name, bool) IS
     'internal: findings about the worker process';
 
--- Sessions that write without triggers.  _bypass_problems() reports a setting that applies to all roles.
+-- Sessions that write without triggers.  View protection reports the rows that they store.
 CREATE FUNCTION risk_alert_internal._check_replication_role()
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -150,17 +150,17 @@ BEGIN
             'session_replication_role is replica.', 'RESET session_replication_role')::risk_alert_internal._finding;
     END IF;
     FOR r IN
-        SELECT s.setdatabase, s.setrole, d.datname, pg_catalog.pg_get_userbyid(s.setrole) AS rolname
+        SELECT s.setdatabase, s.setrole, d.datname,
+               CASE WHEN s.setrole <> 0 THEN pg_catalog.pg_get_userbyid(s.setrole) END AS rolname
           FROM pg_catalog.pg_db_role_setting s LEFT JOIN pg_catalog.pg_database d ON d.oid = s.setdatabase
          WHERE 'session_replication_role=replica' = ANY (s.setconfig)
-           AND s.setrole <> 0 AND (s.setdatabase = 0 OR d.datname = pg_catalog.current_database())
+           AND (s.setdatabase = 0 OR d.datname = pg_catalog.current_database())
          ORDER BY 1, 2
     LOOP
-        RETURN NEXT ROW('replication_role', 'warning', r.rolname,
+        RETURN NEXT ROW('replication_role', 'warning', COALESCE(r.rolname, r.datname, 'all roles'),
             'triggers do not fire in sessions with this setting', 'session_replication_role is set to replica.',
-            CASE WHEN r.setdatabase = 0 THEN pg_catalog.format('ALTER ROLE %I RESET session_replication_role', r.rolname)
-                 ELSE pg_catalog.format('ALTER ROLE %I IN DATABASE %I RESET session_replication_role', r.rolname, r.datname)
-                 END)::risk_alert_internal._finding;
+            pg_catalog.format('ALTER ROLE %s%s RESET session_replication_role', COALESCE(pg_catalog.quote_ident(r.rolname), 'ALL'),
+                              ' IN DATABASE ' || pg_catalog.quote_ident(r.datname)))::risk_alert_internal._finding;
     END LOOP;
 END
 $$;

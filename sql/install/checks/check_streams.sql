@@ -440,6 +440,11 @@ BEGIN
         END IF;
     END LOOP;
 
+    RETURN QUERY
+        SELECT 'rule', 'warning', pg_catalog.format('%s.%s', s.name, l.lifting), 'a rule lifts a rule on a sum',
+               pg_catalog.format('Rows that it approves pass whatever their amount, despite %s.', l.lifted),
+               'No rule lifts a limit that risk_alert.create_limit() has made.'
+          FROM risk_alert_internal._lifted_rules(s) l;
     RETURN QUERY SELECT * FROM risk_alert_internal._check_reachable_score(s, broken);
 END
 $$;

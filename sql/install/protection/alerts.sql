@@ -44,7 +44,7 @@ DECLARE
     new_reasons jsonb;
 BEGIN
     SELECT * INTO STRICT s FROM risk_alert.stream t WHERE t.stream_id = of_stream;
-    SELECT CASE WHEN bool_or(l.state = 'off') THEN 'critical' ELSE 'high' END,
+    SELECT CASE WHEN bool_or(l.state = 'off') THEN 'critical' WHEN bool_or(l.level <> 'info') THEN 'high' ELSE 'medium' END,
            jsonb_agg(jsonb_build_object(
                'rule', 'protection', 'points', 0, 'cause', l.name, 'remedy', l.remedy,
                'text', format('protection is %s: %s', l.state, risk_alert_internal._cause(l.description, l.object, l.detail)))
@@ -66,7 +66,7 @@ BEGIN
         IF NOT FOUND THEN
             RETURN;
         END IF;
-        new_severity := CASE a.severity WHEN 'critical' THEN a.severity ELSE new_severity END;
+        new_severity := CASE WHEN a.severity = 'critical' OR new_severity = 'medium' THEN a.severity ELSE new_severity END;
         UPDATE risk_alert.alert t SET severity = new_severity, reasons = new_reasons, last_event_time = now()
          WHERE t.alert_id = open_alert;
         INSERT INTO risk_alert.alert_change (alert_id, action, note, old_status, new_status, old_score, new_score,

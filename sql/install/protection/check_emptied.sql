@@ -22,9 +22,21 @@ BEGIN
                             WHERE r.stream_id = s.stream_id
                               AND ((r.status = 'active' AND (r.rollout > 0 OR r.former_condition IS NOT NULL))
                                    OR (r.status = 'shadow' AND r.tripped_at IS NOT NULL)) OFFSET 0);
+
+    -- whoever has chosen a fail-closed screen expects it to refuse something
+    RETURN QUERY
+        SELECT s.stream_id, 'rules', NULL, 'off', 'warning', 'the screen has no active rule', 'It approves every row.',
+               format('SELECT rule, status FROM risk_alert.rules WHERE stream = %L -- and activate a rule, or call '
+                      'create_limit(); or, if this is intended: %s', s.name, risk_alert_internal._accept_call(s.name, 'rules', NULL))
+          FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
+         WHERE k.screen::text LIKE '%''on_failure=closed''%'
+           AND NOT EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active' OFFSET 0)
+           AND NOT EXISTS (SELECT FROM risk_alert.rule_set x
+                            WHERE x.stream_id = s.stream_id AND x.definition @> '{"rules": [{"status": "active"}]}');
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._no_rule_problems() IS 'internal: streams that had active rules and have none';
+COMMENT ON FUNCTION risk_alert_internal._no_rule_problems() IS
+    'internal: streams that have no active rule, but had some or have a fail-closed screen';
 
 -- A list is not empty if the DELETE left an entry that was live then.  ORDER BY makes the search use the index.
 CREATE FUNCTION risk_alert_internal._list_problems() RETURNS SETOF risk_alert_internal._problem

@@ -66,7 +66,23 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._suspended_problems(name) IS
     'internal: active rules that errors or a circuit breaker have taken out of use';
 
--- A failure counts for a minute, that of a rule also until its next success.  A change of the rule set ends it.
+CREATE FUNCTION risk_alert_internal._screen_failed_again(stream_id int) RETURNS timestamptz
+    LANGUAGE c VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'ra_screen_failed_again';
+COMMENT ON FUNCTION risk_alert_internal._screen_failed_again(int) IS
+    'internal: when a failure that could have changed a screen''s decision last followed another one';
+
+-- Has a rule or feature failed twice within ten minutes?
+CREATE FUNCTION risk_alert_internal._fails_repeatedly(of_feature bool, of_id int) RETURNS bool
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT count(*) > 1 FROM risk_alert.failed_evaluation e
+     WHERE (e.is_feature, e.id) = (of_feature, of_id) AND e.failed_at > clock_timestamp() - interval '10 minutes'
+$$;
+COMMENT ON FUNCTION risk_alert_internal._fails_repeatedly(bool, int) IS 'internal: is a failure more than a single one?';
+
+-- A repeated failure counts for a minute, that of a rule also until its next success.  A change of the rule set ends it.
+-- Unless the rule can raise an alert by itself, the level is info, and the alert about it has a medium severity.
 CREATE FUNCTION risk_alert_internal._failure_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -75,17 +91,25 @@ DECLARE
     recently timestamptz := clock_timestamp() - interval '1 minute';
 BEGIN
     RETURN QUERY
-        SELECT s.stream_id, 'rule', r.name, 'degraded', 'warning', 'a rule fails',
+        SELECT s.stream_id, 'rule', r.name, 'degraded',
+               CASE WHEN r.decision IS NOT NULL OR abs(r.points) >= s.review_at THEN 'warning' ELSE 'info' END, 'a rule fails',
                CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN t.last_error ELSE t.last_error_plain END,
                format('SELECT * FROM risk_alert.failed_evaluations WHERE stream = %L AND rule = %L '
                       '-- then correct it with alter_rule()', s.name, r.name)
           FROM risk_alert.rule_stat t JOIN risk_alert.rule r USING (rule_id) JOIN risk_alert.stream s USING (stream_id)
          WHERE r.status = 'active' AND r.suspended_at IS NULL AND (t.errors_in_row > 0 OR t.last_error_at > recently)
-           AND t.last_error_at > (SELECT v.made_at FROM risk_alert.rule_set v
-                                   WHERE v.stream_id = s.stream_id AND v.version = s.version);
+           AND CASE WHEN t.last_error_at > (SELECT v.made_at FROM risk_alert.rule_set v
+                                             WHERE v.stream_id = s.stream_id AND v.version = s.version)
+                    THEN t.errors_in_row > 1 OR risk_alert_internal._fails_repeatedly(false, r.rule_id) END;
 
     RETURN QUERY
-        SELECT s.stream_id, 'feature', f.name::text, 'degraded', 'warning', 'a feature fails for some events',
+        SELECT s.stream_id, 'feature', f.name::text, 'degraded',
+               CASE WHEN EXISTS (SELECT FROM risk_alert.rule r
+                                  WHERE r.stream_id = s.stream_id AND r.status = 'active'
+                                    AND (r.decision IS NOT NULL OR abs(r.points) >= s.review_at)
+                                    AND quote_ident(f.name) = ANY (risk_alert_internal._expression_tokens(r.condition)))
+                    THEN 'warning' ELSE 'info' END,
+               'a feature fails for some events',
                CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN e.message
                     ELSE 'SQLSTATE ' || e.sqlstate END,
                format('SELECT * FROM risk_alert.failed_evaluations WHERE stream = %L AND feature = %L '
@@ -95,9 +119,11 @@ BEGIN
           JOIN risk_alert.feature f ON f.feature_id = e.id JOIN risk_alert.stream s ON s.stream_id = f.stream_id
          WHERE CASE WHEN e.failed_at > (SELECT v.made_at FROM risk_alert.rule_set v
                                          WHERE v.stream_id = s.stream_id AND v.version = s.version)
-                    THEN risk_alert_internal._rules_read(s.stream_id, f.name) END;
+                    THEN risk_alert_internal._fails_repeatedly(true, e.id)
+                         AND risk_alert_internal._rules_read(s.stream_id, f.name) END;
 
-    -- The worker does not see a screen's timeouts, nor the failures for rows that were refused
+    -- The worker does not see a screen's timeouts, nor the failures for rows that were refused.  Only those count that
+    -- could have changed the decision.
     RETURN QUERY
         SELECT s.stream_id, 'screen_failure', NULL, 'degraded', 'warning', 'the screen could not evaluate all rules',
                CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN c.last_error ELSE c.last_error_plain END,
@@ -105,8 +131,9 @@ BEGIN
                       s.name)
           FROM risk_alert_internal._screen_status() c JOIN risk_alert.stream s USING (stream_id)
          WHERE c.last_error_at > recently
-           AND c.last_error_at > (SELECT v.made_at FROM risk_alert.rule_set v
-                                   WHERE v.stream_id = s.stream_id AND v.version = s.version);
+           AND risk_alert_internal._screen_failed_again(s.stream_id)
+               > GREATEST(recently, (SELECT v.made_at FROM risk_alert.rule_set v
+                                      WHERE v.stream_id = s.stream_id AND v.version = s.version));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._failure_problems(name) IS
@@ -164,52 +191,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stall_problems() IS 'internal: screens and locks that hold up rows';
-
--- A screen for only some updates shows that updates are meant to obey the limits.  A trigger depends on the columns of its
--- condition and column list, and column 0 in a condition is the whole row.
-CREATE FUNCTION risk_alert_internal._update_problems() RETURNS SETOF risk_alert_internal._problem
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-BEGIN
-    RETURN QUERY
-        WITH watched AS MATERIALIZED (
-            SELECT s.*, w.attnums
-              FROM risk_alert.stream s,
-                   LATERAL (SELECT array_remove(array_agg(d.refobjsubid), NULL) AS attnums,
-                                   bool_and(g.tgattr::text <> ''
-                                            OR COALESCE(g.tgqual::text ~ ':varattno [1-9]' AND g.tgqual::text !~ ':varattno 0 ', false))
-                                       AS selective
-                              FROM pg_trigger g
-                              LEFT JOIN pg_depend d
-                                     ON d.classid = 'pg_trigger'::regclass AND d.objid = g.oid AND d.refobjsubid > 0
-                                    -- with both, a column must be in the list and in the condition
-                                    AND (g.tgattr::text = '' OR d.refobjsubid = ANY (g.tgattr))
-                                    AND (g.tgqual::text ~ format(':varattno (0|%s) ', d.refobjsubid)
-                                         OR g.tgqual::text !~ ':varattno ') IS NOT FALSE
-                             WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
-                               AND g.tgtype & 16 <> 0) w
-             WHERE w.selective)
-        SELECT DISTINCT s.stream_id, 'unscreened_update', a.attname::text, 'degraded', 'warning',
-               'an UPDATE of a column can exceed a limit',
-               'A sum or count of a denying rule reads it, but the screen of updates does not fire for it.',
-               risk_alert_internal._accept_call(s.name, 'unscreened_update', a.attname)
-                   || ' -- if it never changes; or else add it to the condition of the trigger'
-          FROM watched s JOIN risk_alert.rule u USING (stream_id) JOIN risk_alert.feature f USING (stream_id)
-          JOIN pg_attribute a ON a.attrelid = s.relation AND a.attnum <> ALL (s.attnums) AND a.attnum > 0
-         WHERE u.status = 'active' AND u.wait IS NULL AND (u.points >= s.deny_at OR u.decision = 'deny')
-           AND f.source_id IS NULL AND f.counts <> 'refused' AND f.function IN ('sum', 'count', 'count_distinct', 'count_same')
-           AND a.attname <> s.event_time
-           AND quote_ident(f.name) = ANY (risk_alert_internal._expression_tokens(u.condition))
-           AND (a.attname = ANY (f.entity)
-                OR ARRAY[quote_ident(a.attname), 'event.' || quote_ident(a.attname)] && risk_alert_internal._expression_tokens(
-                       concat_ws(' ', f.value, f.filter, f.since, f.entity_sql,
-                                 (SELECT string_agg(q.match, ' ') FROM risk_alert.reference r JOIN risk_alert.reference q USING (stream_id)
-                                   WHERE r.stream_id = s.stream_id AND risk_alert_internal._feature_uses_reference(f, r)
-                                     AND (q.name = r.name OR risk_alert_internal._mentions_reference(q.name, r.match))))));
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._update_problems() IS 'internal: columns of limits that a screen of updates ignores';
 
 CREATE FUNCTION risk_alert_internal._challenge_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -270,7 +251,7 @@ BEGIN
                     ELSE 'Correct the event times, or make the wait longer with risk_alert.alter_rule().' END
           FROM risk_alert.input_stat t JOIN risk_alert.stream s USING (stream_id)
           JOIN risk_alert.rule r USING (stream_id)
-         WHERE t.reference_id = 0 AND t.misses_in_row >= 20 AND r.status = 'active'
+         WHERE (t.reference_id, t.attnum) = (0, 0) AND t.misses_in_row >= 20 AND r.status = 'active'
            AND r.wait = (SELECT min(o.wait) FROM risk_alert.rule o WHERE o.stream_id = s.stream_id AND o.status = 'active');
 END
 $$;

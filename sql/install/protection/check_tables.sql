@@ -224,52 +224,29 @@ BEGIN
                       risk_alert_internal._recreate_screens(s.relation, k.screen), s.name)
           FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
          WHERE risk_alert_internal._screens_lost(k.relation, k.screen);
+
+    -- A limit can come by import_rules(), and a screen can be dropped.  A trigger for INSERT has 4 in its type.
+    RETURN QUERY
+        SELECT s.stream_id, 'limit', NULL, 'off', 'error', 'no screen enforces the limits',
+               'Rows that exceed a limit are stored, and only raise an alert.',
+               format('SELECT risk_alert.alter_limit(%L, %L) -- which adds a screen', s.name, l.name)
+          FROM risk_alert.stream s,
+               LATERAL (SELECT min(x.name) FROM risk_alert_internal._limits x
+                         WHERE x.stream_id = s.stream_id AND x.status = 'active') l (name)
+         WHERE l.name IS NOT NULL AND risk_alert_internal._table_exists(s.relation)
+           AND NOT EXISTS (SELECT FROM pg_trigger g
+                            WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
+                              AND g.tgtype & 4 <> 0);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_problems() IS
-    'internal: screens that are disabled, or were dropped without drop_screen()';
+    'internal: screens that are disabled, were dropped without drop_screen(), or are missing for a limit';
 
--- Rows get past enabled triggers under session_replication_role = replica, and in inheritance children.  The setting
--- can be intended for a role, of which check_setup() warns.  The server's value is read from its files, since our
--- processes override it; postmaster.opts has the command line.
-CREATE FUNCTION risk_alert_internal._bypass_problems() RETURNS SETOF risk_alert_internal._problem
+CREATE FUNCTION risk_alert_internal._inheritance_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    setting record;
 BEGIN
-    SELECT * INTO setting
-      FROM (SELECT 1, split_part(c, '=', 2), 'this database',
-                   format('ALTER DATABASE %I RESET session_replication_role -- then reconnect the applications', d.datname)
-              FROM pg_db_role_setting t JOIN pg_database d ON d.oid = t.setdatabase, unnest(t.setconfig) c
-             WHERE t.setrole = 0 AND d.datname = current_database() AND starts_with(c, 'session_replication_role=')
-             UNION ALL
-            SELECT 2, split_part(c, '=', 2), 'all roles',
-                   'ALTER ROLE ALL RESET session_replication_role -- then reconnect the applications'
-              FROM pg_db_role_setting t, unnest(t.setconfig) c
-             WHERE t.setrole = 0 AND t.setdatabase = 0 AND starts_with(c, 'session_replication_role=')
-             UNION ALL
-            SELECT 3, m[1], 'the server''s command line', 'Restart the server without that option.'
-              FROM regexp_match(encode(pg_read_binary_file('postmaster.opts', 0, 100000, true), 'escape'),
-                                '.*"(?:--|-c)?session[_-]replication[_-]role=([a-z]+)"', 'i') m
-             WHERE m IS NOT NULL
-             UNION ALL
-            SELECT 4, f.setting, 'the server',
-                   'ALTER SYSTEM SET session_replication_role = origin -- then SELECT pg_reload_conf()'
-              FROM pg_file_settings f WHERE lower(f.name) = 'session_replication_role' AND f.applied
-           ) v (precedence, value, scope, remedy)
-     ORDER BY v.precedence LIMIT 1;
-    IF lower(setting.value) = 'replica' THEN
-        RETURN QUERY
-            SELECT s.stream_id, 'replication_role', NULL, 'off', 'error', 'triggers do not fire in new sessions',
-                   format('session_replication_role is replica for %s.', setting.scope), setting.remedy
-              FROM risk_alert.stream s
-             WHERE EXISTS (SELECT FROM pg_trigger g
-                            WHERE g.tgrelid = s.relation AND g.tgenabled = 'O' AND g.tgtype & 1 = 1
-                              AND g.tgfoid IN ('risk_alert.capture()'::regprocedure, 'risk_alert.screen()'::regprocedure));
-    END IF;
-
     RETURN QUERY
         SELECT s.stream_id, 'inheritance', child, 'degraded', 'warning', 'another table inherits from the table',
                format('Rows of table %s are not scored, and count for no feature.', child),
@@ -285,4 +262,33 @@ BEGIN
          ORDER BY child;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._bypass_problems() IS 'internal: ways in which rows get past enabled triggers';
+COMMENT ON FUNCTION risk_alert_internal._inheritance_problems() IS 'internal: inheritance children, whose rows fire no trigger';
+
+-- src/rules/ddl/enabled.c calls this after ENABLE TRIGGER ALL.
+CREATE FUNCTION risk_alert_internal._repair_triggers(relation regclass) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
+AS $$
+DECLARE
+    root CONSTANT regclass := COALESCE(pg_partition_root(relation), relation);
+    is_fed CONSTANT bool := EXISTS (
+        SELECT FROM risk_alert.stream s JOIN risk_alert_internal._subscribed b USING (relation)
+         WHERE s.relation = root AND NOT b.copying
+           AND NOT EXISTS (SELECT FROM risk_alert.accepted_cause a WHERE (a.stream_id, a.name) = (s.stream_id, 'subscription')));
+    repair text;
+BEGIN
+    FOR repair IN
+        SELECT format('ALTER TABLE %s ENABLE %s TRIGGER %I', risk_alert_internal._qualified(g.tgrelid),
+                      CASE g.tgfoid WHEN 'risk_alert.confirm()'::regprocedure THEN 'REPLICA' ELSE 'ALWAYS' END, g.tgname)
+          FROM pg_trigger g
+         WHERE g.tgrelid = _repair_triggers.relation AND g.tgenabled = 'O'
+           AND (g.tgfoid IN ('risk_alert.follow_reference()'::regprocedure, 'risk_alert.confirm()'::regprocedure)
+                OR is_fed AND g.tgname = 'risk_alert_capture')
+    LOOP
+        EXECUTE repair;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._repair_triggers(regclass) IS
+    'internal: enables our triggers for replicated rows again, where they need that';

@@ -22,7 +22,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._table_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._capture_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._screen_problems();
-    RETURN QUERY SELECT * FROM risk_alert_internal._bypass_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._inheritance_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._feed_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._worker_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._node_problems(reader);
@@ -40,11 +40,11 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._sanctions_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._unmatched_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();
-    RETURN QUERY SELECT * FROM risk_alert_internal._update_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._local_time_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._delivery_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._outcome_problems();
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._checks(name) IS 'internal: runs all checks of view protection';
@@ -173,14 +173,16 @@ AS $$
 DECLARE
     acceptable CONSTANT text[] :=
         '{column_name,empty_list,empty_sanctions,feed_dropped,feed_filter,feed_gap,feed_partition,feed_screen,feed_time,'
-        'hidden_challenge,hidden_sanctions,inheritance,large_reads,local_time,lost_key,missing_rows,partial_sanctions,rules,'
-        'skipped,subscription,table_name,unmatched,unread_challenge,unscreened_update,valid_from,wait}';
+        'hidden_challenge,hidden_sanctions,inheritance,large_reads,local_time,lost_key,missed_rows,missing_rows,'
+        'null_input,override,partial_sanctions,rules,skipped,subscription,table_name,unmatched,unread_challenge,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,name,accepted', stream_name, wanted, accepted::text);
     s := risk_alert_internal._find_stream(stream_name);
-    IF wanted <> ALL (acceptable) THEN
+    IF wanted = 'unscreened_update' THEN
+        RETURN;     -- a cause of version 0.4, which scripts may still accept
+    ELSIF wanted <> ALL (acceptable) THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('cause "%s" cannot be accepted', wanted),
             DETAIL = format('Only these causes can be intended: %s.', array_to_string(acceptable, ', ')),
@@ -200,6 +202,10 @@ BEGIN
         RAISE undefined_object USING
             MESSAGE = format('stream "%s" has no cause "%s"%s', s.name, wanted, ' for "' || of_object || '"'),
             HINT = format('SELECT name, object FROM risk_alert.protection_causes WHERE stream = %L', s.name);
+    ELSIF wanted = 'missed_rows' THEN
+        -- the gap is forgotten instead, so that the next one is a cause again
+        DELETE FROM risk_alert.accepted_cause a WHERE (a.stream_id, a.name) = (s.stream_id, wanted);
+        PERFORM risk_alert_internal._close_gap(s.stream_id, NULL);
     ELSIF wanted IN ('feed_dropped', 'feed_gap') THEN
         -- the interruption is forgotten instead, so that the next one is a cause again
         DELETE FROM risk_alert.accepted_cause a WHERE (a.stream_id, a.name) = (s.stream_id, wanted);

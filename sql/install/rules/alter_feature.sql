@@ -38,6 +38,7 @@ BEGIN
     s := risk_alert_internal._lock_stream(stream_name);
     PERFORM risk_alert_internal._check_table_exists(s);
     f := risk_alert_internal._find_feature(s, feature_name);
+    PERFORM risk_alert_internal._refuse_part_of_limit(s, 'feature', f.name);
     IF lookup_columns IS NULL
        AND (entity_columns IS NULL OR (f.lookup, f.lookup_sql) IS DISTINCT FROM (f.entity, f.entity_sql)) THEN
         lookup_columns := risk_alert_internal._entity_text(f.lookup, f.lookup_sql);

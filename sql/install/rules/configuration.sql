@@ -63,6 +63,11 @@ BEGIN
               FROM risk_alert.features f, risk_alert_internal._entity_text(f.entity, f.entity_sql) e
              WHERE f.stream = s.name
             UNION ALL
+            SELECT 'limit', l.name, jsonb_build_object(
+                       'entity', l.entity, 'amount', l.amount, 'within', ltrim(l.within::text, '@ '), 'maximum', l.maximum,
+                       'since', l.since, 'filter', l.filter, 'status', l.status)
+              FROM risk_alert.limits l WHERE l.stream = s.name
+            UNION ALL
             SELECT 'rule', r.name::text, jsonb_build_object(
                        'condition', r.condition, 'points', r.points, 'severity', r.severity, 'reason', r.reason,
                        'status', r.status, 'rollout', r.rollout, 'decision', r.decision, 'priority', r.priority,
@@ -74,6 +79,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.configuration(text) IS
-    'returns a stream''s settings, screen, references, features and rules, and the deadlines of alerts, as configure() '
+    'returns a stream''s settings, screen, references, features, limits and rules, and the deadlines of alerts, as configure() '
     'takes them. `options` has the arguments that would create the object, as texts';
 REVOKE ALL ON FUNCTION risk_alert.configuration(text) FROM PUBLIC;

@@ -14,6 +14,8 @@ BEGIN
         SELECT c.kind, COALESCE(NULLIF(c.name, ''), s.stream), o.value
           FROM risk_alert.streams s, risk_alert.configuration(s.stream) c, jsonb_each_text(c.options) o
          WHERE o.key = ANY ('{condition,aggregate,filter,since,entity,lookup,match,order_by,amount,label}')
+           -- a limit's own feature and rule read the decision, and follow the screen
+           AND (c.kind NOT IN ('feature', 'rule') OR (s.stream, c.name) NOT IN (SELECT l.stream, l.name FROM risk_alert.limits l))
            AND (of_stream = COALESCE(c.options ->> 'source', s.stream) OR of_stream = s.stream AND o.key IN ('entity', 'lookup'))
         UNION ALL
         SELECT 'rule', r.rule::text, r.former_condition FROM risk_alert.rules r WHERE r.stream = of_stream
@@ -41,7 +43,7 @@ DECLARE
     kind text := change ->> 'kind';
     options jsonb := change -> 'set';
     target text := concat_ws(', ', quote_literal(stream), quote_literal(
-        CASE WHEN kind = 'rule' THEN change ->> 'name' ELSE quote_ident(NULLIF(change ->> 'name', '')) END));
+        CASE WHEN kind IN ('rule', 'limit') THEN change ->> 'name' ELSE quote_ident(NULLIF(change ->> 'name', '')) END));
     removal text := format('SELECT risk_alert.%I(%s)', CASE kind WHEN 'stream' THEN 'unwatch' ELSE 'drop_' || kind END, target);
     arguments text;
     o record;
@@ -101,7 +103,8 @@ BEGIN
           LEFT JOIN risk_alert.configuration(stream) p USING (kind, name)
          ORDER BY e.n
     LOOP
-        IF (CASE c.name WHEN '' THEN c.kind IN ('stream', 'screen', 'deadlines') ELSE c.kind IN ('reference', 'feature', 'rule') END
+        IF (CASE c.name WHEN '' THEN c.kind IN ('stream', 'screen', 'deadlines')
+                        ELSE c.kind IN ('reference', 'feature', 'limit', 'rule') END
             AND c.times = 1 AND c.change - '{kind,name,expect,set,drop}'::text[] = '{}'
             AND jsonb_typeof(COALESCE(c.expected, '{}')) = 'object'
             AND CASE WHEN c.change ? 'drop' THEN c.change -> 'drop' = 'true' AND NOT c.change ? 'set' AND c.kind <> 'deadlines'

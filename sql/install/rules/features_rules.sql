@@ -637,6 +637,9 @@ BEGIN
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);
     PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
+    IF rule_decision = 'approve' THEN
+        PERFORM risk_alert_internal._warn_of_lifting(s, rule_name);
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) IS 'internal: see create_rule()';
@@ -794,6 +797,9 @@ BEGIN
     s := risk_alert_internal._begin_change(stream_name, caller);
     PERFORM risk_alert_internal._check_table_exists(s);
     before := risk_alert_internal._find_rule(s, rule_name);
+    IF condition_text <> before.condition THEN
+        PERFORM risk_alert_internal._refuse_part_of_limit(s, 'rule', rule_name);
+    END IF;
     PERFORM risk_alert_internal._change_rule(s, rule_name, condition_text, rule_points, rule_severity, reason_text, rule_status,
                                     rule_rollout, search_path, caller);
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);

@@ -168,8 +168,8 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._check_screen(s.relation, arguments);
     EXECUTE pg_catalog.format(
-        'CREATE TRIGGER risk_alert_screen BEFORE INSERT ON %s FOR EACH ROW '
-        'EXECUTE FUNCTION risk_alert.screen(%s)', fullname,
+        'CREATE TRIGGER risk_alert_screen BEFORE INSERT%s ON %s FOR EACH ROW EXECUTE FUNCTION risk_alert.screen(%s)',
+        CASE WHEN 'updates=true' = ANY (arguments[3:]) THEN ' OR UPDATE' END, fullname,
         (SELECT pg_catalog.string_agg(pg_catalog.quote_literal(a.argument), ', ' ORDER BY a.n)
            FROM pg_catalog.unnest(arguments) WITH ORDINALITY a (argument, n)));
     EXECUTE pg_catalog.format('COMMENT ON TRIGGER risk_alert_screen ON %s IS %L', fullname,
@@ -182,10 +182,50 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]) IS
     'internal: creates the screening trigger with these arguments';
 
+-- "given" has the arguments of add_screen() by name, as texts.  The caller has locked the table.
+CREATE FUNCTION risk_alert_internal._put_screen(s risk_alert.stream, given jsonb, caller regrole) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    -- what is the default needs no mention
+    PERFORM risk_alert_internal._create_screen(s, array_remove(
+        ARRAY[COALESCE((parse_ident(given ->> 'score_column'))[1], ''),
+              COALESCE((parse_ident(given ->> 'decision_column'))[1], '')]
+        || ('on_deny=' || NULLIF(given ->> 'on_deny', 'mark'))
+        || ('concurrency=' || NULLIF(given ->> 'concurrency', 'committed'))
+        || risk_alert_internal._screened_entities(s, (given ->> 'entities')::text[])
+        || ('timeout=' || ceil(EXTRACT(epoch FROM (given ->> 'timeout')::interval) * 1000) || 'ms')
+        || ('on_failure=' || NULLIF(given ->> 'on_failure', 'open'))
+        || ('skipped_column=' || (parse_ident(given ->> 'skipped_column'))[1])
+        || ('result_column=' || (parse_ident(given ->> 'result_column'))[1])
+        || ('updates=' || NULLIF(given ->> 'updates', 'false')), NULL));
+    PERFORM risk_alert_internal._renew_limits(s, caller);
+    RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c
+             WHERE (c.on_table, c.trigger) = (s.relation, 'risk_alert_screen'));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._put_screen(risk_alert.stream, jsonb, regrole) IS
+    'internal: creates a screen with these options, and returns its definition';
+
+-- Takes the lock of CREATE TRIGGER early, so that the table cannot change after it is checked.
+CREATE FUNCTION risk_alert_internal._lock_for_screen(s risk_alert.stream, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._check_table_exists(s);
+    PERFORM risk_alert_internal._check_access(s.relation, caller, true);
+    EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', risk_alert_internal._qualified(s.relation));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._lock_for_screen(risk_alert.stream, regrole) IS
+    'internal: checks the privileges for changing a table''s screen, and locks the table';
+
 CREATE FUNCTION risk_alert_internal._add_screen(
         stream_name text, score_column text, decision_column text, on_deny text, concurrency text,
         time_limit interval, on_failure text, entities text[], skipped_column text, result_column text,
-        ticket bigint)
+        updates bool, ticket bigint)
     RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -194,17 +234,11 @@ AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
-    fullname text := risk_alert_internal._qualified(s.relation);
-    arguments text[];
     t record;
 BEGIN
-    PERFORM risk_alert_internal._not_null('on_deny,concurrency,on_failure',
-                                          on_deny, concurrency, on_failure);
-    PERFORM risk_alert_internal._check_table_exists(s);
-    PERFORM risk_alert_internal._check_access(s.relation, caller, true);
-
-    -- as CREATE TRIGGER will: from here on the table stays as it is checked
-    EXECUTE pg_catalog.format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', fullname);
+    PERFORM risk_alert_internal._not_null('on_deny,concurrency,on_failure,updates',
+                                          on_deny, concurrency, on_failure, updates::text);
+    PERFORM risk_alert_internal._lock_for_screen(s, caller);
     SELECT * INTO t FROM risk_alert_internal._screens(s.relation) LIMIT 1;
     IF FOUND THEN
         RAISE duplicate_object USING
@@ -212,44 +246,96 @@ BEGIN
             DETAIL = pg_catalog.format('There is: %s', t.definition),
             HINT = pg_catalog.format('SELECT risk_alert.drop_screen(%L)', s.name);
     END IF;
-
-    -- what is the default needs no mention
-    arguments := ARRAY[COALESCE((pg_catalog.parse_ident(score_column))[1], ''),
-                       COALESCE((pg_catalog.parse_ident(decision_column))[1], '')]
-        || CASE WHEN on_deny <> 'mark' THEN 'on_deny=' || on_deny END
-        || CASE WHEN concurrency <> 'committed' THEN 'concurrency=' || concurrency END
-        || risk_alert_internal._screened_entities(s, entities)
-        || ('timeout=' || pg_catalog.ceil(EXTRACT(epoch FROM time_limit) * 1000) || 'ms')
-        || CASE WHEN on_failure <> 'open' THEN 'on_failure=' || on_failure END
-        || ('skipped_column=' || (pg_catalog.parse_ident(skipped_column))[1])
-        || ('result_column=' || (pg_catalog.parse_ident(result_column))[1]);
-    arguments := pg_catalog.array_remove(arguments, NULL);
-    PERFORM risk_alert_internal._create_screen(s, arguments);
-    RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c);
+    RETURN risk_alert_internal._put_screen(s, jsonb_build_object(
+        'score_column', score_column, 'decision_column', decision_column, 'on_deny', on_deny, 'concurrency', concurrency,
+        'timeout', time_limit, 'on_failure', on_failure, 'entities', entities::text, 'skipped_column', skipped_column,
+        'result_column', result_column, 'updates', updates), caller);
 END
 $$;
 COMMENT ON FUNCTION
-    risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], text, text, bigint)
+    risk_alert_internal._add_screen(text, text, text, text, text, interval, text, text[], text, text, bool, bigint)
     IS 'internal: see add_screen()';
 
 CREATE FUNCTION risk_alert.add_screen(
         stream text, score_column text DEFAULT NULL, decision_column text DEFAULT NULL,
         on_deny text DEFAULT 'mark', concurrency text DEFAULT 'committed',
         timeout interval DEFAULT NULL, on_failure text DEFAULT 'open',
-        entities text[] DEFAULT NULL, skipped_column text DEFAULT NULL, result_column text DEFAULT NULL)
+        entities text[] DEFAULT NULL, skipped_column text DEFAULT NULL, result_column text DEFAULT NULL,
+        updates bool DEFAULT false)
     RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._add_screen(stream, score_column, decision_column, on_deny,
                                            concurrency, timeout, on_failure, entities,
-                                           skipped_column, result_column, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text, text) IS
+                                           skipped_column, result_column, updates, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text, text, bool) IS
     'attaches a trigger that scores a stream''s rows before they are stored, and returns its definition. '
     '`score_column` and `decision_column` receive the result. `on_deny` is mark, skip or error. `concurrency` is '
     'committed, pending or serial, and `entities` says whose transactions wait for each other. `timeout` limits the '
     'time per row. `on_failure` is open, review or closed, for rows that cannot be scored, and `skipped_column` '
     'receives what was skipped. `result_column` receives the decision with its reasons and the version of the rules, '
-    'as jsonb. See doc/screening.md';
-REVOKE ALL ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text, text)
+    'as jsonb. With `updates`, an UPDATE of a column that active rules read is screened too. See doc/screening.md';
+REVOKE ALL ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text, text, bool)
+    FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._alter_screen(
+        stream_name text, score_column text, decision_column text, on_deny text, concurrency text,
+        time_limit interval, on_failure text, entities text[], skipped_column text, result_column text,
+        updates bool, ticket bigint)
+    RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    options jsonb;
+    screens jsonb;
+BEGIN
+    PERFORM risk_alert_internal._lock_for_screen(s, caller);
+    options := risk_alert_internal._screen_options(s);
+    IF options IS NULL THEN
+        RAISE undefined_object USING
+            MESSAGE = format('stream "%s" is not screened', s.name),
+            HINT = format('SELECT risk_alert.add_screen(%L)', s.name);
+    ELSIF options ? 'trigger' THEN
+        RAISE feature_not_supported USING
+            MESSAGE = format('the screen of stream "%s" was made or altered by hand', s.name),
+            DETAIL = format('Replacing it would lose what add_screen() cannot express. It is: %s', options ->> 'trigger'),
+            HINT = 'Call drop_screen() and add_screen() in one transaction.';
+    END IF;
+    options := options || jsonb_strip_nulls(jsonb_build_object(
+        'score_column', score_column, 'decision_column', decision_column, 'on_deny', on_deny, 'concurrency', concurrency,
+        'timeout', CASE WHEN time_limit = '0' THEN '' ELSE time_limit::text END, 'on_failure', on_failure,
+        'entities', CASE WHEN entities = '{}' THEN '' ELSE entities::text END, 'skipped_column', skipped_column,
+        'result_column', result_column, 'updates', updates));
+
+    screens := risk_alert_internal._screen_list(s);
+    PERFORM risk_alert_internal._drop_screens(s.relation);
+    PERFORM risk_alert_internal._note_dropped_screen(s, screens, caller);
+    RETURN risk_alert_internal._put_screen(
+        s, (SELECT jsonb_object_agg(o.key, o.value) FROM jsonb_each_text(options) o WHERE o.value <> ''), caller);
+END
+$$;
+COMMENT ON FUNCTION
+    risk_alert_internal._alter_screen(text, text, text, text, text, interval, text, text[], text, text, bool, bigint)
+    IS 'internal: see alter_screen()';
+
+CREATE FUNCTION risk_alert.alter_screen(
+        stream text, score_column text DEFAULT NULL, decision_column text DEFAULT NULL,
+        on_deny text DEFAULT NULL, concurrency text DEFAULT NULL, timeout interval DEFAULT NULL,
+        on_failure text DEFAULT NULL, entities text[] DEFAULT NULL, skipped_column text DEFAULT NULL,
+        result_column text DEFAULT NULL, updates bool DEFAULT NULL)
+    RETURNS text
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._alter_screen(stream, score_column, decision_column, on_deny,
+                                             concurrency, timeout, on_failure, entities,
+                                             skipped_column, result_column, updates, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.alter_screen(text, text, text, text, text, interval, text, text[], text, text, bool) IS
+    'changes the options of a stream''s screen, without a moment in which rows are not screened, and returns its '
+    'definition. The arguments are those of add_screen(); omitted ones keep their values. An empty column name, an '
+    'empty array of `entities` and `timeout => ''0''` remove these options';
+REVOKE ALL ON FUNCTION risk_alert.alter_screen(text, text, text, text, text, interval, text, text[], text, text, bool)
     FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._drop_screen(stream_name text, ticket bigint) RETURNS void

@@ -256,7 +256,7 @@ sees_later_events(const RaScreened *screened, const RaLookup *lookup, int64 time
 		return false;
 	for (int i = 0; screened->facts->checks_later && i < lookup->nfeatures; i++)
 	{
-		if (ra_is_limit(&screened->fs->features[lookup->features[i]]))
+		if (ra_is_cumulative(&screened->fs->features[lookup->features[i]]))
 			return true;
 	}
 	return time >= screened->facts->live_from && time <= screened->facts->live_until;

@@ -97,7 +97,7 @@ classify_measures(const RaFeatureSet *fs, const RaEntity *entity, RaRecent *rece
 		if (f->function == RA_AGG_COUNT_DISTINCT || f->function == RA_AGG_COUNT_SAME ||
 			f->function == RA_AGG_IS_NEW)
 			recent->compared |= RA_MEASURE_BIT(f->measure);
-		if ((ra_is_limit(f) || f->function == RA_AGG_IS_NEW) &&
+		if ((ra_is_cumulative(f) || f->function == RA_AGG_IS_NEW) &&
 			!entity->spec.measures[f->measure].always)
 			recent->applicable.omitted |= RA_MEASURE_BIT(f->measure);
 		if (f->function == RA_AGG_LAG)
@@ -133,7 +133,7 @@ may_displace(const RaFeatureSet *fs, const RaEntity *entity)
 {
 	for (const RaFeature *f = fs->features; f < fs->features + fs->nfeatures; f++)
 	{
-		if (f->last != NULL && ra_is_limit(f) &&
+		if (f->last != NULL && ra_is_cumulative(f) &&
 			&fs->entities[fs->lookups[f->lookup].entity] == entity)
 			return true;
 	}

@@ -34,7 +34,7 @@ static Latest *slots = NULL;
 static int64 noted_through = PG_INT64_MIN;
 static int64 repeated_through = PG_INT64_MIN;
 
-static void note_event(RaFeed *feed, int n, const RaBatchEvent *event);
+static void note_event(RaFeed *feed, int n, RaBatchEvent *event);
 static int64 latest_cached(RaInstance instance, RaEntityHash hash);
 
 void
@@ -46,7 +46,7 @@ ra_disorder_note(RaFeed *feed)
 		slots = MemoryContextAllocZero(TopMemoryContext, SLOTS * sizeof(Latest));
 	for (int e = feed->forgotten; e < feed->nevents; e++)
 	{
-		const RaBatchEvent *event = &feed->events[e];
+		RaBatchEvent *event = &feed->events[e];
 
 		if (!event->score || event->refused || event->came <= repeated_through)
 			continue;
@@ -72,7 +72,7 @@ ra_disorder_xact(XactEvent event)
 }
 
 static void
-note_event(RaFeed *feed, int n, const RaBatchEvent *event)
+note_event(RaFeed *feed, int n, RaBatchEvent *event)
 {
 	RaInstance	instance = feed->instances[n];
 	uint64		entity = event->ids[n].hash.h[0] + instance.serial;
@@ -87,8 +87,17 @@ note_event(RaFeed *feed, int n, const RaBatchEvent *event)
 		};
 
 	if (time >= latest->time)
+	{
 		*latest = (Latest) {entity, time, event->xid};
-	else if (latest->xid != event->xid || event->verdict != NULL)
+		return;
+	}
+	if (event->verdict != NULL)
+	{
+		event->overtaken_at = event->overtaken ? Max(event->overtaken_at, latest->time) :
+			latest->time;
+		event->overtaken = true;
+	}
+	if (event->verdict != NULL ? !event->verdict->raised : latest->xid != event->xid)
 		ra_cache_note_late(instance, event->verdict != NULL,
 						   (int64) Min((uint64) latest->time - (uint64) time, RA_FOREVER));
 }

@@ -28,6 +28,8 @@ typedef struct RaBatchEvent
 	bool		again;			/* changes a row that this batch inserted, or corrects one */
 	bool		rescores;		/* an UPDATE of one of the stream's "rescore" columns */
 	bool		refused;		/* screen() has refused the row */
+	bool		overtaken;		/* it has a verdict, and a later event of an entity came first ... */
+	int64		overtaken_at;	/* ... whose time this is; see disorder.c */
 	uint64		xid;
 	int64		came;			/* when it arrived in the queue */
 	RaRow		row;			/* the new row; for a DELETE, the old one */

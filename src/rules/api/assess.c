@@ -109,6 +109,11 @@ ra_risk_assess_json(PG_FUNCTION_ARGS)
 	Assessment	a;
 
 	assess_json(PG_GETARG_TEXT_PP(0), PG_GETARG_JSONB_P(1), &a);
+
+	/* once for each query */
+	if (fcinfo->flinfo->fn_extra == NULL &&
+		ra_event_warn_of_unknown(&a.rs->fs, PG_GETARG_JSONB_P(1)))
+		fcinfo->flinfo->fn_extra = fcinfo->flinfo;
 	return assessment_record(fcinfo, &a);
 }
 
@@ -185,9 +190,18 @@ static void
 assess_json(text *stream, Jsonb *event, Assessment *result)
 {
 	char	   *name = text_to_cstring(stream);
-	int32		stream_id = ra_stream_by_name(name);
-	RaRuleSet  *rs;
+	int32		stream_id = ra_assess_stream(name, event);
 	RaRow		row;
+
+	result->rs = ra_assess_ruleset_locked(stream_id, choose_kind(stream_id), name);
+	ra_event_row(&result->rs->fs, event, &row);
+	ra_assess(result->rs, &row, true, &result->score);
+}
+
+int32
+ra_assess_stream(const char *name, const Jsonb *event)
+{
+	int32		stream_id = ra_stream_by_name(name);
 
 	if (stream_id == 0)
 		ereport(ERROR,
@@ -198,10 +212,7 @@ assess_json(text *stream, Jsonb *event, Assessment *result)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("an event must be a JSON object with the columns of stream \"%s\"", name)));
-	rs = ra_assess_ruleset_locked(stream_id, choose_kind(stream_id), name);
-	ra_event_row(&rs->fs, event, &row);
-	result->rs = rs;
-	ra_assess(rs, &row, true, &result->score);
+	return stream_id;
 }
 
 /* After an error that nobody here caught, nothing is being evaluated */
@@ -343,6 +354,8 @@ score_new_row(RaReading *reading, void *arg)
 	check_time(rs, task->row);
 	if (new->question->replaced != NULL)
 		ra_row_identify(&rs->fs, new->question->replaced);
+	if (new->question->overwritten != NULL)
+		ra_row_identify(&rs->fs, new->question->overwritten);
 	ra_session_score(rs, task->row, new, reading, task->score);
 	ra_note_failed_features(rs, task->score);
 	new->answer->read = reading->snapshot != NULL;

@@ -42,6 +42,9 @@
 #include "rules/api/generated.h"
 #include "rules/parse/expr.h"
 
+/* A warning names unknown fields until it has this many bytes of them */
+#define MAX_LISTED 500
+
 typedef struct Field
 {
 	JsonbValue	name;
@@ -117,6 +120,34 @@ ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row)
 		row->values[i] = values[fs->captured[i] - 1];
 		row->nulls[i] = nulls[fs->captured[i] - 1];
 	}
+}
+
+bool
+ra_event_warn_of_unknown(const RaFeatureSet *fs, Jsonb *event)
+{
+	TupleDesc	desc = lookup_rowtype_tupdesc(get_rel_type_id(fs->relid), -1);
+	Names		names = {fs->name};
+	StringInfoData unknown;
+
+	if (!has_column_names(event, desc))
+		read_names(event, desc, &names);
+	initStringInfo(&unknown);
+	for (Field *field = names.fields; field < names.fields + names.nfields; field++)
+	{
+		if (!field->exact && !find_column(&names, field) && unknown.len < MAX_LISTED)
+			appendStringInfo(&unknown, "%s\"%.*s\"", unknown.len > 0 ? ", " : "",
+							 pg_mbcliplen(field->name.val.string.val, field->name.val.string.len,
+										  NAMEDATALEN), field->name.val.string.val);
+	}
+	ReleaseTupleDesc(desc);
+	if (unknown.len > 0)
+		ereport(WARNING,
+				(errcode(ERRCODE_UNDEFINED_COLUMN),
+				 errmsg("stream \"%s\" has no columns for some fields of the event", fs->name),
+				 errdetail("These fields are ignored: %s.", unknown.data),
+				 errhint("SELECT * FROM risk_alert.stream_fields WHERE stream = %s",
+						 quote_literal_cstr(fs->name))));
+	return unknown.len > 0;
 }
 
 List *

@@ -16,6 +16,9 @@
  */
 extern void ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row);
 
+/* Warn of the fields that ra_event_row() ignores; returns false if there are none */
+extern bool ra_event_warn_of_unknown(const RaFeatureSet *fs, Jsonb *event);
+
 /* A field of an event, as a value of its column */
 typedef struct RaEventField
 {

@@ -143,7 +143,8 @@ ra_split_condition(RaLoader *loader, RaRule *rule)
 	{
 		const RaFeature *feature = &rs->fs.features[f];
 
-		if (ra_is_limit(feature) || rs->fs.entities[rs->fs.lookups[feature->lookup].entity].source)
+		if (ra_is_cumulative(feature) ||
+			rs->fs.entities[rs->fs.lookups[feature->lookup].entity].source)
 			limited = bms_add_member(limited, feature->lookup);
 	}
 	rule->combines = bms_num_members(limited) > 1;

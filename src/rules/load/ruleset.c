@@ -38,6 +38,7 @@
 #include "utils/snapmgr.h"
 #include "utils/typcache.h"
 
+#include "capture/stream.h"
 #include "compat.h"
 #include "features/calendar.h"
 #include "features/computed.h"
@@ -50,6 +51,7 @@
 #include "rules/parse/entity.h"
 #include "rules/parse/feature_type.h"
 #include "rules/score/guard.h"
+#include "rules/load/limits.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
 #include "rules/load/screened.h"
@@ -185,6 +187,7 @@ ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, Ra
 		load_rules(&loader, config.rules);
 		ra_link_models(rs);
 		ra_find_active(&loader);
+		ra_link_limits(rs);
 		finish_entities(&loader);
 		if (version == NULL)
 			load_rescored(&loader, ra_read_rescored_columns(stream_id, loader.snapshot));
@@ -979,6 +982,7 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 	draft.rule.rollout = row->rollout;
 	draft.rule.changing = row->former_condition != NULL;
 	draft.rule.former = former;
+	draft.rule.is_limit = ra_is_limit_condition(row->condition);
 	rs->reads_lists |= strstr(row->condition, "risk_alert.in_list(") != NULL;
 
 	draft.error = ra_load_object(loader, row->owner, draft.rule.status != RA_RULE_RETIRED, load_rule,
@@ -1093,6 +1097,8 @@ load_rule(void *arg)
 					 draft->rule.owner == row->owner ? draft->reason_owner : BOOTSTRAP_SUPERUSERID);
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
 		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);
+		if (draft->rule.is_limit && rs->kind == RA_COMPLETE)
+			ra_load_maximum(loader, &draft->rule, condition);
 		old = MemoryContextSwitchTo(rs->fs.cxt);
 		draft->rule.columns = bms_copy(read);
 		draft->rule.features = ra_features_used(rs, draft->rule.condition);

@@ -58,6 +58,14 @@ typedef struct RaRulePart
 	Bitmapset  *features;
 } RaRulePart;
 
+/* What a rule has besides if it is a limit; see limits.c */
+typedef struct RaLimit
+{
+	const RaFeature *feature;	/* its sum or count; NULL if that cannot be loaded */
+	Bitmapset  *amount_columns; /* that the summed value reads */
+	ExprState  *maximum;
+} RaLimit;
+
 /*
  * While a change of a rule is rolled out, the rule is loaded twice, with one ID and name: first as
  * it is now, and directly after that with its former condition, points and owner.  Exactly one of
@@ -78,6 +86,9 @@ typedef struct RaRule
 	bool		decides;		/* it has a decision of its own, see decision.c ... */
 	RaDecision	decision;
 	int			priority;
+	bool		is_limit;
+	RaLimit		limit;
+	bool		idle;			/* a screen leaves it out for the row at hand; see raised.c */
 	int64		wait;			/* microseconds from the event until it is evaluated */
 	RaSeverity	severity;
 	RaRuleStatus status;
@@ -185,7 +196,9 @@ typedef struct RaRuleSet
 	Bitmapset **feature_columns;	/* for each feature, the columns that it reads */
 	RaRuleSetKind kind;
 	RaDecision	on_failure;		/* the strictest option among the table's screens */
-	bool		pending;		/* one of them has concurrency=pending */
+	bool		pending;		/* one of them has concurrency=pending, or may be given it */
+	bool		has_limits;		/* an active rule is a limit ... */
+	Bitmapset  *limit_columns;	/* ... and these read such columns, with the key and the time */
 	bool		active_only;	/* for the present event, other rules are not evaluated */
 	bool		screens_less;	/* screens leave out some of its features or models */
 	List	   *feature_entities;	/* for screens: the column names of all features' entities */

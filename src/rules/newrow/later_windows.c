@@ -249,7 +249,7 @@ find_swapped(Walk *walk, const RaRuleSet *rs)
 		Bitmapset  *summed;
 
 		walk->swapped[f] = !feature->include_current && feature->function == RA_AGG_COUNT_SAME;
-		if (feature->written != RA_AGG_SUM || !ra_is_limit(feature) ||
+		if (feature->written != RA_AGG_SUM || !ra_is_cumulative(feature) ||
 			(feature->include_current && !counts_only_marked(walk, feature)))
 			continue;
 		summed = measure->attno > 0 ? bms_make_singleton(measure->attno) :
@@ -351,7 +351,7 @@ choice_for(const Walk *walk, const RaFeature *feature)
 	bool		lowered =
 		(effect_on(walk, feature->lookup).lowered & RA_MEASURE_BIT(feature->measure)) != 0;
 
-	if (!ra_is_limit(feature) || !is_changed(walk, feature))
+	if (!ra_is_cumulative(feature) || !is_changed(walk, feature))
 		return LATEST;
 
 	/* the row that it pushes out of the last ones may be larger or smaller */
@@ -438,8 +438,8 @@ can_combine(const Walk *walk, const RaFeature *feature)
 	const RaFeatureSet *source = source_of(walk->fs, feature->lookup);
 
 	if (source != NULL)
-		return ra_is_limit(&source->features[feature->source_feature]);
-	return ra_is_limit(feature) && is_followable(walk->fs, feature->lookup) &&
+		return ra_is_cumulative(&source->features[feature->source_feature]);
+	return ra_is_cumulative(feature) && is_followable(walk->fs, feature->lookup) &&
 		!(restarts(walk, feature, NEW_VERSION) &&
 		  ((walk->swapped[feature - walk->fs->features] && feature->written != RA_AGG_SUM) ||
 		   !walk->new->question->later_too));

@@ -152,7 +152,7 @@ meets_event(const RaRuleSet *rs, int l, int64 from, int64 to, int64 time)
 static bool
 is_active_limit(const RaRuleSet *rs, const RaFeature *feature)
 {
-	return ra_is_limit(feature) &&
+	return ra_is_cumulative(feature) &&
 		bms_is_member((int) (feature - rs->fs.features), rs->active_features);
 }
 

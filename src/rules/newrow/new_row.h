@@ -12,11 +12,21 @@
 #include "features/effect.h"
 #include "features/feature.h"
 
+/* Which rules a screen evaluates; see screen/limits.c */
+typedef enum RaLimitsMode
+{
+	RA_LIMITS_TOO,
+	RA_LIMITS_LATER,			/* all but the limits, which are checked once the row is stored */
+	RA_LIMITS_ONLY				/* that check; the row is its own "replaced" one */
+} RaLimitsMode;
+
 /* How the row is to be scored.  Scoring does not change this. */
 typedef struct RaQuestion
 {
 	RaRow	   *replaced;		/* the stored row that it replaces, or NULL */
 	bool		as_new;			/* its unchanged values count as added, too */
+	RaLimitsMode limits;
+	RaRow	   *overwritten;	/* RA_LIMITS_ONLY: the row before the UPDATE, or NULL */
 	bool		check_move;		/* compare it with the stored row, and set adds_nothing ... */
 	RaRow		given;			/* ... with these values, which have the stored decision */
 

@@ -39,6 +39,7 @@
 #include "rules/newrow/moved.h"
 #include "rules/newrow/outcomes.h"
 #include "rules/newrow/owners.h"
+#include "rules/newrow/raised.h"
 #include "rules/newrow/session_windows.h"
 
 /* Private data of the RaWindowMethods */
@@ -114,9 +115,15 @@ ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, R
 	look.hints = new != NULL;
 	ra_placement_begin(fs, new != NULL ? RA_FOR_OWN_ROW : RA_FOR_ANY_ROW);
 	if (new != NULL)
+	{
 		measure_new(fs, &look, new);
+		ra_idle_select(rs, row, new);
+	}
 	else
+	{
 		ra_measure_entities(fs, row, &ids, &look.measures);
+		ra_idle_reset(rs, NULL);
+	}
 	look.ids = new != NULL ? new->answer->ids : ids;
 	for (int l = 0; l < fs->nlookups; l++)
 		lookups[l] = ra_look_lookup_id(fs, &look, l);

@@ -1075,8 +1075,8 @@ is_for_rules(Oid funcid)
 {
 	static const char *const names[] = {
 		"birth_date_agrees", "country_agrees", "country_code", "distance_km", "identifier_forms",
-		"identifier_key", "in_list", "name_score", "name_score_in_text", "part_of_hit",
-		"rescan_on_load", "speed_kmh"
+		"identifier_key", "in_list", "name_score", "name_score_in_text", "over_limit",
+		"part_of_hit", "rescan_on_load", "speed_kmh"
 	};
 	const char *name = get_func_name(funcid);
 

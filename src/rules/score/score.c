@@ -174,6 +174,8 @@ ra_gate_is_open(const RaRuleSet *rs, const RaRule *rule)
 {
 	bool		isnull;
 
+	if (rule->idle)
+		return false;
 	return rule->gate == NULL || rule->suspended ||
 		(DatumGetBool(ExecEvalExprSwitchContext(rule->gate, rs->fs.econtext, &isnull)) && !isnull);
 }
@@ -264,7 +266,8 @@ evaluate_rules(RaRuleSet *rs, RaScore *result)
 		bool		fired;
 
 		result->rule = i++;
-		if (rule->wait != result->wait || (rs->active_only && rule->status != RA_RULE_ACTIVE))
+		if (rule->wait != result->wait || rule->idle ||
+			(rs->active_only && rule->status != RA_RULE_ACTIVE))
 			continue;
 		if (unlikely(rule->suspended || rule->condition == NULL))
 		{

@@ -90,6 +90,14 @@ ra_rule_weight(const RaRule *rule)
 		abs(rule->points);
 }
 
+/* Does a screen deny a row for this rule alone, unless another rule overrides it? */
+static inline bool
+ra_rule_denies(const RaRuleSet *rs, const RaRule *rule)
+{
+	return ra_rule_is_screened(rule) &&
+		((rule->decides && rule->decision == RA_DENY) || rule->points >= rs->deny_at);
+}
+
 /* Does the rule speak against an event for which it fires? */
 static inline bool
 ra_rule_accuses(const RaRule *rule)

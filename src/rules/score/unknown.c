@@ -9,7 +9,7 @@
  * exceeded without it.  If it fires in the event's favour, it does not count.
  *
  * Unknown rules do not change the score.  If they could have changed the decision, a screen's
- * option on_failure applies.
+ * option on_failure applies.  An unknown limit always denies the row.
  */
 #include "postgres.h"
 
@@ -58,14 +58,13 @@ static bool spoils_feature(const RaFeatureSet *fs, int f, const Failure *failure
 static void note_lacking(const RaRuleSet *rs, RaScore *score, const Bitmapset *lookups);
 static bool is_in_doubt(const RaRuleSet *rs, const RaScore *score, int rule);
 static bool has_fired(const RaScore *score, int rule);
-static bool could_change_decision(const RaRuleSet *rs, const RaScore *score);
 static bool decides_otherwise(const RaRuleSet *rs, RaScore *assumed, int points, RaDecision actual);
 
 /* Can the rule affect an event's score or decision? */
 static inline bool
 has_say(const RaRule *rule)
 {
-	return rule->status == RA_RULE_ACTIVE && (rule->points != 0 || rule->decides);
+	return rule->status == RA_RULE_ACTIVE && !rule->idle && (rule->points != 0 || rule->decides);
 }
 
 void
@@ -403,22 +402,38 @@ ra_withdraw_unknown(const RaRuleSet *rs, RaScore *score)
 RaDecision
 ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaDecision on_failure)
 {
-	return on_failure > score->decision && !bms_is_empty(score->unknown) &&
-		could_change_decision(rs, score) ? on_failure : score->decision;
+	if (ra_unknown_limit(rs, score) != NULL)
+		return RA_DENY;
+	return on_failure > score->decision && ra_unknown_matters(rs, score) ? on_failure :
+		score->decision;
+}
+
+/* A limit does not concern a row that its gate leaves out, such as a refund */
+const RaRule *
+ra_unknown_limit(const RaRuleSet *rs, const RaScore *score)
+{
+	for (int r = -1; (r = bms_next_member(score->unknown, r)) >= 0;)
+	{
+		if (rs->rules[r].is_limit && ra_gate_is_open(rs, &rs->rules[r]))
+			return &rs->rules[r];
+	}
+	return NULL;
 }
 
 /*
- * Could the decision be another one if all rules were known?  It is enough to try the lowest and
- * the highest possible score, each without and with one unknown rule that decides: of several such
- * rules, only one wins.
+ * It is enough to try the lowest and the highest possible score, each without and with one unknown
+ * rule that decides: of several such rules, only one wins.
  */
-static bool
-could_change_decision(const RaRuleSet *rs, const RaScore *score)
+bool
+ra_unknown_matters(const RaRuleSet *rs, const RaScore *score)
 {
-	RaScore		assumed = {.fired = palloc((score->nfired + 1) * sizeof(int))};
+	RaScore		assumed = {0};
 	int			lowest = score->total;
 	int			highest = score->total;
 
+	if (bms_is_empty(score->unknown))
+		return false;
+	assumed.fired = palloc((score->nfired + 1) * sizeof(int));
 	for (int i = 0; i < score->nfired; i++)
 	{
 		if (!bms_is_member(score->fired[i], score->unknown))

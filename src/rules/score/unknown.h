@@ -38,6 +38,12 @@ extern void ra_withdraw_unknown(const RaRuleSet *rs, RaScore *score);
 /* Return the score's decision, or on_failure if that is stricter and an unknown rule matters */
 extern RaDecision ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaDecision on_failure);
 
+/* Could the decision be another one if all rules were known? */
+extern bool ra_unknown_matters(const RaRuleSet *rs, const RaScore *score);
+
+/* Return a limit that could not be checked for the stored row, or NULL */
+extern const RaRule *ra_unknown_limit(const RaRuleSet *rs, const RaScore *score);
+
 /* Return the distinct names of some rules, which are given by their indexes */
 extern List *ra_rule_names(const RaRuleSet *rs, const Bitmapset *rules);
 

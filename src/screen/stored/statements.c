@@ -26,6 +26,7 @@
 #include "utils/rel.h"
 
 #include "capture/capture.h"
+#include "capture/missed.h"
 #include "compat.h"
 #include "screen/stored/statements.h"
 
@@ -152,6 +153,8 @@ executor_start(QueryDesc *query, int eflags)
 	{
 		if (can_delete(lfirst(lc)))
 			note_delete_targets(lfirst(lc));
+		if (((ModifyTable *) ((PlanState *) lfirst(lc))->plan)->onConflictAction != ONCONFLICT_NONE)
+			ra_missed_expect_conflicts();
 	}
 	statement->updated = count_updated(query->estate->es_opened_result_relations);
 	statement->is_cascade = (eflags & EXEC_FLAG_SKIP_TRIGGERS) != 0;

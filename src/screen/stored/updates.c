@@ -29,6 +29,7 @@ typedef struct Update
 	TransactionId xid;			/* of the subtransaction, which may have been rolled back */
 	bool		scored;
 	uint64		fingerprint;	/* of the row that was scored */
+	bool		denied;
 	RaVerdictAlert alert;
 	char	   *draft;			/* packed, or NULL */
 	Size		draft_len;
@@ -49,6 +50,7 @@ ra_updates_remember(const RaFeatureSet *fs, const RaRow *row, const RaDecided *d
 	if (decided != NULL)
 	{
 		update.scored = true;
+		update.denied = decided->denied;
 		update.fingerprint = decided->fingerprint;
 	}
 	if (decided != NULL && decided->draft != NULL && ra_alert_snoozed(decided->draft))
@@ -94,6 +96,7 @@ ra_updates_take(const RaFeatureSet *fs, const RaRow *row, RaVerdict *verdict)
 
 	*verdict = (RaVerdict) {
 		.alert = update.alert,
+		.denied = update.denied,
 		.rescore = !update.scored || update.fingerprint != ra_screen_fingerprint(fs, row),
 		.draft_len = update.draft_len
 	};
@@ -102,8 +105,7 @@ ra_updates_take(const RaFeatureSet *fs, const RaRow *row, RaVerdict *verdict)
 		verdict->draft = memcpy(palloc(update.draft_len), update.draft, update.draft_len);
 		pfree(update.draft);
 	}
-	return TransactionIdIsCurrentTransactionId(update.xid) &&
-		(verdict->rescore || verdict->alert != RA_VERDICT_NONE);
+	return TransactionIdIsCurrentTransactionId(update.xid);
 }
 
 static void

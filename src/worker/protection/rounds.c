@@ -12,6 +12,7 @@
 #include <limits.h>
 
 #include "access/xact.h"
+#include "access/xlog.h"
 #include "executor/spi.h"
 #include "fmgr.h"
 #include "funcapi.h"
@@ -22,6 +23,7 @@
 
 #include "compat.h"
 #include "guc.h"
+#include "screen/stalls.h"
 #include "worker/protection/rounds.h"
 #include "worker/worker.h"
 
@@ -38,12 +40,19 @@
 #define LONG_PAUSE_MS 2000
 #define MAX_PAUSE_MS 10000
 
+/* While nothing is written, a round runs only after this multiple of risk_alert.protection_delay */
+#define IDLE_FACTOR 4
+
+/* A row that has waited this long is a cause */
+#define STALL_MS 2000
+
 /* Another process runs a round that is this late */
 #define OVERDUE_MS 1000
 
 PG_FUNCTION_INFO_V1(ra_protection_overdue_fn);
 PG_FUNCTION_INFO_V1(ra_worker_progress);
 
+static bool may_skip_round(TimestampTz now);
 static long pause_after(long duration);
 static bool is_due(TimestampTz when, TimestampTz now);
 
@@ -87,6 +96,8 @@ ra_protection_tick(void)
 	/* this stands if the round fails; repeated errors must not flood the log */
 	pause = failed ? MAX_PAUSE_MS : ra_protection_period();
 	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, pause));
+	if (!failed && may_skip_round(began))
+		return;
 	failed = true;
 
 	SetCurrentStatementStartTimestamp();
@@ -183,6 +194,30 @@ ra_worker_progress(PG_FUNCTION_ARGS)
 		tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
 	}
 	return (Datum) 0;
+}
+
+/*
+ * Is the server idle, so that a round would find what the last one has?  It is if nothing has been
+ * written or screened for long enough to raise or resolve an alert.  Causes that come with time
+ * alone, such as a stale list, are then found by the occasional round.
+ */
+static bool
+may_skip_round(TimestampTz now)
+{
+	static XLogRecPtr written = InvalidXLogRecPtr;
+	static TimestampTz busy_at;
+	static TimestampTz checked_at;
+	XLogRecPtr	position = GetXLogInsertRecPtr();
+
+	if (position != written || ra_any_screening() || now < busy_at)
+		busy_at = now;
+	written = position;
+	if (TimestampDifferenceMilliseconds(busy_at, now) > (long) ra_protection_delay + STALL_MS &&
+		now >= checked_at &&
+		TimestampDifferenceMilliseconds(checked_at, now) < (long) IDLE_FACTOR * ra_protection_delay)
+		return true;
+	checked_at = now;
+	return false;
 }
 
 /* Return the milliseconds until the next round, if rounds take this many */

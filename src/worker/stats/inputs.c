@@ -1,10 +1,11 @@
 /*
  * inputs.c
- *	  Counts references that find no row and events that arrive after their wait, for view protection.
+ *	  Counts the inputs that rules do not get, for view protection.
  *
- * Neither is an error, but a long run of them means that rules no longer see what they should.  A
- * lookup that finds a row and an event that arrives in time are hits, the others misses.  The counts
- * need not be exact: a batch that is repeated counts twice.
+ * These are NULLs in a column, references that find no row, and events that arrive after their wait.
+ * None is an error, but a long run of them means that rules no longer see what they should.  They
+ * are called misses, and the opposite hits.  The counts need not be exact: a batch that is repeated
+ * counts twice.
  *
  * A reference also remembers the values for which it last found no row, as a hash and only in this
  * process.  When the same values find a row, the missing one has been supplied.  The same is
@@ -38,8 +39,8 @@
 typedef struct InputKey
 {
 	int32		stream_id;
-	int32		reference_id;	/* 0 for arrivals */
-	int32		attnum;			/* a column of the reference, or one of the above */
+	int32		reference_id;	/* 0 for the stream's own table */
+	int32		attnum;			/* a column, one of the above, or an RaOutcome */
 } InputKey;
 
 typedef struct Input
@@ -49,6 +50,7 @@ typedef struct Input
 	TimestampTz next_look;		/* of WHOLE_ROW: see note_if_empty() */
 	RaVersions	versions;		/* of WHOLE_ROW: what a table with valid_from has held */
 	RaLocalTimes local_times;	/* of LOCAL_TIME */
+	uint64		total;			/* of a column of the stream: the rows that were counted */
 
 	/* since the last write */
 	int64		hits;
@@ -83,6 +85,8 @@ static uint32 hash_inputs(const RaFeatureSet *fs, const RaReference *reference);
 void
 ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool of_windows)
 {
+	if (event->refused)
+		return;
 	for (int i = 0; i < fs->nreferences && (event->score || event->again); i++)
 	{
 		const RaReference *reference = &fs->references[i];
@@ -207,6 +211,45 @@ ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *event)
 		input->supplied = verdict < 0;
 		input->changed = true;
 	}
+}
+
+/* A column without NULLs is written only when its count has doubled, and after a NULL */
+void
+ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed)
+{
+	for (int i = 0; i < rs->fs.ncaptured; i++)
+	{
+		Input	   *input;
+
+		if (!bms_is_member(rs->fs.captured[i], rs->active_columns))
+			continue;
+		input = find_input(rs->fs.stream_id, 0, rs->fs.captured[i]);
+		for (const RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
+		{
+			bool		changed = input->changed;
+
+			if (event->op != RA_OP_INSERT || !event->usable || event->refused)
+				continue;
+			count_outcome(input, !event->row.nulls[i]);
+			input->total++;
+			input->changed = changed || input->missing || event->row.nulls[i] ||
+				(input->total & (input->total - 1)) == 0;
+			input->missing = event->row.nulls[i];
+			input->missed_again |= input->missing;
+		}
+	}
+}
+
+void
+ra_inputs_note_outcome(int32 stream_id, RaOutcome outcome, bool present)
+{
+	Input	   *input = find_input(stream_id, 0, outcome);
+
+	if (!present && !input->missing)
+		return;
+	input->missing = input->missed_again = present;
+	input->supplied = !present;
+	input->changed = true;
 }
 
 void

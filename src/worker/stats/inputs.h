@@ -1,6 +1,6 @@
 /*
  * inputs.h
- *	  Counts references that find no row and events that arrive after their wait, for view protection.
+ *	  Counts the inputs that rules do not get, for view protection.
  */
 #ifndef RA_INPUTS_H
 #define RA_INPUTS_H
@@ -33,6 +33,19 @@ extern void ra_inputs_count_arrival(const RaRuleSet *rs, const RaBatchEvent *eve
 
 /* Note whether a new event shows that an event time without a zone holds local times */
 extern void ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *event);
+
+/* Count the NULLs of the batch's new rows, in each column that active rules read */
+extern void ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed);
+
+/* What worker/outcomes.c records under these values of input_stat.attnum */
+typedef enum RaOutcome
+{
+	RA_OUTCOME_PASSED = -4,
+	RA_OUTCOME_APPROVED = -5
+} RaOutcome;
+
+/* Note that such an outcome is present now, or that it is not */
+extern void ra_inputs_note_outcome(int32 stream_id, RaOutcome outcome, bool present);
 
 /* Add the counts to table input_stat */
 extern void ra_inputs_write(void);

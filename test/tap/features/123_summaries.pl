@@ -210,8 +210,9 @@ $node->safe_psql('postgres', 'ALTER SYSTEM RESET risk_alert.batch_size');
 $node->reload;
 is(scalar(() = slurp_file($node->logfile) =~ /stored summary/g), 0, 'no summary has differed so far');
 
-# No trigger sees this
-$node->safe_psql('postgres', 'SET session_replication_role = replica; UPDATE pay SET amount = 9999 WHERE id = 22222');
+# Neither a trigger nor the check of missed rows sees this
+$node->safe_psql('postgres',
+	'SET session_replication_role = replica; SET track_counts = off; UPDATE pay SET amount = 9999 WHERE id = 22222');
 crash();
 ok(wait_for_logged($node, 'a stored summary of stream "pay" differs', 1), 'one row that differs is found');
 ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), 'that summary goes');

@@ -67,6 +67,7 @@ INSERT INTO payments SELECT g, g % 3, 10, now() - interval '1 minute' * (30 - g)
 drain($node);
 $node->safe_psql('postgres', q{
 SET session_replication_role = replica;
+SET track_counts = off;
 DELETE FROM payments WHERE payment_id = 3;
 UPDATE payments SET amount = 11.5 WHERE payment_id = 4});
 

@@ -131,21 +131,14 @@ forget_alerts();
 # ---- a setting of the server, which the worker overrides for itself ----
 
 ask('ALTER SYSTEM SET session_replication_role = replica; SELECT pg_reload_conf()');
-wait_until($node, $histories, 'raised critical');
-like(ask($reason), qr/session_replication_role is replica for the server/, 'a server whose triggers do not fire raises an alert');
+wait_until($node, 'SHOW session_replication_role', 'replica');
+ask('INSERT INTO payments SELECT max(payment_id) + 1, 1, 1, now() FROM payments');
+wait_until($node, 'SELECT count(*) FROM risk_alert.open_alerts', 1);
+like(ask($reason), qr/without being scored/, 'a payment on a server whose triggers do not fire raises an alert');
+ask('ALTER SYSTEM RESET session_replication_role; SELECT pg_reload_conf()');
+wait_until($node, 'SHOW session_replication_role', 'origin');
 ask(ask('SELECT remedy FROM risk_alert.protection'));
-ask('SELECT pg_reload_conf()');
-ok(wait_until($node, $histories, 'raised critical, resolved'), '  and the remedy ends it');
-forget_alerts();
-
-$node->stop;
-$node->command_ok([ 'pg_ctl', '-w', '-D', $node->data_dir, '-l', $node->logfile, '-o', '-c session_replication_role=replica', 'start' ],
-	'the server starts with that setting on its command line');
-$node->_update_pid(1);
-ok(wait_until($node, "SELECT ($reason) LIKE '%replica for the server''s command line%'"), '  which raises an alert too');
-$node->stop;
-$node->start;
-wait_until($node, 'SELECT count(*) FROM risk_alert.open_alerts', 0);
+ok(wait_until($node, 'SELECT count(*) FROM risk_alert.open_alerts', 0), '  and the remedy ends it');
 forget_alerts();
 
 # ---- a bulk load of old events ----

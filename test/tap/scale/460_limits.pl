@@ -106,6 +106,25 @@ foreach my $scenario (sort keys %scenarios)
 	ok($stored > 10 && $refused > 0, "  which stores $stored payments and refuses $refused");
 }
 
+# create_limit() needs no option of the screen for this, and also covers plain updates
+run($_, 'CREATE TABLE capped (id int PRIMARY KEY, shop int, amount int, at timestamptz DEFAULT now()); CREATE INDEX ON capped (shop, at)')
+  foreach @nodes;
+run($node_a, q{SELECT risk_alert.watch('capped', 'at', scope => 'cluster');
+	SELECT risk_alert.create_limit('capped', 'daily', 'shop', 'amount', '1 day', 1000);
+	SELECT risk_alert.publish_cluster('capped')});
+answer($spread[0], 'BEGIN; INSERT INTO capped VALUES (1, 1, 600)');
+like(answer($spread[1], 'INSERT INTO capped VALUES (2, 1, 600)'), qr/1200 is over the limit/,
+	'a limit counts an uncommitted payment of another node');
+answer($spread[0], 'COMMIT');
+answer($spread[1], 'INSERT INTO capped VALUES (2, 1, 100)');
+answer($spread[1], 'BEGIN; UPDATE capped SET amount = 300');
+like(answer($spread[2], 'INSERT INTO capped VALUES (3, 1, 200)'), qr/1100 is over the limit/, '  and an uncommitted update');
+like(answer($spread[0], "SET deadlock_timeout = '50 ms'; UPDATE capped SET amount = 800; RESET deadlock_timeout"),
+	qr/is refused/, '  also when it checks an update');
+answer($spread[1], 'COMMIT');
+like(answer($spread[0], 'UPDATE capped SET amount = 800'), qr/1100 is over the limit/, '  which stays refused after the commit');
+is(run($node_c, q{SELECT risk_alert.limit_left('capped', 'daily', '{"shop": 1}')}), 100, '  and limit_left() asks all nodes');
+
 # The owner hears of a commit only after COMMIT has returned.  Each payment is 'shop, payee, amount', and the last
 # of a sequence passes only because of the one before it.
 my %sequences = (

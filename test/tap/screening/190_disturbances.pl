@@ -229,6 +229,9 @@ sub try_disturbance
 	}
 	is(join('; ', @wrong), '', "$disturbance->{name}: payments are denied, or on_failure applies visibly");
 
+	# a single failure is no cause
+	pay($payer, \@payments, \%sent);
+
 	# only a worker's silence takes time to notice; all else must show at once
 	my ($cause) = @{ $disturbance->{cause} };
 	my $said = q{SELECT count(DISTINCT stream) FROM risk_alert.protection_causes JOIN risk_alert.protection p USING (stream)

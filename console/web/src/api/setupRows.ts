@@ -2,7 +2,7 @@
 
 import type { Num } from './rows';
 
-export type Kind = 'stream' | 'screen' | 'deadlines' | 'reference' | 'feature' | 'rule';
+export type Kind = 'stream' | 'screen' | 'deadlines' | 'reference' | 'feature' | 'limit' | 'rule';
 export type Options = Partial<Record<string, string>>;
 
 export interface Configured {

@@ -19,10 +19,13 @@ import { DropRulesButton } from '../setup/DropRules';
 import { ChangeOrDrop, EditButton } from '../setup/Edit';
 import { MissingIndexes } from '../setup/notices';
 import { Settings } from '../setup/Settings';
+import { Limits } from './Limits';
 import { Packs } from './Packs';
 import { Versions } from './Versions';
 
 const TABS = ['rules', 'features', 'versions', 'packs', 'settings'];
+
+const isLimit = (rule: Rule) => rule.condition.startsWith('risk_alert.over_limit(');
 
 function Sparkline({ values }: { values: number[] }) {
   const top = Math.max(1, ...values);
@@ -105,6 +108,7 @@ function RuleList({ stream }: { stream: Stream }) {
           <Link to={url('/setup', { stream: stream.stream, step: 'alerts' })}>score the stored rows</Link>.
         </Callout>
       )}
+      <Limits stream={stream} />
       <Panel
         title="Rules"
         sql={[rules, quality, firings]}
@@ -130,7 +134,11 @@ function RuleList({ stream }: { stream: Stream }) {
                   cell: (rule) => (
                     <div className="rule">
                       <RuleName stream={stream.stream} rule={rule} />
-                      <Condition stream={stream.stream} text={rule.condition} />
+                      {isLimit(rule) ? (
+                        <p className="muted">The rule of this limit</p>
+                      ) : (
+                        <Condition stream={stream.stream} text={rule.condition} />
+                      )}
                       {rule.former_condition && (
                         <p className="muted">
                           Outside the rollout: <Condition stream={stream.stream} text={rule.former_condition} />
@@ -153,15 +161,16 @@ function RuleList({ stream }: { stream: Stream }) {
                 {
                   title: 'Action',
                   kind: 'action',
-                  cell: ({ rule }) => (
-                    <Link
-                      className="button"
-                      aria-label={`Tune ${rule}`}
-                      to={url('/workbench', { stream: stream.stream, rule })}
-                    >
-                      Tune
-                    </Link>
-                  ),
+                  cell: (rule) =>
+                    !isLimit(rule) && (
+                      <Link
+                        className="button"
+                        aria-label={`Tune ${rule.rule}`}
+                        to={url('/workbench', { stream: stream.stream, rule: rule.rule })}
+                      >
+                        Tune
+                      </Link>
+                    ),
                 },
               ]}
             />

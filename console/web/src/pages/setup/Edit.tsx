@@ -24,6 +24,8 @@ type DialogProps = Target & { saved: Options | null };
 
 const describe = (kind: string, name?: string) => (name ? `${kind} ${name}` : `the ${kind}`);
 
+const hasWindow = (kind: string) => kind === 'feature' || kind === 'limit';
+
 /** Returns why a form must not be saved yet. */
 function findProblem(kind: Target['kind'], saved: Options | null, set: Options): string | undefined {
   const { on_deny, decision_column, result_column, score_column } = { ...saved, ...set };
@@ -31,7 +33,7 @@ function findProblem(kind: Target['kind'], saved: Options | null, set: Options):
 
   if (vague) return `In “${vague.label}”, “m” could mean minutes or months. Write it out, as in 5 minutes or 30 days.`;
   if (saved && Object.keys(set).length === 0) return 'Change something first.';
-  if (kind === 'feature' && !saved && !set.within && !set.since && !/first_seen/i.test(set.aggregate ?? ''))
+  if (hasWindow(kind) && !saved && !set.within && !set.since && !/first_seen/i.test(set.aggregate ?? ''))
     return 'Fill in “Within”, the length of the window.';
   if (kind === 'screen' && (on_deny ?? 'mark') === 'mark' && !decision_column && !result_column && !score_column)
     return 'This screen would neither refuse nor mark a denied row. Choose a column for the decision, or an error.';
@@ -88,7 +90,9 @@ function DropDialog({ stream, kind, name = '', saved }: DialogProps) {
           ? `Rows of ${stream.table_name} will no longer be scored or refused. The rules, features and screen of ${stream.stream} are deleted; its alerts and the table stay.`
           : kind === 'screen'
             ? `No row of ${stream.table_name} will be refused or marked any more. Alerts are still raised.`
-            : 'This is refused while something uses it.'}
+            : kind === 'limit'
+              ? 'Rows above this limit will no longer be denied.'
+              : 'This is refused while something uses it.'}
       </p>
       {isStream && (
         <Field label="Name of the stream">
@@ -102,7 +106,7 @@ function DropDialog({ stream, kind, name = '', saved }: DialogProps) {
 export function EditButton({ action, ...target }: Target & { action: 'Add' | 'Change' | 'Drop' }) {
   const viewer = useViewer();
   const { stream, kind, name = '' } = target;
-  const isForAnalysts = kind === 'feature' || (kind === 'stream' && action === 'Change');
+  const isForAnalysts = hasWindow(kind) || (kind === 'stream' && action === 'Change');
 
   async function open() {
     if (action === 'Add') return openDialog(<EditDialog {...target} saved={null} />);
@@ -123,7 +127,7 @@ export function EditButton({ action, ...target }: Target & { action: 'Add' | 'Ch
       denied={isForAnalysts ? cannotPropose(viewer) : cannotConfigure(viewer)}
       onPress={() => open().catch(toastError)}
     >
-      {action}
+      {action === 'Add' && kind === 'limit' ? 'Add a limit' : action}
     </Button>
   );
 }

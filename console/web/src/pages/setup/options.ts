@@ -137,6 +137,15 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       rare: true,
       among: outputs('U'),
     },
+    {
+      key: 'updates',
+      label: 'Updates',
+      rare: true,
+      choices: [
+        ['false', 'Are checked only against limits'],
+        ['true', 'Are screened with all rules'],
+      ],
+    },
     { key: 'skipped_column', label: 'Write skipped rules to', rare: true, among: outputs('S') },
     { key: 'entities', label: 'Entities that wait', hint: 'Such as {card_id}; by default all', rare: true },
   ],
@@ -152,6 +161,30 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
     },
     { key: 'order_by', label: 'Order', hint: 'Chooses among several matching rows', type: 'sql', rare: true },
     { key: 'valid_from', label: 'Valid from', hint: 'The column with the time from which a row applies', rare: true },
+  ],
+  limit: [
+    {
+      key: 'entity',
+      label: 'For each',
+      hint: 'Each value of this column has its own limit, such as each card',
+      required: true,
+      suggest: columns(),
+    },
+    { key: 'amount', label: 'Amount', hint: 'What is summed; leave it empty to count rows', suggest: columns('N') },
+    { key: 'within', label: 'Within', hint: 'The length of the window, such as 24 hours', suggest: lengths },
+    { key: 'maximum', label: 'Maximum', hint: 'A number, or an expression such as holder.daily_limit', required: true },
+    {
+      key: 'status',
+      label: 'Status',
+      choices: [
+        ['active', 'Active: denies rows'],
+        ['shadow', 'Shadow: only counts what it would deny'],
+        ['draft', 'Draft'],
+        ['retired', 'Retired'],
+      ],
+    },
+    { key: 'filter', label: 'Filter', hint: 'Other rows are not limited, and do not count', type: 'sql', rare: true },
+    { key: 'since', label: 'Since', hint: 'A period such as day in UTC, which also sets the length', rare: true },
   ],
   feature: [
     {

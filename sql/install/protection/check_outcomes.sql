@@ -1,0 +1,97 @@
+-- Checks of view protection that look at what has become of the rows, whatever the cause.  See src/worker/outcomes.c.
+
+-- There is no key, so that the worker never waits for a transaction that has closed a gap.
+CREATE TABLE risk_alert.gap (
+    stream_id   int NOT NULL,
+    first_at    timestamptz NOT NULL,
+    last_at     timestamptz NOT NULL,
+    rows        bigint NOT NULL
+);
+ALTER TABLE risk_alert.gap REPLICA IDENTITY FULL;
+COMMENT ON TABLE risk_alert.gap IS 'times at which rows were stored or changed without our triggers; see view protection';
+COMMENT ON COLUMN risk_alert.gap.stream_id IS 'the stream';
+COMMENT ON COLUMN risk_alert.gap.first_at IS 'when the first such transaction began';
+COMMENT ON COLUMN risk_alert.gap.last_at IS 'when the latest one committed';
+COMMENT ON COLUMN risk_alert.gap.rows IS 'the most rows that one of them has inserted, and at least 1';
+
+-- Rows that are loaded before there are rules, or before watch() in the same transaction, are history.
+CREATE FUNCTION risk_alert_internal._note_gap(of_stream int, began timestamptz, ended timestamptz, missed bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    UPDATE risk_alert.gap g SET first_at = LEAST(g.first_at, began), last_at = GREATEST(g.last_at, ended),
+                                rows = GREATEST(g.rows, missed)
+     WHERE g.ctid = (SELECT x.ctid FROM risk_alert.gap x WHERE x.stream_id = of_stream LIMIT 1 FOR UPDATE SKIP LOCKED);
+    IF NOT FOUND THEN
+        INSERT INTO risk_alert.gap
+            SELECT s.stream_id, began, ended, missed FROM risk_alert.stream s
+             WHERE s.stream_id = of_stream AND s.created_at <> began
+               AND EXISTS (SELECT FROM risk_alert.rule r
+                            WHERE r.stream_id = of_stream AND r.status = 'active' AND r.created_at < ended);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._note_gap(int, timestamptz, timestamptz, bigint) IS
+    'internal: records a transaction whose rows got past the triggers';
+
+-- A rescan with a filter that has scored fewer rows than were missed cannot have covered them.
+CREATE FUNCTION risk_alert_internal._close_gap(of_stream int, scored bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    DELETE FROM risk_alert.gap g WHERE g.stream_id = of_stream AND g.last_at < statement_timestamp() AND (g.rows > scored) IS NOT TRUE;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._close_gap(int, bigint) IS 'internal: forgets the rows that were missed before this statement';
+
+-- What the worker has counted holds for one version of the rules.
+CREATE FUNCTION risk_alert_internal._outcome_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET timezone = 'UTC'
+    SET datestyle = 'ISO'
+AS $$
+BEGIN
+    RETURN QUERY
+        WITH counted AS MATERIALIZED (
+            SELECT s.name, s.relation, t.*
+              FROM risk_alert.input_stat t JOIN risk_alert.stream s USING (stream_id)
+             WHERE t.reference_id = 0 AND t.missing_at IS NOT NULL
+               AND t.missing_at > (SELECT v.made_at FROM risk_alert.rule_set v
+                                    WHERE v.stream_id = s.stream_id AND v.version = s.version))
+        SELECT s.stream_id, 'missed_rows', NULL, 'degraded', 'error', 'rows were stored or changed without being scored',
+               format('They got past the triggers from %s on, as with session_replication_role = replica.',
+                      date_trunc('second', g.first_at)),
+               format('SELECT * FROM risk_alert.rescan(%L) -- with a filter, if you know the rows; or, if they are history: %s',
+                      s.name, risk_alert_internal._accept_call(s.name, 'missed_rows', NULL))
+          FROM (SELECT x.stream_id, min(x.first_at) FROM risk_alert.gap x GROUP BY 1) g (stream_id, first_at)
+          JOIN risk_alert.stream s USING (stream_id)
+         UNION ALL
+        -- the numbers -4 and -5 are RA_OUTCOME_PASSED and RA_OUTCOME_APPROVED in src/worker/stats/inputs.h
+        SELECT c.stream_id, 'passed', NULL, 'degraded', 'warning', 'rows are stored that the rules deny',
+               'A later trigger or an UPDATE changes them, or concurrent rows do not see each other. Each has an alert.',
+               'Make the rule a limit with risk_alert.create_limit(). Or have the trigger fire before the screen, '
+               'or call risk_alert.alter_screen() with updates => true or concurrency => ''pending''.'
+          FROM counted c WHERE c.attnum = -4 AND c.missing_at > clock_timestamp() - interval '1 minute'
+         UNION ALL
+        SELECT c.stream_id, 'override', NULL, 'degraded', 'warning', 'a rule approves nearly all rows',
+               'It overrides the other rules, except limits.',
+               format('SELECT rule, condition FROM risk_alert.rules WHERE stream = %L AND decision = ''approve'' '
+                      '-- then correct it with alter_rule(); or, if this is intended: %s', c.name,
+                      risk_alert_internal._accept_call(c.name, 'override', NULL))
+          FROM counted c WHERE c.attnum = -5 AND c.missing_at > clock_timestamp() - interval '1 hour'
+         UNION ALL
+        -- a run of NULLs that has a chance of less than one in a billion; a longer one if NULL has occurred before
+        SELECT c.stream_id, 'null_input', a.attname::text, 'degraded', 'warning', 'a column has turned NULL',
+               'An active rule reads it, and it used to have values.',
+               'Have the application fill it in again, or change the rules. If this is intended: '
+               || risk_alert_internal._accept_call(c.name, 'null_input', a.attname)
+          FROM counted c JOIN pg_attribute a ON (a.attrelid, a.attnum) = (c.relation, c.attnum) AND NOT a.attisdropped
+         WHERE c.attnum > 0 AND c.hits >= GREATEST(c.misses, 5) AND c.misses_in_row >= CASE c.misses WHEN 0 THEN 20 ELSE 100 END
+           AND c.misses_in_row * ln((c.misses + 1) / (c.hits + c.misses + 2)::float8) < ln(1e-9);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._outcome_problems() IS
+    'internal: rows that were not scored or not denied, rules that override all others, and inputs that have turned NULL';

@@ -1,0 +1,383 @@
+-- Limits.  A limit is a sum or count, and a denying rule of the same name whose condition is a call of over_limit().
+-- Nothing else is stored, so versions, approval, publishing and dumps treat it like other rules.  src/screen/limits.c
+-- says how it is enforced.
+
+CREATE FUNCTION risk_alert.over_limit(used numeric, maximum numeric, filter bool, adds bool, complete bool) RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN filter AND adds IS NOT FALSE AND (NOT complete OR (used > maximum) IS NOT FALSE);
+COMMENT ON FUNCTION risk_alert.over_limit(numeric, numeric, bool, bool, bool) IS
+    'the condition of a limit''s rule, as create_limit() writes it. It is true for a row that passes the `filter` and '
+    '`adds` to the window, if the row is not `complete`, or `used` exceeds `maximum`, or that is null';
+REVOKE ALL ON FUNCTION risk_alert.over_limit(numeric, numeric, bool, bool, bool) FROM PUBLIC;
+
+-- The arguments of over_limit() are named, so the stored condition can be split at these names.
+CREATE VIEW risk_alert_internal._limits AS
+    SELECT r.stream_id, r.rule_id, r.name, r.status, r.owner,
+           m.parts[1] AS maximum, m.parts[2] AS filter, m.parts[3] AS adds, m.parts[4] AS complete
+      FROM risk_alert.rule r,
+           pg_catalog.regexp_match(r.condition, ', maximum => (.*), filter => (.*), adds => (.*), complete => (.*)[)]$') m (parts)
+     WHERE pg_catalog.starts_with(r.condition, 'risk_alert.over_limit(');
+COMMENT ON VIEW risk_alert_internal._limits IS 'internal: the rules that are limits, with the parts of their conditions';
+
+CREATE VIEW risk_alert.limits AS
+    SELECT s.name AS stream, l.name, COALESCE(f.entity_sql, e.columns, '') AS entity, f.value AS amount, f.within,
+           pg_catalog.regexp_replace(l.maximum, '^[(]?([0-9.]+)[)]?::numeric$', E'\\1') AS maximum,
+           f.since, NULLIF(l.filter, 'true') AS filter, l.status
+      FROM risk_alert_internal._limits l
+      JOIN risk_alert.stream s USING (stream_id)
+      JOIN risk_alert.feature f ON (f.stream_id, f.name::text) = (l.stream_id, l.name)
+     CROSS JOIN LATERAL (SELECT pg_catalog.string_agg(pg_catalog.quote_ident(c.name), ', ' ORDER BY c.n)
+                           FROM pg_catalog.unnest(f.entity) WITH ORDINALITY c (name, n)) e (columns);
+COMMENT ON VIEW risk_alert.limits IS 'the limits of all streams; each is also a feature and a rule of the same name';
+COMMENT ON COLUMN risk_alert.limits.stream IS 'name of the stream';
+COMMENT ON COLUMN risk_alert.limits.name IS 'name of the limit';
+COMMENT ON COLUMN risk_alert.limits.entity IS 'columns or expressions for each value of which the limit holds';
+COMMENT ON COLUMN risk_alert.limits.amount IS 'what is summed; NULL if rows are counted';
+COMMENT ON COLUMN risk_alert.limits.within IS 'length of the window';
+COMMENT ON COLUMN risk_alert.limits.maximum IS 'the most that a window may hold, as a number or an expression';
+COMMENT ON COLUMN risk_alert.limits.since IS 'calendar period or condition with which the window begins, or NULL';
+COMMENT ON COLUMN risk_alert.limits.filter IS 'condition that rows must meet for the limit to apply, or NULL';
+COMMENT ON COLUMN risk_alert.limits.status IS 'draft, shadow, active or retired';
+
+-- Called after every change of a stream, whichever function has made it.
+CREATE FUNCTION risk_alert_internal._check_limit_rules(of_stream int) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    wrong record;
+BEGIN
+    SELECT l.name, c.problem INTO wrong
+      FROM risk_alert_internal._limits l JOIN risk_alert.rule r USING (rule_id)
+      LEFT JOIN risk_alert.feature f ON (f.stream_id, f.name::text) = (l.stream_id, l.name),
+           LATERAL (SELECT CASE
+               WHEN r.breaker IS NOT NULL THEN 'cannot have a circuit breaker'
+               WHEN r.rollout < 100 THEN 'cannot be rolled out to some entities only'
+               WHEN (r.decision, r.priority, r.wait) IS DISTINCT FROM ('deny', 2147483647, NULL)
+               THEN 'cannot have another decision or priority, or a wait'
+               WHEN (l.maximum IS NOT NULL AND f.function IN ('sum', 'count') AND f.include_current AND f.counts = 'stored'
+                     AND (f.lookup, f.lookup_sql) IS NOT DISTINCT FROM (f.entity, f.entity_sql)
+                     AND num_nonnulls(f.source_id, f.delay, f.last) = 0) IS NOT TRUE
+               THEN 'needs the condition and the feature that create_limit() writes' END) c (problem)
+     WHERE l.stream_id = of_stream AND c.problem IS NOT NULL ORDER BY l.name LIMIT 1;
+    IF FOUND THEN
+        RAISE feature_not_supported USING
+            MESSAGE = format('limit "%s" %s', wrong.name, wrong.problem),
+            DETAIL = 'Only its own filter makes exceptions from a limit.',
+            HINT = 'Use risk_alert.alter_limit(), or write an ordinary rule.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_limit_rules(int) IS 'internal: refuses whatever would weaken a limit';
+
+CREATE FUNCTION risk_alert_internal._refuse_part_of_limit(s risk_alert.stream, kind text, part text) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF EXISTS (SELECT FROM risk_alert_internal._limits l WHERE (l.stream_id, l.name) = (s.stream_id, part)) THEN
+        RAISE dependent_objects_still_exist USING
+            MESSAGE = format('%s "%s" is part of a limit', kind, part),
+            DETAIL = 'The limit''s feature and condition must match each other.',
+            HINT = 'Change it with risk_alert.alter_limit().';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refuse_part_of_limit(risk_alert.stream, text, text) IS
+    'internal: refuses to change the feature or condition of a limit by itself';
+
+CREATE FUNCTION risk_alert_internal._denial_marks(s risk_alert.stream, OUT columns text[], OUT decision text)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT array_remove(ARRAY[c.decision, c.result], NULL), COALESCE(c.decision, c.result || ' ->> ''decision''')
+      FROM pg_trigger g, risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) a (arguments),
+           LATERAL (SELECT quote_ident(NULLIF(a.arguments[2], '')), quote_ident(min(substring(o, '^result_column=(.*)')))
+                      FROM unnest(a.arguments[3:]) o) c (decision, result)
+     WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
+       AND g.tgtype & 4 <> 0    -- for INSERT
+     ORDER BY g.tgname LIMIT 1
+$$;
+COMMENT ON FUNCTION risk_alert_internal._denial_marks(risk_alert.stream) IS
+    'internal: the columns that show a screen''s decision, and an expression for it; NULLs without a screen';
+
+-- Does a filter compare the whole amount with zero or a negative number?  Then it says which refunds count.
+CREATE FUNCTION risk_alert_internal._chooses_refunds(filter text, amount text) RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH bare (tokens, place) AS (
+        SELECT array_agg(t.token ORDER BY t.n), e.place
+          FROM unnest(ARRAY[filter, amount]) WITH ORDINALITY e (expression, place),
+               unnest(risk_alert_internal._expression_tokens(e.expression)) WITH ORDINALITY t (token, n)
+         WHERE t.token NOT IN ('(', ')') AND NOT starts_with(t.token, '::') GROUP BY e.place)
+    SELECT EXISTS (
+        SELECT FROM bare f, bare a, cardinality(a.tokens) n, generate_subscripts(f.tokens, 1) i
+         WHERE (f.place, a.place) = (1, 2) AND f.tokens[i:i + n - 1] = a.tokens
+           AND COALESCE(f.tokens[i - 1], 'AND') IN ('AND', 'OR', 'NOT')
+           AND f.tokens[i + n] IN ('<', '<=', '<>', '>=', '>') AND f.tokens[i + n + 1] ~ '^(0([.]0*)?|''-[0-9.]+'')$')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._chooses_refunds(text, text) IS
+    'internal: does the filter of a limit decide about refunds itself?';
+
+-- Returns the feature and the rule of a limit, as a definition has them.  "given" has the columns of view limits.
+CREATE FUNCTION risk_alert_internal._limit_parts(s risk_alert.stream, given jsonb, search_path text, caller regrole,
+                                                 OUT feature jsonb, OUT rule jsonb)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    options CONSTANT jsonb := jsonb_build_object(
+        'name', quote_ident(given ->> 'name'), 'entity', given -> 'entity', 'within', given -> 'within', 'since', given -> 'since');
+    f risk_alert.feature := risk_alert_internal._checked_feature(s, options || jsonb_build_object(
+        'aggregate', COALESCE('sum(' || (given ->> 'amount') || E'\n)', 'count(*)'), 'filter', given -> 'filter'), search_path, caller);
+    maximum CONSTANT text := (risk_alert_internal._checked_feature(s, options || jsonb_build_object(
+        'aggregate', 'max((' || (given ->> 'maximum') || E'\n)::numeric)'), search_path, caller)).value;
+    mark_columns CONSTANT text[] := (risk_alert_internal._denial_marks(s)).columns;
+    decision text := (risk_alert_internal._denial_marks(s)).decision;
+    own_filter text := f.filter;
+    amount CONSTANT text := '(' || f.value || ')';
+    used text := format('COALESCE(%I, 0)', f.name);
+    inputs text[];
+BEGIN
+    IF f.function NOT IN ('sum', 'count') OR maximum IS NULL THEN
+        RAISE syntax_error USING MESSAGE = 'amount and maximum must each be one expression';
+    END IF;
+
+    -- The new row has no decision yet, so a filter on the decision must not leave it out for being NULL.
+    IF risk_alert_internal._expression_tokens(own_filter) && mark_columns THEN
+        own_filter := CASE WHEN own_filter ~ ' IS NOT FALSE[)]?$' THEN own_filter ELSE '(' || own_filter || ') IS NOT FALSE' END;
+        decision := NULL;
+    END IF;
+    f.filter := NULLIF(concat_ws(' AND ', CASE WHEN NOT risk_alert_internal._chooses_refunds(f.filter, f.value) THEN amount || ' > 0' END,
+                                 '(' || decision || ') IS DISTINCT FROM ''deny''', '(' || own_filter || ')'), '');
+    f := risk_alert_internal._checked_feature(s, risk_alert_internal._portable_feature(risk_alert_internal._feature_definition(f)),
+                                              'pg_catalog, pg_temp', caller);
+    feature := risk_alert_internal._feature_definition(f);
+
+    -- A stored row that was denied takes no room, but backtests must still show that the limit fires for it.
+    IF decision IS NOT NULL THEN
+        used := format('%s + CASE WHEN (%s) = ''deny'' THEN %s ELSE 0 END', used, decision, COALESCE(amount, '1'));
+    END IF;
+    inputs := array_remove(CASE WHEN f.entity_sql IS NULL THEN ARRAY(SELECT quote_ident(c) FROM unnest(f.entity) c)
+                                ELSE ARRAY[f.entity_sql] END || f.value, NULL);
+    rule := jsonb_build_object(
+        'name', f.name, 'status', given -> 'status', 'decision', 'deny', 'priority', 2147483647,
+        'condition', format('risk_alert.over_limit(used => (%s)::numeric, maximum => %s, filter => %s, adds => %s, complete => %s)',
+                            used, maximum, COALESCE(own_filter, 'true'), COALESCE(amount || ' > 0', 'true'),
+                            COALESCE('ROW(' || array_to_string(NULLIF(inputs, '{}'), ', ') || ') IS NOT NULL', 'true')),
+        'reason', format('{CASE %s WHEN (%s) IS NULL THEN ''the maximum is null'' '
+                         'ELSE concat(%s, '' is over the limit of '', %2$s) END}',
+                         (SELECT string_agg(format('WHEN NOT ROW(%s) IS NOT NULL THEN %L', i, i || ' is null'), ' ')
+                            FROM unnest(inputs) i), maximum, used));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._limit_parts(risk_alert.stream, jsonb, text, regrole) IS
+    'internal: checks the arguments of a limit, and returns its feature and its rule';
+
+CREATE FUNCTION risk_alert_internal._without_limit(definition jsonb, name text) RETURNS jsonb
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT definition || jsonb_object_agg(k, jsonb_path_query_array(definition -> k, '$[*] ? (@.name != $n)',
+                                                                    jsonb_build_object('n', name)))
+      FROM unnest('{features,rules}'::text[]) k
+$$;
+COMMENT ON FUNCTION risk_alert_internal._without_limit(jsonb, text) IS
+    'internal: a definition without the feature and the rule of this name';
+
+-- Creates or replaces a limit.  An existing rule keeps its points, severity and entity.
+CREATE FUNCTION risk_alert_internal._put_limit(s risk_alert.stream, given jsonb, search_path text, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    parts CONSTANT record := risk_alert_internal._limit_parts(s, given, search_path, caller);
+    present CONSTANT jsonb := risk_alert_internal._definition(s.stream_id);
+    others CONSTANT jsonb := risk_alert_internal._without_limit(present, given ->> 'name');
+    former CONSTANT jsonb := jsonb_path_query_first(present, '$.rules[*] ? (@.name == $name)', given);
+BEGIN
+    PERFORM risk_alert_internal._put_definition(s.name, others || jsonb_build_object(
+        'features', others -> 'features' || parts.feature,
+        'rules', others -> 'rules' || (COALESCE(former, '{"points": 100, "severity": "high"}') || parts.rule)), caller);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._put_limit(risk_alert.stream, jsonb, text, regrole) IS
+    'internal: makes the feature and the rule of a limit';
+
+CREATE FUNCTION risk_alert_internal._find_limit(s risk_alert.stream, limit_name text) RETURNS jsonb
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+    SET intervalstyle = postgres
+AS $$
+DECLARE
+    found_limit jsonb := (SELECT to_jsonb(l) FROM risk_alert.limits l WHERE (l.stream, l.name) = (s.name, limit_name));
+BEGIN
+    IF found_limit IS NULL THEN
+        RAISE undefined_object USING
+            MESSAGE = format('limit "%s" of stream "%s" does not exist', limit_name, s.name),
+            HINT = format('SELECT name FROM risk_alert.limits WHERE stream = %L', s.name);
+    END IF;
+    RETURN found_limit;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._find_limit(risk_alert.stream, text) IS 'internal: the row of view limits with this name';
+
+-- A new screen may write its decision to another column, which the limits must read to leave out denied rows.
+CREATE FUNCTION risk_alert_internal._renew_limits(s risk_alert.stream, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    f risk_alert.feature;
+    given jsonb;
+BEGIN
+    -- without such a column, the former one still marks the rows that were denied so far
+    IF (risk_alert_internal._denial_marks(s)).decision IS NULL THEN
+        RETURN;
+    END IF;
+    FOR f IN
+        SELECT t.* FROM risk_alert_internal._limits l
+          JOIN risk_alert.feature t ON (t.stream_id, t.name::text) = (l.stream_id, l.name)
+         WHERE l.stream_id = s.stream_id ORDER BY l.name
+    LOOP
+        given := risk_alert_internal._find_limit(risk_alert_internal._lock_stream(s.name), f.name);
+        IF (risk_alert_internal._limit_parts(s, given, 'pg_catalog, pg_temp', caller)).feature ->> 'filter'
+           IS DISTINCT FROM f.filter THEN
+            PERFORM risk_alert_internal._put_limit(s, given, 'pg_catalog, pg_temp', caller);
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._renew_limits(risk_alert.stream, regrole) IS
+    'internal: adapts the limits of a stream to its screen';
+
+CREATE FUNCTION risk_alert_internal._change_limit(
+        is_new bool, stream_name text, limit_name text, entity_columns text, amount text, window_length interval, maximum text,
+        since_text text, filter_text text, new_status text, search_path text, ticket bigint)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    given jsonb := jsonb_strip_nulls(jsonb_build_object(
+        'name', limit_name, 'entity', entity_columns, 'amount', amount, 'maximum', maximum, 'since', since_text,
+        'filter', filter_text, 'status', new_status,
+        'within', risk_alert_internal._interval_text(COALESCE(window_length, risk_alert_internal._calendar_length(since_text)))));
+    s risk_alert.stream;
+BEGIN
+    PERFORM risk_alert_internal._not_null('stream,name', stream_name, limit_name);
+    PERFORM risk_alert_internal._check_length(a.key, a.value) FROM jsonb_each_text(given) a;
+    s := risk_alert_internal._lock_stream(stream_name);
+    PERFORM risk_alert_internal._check_table_exists(s);
+    IF is_new THEN
+        PERFORM risk_alert_internal._not_null('entity,within,maximum,status', entity_columns, given ->> 'within', maximum, new_status);
+        PERFORM risk_alert_internal._check_new_name('rule', limit_name);
+        IF risk_alert_internal._definition(s.stream_id) @? format('$.*[*] ? (@.name == %s)', to_jsonb(limit_name))::jsonpath THEN
+            RAISE duplicate_object USING
+                MESSAGE = format('stream "%s" has an object named "%s" already', s.name, limit_name),
+                DETAIL = 'A limit is a feature and a rule of that name.',
+                HINT = 'Change it with risk_alert.alter_limit(), or choose another name.';
+        END IF;
+    ELSE
+        given := risk_alert_internal._find_limit(s, limit_name) || given;
+    END IF;
+    given := given - ARRAY(SELECT k FROM unnest('{amount,since,filter}'::text[]) k WHERE given ->> k = '');
+    IF given ->> 'maximum' ~ '^\s*(-[0-9.]+|NaN)\s*$' THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'maximum must be a number of at least 0', DETAIL = format('It is %s.', given ->> 'maximum');
+    END IF;
+
+    PERFORM risk_alert_internal._put_limit(s, given, search_path, caller);
+    IF given ->> 'status' = 'active' AND (risk_alert_internal._denial_marks(s)).columns IS NULL THEN
+        PERFORM risk_alert_internal._lock_for_screen(s, caller);
+        PERFORM risk_alert_internal._put_screen(s, '{"on_deny": "error", "concurrency": "pending"}', caller);
+        IF EXISTS (SELECT FROM risk_alert.rule r
+                    WHERE r.stream_id = s.stream_id AND r.status = 'active' AND r.name <> limit_name) THEN
+            RAISE NOTICE 'stream "%" has a screen now', s.name
+                USING DETAIL = 'It also refuses the rows that the other active rules deny.';
+        END IF;
+    END IF;
+    PERFORM risk_alert_internal._warn_of_index(s, limit_name::name);
+    IF EXISTS (SELECT FROM pg_attribute a JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (a.attrelid, a.attnum)
+                WHERE (a.attrelid, a.attname, a.atttypid) = (s.relation, s.event_time, 'timestamp'::regtype)
+                  AND pg_get_expr(d.adbin, d.adrelid) ~ '^(now[(]|\w+_timestamp[(]|CURRENT_TIMESTAMP|LOCALTIMESTAMP)') THEN
+        RAISE WARNING 'the default of column "%" depends on the session''s time zone', s.event_time
+            USING DETAIL = 'Payments from sessions in different zones fall into different windows.',
+                  HINT = format('ALTER TABLE %s ALTER %I SET DEFAULT timezone(%L, now())', s.relation, s.event_time, 'UTC');
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._change_limit(bool, text, text, text, text, interval, text, text, text, text, text, bigint) IS
+    'internal: see create_limit() and alter_limit()';
+
+-- A function with a polymorphic argument needs its body as a string.  It must see the caller's search_path.
+CREATE FUNCTION risk_alert.create_limit(stream text, name text, entity text, amount text DEFAULT NULL, within interval DEFAULT NULL,
+                                        maximum anycompatible DEFAULT NULL::text, since text DEFAULT NULL,
+                                        filter text DEFAULT NULL, status text DEFAULT 'active')
+    RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+AS $$
+    SELECT risk_alert_internal._change_limit(true, stream, name, entity, amount, within, maximum::pg_catalog.text, since, filter,
+                                             status, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket())
+$$;
+COMMENT ON FUNCTION risk_alert.create_limit(text, text, text, text, interval, anycompatible, text, text, text) IS
+    'creates a limit: the sum of `amount` over each `entity`''s rows of a window must not exceed `maximum`, which is a '
+    'number or the text of an expression. Without `amount`, rows are counted. `within`, `since` and `filter` are as in '
+    'create_feature(), and `status` as in create_rule(). If the stream has no screen, it gets one that refuses with an '
+    'error. See doc/limits.md';
+REVOKE ALL ON FUNCTION risk_alert.create_limit(text, text, text, text, interval, anycompatible, text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.alter_limit(stream text, name text, entity text DEFAULT NULL, amount text DEFAULT NULL,
+                                       within interval DEFAULT NULL, maximum anycompatible DEFAULT NULL::text,
+                                       since text DEFAULT NULL, filter text DEFAULT NULL, status text DEFAULT NULL)
+    RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+AS $$
+    SELECT risk_alert_internal._change_limit(false, stream, name, entity, amount, within, maximum::pg_catalog.text, since, filter,
+                                             status, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket())
+$$;
+COMMENT ON FUNCTION risk_alert.alter_limit(text, text, text, text, interval, anycompatible, text, text, text) IS
+    'changes a limit. The arguments are those of create_limit(); omitted ones keep their values. An empty `amount`, '
+    '`since` or `filter` removes the option. A calendar period as `since` also sets `within`';
+REVOKE ALL ON FUNCTION risk_alert.alter_limit(text, text, text, text, interval, anycompatible, text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._drop_limit(stream_name text, limit_name text, ticket bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    caller regrole := risk_alert_internal._caller(ticket);
+    s risk_alert.stream;
+    present jsonb;
+    wanted jsonb;
+BEGIN
+    PERFORM risk_alert_internal._not_null('stream,name', stream_name, limit_name);
+    s := risk_alert_internal._lock_stream(stream_name);
+    PERFORM risk_alert_internal._find_limit(s, limit_name);
+    present := risk_alert_internal._definition(s.stream_id);
+    wanted := risk_alert_internal._without_limit(present, limit_name);
+    IF EXISTS (SELECT FROM risk_alert.rule r
+                WHERE r.stream_id = s.stream_id AND r.name <> limit_name AND risk_alert_internal._rule_uses_feature(r, limit_name::name)) THEN
+        wanted := wanted || jsonb_build_object('features', present -> 'features');
+    END IF;
+    PERFORM risk_alert_internal._put_definition(s.name, wanted, caller);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._drop_limit(text, text, bigint) IS 'internal: see drop_limit()';
+
+CREATE FUNCTION risk_alert.drop_limit(stream text, name text) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._drop_limit(stream, name, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.drop_limit(text, text) IS
+    'drops a limit. The screen stays, and so does the limit''s feature if another rule uses it';
+REVOKE ALL ON FUNCTION risk_alert.drop_limit(text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.limit_left(stream text, name text, entity jsonb) RETURNS numeric
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_limit_left';
+COMMENT ON FUNCTION risk_alert.limit_left(text, text, jsonb) IS
+    'returns how much an entity can still spend under a limit, or how many more rows it may have. `entity` has the '
+    'columns that the limit''s entity and maximum read, as in ''{"card_id": 7}''';
+REVOKE ALL ON FUNCTION risk_alert.limit_left(text, text, jsonb) FROM PUBLIC;

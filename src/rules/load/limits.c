@@ -1,0 +1,77 @@
+/*
+ * limits.c
+ *	  Recognizes the rules that are limits, and loads what enforcing them takes.
+ *
+ * A limit is a denying rule whose condition is a call of risk_alert.over_limit(), together with the
+ * sum or count of the same name (sql/install/rules/limits.sql).  The planner inlines that call, so
+ * the rule is evaluated like any other.  screen/limits.c describes what screens do besides.
+ */
+#include "postgres.h"
+
+#include "features/effect.h"
+#include "rules/load/limits.h"
+
+static const RaFeature *find_feature(const RaFeatureSet *fs, const char *name);
+
+void
+ra_load_maximum(RaLoader *loader, RaRule *rule, Node *condition)
+{
+	Node	   *maximum;
+
+	if (!IsA(condition, FuncExpr) || list_length(((FuncExpr *) condition)->args) < 2)
+		elog(ERROR, "the condition of limit \"%s\" is no call of over_limit()", rule->expr.name);
+	maximum = lsecond(((FuncExpr *) condition)->args);
+	if (IsA(maximum, NamedArgExpr))
+		maximum = (Node *) ((NamedArgExpr *) maximum)->arg;
+	rule->limit.maximum = ra_compile(loader, maximum, &loader->rs->nature);
+}
+
+void
+ra_link_limits(RaRuleSet *rs)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	MemoryContext caller = MemoryContextSwitchTo(fs->cxt);
+
+	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		Bitmapset  *features = NULL;
+		const RaMeasure *measure;
+
+		if (!rule->is_limit)
+			continue;
+		rule->limit.feature = find_feature(fs, rule->expr.name);
+		if (rule->limit.feature != NULL)
+		{
+			measure = ra_feature_measure(fs, rule->limit.feature);
+			if (measure->attno > 0)
+				rule->limit.amount_columns = bms_make_singleton(measure->attno);
+			else if (measure->value != NULL)
+				rule->limit.amount_columns = ra_columns_behind(fs, (Node *) measure->value->expr,
+															   NULL);
+		}
+		if (ra_rule_is_screened(rule))
+		{
+			rs->has_limits = rs->pending = true;
+			ra_add_rule_inputs(rs, rule, &rs->limit_columns, &features);
+		}
+	}
+	if (rs->has_limits)
+	{
+		rs->limit_columns = bms_add_member(rs->limit_columns, fs->time_attno);
+		for (int k = 0; k < fs->key.n; k++)
+			rs->limit_columns = bms_add_member(rs->limit_columns, fs->key.attnos[k]);
+	}
+	MemoryContextSwitchTo(caller);
+}
+
+/* Return the feature of this name, or NULL if it could not be loaded */
+static const RaFeature *
+find_feature(const RaFeatureSet *fs, const char *name)
+{
+	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
+	{
+		if (strcmp(feature->name, name) == 0)
+			return feature;
+	}
+	return NULL;
+}

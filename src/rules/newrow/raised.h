@@ -1,0 +1,32 @@
+/*
+ * raised.h
+ *	  Finds the denying rules that an UPDATE may make fire.
+ */
+#ifndef RA_RAISED_H
+#define RA_RAISED_H
+
+#include "postgres.h"
+
+#include "features/overlay/unapplied.h"
+#include "rules/newrow/new_row.h"
+#include "rules/score/score.h"
+
+/*
+ * Can the change from "old" to "new" take the row over a limit, or make another rule fire that
+ * denies by itself?  "changed" has the columns that differ.  The new row must be stored in the
+ * feature set, and a trial must be under way if a feature can fail.
+ */
+extern bool ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed,
+							 const RaMeasured *old, const RaMeasured *new);
+
+/*
+ * Set RaRule.idle for a row.  ra_idle_reset() assumes that an update adds to no limit, and
+ * ra_idle_select() corrects that once the row is measured.  The question may be NULL.
+ */
+extern void ra_idle_reset(RaRuleSet *rs, const RaQuestion *question);
+extern void ra_idle_select(RaRuleSet *rs, const RaRow *row, const RaNewRow *new);
+
+/* Make all active limits idle, or none */
+extern void ra_idle_limits(RaRuleSet *rs, bool idle);
+
+#endif							/* RA_RAISED_H */

@@ -1,0 +1,279 @@
+/*
+ * limits.c
+ *	  Makes limits hold whatever a screen's options are, and for rows that no screen has checked.
+ *
+ * The screen evaluates a limit together with the other rules.  It counts concurrent payments even
+ * if its option is concurrency=committed, and denies the row if a limit is unknown.
+ *
+ * A screen sees neither plain updates nor what later triggers make of a row.  So, like a
+ * constraint, limits are also checked after a row is stored (ra_screen_stored() in screen.c), which
+ * can only fail the statement.  That check reads the table, and most rows do not need it: the screen
+ * remembers a hash of the values that it has checked, and a stored row with these values passes.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/tupconvert.h"
+#include "executor/tuptable.h"
+#include "lib/ilist.h"
+#include "utils/hsearch.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "citus.h"
+#include "features/effect.h"
+#include "rules/score/unknown.h"
+#include "screen/limits.h"
+#include "screen/mark.h"
+
+/*
+ * The hashes of the rows that a statement has passed, and has not stored yet.  They end with the
+ * statement: a row that was not stored after all may no longer fit when it comes again.
+ */
+typedef struct Passed
+{
+	MemoryContext cxt;			/* the statement's, in which this lives */
+	MemoryContextCallback ended;
+	uint64		latest;			/* or 0 */
+	HTAB	   *earlier;		/* or NULL */
+	dlist_node	node;
+} Passed;
+
+static dlist_head statements = DLIST_STATIC_INIT(statements);
+
+/* The row that an UPDATE has just taken from a partition, in TopTransactionContext */
+static struct
+{
+	bool		registered;		/* forget_moved() is going to be called */
+	HeapTuple	tuple;			/* or NULL */
+	Oid			partition;
+}			moved;
+
+static Passed *find_passed(MemoryContext cxt);
+static void forget_passed(void *arg);
+static void forget_moved(void *arg);
+
+/* Return the number of the entity whose windows a limit reads */
+static inline int
+entity_of(const RaFeatureSet *fs, const RaRule *rule)
+{
+	return fs->lookups[rule->limit.feature->lookup].entity;
+}
+
+/* Does the row count for a limit?  "measures" is by entity. */
+static inline bool
+counts_for(const RaFeatureSet *fs, const RaRule *rule, RaValue *const *measures)
+{
+	return ra_value_counts(&measures[entity_of(fs, rule)][rule->limit.feature->measure]);
+}
+
+/*
+ * Replace committed by pending, which adds no waits or deadlocks to the application.  For a shared
+ * entity, replace serial too, since only pending works across nodes.
+ */
+void
+ra_limits_strengthen(RaScreen *screen)
+{
+	const RaRuleSet *rs = screen->rs;
+
+	for (const RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit &&
+			(screen->options.concurrency == RA_CONCURRENCY_COMMITTED ||
+			 (rule->limit.feature != NULL && rs->fs.entities[entity_of(&rs->fs, rule)].shared)))
+			screen->options.concurrency = RA_CONCURRENCY_PENDING;
+	}
+}
+
+/*
+ * Postpone any limit with on_deny=error, where the check of the stored row has the same effect.
+ * Otherwise postpone only for a row without an entity or amount, which a trigger may yet fill in.
+ */
+bool
+ra_limits_postpone(const RaScreen *screen)
+{
+	const RaFeatureSet *fs = &screen->rs->fs;
+	bool		any = false;
+
+	for (int i = 0; i < screen->score.nfired; i++)
+	{
+		const RaRule *rule = ra_score_fired(screen->rs, &screen->score, i);
+
+		if (!rule->is_limit)
+			continue;
+		if (screen->options.on_deny != RA_DENY_ERROR && rule->limit.feature != NULL &&
+			screen->answer.ids[entity_of(fs, rule)].present &&
+			counts_for(fs, rule, screen->answer.own_measures))
+			return false;
+		any = true;
+	}
+	return any;
+}
+
+/* Marking the row would free the room of a payment that has been made */
+void
+ra_limits_keep_stored(RaScreen *screen, const Trigger *trigger)
+{
+	bool		by_limit;
+
+	if (screen->decision != RA_DENY || screen->options.on_deny != RA_DENY_MARK)
+		return;
+	by_limit = !screen->scored || ra_unknown_limit(screen->rs, &screen->score) != NULL;
+	for (int i = 0; !by_limit && i < screen->score.nfired; i++)
+		by_limit = ra_score_fired(screen->rs, &screen->score, i)->is_limit;
+	if (by_limit && !ra_is_marked(screen->rel, trigger, screen->replaced, RA_DENY))
+		screen->options.on_deny = RA_DENY_ERROR;
+}
+
+bool
+ra_limits_are_settled(const RaScreen *screen)
+{
+	const RaRuleSet *rs = screen->rs;
+
+	if (!screen->readable)
+		return false;
+
+	/* a denied row may be stored only if it says that it is denied */
+	if (screen->decision == RA_DENY)
+		return screen->options.decision_attno != InvalidAttrNumber ||
+			screen->options.result_attno != InvalidAttrNumber;
+	if (!ra_screen_is_complete(screen) || screen->question.limits != RA_LIMITS_TOO)
+		return false;
+
+	/* a filter may let the row in only once it has its decision */
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit && rule->limit.feature != NULL &&
+			counts_for(&rs->fs, rule, screen->answer.measures) &&
+			!counts_for(&rs->fs, rule, screen->answer.own_measures))
+			return false;
+	}
+	return true;
+}
+
+void
+ra_limits_pass(const RaScreen *screen, HeapTuple tuple)
+{
+	const RaRuleSet *rs = screen->rs;
+	RaRow		row = screen->row;
+	Passed	   *passed = find_passed(screen->cxt);
+
+	if (ra_screen_reads(screen->rel, &rs->fs, ra_marked_columns(screen)))
+		row = ra_screen_marked_row(screen->rel, &rs->fs, &row, ra_marked_columns(screen), tuple);
+	if (passed->latest != 0)
+	{
+		if (passed->earlier == NULL)
+			passed->earlier = hash_create("risk_alert passed rows", 64,
+										  &(HASHCTL) {.keysize = sizeof(uint64),
+													  .entrysize = sizeof(uint64),
+													  .hcxt = passed->cxt},
+										  HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+		(void) hash_search(passed->earlier, &passed->latest, HASH_ENTER, NULL);
+	}
+	passed->latest = ra_screen_fingerprint_of(&rs->fs, &row, rs->limit_columns);
+}
+
+/* Return the passed rows of the statement that has this memory; create them if necessary */
+static Passed *
+find_passed(MemoryContext cxt)
+{
+	Passed	   *passed;
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &statements)
+	{
+		passed = dlist_container(Passed, node, iter.cur);
+		if (passed->cxt == cxt)
+			return passed;
+	}
+	passed = MemoryContextAlloc(cxt, sizeof(Passed));
+	*passed = (Passed) {cxt, {.func = forget_passed, .arg = passed}};
+	MemoryContextRegisterResetCallback(cxt, &passed->ended);
+	dlist_push_head(&statements, &passed->node);
+	return passed;
+}
+
+/* The reset callback of a statement's memory */
+static void
+forget_passed(void *arg)
+{
+	dlist_delete(&((Passed *) arg)->node);
+}
+
+bool
+ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row)
+{
+	uint64		hash = ra_screen_fingerprint_of(&rs->fs, row, rs->limit_columns);
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &statements)
+	{
+		Passed	   *passed = dlist_container(Passed, node, iter.cur);
+
+		if (hash == passed->latest)
+		{
+			passed->latest = 0;
+			return true;
+		}
+		if (passed->earlier != NULL && hash_search(passed->earlier, &hash, HASH_REMOVE, NULL))
+			return true;
+	}
+	return false;
+}
+
+/* The capture trigger reports a moved row as a DELETE that is directly followed by an INSERT */
+void
+ra_limits_note_deleted(Relation rel, TupleTableSlot *slot)
+{
+	static MemoryContextCallback ended = {.func = forget_moved};
+	HeapTuple	tuple = ExecFetchSlotHeapTuple(slot, false, NULL);
+	MemoryContext caller;
+
+	if (moved.tuple != NULL)
+		heap_freetuple(moved.tuple);
+	moved.tuple = NULL;
+	if (!HeapTupleHeaderIndicatesMovedPartitions(tuple->t_data))
+		return;
+	if (!moved.registered)
+		MemoryContextRegisterResetCallback(TopTransactionContext, &ended);
+	moved.registered = true;
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	moved.tuple = heap_copytuple(tuple);
+	moved.partition = RelationGetRelid(rel);
+	MemoryContextSwitchTo(caller);
+}
+
+TupleTableSlot *
+ra_limits_take_moved(Relation rel)
+{
+	HeapTuple	tuple = moved.tuple;
+	Relation	from;
+	TupleConversionMap *map;
+	TupleTableSlot *slot = NULL;
+
+	moved.tuple = NULL;
+	if (tuple == NULL || (from = try_table_open(moved.partition, AccessShareLock)) == NULL)
+		return NULL;
+
+	/* a trigger may have dropped the moved row, so that this one belongs to another table */
+	if (ra_root_table(moved.partition) == ra_root_table(RelationGetRelid(rel)))
+	{
+		map = convert_tuples_by_name(RelationGetDescr(from), RelationGetDescr(rel));
+		slot = MakeSingleTupleTableSlot(CreateTupleDescCopyConstr(RelationGetDescr(rel)),
+										&TTSOpsHeapTuple);
+		ExecStoreHeapTuple(map != NULL ? execute_attr_map_tuple(tuple, map) : heap_copytuple(tuple),
+						   slot, false);
+	}
+	table_close(from, NoLock);
+	heap_freetuple(tuple);
+	return slot;
+}
+
+/* The reset callback of TopTransactionContext */
+static void
+forget_moved(void *arg)
+{
+	memset(&moved, 0, sizeof(moved));
+}

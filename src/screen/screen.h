@@ -1,0 +1,24 @@
+/*
+ * screen.h
+ *	  Checks a stored row against the limits of its table's screen.
+ */
+#ifndef RA_SCREEN_H
+#define RA_SCREEN_H
+
+#include "postgres.h"
+
+#include "executor/tuptable.h"
+#include "utils/reltrigger.h"
+#include "utils/relcache.h"
+
+/* Return the trigger that screens the table's new rows in this session, or NULL */
+extern const Trigger *ra_screen_trigger(Relation rel);
+
+/*
+ * Raise an error if a row that was just stored is over a limit, or cannot be checked.  "old" is the
+ * version that an UPDATE has overwritten, or NULL.
+ */
+extern void ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger,
+							 TupleTableSlot *old, TupleTableSlot *stored);
+
+#endif							/* RA_SCREEN_H */

@@ -1,0 +1,243 @@
+/*
+ * outcomes.c
+ *	  Checks what has become of a stream's rows, for view protection.
+ *
+ * These checks need not know how a bad payment got stored:
+ *
+ * 1. Was every stored row seen?  Sessions report those that were not (capture/missed.c).
+ * 2. Is a row stored, and not denied, that a denying rule fires on?  A screened row is scored again
+ *	  if it differs from what the screen saw (verdicts.c), if an UPDATE raises it
+ *	  (rules/newrow/raised.c), or if it arrives after a later payment that did not count it.  Each
+ *	  such row raises an ordinary alert.  Several in a minute are also a cause.
+ * 3. Does a rule that approves take nearly all rows, and so override the others?
+ *
+ * stats/inputs.c checks that the rules still get their inputs.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
+#include "utils/datum.h"
+#include "utils/timestamp.h"
+
+#include "capture/missed.h"
+#include "features/effect.h"
+#include "features/update/batch_look.h"
+#include "kept_plan.h"
+#include "worker/outcomes.h"
+#include "worker/stats/inputs.h"
+
+/* Rows that the screen should have denied are a cause from this number and share in a minute on */
+#define PASSED_ROWS 3
+#define PASSED_SHARE 0.01
+
+/* Rules that approve are a cause from this number and share of rows on; older rows weigh less */
+#define APPROVED_ROWS 50
+#define APPROVED_SHARE 0.95
+#define APPROVED_HALF_LIFE (4.0 * USECS_PER_HOUR)
+
+static bool reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event);
+static bool fires_later(RaStream *stream, const RaBatchEvent *event, int rule,
+						RaFeatureResult *results);
+static void keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
+						  RaFeatureResult *results);
+static bool is_approved_by_rule(const RaRuleSet *rs, const RaBatchEvent *event,
+								const RaScore *score);
+
+/* Does the rule override the score and the rules without a priority? */
+static inline bool
+is_allow_rule(const RaRule *rule)
+{
+	return rule->decides && rule->decision == RA_APPROVE && rule->priority > 0;
+}
+
+void
+ra_outcomes_note_missed(const RaQueueEvent *queued)
+{
+	static SPIPlanPtr plan = NULL;
+	Oid			types[] = {INT4OID, TIMESTAMPTZOID, TIMESTAMPTZOID, INT8OID};
+	RaMissed	missed;
+
+	if (queued->len != sizeof(missed))
+		return;
+	memcpy(&missed, queued->data, sizeof(missed));
+	SPI_connect();
+	if (SPI_execute_plan(ra_kept_plan(&plan, "SELECT risk_alert_internal._note_gap($1, $2, $3, $4)",
+									  lengthof(types), types),
+						 (Datum[]) {Int32GetDatum(queued->stream_id),
+									TimestampTzGetDatum(missed.began),
+									TimestampTzGetDatum(queued->arrived),
+									Int64GetDatum(missed.rows)},
+						 NULL, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not record the missed rows of stream %d", queued->stream_id);
+	SPI_finish();
+}
+
+void
+ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
+{
+	RaRuleSet  *rs = stream->rs;
+
+	if (event->verdict->denied)
+		return;
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		if (reaches_later(rs, &rs->rules[r], event) && fires_later(stream, event, r, results))
+		{
+			keep_features(stream, event, rs->rules[r].features, results);
+			return;
+		}
+	}
+}
+
+/* Is this a denying rule on sums and counts, one of which has the event's row at the later time? */
+static bool
+reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	bool		reaches = false;
+
+	if (!ra_rule_denies(rs, rule) || rule->is_limit || rule->models != NULL || rule->changing)
+		return false;
+	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
+	{
+		const RaFeature *feature = &fs->features[f];
+		int			e = fs->lookups[feature->lookup].entity;
+		RaEffect	effect;
+
+		if (!ra_is_plain_total(fs, feature) || fs->entities[e].shared || event->measures[e] == NULL)
+			return false;
+		effect = ra_effect(&fs->entities[e], event->measures[e], NULL);
+		reaches |= (effect.changed & ~effect.lowered & RA_MEASURE_BIT(feature->measure)) != 0 &&
+			feature->since < 0 && ra_feature_lower(feature, event->overtaken_at) < event->row.time;
+	}
+	return reaches;
+}
+
+/* Compute a rule's features as of the event that has overtaken this one, and evaluate the rule */
+static bool
+fires_later(RaStream *stream, const RaBatchEvent *event, int r, RaFeatureResult *results)
+{
+	RaRuleSet  *rs = stream->rs;
+	RaRule	   *rule = &rs->rules[r];
+	RaBatchEvent observer = *event;
+	bool	   *wanted = palloc0(rs->fs.nfeatures);
+	RaScore		score = {.fired = palloc(rs->nrules * sizeof(int))};
+	uint64		evaluated = rule->evaluated;
+	uint64		fired = rule->fired;
+
+	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
+		wanted[f] = wanted[rs->fs.features[f].answer] = true;
+
+	/* the observer belongs to no window, and sees the row at its own time like any other */
+	observer.row.time = event->overtaken_at;
+	observer.ids = palloc0(rs->fs.nentities * sizeof(RaEntityId));
+	observer.rescores = true;
+	observer.wanted = wanted;
+	observer.features = NULL;
+	ra_row_store(&rs->fs, &observer.row);
+	ra_batch_features(&stream->feed, &observer, results);
+	ra_score_begin(&score);
+	ra_score_chosen(rs, bms_make_singleton(r), &score);
+	rule->evaluated = evaluated;
+	rule->fired = fired;
+	return score.nfired > 0;
+}
+
+/* Give the event its own features, except for the "later" ones, which have just been computed */
+static void
+keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
+			  RaFeatureResult *results)
+{
+	RaFeatureSet *fs = &stream->rs->fs;
+	MemoryContext caller = MemoryContextSwitchTo(stream->feed.cxt);
+	Datum	   *values = palloc0(fs->nfeatures * (sizeof(Datum) + sizeof(bool)));
+	bool	   *nulls = (bool *) (values + fs->nfeatures);
+
+	for (int pass = 0; pass < 2; pass++)
+	{
+		if (pass == 1)
+		{
+			event->wanted = event->unread = NULL;
+			event->features = NULL;
+			ra_row_store(fs, &event->row);
+			ra_batch_features(&stream->feed, event, results);
+		}
+		for (int f = 0; f < fs->nfeatures; f++)
+		{
+			if (bms_is_member(f, later) != (pass == 0) || (nulls[f] = fs->values->tts_isnull[f]))
+				continue;
+			values[f] = datumCopy(fs->values->tts_values[f], fs->features[f].result_typbyval,
+								  fs->features[f].result_typlen);
+		}
+	}
+	event->features = values;
+	MemoryContextSwitchTo(caller);
+}
+
+void
+ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *score)
+{
+	RaOutcomeCounts *counts = &stream->outcomes;
+
+	counts->scored++;
+	counts->passed += score != NULL && score->decision == RA_DENY && event->verdict != NULL &&
+		!event->verdict->denied && !event->verdict->confirms;
+	counts->weight++;
+	counts->approved += is_approved_by_rule(stream->rs, event, score);
+}
+
+/* Has an allow rule fired for the event, in the worker or else in the screen? */
+static bool
+is_approved_by_rule(const RaRuleSet *rs, const RaBatchEvent *event, const RaScore *score)
+{
+	if (score != NULL)
+		return score->lead >= 0 && is_allow_rule(&rs->rules[score->lead]);
+
+	/* the rule that has decided comes first */
+	for (const RaRule *rule = rs->rules;
+		 event->verdict->nfired > 0 && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->expr.id == event->verdict->fired[0])
+			return is_allow_rule(rule);
+	}
+	return false;
+}
+
+void
+ra_outcomes_begin(RaStream *stream)
+{
+	RaOutcomeCounts *counts = &stream->outcomes;
+	TimestampTz now = GetCurrentTransactionStartTimestamp();
+	double		decay = exp2((double) Min(counts->weighed_at - now, 0) / APPROVED_HALF_LIFE);
+
+	if (now < counts->minute || now > counts->minute + USECS_PER_MINUTE)
+	{
+		counts->minute = now;
+		counts->scored = counts->passed = counts->reported = 0;
+	}
+	if (counts->version != stream->rs->fs.version)
+		decay = 0;
+	counts->version = stream->rs->fs.version;
+	counts->weighed_at = now;
+	counts->weight *= decay;
+	counts->approved *= decay;
+}
+
+void
+ra_outcomes_end(RaStream *stream)
+{
+	RaOutcomeCounts *counts = &stream->outcomes;
+
+	if (counts->passed > counts->reported && counts->passed >= PASSED_ROWS &&
+		(double) counts->passed >= PASSED_SHARE * (double) counts->scored)
+	{
+		ra_inputs_note_outcome(stream->stream_id, RA_OUTCOME_PASSED, true);
+		counts->reported = counts->passed;
+	}
+	ra_inputs_note_outcome(stream->stream_id, RA_OUTCOME_APPROVED,
+						   rint(counts->approved) >= APPROVED_ROWS &&
+						   counts->approved >= APPROVED_SHARE * counts->weight);
+}

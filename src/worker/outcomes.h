@@ -1,0 +1,29 @@
+/*
+ * outcomes.h
+ *	  Checks what has become of a stream's rows, for view protection.
+ */
+#ifndef RA_WORKER_OUTCOMES_H
+#define RA_WORKER_OUTCOMES_H
+
+#include "postgres.h"
+
+#include "features/look.h"
+#include "worker/batch.h"
+
+/* Record the rows that an RA_OP_FORGET event reports as missed (capture/missed.h), if any */
+extern void ra_outcomes_note_missed(const RaQueueEvent *queued);
+
+/*
+ * If a denying rule fires for the later window that contains an overtaken event, have the event
+ * scored with the sums and counts of that window.  Call in a trial.
+ */
+extern void ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results);
+
+/* Count an event with its score; that is NULL if the screen's verdict stands */
+extern void ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *score);
+
+/* Before a batch, let old counts expire.  After it, report what they show. */
+extern void ra_outcomes_begin(RaStream *stream);
+extern void ra_outcomes_end(RaStream *stream);
+
+#endif							/* RA_WORKER_OUTCOMES_H */
