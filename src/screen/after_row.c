@@ -509,6 +509,8 @@ measure_rows(Change *change)
 							 &(RaMeasured) {&change->rows[0], change->ids[0], change->measures[0]},
 							 &(RaMeasured) {&change->rows[1], change->ids[1], change->measures[1]}))
 			*(rule->is_limit ? &change->raises_limit : &change->raises_rule) = true;
+		else if (rule->is_limit && bms_overlap(rule->limit.maximum_columns, changed))
+			change->raises_rule = true; /* it adds nothing, so it can only raise an alert */
 	}
 }
 

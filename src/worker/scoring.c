@@ -364,7 +364,7 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 
 	/* the row has met its limits when it was stored; by now, a maximum may have been lowered */
 	ra_idle_limits(rs, event->verdict != NULL && !event->verdict->denied &&
-				   !event->verdict->confirms);
+				   !event->verdict->confirms && !event->verdict->raised);
 	ra_score_predicted(rs, score);
 	ra_idle_limits(rs, false);
 	note_scored(stream, event, score);

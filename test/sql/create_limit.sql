@@ -193,6 +193,20 @@ UPDATE cl_kept SET at = at + interval '1 second' WHERE id = 3;
 INSERT INTO cl_kept (id, card, amount, at) VALUES (4, 3, 400, now() + interval '4 minutes');
 SELECT limit_left('cl_kept', 'daily', '{"card": 3}');
 
+-- claim: a filter that makes an exception does not make one for NULL
+CALL make('cl_pending');
+SELECT create_limit('cl_pending', 'daily', 'card', 'amount', '1 day', 'CASE WHEN shop = 1 THEN 200 ELSE 1000 END'::text,
+                    filter => 'NOT void');
+INSERT INTO cl_pending VALUES (1, 1, 900, 2);
+INSERT INTO cl_pending VALUES (2, 1, 900, 2);
+INSERT INTO cl_pending VALUES (3, 1, 900, 2, NULL, true);
+
+-- claim: an update that brings a row under a lower maximum is not refused, but raises an alert
+SELECT drain();
+UPDATE cl_pending SET shop = 1 WHERE id = 1;
+SELECT drain();
+SELECT event_key, reason FROM alerts WHERE stream = 'cl_pending' AND event_key IS NOT NULL;
+
 -- claim: a limit on local times gets a warning
 CREATE TABLE cl_local (id int PRIMARY KEY, card int, at timestamp NOT NULL DEFAULT now());
 CREATE INDEX ON cl_local (card, at);

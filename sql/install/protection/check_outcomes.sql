@@ -30,6 +30,11 @@ BEGIN
                AND EXISTS (SELECT FROM risk_alert.rule r
                             WHERE r.stream_id = of_stream AND r.status = 'active' AND r.created_at < ended);
     END IF;
+
+    -- if somebody has resolved the alert about earlier rows, these need a new one
+    UPDATE risk_alert.lapse l SET reported = NULL
+     WHERE (l.stream_id, l.name) = (of_stream, 'missed_rows') AND l.reported IS NOT NULL
+       AND NOT EXISTS (SELECT FROM risk_alert_internal._protection_alerts p WHERE p.stream_id = of_stream);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_gap(int, timestamptz, timestamptz, bigint) IS

@@ -144,10 +144,13 @@ BEGIN
         RAISE syntax_error USING MESSAGE = 'amount and maximum must each be one expression';
     END IF;
 
-    -- The new row has no decision yet, so a filter on the decision must not leave it out for being NULL.
+    -- A filter that makes exceptions must not leave a row out for a NULL, as when its decision or outcome is still to come.
     IF risk_alert_internal._expression_tokens(own_filter) && mark_columns THEN
-        own_filter := CASE WHEN own_filter ~ ' IS NOT FALSE[)]?$' THEN own_filter ELSE '(' || own_filter || ') IS NOT FALSE' END;
         decision := NULL;
+    END IF;
+    IF own_filter !~ ' IS NOT FALSE[)]?$'
+       AND risk_alert_internal._expression_tokens(replace(own_filter, ' IS NOT ', ' IS ')) && (mark_columns || '{NOT,<>}') THEN
+        own_filter := '(' || own_filter || ') IS NOT FALSE';
     END IF;
     f.filter := NULLIF(concat_ws(' AND ', CASE WHEN NOT risk_alert_internal._chooses_refunds(f.filter, f.value) THEN amount || ' > 0' END,
                                  '(' || decision || ') IS DISTINCT FROM ''deny''', '(' || own_filter || ')'), '');

@@ -40,6 +40,9 @@ ra_link_limits(RaRuleSet *rs)
 		if (!rule->is_limit)
 			continue;
 		rule->limit.feature = find_feature(fs, rule->expr.name);
+		if (rule->limit.maximum != NULL)
+			rule->limit.maximum_columns = ra_columns_behind(fs, (Node *) rule->limit.maximum->expr,
+															NULL);
 		if (rule->limit.feature != NULL)
 		{
 			measure = ra_feature_measure(fs, rule->limit.feature);

@@ -64,6 +64,7 @@ typedef struct RaLimit
 	const RaFeature *feature;	/* its sum or count; NULL if that cannot be loaded */
 	Bitmapset  *amount_columns; /* that the summed value reads */
 	ExprState  *maximum;
+	Bitmapset  *maximum_columns;
 } RaLimit;
 
 /*

@@ -287,7 +287,8 @@ cmp_ok(batches_beyond_polling(sub { "UPDATE plain SET declined = false WHERE id 
 sql('ALTER SYSTEM SET risk_alert.warm_cache = on');
 $node->restart;
 wait_for_logged($node, 'finished loading the windows of stream', 2);
-is(sql(q{SELECT entities FROM risk_alert.stat_features WHERE entity = 'card' AND stream IN ('plain', 'parted')}),
+is(sql(q{SELECT entities FROM risk_alert.stat_features WHERE entity = 'card' AND stream IN ('plain', 'parted')
+          ORDER BY stream DESC}),
 	'1003 1000', 'after a restart, all cards are loaded in the background');
 is(indexes_read(700, 5), 'holders logins', '  and a first payment reads no window');
 is(sql(payment('parted', 701, 1000) . ' RETURNING score;' . payment('parted', 701, 1) . ' RETURNING score'), '0 50',
