@@ -52,6 +52,7 @@
 #include "rules/load/ruleset.h"
 #include "scale/scale.h"
 #include "screen/after_row.h"
+#include "screen/audit.h"
 #include "screen/deadline.h"
 #include "screen/entities.h"
 #include "screen/follow.h"
@@ -75,6 +76,7 @@ static void subxact_callback(SubXactEvent event, SubTransactionId subid, SubTran
 static const RaCommandHandler command_handlers[] = {
 	ra_part_command,			/* record a branch of a global transaction before PREPARE */
 	ra_screen_follow_command,	/* keep column names in screen() triggers up to date */
+	ra_screen_audit_command,	/* record changes of screens in the audit log */
 	ra_untriggered_command,		/* report rows that come or go without firing triggers */
 	ra_enabled_command,			/* undo what ENABLE TRIGGER ALL does to our triggers */
 	ra_repack_command,			/* refuse REPACK (CONCURRENTLY) of tables in use */

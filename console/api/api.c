@@ -129,7 +129,7 @@ handle_request(void *unused, struct MHD_Connection *connection,
 		/* Counted before "stopping" is read, so that finish_requests() misses no admitted request */
 		running++;
 		*state = request = text_allocated(calloc(1, sizeof(Request)));
-		request->endpoint = endpoint_find(path);
+		request->endpoint = endpoint_find(path, method);
 		refusal = admit_request(request, connection, method);
 		if (refusal == NULL)
 			return MHD_YES;
@@ -212,7 +212,12 @@ send_reply(Request *request, struct MHD_Connection *connection)
 	if (reply->status == no_key.status)
 		MHD_add_response_header(response, "WWW-Authenticate", "Bearer");
 	if (reply->status == wrong_method.status)
-		MHD_add_response_header(response, "Allow", request->endpoint->method);
+	{
+		char	   *methods = endpoint_methods(request->endpoint);
+
+		MHD_add_response_header(response, "Allow", methods);
+		free(methods);
+	}
 	if (reply->status == problem_unavailable.status)
 		MHD_add_response_header(response, "Retry-After", "1");
 	if (stopping)

@@ -14,13 +14,14 @@
 #include "api/pool.h"
 #include "api/problem.h"
 
-/* A path has only one method */
 static const Endpoint endpoints[] = {
 	{"POST", "/v1/streams/*/decisions", "decide", '{', true},
 	{"POST", "/v1/streams/*/assessments", "assess", '{', true},
 	{"POST", "/v1/streams/*/events", "ingest", '[', true},
 	{"PATCH", "/v1/streams/*/events/*", "update_event", '{', true},
+	{"GET", "/v1/streams/*/events/*", "event"},
 	{"GET", "/v1/alerts", "alerts"},
+	{"GET", "/v1/alerts/*", "alert"},
 	{"POST", "/v1/alerts/*/resolution", "resolve", '{', false, "take_over"},
 	{"POST", "/v1/lists/*/entries", "list_add", '{', false, "cluster"},
 	{"DELETE", "/v1/lists/*/entries/*", "list_remove"},
@@ -55,14 +56,27 @@ static void read_body(Arguments *arguments, const Text *data);
 static void read_field(Arguments *arguments, const BodyMember *member);
 static char **find_parameter(Arguments *arguments, const char *name);
 
-/* Return the endpoint of a percent-encoded path, or NULL */
+/* Return the endpoint of a percent-encoded path, or NULL.  It has another method if none has this one. */
 const Endpoint *
-endpoint_find(const char *path)
+endpoint_find(const char *path, const char *method)	/* NOLINT(bugprone-easily-swappable-parameters) */
+{
+	const char *wanted = strcmp(method, "HEAD") == 0 ? "GET" : method;
+	const Endpoint *found = NULL;
+
+	for (size_t i = 0; i < lengthof(endpoints); i++)
+		if (match_path(endpoints[i].path, path, NULL) && (found == NULL || strcmp(endpoints[i].method, wanted) == 0))
+			found = &endpoints[i];
+	return found;
+}
+
+/* Return the methods of an endpoint's path, for the header Allow.  The caller frees the result. */
+char *
+endpoint_methods(const Endpoint *endpoint)
 {
 	for (size_t i = 0; i < lengthof(endpoints); i++)
-		if (match_path(endpoints[i].path, path, NULL))
-			return &endpoints[i];
-	return NULL;
+		if (&endpoints[i] != endpoint && strcmp(endpoints[i].path, endpoint->path) == 0)
+			return text_format("%s, %s", endpoint->method, endpoints[i].method);
+	return text_copy(endpoint->method);
 }
 
 /* Answer a request whose body has arrived */

@@ -19,7 +19,8 @@ typedef struct Endpoint
 	const char *flag;			/* the field that is a boolean; the others are strings */
 } Endpoint;
 
-extern const Endpoint *endpoint_find(const char *path);
+extern const Endpoint *endpoint_find(const char *path, const char *method);
+extern char *endpoint_methods(const Endpoint *endpoint);
 extern void endpoint_call(const Endpoint *endpoint, struct MHD_Connection *connection, const char *path,
 						  const Text *data, const char *key, Reply *reply);
 

@@ -50,7 +50,10 @@ WITH RECURSIVE base_type (stream, field, type) AS (
          'ingest', '{"type": "array", "maxItems": 1000, "items": {"$ref": "%s_event"}}', 'Stored', '[]', s.new_fields),
         ('/events/{key}', 'patch', 'update', 'Record later facts about an event',
          'update_event', '{"$ref": "%s_changes"}', 'Updated',
-         '[{"name": "key", "in": "path", "required": true, "schema": {"type": "string"}}]', s.changed_fields)
+         '[{"name": "key", "in": "path", "required": true, "schema": {"type": "string"}}]', s.changed_fields),
+        ('/events/{key}', 'get', 'status', 'Read an event''s present decision, its review and its outcome',
+         'event_status', NULL, 'EventStatus',
+         '[{"name": "key", "in": "path", "required": true, "schema": {"type": "string"}}]', s.all_fields)
     ) o (path, method, verb, summary, function, body, reply, parameters, fields)
     WHERE o.fields IS NOT NULL
     UNION ALL VALUES
@@ -59,6 +62,9 @@ WITH RECURSIVE base_type (stream, field, type) AS (
          '[{"name": "cursor", "in": "query", "schema": {"type": "string"}},
            {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}},
            {"name": "changes", "in": "query", "schema": {"type": "boolean"}}]'::jsonb),
+        ('/v1/alerts/{alert_id}', 'get', 'get_alert', 'Read an alert with its outcome and reviews',
+         'alert_details', NULL, 'AlertDetails',
+         '[{"name": "alert_id", "in": "path", "required": true, "schema": {"type": "string"}}]'),
         ('/v1/alerts/{alert_id}/resolution', 'post', 'resolve_alert', 'Close an alert',
          'resolve_alerts', '{"$ref": "#/components/schemas/Resolution"}', 'Resolved',
          '[{"name": "alert_id", "in": "path", "required": true, "schema": {"type": "string"}}]'),
@@ -72,7 +78,7 @@ WITH RECURSIVE base_type (stream, field, type) AS (
            {"name": "cluster", "in": "query", "schema": {"type": "boolean"}}]'),
         ('/healthz', 'get', 'health', 'Check that the database can be used', NULL, NULL, 'Health', '[]')
 ), path AS (
-    SELECT path, jsonb_build_object(method, jsonb_strip_nulls(jsonb_build_object(
+    SELECT path, jsonb_object_agg(method, jsonb_strip_nulls(jsonb_build_object(
                'operationId', id, 'summary', summary, 'parameters', parameters,
                'security', CASE WHEN function IS NULL THEN '[]'::jsonb END,
                'requestBody',
@@ -84,6 +90,7 @@ WITH RECURSIVE base_type (stream, field, type) AS (
     FROM operation
     WHERE function IS NULL OR EXISTS (SELECT FROM pg_proc p WHERE p.pronamespace = 'risk_alert'::regnamespace
                                       AND p.proname = function AND has_function_privilege(p.oid, 'EXECUTE'))
+    GROUP BY path
 )
 SELECT json_build_object(
     'openapi', '3.1.0',
@@ -115,7 +122,24 @@ SELECT json_build_object(
         "alert_id": {"type": "string"}, "event": {"type": "string"}, "event_key": {"type": ["string", "null"]},
         "stream": {"type": "string"}, "entity": {"type": ["string", "null"]}, "score": {"type": "integer"},
         "decision": {"type": "string"}, "severity": {"type": "string"},
-        "happened_at": {"type": "string", "format": "date-time"}}},
+        "happened_at": {"type": "string", "format": "date-time"}, "outcome": {"type": ["string", "null"]},
+        "reasons": {"type": "array", "items": {"$ref": "#/components/schemas/Reason"}}}},
+    "Review": {"type": "object", "required": ["state", "deadline"], "properties": {
+        "state": {"type": "string", "enum": ["waiting", "approved", "denied"]}, "event_key": {"type": "string"},
+        "deadline": {"type": "string", "format": "date-time"}, "timed_out": {"type": "boolean"},
+        "decided_at": {"type": ["string", "null"], "format": "date-time"}}},
+    "EventStatus": {"type": "object", "required": ["event_key"], "properties": {
+        "event_key": {"type": "string"}, "decision": {"type": ["string", "null"]}, "score": {"type": ["integer", "null"]},
+        "reasons": {"type": ["array", "null"], "items": {"$ref": "#/components/schemas/Reason"}},
+        "review": {"oneOf": [{"$ref": "#/components/schemas/Review"}, {"type": "null"}]},
+        "alert_id": {"type": ["string", "null"]}, "outcome": {"type": ["string", "null"]}}},
+    "AlertDetails": {"type": "object", "required": ["alert_id", "stream", "status", "reviews"], "properties": {
+        "alert_id": {"type": "string"}, "stream": {"type": "string"}, "entity": {"type": ["string", "null"]},
+        "event_key": {"type": ["string", "null"]}, "events": {"type": "integer"}, "score": {"type": "integer"},
+        "decision": {"type": "string"}, "severity": {"type": "string"}, "status": {"type": "string"},
+        "outcome": {"type": ["string", "null"]}, "raised_at": {"type": "string", "format": "date-time"},
+        "reasons": {"type": "array", "items": {"$ref": "#/components/schemas/Reason"}},
+        "reviews": {"type": "array", "items": {"$ref": "#/components/schemas/Review"}}}},
     "Alerts": {"type": "object", "required": ["alerts", "next_cursor"], "properties": {
         "alerts": {"type": "array", "items": {"$ref": "#/components/schemas/Alert"}},
         "next_cursor": {"type": "string"}}},

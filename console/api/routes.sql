@@ -15,12 +15,23 @@ SELECT json_build_object('stored', risk_alert.ingest($1, risk_alert.check_events
 -- route: write update_event(stream, key, body)
 SELECT '{"updated": true}' WHERE risk_alert.update_event($1, $2, $3);
 
+-- route: read event(stream, key)
+SELECT s FROM risk_alert.event_status($1, $2) s WHERE s IS NOT NULL;
+
+-- route: read alert(alert_id)
+SELECT jsonb_object_agg(k, d -> k) || jsonb_build_object('reviews', (
+           SELECT COALESCE(jsonb_agg(r - '{stream,alert_id,rules,score}'::text[]), '[]') FROM jsonb_array_elements(d -> 'reviews') r))
+FROM risk_alert.alert_details($1::bigint) d,
+     unnest('{alert_id,stream,entity,event_key,events,score,decision,severity,reasons,status,outcome,raised_at}'::text[]) k
+GROUP BY d;
+
 -- Ids are strings, since those of a cluster can exceed what JavaScript's numbers hold
 -- route: read alerts(cursor, limit, changes)
 SELECT json_build_object(
            'alerts', COALESCE(json_agg(json_build_object(
                'alert_id', alert_id::text, 'event', event, 'event_key', event_key, 'stream', stream, 'entity', entity,
-               'score', score, 'decision', decision, 'severity', severity, 'happened_at', happened_at)
+               'score', score, 'decision', decision, 'severity', severity, 'happened_at', happened_at,
+               'outcome', outcome, 'reasons', reasons)
                ORDER BY ordinality), '[]'),
            'next_cursor', COALESCE(min(next_cursor), $1, ''))
 FROM risk_alert.alerts_since(NULLIF($1, ''), LEAST($2, 1000), COALESCE($3, false)) WITH ORDINALITY;

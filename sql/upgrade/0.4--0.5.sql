@@ -23,7 +23,8 @@ BEGIN
                 EXECUTE pg_catalog.format('ALTER VIEW %s RESET (check_option)', view);
             END LOOP;
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
-                       risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze;
+                       risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
+                       risk_alert.stream_option;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -32,3 +33,12 @@ BEGIN
     PERFORM pg_catalog.set_config('lock_timeout', before, true);
 END
 $locks$;
+
+ALTER TABLE risk_alert.stream_option ADD COLUMN review_within interval, ADD COLUMN on_review_timeout text;
+ALTER TABLE risk_alert.rule ADD COLUMN alert_on_refusal bool;
+ALTER TABLE risk_alert.feature DROP CONSTRAINT feature_counts_check,
+    ADD CONSTRAINT feature_counts_check CHECK (counts IN ('stored', 'refused', 'all', 'confirmed'));
+ALTER TABLE risk_alert.alert_change DROP CONSTRAINT alert_change_action_check,
+    ADD CONSTRAINT alert_change_action_check
+        CHECK (action IN ('acknowledged', 'assigned', 'unassigned', 'noted', 'resolved', 'reopened', 'escalated', 'snoozed',
+                          'unsnoozed', 'cleared', 'uncleared', 'approved', 'denied'));

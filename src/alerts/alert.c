@@ -169,7 +169,7 @@ ra_alert_draft(MemoryContext cxt, RaRuleSet *rs, RaStreamCounters *counters, con
 	Datum		amount = ra_amount(rs, row);
 	char	   *key = ra_key_text(&rs->fs, row);
 	Datum		reasons = JsonbPGetDatum(ra_score_reasons(rs, score, plain));
-	Datum		features = JsonbPGetDatum(ra_score_features(rs, plain));
+	Datum		features = JsonbPGetDatum(ra_score_features(rs, plain || score->partial));
 	Datum	   *names = palloc(score->nfired * sizeof(Datum));
 	ArrayType  *rules;
 	MemoryContext old;
@@ -374,8 +374,9 @@ drop_duplicates(void)
 		bool		found;
 		DraftEntry *entry = hash_search(events, &key, HASH_ENTER, &found);
 
-		if (found && !(ra_pairs_within(draft->hits.pairs, entry->latest->hits.pairs) &&
-					   ra_pairs_within(entry->latest->hits.pairs, draft->hits.pairs)))
+		if (found && (draft->new_pair ||
+					  !ra_pairs_within(draft->hits.pairs, entry->latest->hits.pairs) ||
+					  !ra_pairs_within(entry->latest->hits.pairs, draft->hits.pairs)))
 		{
 			postponed = lappend(postponed, draft);
 			continue;
@@ -537,7 +538,8 @@ look_up_pairs(void)
 	ra_rows_by_index(&rows, &plan, "SELECT d.n, e.* FROM unnest($1) AS d (n int, stream_id int,"
 					 " event_id text, event_time timestamptz, wait bigint, pairs text[],"
 					 " rules text[]), LATERAL (SELECT count(*) FILTER (WHERE e.wait <> d.wait"
-					 " AND d.pairs <@ e.pairs AND d.rules <@ e.rules) > 0, count(*) FILTER"
+					 " AND LEAST(e.wait, d.wait) >= 0 AND d.pairs <@ e.pairs"
+					 " AND d.rules <@ e.rules) > 0, count(*) FILTER"
 					 " (WHERE e.wait = d.wait AND (d.pairs <@ e.pairs) IS NOT TRUE) > 0"
 					 " FROM risk_alert.alert_event e WHERE e.stream_id = d.stream_id"
 					 " AND e.event_id = d.event_id AND e.event_time = d.event_time) e",
@@ -550,8 +552,8 @@ look_up_pairs(void)
 
 		heap_deform_tuple(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, values, nulls);
 		draft = drafts[DatumGetInt32(values[0])];
-		draft->known = DatumGetBool(values[1]);
-		draft->new_pair = !draft->known && DatumGetBool(values[2]);
+		draft->known = !draft->new_pair && DatumGetBool(values[1]);
+		draft->new_pair |= !draft->known && DatumGetBool(values[2]);
 	}
 }
 

@@ -68,7 +68,7 @@ struct RaAlertDraft
 
 	/* results of look_up() in alert.c */
 	bool		known;			/* the event already has an alert */
-	bool		new_pair;		/* it has one, but has not had all these hits */
+	bool		new_pair;		/* it leaves the one that it has, for new hits or a new review */
 	Datum		all_pairs;		/* if it revises the event: its pairs and the event's (text[], valid
 								 * until SPI_finish()), or 0 if the event had none */
 	bool		counted;		/* alert open_id has the event already, with a milder result */
@@ -96,6 +96,9 @@ extern void ra_alerts_change(RaAlertDraft *const *drafts, int ndrafts);
 
 /* Subtract events that have moved to other alerts.  "rows" has (alert_id, amount) for each. */
 extern void ra_alerts_uncount(const RaRows *rows);
+
+/* risk_alert_internal._event_id(), which makes RaAlertDraft.id of a key */
+extern PGDLLEXPORT Datum ra_event_id_fn(PG_FUNCTION_ARGS);
 
 /* Return the value of column "magnitude" for an alert with this many events */
 extern int	ra_alert_magnitude(int64 events);

@@ -104,10 +104,10 @@ static const char *const version_query =
 "  ORDER BY f.version LIMIT 1) first"
 " WHERE v.stream_id = $1 AND v.version = $2 AND v.definition IS NOT NULL";
 
-/* The stream's records, without audit samples and those of rules that wait */
+/* The stream's records, without audit samples, those of rules that wait, and unscored rows */
 #define FROM_RECORDS \
 " FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)" \
-" WHERE e.stream_id = $1 AND e.wait = 0 AND a.decision <> 'approve'"
+" WHERE e.stream_id = $1 AND e.wait = 0 AND a.decision <> 'approve' AND e.rules <> '{}'"
 
 /* An alert names the version of one of its events; the others came after it was raised */
 static const char *const records_query =

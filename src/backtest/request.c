@@ -19,12 +19,14 @@
 #include "utils/datum.h"
 #include "utils/fmgrprotos.h"
 #include "utils/rls.h"
+#include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
 #include "alerts/amount.h"
 #include "backtest/label.h"
 #include "backtest/request.h"
 #include "capture/stream.h"
+#include "features/confirmed.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "rules/load/condition.h"
@@ -32,6 +34,11 @@
 #include "rules/load/version.h"
 #include "rules/parse/checks.h"
 #include "rules/parse/trust.h"
+
+/* The stream for whose stored row a label is being evaluated, or NULL */
+static RaFeatureSet *labelled = NULL;
+
+PG_FUNCTION_INFO_V1(ra_confirmed);
 
 static void use_stream_label(RaBacktest *test);
 static bool reads_all_rows(Oid relid);
@@ -311,11 +318,44 @@ parse_expression(RaBacktest *test, const char *source, RaExprKind kind, RaNames 
 RaLabel
 ra_backtest_label(const RaBacktest *test)
 {
-	bool		isnull = true;
-	bool		fraud = test->label != NULL &&
-		ra_condition_holds(test->history.rs, test->label, &isnull);
+	RaFeatureSet *outer = labelled;
+	volatile RaLabel label = RA_UNLABELLED;
 
-	return isnull ? RA_UNLABELLED : fraud ? RA_FRAUD : RA_LEGITIMATE;
+	if (test->label == NULL)
+		return RA_UNLABELLED;
+	labelled = &test->history.rs->fs;
+	PG_TRY();
+	{
+		bool		isnull = true;
+		bool		fraud = ra_condition_holds(test->history.rs, test->label, &isnull);
+
+		label = isnull ? RA_UNLABELLED : fraud ? RA_FRAUD : RA_LEGITIMATE;
+	}
+	PG_FINALLY();
+	{
+		labelled = outer;
+	}
+	PG_END_TRY();
+	return label;
+}
+
+/* risk_alert.confirmed(): have analysts confirmed the event that is being labelled as a fraud? */
+Datum
+ra_confirmed(PG_FUNCTION_ARGS)
+{
+	bool		isnull;
+	Datum		value;
+	int64		time;
+
+	if (labelled == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("confirmed() can only be used in a label"),
+				 errhint("In a rule, use a feature with counts => 'confirmed'.")));
+	value = ra_row_value(labelled, NULL, labelled->time_attno, &isnull);
+	PG_RETURN_BOOL(!isnull && ra_time_value(labelled, value, &time) &&
+				   ra_is_confirmed(&(RaConfirmations) {labelled, GetActiveSnapshot(), DT_NOEND},
+								   NULL, time));
 }
 
 Datum

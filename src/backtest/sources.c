@@ -58,6 +58,7 @@ ra_sources_begin(const RaFeatureSet *fs)
 		sources = lappend(sources, source);
 	}
 	windows->arrival_of = ra_uses_arrivals(fs) ? arrival_of : NULL;
+	windows->replays = true;
 	windows->arg = sources;
 	return windows;
 }
@@ -123,7 +124,8 @@ ra_sources_report(const RaSourceWindows *windows, int64 from, int64 to)
 		const Source *source = lfirst(lc);
 
 		report_label(source->fs);
-		if (!source->written_again && !has_lost_rows(source->fs, from, to))
+		if (source->fs->confirmed ||
+			(!source->written_again && !has_lost_rows(source->fs, from, to)))
 			continue;
 		ereport(WARNING,
 				(errmsg("rows of stream \"%s\" have been updated, rewritten or deleted",

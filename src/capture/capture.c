@@ -107,8 +107,8 @@ typedef struct CaptureTarget
 char	   *(*ra_screened_changed_hook) (int32 stream_id, Relation rel, char op,
 										 TupleTableSlot *row, TupleTableSlot *new_row,
 										 Size *verdict_len) = NULL;
-char	   *(*ra_screened_unchanged_hook) (int32 stream_id, Relation rel, TupleTableSlot *row,
-										   Size *verdict_len) = NULL;
+char	   *(*ra_screened_unchanged_hook) (int32 stream_id, Relation rel, TupleTableSlot *old,
+										   TupleTableSlot *row, Size *verdict_len) = NULL;
 void		(*ra_unscreened_hook) (int32 stream_id) = NULL;
 void		(*ra_source_changed_hook) (Oid root, const TriggerData *call) = NULL;
 
@@ -210,6 +210,7 @@ ra_capture(PG_FUNCTION_ARGS)
 	{
 		Size		len = 0;
 		char	   *verdict = ra_screened_unchanged_hook(target->stream_id, trigdata->tg_relation,
+														 trigdata->tg_trigslot,
 														 trigdata->tg_newslot, &len);
 
 		if (verdict != NULL)

@@ -43,8 +43,8 @@ extern void ra_capture_notice(Oid root_relid, char op, const char *data, Size le
 extern char *(*ra_screened_changed_hook) (int32 stream_id, Relation rel, char op,
 										  TupleTableSlot *row, TupleTableSlot *new_row,
 										  Size *verdict_len);
-extern char *(*ra_screened_unchanged_hook) (int32 stream_id, Relation rel, TupleTableSlot *row,
-											Size *verdict_len);
+extern char *(*ra_screened_unchanged_hook) (int32 stream_id, Relation rel, TupleTableSlot *old,
+											TupleTableSlot *row, Size *verdict_len);
 extern void (*ra_unscreened_hook) (int32 stream_id);
 
 /*

@@ -16,7 +16,8 @@
 /* Flags in VerdictHead.format */
 #define VERDICT_DENIED 0x80
 #define VERDICT_RAISED 0x40
-#define FORMAT_FLAGS (VERDICT_DENIED | VERDICT_RAISED)
+#define VERDICT_RENEWS 0x20
+#define FORMAT_FLAGS (VERDICT_DENIED | VERDICT_RAISED | VERDICT_RENEWS)
 
 /* Flags in VerdictHead.alert */
 #define VERDICT_RESCORE 0x80
@@ -39,7 +40,7 @@ ra_verdict_pack(const RaVerdict *verdict, Size *len)
 {
 	VerdictHead head = {
 		.format = VERDICT_FORMAT | (verdict->denied ? VERDICT_DENIED : 0) |
-		(verdict->raised ? VERDICT_RAISED : 0),
+		(verdict->raised ? VERDICT_RAISED : 0) | (verdict->renews ? VERDICT_RENEWS : 0),
 		.alert = (uint8) verdict->alert | (verdict->rescore ? VERDICT_RESCORE : 0) |
 		(verdict->reserved ? VERDICT_RESERVED : 0) | (verdict->confirms ? VERDICT_CONFIRMS : 0) |
 		(verdict->basis != NULL ? VERDICT_BASIS : 0),
@@ -109,6 +110,7 @@ ra_verdict_unpack(const char *data, Size len)
 	verdict->alert = (RaVerdictAlert) (head.alert & ~VERDICT_FLAGS);
 	verdict->denied = (head.format & VERDICT_DENIED) != 0;
 	verdict->raised = (head.format & VERDICT_RAISED) != 0;
+	verdict->renews = (head.format & VERDICT_RENEWS) != 0;
 	verdict->confirms = (head.alert & VERDICT_CONFIRMS) != 0;
 	verdict->reserved = (head.alert & VERDICT_RESERVED) != 0;
 	verdict->rescore = (head.alert & VERDICT_RESCORE) != 0;

@@ -648,3 +648,40 @@ ra_measure_value(RaMeasure *measure, Datum value, RaValue *out)
 	}
 	return true;
 }
+
+char *
+ra_key_text(const RaFeatureSet *fs, const RaRow *row)
+{
+	StringInfoData buf;
+	int			i;
+
+	initStringInfo(&buf);
+	for (i = 0; i < fs->key.n; i++)
+	{
+		bool		isnull;
+		Datum		v = ra_row_value(fs, row, fs->key.attnos[i], &isnull);
+		char	   *text = isnull ? NULL : OutputFunctionCall(&fs->key.output[i], v);
+		const char *p;
+		bool		quote;
+
+		if (fs->key.n == 1)
+			return text ? text : pstrdup("");
+		appendStringInfoChar(&buf, i == 0 ? '(' : ',');
+		if (text == NULL)
+			continue;
+		/* unambiguous, in the way of a row value's text */
+		quote = *text == '\0' || strpbrk(text, "\"\\(), \t\n\r\v\f") != NULL;
+		if (quote)
+			appendStringInfoChar(&buf, '"');
+		for (p = text; *p; p++)
+		{
+			if (*p == '"' || *p == '\\')
+				appendStringInfoChar(&buf, *p);
+			appendStringInfoChar(&buf, *p);
+		}
+		if (quote)
+			appendStringInfoChar(&buf, '"');
+	}
+	appendStringInfoChar(&buf, ')');
+	return buf.data;
+}

@@ -44,6 +44,9 @@ extern bool ra_time_value(const RaFeatureSet *fs, Datum value, int64 *time);
 /* Fill timed, time and key from values */
 extern void ra_row_identify(const RaFeatureSet *fs, RaRow *row);
 
+/* The key as text: a single column's output, else as a row value */
+extern char *ra_key_text(const RaFeatureSet *fs, const RaRow *row);
+
 /* Make row the one that expressions of fs read */
 extern void ra_row_store(RaFeatureSet *fs, const RaRow *row);
 

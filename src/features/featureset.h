@@ -213,6 +213,7 @@ typedef struct RaFeatureSet
 	struct RaReference *references; /* in the order of their creation; some may be broken */
 	List	   *computed;		/* RaComputeds; see computed.h */
 	List	   *sources;		/* RaFeatureSets of other streams that features read */
+	bool		confirmed;		/* it is a source of only confirmed frauds; see confirmed.c */
 	Bitmapset  *hops;			/* indexes of the features with hops() */
 	uint64		row_serial;		/* changes whenever another row is stored in "row" */
 	int			busy_lookup;	/* the lookup that is being computed, or -1 */

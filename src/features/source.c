@@ -22,6 +22,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "features/confirmed.h"
 #include "features/eval/identity.h"
 #include "features/load/rewritten.h"
 #include "features/load/table_rows.h"
@@ -72,6 +73,8 @@ static RaWindow *compact(const RaFeed *feed, const RaEntity *own, RaWindow *wind
 static Snapshot outer_snapshot(const RaWindowAccess *look);
 static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							 int64 needed);
+static RaWindow *read_confirmed(const RaWindowAccess *look, int lookup, int64 needed);
+static RaConfirmations confirmations_of(const RaWindowAccess *look);
 static RaWindow *complete_window(const RaWindowAccess *look, int lookup, int64 needed,
 								 RaRebuild rebuild, int64 upper);
 static RaWindow *load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack,
@@ -148,7 +151,7 @@ prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup, RaSourceWindows 
 	MemoryContext caller;
 	ListCell   *lc;
 
-	if (last / PREFETCH_SPANS - first / PREFETCH_SPANS > entity->max_span)
+	if (source->confirmed || last / PREFETCH_SPANS - first / PREFETCH_SPANS > entity->max_span)
 		return;
 	foreach(lc, rows)
 	{
@@ -373,6 +376,8 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	int64		time = look->row->time;
 	RaPrivateWindow *kept;
 
+	if (fs->confirmed)
+		return read_confirmed(look, lookup, needed);
 	if (windows == NULL)
 		return complete_window(look, lookup, needed, (RaRebuild) {.lower = needed}, time);
 	kept = ra_private_find(windows->kept, entity, look->lookups[lookup].hash,
@@ -399,6 +404,29 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 		return read_window(look, lookup, (RaRebuild) {.lower = needed, .filter = had_arrived},
 						   look->row->time);
 	return kept->window;
+}
+
+/* Read the window of a feature that counts confirmed frauds */
+static RaWindow *
+read_confirmed(const RaWindowAccess *look, int lookup, int64 needed)
+{
+	RaConfirmations confirmations = confirmations_of(look);
+	int			level = confirmations.fs->nature.by_settings ? ra_settings_enter() : -1;
+	RaWindow   *window = ra_confirmed_window(&confirmations, look, lookup, needed);
+
+	ra_settings_leave(level);
+	return window;
+}
+
+/* Return the verdicts that count for the event */
+static RaConfirmations
+confirmations_of(const RaWindowAccess *look)
+{
+	const Reading *reading = look->arg;
+	const RaSourceWindows *windows = reading->outer->sources;
+
+	return (RaConfirmations) {reading->source, outer_snapshot(look),
+							  windows != NULL && windows->replays ? look->row->time : DT_NOEND};
 }
 
 /* Like read_window(), but start from the cached window if that is complete from "needed" on */
@@ -489,12 +517,18 @@ had_arrived(const RaTableRows *rows, const RaRow *row, void *arg)
 		windows->arrival == 0;
 }
 
-/* In a backtest, leave out the rows that arrived after the event */
+/* Leave out the rows that are no confirmed frauds, or in a backtest arrived after the event */
 static const RaRow *
 visible_row(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *other)
 {
 	const RaSourceWindows *windows = ((const Reading *) look->arg)->outer->sources;
 
+	if (((const Reading *) look->arg)->source->confirmed)
+	{
+		RaConfirmations confirmations = confirmations_of(look);
+
+		return ra_is_confirmed(&confirmations, other, other->time) ? other : NULL;
+	}
 	if (windows == NULL || windows->arrival_of == NULL)
 		return other;
 	return had_arrived(rows, other, look->arg) ? other : NULL;

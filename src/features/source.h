@@ -26,6 +26,7 @@ typedef struct RaSourceWindows
 	uint64		(*arrival_of) (struct RaSourceWindows *windows, const RaFeatureSet *source,
 							   const struct RaTableRows *rows);
 	uint64		arrival;
+	bool		replays;		/* a backtest ignores verdicts given after the event */
 	void	   *arg;
 } RaSourceWindows;
 

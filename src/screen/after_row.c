@@ -46,6 +46,7 @@
 #include "screen/deadline.h"
 #include "screen/limits.h"
 #include "screen/mark.h"
+#include "screen/review.h"
 #include "screen/row.h"
 #include "screen/screen.h"
 #include "screen/stalls.h"
@@ -106,8 +107,11 @@ static void announce(void *arg);
 static void skip_recording(int32 stream_id, const Change *deleted);
 static bool must_be_first(TupleTableSlot *slot, bool old);
 static bool is_changing(const RaFeatureSet *source);
-static char *judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *row, Size *verdict_len);
-static char *judge_update(Change *change, bool raised, Size *len);
+static char *judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old,
+							 TupleTableSlot *row,
+							 Size *verdict_len);
+static RaVerdict judge_update(Change *change, bool raised);
+static char *pack_if_needed(const RaVerdict *verdict, Size *len);
 static RaDecided *adopt_decision(Change *change);
 static void identify_alert(void *arg);
 static bool are_many_deleted(void);
@@ -116,7 +120,7 @@ static void measure_in_time(void *arg);
 static void attempt_measuring(void *arg);
 static void try_to_measure(void *arg);
 static void measure_rows(Change *change);
-static char *judge_insert(const Change *change, const RaDecided *decided, Size *len);
+static RaVerdict judge_insert(const Change *change, const RaDecided *decided);
 static void write_alert(void *arg);
 static bool lock_alert_tables(void);
 
@@ -159,13 +163,18 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	void	   *decided = NULL;
 	const Trigger *trigger;
 	bool		raised;
+	RaVerdict	verdict;
 
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
 		ra_retry_check_stored(stream_id, rel);
 	if (op != RA_OP_FORGET && ra_capture_has_limits(RelationGetRelid(rel)))
 		check_limits(&change, op);
 	if (decided != NULL)
-		return judge_insert(&change, decided, verdict_len);
+	{
+		verdict = judge_insert(&change, decided);
+		ra_review_stored(stream_id, rel, NULL, row, &verdict);
+		return ra_verdict_pack(&verdict, verdict_len);
+	}
 	if (op != RA_OP_INSERT && op != RA_OP_UPDATE)
 		return NULL;
 
@@ -173,7 +182,9 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	raised = op == RA_OP_UPDATE && (change.raises_rule || !change.measured) &&
 		(trigger = ra_screen_trigger(rel)) != NULL && !ra_is_marked(rel, trigger, new_row, RA_DENY);
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
-	return judge_update(&change, raised, verdict_len);
+	verdict = judge_update(&change, raised);
+	ra_review_stored(stream_id, rel, op == RA_OP_UPDATE ? row : NULL, change.slots[0], &verdict);
+	return pack_if_needed(&verdict, verdict_len);
 }
 
 /* Raise an error if the stored row exceeds a limit, unless that has been ruled out already */
@@ -514,9 +525,9 @@ measure_rows(Change *change)
 	}
 }
 
-/* Write an inserted row's alert, if any, and return the packed verdict */
-static char *
-judge_insert(const Change *change, const RaDecided *decided, Size *len)
+/* Write an inserted row's alert, if any, and return the verdict */
+static RaVerdict
+judge_insert(const Change *change, const RaDecided *decided)
 {
 	static bool writing = false;
 	Alert		alert = {decided->draft};
@@ -548,7 +559,7 @@ judge_insert(const Change *change, const RaDecided *decided, Size *len)
 	alert.verdict.denied = decided->denied;
 	alert.verdict.nfired = decided->nfired;
 	alert.verdict.fired = decided->fired;
-	return ra_verdict_pack(&alert.verdict, len);
+	return alert.verdict;
 }
 
 /*
@@ -599,25 +610,35 @@ lock_alert_tables(void)
 
 /* Return the packed verdict for an UPDATE that has changed no captured column, or NULL */
 static char *
-judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *row, Size *verdict_len)
+judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row,
+				Size *verdict_len)
 {
 	Change		change = {stream_id, rel, {row}};
+	RaVerdict	verdict = judge_update(&change, false);
 
-	return judge_update(&change, false, verdict_len);
+	ra_review_stored(stream_id, rel, old, row, &verdict);
+	return pack_if_needed(&verdict, verdict_len);
 }
 
 /*
- * Return the packed verdict for the new version of a row; NULL if the worker has nothing to do.
- * "raised" says that the update may make a denying rule fire on a row that is not denied.
+ * Return the verdict for the new version of a row.  "raised" says that the update may make a
+ * denying rule fire on a row that is not denied.
  */
-static char *
-judge_update(Change *change, bool raised, Size *len)
+static RaVerdict
+judge_update(Change *change, bool raised)
 {
 	RaVerdict	verdict;
 
 	if (!ra_updates_waiting() || !measure(change) ||
 		!ra_updates_take(&change->rs->fs, &change->rows[0], &verdict))
 		verdict = (RaVerdict) {.rescore = raised, .raised = true};
-	return verdict.rescore || verdict.alert != RA_VERDICT_NONE ? ra_verdict_pack(&verdict, len) :
+	return verdict;
+}
+
+/* Pack the result of judge_update(); NULL if the worker has nothing to do */
+static char *
+pack_if_needed(const RaVerdict *verdict, Size *len)
+{
+	return verdict->rescore || verdict->alert != RA_VERDICT_NONE ? ra_verdict_pack(verdict, len) :
 		NULL;
 }

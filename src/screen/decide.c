@@ -13,6 +13,7 @@
 #include "miscadmin.h"
 #include "utils/rel.h"
 
+#include "alerts/stopped.h"
 #include "capture/later_changes.h"
 #include "extension.h"
 #include "features/eval/identity.h"
@@ -35,6 +36,7 @@
 #include "screen/limits.h"
 #include "screen/mark.h"
 #include "screen/result.h"
+#include "screen/review.h"
 #include "screen/row.h"
 #include "screen/stalls.h"
 #include "screen/stored/statements.h"
@@ -70,6 +72,7 @@ static void try_reading(void *arg);
 static char *attempt(RaScreen *screen, void (*step) (void *arg));
 static bool misses_limits(const RaScreen *screen);
 static void read_row(void *arg);
+static bool needs_alert(const RaScreen *screen);
 static void watch_inputs(const RaRuleSet *rs);
 static MemoryContext decided_context(const RaScreen *screen);
 static void draft_alert(void *arg);
@@ -464,8 +467,7 @@ ra_screen_decided(RaScreen *screen)
 
 	Assert(ra_screen_is_complete(screen) && !ra_screen_refuses(screen));
 	if (score->nfailed > 0 ||
-		(ra_is_alert(score->decision) && score->lead >= 0 &&
-		 ra_attempt(GetUserId(), draft_alert, screen) != NULL))
+		(needs_alert(screen) && ra_attempt(GetUserId(), draft_alert, screen) != NULL))
 		return NULL;
 
 	decided = MemoryContextAlloc(decided_context(screen),
@@ -488,6 +490,42 @@ ra_screen_decided(RaScreen *screen)
 	for (int i = 0; i < n; i++)
 		decided->fired[i] = ra_score_fired(screen->rs, score, i)->expr.id;
 	return decided;
+}
+
+bool
+ra_screen_owes_alert(const RaScreen *screen)
+{
+	return ra_is_alert(screen->decision) &&
+		(screen->failure != NULL || ra_has_reviews(screen->stream_id));
+}
+
+RaDecided *
+ra_screen_alert_only(RaScreen *screen)
+{
+	RaDecided  *decided;
+
+	if (!ra_screen_owes_alert(screen) || !screen->scored || !screen->row.timed ||
+		!needs_alert(screen) || ra_attempt(GetUserId(), draft_alert, screen) != NULL)
+		return NULL;
+	decided = palloc0(sizeof(RaDecided));
+	decided->draft = screen->draft;
+	decided->denied = screen->decision == RA_DENY;
+	return decided;
+}
+
+/* Do a score's rules call for an alert? */
+static inline bool
+rules_alert(const RaScore *score)
+{
+	return ra_is_alert(score->decision) && score->lead >= 0;
+}
+
+/* Does a scored row get an alert?  A denial by on_failure alone needs none. */
+static bool
+needs_alert(const RaScreen *screen)
+{
+	return rules_alert(&screen->score) ||
+		(screen->decision == RA_REVIEW && ra_screen_owes_alert(screen));
 }
 
 /* Have the row scored again if a list, source or reference may change before the commit */
@@ -529,6 +567,19 @@ make_draft(void *arg)
 
 	screen->draft = ra_alert_draft(decided_context(screen), screen->rs, &counters, &screen->row,
 								   &screen->score, false);
+	if (!rules_alert(&screen->score))
+	{
+		const char *skipped = ra_screen_skipped(screen);
+
+		ra_alert_for_review(screen->draft, screen->failure != NULL ? "on_failure" : "review_at",
+							screen->failure == NULL ? "every row is reviewed" :
+							skipped != NULL ? psprintf("not evaluated: %s", skipped) :
+							"the row could be scored only in part");
+		ra_alert_identify(screen->draft, screen->rs, &screen->row);
+	}
+	else if (ra_alert_snoozed(screen->draft) && screen->decision == RA_REVIEW &&
+			 ra_has_reviews(screen->stream_id))
+		ra_alert_ignore_snooze(screen->draft);
 	ra_settings_leave(level);
 }
 

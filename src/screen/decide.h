@@ -50,4 +50,13 @@ extern RaDecided *ra_screen_decided(RaScreen *screen);
  */
 extern void ra_screen_describe(const RaScreen *screen, void (*step) (void *arg), void *arg);
 
+/*
+ * Must the screen itself see to the alert of a stored row?  It must if the row may wait for a
+ * verdict, or if scoring has failed, since the worker's score can differ.
+ */
+extern bool ra_screen_owes_alert(const RaScreen *screen);
+
+/* Build only the alert of such a row whose scoring was incomplete; NULL if it needs none */
+extern RaDecided *ra_screen_alert_only(RaScreen *screen);
+
 #endif							/* RA_SCREEN_DECIDE_H */

@@ -20,7 +20,6 @@
 
 static char *column_text(const RaScreen *screen, AttrNumber attno);
 static bool is_adverse(const char *text);
-static bool names_decision(const char *text, RaDecision decision);
 static void set_column(const RaScreen *screen, AttrNumber attno, char *text, int *n, int *attnos,
 					   Datum *values, bool *nulls);
 
@@ -137,11 +136,11 @@ ra_is_marked(Relation rel, const Trigger *trigger, TupleTableSlot *row, RaDecisi
 	if (screen.options.decision_attno != InvalidAttrNumber ||
 		screen.options.result_attno == InvalidAttrNumber)
 		return (marked = column_text(&screen, screen.options.decision_attno)) != NULL &&
-			names_decision(marked, decision);
+			ra_names_decision(marked, decision);
 	value = slot_getattr(row, screen.options.result_attno, &isnull);
 	if (!isnull)
 		value = jsonb_get_element(DatumGetJsonbP(value), &path, 1, &isnull, true);
-	return !isnull && names_decision(TextDatumGetCString(value), decision);
+	return !isnull && ra_names_decision(TextDatumGetCString(value), decision);
 }
 
 /* Return the row's value as text; NULL if it has none, or the screen does not have the column */
@@ -169,15 +168,15 @@ is_adverse(const char *text)
 {
 	for (int d = RA_APPROVE + 1; d <= RA_DENY; d++)
 	{
-		if (names_decision(text, (RaDecision) d))
+		if (ra_names_decision(text, (RaDecision) d))
 			return true;
 	}
 	return false;
 }
 
 /* Is the text this decision?  A column of type char(n) pads it with spaces. */
-static bool
-names_decision(const char *text, RaDecision decision)
+bool
+ra_names_decision(const char *text, RaDecision decision)
 {
 	Size		len = strlen(ra_decision_names[decision]);
 

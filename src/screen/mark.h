@@ -16,6 +16,9 @@ extern HeapTuple ra_mark(const RaScreen *screen);
 extern bool ra_is_marked(Relation rel, const Trigger *trigger, TupleTableSlot *row,
 						 RaDecision decision);
 
+/* Is the text of a decision column this decision, perhaps padded with spaces? */
+extern bool ra_names_decision(const char *text, RaDecision decision);
+
 /*
  * Compute the generated columns of an updated row, which may depend on the decision.  The server
  * does that itself if the catalog has a trigger for the update.

@@ -4,7 +4,8 @@
  *
  * The transaction that tried to store the row usually rolls back, which would undo anything it
  * wrote to a table.  So the session leaves a note in shared memory, and a worker of its database
- * inserts that in a transaction of its own.  Pending notes are lost in a crash.
+ * inserts that in a transaction of its own.  Pending notes are lost in a crash.  So a refusal that
+ * raises an alert goes to a file instead (spool.c), as a note followed by the packed alert.
  *
  * The memory is divided into fixed-size blocks, and a note takes as many as it needs.  Each worker
  * has a list of notes, oldest first.  A list may grow only as long as it is no larger than the free
@@ -18,6 +19,8 @@
  * throw.  Only the worker removes notes, after it has committed them.
  */
 #include "postgres.h"
+
+#include <unistd.h>
 
 #include "access/xact.h"
 #include "catalog/pg_type.h"
@@ -37,6 +40,7 @@
 #include "utils/timestamp.h"
 
 #include "alerts/hits.h"
+#include "alerts/stopped.h"
 #include "capture/commit_order.h"
 #include "extension.h"
 #include "features/eval/identity.h"
@@ -44,6 +48,7 @@
 #include "rules/score/score.h"
 #include "screen/counters.h"
 #include "screen/refused.h"
+#include "screen/spool.h"
 #include "shmem.h"
 
 #define TRANCHE "risk_alert_refused"
@@ -59,6 +64,10 @@
 /* Delay between attempts to write notes after an error, and the number of attempts */
 #define RETRY_MS 1000
 #define MAX_TRIES 5
+
+/* A transaction takes this many files.  Those that fail are tried again after this time. */
+#define MAX_FILES 1000
+#define FILE_RETRY_MS 10000
 
 /* The columns that are filled in; the last ones are left out if all is too large */
 typedef enum Column
@@ -97,7 +106,10 @@ static const struct
 	[HITS] = {"hits", JSONBOID}
 };
 
-/* A refusal in contiguous memory; the varlena values follow, each MAXALIGNed */
+/*
+ * A refusal in contiguous memory; the varlena values follow, each MAXALIGNed.  It is also stored in
+ * files that outlast an upgrade, so a change of the layout needs a format number.
+ */
 typedef struct Note
 {
 	uint32		size;			/* including the varlena values */
@@ -113,7 +125,15 @@ typedef struct Description
 	const RaRefusal *refusal;
 	bool		plain;			/* without values of the row */
 	Note	   *note;
+	RaAlertDraft *draft;		/* its alert, or NULL */
 } Description;
+
+/* A file that the worker is writing to the tables */
+typedef struct Spooled
+{
+	const char *path;
+	Note	   *note;			/* NULL if it has been written before */
+} Spooled;
 
 typedef struct NoteBlock
 {
@@ -153,6 +173,9 @@ static Notes *notes = NULL;
 /* In the worker: refusals that the rules' counters lack, in TopMemoryContext */
 static List *uncounted = NIL;
 
+/* In the worker: when to look for files even if there is no new refusal */
+static TimestampTz files_due = DT_NOBEGIN;
+
 void		(*ra_refused_written_hook) (const RaRefusedEvent *refused, int n) = NULL;
 
 static inline int
@@ -162,6 +185,10 @@ blocks_of(const Note *note)
 }
 
 static void describe(void *arg);
+static RaAlertDraft *draft_alert(const Description *description, const Note *note);
+static bool keep_in_file(RaDatabase *db, const Description *description);
+static List *raise_spooled(RaDatabase *db, List **paths);
+static void raise_alert(void *arg);
 static void put(Note *note, Column column, Datum value);
 static void put_text(Note *note, Column column, const char *text);
 static void put_score(Note *note, const RaRefusal *refusal, bool plain);
@@ -212,7 +239,7 @@ ra_refused_note(const RaRefusal *refusal)
 	RaDatabase *db = ra_my_database();
 	Description description = {.refusal = refusal};
 
-	if (notes != NULL && db != NULL)
+	if (notes != NULL)
 	{
 		bool		described = ra_attempt(GetUserId(), describe, &description) == NULL;
 
@@ -220,7 +247,7 @@ ra_refused_note(const RaRefusal *refusal)
 		description.plain = !described;
 		if (described || ra_attempt(GetUserId(), describe, &description) == NULL)
 		{
-			if (keep(db, description.note))
+			if (keep_in_file(db, &description) || (db != NULL && keep(db, description.note)))
 			{
 				ra_wake_workers_of(RA_STREAM_BIT(refusal->stream_id));
 				return;
@@ -273,8 +300,64 @@ describe(void *arg)
 	/* a text longer than NOTE_MAX makes the row too large, so put() omits it */
 	if (event != NULL && ra_clipped_columns(&rs->fs, event, note->text_max) != NULL)
 		put(note, WHOLE, JsonbPGetDatum(ra_row_json(&rs->fs, refusal->row, NOTE_MAX)));
+	description->draft = draft_alert(description, note);
 	ra_settings_leave(level);
 	description->note = note;
+}
+
+/* Return the alert of a refusal for which a rule with alert_on_refusal has fired, or NULL */
+static RaAlertDraft *
+draft_alert(const Description *description, const Note *note)
+{
+	const RaRefusal *refusal = description->refusal;
+	const RaScore *score = refusal->score;
+	bool		wanted = false;
+	RaScore		denied;
+	RaRow		row;
+	RaAlertDraft *draft;
+
+	for (int i = 0; score != NULL && score->lead >= 0 && i < score->nfired; i++)
+		wanted |= refusal->rs->rules[score->fired[i]].alert_on_refusal;
+	if (!wanted)
+		return NULL;
+	denied = *score;
+	denied.decision = RA_DENY;
+	row = *refusal->row;
+	if (!row.timed)
+		row.time = DatumGetTimestampTz(note->values[REFUSED_AT]);
+	draft = ra_alert_draft(CurrentMemoryContext, refusal->rs, NULL, &row, &denied,
+						   description->plain);
+	return ra_alert_snoozed(draft) ? NULL : draft;
+}
+
+/* Write a refusal that has an alert to a file.  Returns false for any other refusal. */
+static bool
+keep_in_file(RaDatabase *db, const Description *description)
+{
+	int32		stream_id = description->refusal->stream_id;
+	StringInfoData data;
+	Size		len;
+	char	   *alert;
+
+	if (description->draft == NULL)
+		return false;
+	alert = ra_alert_pack(description->draft, &len);
+	initStringInfo(&data);
+	appendBinaryStringInfo(&data, (const char *) description->note, (int) description->note->size);
+	appendBinaryStringInfo(&data, alert, (int) len);
+	if (!ra_spool_write(stream_id, &data))
+		ereport(ERROR,
+				(errcode(ERRCODE_IO_ERROR),
+				 errmsg("could not record the alert of a refused row"),
+				 errhint("The server's log says why.")));
+
+	/* without a worker, the file waits until one starts */
+	if (db == NULL)
+		return true;
+	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
+	pg_atomic_fetch_add_u64(&db->shares[ra_share_of(db, stream_id)].refused, 1);
+	LWLockRelease(notes->lock);
+	return true;
 }
 
 /* Add the score, rules, reasons, features and hits, in the same form as in an alert */
@@ -471,6 +554,7 @@ ra_refused_divide(RaDatabase *db)
 	Assert(ra_is_worker() && ra_my_share == 0);
 	if (notes == NULL)
 		return;
+	files_due = DT_NOBEGIN;
 	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
 	for (int k = 0; k < RA_MAX_WORKERS; k++)
 	{
@@ -522,6 +606,10 @@ ra_refused_write(void)
 	Oid			relid;
 	char	   *copy;
 	int			nblocks;
+	List	   *pending;
+	List	   *paths = NIL;
+	bool		more_files;
+	ListCell   *lc;
 
 	Assert(ra_is_worker() && !IsTransactionState());
 
@@ -534,10 +622,18 @@ ra_refused_write(void)
 	}
 	if (notes == NULL || db == NULL)
 		return;
+
+	/* no counter knows of the files from before a restart */
+	if (files_due == DT_NOBEGIN)
+	{
+		files_due = DT_NOEND;
+		if (ra_spool_list(db) != NIL)
+			pg_atomic_fetch_add_u64(&share->refused, 1);
+	}
 	reached = pg_atomic_read_u64(&share->refused);
-	if (reached == pg_atomic_read_u64(&share->refused_written))
-		return;
 	now = GetCurrentTimestamp();
+	if (reached == pg_atomic_read_u64(&share->refused_written) && now < files_due)
+		return;
 	if (tries > 0 && now >= tried_at && now < TimestampTzPlusMilliseconds(tried_at, RETRY_MS))
 		return;
 
@@ -564,13 +660,18 @@ ra_refused_write(void)
 		written_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert refused rows",
 											ALLOCSET_DEFAULT_SIZES);
 	MemoryContextReset(written_cxt);
-	written = MemoryContextAlloc(written_cxt, Max(nblocks, 1) * sizeof(RaRefusedEvent));
 	SPI_connect();
-	for (int b = 0; b < nblocks;)
+	pending = tries <= MAX_TRIES ? raise_spooled(db, &paths) : NIL;
+	more_files = list_length(paths) == MAX_FILES;
+	if (tries > MAX_TRIES)
+		files_due = TimestampTzPlusMilliseconds(now, FILE_RETRY_MS);
+	for (int b = 0; b < nblocks; b += blocks_of(llast(pending)))
+		pending = lappend(pending, copy + b * BLOCK_ROOM);
+	written = MemoryContextAlloc(written_cxt, (list_length(pending) + 1) * sizeof(RaRefusedEvent));
+	foreach(lc, pending)
 	{
-		Note	   *note = (Note *) (copy + b * BLOCK_ROOM);
+		Note	   *note = lfirst(lc);
 
-		Assert(b + blocks_of(note) <= nblocks);
 		if (tries == 1)
 			keep_for_counting(note);
 		if (tries <= MAX_TRIES)
@@ -583,19 +684,27 @@ ra_refused_write(void)
 		else
 			ra_screen_count(DatumGetInt32(note->values[STREAM_ID]),
 							RA_SCREEN_UNRECORDED);
-		b += blocks_of(note);
 	}
+	MemoryContextSwitchTo(written_cxt);
+	paths = list_copy(paths);
+	foreach(lc, paths)
+		lfirst(lc) = pstrdup(lfirst(lc));
 	SPI_finish();
 
 	/* lets a backtest find the transactions that are open now, and may see these rows */
 	if (nwritten > 0)
 		ra_commit_order_note(GetTopTransactionId());
 
-	/* a crash loses pending notes anyway, so do not wait for the WAL flush */
+	/* a crash loses pending notes anyway, so wait for the WAL flush only before removing files */
+	if (paths != NIL)
+		ForceSyncCommit();
 	(void) set_config_option("synchronous_commit", "off", PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_LOCAL, true, 0, false);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+
+	foreach(lc, paths)
+		(void) unlink(lfirst(lc));
 
 	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
 	remove_blocks(list, nblocks);
@@ -605,8 +714,77 @@ ra_refused_write(void)
 		ra_refused_written_hook(written, nwritten);
 	MemoryContextReset(written_cxt);
 	pg_atomic_fetch_add_u64(&db->refused_changes, 1);
-	pg_atomic_write_u64(&share->refused_written, reached);
+	if (more_files)
+		SetLatch(MyLatch);
+	else
+		pg_atomic_write_u64(&share->refused_written, reached);
 	ConditionVariableBroadcast(&db->drain_cv);
+}
+
+/*
+ * Raise the alerts of this worker's files, and return the notes that are still to be inserted.  The
+ * files that may be removed after the commit are appended to *paths.
+ */
+static List *
+raise_spooled(RaDatabase *db, List **paths)
+{
+	List	   *pending = NIL;
+	ListCell   *lc;
+
+	files_due = DT_NOEND;
+	foreach(lc, ra_spool_list(db))
+	{
+		Spooled		spooled = {lfirst(lc)};
+		char	   *failure;
+
+		if (list_length(*paths) == MAX_FILES)
+		{
+			files_due = GetCurrentTimestamp();
+			break;
+		}
+		failure = ra_attempt(GetUserId(), raise_alert, &spooled);
+		if (failure != NULL)
+		{
+			ereport(WARNING, (errmsg("could not raise the alert in file \"%s\": %s", spooled.path,
+									 failure)));
+			files_due = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FILE_RETRY_MS);
+			continue;
+		}
+		*paths = lappend(*paths, lfirst(lc));
+		if (spooled.note != NULL)
+			pending = lappend(pending, spooled.note);
+	}
+	return pending;
+}
+
+/* Read a file, and raise its alert, unless a crash has come between the commit and its removal */
+static void
+raise_alert(void *arg)
+{
+	static RaStreamCounters counters;
+	Spooled    *spooled = arg;
+	StringInfo	data = ra_spool_read(spooled->path);
+	Note	   *note = (Note *) data->data;
+	RaAlertDraft *draft;
+
+	if (data->len < (int) sizeof(Note) || note->size >= (uint32) data->len)
+		elog(ERROR, "the file is malformed");
+	if (SPI_execute_with_args("SELECT FROM risk_alert.refused_event WHERE stream_id = $1"
+							  " AND refused_at = $2 AND COALESCE(event_key = $3, true)", 3,
+							  (Oid[]) {INT4OID, TIMESTAMPTZOID, TEXTOID},
+							  (Datum[]) {note->values[STREAM_ID], note->values[REFUSED_AT],
+										 PointerGetDatum(data->data + note->values[EVENT_KEY])},
+							  note->isnull[EVENT_KEY] ? "  n" : NULL, true, 1) != SPI_OK_SELECT)
+		elog(ERROR, "could not read the refused rows");
+	if (SPI_processed > 0)
+		return;
+	ra_alert_begin();
+	draft = ra_alert_unpack(data->data + note->size, data->len - note->size, &counters);
+	ra_alert_of_refusal(draft, note->isnull[EVENT] ? (Datum) 0 :
+						PointerGetDatum(data->data + note->values[EVENT]));
+	ra_alert_add(draft);
+	(void) ra_alert_write(true);
+	spooled->note = note;
 }
 
 /*

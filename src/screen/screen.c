@@ -40,7 +40,9 @@
 #include "screen/outcome.h"
 #include "screen/reserve.h"
 #include "screen/result.h"
+#include "screen/review.h"
 #include "screen/screen.h"
+#include "screen/store.h"
 #include "screen/stored/reinsert.h"
 #include "screen/stored/updates.h"
 #include "screen/stored/upsert.h"
@@ -54,7 +56,7 @@ typedef enum RowKind
 	ROW_NEW,
 	ROW_CHANGED,				/* the new version of an updated row */
 	ROW_SETTLED,				/* an UPDATE moves it to another partition or changes nothing for
-								 * the rules, or an earlier trigger has screened it */
+								 * the rules, or an earlier trigger or a review has decided it */
 	ROW_RETURNING,				/* the transaction has deleted it, and puts it back */
 	ROW_DUPLICATE,				/* a unique index has it already; see Row.duplicate */
 	ROW_RETRY					/* an upsert's update that repeats the stored row */
@@ -103,6 +105,7 @@ typedef struct Row
 PG_FUNCTION_INFO_V1(ra_screen);
 
 static RowKind classify(Row *row);
+static bool keeps_reviewed(Row *row, RaDecision decision);
 static bool changes_no_input(RaScreen *screen, const TriggerData *call);
 static TupleTableSlot *find_original(RaScreen *screen, const TriggerData *call);
 static void decide(Row *row);
@@ -119,6 +122,7 @@ static HeapTuple carry_out(Row *row);
 static bool needs_no_check(const Row *row);
 static HeapTuple pass_unscored(Row *row, HeapTuple tuple);
 static HeapTuple apply_decision(Row *row);
+static void hand_over(Row *row);
 
 Datum
 ra_screen(PG_FUNCTION_ARGS)
@@ -139,6 +143,11 @@ ra_screen(PG_FUNCTION_ARGS)
 	row.kind = classify(&row);
 	if (row.kind == ROW_NEW || row.kind == ROW_CHANGED)
 		decide(&row);
+
+	/* only a verdict releases a payment that waits for one */
+	if (row.kind == ROW_CHANGED && row.screen.decision < RA_REVIEW &&
+		keeps_reviewed(&row, RA_REVIEW))
+		row.kind = ROW_SETTLED;
 	result = carry_out(&row);
 	if (result != NULL && row.screen.has_limits && needs_no_check(&row))
 		ra_limits_pass(&row.screen, result);
@@ -234,6 +243,8 @@ classify(Row *row)
 		screen->replaced = call->tg_trigslot;
 		screen->slot = call->tg_newslot;
 		screen->tuple = call->tg_newtuple;
+		if (ra_is_writing_verdict(screen->stream_id))
+			return ROW_SETTLED;
 		if (ra_upsert_is_screened(screen, statement, call))
 			return ROW_SETTLED;
 		if (ra_statement_is_upsert(statement->target) && ra_upsert_is_unchanged(screen, call))
@@ -241,19 +252,35 @@ classify(Row *row)
 		if (screen->options.updates && !ra_statement_is_upsert(statement->target) &&
 			changes_no_input(screen, call))
 			return ROW_SETTLED;
-		return ROW_CHANGED;
+		return keeps_reviewed(row, RA_DENY) ? ROW_SETTLED : ROW_CHANGED;
 	}
 
 	screen->slot = call->tg_trigslot;
 	screen->tuple = call->tg_trigtuple;
 	if (ra_statement_moves_row(statement->target))
+	{
+		ra_review_expect_moved(screen->stream_id);
 		return ROW_SETTLED;
+	}
 	if ((row->original = find_original(screen, call)) != NULL)
 		return ROW_RETURNING;
 	row->retry.target = statement->target;
 	if (ra_retry_is_expected(&row->retry))
 		row->duplicate = ra_upsert_find_duplicate(screen, statement, &row->retry);
 	return row->duplicate != RA_RETRY_NONE ? ROW_DUPLICATE : ROW_NEW;
+}
+
+/* If its review has given an updated row this decision, let the new version keep its marks */
+static bool
+keeps_reviewed(Row *row, RaDecision decision)
+{
+	RaScreen   *screen = &row->screen;
+
+	if (!ra_review_holds(screen->stream_id, screen->rel, row->call->tg_trigger, screen->replaced,
+						 decision))
+		return false;
+	screen->tuple = ra_mark_as_stored(screen, screen->replaced);
+	return true;
 }
 
 /* Does an update leave alone all that active rules read, apart from the screen's own columns? */
@@ -656,12 +683,30 @@ apply_decision(Row *row)
 		ra_screening_propose(statement, screen);
 	else
 		statement->screen.partial = true;
+	hand_over(row);
 	if (screen->replaced == NULL)
 		return ra_mark(screen);
-	if (screen->identified)
-		ra_updates_remember(&screen->rs->fs, &screen->row,
-							complete ? ra_screen_decided(screen) : NULL);
 	marked = ra_mark_generated(screen, ra_mark(screen));
 	ra_upsert_remember(statement, row->call, marked);
 	return marked;
+}
+
+/* Pass the alert of an updated or partly scored row to after_row.c */
+static void
+hand_over(Row *row)
+{
+	RaScreen   *screen = &row->screen;
+	bool		is_update = screen->replaced != NULL;
+	RaDecided  *decided = NULL;
+
+	if (screen->decision == RA_REVIEW && ra_screen_owes_alert(screen))
+		ra_review_expect();
+	if (is_update ? !screen->identified : row->kind != ROW_NEW || screen->likely_duplicate)
+		return;
+	if (is_update && ra_screen_is_complete(screen))
+		decided = ra_screen_decided(screen);
+	if (decided == NULL && screen->draft == NULL)
+		decided = ra_screen_alert_only(screen);
+	if (is_update || decided != NULL)
+		ra_updates_remember(&screen->rs->fs, &screen->row, decided);
 }

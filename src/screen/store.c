@@ -5,6 +5,8 @@
  * Each runs ordinary statements with the caller's rights, so defaults, triggers, constraints and
  * row-level security apply.  The stream's key makes a repeated call harmless: ON CONFLICT leaves the
  * stored row alone, and waits for a transaction that is still inserting it.
+ *
+ * The verdict of a review is written in the same way, but with the rights of the table's owner.
  */
 #include "postgres.h"
 
@@ -20,6 +22,7 @@
 #include "utils/date.h"
 #include "utils/datetime.h"
 #include "utils/fmgroids.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -33,11 +36,13 @@
 #include "extension.h"
 #include "features/eval/identity.h"
 #include "features/load/equality.h"
+#include "features/load/owner.h"
 #include "kept_plan.h"
 #include "rules/api/event.h"
 #include "rules/load/config.h"
 #include "screen/mark.h"
 #include "screen/result.h"
+#include "screen/store.h"
 
 /* How often decide() tries to insert a row whose duplicate it then cannot find */
 #define ATTEMPTS 3
@@ -88,9 +93,24 @@ PG_FUNCTION_INFO_V1(ra_check_events);
 PG_FUNCTION_INFO_V1(ra_decide_event);
 PG_FUNCTION_INFO_V1(ra_ingest);
 PG_FUNCTION_INFO_V1(ra_update_event);
+PG_FUNCTION_INFO_V1(ra_stored_decision);
+PG_FUNCTION_INFO_V1(ra_write_verdict);
 
+/* The UPDATE that is writing a verdict */
+typedef struct Writing
+{
+	int32		stream_id;		/* 0 if there is none */
+	int			depth;			/* pg_trigger_depth() of its own triggers */
+} Writing;
+
+static Writing writing;
+
+static bool select_answer(const Target *target, List *key, const char *locking);
+static char *stored_decision(void);
+static void update_decision(const Target *target, List *key, char *decision);
+static int	trigger_depth(void);
 static Target open_target(FunctionCallInfo fcinfo);
-static void find_screens(Target *target);
+static void find_screens(Target *target, bool disabled_too);
 static void require_marking_screen(const Target *target);
 static List *read_fields(const Target *target, Jsonb *event);
 static bool is_real_time(Form_pg_attribute att, const RaEventField *field);
@@ -108,6 +128,7 @@ static HeapTuple make_answer(const Target *target, TupleDesc desc, const char *r
 static char *result_field(Datum result, const char *name);
 static TupleDesc key_desc(const Target *target);
 static char *key_text(const Target *target);
+static char *format_key(TupleDesc desc, Datum *values, bool *nulls);
 static List *key_from_text(const Target *target, char *text);
 static void name_event(void *number);
 
@@ -265,6 +286,166 @@ ra_update_event(PG_FUNCTION_ARGS)
 	PG_RETURN_BOOL(found);
 }
 
+/* _stored_decision(stream, event_key): the key, decision, score and reasons of a row, or NULL */
+Datum
+ra_stored_decision(PG_FUNCTION_ARGS)
+{
+	Target		target = open_target(fcinfo);
+	MemoryContext caller = CurrentMemoryContext;
+	TupleDesc	desc;
+	HeapTuple	answer = NULL;
+
+	ra_refuse_null(fcinfo, 1, "event_key");
+	(void) get_call_result_type(fcinfo, NULL, &desc);
+	SPI_connect();
+	if (select_answer(&target, key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1))), ""))
+	{
+		bool		isnull;
+		Datum		result = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc,
+										   STORED_RESULT, &isnull);
+		char	   *texts[] = {key_text(&target), stored_decision(),
+							   isnull ? SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc,
+													 STORED_SCORE) : result_field(result, "score"),
+							   isnull ? NULL : result_field(result, "reasons")};
+
+		MemoryContextSwitchTo(caller);
+		answer = BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc), texts);
+	}
+	SPI_finish();
+	table_close(target.rel, NoLock);
+	if (answer == NULL)
+		PG_RETURN_NULL();
+	PG_RETURN_DATUM(HeapTupleGetDatum(answer));
+}
+
+/*
+ * _write_verdict(stream, event_key, decision): lock a row, and give it the decision if it is marked
+ * for review or not at all.  Returns the decision that it has then, or the given one if the row is
+ * gone.  Any value of the application's other than approve, such as "cancelled", counts as deny.
+ */
+Datum
+ra_write_verdict(PG_FUNCTION_ARGS)
+{
+	Target		target = open_target(fcinfo);
+	char	   *decision = text_to_cstring(PG_GETARG_TEXT_PP(2));
+	const char *schema = quote_identifier(get_namespace_name(RelationGetNamespace(target.rel)));
+	RaIdentity	caller;
+	List	   *key;
+
+	if (target.screen.decision_attno == 0 && target.screen.result_attno == 0)
+		find_screens(&target, true);
+
+	/* during a restore, the reviews are there before the triggers */
+	if (target.screen.decision_attno == 0 && target.screen.result_attno == 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the verdict could not be written to table %s", target.table),
+				 errdetail("It has no screen with a decision_column or a result_column."),
+				 errhint("Give it one with risk_alert.add_screen() or risk_alert.alter_screen().")));
+	ra_owner_become(target.rel->rd_rel->relowner, &caller);
+
+	/* the application's triggers may rely on a usual path; the caller's must not be trusted */
+	(void) set_config_option("search_path", psprintf("\"$user\", %s, public, pg_temp", schema),
+							 PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	key = key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1)));
+	SPI_connect();
+	if (select_answer(&target, key, " FOR NO KEY UPDATE"))
+	{
+		char	   *present = stored_decision();
+
+		if (present != NULL && !ra_names_decision(present, RA_REVIEW))
+			decision = ra_names_decision(present, RA_APPROVE) ? "approve" : "deny";
+		else
+			update_decision(&target, key, decision);
+	}
+	SPI_finish();
+	ra_unbecome(&caller);
+	table_close(target.rel, NoLock);
+	PG_RETURN_TEXT_P(cstring_to_text(decision));
+}
+
+/* Select the columns from STORED_RESULT on; false if no row has this key */
+static bool
+select_answer(const Target *target, List *key, const char *locking)
+{
+	Statement	select = {0};
+
+	initStringInfo(&select.sql);
+	appendStringInfoString(&select.sql, "SELECT ");
+	append_answer(target, &select);
+	appendStringInfo(&select.sql, " FROM %s", target->table);
+	append_key_condition(target, &select, key);
+	appendStringInfoString(&select.sql, locking);
+	return run(target, &select) > 0;
+}
+
+/* Return the decision of the latest statement's row, or NULL */
+static char *
+stored_decision(void)
+{
+	char	   *decision = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc,
+										STORED_DECISION);
+	bool		isnull;
+	Datum		result = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, STORED_RESULT,
+									   &isnull);
+
+	return decision != NULL || isnull ? decision : result_field(result, "decision");
+}
+
+/* Write a decision to the screen's columns, and check that the row has kept it */
+static void
+update_decision(const Target *target, List *key, char *decision)
+{
+	AttrNumber	attno = target->screen.decision_attno;
+	const char *result = quoted(target, target->screen.result_attno);
+	Statement	update = {0};
+	Writing		outer = writing;
+	volatile bool updated = false;
+
+	initStringInfo(&update.sql);
+	appendStringInfo(&update.sql, "UPDATE %s SET ", target->table);
+	if (attno != 0)
+		appendStringInfo(&update.sql, "%s = %s%s", quoted(target, attno),
+						 quote_literal_cstr(decision), target->screen.result_attno != 0 ? ", " : "");
+	if (target->screen.result_attno != 0)
+		appendStringInfo(&update.sql,
+						 "%s = COALESCE(%s::pg_catalog.jsonb, '{}') OPERATOR(pg_catalog.||)"
+						 " '{\"decision\": \"%s\", \"reviewed\": true}'", result, result, decision);
+	append_key_condition(target, &update, key);
+	appendStringInfoString(&update.sql, " RETURNING ");
+	append_answer(target, &update);
+	writing = (Writing) {target->stream_id, trigger_depth() + 1};
+	PG_TRY();
+	{
+		updated = run(target, &update) > 0;
+	}
+	PG_FINALLY();
+	{
+		writing = outer;
+	}
+	PG_END_TRY();
+	if (!updated || stored_decision() == NULL ||
+		strncmp(stored_decision(), decision, strlen(decision)) != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
+				 errmsg("the verdict could not be written to table %s", target->table),
+				 errdetail("A trigger has skipped the update, or has changed the decision."),
+				 errhint("Let the table's triggers pass an update of the screen's columns.")));
+}
+
+bool
+ra_is_writing_verdict(int32 stream_id)
+{
+	return writing.stream_id == stream_id && writing.depth == trigger_depth();
+}
+
+/* Return pg_trigger_depth() */
+static int
+trigger_depth(void)
+{
+	return DatumGetInt32(OidFunctionCall0(F_PG_TRIGGER_DEPTH));
+}
+
 /* check_events(stream, events, need_keys): the events, unchanged */
 Datum
 ra_check_events(PG_FUNCTION_ARGS)
@@ -334,13 +515,13 @@ open_target(FunctionCallInfo fcinfo)
 					 errhint("SELECT * FROM risk_alert.check_setup()")));
 	}
 	target.time = get_attnum(stream->relid, stream->event_time);
-	find_screens(&target);
+	find_screens(&target, false);
 	return target;
 }
 
 /* Fill in what the target says of the table's screens */
 static void
-find_screens(Target *target)
+find_screens(Target *target, bool disabled_too)
 {
 	const TriggerDesc *triggers = CopyTriggerDesc(target->rel->trigdesc);
 	char		idle = SessionReplicationRole == SESSION_REPLICATION_ROLE_REPLICA ?
@@ -360,8 +541,9 @@ find_screens(Target *target)
 		target->screened = true;
 		target->marked = bms_join(target->marked,
 								  ra_marked_columns(&(RaScreen) {.options = options}));
-		if (!TRIGGER_FOR_INSERT(trigger->tgtype) || trigger->tgenabled == TRIGGER_DISABLED ||
-			trigger->tgenabled == idle)
+		if (!TRIGGER_FOR_INSERT(trigger->tgtype) ||
+			(!disabled_too &&
+			 (trigger->tgenabled == TRIGGER_DISABLED || trigger->tgenabled == idle)))
 			continue;
 		target->locks |= options.concurrency == RA_CONCURRENCY_SERIAL;
 		target->refuses |= options.on_deny != RA_DENY_MARK;
@@ -739,15 +921,47 @@ key_text(const Target *target)
 	TupleDesc	desc = SPI_tuptable->tupdesc;
 	Datum	   *values = palloc(desc->natts * sizeof(Datum));
 	bool	   *nulls = palloc(desc->natts * sizeof(bool));
-	int			level = ra_settings_enter();
-	char	   *text;
 
 	heap_deform_tuple(SPI_tuptable->vals[0], desc, values, nulls);
-	text = list_length(target->key) == 1 ? SPI_getvalue(SPI_tuptable->vals[0], desc, STORED_KEY) :
-		OidOutputFunctionCall(F_RECORD_OUT,
-							  HeapTupleGetDatum(heap_form_tuple(key_desc(target),
-																values + STORED_KEY - 1,
-																nulls + STORED_KEY - 1)));
+	return format_key(key_desc(target), values + STORED_KEY - 1, nulls + STORED_KEY - 1);
+}
+
+char *
+ra_stored_key(const RaStreamRow *stream, TupleTableSlot *row)
+{
+	TupleDesc	desc = CreateTemplateTupleDesc(list_length(stream->key));
+	Datum	   *values = palloc0(desc->natts * sizeof(Datum));
+	bool	   *nulls = palloc(desc->natts * sizeof(bool));
+
+	for (int k = 0; k < desc->natts; k++)
+	{
+		int			attno = SPI_fnumber(row->tts_tupleDescriptor, list_nth(stream->key, k));
+
+		TupleDescInitEntry(desc, (AttrNumber) (k + 1), "key", attno <= 0 ? TEXTOID :
+						   getBaseType(SPI_gettypeid(row->tts_tupleDescriptor, attno)), -1, 0);
+		nulls[k] = attno <= 0;
+		if (attno > 0)
+			values[k] = slot_getattr(row, attno, &nulls[k]);
+	}
+	ra_finish_desc(desc);
+	return format_key(BlessTupleDesc(desc), values, nulls);
+}
+
+/* Return the text of a key whose columns a blessed descriptor has */
+static char *
+format_key(TupleDesc desc, Datum *values, bool *nulls)
+{
+	int			level = ra_settings_enter();
+	char	   *text = "";
+	Oid			output;
+	bool		varlena;
+
+	getTypeOutputInfo(TupleDescAttr(desc, 0)->atttypid, &output, &varlena);
+	if (desc->natts > 1)
+		text = OidOutputFunctionCall(F_RECORD_OUT,
+									 HeapTupleGetDatum(heap_form_tuple(desc, values, nulls)));
+	else if (!nulls[0])
+		text = OidOutputFunctionCall(output, values[0]);
 	ra_settings_leave(level);
 	return text;
 }

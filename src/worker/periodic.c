@@ -17,9 +17,9 @@
 
 #include "guc.h"
 #include "rules/load/ruleset.h"
-#include "worker/customers.h"
 #include "worker/publications.h"
 #include "worker/stats/statistics.h"
+#include "worker/stepwise.h"
 #include "worker/subscriptions.h"
 #include "worker/worker.h"
 
@@ -41,6 +41,9 @@
 
 /* Between two looks for customers to compare with the sanctions lists */
 #define CUSTOMERS_MS 3000
+
+/* Between two looks for reviews whose deadlines have passed */
+#define DEADLINES_MS 900
 
 static bool is_due(TimestampTz *next, int pause);
 static bool run_job(const char *sql, void (*then) (void));
@@ -111,6 +114,16 @@ ra_customers_tick(void)
 
 	if (is_due(&next, CUSTOMERS_MS))
 		(void) run_job("SELECT risk_alert_internal._next_comparison(false)", ra_customers_start);
+}
+
+void
+ra_deadlines_tick(void)
+{
+	static TimestampTz next = 0;
+
+	if (is_due(&next, DEADLINES_MS))
+		(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review WHERE due_at <= now())",
+					   ra_deadlines_start);
 }
 
 /*

@@ -31,6 +31,7 @@
 #include "rules/score/guard.h"
 #include "rules/load/models.h"
 #include "alerts/alert.h"
+#include "alerts/stopped.h"
 #include "alerts/complete.h"
 #include "rules/newrow/raised.h"
 #include "worker/batch.h"
@@ -260,6 +261,8 @@ take_screened_alerts(RaStream *stream)
 			case RA_VERDICT_DEFERRED:
 				draft = ra_alert_unpack(verdict->draft, verdict->draft_len, &stream->batch);
 				ra_alert_may_revise(draft);
+				if (verdict->renews)
+					ra_alert_renew(draft);
 				ra_alert_add(draft);
 				if (ra_alert_many())
 					written += write_alerts();

@@ -624,6 +624,7 @@ look_after_duties(void)
 	static const RaWorkerDuties pruning = {.tick = ra_prune_tick};
 	static const RaWorkerDuties feeds = {.tick = ra_feeds_tick};
 	static const RaWorkerDuties customers = {.tick = ra_customers_tick};
+	static const RaWorkerDuties deadlines = {.tick = ra_deadlines_tick};
 	static const RaWorkerDuties protection = {.tick = ra_protection_tick};
 	bool		hold = false;
 
@@ -634,6 +635,7 @@ look_after_duties(void)
 		hold = look_after(&pruning) || hold;
 		hold = look_after(&feeds) || hold;
 		hold = look_after(&customers) || hold;
+		hold = look_after(&deadlines) || hold;
 		hold = look_after(&protection) || hold;
 	}
 	for (const RaWorkerDuties *duties = ra_worker_duties; duties != NULL; duties = duties->next)

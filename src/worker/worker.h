@@ -44,6 +44,9 @@ extern void ra_feeds_tick(void);
 /* Between batches: have customers compared with the sanctions lists, if that is due */
 extern void ra_customers_tick(void);
 
+/* Between batches: have the reviews ended whose deadlines have passed */
+extern void ra_deadlines_tick(void);
+
 /* The worker has nothing to do: may it check a window? */
 extern void ra_window_check(void);
 

@@ -15,7 +15,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         global_lost: note; list_change: value; list_entry: value note; list_past: value note;
         proposal: note reason; refused_event: event_key entity reasons features event error hits;
         rule: suspended_for; rule_stat: last_error; snooze: entity reason; stream_stat: last_skip;
-        timer: event_id key; kept_chunk: data; kept_set: name findings'),
+        review: event_id event_key; timer: event_id key; kept_chunk: data; kept_set: name findings'),
     ('discarded afterwards', 'queue_0: data; queue_1: data; queue_2: data;
         window_journal: window_key signature changes;
         window_summary: window_key changed signature entity summary'),
@@ -23,7 +23,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         reference: match order_by;
         model: inputs; model_file: content names; proposal: change base definition screens;
         dropped_screen: screens; stream_option: label; rule: condition former_condition reason entity_sql;
-        rule_set: definition'),
+        rule_set: definition; audit_entry: kind object action detail'),
     ('exempt: published sanctions lists', 'sanctioned_names: list entry name main_name kind birth_dates countries
         programmes identifiers identifier_keys; sanctions_list: list last_entries;
         sanctions_comparison: definition failure triggers'),
@@ -47,7 +47,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         feature: function counts; fence: key_type; model: status digest; model_file: digest format;
         rule: severity status decision; alert_event: decision; cluster_stream: scope;
         accepted_cause: name; lapse: name state level reported; api_key: hash;
-        clearance: version; snooze: pairs; case_file: outcome; case_change: action'),
+        clearance: version; snooze: pairs; case_file: outcome; case_change: action;
+        review: state on_timeout; stream_option: on_review_timeout; confirmed_event: key_digest'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;

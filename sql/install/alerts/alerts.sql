@@ -380,6 +380,8 @@ BEGIN
     UPDATE risk_alert.alert SET status = 'resolved', outcome = result
      WHERE alert_id = ANY (alert_ids);
     PERFORM risk_alert_internal._count_outcomes(alert_ids, result, 1);
+    PERFORM risk_alert_internal._confirm_events(alert_ids, result = 'true_positive') WHERE result <> 'inconclusive';
+    PERFORM risk_alert_internal._warn_of_reviews(alert_ids);
     PERFORM risk_alert_internal._announce_change(alert_ids, 'resolved', caller);
 END
 $$;
@@ -585,6 +587,7 @@ BEGIN
     END IF;
     UPDATE risk_alert.alert SET status = 'open', outcome = NULL, assignee = NULL WHERE alert_id = a.alert_id;
     PERFORM risk_alert_internal._count_outcomes(ARRAY[a.alert_id], a.outcome, -1);
+    PERFORM risk_alert_internal._confirm_events(ARRAY[a.alert_id], NULL) WHERE a.outcome <> 'inconclusive';
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status)
         VALUES (a.alert_id, pg_catalog.pg_get_userbyid(caller), 'reopened', remark, a.status, 'open');
     PERFORM risk_alert_internal._announce_change(ARRAY[a.alert_id], 'reopened', caller);

@@ -129,7 +129,7 @@ COMMENT ON FUNCTION risk_alert_internal._read_feed(bigint, bigint[], int[], bigi
 -- STABLE: all its queries see what the caller's statement sees
 CREATE FUNCTION risk_alert.alerts_since(cursor text DEFAULT NULL, max_rows int DEFAULT 1000, changes bool DEFAULT false)
     RETURNS TABLE (alert_id bigint, event text, event_key text, stream text, entity text, score int,
-                   decision text, severity text, happened_at timestamptz, next_cursor text)
+                   decision text, severity text, happened_at timestamptz, next_cursor text, outcome text, reasons jsonb)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER ROWS 100
     SET search_path = pg_catalog, pg_temp
     SET enable_seqscan = off
@@ -201,7 +201,7 @@ BEGIN
                COALESCE(c.new_score, e.old_score, a.score),
                COALESCE(c.new_decision, e.old_decision, a.decision),
                COALESCE(c.new_severity, e.old_severity, a.severity),
-               COALESCE(c.changed_at, a.raised_at), next_text
+               COALESCE(c.changed_at, a.raised_at), next_text, c.outcome, a.reasons
           FROM ROWS FROM (pg_catalog.unnest(kinds), pg_catalog.unnest(ids)) f (kind, id)
           LEFT JOIN risk_alert.alert_change c ON f.kind = 1 AND c.change_id = f.id
           JOIN risk_alert.alert a ON a.alert_id = CASE f.kind WHEN 0 THEN f.id ELSE c.alert_id END
@@ -215,5 +215,6 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert.alerts_since(text, int, bool) IS
     'returns the alerts raised or escalated since the cursor, without gaps and each occurrence once; pass '
-    '`next_cursor` to the next call. With `changes => true`, it also returns the actions of analysts';
+    '`next_cursor` to the next call. With `changes => true`, it also returns the actions of analysts with their '
+    '`outcome`, and the verdicts of reviews';
 REVOKE ALL ON FUNCTION risk_alert.alerts_since(text, int, bool) FROM PUBLIC;

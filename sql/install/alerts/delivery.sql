@@ -53,7 +53,7 @@ COMMENT ON COLUMN risk_alert.destination.kind IS 'webhook, slack or email';
 COMMENT ON COLUMN risk_alert.destination.streams IS 'streams whose alerts it gets; NULL: all';
 COMMENT ON COLUMN risk_alert.destination.rules IS 'rules of which one must have fired; NULL: any';
 COMMENT ON COLUMN risk_alert.destination.severities IS 'severities that it gets; NULL: all';
-COMMENT ON COLUMN risk_alert.destination.events IS 'events that it gets; NULL: raised, escalated and resolved';
+COMMENT ON COLUMN risk_alert.destination.events IS 'events that it gets; NULL: all, but verdicts only for webhooks';
 COMMENT ON COLUMN risk_alert.destination.urgent IS 'severities that are sent first, and do not wait for a group';
 COMMENT ON COLUMN risk_alert.destination.group_wait IS 'how long an alert waits for others to share its message';
 COMMENT ON COLUMN risk_alert.destination.group_interval IS 'shortest time between two messages that are not urgent';
@@ -113,7 +113,7 @@ COMMENT ON COLUMN risk_alert.delivery.destination_id IS 'where it goes';
 COMMENT ON COLUMN risk_alert.delivery.alert_id IS 'the alert, which may have been deleted';
 COMMENT ON COLUMN risk_alert.delivery.raised_at IS 'tells the alert from a later one that reuses its number';
 COMMENT ON COLUMN risk_alert.delivery.happened_at IS 'when the event happened';
-COMMENT ON COLUMN risk_alert.delivery.event IS 'raised, escalated or resolved';
+COMMENT ON COLUMN risk_alert.delivery.event IS 'raised, escalated, resolved, approved or denied';
 COMMENT ON COLUMN risk_alert.delivery.severity IS 'the alert''s severity at that time';
 COMMENT ON COLUMN risk_alert.delivery.decision IS 'its decision at that time';
 COMMENT ON COLUMN risk_alert.delivery.score IS 'its score at that time';
@@ -184,7 +184,7 @@ COMMENT ON VIEW risk_alert.deliveries IS
 COMMENT ON COLUMN risk_alert.deliveries.delivery_id IS 'number of the delivery';
 COMMENT ON COLUMN risk_alert.deliveries.destination IS 'name of the destination';
 COMMENT ON COLUMN risk_alert.deliveries.alert_id IS 'the alert';
-COMMENT ON COLUMN risk_alert.deliveries.event IS 'raised, escalated or resolved';
+COMMENT ON COLUMN risk_alert.deliveries.event IS 'raised, escalated, resolved, approved or denied';
 COMMENT ON COLUMN risk_alert.deliveries.status IS 'pending, delivered or failed';
 COMMENT ON COLUMN risk_alert.deliveries.attempts IS 'attempts so far';
 COMMENT ON COLUMN risk_alert.deliveries.created_at IS 'when it entered the outbox';
@@ -348,7 +348,7 @@ BEGIN
         SELECT h.delivery_id, bool_or(t.status = 'delivered') AS is_sent FROM own h JOIN other t USING (item)
          WHERE (t.compare_at IS NULL OR (t.created_at, t.alert_id) < (h.created_at, h.alert_id))
            AND CASE WHEN h.event = 'resolved' THEN h.raised_at > now() - interval '7 days'
-                    ELSE t.event <> 'resolved' AND t.score >= h.score AND h.decision IN ('review', t.decision)
+                    ELSE t.event IN ('raised', 'escalated') AND t.score >= h.score AND h.decision IN ('review', t.decision)
                          AND risk_alert_internal._severity_rank(t.severity)
                              <= risk_alert_internal._severity_rank(h.severity)
                END
@@ -385,7 +385,8 @@ AS $$
 BEGIN
     RETURN QUERY
         SELECT f.alert_id, a.raised_at, f.happened_at, f.event, f.severity, f.decision, f.score, f.next_cursor,
-               f.event = ANY (COALESCE(d.events, '{raised,escalated,resolved}')) AND f.decision <> 'approve'
+               f.event = ANY (COALESCE(d.events, CASE d.kind WHEN 'webhook' THEN '{approved,denied}'::text[] END
+                                                 || '{raised,escalated,resolved}'::text[])) AND f.decision <> 'approve'
                AND (d.streams IS NULL OR f.stream = ANY (d.streams))
                AND (d.severities IS NULL OR f.severity = ANY (d.severities))
                AND (d.rules IS NULL OR d.rules && (a.rules || a.lead_rule))
@@ -428,7 +429,8 @@ BEGIN
                                          score, urgent, next_attempt_at, compare_at)
         SELECT d.destination_id, f.alert_id, f.raised_at, f.happened_at, f.event, f.severity, f.decision, f.score,
                f.urgent, clock_timestamp() + CASE WHEN f.urgent THEN interval '0' ELSE d.group_wait END,
-               CASE WHEN f.alert_id IN (SELECT s.alert_id FROM risk_alert_internal._shared_alerts(
+               CASE WHEN f.event IN ('approved', 'denied') THEN NULL
+                    WHEN f.alert_id IN (SELECT s.alert_id FROM risk_alert_internal._shared_alerts(
                                             ARRAY(SELECT r.alert_id FROM feed r WHERE r.is_routed), NULL, NULL, NULL) s)
                     THEN clock_timestamp() + interval '400 ms' END
           FROM feed f WHERE f.is_routed
@@ -554,10 +556,19 @@ BEGIN
                            FROM risk_alert.alerts v WHERE v.alert_id = o.alert_id);
     END IF;
 
+    -- a verdict is of no use without the payment's key, so that is sent in any case
+    IF o.event IN ('approved', 'denied') THEN
+        data := data - '{amount,reason}'::text[] || (
+            SELECT jsonb_build_object('event_key', min(c.event_key), 'timed_out', min(c.changed_by::text) IS NULL,
+                                      'decision', CASE o.event WHEN 'approved' THEN 'approve' ELSE 'deny' END)
+              FROM risk_alert.alert_change c WHERE (c.alert_id, c.action, c.changed_at) = (o.alert_id, o.event, o.happened_at));
+    END IF;
+
     message_id := 'msg_' || "left"(encode(sha256(convert_to(
         concat_ws(' ', o.destination_id, o.alert_id, o.event, happened, o.severity, o.decision, o.score),
         'UTF8')), 'hex'), 32);
-    payload := jsonb_build_object('type', 'alert.' || o.event, 'timestamp', happened, 'data', data);
+    payload := jsonb_build_object('type', CASE WHEN o.event IN ('approved', 'denied') THEN 'review.' ELSE 'alert.' END || o.event,
+                                  'timestamp', happened, 'data', data);
     RETURN NEXT;
 END
 $$;

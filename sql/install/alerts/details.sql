@@ -74,6 +74,9 @@ BEGIN
               FROM risk_alert.hits h WHERE h.alert_id = a.alert_id ORDER BY h.hit)),
         'history', to_jsonb(ARRAY(SELECT to_jsonb(h) || jsonb_build_object('alert_id', h.alert_id::text)
                                     FROM risk_alert.alert_history h WHERE h.alert_id = a.alert_id)),
+        'reviews', to_jsonb(ARRAY(
+            SELECT (to_jsonb(r) - 'event_amount') || jsonb_build_object('alert_id', r.alert_id::text, 'amount', r.event_amount::text)
+              FROM risk_alert.reviews r WHERE r.alert_id = a.alert_id ORDER BY r.state <> 'waiting', r.deadline LIMIT 100)),
         'event_list', to_jsonb(ARRAY(
             SELECT (to_jsonb(e) - 'event_amount')
                    || jsonb_build_object('alert_id', e.alert_id::text, 'amount', e.event_amount::text)
@@ -82,7 +85,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.alert_details(bigint) IS
-    'returns an alert of any node as JSON, with its thresholds, hits, history, latest 100 events and the snoozes '
+    'returns an alert of any node as JSON, with its thresholds, hits, history, reviews, latest 100 events and the snoozes '
     'of its entity; ids and amounts are strings';
 REVOKE ALL ON FUNCTION risk_alert.alert_details(bigint) FROM PUBLIC;
 
@@ -149,6 +152,7 @@ DECLARE
     relation regclass;
     definition jsonb;
     expressions text;
+    shown record;
     key_values text[];
     names name[];
     texts text[];
@@ -163,8 +167,17 @@ BEGIN
     END IF;
     s := risk_alert_internal._table_of_alert(risk_alert_internal._shown_alert(wanted));
     relation := s.table_name;
-    key_values := risk_alert_internal._key_values((risk_alert_internal._event_of_alert(wanted, true)).event_key,
-                                                  cardinality(s.key));
+    shown := risk_alert_internal._event_of_alert(wanted, true);
+    IF shown.wait < 0 THEN
+        RETURN QUERY
+            SELECT c.attname, format_type(c.atttypid, c.atttypmod), r.event ->> c.attname, true
+              FROM (SELECT * FROM risk_alert_internal._refused_events(
+                                      ROW(s.stream, NULL, NULL, shown.event_key, NULL, NULL, shown.event_time,
+                                          shown.event_time + '1 microsecond', NULL, NULL, 1, NULL), NULL)) r, pg_attribute c
+             WHERE c.attrelid = relation AND r.event ? c.attname ORDER BY c.attnum;
+        RETURN;
+    END IF;
+    key_values := risk_alert_internal._key_values(shown.event_key, cardinality(s.key));
     names := ARRAY(SELECT c.attname FROM pg_attribute c
                     WHERE c.attrelid = relation AND c.attnum > 0 AND NOT c.attisdropped
                       AND has_column_privilege(relation, c.attnum, 'SELECT') ORDER BY c.attnum);
@@ -198,7 +211,7 @@ BEGIN ATOMIC
 END;
 COMMENT ON FUNCTION risk_alert.alert_row(bigint) IS
     'returns the columns that the caller may read of the row that an alert is about, and whether rules use them; '
-    'nothing if the row is gone';
+    'nothing if the row is gone. For a refused row, these are the columns that were recorded';
 REVOKE ALL ON FUNCTION risk_alert.alert_row(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._explain_as_of(stream text, event_key text, version bigint, scored_at timestamptz,
@@ -233,6 +246,7 @@ BEGIN
     PERFORM risk_alert_internal._table_of_alert(a);
     a.features := (risk_alert_internal._translate_alert(wanted, a.features)).features;
     shown := risk_alert_internal._event_of_alert(wanted, true);
+    PERFORM risk_alert_internal._refuse_refused(wanted, shown.wait);
     SELECT COALESCE(max(h.changed_at), a.raised_at) INTO scored_at FROM risk_alert.alert_history h
      WHERE h.alert_id = wanted AND h.action = 'escalated' AND h.event_key = shown.event_key;
     in_force := jsonb_path_query_array(

@@ -24,6 +24,21 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_xid(bigint) IS
     'internal: the transaction that has raised the alert';
 
+CREATE FUNCTION risk_alert_internal._refuse_refused(alert_id bigint, wait bigint) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF wait < 0 THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('the row of alert %s was refused', alert_id), DETAIL = 'Only a stored row can be scored again.',
+            HINT = format('SELECT * FROM risk_alert.alert_row(%s)', alert_id);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refuse_refused(bigint, bigint) IS
+    'internal: raises an error for an alert''s event that was never stored';
+
 -- An alert's first event, or with "shown" the event whose rules and features the alert shows: the
 -- first one that was added with its score and rules.  Rows that were written after the event was
 -- added have a younger transaction than "added".
@@ -201,6 +216,10 @@ BEGIN
         ELSIF outage IS NOT NULL AND f.entity IS NOT NULL AND (f.source IS NOT NULL OR f.computed OR shared) THEN
             RETURN QUERY VALUES ('feature ' || f.name || of_event, f.alerted #>> '{}', f.now #>> '{}', false, outage);
             CONTINUE;
+        ELSIF f.counts = 'confirmed' THEN
+            RETURN QUERY VALUES ('feature ' || f.name || of_event, f.alerted #>> '{}', f.now #>> '{}', false,
+                                 'verdicts or rows have changed');
+            CONTINUE;
         ELSIF f.source IS NOT NULL OR f.computed OR (f.entity IS NOT NULL AND shown.wait > 0) THEN
             RETURN QUERY VALUES ('feature ' || f.name || of_event, f.alerted #>> '{}', f.now #>> '{}', false,
                                  'rows of stream ' || COALESCE(f.source, a.stream) || ' have changed');
@@ -321,6 +340,7 @@ BEGIN
     -- an event that escalates an alert replaces its version and its features
     SELECT * INTO first FROM risk_alert_internal._event_of_alert(a.alert_id, false);
     SELECT * INTO shown FROM risk_alert_internal._event_of_alert(a.alert_id, true);
+    PERFORM risk_alert_internal._refuse_refused(a.alert_id, LEAST(first.wait, shown.wait));
     escalated := (shown.event_key, shown.event_time, shown.wait) <> (first.event_key, first.event_time, first.wait);
     of_event := CASE WHEN escalated THEN ' of event ' || shown.event_key ELSE '' END;
     SELECT h.version INTO first_version FROM risk_alert.rule_set_history h

@@ -480,6 +480,7 @@ AS $$
                        || pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(
                               'decision', r.decision, 'priority', NULLIF(r.priority, 0), 'wait', r.wait::text,
                               'entity', COALESCE(r.entity_sql, risk_alert_internal._column_list(r.entity)),
+                              'alert_on_refusal', r.alert_on_refusal,
                               'former_condition', r.former_condition, 'former_points', r.former_points,
                               'former_owner', pg_catalog.pg_get_userbyid(r.former_owner)))
                    ORDER BY r.name)
@@ -499,7 +500,8 @@ AS $$
                         AND risk_alert_internal._citus_kind(s.relation) IS NULL), '{}')
         || COALESCE((SELECT pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(
                                 'entity', risk_alert_internal._column_list(o.entity), 'amount', pg_catalog.quote_ident(o.amount),
-                                'label', o.label, 'label_delay', o.label_delay::text))
+                                'label', o.label, 'label_delay', o.label_delay::text,
+                                'review_within', o.review_within::text, 'on_review_timeout', o.on_review_timeout))
                        FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id), '{}')
         || COALESCE((SELECT pg_catalog.jsonb_build_object('audit_share', a.share)
                        FROM risk_alert.audit_sample a WHERE a.stream_id = s.stream_id), '{}')

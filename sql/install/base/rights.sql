@@ -19,7 +19,7 @@ DECLARE
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()
-                _proposal_conflict()'],
+                _proposal_conflict() _event_id()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'risk_alert_internal'],
 
@@ -153,6 +153,16 @@ DECLARE
       resolve_alerts() reopen() snooze() unsnooze() _snooze() _unsnooze()
       _next_alert() _acknowledge() _assign() _unassign() _add_note() _resolve()
       _resolve_alerts() _reopen() _lock_alerts() _refuse_grown() unchanged_alerts() _in_open_cases()'],
+
+    -- reviews and what they teach
+    ['risk_alert_analyst', 'approve_event() deny_event() _give_verdict() _decide_review()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
+     'reviews confirmed() _refuse_refused()
+      linked_entities() _linked_entities() _link_columns() _column_text() _link_query() _link_events() _link_step()
+      _marked_events()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer',
+     'event_status() _stored_decision() _event_outcome()'],
+    ['pg_database_owner', 'review confirmed_event audit_entry audit_entry_entry_id_seq'],
 
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged()'],

@@ -76,14 +76,18 @@ CREATE TABLE risk_alert.stream_option (
     entity      name[],
     amount      name,
     label       text,
-    label_delay interval
+    label_delay interval,
+    review_within interval,
+    on_review_timeout text
 );
-COMMENT ON TABLE risk_alert.stream_option IS 'the entity, amount and label of streams that have any; see view streams';
+COMMENT ON TABLE risk_alert.stream_option IS 'the optional settings of streams that have any; see view streams';
 COMMENT ON COLUMN risk_alert.stream_option.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.stream_option.entity IS 'columns that alerts are about if their lead rule has no entity';
 COMMENT ON COLUMN risk_alert.stream_option.amount IS 'column with the money that an event is about';
 COMMENT ON COLUMN risk_alert.stream_option.label IS 'canonical condition that is true for a fraud';
 COMMENT ON COLUMN risk_alert.stream_option.label_delay IS 'how long after an event its label is known';
+COMMENT ON COLUMN risk_alert.stream_option.review_within IS 'how long a payment waits for a verdict; NULL: none does';
+COMMENT ON COLUMN risk_alert.stream_option.on_review_timeout IS 'approve or deny; NULL without review_within';
 
 -- Which columns a captured event carries; queue rows name their layout
 CREATE TABLE risk_alert.capture_layout (
@@ -111,7 +115,7 @@ CREATE TABLE risk_alert.feature (
     result_type regtype NOT NULL,
     owner       risk_alert_internal._role NOT NULL,
     created_at  timestamptz NOT NULL DEFAULT now(),
-    counts      text NOT NULL DEFAULT 'stored' CHECK (counts IN ('stored', 'refused', 'all')),
+    counts      text NOT NULL DEFAULT 'stored' CHECK (counts IN ('stored', 'refused', 'all', 'confirmed')),
     since       text,                -- canonical expression: the window begins behind the last event that it is true for;
                                      -- or 'day in Europe/Berlin': at midnight there; NULL: as within says
     delay       interval,
@@ -135,7 +139,7 @@ COMMENT ON COLUMN risk_alert.feature.entity IS 'columns whose values windows are
 COMMENT ON COLUMN risk_alert.feature.lookup IS 'columns of the scored event that pick the window';
 COMMENT ON COLUMN risk_alert.feature.value IS 'the aggregated expression, every object in it qualified; NULL: count(*)';
 COMMENT ON COLUMN risk_alert.feature.owner IS 'whose rights value and filter are evaluated with';
-COMMENT ON COLUMN risk_alert.feature.counts IS 'stored, refused or all: which rows are its events';
+COMMENT ON COLUMN risk_alert.feature.counts IS 'stored, refused, all or confirmed: which rows are its events';
 COMMENT ON COLUMN risk_alert.feature.source_id IS 'stream whose rows it aggregates; NULL: its own';
 COMMENT ON COLUMN risk_alert.feature.last IS 'only so many of the latest events count; NULL: all';
 COMMENT ON COLUMN risk_alert.feature.entity_sql IS 'canonical expressions of a computed entity, whose labels are in column entity';
@@ -170,6 +174,7 @@ CREATE TABLE risk_alert.rule (
     former_owner risk_alert_internal._role,
     former_suspended bool NOT NULL DEFAULT false,
     entity_sql  text,
+    alert_on_refusal bool,
     UNIQUE (stream_id, name)
 );
 COMMENT ON TABLE risk_alert.rule IS 'conditions with their points; see view rules';
@@ -192,6 +197,7 @@ COMMENT ON COLUMN risk_alert.rule.usual_since IS 'events since then tell its usu
 COMMENT ON COLUMN risk_alert.rule.tripped_at IS 'when it became shadow because of that';
 COMMENT ON COLUMN risk_alert.rule.decision IS 'what it decides when it fires; NULL: it only has points';
 COMMENT ON COLUMN risk_alert.rule.priority IS 'of its decision; the highest wins';
+COMMENT ON COLUMN risk_alert.rule.alert_on_refusal IS 'whether its refusals raise alerts; NULL: if it reads the sanctions lists';
 COMMENT ON COLUMN risk_alert.rule.wait IS 'it is evaluated so long after the event; NULL: at once';
 COMMENT ON COLUMN risk_alert.rule.rollout IS 'for how many percent of the entities it counts; see src/rules/score/rollout.c';
 COMMENT ON COLUMN risk_alert.rule.entity IS 'columns that its alerts are about; NULL: those of its first feature, or the stream''s';
@@ -720,7 +726,7 @@ COMMENT ON COLUMN risk_alert.alert_event.event_time IS 'when it happened';
 COMMENT ON COLUMN risk_alert.alert_event.score IS 'its score';
 COMMENT ON COLUMN risk_alert.alert_event.rules IS 'rules that fired for it';
 COMMENT ON COLUMN risk_alert.alert_event.event_id IS 'event_key, or a digest of a long one';
-COMMENT ON COLUMN risk_alert.alert_event.wait IS 'wait of the rules that scored it, in microseconds';
+COMMENT ON COLUMN risk_alert.alert_event.wait IS 'wait of the rules that scored it, in microseconds; negative for a refused row';
 COMMENT ON COLUMN risk_alert.alert_event.decision IS 'its decision; NULL if it was stored before version 0.3';
 COMMENT ON COLUMN risk_alert.alert_event.amount IS 'its amount when it was scored';
 COMMENT ON COLUMN risk_alert.alert_event.pairs IS 'digests of all hits that it has had';
@@ -773,7 +779,8 @@ CREATE TABLE risk_alert.alert_change (
     changed_by  name,                -- NULL: risk_alert itself
     action      text NOT NULL
                 CHECK (action IN ('acknowledged', 'assigned', 'unassigned', 'noted', 'resolved',
-                                  'reopened', 'escalated', 'snoozed', 'unsnoozed', 'cleared', 'uncleared')),
+                                  'reopened', 'escalated', 'snoozed', 'unsnoozed', 'cleared', 'uncleared',
+                                  'approved', 'denied')),
     note        text,
     old_status  text,
     new_status  text,
@@ -870,13 +877,17 @@ BEGIN
             DELETE FROM risk_alert.accepted_cause a USING gone g WHERE a.stream_id = g.stream_id;
             DELETE FROM risk_alert.sanctions_comparison c USING gone g WHERE c.stream_id = g.stream_id;
             DELETE FROM risk_alert.known_table k USING gone g WHERE k.stream_id = g.stream_id;
-            DELETE FROM risk_alert.input_stat t USING gone g WHERE t.stream_id = g.stream_id;
             DELETE FROM risk_alert.gap t USING gone g WHERE t.stream_id = g.stream_id;
+            DELETE FROM risk_alert.review r USING gone g WHERE r.stream_id = g.stream_id;
+            DELETE FROM risk_alert.confirmed_event c USING gone g WHERE c.stream_id = g.stream_id;
         WHEN 'list DELETE' THEN
             DELETE FROM risk_alert.list_entry e USING gone g WHERE e.list_id = g.list_id;
             DELETE FROM risk_alert.list_deletion d USING gone g WHERE d.list_id = g.list_id;
         WHEN 'alert DELETE' THEN
-            DELETE FROM risk_alert.alert_event e USING gone g WHERE e.alert_id = g.alert_id;
+            WITH events AS (DELETE FROM risk_alert.alert_event e USING gone g WHERE e.alert_id = g.alert_id RETURNING e.*)
+            DELETE FROM risk_alert.review r USING events e
+             WHERE (r.stream_id, r.event_id, r.event_time, 0) = (e.stream_id, e.event_id, e.event_time, e.wait)
+               AND r.state <> 'waiting';
             DELETE FROM risk_alert.alert_change c USING gone g WHERE c.alert_id = g.alert_id;
             counted := risk_alert_internal._counted_through();
             INSERT INTO risk_alert.alert_count (stream_id, stream, rule, alerts, true_positives, false_positives)
@@ -892,11 +903,13 @@ BEGIN
                      risk_alert.alarm, risk_alert.alarm_state, risk_alert.model, risk_alert.model_file,
                      risk_alert.reference, risk_alert.reference_use, risk_alert.rescore, risk_alert.timer,
                      risk_alert.cluster_stream, risk_alert.stream_option, risk_alert.accepted_cause,
-                     risk_alert.known_table, risk_alert.input_stat, risk_alert.gap;
+                     risk_alert.known_table, risk_alert.input_stat, risk_alert.gap, risk_alert.review,
+                     risk_alert.confirmed_event;
         WHEN 'list TRUNCATE' THEN
             TRUNCATE risk_alert.list_entry, risk_alert.list_deletion;
         WHEN 'alert TRUNCATE' THEN
             TRUNCATE risk_alert.alert_event, risk_alert.alert_change, risk_alert.alert_count;
+            DELETE FROM risk_alert.review r WHERE r.state <> 'waiting';
             UPDATE risk_alert.alert_counted SET through = 0;
     END CASE;
     RETURN NULL;

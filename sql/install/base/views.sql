@@ -69,7 +69,9 @@ CREATE VIEW risk_alert.streams AS
            o.entity,
            o.amount,
            CASE WHEN reader.sees THEN o.label END AS label,
-           o.label_delay
+           o.label_delay,
+           o.review_within,
+           o.on_review_timeout
       FROM risk_alert.stream s
       LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
       LEFT JOIN risk_alert.cluster_stream c ON c.stream_id = s.stream_id
@@ -105,6 +107,8 @@ COMMENT ON COLUMN risk_alert.streams.amount IS 'column with the money that an ev
 COMMENT ON COLUMN risk_alert.streams.label IS
     'condition that is true for a fraud, which backtests and reports use by default; NULL for monitoring roles';
 COMMENT ON COLUMN risk_alert.streams.label_delay IS 'how long after an event its label is known';
+COMMENT ON COLUMN risk_alert.streams.review_within IS 'how long a payment waits for a verdict; NULL if none does';
+COMMENT ON COLUMN risk_alert.streams.on_review_timeout IS 'what becomes of it then: approve or deny';
 
 CREATE VIEW risk_alert.features AS
     SELECT s.name AS stream,
@@ -173,7 +177,12 @@ CREATE VIEW risk_alert.rules AS
            r.entity,
            r.former_condition,
            r.former_points,
-           r.entity_sql
+           r.entity_sql,
+           COALESCE(r.alert_on_refusal, EXISTS (
+               SELECT FROM risk_alert.reference f
+                WHERE f.stream_id = r.stream_id AND f.relation = pg_catalog.to_regclass('risk_alert.sanctioned_names')
+                  AND pg_catalog.strpos(' ' || pg_catalog.translate(r.condition, '([', '  '),
+                                        ' ' || pg_catalog.quote_ident(f.name) || '.') > 0)) AS alert_on_refusal
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.rules IS 'the rules of all streams';
 COMMENT ON COLUMN risk_alert.rules.stream IS 'name of the stream';
@@ -198,6 +207,7 @@ COMMENT ON COLUMN risk_alert.rules.owner IS
     'role whose privileges are used to evaluate the condition: the last one to write it';
 COMMENT ON COLUMN risk_alert.rules.decision IS 'what the rule decides when it fires; NULL if it only has points';
 COMMENT ON COLUMN risk_alert.rules.priority IS 'priority of its decision; the highest wins';
+COMMENT ON COLUMN risk_alert.rules.alert_on_refusal IS 'whether a refused row for which it fires raises an alert';
 COMMENT ON COLUMN risk_alert.rules.wait IS 'how long after the event it is evaluated; NULL if at once';
 COMMENT ON COLUMN risk_alert.rules.entity IS
     'columns that its alerts are about; NULL if they are those of `entity_sql`, its first feature, or else the stream''s';
@@ -453,13 +463,14 @@ $$;
 -- Version 0.2 stored no decision with an event.  There, it followed from the score.
 CREATE VIEW risk_alert.alert_events AS
     SELECT e.alert_id, a.stream, e.event_key, e.event_time, e.score, e.rules,
-           NULLIF(e.wait, 0) * interval '1 microsecond' AS wait,
+           NULLIF(GREATEST(e.wait, 0), 0) * interval '1 microsecond' AS wait,
            e.amount AS event_amount,
            CASE WHEN e.decision IS NOT NULL THEN e.decision
                 WHEN a.decision <> 'deny' OR e.score >= a.score THEN a.decision
                 WHEN e.score >= (SELECT (v.definition ->> 'deny_at')::int FROM risk_alert.rule_set v
                                   WHERE v.stream_id = a.stream_id AND v.version = a.rule_set_version) THEN 'deny'
-                ELSE 'review' END AS decision
+                ELSE 'review' END AS decision,
+           e.wait < 0 AS refused
       FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id);
 COMMENT ON VIEW risk_alert.alert_events IS
     'the events of each alert: the one that raised it and those deduplicated into it';
@@ -470,6 +481,7 @@ COMMENT ON COLUMN risk_alert.alert_events.event_time IS 'event time of the row';
 COMMENT ON COLUMN risk_alert.alert_events.score IS 'score of the event, 0 to 100';
 COMMENT ON COLUMN risk_alert.alert_events.rules IS
     'rules that fired for the event: lead rule first, then by descending points';
+COMMENT ON COLUMN risk_alert.alert_events.refused IS 'whether the row was refused; it is then in view refused_events';
 COMMENT ON COLUMN risk_alert.alert_events.wait IS 'wait of the rules that fired; NULL for rules without one';
 COMMENT ON COLUMN risk_alert.alert_events.event_amount IS 'amount of the event when it was scored; NULL if the stream has none';
 COMMENT ON COLUMN risk_alert.alert_events.decision IS 'decision about the event, which may be milder than the alert''s';
@@ -502,13 +514,13 @@ COMMENT ON VIEW risk_alert.alert_history IS
 COMMENT ON COLUMN risk_alert.alert_history.alert_id IS 'identifier of the alert';
 COMMENT ON COLUMN risk_alert.alert_history.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.alert_history.changed_at IS 'when the action took place';
-COMMENT ON COLUMN risk_alert.alert_history.action IS 'raised, escalated, acknowledged, assigned, unassigned, noted, resolved, reopened, snoozed, unsnoozed, cleared or uncleared';
+COMMENT ON COLUMN risk_alert.alert_history.action IS 'raised, escalated, approved, denied, acknowledged, assigned, unassigned, noted, resolved, reopened, snoozed, unsnoozed, cleared or uncleared';
 COMMENT ON COLUMN risk_alert.alert_history.old_status IS 'status before the action';
 COMMENT ON COLUMN risk_alert.alert_history.new_status IS 'status after the action';
 COMMENT ON COLUMN risk_alert.alert_history.assignee IS 'role that the alert was assigned to';
 COMMENT ON COLUMN risk_alert.alert_history.outcome IS 'outcome with which the alert was resolved';
 COMMENT ON COLUMN risk_alert.alert_history.note IS 'note given with the action';
-COMMENT ON COLUMN risk_alert.alert_history.event_key IS 'key of the row that raised or escalated the alert';
+COMMENT ON COLUMN risk_alert.alert_history.event_key IS 'key of the row that raised or escalated the alert, or got a verdict';
 COMMENT ON COLUMN risk_alert.alert_history.old_score IS 'score before the alert was escalated';
 COMMENT ON COLUMN risk_alert.alert_history.new_score IS 'score after the alert was raised or escalated';
 COMMENT ON COLUMN risk_alert.alert_history.old_decision IS 'decision before the alert was escalated';
@@ -520,8 +532,14 @@ COMMENT ON COLUMN risk_alert.alert_history.changed_by IS 'role that took the act
 CREATE VIEW risk_alert.refused_events AS
     SELECT r.refused_id, r.stream, r.event_key, r.entity, r.event_time, r.refused_at, r.score,
            'deny' AS decision, r.rules, r.reasons, r.features, r.event, r.error, r.role,
-           r.application_name, r.rule_set_version
+           r.application_name, r.rule_set_version,
+           (SELECT e.alert_id FROM risk_alert.alert_event e
+             WHERE (e.stream_id, e.event_id, e.event_time, e.wait)
+                   = (r.stream_id, risk_alert_internal._event_id(r.event_key), COALESCE(r.event_time, r.refused_at),
+                      COALESCE(pg_catalog.jsonb_hash_extended(r.event, 0) | (1::bigint << 63), -1)))
+           AS alert_id
       FROM risk_alert.refused_event r;
+COMMENT ON COLUMN risk_alert.refused_events.alert_id IS 'its alert, if a rule with `alert_on_refusal` has fired';
 COMMENT ON VIEW risk_alert.refused_events IS
     'rows that screening has refused with an error or skipped; each attempt is a separate row';
 COMMENT ON COLUMN risk_alert.refused_events.refused_id IS 'identifier of the attempt';

@@ -265,7 +265,7 @@ BEGIN
                    format('Refused rows keep at most 1,000 bytes of column %I. A longer value counts as NULL.', a.attname),
                    'Copy the part that the feature reads to a stored generated column, and use that.'
               FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
-             WHERE r.counts <> 'stored' AND a.attrelid = r.relation AND a.attnum > 0
+             WHERE r.counts IN ('refused', 'all') AND a.attrelid = r.relation AND a.attnum > 0
                AND (t.typcategory IN ('A', 'C') OR t.oid IN ('json'::regtype, 'jsonb'::regtype))
                AND regexp_replace(concat_ws(' ', r.value, r.filter, r.since), $re$'[^']*'$re$, '', 'g')
                    ~ ('(?<![[:alnum:]_])' || risk_alert_internal._regexp_quote(quote_ident(a.attname)) || '(?![[:alnum:]_(])')
@@ -815,7 +815,7 @@ BEGIN
     FOR r IN
         SELECT pg_catalog.string_agg(f.name, ', ' ORDER BY f.name) AS features
           FROM risk_alert.feature f
-         WHERE f.stream_id = s.stream_id AND f.counts <> 'stored'
+         WHERE f.stream_id = s.stream_id AND f.counts IN ('refused', 'all')
            AND NOT EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
                             WHERE t.definition ~ 'on_deny=(error|skip)')
         HAVING pg_catalog.count(*) > 0

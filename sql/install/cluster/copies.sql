@@ -94,6 +94,11 @@ BEGIN
            o (id bigint, at timestamptz)
      WHERE (r.refused_id, r.refused_at) = (o.id, o.at);
 
+    DELETE FROM risk_alert.review r
+     USING risk_alert.on_node(original, 'SELECT stream_id, event_id, waiting_since FROM risk_alert.review')
+           o (stream_id int, event_id text, since timestamptz)
+     WHERE (r.stream_id, r.event_id, r.waiting_since) = (o.stream_id, o.event_id, o.since);
+
     -- An event was copied with its alert, or was still pending and has raised one on each node
     WITH theirs AS MATERIALIZED (
         SELECT * FROM risk_alert.on_node(original,

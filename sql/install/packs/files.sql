@@ -26,7 +26,7 @@ DECLARE
         "rule": {"name": "STRING", "condition": "STRING", "points": "number", "severity": "string", "reason": "string",
                  "status": "string", "breaker": "number", "rollout": "number", "decision": "string",
                  "priority": "number", "wait": "string", "entity": "string", "former_condition": "string",
-                 "former_points": "number", "description": "string", "source": "string"}}';
+                 "former_points": "number", "alert_on_refusal": "boolean", "description": "string", "source": "string"}}';
     most CONSTANT jsonb := '{"column": 1600, "reference": 32, "feature": 1000, "rule": 10000}';
     pack jsonb;
     kind text;
@@ -37,7 +37,8 @@ BEGIN
         '{"description": "string", "prefix": "string", "event_time": "string", "columns": "array",
           "features": "ARRAY", "rules": "ARRAY", "references": "array", "models": "array", "files": "array",
           "review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
-          "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string"}');
+          "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string",
+          "review_within": "string", "on_review_timeout": "string"}');
     pack := jsonb_strip_nulls(pack - 'files');
     FOREACH kind IN ARRAY '{column,reference,feature,rule}'::text[] LOOP
         PERFORM risk_alert_internal._check_names(

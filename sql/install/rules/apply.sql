@@ -83,10 +83,15 @@ BEGIN
                     THEN COALESCE(wanted ->> 'label', '') END,
                COALESCE(wanted ->> 'label_delay', '0')::interval, 'pg_catalog, pg_temp', caller)
      WHERE (here || wanted) ?| '{entity,amount,label,label_delay}';
+    IF (wanted -> 'review_within', wanted -> 'on_review_timeout')
+       IS DISTINCT FROM (here -> 'review_within', here -> 'on_review_timeout') THEN
+        PERFORM risk_alert_internal._change_reviews(s, COALESCE(wanted ->> 'review_within', '0')::interval,
+                                                    COALESCE(wanted ->> 'on_review_timeout', 'deny'));
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._apply_options(risk_alert.stream, jsonb, jsonb, regrole) IS
-    'internal: makes a stream''s entity, amount and label those of a definition';
+    'internal: makes a stream''s optional settings those of a definition';
 
 -- Deletes the features and retires the models that differ in the wanted definition, and returns whether there
 -- were any.  "here" and "former" are the definition and the features before the change.
@@ -140,6 +145,9 @@ BEGIN
     IF num_nonnulls(w.decision, w.priority, w.wait, r.decision, r.wait) > 0 THEN
         PERFORM risk_alert_internal._change_effect(s, w.name, COALESCE(w.decision, ''), COALESCE(w.priority, 0),
                                                    COALESCE(w.wait, '0'));
+    END IF;
+    IF w.alert_on_refusal IS DISTINCT FROM r.alert_on_refusal THEN
+        PERFORM risk_alert_internal._change_refusal(s, w.name, w.alert_on_refusal);
     END IF;
     IF w.entity IS DISTINCT FROM COALESCE(r.entity_sql, risk_alert_internal._column_list(r.entity)) THEN
         PERFORM risk_alert_internal._change_entity(s, w.name, COALESCE(w.entity, ''), path, caller);
@@ -283,7 +291,7 @@ BEGIN
           FROM jsonb_to_recordset(wanted -> 'rules')
                x (name text, condition text, points int, severity text, reason text, status text,
                   rollout int, decision text, priority int, wait interval, entity text, former_condition text,
-                  former_points int)
+                  former_points int, alert_on_refusal bool)
          ORDER BY x.name
     LOOP
         what := format('rule "%s"', w.name);

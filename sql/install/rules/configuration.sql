@@ -42,7 +42,8 @@ BEGIN
                        'review_at', s.review_at, 'deny_at', s.deny_at, 'suppress', ltrim(s.suppress::text, '@ '),
                        'rescore', risk_alert_internal._column_list(r.columns),
                        'entity', risk_alert_internal._column_list(o.entity), 'amount', quote_ident(o.amount),
-                       'label', o.label, 'label_delay', ltrim(o.label_delay::text, '@ '))
+                       'label', o.label, 'label_delay', ltrim(o.label_delay::text, '@ '),
+                       'review_within', ltrim(o.review_within::text, '@ '), 'on_review_timeout', o.on_review_timeout)
               FROM (SELECT s.stream_id) t
               LEFT JOIN risk_alert.stream_option o USING (stream_id) LEFT JOIN risk_alert.rescore r USING (stream_id)
             UNION ALL
@@ -71,7 +72,8 @@ BEGIN
             SELECT 'rule', r.name::text, jsonb_build_object(
                        'condition', r.condition, 'points', r.points, 'severity', r.severity, 'reason', r.reason,
                        'status', r.status, 'rollout', r.rollout, 'decision', r.decision, 'priority', r.priority,
-                       'wait', ltrim(r.wait::text, '@ '), 'entity', risk_alert_internal._entity_text(r.entity, r.entity_sql))
+                       'wait', ltrim(r.wait::text, '@ '), 'entity', risk_alert_internal._entity_text(r.entity, r.entity_sql),
+                       'alert_on_refusal', r.alert_on_refusal)
               FROM risk_alert.rule r WHERE r.stream_id = s.stream_id)
         SELECT o.kind, o.name,
                (SELECT COALESCE(jsonb_object_agg(e.key, e.value), '{}') FROM jsonb_each_text(o.options) e WHERE e.value <> '')

@@ -158,6 +158,10 @@ BEGIN
         RAISE undefined_object USING
             MESSAGE = format('feature "%s" of stream "%s" does not exist', feature, stream),
             HINT = 'The view risk_alert.features lists the features.';
+    ELSIF f.counts = 'confirmed' THEN
+        RAISE feature_not_supported USING
+            MESSAGE = format('feature "%s" depends on verdicts, which are not in the table', feature),
+            HINT = 'They are in the views risk_alert.alerts and risk_alert.reviews.';
     ELSIF f.counts <> 'stored' THEN
         RAISE feature_not_supported USING
             MESSAGE = format('feature "%s" counts rows that are not in the table', feature),

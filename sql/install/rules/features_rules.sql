@@ -84,11 +84,12 @@ BEGIN
     f.delay := NULLIF((given ->> 'delay')::interval, '0');
     f.last := given ->> 'last';
     f.owner := caller;
-    IF f.counts NOT IN ('stored', 'refused', 'all') THEN
+    IF f.counts NOT IN ('stored', 'refused', 'all', 'confirmed') THEN
         RAISE invalid_parameter_value USING
-            MESSAGE = 'counts must be stored, refused or all',
+            MESSAGE = 'counts must be stored, refused, all or confirmed',
             DETAIL = pg_catalog.format('It is "%s".', f.counts),
-            HINT = 'It says which rows a feature counts: those of the table, those that screening has refused, or both.';
+            HINT = 'It says which rows a feature counts: those of the table, those that screening has refused, both, or '
+                   'confirmed frauds.';
     END IF;
     IF given ->> 'source' <> s.name THEN
         -- unwatch() and drop_reference() of the source must see this feature
@@ -113,7 +114,11 @@ BEGIN
         RAISE feature_not_supported USING
             MESSAGE = 'a feature with hops cannot have since, delay or counts',
             HINT = 'Leave them out, and say by within how far back a chain may begin.';
-    ELSIF f.counts <> 'stored' AND (num_nonnulls(f.source_id, f.entity_sql) > 0 OR f.entity = '{}') THEN
+    ELSIF f.counts = 'confirmed' AND (num_nonnulls(f.source_id, f.last) > 0 OR f.function = 'first_seen') THEN
+        RAISE feature_not_supported USING
+            MESSAGE = 'a feature that counts confirmed frauds cannot have a source, last or first_seen()',
+            HINT = 'Say by within how long a fraud counts.';
+    ELSIF f.counts IN ('refused', 'all') AND (num_nonnulls(f.source_id, f.entity_sql) > 0 OR f.entity = '{}') THEN
         RAISE feature_not_supported USING
             MESSAGE = 'a feature that counts refused rows needs columns of its own stream as its entity',
             HINT = 'Leave out counts.';
@@ -173,6 +178,7 @@ BEGIN
     new.feature_id := nextval('risk_alert.feature_feature_id_seq');
     new.created_at := now();
     INSERT INTO risk_alert.feature VALUES (new.*);
+    PERFORM risk_alert_internal._confirm_past(s.stream_id) WHERE new.counts = 'confirmed';
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_feature(risk_alert.stream, jsonb, text, regrole) IS 'internal: makes a feature';
@@ -578,6 +584,16 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._change_effect(risk_alert.stream, text, text, int, interval) IS
     'internal: changes the decision, priority and wait of a rule';
 
+-- Within a change of a stream.  NULL stands for the default.
+CREATE FUNCTION risk_alert_internal._change_refusal(s risk_alert.stream, rule_name text, alerts bool) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    UPDATE risk_alert.rule r SET alert_on_refusal = alerts WHERE (r.stream_id, r.name) = (s.stream_id, rule_name)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._change_refusal(risk_alert.stream, text, bool) IS
+    'internal: changes whether a rule''s refusals raise alerts';
+
 -- Within a change of a stream.  NULL keeps the rule's entity, and an empty list removes it.
 CREATE FUNCTION risk_alert_internal._change_entity(s risk_alert.stream, rule_name text, list text, search_path text,
                                                    caller regrole) RETURNS void
@@ -606,7 +622,7 @@ COMMENT ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, 
 CREATE FUNCTION risk_alert_internal._create_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                         rule_severity text, reason_text text, rule_status text, rule_rollout int,
                                         rule_decision text, rule_priority int, rule_wait interval, rule_entity text,
-                                        search_path text, ticket bigint) RETURNS void
+                                        alerts bool, search_path text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -636,25 +652,26 @@ BEGIN
                                     rule_rollout, search_path, caller);
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);
     PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
+    PERFORM risk_alert_internal._change_refusal(s, rule_name, alerts) WHERE alerts IS NOT NULL;
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
     IF rule_decision = 'approve' THEN
         PERFORM risk_alert_internal._warn_of_lifting(s, rule_name);
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, text, bigint) IS 'internal: see create_rule()';
+COMMENT ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool, text, bigint) IS 'internal: see create_rule()';
 
 CREATE FUNCTION risk_alert.create_rule(stream text, name text, condition text, points int DEFAULT NULL,
                                        severity text DEFAULT 'medium', reason text DEFAULT NULL,
                                        status text DEFAULT 'active', rollout int DEFAULT 100,
                                        decision text DEFAULT NULL, priority int DEFAULT 0, wait interval DEFAULT NULL,
-                                       entity text DEFAULT NULL)
+                                       entity text DEFAULT NULL, alert_on_refusal bool DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._create_rule(stream, name, condition, points, severity, reason, status, rollout,
-                                   decision, priority, wait, entity, pg_catalog.current_setting('search_path'),
+                                   decision, priority, wait, entity, alert_on_refusal, pg_catalog.current_setting('search_path'),
                                    risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text) IS
+COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool) IS
     'creates a rule, which adds its points to the score of every event for which the condition is true. The condition '
     'is a boolean expression over columns, features, models and lists. `severity` is low, medium, high or critical. '
     '`reason` is the text for alerts, in which {name} stands for a column, feature or expression; it defaults to the '
@@ -662,8 +679,9 @@ COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, te
     'counts. `decision` (approve, challenge, review or deny) lets the rule decide regardless of the score; the highest '
     '`priority` wins. `points` defaults to 50, or to 0 with a decision. With `wait`, the rule is evaluated that long '
     'after the event. `entity` has the columns or expressions that its alerts are about, by default those of its first '
-    'feature or else the stream''s. See doc/rules.md';
-REVOKE ALL ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text) FROM PUBLIC;
+    'feature or else the stream''s. With `alert_on_refusal`, a refused row for which it fires raises an alert; that is the '
+    'default for rules on sanctions lists. See doc/rules.md';
+REVOKE ALL ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool) FROM PUBLIC;
 
 -- Who writes a condition owns the rule from then on: nobody gains another's
 -- rights by altering a rule.  A suspended rule gets a new chance when its condition or
@@ -779,7 +797,7 @@ COMMENT ON FUNCTION risk_alert_internal._refuse_changed_rule(text, text, bigint)
 CREATE FUNCTION risk_alert_internal._alter_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                        rule_severity text, reason_text text, rule_status text, rule_rollout int,
                                        rule_decision text, rule_priority int, rule_wait interval, rule_entity text,
-                                       unchanged_since bigint, search_path text, ticket bigint) RETURNS void
+                                       unchanged_since bigint, alerts bool, search_path text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -804,29 +822,31 @@ BEGIN
                                     rule_rollout, search_path, caller);
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);
     PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
+    PERFORM risk_alert_internal._change_refusal(s, rule_name, alerts) WHERE alerts IS NOT NULL;
     PERFORM risk_alert_internal._keep_former(before, rule_rollout IS NOT NULL);
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, text, bigint) IS 'internal: see alter_rule()';
+COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool, text, bigint) IS 'internal: see alter_rule()';
 
 CREATE FUNCTION risk_alert.alter_rule(stream text, name text, condition text DEFAULT NULL, points int DEFAULT NULL,
                                       severity text DEFAULT NULL, reason text DEFAULT NULL,
                                       status text DEFAULT NULL, rollout int DEFAULT NULL,
                                       decision text DEFAULT NULL, priority int DEFAULT NULL, wait interval DEFAULT NULL,
-                                      entity text DEFAULT NULL, unchanged_since bigint DEFAULT NULL)
+                                      entity text DEFAULT NULL, unchanged_since bigint DEFAULT NULL,
+                                      alert_on_refusal bool DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_rule(stream, name, condition, points, severity, reason, status, rollout,
-                                  decision, priority, wait, entity, unchanged_since, pg_catalog.current_setting('search_path'),
-                                   risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint) IS
+                                  decision, priority, wait, entity, unchanged_since, alert_on_refusal,
+                                  pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool) IS
     'changes a rule. The arguments are those of create_rule(); omitted ones keep their values. A caller who sets the '
     'condition becomes the rule''s owner. `status => ''active''` also resumes a suspended rule. '
     '`decision => ''''`, `entity => ''''` and `wait => ''0''` remove these options. If an active rule gets another '
     'condition or other points together with a `rollout` below 100, the remaining entities keep the former ones. '
     'With `unchanged_since`, the call is refused if the rule differs from what it was in that version of the rule set';
-REVOKE ALL ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._drop_rule(stream_name text, rule_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

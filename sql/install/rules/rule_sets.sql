@@ -43,7 +43,9 @@ AS $$
                                                         'references', jsonb_agg(r - 'owner' ORDER BY n)))
               FROM jsonb_array_elements(definition -> 'references') WITH ORDINALITY x (r, n))
         || jsonb_strip_nulls(jsonb_build_object('entity', definition -> 'entity', 'amount', definition -> 'amount',
-                                                'label', definition -> 'label', 'label_delay', definition -> 'label_delay'))
+                                                'label', definition -> 'label', 'label_delay', definition -> 'label_delay',
+                                                'review_within', definition -> 'review_within',
+                                                'on_review_timeout', definition -> 'on_review_timeout'))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._portable(jsonb) IS
     'internal: a stream''s thresholds, features and rules without owners, for other databases';
@@ -209,7 +211,8 @@ BEGIN
     PERFORM risk_alert_internal._check_attributes('rule set', rules,
         '{"review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
           "features": "ARRAY", "rules": "ARRAY", "models": "array", "files": "array", "references": "array",
-          "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string"}');
+          "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string",
+          "review_within": "string", "on_review_timeout": "string"}');
     FOR x IN SELECT e FROM jsonb_array_elements(NULLIF(rules -> 'references', 'null')) e LOOP
         PERFORM risk_alert_internal._check_attributes('reference', x,
             '{"name": "STRING", "table": "STRING", "match": "STRING", "order_by": "string", "valid_from": "string"}');
@@ -256,7 +259,7 @@ BEGIN
             '{"name": "STRING", "condition": "STRING", "points": "number", "severity": "string",
               "reason": "string", "status": "string", "breaker": "number", "rollout": "number",
               "decision": "string", "priority": "number", "wait": "string", "entity": "string",
-              "former_condition": "string", "former_points": "number"}');
+              "former_condition": "string", "former_points": "number", "alert_on_refusal": "boolean"}');
         what := format('rule "%s"', x ->> 'name');
         PERFORM risk_alert_internal._check_new_name('rule', x ->> 'name');
         PERFORM risk_alert_internal._check_length('condition', x ->> 'condition');
@@ -283,7 +286,7 @@ BEGIN
         'model', ARRAY(SELECT format('%s@%s', e ->> 'name', e ->> attribute)
                          FROM jsonb_array_elements(rules -> 'models') e), 32)
        FROM unnest('{version,status}'::text[]) attribute;
-    RETURN (here - '{models,references,rescore,entity,amount,label,label_delay}'::text[]) || rules
+    RETURN (here - '{models,references,rescore,entity,amount,label,label_delay,review_within,on_review_timeout}'::text[]) || rules
            || jsonb_build_object('features', to_jsonb(features), 'rules', to_jsonb(conditions));
 EXCEPTION WHEN OTHERS THEN
     IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN

@@ -269,6 +269,9 @@ BEGIN
            SET (entries, names, edition, published_at, changed_at, loaded_at, loaded_by, last_entries) =
                (excluded.entries, excluded.names, excluded.edition, excluded.published_at, excluded.changed_at, excluded.loaded_at,
                 excluded.loaded_by, excluded.last_entries);
+    INSERT INTO risk_alert.audit_entry (changed_by, kind, object, action, detail)
+        VALUES (pg_get_userbyid(caller), 'sanctions', of_list, CASE WHEN force THEN 'loaded by force' ELSE 'loaded' END,
+                format('%s names: %s added, %s changed, %s delisted', names, added, changed, delisted));
     DROP TABLE pg_temp.sanctions_part, pg_temp.sanctions_entry, pg_temp.sanctions_change;
 END
 $$;
@@ -329,11 +332,15 @@ CREATE FUNCTION risk_alert_internal._drop_sanctions(of_list text, ticket bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    caller CONSTANT regrole := risk_alert_internal._caller(ticket);
 BEGIN
-    PERFORM risk_alert_internal._check_delisting(risk_alert_internal._caller(ticket));
+    PERFORM risk_alert_internal._check_delisting(caller);
     PERFORM risk_alert_internal._lock_sanctions_list(of_list);
     UPDATE risk_alert.sanctioned_names t SET delisted_at = (SELECT clock_timestamp()) WHERE t.list = of_list AND t.delisted_at IS NULL;
     UPDATE risk_alert.sanctions_list l SET entries = 0, names = 0 WHERE l.list = of_list;
+    INSERT INTO risk_alert.audit_entry (changed_by, kind, object, action)
+        VALUES (pg_get_userbyid(caller), 'sanctions', of_list, 'dropped');
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_sanctions(text, bigint) IS 'internal: see drop_sanctions()';

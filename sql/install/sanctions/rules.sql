@@ -64,7 +64,7 @@ AS $$
                stream, name, format('%s.entry IS NOT NULL%s', reference, ' AND ' || condition),
                CASE decision WHEN 'deny' THEN 100 ELSE 0 END, severity,
                format(reason, format('{%1$s.name}, entry {%1$s.entry} of list {%1$s.list}', reference)), status, 100, decision,
-               CASE decision WHEN 'deny' THEN 1000 ELSE 0 END, NULL, entity, path, risk_alert_internal._ticket());
+               CASE decision WHEN 'deny' THEN 1000 ELSE 0 END, NULL, entity, NULL, path, risk_alert_internal._ticket());
     SELECT name
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_sanctions_rule(text, text, text, text, text, text, text, text, text, text) IS

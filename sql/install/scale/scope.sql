@@ -66,6 +66,13 @@ DECLARE
     feature name;
     serial bool;
 BEGIN
+    SELECT f.name INTO feature FROM risk_alert.feature f WHERE f.stream_id = s.stream_id AND f.counts = 'confirmed';
+    IF FOUND THEN
+        message := format('feature "%s" cannot count the confirmed frauds of several nodes', feature);
+        detail := 'Each node keeps the verdicts on its own alerts.';
+        hint := 'Put the entities of frauds on a list, and pass cluster => true to risk_alert.list_add().';
+        RETURN;
+    END IF;
     SELECT f.name INTO feature FROM risk_alert.feature f WHERE f.stream_id = s.stream_id AND f.counts <> 'stored';
     IF FOUND THEN
         message := format('feature "%s" cannot count the refused rows of several nodes', feature);

@@ -45,7 +45,14 @@ DECLARE
     computed CONSTANT text := '(^|, )[^=,]*([.(:|>]| [-+*/%#] )[^=,]*=';
     unresolved CONSTANT bigint[] := (SELECT array_agg(a.alert_id ORDER BY a.alert_id) FILTER (WHERE a.status <> 'resolved')
                                        FROM risk_alert.alert a WHERE a.alert_id = ANY (ids));
+    waiting record;
 BEGIN
+    SELECT r.stream, r.event_key INTO waiting FROM risk_alert.reviews r WHERE r.alert_id = ANY (ids) AND r.state = 'waiting';
+    IF FOUND THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = 'a payment of it waits for a verdict', DETAIL = 'Without its data nobody could decide it.',
+            HINT = format('SELECT risk_alert.deny_event(%L, %L) -- or approve_event', waiting.stream, waiting.event_key);
+    END IF;
     IF unresolved IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('%s alerts about it are not resolved', cardinality(unresolved)),
@@ -133,6 +140,9 @@ AS $$
          WHERE e.alert_id = ANY (ARRAY(SELECT alert_id FROM event))
            AND (e.alert_id, e.replica_id) = (r.alert_id, r.replica_id)
         RETURNING 1
+    ), reviews AS (
+        UPDATE risk_alert.review v SET event_key = r.new_key, event_id = risk_alert_internal._event_id(r.new_key) FROM renamed r
+         WHERE v.stream_id = ANY (who.ids) AND v.event_key = r.event_key AND r.event_key IN (SELECT event_key FROM event)
     ), alerts AS (
         UPDATE risk_alert.alert a SET event_key = r.new_key FROM renamed r
          WHERE a.alert_id = ANY (ARRAY(SELECT alert_id FROM event) || about) AND a.event_key = r.event_key

@@ -602,6 +602,7 @@ BEGIN
         o.label_delay := NULL;
     ELSIF label IS NOT NULL THEN
         o.label := risk_alert_internal._check_label(s.stream_id, label, search_path, caller);
+        PERFORM risk_alert_internal._confirm_past(s.stream_id) WHERE strpos(o.label, 'risk_alert.confirmed()') > 0;
     END IF;
     o.label_delay := NULLIF(COALESCE(label_delay, o.label_delay), '0');
 
@@ -615,7 +616,7 @@ BEGIN
             MESSAGE = format('stream "%s" would have a label_delay but no label', s.name),
             DETAIL = 'label_delay says how long after an event its label is known.',
             HINT = 'Give the condition that is true for a fraud as label, or leave out label_delay.';
-    ELSIF num_nonnulls(o.entity, o.amount, o.label) > 0 THEN
+    ELSIF num_nonnulls(o.entity, o.amount, o.label, o.review_within) > 0 THEN
         INSERT INTO risk_alert.stream_option VALUES (o.*);
     END IF;
 END
@@ -631,6 +632,8 @@ CREATE FUNCTION risk_alert_internal._delete_unwatched()
 AS $$
 BEGIN
     DELETE FROM risk_alert.stream_stat st
+     WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = st.stream_id);
+    DELETE FROM risk_alert.input_stat st
      WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = st.stream_id);
     DELETE FROM risk_alert.rule_stat st
      WHERE NOT EXISTS (SELECT FROM risk_alert.rule r WHERE r.rule_id = st.rule_id);
@@ -804,6 +807,11 @@ BEGIN
         RAISE NOTICE 'stream "%" is dropped on this node only', s.name
             USING HINT = format('SELECT risk_alert.unwatch(%L) -- on each other node', s.name);
     END IF;
+    IF EXISTS (SELECT FROM risk_alert.review r WHERE r.stream_id = s.stream_id AND r.state = 'waiting') THEN
+        RAISE WARNING 'payments of stream "%" still wait for a verdict, and will get none', s.name
+            USING DETAIL = 'Their rows stay marked for review.',
+                  HINT = 'In a new stream with review_within, they wait again if an UPDATE clears the mark and another sets it.';
+    END IF;
     DELETE FROM risk_alert.reference WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.rescore WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.stream_option WHERE stream_id = s.stream_id;
@@ -860,8 +868,8 @@ COMMENT ON FUNCTION risk_alert_internal._change_rescore(risk_alert.stream, text)
 -- restored dump or a new partition lacks.
 CREATE FUNCTION risk_alert_internal._alter_stream(stream_name text, review int, deny int, fold_within interval,
                                                   rescored text, scope text, distributed_by text, entity text,
-                                                  amount text, label text, label_delay interval, search_path text,
-                                                  ticket bigint)
+                                                  amount text, label text, label_delay interval, review_within interval,
+                                                  on_review_timeout text, search_path text, ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -870,7 +878,8 @@ DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN
-    IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay) = 0 THEN
+    IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay,
+                    review_within, on_review_timeout) = 0 THEN
         s := risk_alert_internal._find_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
@@ -898,24 +907,30 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._change_scope(s, scope, distributed_by);
     PERFORM risk_alert_internal._change_options(s, entity, amount, label, label_delay, search_path, caller);
+    IF num_nonnulls(review_within, on_review_timeout) > 0 THEN
+        PERFORM risk_alert_internal._change_reviews(s, review_within, on_review_timeout);
+    END IF;
     PERFORM risk_alert_internal._attach(s.relation);
     PERFORM risk_alert_internal._end_change(s.stream_id);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
-    text, text, text, interval, text, bigint) IS 'internal: see alter_stream()';
+    text, text, text, interval, interval, text, text, bigint) IS 'internal: see alter_stream()';
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
                                         suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
                                         scope text DEFAULT NULL, distributed_by text DEFAULT NULL,
                                         entity text DEFAULT NULL, amount text DEFAULT NULL, label text DEFAULT NULL,
-                                        label_delay interval DEFAULT NULL) RETURNS void
+                                        label_delay interval DEFAULT NULL, review_within interval DEFAULT NULL,
+                                        on_review_timeout text DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, scope, distributed_by,
-                                             entity, amount, label, label_delay,
+                                             entity, amount, label, label_delay, review_within, on_review_timeout,
                                              pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval) IS
+COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval, text) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
     'whose UPDATE has a row scored again; an empty list switches that off. The other arguments are as in '
-    'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0';
-REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval) FROM PUBLIC;
+    'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0. '
+    'With `review_within`, a row that the screen marks for review waits that long for a verdict, and then gets '
+    '`on_review_timeout`: deny (the default) or approve. A length of 0 switches that off';
+REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval, text) FROM PUBLIC;

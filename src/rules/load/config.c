@@ -71,13 +71,14 @@ enum
 	RULE_SEVERITY, RULE_REASON, RULE_STATUS, RULE_OWNER, RULE_SUSPENDED_AT,
 	RULE_ROLLOUT = 17, RULE_DECISION, RULE_PRIORITY, RULE_WAIT, RULE_ENTITY,
 	RULE_FORMER_CONDITION, RULE_FORMER_POINTS, RULE_FORMER_OWNER, RULE_FORMER_SUSPENDED,
-	RULE_ENTITY_SQL,
-	RULE_COLUMNS = RULE_ENTITY_SQL
+	RULE_ENTITY_SQL, RULE_ALERT_ON_REFUSAL,
+	RULE_COLUMNS = RULE_ALERT_ON_REFUSAL
 };
 
 enum
 {
-	OPTION_STREAM_ID = 1, OPTION_ENTITY, OPTION_AMOUNT, OPTION_LABEL, OPTION_COLUMNS = OPTION_LABEL
+	OPTION_STREAM_ID = 1, OPTION_ENTITY, OPTION_AMOUNT, OPTION_LABEL, OPTION_LABEL_DELAY,
+	OPTION_REVIEW_WITHIN, OPTION_ON_REVIEW_TIMEOUT, OPTION_COLUMNS = OPTION_ON_REVIEW_TIMEOUT
 };
 
 enum
@@ -422,6 +423,9 @@ read_options_row(const Datum *values, const bool *nulls)
 	row->entity = nulls[OPTION_ENTITY - 1] ? NIL : names_value(values, OPTION_ENTITY);
 	row->amount = nulls[OPTION_AMOUNT - 1] ? NULL : name_value(values, OPTION_AMOUNT);
 	row->label = text_value(values, nulls, OPTION_LABEL);
+	row->on_review_timeout = text_value(values, nulls, OPTION_ON_REVIEW_TIMEOUT);
+	if (row->on_review_timeout != NULL)
+		row->review_within = *DatumGetIntervalP(values[OPTION_REVIEW_WITHIN - 1]);
 	return row;
 }
 
@@ -488,6 +492,8 @@ read_feature_row(const Datum *values, const bool *nulls)
 	row->delay = nulls[FEATURE_DELAY - 1] ? (Interval) {0} :
 		*DatumGetIntervalP(values[FEATURE_DELAY - 1]);
 	row->source_id = nulls[FEATURE_SOURCE_ID - 1] ? 0 : DatumGetInt32(values[FEATURE_SOURCE_ID - 1]);
+	if (strcmp(row->counts, "confirmed") == 0)
+		row->source_id = DatumGetInt32(values[FEATURE_STREAM_ID - 1]);
 	row->last = nulls[FEATURE_LAST - 1] ? 0 : DatumGetInt32(values[FEATURE_LAST - 1]);
 	row->entity_sql = text_value(values, nulls, FEATURE_ENTITY_SQL);
 	row->lookup_sql = text_value(values, nulls, FEATURE_LOOKUP_SQL);
@@ -514,6 +520,9 @@ read_rule_row(const Datum *values, const bool *nulls)
 	row->wait = nulls[RULE_WAIT - 1] ? (Interval) {0} : *DatumGetIntervalP(values[RULE_WAIT - 1]);
 	row->entity = nulls[RULE_ENTITY - 1] ? NIL : names_value(values, RULE_ENTITY);
 	row->entity_sql = text_value(values, nulls, RULE_ENTITY_SQL);
+	row->alert_on_refusal = !nulls[RULE_ALERT_ON_REFUSAL - 1] &&
+		DatumGetBool(values[RULE_ALERT_ON_REFUSAL - 1]);
+	row->alerts_by_default = nulls[RULE_ALERT_ON_REFUSAL - 1];
 	row->former_condition = text_value(values, nulls, RULE_FORMER_CONDITION);
 	if (row->former_condition != NULL)
 	{

@@ -43,6 +43,8 @@ typedef struct RaOptionsRow
 	List	   *entity;
 	char	   *amount;			/* name of a column */
 	char	   *label;
+	char	   *on_review_timeout;	/* NULL: rows wait for no verdict */
+	Interval	review_within;
 } RaOptionsRow;
 
 typedef struct RaReferenceDefinition
@@ -71,7 +73,7 @@ typedef struct RaFeatureRow
 	bool		include_current;
 	Oid			result_type;
 	Oid			owner;
-	char	   *counts;			/* stored, refused or all */
+	char	   *counts;			/* stored, refused, all or confirmed */
 	char	   *since;			/* may be NULL */
 	Interval	delay;			/* without months */
 	int32		source_id;		/* the stream whose rows it aggregates; 0: its own */
@@ -103,6 +105,8 @@ typedef struct RaRuleRow
 	char	   *former_condition;	/* for entities outside the rollout, or NULL */
 	int			former_points;		/* these two are set if that is */
 	Oid			former_owner;
+	bool		alert_on_refusal;
+	bool		alerts_by_default;	/* alert_on_refusal is NULL: only sanctions rules alert */
 	bool		former_suspended;	/* the former condition is suspended too */
 } RaRuleRow;
 

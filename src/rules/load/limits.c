@@ -17,13 +17,18 @@ void
 ra_load_maximum(RaLoader *loader, RaRule *rule, Node *condition)
 {
 	Node	   *maximum;
+	MemoryContext caller;
 
 	if (!IsA(condition, FuncExpr) || list_length(((FuncExpr *) condition)->args) < 2)
 		elog(ERROR, "the condition of limit \"%s\" is no call of over_limit()", rule->expr.name);
 	maximum = lsecond(((FuncExpr *) condition)->args);
 	if (IsA(maximum, NamedArgExpr))
 		maximum = (Node *) ((NamedArgExpr *) maximum)->arg;
-	rule->limit.maximum = ra_compile(loader, maximum, &loader->rs->nature);
+	if (loader->rs->kind == RA_COMPLETE)
+		rule->limit.maximum = ra_compile(loader, maximum, &loader->rs->nature);
+	caller = MemoryContextSwitchTo(loader->rs->fs.cxt);
+	rule->limit.maximum_columns = ra_columns_behind(&loader->rs->fs, maximum, NULL);
+	MemoryContextSwitchTo(caller);
 }
 
 void
@@ -40,9 +45,6 @@ ra_link_limits(RaRuleSet *rs)
 		if (!rule->is_limit)
 			continue;
 		rule->limit.feature = find_feature(fs, rule->expr.name);
-		if (rule->limit.maximum != NULL)
-			rule->limit.maximum_columns = ra_columns_behind(fs, (Node *) rule->limit.maximum->expr,
-															NULL);
 		if (rule->limit.feature != NULL)
 		{
 			measure = ra_feature_measure(fs, rule->limit.feature);

@@ -143,6 +143,9 @@ extern uint32 ra_readable_names(const RaFeatureSet *fs, uint32 references, Oid r
 /* Note which of such references give the rule hits, and what the role may read of them */
 extern void ra_load_hits(RaRuleSet *rs, RaRule *rule, uint32 references, Oid reader);
 
+/* Does an expression read a reference to the sanctions lists? */
+extern bool ra_reads_sanctions(const RaFeatureSet *fs, Node *expr);
+
 /* Set RaRule.hit_entities, after all rules are loaded */
 extern void ra_load_hit_entities(RaRuleSet *rs);
 

@@ -28,6 +28,7 @@
 
 #include "citus.h"
 #include "compat.h"
+#include "extension.h"
 #include "features/computed.h"
 #include "features/eval/identity.h"
 #include "features/load/owner.h"
@@ -604,6 +605,21 @@ may_read(const RaFeatureSet *fs, Node *expr, Oid role)
 		allowed &= ra_may_read_column(relid, ra_paramid_attno(paramid), role);
 	}
 	return allowed;
+}
+
+bool
+ra_reads_sanctions(const RaFeatureSet *fs, Node *expr)
+{
+	ListCell   *lc;
+
+	foreach(lc, ra_reference_params(expr, NIL))
+	{
+		int			r = ra_paramid_reference(lfirst_node(Param, lc)->paramid) % RA_MAX_REFERENCES;
+
+		if (fs->references[r].relid == ra_extension_relid("sanctioned_names"))
+			return true;
+	}
+	return false;
 }
 
 void

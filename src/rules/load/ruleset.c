@@ -1090,6 +1090,8 @@ load_rule(void *arg)
 		draft->rule.may_wait = loader->stored.needs_role || ra_reference_params(condition, NIL) != NIL;
 		draft->rule.may_vary = ra_expr_reads_clock(condition) ||
 			(loader->stored.needs_role && contain_mutable_functions(condition));
+		draft->rule.alert_on_refusal = row->alerts_by_default ?
+			ra_reads_sanctions(&rs->fs, condition) : row->alert_on_refusal;
 		draft->rule.shown_names = ra_readable_names(&rs->fs, by_name, draft->reason_owner);
 
 		/* analysts must still see the names after the rule's owner has left */
@@ -1097,7 +1099,7 @@ load_rule(void *arg)
 					 draft->rule.owner == row->owner ? draft->reason_owner : BOOTSTRAP_SUPERUSERID);
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
 		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);
-		if (draft->rule.is_limit && rs->kind == RA_COMPLETE)
+		if (draft->rule.is_limit)
 			ra_load_maximum(loader, &draft->rule, condition);
 		old = MemoryContextSwitchTo(rs->fs.cxt);
 		draft->rule.columns = bms_copy(read);

@@ -1,6 +1,8 @@
 /*
  * sources.c
  *	  Loads features over other streams; see features/source.c.
+ *
+ * A feature that counts confirmed frauds is loaded with its own stream as the source.
  */
 #include "postgres.h"
 
@@ -39,6 +41,7 @@ ra_load_sources(RaLoader *loader, List *rows)
 
 		if (source == NULL || source->broken != NULL)
 			continue;
+		source->fs.confirmed = source->fs.stream_id == fs->stream_id;
 		old = MemoryContextSwitchTo(fs->cxt);
 		fs->sources = lappend(fs->sources, &source->fs);
 		loader->rs->inval_items = list_concat(loader->rs->inval_items, source->inval_items);
@@ -66,6 +69,7 @@ load_source(RaLoader *loader, int32 stream_id, List *rows)
 			continue;
 		row = memcpy(palloc(sizeof(RaFeatureRow)), lfirst(lc), sizeof(RaFeatureRow));
 		row->source_id = 0;
+		row->counts = "stored";
 		row->lookup = row->entity;
 		row->lookup_sql = row->entity_sql;
 		version.features = lappend(version.features, row);
@@ -75,8 +79,9 @@ load_source(RaLoader *loader, int32 stream_id, List *rows)
 	if (loader->uses != NULL)
 	{
 		/* the functions are protected like the stream's own, and the columns by reference_use */
-		loader->uses->exprs = list_concat(loader->uses->exprs,
-										  (List *) without_columns((Node *) uses.exprs, NULL));
+		if (stream_id != loader->rs->fs.stream_id)
+			uses.exprs = (List *) without_columns((Node *) uses.exprs, NULL);
+		loader->uses->exprs = list_concat(loader->uses->exprs, uses.exprs);
 		loader->uses->roles = list_concat_unique_oid(loader->uses->roles, uses.roles);
 		if (uses.excess != NULL)
 			loader->uses->excess = uses.excess;

@@ -62,7 +62,8 @@ static const char features_query[] =
 " f.filter, f.within, f.include_current, COALESCE(f.counts, 'stored'),"
 " COALESCE(" AUTHOR("f") ", now.owner), f.since, COALESCE(f.delay, '0'),"
 " COALESCE((SELECT s.stream_id FROM risk_alert.stream s WHERE s.name = f.source),"
-" CASE WHEN f.source IS NULL THEN 0 ELSE -1 END), COALESCE(f.last, 0), f.entity_sql, f.lookup_sql"
+" CASE WHEN f.counts = 'confirmed' THEN v.stream_id WHEN f.source IS NULL THEN 0 ELSE -1 END),"
+" COALESCE(f.last, 0), f.entity_sql, f.lookup_sql"
 DEFINITION
 " CROSS JOIN LATERAL pg_catalog.jsonb_to_recordset(v.definition -> 'features') f"
 " (name pg_catalog.name, entity pg_catalog.name[], lookup pg_catalog.name[],"

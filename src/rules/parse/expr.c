@@ -104,7 +104,8 @@ static bool check_walker(Node *node, RaExprContext *cxt);
 static bool check_function(Oid funcid, void *context);
 static void check_type(RaExprContext *cxt, Oid type);
 static bool is_clock(Oid funcid, void *context);
-static bool is_for_rules(Oid funcid);
+static bool is_for_rules(Oid funcid, RaExprKind kind);
+static bool is_verdict_label(Oid funcid, RaExprKind kind);
 static void check_not_temporary(RaExprContext *cxt, Oid classid, Oid objid);
 static void check_domain(RaExprContext *cxt, Oid type);
 static Node *resolve_name(ParseState *pstate, ColumnRef *cref);
@@ -174,6 +175,9 @@ ra_expr_parse_adapted(const RaNames *names, const char *text, RaExprKind kind, O
 		return (Node *) parse_order(names, text, owner);
 	if (kind == RA_EXPR_ENTITY)
 		return (Node *) parse_entity(names, text, owner);
+	if (kind == RA_EXPR_LABEL && strcmp(text, "confirmed") == 0 &&
+		get_attnum(RelationGetRelid(names->rel), text) == InvalidAttrNumber)
+		text = "risk_alert.confirmed()";
 	ra_text_context_push(&text_cxt, text);
 	begin_parse(&cxt, names, text, kind, owner);
 	raw = parse_raw(text, ra_expr_kinds[kind], cxt.pstate);
@@ -996,7 +1000,8 @@ check_function(Oid funcid, void *context)
 				 parser_errposition(cxt->pstate, cxt->location)));
 
 	/* what we provide is not for rules, risk_score() of a rule's own stream least of all */
-	if ((get_func_namespace(funcid) == get_namespace_oid("risk_alert", true) && !is_for_rules(funcid)) ||
+	if ((get_func_namespace(funcid) == get_namespace_oid("risk_alert", true) &&
+		 !is_for_rules(funcid, cxt->kind)) ||
 		get_func_namespace(funcid) == get_namespace_oid("risk_alert_internal", true))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
@@ -1013,7 +1018,8 @@ check_function(Oid funcid, void *context)
 	 * pg_catalog mostly depend on settings, which are fixed here.
 	 */
 	if ((!is_of_event(cxt) || cxt->kind == RA_EXPR_REASON) && volatility == PROVOLATILE_STABLE &&
-		(funcid >= FirstNormalObjectId || is_clock(funcid, NULL)))
+		(funcid >= FirstNormalObjectId || is_clock(funcid, NULL)) &&
+		!is_verdict_label(funcid, cxt->kind))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 				 errmsg("%s cannot call function %s, which is not immutable",
@@ -1071,7 +1077,7 @@ check_type(RaExprContext *cxt, Oid type)
 
 /* One of ours that conditions may call */
 static bool
-is_for_rules(Oid funcid)
+is_for_rules(Oid funcid, RaExprKind kind)
 {
 	static const char *const names[] = {
 		"birth_date_agrees", "country_agrees", "country_code", "distance_km", "identifier_forms",
@@ -1085,7 +1091,15 @@ is_for_rules(Oid funcid)
 		if (strcmp(name, names[i]) == 0)
 			return true;
 	}
-	return false;
+	return is_verdict_label(funcid, kind);
+}
+
+/* Is this risk_alert.confirmed() in a label? */
+static bool
+is_verdict_label(Oid funcid, RaExprKind kind)
+{
+	return kind == RA_EXPR_LABEL && strcmp(get_func_name(funcid), "confirmed") == 0 &&
+		get_func_namespace(funcid) == get_namespace_oid("risk_alert", true);
 }
 
 /*

@@ -171,7 +171,4 @@ extern char *ra_columns_text(const RaRuleSet *rs, const RaColumns *entity, const
 extern char *ra_score_entity(const RaRuleSet *rs, const RaScore *score, const RaRow *row,
 							 const RaColumns **columns);
 
-/* The key as text: a single column's output, else as a row value */
-extern char *ra_key_text(const RaFeatureSet *fs, const RaRow *row);
-
 #endif							/* RA_SCORE_H */

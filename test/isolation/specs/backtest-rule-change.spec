@@ -25,4 +25,4 @@ step pay		{ INSERT INTO pay VALUES (1, 80); }
 step uncaptured	{ SET session_replication_role = replica; INSERT INTO pay VALUES (2, 90); RESET session_replication_role; }
 step drain		{ SELECT risk_alert.drain(); }
 
-permutation change pay drain commit alerts backtest uncaptured backtest
+permutation change pay drain commit alerts backtest uncaptured drain backtest

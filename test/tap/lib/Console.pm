@@ -163,6 +163,17 @@ sub stop
 	return 1;
 }
 
+# End the console with SIGKILL
+sub crash
+{
+	my ($self) = @_;
+
+	kill('KILL', $self->{pid});
+	waitpid($self->{pid}, 0);
+	delete $running{ $self->{pid} };
+	return;
+}
+
 # client(header => value, ...): a copy that sends these headers with each request; undef removes one
 sub client
 {

@@ -1,0 +1,443 @@
+-- Reviews: stored payments that wait for a verdict.
+--
+-- src/screen/review.c begins a review in the payment's transaction.  It ends once, by an analyst or at its deadline.
+-- The verdict is written to the payment's row and to the history of its alert, from which NOTIFY, the feed and
+-- webhooks take it.
+--
+-- Locking: the payment's row comes before the row of its review, as in the application's own transactions.
+-- Only _expire_review() takes them the other way round.  It skips locked reviews, and waits just 20 ms for a payment.
+
+CREATE TABLE risk_alert.review (
+    stream_id     int NOT NULL,
+    event_id      text NOT NULL,
+    event_key     text NOT NULL,
+    event_time    timestamptz NOT NULL,
+    state         text NOT NULL,
+    waiting_since timestamptz NOT NULL,
+    deadline      timestamptz NOT NULL,
+    on_timeout    text NOT NULL,
+    due_at        timestamptz,
+    decided_by    name,
+    decided_at    timestamptz,
+    change_id     bigint,
+    PRIMARY KEY (stream_id, event_id)
+);
+CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
+CREATE INDEX review_waiting ON risk_alert.review (deadline) WHERE state = 'waiting';
+CREATE INDEX review_key ON risk_alert.review USING hash (event_key);
+COMMENT ON TABLE risk_alert.review IS 'payments that wait or have waited for a verdict; see view reviews';
+COMMENT ON COLUMN risk_alert.review.stream_id IS 'the stream';
+COMMENT ON COLUMN risk_alert.review.event_id IS 'the key in a form that fits an index, as in table alert_event';
+COMMENT ON COLUMN risk_alert.review.event_key IS 'key of the payment';
+COMMENT ON COLUMN risk_alert.review.event_time IS 'its event time when the review began';
+COMMENT ON COLUMN risk_alert.review.state IS 'waiting, approved or denied';
+COMMENT ON COLUMN risk_alert.review.waiting_since IS 'when the payment was marked for review';
+COMMENT ON COLUMN risk_alert.review.deadline IS 'when `on_timeout` applies';
+COMMENT ON COLUMN risk_alert.review.on_timeout IS 'approve or deny';
+COMMENT ON COLUMN risk_alert.review.due_at IS 'the deadline, or when to try again after an error; NULL once the row has the verdict';
+COMMENT ON COLUMN risk_alert.review.decided_by IS 'the analyst; NULL if the deadline has decided';
+COMMENT ON COLUMN risk_alert.review.decided_at IS 'when the verdict was given';
+COMMENT ON COLUMN risk_alert.review.change_id IS 'the line of the alert''s history that has the verdict and its note';
+COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';
+COMMENT ON INDEX risk_alert.review_waiting IS 'finds the waiting payments';
+COMMENT ON INDEX risk_alert.review_key IS 'finds the review of a payment';
+SELECT pg_catalog.pg_extension_config_dump('risk_alert.review', '');
+
+CREATE VIEW risk_alert.reviews AS
+    SELECT s.name AS stream, r.event_key, e.alert_id, r.state, r.deadline, r.decided_by, r.decided_at, c.note,
+           r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount
+      FROM risk_alert.review r
+      JOIN risk_alert.stream s USING (stream_id)
+      LEFT JOIN risk_alert.alert_event e
+        ON (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, 0)
+      LEFT JOIN risk_alert.alert_change c USING (change_id);
+COMMENT ON VIEW risk_alert.reviews IS 'the payments that wait for a verdict or have got one, one row for each';
+COMMENT ON COLUMN risk_alert.reviews.stream IS 'name of the stream';
+COMMENT ON COLUMN risk_alert.reviews.event_key IS 'key of the payment';
+COMMENT ON COLUMN risk_alert.reviews.alert_id IS 'the alert that has the payment; NULL until the worker has written it';
+COMMENT ON COLUMN risk_alert.reviews.state IS 'waiting, approved or denied';
+COMMENT ON COLUMN risk_alert.reviews.deadline IS 'when `on_timeout` applies';
+COMMENT ON COLUMN risk_alert.reviews.decided_by IS 'the analyst; NULL while it waits, or if the deadline has decided';
+COMMENT ON COLUMN risk_alert.reviews.decided_at IS 'when the verdict was given';
+COMMENT ON COLUMN risk_alert.reviews.note IS 'the note of the verdict';
+COMMENT ON COLUMN risk_alert.reviews.on_timeout IS 'approve or deny';
+COMMENT ON COLUMN risk_alert.reviews.waiting_since IS 'when the payment was marked for review';
+COMMENT ON COLUMN risk_alert.reviews.event_time IS 'its event time';
+COMMENT ON COLUMN risk_alert.reviews.score IS 'its score';
+COMMENT ON COLUMN risk_alert.reviews.rules IS 'the rules that fired for it';
+COMMENT ON COLUMN risk_alert.reviews.event_amount IS 'its amount, if the stream has one';
+
+-- Within a change of a stream.  NULL keeps an option, and a length of 0 switches reviews off.
+CREATE FUNCTION risk_alert_internal._change_reviews(s risk_alert.stream, within interval, on_timeout text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    o risk_alert.stream_option;
+BEGIN
+    DELETE FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id RETURNING t.* INTO o;
+    o.stream_id := s.stream_id;
+    o.review_within := NULLIF(COALESCE(within, o.review_within), '0');
+    IF on_timeout NOT IN ('approve', 'deny') THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'on_review_timeout must be approve or deny', DETAIL = format('It is "%s".', left(on_timeout, 100));
+    ELSIF o.review_within NOT BETWEEN '0' AND '1 year' THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'review_within must be between 0 and 1 year', DETAIL = format('It is "%s".', o.review_within);
+    ELSIF o.review_within IS NULL AND on_timeout IS NOT NULL AND within IS NULL THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = format('stream "%s" has no review_within', s.name),
+            HINT = format('SELECT risk_alert.alter_stream(%L, review_within => ''4 hours'', on_review_timeout => %L)',
+                          s.name, on_timeout);
+    END IF;
+    o.on_review_timeout := CASE WHEN o.review_within IS NOT NULL THEN COALESCE(on_timeout, o.on_review_timeout, 'deny') END;
+    INSERT INTO risk_alert.stream_option SELECT o.* WHERE num_nonnulls(o.entity, o.amount, o.label, o.review_within) > 0;
+    IF within > '0' AND (risk_alert_internal._denial_marks(s)).decision IS NULL THEN
+        RAISE WARNING 'no payment of stream "%" waits for a verdict yet', s.name
+            USING DETAIL = 'That takes a screen with a decision_column or a result_column.',
+                  HINT = 'Give it one with risk_alert.add_screen() or risk_alert.alter_screen().';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._change_reviews(risk_alert.stream, interval, text) IS
+    'internal: sets how long payments wait for a verdict, and what happens then';
+
+-- A payment that is screened again keeps its deadline while it waits.  After its verdict, it gets a new review.
+CREATE FUNCTION risk_alert_internal._begin_review(of_stream int, key text, former_key text, at timestamptz,
+                                                  within interval, by_default text, unscored_change bool) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    moment CONSTANT timestamptz := clock_timestamp();
+    id CONSTANT text := risk_alert_internal._event_id(key);
+    r risk_alert.review;
+    had bool;
+BEGIN
+    DELETE FROM risk_alert.review t
+     WHERE t.stream_id = of_stream AND t.event_id = risk_alert_internal._event_id(former_key) RETURNING * INTO r;
+    had := FOUND;
+    IF r.state IS DISTINCT FROM 'waiting' THEN
+        r := ROW(of_stream, id, key, at, 'waiting', moment, moment + within, by_default, moment + within);
+    END IF;
+    IF unscored_change THEN
+        r.on_timeout := 'deny';
+    END IF;
+    INSERT INTO risk_alert.review
+        VALUES (of_stream, id, key, at, 'waiting', r.waiting_since, r.deadline, r.on_timeout, r.due_at)
+        ON CONFLICT (stream_id, event_id) DO UPDATE
+           SET (event_time, state, waiting_since, deadline, on_timeout, due_at, decided_by, decided_at, change_id)
+             = (at, 'waiting', r.waiting_since, r.deadline, r.on_timeout, r.due_at, NULL, NULL, NULL);
+    RETURN had;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._begin_review(int, text, text, timestamptz, interval, text, bool) IS
+    'internal: makes a stored payment wait for a verdict; true if it has had a review before';
+
+-- An application that saves a stale copy of a payment marks it for review again, or clears its decision.
+CREATE FUNCTION risk_alert_internal._repeat_verdict(of_stream int, key text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    UPDATE risk_alert.review r SET due_at = clock_timestamp()
+     WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND r.state <> 'waiting';
+    RETURN FOUND;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._repeat_verdict(int, text) IS
+    'internal: has the verdict of a payment written to its row again; false if it has none';
+
+CREATE FUNCTION risk_alert_internal._review_has_state(of_stream int, key text, wanted text) RETURNS bool
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN EXISTS (SELECT FROM risk_alert.review r
+                    WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND r.state = wanted);
+COMMENT ON FUNCTION risk_alert_internal._review_has_state(int, text, text) IS 'internal: whether a payment has a review in this state';
+
+CREATE FUNCTION risk_alert_internal._write_verdict(stream text, event_key text, decision text) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_write_verdict';
+COMMENT ON FUNCTION risk_alert_internal._write_verdict(text, text, text) IS
+    'internal: writes a decision to a row that is marked for review, and returns the one that it has then';
+
+-- The verdict needs an alert's history.  If the worker has not written the alert yet, it will revise this one.
+CREATE FUNCTION risk_alert_internal._alert_of_review(s risk_alert.stream, r risk_alert.review) RETURNS bigint
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    id bigint;
+BEGIN
+    LOOP
+        SELECT e.alert_id INTO id FROM risk_alert.alert_event e
+         WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, 0);
+        EXIT WHEN FOUND;
+        INSERT INTO risk_alert.alert_event (stream_id, event_key, alert_id, event_time, score, rules, decision)
+            VALUES (r.stream_id, r.event_key, nextval('risk_alert.alert_alert_id_seq'), r.event_time, 0, '{}', 'review')
+            ON CONFLICT DO NOTHING RETURNING alert_id INTO id;
+        INSERT INTO risk_alert.alert (alert_id, stream_id, stream, event_key, lead_rule, event_time, last_event_time, score,
+                                      decision, severity, rules, reasons, features, rule_set_version)
+            SELECT id, s.stream_id, s.name, r.event_key, 'review_within', r.event_time, r.event_time, 0, 'review', 'low', '{}',
+                   '[{"rule": "review_within", "points": 0, "text": "the payment has waited for a verdict"}]', '{}', s.version
+             WHERE id IS NOT NULL;
+    END LOOP;
+    RETURN id;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._alert_of_review(risk_alert.stream, risk_alert.review) IS
+    'internal: the alert that has a waiting payment; creates one if there is none';
+
+-- Returns NULL if the deadline may approve the payment.  References, lists and windows may have changed while it waited.
+CREATE FUNCTION risk_alert_internal._objection(s risk_alert.stream, r risk_alert.review) RETURNS text
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN COALESCE(
+        (SELECT CASE WHEN bool_or(a.outcome = 'true_positive') THEN 'its alert is a true positive'
+                     WHEN bool_or(e.pairs <> '{}' AND a.outcome IS DISTINCT FROM 'false_positive') THEN 'it has a hit on a list' END
+           FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
+          WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time) AND e.wait >= 0),
+        (SELECT 'the rules deny it' FROM risk_alert_internal._score_again(s.name, r.event_key, s.version, r.waiting_since, 0) n
+          WHERE risk_alert_internal._rules_deny(r) OR n.score >= s.deny_at OR EXISTS (
+                    SELECT FROM risk_alert.rule t WHERE t.stream_id = s.stream_id AND t.name = ANY (n.rules) AND t.decision = 'deny')));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._objection(risk_alert.stream, risk_alert.review) IS
+    'internal: why a payment is denied at its deadline, although the default is to approve it';
+
+CREATE FUNCTION risk_alert_internal._rules_deny(r risk_alert.review) RETURNS bool
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN EXISTS (SELECT FROM risk_alert.alert_event e
+                    WHERE e.stream_id = r.stream_id AND e.event_id = r.event_id AND e.event_time = r.event_time
+                      AND e.wait >= 0 AND e.decision = 'deny');
+COMMENT ON FUNCTION risk_alert_internal._rules_deny(risk_alert.review) IS
+    'internal: whether the worker has scored a waiting payment again and denied it, as after an UPDATE';
+
+-- "analyst" is NULL at the deadline.  Returns false if the payment has its verdict already, and the caller does not
+-- contradict it.
+CREATE FUNCTION risk_alert_internal._end_review(s risk_alert.stream, key text, wanted text, remark text, analyst name)
+    RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    states CONSTANT jsonb := '{"approve": "approved", "deny": "denied"}';
+    id CONSTANT text := risk_alert_internal._event_id(key);
+    r risk_alert.review;
+    version xid := (SELECT t.xmin FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id));
+    written text;
+    of_alert bigint;
+BEGIN
+    SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
+    IF r.state = 'waiting' THEN
+        written := risk_alert_internal._write_verdict(s.name, key, wanted);
+        SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id) FOR UPDATE;
+    END IF;
+    IF r.state IS NULL THEN
+        RAISE undefined_object USING
+            MESSAGE = format('event "%s" of stream "%s" does not wait for a verdict', left(key, 100), s.name),
+            HINT = 'SELECT * FROM risk_alert.reviews WHERE state = ''waiting''';
+    ELSIF r.state = states ->> wanted THEN
+        RETURN false;
+    ELSIF r.state <> 'waiting' THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('event "%s" of stream "%s" has been %s already', left(key, 100), s.name, r.state),
+            DETAIL = COALESCE('That was decided by "' || r.decided_by || '".', 'Its deadline has passed.');
+    ELSIF written <> wanted AND analyst IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('the row of event "%s" is no longer marked for review', left(key, 100)),
+            DETAIL = format('An UPDATE has given it a decision that counts as %s.', written),
+            HINT = format('SELECT risk_alert.%s_event(%L, %L)', written, s.name, key);
+    ELSIF written = 'approve' AND analyst IS NOT NULL AND r.due_at = r.deadline AND NOT EXISTS (
+              SELECT FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id) AND t.xmin = version) THEN
+        RAISE serialization_failure USING
+            MESSAGE = format('event "%s" has just been changed', left(key, 100)), HINT = 'Look at it again before you approve it.';
+    ELSIF written = 'approve' AND analyst IS NOT NULL AND risk_alert_internal._rules_deny(r) THEN
+        RAISE WARNING 'you have approved event "%", which the rules deny by now', left(key, 100)
+            USING DETAIL = 'It was scored again after it was marked for review, for example because it was updated.';
+    END IF;
+
+    of_alert := risk_alert_internal._alert_of_review(s, r);
+    INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status, event_key)
+        SELECT a.alert_id, analyst, states ->> written,
+               CASE WHEN written = wanted THEN remark ELSE 'the row had this decision at the deadline' END, a.status, a.status, key
+          FROM risk_alert.alert a WHERE a.alert_id = of_alert
+        RETURNING change_id, changed_at INTO STRICT r.change_id, r.decided_at;
+    UPDATE risk_alert.review t
+       SET (state, due_at, decided_by, decided_at, change_id) = (states ->> written, NULL, analyst, r.decided_at, r.change_id)
+     WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
+    IF analyst IS NOT NULL THEN
+        PERFORM risk_alert_internal._confirm_events(ARRAY[of_alert], written = 'deny', key);
+    END IF;
+    PERFORM risk_alert_internal._notify_at_commit(json_build_object(
+        'alert_id', of_alert, 'stream', s.name, 'event', states ->> written, 'by', analyst,
+        'event_key', CASE WHEN octet_length(key) <= 1000 THEN key END)::text);
+    RETURN true;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._end_review(risk_alert.stream, text, text, text, name) IS
+    'internal: gives a waiting payment its verdict';
+
+-- Called again and again by the process in src/worker/stepwise.c.  A payment that is locked or fails holds up no other.
+CREATE FUNCTION risk_alert_internal._expire_review() RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET lock_timeout = '20ms'
+AS $$
+DECLARE
+    r risk_alert.review;
+    s risk_alert.stream;
+    objection text;
+    pause interval;
+BEGIN
+    SELECT * INTO r FROM risk_alert.review t WHERE t.due_at <= now() ORDER BY t.due_at LIMIT 1 FOR UPDATE SKIP LOCKED;
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+    SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = r.stream_id;
+    SET CONSTRAINTS ALL IMMEDIATE;      -- see _give_verdict()
+    BEGIN
+        IF r.state <> 'waiting' THEN
+            PERFORM risk_alert_internal._write_verdict(s.name, r.event_key, CASE r.state WHEN 'denied' THEN 'deny' ELSE 'approve' END);
+            UPDATE risk_alert.review t SET due_at = NULL WHERE (t.stream_id, t.event_id) = (r.stream_id, r.event_id);
+        ELSE
+            objection := CASE r.on_timeout WHEN 'approve' THEN risk_alert_internal._objection(s, r) END;
+            PERFORM risk_alert_internal._end_review(s, r.event_key, CASE WHEN objection IS NULL THEN r.on_timeout ELSE 'deny' END,
+                                                    concat_ws(', and ', 'the deadline has passed', objection), NULL);
+        END IF;
+    EXCEPTION
+        WHEN lock_not_available OR deadlock_detected THEN
+            pause := '1 second';
+        WHEN OTHERS THEN
+            pause := '30 seconds';
+            RAISE WARNING 'could not end a review of stream "%": %', s.name, SQLERRM;
+    END;
+    UPDATE risk_alert.review t SET due_at = clock_timestamp() + pause
+     WHERE pause IS NOT NULL AND (t.stream_id, t.event_id) = (r.stream_id, r.event_id);
+    RETURN true;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._expire_review() IS
+    'internal: ends one review whose deadline has passed; false if there is none';
+
+CREATE FUNCTION risk_alert_internal._decide_review(stream_name text, key text, decision text, remark text, ticket bigint)
+    RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    caller CONSTANT regrole := risk_alert_internal._caller(ticket);
+BEGIN
+    PERFORM risk_alert_internal._not_null('stream,event_key,decision', stream_name, key,
+                                          CASE WHEN decision IN ('approve', 'deny') THEN decision END);
+    PERFORM risk_alert_internal._check_length('note', remark);
+    RETURN risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark,
+                                           pg_get_userbyid(caller));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._decide_review(text, text, text, text, bigint) IS
+    'internal: approve_event() and deny_event() on the payment''s node';
+
+CREATE FUNCTION risk_alert_internal._give_verdict(stream_name text, key text, decision text, remark text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    nodes text[];
+    node text;
+BEGIN
+    IF NOT EXISTS (SELECT FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = (stream_name, key)) THEN
+        nodes := ARRAY(SELECT g.node FROM risk_alert_internal._gather(
+            risk_alert_internal._readable_nodes(NULL),
+            format('SELECT 1 FROM risk_alert.reviews WHERE (stream, event_key) = (%L, %L)', stream_name, key), 'reviews', false) g);
+    END IF;
+    IF cardinality(nodes) > 1 THEN
+        RAISE cardinality_violation USING
+            MESSAGE = format('several nodes have an event "%s"', left(key, 100)),
+            DETAIL = format('They are: %s.', array_to_string(nodes, ', ')), HINT = 'Give the verdict on the payment''s node.';
+    END IF;
+    node := COALESCE(nodes[1], risk_alert_internal._this_node());
+    BEGIN
+        RETURN risk_alert_internal._call_on(node, '_decide_review', stream_name, key, decision, remark);
+    EXCEPTION WHEN insufficient_privilege THEN
+        -- The owner's triggers cannot be deferred, since they would run with the caller's privileges at the commit.
+        -- This must not be SECURITY DEFINER, because it fires the caller's pending triggers.
+        SET CONSTRAINTS ALL IMMEDIATE;
+    END;
+    RETURN risk_alert_internal._call_on(node, '_decide_review', stream_name, key, decision, remark);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._give_verdict(text, text, text, text) IS
+    'internal: gives a verdict on the node that has the payment';
+
+CREATE FUNCTION risk_alert.approve_event(stream text, event_key text, note text DEFAULT NULL) RETURNS bool
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._give_verdict(stream, event_key, 'approve', note);
+COMMENT ON FUNCTION risk_alert.approve_event(text, text, text) IS
+    'approves a payment that waits for a verdict, and writes that to its row. Returns false if it has been approved '
+    'already, and raises an error if it has been denied. See doc/reviews.md';
+REVOKE ALL ON FUNCTION risk_alert.approve_event(text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.deny_event(stream text, event_key text, note text DEFAULT NULL) RETURNS bool
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._give_verdict(stream, event_key, 'deny', note);
+COMMENT ON FUNCTION risk_alert.deny_event(text, text, text) IS
+    'denies a payment that waits for a verdict, and writes that to its row. It is a confirmed fraud from then on. '
+    'Returns false if it has been denied already, and raises an error if it has been approved';
+REVOKE ALL ON FUNCTION risk_alert.deny_event(text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._warn_of_reviews(alert_ids bigint[]) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    waiting record;
+BEGIN
+    IF NOT EXISTS (SELECT FROM risk_alert.review r WHERE r.state = 'waiting') THEN
+        RETURN;
+    END IF;
+    SELECT r.*, count(*) OVER () AS payments INTO waiting FROM risk_alert.reviews r
+     WHERE r.alert_id = ANY (alert_ids) AND r.state = 'waiting' ORDER BY r.deadline LIMIT 1;
+    IF FOUND THEN
+        RAISE WARNING '% for a verdict', CASE waiting.payments WHEN 1 THEN 'a payment still waits'
+                                                               ELSE waiting.payments || ' payments still wait' END
+            USING DETAIL = format('Resolving an alert decides no payment. At its deadline, event "%s" is %s.', waiting.event_key,
+                                  CASE waiting.on_timeout WHEN 'deny' THEN 'denied' ELSE 'approved' END),
+                  HINT = format('SELECT risk_alert.deny_event(%L, %L) -- or approve_event', waiting.stream, waiting.event_key);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_reviews(bigint[]) IS
+    'internal: warns of the payments in these alerts that still wait';
+
+CREATE FUNCTION risk_alert_internal._stored_decision(stream text, key text, OUT event_key text, OUT decision text,
+                                                     OUT score int, OUT reasons jsonb)
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_stored_decision';
+COMMENT ON FUNCTION risk_alert_internal._stored_decision(text, text) IS
+    'internal: what the screen has written into a row that the caller may read';
+
+CREATE FUNCTION risk_alert_internal._event_outcome(stream text, key text) RETURNS jsonb
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT jsonb_build_object('alert_id', a.alert_id::text, 'outcome', a.outcome, 'review', (
+               SELECT jsonb_build_object('state', r.state, 'deadline', r.deadline, 'decided_at', r.decided_at,
+                                         'timed_out', r.state <> 'waiting' AND r.decided_by IS NULL)
+                 FROM risk_alert.review r WHERE (r.stream_id, r.event_id) = (s.stream_id, id)))
+      FROM risk_alert.stream s
+     CROSS JOIN risk_alert_internal._event_id($2) id
+      LEFT JOIN LATERAL (SELECT t.* FROM risk_alert.alert_event e JOIN risk_alert.alert t USING (alert_id)
+                          WHERE (e.stream_id, e.event_id) = (s.stream_id, id) AND e.wait >= 0 AND t.decision <> 'approve'
+                          ORDER BY e.event_time DESC, e.wait LIMIT 1) a ON true
+     WHERE s.name = $1
+$$;
+COMMENT ON FUNCTION risk_alert_internal._event_outcome(text, text) IS 'internal: the review and the alert of an event';
+
+CREATE FUNCTION risk_alert.event_status(stream text, event_key text) RETURNS jsonb
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN (SELECT pg_catalog.to_jsonb(d.*) OPERATOR(pg_catalog.||) risk_alert_internal._event_outcome(stream, d.event_key)
+              FROM risk_alert_internal._stored_decision(stream, event_status.event_key) d);
+COMMENT ON FUNCTION risk_alert.event_status(text, text) IS
+    'returns a stored event''s present decision, score and reasons, its review, and its alert with the outcome, as JSON. '
+    'Returns NULL if the caller can see no such row';
+REVOKE ALL ON FUNCTION risk_alert.event_status(text, text) FROM PUBLIC;

@@ -1,0 +1,36 @@
+/*
+ * review.h
+ *	  Makes sure that a row which a screen marks for review reaches a person.
+ */
+#ifndef RA_SCREEN_REVIEW_H
+#define RA_SCREEN_REVIEW_H
+
+#include "postgres.h"
+
+#include "executor/tuptable.h"
+#include "utils/relcache.h"
+
+#include "capture/verdict.h"
+#include "rules/load/ruleset.h"
+
+/* Do the stream's rows wait for a verdict if they are marked for review? */
+extern bool ra_has_reviews(int32 stream_id);
+
+/* Note that a screen has marked a row of this transaction for review, and owes it an alert */
+extern void ra_review_expect(void);
+
+/* Likewise for a row that an UPDATE is moving to another partition */
+extern void ra_review_expect_moved(int32 stream_id);
+
+/* Does a stored row have this decision, review or deny, because its review waits or denied it? */
+extern bool ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger,
+							TupleTableSlot *row, RaDecision decision);
+
+/*
+ * If a stored row is marked for review, start its review, and add an alert to the screen's result
+ * if that has none.  "old" is the row before an UPDATE, or NULL.
+ */
+extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
+							 TupleTableSlot *row, RaVerdict *screened);
+
+#endif							/* RA_SCREEN_REVIEW_H */

@@ -1,0 +1,20 @@
+/*
+ * store.h
+ *	  Reads and writes the rows of a stream's table by their keys.
+ */
+#ifndef RA_SCREEN_STORE_H
+#define RA_SCREEN_STORE_H
+
+#include "postgres.h"
+
+#include "executor/tuptable.h"
+
+#include "rules/load/config.h"
+
+/* In a trigger: was it fired directly by the UPDATE that writes the verdict of a review? */
+extern bool ra_is_writing_verdict(int32 stream_id);
+
+/* Return the key of a row of the stream's table, or of a partition, as alerts show it */
+extern char *ra_stored_key(const RaStreamRow *stream, TupleTableSlot *row);
+
+#endif							/* RA_SCREEN_STORE_H */

@@ -1,0 +1,19 @@
+/*
+ * stepwise.h
+ *	  Short-lived processes for the jobs that the worker must not wait for.
+ */
+#ifndef RA_STEPWISE_H
+#define RA_STEPWISE_H
+
+#include "postgres.h"
+
+/* Start the process that compares stored customers with the sanctions lists, unless it runs */
+extern void ra_customers_start(void);
+
+/* Start the process that ends reviews at their deadlines, unless it runs */
+extern void ra_deadlines_start(void);
+
+extern PGDLLEXPORT void ra_customers_main(Datum main_arg);
+extern PGDLLEXPORT void ra_deadlines_main(Datum main_arg);
+
+#endif							/* RA_STEPWISE_H */

@@ -1,0 +1,207 @@
+--
+-- Reviews: a stopped payment reaches a person, and the verdict comes back
+--
+\set SHOW_CONTEXT never
+\pset format unaligned
+\pset tuples_only on
+CREATE SCHEMA reviewed;
+SET search_path = reviewed, risk_alert;
+SET timezone = 'UTC';
+CREATE ROLE ra_review_ann IN ROLE risk_alert_analyst;
+CREATE ROLE ra_review_bob IN ROLE risk_alert_analyst;
+CREATE ROLE ra_review_shop IN ROLE risk_alert_scorer;
+GRANT USAGE ON SCHEMA reviewed TO PUBLIC;
+CREATE PROCEDURE make(name text) LANGUAGE plpgsql AS $$
+BEGIN
+    EXECUTE format('CREATE TABLE %I (id int PRIMARY KEY, card int, amount numeric, items int, decision text, risk jsonb,'
+                   '                 at timestamptz DEFAULT clock_timestamp());'
+                   'CREATE INDEX ON %1$I (card, at)', name);
+    PERFORM watch(name::regclass, 'at', name => name, entity => 'card', amount => 'amount');
+END $$;
+
+CALL make('rv_main');
+SELECT create_rule('rv_main', 'large', 'amount > 100', decision => 'review');
+SELECT alter_stream('rv_main', on_review_timeout => 'deny');
+SELECT alter_stream('rv_main', review_within => '4 hours', on_review_timeout => 'refuse');
+SELECT alter_stream('rv_main', review_within => '4 hours');
+SELECT add_screen('rv_main', decision_column => 'decision', result_column => 'risk') IS NOT NULL;
+SELECT create_limit('rv_main', 'daily', 'card', 'amount', '1 day', 1000);
+SELECT review_within, on_review_timeout FROM streams WHERE stream = 'rv_main';
+
+-- claim: each payment waits by itself, also where alerts are folded, and counts towards limits
+INSERT INTO rv_main VALUES (1, 1, 400);
+INSERT INTO rv_main VALUES (2, 1, 500), (3, 2, 5);
+SELECT event_key, state, deadline - waiting_since, event_amount, count(*) OVER (PARTITION BY alert_id)
+  FROM reviews WHERE stream = 'rv_main' ORDER BY 1;
+SELECT limit_left('rv_main', 'daily', '{"card": 1}');
+
+-- claim: resolving an alert decides no payment
+SELECT resolve(alert_id, 'inconclusive') FROM open_alerts WHERE stream = 'rv_main';
+
+-- claim: an analyst without rights on the table gives a verdict once, and a denied payment frees its room
+SELECT alerts_cursor() AS cursor \gset
+SET ROLE ra_review_ann;
+SELECT approve_event('rv_main', '1', 'called the customer'), deny_event('rv_main', '2');
+SET ROLE ra_review_bob;
+SELECT approve_event('rv_main', '1');
+SELECT deny_event('rv_main', '1');
+SELECT approve_event('rv_main', '3');
+SELECT event_key, state, decided_by, note FROM reviews WHERE stream = 'rv_main' ORDER BY 1;
+SELECT event, event_key, reasons -> 0 ->> 'rule' FROM alerts_since(:'cursor', changes => true) WHERE stream = 'rv_main';
+RESET ROLE;
+SELECT id, decision, risk - 'version' FROM rv_main ORDER BY 1;
+SELECT limit_left('rv_main', 'daily', '{"card": 1}');
+
+-- claim: the application can ask for the verdict of a row that it may read, and cannot give one
+SET ROLE ra_review_shop;
+SELECT event_status('rv_main', '2');
+RESET ROLE;
+GRANT SELECT ON rv_main TO ra_review_shop;
+SET ROLE ra_review_shop;
+SELECT event_status('rv_main', '2') #- '{review,deadline}' #- '{review,decided_at}' #- '{alert_id}', event_status('rv_main', '9') IS NULL;
+SELECT approve_event('rv_main', '2');
+RESET ROLE;
+
+-- claim: a verdict that is rolled back changes nothing, and a snooze hides no waiting payment
+INSERT INTO rv_main VALUES (4, 3, 200);
+BEGIN;
+SELECT deny_event('rv_main', '4');
+ROLLBACK;
+SELECT snooze(alert_id, now() + interval '1 day', 'known') IS NOT NULL FROM reviews WHERE stream = 'rv_main' AND event_key = '4';
+INSERT INTO rv_main VALUES (5, 3, 200);
+SELECT event_key, state, alert_id IS NOT NULL FROM reviews WHERE stream = 'rv_main' AND state = 'waiting' ORDER BY 1;
+
+-- claim: a verdict does not overwrite what the application has decided meanwhile, nor is it lost to a trigger
+UPDATE rv_main SET decision = 'deny' WHERE id = 4;
+SELECT approve_event('rv_main', '4');
+CREATE FUNCTION skip() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+CREATE TRIGGER skip BEFORE UPDATE ON rv_main FOR EACH ROW EXECUTE FUNCTION skip();
+SELECT approve_event('rv_main', '5');
+DROP TRIGGER skip ON rv_main;
+
+-- claim: a stale copy of a row does not erase its verdict, and a deadline approves nothing that was cancelled or raised
+SELECT alter_stream('rv_main', on_review_timeout => 'approve');
+SELECT create_rule('rv_main', 'many', 'items > 50', decision => 'deny');
+INSERT INTO rv_main VALUES (10, 10, 200, 1), (11, 11, 200, 1), (12, 12, 200, 1), (13, 13, 200, 1), (14, 14, 200, 1), (15, 15, 200, 1);
+UPDATE rv_main SET amount = 900 WHERE id = 13;
+SELECT resolve(alert_id, 'true_positive') FROM reviews WHERE stream = 'rv_main' AND event_key = '14';
+SELECT create_rule('rv_main', 'blocked', 'card = 15', decision => 'deny');
+UPDATE rv_main SET decision = 'review' WHERE id IN (2, 3);
+UPDATE rv_main SET decision = 'cancelled' WHERE id = 10;
+UPDATE rv_main SET items = 60 WHERE id = 11;
+SELECT drain();
+UPDATE risk_alert.review SET due_at = now() WHERE event_key LIKE '1_' AND state = 'waiting';
+DO $$
+BEGIN
+    WHILE EXISTS (SELECT FROM risk_alert.review WHERE due_at < clock_timestamp() + interval '1 minute') LOOP
+        PERFORM pg_sleep(0.05);
+    END LOOP;
+END $$;
+SELECT id, decision, state, event_amount, note FROM rv_main JOIN reviews ON stream = 'rv_main' AND event_key = id::text
+ WHERE id IN (2, 3) OR id >= 10 ORDER BY 1;
+UPDATE rv_main SET decision = 'approve' WHERE id = 2;
+SELECT alter_stream('rv_main', on_review_timeout => 'deny');
+
+-- claim: a screen for updates lets a verdict pass, and a raised amount needs a new one
+SELECT alter_screen('rv_main', updates => true) IS NOT NULL;
+SELECT approve_event('rv_main', '5');
+UPDATE rv_main SET amount = 300 WHERE id = 5 RETURNING decision;
+SELECT state FROM reviews WHERE stream = 'rv_main' AND event_key = '5';
+
+-- claim: a new review has the present amount and an open alert, and follows the row to another key
+INSERT INTO rv_main VALUES (20, 20, 150);
+SELECT approve_event('rv_main', '20'), resolve(alert_id, 'false_positive') FROM reviews WHERE stream = 'rv_main' AND event_key = '20';
+UPDATE rv_main SET amount = 900 WHERE id = 20;
+SELECT drain();
+SELECT r.state, r.event_amount, a.status FROM reviews r JOIN alerts a USING (alert_id) WHERE r.stream = 'rv_main' AND r.event_key = '20';
+UPDATE rv_main SET id = 21 WHERE id = 20;
+SELECT drain();
+SELECT event_key, state, alert_id IS NOT NULL FROM reviews WHERE stream = 'rv_main' AND event_key IN ('20', '21');
+
+-- claim: a waiting payment cannot be forgotten, and no verdict is recorded without a screen to write it for
+SELECT * FROM forget('rv_main', 'card', '20');
+BEGIN;
+SELECT drop_screen('rv_main');
+SELECT deny_event('rv_main', '21');
+ROLLBACK;
+
+-- claim: the table's triggers may write rows with deferred constraints, but other rows that they change are screened
+CREATE TABLE ledger (payment int REFERENCES rv_main DEFERRABLE INITIALLY DEFERRED);
+INSERT INTO rv_main VALUES (22, 22, 5);
+CREATE FUNCTION book() RETURNS trigger LANGUAGE plpgsql AS
+    'BEGIN INSERT INTO ledger VALUES (NEW.id); UPDATE rv_main SET amount = 200 WHERE id = 22; RETURN NEW; END';
+CREATE TRIGGER book BEFORE UPDATE ON rv_main FOR EACH ROW WHEN (NEW.id = 21) EXECUTE FUNCTION book();
+SELECT deny_event('rv_main', '21');
+SELECT id, decision FROM rv_main WHERE id > 20 ORDER BY 1;
+DROP TRIGGER book ON rv_main;
+
+-- claim: an UPDATE neither overturns a denial nor releases a waiting payment
+UPDATE rv_main SET amount = 1 WHERE id IN (21, 22) RETURNING id, decision;
+
+-- claim: a payment whose alert was deleted can still be decided
+SELECT drain();
+DELETE FROM risk_alert.alert WHERE stream = 'rv_main';
+SELECT approve_event('rv_main', '5');
+SELECT event_key, state, alert_id IS NOT NULL FROM reviews WHERE stream = 'rv_main' ORDER BY 1;
+
+-- claim: the options are part of the rule set
+SELECT version AS with_reviews FROM streams WHERE stream = 'rv_main' \gset
+SELECT alter_stream('rv_main', review_within => '0');
+INSERT INTO rv_main VALUES (6, 4, 200) RETURNING decision;
+SELECT count(*) FROM reviews WHERE stream = 'rv_main' AND event_key = '6';
+SELECT restore_rule_set('rv_main', :with_reviews) IS NOT NULL;
+SELECT review_within, on_review_timeout FROM streams WHERE stream = 'rv_main';
+
+-- claim: a row that on_failure marks for review has an alert and waits, whatever has failed
+CALL make('rv_fail');
+SELECT create_rule('rv_fail', 'dear', 'amount / items > 100', points => 100);
+SELECT create_feature('rv_fail', 'spent', 'card', 'sum(amount)', '1 day'), create_rule('rv_fail', 'much', 'spent > 900', 100);
+SELECT add_screen('rv_fail', decision_column => 'decision', on_failure => 'review') IS NOT NULL;
+SELECT alter_stream('rv_fail', review_within => '1 hour');
+SET client_min_messages = error;
+INSERT INTO rv_fail VALUES (1, 1, 500, 0) RETURNING decision;
+INSERT INTO rv_fail (id, card, amount, items, at) VALUES (2, 2, 5, 1, NULL) RETURNING decision;
+RESET client_min_messages;
+SELECT drain();
+SELECT r.event_key, r.state, a.decision, a.lead_rule, a.entity, a.reason
+  FROM reviews r JOIN alerts a USING (alert_id) WHERE r.stream = 'rv_fail' ORDER BY 1;
+
+-- claim: only a refusal by a rule with alert_on_refusal raises an alert, which has the row and can join a case
+CALL make('rv_refuse');
+SELECT create_rule('rv_refuse', 'huge', 'amount > 9000', decision => 'deny', alert_on_refusal => true);
+SELECT create_rule('rv_refuse', 'empty', 'items = 0', decision => 'deny');
+SELECT add_screen('rv_refuse', on_deny => 'skip') IS NOT NULL;
+BEGIN;
+INSERT INTO rv_refuse VALUES (1, 1, 9500, 1), (2, 1, 9600, 1), (3, 2, 5, 0);
+ROLLBACK;
+SELECT drain();
+SELECT event_key, alert_id IS NOT NULL FROM refused_events WHERE stream = 'rv_refuse' ORDER BY 1;
+SELECT alert_id AS refusal FROM open_alerts WHERE stream = 'rv_refuse' \gset
+SET ROLE ra_review_ann;
+SELECT entity, decision, events, alert_amount FROM alerts WHERE alert_id = :refusal;
+SELECT event_key, refused, wait FROM alert_events WHERE alert_id = :refusal ORDER BY 1;
+SELECT column_name, value FROM alert_row(:refusal) WHERE column_name <> 'at';
+SELECT open_case(ARRAY[:refusal]) AS opened \gset
+RESET ROLE;
+SELECT rule, alert_on_refusal FROM rules WHERE stream = 'rv_refuse' ORDER BY 1;
+
+-- claim: an unchanged retry is the same event, and a changed one is not
+INSERT INTO rv_refuse (id, card, amount, at) SELECT 7, unnest('{7,7,8}'::int[]), 9500, '2026-01-01';
+SELECT drain();
+SELECT entity, events FROM alerts WHERE stream = 'rv_refuse' AND event_key = '7' ORDER BY 1;
+
+-- claim: the audit log has who changed a screen, also by hand, and who gave a verdict
+ALTER TABLE rv_refuse DISABLE TRIGGER risk_alert_screen;
+ALTER TABLE rv_refuse ENABLE TRIGGER risk_alert_screen;
+SELECT alter_screen('rv_refuse', on_deny => 'error') IS NOT NULL;
+DROP TRIGGER risk_alert_screen ON rv_refuse;
+SELECT action, detail, changed_by = current_user FROM audit_log('screen') WHERE object = 'rv_refuse' ORDER BY changed_at;
+SELECT action, detail FROM audit_log('alert') WHERE action IN ('approved', 'denied') LIMIT 1;
+
+SELECT count(unwatch(stream)) FROM (SELECT stream FROM streams WHERE stream LIKE 'rv\_%' ORDER BY 1 DESC) s;
+DELETE FROM risk_alert.case_file WHERE case_id = :opened;
+DELETE FROM risk_alert.alert WHERE stream LIKE 'rv\_%';
+DELETE FROM risk_alert.refused_event WHERE stream LIKE 'rv\_%';
+SET client_min_messages = warning;
+DROP SCHEMA reviewed CASCADE;
+DROP ROLE ra_review_ann, ra_review_bob, ra_review_shop;
