@@ -34,12 +34,16 @@ interface Props {
   children: ReactNode;
 }
 
+/** Does it activate a rule, or concern a limit that is active?  A new limit is active by default. */
+const takesEffect = ({ kind, expect, set }: Change) =>
+  set?.status === 'active' || (kind === 'limit' && (expect?.status ?? set?.status ?? 'active') === 'active');
+
 export function ChangeDialog({ stream, title, submit, changes, problem, done, next, onApplied, children }: Props) {
   const { admin, approval } = useViewer();
   const [wanted, setWanted] = useState(false);
   const drops = changes.some(({ drop }) => drop);
   const canPropose = !changes.some(({ kind, drop }) => kind === 'deadlines' || (kind === 'stream' && drop));
-  const mustPropose = !admin || (approval && changes.some(({ set }) => set?.status === 'active'));
+  const mustPropose = !admin || (approval && changes.some(takesEffect));
   const propose = canPropose && (wanted || mustPropose);
 
   async function send(note: string | null) {

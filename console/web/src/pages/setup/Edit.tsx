@@ -57,7 +57,7 @@ function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) 
     >
       {kind === 'screen' && <MissingIndexes stream={stream} />}
       {!saved && kind !== 'screen' && (
-        <Field label="Name" hint="As rules will call it">
+        <Field label="Name" hint={kind === 'limit' ? 'As refusals will show it' : 'As rules will call it'}>
           <input required value={name} onChange={(event) => setName(event.target.value)} />
         </Field>
       )}
