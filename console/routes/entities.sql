@@ -31,3 +31,6 @@ SELECT * FROM risk_alert.entity_lists($1, $2, $3);
 
 -- route: read entity_snoozes(stream, entity_column, value)
 SELECT * FROM risk_alert.entity_snoozes($1, $2, $3);
+
+-- route: read linked_entities(stream, entity_column, value, within, around, max_entities)
+SELECT * FROM risk_alert.linked_entities($1, $2, $3, within => $4, around => $5, max_entities => $6);

@@ -7,6 +7,7 @@ import './lib/theme';
 import './styles/base.css';
 import './styles/components.css';
 import './styles/events.css';
+import './styles/reviews.css';
 import './styles/setup.css';
 import './styles/pages.css';
 

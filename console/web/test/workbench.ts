@@ -288,7 +288,10 @@ await run({
 
     sql('UPDATE payments SET is_fraud = true WHERE card_id <= 3 AND payment_id > 960');
     await ada.getByRole('link', { name: 'Overview' }).click();
-    await eventually(async () => (await ada.locator('.totals strong').allInnerTexts()).slice(0, 4), totals);
+    await eventually(
+      async () => (await panel(ada, 'Fraud caught and missed').locator('.totals strong').allInnerTexts()).slice(0, 4),
+      totals,
+    );
   },
 
   'a failing condition is reported by the curve, the backtest and the approval': async () => {

@@ -34,7 +34,8 @@ my %sample = (
 # Arguments for single routes
 my %special = (
 	accept_cause => { name => 'unmatched' },
-	add_to_case => { alert_id => 5 },
+	add_to_case => { alert_ids => [5] },
+	approve_event => { stream => 'orders', event_key => '1' },
 	audit_log => { before => undef },
 	cases => { before => undef },
 	clear_hit => { any_entity => 'false' },
@@ -43,8 +44,11 @@ my %special = (
 	create_list => { list => 'trusted' },
 	create_rule => {
 		rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow', rollout => 100, priority => 0 },
+	deny_event => { stream => 'orders', event_key => '2' },
 	explain_stored => { event_key => '4' },
 	keep_features => { to_time => "$yesterday 12:00Z" },
+	linked_entities => { within => '30 days', max_entities => 100 },
+	open_case => { alert_ids => [3] },
 	propose_version => { version => 6 },
 	reject => { proposal_id => 2 },
 	reopen => { alert_id => 1 },
@@ -53,6 +57,7 @@ my %special = (
 	resolve_alerts => { if_events => [100] },
 	retry_deliveries => { destination => 'hook' },
 	table_columns => { table_name => 'public.payments' },
+	waiting_payments => { stream => undef, alert_ids => undef },
 	watch => { table_name => 'visits', event_time => 'at', entity => undef },
 	withdraw_clearance => { clearance => { name => 'Ann' } });
 
@@ -79,6 +84,12 @@ SELECT risk_alert.create_list('blocked');
 SELECT risk_alert.list_add('blocked', '4');
 INSERT INTO payments SELECT n, n % 5, 150.25 * n, '$yesterday'::timestamptz + n * interval '1 minute', n % 3 = 0
 FROM generate_series(1, 20) n;
+SELECT risk_alert.drain();
+CREATE TABLE orders (id int PRIMARY KEY, decision text, at timestamptz DEFAULT now());
+SELECT risk_alert.watch('orders', 'at'), risk_alert.create_rule('orders', 'each', 'id > 0', decision => 'review');
+SELECT risk_alert.add_screen('orders', decision_column => 'decision');
+SELECT risk_alert.alter_stream('orders', review_within => '1 day');
+INSERT INTO orders VALUES (1), (2), (3);
 SELECT risk_alert.drain();
 SET SESSION AUTHORIZATION author;
 SELECT risk_alert.propose_changes('payments',

@@ -19,7 +19,7 @@ export interface FoundEvent {
   cursor: string;
 }
 
-export interface Refusal extends Omit<FoundEvent, 'recorded_by' | 'alert_id' | 'cursor'> {
+export interface Refusal extends Omit<FoundEvent, 'recorded_by' | 'cursor'> {
   refused_at: string;
   role: string | null;
   application_name: string | null;

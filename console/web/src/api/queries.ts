@@ -50,13 +50,14 @@ export async function refresh(routes: Route[]): Promise<void> {
   await Promise.all(routes.map((route) => cache.invalidateQueries({ queryKey: [route] })));
 }
 
-export const QUEUE_ROUTES: Route[] = ['queue', 'queue_counts', 'alert', 'related_alerts'];
+export const QUEUE_ROUTES: Route[] = ['queue', 'queue_counts', 'alert', 'related_alerts', 'waiting_payments'];
 export const ALERT_ROUTES: Route[] = [
   ...QUEUE_ROUTES,
   'alert_item',
   'entity_alerts',
   'entity_events',
   'entity_snoozes',
+  'linked_entities',
   'refused_event',
   'snoozes',
 ];

@@ -2,6 +2,7 @@
 
 import type { CaseRows } from './caseRows';
 import type { EventRows } from './eventRows';
+import type { Review, ReviewRows } from './reviewRows';
 import type { SetupRows } from './setupRows';
 
 /** A number as PostgreSQL printed it.  Ids and amounts can have more digits than JavaScript's numbers hold. */
@@ -37,6 +38,8 @@ export interface Stream {
   readable: boolean;
   /** Is its event time a date? */
   dated: boolean;
+  /** What its screen does with a denied row; null if it has no screen that is enabled */
+  screen: 'refuses' | 'marks' | null;
   labelled_until: string;
   today: string;
 }
@@ -85,6 +88,8 @@ export interface Change {
   note: string | null;
   old_score: Num | null;
   new_score: Num | null;
+  /** The payment that a verdict is about */
+  event_key?: string | null;
 }
 
 export type Clearance = {
@@ -121,7 +126,17 @@ export interface Alert extends Omit<QueueRow, 'cursor'> {
   hits?: Hit[];
   history: Change[] | null;
   snoozes: Snooze[] | null;
-  event_list: { event_key: string; event_time: string; score: Num; rules: string[]; amount: Num | null }[] | null;
+  reviews?: Review[];
+  event_list: AlertEvent[] | null;
+}
+
+export interface AlertEvent {
+  event_key: string;
+  event_time: string;
+  score: Num;
+  rules: string[];
+  amount: Num | null;
+  refused?: boolean;
 }
 
 export interface Cell {
@@ -165,6 +180,7 @@ export interface Rule {
   suspended_at: string | null;
   tripped_at: string | null;
   decision: string | null;
+  alert_on_refusal: boolean | null;
   priority: Num;
   wait: string | null;
   entity: string[] | null;
@@ -344,7 +360,7 @@ export interface Finding {
 }
 
 /** The row type of each route; `unknown` for calls whose result is not used. */
-export interface Rows extends CaseRows, EventRows, SetupRows {
+export interface Rows extends CaseRows, EventRows, ReviewRows, SetupRows {
   rights: Rights;
   cluster: { cluster: boolean };
   streams: Stream;

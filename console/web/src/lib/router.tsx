@@ -19,6 +19,8 @@ export function url(path: string, values: Values = {}): string {
 
 export const alertUrl = (id: string) => `/alerts/${id}`;
 export const entityUrl = (stream: string, column: string, value: string) => url('/entity', { stream, column, value });
+export const linksUrl = (stream: string, column: string, value: string, around?: string) =>
+  url('/entity', { stream, column, value, tab: 'links', around });
 
 /** Returns the present URL with some values changed. */
 export function changedUrl(values: Values): string {

@@ -5,8 +5,8 @@ import { useRoute } from '../api/queries';
 import type { EntityEvent, Stream } from '../api/rows';
 import { cannotRead, cannotWork, useViewer } from '../api/viewer';
 import { intervalText, jsonText, plural, shorten } from '../lib/format';
-import { alertUrl, entityUrl, Link, url, useParams } from '../lib/router';
-import { Button } from '../ui/controls';
+import { alertUrl, changedUrl, entityUrl, Link, url, useParams } from '../lib/router';
+import { Button, Tabs } from '../ui/controls';
 import { openDialog } from '../ui/Dialog';
 import { Denied, Empty } from '../ui/messages';
 import { Page, WithStream } from '../ui/Page';
@@ -16,6 +16,7 @@ import { EventTime, OutcomeBadge, Time } from '../ui/values';
 import { AlertTable, Snoozes, Timeline } from './alert/Timeline';
 import { EventList } from './events/EventList';
 import { eventUrl, Value, Values } from './events/values';
+import { Links } from './links/Links';
 import { AddToList } from './lists/dialogs';
 
 const MAX_EVENTS = 500;
@@ -157,7 +158,7 @@ function References({ stream, column, value }: Props) {
   );
 }
 
-function Entity({ stream, column, value }: Props) {
+function Activity({ stream, column, value }: Props) {
   const viewer = useViewer();
   const denied = cannotRead(stream);
   const params = { stream: stream.stream, entity_column: column, value };
@@ -172,6 +173,100 @@ function Entity({ stream, column, value }: Props) {
   const features = useRoute('entity_features', params);
   const lists = useRoute('entity_lists', params);
   const snoozes = useRoute('entity_snoozes', params);
+
+  return (
+    <div className="columns with-side">
+      <div className="stack">
+        <EventList
+          title="Refused"
+          stream={stream}
+          filters={{ entity_column: column, value, decision: 'refused' }}
+          pageSize={10}
+          optional
+        />
+        <Panel title="Timeline" sql={[events]} note={events.data && `latest ${plural(rows.length, 'event')}`}>
+          {denied ? (
+            <Denied reason={denied} />
+          ) : (
+            <Rows of={events} empty="The table has no such events that you may see.">
+              {() => (
+                <>
+                  <Timeline stream={stream} events={rows} height={220} />
+                  <EventTable stream={stream} column={column} events={rows} />
+                </>
+              )}
+            </Rows>
+          )}
+          {events.error?.report.sqlstate === NO_INDEX && (
+            <footer className="more-rows">
+              <Button onPress={() => setScan(true)}>Read the whole table</Button>
+            </footer>
+          )}
+        </Panel>
+        <Elsewhere stream={stream} column={column} value={value} />
+      </div>
+      <div className="stack">
+        <References stream={stream} column={column} value={value} />
+        <Panel title="Features now" note="as a new event would see them" sql={[features]}>
+          <Rows of={features} empty="No feature is computed for this column alone.">
+            {(found) => (
+              <dl className="values single">
+                {found.map((feature) => (
+                  <div key={feature.feature}>
+                    <dt title={`${feature.aggregate} within ${intervalText(feature.within)}`}>
+                      {feature.feature}
+                      {feature.include_current && <small> with that event</small>}
+                    </dt>
+                    <dd>{shorten(feature.value ?? 'NULL')}</dd>
+                  </div>
+                ))}
+              </dl>
+            )}
+          </Rows>
+        </Panel>
+        <Panel title="Alerts" note="its own and the timeline’s, up to 50" sql={[alerts]}>
+          <Rows of={alerts} empty="No alerts.">
+            {(found) => <AlertTable alerts={found} />}
+          </Rows>
+        </Panel>
+        {rows.length > 0 && stream.entity_columns.some((name) => name !== column) && (
+          <Panel title="Seen with" sql={[events]}>
+            <Connections stream={stream} column={column} events={rows} />
+          </Panel>
+        )}
+        <Panel title="Lists with this value" sql={[lists]}>
+          <Rows of={lists} empty="It is on no list.">
+            {(found) => (
+              <Table
+                label="Lists"
+                rows={found}
+                columns={[
+                  {
+                    title: 'List',
+                    cell: ({ list, value: search }) => <Link to={url('/lists', { list, search })}>{list}</Link>,
+                  },
+                  { title: 'Entry', cell: (entry) => <span className="value">{entry.value}</span> },
+                  { title: 'Note', kind: 'wide', cell: (entry) => entry.note },
+                  { title: 'Expires', cell: (entry) => <Time at={entry.expires} /> },
+                ]}
+              />
+            )}
+          </Rows>
+        </Panel>
+        <Panel title="Snoozes" note={viewer.cluster && 'on this node'} sql={[snoozes]}>
+          <Rows of={snoozes} empty="No rule is snoozed.">
+            {(found) => <Snoozes snoozes={found} shown={entity} />}
+          </Rows>
+        </Panel>
+      </div>
+    </div>
+  );
+}
+
+function Entity(props: Props) {
+  const viewer = useViewer();
+  const { stream, column, value } = props;
+  const showsLinks = useParams().tab === 'links';
 
   return (
     <Page
@@ -194,91 +289,14 @@ function Entity({ stream, column, value }: Props) {
         </>
       }
     >
-      <div className="columns with-side">
-        <div className="stack">
-          <EventList
-            title="Refused"
-            stream={stream}
-            filters={{ entity_column: column, value, decision: 'refused' }}
-            pageSize={10}
-            optional
-          />
-          <Panel title="Timeline" sql={[events]} note={events.data && `latest ${plural(rows.length, 'event')}`}>
-            {denied ? (
-              <Denied reason={denied} />
-            ) : (
-              <Rows of={events} empty="The table has no such events that you may see.">
-                {() => (
-                  <>
-                    <Timeline stream={stream} events={rows} height={220} />
-                    <EventTable stream={stream} column={column} events={rows} />
-                  </>
-                )}
-              </Rows>
-            )}
-            {events.error?.report.sqlstate === NO_INDEX && (
-              <footer className="more-rows">
-                <Button onPress={() => setScan(true)}>Read the whole table</Button>
-              </footer>
-            )}
-          </Panel>
-          <Elsewhere stream={stream} column={column} value={value} />
-        </div>
-        <div className="stack">
-          <References stream={stream} column={column} value={value} />
-          <Panel title="Features now" note="as a new event would see them" sql={[features]}>
-            <Rows of={features} empty="No feature is computed for this column alone.">
-              {(found) => (
-                <dl className="values single">
-                  {found.map((feature) => (
-                    <div key={feature.feature}>
-                      <dt title={`${feature.aggregate} within ${intervalText(feature.within)}`}>
-                        {feature.feature}
-                        {feature.include_current && <small> with that event</small>}
-                      </dt>
-                      <dd>{shorten(feature.value ?? 'NULL')}</dd>
-                    </div>
-                  ))}
-                </dl>
-              )}
-            </Rows>
-          </Panel>
-          <Panel title="Alerts" note="its own and the timeline’s, up to 50" sql={[alerts]}>
-            <Rows of={alerts} empty="No alerts.">
-              {(found) => <AlertTable alerts={found} />}
-            </Rows>
-          </Panel>
-          {rows.length > 0 && stream.entity_columns.some((name) => name !== column) && (
-            <Panel title="Seen with" sql={[events]}>
-              <Connections stream={stream} column={column} events={rows} />
-            </Panel>
-          )}
-          <Panel title="Lists with this value" sql={[lists]}>
-            <Rows of={lists} empty="It is on no list.">
-              {(found) => (
-                <Table
-                  label="Lists"
-                  rows={found}
-                  columns={[
-                    {
-                      title: 'List',
-                      cell: ({ list, value: search }) => <Link to={url('/lists', { list, search })}>{list}</Link>,
-                    },
-                    { title: 'Entry', cell: (entry) => <span className="value">{entry.value}</span> },
-                    { title: 'Note', kind: 'wide', cell: (entry) => entry.note },
-                    { title: 'Expires', cell: (entry) => <Time at={entry.expires} /> },
-                  ]}
-                />
-              )}
-            </Rows>
-          </Panel>
-          <Panel title="Snoozes" note={viewer.cluster && 'on this node'} sql={[snoozes]}>
-            <Rows of={snoozes} empty="No rule is snoozed.">
-              {(found) => <Snoozes snoozes={found} shown={entity} />}
-            </Rows>
-          </Panel>
-        </div>
-      </div>
+      <Tabs
+        label="Views"
+        tabs={[
+          { label: 'Activity', to: changedUrl({ tab: null }), current: !showsLinks },
+          { label: 'Linked entities', to: changedUrl({ tab: 'links' }), current: showsLinks },
+        ]}
+      />
+      {showsLinks ? <Links {...props} /> : <Activity {...props} />}
     </Page>
   );
 }

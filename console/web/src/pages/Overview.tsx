@@ -1,6 +1,8 @@
 // Frauds, money and the team's work in a period, against the period before.
 
+import type { Params } from '../api/client';
 import { useRoute, useSlowRoute } from '../api/queries';
+import type { Stopped } from '../api/reviewRows';
 import type { AlertDay, Day, FraudDay, Num, Stream } from '../api/rows';
 import { cannotRead } from '../api/viewer';
 import {
@@ -12,7 +14,9 @@ import {
   intervalSpan,
   intervalText,
   money,
+  NONE,
   percent,
+  plural,
   ratio,
   smallPercent,
 } from '../lib/format';
@@ -24,6 +28,7 @@ import { DaysSelect, Page, StreamSelect, useDays, WithStream } from '../ui/Page'
 import { Panel, Rows, Running, SlowRows } from '../ui/Panel';
 import { Table } from '../ui/Table';
 import { Delta } from '../ui/values';
+import { NoScreen } from './setup/refusals';
 
 interface Measure<Row> {
   name: string;
@@ -56,6 +61,16 @@ const ALERT_MEASURES: Measure<AlertDay>[] = [
   { name: 'Deadlines kept', of: (total) => share(total.on_time, total.late), format: percent, better: 'more' },
 ];
 
+const STOPPED_MONEY: Measure<Stopped>[] = [
+  { name: 'Money refused', of: (total) => total.amount_refused, format: money },
+  { name: 'Money denied in review', of: (total) => total.amount_denied, format: money },
+];
+
+const STOPPED_COUNTS: Measure<Stopped>[] = [
+  { name: 'Attempts refused', of: (total) => total.refused, format: count },
+  { name: 'Denied in review', of: (total) => total.denied, format: count },
+];
+
 function Totals<Row extends Day>({ rows, measures }: { rows: Row[]; measures: Measure<Row>[] }) {
   const [now, before] = [true, false].map((current) => rows.find((row) => row.day === null && row.current === current));
 
@@ -84,6 +99,69 @@ function Totals<Row extends Day>({ rows, measures }: { rows: Row[]; measures: Me
         );
       })}
     </dl>
+  );
+}
+
+function StoppedPanel({ stream, periods }: { stream: Stream; periods: Params }) {
+  const stopped = useRoute('stopped', periods, { poll: 60_000 });
+  const unpriced = Number(stopped.data?.rows.find((row) => row.current)?.unpriced);
+
+  return (
+    <Panel title="Stopped" note="each attempt counts, also a repeated one" sql={[stopped]}>
+      <NoScreen stream={stream} />
+      <Rows of={stopped}>
+        {(rows) =>
+          (stream.screen !== null || rows.some((row) => Number(row.refused) + Number(row.denied) > 0)) && (
+            <Totals rows={rows} measures={[...(stream.amount ? STOPPED_MONEY : []), ...STOPPED_COUNTS]} />
+          )
+        }
+      </Rows>
+      {stream.amount && unpriced > 0 && (
+        <p className="muted small inset">
+          The money leaves out {plural(unpriced, 'attempt')} without a recorded amount.
+        </p>
+      )}
+      {stream.screen === 'marks' && (
+        <p className="muted small inset">
+          This screen stores a denied payment, and leaves it to the application to stop it. Such payments are not
+          counted here.
+        </p>
+      )}
+    </Panel>
+  );
+}
+
+function Backlog({ stream }: { stream: Stream }) {
+  const backlog = useRoute('backlog', { stream: stream.stream }, { poll: 60_000 });
+
+  return (
+    <Panel title="Backlog" note="now" sql={[backlog]}>
+      <Rows of={backlog}>
+        {([row]) =>
+          row && (
+            <dl className="totals">
+              {[
+                ['Open alerts', count(row.open), `${count(row.over_hour)} older than an hour`],
+                [
+                  'Oldest alert',
+                  Number(row.open) ? intervalSpan(row.oldest) : NONE,
+                  `${count(row.over_day)} older than a day`,
+                ],
+                ['Waiting payments', count(row.waiting), row.amount_waiting && `${money(row.amount_waiting)} in all`],
+              ].map(([name, value, more]) => (
+                <div key={name}>
+                  <dt>{name}</dt>
+                  <dd>
+                    <strong>{value}</strong>
+                  </dd>
+                  <dd className="small muted">{more}</dd>
+                </div>
+              ))}
+            </dl>
+          )
+        }
+      </Rows>
+    </Panel>
   );
 }
 
@@ -125,6 +203,10 @@ function Overview({ stream }: { stream: Stream }) {
         </>
       }
     >
+      <div className="columns figures-first">
+        <StoppedPanel stream={stream} periods={both} />
+        <Backlog stream={stream} />
+      </div>
       <Panel
         title="Fraud caught and missed"
         sql={[frauds.query]}

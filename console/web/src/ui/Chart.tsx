@@ -12,6 +12,7 @@ export type Colour =
   | 'text'
   | 'muted'
   | 'line'
+  | 'edge'
   | 'surface'
   | 'accent'
   | 'chart-main'

@@ -1,12 +1,14 @@
 // The parts of ECharts that the console uses.
 
 import type { EChartsOption } from 'echarts';
-import { BarChart, LineChart, ScatterChart } from 'echarts/charts';
+import { BarChart, GraphChart, LineChart, ScatterChart } from 'echarts/charts';
 import { GridComponent, MarkLineComponent, TooltipComponent } from 'echarts/components';
 import { init, use as register } from 'echarts/core';
+import { LabelLayout } from 'echarts/features';
 import { CanvasRenderer } from 'echarts/renderers';
 
-register([BarChart, LineChart, ScatterChart, GridComponent, MarkLineComponent, TooltipComponent, CanvasRenderer]);
+register([BarChart, GraphChart, LineChart, ScatterChart]);
+register([GridComponent, MarkLineComponent, TooltipComponent, LabelLayout, CanvasRenderer]);
 
 export interface ChartHandle {
   draw: (option: EChartsOption) => void;

@@ -33,12 +33,16 @@ export function toastError(error: unknown): void {
   else toast({ message: String(error), failed: true });
 }
 
+/** The warning about waiting payments suggests SQL, for which the console has buttons. */
+const withoutVerdictHint = (notice: Notice): Notice =>
+  notice.hint?.includes('risk_alert.deny_event(') ? { ...notice, hint: 'Decide it at the top of the queue.' } : notice;
+
 /** Calls a route that changes something, and records its statement. */
 export async function write<R extends Route>(route: R, params: Params): Promise<Result<Rows[R]>> {
   const result = await call(route, params);
 
   actionLog.set([...actionLog.get().slice(-49), result.sql]);
-  return result;
+  return { ...result, notices: result.notices.map(withoutVerdictHint) };
 }
 
 /** Performs an action, reports it with its warnings, and reads the affected routes again.  Errors are thrown. */

@@ -11,12 +11,13 @@ import { Rows } from '../../ui/Panel';
 import { perform, toastError } from '../../ui/toast';
 import { AddToCase } from '../cases/OfAlert';
 import { AddToList, DURATIONS } from '../lists/dialogs';
+import { askAboutWaiting, WaitingWarning } from '../reviews/verdict';
 import type { Note } from './note';
 import { type Resolution, resolveOne } from './resolve';
-import type { Subject } from './subjects';
+import { hasRefusal, type Subject } from './subjects';
 
 export const tuneUrl = (alert: Alert, rule: string) =>
-  url('/workbench', { stream: alert.stream, rule, alert: alert.alert_id });
+  url('/workbench', { stream: alert.stream, rule, alert: hasRefusal(alert) ? null : alert.alert_id });
 
 function Assign({ alert }: { alert: Alert }) {
   const { user } = useViewer();
@@ -77,6 +78,7 @@ function Snooze({
         Its rules raise no alerts for this entity for a while, except about other listed names. Scores and refusals are
         not affected.
       </p>
+      {!alert.outcome && <WaitingWarning alerts={[alert.alert_id]} />}
       <Field label="Reason">
         <input name="note" required={alert.outcome !== null} />
       </Field>
@@ -107,7 +109,8 @@ export function Actions({ alert, events, values, note, hasSelection, onResolved,
   const resolveAs = (outcome: Outcome) => ({
     hotkey: hasSelection ? undefined : OUTCOME_KEYS[outcome],
     denied,
-    onPress: () => resolveOne({ ...resolution, outcome, note: text }).catch(toastError),
+    onPress: () =>
+      askAboutWaiting(alert, outcome, () => resolveOne({ ...resolution, outcome, note: text })).catch(toastError),
   });
   const reopen = () =>
     perform('reopen', { alert_id, note: text }, ALERT_ROUTES, () => `Alert ${alert_id} is open again.`).then(
@@ -159,7 +162,7 @@ export function Actions({ alert, events, values, note, hasSelection, onResolved,
           Assign
         </Button>
       )}
-      <Button denied={denied} onPress={() => openDialog(<AddToCase alert={alert} />)}>
+      <Button denied={denied} onPress={() => openDialog(<AddToCase alerts={[alert_id]} entity={alert.entity} />)}>
         Add to a case
       </Button>
       <Button

@@ -5,20 +5,22 @@ import { type Query, useRoute } from '../../api/queries';
 import type { Alert, Cell, Rows as RouteRows, Stream } from '../../api/rows';
 import { cannotRead, useStream, useViewer } from '../../api/viewer';
 import { amountText, count, entityText, jsonText, plural, shorten } from '../../lib/format';
-import { alertUrl, entityUrl, Link, useTitle } from '../../lib/router';
+import { alertUrl, entityUrl, Link, linksUrl, useTitle } from '../../lib/router';
 import { Icon } from '../../ui/Icon';
-import { Denied, Empty } from '../../ui/messages';
+import { Callout, Denied, Empty } from '../../ui/messages';
 import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
-import { AlertState, Due, EventTime, Severity, Time } from '../../ui/values';
+import { AlertState, Badge, Due, EventTime, Severity, Time } from '../../ui/values';
 import { CasesOfAlert } from '../cases/OfAlert';
 import { EventList } from '../events/EventList';
+import { ReviewsOfAlert } from '../reviews/Waiting';
+import { NoScreen } from '../setup/refusals';
 import { Actions } from './Actions';
 import { History } from './History';
 import { Hits } from './Hits';
 import { useNote } from './note';
 import type { Resolution } from './resolve';
-import { shownEvent, type Subject, subjectsOf } from './subjects';
+import { hasRefusal, shownEvent, type Subject, subjectsOf } from './subjects';
 import { AlertTable, Snoozes, Timeline } from './Timeline';
 import { Why } from './Why';
 
@@ -26,7 +28,7 @@ const CHART_EVENTS = 200;
 
 type FromQueue = Pick<Resolution, 'onResolved' | 'onUndone'> & { hasSelection?: boolean };
 
-function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
+function Heading({ alert, subjects, links }: { alert: Alert; subjects: Subject[]; links?: string }) {
   const { cluster, user } = useViewer();
   const own = subjects.find(({ column, value }) => alert.entity === `${column}=${value}`);
   const title = alert.entity ? entityText(alert.entity) : (alert.lead_rule ?? alert.stream);
@@ -38,6 +40,7 @@ function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
           <h2>{own ? <Link to={entityUrl(alert.stream, own.column, own.value)}>{title}</Link> : title}</h2>
           <Severity is={alert.severity} />
           <AlertState alert={alert} />
+          {hasRefusal(alert) && <Badge tone="bad">Refused</Badge>}
         </div>
         <p className="facts">
           <Link to={alertUrl(alert.alert_id)}>Alert {alert.alert_id}</Link>
@@ -56,6 +59,7 @@ function Heading({ alert, subjects }: { alert: Alert; subjects: Subject[] }) {
               {alert.due_at && <Due at={alert.due_at} />}
             </>
           )}
+          {links && <Link to={links}>Linked entities</Link>}
         </p>
       </div>
       {alert.amount && (
@@ -222,11 +226,13 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
   const events = alert.event_list ?? [];
   const others = useRoute('alert_item', cluster ? { alert_id: alert.alert_id } : null, { poll: 5_000 });
   const note = useNote(alert.alert_id);
+  const [subject] = stream?.readable ? subjects : [];
+  const links = subject && linksUrl(alert.stream, subject.column, subject.value, alert.event_time);
 
   return (
     <article className="record" aria-label={`Alert ${alert.alert_id}`}>
       <header>
-        <Heading alert={alert} subjects={subjects} />
+        <Heading alert={alert} subjects={subjects} links={links} />
         <Actions
           alert={alert}
           events={[alert, ...(others.data?.rows ?? [])].reduce((sum, part) => sum + Number(part.events), 0)}
@@ -241,6 +247,15 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         />
       </header>
       <div className="body">
+        <ReviewsOfAlert alert={alert} source={source} links={links} />
+        {hasRefusal(alert) ? (
+          <Callout tone="info">
+            <strong>The screen has refused {events.every((event) => event.refused) ? 'this' : 'some of this'}.</strong>{' '}
+            A refused payment is not in the table, so only the values that were recorded then can be shown.
+          </Callout>
+        ) : (
+          stream && alert.event_key && alert.decision === 'deny' && <NoScreen stream={stream} />
+        )}
         <CasesOfAlert alert={alert} />
         <Snoozes snoozes={alert.snoozes ?? []} shown={alert.entity} />
         {alert.hits && alert.hits.length > 0 && <Hits alert={alert} hits={alert.hits} source={source} />}
@@ -273,7 +288,15 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
                   label="Events"
                   rows={events}
                   columns={[
-                    { title: 'Event', kind: 'wide', cell: (event) => event.event_key },
+                    {
+                      title: 'Event',
+                      kind: 'wide',
+                      cell: (event) => (
+                        <>
+                          {event.event_key} {event.refused && <Badge tone="bad">Refused</Badge>}
+                        </>
+                      ),
+                    },
                     { title: 'Time', cell: (event) => <EventTime at={event.event_time} stream={stream} /> },
                     { title: 'Score', kind: 'number', cell: (event) => event.score },
                     { title: 'Amount', kind: 'number', cell: (event) => amountText(event.amount) },

@@ -11,7 +11,9 @@ import { toast, toastError, write } from '../../ui/toast';
 import { Time } from '../../ui/values';
 import { type Note, NoteField } from './note';
 
-function describe({ action, assignee, outcome, old_score, new_score, changed_by }: Change): string {
+function describe({ action, assignee, outcome, old_score, new_score, changed_by, event_key }: Change): string {
+  if (action === 'approved' || action === 'denied')
+    return changed_by ? `${action} payment ${event_key}` : `Payment ${event_key} was ${action} at its deadline`;
   if (action === 'raised') return `Raised with score ${new_score}`;
   if (action === 'escalated' && old_score === new_score) return 'Escalated';
   if (action === 'escalated') return `Escalated from ${old_score} to ${new_score}`;

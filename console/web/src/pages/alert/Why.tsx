@@ -10,7 +10,7 @@ import { Panel, Rows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Badge } from '../../ui/values';
 import { tuneUrl } from './Actions';
-import { shownEvent } from './subjects';
+import { hasRefusal, shownEvent } from './subjects';
 
 function ScoreBar({ alert }: { alert: Alert }) {
   const limits = [
@@ -124,7 +124,10 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
 
 export function Why({ alert }: { alert: Alert }) {
   const stream = useStream(alert.stream);
-  const explanation = useRoute('explain_alert', alert.event_key && stream ? shownEvent(alert) : null);
+  const explanation = useRoute(
+    'explain_alert',
+    alert.event_key && stream && !hasRefusal(alert) ? shownEvent(alert) : null,
+  );
   const parts = explanation.data?.rows ?? [];
   const reasons = alert.reasons ?? [];
   const partsOf = (rule: string) => parts.filter((part) => part.rule === rule);

@@ -8,6 +8,7 @@ import { Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Callout, NoticeText } from '../../ui/messages';
 import { pendingUndos, toast, write } from '../../ui/toast';
+import { WaitingWarning } from '../reviews/verdict';
 import { NoteField } from './note';
 
 /** object_in_use: the alert, or its open case, is a colleague's */
@@ -158,6 +159,7 @@ export function confirmResolveMany(selected: () => QueueRow[], outcome: Outcome,
       onSubmit={(field) => resolve(field('note'))}
     >
       <CaseWarning alerts={[...seen.keys()]} />
+      <WaitingWarning alerts={[...seen.keys()]} />
       <Field label="Note" hint="Optional. It is added to the history of each alert.">
         <NoteField name="note" />
       </Field>

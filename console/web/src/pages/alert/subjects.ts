@@ -32,3 +32,6 @@ export function subjectsOf(alert: Alert, stream: Stream | undefined, row: Cell[]
  * makes the page read them again after an escalation.
  */
 export const shownEvent = ({ alert_id, score }: Alert) => ({ alert_id, score });
+
+/** A refused row is not in the table, so rules cannot be evaluated for it again. */
+export const hasRefusal = (alert: Alert) => alert.event_list?.some((event) => event.refused) ?? false;

@@ -18,10 +18,13 @@ import { CASE_OUTCOMES, caseUrl, Older, PAGE_ROWS, useIsLinkable } from './parts
 type Line = RouteRows['audit_log'];
 
 const KINDS: Record<string, { label: string; noun: string; to?: (object: string) => string }> = {
-  alert: { label: 'Alerts', noun: 'Alert', to: alertUrl },
+  alert: { label: 'Alerts and verdicts', noun: 'Alert', to: alertUrl },
   case: { label: 'Cases', noun: 'Case', to: caseUrl },
   list: { label: 'Lists', noun: 'List', to: (list) => url('/lists', { list }) },
-  rules: { label: 'Rules', noun: 'Rules of', to: (stream) => url('/rules', { stream, tab: 'versions' }) },
+  rules: { label: 'Rules and limits', noun: 'Rules of', to: (stream) => url('/rules', { stream, tab: 'versions' }) },
+  screen: { label: 'Screens', noun: 'Screen of', to: (stream) => url('/rules', { stream, tab: 'settings' }) },
+  clearance: { label: 'Clearances', noun: 'Clearance' },
+  sanctions: { label: 'Sanctions lists', noun: 'Sanctions list' },
   proposal: { label: 'Proposals', noun: 'Proposal', to: (id) => `/approvals/${id}` },
   key: { label: 'API keys', noun: 'Key' },
   erasure: { label: 'Erasures', noun: 'Stream' },
@@ -39,8 +42,10 @@ function Subject({ line: { kind, object, node } }: { line: Line }) {
   );
 }
 
-function describe({ action, detail }: Line): string {
+function describe({ kind, action, detail }: Line): string {
   if (!detail) return capitalise(action);
+  if (kind === 'alert' && (action === 'approved' || action === 'denied'))
+    return `${capitalise(action)} ${detail.replace(/^event/, 'payment')}`;
   if (action === 'resolved' || action === 'closed')
     return `${capitalise(action)} as ${CASE_OUTCOMES[detail]?.toLowerCase()}`;
   return `${capitalise(action)}${action === 'assigned' ? ' to' : ':'} ${detail}`;
@@ -58,7 +63,7 @@ export function AuditPage() {
   return (
     <Page
       title="Audit log"
-      about={`Who did what to alerts, cases, lists${admin ? ', rules and API keys' : ' and rules'}.`}
+      about={`Who did what to alerts, payments, cases, screens, lists${admin ? ', rules and API keys' : ' and rules'}.`}
       tools={
         <>
           <Search label="Exact name of a role" value={role ?? ''} onChange={filter('role')} />

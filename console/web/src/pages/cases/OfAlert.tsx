@@ -4,7 +4,7 @@ import { useState } from 'react';
 import type { Case } from '../../api/caseRows';
 import { useRoute } from '../../api/queries';
 import type { Alert } from '../../api/rows';
-import { entityText } from '../../lib/format';
+import { capitalise, entityText, plural } from '../../lib/format';
 import { Link, navigate } from '../../lib/router';
 import { Field, Select } from '../../ui/controls';
 import { FormDialog } from '../../ui/Dialog';
@@ -36,18 +36,29 @@ export function CasesOfAlert({ alert: { alert_id } }: { alert: Alert }) {
   );
 }
 
-export function AddToCase({ alert: { alert_id, entity } }: { alert: Alert }) {
+interface AddProps {
+  alerts: string[];
+  /** That of the first alert */
+  entity?: string | null;
+  /** Suggested for a new case */
+  title?: string;
+  onAdded?: () => void;
+}
+
+export function AddToCase({ alerts: alert_ids, entity, title: suggested, onAdded }: AddProps) {
+  const isOne = alert_ids.length === 1;
+  const what = isOne ? `alert ${alert_ids[0]}` : plural(alert_ids.length, 'alert');
   const [search, setSearch] = useState('');
   const [chosen, setChosen] = useState<Case>();
   const found = useRoute('cases', { state: 'open', search, max_rows: PAGE_ROWS }, { keep: true }).data;
-  const present = useRoute('alert_cases', { alert_id }).data?.rows.find((row) => !row.outcome);
+  const present = useRoute('open_cases_of', { alert_ids }).data?.rows.map((row) => row.case_id) ?? [];
   // The chosen case stays a choice whatever the search finds.
   const choices = new Map([found?.rows ?? [], chosen ?? []].flat().map((row) => [row.case_id, row]));
 
   async function open(title: string | null) {
     const opened = await perform(
       'open_case',
-      { alert_id, title },
+      { alert_ids, title },
       CASE_ROUTES,
       (row) => `Case ${row?.case_id} is open.`,
     );
@@ -56,15 +67,24 @@ export function AddToCase({ alert: { alert_id, entity } }: { alert: Alert }) {
   }
 
   const add = ({ case_id }: Case) =>
-    perform('add_to_case', { case_id, alert_id }, CASE_ROUTES, () => `Alert ${alert_id} is in case ${case_id}.`);
+    perform(
+      'add_to_case',
+      { case_id, alert_ids },
+      CASE_ROUTES,
+      () => `${capitalise(what)} ${isOne ? 'is' : 'are'} in case ${case_id}.`,
+    );
 
   return (
     <FormDialog
-      title={`Add alert ${alert_id} to a case`}
+      title={`Add ${what} to a case`}
       submit={chosen ? 'Add' : 'Open case'}
-      onSubmit={(field) => (chosen ? add(chosen) : open(field('title')))}
+      onSubmit={(field) => (chosen ? add(chosen) : open(field('title'))).then(onAdded)}
     >
-      {present && <p>It is in case {present.case_id} already.</p>}
+      {present.length > 0 && (
+        <p>
+          {isOne ? 'It is' : 'Some are'} in case {present.join(', ')} already.
+        </p>
+      )}
       <Notices notices={found?.notices ?? []} />
       {(search !== '' || choices.size >= PAGE_ROWS) && (
         <Field label="Find older ones" hint="By id, or by whole words of the title or entity">
@@ -85,7 +105,13 @@ export function AddToCase({ alert: { alert_id, entity } }: { alert: Alert }) {
       </Field>
       {!chosen && (
         <Field label="Title" hint={entity ? `Unresolved and new alerts of ${entityText(entity)} join it.` : undefined}>
-          <input name="title" data-first placeholder={entity ?? ''} />
+          <input
+            name="title"
+            data-first
+            maxLength={200}
+            defaultValue={suggested?.slice(0, 200)}
+            placeholder={entity ?? ''}
+          />
         </Field>
       )}
     </FormDialog>

@@ -9,6 +9,7 @@ import { Field, Select } from '../../ui/controls';
 import { FormDialog } from '../../ui/Dialog';
 import { perform } from '../../ui/toast';
 import { useNote } from '../alert/note';
+import { WaitingWarning } from '../reviews/verdict';
 import { CASE_OUTCOMES, CASE_ROUTES } from './parts';
 
 export function EditCase({ shown }: { shown: CaseDetails }) {
@@ -71,6 +72,7 @@ export function CloseCase({ shown }: { shown: CaseDetails }) {
         {unresolved.length > 0 && ` Closing resolves ${plural(unresolved.length, 'alert')}.`}
         {others.size > 0 && ` ${[...others].join(' and ')} may be working on it.`}
       </p>
+      <WaitingWarning alerts={shown.alerts.map((alert) => alert.alert_id)} />
       <Field
         label="Outcome"
         hint={

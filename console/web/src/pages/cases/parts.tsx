@@ -9,7 +9,14 @@ import { changedUrl, Link, useParams } from '../../lib/router';
 import { Badge, OutcomeBadge, Status } from '../../ui/values';
 
 export const PAGE_ROWS = 50;
-export const CASE_ROUTES: Route[] = [...ALERT_ROUTES, 'cases', 'case_details', 'alert_cases', 'audit_log'];
+export const CASE_ROUTES: Route[] = [
+  ...ALERT_ROUTES,
+  'cases',
+  'case_details',
+  'alert_cases',
+  'open_cases_of',
+  'audit_log',
+];
 export const CASE_OUTCOMES: Record<string, string> = { ...OUTCOMES, reported: 'Reported' };
 
 export const caseUrl = (id: string) => `/cases/${id}`;

@@ -14,6 +14,7 @@ import { Condition } from '../../ui/Sql';
 import { Badge, Time } from '../../ui/values';
 import { Hits } from '../alert/Hits';
 import { Parts } from '../alert/Why';
+import { NoScreen } from '../setup/refusals';
 import { Decision, Values } from './values';
 
 const ORIGINS = {
@@ -100,7 +101,8 @@ function Refused({ stream, id }: { stream: Stream; id: string }) {
               <Reasons stream={stream.stream} event={event} source={query}>
                 The screen refused it on <Time at={event.refused_at} seconds />, so it is not in the table.
                 {event.role &&
-                  ` It came from role ${event.role}${event.application_name ? ` (${event.application_name})` : ''}.`}
+                  ` It came from role ${event.role}${event.application_name ? ` (${event.application_name})` : ''}.`}{' '}
+                {event.alert_id && <Link to={alertUrl(event.alert_id)}>Alert {event.alert_id}</Link>}
               </Reasons>
               <div className="stack">
                 <Panel title="Event" note="the columns that rules and features use">
@@ -157,6 +159,7 @@ function Stored({ stream, eventKey }: { stream: Stream; eventKey: string }) {
         event ? (
           <div className="columns">
             <div className="stack">
+              {event.decision === 'deny' && event.recorded_by === 'alert' && <NoScreen stream={stream} />}
               <Reasons stream={stream.stream} event={event} source={query}>
                 {ORIGINS[event.recorded_by ?? 'none']}{' '}
                 {event.alert_id && <Link to={alertUrl(event.alert_id)}>Alert {event.alert_id}</Link>}

@@ -14,6 +14,7 @@ import { FormDialog } from '../../ui/Dialog';
 import { Callout, Notices } from '../../ui/messages';
 import { toast, undoStack, write } from '../../ui/toast';
 import { NoteField } from '../alert/note';
+import { WaitingWarning } from '../reviews/verdict';
 
 /** Alerts in one transaction */
 const BATCH = 200;
@@ -103,6 +104,7 @@ export function AllMatches({ matches, seenAt }: { matches: AllRows<QueueRow>; se
           <Select name="assignee" required options={[['', 'Choose'], ...analysts]} />
         </Field>
       )}
+      {resolves && <WaitingWarning alerts={alerts.map((row) => row.alert_id)} />}
       {resolves && (
         <Field label="Note" hint="Optional. It is added to the history of each alert.">
           <NoteField name="note" />

@@ -8,12 +8,15 @@ import { capitalise, compact, count, OUTCOME_KEYS, OUTCOMES, plural, SEVERITIES 
 import { useFirstChoice, useHotkey, useLatest } from '../../lib/hooks';
 import { changedUrl, entityUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
 import { Button, type Option, Search, Select, Tabs } from '../../ui/controls';
+import { openDialog } from '../../ui/Dialog';
 import { Icon } from '../../ui/Icon';
 import { Callout, Empty, Failure, Loading, Notices } from '../../ui/messages';
 import { ShowSql } from '../../ui/Sql';
 import { toast, toastError, write } from '../../ui/toast';
 import { AlertView } from '../alert/Alert';
 import { confirmResolveMany } from '../alert/resolve';
+import { AddToCase } from '../cases/OfAlert';
+import { WaitingInQueue } from '../reviews/Waiting';
 import { Checkbox, groupByEntity, QueueRows, type Selection } from './QueueRows';
 import { QueueTools } from './QueueTools';
 import { FILTERS, type Filters, useQueue } from './useQueue';
@@ -31,6 +34,8 @@ const POLL_MS = { cluster: 5_000, single: 30_000 };
 
 /** The bound of each index scan, so that a long queue costs no more than a short one */
 const MAX_SCAN = '2000';
+
+const MAX_WAITING = 50;
 
 type Counts = Rows['queue_counts'][] | undefined;
 
@@ -141,6 +146,11 @@ export function QueuePage() {
     'rules',
     queueName === 'resolved' ? { stream: filters.stream ?? viewer.streams[0]?.stream } : null,
   );
+  const waiting = useRoute(
+    'waiting_payments',
+    queueName === 'resolved' ? null : { stream: filters.stream, max_rows: MAX_WAITING },
+    { poll: Math.min(poll, 10_000) },
+  );
   const groups = group ? groupByEntity(queue.rows) : queue.rows.map((row) => [row]);
   const rows = groups.flat();
 
@@ -171,7 +181,7 @@ export function QueuePage() {
   const neighbour = (step: 1 | -1) =>
     rows[at >= 0 ? at + step : !current ? 0 : Math.min(rows.length - 1, Math.max(0, place.current + Math.min(step, 0)))]
       ?.alert_id;
-  const open = (id: string | undefined) => setParams({ alert: id }, true);
+  const open = (id: string | undefined) => setParams({ alert: id, payment: null }, true);
   const latest = useLatest({ current, neighbour });
 
   function move(step: 1 | -1) {
@@ -190,7 +200,7 @@ export function QueuePage() {
       toast({ message: taken ? `Alert ${taken.alert_id} is yours.` : 'No unassigned alert is left.', notices, sql });
       if (taken) {
         queue.admit([taken.alert_id]);
-        setParams({ alert: taken.alert_id });
+        setParams({ alert: taken.alert_id, payment: null });
       }
       void refresh(QUEUE_ROUTES);
     } catch (error) {
@@ -205,8 +215,15 @@ export function QueuePage() {
     if (now.current === from && location.pathname === '/') open(now.neighbour(1) ?? now.neighbour(-1) ?? from);
   }
 
+  const isWhole = queueName === 'open' && FILTERS.every((name) => name === 'stream' || !filters[name]);
+  const mostUrgent = isWhole ? waiting.data?.rows.find((row) => row.alert_id) : undefined;
+
   useTitle('Queue');
-  useFirstChoice(current, rows[0]?.alert_id, open);
+  useFirstChoice(
+    current,
+    isWhole && waiting.isPending ? undefined : (mostUrgent?.alert_id ?? rows[0]?.alert_id),
+    (alert) => setParams({ alert, payment: mostUrgent?.event_key }, true),
+  );
   useHotkey('j', () => move(1), true);
   useHotkey('k', () => move(-1), true);
   useHotkey('x', () => {
@@ -269,12 +286,33 @@ export function QueuePage() {
                 aria-pressed={Boolean(group)}
                 onPress={() => setParams({ group: group ? null : 'entity' })}
               />
-              <ShowSql of={[queue.sql, counts]} />
+              <ShowSql of={[queue.sql, counts, waiting]} />
             </>
           )}
         </div>
-        <QueueTools filters={filters} />
+        <QueueTools
+          filters={filters}
+          forSelection={
+            selected.length > 0 && (
+              <Button
+                look="quiet"
+                onPress={() =>
+                  openDialog(
+                    <AddToCase
+                      alerts={selected.map((row) => row.alert_id)}
+                      entity={selected[0]?.entity}
+                      onAdded={() => setChecked(new Set())}
+                    />,
+                  )
+                }
+              >
+                Add to a case…
+              </Button>
+            )
+          }
+        />
         <div className="scroll">
+          <WaitingInQueue of={waiting} />
           {queue.held > 0 && (
             <div className="arrivals">
               <Button look="primary" icon="up" onPress={queue.release}>
@@ -319,7 +357,7 @@ export function QueuePage() {
       </section>
       <div key={current} className="detail">
         {current && (
-          <Link className="back" to={changedUrl({ alert: null })}>
+          <Link className="back" to={changedUrl({ alert: null, payment: null })}>
             <Icon name="back" />
             Queue
           </Link>

@@ -2,7 +2,7 @@ import { useEffect, useRef } from 'react';
 import type { QueueRow } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
 import { amountText, entityText, plural } from '../../lib/format';
-import { changedUrl, Link } from '../../lib/router';
+import { changedUrl, Link, useParams } from '../../lib/router';
 import { Ago, Badge, Due, OutcomeBadge, Severity } from '../../ui/values';
 
 export interface Selection {
@@ -43,13 +43,16 @@ function Row({ row, current, selection }: { row: QueueRow; current: boolean; sel
   const { cluster, user } = useViewer();
   const item = useRef<HTMLLIElement>(null);
 
+  // While a waiting payment is chosen, the top of the queue stays in view.
+  const scrollsTo = !useParams().payment && current;
+
   useEffect(() => {
-    if (current) item.current?.scrollIntoView({ block: 'nearest' });
-  }, [current]);
+    if (scrollsTo) item.current?.scrollIntoView({ block: 'nearest' });
+  }, [scrollsTo]);
   return (
     <li ref={item} className={current ? 'item current' : 'item'} data-alert={row.alert_id}>
       <Checkbox label={`Select alert ${row.alert_id}`} rows={[row]} selection={selection} />
-      <Link to={changedUrl({ alert: row.alert_id })} aria-current={current || undefined}>
+      <Link to={changedUrl({ alert: row.alert_id, payment: null })} aria-current={current || undefined}>
         <span className="line">
           <strong className="clip">{row.entity ? entityText(row.entity) : (row.lead_rule ?? row.stream)}</strong>
           <Severity is={row.severity} />

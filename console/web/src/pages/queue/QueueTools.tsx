@@ -1,6 +1,6 @@
 // The queue's further filters, and what can be done with all matches.
 
-import { useState } from 'react';
+import { type ReactNode, useState } from 'react';
 import { call } from '../../api/client';
 import { readAll } from '../../api/pages';
 import { useRoute } from '../../api/queries';
@@ -35,7 +35,8 @@ function MoreFilters({ assignee }: { assignee: string }) {
   );
 }
 
-export function QueueTools({ filters }: { filters: Filters }) {
+/** `forSelection` takes the place of the link to the snoozes. */
+export function QueueTools({ filters, forSelection }: { filters: Filters; forSelection: ReactNode }) {
   const viewer = useViewer();
   const active = [filters.assigned_to, filters.containing, filters.since, filters.until].filter(Boolean).length;
   const [expanded, setExpanded] = useState(active > 0);
@@ -88,9 +89,11 @@ export function QueueTools({ filters }: { filters: Filters }) {
           </Button>
         )}
         <span className="grow" />
-        <Link className="button quiet" to="/snoozes">
-          Snoozes
-        </Link>
+        {forSelection || (
+          <Link className="button quiet" to="/snoozes">
+            Snoozes
+          </Link>
+        )}
         <ExportButton title="Export all matching alerts" onPress={exportAlerts} />
       </div>
       {expanded && <MoreFilters assignee={filters.assigned_to ?? ''} />}

@@ -18,6 +18,7 @@ import { ActivateButton } from '../setup/Activate';
 import { DropRulesButton } from '../setup/DropRules';
 import { ChangeOrDrop, EditButton } from '../setup/Edit';
 import { MissingIndexes } from '../setup/notices';
+import { NoScreen } from '../setup/refusals';
 import { Settings } from '../setup/Settings';
 import { Limits } from './Limits';
 import { Packs } from './Packs';
@@ -90,6 +91,7 @@ function RuleList({ stream }: { stream: Stream }) {
 
   return (
     <>
+      {rules.data?.rows.some((rule) => rule.status === 'active') && <NoScreen stream={stream} />}
       {rules.data?.rows.length === 0 && (
         <Callout tone="info">
           <div className="row">
@@ -278,7 +280,8 @@ function windowOf({ last, since, within, delay }: Feature): string {
 function countsEvent(feature: Feature): string {
   const { include_current, source, delay, counts, aggregate, filter } = feature;
 
-  if (!include_current || source || delay || counts === 'refused' || /^(hops|lag)\(/.test(aggregate)) return 'No';
+  if (!include_current || source || delay || /refused|confirmed/.test(counts) || /^(hops|lag)\(/.test(aggregate))
+    return 'No';
   return filter || lookupOf(feature) ? 'If it matches' : 'Yes';
 }
 

@@ -1,0 +1,45 @@
+// The rows of the routes about waiting payments, stopped money and linked entities.
+
+import type { Day, Num } from './rows';
+
+export type Verdict = 'approve' | 'deny';
+
+export interface Payment {
+  stream: string;
+  event_key: string;
+  amount: Num | null;
+  deadline: string;
+  on_timeout: Verdict;
+}
+
+export interface Review extends Payment {
+  state: 'waiting' | 'approved' | 'denied';
+  /** Null after a verdict means the deadline */
+  decided_by: string | null;
+}
+
+export interface LinkedEntity {
+  /** The kind of entity.  Columns such as payer and payee are one kind. */
+  entity: string;
+  value: string;
+  step: Num;
+  is_hub: boolean;
+  events: Num | null;
+  alerts: Num | null;
+  frauds: Num | null;
+  alert_ids: Num[];
+  /** `column_name` is the column that has the other entity */
+  links: { entity: string; value: string; column_name: string; events: Num; amount: Num | null }[];
+  has_more: boolean;
+}
+
+export type Stopped = Day & Record<'refused' | 'unpriced' | 'amount_refused' | 'denied' | 'amount_denied', Num>;
+
+export interface ReviewRows {
+  waiting_payments: Payment & { alert_id: Num | null; entity: string | null; waiting: Num };
+  approve_event: { decided: boolean };
+  deny_event: { decided: boolean };
+  linked_entities: LinkedEntity;
+  stopped: Stopped;
+  backlog: Record<'open' | 'over_hour' | 'over_day' | 'oldest' | 'waiting' | 'amount_waiting', Num | null>;
+}
