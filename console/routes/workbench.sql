@@ -48,7 +48,7 @@ SELECT * FROM risk_alert.backtest_changes($1::text,
          format('SELECT risk_alert.%s(%L, %L%s)', CASE WHEN $3::bool THEN 'create_rule' ELSE 'alter_rule' END,
                 $1::text, $2::text,
                 (SELECT string_agg(format(', %s => %L', field, $4::jsonb ->> field), '')
-                 FROM unnest('{condition,points,severity,reason,status,rollout}'::text[]) field
+                 FROM unnest('{condition,points,severity,reason,status,rollout,decision,alert_on_refusal}'::text[]) field
                  WHERE $4::jsonb ->> field IS NOT NULL)),
          from_time => $5, to_time => $6,
          kept => (SELECT name FROM risk_alert.kept_features WHERE stream = $1::text AND name = $7::text));
@@ -67,15 +67,18 @@ SELECT risk_alert.propose_changes($1::text,
          format('SELECT risk_alert.%s(%L, %L%s)', CASE WHEN $3::bool THEN 'create_rule' ELSE 'alter_rule' END,
                 $1::text, $2::text,
                 (SELECT string_agg(format(', %s => %L', field, $4::jsonb ->> field), '')
-                 FROM unnest('{condition,points,severity,reason,status,rollout,unchanged_since}'::text[]) field
+                 FROM unnest('{condition,points,severity,reason,status,rollout,decision,alert_on_refusal}'::text[]
+                             || '{unchanged_since}') field
                  WHERE $4::jsonb ->> field IS NOT NULL)),
          note => $5, from_time => $6, to_time => $7) AS proposal_id;
 
 -- route: write create_rule(stream, rule, condition, points, severity, reason, status, rollout,
---                          decision, priority, wait, entity)
+--                          decision, priority, wait, entity, alert_on_refusal)
 SELECT risk_alert.create_rule($1, $2, condition => $3, points => $4, severity => $5, reason => $6, status => $7,
-                              rollout => $8, decision => $9, priority => $10, wait => $11, entity => $12);
+                              rollout => $8, decision => $9, priority => $10, wait => $11, entity => $12,
+                              alert_on_refusal => $13);
 
--- route: write alter_rule(stream, rule, condition, points, severity, reason, status, rollout, unchanged_since)
+-- route: write alter_rule(stream, rule, condition, points, severity, reason, status, rollout, unchanged_since,
+--                         decision, alert_on_refusal)
 SELECT risk_alert.alter_rule($1, $2, condition => $3, points => $4, severity => $5, reason => $6, status => $7,
-                             rollout => $8, unchanged_since => $9);
+                             rollout => $8, unchanged_since => $9, decision => $10, alert_on_refusal => $11);

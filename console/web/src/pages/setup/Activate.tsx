@@ -8,10 +8,10 @@ import { cannotPropose, useViewer } from '../../api/viewer';
 import { hundredths, plural } from '../../lib/format';
 import { Button } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
-import { Callout } from '../../ui/messages';
 import { Condition } from '../../ui/Sql';
 import { toast, toastError } from '../../ui/toast';
 import { ChangeDialog } from './ChangeDialog';
+import { RefusalWarning } from './refusals';
 
 interface Props {
   stream: Stream;
@@ -21,7 +21,7 @@ interface Props {
   next?: string;
 }
 
-function Activate({ stream, pack, next, rules, screened }: Props & { rules: Configured[]; screened: boolean }) {
+function Activate({ stream, pack, next, rules }: Props & { rules: Configured[] }) {
   const [chosen, setChosen] = useState<Configured[]>([]);
 
   return (
@@ -34,11 +34,6 @@ function Activate({ stream, pack, next, rules, screened }: Props & { rules: Conf
       done={`Activated ${plural(chosen.length, 'rule')}.`}
       next={next}
     >
-      {screened && (
-        <Callout tone="warning">
-          This stream has a screen. Points add up, and a row with {stream.deny_at} or more is denied.
-        </Callout>
-      )}
       <label className="row">
         <input
           type="checkbox"
@@ -77,6 +72,10 @@ function Activate({ stream, pack, next, rules, screened }: Props & { rules: Conf
           );
         })}
       </div>
+      <RefusalWarning
+        stream={stream}
+        added={chosen.map(({ name, options }) => ({ points: '0', ...options, rule: name }))}
+      />
     </ChangeDialog>
   );
 }
@@ -101,7 +100,7 @@ export function ActivateButton(props: Props) {
         message: 'There is no shadow rule to activate.',
         hint: tripped.length > 0 ? 'Activate a tripped rule with “Tune”.' : null,
       });
-    else openDialog(<Activate {...props} rules={rules} screened={rows.some(({ kind }) => kind === 'screen')} />);
+    else openDialog(<Activate {...props} rules={rules} />);
   }
 
   return (

@@ -47,8 +47,8 @@ const AMOUNT = { key: 'amount', label: 'Amount', hint: 'The money of an event', 
 const LABEL = {
   key: 'label',
   label: 'Fraud label',
-  hint: 'A column or condition that is true for a known fraud',
-  suggest: columns('B'),
+  hint: 'A column or condition that is true for a known fraud, or “confirmed” for the analysts’ verdicts',
+  suggest: (known: Known) => [...new Set([...columns('B')(known), 'confirmed'])],
 };
 
 export const WATCH: OptionField[] = [
@@ -86,6 +86,20 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
     { ...ENTITY, suggest: columns() },
     AMOUNT,
     LABEL,
+    {
+      key: 'review_within',
+      label: 'Payments wait for a verdict',
+      hint: 'How long, such as 4 hours. It takes a screen that writes its decision',
+      suggest: lengths,
+    },
+    {
+      key: 'on_review_timeout',
+      label: 'If nobody decides in time',
+      choices: [
+        ['deny', 'Deny the payment'],
+        ['approve', 'Approve the payment'],
+      ],
+    },
     { key: 'label_delay', label: 'Frauds are known after', rare: true, suggest: lengths },
     { key: 'rescore', label: 'Score again on an update of', rare: true, suggest: columns() },
   ],
@@ -220,6 +234,7 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
         ['stored', 'Stored'],
         ['refused', 'Refused'],
         ['all', 'Stored and refused'],
+        ['confirmed', 'Confirmed as fraud'],
       ],
     },
     {

@@ -6,14 +6,45 @@ import { tokenize } from '../../lib/condition';
 import { Button, Field, Select } from '../../ui/controls';
 import { meaningOf } from './draft';
 
-const COMPARISONS = [
-  ['>', 'is more than'],
-  ['>=', 'is at least'],
-  ['<', 'is less than'],
-  ['<=', 'is at most'],
-  ['=', 'is'],
-  ['<>', 'is not'],
-] as const;
+type Kind = 'number' | 'text' | 'boolean' | 'other';
+
+interface Comparison {
+  label: string;
+  kinds: Kind[];
+  /** What it takes, if that is not one value */
+  takes?: 'values' | 'list' | 'nothing';
+  /** `value` is quoted already */
+  sql: (name: string, value: string) => string;
+}
+
+const VALUES: Kind[] = ['number', 'text', 'other'];
+const infix = (operator: string) => (name: string, value: string) => `${name} ${operator} ${value}`;
+
+const COMPARISONS: Comparison[] = [
+  { label: 'is more than', kinds: ['number'], sql: infix('>') },
+  { label: 'is at least', kinds: ['number'], sql: infix('>=') },
+  { label: 'is less than', kinds: ['number'], sql: infix('<') },
+  { label: 'is at most', kinds: ['number'], sql: infix('<=') },
+  { label: 'is', kinds: VALUES, sql: infix('=') },
+  { label: 'is not', kinds: VALUES, sql: infix('<>') },
+  { label: 'is one of', kinds: VALUES, takes: 'values', sql: (name, values) => `${name} IN (${values})` },
+  { label: 'is none of', kinds: VALUES, takes: 'values', sql: (name, values) => `${name} NOT IN (${values})` },
+  { label: 'contains', kinds: ['text'], sql: (name, text) => `strpos(lower(${name}), lower(${text})) > 0` },
+  { label: 'begins with', kinds: ['text'], sql: (name, text) => `starts_with(lower(${name}), lower(${text}))` },
+  { label: 'is on the list', kinds: VALUES, takes: 'list', sql: (name, list) => `in_list(${list}, ${name})` },
+  { label: 'is not on the list', kinds: VALUES, takes: 'list', sql: (name, list) => `NOT in_list(${list}, ${name})` },
+  { label: 'is true', kinds: ['boolean'], takes: 'nothing', sql: (name) => name },
+  { label: 'is false', kinds: ['boolean'], takes: 'nothing', sql: (name) => `NOT ${name}` },
+];
+
+function kindOf({ type }: Word): Kind | undefined {
+  if (/^(smallint|integer|bigint|numeric|real|double precision)$/.test(type)) return 'number';
+  if (/^(text|character|character varying|citext)$/.test(type)) return 'text';
+  if (type === 'boolean') return type;
+  return /^(list|time.*|date|interval|jsonb?|bytea|.*\[\])$/.test(type) ? undefined : 'other';
+}
+
+const quote = (text: string) => `'${text.replaceAll("'", "''")}'`;
 
 /** Joins with AND, also if the condition has an OR or ends in a comment. */
 function conjoin(condition: string, part: string): string {
@@ -34,25 +65,41 @@ interface Props {
 
 export function Builder({ words, condition, onChange, onUnadded }: Props) {
   const [name, setName] = useState('');
-  const [comparison, setComparison] = useState('>');
-  const [number, setNumber] = useState('');
-  const numbers = words.filter(({ type }) => /^(smallint|integer|bigint|numeric|real|double precision)$/.test(type));
-  const chosen = numbers.find((word) => word.name === name);
-  const denied = !chosen
-    ? 'Choose a feature or column first.'
-    : /^-?\d+(\.\d+)?$/.test(number.trim())
-      ? undefined
-      : 'Enter a number, such as 1500 or 0.5.';
+  const [label, setLabel] = useState('');
+  const [typed, setTyped] = useState('');
+  const comparable = words.filter(kindOf);
+  const chosen = comparable.find((word) => word.name === name);
+  const kind = (chosen && kindOf(chosen)) ?? 'number';
+  const offered = COMPARISONS.filter(({ kinds }) => kinds.includes(kind));
+  const comparison = offered.find((other) => other.label === label) ?? (offered[0] as Comparison);
+  const { takes } = comparison;
+  const lists = words.filter((word) => word.kind === 'list').map((word) => word.name);
+  const values = takes === 'nothing' ? [] : (takes === 'values' ? typed.split(',') : [typed]).map((v) => v.trim());
+  const isNumeric = kind === 'number' && takes !== 'list';
+  const field = (isNumeric ? 'Number' : 'Text') + (takes === 'values' ? 's, with commas' : '');
+
+  function findProblem(): string | undefined {
+    if (!chosen) return 'Choose a feature or column first.';
+    if (takes === 'list') return lists.includes(typed) ? undefined : 'Choose a list. New ones are made under Lists.';
+    if (isNumeric && !values.every((value) => /^-?\d+(\.\d+)?$/.test(value)))
+      return 'Enter a number, such as 1500 or 0.5.';
+    return values.includes('') ? 'Enter a text.' : undefined;
+  }
+
+  const isBegun = takes === 'nothing' || typed.trim() !== '';
 
   useEffect(() => {
-    onUnadded(number.trim() && name);
+    onUnadded(isBegun ? name : '');
     return () => onUnadded('');
-  }, [onUnadded, name, number]);
+  }, [onUnadded, name, isBegun]);
 
   function add() {
-    onChange(conjoin(condition, `${name} ${comparison} ${number.trim()}`));
+    const operand = takes === 'list' ? quote(typed) : values.map(isNumeric ? String : quote).join(', ');
+
+    onChange(conjoin(condition, comparison.sql(name, operand)));
     setName('');
-    setNumber('');
+    setLabel('');
+    setTyped('');
   }
 
   return (
@@ -61,19 +108,29 @@ export function Builder({ words, condition, onChange, onUnadded }: Props) {
         <Field label={condition.trim() ? 'And if' : 'Fires if'}>
           <Select
             value={name}
-            options={[['', 'Feature or column…'], ...new Set(numbers.map((word) => word.name))]}
+            options={[['', 'Feature or column…'], ...new Set(comparable.map((word) => word.name))]}
             onChange={setName}
           />
         </Field>
-        <Select aria-label="Comparison" value={comparison} options={COMPARISONS} onChange={setComparison} />
-        <input
-          aria-label="Number"
-          placeholder="Number"
-          size={8}
-          value={number}
-          onChange={(event) => setNumber(event.target.value)}
+        <Select
+          aria-label="Comparison"
+          value={comparison.label}
+          options={offered.map((other) => other.label)}
+          onChange={setLabel}
         />
-        <Button type="submit" denied={denied} onPress={add}>
+        {takes === 'list' && (
+          <Select aria-label="List" value={typed} options={[['', 'List…'], ...lists]} onChange={setTyped} />
+        )}
+        {takes !== 'list' && takes !== 'nothing' && (
+          <input
+            aria-label={field}
+            placeholder={field}
+            size={field === 'Number' ? 8 : 18}
+            value={typed}
+            onChange={(event) => setTyped(event.target.value)}
+          />
+        )}
+        <Button type="submit" denied={findProblem()} onPress={add}>
           Add
         </Button>
       </div>

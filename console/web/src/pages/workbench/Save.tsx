@@ -9,6 +9,7 @@ import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Callout } from '../../ui/messages';
 import { Condition } from '../../ui/Sql';
 import { perform } from '../../ui/toast';
+import { RefusalWarning } from '../setup/refusals';
 import { usePeriod } from './Backtest';
 import type { Draft } from './draft';
 
@@ -78,11 +79,14 @@ export function Save({ stream, rule, draft, fields, base, problem }: Props) {
     ...target,
     ...draft,
     reason: draft.reason || null,
-    decision: rule?.decision,
+    decision: draft.decision || null,
     priority: rule?.priority ?? 0,
     wait: rule?.wait,
     entity: rule?.entity?.map(quoted).join(', '),
   };
+  const warning = draft.status === 'active' && (
+    <RefusalWarning stream={stream} added={[{ ...draft, rule: name, wait: rule?.wait }]} />
+  );
   const showRule = (saved: string | null) => navigate(url('/rules', { stream: stream.stream, rule: saved }));
 
   const propose = () =>
@@ -102,6 +106,7 @@ export function Save({ stream, rule, draft, fields, base, problem }: Props) {
         }}
       >
         <p className="muted">Nothing changes until another administrator approves it. They see the same backtest.</p>
+        {warning}
         <Field label="Why">
           <input name="note" required defaultValue={alert ? `Prompted by alert ${alert}` : ''} />
         </Field>
@@ -150,6 +155,7 @@ export function Save({ stream, rule, draft, fields, base, problem }: Props) {
         <p className="muted">
           It takes effect for the next event, without review. The present version can be restored.
         </p>
+        {warning}
       </FormDialog>,
     );
 

@@ -7,7 +7,7 @@ import { cannotPropose, cannotRead, useViewer } from '../../api/viewer';
 import { readable, thresholds } from '../../lib/condition';
 import { intervalText, SEVERITIES } from '../../lib/format';
 import { navigate, url, useParams } from '../../lib/router';
-import { Button, Field, Select } from '../../ui/controls';
+import { Button, Field, type Option, Select } from '../../ui/controls';
 import { Icon } from '../../ui/Icon';
 import { Denied, Empty, Failure, Loading } from '../../ui/messages';
 import { Page, StreamSelect, WithStream } from '../../ui/Page';
@@ -15,6 +15,7 @@ import { Panel, Rows, Running, SlowRows } from '../../ui/Panel';
 import { integerNames } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
 import { Time } from '../../ui/values';
+import { NoScreen } from '../setup/refusals';
 import { Examples, Figures, PeriodFields, usePeriod } from './Backtest';
 import { Builder } from './Builder';
 import { changesOf, type Draft, meaningOf, NEW_RULE, problemOf, useCheck, useDraft } from './draft';
@@ -26,17 +27,44 @@ import { Tuner } from './Tuner';
 const Editor = lazy(() => import('./Editor'));
 
 const STATUSES = ['active', 'shadow', 'draft', 'retired'];
+const DECISIONS = [
+  ['', 'Add to the score'],
+  ['deny', 'Block the payment (deny)'],
+  ['review', 'Send the payment to review'],
+  ['challenge', 'Challenge the customer'],
+  ['approve', 'Approve the payment'],
+] as const;
 
-function RuleFields({ draft, set }: { draft: Draft; set: (field: keyof Draft, value: string) => void }) {
+function RuleFields({
+  stream,
+  draft,
+  set,
+}: {
+  stream: Stream;
+  draft: Draft;
+  set: (field: keyof Draft, value: string) => void;
+}) {
   const input = (field: keyof Draft, type = 'text') => (
     <input type={type} value={draft[field]} onChange={(event) => set(field, event.target.value)} />
   );
-  const select = (field: keyof Draft, options: string[]) => (
+  const select = (field: keyof Draft, options: readonly Option[]) => (
     <Select value={draft[field]} options={options} onChange={(value) => set(field, value)} />
   );
 
   return (
     <>
+      <Field label="When it fires">{select('decision', DECISIONS)}</Field>
+      {draft.decision === 'deny' && <NoScreen stream={stream} />}
+      {stream.screen === 'refuses' && (
+        <label className="row">
+          <input
+            type="checkbox"
+            checked={draft.alert_on_refusal === 'true'}
+            onChange={(event) => set('alert_on_refusal', String(event.target.checked))}
+          />
+          Raise an alert also if the payment is refused
+        </label>
+      )}
       <div className="fields">
         <Field label="Points">{input('points', 'number')}</Field>
         <Field label="Severity">{select('severity', SEVERITIES)}</Field>
@@ -93,6 +121,8 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             reason: rule.reason ?? '',
             status: rule.status,
             rollout: rule.rollout,
+            decision: rule.decision ?? '',
+            alert_on_refusal: String(rule.alert_on_refusal === true),
           },
     [rule, words],
   );
@@ -115,7 +145,15 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
   );
 
   const fieldsOf = (of: Draft) =>
-    rule ? changesOf(of, saved) : { ...of, name: undefined, reason: of.reason || undefined };
+    rule
+      ? changesOf(of, saved)
+      : {
+          ...of,
+          name: undefined,
+          reason: of.reason || undefined,
+          decision: of.decision || undefined,
+          alert_on_refusal: of.alert_on_refusal === 'true' ? 'true' : undefined,
+        };
   const problem = !draft.condition.trim()
     ? 'Write a condition first.'
     : mistake
@@ -123,7 +161,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
       : problemOf(draft);
 
   // Names, reasons and severities have no effect on the figures, so editing them starts no backtest.
-  const { condition, points, status, rollout } = fieldsOf(settled);
+  const { condition, points, status, rollout, decision } = fieldsOf(settled);
   const denied =
     cannotPropose(useViewer()) && 'Trying a change of all rules needs the role risk_alert_analyst or risk_alert_admin.';
   const ready = !denied && check.isSuccess && !problemOf(settled);
@@ -136,7 +174,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
           stream: stream.stream,
           rule: rule?.rule ?? `new_rule_${stream.version}`,
           is_new: !rule,
-          fields: { condition, points: points ?? settled.points, status, rollout },
+          fields: { condition, points: points ?? settled.points, status, rollout, decision },
           ...kept.params,
         },
     stream.version,
@@ -177,7 +215,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             draft={draft}
             fields={fieldsOf(draft)}
             base={base}
-            problem={unadded ? `Add the comparison of ${unadded} first, or clear its number.` : problem}
+            problem={unadded ? `Add the comparison of ${unadded} first, or clear its value.` : problem}
           />
         </>
       }
@@ -191,7 +229,6 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
             title={rule?.rule ?? 'New rule'}
             sql={[check]}
             note={[
-              rule?.decision && `decides ${rule.decision}`,
               rule?.wait && `waits ${intervalText(rule.wait)}`,
               `review at ${stream.review_at}, deny at ${stream.deny_at}`,
             ]
@@ -214,7 +251,6 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
               {!rule && (
                 <Builder
                   words={words}
-
                   onUnadded={setUnadded}
                   condition={draft.condition}
                   onChange={(text) => set('condition', text)}
@@ -240,7 +276,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
                 </Suspense>
               </div>
               {check.error && <Failure error={check.error} />}
-              <RuleFields draft={draft} set={set} />
+              <RuleFields stream={stream} draft={draft} set={set} />
             </div>
           </Panel>
           <Tuner

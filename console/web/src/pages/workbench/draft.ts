@@ -7,7 +7,17 @@ import { intervalText } from '../../lib/format';
 import { useSettled } from '../../lib/hooks';
 import { setParams, useParams } from '../../lib/router';
 
-const FIELDS = ['name', 'condition', 'points', 'severity', 'reason', 'status', 'rollout'] as const;
+const FIELDS = [
+  'name',
+  'condition',
+  'points',
+  'severity',
+  'reason',
+  'status',
+  'rollout',
+  'decision',
+  'alert_on_refusal',
+] as const;
 
 export type Draft = Record<(typeof FIELDS)[number], string>;
 
@@ -19,6 +29,8 @@ export const NEW_RULE: Draft = {
   reason: '',
   status: 'active',
   rollout: '100',
+  decision: '',
+  alert_on_refusal: 'false',
 };
 
 /** Longer texts are not put into the URL, since servers limit its length. */
