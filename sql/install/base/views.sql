@@ -555,7 +555,7 @@ COMMENT ON COLUMN risk_alert.refused_events.rules IS
 COMMENT ON COLUMN risk_alert.refused_events.reasons IS 'name, points and text of each rule that fired';
 COMMENT ON COLUMN risk_alert.refused_events.features IS 'feature values of the row';
 COMMENT ON COLUMN risk_alert.refused_events.event IS
-    'the columns of the row that rules and features use, in the form that risk_assess() takes';
+    'the row''s amount and the columns that rules and features use, in the form that risk_assess() takes';
 COMMENT ON COLUMN risk_alert.refused_events.error IS
     'why the row could not be scored, or which rule failed; NULL if nothing failed';
 COMMENT ON COLUMN risk_alert.refused_events.role IS 'role that the session logged in as';

@@ -8,7 +8,7 @@ AS $$
 DECLARE
     fullname text := risk_alert_internal._qualified(s.relation);
 BEGIN
-    -- DISABLE TRIGGER ALL and ENABLE TRIGGER ALL leave ordinary triggers, on the table or on one partition
+    -- ENABLE TRIGGER with a name leaves an ordinary trigger, on the table or on one partition
     RETURN QUERY
         SELECT s.stream_id, 'feed_trigger', part, 'degraded', 'error',
                CASE WHEN confirms THEN 'replicated payments do not replace their reservations'

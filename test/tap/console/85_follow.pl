@@ -177,6 +177,9 @@ is(sql(q{SELECT pg_typeof(card), pg_typeof(s.shop) FROM payments, "The shop"."it
 
 my $toggle = 'ALTER TABLE %1$s DISABLE TRIGGER ALL; ALTER TABLE %1$s ENABLE TRIGGER ALL;';
 sql('DROP TRIGGER hold ON payments; DROP TRIGGER hold ON "The shop"."it\'s";' . join '', map { sprintf $toggle, $_ } 'payments', '"The shop"."it\'s"');
+ok(wait_until($risk, $names, ''), 'ENABLE TRIGGER ALL needs no repair');
+sql(q{ALTER TABLE payments ENABLE TRIGGER risk_alert_capture, ENABLE TRIGGER risk_alert_confirm;
+	ALTER TABLE "The shop"."it's" ENABLE TRIGGER risk_alert_reference});
 ok(wait_until($risk, $names, 'feed_trigger reference subscription'), 'triggers that have become ordinary are causes');
 is(sql(q{SELECT remedy FROM risk_alert.protection_causes WHERE name = 'feed_trigger'}),
 	'ALTER TABLE public.payments ENABLE REPLICA TRIGGER risk_alert_confirm', '  whose remedy keeps the screen');

@@ -69,7 +69,9 @@ is(sql(q{SELECT DISTINCT tgenabled FROM pg_trigger WHERE tgname = 'risk_alert_ca
 	'alter_stream() recreates the trigger for replicated rows too');
 
 sql('ALTER TABLE closed DISABLE TRIGGER ALL; ALTER TABLE closed ENABLE TRIGGER ALL');
-is(sql($causes), 'feed_trigger degraded replicated rows of a partition are not captured', "so is a partition's ordinary trigger");
+is(sql($causes), '', 'ENABLE TRIGGER ALL needs no repair');
+sql('ALTER TABLE closed ENABLE TRIGGER risk_alert_capture');
+is(sql($causes), 'feed_trigger degraded replicated rows of a partition are not captured', "a partition's ordinary trigger is a cause");
 remedy();
 
 sql(q{SELECT risk_alert.add_screen('pay')});
@@ -134,8 +136,8 @@ at_source('ALTER PUBLICATION pay SET TABLE pay (card, step, at, amount), holders
 ok(wait_until($risk, $causes, "$gap; $gap"), '  and leaves a gap when it is published');
 accept_all();
 
-sql('ALTER TABLE holders DISABLE TRIGGER ALL; ALTER TABLE holders ENABLE TRIGGER ALL');
-is(sql($causes), 'reference degraded changes of a referenced table are not reported', 'ENABLE TRIGGER ALL on a referenced table is a cause');
+sql('ALTER TABLE holders ENABLE TRIGGER risk_alert_reference');
+is(sql($causes), 'reference degraded changes of a referenced table are not reported', 'an ordinary trigger on a referenced table is a cause');
 remedy();
 is(sql($causes), '', '  which its remedy ends');
 

@@ -25,10 +25,10 @@ my %helpers = (
 	# Functions of the alert queue call these on other nodes, as the same user.
 	risk_alert_analyst => [ qw(_claim_alert _clear_hits _withdraw_copy _changed_rule_set
 		  _open_case _add_to_case _remove_from_case _alter_case _add_case_note _close_case _close_case_alerts
-		  _reopen_case), @backtest ],
+		  _reopen_case _decide_review), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
-	public => [ qw(_check_setup _citus_kind _distribution_column _proposal_conflict _queued _sees_values _ticket) ]);
+	public => [ qw(_check_setup _citus_kind _distribution_column _event_id _proposal_conflict _queued _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
   risk_alert_scorer risk_alert_transactor risk_alert_reader risk_alert_delivery);
