@@ -11,6 +11,7 @@ extern int	ra_feature_memory;	/* kB of shared feature cache, postmaster */
 extern int	ra_reference_memory;	/* kB for a copy of a referenced table */
 extern int	ra_rule_timeout;	/* ms one rule may take for one event */
 extern int	ra_rule_error_limit;	/* errors in a row that suspend a rule */
+extern bool ra_debug_backtest_by_row;
 extern int	ra_debug_fold_events;
 extern int	ra_batch_size;		/* events per batch at most */
 extern int	ra_queue_rotate_size;	/* kB of a queue table that start a rotation */

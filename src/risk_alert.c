@@ -71,6 +71,7 @@ bool		ra_backtest_by_time = false;
 int			ra_backtest_memory = 1024 * 1024;
 bool		ra_backtest_present_lists = false;
 int			ra_batch_size = 10000;
+bool		ra_debug_backtest_by_row = false;
 int			ra_debug_fold_events = 0;
 int			ra_catch_up_timeout = 300;
 char	   *ra_cluster_name = "risk_alert";
@@ -382,6 +383,14 @@ define_settings(void)
 							   "",
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
 							   NULL, NULL, NULL);
+
+	DefineCustomBoolVariable("risk_alert.debug_backtest_by_row",
+							 "For tests: backtests compute no feature by column, and evaluate every rule.",
+							 NULL,
+							 &ra_debug_backtest_by_row,
+							 false,
+							 PGC_USERSET, GUC_NO_SHOW_ALL | GUC_NOT_IN_SAMPLE,
+							 NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.debug_fold_events",
 							"For tests: windows of so many events keep aggregates of the older half.",

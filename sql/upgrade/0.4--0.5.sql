@@ -34,7 +34,8 @@ BEGIN
 END
 $locks$;
 
-ALTER TABLE risk_alert.stream_option ADD COLUMN review_within interval, ADD COLUMN on_review_timeout text;
+ALTER TABLE risk_alert.stream_option ADD COLUMN review_within interval, ADD COLUMN on_review_timeout text,
+    ADD COLUMN set_later name[], ADD COLUMN late_in_packs name[];
 ALTER TABLE risk_alert.rule ADD COLUMN alert_on_refusal bool;
 ALTER TABLE risk_alert.feature DROP CONSTRAINT feature_counts_check,
     ADD CONSTRAINT feature_counts_check CHECK (counts IN ('stored', 'refused', 'all', 'confirmed'));

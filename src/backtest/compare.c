@@ -9,6 +9,7 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "funcapi.h"
@@ -95,9 +96,18 @@ Datum
 ra_backtest_changes(PG_FUNCTION_ARGS)
 {
 	char	   *stream;
-	Datum		definition = fetch_change("SELECT * FROM risk_alert_internal._changed_rule_set("
-										  "$1, $2, pg_catalog.current_setting('search_path'))",
-										  2, (Oid[]) {TEXTOID, TEXTOID}, fcinfo, &stream);
+	Datum		definition;
+
+	if (RecoveryInProgress())
+		ereport(ERROR,
+				(errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+				 errmsg("backtest_changes() cannot run on a standby"),
+				 errdetail("It runs the statements, and rolls them back."),
+				 errhint("Call risk_alert.propose_changes() on the primary, and "
+						 "risk_alert.backtest_proposal() here.")));
+	definition = fetch_change("SELECT * FROM risk_alert_internal._changed_rule_set("
+							  "$1, $2, pg_catalog.current_setting('search_path'))",
+							  2, (Oid[]) {TEXTOID, TEXTOID}, fcinfo, &stream);
 
 	compare(fcinfo, stream, definition, 2);
 	PG_RETURN_NULL();

@@ -24,13 +24,6 @@
 #include "features/reference/reference.h"
 #include "rules/list/list_at.h"
 
-/* Like ereport(WARNING, ...), and note that there was a warning */
-#define warn_of(doubts, ...) \
-	do { \
-		(doubts)->warned = true; \
-		ereport(WARNING, __VA_ARGS__); \
-	} while (0)
-
 /* Convert an event's key, or NULL, to a node and back */
 #define save_key(key) ((key) != NULL ? makeString(key) : NULL)
 #define restore_key(node) ((node) != NULL ? strVal(node) : NULL)
@@ -64,13 +57,13 @@ static char *table_text(Oid relid);
 
 
 void
-ra_doubts_begin(RaDoubts *doubts, const RaHistory *history, RaArrivals *arrivals,
-				RaStreamStart start, int64 first)
+ra_doubts_begin(RaDoubts *doubts, const RaHistory *history, const RaUnseen *unseen,
+				RaArrivals *arrivals, RaStreamStart start, int64 first)
 {
 	const RaFeatureSet *fs = &history->rs->fs;
 
 	*doubts = (RaDoubts) {
-		.history = history, .arrivals = arrivals, .start = start, .first = first,
+		.history = history, .unseen = unseen, .arrivals = arrivals, .start = start, .first = first,
 		.misleading = fs->time_type == DATEOID, .earliest = PG_UINT64_MAX,
 		.watched_before = first_day_watched_before(fs), .cxt = CurrentMemoryContext
 	};
@@ -230,7 +223,7 @@ ra_doubts_restore(RaDoubts *doubts, const List *saved)
 	return linitial_int(flags);
 }
 
-bool
+void
 ra_doubts_report(RaDoubts *doubts)
 {
 	List	   *changes = ra_change_log_changes(doubts->history->rs->fs.stream_id);
@@ -256,7 +249,6 @@ ra_doubts_report(RaDoubts *doubts)
 	}
 	else if (doubts->scored > 0)
 		report_lists_without_arrivals(doubts);
-	return doubts->warned;
 }
 
 /* Warn of rules that would otherwise seem never to fire */
@@ -283,14 +275,14 @@ report_references(RaDoubts *doubts, const RaFeatureSet *fs, uint32 used)
 	for (int r = 0; r < fs->nreferences; r++)
 	{
 		if ((used & (1U << r)) != 0 && fs->references[r].time_attno == 0)
-			warn_of(doubts,
+			ereport(WARNING,
 					(errmsg("reference \"%s\" has no valid_from", fs->references[r].name),
 					 errdetail("Events saw the present rows of table \"%s\", not those of their time.",
 							   get_rel_name(fs->references[r].relid)),
 					 errhint("If its rows change, keep each version with the time from which it "
 							 "holds, and name that column in valid_from.")));
 		else if ((used & (1U << r)) != 0)
-			doubts->warned |= ra_late_references_report(doubts, &fs->references[r]);
+			ra_late_references_report(doubts, &fs->references[r]);
 	}
 }
 
@@ -305,7 +297,7 @@ report_expressions(RaDoubts *doubts)
 	foreach(lc, inputs->clock_readers)
 	{
 		if (doubts->untimed > 0)
-			warn_of(doubts,
+			ereport(WARNING,
 					(errmsg("%s reads the clock, but it is not known when some events arrived",
 							(char *) lfirst(lc)),
 					 errdetail("For " INT64_FORMAT " of " INT64_FORMAT " events, now() returned an "
@@ -324,12 +316,12 @@ report_expressions(RaDoubts *doubts)
 		report_references(doubts, source, used);
 	}
 	foreach(lc, inputs->clock_casts)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("%s reads the clock by a cast from text", (char *) lfirst(lc)),
 				 errdetail("It saw the present time, not the time of each event."),
 				 errhint("Use now() or CURRENT_DATE.")));
 	foreach(lc, inputs->setting_readers)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("%s reads a setting with current_setting()", (char *) lfirst(lc)),
 				 errdetail("It saw the present value, not the one at the time of each event."),
 				 errhint("Keep changing values in a list or in the rule, which have a history.")));
@@ -337,7 +329,7 @@ report_expressions(RaDoubts *doubts)
 	{
 		const RaStableCall *call = lfirst(lc);
 
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("%s calls function %s, which may read tables or the clock", call->caller,
 						format_procedure(call->function)),
 				 errdetail("The function saw them as they are now, not as they were for each "
@@ -368,11 +360,11 @@ report_definitions(RaDoubts *doubts, const List *changes)
 		appendStringInfo(&names, "%s\"%s\"", names.len > 0 ? " or " : "",
 						 get_attname(doubts->history->rs->fs.relid, (AttrNumber) attno, false));
 	if (names.len > 0)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("ALTER TABLE may have changed the values of column %s", names.data),
 				 errdetail("Rules and features saw the present values, not the earlier ones.")));
 	foreach(lc, functions)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("function %s was replaced or altered after events were scored",
 						format_procedure(lfirst_oid(lc))),
 				 errdetail("Rules and features used its present definition.")));
@@ -387,7 +379,7 @@ report_lists(RaDoubts *doubts)
 	ListCell   *lc;
 
 	foreach(lc, names)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("it is not known whether some events arrived before or after a change of "
 						"list \"%s\"", (char *) lfirst(lc)),
 				 errdetail("An entry has expired, the change came while their transaction was open, "
@@ -407,7 +399,7 @@ report_lists_without_arrivals(RaDoubts *doubts)
 	ListCell   *lc;
 
 	foreach(lc, ra_lists_in_doubt(false))
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("it is not known whether some events arrived before or after a change of "
 						"list \"%s\"", (char *) lfirst(lc)),
 				 errdetail("The rows are on several nodes, so their event times were used."),
@@ -423,7 +415,10 @@ static void
 report_updates(RaDoubts *doubts, const List *changes)
 {
 	const RaHistory *history = doubts->history;
-	Bitmapset  *used = bms_difference(history->inputs.columns, history->label_columns);
+	const RaUnseen *unseen = doubts->unseen;
+	Bitmapset  *declared = bms_intersect(unseen->later, unseen->inserted.columns);
+	Bitmapset  *used = bms_difference(history->inputs.columns,
+									  bms_union(history->label_columns, declared));
 	Bitmapset  *unrecorded = bms_copy(doubts->updated_days);
 	Bitmapset  *changed = NULL;
 	ListCell   *lc;
@@ -446,12 +441,17 @@ report_updates(RaDoubts *doubts, const List *changes)
 			changed = bms_add_member(changed, change->attnum);
 	}
 	for (int attno = -1; (attno = bms_next_member(changed, attno)) >= 0;)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("column \"%s\" was updated after rows were stored",
 						get_attname(history->rs->fs.relid, (AttrNumber) attno, false)),
-				 errdetail("Rules and features saw its present values, not the earlier ones.")));
+				 bms_is_member(attno, unseen->later) ?
+				 errdetail("A pack expects that, so each updated row was scored without it.") :
+				 errdetail("Rules and features saw its present values, not the earlier ones."),
+				 attno == history->rs->fs.time_attno ? 0 :
+				 errhint("If it is an outcome that is set after the row was scored, name it in "
+						 "set_later of risk_alert.alter_stream().")));
 	if (doubts->scored > 0 && !bms_is_empty(unrecorded))
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("rows of %s were updated, and it is not known in which columns",
 						day_text(doubts->first_day + bms_next_member(unrecorded, -1))),
 				 errdetail("The capture trigger did not fire, the table was watched again since, or "
@@ -476,7 +476,7 @@ report_removals(RaDoubts *doubts, const List *changes, char kind)
 			last = Max(last, Min(change->last_day, to));
 	}
 	if (last != DATEVAL_NOBEGIN)
-		warn_of(doubts,
+		ereport(WARNING,
 				(kind == RA_CHANGE_DELETE ?
 				 errmsg("rows with event times up to %s were deleted", day_text(last)) :
 				 errmsg("a partition with event times up to %s was dropped, detached or truncated",
@@ -494,31 +494,31 @@ report_order(RaDoubts *doubts)
 	for (int kind = 0; kind < RA_ARRIVAL_KINDS; kind++)
 	{
 		if (doubts->unordered[kind])
-			warn_of(doubts,
+			ereport(WARNING,
 					(errmsg("the order of arrival is not known for rows that %s",
 							order_causes[kind]),
 					 errdetail("They count as having arrived in the order of event time and key, "
 							   "but nothing confirms that order.")));
 	}
 	if (doubts->arrivals->pruned)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("the order of arrival is no longer known for rows of concurrent "
 						"transactions"),
 				 errdetail("They count as having arrived in the order of their transaction IDs."),
 				 errhint("risk_alert.commit_order_retention sets how long the order is kept.")));
 	if (doubts->overlapping != NULL)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("the order of arrival is not known for rows of overlapping transactions"),
 				 errdetail("Such rows share a window, and may or may not have counted each other. "
 						   "The first event concerned is \"%s\".", doubts->overlapping)));
 	if (doubts->prepared != NULL)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("the order of arrival is not known for rows of prepared transactions"),
 				 errdetail("They count as having arrived before COMMIT PREPARED. The first event "
 						   "concerned is \"%s\".", doubts->prepared),
 				 doubts->arrivals->scorer == RA_SCORER_WORKER ? errhint_commit_timestamps() : 0));
 	if (doubts->first_seen)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("first_seen counts events that arrived late"),
 				 errdetail("An entity's earliest event arrived after others, which did not see it "
 						   "when they were scored.")));
@@ -529,7 +529,7 @@ static void
 report_screened(RaDoubts *doubts)
 {
 	if (doubts->screened[RA_SCREEN_ORDER] && !doubts->unordered[RA_ARRIVAL_ORDERED])
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("rows of one transaction may not have been screened in the order of their "
 						"event times"),
 				 errdetail("The screen saw only the rows that were inserted before, but the "
@@ -537,7 +537,7 @@ report_screened(RaDoubts *doubts)
 						   "\"%s\".", doubts->screened_key[RA_SCREEN_ORDER]),
 				 errhint("Insert the rows of a transaction in the order of their event times.")));
 	else if (doubts->screened[RA_SCREEN_RESCORED] && doubts->differs)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("rows of one transaction were not screened in the order of their event "
 						"times"),
 				 errdetail("The backtest has the screen's result. The worker also counted the rows "
@@ -545,13 +545,13 @@ report_screened(RaDoubts *doubts)
 						   "event concerned is \"%s\".", doubts->screened_key[RA_SCREEN_RESCORED]),
 				 errhint("Insert the rows of a transaction in the order of their event times.")));
 	if (doubts->screened[RA_SCREEN_ATTEMPT])
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("it is not known whether some rows were screened before or after a refused "
 						"attempt"),
 				 errdetail("The attempt was recorded while their transaction was open. The first "
 						   "event concerned is \"%s\".", doubts->screened_key[RA_SCREEN_ATTEMPT])));
 	if (doubts->screened[RA_SCREEN_LATER])
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("rows that arrived late may have been screened against later events"),
 				 errdetail("A screen does that with concurrency pending or serial, and for a row "
 						   "that was overtaken during its transaction. The backtest scores each "
@@ -568,7 +568,7 @@ report_tables(RaDoubts *doubts)
 	if (doubts->history->rs->fs.nentities == 0)
 		return;
 	foreach(lc, doubts->attached_late)
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("partition %s was attached after events that count its rows",
 						table_text(lfirst_oid(lc))),
 				 errdetail("Its rows count as having arrived on time, although those events may "
@@ -577,7 +577,7 @@ report_tables(RaDoubts *doubts)
 	{
 		if (!arrivals->tables[t].uncaptured)
 			continue;
-		warn_of(doubts,
+		ereport(WARNING,
 				(errmsg("table %s receives rows by logical replication that are not captured",
 						table_text(arrivals->tables[t].relid)),
 				 errdetail("They count in the backtest, but were missing from the windows that "

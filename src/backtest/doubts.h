@@ -27,11 +27,11 @@ typedef enum RaScreenDoubt
 typedef struct RaDoubts
 {
 	const RaHistory *history;
+	const RaUnseen *unseen;
 	RaArrivals *arrivals;		/* NULL if the user has chosen to go by event time */
 	RaStreamStart start;
 	int64		first;			/* event time from which rows are read */
 	DateADT		watched_before; /* first day of an earlier stream of this name, or infinity */
-	bool		warned;			/* a warning has been raised */
 
 	int64		scored;			/* events */
 	int64		untimed;		/* of those, the ones whose time of arrival is an estimate */
@@ -70,8 +70,8 @@ typedef struct RaDoubts
 } RaDoubts;
 
 /* Initialize *doubts.  The caller must be connected to SPI. */
-extern void ra_doubts_begin(RaDoubts *doubts, const RaHistory *history, RaArrivals *arrivals,
-							RaStreamStart start, int64 first);
+extern void ra_doubts_begin(RaDoubts *doubts, const RaHistory *history, const RaUnseen *unseen,
+							RaArrivals *arrivals, RaStreamStart start, int64 first);
 
 /* Take note of a row that was read.  "span" is the length of the longest window. */
 extern void ra_doubts_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind,
@@ -95,7 +95,7 @@ extern bool ra_doubts_lost_arrival(const RaDoubts *doubts, const RaArrival *arri
 extern List *ra_doubts_save(const RaDoubts *doubts);
 extern bool ra_doubts_restore(RaDoubts *doubts, const List *saved);
 
-/* Warn of each reason why the result may differ from the live one.  Returns false if none. */
-extern bool ra_doubts_report(RaDoubts *doubts);
+/* Warn of each reason why the result may differ from the live one */
+extern void ra_doubts_report(RaDoubts *doubts);
 
 #endif							/* RA_DOUBTS_H */

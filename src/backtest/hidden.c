@@ -2,9 +2,10 @@
  * hidden.c
  *	  Columns that did not have their stored values yet when an event was scored.
  *
- * There are two kinds.  A label is filled in days later.  And screen() writes the score and the
- * decision into the row after it has scored the row.  The earlier values are not stored anywhere,
- * so they are taken to be what an application inserts when it has nothing to say yet.
+ * There are three kinds.  A label is filled in days later.  screen() writes the score and the
+ * decision into the row after it has scored the row.  And the application may set an outcome, such
+ * as "declined", a moment later.  The earlier values are not stored anywhere, so they are taken to
+ * be what an application inserts when it has nothing to say yet.
  */
 #include "postgres.h"
 
@@ -28,12 +29,16 @@
 #include "utils/syscache.h"
 
 #include "backtest/hidden.h"
+#include "capture/change_log.h"
 #include "extension.h"
 #include "features/load/owner.h"
+#include "rules/load/config.h"
 #include "screen/options.h"
 
 static bool evaluate_default(Relation rel, AttrNumber attno, Datum *value, bool *isnull);
 static bool neutral_value(Oid type, Datum *value);
+static Bitmapset *named_among(const RaFeatureSet *fs, const List *names, const Bitmapset *used);
+static Bitmapset *maybe_updated(const RaFeatureSet *fs, Bitmapset *columns);
 static List *screen_arguments(Oid root, bool of_new_rows);
 static List *trigger_arguments(Relation triggers, HeapTuple tuple);
 static Bitmapset *add_outputs(Bitmapset *columns, Oid root, const List *arguments);
@@ -122,6 +127,105 @@ ra_hidden_by_screen(const RaFeatureSet *fs, const Bitmapset *used)
 	foreach(lc, screen_arguments(fs->relid, false))
 		outputs = add_outputs(outputs, fs->relid, lfirst(lc));
 	return ra_hidden_columns(fs, bms_intersect(outputs, used));
+}
+
+RaUnseen
+ra_unseen(const RaRuleSet *rs, const Bitmapset *used, const List *of_pack)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	RaOptionsRow options = ra_read_options(fs->stream_id, NULL);
+	Bitmapset  *set_later = named_among(fs, options.set_later, used);
+	RaUnseen	unseen = {ra_hidden_by_screen(fs, used).columns};
+	ListCell   *lc;
+
+	unseen.later = bms_join(named_among(fs, options.late_in_packs, used),
+							named_among(fs, of_pack, used));
+	unseen.later = bms_add_members(maybe_updated(fs, unseen.later), set_later);
+	foreach(lc, rs->rescored)
+		unseen.rescored = bms_add_member(unseen.rescored, lfirst_int(lc));
+	unseen.rescored = bms_intersect(unseen.rescored, unseen.later);
+	unseen.updated = ra_hidden_columns(fs, bms_union(unseen.outputs, unseen.later));
+	unseen.inserted = ra_hidden_columns(fs, bms_union(unseen.outputs, set_later));
+	return unseen;
+}
+
+/* Return those of the used columns that have one of the names */
+static Bitmapset *
+named_among(const RaFeatureSet *fs, const List *names, const Bitmapset *used)
+{
+	Bitmapset  *columns = NULL;
+	ListCell   *lc;
+
+	foreach(lc, names)
+	{
+		AttrNumber	attno = get_attnum(fs->relid, lfirst(lc));
+
+		if (attno > 0 && bms_is_member(attno, used))
+			columns = bms_add_member(columns, attno);
+	}
+	return columns;
+}
+
+/* Keep the columns that UPDATEs are known to have changed, or all if no UPDATE is recorded */
+static Bitmapset *
+maybe_updated(const RaFeatureSet *fs, Bitmapset *columns)
+{
+	Bitmapset  *updated = NULL;
+	ListCell   *lc;
+
+	foreach(lc, columns != NULL ? ra_change_log_changes(fs->stream_id) : NIL)
+	{
+		const RaRowChange *change = lfirst(lc);
+
+		if (change->kind == RA_CHANGE_UPDATE)
+			updated = bms_add_member(updated, change->attnum);
+	}
+	return updated != NULL ? bms_int_members(columns, updated) : columns;
+}
+
+void
+ra_unseen_report(const RaUnseen *unseen, const RaFeatureSet *fs, bool restored)
+{
+	for (int attno = -1; (attno = bms_next_member(unseen->later, attno)) >= 0;)
+	{
+		if (restored && !bms_is_member(attno, unseen->inserted.columns))
+			ereport(WARNING,
+					(errmsg("it is not known whether column \"%s\" was set later",
+							get_attname(fs->relid, (AttrNumber) attno, false)),
+					 errdetail("A pack expects that, but a dump does not show which rows were "
+							   "updated. The restored rows were scored with their values."),
+					 errhint("Name the columns that are set later in set_later of "
+							 "risk_alert.alter_stream(), or pass '' if there are none.")));
+		if (bms_is_member(attno, unseen->updated.columns) &&
+			(!bms_is_member(attno, unseen->updated.guessed) ||
+			 getBaseType(get_atttype(fs->relid, (AttrNumber) attno)) == BOOLOID))
+			continue;
+		ereport(WARNING,
+				(errmsg("it is not known which value column \"%s\" has until it is set",
+						get_attname(fs->relid, (AttrNumber) attno, false)),
+				 errdetail("It is NOT NULL without a constant default. A row sees 0 or an empty "
+						   "string, or the present value if the type has neither."),
+				 errhint("Set its default to the value that rows are inserted with.")));
+	}
+}
+
+bool
+ra_is_scored_again(const RaUnseen *unseen, const RaFeatureSet *fs, const RaRow *first,
+				   const RaRow *row)
+{
+	bool		set_later = false;
+
+	for (int c = 0; unseen->later != NULL && c < fs->ncaptured; c++)
+	{
+		AttrNumber	attno = fs->captured[c];
+
+		if (!bms_is_member(attno, unseen->later) || !ra_rows_differ(fs, first, row, attno))
+			continue;
+		if (bms_is_member(attno, unseen->rescored))
+			return true;
+		set_later = true;
+	}
+	return !set_later;
 }
 
 bool
@@ -267,8 +371,13 @@ ra_hide(const RaHidden *hidden, const RaFeatureSet *fs, const RaRow *row)
 			continue;
 		if (before == NULL)
 		{
-			before = palloc(sizeof(RaRow));
-			*before = ra_copy_row(fs, row);
+			Size		size = fs->ncaptured * sizeof(Datum);
+
+			before = palloc(sizeof(RaRow) + size + fs->ncaptured * sizeof(bool));
+			*before = *row;
+			before->values = memcpy(before + 1, row->values, size);
+			before->nulls = memcpy(before->values + fs->ncaptured, row->nulls,
+								   fs->ncaptured * sizeof(bool));
 		}
 		before->values[c] = hidden->values[attno];
 		before->nulls[c] = hidden->nulls[attno];

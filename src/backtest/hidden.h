@@ -29,6 +29,40 @@ extern RaHidden ra_hidden_columns(const RaFeatureSet *fs, const Bitmapset *colum
 /* The same for those columns in "used" that the stream's screen() triggers fill in */
 extern RaHidden ra_hidden_by_screen(const RaFeatureSet *fs, const Bitmapset *used);
 
+/* The used columns of its own that a row did not see when it was first scored */
+typedef struct RaUnseen
+{
+	Bitmapset  *outputs;		/* those that screens fill in */
+	Bitmapset  *later;			/* those that the application sets later ... */
+	Bitmapset  *rescored;		/* ... and of these, the ones that have the row scored again */
+	RaHidden	inserted;		/* the outputs, and the stream's set_later */
+	RaHidden	updated;		/* the same with a pack's late columns, for a row that was updated */
+} RaUnseen;
+
+/* "of_pack" has the names of further late columns, as C strings */
+extern RaUnseen ra_unseen(const RaRuleSet *rs, const Bitmapset *used, const List *of_pack);
+
+/* Warn of guesses about the columns that are set later.  "restored": the stream is from a dump. */
+extern void ra_unseen_report(const RaUnseen *unseen, const RaFeatureSet *fs, bool restored);
+
+/* Return the columns to hide from a row, by whether an UPDATE has written it */
+static inline const RaHidden *
+ra_unseen_by(const RaUnseen *unseen, bool updated)
+{
+	return updated ? &unseen->updated : &unseen->inserted;
+}
+
+/* Does that make a difference? */
+static inline bool
+ra_unseen_needs_updates(const RaUnseen *unseen)
+{
+	return !bms_equal(unseen->updated.columns, unseen->inserted.columns);
+}
+
+/* Has the worker scored the stored row too, given the version that was scored first? */
+extern bool ra_is_scored_again(const RaUnseen *unseen, const RaFeatureSet *fs, const RaRow *first,
+							   const RaRow *row);
+
 /*
  * A row with such columns was scored twice: by the screen without them, and by the worker as it was
  * stored.  Does its alert have the worker's result?
@@ -38,7 +72,7 @@ extern bool ra_worker_prevails(const RaScore *worker, const RaScore *screen);
 /* Copy the worker's result for that comparison, since scoring again overwrites the fired rules */
 extern RaScore ra_copy_score(const RaScore *score);
 
-/* Return a copy of the row with the earlier values, or NULL if it has no others */
+/* Return the row with the earlier values, or NULL if it has no others.  It shares the rest. */
 extern RaRow *ra_hide(const RaHidden *hidden, const RaFeatureSet *fs, const RaRow *row);
 
 /* Copy a row, with its values, into the current memory context */

@@ -2,9 +2,9 @@
  * impact.c
  *	  rule_impact() and rule_variants(): backtests of conditions that are not rules yet.
  *
- * All conditions are evaluated in one pass over the events.  They have a predicate index of their
- * own (rules/score/guard.c), so the thresholds of one feature share a binary search, and only the
- * conditions that may hold are evaluated.
+ * All conditions are evaluated in one pass over the events.  Only those that may hold are evaluated.
+ * A few go through the sieve (sieve.c).  Many have a predicate index of their own
+ * (rules/score/guard.c), so that the thresholds of one feature share a binary search.
  */
 #include "postgres.h"
 
@@ -16,13 +16,18 @@
 #include "utils/tuplestore.h"
 
 #include "backtest/kept/kept.h"
+#include "backtest/sieve.h"
 #include "compat.h"
 #include "features/eval/trial.h"
 #include "rules/load/condition.h"
+#include "rules/load/loader.h"
 #include "rules/score/guard.h"
 
 #define COLUMNS 11				/* of rule_variants(); rule_impact() lacks the first */
 #define MAX_VARIANTS 200
+
+/* More conditions go through the predicate index */
+#define MOST_SIEVED 16
 
 typedef struct Candidate
 {
@@ -39,10 +44,12 @@ typedef struct Impact
 	int			ncandidates;
 	Candidate  *candidates;
 	RaRuleSet	index;			/* has the conditions as rules, for their predicate index */
+	List	   *sieved;			/* or else their RaSieveNodes */
 
 	/* the current event */
 	const uint64 *possible;		/* bitmap of the candidates that the index lets through ... */
 	int			nwords;
+	uint64		passed;			/* that bitmap, if it is from the sieve */
 	int			current;		/* ... and the one that is being evaluated */
 	int			nfired;
 	int			fired[MAX_VARIANTS];	/* indexes of those that hold */
@@ -61,7 +68,7 @@ static void put_candidate(const Impact *impact, const Candidate *candidate, Datu
 
 /*
  * rule_impact(stream text, condition text, from_time timestamptz, to_time timestamptz, label text,
- * label_delay interval, amount text, kept text)
+ * label_delay interval, amount text, kept text, new_columns boolean)
  */
 Datum
 ra_rule_impact(PG_FUNCTION_ARGS)
@@ -104,6 +111,8 @@ run(FunctionCallInfo fcinfo, const Datum *conditions, const bool *missing, int n
 	ra_backtest_begin(test, fcinfo, ra_backtest_stream(fcinfo), 2);
 	ra_backtest_use_kept(test, fcinfo, 2, 7);
 	ra_backtest_read_label(test, fcinfo, 4);
+	if (PG_NARGS() > 8 && !PG_ARGISNULL(8) && !PG_GETARG_BOOL(8))
+		ra_backtest_use_no_rules(test);
 	ra_backtest_prepare(test);
 	for (int i = 0; i < n; i++)
 	{
@@ -121,13 +130,15 @@ run(FunctionCallInfo fcinfo, const Datum *conditions, const bool *missing, int n
 		put_candidate(&impact, &impact.candidates[i], conditions[i]);
 }
 
-/* Make a rule set for ra_guard_candidates().  It reads the slots of the stream's rule set. */
+/* Prepare the sieve, and a rule set for ra_guard_candidates() that reads the stream's slots */
 static void
 build_index(Impact *impact)
 {
 	RaRuleSet  *index = &impact->index;
+	const RaHistory *history = &impact->test.history;
+	RaSieve    *sieve = ra_sieve(&history->rs->fs, history->deferred);
 
-	index->fs = impact->test.history.rs->fs;
+	index->fs = history->rs->fs;
 	index->fs.cxt = impact->test.cxt;
 	index->nrules = impact->ncandidates;
 	index->rules = palloc0(index->nrules * sizeof(RaRule));
@@ -138,6 +149,9 @@ build_index(Impact *impact)
 		rule->expr.name = "condition";
 		rule->condition = impact->candidates[i].condition;
 		rule->guard = ra_guard_find(rule->condition->expr);
+		rule->features = ra_features_used(history->rs, rule->condition);
+		if (index->nrules <= MOST_SIEVED && history->rs->nmodels == 0)
+			impact->sieved = lappend(impact->sieved, ra_sieve_add(sieve, rule->condition->expr));
 	}
 }
 
@@ -149,9 +163,18 @@ try_conditions(const RaRow *row, const RaScore *score, void *arg)
 	MemoryContext cxt = CurrentMemoryContext;
 	volatile bool done = false;
 
-	impact->possible = ra_guard_is_blind(impact->test.history.rs) ?
-		ra_guard_all(&impact->index, &impact->nwords) : NULL;
 	impact->current = impact->nfired = 0;
+	impact->possible = NULL;
+	if (ra_guard_is_blind(impact->test.history.rs))
+		impact->possible = ra_guard_all(&impact->index, &impact->nwords);
+	else if (impact->sieved != NIL)
+	{
+		impact->passed = ra_sieve_candidates(impact->sieved);
+		impact->possible = &impact->passed;
+		done = impact->passed == 0;
+	}
+	else
+		ra_deferred_store_all(impact->test.history.deferred);
 	while (!done)
 	{
 		PG_TRY();
@@ -192,6 +215,8 @@ try_remaining(Impact *impact)
 			continue;
 		}
 		impact->current += pg_rightmost_one_pos64(rest);
+		ra_deferred_store(impact->test.history.deferred,
+						  impact->index.rules[impact->current].features);
 		if (ra_condition_holds(impact->test.history.rs,
 							   impact->candidates[impact->current].condition, &isnull))
 			impact->fired[impact->nfired++] = impact->current;
@@ -240,6 +265,8 @@ put_candidate(const Impact *impact, const Candidate *candidate, Datum condition)
 	values[5] = Int64GetDatum(fired->legitimate);
 	values[6] = Int64GetDatum(candidate->added.frauds);
 	nulls[4] = nulls[5] = nulls[6] = test->label == NULL;
+	nulls[3] = test->history.unlike_live;
+	nulls[6] |= nulls[3];
 	values[7] = ra_share(fired->frauds, fired->frauds + fired->legitimate, &nulls[7]);
 	values[8] = ra_share(fired->frauds, impact->all.frauds, &nulls[8]);
 	values[9] = Int64GetDatum(candidate->errors);

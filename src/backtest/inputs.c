@@ -58,21 +58,27 @@ static ExprState *replace_clock(RaRuleSet *rs, const ExprState *expr, Oid owner)
 static Node *clock_mutator(Node *node, void *context);
 
 
+RaRuleSet *
+ra_private_rules(const RaRuleSet *rs)
+{
+	RaRuleSet  *copy = ra_ruleset_load(rs->fs.stream_id, CurrentMemoryContext);
+
+	if (copy == NULL || copy->broken != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errmsg("stream \"%s\" does not exist", rs->fs.name)));
+	return copy;
+}
+
 RaInputs
 ra_inputs_of_rules(RaRuleSet **rs, bool is_private)
 {
 	RaInputs	inputs = examine_rule_set(*rs, is_private);
-	RaRuleSet  *copy;
 
 	if (is_private || inputs.clock_readers == NIL)
 		return inputs;
-	copy = ra_ruleset_load((*rs)->fs.stream_id, CurrentMemoryContext);
-	if (copy == NULL || copy->broken != NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_UNDEFINED_OBJECT),
-				 errmsg("stream \"%s\" does not exist", (*rs)->fs.name)));
-	*rs = copy;
-	return examine_rule_set(copy, true);
+	*rs = ra_private_rules(*rs);
+	return examine_rule_set(*rs, true);
 }
 
 ExprState *

@@ -28,6 +28,9 @@ typedef struct RaInputs
 	bool		by_time;		/* some expression is not immutable */
 } RaInputs;
 
+/* Load a copy of a rule set that the caller may change */
+extern RaRuleSet *ra_private_rules(const RaRuleSet *rs);
+
 /*
  * Find the inputs of *rs, and make its expressions read the clock of ra_clock_set().  If that
  * changes any, *rs is first replaced by a private copy, unless "is_private" says that it is one.

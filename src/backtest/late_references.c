@@ -200,14 +200,14 @@ ra_late_references_restore(RaDoubts *doubts, const List *saved)
 	}
 }
 
-bool
+void
 ra_late_references_report(const RaDoubts *doubts, const RaReference *reference)
 {
 	const RaLateReferences *late = doubts->late_references;
 	const LateRow *found = late != NULL ? find_late_row(late, reference) : NULL;
 
 	if (found == NULL || found->number <= late->earliest)
-		return false;
+		return;
 	ereport(WARNING,
 			(errmsg("rows of reference \"%s\" may have been stored after the events that use them",
 					reference->name),
@@ -219,5 +219,4 @@ ra_late_references_report(const RaDoubts *doubts, const RaReference *reference)
 					   "of table \"%s\".", get_rel_name(reference->relid)),
 			 errhint("Store each row before its valid_from. To go by valid_from and event times "
 					 "alone, SET risk_alert.backtest_by_time = on.")));
-	return true;
 }

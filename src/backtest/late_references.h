@@ -23,7 +23,7 @@ extern void ra_late_references_rewind(RaDoubts *doubts);
 extern List *ra_late_references_save(const RaDoubts *doubts);
 extern void ra_late_references_restore(RaDoubts *doubts, const List *saved);
 
-/* Warn if the reference gave rows that events may not have seen live.  Returns true if so. */
-extern bool ra_late_references_report(const RaDoubts *doubts, const RaReference *reference);
+/* Warn if the reference gave rows that events may not have seen live. */
+extern void ra_late_references_report(const RaDoubts *doubts, const RaReference *reference);
 
 #endif							/* RA_LATE_REFERENCES_H */

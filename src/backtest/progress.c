@@ -7,7 +7,7 @@
  * number of steps, which is an atomic counter.  If all slots are taken, a backtest runs without
  * being shown.
  *
- * The view has one figure for the whole backtest, to which each phase contributes an equal part.
+ * The view has one figure for the whole backtest.  Each phase contributes its expected time.
  */
 #include "postgres.h"
 
@@ -41,7 +41,9 @@ struct RaProgress
 
 	/* the current phase */
 	RaPhase		phase;
-	TimestampTz phase_started_at;
+	TimestampTz phase_began;
+	double		before;			/* the part of the work that was done when it began ... */
+	double		share;			/* ... and its own */
 	double		steps;
 	pg_atomic_uint64 done;
 };
@@ -109,6 +111,7 @@ ra_progress_begin(int32 stream_id)
 		place->stream_id = stream_id;
 		place->started_at = now;
 		place->first_phase = -1;
+		place->before = place->share = 0;
 	}
 	LWLockRelease(shared->lock);
 	return place;
@@ -125,10 +128,8 @@ ra_progress_end(RaProgress *progress)
 }
 
 void
-ra_progress_phase(RaProgress *progress, RaPhase phase, double steps)
+ra_progress_phase(RaProgress *progress, RaPhase phase, double steps, double share)
 {
-	TimestampTz now = GetCurrentTimestamp();
-
 	if (progress == NULL)
 		return;
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
@@ -140,7 +141,9 @@ ra_progress_phase(RaProgress *progress, RaPhase phase, double steps)
 	else if (progress->phase == RA_PHASE_READING)
 		progress->events = (double) pg_atomic_read_u64(&progress->done);
 	progress->phase = phase;
-	progress->phase_started_at = now;
+	progress->phase_began = GetCurrentTimestamp();
+	progress->before += progress->share;
+	progress->share = (1 - progress->before) * share;
 	progress->steps = steps;
 	pg_atomic_write_u64(&progress->done, 0);
 	LWLockRelease(shared->lock);
@@ -189,25 +192,23 @@ ra_backtest_status(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* Emit a row.  The end is estimated from the speed of the current phase. */
+/* Emit a row.  The end is estimated from the speed in the current phase. */
 static void
 put_progress(ReturnSetInfo *rsinfo, const RaProgress *place, double done)
 {
 	TimestampTz now = GetCurrentTimestamp();
-	double		share = done / Max(Max(place->steps, done), 1);
+	double		in_phase = place->share * done / Max(Max(place->steps, done), 1);
+	double		part = place->before + in_phase;
 	double		events = Max(place->events, place->phase == place->first_phase ? done : 0);
-	int			phases = RA_PHASE_SCORING + 1 - place->first_phase;
-	double		phases_done = (int) place->phase - place->first_phase + share;
-	double		left = done > 0 ?
-		(double) (now - place->phase_started_at) / share * (phases - phases_done) : 0;
+	double		left = in_phase > 0 ? (double) (now - place->phase_began) / in_phase * (1 - part) : 0;
 	Datum		values[COLUMNS] = {
 		Int32GetDatum(place->pid), Int32GetDatum(place->stream_id),
 		TimestampTzGetDatum(place->started_at),
-		Int64GetDatum((int64) rint(events * phases_done / phases)), Int64GetDatum((int64) events),
+		Int64GetDatum((int64) rint(events * part)), Int64GetDatum((int64) events),
 		TimestampTzGetDatum(now + (int64) Min(left, 1e17)),
 		CStringGetTextDatum(phase_names[place->phase])
 	};
-	bool		nulls[COLUMNS] = {[5] = done == 0};
+	bool		nulls[COLUMNS] = {[5] = in_phase == 0};
 
 	tuplestore_putvalues(rsinfo->setResult, rsinfo->setDesc, values, nulls);
 }

@@ -26,8 +26,11 @@ extern void ra_progress_shmem_startup(void);
 extern RaProgress *ra_progress_begin(int32 stream_id);
 extern void ra_progress_end(RaProgress *progress);
 
-/* Begin a phase with about this many steps.  Those of the first phase are the events. */
-extern void ra_progress_phase(RaProgress *progress, RaPhase phase, double steps);
+/*
+ * Begin a phase with about this many steps, which will take about this share of the remaining time.
+ * The steps of the first phase are the events.
+ */
+extern void ra_progress_phase(RaProgress *progress, RaPhase phase, double steps, double share);
 
 /* Count steps of the current phase */
 extern void ra_progress_add(RaProgress *progress, uint64 steps);

@@ -51,8 +51,6 @@ struct RaRecorded
 	const RaFeatureSet *fs;
 	MemoryContext cxt;
 	bool		restored;
-	bool		screened;
-
 	/* since when the replayed rules are live */
 	uint64		since_number;	/* arrival number; PG_UINT64_MAX if they no longer are */
 	TimestampTz since_time;
@@ -148,7 +146,6 @@ ra_recorded_open(const RaHistory *history, RaArrivals *arrivals, bool restored)
 	recorded->fs = fs;
 	recorded->cxt = ctl.hcxt = CurrentMemoryContext;
 	recorded->restored = restored;
-	recorded->screened = arrivals->scorer != RA_SCORER_WORKER;
 	is_current = DatumGetBool(value_at(0, 4));
 	recorded->since_number = !is_current ? PG_UINT64_MAX :
 		ra_arrival_number(arrivals,
@@ -262,10 +259,6 @@ ra_recorded_compare(RaRecorded *recorded, const RaStoredRow *stored, const RaRow
 	recorded->matched += certain;
 	if (alerts && record->score == score->score)
 		return;
-
-	/* a screen may have scored an UPDATE of the row, which a backtest does not replay */
-	if (recorded->screened && !certain)
-		return;
 	if (record->same_rules && recorded->contradicted++ == 0)
 		recorded->contradicted_key = MemoryContextStrdup(recorded->cxt, key);
 }
@@ -341,7 +334,7 @@ errdetail_difference(bool contradicted, const char *key)
 	return errdetail("It alerts for events that have no alert.");
 }
 
-/* List the possible causes of a difference, beginning with the columns that screen() overwrites */
+/* List the possible causes of a difference, beginning with the columns that rows did not see */
 static int
 errhint_causes(const RaFeatureSet *fs, const Bitmapset *outputs)
 {
@@ -350,7 +343,7 @@ errhint_causes(const RaFeatureSet *fs, const Bitmapset *outputs)
 	initStringInfo(&columns);
 	for (int attno = -1; (attno = bms_next_member(outputs, attno)) >= 0;)
 		appendStringInfo(&columns,
-						 "Column \"%s\" may not have had its default when rows were screened. ",
+						 "Column \"%s\" may not have had its default when rows were scored. ",
 						 get_attname(fs->relid, (AttrNumber) attno, false));
 	if (fs->nreferences > 0)
 		appendStringInfoString(&columns, "Rows of referenced tables may have been added or changed "

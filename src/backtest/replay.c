@@ -16,7 +16,10 @@
  *
  * screen() scores a row before it fills in the score and the decision.  If rules or features read
  * those columns, the row is scored without them, as it was live.  The worker then scores the stored
- * row as well, so that result is used if it raises an alert with a worse result.
+ * row as well, so that result is used if it raises an alert with a worse result.  The same goes for
+ * a column that the application sets later, but the worker sees that only with "rescore".
+ *
+ * A rule is evaluated only for the rows for which it may fire (sieve.c).
  *
  * A replay can also keep the features instead of scoring the rows, or read features that an earlier
  * one has kept (kept/kept.c).
@@ -26,6 +29,7 @@
 #include "access/xact.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
+#include "port/pg_bitutils.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
@@ -34,18 +38,25 @@
 #include "backtest/late_references.h"
 #include "backtest/recorded.h"
 #include "backtest/replay.h"
+#include "backtest/sieve.h"
 #include "backtest/sources.h"
 #include "backtest/windows/past_features.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/hops.h"
 #include "features/load/owner.h"
+#include "features/overlay/xact_cache.h"
+#include "features/reference/copy.h"
 #include "features/reference/query.h"
 #include "features/spread/placement.h"
 #include "guc.h"
 #include "rules/list/list.h"
 #include "rules/list/list_at.h"
+#include "rules/score/guard.h"
 #include "rules/score/waited.h"
+
+/* Progress is reported once for this many rows */
+#define PROGRESS_ROWS 16
 
 typedef struct Replay
 {
@@ -60,13 +71,16 @@ typedef struct Replay
 	RaTimeline *wait_timeline;	/* the same for rules that wait, which always need it */
 	int64		overdue;		/* events that arrived after a wait of theirs had passed */
 	int64		over_budget;	/* evaluations for which a search of hops() gave up */
+	RaNeeded	needed;
+	RaDeferred *deferred;
+	List	   *sieved;			/* an RaSieveNode for each rule; NIL if they are not sieved */
 	RaPastFeatures *features;	/* NULL if kept features are read */
 	RaChunks   *chunks;			/* kept features that are read or written, or NULL */
 	bool		keeps;			/* they are written */
 	const RaStoredRows *rows;
 	RaSourceWindows *sources;	/* the windows of other streams */
 	RaPrivateWindows *ahead;	/* those of rules that wait */
-	RaHidden	outputs;		/* used columns that screen() fills in */
+	RaUnseen	unseen;
 	RaDoubts	doubts;
 	RaRecorded *recorded;		/* live results; NULL if they are not compared */
 	RaProgress *progress;
@@ -79,6 +93,7 @@ typedef struct Replay
 } Replay;
 
 static void begin_replay(Replay *replay);
+static void begin_sieving(Replay *replay);
 static void replay_rows(Replay *replay);
 static void replay_kept(Replay *replay, MemoryContext row_cxt);
 static void report_doubts(Replay *replay);
@@ -88,6 +103,7 @@ static void score_row(Replay *replay, const RaRow *now);
 static void keep_features(Replay *replay, const RaRow *row, const RaRow *screened);
 static void set_moment(Replay *replay);
 static void evaluate_row(Replay *replay, const RaRow *row, bool screened);
+static void evaluate_rules(Replay *replay);
 static void store_others(Replay *replay, bool known);
 static void score_waits(Replay *replay, const RaRow *row);
 static int64 shortest_wait(const RaRuleSet *rs);
@@ -106,6 +122,7 @@ ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg)
 	ra_lists_forget_past();
 	SPI_connect();
 	ra_references_begin_replay();
+	ra_reference_copies_begin();
 	begin_replay(&replay);
 	replay.progress = ra_progress_begin(replay.fs->stream_id);
 	replay.failures = ra_backtest_failures_begin();
@@ -133,8 +150,10 @@ begin_replay(Replay *replay)
 	const RaHistory *history = replay->history;
 	RaFeatureSet *fs = replay->fs;
 	RaStreamStart start = ra_stream_start(fs->stream_id);
-	int64		span = ra_longest_window(fs);
 
+	replay->needed = ra_needed(fs, history->all_features && fs->nfeatures > 0 ?
+							   bms_add_range(NULL, 0, fs->nfeatures - 1) : history->inputs.features);
+	begin_sieving(replay);
 	ra_placement_begin(fs, RA_FOR_HISTORY);
 	if (ra_uses_arrivals(fs))
 		replay->arrivals = ra_arrivals(fs->stream_id, fs->relid,
@@ -145,13 +164,31 @@ begin_replay(Replay *replay)
 		replay->wait_timeline = ra_timeline(replay->arrivals, fs->stream_id);
 	replay->sources = ra_sources_begin(fs);
 	replay->ahead = ra_private_windows(RA_PRIVATE_BYTES);
-	replay->outputs = ra_hidden_by_screen(fs, history->inputs.columns);
+	replay->unseen = ra_unseen(history->rs, history->inputs.columns, history->pack_columns);
 	replay->score.fired = palloc(Max(history->rs->nrules, 1) * sizeof(int));
-	ra_doubts_begin(&replay->doubts, history, replay->arrivals, start,
-					history->from < PG_INT64_MIN + span ? PG_INT64_MIN : history->from - span);
+	ra_doubts_begin(&replay->doubts, history, &replay->unseen, replay->arrivals, start,
+					ra_time_before(history->from, replay->needed.span));
 	replay->keeps = history->kept != NULL && history->kept->writing;
-	if (!replay->keeps)
+	if (!replay->keeps && !history->unlike_live)
 		replay->recorded = ra_recorded_open(history, replay->arrivals, start.restored);
+}
+
+/* Prepare the sieve, unless models need all features first */
+static void
+begin_sieving(Replay *replay)
+{
+	const RaRuleSet *rs = replay->history->rs;
+	RaSieve    *sieve;
+
+	replay->deferred = replay->history->deferred != NULL ? replay->history->deferred :
+		ra_deferred(replay->fs);
+	sieve = ra_sieve(replay->fs, replay->deferred);
+	if (rs->nmodels > 0 || rs->nrules > RA_MOST_SIEVED)
+		return;
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+		replay->sieved = lappend(replay->sieved,
+								 ra_sieve_add(sieve, rule->condition != NULL && !rule->suspended ?
+											  rule->condition->expr : NULL));
 }
 
 /* Compute the features of all rows, and score them */
@@ -163,13 +200,13 @@ replay_rows(Replay *replay)
 	RaKept	   *kept = replay->history->kept;
 
 	if (kept != NULL && (replay->keeps || ra_kept_is_fresh(kept)))
-		replay->chunks = ra_chunks_open(replay->history);
+		replay->chunks = ra_chunks_open(replay->history, replay->needed.features);
 	if (replay->chunks != NULL && !replay->keeps)
 	{
 		replay_kept(replay, row_cxt);
 		return;
 	}
-	replay->features = ra_past_features(&replay->doubts, &replay->outputs, replay->sources,
+	replay->features = ra_past_features(&replay->doubts, &replay->needed, replay->sources,
 										replay->progress, &replay->rows);
 	ra_late_references_rewind(&replay->doubts);
 	for (;;)
@@ -206,9 +243,11 @@ replay_kept(Replay *replay, MemoryContext row_cxt)
 											   history->to);
 
 	replay->rows = reader;
+	if (ra_unseen_needs_updates(&replay->unseen))
+		ra_stored_rows_find_updates(reader);
 	ra_sources_note_changed(replay->sources, lsecond(findings));
 	ra_backtest_failures_restore(replay->failures, lthird(findings));
-	ra_progress_phase(replay->progress, RA_PHASE_READING, ra_stored_rows_expected(reader));
+	ra_progress_phase(replay->progress, RA_PHASE_READING, ra_stored_rows_expected(reader), 1);
 	for (;;)
 	{
 		Size		n;
@@ -229,9 +268,12 @@ report_doubts(Replay *replay)
 	const RaHistory *history = replay->history;
 
 	replay->doubts.differs = replay->recorded != NULL && ra_recorded_close(replay->recorded);
-	replay->doubts.warned |= ra_sources_report(replay->sources, history->from, history->to);
-	if (!ra_doubts_report(&replay->doubts) && replay->doubts.differs)
-		ra_recorded_report(replay->recorded, replay->outputs.columns);
+	ra_sources_report(replay->sources, replay->fs, replay->needed.features, history->from,
+					  history->to);
+	ra_unseen_report(&replay->unseen, replay->fs, replay->doubts.start.restored);
+	ra_doubts_report(&replay->doubts);
+	if (replay->doubts.differs)
+		ra_recorded_report(replay->recorded, replay->unseen.updated.columns);
 	ra_backtest_failures_report(replay->failures, history->rs);
 	if (replay->overdue > 0)
 		report_overdue(replay->overdue);
@@ -261,7 +303,8 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 			now = ra_stored_row(replay->rows, &rows[i]);
 			replay->stored = &rows[i];
 			replay->time = now.time;
-			ra_progress_add(replay->progress, 1);
+			if (i % PROGRESS_ROWS == 0)
+				ra_progress_add(replay->progress, Min(n - i, PROGRESS_ROWS));
 			if (replay->features != NULL)
 				ra_past_features_pass(replay->features, &rows[i], &now);
 			else
@@ -287,7 +330,7 @@ pass_kept(Replay *replay)
 {
 	const RaStoredRow *stored = replay->stored;
 
-	ra_doubts_row(&replay->doubts, &stored->arrival, stored->kind, ra_longest_window(replay->fs));
+	ra_doubts_row(&replay->doubts, &stored->arrival, stored->kind, replay->needed.span);
 	if (replay->time >= replay->history->from)
 		ra_chunks_pass(replay->chunks, stored);
 }
@@ -298,7 +341,8 @@ score_row(Replay *replay, const RaRow *now)
 {
 	const RaRow *before = ra_hide(&replay->history->late, replay->fs, now);
 	const RaRow *row = before != NULL ? before : now;
-	const RaRow *screened = ra_hide(&replay->outputs, replay->fs, row);
+	const RaRow *screened = ra_hide(ra_unseen_by(&replay->unseen, replay->stored->updated),
+									replay->fs, row);
 
 	set_moment(replay);
 	ra_late_references_row(&replay->doubts, &replay->stored->arrival, replay->stored->kind);
@@ -309,11 +353,16 @@ score_row(Replay *replay, const RaRow *now)
 		keep_features(replay, row, screened);
 		return;
 	}
-	evaluate_row(replay, row, false);
-	if (screened != NULL)
+	if (screened == NULL)
+		evaluate_row(replay, row, false);
+	else if (!ra_is_scored_again(&replay->unseen, replay->fs, screened, row))
+		evaluate_row(replay, screened, true);
+	else
 	{
-		RaScore		worker = ra_copy_score(&replay->score);
+		RaScore		worker;
 
+		evaluate_row(replay, row, false);
+		worker = ra_copy_score(&replay->score);
 		evaluate_row(replay, screened, true);
 		if (ra_worker_prevails(&worker, &replay->score))
 			evaluate_row(replay, row, false);
@@ -326,7 +375,7 @@ score_row(Replay *replay, const RaRow *now)
 		replay->then(row, &replay->score, replay->arg);
 	if (screened != NULL || before != NULL)
 		ra_row_store(replay->fs, now);
-	if (replay->history->delay > 0)
+	if (replay->history->delay > 0 || replay->unseen.later != NULL)
 		store_others(replay, true);
 	replay->now(row, &replay->score, replay->arg);
 	if (replay->history->waited != NULL)
@@ -337,11 +386,13 @@ score_row(Replay *replay, const RaRow *now)
 static void
 keep_features(Replay *replay, const RaRow *row, const RaRow *screened)
 {
-	ra_past_features_store(replay->features, row, false);
+	ra_past_features_store(replay->features, row, false, replay->deferred);
+	ra_deferred_store_all(replay->deferred);
 	ra_chunks_add(replay->chunks, replay->stored, false);
 	if (screened == NULL)
 		return;
-	ra_past_features_store(replay->features, screened, true);
+	ra_past_features_store(replay->features, screened, true, replay->deferred);
+	ra_deferred_store_all(replay->deferred);
 	ra_chunks_add(replay->chunks, replay->stored, true);
 }
 
@@ -375,11 +426,32 @@ static void
 evaluate_row(Replay *replay, const RaRow *row, bool screened)
 {
 	if (replay->features != NULL)
-		ra_past_features_store(replay->features, row, screened);
+		ra_past_features_store(replay->features, row, screened, replay->deferred);
 	else
 		ra_chunks_store(replay->chunks, row, screened);
 	store_others(replay, false);
-	ra_score_rules(replay->history->rs, &replay->score);
+	evaluate_rules(replay);
+	if (replay->history->deferred == NULL || replay->history->all_features)
+		ra_deferred_store_all(replay->deferred);
+}
+
+/* Score the stored row, with only those rules that may fire */
+static void
+evaluate_rules(Replay *replay)
+{
+	RaRuleSet  *rs = replay->history->rs;
+	uint64		candidates;
+
+	if ((replay->sieved == NIL && rs->nrules + rs->nmodels > 0) || ra_guard_is_blind(rs))
+	{
+		ra_deferred_store_all(replay->deferred);
+		ra_score_rules(rs, &replay->score);
+		return;
+	}
+	candidates = ra_sieve_candidates(replay->sieved);
+	for (uint64 rest = candidates; rest != 0; rest &= rest - 1)
+		ra_deferred_store(replay->deferred, rs->rules[pg_rightmost_one_pos64(rest)].features);
+	ra_score_among(rs, candidates, &replay->score);
 }
 
 /*
@@ -389,18 +461,22 @@ static void
 store_others(Replay *replay, bool known)
 {
 	const RaHidden *late = &replay->history->late;
+	const RaHidden *unseen = ra_unseen_by(&replay->unseen, replay->stored->updated);
 	TupleTableSlot *slot = replay->fs->row;
 	int			column = 0;
 	int			attno = -1;
 
 	while ((attno = bms_next_member(replay->history->columns, attno)) >= 0)
 	{
+		const RaHidden *hidden = bms_is_member(attno, replay->unseen.later) &&
+			bms_is_member(attno, unseen->columns) ? unseen : late;
+
 		slot->tts_values[attno - 1] = ra_stored_row_extra(replay->rows, replay->stored, column++,
 														  &slot->tts_isnull[attno - 1]);
-		if (known || !bms_is_member(attno, late->columns))
+		if (known || !bms_is_member(attno, hidden->columns))
 			continue;
-		slot->tts_values[attno - 1] = late->values[attno];
-		slot->tts_isnull[attno - 1] = late->nulls[attno];
+		slot->tts_values[attno - 1] = hidden->values[attno];
+		slot->tts_isnull[attno - 1] = hidden->nulls[attno];
 	}
 }
 

@@ -11,6 +11,7 @@
 
 #include "backtest/hidden.h"
 #include "backtest/inputs.h"
+#include "backtest/windows/cells.h"
 #include "features/feature.h"
 #include "rules/score/score.h"
 
@@ -32,6 +33,12 @@ typedef struct RaHistory
 	RaReplayed	waited;
 
 	bool		all_features;	/* the callbacks read all features, not only those of "inputs" */
+
+	/* Unless NULL, features may be left here, and a callback must store those that it reads */
+	RaDeferred *deferred;
+
+	bool		unlike_live;	/* it has only some of the rules, so its scores are not compared */
+	List	   *pack_columns;	/* see ra_unseen() */
 
 	struct RaKept *kept;		/* features to read, or to write instead of scoring; or NULL */
 

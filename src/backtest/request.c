@@ -143,7 +143,10 @@ use_stream_label(RaBacktest *test)
 		else if (test->label_text == NULL && label != NULL)
 			ereport(NOTICE,
 					(errmsg("the label of stream \"%s\" is not used", fs->name),
-					 errdetail("You may not read all rows and columns of its table.")));
+					 errdetail("You may not read all rows and columns of its table."),
+					 no_delay ? 0 :
+					 errhint("Its label_delay does not apply either, so features may see labels too "
+							 "early. Pass label and label_delay yourself.")));
 		if (test->delay == NULL && !no_delay && label != NULL && test->label_text != NULL &&
 			strcmp(test->label_text, label) == 0)
 			test->delay = DatumGetIntervalP(datumCopy(delay, false, sizeof(Interval)));
@@ -188,6 +191,16 @@ ra_backtest_use_definition(RaBacktest *test, Datum definition)
 	test->is_private = true;
 }
 
+void
+ra_backtest_use_no_rules(RaBacktest *test)
+{
+	RaRuleSet  *rs = test->history.rs = ra_private_rules(test->history.rs);
+
+	rs->nrules = rs->nwaits = 0;
+	test->features = ra_read_features(rs->fs.stream_id, NULL);
+	test->is_private = test->history.unlike_live = true;
+}
+
 /* Return the texts whose references another version of the rule set must have, or NULL */
 static char *
 texts_to_resolve(const RaBacktest *test)
@@ -203,6 +216,7 @@ ra_backtest_prepare(RaBacktest *test)
 	if (!test->is_private)
 		test->features = ra_read_features(test->history.rs->fs.stream_id, NULL);
 	test->history.inputs = ra_inputs_of_rules(&test->history.rs, test->is_private);
+	test->history.deferred = ra_deferred(&test->history.rs->fs);
 }
 
 ExprState *
@@ -222,6 +236,7 @@ ra_backtest_input(RaBacktest *test, char *source, int number, RaInput *input)
 	Node	   *parsed = parse_expression(test, source, RA_EXPR_INPUT, &names);
 	int			level = ra_settings_enter();	/* planning evaluates constant parts */
 
+	test->history.deferred = NULL;
 	input->text = source;
 	parsed = ra_input_prepare(input, parsed, test->cxt);
 	input->expr = ra_condition_compile(test->history.rs, &names, parsed);

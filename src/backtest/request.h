@@ -67,6 +67,9 @@ extern void ra_backtest_use_version(RaBacktest *test, FunctionCallInfo fcinfo, i
 extern void ra_backtest_use_definition(RaBacktest *test, Datum definition);
 extern void ra_backtest_prepare(RaBacktest *test);
 
+/* In place of use_version: leave out all rules, so that only the caller's conditions count */
+extern void ra_backtest_use_no_rules(RaBacktest *test);
+
 /* In place of read_label, for a function without such arguments: apply the stream's label delay */
 extern void ra_backtest_use_label_delay(RaBacktest *test);
 

@@ -374,7 +374,7 @@ read_rows(Rescan *rescan, RowCallback callback)
 	}
 	progress = ra_progress_begin(fs->stream_id);
 	ra_progress_phase(progress, RA_PHASE_SCORING,
-					  portal->queryDesc->plannedstmt->planTree->plan_rows);
+					  portal->queryDesc->plannedstmt->planTree->plan_rows, 1);
 	PG_TRY();
 	{
 		for (uint64 n = BATCH; n == BATCH;)

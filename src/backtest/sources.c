@@ -86,6 +86,19 @@ arrival_of(RaSourceWindows *windows, const RaFeatureSet *fs, const RaTableRows *
 	return 0;
 }
 
+RaArrivals *
+ra_source_arrivals(const RaSourceWindows *windows, const RaFeatureSet *fs)
+{
+	ListCell   *lc;
+
+	foreach(lc, (List *) windows->arg)
+	{
+		if (((Source *) lfirst(lc))->fs == fs)
+			return ((Source *) lfirst(lc))->arrivals;
+	}
+	return NULL;
+}
+
 List *
 ra_sources_changed(const RaSourceWindows *windows)
 {
@@ -113,16 +126,22 @@ ra_sources_note_changed(RaSourceWindows *windows, const List *stream_ids)
 	}
 }
 
-bool
-ra_sources_report(const RaSourceWindows *windows, int64 from, int64 to)
+void
+ra_sources_report(const RaSourceWindows *windows, const RaFeatureSet *fs, const bool *needed,
+				  int64 from, int64 to)
 {
-	bool		warned = false;
 	ListCell   *lc;
 
 	foreach(lc, (List *) windows->arg)
 	{
 		const Source *source = lfirst(lc);
+		bool		is_read = false;
 
+		for (int f = 0; f < fs->nfeatures; f++)
+			is_read |= needed[f] &&
+				fs->entities[fs->lookups[fs->features[f].lookup].entity].source == source->fs;
+		if (!is_read)
+			continue;
 		report_label(source->fs);
 		if (source->fs->confirmed ||
 			(!source->written_again && !has_lost_rows(source->fs, from, to)))
@@ -132,9 +151,7 @@ ra_sources_report(const RaSourceWindows *windows, int64 from, int64 to)
 						source->fs->name),
 				 errdetail("Features over that stream see its present rows, and count a changed row "
 						   "from its event time on.")));
-		warned = true;
 	}
-	return warned;
 }
 
 /* Were rows deleted that lay in a window of an event in this period? */

@@ -4,10 +4,16 @@
  *
  * Events are deduplicated as in alerts/alert.c, on the assumption that no alert is resolved within
  * the stream's "suppress" interval.
+ *
+ * The rules are those of a pack, which is added to the stream and rolled back first.  The backtest
+ * therefore holds no lock that keeps others from changing rules.
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
 #include "funcapi.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/hsearch.h"
 #include "utils/timestamp.h"
@@ -16,7 +22,14 @@
 #include "backtest/request.h"
 #include "compat.h"
 
-#define VOLUME_COLUMNS 3
+#define VOLUME_COLUMNS 4
+#define VOLUME_ARGUMENTS 6
+
+/* The columns of _try_pack() */
+enum
+{
+	TRIED_DEFINITION, TRIED_LATE, TRIED_FROM, TRIED_TO, TRIED_DAYS, TRIED_COLUMNS
+};
 
 typedef struct AlertKey
 {
@@ -42,13 +55,15 @@ typedef struct Volume
 
 PG_FUNCTION_INFO_V1(ra_alert_volume);
 
+static bool try_pack(FunctionCallInfo fcinfo, Datum *tried);
+static List *column_names(Datum array);
 static void count_event(const RaRow *row, const RaScore *score, void *arg);
 static bool joins_alert(Volume *volume, int rule, const RaRow *row);
 
 
 /*
- * risk_alert_internal._alert_volume(stream text, from_time timestamptz, to_time timestamptz),
- * which returns (rule, fired, alerts)
+ * risk_alert_internal._alert_volume(stream text, pack text, columns jsonb, prefix text, search_path
+ * text, period interval), which returns (rule, fired, alerts, days)
  */
 Datum
 ra_alert_volume(PG_FUNCTION_ARGS)
@@ -57,9 +72,21 @@ ra_alert_volume(PG_FUNCTION_ARGS)
 	RaBacktest *test = &volume.test;
 	HASHCTL		table = {.keysize = sizeof(AlertKey), .entrysize = sizeof(Alert)};
 	const RaRuleSet *rs;
+	Datum		tried[TRIED_COLUMNS];
 
 	InitMaterializedSRF(fcinfo, 0);
-	ra_backtest_begin(test, fcinfo, ra_backtest_stream(fcinfo), 1);
+	if (!try_pack(fcinfo, tried))
+		PG_RETURN_NULL();
+	*test = (RaBacktest) {
+		.history.rs = ra_backtest_rules(ra_backtest_stream(fcinfo)),
+		.history.from = DatumGetTimestampTz(tried[TRIED_FROM]),
+		.history.to = DatumGetTimestampTz(tried[TRIED_TO]),
+		.history.unlike_live = true,
+		.history.pack_columns = column_names(tried[TRIED_LATE]),
+		.result = (ReturnSetInfo *) fcinfo->resultinfo,
+		.cxt = CurrentMemoryContext
+	};
+	ra_backtest_use_definition(test, tried[TRIED_DEFINITION]);
 	ra_backtest_prepare(test);
 	rs = test->history.rs;
 	table.hcxt = CurrentMemoryContext;
@@ -81,9 +108,61 @@ ra_alert_volume(PG_FUNCTION_ARGS)
 		values[0] = CStringGetTextDatum(rs->rules[r].expr.name);
 		values[1] = Int64GetDatum(volume.fired[r]);
 		values[2] = Int64GetDatum(ra_rule_accuses(&rs->rules[r]) ? volume.alerts[r] : 0);
+		values[3] = tried[TRIED_DAYS];
 		tuplestore_putvalues(test->result->setResult, test->result->setDesc, values, nulls);
 	}
 	PG_RETURN_NULL();
+}
+
+/*
+ * Call _try_pack() with our arguments; returns false if there is nothing to test.  The definition
+ * cannot be an argument of ours: it names the roles that its rules run as.
+ */
+static bool
+try_pack(FunctionCallInfo fcinfo, Datum *tried)
+{
+	Oid			types[] = {TEXTOID, TEXTOID, JSONBOID, TEXTOID, TEXTOID, INTERVALOID};
+	Datum		args[VOLUME_ARGUMENTS];
+	char		nulls[VOLUME_ARGUMENTS];
+	bool		found;
+
+	for (int i = 0; i < VOLUME_ARGUMENTS; i++)
+	{
+		args[i] = PG_GETARG_DATUM(i);
+		nulls[i] = PG_ARGISNULL(i) ? 'n' : ' ';
+	}
+	SPI_connect();
+	if (SPI_execute_with_args("SELECT * FROM risk_alert_internal._try_pack($1, $2, $3, $4, $5, $6)",
+							  VOLUME_ARGUMENTS, types, args, nulls, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not try the pack");
+	found = SPI_processed > 0;
+	for (int i = 0; found && i < TRIED_COLUMNS; i++)
+	{
+		Form_pg_attribute att = TupleDescAttr(SPI_tuptable->tupdesc, i);
+		bool		isnull;
+		Datum		value = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, i + 1,
+										  &isnull);
+
+		if (isnull)
+			elog(ERROR, "the trial of a pack has returned a null");
+		tried[i] = SPI_datumTransfer(value, att->attbyval, att->attlen);
+	}
+	SPI_finish();
+	return found;
+}
+
+/* Convert an array of texts into a list of C strings */
+static List *
+column_names(Datum array)
+{
+	ArrayIterator iterator = array_create_iterator(DatumGetArrayTypeP(array), 0, NULL);
+	List	   *names = NIL;
+	Datum		name;
+	bool		isnull;
+
+	while (array_iterate(iterator, &name, &isnull))
+		names = lappend(names, TextDatumGetCString(name));
+	return names;
 }
 
 static void

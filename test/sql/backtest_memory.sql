@@ -33,7 +33,8 @@ SELECT risk_alert.alter_feature('bm_pay', 'pad', within => '1 day');
 -- claim: install_pack() keeps its rules if their backtest is too large
 SET client_min_messages = error;
 SELECT count(*) FILTER (WHERE added) > 0 AS added, count(alerts_per_day) AS figures
-  FROM risk_alert.install_pack('bm_pay', 'card_payments');
+  FROM risk_alert.install_pack('bm_pay', '{"rules": [{"name": "long", "condition": "wide IS NULL"}],
+       "features": [{"name": "wide", "entity": "", "aggregate": "lag(repeat(id::text, 99))", "within": "1 day"}]}');
 SELECT count(*) > 2 AS kept FROM risk_alert.rules WHERE stream = 'bm_pay';
 SET client_min_messages = warning;
 RESET risk_alert.backtest_memory;

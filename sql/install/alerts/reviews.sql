@@ -91,7 +91,7 @@ BEGIN
                           s.name, on_timeout);
     END IF;
     o.on_review_timeout := CASE WHEN o.review_within IS NOT NULL THEN COALESCE(on_timeout, o.on_review_timeout, 'deny') END;
-    INSERT INTO risk_alert.stream_option SELECT o.* WHERE num_nonnulls(o.entity, o.amount, o.label, o.review_within) > 0;
+    PERFORM risk_alert_internal._store_options(o);
     IF within > '0' AND (risk_alert_internal._denial_marks(s)).decision IS NULL THEN
         RAISE WARNING 'no payment of stream "%" waits for a verdict yet', s.name
             USING DETAIL = 'That takes a screen with a decision_column or a result_column.',

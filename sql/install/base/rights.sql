@@ -60,7 +60,7 @@ DECLARE
     ['pg_database_owner', 'sanctioned_names sanctions_list'],
 
     -- rule packs
-    ['risk_alert_admin', 'install_pack() _install_pack() _add_pack() _daily_volume() _alert_volume()'],
+    ['risk_alert_admin', 'install_pack() _install_pack() _add_pack() _add_pack_on_trial() _try_pack() _alert_volume()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'packs pack_columns _available_packs()'],
 
     -- Analysts propose changes, withdraw their own proposals, and change lists that were granted to them

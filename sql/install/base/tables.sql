@@ -78,7 +78,9 @@ CREATE TABLE risk_alert.stream_option (
     label       text,
     label_delay interval,
     review_within interval,
-    on_review_timeout text
+    on_review_timeout text,
+    set_later   name[],
+    late_in_packs name[]
 );
 COMMENT ON TABLE risk_alert.stream_option IS 'the optional settings of streams that have any; see view streams';
 COMMENT ON COLUMN risk_alert.stream_option.stream_id IS 'the stream';
@@ -88,6 +90,8 @@ COMMENT ON COLUMN risk_alert.stream_option.label IS 'canonical condition that is
 COMMENT ON COLUMN risk_alert.stream_option.label_delay IS 'how long after an event its label is known';
 COMMENT ON COLUMN risk_alert.stream_option.review_within IS 'how long a payment waits for a verdict; NULL: none does';
 COMMENT ON COLUMN risk_alert.stream_option.on_review_timeout IS 'approve or deny; NULL without review_within';
+COMMENT ON COLUMN risk_alert.stream_option.set_later IS 'columns that get their values after a row was scored';
+COMMENT ON COLUMN risk_alert.stream_option.late_in_packs IS 'columns that an installed pack expects an UPDATE to set';
 
 -- Which columns a captured event carries; queue rows name their layout
 CREATE TABLE risk_alert.capture_layout (

@@ -71,7 +71,9 @@ CREATE VIEW risk_alert.streams AS
            CASE WHEN reader.sees THEN o.label END AS label,
            o.label_delay,
            o.review_within,
-           o.on_review_timeout
+           o.on_review_timeout,
+           o.set_later,
+           o.late_in_packs
       FROM risk_alert.stream s
       LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
       LEFT JOIN risk_alert.cluster_stream c ON c.stream_id = s.stream_id
@@ -109,6 +111,10 @@ COMMENT ON COLUMN risk_alert.streams.label IS
 COMMENT ON COLUMN risk_alert.streams.label_delay IS 'how long after an event its label is known';
 COMMENT ON COLUMN risk_alert.streams.review_within IS 'how long a payment waits for a verdict; NULL if none does';
 COMMENT ON COLUMN risk_alert.streams.on_review_timeout IS 'what becomes of it then: approve or deny';
+COMMENT ON COLUMN risk_alert.streams.set_later IS
+    'columns that get their values after a row was scored; a backtest hides them from the row itself';
+COMMENT ON COLUMN risk_alert.streams.late_in_packs IS
+    'columns that an installed pack expects to be set later; a backtest hides them from rows that were updated';
 
 CREATE VIEW risk_alert.features AS
     SELECT s.name AS stream,

@@ -309,7 +309,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_with_exclusions(jsonb, jsonb) IS
     'internal: a pack whose features have their "unless" in their filters';
 
--- Returns the rows of install_pack() as JSON, without the figures of the backtest
+-- Returns "rules", the rows of install_pack() without the figures of the backtest; the stream's "definition" with only
+-- those rules; and the "late" columns.
 CREATE FUNCTION risk_alert_internal._add_pack(stream_name text, name_or_text text, columns jsonb, prefix text,
                                               search_path text, ticket bigint) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -326,6 +327,8 @@ DECLARE
     plan jsonb;
     needed jsonb;
     result jsonb;
+    late name[];
+    definition jsonb;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,pack,columns', stream_name, name_or_text, columns::text);
     PERFORM risk_alert_internal._check_length('name', prefix);
@@ -351,7 +354,7 @@ BEGIN
              WHERE n.kind IN ('feature', 'reference')) o;
     IF needed IS NOT NULL THEN
         PERFORM risk_alert_internal._add_pack_objects(stream_name, pack, needed, mapping, prefix, caller);
-        PERFORM risk_alert_internal._note_late_columns(s, pack, mapping);
+        late := risk_alert_internal._note_late_columns(s, pack, mapping);
     END IF;
 
     SELECT jsonb_agg(jsonb_build_object(
@@ -360,7 +363,11 @@ BEGIN
                ORDER BY p.n) INTO result
       FROM jsonb_to_recordset(plan) p (n int, name text, description text, source text, there text, missing text[],
                                        is_new bool);
-    RETURN result;
+    definition := risk_alert_internal._definition(s.stream_id);
+    definition := jsonb_set(definition, '{rules}', (
+        SELECT COALESCE(jsonb_agg(d), '[]') FROM jsonb_array_elements(definition -> 'rules') d
+         WHERE d ->> 'name' IN (SELECT r ->> 'rule' FROM jsonb_array_elements(result) r)));
+    RETURN jsonb_build_object('rules', COALESCE(result, '[]'), 'definition', definition, 'late', COALESCE(late, '{}'));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack(text, text, jsonb, text, text, bigint) IS

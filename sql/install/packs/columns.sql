@@ -174,8 +174,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_mapping(risk_alert.stream, jsonb, text[], jsonb, text, regrole) IS
     'internal: the expression over a stream''s table for each column of a pack';
 
--- A backtest sees the final value of a "late" column, while the worker scores the row as it was inserted.
-CREATE FUNCTION risk_alert_internal._note_late_columns(s risk_alert.stream, pack jsonb, mapping jsonb) RETURNS void
+-- A column is late if only late columns of the pack read it.  Returns those of all the stream's packs.
+CREATE FUNCTION risk_alert_internal._note_late_columns(s risk_alert.stream, pack jsonb, mapping jsonb) RETURNS name[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -183,20 +183,27 @@ DECLARE
     rescored CONSTANT name[] := COALESCE((SELECT r.columns FROM risk_alert.rescore r WHERE r.stream_id = s.stream_id),
                                          '{}');
     late CONSTANT name[] := ARRAY(
-        SELECT DISTINCT p.name::name
+        SELECT p.name::name
           FROM jsonb_array_elements(pack -> 'columns') c,
                risk_alert_internal._split_expression(mapping ->> (c ->> 'name')) p
-         WHERE c @> '{"late": true}' AND p.name IS NOT NULL AND p.qualifier IS NULL AND p.name <> ALL (rescored)
-         ORDER BY 1);
+         WHERE p.name IS NOT NULL AND p.qualifier IS NULL AND p.name <> ALL (s.key || s.event_time)
+         GROUP BY 1 HAVING bool_and(c @> '{"late": true}') ORDER BY 1);
+    unscored CONSTANT name[] := ARRAY(SELECT c FROM unnest(late) c WHERE c <> ALL (rescored));
+    o risk_alert.stream_option;
 BEGIN
-    IF late <> '{}' THEN
+    IF unscored <> '{}' THEN
         RAISE NOTICE USING
-            MESSAGE = format('an UPDATE of %s raises no alert', risk_alert_internal._column_list(late)),
-            DETAIL = 'A row is scored when it is inserted, but the alerts per day count it as it is now.',
+            MESSAGE = format('an UPDATE of %s raises no alert', risk_alert_internal._column_list(unscored)),
+            DETAIL = 'A row is scored when it is inserted, and backtests score it likewise.',
             HINT = format('If rows get their outcome later, run: SELECT risk_alert.alter_stream(%L, rescore => %L);',
-                          s.name, risk_alert_internal._column_list(rescored || late));
+                          s.name, risk_alert_internal._column_list(rescored || unscored));
     END IF;
+    DELETE FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id RETURNING t.* INTO o;
+    o.stream_id := s.stream_id;
+    o.late_in_packs := (SELECT array_agg(DISTINCT c) FROM unnest(o.late_in_packs || late) c);
+    PERFORM risk_alert_internal._store_options(o);
+    RETURN o.late_in_packs;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_late_columns(risk_alert.stream, jsonb, jsonb) IS
-    'internal: names the columns that may need the stream''s option rescore';
+    'internal: records the columns that a pack expects to be set later, and suggests the option rescore';

@@ -1,29 +1,54 @@
 -- install_pack(): adds a pack's rules to a stream, and backtests them with the caller's privileges.
 
-CREATE FUNCTION risk_alert_internal._alert_volume(stream text, from_time timestamptz, to_time timestamptz)
-    RETURNS TABLE (rule text, fired bigint, alerts bigint)
-    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_alert_volume';
-COMMENT ON FUNCTION risk_alert_internal._alert_volume(text, timestamptz, timestamptz) IS
-    'internal: for each rule, the past events that it fires for and the alerts that it alone would have raised';
+CREATE FUNCTION risk_alert_internal._alert_volume(stream text, pack text, columns jsonb, prefix text, search_path text,
+                                                  period interval)
+    RETURNS TABLE (rule text, fired bigint, alerts bigint, days numeric)
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_alert_volume';
+COMMENT ON FUNCTION risk_alert_internal._alert_volume(text, text, jsonb, text, text, interval) IS
+    'internal: for each rule of a pack, the past events that it fires for and the alerts that it alone would have raised';
+
+-- Messages are suppressed, because the real installation repeats them
+CREATE FUNCTION risk_alert_internal._add_pack_on_trial(stream_name text, pack text, columns jsonb, prefix text,
+                                                       search_path text) RETURNS jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET client_min_messages = error
+AS $$
+DECLARE
+    added jsonb;
+BEGIN
+    added := risk_alert_internal._add_pack(stream_name, pack, columns, prefix, search_path, risk_alert_internal._ticket());
+    RAISE EXCEPTION USING ERRCODE = 'RA002', MESSAGE = 'the pack is tried, and rolled back';
+EXCEPTION WHEN SQLSTATE 'RA002' THEN
+    RETURN added;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._add_pack_on_trial(text, text, jsonb, text, text) IS
+    'internal: the result of _add_pack(), without its changes and locks';
 
 -- The period ends with the latest event that is not in the future, so a copy of old data can be tested too.  A shorter
 -- history counts as at least a day: a few minutes of it say nothing about the rest of the day.
-CREATE FUNCTION risk_alert_internal._daily_volume(stream_name text, period interval)
-    RETURNS TABLE (rule text, events_per_day numeric, alerts_per_day numeric)
+CREATE FUNCTION risk_alert_internal._try_pack(stream_name text, pack text, columns jsonb, prefix text, search_path text,
+                                              period interval)
+    RETURNS TABLE (definition jsonb, late text[], from_time timestamptz, to_time timestamptz, days numeric)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET timezone = 'UTC'
 AS $$
 DECLARE
     tick CONSTANT interval := '1 microsecond';
+    added CONSTANT jsonb := risk_alert_internal._add_pack_on_trial(stream_name, pack, columns, prefix, search_path);
     s record;
     earliest timestamptz;
     latest timestamptz;
     by_date bool;
     covered interval;
     longest interval;
-    days numeric;
 BEGIN
+    definition := added -> 'definition';
+    IF definition -> 'rules' = '[]' THEN
+        RETURN;
+    END IF;
     SELECT t.table_name, t.event_time INTO s FROM risk_alert.streams t WHERE t.stream = stream_name;
     EXECUTE format('SELECT min(%1$I), max(%1$I), pg_typeof(max(%1$I)) = ''date''::regtype FROM %2$s
                      WHERE %1$I > ''-infinity'' AND %1$I <= $1', s.event_time, s.table_name)
@@ -38,7 +63,8 @@ BEGIN
         days := ceil(days);
     END IF;
 
-    SELECT max(f.within + COALESCE(f.delay, '0')) INTO longest FROM risk_alert.features f WHERE f.stream = stream_name;
+    SELECT max(f.within + COALESCE(f.delay, '0')) INTO longest
+      FROM jsonb_to_recordset(definition -> 'features') f (within interval, delay interval);
     IF covered < period + COALESCE(longest, '0') THEN
         RAISE NOTICE USING
             MESSAGE = format('table %s has a short history, so the alerts per day are rough', s.table_name),
@@ -46,18 +72,12 @@ BEGIN
                             trim_scale(round(extract(epoch FROM covered) / 86400, 1)),
                             trim_scale(round(extract(epoch FROM period + COALESCE(longest, '0')) / 86400, 1)));
     END IF;
-    RETURN QUERY
-        SELECT v.rule, round(v.fired / days, 2), round(v.alerts / days, 2)
-          FROM risk_alert_internal._alert_volume(stream_name, latest - period + tick, latest + tick) v;
-EXCEPTION WHEN configuration_limit_exceeded THEN
-    RAISE WARNING USING
-        MESSAGE = 'the rules are installed, but their alerts per day are not known',
-        DETAIL = format('The reason is that %s.', SQLERRM),
-        HINT = 'Watch the shadow rules in risk_alert.stat_rules, or raise that setting and call install_pack() again.';
+    RETURN QUERY SELECT definition, ARRAY(SELECT jsonb_array_elements_text(added -> 'late')), latest - period + tick,
+                        latest + tick, days;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._daily_volume(text, interval) IS
-    'internal: the events and alerts per day of each rule, in the last period of a stream''s history';
+COMMENT ON FUNCTION risk_alert_internal._try_pack(text, text, jsonb, text, text, interval) IS
+    'internal: the rules, late columns and period for the backtest of a pack; no row if there is nothing to test';
 
 CREATE FUNCTION risk_alert_internal._install_pack(stream_name text, pack text, columns jsonb, backtest interval,
                                                   prefix text, search_path text)
@@ -69,22 +89,37 @@ AS $$
 DECLARE
     rules jsonb;
     volumes jsonb;
+    unknown text;
     n record;
 BEGIN
     PERFORM risk_alert_internal._not_null('backtest', backtest::text);
-    IF backtest NOT BETWEEN '0' AND '3660 days' THEN
+    IF pg_is_in_recovery() THEN
+        RAISE read_only_sql_transaction USING
+            MESSAGE = 'a pack cannot be installed on a standby',
+            DETAIL = 'install_pack() adds rules to the stream.',
+            HINT = 'Install it on the primary with backtest => ''0'', and run risk_alert.backtest() here.';
+    ELSIF backtest NOT BETWEEN '0' AND '3660 days' THEN
         RAISE invalid_parameter_value USING
             MESSAGE = 'backtest must be between 0 and 3660 days',
             DETAIL = format('It is "%s".', backtest),
             HINT = 'Write backtest => ''7 days'', or backtest => ''0'' for none.';
     END IF;
+
+    -- Backtest first, since adding the pack locks the stream's rules until the transaction ends
+    BEGIN
+        SELECT jsonb_agg(jsonb_build_object('rule', v.rule, 'events_per_day', round(v.fired / v.days, 2),
+                                            'alerts_per_day', round(v.alerts / v.days, 2))) INTO volumes
+          FROM risk_alert_internal._alert_volume(stream_name, pack, columns, prefix, search_path, backtest) v
+         WHERE backtest > '0';
+    EXCEPTION WHEN configuration_limit_exceeded THEN
+        unknown := SQLERRM;
+    END;
     rules := risk_alert_internal._add_pack(stream_name, pack, columns, prefix, search_path,
-                                           risk_alert_internal._ticket());
+                                           risk_alert_internal._ticket()) -> 'rules';
 
     SELECT count(*) AS rules,
            count(*) FILTER (WHERE r.missing <> '{}') AS lacking,
-           string_agg(r.rule, ', ') FILTER (WHERE NOT r.added AND r.status <> 'left out') AS kept,
-           bool_or(r.status <> 'left out') AS any_there INTO n
+           string_agg(r.rule, ', ') FILTER (WHERE NOT r.added AND r.status <> 'left out') AS kept INTO n
       FROM jsonb_to_recordset(rules) r (rule text, status text, missing text[], added bool);
     IF n.lacking > 0 THEN
         RAISE NOTICE USING
@@ -101,8 +136,11 @@ BEGIN
             HINT = 'To get the pack''s version of these, drop them first, or pass another prefix.';
     END IF;
 
-    IF backtest > '0' AND n.any_there THEN
-        volumes := (SELECT jsonb_agg(v) FROM risk_alert_internal._daily_volume(stream_name, backtest) v);
+    IF unknown IS NOT NULL THEN
+        RAISE WARNING USING
+            MESSAGE = 'the rules are installed, but their alerts per day are not known',
+            DETAIL = format('The reason is that %s.', unknown),
+            HINT = 'Watch the shadow rules in risk_alert.stat_rules, or raise that setting and call install_pack() again.';
     END IF;
     RETURN QUERY
         SELECT r.rule, r.description, r.status, r.missing, v.alerts_per_day, v.events_per_day, r.source, r.added

@@ -24,27 +24,29 @@ REVOKE ALL ON FUNCTION risk_alert.backtest_events(text, timestamptz, timestamptz
 CREATE FUNCTION risk_alert.rule_impact(stream text, condition text, from_time timestamptz DEFAULT NULL,
                                        to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
                                        label_delay interval DEFAULT NULL, amount text DEFAULT NULL,
-                                       kept text DEFAULT NULL)
+                                       kept text DEFAULT NULL, new_columns bool DEFAULT true)
     RETURNS TABLE (events bigint, fired bigint, new_alerts bigint, true_positives bigint, false_positives bigint,
                    new_true_positives bigint, "precision" float8, recall float8, errors bigint,
                    amount_caught numeric)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_impact';
-COMMENT ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text) IS
+COMMENT ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text, bool) IS
     'backtests a condition that is not a rule yet: for how many past events it is true, and what it would add to the '
-    'current rules';
-REVOKE ALL ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text) FROM PUBLIC;
+    'current rules. With `new_columns` false, the latter is NULL, and only the condition''s features are computed';
+REVOKE ALL ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text, bool)
+    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.rule_variants(stream text, conditions text[], from_time timestamptz DEFAULT NULL,
                                          to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
                                          label_delay interval DEFAULT NULL, amount text DEFAULT NULL,
-                                         kept text DEFAULT NULL)
+                                         kept text DEFAULT NULL, new_columns bool DEFAULT true)
     RETURNS TABLE (condition text, events bigint, fired bigint, new_alerts bigint, true_positives bigint,
                    false_positives bigint, new_true_positives bigint, "precision" float8, recall float8,
                    errors bigint, amount_caught numeric)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_variants';
-COMMENT ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text) IS
+COMMENT ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text, bool) IS
     'returns what rule_impact() does for each of up to 200 conditions, in one pass over the events';
-REVOKE ALL ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text, bool)
+    FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.backtest_changes(stream text, change text, from_time timestamptz DEFAULT NULL,
                                             to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,

@@ -35,6 +35,9 @@ AS $$
                AND l.relation IN (SELECT t.relation FROM risk_alert.stream t WHERE t.stream_id <> s.stream_id
                                   EXCEPT SELECT r.relation FROM risk_alert.reference r WHERE r.stream_id = s.stream_id)
             UNION ALL
+            SELECT 'the columns that are set later',
+                   concat((SELECT o.set_later FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id))
+            UNION ALL
             SELECT 'what is published of the stream', format('epoch %s', s.epoch)) u (what, state)
      WHERE u.state <> '0'
 $$;

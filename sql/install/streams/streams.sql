@@ -568,6 +568,16 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_amount(regclass, text, regrole) IS 'internal: the column that holds the amount';
 
+CREATE FUNCTION risk_alert_internal._store_options(o risk_alert.stream_option) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    INSERT INTO risk_alert.stream_option
+    SELECT o.* WHERE num_nonnulls(o.entity, o.amount, o.label, o.review_within, o.set_later, o.late_in_packs) > 0
+$$;
+COMMENT ON FUNCTION risk_alert_internal._store_options(risk_alert.stream_option) IS
+    'internal: inserts the options of a stream, if it has any';
+
 -- Within a change of a stream.  NULL keeps an option; an empty text and a delay of 0 remove it.
 CREATE FUNCTION risk_alert_internal._change_options(s risk_alert.stream, entity text, amount text, label text,
                                                     label_delay interval, search_path text, caller regrole) RETURNS void
@@ -616,9 +626,8 @@ BEGIN
             MESSAGE = format('stream "%s" would have a label_delay but no label', s.name),
             DETAIL = 'label_delay says how long after an event its label is known.',
             HINT = 'Give the condition that is true for a fraud as label, or leave out label_delay.';
-    ELSIF num_nonnulls(o.entity, o.amount, o.label, o.review_within) > 0 THEN
-        INSERT INTO risk_alert.stream_option VALUES (o.*);
     END IF;
+    PERFORM risk_alert_internal._store_options(o);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_options(risk_alert.stream, text, text, text, interval, text, regrole) IS
@@ -869,7 +878,8 @@ COMMENT ON FUNCTION risk_alert_internal._change_rescore(risk_alert.stream, text)
 CREATE FUNCTION risk_alert_internal._alter_stream(stream_name text, review int, deny int, fold_within interval,
                                                   rescored text, scope text, distributed_by text, entity text,
                                                   amount text, label text, label_delay interval, review_within interval,
-                                                  on_review_timeout text, search_path text, ticket bigint)
+                                                  on_review_timeout text, set_later text, search_path text,
+                                                  ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -879,7 +889,7 @@ DECLARE
     s risk_alert.stream;
 BEGIN
     IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay,
-                    review_within, on_review_timeout) = 0 THEN
+                    review_within, on_review_timeout, set_later) = 0 THEN
         s := risk_alert_internal._find_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
@@ -910,27 +920,34 @@ BEGIN
     IF num_nonnulls(review_within, on_review_timeout) > 0 THEN
         PERFORM risk_alert_internal._change_reviews(s, review_within, on_review_timeout);
     END IF;
+    IF set_later IS NOT NULL THEN
+        PERFORM risk_alert_internal._change_set_later(s, set_later);
+    END IF;
     PERFORM risk_alert_internal._attach(s.relation);
     PERFORM risk_alert_internal._end_change(s.stream_id);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
-    text, text, text, interval, interval, text, text, bigint) IS 'internal: see alter_stream()';
+    text, text, text, interval, interval, text, text, text, bigint) IS 'internal: see alter_stream()';
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
                                         suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
                                         scope text DEFAULT NULL, distributed_by text DEFAULT NULL,
                                         entity text DEFAULT NULL, amount text DEFAULT NULL, label text DEFAULT NULL,
                                         label_delay interval DEFAULT NULL, review_within interval DEFAULT NULL,
-                                        on_review_timeout text DEFAULT NULL) RETURNS void
+                                        on_review_timeout text DEFAULT NULL, set_later text DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, scope, distributed_by,
                                              entity, amount, label, label_delay, review_within, on_review_timeout,
-                                             pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval, text) IS
+                                             set_later, pg_catalog.current_setting('search_path'),
+                                             risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
+                                            text, text) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
     'whose UPDATE has a row scored again; an empty list switches that off. The other arguments are as in '
     'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0. '
     'With `review_within`, a row that the screen marks for review waits that long for a verdict, and then gets '
-    '`on_review_timeout`: deny (the default) or approve. A length of 0 switches that off';
-REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval, text) FROM PUBLIC;
+    '`on_review_timeout`: deny (the default) or approve. A length of 0 switches that off. `set_later` names the '
+    'columns that get their values after a row was scored, which backtests then hide from the row itself';
+REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
+                                               text, text) FROM PUBLIC;

@@ -20,7 +20,6 @@
 #include "utils/builtins.h"
 
 #include "backtest/kept/chunks.h"
-#include "backtest/windows/needed.h"
 #include "compat.h"
 #include "features/eval/identity.h"
 
@@ -56,7 +55,7 @@ static const Record *next_record(RaChunks *chunks);
 
 
 RaChunks *
-ra_chunks_open(const RaHistory *history)
+ra_chunks_open(const RaHistory *history, const bool *needed)
 {
 	RaFeatureSet *fs = &history->rs->fs;
 	RaChunks   *chunks = palloc(sizeof(RaChunks));
@@ -67,8 +66,7 @@ ra_chunks_open(const RaHistory *history)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("at most %d features can be kept", MaxHeapAttributeNumber)));
-	*chunks = (RaChunks) {fs, history->kept, history->from,
-		ra_needed(fs, history->inputs.features).features, CreateTemplateTupleDesc(n),
+	*chunks = (RaChunks) {fs, history->kept, history->from, needed, CreateTemplateTupleDesc(n),
 	palloc(n * sizeof(int)), palloc(n * sizeof(Datum)), palloc(n * sizeof(bool))};
 	for (int f = 0; f < n; f++)
 		chunks->features[f] = f;

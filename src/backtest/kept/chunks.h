@@ -12,8 +12,8 @@
 
 typedef struct RaChunks RaChunks;
 
-/* Begin to write or to read history->kept.  The caller must be connected to SPI. */
-extern RaChunks *ra_chunks_open(const RaHistory *history);
+/* Begin to write history->kept, or to read the needed features.  The caller is connected to SPI. */
+extern RaChunks *ra_chunks_open(const RaHistory *history, const bool *needed);
 extern void ra_chunks_close(RaChunks *chunks);
 
 /* Append the features in the slot, as those of a stored row, or of the same row as screened */

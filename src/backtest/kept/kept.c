@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
@@ -60,6 +61,13 @@ ra_keep_features(PG_FUNCTION_ARGS)
 	RaFeatureSet *fs;
 	int			level;
 
+	if (RecoveryInProgress())
+		ereport(ERROR,
+				(errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+				 errmsg("features cannot be kept on a standby"),
+				 errdetail("keep_features() stores them in a table."),
+				 errhint("Run the backtest without \"kept\". rule_variants() tests many conditions "
+						 "in one pass.")));
 	PreventCommandIfReadOnly("keep_features()");
 	ra_backtest_begin(&test, fcinfo, ra_backtest_stream(fcinfo), 2);
 	ra_check_row_security(test.history.rs->fs.relid);

@@ -44,8 +44,9 @@ int64
 ra_sign_features(const RaBacktest *test)
 {
 	const RaFeatureSet *fs = &test->history.rs->fs;
-	RaHidden	outputs = ra_hidden_by_screen(fs, ra_inputs_of_features(fs).columns);
-	uint64		sum = hash_code(fs) + hash_hidden(fs, &outputs);
+	RaUnseen	unseen = ra_unseen(test->history.rs, ra_inputs_of_features(fs).columns, NIL);
+	uint64		sum = hash_code(fs) +
+		hash_combine64(hash_hidden(fs, &unseen.inserted), hash_hidden(fs, &unseen.updated));
 	ListCell   *lc;
 
 	/* the stamp shows that the feature was loaded from this version of the row */

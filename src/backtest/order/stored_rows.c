@@ -52,6 +52,7 @@ struct RaStoredRows
 	bool		has_sequence;	/* a sequence fills in a column of the key */
 	bool		at_end;
 	Tuplestorestate *gathered;	/* the rows of other nodes, or NULL */
+	RaPageOrigins *origins;		/* for ra_stored_rows_find_updates(), or NULL */
 	MemoryContext restored_cxt; /* of the rows that were restored last, or NULL */
 
 	/* rows that have been fetched; more with the time of those from "nready" on may follow */
@@ -66,7 +67,8 @@ struct RaStoredRows
 typedef struct SavedRow
 {
 	int32		vl_len_;
-	RaArrivalKind kind;
+	uint8		kind;			/* RaArrivalKind */
+	bool		updated;
 	uint64		number;
 	RaArrival	arrival;
 	RaInserter	inserter;
@@ -95,6 +97,7 @@ static SPIPlanPtr prepare(const RaStoredRows *rows, const char *sql, int n, Oid 
 static void discard_returned(RaStoredRows *rows);
 static void fetch_portion(RaStoredRows *rows);
 static void add_row(RaStoredRows *rows, HeapTuple tuple, Datum *values, bool *nulls);
+static bool is_updated(const RaStoredRows *rows, const RaStoredRow *row);
 static void order_ties(const RaStoredRows *reader, RaStoredRow *rows, Size n);
 static int	compare_ranks(const void *a, const void *b);
 
@@ -233,7 +236,7 @@ append_gathered(StringInfo sql, RaStoredRows *rows, const Bitmapset *extra, cons
 	local = ra_query_sql(fs, &query, RA_OWN_GROUP);
 	source = linitial(SPI_plan_get_plan_sources(prepare(rows, local, where->n, where->types)));
 
-	others->md.name = "risk_alert_gathered";
+	others->md.name = psprintf("risk_alert_gathered_%d", fs->stream_id);
 	others->md.enrtype = ENR_NAMED_TUPLESTORE;
 	others->md.tupdesc = CreateTupleDescCopy(source->resultDesc);
 	others->reldata = rows->gathered = ra_gather_all(fs, &query, others->md.tupdesc);
@@ -253,6 +256,13 @@ ra_stored_rows_close(RaStoredRows *rows)
 	SPI_cursor_close(rows->portal);
 	if (rows->gathered != NULL)
 		tuplestore_end(rows->gathered);
+}
+
+void
+ra_stored_rows_find_updates(RaStoredRows *rows)
+{
+	if (rows->gathered == NULL)
+		rows->origins = palloc0(sizeof(RaPageOrigins));
 }
 
 double
@@ -399,7 +409,24 @@ add_row(RaStoredRows *rows, HeapTuple tuple, Datum *values, bool *nulls)
 								  DatumGetTransactionId(values[ROW_XMIN]), &row->arrival,
 								  &row->inserter);
 	row->arrival.time = time;
+	row->updated = is_updated(rows, row);
 	rows->n++;
+}
+
+/* Return RaStoredRow.updated */
+static bool
+is_updated(const RaStoredRows *rows, const RaStoredRow *row)
+{
+	Oid			relid = DatumGetObjectId(row->values[ROW_TABLE]);
+	CommandId	unused;
+
+	if (row->kind >= RA_ARRIVAL_ORDERED)
+		return row->kind == RA_ARRIVAL_UPDATED || row->kind == RA_ARRIVAL_MOVED;
+	return rows->origins != NULL &&
+		(relid == rows->origins->relid || get_rel_relkind(relid) == RELKIND_RELATION) &&
+		ra_row_origin_cached(rows->origins, relid,
+							 *(ItemPointer) DatumGetPointer(row->values[ROW_CTID]),
+							 &unused) == RA_ROW_UPDATED;
 }
 
 /* Sort rows of equal time, which come in key order, by arrival */
@@ -477,7 +504,8 @@ ra_stored_row_save(const RaStoredRow *row, uint64 number, RaSpool *spool)
 {
 	SavedRow   *saved = ra_spool_append(spool, sizeof(SavedRow) + row->tuple->t_len);
 
-	*saved = (SavedRow) {saved->vl_len_, row->kind, number, row->arrival, row->inserter};
+	*saved = (SavedRow) {saved->vl_len_, row->kind, row->updated, number, row->arrival,
+						 row->inserter};
 	memcpy(saved->tuple, row->tuple->t_data, row->tuple->t_len);
 }
 
@@ -501,7 +529,7 @@ ra_stored_rows_restore(RaStoredRows *rows, RaSpool *spool, Size *n)
 		Datum	   *values = MemoryContextAlloc(rows->restored_cxt, natts * (sizeof(Datum) + 1));
 
 		rows->rows[*n] = (RaStoredRow) {values, (bool *) (values + natts), NULL, saved->number,
-		saved->arrival, saved->kind, saved->inserter};
+		saved->arrival, saved->kind, saved->inserter, saved->updated};
 		heap_deform_tuple(&tuple, rows->desc, values, rows->rows[*n].nulls);
 	}
 	return rows->rows;

@@ -22,6 +22,7 @@ typedef struct RaStoredRow
 	RaArrival	arrival;
 	RaArrivalKind kind;
 	RaInserter	inserter;
+	bool		updated;		/* an UPDATE has written it; see ra_stored_rows_find_updates() */
 
 	/* position among the rows with its event time */
 	uint64		rank;
@@ -39,6 +40,9 @@ extern RaStoredRows *ra_stored_rows_open(RaFeatureSet *fs, RaArrivals *arrivals,
 /* Likewise for a stored row, and the rows with its event time in the windows that it reads */
 extern RaStoredRows *ra_stored_rows_ties(RaFeatureSet *fs, RaArrivals *arrivals, const RaRow *row);
 extern void ra_stored_rows_close(RaStoredRows *rows);
+
+/* Set RaStoredRow.updated also for rows that were never captured, which reads their pages again */
+extern void ra_stored_rows_find_updates(RaStoredRows *rows);
 
 /* Return the planner's estimate of the number of rows */
 extern double ra_stored_rows_expected(const RaStoredRows *rows);

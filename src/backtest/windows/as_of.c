@@ -46,7 +46,7 @@ struct RaAsOfWindow
 	const RaWindowJob *job;
 	const RaEntity *entity;
 	MemoryContext cxt;
-	RaWindow   *window;			/* complete only after the last value that did not fit; or NULL */
+	RaWindow   *window;			/* complete only after the last value that did not fit */
 	int64		latest;			/* time of the last event; PG_INT64_MIN before the first one */
 	uint64		first;			/* arrival number of the first event, if certain; else 0 */
 	Stack		known;
@@ -69,14 +69,13 @@ static RaWindow *new_window(const RaEntity *entity, uint32 capacity, int64 compl
 
 
 RaAsOfWindow *
-ra_as_of_window(const RaWindowJob *job, int entity, bool keeps_events)
+ra_as_of_window(const RaWindowJob *job, int entity)
 {
 	RaAsOfWindow *as_of = palloc(sizeof(RaAsOfWindow));
 
-	*as_of = (RaAsOfWindow) {job, &job->fs->entities[entity], CurrentMemoryContext,
+	*as_of = (RaAsOfWindow) {job, ra_window_entity(job->fs, entity), CurrentMemoryContext,
 	.latest = PG_INT64_MIN};
-	if (keeps_events)
-		as_of->window = new_window(as_of->entity, 4, PG_INT64_MIN);
+	as_of->window = new_window(as_of->entity, 4, PG_INT64_MIN);
 	return as_of;
 }
 
@@ -93,8 +92,7 @@ ra_as_of_free(RaAsOfWindow *as_of)
 	}
 	clear_stack(&as_of->known);
 	clear_stack(&as_of->late);
-	if (as_of->window != NULL)
-		pfree(as_of->window);
+	pfree(as_of->window);
 	pfree(as_of);
 }
 
@@ -145,22 +143,24 @@ ra_as_of_add(RaAsOfWindow *as_of, const RaVisit *visit)
 {
 	const RaEntity *entity = as_of->entity;
 	bool		corrects = (visit->flags & RA_VISIT_CORRECTS) != 0;
-	uint64		floor = as_of->job->floors[visit->row / RA_FLOOR_ROWS];
+	RaValue    *measures = ra_visit_measures(visit);
+
+	/* the rows of a source have no part in the floors */
+	uint64		floor = as_of->job->fs->entities[visit->entity].source != NULL ? 0 :
+		as_of->job->floors[visit->row / RA_FLOOR_ROWS];
 	MemoryContext caller;
 
 	if (as_of->latest == PG_INT64_MIN && !corrects && ra_visit_is_certain(visit))
 		as_of->first = visit->arrival.number;
 	as_of->latest = visit->arrival.time;
-	if (as_of->window == NULL)
-		return;
 	caller = MemoryContextSwitchTo(as_of->cxt);
 	if (corrects)
 		queue_correction(as_of, visit);
 	else
-		put_event(as_of, &(RaEvent) {visit->arrival.time, visit->key, visit->measures});
+		put_event(as_of, &(RaEvent) {visit->arrival.time, visit->key, measures});
 
 	/* a window of the earliest events cannot give one up, and its stack would never shrink */
-	if (!corrects && visit->measures != NULL && ra_visit_is_certain(visit) &&
+	if (!corrects && measures != NULL && ra_visit_is_certain(visit) &&
 		visit->arrival.number > floor && entity->spec.earliest == 0)
 	{
 		if (as_of->known.n == as_of->known.room)
@@ -335,7 +335,7 @@ copy_event(const RaAsOfWindow *as_of, const RaVisit *visit)
 {
 	PastEvent	past = {visit->arrival.number, {visit->arrival.time, visit->key}};
 
-	if (visit->measures != NULL)
+	if (ra_visit_measures(visit) != NULL)
 		past.event.values = ra_measures_copy(&as_of->entity->spec, visit->measures);
 	return past;
 }

@@ -13,11 +13,8 @@
 
 typedef struct RaAsOfWindow RaAsOfWindow;
 
-/*
- * Create an empty window, which allocates all its memory in the current context.  Unless
- * "keeps_events" is set, it only knows when its first event arrived.
- */
-extern RaAsOfWindow *ra_as_of_window(const RaWindowJob *job, int entity, bool keeps_events);
+/* Create an empty window, which allocates all its memory in the current context */
+extern RaAsOfWindow *ra_as_of_window(const RaWindowJob *job, int entity);
 extern void ra_as_of_free(RaAsOfWindow *as_of);
 
 /*

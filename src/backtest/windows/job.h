@@ -44,6 +44,7 @@ typedef struct RaWindowJob
 	bool		has_sequence;	/* RaVisit.serial comes from a sequence */
 	RaScreenFacts screens;
 	RaProgress *progress;		/* in shared memory */
+	uint64		batch_rows;		/* no block has the visits of more rows */
 
 	/*
 	 * A row overtakes if it arrived before a row that precedes it in the replay.  For each block of

@@ -2,12 +2,8 @@
  * needed.c
  *	  Decides which features a backtest computes, and where.
  *
- * A feature that no expression reads cannot change a result, so it is left NULL.  If that holds for
- * all features of an entity, its windows keep no events.
- *
- * Warnings do not depend on this choice.  The rows that are read, and the checks of their order,
- * are the same for all questions.  Features that read another stream, or the windows of other rows,
- * find causes for warnings while they are computed, and so are always needed.
+ * A feature that no expression reads cannot change a result, so it is left NULL.  Rows, entities,
+ * measures and sources that serve only such features are not read, and cause no warnings.
  *
  * For a feature with "last", a partition passes the last rows to the session, which evaluates the
  * expressions.  If those can be many rows, the session keeps the window itself.  It also keeps the
@@ -15,13 +11,17 @@
  */
 #include "postgres.h"
 
+#include "backtest/windows/cells.h"
 #include "backtest/windows/needed.h"
 #include "features/last.h"
+#include "guc.h"
 
 /* The most rows that a partition passes to the session, for one feature of one event */
 #define MOST_PASSED_ROWS 100
 
 static void add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f);
+static bool is_scanned(const RaFeatureSet *source, const RaEntity *entity, const RaFeature *feature);
+static void place_cells(RaNeeded *needed, const RaFeatureSet *fs, const RaLookup *lookup);
 
 
 RaNeeded
@@ -31,19 +31,17 @@ ra_needed(const RaFeatureSet *fs, const Bitmapset *used)
 		.features = palloc0(fs->nfeatures * sizeof(bool)),
 		.in_partitions = palloc0(fs->nfeatures * sizeof(bool)),
 		.in_session = palloc0(fs->nfeatures * sizeof(bool)),
-		.partitioned = palloc0(fs->nentities * sizeof(bool)),
-		.resident = palloc0(fs->nentities * sizeof(bool))
+		.cell_at = palloc0(fs->nfeatures * sizeof(Size)),
+		.entities = palloc0(fs->nentities * sizeof(RaNeededEntity))
 	};
 
 	for (int f = 0; f < fs->nfeatures; f++)
 	{
-		const RaFeature *feature = &fs->features[f];
-
-		if (bms_is_member(f, used) ||
-			fs->entities[fs->lookups[feature->lookup].entity].source != NULL ||
-			(feature->last != NULL && feature->last->nested != NIL))
+		if (bms_is_member(f, used))
 			add_feature(&needed, fs, f);
 	}
+	for (int l = 0; l < fs->nlookups; l++)
+		place_cells(&needed, fs, &fs->lookups[l]);
 	return needed;
 }
 
@@ -51,27 +49,73 @@ ra_needed(const RaFeatureSet *fs, const Bitmapset *used)
 static void
 add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f)
 {
-	const RaFeature *feature = &fs->features[f];
-	const RaLast *last = feature->last;
-	int			entity = fs->lookups[feature->lookup].entity;
+	int			e = fs->lookups[fs->features[f].lookup].entity;
+	const RaFeatureSet *source = fs->entities[e].source;
+	const RaEntity *entity = ra_window_entity(fs, e);
+	const RaFeature *feature = ra_window_feature(fs, f);
+	const RaLast *last = fs->features[f].last;
+	RaNeededEntity *of_entity = &needed->entities[e];
 	List	   *nested = last != NULL ? last->nested : NIL;
+	int64		span = entity->max_span;
 	ListCell   *lc;
 
 	if (needed->features[f])
 		return;
 	needed->features[f] = true;
-	if (!ra_entity_has_windows(&fs->entities[entity]))
+	if (!ra_entity_has_windows(entity) || (source != NULL && !is_scanned(source, entity, feature)))
 		needed->in_session[f] = true;
 	else if (last != NULL && (last->test.filter != NULL || last->n > MOST_PASSED_ROWS))
-		needed->in_session[f] = needed->resident[entity] = true;
+		needed->in_session[f] = of_entity->resident = true;
 	else
-		needed->in_partitions[f] = needed->partitioned[entity] = true;
-	add_feature(needed, fs, feature->answer);
+		needed->in_partitions[f] = of_entity->partitioned = true;
+
+	if (needed->in_partitions[f] && feature->zone == NULL && feature->span_months == 0)
+		span = feature->span + entity->delay;
+	if (source == NULL || needed->in_partitions[f])
+		of_entity->span = Max(of_entity->span, span);
+	if (source == NULL)
+		needed->span = Max(needed->span, span);
+	of_entity->measures |= last != NULL ? PG_UINT64_MAX : UINT64CONST(1) << feature->measure |
+		(feature->function == RA_AGG_LAG ? UINT64CONST(1) << feature->which : 0) |
+		(feature->since >= 0 ? UINT64CONST(1) << feature->since : 0);
+
+	add_feature(needed, fs, fs->features[f].answer);
 	foreach(lc, nested)
 	{
 		int			other = fs->lookups[fs->features[lfirst_int(lc)].lookup].entity;
 
-		needed->resident[other] = ra_entity_has_windows(&fs->entities[other]);
+		needed->entities[other].resident = ra_entity_has_windows(&fs->entities[other]);
 		add_feature(needed, fs, lfirst_int(lc));
 	}
+}
+
+/* Can one scan of the source serve its feature?  If not, features/source.c reads its windows. */
+static bool
+is_scanned(const RaFeatureSet *source, const RaEntity *entity, const RaFeature *feature)
+{
+	return !source->confirmed && entity->spec.earliest == 0 && feature->last == NULL;
+}
+
+/* Choose the features of a lookup that are computed by column, and give each a cell */
+static void
+place_cells(RaNeeded *needed, const RaFeatureSet *fs, const RaLookup *lookup)
+{
+	RaNeededEntity *entity = &needed->entities[lookup->entity];
+	bool		possible = !ra_debug_backtest_by_row &&
+		ra_window_entity(fs, lookup->entity)->spec.earliest == 0;
+	Size		end = sizeof(RaCells);
+
+	for (int i = 0; i < lookup->nfeatures; i++)
+	{
+		int			f = lookup->features[i];
+		Size		size;
+
+		if (!needed->in_partitions[f])
+			continue;
+		size = possible ? ra_cell_size(ra_window_feature(fs, f), ra_window_measure(fs, f)) : 0;
+		entity->has_rest |= size == 0;
+		needed->cell_at[f] = size > 0 ? end : 0;
+		end += size;
+	}
+	entity->cells_size = Max(entity->cells_size, end);
 }

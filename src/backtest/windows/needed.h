@@ -8,18 +8,28 @@
 #include "postgres.h"
 
 #include "features/feature.h"
+#include "features/overlay/source_changes.h"
 
-/* The arrays by feature can serve as RaWindowAccess.only */
+/* What is needed of an entity */
+typedef struct RaNeededEntity
+{
+	bool		partitioned;	/* some of its features are computed in partitions ... */
+	bool		has_rest;		/* ... and not all of those by column */
+	bool		resident;		/* the session keeps its windows */
+	int64		span;			/* length of its longest needed window, with the delay */
+	uint64		measures;		/* bitmap of those that are evaluated */
+	Size		cells_size;		/* of its RaCells */
+} RaNeededEntity;
+
+/* The boolean arrays are by feature, and can serve as RaWindowAccess.only */
 typedef struct RaNeeded
 {
-	/* by feature */
 	bool	   *features;		/* is it computed at all? */
 	bool	   *in_partitions;	/* is it computed there? */
 	bool	   *in_session;		/* or else while the row is scored? */
-
-	/* by entity */
-	bool	   *partitioned;	/* do its windows in partitions keep their events? */
-	bool	   *resident;		/* does the session keep its windows too? */
+	Size	   *cell_at;		/* its offset in RaCells if it is computed by column, or else 0 */
+	RaNeededEntity *entities;
+	int64		span;			/* the longest one over the stream's own rows */
 } RaNeeded;
 
 /* Find what it takes to compute the features with the indexes in "used" */
@@ -35,6 +45,33 @@ ra_lookup_has_any(const RaFeatureSet *fs, int lookup, const bool *features)
 			return true;
 	}
 	return false;
+}
+
+/* Return the entity that describes an entity's windows: itself, or that of its source */
+static inline RaEntity *
+ra_window_entity(const RaFeatureSet *fs, int entity)
+{
+	RaEntity   *own = &fs->entities[entity];
+
+	return own->source != NULL ? ra_source_entity(own) : own;
+}
+
+/* Likewise for a feature */
+static inline const RaFeature *
+ra_window_feature(const RaFeatureSet *fs, int feature)
+{
+	const RaFeature *own = &fs->features[feature];
+	const RaFeatureSet *source = fs->entities[fs->lookups[own->lookup].entity].source;
+
+	return source != NULL ? &source->features[own->source_feature] : own;
+}
+
+/* Return the measure that a feature aggregates */
+static inline const RaMeasure *
+ra_window_measure(const RaFeatureSet *fs, int feature)
+{
+	return &ra_window_entity(fs, fs->lookups[fs->features[feature].lookup].entity)->measures[
+		ra_window_feature(fs, feature)->measure];
 }
 
 #endif							/* RA_NEEDED_H */

@@ -49,6 +49,7 @@ static void compute_in_parallel(RaWindowJob *job, RaBacktestFiles files, RaSpool
 static void take_partitions(const RaWindowJob *job, Task *task, FileSet *files);
 static void add_findings(RaFindings *findings, const RaFindings *more);
 static RaWindowJob *transfer_job(Transfer *transfer, RaWindowJob *job);
+static RaFeatureSet *transfer_features(Transfer *transfer, RaFeatureSet *fs);
 static char *transfer_string(Transfer *transfer, const char *string);
 static void *transfer_bytes(Transfer *transfer, void *bytes, Size size);
 
@@ -198,10 +199,24 @@ transfer_job(Transfer *transfer, RaWindowJob *job)
 	RaFeatureSet *fs;
 
 	TRANSFER(job, 1);
-	fs = TRANSFER(job->fs, 1);
+	fs = job->fs = transfer_features(transfer, job->fs);
 	TRANSFER(job->needed.in_partitions, fs->nfeatures);
-	TRANSFER(job->needed.partitioned, fs->nentities);
+	TRANSFER(job->needed.cell_at, fs->nfeatures);
+	TRANSFER(job->needed.entities, fs->nentities);
 	TRANSFER(job->floors, job->nfloors);
+	for (int e = 0; e < fs->nentities; e++)
+	{
+		if (fs->entities[e].source != NULL && job->needed.entities[e].partitioned)
+			fs->entities[e].source = transfer_features(transfer, fs->entities[e].source);
+	}
+	return job;
+}
+
+/* The same for a feature set */
+static RaFeatureSet *
+transfer_features(Transfer *transfer, RaFeatureSet *fs)
+{
+	TRANSFER(fs, 1);
 	fs->name = transfer_string(transfer, fs->name);
 	TRANSFER(fs->entities, fs->nentities);
 	TRANSFER(fs->lookups, fs->nlookups);
@@ -219,7 +234,7 @@ transfer_job(Transfer *transfer, RaWindowJob *job)
 		else if (feature->zone != NULL)
 			(void) transfer_string(transfer, pg_get_timezone_name(feature->zone));
 	}
-	return job;
+	return fs;
 }
 
 /* transfer_bytes() for a string */

@@ -2,109 +2,103 @@
  * partition.c
  *	  Computes the features of one partition, window by window.
  *
- * The visits are sorted by window, so only one window is in memory at a time, and stays in the CPU
- * cache.  The results are then sorted back into the order of the rows.  Both sorts spill to disk.
+ * The partition's blocks are read into memory.  One entity at a time, its visits are then unpacked
+ * in the order of their windows.  sliding.c computes the common aggregates of a window by column,
+ * and by_row.c does what remains.  The cells go back into blocks, in the order of the rows.
  *
- * The sort key is one integer.  Its high bits are a part of the window's hash, and its
- * low bits the visit's position.  The few windows that share those high bits form a group, and are
- * processed together.
+ * If the visits need too much memory for that, they are sorted on disk, and by_row.c does all.
  */
 #include "postgres.h"
 
-#include "utils/datum.h"
+#include "miscadmin.h"
+#include "port/pg_bitutils.h"
 
 #include "backtest/memory_limit.h"
-#include "backtest/windows/as_of.h"
-#include "backtest/windows/order_check.h"
+#include "backtest/windows/block.h"
+#include "backtest/windows/by_row.h"
 #include "backtest/windows/partition.h"
-#include "backtest/windows/screened.h"
-#include "backtest/windows/sorter.h"
 #include "compat.h"
-#include "features/look.h"
 
-#define POSITION_BITS 34
-#define GROUPS (UINT64CONST(1) << (63 - POSITION_BITS))
+/* The blocks may take a quarter of the memory limit, and an entity's unpacked visits a third */
+#define BLOCKS_SHARE 4
+#define ARRAYS_SHARE 3
 
-/* Each sort gets a quarter of the memory limit, but more than this gains nothing */
-#define MOST_SORT_KB (256 * 1024)
-
-/* Progress and memory are checked once for this many visits */
-#define CHECK_VISITS 1024
-
-typedef struct Window
+/* The beginning of an RaVisit, which identifies its window */
+typedef struct WindowId
 {
-	struct Window *next;		/* in its group */
-	int			entity;
+	uint64		header;
 	RaEntityHash hash;
-	RaAsOfWindow *as_of;
-	RaOrderCheck *order;
-} Window;
+} WindowId;
+
+StaticAssertDecl(offsetof(WindowId, hash) == offsetof(RaVisit, hash),
+				 "a WindowId is the beginning of a visit");
+
+/* Memory that serves one partition after another, since fresh pages are slow to get */
+typedef struct Area
+{
+	char	   *data;			/* NULL if it has none */
+	Size		room;
+} Area;
 
 struct RaPartitions
 {
 	const RaWindowJob *job;
-	RaFindings *findings;
 	MemoryContext cxt;
-	RaSorter   *visits;
 	RaSorter   *results;
-	MemoryContext group_cxt;	/* holds the windows */
-	Window	   *group;
-	Window	   *window;			/* of the current visit */
-	RaScreened *screened;		/* NULL if no screen can cause doubts */
-
-	/* for reading a window */
-	MemoryContext visit_cxt;
-	RaRow		row;			/* has only the time and the key */
-	RaEntityId *ids;
-	RaEntityId *lookups;
-	RaWindowAccess look;
-	RaFeatureResult *raw;
-	StringInfoData result;
+	RaByRow    *by_row;
+	StringInfoData block;		/* the one that is being written */
+	Area		blocks;
+	Size		used;			/* by the blocks */
+	uint64	   *counts;			/* by entity: its visits in these blocks */
+	Area		arrays;
 };
 
-static Window *find_window(RaPartitions *state, const RaVisit *visit);
-static void carry_out(RaPartitions *state, const RaVisit *visit);
-static void note_doubt(RaFindings *findings, const RaVisit *visit, RaOrderDoubt doubt);
-static void read_window(RaPartitions *state, const RaVisit *visit, int lookup);
-static void append_feature(RaPartitions *state, int f);
-static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
-							 int64 needed);
+/* The visits of an entity, in RaPartitions.arrays */
+typedef struct Unpacked
+{
+	RaWindowVisits all;			/* those of all windows, one window after another */
+	uint32	   *places;			/* by visit in the order of the rows: its index there */
+	uint32	   *ends;			/* by window: the index after its last visit */
+	uint32		nwindows;
+	void	   *scratch;		/* for ra_slide() */
+} Unpacked;
 
-static const RaWindowMethods methods = {.load = load_window};
+static bool read_blocks(RaPartitions *state, RaSpool *visits);
+static bool compute_entity(RaPartitions *state, int entity);
+static void find_places(const RaPartitions *state, Unpacked *unpacked);
+static void unpack_block(const RaPartitions *state, const RaBlock *block, void *array,
+						 const uint32 *places);
+static void write_cells(RaPartitions *state, Unpacked *unpacked);
+static void sort_block(const RaPartitions *state, const RaBlock *block);
+static bool make_room(const RaPartitions *state, Area *area, Size size, int share);
+static void free_area(Area *area);
 
+/* Return the block in memory that follows this one, or the first if it is NULL; NULL at the end */
+static inline const RaBlock *
+next_block(const RaPartitions *state, const RaBlock *block)
+{
+	Size		at = block == NULL ? 0 : (const char *) block - state->blocks.data + VARSIZE(block);
+
+	return at < state->used ? (const RaBlock *) (state->blocks.data + at) : NULL;
+}
+
+/* Loop over an entity's blocks in memory */
+#define foreach_block(block, state, e) \
+	for (const RaBlock *block = NULL; (block = next_block(state, block)) != NULL;) \
+		if (block->head.index == (e))
 
 RaPartitions *
 ra_partitions_begin(const RaWindowJob *job, RaFindings *findings)
 {
-	const RaFeatureSet *fs = job->fs;
 	MemoryContext cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert partitions",
 											  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(cxt);
 	RaPartitions *state = palloc(sizeof(RaPartitions));
 
-	*state = (RaPartitions) {job, findings, cxt,
-		ra_sorter(Min(ra_backtest_memory / 4, MOST_SORT_KB), POSITION_BITS),
-	ra_sorter(Min(ra_backtest_memory / 4, MOST_SORT_KB), 0)};
-	state->group_cxt = AllocSetContextCreate(CurrentMemoryContext,
-												 "risk_alert replayed windows",
-												 ALLOCSET_DEFAULT_SIZES);
-	state->visit_cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert visit",
-												 ALLOCSET_DEFAULT_SIZES);
-	state->screened = ra_screened_begin(job, state->findings);
-	state->row.timed = true;
-	state->ids = palloc0(fs->nentities * sizeof(RaEntityId));
-	state->lookups = palloc0(fs->nlookups * sizeof(RaEntityId));
-	state->look = (RaWindowAccess) {
-		.methods = &methods,
-		.arg = state,
-		.row = &state->row,
-		.ids = state->ids,
-		.lookups = state->lookups,
-		.measures = palloc0(fs->nentities * sizeof(RaValue *)),
-		.only = job->needed.in_partitions
-	};
-	state->raw = ra_feature_results(fs);
-	initStringInfo(&state->result);
+	*state = (RaPartitions) {job, cxt, ra_sorter(0)};
+	state->by_row = ra_by_row(job, findings, state->results);
+	initStringInfo(&state->block);
+	state->counts = palloc(job->fs->nentities * sizeof(uint64));
 	MemoryContextSwitchTo(caller);
 	return state;
 }
@@ -118,185 +112,220 @@ ra_partitions_end(RaPartitions *state)
 void
 ra_partition_compute(RaPartitions *state, RaSpool *visits, RaSpool *results)
 {
-	const RaWindowJob *job = state->job;
-	uint64		n = 0;
+	bool		fits = read_blocks(state, visits);
+	List	   *too_large = NIL;
 	uint64		key;
-	void	   *record;
+	ListCell   *lc;
 
-	for (const RaVisit *visit; (visit = ra_spool_next(visits)) != NULL;)
-		ra_sorter_put(state->visits,
-					  ((visit->hash.h[0] + visit->entity) % GROUPS) << POSITION_BITS | n++, visit);
-	ra_spool_end(visits);
-
-	for (uint64 group = GROUPS, i = 1; (record = ra_sorter_next(state->visits, &key)) != NULL; i++)
+	for (int e = 0; fits && e < state->job->fs->nentities; e++)
 	{
-		RaVisit		visit;
-
-		if (key >> POSITION_BITS != group)
+		if (state->counts[e] > 0 && !compute_entity(state, e))
+			too_large = lappend_int(too_large, e);
+	}
+	if (!fits || too_large != NIL)
+	{
+		free_area(&state->arrays);
+		foreach(lc, too_large)
 		{
-			MemoryContextReset(state->group_cxt);
-			state->group = NULL;
-			if (state->screened != NULL)
-				ra_screened_forget(state->screened);
-			group = key >> POSITION_BITS;
+			foreach_block(block, state, lfirst_int(lc))
+				sort_block(state, block);
 		}
-		ra_visit_read(record, job->fs, &visit);
-		carry_out(state, &visit);
-		if (i % CHECK_VISITS != 0)
-			continue;
-		ra_progress_add(job->progress, CHECK_VISITS);
-		ra_check_backtest_memory(state->cxt, job->fs->name,
-								 "It holds all events of one window at a time.");
+		free_area(&state->blocks);
+		ra_by_row_sorted(state->by_row);
 	}
-
-	while ((record = ra_sorter_next(state->results, &key)) != NULL)
-		memcpy(VARDATA(ra_spool_append(results, VARSIZE(record))), VARDATA(record),
-			   VARSIZE(record) - VARHDRSZ);
+	for (const void *record; (record = ra_sorter_next(state->results, &key)) != NULL;)
+		ra_spool_put(results, record);
 }
 
-/* Find the window of a visit in the current group, or create it */
-static Window *
-find_window(RaPartitions *state, const RaVisit *visit)
+/* Read the blocks into memory.  If they do not fit, pass them to the sort, and return false. */
+static bool
+read_blocks(RaPartitions *state, RaSpool *visits)
+{
+	const RaBlock *block;
+
+	state->used = 0;
+	memset(state->counts, 0, state->job->fs->nentities * sizeof(uint64));
+	while ((block = ra_spool_next(visits)) != NULL &&
+		   make_room(state, &state->blocks, state->used + VARSIZE(block), BLOCKS_SHARE))
+	{
+		memcpy(state->blocks.data + state->used, block, VARSIZE(block));
+		state->used += VARSIZE(block);
+		state->counts[block->head.index] += block->n;
+	}
+	if (block == NULL)
+	{
+		ra_spool_end(visits);
+		return true;
+	}
+	free_area(&state->arrays);
+	for (const RaBlock *held = NULL; (held = next_block(state, held)) != NULL;)
+		sort_block(state, held);
+	free_area(&state->blocks);
+	for (; block != NULL; block = ra_spool_next(visits))
+		sort_block(state, block);
+	ra_spool_end(visits);
+	return false;
+}
+
+/* Carry out an entity's visits.  Returns false if they need too much memory. */
+static bool
+compute_entity(RaPartitions *state, int entity)
 {
 	const RaWindowJob *job = state->job;
-	MemoryContext caller;
-	Window	   *window;
+	uint32		n = (uint32) Min(state->counts[entity], PG_INT32_MAX / 2);
+	Unpacked	unpacked = {{entity, n, NULL, ra_visit_size(&ra_window_entity(job->fs, entity)->spec),
+							 NULL, job->needed.entities[entity].cells_size}};
+	RaWindowVisits *all = &unpacked.all;
+	RaWindowVisits window;
+	uint32		done = 0;
 
-	for (window = state->group; window != NULL; window = window->next)
+	if (n < state->counts[entity] ||
+		!make_room(state, &state->arrays, ra_sliding_size(n) +
+				   n * (all->visit_size + all->cells_size + 2 * sizeof(uint32)), ARRAYS_SHARE))
+		return false;
+	all->visits = state->arrays.data;
+	all->cells = all->visits + n * all->visit_size;
+	unpacked.places = (uint32 *) (all->cells + n * all->cells_size);
+	unpacked.ends = unpacked.places + n;
+	unpacked.scratch = unpacked.ends + n;
+	find_places(state, &unpacked);
+	foreach_block(block, state, entity)
 	{
-		if (window->entity == visit->entity && ra_same_entity(window->hash, visit->hash))
-			return window;
+		unpack_block(state, block, all->visits, unpacked.places + done);
+		done += block->n;
 	}
-	caller = MemoryContextSwitchTo(state->group_cxt);
-	window = palloc(sizeof(Window));
-	*window = (Window) {state->group, visit->entity, visit->hash};
-	window->as_of = ra_as_of_window(job, visit->entity, job->needed.partitioned[visit->entity]);
-	window->order = ra_order_check(&job->fs->entities[visit->entity], job->has_sequence);
-	state->group = window;
-	MemoryContextSwitchTo(caller);
-	return window;
-}
 
-/* Compute the features that a row reads from a window, add the row, and check its order */
-static void
-carry_out(RaPartitions *state, const RaVisit *visit)
-{
-	const RaWindowJob *job = state->job;
-	Window	   *window = state->window = find_window(state, visit);
-	bool		scored = visit->arrival.time >= job->from;
-	RaOrderDoubt doubt;
-
-	if ((visit->flags & RA_VISIT_CORRECTS) != 0)
+	window = *all;
+	for (uint32 w = 0, first = 0; w < unpacked.nwindows; first = unpacked.ends[w++])
 	{
-		ra_as_of_add(window->as_of, visit);
-		return;
+		window.n = unpacked.ends[w] - first;
+		window.visits = (char *) ra_visit_at(all, first);
+		window.cells = memset(ra_cells_at(all, first), 0, window.n * all->cells_size);
+		ra_slide(job, &window, unpacked.scratch);
+		ra_by_row_window(state->by_row, &window);
 	}
-	if (state->screened != NULL && (visit->flags & RA_VISIT_SCREENED) == 0)
-		ra_screened_visit(state->screened, visit);
-	if (visit->arrival.time >= job->to)
-		return;
-
-	if (!ra_as_of_move(window->as_of, &visit->arrival) && visit->nlookups > 0)
-		state->findings->first_seen = true;
-	for (int i = 0; i < visit->nlookups; i++)
-		read_window(state, visit, visit->lookups[i]);
-	if ((visit->flags & RA_VISIT_SCREENED) != 0)
-		return;
-	if ((visit->flags & RA_VISIT_OWN) != 0)
-		ra_as_of_add(window->as_of, visit);
-
-	if (!job->by_arrival || (visit->flags & RA_VISIT_REFUSED) != 0)
-		return;
-	doubt = (visit->flags & RA_VISIT_OWN) != 0 ? ra_order_check_added(window->order, visit) :
-		ra_order_check_read(window->order, visit);
-	if (scored)
-		note_doubt(state->findings, visit, doubt);
+	write_cells(state, &unpacked);
+	ra_progress_add(job->progress, n);
+	return true;
 }
 
-/* Add a doubt about the order of a scored row to the findings */
+/* Set the places of the visits and the ends of the windows.  This overwrites the visits. */
 static void
-note_doubt(RaFindings *findings, const RaVisit *visit, RaOrderDoubt doubt)
+find_places(const RaPartitions *state, Unpacked *unpacked)
 {
-	uint64	   *first = &findings->overlapping[doubt.prepared];
+	uint32		n = unpacked->all.n;
+	uint32		mask = pg_nextpower2_32(2 * n) - 1;
+	WindowId   *ids = (WindowId *) unpacked->all.visits;
+	RaEntityHash *hashes = (RaEntityHash *) (ids + n);	/* by window */
+	uint32	   *slots = memset(hashes + n, 0, ((Size) mask + 1) * sizeof(uint32));
+	uint32	   *places = unpacked->places;
+	uint32	   *ends = unpacked->ends;
+	uint32		done = 0;
 
-	if (doubt.blame >= 0)
-		findings->unordered[doubt.blame] = true;
-	if (doubt.overlaps)
-		*first = Min(*first, visit->row);
-}
-
-/* Compute the features of a lookup from the current window, and pass them to the sort */
-static void
-read_window(RaPartitions *state, const RaVisit *visit, int lookup)
-{
-	RaFeatureSet *fs = state->job->fs;
-	const bool *wanted = state->job->needed.in_partitions;
-	StringInfo	record = &state->result;
-	RaResult	result = {0, (int16) lookup, visit->flags & RA_VISIT_SCREENED, false, visit->row};
-	MemoryContext caller;
-
-	if (!ra_lookup_has_any(fs, lookup, wanted))
-		return;
-	MemoryContextReset(state->visit_cxt);
-	caller = MemoryContextSwitchTo(state->visit_cxt);
-	state->row.time = visit->arrival.time;
-	state->row.key = visit->key;
-	state->ids[visit->entity] = (RaEntityId) {visit->flags & RA_VISIT_OWN, visit->hash};
-	state->lookups[lookup] = (RaEntityId) {true, visit->hash};
-	state->look.measures[visit->entity] = visit->measures;
-	result.known = ra_lookup_read(fs, &state->look, lookup, state->raw);
-
-	memcpy(record->data, &result, sizeof(result));
-	record->len = sizeof(result);
-	for (int i = 0; result.known && i < fs->lookups[lookup].nfeatures; i++)
+	foreach_block(block, state, unpacked->all.entity)
 	{
-		if (wanted[fs->lookups[lookup].features[i]])
-			append_feature(state, fs->lookups[lookup].features[i]);
+		(void) ra_block_read(block, ids + done, sizeof(WindowId), NULL);
+		done += block->n;
 	}
-	SET_VARSIZE(record->data, record->len);
-	MemoryContextSwitchTo(caller);
-	ra_sorter_put(state->results, visit->row, record->data);
-}
 
-/* Append the value of a feature to the result, as RaResult describes */
-static void
-append_feature(RaPartitions *state, int f)
-{
-	const RaFeatureSet *fs = state->job->fs;
-	const RaFeature *feature = &fs->features[f];
-	const RaMeasure *measures = fs->entities[fs->lookups[feature->lookup].entity].measures;
-	StringInfo	record = &state->result;
-	bool		byval = feature->result_typbyval;
-	int			typlen = feature->result_typlen;
-	bool		isnull = false;
-	Datum		value;
-	char	   *end;
-
-	if (feature->last == NULL)
-		value = ra_aggregate_value(feature->function, &measures[feature->measure],
-								   &state->raw[feature->answer], &isnull);
-	else
+	/* number the windows, and count the visits of each */
+	for (uint32 i = 0; i < n; i++)
 	{
-		const RaFeatureResult *raw = &state->raw[f];
-		Size		size = VARHDRSZ + sizeof(uint32) + raw->needed;
-		uint32	   *rows = palloc(size);
+		uint32		slot = (uint32) ids[i].hash.h[0] & mask;
 
-		SET_VARSIZE(rows, size);
-		rows[1] = (uint32) raw->distinct;
-		memcpy(rows + 2, raw->bytes, raw->needed);
-		value = PointerGetDatum(rows);
-		byval = false;
-		typlen = -1;
+		while (slots[slot] != 0 && !ra_same_entity(hashes[slots[slot] - 1], ids[i].hash))
+			slot = (slot + 1) & mask;
+		if (slots[slot] == 0)
+		{
+			hashes[unpacked->nwindows] = ids[i].hash;
+			ends[unpacked->nwindows] = 0;
+			slots[slot] = ++unpacked->nwindows;
+		}
+		places[i] = slots[slot] - 1;
+		ends[places[i]]++;
 	}
-	enlargeStringInfo(record, (int) datumEstimateSpace(value, isnull, byval, typlen));
-	end = record->data + record->len;
-	datumSerialize(value, isnull, byval, typlen, &end);
-	record->len = (int) (end - record->data);
+	for (uint32 w = 0, first = 0; w < unpacked->nwindows; w++)
+	{
+		first += ends[w];
+		ends[w] = first - ends[w];
+	}
+	for (uint32 i = 0; i < n; i++)
+		places[i] = ends[places[i]]++;
 }
 
-/* See RaWindowMethods.load */
-static RaWindow *
-load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
+/* Like ra_block_read() for whole visits, whose measures then point to the block's bytes */
+static void
+unpack_block(const RaPartitions *state, const RaBlock *block, void *array, const uint32 *places)
 {
-	return ra_as_of_load(((RaPartitions *) look->arg)->window->as_of, fs, look, lookup, needed);
+	const RaWindowSpec *spec = &ra_window_entity(state->job->fs, block->head.index)->spec;
+	const char *bytes = ra_block_read(block, array, block->size, places);
+	RaWindowVisits visits = {.visits = array, .visit_size = block->size};
+
+	CHECK_FOR_INTERRUPTS();
+	for (uint32 i = 0; i < block->n && bytes < (const char *) block + VARSIZE(block); i++)
+		bytes = ra_measures_link(spec, ra_visit_at(&visits, places != NULL ? places[i] : i)->measures,
+								 bytes);
+}
+
+/* Pass the filled cells to the results, in a block for each block of visits */
+static void
+write_cells(RaPartitions *state, Unpacked *unpacked)
+{
+	const RaWindowVisits *all = &unpacked->all;
+	uint32	   *places = unpacked->places;
+
+	foreach_block(block, state, all->entity)
+	{
+		RaBlock		header = {block->head, 0, (uint32) all->cells_size};
+
+		for (uint32 i = 0; i < block->n; i++)
+		{
+			if (ra_cells_at(all, places[i])->filled)
+				places[header.n++] = places[i];
+		}
+		if (header.n > 0)
+		{
+			(void) ra_block_write(&state->block, header, all->cells, places, 0);
+			ra_sorter_put(state->results, block->head.row, state->block.data);
+		}
+		places += block->n;
+	}
+}
+
+/* Pass the visits of a block to ra_by_row_put() */
+static void
+sort_block(const RaPartitions *state, const RaBlock *block)
+{
+	RaWindowVisits visits = {.visits = palloc((Size) block->n * block->size),
+							 .visit_size = block->size};
+
+	unpack_block(state, block, visits.visits, NULL);
+	for (uint32 i = 0; i < block->n; i++)
+		ra_by_row_put(state->by_row, ra_visit_at(&visits, i));
+	pfree(visits.visits);
+}
+
+/* Enlarge an area, and keep its data.  Returns false if that exceeds its share of the memory. */
+static bool
+make_room(const RaPartitions *state, Area *area, Size size, int share)
+{
+	Size		limit = (Size) ra_backtest_memory * 1024 / share;
+
+	if (size <= area->room)
+		return true;
+	if (size > limit)
+		return false;
+	area->room = Min(size + size / 2, limit);
+	area->data = area->data == NULL ? MemoryContextAllocHuge(state->cxt, area->room) :
+		repalloc_huge(area->data, area->room);
+	return true;
+}
+
+/* Free an area's memory */
+static void
+free_area(Area *area)
+{
+	if (area->data != NULL)
+		pfree(area->data);
+	*area = (Area) {0};
 }

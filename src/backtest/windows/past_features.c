@@ -6,7 +6,7 @@
  *
  * 1. The session reads the rows in event-time order, and evaluates the expressions of features.
  *	  What a row does with a window goes to that window's partition on disk (split.c).
- * 2. Each partition is sorted by window and computed, perhaps by a parallel worker (partition.c).
+ * 2. Each partition is computed window by window, perhaps by a parallel worker (partition.c).
  * 3. The session goes through the rows again.  Each partition has its results in the same order, so
  *	  those of the current row are the next ones.  This file collects them.
  *
@@ -23,9 +23,9 @@
 #include "utils/snapmgr.h"
 
 #include "backtest/memory_limit.h"
+#include "backtest/windows/by_row.h"
 #include "backtest/windows/graph.h"
 #include "backtest/windows/parallel.h"
-#include "backtest/windows/partition.h"
 #include "backtest/windows/past_features.h"
 #include "backtest/windows/resident.h"
 #include "backtest/windows/split.h"
@@ -35,12 +35,12 @@
 /* What the partitions have for a lookup of the current row */
 typedef enum Outcome
 {
-	NO_RESULT,					/* the row has no such entity, or no feature is computed there */
+	NO_RESULT,					/* it has no such entity, or all is in cells or in the session */
 	RESULT_KNOWN,
 	RESULT_UNKNOWN
 } Outcome;
 
-/* The results for the current row, with or without a screen's outputs */
+/* The RaResults for the current row, with or without its unseen columns */
 typedef struct Results
 {
 	uint8	   *outcomes;		/* by lookup */
@@ -54,8 +54,15 @@ struct RaPastFeatures
 	RaBacktestFiles files;
 	RaSplit		split;			/* its partitions hold the results by now */
 	RaFindings	findings;
-	RaResult   *next[RA_PARTITIONS];	/* the next result of each partition ... */
-	uint64		next_row[RA_PARTITIONS];	/* ... and its row, or RA_NO_ROW */
+	const RaRecordHead *next[RA_PARTITIONS];	/* the next record of each partition, or NULL */
+	uint64		next_row;		/* the lowest row among them, or RA_NO_ROW */
+	bool	   *in_partitions;	/* by lookup: has it features there? */
+	bool	   *in_session;		/* likewise */
+
+	/* the current batch */
+	MemoryContext batch_cxt;
+	uint64		first_row;
+	const RaCells **cells;		/* see cells_of() */
 
 	/* each of these is NULL if it is not needed, or has been dropped */
 	MemoryContext resident_cxt;
@@ -81,16 +88,20 @@ struct RaPastFeatures
 	int64		time;
 };
 
-static void compute_partitions(RaPastFeatures *past);
+static double estimate_costs(const RaHistory *history, const RaNeeded *needed, double *features,
+							 double *scoring);
+static void compute_partitions(RaPastFeatures *past, double share);
 static void begin_session(RaPastFeatures *past, RaSourceWindows *sources);
 static void limit_memory(RaPastFeatures *past);
 static bool drop_if_too_large(MemoryContext *cxt, const char *stream);
 static void note_findings(RaPastFeatures *past, const RaRow *row);
 static void note_peer(RaPastFeatures *past, const RaRow *row);
+static void take_records(RaPastFeatures *past);
+static void take_cells(RaPastFeatures *past, const RaBlock *block);
 static void take_result(RaPastFeatures *past, const RaResult *result);
-static void next_result(RaPastFeatures *past, int partition);
+static void store_lookup(RaPastFeatures *past, int lookup, bool screened, RaDeferred *deferred);
 static void identify_windows(RaPastFeatures *past, const RaRow *row);
-static void store_result(RaPastFeatures *past, const Results *results, int lookup);
+static void store_result(RaPastFeatures *past, const Results *results, int f);
 static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							 int64 needed);
 static void begin_nested(RaWindowAccess *look, int feature);
@@ -110,33 +121,63 @@ static const RaWindowMethods methods = {
 
 
 RaPastFeatures *
-ra_past_features(RaDoubts *doubts, const RaHidden *outputs, RaSourceWindows *sources,
+ra_past_features(RaDoubts *doubts, const RaNeeded *needed, RaSourceWindows *sources,
 				 RaProgress *progress, const RaStoredRows **reader)
 {
-	const RaHistory *history = doubts->history;
-	RaFeatureSet *fs = &history->rs->fs;
 	RaPastFeatures *past = palloc0(sizeof(RaPastFeatures));
-	const Bitmapset *used = history->all_features && fs->nfeatures > 0 ?
-		bms_add_range(NULL, 0, fs->nfeatures - 1) : history->inputs.features;
+	RaSplit    *split = &past->split;
+	double		features;
+	double		scoring;
+	double		reading = estimate_costs(doubts->history, needed, &features, &scoring);
 
-	past->job = (RaWindowJob) {.fs = fs, .needed = ra_needed(fs, used), .progress = progress};
+	past->job = (RaWindowJob) {&doubts->history->rs->fs, *needed, .progress = progress};
 	past->doubts = doubts;
 	past->files = ra_backtest_files();
-	past->split = ra_split_rows(&past->job, doubts, outputs, past->files.files);
-	compute_partitions(past);
+
+	/* of a period with a beginning, most rows are probably those before it */
+	*split = ra_split_rows(&past->job, doubts, sources, past->files.files,
+						   reading / (reading + features +
+									  scoring / (doubts->first < doubts->history->from ? 2 : 1)));
+	scoring *= (double) split->nspooled / (double) Max(split->nrows, 1);
+	compute_partitions(past, features / Max(features + scoring, 1e-9));
 	begin_session(past, sources);
-	ra_progress_phase(progress, RA_PHASE_SCORING, (double) past->split.nspooled);
-	*reader = past->split.reader;
+	ra_progress_phase(progress, RA_PHASE_SCORING, (double) split->nspooled, 1);
+	*reader = split->reader;
 	return past;
 }
 
-/* The second pass.  Takes the findings that name no row, and the first result of each partition. */
+/*
+ * Return roughly how many microseconds a row takes in the first pass, and set those of the other
+ * two.  This serves only to report progress.
+ */
+static double
+estimate_costs(const RaHistory *history, const RaNeeded *needed, double *features, double *scoring)
+{
+	const RaRuleSet *rs = history->rs;
+	double		reading = 0.5 + 0.05 * rs->fs.ncaptured;
+
+	*features = 0;
+	*scoring = 0.25 + 0.04 * Min(rs->nrules, 100) + 0.5 * rs->fs.nreferences + 2 * rs->nmodels +
+		20 * rs->nwaits + (history->all_features ? 1 + 0.3 * rs->fs.nfeatures : 0);
+	for (int e = 0; e < rs->fs.nentities; e++)
+	{
+		if (!needed->entities[e].partitioned)
+			continue;
+		reading += rs->fs.entities[e].source != NULL ? 1.5 : 0.3;
+		*features += needed->entities[e].has_rest ? 1.2 : 0.3;
+	}
+	for (int f = 0; f < rs->fs.nfeatures; f++)
+		*scoring += needed->in_session[f] ? 10 : 0;
+	return reading;
+}
+
+/* The second pass.  Takes the findings that name no row, and the first record of each partition. */
 static void
-compute_partitions(RaPastFeatures *past)
+compute_partitions(RaPastFeatures *past, double share)
 {
 	RaSplit    *split = &past->split;
 
-	ra_progress_phase(past->job.progress, RA_PHASE_FEATURES, (double) split->nvisits);
+	ra_progress_phase(past->job.progress, RA_PHASE_FEATURES, (double) split->nvisits, share);
 	past->findings =
 		ra_compute_partitions(&past->job, past->files, split->partitions, split->nrows);
 	past->doubts->first_seen |= past->findings.first_seen;
@@ -144,7 +185,7 @@ compute_partitions(RaPastFeatures *past)
 	if (past->findings.screened[RA_SCREEN_LATER] != RA_NO_ROW)
 		ra_doubts_screened(past->doubts, RA_SCREEN_LATER, NULL);
 	for (int p = 0; p < RA_PARTITIONS; p++)
-		next_result(past, p);
+		past->next[p] = split->partitions[p] != NULL ? ra_spool_next(split->partitions[p]) : NULL;
 }
 
 /* Prepare for the third pass */
@@ -159,6 +200,17 @@ begin_session(RaPastFeatures *past, RaSourceWindows *sources)
 	for (int i = 0; i < lengthof(past->results); i++)
 		past->results[i] = (Results) {palloc(fs->nlookups),
 		palloc(fs->nfeatures * sizeof(NullableDatum))};
+	past->in_partitions = palloc(fs->nlookups * sizeof(bool));
+	past->in_session = palloc(fs->nlookups * sizeof(bool));
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		past->in_partitions[l] = ra_lookup_has_any(fs, l, past->job.needed.in_partitions);
+		past->in_session[l] = ra_lookup_has_any(fs, l, past->job.needed.in_session);
+		past->identifies |= past->job.needed.entities[fs->lookups[l].entity].resident;
+	}
+	past->batch_cxt = AllocSetContextCreate(caller, "risk_alert cells", ALLOCSET_DEFAULT_SIZES);
+	past->first_row = RA_NO_ROW;
+	past->cells = palloc(past->job.batch_rows * 2 * fs->nlookups * sizeof(RaCells *));
 	past->ids = palloc0(fs->nentities * sizeof(RaEntityId));
 	past->lookups = palloc0(fs->nlookups * sizeof(RaEntityId));
 	past->look = (RaWindowAccess) {
@@ -173,7 +225,6 @@ begin_session(RaPastFeatures *past, RaSourceWindows *sources)
 	past->peers_room = 16;
 	past->peers = palloc(past->peers_room * sizeof(uint64));
 
-	past->identifies = memchr(past->job.needed.resident, true, fs->nentities) != NULL;
 	past->resident_cxt = AllocSetContextCreate(caller, "risk_alert resident windows",
 											   ALLOCSET_START_SMALL_SIZES);
 	MemoryContextSwitchTo(past->resident_cxt);
@@ -246,11 +297,8 @@ ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *stored, const RaR
 
 	for (int i = 0; i < lengthof(past->results); i++)
 		memset(past->results[i].outcomes, NO_RESULT, fs->nlookups);
-	for (int p = 0; p < RA_PARTITIONS; p++)
-	{
-		for (; past->next_row[p] == stored->number; next_result(past, p))
-			take_result(past, past->next[p]);
-	}
+	if (past->next_row <= stored->number)
+		take_records(past);
 }
 
 /* Pass on the findings that name the current row */
@@ -291,65 +339,132 @@ note_peer(RaPastFeatures *past, const RaRow *row)
 	past->peers[past->npeers++] = row->key;
 }
 
+/* Take the partitions' records up to the current row */
+static void
+take_records(RaPastFeatures *past)
+{
+	past->next_row = RA_NO_ROW;
+	for (int p = 0; p < RA_PARTITIONS; p++)
+	{
+		const RaRecordHead **next = &past->next[p];
+
+		for (; *next != NULL && (*next)->row <= past->stored->number;
+			 *next = ra_spool_next(past->split.partitions[p]))
+		{
+			if ((*next)->is_block)
+				take_cells(past, (const RaBlock *) *next);
+			else
+				take_result(past, (const RaResult *) *next);
+		}
+		if (*next != NULL)
+			past->next_row = Min(past->next_row, (*next)->row);
+	}
+}
+
+/* Return the element of past->cells for a row of the current batch */
+static inline const RaCells **
+cells_of(const RaPastFeatures *past, uint64 row, int lookup, bool screened)
+{
+	return &past->cells[((screened ? past->job.batch_rows : 0) + row - past->first_row) *
+						past->job.fs->nlookups + lookup];
+}
+
+/* Unpack a block of cells, which may be the first one of a batch */
+static void
+take_cells(RaPastFeatures *past, const RaBlock *block)
+{
+	char	   *array;
+
+	if (block->head.row != past->first_row)
+	{
+		past->first_row = block->head.row;
+		MemoryContextReset(past->batch_cxt);
+		memset(past->cells, 0, past->job.batch_rows * 2 * past->job.fs->nlookups * sizeof(RaCells *));
+	}
+	array = MemoryContextAlloc(past->batch_cxt, (Size) block->n * block->size);
+	(void) ra_block_read(block, array, block->size, NULL);
+	for (Size i = 0; i < block->n; i++)
+	{
+		const RaCells *cells = (const RaCells *) (array + i * block->size);
+
+		*cells_of(past, cells->row, cells->lookup, cells->screened) = cells;
+	}
+}
+
 /* Copy the values of a result for the current row */
 static void
 take_result(RaPastFeatures *past, const RaResult *result)
 {
-	const RaLookup *lookup = &past->job.fs->lookups[result->lookup];
+	const RaNeeded *needed = &past->job.needed;
+	const RaLookup *lookup = &past->job.fs->lookups[result->head.index];
 	Results    *results = &past->results[result->screened];
 	char	   *next = unconstify(char *, &result->values[0]);
 
-	results->outcomes[result->lookup] = result->known ? RESULT_KNOWN : RESULT_UNKNOWN;
+	results->outcomes[result->head.index] = result->known ? RESULT_KNOWN : RESULT_UNKNOWN;
 	for (int i = 0; result->known && i < lookup->nfeatures; i++)
 	{
-		NullableDatum *value = &results->values[lookup->features[i]];
+		int			f = lookup->features[i];
 
-		if (past->job.needed.in_partitions[lookup->features[i]])
-			value->value = datumRestore(&next, &value->isnull);
+		if (needed->in_partitions[f] && !(result->has_cells && needed->cell_at[f] != 0))
+			results->values[f].value = datumRestore(&next, &results->values[f].isnull);
 	}
 }
 
-/* Read a partition's next result */
-static void
-next_result(RaPastFeatures *past, int p)
-{
-	RaSpool    *spool = past->split.partitions[p];
-
-	past->next[p] = spool != NULL ? ra_spool_next(spool) : NULL;
-	past->next_row[p] = past->next[p] != NULL ? past->next[p]->row : RA_NO_ROW;
-}
-
 void
-ra_past_features_store(RaPastFeatures *past, const RaRow *row, bool screened)
+ra_past_features_store(RaPastFeatures *past, const RaRow *row, bool screened, RaDeferred *deferred)
 {
 	RaFeatureSet *fs = past->job.fs;
-	const RaNeeded *needed = &past->job.needed;
-	const Results *results = &past->results[screened];
-	RaWindowAccess *look = &past->look;
-	bool		identifies = past->identifies ||
-		memchr(results->outcomes, RESULT_UNKNOWN, fs->nlookups) != NULL;
+	bool		identifies = past->identifies;
 
+	for (int l = 0; l < fs->nlookups; l++)
+		identifies |= past->results[false].outcomes[l] == RESULT_UNKNOWN ||
+			past->results[screened].outcomes[l] == RESULT_UNKNOWN;
 	ResetExprContext(fs->econtext);
 	ra_row_store(fs, row);
-	look->row = row;
-	look->snapshot = GetActiveSnapshot();
+	past->look.row = row;
+	past->look.snapshot = GetActiveSnapshot();
 	if (identifies)
 		identify_windows(past, row);
 	ExecClearTuple(fs->values);
 	memset(fs->values->tts_isnull, true, fs->nfeatures * sizeof(bool));
+	memset(deferred->cells, 0, fs->nfeatures * sizeof(RaCell *));
 	for (int l = 0; l < fs->nlookups; l++)
 	{
-		if (results->outcomes[l] == RESULT_KNOWN)
-			store_result(past, results, l);
-		look->only = results->outcomes[l] == RESULT_KNOWN ? needed->in_session : needed->features;
-		if (ra_lookup_has_any(fs, l, look->only))
-			ra_lookup_compute(fs, look, l, past->raw);
+		if (past->in_partitions[l] || past->in_session[l])
+			store_lookup(past, l, screened && past->split.varies[fs->lookups[l].entity], deferred);
 	}
 	ExecStoreVirtualTuple(fs->values);
 
 	/* the next row may not identify its windows, and must then find none */
 	if (identifies)
 		memset(past->lookups, 0, fs->nlookups * sizeof(RaEntityId));
+}
+
+/* Store the features of a lookup that the partitions have computed, and compute the others */
+static void
+store_lookup(RaPastFeatures *past, int l, bool screened, RaDeferred *deferred)
+{
+	RaFeatureSet *fs = past->job.fs;
+	const RaNeeded *needed = &past->job.needed;
+	const Results *results = &past->results[screened];
+	uint64		row = past->stored->number;
+	const RaCells *cells = row >= past->first_row && row - past->first_row < past->job.batch_rows ?
+		*cells_of(past, row, l, screened) : NULL;
+	bool		known = results->outcomes[l] == RESULT_KNOWN ||
+		(results->outcomes[l] == NO_RESULT && cells != NULL);
+
+	for (int i = 0; known && i < fs->lookups[l].nfeatures; i++)
+	{
+		int			f = fs->lookups[l].features[i];
+
+		if (cells != NULL && needed->cell_at[f] != 0)
+			ra_cell_store(deferred, f, (const RaCell *) ((const char *) cells + needed->cell_at[f]));
+		else if (needed->in_partitions[f])
+			store_result(past, results, f);
+	}
+	past->look.only = known ? needed->in_session : needed->features;
+	if (!known || past->in_session[l])
+		ra_lookup_compute(fs, &past->look, l, past->raw);
 }
 
 /* Find the windows that the row belongs to and reads, and its measures for the resident ones */
@@ -365,7 +480,7 @@ identify_windows(RaPastFeatures *past, const RaRow *row)
 
 		past->ids[i] = ra_own_id(fs, entity, row, false);
 		past->look.measures[i] = NULL;
-		if (past->resident != NULL && past->job.needed.resident[i] &&
+		if (past->resident != NULL && past->job.needed.entities[i].resident &&
 			ra_measure_row(fs, entity, values))
 			past->look.measures[i] = ra_measures_copy(&entity->spec, values);
 	}
@@ -373,30 +488,23 @@ identify_windows(RaPastFeatures *past, const RaRow *row)
 		past->lookups[l] = ra_look_lookup_id(fs, &past->look, l);
 }
 
-/* Store the features that a partition has computed for a lookup, and aggregate the last rows */
+/* Store a feature from an RaResult.  For one with "last", that aggregates the rows. */
 static void
-store_result(RaPastFeatures *past, const Results *results, int lookup)
+store_result(RaPastFeatures *past, const Results *results, int f)
 {
 	RaFeatureSet *fs = past->job.fs;
+	uint32	   *rows = (uint32 *) DatumGetPointer(results->values[f].value);
 
-	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
+	if (fs->features[f].last != NULL)
 	{
-		int			f = fs->lookups[lookup].features[i];
-		uint32	   *rows = (uint32 *) DatumGetPointer(results->values[f].value);
+		RaFeatureResult raw = {.distinct = rows[1], .bytes = (char *) &rows[2]};
 
-		if (!past->job.needed.in_partitions[f])
-			continue;
-		if (fs->features[f].last != NULL)
-		{
-			RaFeatureResult raw = {.distinct = rows[1], .bytes = (char *) &rows[2]};
-
-			ra_last_from_result(fs, &past->look, f, &raw);
-		}
-		else
-		{
-			fs->values->tts_values[f] = results->values[f].value;
-			fs->values->tts_isnull[f] = results->values[f].isnull;
-		}
+		ra_last_from_result(fs, &past->look, f, &raw);
+	}
+	else
+	{
+		fs->values->tts_values[f] = results->values[f].value;
+		fs->values->tts_isnull[f] = results->values[f].isnull;
 	}
 }
 
@@ -426,7 +534,7 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	int			entity = fs->lookups[lookup].entity;
 	RaAsOfWindow *as_of;
 
-	if (past->resident == NULL || !past->job.needed.resident[entity])
+	if (past->resident == NULL || !past->job.needed.entities[entity].resident)
 		return NULL;
 	as_of = ra_resident_find(past->resident, entity, look->lookups[lookup].hash);
 	if (as_of != NULL && !ra_as_of_move(as_of, &past->stored->arrival))

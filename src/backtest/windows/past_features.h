@@ -10,16 +10,18 @@
 #include "backtest/doubts.h"
 #include "backtest/order/stored_rows.h"
 #include "backtest/progress.h"
+#include "backtest/windows/cells.h"
+#include "backtest/windows/needed.h"
 #include "features/source.h"
 
 typedef struct RaPastFeatures RaPastFeatures;
 
 /*
- * Read the rows for doubts->history, and compute most of their features.  "outputs" are the columns
- * that a screen fills in.  *doubts is complete once all rows have been passed.  *reader is set for
- * ra_stored_row().  The caller must be connected to SPI.
+ * Read the rows for doubts->history, and compute most of the needed features.  *doubts is complete
+ * once all rows have been passed.  *reader is set for ra_stored_row().  The caller must be connected
+ * to SPI.
  */
-extern RaPastFeatures *ra_past_features(RaDoubts *doubts, const RaHidden *outputs,
+extern RaPastFeatures *ra_past_features(RaDoubts *doubts, const RaNeeded *needed,
 										RaSourceWindows *sources, RaProgress *progress,
 										const RaStoredRows **reader);
 
@@ -34,10 +36,11 @@ extern void ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *store
 								  const RaRow *now);
 
 /*
- * Store the current row and its needed features in the slots of the feature set.  "row" lacks the
- * label and, if "screened" is set, the outputs.  A trial must be under way.
+ * Store the current row and its needed features in the slots of the feature set, or in *deferred.
+ * "row" lacks the label and, if "screened" is set, the unseen columns.  A trial must be under way.
  */
-extern void ra_past_features_store(RaPastFeatures *past, const RaRow *row, bool screened);
+extern void ra_past_features_store(RaPastFeatures *past, const RaRow *row, bool screened,
+								   RaDeferred *deferred);
 
 /* Delete the temporary files */
 extern void ra_past_features_end(RaPastFeatures *past);

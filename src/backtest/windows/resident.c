@@ -59,19 +59,19 @@ ra_resident_advance(RaResident *resident, uint64 row)
 
 	for (; resident->next != NULL && resident->next->row < row && n < PORTION; n++)
 	{
-		RaVisit		visit;
+		RaVisit    *visit = resident->next;
 		Entry	   *entry;
 		bool		found;
 
 		CHECK_FOR_INTERRUPTS();
-		ra_visit_read(resident->next, resident->job->fs, &visit);
-		forget_expired(resident, visit.arrival.time);
-		entry = hash_search(resident->windows, &(Entry) {visit.entity, visit.hash}, HASH_ENTER,
+		ra_visit_restore(&resident->job->fs->entities[visit->entity].spec, visit);
+		forget_expired(resident, visit->arrival.time);
+		entry = hash_search(resident->windows, &(Entry) {visit->entity, visit->hash}, HASH_ENTER,
 							&found);
 		if (!found)
-			entry->as_of = ra_as_of_window(resident->job, visit.entity, true);
-		(void) ra_as_of_move(entry->as_of, &visit.arrival);
-		ra_as_of_add(entry->as_of, &visit);
+			entry->as_of = ra_as_of_window(resident->job, visit->entity);
+		(void) ra_as_of_move(entry->as_of, &visit->arrival);
+		ra_as_of_add(entry->as_of, visit);
 		resident->next = ra_spool_next(resident->visits);
 	}
 	MemoryContextSwitchTo(caller);

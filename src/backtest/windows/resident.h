@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "backtest/windows/as_of.h"
+#include "backtest/windows/spool.h"
 
 typedef struct RaResident RaResident;
 

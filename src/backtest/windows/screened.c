@@ -124,7 +124,7 @@ ra_screened_end(const RaWindowJob *job)
 	for (int i = 0; i < job->fs->nentities; i++)
 	{
 		if (is_followed(&job->fs->entities[i]))
-			span = Max(span, job->fs->entities[i].max_span);
+			span = Max(span, job->fs->entities[i].source == NULL ? job->needed.entities[i].span : 0);
 	}
 	return job->to > PG_INT64_MAX - span ? PG_INT64_MAX : job->to + span;
 }
@@ -161,10 +161,10 @@ ra_screened_visit(RaScreened *screened, const RaVisit *visit)
 		ItemPointerSetInvalid(&insert.arrival.place);
 	if ((visit->flags & RA_VISIT_REFUSED) != 0)
 		add_attempt(screened, visit);
-	else if ((visit->flags & RA_VISIT_OWN) != 0)
+	else if ((visit->flags & RA_VISIT_ENTERS) != 0)
 		enter_window(screened, visit, &insert);
-	for (int i = 0; i < visit->nlookups; i++)
-		read_window(screened, &screened->fs->lookups[visit->lookups[i]], visit, &insert);
+	if (visit->lookup >= 0)
+		read_window(screened, &screened->fs->lookups[visit->lookup], visit, &insert);
 	forget_expired(screened, visit->arrival.time);
 }
 

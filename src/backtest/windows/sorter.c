@@ -15,6 +15,10 @@
 
 #include "backtest/windows/sorter.h"
 #include "compat.h"
+#include "guc.h"
+
+/* More memory gains nothing */
+#define MOST_KILOBYTES (256 * 1024)
 
 #define DIGIT_BITS 10
 #define DIGITS (1 << DIGIT_BITS)
@@ -58,12 +62,12 @@ static void *next_spilled(RaSorter *sorter, uint64 *key);
 
 
 RaSorter *
-ra_sorter(int kilobytes, int sorted_bits)
+ra_sorter(int sorted_bits)
 {
 	RaSorter   *sorter = palloc0(sizeof(RaSorter));
 	TupleDesc	desc = CreateTemplateTupleDesc(2);
 
-	sorter->kilobytes = kilobytes;
+	sorter->kilobytes = Min(ra_backtest_memory / 4, MOST_KILOBYTES);
 	sorter->sorted_bits = sorted_bits;
 	sorter->records = palloc(0);
 	sorter->entries = palloc(0);
@@ -182,6 +186,15 @@ spill(RaSorter *sorter)
 										   TUPLESORT_NONE);
 	for (Size i = 0; i < sorter->n; i++)
 		put_spilled(sorter, sorter->entries[i].key, sorter->records + sorter->entries[i].offset);
+	ra_sorter_shrink(sorter);
+	MemoryContextSwitchTo(caller);
+}
+
+void
+ra_sorter_shrink(RaSorter *sorter)
+{
+	MemoryContext caller = MemoryContextSwitchTo(GetMemoryChunkContext(sorter));
+
 	pfree(sorter->records);
 	pfree(sorter->entries);
 	sorter->records = palloc(0);

@@ -10,10 +10,13 @@
 typedef struct RaSorter RaSorter;
 
 /*
- * Create a sorter that uses about this much memory.  The caller may promise that records come in
- * the order of the lowest "sorted_bits" of their keys.
+ * Create a sorter that uses up to a quarter of risk_alert.backtest_memory.  The caller may promise
+ * that records come in the order of the lowest "sorted_bits" of their keys.
  */
-extern RaSorter *ra_sorter(int kilobytes, int sorted_bits);
+extern RaSorter *ra_sorter(int sorted_bits);
+
+/* Free the memory that an empty sorter keeps for the next records */
+extern void ra_sorter_shrink(RaSorter *sorter);
 
 /* Add a copy of a record, which is a varlena.  The key must be less than 2^63. */
 extern void ra_sorter_put(RaSorter *sorter, uint64 key, const void *record);

@@ -7,7 +7,8 @@
  * Refused rows enter the windows of features that count them, and are not scored.
  *
  * A row whose label was not known yet visits its windows without it.  Further visits replace it by
- * the stored row, and take effect when the label delay has passed.
+ * the stored row, and take effect when the label delay has passed.  Those are needed only for an
+ * entity that reads the label, and whose own delay is shorter.
  */
 #include "postgres.h"
 
@@ -17,14 +18,16 @@
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
-#include "backtest/windows/partition.h"
+#include "backtest/windows/batch.h"
+#include "backtest/windows/measures.h"
 #include "backtest/windows/screened.h"
+#include "backtest/windows/source_rows.h"
 #include "backtest/windows/split.h"
-#include "backtest/windows/visit.h"
 #include "capture/xidset.h"
+#include "features/computed.h"
 #include "features/eval/trial.h"
 #include "features/load/refused_rows.h"
-#include "features/update/feed.h"
+#include "features/overlay/xact_cache.h"
 
 /* Number of rows in one trial */
 #define PORTION 1000
@@ -32,46 +35,74 @@
 /* A block of spooled rows is also what the last pass scores in one trial */
 #define ROWS_BLOCK ((Size) 128 * 1024)
 
+/* What the label's columns mean for an entity's windows */
+typedef enum Labelling
+{
+	UNLABELLED,					/* nothing */
+	LABELLED_IN_TIME,			/* they are known before any feature reads the event */
+	LABELLED_LATE
+} Labelling;
+
+/* An entity whose windows are visited */
+typedef struct Target
+{
+	int			index;
+	const RaEntity *entity;		/* the stream's own, also for a source */
+	const RaNeededEntity *needed;
+	int64		from;			/* earlier rows are in no needed window */
+	List	   *lookups;		/* indexes of those with needed features */
+	Labelling	labelling;
+	RaMeasurer *measurer;		/* NULL for a source */
+	RaVisit    *visit;			/* room for one */
+} Target;
+
 typedef struct Splitter
 {
 	RaSplit		split;
 	RaWindowJob *job;
 	RaFeatureSet *fs;
 	RaDoubts   *doubts;
-	const RaHidden *outputs;
 	FileSet    *files;
 	MemoryContext cxt;			/* of the caller */
 	MemoryContext row_cxt;
-	ResourceOwner owner;
-	int64		span;			/* length of the longest window */
+	RaBatch    *batch;
+	List	   *targets;
+	List	   *scans;			/* of sources */
 	int64		spooled_from;	/* event time from which rows are spooled */
 	AttrNumber	serial;			/* a key column that may grow with arrival, or 0 */
-	List	  **lookups;		/* by entity: the indexes of its lookups */
-	int16	   *own_lookups;	/* room for those of one visit */
 	RaRefusedReader *reader;	/* of refused rows; NULL: no feature counts them */
 	const RaRow *refused;		/* next refused row, or NULL */
-	uint64		number;			/* of the current stored or refused row */
+	const RaRow *stored;		/* the row that is in the feature set's slot, or NULL */
+	uint64		number;			/* of the next stored or refused row */
 	uint64		highest;		/* the highest certain arrival number so far */
 	Size		floors_room;
 } Splitter;
 
 static void begin_job(Splitter *splitter);
+static void add_target(Splitter *splitter, int index, RaSieve *sieve);
+static bool reads_columns(const RaFeatureSet *fs, const RaColumns *columns, const Bitmapset *read);
 static AttrNumber find_serial(const RaFeatureSet *fs);
 static void open_rows(Splitter *splitter);
-static void split_portion(Splitter *splitter, const RaStoredRow *rows, Size n);
+static Size split_portion(Splitter *splitter, const RaStoredRow *rows, Size n);
+static Size split_rows(Splitter *splitter, const RaStoredRow *rows, Size n);
 static void split_row(Splitter *splitter, const RaStoredRow *stored);
+static void visit_versions(Splitter *splitter, const Target *target, const RaRow *now,
+						   const RaRow *before, const RaRow *screened);
 static int64 serial_of(const Splitter *splitter, const RaRow *row);
 static void split_refused(Splitter *splitter, int64 until);
 static void begin_row(Splitter *splitter, RaVisit *visit);
-static void visit_windows(Splitter *splitter, RaVisit *visit, const RaRow *row, bool reads);
-static void write_visit(Splitter *splitter, const RaVisit *visit);
+static void visit_windows(Splitter *splitter, const Target *target, const RaRow *row, bool reads);
+static RaEntityId lookup_id(const RaFeatureSet *fs, const RaLookup *lookup, const RaRow *row);
+static void write_visit(Splitter *splitter, const Target *target, int lookup, RaEntityHash hash,
+						int flags);
 
 
 RaSplit
-ra_split_rows(RaWindowJob *job, RaDoubts *doubts, const RaHidden *outputs, FileSet *files)
+ra_split_rows(RaWindowJob *job, RaDoubts *doubts, RaSourceWindows *sources, FileSet *files,
+			  double share)
 {
-	Splitter	splitter = {.job = job, .fs = job->fs, .doubts = doubts, .outputs = outputs,
-	.files = files, .cxt = CurrentMemoryContext};
+	Splitter	splitter = {.job = job, .fs = job->fs, .doubts = doubts, .files = files,
+	.cxt = CurrentMemoryContext};
 	RaSplit    *split = &splitter.split;
 	Size		n;
 
@@ -79,18 +110,23 @@ ra_split_rows(RaWindowJob *job, RaDoubts *doubts, const RaHidden *outputs, FileS
 											 ALLOCSET_DEFAULT_SIZES);
 	begin_job(&splitter);
 	open_rows(&splitter);
-	ra_progress_phase(job->progress, RA_PHASE_READING, ra_stored_rows_expected(split->reader));
+	splitter.scans = ra_source_scans(job, sources);
+	splitter.batch = ra_batch(job, files, split->partitions);
+	ra_progress_phase(job->progress, RA_PHASE_READING, ra_stored_rows_expected(split->reader),
+					  share);
 	do
 	{
 		const RaStoredRow *rows = ra_stored_rows_next(split->reader, &n);
 
-		for (Size i = 0; i < n; i += PORTION)
-			split_portion(&splitter, rows + i, Min(n - i, PORTION));
+		for (Size i = 0; i < n;)
+			i += split_portion(&splitter, rows + i, Min(n - i, PORTION));
 	} while (n > 0);
 
 	/* a screen may have seen the refused rows after the last stored one */
 	if (job->screens.checked)
-		split_portion(&splitter, NULL, 0);
+		(void) split_portion(&splitter, NULL, 0);
+	ra_batch_end(splitter.batch);
+	ra_source_scans_close(splitter.scans);
 	if (splitter.reader != NULL)
 		ra_refused_rows_close(splitter.reader);
 	ra_stored_rows_close(split->reader);
@@ -108,6 +144,7 @@ begin_job(Splitter *splitter)
 	const RaHistory *history = splitter->doubts->history;
 	const RaFeatureSet *fs = splitter->fs;
 	RaWindowJob *job = splitter->job;
+	RaSieve    *sieve = ra_sieve(fs, NULL);
 
 	splitter->serial = find_serial(fs);
 	job->from = splitter->spooled_from = history->from;
@@ -120,20 +157,63 @@ begin_job(Splitter *splitter)
 	splitter->floors_room = 1;
 	job->floors = palloc(sizeof(uint64));
 
-	splitter->span = ra_longest_window(fs);
-	splitter->lookups = palloc0(fs->nentities * sizeof(List *));
-	splitter->own_lookups = palloc(fs->nlookups * sizeof(int16));
-	for (int l = 0; l < fs->nlookups; l++)
+	splitter->split.varies = palloc0(fs->nentities * sizeof(bool));
+	for (int e = 0; e < fs->nentities; e++)
 	{
-		int			entity = fs->lookups[l].entity;
-
-		splitter->lookups[entity] = lappend_int(splitter->lookups[entity], l);
-		if (fs->entities[entity].hops != NULL && ra_lookup_has_any(fs, l, job->needed.features))
+		if (job->needed.entities[e].partitioned || job->needed.entities[e].resident)
+			add_target(splitter, e, sieve);
+	}
+	for (int f = -1; (f = bms_next_member(fs->hops, f)) >= 0;)
+	{
+		if (job->needed.features[f])
 			splitter->spooled_from = PG_INT64_MIN;
 	}
 	splitter->split.rows = ra_spool_create(splitter->files, "rows", 0, ROWS_BLOCK);
 	splitter->split.resident = ra_spool_create(splitter->files, "resident", 0, RA_SPOOL_BLOCK);
-	splitter->owner = CurrentResourceOwner;
+}
+
+/* Prepare to visit the windows of an entity */
+static void
+add_target(Splitter *splitter, int index, RaSieve *sieve)
+{
+	const RaHistory *history = splitter->doubts->history;
+	const Bitmapset *unseen = splitter->doubts->unseen->updated.columns;
+	const RaFeatureSet *fs = splitter->fs;
+	const RaEntity *entity = &fs->entities[index];
+	const RaNeededEntity *needed = &splitter->job->needed.entities[index];
+	Target	   *target = palloc(sizeof(Target));
+	bool	   *varies = &splitter->split.varies[index];
+	bool		label_is_read = false;	/* does a row need it to read a window? */
+
+	*target = (Target) {index, entity, needed, history->from,
+		.visit = palloc0(ra_visit_size(&ra_window_entity(fs, index)->spec))};
+	for (int l = 0; l < fs->nlookups; l++)
+	{
+		if (fs->lookups[l].entity != index || !ra_lookup_has_any(fs, l, splitter->job->needed.features))
+			continue;
+		target->lookups = lappend_int(target->lookups, l);
+		*varies |= reads_columns(fs, &fs->lookups[l].columns, unseen);
+		label_is_read |= reads_columns(fs, &fs->lookups[l].columns, history->late.columns);
+	}
+	splitter->targets = lappend(splitter->targets, target);
+	if (entity->source != NULL)
+		return;
+	target->from = ra_time_before(history->from, needed->span);
+	target->measurer = ra_measurer(sieve, entity, needed->measures);
+	*varies |= unseen != NULL && ra_affects_entity(fs, entity, unseen);
+	for (int m = 0; m < entity->spec.nmeasures; m++)
+		label_is_read |= entity->spec.measures[m].kind == RA_MEASURE_HASH &&
+			entity->measures[m].compared;
+	if (history->late.columns != NULL && ra_affects_entity(fs, entity, history->late.columns))
+		target->labelling = entity->delay >= history->delay && !label_is_read && !*varies ?
+			LABELLED_IN_TIME : LABELLED_LATE;
+}
+
+/* May the values that select a window depend on one of the columns "read"? */
+static bool
+reads_columns(const RaFeatureSet *fs, const RaColumns *columns, const Bitmapset *read)
+{
+	return read != NULL && bms_overlap(ra_columns_read(fs, columns, NULL), read);
 }
 
 /* Return the key's last integer column, which may come from a sequence, or 0 if it has none */
@@ -163,31 +243,29 @@ open_rows(Splitter *splitter)
 
 	for (int i = 0; i < fs->nentities && splitter->reader == NULL; i++)
 	{
-		if (fs->entities[i].counts != RA_COUNTS_STORED)
+		if (fs->entities[i].counts != RA_COUNTS_STORED && splitter->job->needed.entities[i].span > 0)
 			splitter->reader = ra_refused_rows_all(fs, doubts->first, end);
 	}
 	if (splitter->reader != NULL)
 		splitter->refused = ra_refused_rows_next(splitter->reader, &unused);
 	splitter->split.reader = ra_stored_rows_open(fs, doubts->arrivals, doubts->history->columns,
 												 doubts->first, end);
+	if (ra_unseen_needs_updates(doubts->unseen))
+		ra_stored_rows_find_updates(splitter->split.reader);
 }
 
-/* Split n stored rows, and the refused ones before them.  If n is 0, take all refused rows. */
-static void
+/* Call split_rows() in a trial */
+static Size
 split_portion(Splitter *splitter, const RaStoredRow *rows, Size n)
 {
+	volatile Size done = 0;
 	RaTrial		trial;
 
+	ra_source_scans_fetch(splitter->scans);
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
-		for (Size i = 0; i < n; i++)
-		{
-			split_refused(splitter, rows[i].arrival.time);
-			split_row(splitter, &rows[i]);
-		}
-		if (n == 0)
-			split_refused(splitter, PG_INT64_MAX);
+		done = split_rows(splitter, rows, n);
 	}
 	PG_CATCH();
 	{
@@ -196,8 +274,29 @@ split_portion(Splitter *splitter, const RaStoredRow *rows, Size n)
 	PG_END_TRY();
 	ra_trial_end(&trial);
 	MemoryContextSwitchTo(splitter->cxt);
-	splitter->split.nrows += n;
-	ra_progress_add(splitter->job->progress, n);
+	splitter->split.nrows += done;
+	ra_progress_add(splitter->job->progress, done);
+	return done;
+}
+
+/*
+ * Split n stored rows, and the refused ones and those of sources before them.  If n is 0, take all
+ * refused rows.  Returns how many are done, which is less than n if a source must fetch more rows.
+ */
+static Size
+split_rows(Splitter *splitter, const RaStoredRow *rows, Size n)
+{
+	for (Size i = 0; i < n; i++)
+	{
+		split_refused(splitter, rows[i].arrival.time);
+		if (!ra_source_scans_advance(splitter->scans, rows[i].arrival.time, splitter->number,
+									 splitter->batch, &splitter->split.nvisits))
+			return i;
+		split_row(splitter, &rows[i]);
+	}
+	if (n == 0)
+		split_refused(splitter, PG_INT64_MAX);
+	return n;
 }
 
 /* Write the visits of a stored row, and spool the row if the last pass needs it */
@@ -209,10 +308,10 @@ split_row(Splitter *splitter, const RaStoredRow *stored)
 	const RaHistory *history = doubts->history;
 	RaVisit		visit = {.arrival = stored->arrival, .kind = stored->kind,
 	.inserter = stored->inserter};
-	bool		scored = stored->arrival.time >= history->from;
+	const RaRow *before = NULL;
+	const RaRow *screened = NULL;
 	RaRow		now;
-	const RaRow *before;
-	const RaRow *screened;
+	ListCell   *lc;
 
 	begin_row(splitter, &visit);
 	now = ra_stored_row(splitter->split.reader, stored);
@@ -223,34 +322,62 @@ split_row(Splitter *splitter, const RaStoredRow *stored)
 	if (doubts->arrivals != NULL &&
 		stored->arrival.number < doubts->arrivals->tables[stored->arrival.table].clustered)
 		visit.flags |= RA_VISIT_CLUSTERED;
-	if (now.time >= history->to)
+	if (now.time < history->to)
 	{
-		visit_windows(splitter, &visit, &now, false);
-		return;
+		ra_doubts_row(splitter->doubts, &stored->arrival, stored->kind, splitter->job->needed.span);
+		before = ra_hide(&history->late, fs, &now);
 	}
-
-	ra_doubts_row(splitter->doubts, &stored->arrival, stored->kind, splitter->span);
-	if (now.time >= splitter->spooled_from)
+	if (now.time < history->to && now.time >= splitter->spooled_from)
 	{
 		ra_stored_row_save(stored, visit.row, splitter->split.rows);
 		splitter->split.nspooled++;
 	}
-	before = ra_hide(&history->late, fs, &now);
-	screened = scored ? ra_hide(splitter->outputs, fs, before != NULL ? before : &now) : NULL;
-	if (screened != NULL)
+	if (now.time < history->to && now.time >= history->from)
+		screened = ra_hide(ra_unseen_by(doubts->unseen, stored->updated), fs,
+						   before != NULL ? before : &now);
+	foreach(lc, splitter->targets)
 	{
-		visit.flags |= RA_VISIT_SCREENED;
-		visit_windows(splitter, &visit, screened, true);
-		visit.flags &= ~RA_VISIT_SCREENED;
+		const Target *target = lfirst(lc);
+
+		if (now.time < target->from || (now.time >= history->to && target->measurer == NULL))
+			continue;
+		*target->visit = visit;
+		visit_versions(splitter, target, &now, before, screened);
 	}
-	visit_windows(splitter, &visit, before != NULL ? before : &now, scored);
-	if (before != NULL)
+}
+
+/*
+ * Visit an entity's windows with the versions of a row: as it is now, before its label was known,
+ * and as it was screened.  The last two are NULL if they do not differ.
+ */
+static void
+visit_versions(Splitter *splitter, const Target *target, const RaRow *now, const RaRow *before,
+			   const RaRow *screened)
+{
+	const RaWindowJob *job = splitter->job;
+	RaVisit    *visit = target->visit;
+	bool		scored = now->time >= job->from && now->time < job->to;
+
+	/* a row of a source is compared only with an arrival that is certain */
+	if (target->measurer == NULL && !ra_visit_is_certain(visit))
+		visit->arrival.number = 0;
+	if (screened != NULL && splitter->split.varies[target->index])
 	{
-		visit.flags = RA_VISIT_REMOVES;
-		visit_windows(splitter, &visit, before, false);
-		visit.flags = RA_VISIT_RESTORES;
-		visit_windows(splitter, &visit, &now, false);
+		visit->flags |= RA_VISIT_SCREENED;
+		visit_windows(splitter, target, screened, true);
+		visit->flags &= ~RA_VISIT_SCREENED;
 	}
+	visit_windows(splitter, target,
+				  before != NULL && target->labelling != LABELLED_IN_TIME ? before : now, scored);
+
+	/* a label that is known only after the event has left the window changes nothing */
+	if (before == NULL || target->labelling != LABELLED_LATE ||
+		job->label_delay >= target->needed->span)
+		return;
+	visit->flags = RA_VISIT_REMOVES;
+	visit_windows(splitter, target, before, false);
+	visit->flags = RA_VISIT_RESTORES;
+	visit_windows(splitter, target, now, false);
 }
 
 /* Return RaVisit.serial */
@@ -282,6 +409,7 @@ split_refused(Splitter *splitter, int64 until)
 		.flags = RA_VISIT_REFUSED, .kind = RA_ARRIVAL_ORDERED};
 		TransactionId xmin = ra_refused_rows_xmin(splitter->reader, &visit.arrival.place);
 		int			unused;
+		ListCell   *lc;
 
 		if (arrivals != NULL)
 			visit.arrival.number = ra_arrival_of_refusal(arrivals, &visit.arrival.place, xmin);
@@ -289,7 +417,14 @@ split_refused(Splitter *splitter, int64 until)
 			visit.inserter.id =
 				ra_arrival_position(arrivals, ra_widen_xid_at(xmin, arrivals->next));
 		begin_row(splitter, &visit);
-		visit_windows(splitter, &visit, row, false);
+		foreach(lc, splitter->targets)
+		{
+			const Target *target = lfirst(lc);
+
+			*target->visit = visit;
+			if (target->measurer != NULL && row->time >= target->from)
+				visit_windows(splitter, target, row, false);
+		}
 		splitter->refused = ra_refused_rows_next(splitter->reader, &unused);
 	}
 }
@@ -304,7 +439,9 @@ begin_row(Splitter *splitter, RaVisit *visit)
 	CHECK_FOR_INTERRUPTS();
 	MemoryContextReset(splitter->row_cxt);
 	MemoryContextSwitchTo(splitter->row_cxt);
+	splitter->stored = NULL;
 	visit->row = splitter->number++;
+	ra_batch_begin_row(splitter->batch, visit->row);
 	if (visit->row % RA_FLOOR_ROWS == 0)
 	{
 		if (job->nfloors == splitter->floors_room)
@@ -321,94 +458,83 @@ begin_row(Splitter *splitter, RaVisit *visit)
 }
 
 /*
- * Write a visit for each window that the row belongs to and, if "reads" is set, for each that it
- * looks up.  *visit describes the row.
+ * Write a visit for the entity's window that the row belongs to and, if "reads" is set, for each
+ * that it looks up.  target->visit describes the row.
  */
 static void
-visit_windows(Splitter *splitter, RaVisit *visit, const RaRow *row, bool reads)
+visit_windows(Splitter *splitter, const Target *target, const RaRow *row, bool reads)
 {
 	RaFeatureSet *fs = splitter->fs;
-	const RaWindowJob *job = splitter->job;
-	uint16		flags = visit->flags;
+	RaVisit    *visit = target->visit;
+	const List *lookups = reads ? target->lookups : NIL;
+	int			own_lookup = -1;
+	int			flags = 0;
+	RaEntityId	own;
+	ListCell   *lc;
 
-	ResetExprContext(fs->econtext);
-	ra_row_store(fs, row);
-	for (int i = 0; i < fs->nentities; i++)
+	if (splitter->stored != row)
 	{
-		RaEntity   *entity = &fs->entities[i];
-		bool		keeps_events = job->needed.partitioned[i] || job->needed.resident[i];
-		const List *lookups = reads ? splitter->lookups[i] : NIL;
-		RaValue		measures[RA_MAX_MEASURES];
-		int16		nown = 0;
-		RaEntityId	own;
-		ListCell   *lc;
-
-		if (!ra_entity_has_windows(entity))
-			continue;
-
-		/* the row may have been read only for the longer windows of another entity */
-		if (row->time < ra_needed_from(entity, job->from))
-			continue;
-
-		/* a label that is known only after the event has left the window changes nothing */
-		if ((flags & RA_VISIT_CORRECTS) != 0 &&
-			(!keeps_events || job->label_delay >= entity->max_span))
-			continue;
-		own = ra_own_id(fs, entity, row, flags & RA_VISIT_REFUSED);
-		if (!own.present && lookups == NIL)
-			continue;
-		visit->entity = (int16) i;
-		visit->measures = keeps_events && row->time < job->to && (flags & RA_VISIT_REMOVES) == 0 &&
-			ra_measure_row(fs, entity, measures) ? measures : NULL;
-		foreach(lc, lookups)
-		{
-			int16		l = (int16) lfirst_int(lc);
-			const RaLookup *lookup = &fs->lookups[l];
-			RaEntityId	id = lookup->own ? own : ra_entity_id(fs, &lookup->columns, row);
-
-			if (id.present && own.present && ra_same_entity(id.hash, own.hash))
-				splitter->own_lookups[nown++] = l;
-			else if (id.present)
-			{
-				visit->hash = id.hash;
-				visit->lookups = &l;
-				visit->nlookups = 1;
-				write_visit(splitter, visit);
-			}
-		}
-		if (!own.present)
-			continue;
-		visit->flags = flags | RA_VISIT_OWN;
-		visit->hash = own.hash;
-		visit->lookups = splitter->own_lookups;
-		visit->nlookups = nown;
-		write_visit(splitter, visit);
-		visit->flags = flags;
+		ResetExprContext(fs->econtext);
+		ra_row_store(fs, row);
+		splitter->stored = row;
 	}
-	visit->lookups = NULL;
-	visit->measures = NULL;
+	own = ra_own_id(fs, target->entity, row, visit->flags & RA_VISIT_REFUSED);
+	if (!own.present && lookups == NIL)
+		return;
+	if (target->measurer == NULL)
+		flags = RA_VISIT_MEASURED;
+	else if (row->time < splitter->job->to && (visit->flags & RA_VISIT_REMOVES) == 0)
+		flags = ra_measure_needed(fs, target->measurer, visit->measures) ? RA_VISIT_MEASURED : 0;
+	else
+		memset(visit->measures, 0, target->entity->spec.nmeasures * sizeof(RaValue));
+
+	/* the last lookup of the row's own window shares the visit with which the row enters it */
+	foreach(lc, lookups)
+	{
+		const RaLookup *lookup = &fs->lookups[lfirst_int(lc)];
+		RaEntityId	id = lookup->own ? own : lookup_id(fs, lookup, row);
+		bool		is_own = id.present && own.present && ra_same_entity(id.hash, own.hash);
+
+		if (is_own && own_lookup >= 0)
+			write_visit(splitter, target, own_lookup, own.hash, flags | RA_VISIT_OWN);
+		if (is_own)
+			own_lookup = lfirst_int(lc);
+		else if (id.present)
+			write_visit(splitter, target, lfirst_int(lc), id.hash, flags);
+	}
+	if ((visit->flags & (RA_VISIT_SCREENED | RA_VISIT_CORRECTS)) == 0)
+		flags |= RA_VISIT_ENTERS;
+	if (own.present)
+		write_visit(splitter, target, own_lookup, own.hash, flags | RA_VISIT_OWN);
 }
 
-/* Append a visit to its partition and, if it changes a window that the session keeps, there too */
-static void
-write_visit(Splitter *splitter, const RaVisit *visit)
+/* Identify the window that a row reads.  That of a source is hashed as its own rows are. */
+static RaEntityId
+lookup_id(const RaFeatureSet *fs, const RaLookup *lookup, const RaRow *row)
 {
-	RaSplit    *split = &splitter->split;
-	int			p = ra_partition_of(visit->entity, visit->hash);
+	const RaEntity *entity = &fs->entities[lookup->entity];
+	const Datum *values;
 
-	if (split->partitions[p] == NULL)
-	{
-		MemoryContext caller = MemoryContextSwitchTo(splitter->cxt);
-		ResourceOwner trial = CurrentResourceOwner;
+	if (entity->source == NULL)
+		return ra_entity_id(fs, &lookup->columns, row);
+	values = ra_lookup_values(fs, &lookup->columns, row);
+	return values == NULL ? (RaEntityId) {false} :
+		ra_entity_id_of(&entity->source->lookups[entity->source_lookup].columns, values);
+}
 
-		CurrentResourceOwner = splitter->owner;
-		split->partitions[p] = ra_spool_create(splitter->files, RA_VISITS_SPOOL, p, RA_SPOOL_BLOCK);
-		CurrentResourceOwner = trial;
-		MemoryContextSwitchTo(caller);
-	}
-	ra_visit_write(split->partitions[p], splitter->fs, visit);
-	split->nvisits++;
-	if (splitter->job->needed.resident[visit->entity] &&
-		(visit->flags & (RA_VISIT_OWN | RA_VISIT_SCREENED)) == RA_VISIT_OWN)
-		ra_visit_write(split->resident, splitter->fs, visit);
+/* Add a visit to the batch and, if it changes a window that the session keeps, to that spool */
+static void
+write_visit(Splitter *splitter, const Target *target, int lookup, RaEntityHash hash, int flags)
+{
+	RaVisit    *visit = target->visit;
+
+	visit->entity = (int16) target->index;
+	visit->lookup = (int16) lookup;
+	visit->hash = hash;
+	visit->flags |= flags;
+	ra_batch_add(splitter->batch, visit);
+	splitter->split.nvisits++;
+	if (target->needed->resident && (visit->flags & (RA_VISIT_ENTERS | RA_VISIT_CORRECTS)) != 0)
+		ra_spool_put(splitter->split.resident, ra_visit_flatten(&target->entity->spec, visit));
+	visit->flags &= ~flags;
 }

@@ -10,14 +10,16 @@
 #include "backtest/order/stored_rows.h"
 #include "backtest/windows/job.h"
 #include "backtest/windows/spool.h"
+#include "features/source.h"
 
 /* What the first pass leaves.  The spools are still open for writing. */
 typedef struct RaSplit
 {
 	RaSpool    *partitions[RA_PARTITIONS];	/* of visits; NULL if there are none */
-	RaSpool    *resident;		/* the visits that change the windows of RaNeeded.resident */
+	RaSpool    *resident;		/* the visits that change the windows that the session keeps */
 	RaSpool    *rows;			/* the rows of the period, and earlier ones for hops() */
 	RaStoredRows *reader;		/* is closed, but can restore those rows */
+	bool	   *varies;			/* by entity: has it visits with RA_VISIT_SCREENED? */
 	uint64		nrows;			/* the number of rows that were read ... */
 	uint64		nspooled;		/* ... and of those in "rows" */
 	uint64		nvisits;
@@ -25,10 +27,10 @@ typedef struct RaSplit
 
 /*
  * Read the rows that the period of doubts->history needs, and evaluate their entities and measures.
- * "outputs" are the columns that a screen fills in.  The caller has set fs, needed and progress in
- * *job, and this sets the rest.  The caller must be connected to SPI.
+ * The caller has set fs, needed and progress in *job, and this sets the rest.  "share" is the part
+ * of the backtest's time that this will take.  The caller must be connected to SPI.
  */
-extern RaSplit ra_split_rows(RaWindowJob *job, RaDoubts *doubts, const RaHidden *outputs,
-							 FileSet *files);
+extern RaSplit ra_split_rows(RaWindowJob *job, RaDoubts *doubts, RaSourceWindows *sources,
+							 FileSet *files, double share);
 
 #endif							/* RA_SPLIT_H */

@@ -71,6 +71,13 @@ ra_spool_append(RaSpool *spool, Size size)
 	return record;
 }
 
+void
+ra_spool_put(RaSpool *spool, const void *record)
+{
+	memcpy(VARDATA(ra_spool_append(spool, VARSIZE(record))), VARDATA(record),
+		   VARSIZE(record) - VARHDRSZ);
+}
+
 /* Enlarge the block if necessary.  That is an error if a varlena cannot be so large. */
 static void
 make_room(RaSpool *spool, Size size)

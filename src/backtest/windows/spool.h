@@ -26,6 +26,9 @@ extern RaSpool *ra_spool_create(FileSet *files, const char *name, int number, Si
  */
 extern void *ra_spool_append(RaSpool *spool, Size size);
 
+/* Append a copy of a varlena */
+extern void ra_spool_put(RaSpool *spool, const void *record);
+
 /* Finish writing, and begin to read */
 extern void ra_spool_rewind(RaSpool *spool);
 

@@ -8,24 +8,25 @@
 #include "postgres.h"
 
 #include "backtest/order/arrival.h"
-#include "backtest/windows/spool.h"
 #include "features/feature.h"
 
 /* Bits of RaVisit.flags */
-#define RA_VISIT_OWN		0x001	/* the row belongs to the window */
-#define RA_VISIT_REFUSED	0x002	/* it is a refused row */
-#define RA_VISIT_LOST		0x004	/* its arrival is unknown */
-#define RA_VISIT_CLUSTERED	0x008	/* CLUSTER may have moved it */
-#define RA_VISIT_SCREENED	0x010	/* it only reads, without the columns that a screen fills in */
-#define RA_VISIT_REMOVES	0x020	/* once the label is known, it leaves the window ... */
-#define RA_VISIT_RESTORES	0x040	/* ... and enters this one with its present values */
+#define RA_VISIT_OWN		0x001	/* the row belongs to the window ... */
+#define RA_VISIT_ENTERS		0x002	/* ... and this is its last visit, which adds it */
+#define RA_VISIT_MEASURED	0x004	/* it has measures, and they fit a window */
+#define RA_VISIT_REFUSED	0x008	/* it is a refused row */
+#define RA_VISIT_LOST		0x010	/* its arrival is unknown */
+#define RA_VISIT_CLUSTERED	0x020	/* CLUSTER may have moved it */
+#define RA_VISIT_SCREENED	0x040	/* it only reads, without the columns that are filled in later */
+#define RA_VISIT_REMOVES	0x080	/* once the label is known, it leaves the window ... */
+#define RA_VISIT_RESTORES	0x100	/* ... and enters this one with its present values */
 #define RA_VISIT_CORRECTS	(RA_VISIT_REMOVES | RA_VISIT_RESTORES)
 
 typedef struct RaVisit
 {
-	int32		vl_len_;		/* see ra_spool_append() */
+	int32		vl_len_;		/* set only in a record; see ra_visit_flatten() */
 	int16		entity;			/* with "hash", identifies the window */
-	int16		nlookups;		/* the number of lookups through which the row reads it */
+	int16		lookup;			/* through which the row reads it, or -1 */
 	RaEntityHash hash;
 	uint64		row;			/* the row's number in the order of the replay */
 	uint64		key;			/* RaRow.key */
@@ -33,14 +34,16 @@ typedef struct RaVisit
 	RaArrival	arrival;
 	uint16		flags;
 	uint8		kind;			/* RaArrivalKind */
-	uint8		inserter_words; /* used by visit.c */
-	bool		measured;		/* likewise */
-
-	/* the following are not stored as they are */
 	RaInserter	inserter;		/* of a refused row, only "id" is set */
-	const int16 *lookups;
-	RaValue    *measures;		/* NULL if they are not needed, or do not fit a window */
+	RaValue		measures[FLEXIBLE_ARRAY_MEMBER];
 } RaVisit;
+
+/* Return the size of a visit, without the bytes that its measures point to */
+static inline Size
+ra_visit_size(const RaWindowSpec *spec)
+{
+	return sizeof(RaVisit) + spec->nmeasures * sizeof(RaValue);
+}
 
 /* Did the row arrive at visit->arrival, and not before? */
 static inline bool
@@ -49,13 +52,30 @@ ra_visit_is_certain(const RaVisit *visit)
 	return visit->arrival.number != 0 && ra_arrival_is_certain(visit->kind);
 }
 
-/* Append a visit to a spool */
-extern void ra_visit_write(RaSpool *spool, const RaFeatureSet *fs, const RaVisit *visit);
+/* Return the visit's measures, or NULL */
+static inline RaValue *
+ra_visit_measures(const RaVisit *visit)
+{
+	return (visit->flags & RA_VISIT_MEASURED) != 0 ?
+		unconstify(RaValue *, &visit->measures[0]) : NULL;
+}
 
-/* Decode such a record.  It is changed in the process, and *visit points into it. */
-extern void ra_visit_read(void *record, const RaFeatureSet *fs, RaVisit *visit);
+/* Return the size of the bytes that measures point to, each aligned */
+extern Size ra_measures_bytes(const RaWindowSpec *spec, const RaValue *measures);
 
-/* Copy an entity's measures, with the bytes that they point to, into one new chunk */
+/* Copy those bytes to "room", and point to the copies.  Returns their end. */
+extern char *ra_measures_move(const RaWindowSpec *spec, RaValue *measures, char *room);
+
+/* Point to bytes that were copied in that way.  Returns their end. */
+extern const char *ra_measures_link(const RaWindowSpec *spec, RaValue *measures, const char *bytes);
+
+/* Copy measures with their bytes into one new chunk */
 extern RaValue *ra_measures_copy(const RaWindowSpec *spec, const RaValue *measures);
+
+/* Return a copy of a visit with its bytes, as a varlena record */
+extern RaVisit *ra_visit_flatten(const RaWindowSpec *spec, const RaVisit *visit);
+
+/* Repair the pointers of such a record after it has been moved */
+extern void ra_visit_restore(const RaWindowSpec *spec, RaVisit *record);
 
 #endif							/* RA_VISIT_H */

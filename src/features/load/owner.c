@@ -126,10 +126,16 @@ ra_owner_check(const RaFeatureSet *fs)
 void
 ra_owner_become(Oid owner, RaIdentity *save)
 {
+	ra_owner_become_to_evaluate(owner, &(RaNature) {.may_fail = true, .by_settings = true}, save);
+}
+
+void
+ra_owner_become_to_evaluate(Oid owner, const RaNature *nature, RaIdentity *save)
+{
 	Oid			userid;
 	int			sec_context;
 
-	ra_become(owner, save);
+	ra_become_to_evaluate(owner, nature, save);
 	GetUserIdAndSecContext(&userid, &sec_context);
 	SetUserIdAndSecContext(userid, sec_context | SECURITY_NOFORCE_RLS);
 }

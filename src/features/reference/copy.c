@@ -10,6 +10,9 @@
  * A copy is never updated.  A key that has changed since it was read (changes.c) is looked up in
  * the table.  The table is read, or read again, once the queries have cost about as much as reading
  * it.
+ *
+ * A backtest has one snapshot, so its copies are never outdated, not even on a standby.  They are
+ * read at most once, share half of risk_alert.backtest_memory, and end with the backtest.
  */
 #include "postgres.h"
 
@@ -42,6 +45,7 @@
 
 typedef struct RaReferenceCopy
 {
+	const RaReference *of_backtest; /* the reference, if this is a backtest's copy; else NULL */
 	double		queries;		/* lookups that the table has answered since the last attempt */
 	double		due;			/* no attempt is made before "queries" reaches this number */
 	double		failures;		/* attempts in a row that have given no copy */
@@ -56,17 +60,25 @@ typedef struct Loading
 {
 	RaFeatureSet *fs;
 	RaReference *reference;
+	RaReferenceCopy *copy;
 	MemoryContext cxt;
 	Size		limit;
 	bool		too_large;
 } Loading;
 
-static bool is_current(const RaReference *reference, uint32 key_hash);
-static const RaReferenceRow *search(RaFeatureSet *fs, RaReference *reference, uint32 hash,
-									uint64 value);
-static bool is_due(const RaReference *reference);
-static void try_load(RaFeatureSet *fs, RaReference *reference);
-static void load(RaFeatureSet *fs, RaReference *reference);
+/* The RaReferenceCopies of the running backtest */
+static List *replayed = NIL;
+
+static void end_replay(void *unused);
+static RaReferenceCopy *choose_copy(RaFeatureSet *fs, RaReference *reference);
+static void drop_copy(RaReferenceCopy *copy);
+static bool is_current(const RaReferenceCopy *copy, const RaReference *reference, uint32 key_hash);
+static const RaReferenceRow *search(RaFeatureSet *fs, RaReference *reference,
+									const RaReferenceCopy *copy, uint32 hash, uint64 value);
+static bool is_due(RaReferenceCopy *copy, const RaReference *reference);
+static void try_load(RaFeatureSet *fs, RaReference *reference, RaReferenceCopy *copy);
+static void load(RaFeatureSet *fs, RaReference *reference, RaReferenceCopy *copy);
+static Size memory_limit(const RaReferenceCopy *copy);
 static bool add_row(TupleTableSlot *slot, void *arg);
 
 
@@ -74,48 +86,105 @@ bool
 ra_reference_copy_find(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow **row)
 {
 	RaShape    *shape = &reference->shape;
+	RaReferenceCopy *copy;
 	uint32		hash;
 	uint32		key_hash;
 	uint64		value;
 
-	if (!shape->ranked || !reference->followed || shape->row_name != NULL ||
+	if (!shape->ranked || shape->row_name != NULL ||
 		(shape->nkeys == 0 && shape->span == RA_SPAN_NONE) ||
-		(ra_references_read_latest() && ra_reference_unreported(reference)))
+		(copy = choose_copy(fs, reference)) == NULL)
 		return false;
 	*row = NULL;
 	if (!ra_shape_hash(shape, fs->econtext, false, &hash, &key_hash) ||
 		!ra_shape_value(shape, fs->econtext, &value))
 		return true;
-
-	if (reference->copy == NULL)
-		reference->copy = MemoryContextAllocZero(fs->cxt, sizeof(RaReferenceCopy));
-	if (!is_current(reference, key_hash))
+	if (!is_current(copy, reference, key_hash))
 	{
-		if (!is_due(reference))
+		if (!is_due(copy, reference))
 			return false;
-		try_load(fs, reference);
-		if (!is_current(reference, key_hash))
+		try_load(fs, reference, copy);
+		if (!is_current(copy, reference, key_hash))
 			return false;
 	}
-	*row = search(fs, reference, hash, value);
+	*row = search(fs, reference, copy, hash, value);
 	return true;
+}
+
+void
+ra_reference_copies_begin(void)
+{
+	MemoryContextCallback *callback = palloc(sizeof(MemoryContextCallback));
+
+	*callback = (MemoryContextCallback) {end_replay};
+	MemoryContextRegisterResetCallback(ra_replay_context, callback);
+	replayed = NIL;
+}
+
+/* Note that the backtest's memory is gone */
+static void
+end_replay(void *unused)
+{
+	replayed = NIL;
+}
+
+/* Return the state of the copy that may serve a lookup, or NULL if none may */
+static RaReferenceCopy *
+choose_copy(RaFeatureSet *fs, RaReference *reference)
+{
+	bool		latest = ra_references_read_latest();
+	MemoryContext caller;
+	ListCell   *lc;
+
+	if (ra_replay_context == NULL || latest)
+	{
+		if (!reference->followed || (latest && ra_reference_unreported(reference)))
+			return NULL;
+		if (reference->copy == NULL)
+			reference->copy = MemoryContextAllocZero(fs->cxt, sizeof(RaReferenceCopy));
+		return reference->copy;
+	}
+	foreach(lc, replayed)
+	{
+		if (((RaReferenceCopy *) lfirst(lc))->of_backtest == reference)
+			return lfirst(lc);
+	}
+	caller = MemoryContextSwitchTo(ra_replay_context);
+	replayed = lappend(replayed, palloc0(sizeof(RaReferenceCopy)));
+	MemoryContextSwitchTo(caller);
+	((RaReferenceCopy *) llast(replayed))->of_backtest = reference;
+	return llast(replayed);
 }
 
 void
 ra_reference_copy_forget(RaReference *reference)
 {
-	if (reference->copy == NULL || reference->copy->cxt == NULL)
-		return;
-	MemoryContextDelete(reference->copy->cxt);
-	reference->copy->cxt = NULL;
+	ListCell   *lc;
+
+	if (reference->copy != NULL)
+		drop_copy(reference->copy);
+	foreach(lc, replayed)
+	{
+		if (((RaReferenceCopy *) lfirst(lc))->of_backtest == reference)
+			drop_copy(lfirst(lc));
+	}
+}
+
+/* Free the rows of a copy, if it has any */
+static void
+drop_copy(RaReferenceCopy *copy)
+{
+	if (copy->cxt != NULL)
+		MemoryContextDelete(copy->cxt);
+	copy->cxt = NULL;
 }
 
 /* Is there a copy, and does it have the same rows for this key as a query would see? */
 static bool
-is_current(const RaReference *reference, uint32 key_hash)
+is_current(const RaReferenceCopy *copy, const RaReference *reference, uint32 key_hash)
 {
-	const RaReferenceCopy *copy = reference->copy;
-
+	if (copy->of_backtest != NULL)
+		return copy->cxt != NULL;
 	return copy->cxt != NULL && ra_reference_changed(reference, key_hash) < copy->xmin &&
 		(!ActiveSnapshotSet() ||
 		 TransactionIdFollowsOrEquals(GetActiveSnapshot()->xmin, (TransactionId) copy->xmin) ||
@@ -124,9 +193,9 @@ is_current(const RaReference *reference, uint32 key_hash)
 
 /* Return the copy's first row in the reference's order that matches the event, or NULL */
 static const RaReferenceRow *
-search(RaFeatureSet *fs, RaReference *reference, uint32 hash, uint64 value)
+search(RaFeatureSet *fs, RaReference *reference, const RaReferenceCopy *copy, uint32 hash,
+	   uint64 value)
 {
-	const RaReferenceCopy *copy = reference->copy;
 	const RaSpan *best = NULL;
 
 	for (const RaSpan *span = NULL;
@@ -149,12 +218,12 @@ search(RaFeatureSet *fs, RaReference *reference, uint32 hash, uint64 value)
  * statistics may be missing.
  */
 static bool
-is_due(const RaReference *reference)
+is_due(RaReferenceCopy *copy, const RaReference *reference)
 {
-	RaReferenceCopy *copy = reference->copy;
 	int64		pages;
 
-	if (++copy->queries < Max(copy->due, MIN_QUERIES))
+	if (++copy->queries < Max(copy->due, MIN_QUERIES) ||
+		(copy->of_backtest != NULL && copy->failures > 0))
 		return false;
 	pages = ra_reference_pages(reference);
 	copy->due = MIN_QUERIES + (double) pages * QUERIES_PER_PAGE;
@@ -163,9 +232,10 @@ is_due(const RaReference *reference)
 	copy->queries = 0;
 
 	/* no trigger fires on a standby, and a parallel worker cannot recover from an error */
-	return !RecoveryInProgress() && !IsInParallelMode() &&
-		(ra_replay_context != NULL ||
-		 pages <= (ra_budget_in_worker() ? WORKER_PAGES : RA_SMALL_TABLE_PAGES));
+	return !IsInParallelMode() &&
+		(copy->of_backtest != NULL ||
+		 (!RecoveryInProgress() &&
+		  pages <= (ra_budget_in_worker() ? WORKER_PAGES : RA_SMALL_TABLE_PAGES)));
 }
 
 /*
@@ -173,19 +243,18 @@ is_due(const RaReference *reference)
  * answering, and the next attempt comes much later.
  */
 static void
-try_load(RaFeatureSet *fs, RaReference *reference)
+try_load(RaFeatureSet *fs, RaReference *reference, RaReferenceCopy *copy)
 {
-	RaReferenceCopy *copy = reference->copy;
 	RaExpression *culprit = ra_culprit;
 	RaTrial		trial;
 
 	copy->due *= 4 * ++copy->failures;
-	ra_reference_copy_forget(reference);
+	drop_copy(copy);
 	ra_budget_pause();
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
-		load(fs, reference);
+		load(fs, reference, copy);
 		ra_trial_end(&trial);
 	}
 	PG_CATCH();
@@ -201,22 +270,27 @@ try_load(RaFeatureSet *fs, RaReference *reference)
 
 /* Read the table into the reference's copy, unless it needs too much memory */
 static void
-load(RaFeatureSet *fs, RaReference *reference)
+load(RaFeatureSet *fs, RaReference *reference, RaReferenceCopy *copy)
 {
-	RaReferenceCopy *copy = reference->copy;
-	Loading		loading = {fs, reference};
-	uint64		since = ra_reference_changes_since();
+	Loading		loading = {fs, reference, copy, .limit = memory_limit(copy)};
+	uint64		since = copy->of_backtest != NULL ? 0 : ra_reference_changes_since();
 	Snapshot	snapshot;
 
 	/* until it is complete, it goes away with an error */
 	loading.cxt = GenerationContextCreate(CurTransactionContext, "risk_alert reference copy",
 										  ALLOCSET_DEFAULT_SIZES);
-	loading.limit = (Size) ra_reference_memory * 1024 / (ra_budget_in_worker() ? 1 : SESSION_SHARE);
 	copy->spans = (RaSpans) {0};
 	copy->rows = NIL;
 	snapshot = ra_reference_scan(reference, add_row, &loading);
 	copy->xmin = ra_widen_xid(snapshot->xmin);
 	UnregisterSnapshot(snapshot);
+
+	if (loading.too_large && copy->of_backtest != NULL)
+		ereport(NOTICE,
+				(errmsg("a backtest of stream \"%s\" goes on more slowly, to stay within "
+						"risk_alert.backtest_memory", fs->name),
+				 errdetail("It reads reference \"%s\" from its table for each event.",
+						   reference->name)));
 
 	/* writers from before changes were tracked have left no mark */
 	if (loading.too_large || copy->xmin < since)
@@ -225,9 +299,27 @@ load(RaFeatureSet *fs, RaReference *reference)
 		return;
 	}
 	ra_spans_sort(&copy->spans);
-	MemoryContextSetParent(loading.cxt, fs->cxt);
+	MemoryContextSetParent(loading.cxt, copy->of_backtest != NULL ? ra_replay_context : fs->cxt);
 	copy->cxt = loading.cxt;
 	copy->due = copy->failures = 0;
+}
+
+/* Return the number of bytes that a copy may take */
+static Size
+memory_limit(const RaReferenceCopy *copy)
+{
+	Size		left = (Size) ra_backtest_memory * 1024 / 2;
+	ListCell   *lc;
+
+	if (copy->of_backtest == NULL)
+		return (Size) ra_reference_memory * 1024 / (ra_budget_in_worker() ? 1 : SESSION_SHARE);
+	foreach(lc, replayed)
+	{
+		MemoryContext cxt = ((RaReferenceCopy *) lfirst(lc))->cxt;
+
+		left -= cxt != NULL ? Min(MemoryContextMemAllocated(cxt, true), left) : 0;
+	}
+	return left;
 }
 
 /* Add a row to the copy; an RaReferenceReceiver */
@@ -236,7 +328,7 @@ add_row(TupleTableSlot *slot, void *arg)
 {
 	Loading    *loading = arg;
 	RaReference *reference = loading->reference;
-	RaReferenceCopy *copy = reference->copy;
+	RaReferenceCopy *copy = loading->copy;
 	RaReferenceRow *row = ra_reference_row(reference, slot, loading->cxt);
 
 	reference->candidate = row;

@@ -16,6 +16,9 @@
 extern bool ra_reference_copy_find(RaFeatureSet *fs, RaReference *reference,
 								   const RaReferenceRow **row);
 
+/* After ra_references_begin_replay(): let the backtest have copies of its own, until it ends */
+extern void ra_reference_copies_begin(void);
+
 /* Drop the copy, because the reference's columns have changed */
 extern void ra_reference_copy_forget(RaReference *reference);
 

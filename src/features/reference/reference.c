@@ -205,7 +205,8 @@ look_up(RaFeatureSet *fs, RaReference *reference)
 		ra_reference_copy_forget(reference);
 	}
 	reference->row_serial = PG_UINT64_MAX;
-	ra_owner_become(reference->owner, &caller);
+	ra_owner_become_to_evaluate(reference->owner, &(RaNature) {true, !reference->no_settings},
+								&caller);
 	row = reference->compares_names ? find_by_name(fs, reference) : find_row(fs, reference);
 	ra_unbecome(&caller);
 	reference->row = row;

@@ -667,7 +667,7 @@ add_feature(RaRenameStream *stream, const RaFeatureRow *f)
 	return hops ? NULL : value;
 }
 
-/* Add the stream's entity, amount and label.  A label has no owner, and uses only trusted code. */
+/* Add the stream's options that name columns.  A label has no owner, and uses only trusted code. */
 static void
 add_options(RaRenameStream *stream)
 {
@@ -678,6 +678,10 @@ add_options(RaRenameStream *stream)
 		add_columns(stream, "stream_option", "entity", id, true, options.entity);
 	if (options.amount != NULL)
 		add_columns(stream, "stream_option", "amount", id, false, list_make1(options.amount));
+	if (options.set_later != NIL)
+		add_columns(stream, "stream_option", "set_later", id, true, options.set_later);
+	if (options.late_in_packs != NIL)
+		add_columns(stream, "stream_option", "late_in_packs", id, true, options.late_in_packs);
 	add_text(stream, "stream_option", "label", id, BOOTSTRAP_SUPERUSERID, options.label, false,
 			 RA_EXPR_LABEL, NULL);
 }

@@ -45,6 +45,8 @@ typedef struct RaOptionsRow
 	char	   *label;
 	char	   *on_review_timeout;	/* NULL: rows wait for no verdict */
 	Interval	review_within;
+	List	   *set_later;		/* names of columns */
+	List	   *late_in_packs;
 } RaOptionsRow;
 
 typedef struct RaReferenceDefinition

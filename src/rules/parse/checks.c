@@ -44,10 +44,11 @@ PG_FUNCTION_INFO_V1(ra_check_input);
 PG_FUNCTION_INFO_V1(ra_check_input_types);
 PG_FUNCTION_INFO_V1(ra_check_reason);
 PG_FUNCTION_INFO_V1(ra_uses_feature);
+PG_FUNCTION_INFO_V1(ra_uses_column);
 PG_FUNCTION_INFO_V1(ra_entity_index);
 
-/* Does a rule's stored condition or reason use a feature? */
-typedef struct RaUseOfFeature
+/* Does a rule's stored condition or reason use a feature or column? */
+typedef struct RaUse
 {
 	int32		stream_id;
 	const char *name;
@@ -56,7 +57,7 @@ typedef struct RaUseOfFeature
 	Oid			owner;
 	RaStored	stored;
 	bool		used;
-} RaUseOfFeature;
+} RaUse;
 
 /* A query that finds a number */
 typedef struct RaSample
@@ -70,6 +71,7 @@ static char *fetch_content(void *arg);
 static Datum check_expression(FunctionCallInfo fcinfo, RaExprKind kind);
 static void take_sample(void *arg);
 static void find_use(void *arg);
+static void find_column(void *arg);
 static bool mentions(const char *text, const char *name);
 static bool is_identifier_char(char c);
 static void open_names(RaChecking *check, int32 stream_id);
@@ -271,7 +273,7 @@ ra_check_reason(PG_FUNCTION_ARGS)
 Datum
 ra_uses_feature(PG_FUNCTION_ARGS)
 {
-	RaUseOfFeature use;
+	RaUse use;
 	int			nestlevel = ra_settings_enter();
 
 	use.stream_id = PG_GETARG_INT32(0);
@@ -290,7 +292,7 @@ ra_uses_feature(PG_FUNCTION_ARGS)
 static void
 find_use(void *arg)
 {
-	RaUseOfFeature *use = arg;
+	RaUse *use = arg;
 	RaChecking	check;
 	int			feature;
 	Node	   *condition;
@@ -313,6 +315,42 @@ find_use(void *arg)
 	}
 	relation_close(check.names.rel, NoLock);
 	use->used = used;
+}
+
+/*
+ * risk_alert_internal._uses_column(stream_id int, column_name name, condition text, owner oid)
+ *
+ * Does a stored condition read the column of its own row?  False if it cannot be parsed now.
+ */
+Datum
+ra_uses_column(PG_FUNCTION_ARGS)
+{
+	RaUse use = {0};
+	int			nestlevel = ra_settings_enter();
+
+	use.stream_id = PG_GETARG_INT32(0);
+	use.name = NameStr(*PG_GETARG_NAME(1));
+	use.condition = text_to_cstring(PG_GETARG_TEXT_PP(2));
+	use.owner = PG_GETARG_OID(3);
+	(void) ra_attempt_stored(&use.stored, use.owner, find_column, &use);
+	ra_settings_leave(nestlevel);
+	PG_RETURN_BOOL(use.used);
+}
+
+/* A step of ra_attempt() */
+static void
+find_column(void *arg)
+{
+	RaUse *use = arg;
+	RaChecking	check;
+	Node	   *condition;
+
+	open_names(&check, use->stream_id);
+	check.names.stored = &use->stored;
+	condition = ra_expr_parse(&check.names, use->condition, RA_EXPR_CONDITION, use->owner);
+	use->used = bms_is_member(ra_column_by_name(check.names.rel, use->name),
+							  ra_expr_columns(condition, NULL));
+	relation_close(check.names.rel, NoLock);
 }
 
 /*

@@ -109,6 +109,19 @@ ra_score_rules(RaRuleSet *rs, RaScore *result)
 }
 
 void
+ra_score_among(RaRuleSet *rs, uint64 candidates, RaScore *result)
+{
+	ra_score_begin(result);
+	result->candidates = &candidates;
+	result->nwords = 1;
+	result->chosen = true;
+	if (candidates != 0)
+		try_rules(rs, true, result);
+	result->candidates = NULL;
+	ra_score_end(rs, result);
+}
+
+void
 ra_score_wait(RaRuleSet *rs, int64 wait, RaScore *result)
 {
 	if (rs->nmodels > 0)

@@ -111,7 +111,10 @@ ra_rule_accuses(const RaRule *rule)
  */
 extern void ra_score_rules(RaRuleSet *rs, RaScore *result);
 
-/* The same with the rules that have this wait instead of none */
+/* The same for at most 64 rules and no models, if only those in a bitmap can fire or fail */
+extern void ra_score_among(RaRuleSet *rs, uint64 candidates, RaScore *result);
+
+/* The same as ra_score_rules() with the rules that have this wait instead of none */
 extern void ra_score_wait(RaRuleSet *rs, int64 wait, RaScore *result);
 
 /* The same when ra_models_store() has been called for the event */

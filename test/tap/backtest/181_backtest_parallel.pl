@@ -261,7 +261,7 @@ SELECT fired FROM risk_alert.rule_impact('visits', 'n = LEAST((id + 2) / 3, 10)'
 is(same_both_ways(q{SET risk_alert.backtest_memory = '2MB'; BEGIN;
 SELECT FROM risk_alert.create_feature('visits', 'known', '', 'count(*) FILTER (WHERE ok)', '1 minute');
 SELECT fired FROM risk_alert.rule_impact('visits', 'known = 0', label => 'ok', label_delay => '30 days'); ROLLBACK},
-	'parallel', 'a long label delay'), 30010, '  hides all labels');
+	'serial', 'a long label delay'), 30010, '  hides all labels');
 
 # More refused rows than are read at a time
 $node->safe_psql('postgres', q{

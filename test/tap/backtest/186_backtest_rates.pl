@@ -113,7 +113,7 @@ is(outcome(31, 'part.usd = 1'), '1|' . ($late =~ s/fx/part/r), 'an owner who is 
 sql(rate(33, 1));
 pay($_) foreach 33 .. 35;
 sql(q{UPDATE pay SET memo = 'settled' WHERE at BETWEEN day(34) AND day(35)});
-is(outcome(34), 0, 'an updated payment at the start of the period follows the payments before it');
+is(outcome(34, 'spent < 0'), 0, 'an updated payment at the start of the period follows the payments before it');
 
 $node->append_conf('postgresql.conf', 'track_commit_timestamp = on');
 $node->restart;

@@ -63,6 +63,7 @@ SELECT risk_alert.create_feature('pay', 'attempts', 'card', 'count(*)', '1 day',
 SELECT risk_alert.create_feature('pay', 'logins', 'card', 'count(*)', '1 day', source => 'login');
 SELECT risk_alert.create_rule('pay', 'busy', 'n > 2 AND undecided > 0 AND spent > 1500', points => 60);
 SELECT risk_alert.create_rule('pay', 'huge', 'amount > 249', points => 100);
+SELECT risk_alert.create_rule('pay', 'never', 'attempts + logins < 0');		-- all calls get the warnings of these features
 SELECT risk_alert.create_rule('pay', 'later', 'n > 3', points => 60, wait => '1 hour');
 SELECT risk_alert.add_screen('pay', score_column => 'score', decision_column => 'decision', on_deny => 'skip');
 INSERT INTO login (at, card) SELECT day(n / 30.0), n % 53 FROM generate_series(1, 300) n;
@@ -160,7 +161,7 @@ my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($node, 'copy', has_streaming => 1);
 $standby->start;
 like(outcome($impact =~ s/KEPT/kept => 'days'/r, $standby), qr/^\d+\|.*not used: a standby/s, 'a standby computes the features');
-like(outcome($keep, $standby), qr/read-only/, '  and cannot keep them');
+like(outcome($keep, $standby), qr/features cannot be kept on a standby/, '  and cannot keep them');
 $standby->stop;
 $node->stop('immediate');
 $node->start;

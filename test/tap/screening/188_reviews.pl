@@ -79,16 +79,15 @@ ask(q{
 CREATE TABLE slow (id int PRIMARY KEY, card int, amount int, risk jsonb, at timestamptz DEFAULT clock_timestamp());
 CREATE INDEX ON slow (card, at);
 SELECT risk_alert.watch('slow', 'at', suppress => '0');
-SELECT risk_alert.create_feature('slow', 'spent', 'card', 'sum(amount)', '1 day', filter => $$risk ->> 'decision' <> 'deny'$$);
+SELECT risk_alert.create_feature('slow', 'spent', 'card', 'sum(amount)', '1 day',
+	filter => $$risk ->> 'decision' IS DISTINCT FROM 'deny'$$);
 SELECT risk_alert.create_rule('slow', 'much', 'spent > 1000', decision => 'deny');
 SELECT risk_alert.add_screen('slow', result_column => 'risk', concurrency => 'serial', timeout => '2 s', on_failure => 'review');
 SELECT risk_alert.alter_stream('slow', review_within => '1 day');
 INSERT INTO slow VALUES (1, 1, 900)});
 $holder = session($node);
 $holder->query_safe('BEGIN; INSERT INTO slow VALUES (2, 1, 1)');
-
-# The first payment loads the rules, which can take longer than the timeout on a busy machine
-ask('BEGIN; INSERT INTO slow VALUES (0, 9, 1); ROLLBACK; INSERT INTO slow VALUES (3, 1, 500); INSERT INTO slow VALUES (4, 1, 5)');
+ask('INSERT INTO slow VALUES (3, 1, 500); INSERT INTO slow VALUES (4, 1, 5)');
 $holder->quit;
 drain($node);
 is(ask(q{SELECT id, risk ->> 'decision', a.decision, a.lead_rule FROM slow JOIN risk_alert.alerts a ON a.event_key = id::text

@@ -21,7 +21,8 @@ my %helpers = (
 		  _local_outcome _part_committed _parts_with _paxos_accept _paxos_decided _paxos_forget
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
 		  _node_answers _number_nodes _parts_missing _votes_to_commit _lift_hold
-		  _read_rows _serve _deliveries_of _items_of _changed_rule_set _scorable_name _withdraw_copy), @backtest ],
+		  _read_rows _serve _deliveries_of _items_of _changed_rule_set _scorable_name _withdraw_copy
+		  _try_pack), @backtest ],
 	# Functions of the alert queue call these on other nodes, as the same user.
 	risk_alert_analyst => [ qw(_claim_alert _clear_hits _withdraw_copy _changed_rule_set
 		  _open_case _add_to_case _remove_from_case _alter_case _add_case_note _close_case _close_case_alerts

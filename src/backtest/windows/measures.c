@@ -1,0 +1,60 @@
+/*
+ * measures.c
+ *	  Evaluates the needed measures of an entity for the rows of a backtest.
+ *
+ * Most filters are simple comparisons, which the sieve settles without the executor.  The measures
+ * are evaluated in a copy of the entity, from which such a filter is removed for the row at hand.
+ */
+#include "postgres.h"
+
+#include "backtest/windows/measures.h"
+
+struct RaMeasurer
+{
+	RaEntity	copy;
+	const RaMeasure *measures;	/* the entity's own */
+	uint64		unneeded;
+	RaSieveNode *filters[RA_MAX_MEASURES];	/* NULL if a measure has none to test */
+};
+
+RaMeasurer *
+ra_measurer(RaSieve *sieve, const RaEntity *entity, uint64 needed)
+{
+	RaMeasurer *measurer = palloc(sizeof(RaMeasurer));
+	int			n = entity->spec.nmeasures - (entity->spec.ordered ? 1 : 0);
+
+	*measurer = (RaMeasurer) {*entity, entity->measures};
+	measurer->copy.measures = memcpy(palloc(n * sizeof(RaMeasure)), entity->measures,
+									 n * sizeof(RaMeasure));
+	for (int m = 0; m < n; m++)
+	{
+		const RaMeasure *measure = &entity->measures[m];
+
+		/* windows require the measures with "always", even if no feature needs them */
+		if ((needed & (UINT64CONST(1) << m)) == 0 && !entity->spec.measures[m].always)
+			measurer->unneeded |= UINT64CONST(1) << m;
+		else if (measure->filter != NULL && !measure->is_packed)
+			measurer->filters[m] = ra_sieve_add(sieve, measure->filter->expr);
+	}
+	return measurer;
+}
+
+bool
+ra_measure_needed(RaFeatureSet *fs, RaMeasurer *measurer, RaValue *values)
+{
+	RaEntity   *copy = &measurer->copy;
+
+	copy->left_out = measurer->unneeded;
+	for (int m = 0; m < copy->spec.nmeasures; m++)
+	{
+		int			outcomes;
+
+		if (measurer->filters[m] == NULL)
+			continue;
+		outcomes = ra_sieve_test(measurer->filters[m]);
+		copy->measures[m].filter = outcomes == RA_MAY_BE_TRUE ? NULL : measurer->measures[m].filter;
+		if (!ra_may_fire(outcomes) && !copy->measures[m].compared)
+			copy->left_out |= UINT64CONST(1) << m;
+	}
+	return ra_measure_row(fs, copy, values);
+}

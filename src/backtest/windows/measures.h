@@ -1,0 +1,21 @@
+/*
+ * measures.h
+ *	  Evaluates the needed measures of an entity for the rows of a backtest.
+ */
+#ifndef RA_BACKTEST_MEASURES_H
+#define RA_BACKTEST_MEASURES_H
+
+#include "postgres.h"
+
+#include "backtest/sieve.h"
+#include "features/feature.h"
+
+typedef struct RaMeasurer RaMeasurer;
+
+/* Prepare to evaluate the measures in a bitmap.  "sieve" is one for the entity's feature set. */
+extern RaMeasurer *ra_measurer(RaSieve *sieve, const RaEntity *entity, uint64 needed);
+
+/* Like ra_measure_row().  The other measures do not count. */
+extern bool ra_measure_needed(RaFeatureSet *fs, RaMeasurer *measurer, RaValue *values);
+
+#endif							/* RA_BACKTEST_MEASURES_H */
