@@ -20,6 +20,7 @@ LEAST_GAIN = 0.005  # in F1, for a condition and for each of its comparisons
 MOST_CATEGORIES = 8  # of an input, by frauds, and as many by events
 LEAST_OF_ENTITY = 0.001  # share of the events; the frauds of one card or shop rarely continue
 CATEGORIES = ("category", "entity")  # the kinds of input that are compared for equality
+TOO_GOOD = 0.98  # F1 of one comparison; real signs of fraud stay far below it
 BALANCES = (0, 0.25, 0.5, 0.75, 1)  # a tree for each; at 1, frauds weigh as much as all the rest
 
 Mask = NDArray[np.bool_]
@@ -97,6 +98,21 @@ def find_conditions(inputs: list[Input], frauds: Mask, weights: Floats, count: i
         conditions.append(" AND ".join(map(str, best)))
         covered = fired(best)
     return conditions
+
+
+def find_giveaways(inputs: list[Input], frauds: Mask, weights: Floats) -> list[str]:
+    """Returns the inputs for which one threshold separates nearly all frauds from the rest."""
+    found = []
+    for x in inputs:
+        ordered = _order_categories(x, frauds, weights) if x.kind in CATEGORIES else x
+        ranks = _rank(ordered.values).astype(int)
+        bad, total = np.bincount(ranks, frauds), np.bincount(ranks, weights)
+        for step in (1, -1):
+            f1 = 2 * bad[::step].cumsum() / (total[::step].cumsum() + frauds.sum())
+            if f1.max() >= TOO_GOOD:
+                found.append(x.sql)
+                break
+    return found
 
 
 def _beats_chance(fired: Mask, among: Mask, frauds: Mask, weights: Floats, choices: float) -> bool:

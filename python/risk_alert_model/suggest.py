@@ -9,7 +9,7 @@ from importlib.util import find_spec
 
 import numpy as np
 
-from .conditions import CATEGORIES, LEAST_FRAUDS, Input, Mask, find_conditions
+from .conditions import CATEGORIES, LEAST_FRAUDS, Input, Mask, find_conditions, find_giveaways
 from .database import Column, Stream
 from .model import Floats, Refusal
 from .train import HELD_OUT
@@ -41,6 +41,13 @@ def run(stream: Stream, options: argparse.Namespace) -> None:
     print(f"Choosing from {start} until {choose_until}", flush=True)
     sample = _read_sample(stream, kinds, start, choose_until, stream.has_active_rules())
     stream.connection.commit()  # hold no snapshot or lock during the search
+    cautions = [
+        f"WARNING: {x} alone finds nearly all frauds, so it may be set after a fraud is known."
+        "  If so, leave it out with --exclude."
+        for x in find_giveaways(*sample)
+    ]
+    for caution in cautions:
+        print(caution, flush=True)
     conditions = find_conditions(*sample, options.rules)
     if not conditions:
         raise Refusal("no short condition separates the missed frauds", "Create more features.")
@@ -53,7 +60,7 @@ def run(stream: Stream, options: argparse.Namespace) -> None:
     print(f"\n{table}")
     if options.propose:
         note = f"Suggested rules, tested from {test_from} until {end}:\n{table}"
-        _propose(stream, rules, "\n".join([note, *stream.warnings]), (test_from, end))
+        _propose(stream, rules, "\n".join([note, *cautions, *stream.warnings]), (test_from, end))
 
 
 def _propose(

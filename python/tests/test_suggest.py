@@ -118,6 +118,17 @@ class Suggesting(Case):
                 found = query(f"SELECT ({term}) IS TRUE FROM unnest(ARRAY[{column}]) v")
                 self.assertEqual([row[0] for row in found], term.holds().tolist(), term)
 
+    def test_a_column_that_gives_the_label_away_is_warned_of(self) -> None:
+        self.assertNotIn("alone finds", self.suggest())
+        self.addCleanup(query, 'ALTER TABLE "Odd %s" DROP refund, DROP scenario, DROP settled')
+        query(
+            'ALTER TABLE "Odd %s" ADD refund text, ADD scenario int, ADD settled int;'
+            """UPDATE "Odd %s" SET refund = CASE copy WHEN 1 THEN 'full' ELSE 'none' END,"""
+            " scenario = copy * (1 + id - id / 3 * 3), settled = nullif(copy, 1)"
+        )
+        warned = re.findall(r"WARNING: (\S+) alone finds", self.suggest())
+        self.assertEqual(warned, ["refund", "scenario", "settled"])
+
     def test_a_small_entity_is_not_learned_by_heart(self) -> None:
         frauds = np.arange(20_000) < 10
         for kind, expected in {"category": ["v = 'a'"], "entity": []}.items():
