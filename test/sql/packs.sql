@@ -6,7 +6,7 @@
 SET timezone = 'UTC';
 
 -- claim: the views list the packs and their columns
-SELECT pack, rules BETWEEN 15 AND 25 AS sized, prefix, description FROM risk_alert.packs;
+SELECT pack, rules BETWEEN 5 AND 25 AS sized, prefix, description FROM risk_alert.packs;
 SELECT pack, column_name, type FROM risk_alert.pack_columns WHERE required;
 
 -- Ten days of payments in cents.  Card 0 pays five times within minutes, twice a day.
@@ -100,8 +100,24 @@ CREATE TABLE wide (id int PRIMARY KEY, day date, card text, amount real, merchan
 INSERT INTO wide (id, day, payer, amount)
     SELECT n, date '2020-01-01' + n, md5('')::uuid, 20000 FROM generate_series(1, 3) n;
 SELECT risk_alert.watch('wide', 'day');
-SELECT rule, missing, alerts_per_day FROM risk_alert.packs, risk_alert.install_pack('wide', pack)
+SELECT rule, missing, alerts_per_day FROM unnest('{card_payments,logins,transfers}'::text[]) pack,
+       risk_alert.install_pack('wide', pack)
  WHERE NOT added OR rule = 'aml_large' ORDER BY rule COLLATE "C";
+
+-- claim: the packs for mules, ACH credits and disputes work with dates and floating-point amounts, and a column can be
+-- mapped to a constant
+CREATE TABLE booked (id int PRIMARY KEY, day date, account uuid, amount real, counterparty bigint, account_opened date,
+    reported_at timestamp, originator char(10), merchant int, kind text);
+INSERT INTO booked (id, day, account, amount, counterparty, account_opened, originator, merchant, kind)
+    SELECT n, '2020-01-10', md5('')::uuid, 600, n, '2020-01-01', n, 1, 'chargeback' FROM generate_series(1, 20) n;
+SELECT FROM risk_alert.watch('booked', 'day');
+SELECT rule, missing, events_per_day
+  FROM (VALUES ('mule_accounts', '{"personal": "true"}'), ('ach_credits', '{"consumer": "true", "payroll": "true"}'),
+               ('merchant_disputes', $${"sale": "kind = 'sale'", "dispute": "kind = 'chargeback'", "fraud_report": "false"}$$))
+       p (pack, mapping), risk_alert.install_pack('booked', pack, mapping::jsonb)
+ ORDER BY rule COLLATE "C";
+SELECT FROM risk_alert.unwatch('booked');
+DROP TABLE booked;
 
 -- claim: hops() cannot follow accounts that are expressions, so only its rule is left out
 SELECT rule, missing FROM risk_alert.install_pack('wide', 'transfers', '{"payer": "payer::text", "payee": "payee::text"}',

@@ -8,6 +8,8 @@
 #
 # [a|b|...] marks an edge.  With a at all marks the rule must fire.  With any other choice at one
 # mark it must not.
+#
+# The cases of merchant_disputes take too many rows for this notation.  They are in 164_pack_ratios.pl.
 
 use strict;
 use warnings FATAL => 'all';
@@ -118,6 +120,64 @@ cycle            6d: payer=z payee=y amount=900; 5d: payer=[z|y] payee=b amount=
                  4d: payer=b payee=c amount=900; 3d: payer=c payee=d amount=900;
                  2d: payer=d payee=a amount=900; : amount=1000
 END
+	mule_accounts => {
+		columns => q{account text, amount numeric, counterparty text, personal bool, account_opened timestamptz,
+			yearly_income numeric, trusted bool, cash_out bool, device text, reported_at timestamptz},
+		entities => [qw(account device)],
+		usual => 'amount=100 counterparty=a personal=t',
+		cases => <<'END' },
+new_account      [<7d|7d]: amount=4900 trusted=[null|t] account=[a|b]; : amount=-500;
+                 : amount=[100|99.99] account_opened=[<30d|30d|null] personal=[t|f]
+new_account      : amount=6000; : amount=[0.01|0|-1] account_opened=1d
+above_income     [<30d|30d]: amount=9900 trusted=[f|t] account=[a|b]; : yearly_income=[20000|20000.01|null] personal=f
+above_income     : amount=[5000|4999.99] yearly_income=0
+above_income     : amount=6000; : amount=[0.01|0|-1] yearly_income=0
+dormant_account  [90d|<90d|24h]: amount=-50; 3d: amount=[49.99|50]; <24h: amount=1900 trusted=[f|t];
+                 : amount=[100|99.99] account_opened=[90d|<90d|null]
+dormant_account  : amount=3000; : amount=[0.01|0|-1] account_opened=100d
+many_payers      [7|6]x [<3d|3d]: counterparty=[#|b] amount=[50|49.99] trusted=[f|t] account=[a|b]; : personal=[t|f]
+many_payers      [90d|<90d]: amount=1; 8x: counterparty=#; : amount=-5; : amount=[50|49.99] counterparty=[a|null]
+rapid_dispersal  [<24h|24h]: amount=[1000|999.99] trusted=[f|t] account=[a|b]; : amount=-800;
+                 : amount=[-100|-99] personal=[t|f]
+rapid_dispersal  [90d|<90d|24h]: amount=250; 2d: amount=[249.99|250]; 1h: amount=1000; : amount=-1000
+rapid_dispersal  30d: amount=900; 1h: amount=900; : counterparty=[b|null] amount=[250|249.99]; : amount=-1150
+rapid_dispersal  1h: amount=1000; : amount=-2000; : amount=[-0.01|0|1]
+cashing_out      [<24h|24h]: amount=[500|499.99] trusted=[f|t] account=[a|b]; : amount=-250 cash_out=[t|f];
+                 : amount=[-100|-99] cash_out=t personal=[t|f]
+cashing_out      30d: amount=500 counterparty=[b|a]; 1h: amount=500; : amount=-500 cash_out=t;
+                 : amount=[-1|1] cash_out=[t|f]
+shared_device    [4|3]x [<7d|7d]: account=[#|b] amount=[-1|1] device=[a|b]; : amount=-1
+shared_device    5x: account=# amount=-1; : amount=[-1|1]
+reported_account [<90d|90d]: reported_at=[0s|<0s|null] amount=[1|-1] account=[a|b]; : amount=[100|99.99]
+reported_account 2d: reported_at=1d; : amount=[-100|-99.99]
+END
+	ach_credits => {
+		columns => q{account text, amount numeric, originator text, receiver text, consumer bool, corporate bool,
+			payroll bool, unemployment bool, other_name bool, account_opened timestamptz, trusted bool},
+		entities => [qw(account)],
+		usual => 'amount=100 originator=a receiver=a consumer=t',
+		cases => <<'END' },
+corporate_to_consumer [90d|<90d]: ; 2d: amount=[49.99|50];
+                      : amount=[2500|2499.99] corporate=[t|f] consumer=[t|f] originator=[a|null]
+unusual_credit        [2|1]x [<90d|90d]: originator=[b|a]; 24h: originator=b amount=[2000|2000.01];
+                      : amount=10000 trusted=[f|t]
+unusual_credit        3x 9d: originator=b account=[a|b]; : amount=[10000|9999.99]
+new_account           [<7d|7d]: amount=9900 trusted=[null|t] account=[a|b]; : amount=-500;
+                      : amount=[100|99.99] account_opened=[<30d|30d|null]
+new_account           : amount=11000; : amount=[0.01|0|-1] account_opened=1d
+dormant_account       [90d|<90d|24h]: ; 3d: amount=[49.99|50]; <24h: amount=4900 trusted=[f|t];
+                      : amount=[100|99.99] account_opened=[90d|<90d|null]
+dormant_account       : amount=6000; : amount=[0.01|0|-1] account_opened=100d
+many_employers        [4|3]x [<14d|14d]: originator=[#|b] payroll=[t|f] amount=[1|0] account=[a|b];
+                      : payroll=t consumer=[t|f]
+many_employers        5x: originator=# payroll=t; : payroll=[t|f] amount=[0.01|0|-1]
+many_employees        [2|1]x [<14d|14d]: receiver=[#|b] originator=[a|b] payroll=[t|f] amount=[1|0] account=[a|b];
+                      : payroll=t consumer=[t|f]
+many_employees        3x: receiver=# payroll=t; : payroll=[t|f] amount=[0.01|0|-1]
+many_states           [<14d|14d]: originator=[b|a] unemployment=[t|f] amount=[1|0] account=[a|b]; : unemployment=t
+many_states           2x: originator=# unemployment=t; : unemployment=[t|f] amount=[0.01|0|-1]
+name_mismatch         [90d|<90d]: ; : amount=[250|249.99] other_name=[t|f|null]
+END
 	logins => {
 		columns => q{account text, success bool, ip text, device text, country text, lat float8,
 			lon float8, mfa_denied bool, anonymous_ip bool, account_created timestamptz},
@@ -160,7 +220,7 @@ my $node = new_node('packs');
 my $manual = slurp_file('doc/pack-rules.md');
 my $serial = 0;
 
-is($node->safe_psql('postgres', 'SELECT pack FROM risk_alert.packs'),
+is($node->safe_psql('postgres', "SELECT pack FROM risk_alert.packs WHERE pack <> 'merchant_disputes'"),
 	join("\n", sort keys %packs), 'all packs have cases');
 test_pack($_, $packs{$_}) foreach sort keys %packs;
 $node->stop;
@@ -246,7 +306,7 @@ sub rows_of
 			s/#/$serial/ foreach values %row;
 			delete @row{ grep { $row{$_} eq 'null' } keys %row };
 			$row{$_} .= "-$owner" foreach grep { exists $row{$_} } @{ $pack->{entities} };
-			$row{$_} = time_ago($row{$_}) foreach grep { /_(?:opened|created)$/ } keys %row;
+			$row{$_} = time_ago($row{$_}) foreach grep { /_(?:opened|created|at)$/ } keys %row;
 			push @rows, \%row;
 		}
 	}

@@ -96,7 +96,7 @@ function RuleList({ stream }: { stream: Stream }) {
         <Callout tone="info">
           <div className="row">
             <p className="grow">
-              <strong>Start with a pack.</strong> It has ready rules for card payments, transfers or logins.
+              <strong>Start with a pack.</strong> It has ready rules for payments, logins or disputes.
             </p>
             <Link className="button primary" to={url('/rules', { stream: stream.stream, tab: 'packs' })}>
               Choose a pack
