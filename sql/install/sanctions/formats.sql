@@ -65,11 +65,15 @@ DECLARE
     whole_name CONSTANT text := 'concat(@wholeName, @firstName[../@wholeName = "" or not(../@wholeName)], " ", '
                                 '@middleName[../@wholeName = "" or not(../@wholeName)], " ", '
                                 '@lastName[../@wholeName = "" or not(../@wholeName)])';
+    -- "strong" stays true for an alias whose remark says "low quality" or, by a typing error, "lo quality"
+    remark CONSTANT text := 'translate(normalize-space(), "LOWQUAITYGD-", "lowquaitygd ")';
+    is_weak CONSTANT text := format('@strong = "false" or eu:remark[(contains(%1$s, "low quality") or contains(%1$s, "lo quality")) '
+                                    'and not(contains(%1$s, "good quality"))]', remark);
 BEGIN
     RETURN QUERY
         SELECT COALESCE(NULLIF(e.entry, ''), e.id), CASE e.kind WHEN 'person' THEN 'person' WHEN 'enterprise' THEN 'organisation' END,
-               risk_alert_internal._xml_values(e.node, '/*/eu:nameAlias[not(@strong = "false")]', whole_name),
-               risk_alert_internal._xml_values(e.node, '/*/eu:nameAlias[@strong = "false"]', whole_name),
+               risk_alert_internal._xml_values(e.node, format('/*/eu:nameAlias[not(%s)]', is_weak), whole_name),
+               risk_alert_internal._xml_values(e.node, format('/*/eu:nameAlias[%s]', is_weak), whole_name),
                ARRAY(SELECT CASE d.circa WHEN 'true' THEN 'circa ' ELSE '' END
                             || COALESCE(NULLIF(d.date, ''), NULLIF(d.year, ''), NULLIF(d.years, ' to '))
                             || COALESCE(' (' || NULLIF(NULLIF(d.calendar, ''), 'GREGORIAN') || ')', '')
