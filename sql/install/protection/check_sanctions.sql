@@ -50,9 +50,8 @@ BEGIN
         is_ours := r.relation = 'risk_alert.sanctioned_names'::regclass;
         IF is_ours THEN
             has_rows := EXISTS (SELECT FROM risk_alert.sanctions_lists);
-            missing := (SELECT min(w) FROM unnest('{ofac,un,eu,opensanctions}'::text[]) w
-                         WHERE strpos(r.match, '.list ') > 0 AND strpos(r.match, quote_literal(w)) > 0 AND r.match !~ '[.]list <>'
-                           AND w NOT IN (SELECT l.list FROM risk_alert.sanctions_lists l));
+            missing := (SELECT min(w) FROM unnest(risk_alert_internal._named_lists(r.match)) w
+                         WHERE w NOT IN (SELECT l.list FROM risk_alert.sanctions_lists l));
         ELSE
             has_rows := CASE WHEN risk_alert_internal._citus_kind(r.relation) IS NOT NULL
                                   OR r.relation = (SELECT s.relation FROM risk_alert.stream s WHERE s.stream_id = r.stream_id)

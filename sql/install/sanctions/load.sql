@@ -14,14 +14,35 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._suspect_load(text, text) IS 'internal: refuses a load that can be forced';
 
+CREATE FUNCTION risk_alert_internal._sanctions_format(list text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN list IN ('ofac', 'un', 'eu', 'uk') THEN list WHEN list ~ '^opensanctions(_[a-z0-9_]{1,50})?$' THEN 'opensanctions' END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._sanctions_format(text) IS 'internal: the format of a list''s files; NULL if no list can have that name';
+
+-- A stored match has "list IN (...)" as "list = ANY (...)"
+CREATE FUNCTION risk_alert_internal._named_lists(match text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT ARRAY(SELECT word
+                   FROM regexp_matches(match, '[.]list = (?:ANY [(][^)]*|''[^'']*'')|''[^'']*''::text = [^ ]*[.]list(?![a-z_])', 'g') comparison,
+                        regexp_split_to_table(comparison[1], '[][ ,''"{}]') word
+                  WHERE risk_alert_internal._sanctions_format(word) IS NOT NULL)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._named_lists(text) IS 'internal: the sanctions lists that a reference''s match asks for by name';
+
 CREATE FUNCTION risk_alert_internal._check_sanctions_call(list text) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF list NOT IN ('ofac', 'un', 'eu', 'opensanctions') THEN
+    IF list IS NOT NULL AND risk_alert_internal._sanctions_format(list) IS NULL THEN
         RAISE invalid_parameter_value USING MESSAGE = format('sanctions list "%s" is not known', list),
-            HINT = 'The lists are ofac, un, eu and opensanctions.';
+            DETAIL = 'The name of a dataset has up to 50 lower-case letters, digits and underscores.',
+            HINT = 'The lists are ofac, un, eu, uk, opensanctions and opensanctions_<dataset>, such as opensanctions_peps.';
     ELSIF current_setting('transaction_isolation') NOT LIKE 'read %' THEN
         RAISE invalid_transaction_state USING MESSAGE = 'this call needs the isolation level READ COMMITTED',
             DETAIL = 'It must see what other transactions commit while it waits for them.',
@@ -88,19 +109,20 @@ AS $$
 DECLARE
     files text[] := ARRAY(SELECT p.file FROM pg_temp.sanctions_part p GROUP BY 1 ORDER BY min(p.number));
     unknown CONSTANT text[] := '{"",undetermined,None Identified}';
+    is_xml CONSTANT bool := list IN ('un', 'eu', 'uk');
     document xml;
     bad bigint;
 BEGIN
     IF list <> 'ofac' AND cardinality(files) > 1 THEN
         RAISE invalid_parameter_value USING MESSAGE = format('list "%s" is loaded from one file, not %s', list, cardinality(files)),
             HINT = 'Give only the latest edition.';
-    ELSIF list IN ('un', 'eu') AND getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII') THEN
+    ELSIF is_xml AND getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII') THEN
         RAISE feature_not_supported USING MESSAGE = format('list "%s" needs a database with the encoding UTF8', list),
             DETAIL = 'It has names in many scripts.';
     END IF;
-    PERFORM risk_alert_internal._check_file_start(p.file, substr(p.bytes, 1, 1000), list IN ('un', 'eu'))
+    PERFORM risk_alert_internal._check_file_start(p.file, substr(p.bytes, 1, 1000), is_xml)
        FROM pg_temp.sanctions_part p WHERE p.number IN (SELECT min(q.number) FROM pg_temp.sanctions_part q GROUP BY q.file);
-    document := CASE WHEN list IN ('un', 'eu') THEN risk_alert_internal._xml_document(files[1]) END;
+    document := CASE WHEN is_xml THEN risk_alert_internal._xml_document(files[1]) END;
 
     CREATE TEMP TABLE sanctions_entry AS
         SELECT row_number() OVER () AS number, e.entry COLLATE "C", e.kind, m.main_name, e.names, e.weak_names,
@@ -115,7 +137,9 @@ BEGIN
           FROM (SELECT * FROM risk_alert_internal._read_ofac(files, force) WHERE list = 'ofac'
                 UNION ALL SELECT * FROM risk_alert_internal._read_un(document) WHERE list = 'un'
                 UNION ALL SELECT * FROM risk_alert_internal._read_eu(document) WHERE list = 'eu'
-                UNION ALL SELECT * FROM risk_alert_internal._read_opensanctions(files[1]) WHERE list = 'opensanctions') e,
+                UNION ALL SELECT * FROM risk_alert_internal._read_uk(document) WHERE list = 'uk'
+                UNION ALL SELECT * FROM risk_alert_internal._read_opensanctions(files[1])
+                           WHERE risk_alert_internal._sanctions_format(list) = 'opensanctions') e,
                LATERAL (SELECT btrim((array_remove(e.names || e.weak_names, ''))[1])) m (main_name),
                -- a few characters, such as a house number, would match by chance
                LATERAL (SELECT array_agg(w), array_agg(k) FILTER (WHERE length(k) BETWEEN 5 AND 200)
@@ -136,6 +160,8 @@ BEGIN
     -- the lists in CSV must load on a server that was built without XML
     IF document IS NULL THEN
         RETURN NULL;
+    ELSIF list = 'uk' THEN
+        RETURN risk_alert_internal._uk_generated_at(files[1], document);
     END IF;
     RETURN (risk_alert_internal._xml_values(document, '/*/@dateGenerated | /*/@generationDate'))[1]::timestamptz;
 END
@@ -194,7 +220,7 @@ BEGIN
     ELSIF published_at < before.published_at THEN
         PERFORM risk_alert_internal._suspect_load(format('the file is older than the loaded edition of list "%s"', before.list),
             format('It was generated at %s, and that edition at %s.', published_at, before.published_at));
-    ELSIF before.list IN ('ofac', 'opensanctions') AND before.last_entries <@ entries THEN
+    ELSIF risk_alert_internal._sanctions_format(before.list) IN ('ofac', 'opensanctions') AND before.last_entries <@ entries THEN
         PERFORM risk_alert_internal._suspect_load(format('list "%s" is cut short, or is an earlier edition', before.list),
             format('It lacks the entries with which the loaded edition ends: %s.', array_to_string(before.last_entries, ', ')));
     END IF;
@@ -202,6 +228,30 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_sanctions_changes(risk_alert.sanctions_list, timestamptz) IS
     'internal: refuses changes that suggest a wrong file';
+
+-- A dataset may list parties that must not be stopped, such as politically exposed persons
+CREATE FUNCTION risk_alert_internal._warn_of_new_dataset(list text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    streams text;
+BEGIN
+    SELECT string_agg(format('"%s" (%s)', t.stream, t.names), ', ' ORDER BY t.stream) INTO streams
+      FROM (SELECT s.name, string_agg(r.name, ', ' ORDER BY r.name) FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
+             WHERE CASE WHEN r.relation = 'risk_alert.sanctioned_names'::regclass AND risk_alert_internal._named_lists(r.match) = '{}'
+                             AND r.match !~ (E'\\m' || list || E'\\M') THEN risk_alert_internal._reference_matters(r) END
+             GROUP BY 1) t (stream, names);
+    IF streams IS NOT NULL THEN
+        RAISE WARNING 'rules that match every list will now stop the parties of list "%" too', list
+            USING DETAIL = format('These streams have references that name no lists: %s.', streams),
+                  HINT = format('If that is not intended, call risk_alert.drop_sanctions(%L), and set up the rules again with the '
+                                'argument "lists" of create_sanctions_rules().', list);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_new_dataset(text) IS
+    'internal: warns of the streams whose active rules will match a further list without naming it';
 
 CREATE FUNCTION risk_alert_internal._load_sanctions(of_list text, force bool, ticket bigint, OUT entries bigint, OUT names bigint,
                                                     OUT added bigint, OUT changed bigint, OUT delisted bigint)
@@ -232,11 +282,14 @@ BEGIN
     PERFORM risk_alert_internal._find_sanctions_changes(of_list);
     IF before.entries > 0 AND NOT force THEN
         PERFORM risk_alert_internal._check_sanctions_changes(before, published);
-    ELSIF of_list = 'opensanctions' AND NOT force THEN
+    ELSIF risk_alert_internal._sanctions_format(of_list) = 'opensanctions' AND NOT force THEN
         RAISE NOTICE 'the first load of list "%" cannot tell whether its file is complete', of_list
             USING DETAIL = format('The format has no end mark. The file has %s entries.',
                                   (SELECT count(*) FROM pg_temp.sanctions_entry)),
                   HINT = 'Compare that with the number of targets that the publisher states.';
+    END IF;
+    IF starts_with(of_list, 'opensanctions_') AND COALESCE(before.entries, 0) = 0 THEN
+        PERFORM risk_alert_internal._warn_of_new_dataset(of_list);
     END IF;
     SELECT count(*) FILTER (WHERE c.listed_at IS NULL), count(*) FILTER (WHERE num_nulls(c.listed_at, c.main_name) = 0),
            count(*) FILTER (WHERE c.main_name IS NULL)
@@ -284,9 +337,9 @@ BEGIN ATOMIC
     SELECT * FROM risk_alert_internal._load_sanctions(list, force, risk_alert_internal._ticket());
 END;
 COMMENT ON FUNCTION risk_alert.load_sanctions(text, bool) IS
-    'loads a sanctions list (ofac, un, eu or opensanctions) from the files that add_sanctions_file() has passed. Returns '
-    'how many entries and names it has, and how many names were added, changed and delisted. `force` accepts files that '
-    'seem cut short or old, or that delist more than a tenth. See doc/sanctions.md';
+    'loads a sanctions list (ofac, un, eu, uk, opensanctions, or a further dataset such as opensanctions_peps) from the '
+    'files that add_sanctions_file() has passed. Returns how many entries and names it has, and how many names were added, '
+    'changed and delisted. `force` accepts files that seem cut short or old, or that delist more than a tenth. See doc/sanctions.md';
 REVOKE ALL ON FUNCTION risk_alert.load_sanctions(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._lock_sanctions_list(of_list text) RETURNS void

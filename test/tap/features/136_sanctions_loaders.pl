@@ -1,0 +1,136 @@
+# The UK's list is read as its publisher means it, the EU's aliases of low quality are weak, and several datasets of
+# OpenSanctions are lists of their own.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Utils;
+use RiskAlert;
+use Test::More;
+
+my $node = new_node('loaders');
+
+sub query
+{
+	my ($sql) = @_;
+	return $node->safe_psql('postgres', "SET search_path = public, risk_alert; SET client_min_messages = error; $sql");
+}
+
+# Loads a file as an administrator, and returns the counts, after any warnings and errors
+sub load
+{
+	my ($list, $file) = @_;
+	my (undef, $out, $err) = $node->psql(
+		'postgres', qq{
+SET client_min_messages = warning; SET DateStyle = 'ISO, MDY'; SET TimeZone = 'Asia/Tokyo';
+BEGIN;
+SELECT FROM risk_alert.add_sanctions_file('list', '\\x@{[ unpack('H*', $file) ]}');
+SELECT * FROM risk_alert.load_sanctions('$list');
+COMMIT}, extra_params => [ '-U', 'ann', '-v', 'VERBOSITY=verbose' ]);
+	return $err . $out =~ s/^\n+//r;
+}
+
+sub names
+{
+	my ($list) = @_;
+	return query(qq{
+SELECT string_agg(name || CASE WHEN weak THEN '?' ELSE '' END, '|' ORDER BY name <> main_name, name COLLATE "C")
+  FROM sanctioned_names WHERE list = '$list' AND delisted_at IS NULL GROUP BY entry ORDER BY entry});
+}
+
+query('CREATE ROLE ann LOGIN IN ROLE risk_alert_admin');
+
+# ---- the UK ----
+
+my $uk = slurp_file('test/tap/fixtures/uk_sanctions.xml');
+is(load('uk', $uk), '3|11|11|0|0', 'the UK\'s list loads');
+is(names('uk') . "\n", <<'END', '... with its names, and the names within them');
+Timur Olegovich VELDANOV|Arthur?|René O'Quill|Timour Weldanow|Тимур Велданов
+Boreas & Notos Bank (Public Joint-Stock Company)|BNB (Boreas Notos Banking)|Boreas & Notos Bank|Boreas Notos Banking
+IMO 9123456 ("ZEPHYRINE")|ZEPHYRINE
+END
+is( query('SELECT DISTINCT entry, kind, birth_dates, countries, programmes, identifier_keys FROM sanctioned_names ORDER BY 1') . "\n",
+	<<'END', '... and attributes');
+RUS9001|person|{1967-11-05,1968-09,1969}|{BY,CD,RU}|{"Russia Regulations"}|{0012345,D0001234}
+RUS9002|organisation|{}|{}|{"Russia Regulations"}|{0X00112233445566778899AABBCCDDEEFF00112233,1020000000001,7700000001,BONORUMM}
+RUS9003|vessel|{}|{KM}|{"Russia Regulations"}|{9123456}
+END
+is(query(q{SELECT published_at AT TIME ZONE 'UTC' FROM sanctions_lists}),
+	'2026-03-02 00:00:00', 'its date does not depend on the session\'s settings');
+is(load('uk', "\xEF\xBB\xBF" . $uk =~ s/\n/\r\n/gr), '3|11|0|0|0', 'a byte order mark and other line ends change nothing');
+
+is( query(q{SELECT array_agg(risk_alert_internal._uk_date(d))
+	          FROM unnest('{00/00/1975,DD/MM/1975,14/mm/1975,1975,4/6/1975,15/08/19yy,06/14/1975}'::text[]) d}),
+	'{1975,1975,1975,1975,1975-06-04,15/08/19yy,06/14/1975}', 'a date of birth has only the parts that are known');
+is( query(q{SELECT risk_alert_internal._uk_numbers('n',
+	               '{"7700000002 / 770001001","CR No. 1234567 (Oman)","SIREN Number - 123 456 789Tax ID: AB-12345",Unknown,
+	                 "''0012021","300000001VAT number: 312000000002 dated 27/07/1992"}')}),
+	'{"n: 7700000002","n: 1234567","n: 123 456 789","n: AB-12345","n: 0012021","n: 300000001","n: 312000000002"}',
+	'numbers are taken without their labels');
+
+foreach (
+	[ qr/22000: .*is cut short/, substr($uk, 0, -20) ],
+	[ qr/22000: .*is not XML/, "Report Date: 02-Mar-2026\nLast Updated,Unique ID\n" ],
+	[ qr/22000: .*has no entries of list "uk".*<ArrayOfFinancialSanctionsTarget>/s, '<ArrayOfFinancialSanctionsTarget/>' ],
+	[ qr/22000: .*has an entry without a name/, $uk =~ s/<Name6>IMO.*//r ],
+	[ qr/22000: .*no proper date of generation/, $uk =~ s/<DateGenerated>.*//r ],
+	[ qr/22000: .*DateGenerated is "03\/14\/2026"/s, $uk =~ s{02/03/2026}{03/14/2026}r ],
+	[ qr/55000: .*older than the loaded edition/, $uk =~ s{02/03/2026}{03/02/2026}r ])
+{
+	like(load('uk', $_->[1]), $_->[0], "refused: $_->[0]");
+}
+
+# ---- the EU ----
+
+load('eu', <<'END');
+<export xmlns="http://eu.europa.ec/fpi/fsd/export" generationDate="2026-03-02T10:00:00.000+01:00">
+ <sanctionEntity euReferenceNumber="EU.1.1"><remark>has a low quality alias</remark>
+  <nameAlias wholeName="Arthur" strong="true"><remark>low quality alias</remark></nameAlias>
+  <nameAlias wholeName="Timur Veldanov" strong="true"/>
+  <nameAlias wholeName="Bert" strong="true"><remark>(Low-Quality a.k.a.)</remark></nameAlias>
+  <nameAlias wholeName="Carl" strong="true"><remark>Lo quality alias</remark></nameAlias>
+  <nameAlias wholeName="Dan" strong="false"/>
+  <nameAlias wholeName="Tim Veldan" strong="true"><remark>Good quality alias; Tim is of low quality</remark></nameAlias>
+ </sanctionEntity>
+</export>
+END
+is(names('eu'), 'Timur Veldanov|Arthur?|Bert?|Carl?|Dan?|Tim Veldan', 'the EU\'s aliases of low quality are weak');
+
+# ---- datasets of OpenSanctions ----
+
+my %condition = (
+	every => 'true',
+	every_other => q{hit.list <> 'un'},
+	excluding => q{hit.list <> 'opensanctions_peps'},
+	named => q{hit.list IN ('uk', 'opensanctions_peps')},
+	named_array => q{hit.list = ANY ('{eu,opensanctions_peps_2}')},
+	named_one => q{'uk' = hit.list AND event.payee <> 'un'});
+query(qq{
+CREATE TABLE $_ (id serial PRIMARY KEY, payee text, at timestamptz NOT NULL DEFAULT now());
+SELECT watch('$_', event_time => 'at');
+SELECT create_reference('$_', 'hit', table_name => 'risk_alert.sanctioned_names', order_by => 'hit.name',
+                        match => \$\$name_score(event.payee, hit.name, 2) >= 0.7 AND $condition{$_}\$\$);
+SELECT create_rule('$_', 'listed', 'hit.entry IS NOT NULL', decision => 'deny')}) foreach sort keys %condition;
+
+my $empty = q{SELECT stream, substring(c::text FROM 'Sanctions list .* is not loaded[.]') FROM protection_causes c
+                WHERE name = 'empty_sanctions' ORDER BY 1};
+is( query($empty),
+	"named|Sanctions list opensanctions_peps is not loaded.\nnamed_array|Sanctions list opensanctions_peps_2 is not loaded.",
+	'protection reports a list that a reference names and that is not loaded');
+
+my $header = "id,schema,name,aliases,birth_date,countries,identifiers\n";
+my $peps = $header . join('', map { "Q$_,Person,Minister $_,,,,\n" } 1 .. 40);
+my $warning = qr/WARNING: .*list "opensanctions_peps" too\n.*no lists: "every" \(hit\), "every_other" \(hit\)\.\n/;
+is(load('opensanctions', "${header}Q1,Person,Ottokar Wendelgast,,,,\n"), '1|1|1|0|0', 'the plain list gives no warning');
+like(load('opensanctions_peps', $peps), $warning, 'a further dataset warns of the streams that match it without naming it');
+is(load('opensanctions_peps', $peps), '40|40|0|0|0', '... but only at its first load');
+is(names('opensanctions'), 'Ottokar Wendelgast', '... and leaves the other alone');
+is(query($empty), 'named_array|Sanctions list opensanctions_peps_2 is not loaded.', 'protection sees the load');
+like(load('opensanctions_peps', $peps =~ s/^Q38.*//msr), qr/55000: .*is cut short/, 'a dataset that is cut short is refused');
+query(q{SELECT drop_sanctions('opensanctions_peps')});
+like(load('opensanctions_peps', $peps), $warning, 'after drop_sanctions(), a load warns again');
+like(load($_, $peps), qr/22023: .*is not known/, "no list is called $_")
+  foreach 'peps', 'opensanctions_', 'opensanctions_PEPs', 'opensanctions-peps', 'opensanctions_' . 'x' x 51;
+
+$node->stop;
+done_testing();
