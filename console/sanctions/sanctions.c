@@ -28,6 +28,8 @@
 /* A download fails if it stands still for this many seconds */
 #define PATIENCE		60L
 
+#define DEFAULT_USER_AGENT "risk-alert-console/" RA_CONSOLE_VERSION
+
 /* A file on its way to the server */
 typedef struct Upload
 {
@@ -43,23 +45,29 @@ typedef struct Upload
 static const char usage[] =
 "Loads a sanctions list into the table risk_alert.sanctioned_names.\n"
 "\n"
-"Usage: risk-alert-console sanctions --database CONNINFO [--force] LIST FILE_OR_URL...\n"
+"Usage: risk-alert-console sanctions --database CONNINFO [OPTION...] LIST FILE_OR_URL...\n"
 "\n"
 "  --database CONNINFO  the database, as a member of risk_alert_admin\n"
 "  --force              load a list that seems cut short or old, or delists more than a tenth\n"
+"  --user-agent TEXT    the User-Agent of downloads (default: " DEFAULT_USER_AGENT ")\n"
 "  --help               show this text\n"
 "\n"
 "LIST and its files, which may be compressed with gzip:\n"
 "  ofac                 SDN.CSV and ALT.CSV, and if possible ADD.CSV and SDN_COMMENTS.CSV\n"
 "  un                   the Security Council's consolidated list, as XML\n"
 "  eu                   the consolidated list of financial sanctions, as XML\n"
-"  opensanctions        targets.simple.csv\n";
+"  uk                   the UK Sanctions List, as XML\n"
+"  opensanctions        targets.simple.csv\n"
+"  opensanctions_NAME   that of a further dataset, such as opensanctions_peps\n";
 
 /* The list is loaded, but not all customers were compared with it */
 #define EXIT_NOT_COMPARED 3
 
 static PGconn *conn;
+static const char *user_agent = DEFAULT_USER_AGENT;
 
+static bool is_list(const char *name);
+static bool is_header_value(const char *value);
 static char *name_of(const char *source);
 static void upload_file(const char *source, const char *name);
 static void read_file(const char *path, Upload *upload);
@@ -84,6 +92,7 @@ sanctions_main(int argc, char **argv)
 	static const struct option options[] = {
 		{"database", required_argument, NULL, 'd'},
 		{"force", no_argument, NULL, 'f'},
+		{"user-agent", required_argument, NULL, 'u'},
 		{"help", no_argument, NULL, 'h'},
 		{NULL, 0, NULL, 0}
 	};
@@ -94,20 +103,26 @@ sanctions_main(int argc, char **argv)
 	bool		compared;
 	int			option;
 
-	while ((option = getopt_long(argc, argv, "h", options, NULL)) == 'd' || option == 'f')
+	while ((option = getopt_long(argc, argv, "h", options, NULL)) == 'd' || option == 'f' ||
+		   option == 'u')
 	{
 		if (option == 'd')
 			conninfo = optarg;
+		else if (option == 'u')
+			user_agent = optarg;
 		else
 			force = "true";
 	}
 	list = optind + 1 < argc ? argv[optind] : "";
-	if (option != -1 || conninfo == NULL ||
-		(strcmp(list, "ofac") != 0 && strcmp(list, "un") != 0 && strcmp(list, "eu") != 0 &&
-		 strcmp(list, "opensanctions") != 0))
+	if (option != -1 || conninfo == NULL || !is_list(list))
 	{
 		fputs(usage, option == 'h' ? stdout : stderr);
 		return option == 'h' ? EXIT_SUCCESS : EXIT_MISTAKE;
+	}
+	if (!is_header_value(user_agent))
+	{
+		log_line("--user-agent must be one line of printable ASCII characters, and not empty");
+		return EXIT_MISTAKE;
 	}
 
 	conn = PQconnectdbParams(
@@ -141,6 +156,30 @@ sanctions_main(int argc, char **argv)
 	compared = compare_customers();
 	PQfinish(conn);
 	return compared ? EXIT_SUCCESS : EXIT_NOT_COMPARED;
+}
+
+/* Can a list have this name?  The server checks that too, but only after the download. */
+static bool
+is_list(const char *name)
+{
+	static const char prefix[] = "opensanctions_";
+
+	if (strncmp(name, prefix, strlen(prefix)) == 0)
+		return name[strlen(prefix)] != '\0' &&
+			name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
+	return strcmp(name, "ofac") == 0 || strcmp(name, "un") == 0 || strcmp(name, "eu") == 0 ||
+		strcmp(name, "uk") == 0 || strcmp(name, "opensanctions") == 0;
+}
+
+/* Can this text be sent as the value of a header?  libcurl would pass a line end on. */
+static bool
+is_header_value(const char *value)
+{
+	const char *end = value;
+
+	while (*end >= ' ' && *end <= '~')
+		end++;
+	return *end == '\0' && end > value;
 }
 
 /*
@@ -213,7 +252,7 @@ download(const char *url, Upload *upload)
 
 	(void) curl_easy_setopt(curl, CURLOPT_URL, url);
 	(void) curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, error);
-	(void) curl_easy_setopt(curl, CURLOPT_USERAGENT, "risk-alert-console");
+	(void) curl_easy_setopt(curl, CURLOPT_USERAGENT, user_agent);
 	(void) curl_easy_setopt(curl, CURLOPT_FAILONERROR, 1L);
 	(void) curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
 	(void) curl_easy_setopt(curl, CURLOPT_MAXREDIRS, 10L);

@@ -63,7 +63,11 @@ if ($server == 0)
 	local $/ = "\r\n\r\n";
 	while (my $client = $listener->accept)
 	{
-		print {$client} "HTTP/1.0 $answer{$1}" if (<$client> // '') =~ m{^GET /(\w+)};
+		my $request = <$client> // '';
+		my ($agent) = $request =~ /^User-Agent: ([^\r]*)/m;
+
+		$answer{agent} = "200 OK\r\n\r\n${header}1,Company,@{[ $agent // 'none' ]},,,,,\n";
+		print {$client} "HTTP/1.0 $answer{$1}" if $request =~ m{^GET /(\w+)};
 	}
 	POSIX::_exit(0);
 }
@@ -96,8 +100,23 @@ foreach (
 like(sanctions('opensanctions', "$url/plain", "$url/plain"), qr/^1 .*one file, not 2/, 'files of one name are not joined');
 is(query('SELECT loaded_at FROM sanctions_lists'), $loaded, 'nothing was loaded');
 like(sanctions('opensanctions', "$folder/few.csv", '--force'), qr/^0 .* 11 delisted/, '--force');
-like(sanctions(@$_), qr/^2 .*Usage:/s, "usage: @$_") foreach [ 'uk', 'file' ], ['ofac'], [ '--nothing', 'un', 'file' ];
+like(sanctions(@$_), qr/^2 .*Usage:/s, "usage: @$_")
+  foreach [ 'us', 'file' ], [ 'opensanctions_', 'file' ], [ 'opensanctions_PEPs', 'file' ], ['ofac'], [ '--nothing', 'un', 'file' ];
 like(sanctions('--help'), qr/^0 Loads/, '--help');
+
+# The server answers with a list that has the User-Agent as its only name
+my $agent = q{SELECT name FROM sanctioned_names WHERE list = 'opensanctions_agent' AND delisted_at IS NULL};
+like(sanctions('opensanctions_agent', "$url/agent"), qr/^0 .*WARNING: rules that match every list.*"customers"/s,
+	'a further dataset loads, with a warning');
+is(query($agent), query(q{SELECT 'risk-alert-console/' || extversion FROM pg_extension WHERE extname = 'risk_alert'}),
+	'the User-Agent names the program and its version');
+sanctions('--user-agent', 'Example Bank/1.0 (compliance)', '--force', 'opensanctions_agent', "$url/agent");
+is(query($agent), 'Example Bank/1.0 (compliance)', '--user-agent');
+like(sanctions('--user-agent', $_, 'un', "$url/agent"), qr/^2 .*must be one line/, '... is one line') foreach "a\r\nHost: b", '';
+
+my $uk = '<Designations><DateGenerated>02/03/2026</DateGenerated><Designation><UniqueID>RUS9001</UniqueID>'
+  . '<Names><Name><Name6>Boreas Line</Name6></Name></Names></Designation></Designations>';
+like(sanctions('uk', write_file("$folder/uk.xml", $uk)), qr/^0 uk: 1 entries with 1 names/, 'the UK\'s list');
 
 SKIP:
 {
