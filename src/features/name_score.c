@@ -12,6 +12,7 @@
 #include "port/pg_bitutils.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/fmgrprotos.h"
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
@@ -37,13 +38,18 @@ static RaNameReader reader;
 
 PG_FUNCTION_INFO_V1(ra_name_score_text);
 PG_FUNCTION_INFO_V1(ra_name_score_in_text);
+PG_FUNCTION_INFO_V1(ra_name_grade_text);
+PG_FUNCTION_INFO_V1(ra_name_is_comparable_text);
+PG_FUNCTION_INFO_V1(ra_name_key_text);
 PG_FUNCTION_INFO_V1(ra_explain_name_score);
 PG_FUNCTION_INFO_V1(ra_name_score_version);
 PG_FUNCTION_INFO_V1(ra_match_names);
 
 static double score_arguments(FunctionCallInfo fcinfo, RaNameMethod method);
+static void keep_arguments(FunctionCallInfo fcinfo, RaNameMethod method);
 static const RaName *read_argument(FunctionCallInfo fcinfo, int n, RaNameMethod method);
 static RaNameFault read_text(const text *value, RaNameMethod method, RaName *name);
+static const char *to_utf8(const char *string);
 static void check_interrupts(void);
 static void append_words(StringInfo text, const RaName *name, uint64 words);
 static void *resize_block(void *block, size_t size, void *cxt);
@@ -73,17 +79,18 @@ ra_names_preload(void)
 
 	/* after a failure, each session tries again and reports it */
 	(void) ra_name_read(&reader, scripts, strlen(scripts), RA_NAME_V2, &name);
+	ra_prepare_evidence();
 }
 
 RaNameMethod
 ra_name_method(int32 version)
 {
-	if (version != RA_NAME_V1 && version != RA_NAME_V2)
+	if (version < RA_NAME_V1 || version > RA_NAME_V3)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("name_score() has no version %d", version),
-				 errdetail("The versions are 1 and 2."),
-				 errhint("Use version 2, unless you depend on the scores of version 1.")));
+				 errdetail("The versions are 1, 2 and 3."),
+				 errhint("Use version 3, unless you depend on the scores of an earlier one.")));
 	return (RaNameMethod) version;
 }
 
@@ -101,13 +108,87 @@ ra_name_score_in_text(PG_FUNCTION_ARGS)
 	PG_RETURN_FLOAT8(score_arguments(fcinfo, RA_NAME_IN_TEXT));
 }
 
+/* risk_alert.name_grade(name text, listed_name text, kind text) returns text */
+Datum
+ra_name_grade_text(PG_FUNCTION_ARGS)
+{
+	static const char *const grades[] = {"none", "possible", "certain"};
+	const char *kind = PG_ARGISNULL(2) ? "" : TextDatumGetCString(PG_GETARG_DATUM(2));
+	RaPartyKind party = strcmp(kind, "person") == 0 ? RA_PARTY_PERSON :
+		strcmp(kind, "organisation") == 0 || strcmp(kind, "vessel") == 0 ||
+		strcmp(kind, "aircraft") == 0 ? RA_PARTY_OTHER : RA_PARTY_UNKNOWN;
+	const RaName *name;
+	RaNameGrade grade;
+
+	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
+		PG_RETURN_NULL();
+	keep_arguments(fcinfo, RA_NAME_V3);
+	name = read_argument(fcinfo, 0, RA_NAME_V3);
+	grade = ra_name_grade(name, read_argument(fcinfo, 1, RA_NAME_V3), party);
+	PG_RETURN_TEXT_P(cstring_to_text(grades[grade]));
+}
+
+/* risk_alert.name_is_comparable(name text) returns boolean */
+Datum
+ra_name_is_comparable_text(PG_FUNCTION_ARGS)
+{
+	const char *name = to_utf8(TextDatumGetCString(PG_GETARG_DATUM(0)));
+
+	PG_RETURN_BOOL(ra_name_is_comparable(name, (int32) strlen(name)));
+}
+
+/* risk_alert_internal._name_key(name text) returns uuid */
+Datum
+ra_name_key_text(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_UUID_P(ra_name_key(TextDatumGetCString(PG_GETARG_DATUM(0))));
+}
+
+pg_uuid_t *
+ra_name_key(const char *name)
+{
+	const char *utf8 = to_utf8(name);
+	Size		length = strlen(utf8);
+	bytea	   *folded = palloc(VARHDRSZ + RA_FOLDED_ROOM(length) * sizeof(RaLetter));
+	int32		n = ra_name_fold(utf8, (int32) length, (RaLetter *) VARDATA(folded));
+	Datum		digest;
+
+	if (n < 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),
+				 errmsg("could not normalize a name"),
+				 errdetail("ICU is out of memory, or lacks its normalization data.")));
+	SET_VARSIZE(folded, VARHDRSZ + n * sizeof(RaLetter));
+	digest = DirectFunctionCall1(sha256_bytea, PointerGetDatum(folded));
+	pfree(folded);
+	return memcpy(palloc(UUID_LEN), VARDATA_ANY(DatumGetPointer(digest)), UUID_LEN);
+}
+
+/* Convert from the database's encoding.  Text in SQL_ASCII is taken as it is. */
+static const char *
+to_utf8(const char *string)
+{
+	return GetDatabaseEncoding() == PG_SQL_ASCII ? string :
+		pg_server_to_any(string, (int) strlen(string), PG_UTF8);
+}
+
 /* Score the first two arguments of a call */
 static double
 score_arguments(FunctionCallInfo fcinfo, RaNameMethod method)
 {
-	Argument   *arguments = fcinfo->flinfo->fn_extra;
 	const RaName *a;
 	RaNameMatch match;
+
+	keep_arguments(fcinfo, method);
+	a = read_argument(fcinfo, 0, method);
+	return ra_name_score(a, read_argument(fcinfo, 1, ra_listed_method(method)), &match);
+}
+
+/* Make room for the latest values of a call's first two arguments */
+static void
+keep_arguments(FunctionCallInfo fcinfo, RaNameMethod method)
+{
+	Argument   *arguments = fcinfo->flinfo->fn_extra;
 
 	if (arguments == NULL)
 	{
@@ -123,8 +204,6 @@ score_arguments(FunctionCallInfo fcinfo, RaNameMethod method)
 		}
 		fcinfo->flinfo->fn_extra = arguments;
 	}
-	a = read_argument(fcinfo, 0, method);
-	return ra_name_score(a, read_argument(fcinfo, 1, ra_listed_method(method)), &match);
 }
 
 /* Return an argument's name, which is read only if it differs from that of the previous call */

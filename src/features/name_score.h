@@ -9,6 +9,8 @@
 
 #include <signal.h>
 
+#include "utils/uuid.h"
+
 #include "core/name/name.h"
 
 /*
@@ -33,6 +35,9 @@ extern bool ra_name_of_datum(Datum value, RaNameMethod method, RaName *name, boo
 
 /* Return which words of two names match, as explain_name_score() does, and set *score */
 extern char *ra_name_explain(Datum a, Datum b, RaNameMethod method, double *score);
+
+/* Return a digest of a name that is the same in other capitals, spacing or accents */
+extern pg_uuid_t *ra_name_key(const char *name);
 
 /* Start an index in a new child of the given memory context, or open a stored one if given */
 extern RaNameIndex *ra_name_index_begin(MemoryContext parent, char *stored);

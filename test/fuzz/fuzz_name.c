@@ -24,7 +24,12 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		const uint8_t *end = memchr(data + start, '\n', size - start);
 		size_t		length = end != NULL ? (size_t) (end - data) - start : size - start;
 		bool		readable = true;
+		RaLetter   *folded = malloc(RA_FOLDED_ROOM(length) * sizeof(RaLetter));
 
+		if (ra_name_fold((const char *) data + start, (int32_t) length, folded) < 0)
+			abort();
+		free(folded);
+		(void) ra_name_is_comparable((const char *) data + start, (int32_t) length);
 		for (RaNameMethod method = RA_NAME_V1; method <= RA_NAME_IN_TEXT; method++)
 		{
 			RaNameFault fault;

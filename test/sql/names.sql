@@ -79,7 +79,7 @@ SELECT a, b, name_score(a, b, 2) FROM (VALUES
 	('R.A. Veldanov', 'VELDANOV, Arkady'), ('Maria Garcia', 'GARCIA RUIZ, Marta'),
 	('Carlos Ruiz', 'MONTOYA RUIZ, Juan Carlos'), ('C. Ruiz', 'MONTOYA RUIZ, Carlos'),
 	('Acme Fund 2007', 'Acme Fund 2008'), ('???? ??????', 'Ivan Petrov'), ('', '')) v (a, b);
-SELECT name_score('a', 'b', 3);
+SELECT name_score('a', 'b', 4);
 
 -- claim: free text is searched for words that stand together, up to its end
 SELECT right(t, 50) AS text, name_score_in_text(t, 'VELDANOV, Timur Olegovich') FROM unnest(ARRAY[
@@ -124,7 +124,7 @@ SELECT create_reference('named_transfer', 'r2', 'named_list', 'name_score(event.
 	'name_score(event.payer, r2.name) DESC');
 SELECT create_reference('named_transfer', 'r3', 'named_list', 'r3.id = event.id AND name_score(event.payee, r3.name) < 0.7');
 SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name) >= 70');
-SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name, 3) >= 0.7');
+SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name, 4) >= 0.7');
 SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name, event.id) >= 0.7');
 SELECT create_reference('named_transfer', 'r5', 'named_list', 'name_score_in_text(r5.name, event.payee) >= 0.7');
 SELECT drop_reference('named_transfer', 'r' || n) FROM generate_series(5, 1, -1) n;

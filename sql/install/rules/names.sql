@@ -9,8 +9,23 @@ REVOKE ALL ON FUNCTION risk_alert.name_score(text, text) FROM PUBLIC;
 CREATE FUNCTION risk_alert.name_score(a text, b text, version integer) RETURNS double precision
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_name_score_text';
 COMMENT ON FUNCTION risk_alert.name_score(text, text, integer) IS
-    'returns the score of version 1 or 2; version 2 also finds a name that is damaged, cut short or beside other words';
+    'returns the score of version 1, 2 or 3; version 2 also finds a name that is damaged, cut short or beside other words, '
+    'and version 3 also weighs how rare the words are';
 REVOKE ALL ON FUNCTION risk_alert.name_score(text, text, integer) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.name_grade(name text, listed_name text, kind text DEFAULT NULL) RETURNS text
+    LANGUAGE c IMMUTABLE PARALLEL SAFE COST 200 AS 'MODULE_PATHNAME', 'ra_name_grade_text';
+COMMENT ON FUNCTION risk_alert.name_grade(text, text, text) IS
+    'grades a hit: `certain` if the name is the whole listed name and that is distinctive, `none` if it cannot be a party of '
+    'that `kind` (person, organisation, vessel or aircraft) or shares no word, and otherwise `possible`';
+REVOKE ALL ON FUNCTION risk_alert.name_grade(text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.name_is_comparable(name text) RETURNS bool
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_name_is_comparable_text';
+COMMENT ON FUNCTION risk_alert.name_is_comparable(text) IS
+    'returns false if name_score() could not find a name in a list of Latin names: it has letters that are not Latin, Cyrillic, '
+    'Greek or Chinese, has lost its letters, is spelled out letter by letter, or is too long';
+REVOKE ALL ON FUNCTION risk_alert.name_is_comparable(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_score_in_text(free_text text, name text) RETURNS double precision
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 500 AS 'MODULE_PATHNAME', 'ra_name_score_in_text';
@@ -27,7 +42,7 @@ REVOKE ALL ON FUNCTION risk_alert.explain_name_score(text, text) FROM PUBLIC;
 CREATE FUNCTION risk_alert.explain_name_score(a text, b text, version integer) RETURNS text
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_explain_name_score';
 COMMENT ON FUNCTION risk_alert.explain_name_score(text, text, integer) IS
-    'returns which words of two names version 1 or 2 of name_score() has paired, and which are left';
+    'returns which words of two names a version of name_score() has paired, and which are left';
 REVOKE ALL ON FUNCTION risk_alert.explain_name_score(text, text, integer) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_score_version(version integer DEFAULT 1) RETURNS text

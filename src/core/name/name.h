@@ -4,8 +4,9 @@
  *
  * A name is written in lower-case Latin letters (name_script.c) and read into words (name_read.c),
  * which have roles (name_roles.c).  Two names are compared by pairing their words (name_pair.c),
- * from which the score follows (name_score.c).  An index finds the names of a list that can reach a
- * score (name_index.c, name_search.c).  doc/exact/names.md describes the result for users.
+ * from which the score follows (name_score.c).  Version 3 also asks how rare the paired words are
+ * (name_evidence.c).  An index finds the names of a list that can reach a score (name_index.c,
+ * name_search.c).  doc/exact/names.md describes the result for users.
  *
  * Users rely on the scores of a released version staying the same for ASCII names.  A change of
  * any, also by a new entry in the tables of name_phrases.c or name_spelling.c, needs a new version.
@@ -17,19 +18,27 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* How names are read and compared.  The first two are the versions that users choose. */
+/* How names are read and compared.  The first three are the versions that users choose. */
 typedef enum RaNameMethod
 {
 	RA_NAME_V1 = 1,
 	RA_NAME_V2,
+	RA_NAME_V3,					/* read like RA_NAME_V2; see RaName.needs_evidence */
 	RA_NAME_IN_TEXT				/* free text, in which a name of RA_NAME_V2 is sought */
 } RaNameMethod;
 
-/* The method by which the second of two names is read, and so are those of an index */
+/* The method by which the second of two names is read */
 static inline RaNameMethod
 ra_listed_method(RaNameMethod method)
 {
 	return method == RA_NAME_IN_TEXT ? RA_NAME_V2 : method;
+}
+
+/* The method by which the names of an index are read.  One of version 3 also serves the others. */
+static inline RaNameMethod
+ra_indexed_method(RaNameMethod method)
+{
+	return method == RA_NAME_V1 ? RA_NAME_V1 : RA_NAME_V3;
 }
 
 /* Counts the corrections of the transliteration, which change no score of ASCII names */
@@ -55,7 +64,8 @@ typedef struct RaWord
 
 typedef struct RaName
 {
-	RaNameMethod method;
+	RaNameMethod method;		/* never RA_NAME_V3 */
+	bool		needs_evidence; /* it was read as version 3, by which it is then scored */
 	int			nwords;
 	int			nletters;
 	bool		syllables;		/* it was in Chinese characters, so each word is a syllable */
@@ -138,6 +148,7 @@ typedef struct RaWordPair
 {
 	RaPairKind	kind;
 	uint64_t	words[2];
+	double		edits;			/* a variant spelling counts as a fraction */
 } RaWordPair;
 
 typedef struct RaNameMatch
@@ -150,9 +161,42 @@ typedef struct RaNameMatch
 
 /*
  * Return a score from 0 to 1, with three decimals.  Either "a" is free text and "b" of version 2,
- * or both are of one version, and then their order does not matter.
+ * or both have one method, and then their order does not matter.
  */
 extern double ra_name_score(const RaName *a, const RaName *b, RaNameMatch *match);
+
+typedef enum RaPartyKind
+{
+	RA_PARTY_UNKNOWN,
+	RA_PARTY_PERSON,
+	RA_PARTY_OTHER				/* an organisation, a ship or an aircraft */
+} RaPartyKind;
+
+typedef enum RaNameGrade
+{
+	RA_GRADE_NONE,				/* they share no word, or the kind of party rules it out */
+	RA_GRADE_POSSIBLE,
+	RA_GRADE_CERTAIN			/* it is the whole listed name, and few others can have that */
+} RaNameGrade;
+
+/* Judge whether a name of version 3 is that of a listed party */
+extern RaNameGrade ra_name_grade(const RaName *name, const RaName *listed, RaPartyKind kind);
+
+/* Build version 3's table of common words now, instead of at its first use */
+extern void ra_prepare_evidence(void);
+
+/*
+ * Could a name in UTF-8 be found in a list of Latin names?  It cannot if it is in another script,
+ * too long, spelled out letter by letter, or has lost its letters.
+ */
+extern bool ra_name_is_comparable(const char *text, int32_t length);
+
+/*
+ * Write UTF-8 text without case, accents, spaces, hyphens, dots and apostrophes.  Returns the
+ * result's length, or -1 if ICU fails.  The result needs room for RA_FOLDED_ROOM(length) letters.
+ */
+#define RA_FOLDED_ROOM(length) (18 * (length) + 1)
+extern int32_t ra_name_fold(const char *text, int32_t length, RaLetter *result);
 
 /*
  * Like realloc(), but it must not return NULL; a size of 0 frees.  An index has no function that

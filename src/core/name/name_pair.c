@@ -17,9 +17,6 @@
 
 #include "core/name/name_words.h"
 
-/* A variant spelling or a join counts as this part of an edit */
-#define VARIANT_EDITS	0.3
-
 /* An edit that leaves the consonants as they are, since romanizations differ most in vowels */
 #define VOWEL_EDIT		0.7
 
@@ -135,7 +132,7 @@ pair_joined(RaPairing *pairing, int side)
 
 			if (count > 0)
 				add_pair(pairing, make_pair(RA_PAIR_JOINED, side, first, count, whole),
-						 VARIANT_EDITS);
+						 RA_VARIANT_EDITS);
 		}
 	}
 }
@@ -189,7 +186,7 @@ pair_rotated(RaPairing *pairing, int side, uint64_t words)
 			ra_rotated_key(split, words, key) == word->key_length &&
 			memcmp(key, other->keys + word->start, word->key_length * sizeof(RaLetter)) == 0)
 			add_pair(pairing, make_pair(RA_PAIR_JOINED, side, 0, ra_count_words(words), whole),
-					 VARIANT_EDITS);
+					 RA_VARIANT_EDITS);
 	}
 }
 
@@ -222,7 +219,7 @@ pair_reordered(RaPairing *pairing, int side)
 					ra_reordered_key(split, first, second, key) == word->key_length &&
 					memcmp(key, other->keys + word->start,
 						   word->key_length * sizeof(RaLetter)) == 0)
-					add_pair(pairing, pair, VARIANT_EDITS);
+					add_pair(pairing, pair, RA_VARIANT_EDITS);
 			}
 		}
 	}
@@ -314,7 +311,7 @@ cost_of_edits(RaPairing *pairing, int i, int j, int edits)
 	bool		vowels;
 
 	if (edits == 0)
-		return VARIANT_EDITS;
+		return RA_VARIANT_EDITS;
 	if (ra_count_wildcards(a->letters + a->words[i].start, a->words[i].length) +
 		ra_count_wildcards(b->letters + b->words[j].start, b->words[j].length) >= edits)
 		return WILDCARD_EDIT * edits;
@@ -499,6 +496,7 @@ add_pair(RaPairing *pairing, RaWordPair pair, double edits)
 	int			minor_sides = 0;
 	bool		generic = false;
 
+	pair.edits = edits;
 	pairing->match->pairs[pairing->match->npairs++] = pair;
 	for (int side = 0; side < 2; side++)
 	{

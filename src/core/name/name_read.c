@@ -80,6 +80,8 @@ ra_name_read(RaNameReader *reader, const char *text, size_t length, RaNameMethod
 	for (; (size_t) n < length && (unsigned char) text[n] < 0x80; n++)
 		folded[n] = (UChar) (text[n] >= 'A' && text[n] <= 'Z' ? text[n] - 'A' + 'a' : text[n]);
 	memset(name, 0, offsetof(RaName, words));
+	name->needs_evidence = method == RA_NAME_V3;
+	method = name->needs_evidence ? RA_NAME_V2 : method;
 	name->method = method;
 	if ((size_t) n < length)
 		fault = ra_romanize(reader, text, length, folded, &n, name);
@@ -104,6 +106,8 @@ ra_name_read(RaNameReader *reader, const char *text, size_t length, RaNameMethod
 			name->initials |= ra_word_set(i, 1);
 	}
 	ra_find_roles(reader, name);
+	if (name->needs_evidence && ra_begins_with_rare_word(name))
+		name->ends |= ra_word_set(ra_first_word(ra_ordinary_words(name)), 1);
 	if (method != RA_NAME_V1 && name->nwords > 0 && !name->syllables)
 		note_length(name, text, length);
 	return RA_NAME_OK;

@@ -9,6 +9,8 @@
  * Version 2 also scores each passage of one name that could be a name by itself, because an address
  * or a second holder is next to it, and takes the best.  In free text, any few words are a passage.
  * A passage must contain the other name, except for its optional words.
+ *
+ * In version 3, the third factor also applies if the paired words are too common (name_evidence.c).
  */
 #include <math.h>
 #include <string.h>
@@ -66,6 +68,7 @@ static uint64_t find_starts(const RaName *text, const RaName *name);
 static uint64_t find_anchors(const RaName *text, const RaName *name);
 static uint64_t find_similar(const RaName *text, const RaName *name, int word);
 static void try_passage(int side, int first, int last, double *best, RaNameMatch *match);
+static double apply_evidence(const RaPairing *pairing, double score);
 static double score_whole(const RaPairing *pairing);
 static double score_passage(const RaPairing *pairing, int side);
 static bool agrees_by_chance(const RaPairing *pairing);
@@ -295,13 +298,23 @@ try_passage(int side, int first, int last, double *best, RaNameMatch *match)
 	pairing = ra_pair_words(&trial, words, false);
 	if (trial.names[side]->method == RA_NAME_IN_TEXT)
 		trial.unpaired[side] &= extent_of(pairing.firm[side]);
-	score = score_passage(&pairing, side);
+	score = apply_evidence(&pairing, score_passage(&pairing, side));
 	if (score <= *best)
 		return;
 	if (trial.names[side]->method != RA_NAME_IN_TEXT)
 		trial.unpaired[side] |= ra_all_words(trial.names[side]) & ~words[side];
 	*best = score;
 	*match = trial;
+}
+
+/* Lower a score to that of a conflict if version 3 finds too little evidence for it */
+static double
+apply_evidence(const RaPairing *pairing, double score)
+{
+	const RaName *const *names = pairing->match->names;
+
+	return score > RA_CONFLICT_FACTOR && (names[0]->needs_evidence || names[1]->needs_evidence) &&
+		!ra_has_evidence(pairing) ? score * RA_CONFLICT_FACTOR : score;
 }
 
 /* Score the pairs of two whole names */
@@ -334,8 +347,8 @@ score_whole(const RaPairing *pairing)
 			 (pairing->paired + RA_INITIAL_WEIGHT * abbreviated < RA_LEAST_PAIRED &&
 			  !(two && is_long_word(pairing, !side))));
 	}
-	return similarity(pairing, weigh_unpaired(pairing)) *
-		(doubtful || more_words || more_numbers ? RA_CONFLICT_FACTOR : 1);
+	return apply_evidence(pairing, similarity(pairing, weigh_unpaired(pairing)) *
+						  (doubtful || more_words || more_numbers ? RA_CONFLICT_FACTOR : 1));
 }
 
 /* Score the pairs of a passage of this side and the whole other name */
@@ -546,5 +559,5 @@ swap_sides(RaNameMatch *match)
 	match->unpaired[0] = match->unpaired[1];
 	match->unpaired[1] = unpaired;
 	for (RaWordPair *pair = match->pairs; pair < match->pairs + match->npairs; pair++)
-		*pair = (RaWordPair) {pair->kind, {pair->words[1], pair->words[0]}};
+		*pair = (RaWordPair) {pair->kind, {pair->words[1], pair->words[0]}, pair->edits};
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include <unicode/uchar.h>
+#include <unicode/unorm2.h>
 #include <unicode/uscript.h>
 #include <unicode/ustring.h>
 #include <unicode/utrans.h>
@@ -33,6 +34,10 @@
 #define BULGARIAN u"щsht,хh,еe,"
 #define ANY_LANGUAGE \
 	u"· ,əa,ǝa,đ\uE000,ђ\uE000,ѓgj,ќkj,ѕdz,џdj,єye,їyi,әa,ғgh,ҝg,қk,ңn,өo,үu,ұu,һh,ҳh,ҹj,ҷj,"
+
+/* More of these in a row make a name unreadable: question marks, and words of one letter */
+#define MOST_LOST_LETTERS 2
+#define MOST_SINGLE_LETTERS 7
 
 /* Letters of Cyrillic and Greek, and the Latin ones that they look like */
 static const UChar foreign_twins[] = u"АВЕКМНОРСТХУІЈЅаеорсухіјѕкԁһԛԝΑΒΕΖΗΙΚΜΝΟΡΤΥΧοναικρυχϲ";
@@ -99,6 +104,88 @@ ra_romanize(RaNameReader *reader, const char *text, size_t length, RaLetter *res
 	if (status == U_BUFFER_OVERFLOW_ERROR)
 		return RA_NAME_TOO_LONG;
 	return U_SUCCESS(status) ? RA_NAME_OK : RA_NAME_ICU_FAILED;
+}
+
+/* Is a letter of a script that ICU romanizes much as the lists do?  Arabic has no vowels. */
+static bool
+has_known_script(UChar32 c)
+{
+	UErrorCode	status = U_ZERO_ERROR;
+	UScriptCode script = c < 0x80 ? USCRIPT_LATIN : uscript_getScript(c, &status);
+
+	return script == USCRIPT_LATIN || script == USCRIPT_CYRILLIC || script == USCRIPT_GREEK ||
+		script == USCRIPT_HAN || (script == USCRIPT_COMMON && u_isalpha(c));
+}
+
+bool
+ra_name_is_comparable(const char *text, int32_t length)
+{
+	int			characters = 0;
+	int			words = 0;
+	int			word_length = 0;
+	int			single_letters = 0; /* words in a row that have one letter */
+	int			lost = 0;		/* question marks in a row */
+	bool		is_blank = true;
+	UChar32		previous = ' ';
+
+	for (int32_t at = 0; at < length; characters++)
+	{
+		UChar32		c;
+
+		U8_NEXT_OR_FFFD(text, at, length, c);
+		lost = c == RA_WILDCARD || c == 0xFFFD ? lost + 1 : 0;
+		is_blank &= u_isUWhiteSpace(c);
+		if (u_isalnum(c))
+			words += word_length++ == 0;
+		else if (word_length > 0)
+		{
+			single_letters = word_length == 1 && u_isalpha(previous) ? single_letters + 1 : 0;
+			word_length = 0;
+		}
+
+		/* Chinese writes a dot between the parts of a foreign name, which it spells by sound */
+		if (lost > MOST_LOST_LETTERS || single_letters > MOST_SINGLE_LETTERS ||
+			(u_isUAlphabetic(c) && u_getCombiningClass(c) == 0 && !has_known_script(c)) ||
+			((c == 0xB7 || c == 0x30FB) && u_hasBinaryProperty(previous, UCHAR_IDEOGRAPHIC)))
+			return false;
+		previous = c;
+	}
+	return (words > 0 || is_blank) && words <= RA_NAME_MAX_WORDS &&
+		characters <= RA_NAME_MAX_CHARACTERS;
+}
+
+int32_t
+ra_name_fold(const char *text, int32_t length, RaLetter *result)
+{
+	static const UChar stroked[] = u"łøđı";
+	UErrorCode	status = U_ZERO_ERROR;
+	const UNormalizer2 *decomposer = unorm2_getNFKDInstance(&status);
+	int32_t		n = 0;
+
+	for (int32_t at = 0; at < length && U_SUCCESS(status);)
+	{
+		UChar		parts[RA_FOLDED_ROOM(1)];
+		int32_t		nparts;
+		UChar32		c;
+
+		U8_NEXT_OR_FFFD(text, at, length, c);
+		nparts = unorm2_getDecomposition(decomposer, c, parts, RA_FOLDED_ROOM(1), &status);
+		if (nparts < 0)
+		{
+			nparts = 0;
+			U16_APPEND_UNSAFE(parts, nparts, c);
+		}
+		nparts = u_strFoldCase(result + n, RA_FOLDED_ROOM(1), parts, nparts, 0, &status);
+		for (int32_t from = n, end = n + nparts; from < end; from++)
+		{
+			const UChar *plain = u_strchr(stroked, result[from]);
+
+			if (!u_isUWhiteSpace(result[from]) && u_strchr(u"-.'’", result[from]) == NULL &&
+				(result[from] < 0x300 || result[from] > 0x36F))
+				result[n++] = plain != NULL ? (UChar) "lodi"[plain - stroked] : result[from];
+		}
+	}
+	return U_SUCCESS(status) ? n : -1;
 }
 
 void

@@ -78,6 +78,14 @@ typedef struct RaPhrases
 
 extern const RaPhrases ra_phrases[];
 
+/* Each word is followed by a space */
+extern const char ra_first_names[];
+extern const char ra_surnames[];
+extern const char ra_everyday_words[];
+
+/* A variant spelling or a join counts as this part of an edit */
+#define RA_VARIANT_EDITS	0.3
+
 /* How similar words differ, if no variant spelling or wildcard explains it */
 #define RA_IN_VOWELS		1
 #define RA_IN_CONSONANTS	2
@@ -298,5 +306,11 @@ extern bool ra_is_patronymic(const RaName *name, int word);
 
 /* Pair some words of match->names[0] with some of match->names[1]; "same" if these are equal */
 extern RaPairing ra_pair_words(RaNameMatch *match, const uint64_t words[2], bool same);
+
+/* Could a name's first word be a company's name by itself, as in "Lazurnaya Tankers"? */
+extern bool ra_begins_with_rare_word(const RaName *name);
+
+/* Do the paired words say enough about who is meant, for version 3? */
+extern bool ra_has_evidence(const RaPairing *pairing);
 
 #endif							/* RA_NAME_WORDS_H */

@@ -263,7 +263,7 @@ add_candidate(Building *building, const RaSpan *version)
 	if (isnull)
 		return;
 	ra_spans_append(&index->spans, *version, cxt);
-	(void) ra_name_of_datum(value, ra_listed_method(shape->method), &name, true);
+	(void) ra_name_of_datum(value, ra_indexed_method(shape->method), &name, true);
 	ra_name_index_add(index->names, &name);
 }
 

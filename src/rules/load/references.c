@@ -465,7 +465,7 @@ hash_definition(const RaReference *reference, const StringInfoData *identity)
 	if (ra_is_reference_param(name))
 		return hash_bytes_uint32_extended(ra_paramid_attno(((Param *) name)->paramid),
 										  hash_combine(reference->relid,
-													   ra_listed_method(shape->method)));
+													   ra_indexed_method(shape->method)));
 
 	hash = hash_bytes_extended((unsigned char *) identity->data, identity->len, 0);
 	for (int i = 0; i < shape->nkeys; i++)
