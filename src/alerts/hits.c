@@ -8,9 +8,12 @@
  * only if they have all its digests.  Entries past the limit, and entries that could not be read,
  * get a line and a digest too, so that they cannot be hidden either.
  *
- * A clearance (sql/install/alerts/hits.sql) makes rules skip an entry for one name.  Clearances are
- * looked up only when a name has matched.  They are read with SnapshotSelf, which shows what is
- * committed now and takes no predicate locks.
+ * A clearance (sql/install/alerts/hits.sql) makes rules skip an entry for one name.  The line for
+ * the entries past the limit can be cleared too.  Its version is a hash of their rows, so it
+ * applies only while exactly these rows remain once the other clearances have been applied.
+ *
+ * Clearances are looked up only when a name has matched.  They are read with SnapshotSelf, which
+ * shows what is committed now and takes no predicate locks.
  */
 #include "postgres.h"
 
@@ -35,15 +38,18 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/json.h"
+#include "features/name_score.h"
 #include "features/reference/entries.h"
 
 /* Bytes of an attribute that a hit keeps at most */
 #define ATTRIBUTE_MAX 2000
 
+/* How the version of the entries past the limit begins */
+#define REST_PREFIX "rest "
+
 /* columns of risk_alert.clearance */
 #define Anum_stream_id		2
 #define Anum_reference		3
-#define Anum_name			4
 #define Anum_entity			5
 #define Anum_entity_hash	6
 #define Anum_version		7
@@ -100,6 +106,13 @@ static inline bool
 has_text(const TupleTableSlot *slot, int attno, const char *value)
 {
 	return strcmp(TextDatumGetCString(slot->tts_values[attno - 1]), value) == 0;
+}
+
+/* Return the version of the entries past the limit, whose rows have this sum of hashes */
+static inline char *
+version_of_rest(uint64 hash)
+{
+	return psprintf(REST_PREFIX UINT64_FORMAT, hash);
 }
 
 
@@ -191,6 +204,7 @@ add_entries(Collecting *hits)
 	const RaEntries *all;
 	StringInfo	rest = makeStringInfo();
 	int64		omitted;
+	uint64		omitted_hash;
 	int			shown = 0;
 	ListCell   *lc;
 
@@ -204,6 +218,7 @@ add_entries(Collecting *hits)
 	hits->name = ra_reference_event_name(fs, reference);
 	all = ra_reference_entries(fs, reference, RA_MAX_HITS);
 	omitted = all->omitted;
+	omitted_hash = all->omitted_hash;
 	foreach(lc, all->entries)
 	{
 		const RaEntry *entry = lfirst(lc);
@@ -215,6 +230,7 @@ add_entries(Collecting *hits)
 		else
 		{
 			omitted += entry->nrows;
+			omitted_hash += entry->hash;
 			appendStringInfoString(rest, entry->version);
 		}
 	}
@@ -224,6 +240,7 @@ add_entries(Collecting *hits)
 
 		ra_json_string(&json, WJB_KEY, "omitted");
 		ra_json_value(&json, Int64GetDatum(omitted), INT8OID, InvalidOid, 0);
+		add_member(&json, "version", hits->withheld ? NULL : version_of_rest(omitted_hash));
 		add_member(&json, "explanation",
 				   psprintf("the limit of %d entries is reached; further listed names that match: "
 							INT64_FORMAT, hits->limit, omitted));
@@ -380,28 +397,36 @@ ra_skip_cleared(RaFeatureSet *fs, RaReference *reference)
 {
 	List	   *versions = cleared_versions((RaRuleSet *) fs, reference);
 	const RaReferenceRow *row = NULL;
+	const RaEntries *all;
+	bool		has_rest = false;
+	uint64		rest = 0;
 	ListCell   *lc;
 
 	if (versions == NIL)
 		return reference->row;
 
-	/* raise the limit by the number of clearances, so that cleared entries crowd out no others */
-	foreach(lc, ra_reference_entries(fs, reference, RA_MAX_HITS + list_length(versions))->entries)
+	/* read extra entries to replace the cleared ones; a clearance of the rest needs all entries */
+	foreach(lc, versions)
+		has_rest |= strncmp(strVal(lfirst(lc)), REST_PREFIX, strlen(REST_PREFIX)) == 0;
+	all = ra_reference_entries(fs, reference,
+							   has_rest ? INT_MAX : RA_MAX_HITS + list_length(versions));
+	foreach(lc, all->entries)
 	{
 		RaEntry    *entry = lfirst(lc);
 
 		entry->cleared = list_member(versions, makeString(entry->version));
 		if (!entry->cleared && row == NULL)
 			row = entry->row;
+		rest += entry->cleared ? 0 : entry->hash;
 	}
-	return row;
+	return list_member(versions, makeString(version_of_rest(rest))) ? NULL : row;
 }
 
 /* Return the versions of the entries that are cleared for the stored row, as String nodes */
 static List *
 cleared_versions(RaRuleSet *rs, RaReference *reference)
 {
-	Oid			index_relid = ra_extension_relid("clearance_name");
+	Oid			index_relid = ra_extension_relid("clearance_key");
 	uint32		bit = 1U << (reference - rs->fs.references);
 	List	   *candidates = NIL;
 	List	   *entities = NIL;
@@ -425,16 +450,14 @@ cleared_versions(RaRuleSet *rs, RaReference *reference)
 	index = index_open(index_relid, AccessShareLock);
 	slot = table_slot_create(table, NULL);
 	scan = ra_index_beginscan(table, index, SnapshotSelf, 1, 0);
-	ScanKeyInit(&key, 1, BTEqualStrategyNumber, F_INT8EQ,
-				DirectFunctionCall2Coll(hashtextextended, DEFAULT_COLLATION_OID,
-										CStringGetTextDatum(name), Int64GetDatum(0)));
+	ScanKeyInit(&key, 1, BTEqualStrategyNumber, F_UUID_EQ, UUIDPGetDatum(ra_name_key(name)));
 	index_rescan(scan, &key, 1, NULL, 0);
 	while (index_getnext_slot(scan, ForwardScanDirection, slot))
 	{
 		slot_getallattrs(slot);
 		if (DatumGetInt32(slot->tts_values[Anum_stream_id - 1]) != rs->fs.stream_id ||
 			DatumGetBool(slot->tts_values[Anum_pending - 1]) ||
-			!has_text(slot, Anum_reference, reference->name) || !has_text(slot, Anum_name, name))
+			!has_text(slot, Anum_reference, reference->name))
 			continue;
 		if (entities == NIL)
 			entities = entities_of(rs, candidates);

@@ -20,6 +20,7 @@
 #include "backtest/late_references.h"
 #include "capture/change_log.h"
 #include "capture/row_origin.h"
+#include "extension.h"
 #include "features/eval/identity.h"
 #include "features/reference/reference.h"
 #include "rules/list/list_at.h"
@@ -274,6 +275,8 @@ report_references(RaDoubts *doubts, const RaFeatureSet *fs, uint32 used)
 {
 	for (int r = 0; r < fs->nreferences; r++)
 	{
+		if (fs->references[r].relid == ra_extension_relid("sanctions_cause"))
+			continue;			/* its rows never change */
 		if ((used & (1U << r)) != 0 && fs->references[r].time_attno == 0)
 			ereport(WARNING,
 					(errmsg("reference \"%s\" has no valid_from", fs->references[r].name),

@@ -186,6 +186,33 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_of_review(risk_alert.stream, risk_alert.review) IS
     'internal: the alert that has a waiting payment; creates one if there is none';
 
+-- Its payee may have been listed, or its row updated, while the payment waited.  An analyst cannot have judged a hit that has
+-- raised no alert, and a rule that denies has to be cleared, not overruled.
+CREATE FUNCTION risk_alert_internal._new_sanctions_hit(s risk_alert.stream, r risk_alert.review) RETURNS name
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    names CONSTANT name[] := ARRAY(SELECT f.name FROM risk_alert.reference f
+                                    WHERE f.stream_id = s.stream_id AND risk_alert_internal._is_sanctions_table(f.relation));
+    has_no_hits CONSTANT bool := (SELECT bool_and(COALESCE(e.pairs, '{}') = '{}') FROM risk_alert.alert_event e
+                                   WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time));
+    fired name;
+BEGIN
+    IF names = '{}' THEN
+        RETURN NULL;
+    END IF;
+    SELECT t.name INTO fired
+      FROM risk_alert_internal._score_again(s.name, r.event_key, s.version, r.waiting_since, 0) n, risk_alert.rule t
+     WHERE (t.stream_id, t.status) = (s.stream_id, 'active') AND t.name = ANY (n.rules)
+       AND (t.decision = 'deny' OR (t.decision = 'review' AND has_no_hits))
+       AND EXISTS (SELECT FROM unnest(names) f WHERE risk_alert_internal._mentions_reference(f, t.condition));
+    RETURN fired;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._new_sanctions_hit(risk_alert.stream, risk_alert.review) IS
+    'internal: the rule that has found a sanctions hit for a payment while it waited, or NULL';
+
 -- Returns NULL if the deadline may approve the payment.  References, lists and windows may have changed while it waited.
 CREATE FUNCTION risk_alert_internal._objection(s risk_alert.stream, r risk_alert.review) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -199,7 +226,8 @@ BEGIN
           WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time) AND e.wait >= 0),
         (SELECT 'the rules deny it' FROM risk_alert_internal._score_again(s.name, r.event_key, s.version, r.waiting_since, 0) n
           WHERE risk_alert_internal._rules_deny(r) OR n.score >= s.deny_at OR EXISTS (
-                    SELECT FROM risk_alert.rule t WHERE t.stream_id = s.stream_id AND t.name = ANY (n.rules) AND t.decision = 'deny')));
+                    SELECT FROM risk_alert.rule t WHERE t.stream_id = s.stream_id AND t.name = ANY (n.rules) AND t.decision = 'deny')),
+        CASE WHEN risk_alert_internal._new_sanctions_hit(s, r) IS NOT NULL THEN 'it has a hit on a list' END);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._objection(risk_alert.stream, risk_alert.review) IS
@@ -226,6 +254,7 @@ DECLARE
     r risk_alert.review;
     version xid := (SELECT t.xmin FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id));
     written text;
+    hit name;
     of_alert bigint;
 BEGIN
     SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
@@ -252,9 +281,17 @@ BEGIN
               SELECT FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id) AND t.xmin = version) THEN
         RAISE serialization_failure USING
             MESSAGE = format('event "%s" has just been changed', left(key, 100)), HINT = 'Look at it again before you approve it.';
-    ELSIF written = 'approve' AND analyst IS NOT NULL AND risk_alert_internal._rules_deny(r) THEN
-        RAISE WARNING 'you have approved event "%", which the rules deny by now', left(key, 100)
-            USING DETAIL = 'It was scored again after it was marked for review, for example because it was updated.';
+    ELSIF written = 'approve' AND analyst IS NOT NULL THEN
+        hit := risk_alert_internal._new_sanctions_hit(s, r);
+        IF hit IS NOT NULL THEN
+            RAISE object_not_in_prerequisite_state USING
+                MESSAGE = format('event "%s" cannot be approved, since rule "%s" has a sanctions hit for it by now', left(key, 100), hit),
+                DETAIL = 'A list or the row has changed while the payment waited.',
+                HINT = 'Deny it, or clear the hit first. If no alert shows the hit, an administrator raises one with risk_alert.rescan().';
+        ELSIF risk_alert_internal._rules_deny(r) THEN
+            RAISE WARNING 'you have approved event "%", which the rules deny by now', left(key, 100)
+                USING DETAIL = 'It was scored again after it was marked for review, for example because it was updated.';
+        END IF;
     END IF;
 
     of_alert := risk_alert_internal._alert_of_review(s, r);

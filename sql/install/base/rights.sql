@@ -49,15 +49,19 @@ DECLARE
     ['risk_alert_admin', 'rescan()'],
 
     -- sanctions lists
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'sanctioned_names'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'sanctioned_names sanctions_cause'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor', 'sanctions_lists'],
     ['risk_alert_admin',
      'add_sanctions_file() load_sanctions() _load_sanctions() alter_sanctions() drop_sanctions() _drop_sanctions() compare_customers()
       _scorable_name() create_sanctions_rules() _create_sanctions_rules() _add_sanctions_rule() _event_operand()
-      _check_operand() _event_columns()'],
+      _check_operand() _event_columns() upgrade_sanctions_rules() _route_uncertain_hits() _holds_payments() _grade_call()
+      _certain_hit() _add_embargo_rules() _uncoded_countries() _only_lists() _named_lists() _sanctions_format()
+      _add_cause_reference() _add_script_rule() _notice_unless_held() _upgrade_reference() _warn_of_screen()
+      _rescore_checked_columns()'],
     ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() identifier_forms() '
-               'part_of_hit() rescan_on_load()'],
-    ['pg_database_owner', 'sanctioned_names sanctions_list'],
+               'part_of_hit() rescan_on_load() at_least() iban_country() bic_country() name_grade() name_is_comparable() '
+               '_name_key() _bic_key()'],
+    ['pg_database_owner', 'sanctioned_names sanctions_cause sanctions_list'],
 
     -- rule packs
     ['risk_alert_admin', 'install_pack() _install_pack() _add_pack() _add_pack_on_trial() _try_pack() _alert_volume()'],

@@ -95,9 +95,9 @@ BEGIN
                    LATERAL (SELECT l.loaded_at < clock_timestamp() - NULLIF(l.stale_after, '0'),
                                    LEAST(l.changed_at, l.published_at) < clock_timestamp() - NULLIF(l.unchanged_after, '0')
                            ) a (is_late, is_old)
-             WHERE CASE WHEN a.is_late OR a.is_old THEN NOT EXISTS (
-                       SELECT FROM risk_alert.reference t
-                        WHERE (t.stream_id, t.relation) = (r.stream_id, r.relation) AND t.reference_id < r.reference_id
+             WHERE CASE WHEN a.is_late OR a.is_old THEN r.reference_id = (
+                       SELECT min(t.reference_id) FROM risk_alert.reference t, risk_alert_internal._named_lists(t.match) named
+                        WHERE (t.stream_id, t.relation) = (r.stream_id, r.relation) AND (named = '{}' OR l.list = ANY (named))
                           AND risk_alert_internal._reference_matters(t)) END
              ORDER BY l.list;
 

@@ -38,6 +38,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._row_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._list_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._sanctions_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._sanctions_rule_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._unmatched_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._history_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();

@@ -163,7 +163,7 @@ DECLARE
     wanted bool := EXISTS (SELECT FROM risk_alert.reference r WHERE r.relation = _follow.relation);
     t pg_trigger;
 BEGIN
-    IF fullname IS NULL OR fullname = 'risk_alert.sanctioned_names' OR risk_alert_internal._is_citus_copy(relation) THEN
+    IF fullname IS NULL OR risk_alert_internal._is_sanctions_table(relation) OR risk_alert_internal._is_citus_copy(relation) THEN
         RETURN;
     END IF;
     SELECT * INTO t FROM pg_trigger g
@@ -194,7 +194,7 @@ BEGIN
                     WHERE c.oid = table_name AND c.relkind IN ('r', 'p') AND c.relpersistence <> 't'
                       AND NOT c.relispartition
                       AND (c.relnamespace NOT IN ('pg_catalog'::regnamespace, 'risk_alert'::regnamespace)
-                           OR c.oid = 'risk_alert.sanctioned_names'::regclass)) THEN
+                           OR risk_alert_internal._is_sanctions_table(c.oid))) THEN
         RAISE wrong_object_type USING
             MESSAGE = format('%s cannot be referenced', table_name),
             DETAIL = 'It is a view, a partition, or a foreign, temporary or system table.',
@@ -221,7 +221,7 @@ CREATE FUNCTION risk_alert_internal._add_reference(s risk_alert.stream, id name,
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    needs_trigger bool := table_name <> 'risk_alert.sanctioned_names'::regclass;
+    needs_trigger bool := NOT risk_alert_internal._is_sanctions_table(table_name);
     checked record;
 BEGIN
     PERFORM risk_alert_internal._check_access(s.relation, caller, false);

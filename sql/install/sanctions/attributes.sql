@@ -59,10 +59,19 @@ COMMENT ON FUNCTION risk_alert.identifier_key(text) IS
     'the IMO before a ship''s number and the XXX after a BIC';
 REVOKE ALL ON FUNCTION risk_alert.identifier_key(text) FROM PUBLIC;
 
+-- SWIFT's own addresses have a further character before the branch
+CREATE FUNCTION risk_alert_internal._bic_key(identifier text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.substring(
+        risk_alert.identifier_key(pg_catalog.regexp_replace(identifier COLLATE "C", '^ *((SWIFT|BIC|CODE)[ :/-]+)+', '', 'i')),
+        '^([A-Z0-9]{4}[A-Z]{2}[A-Z0-9]{2})(?:[A-Z0-9]{3,4})?$') COLLATE "default";
+COMMENT ON FUNCTION risk_alert_internal._bic_key(text) IS 'internal: the first eight characters of a BIC, or NULL if it is none';
+
 CREATE FUNCTION risk_alert.identifier_forms(identifier text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
-    RETURN pg_catalog.array_remove(ARRAY[risk_alert.identifier_key(identifier), pg_catalog.substring(
-        risk_alert.identifier_key(identifier) COLLATE "C", '^([A-Z]{6}[A-Z0-9]{2})[A-Z0-9]{3}$') COLLATE "default"], NULL);
+    RETURN pg_catalog.array_remove(ARRAY[risk_alert.identifier_key(identifier), NULLIF(pg_catalog.substring(
+        risk_alert_internal._bic_key(identifier) COLLATE "C", '^[A-Z]{6}..') COLLATE "default",
+        risk_alert.identifier_key(identifier))], NULL);
 COMMENT ON FUNCTION risk_alert.identifier_forms(text) IS
     'returns the keys under which an identifier may be listed: its `identifier_key`, and for a branch''s BIC that of the bank';
 REVOKE ALL ON FUNCTION risk_alert.identifier_forms(text) FROM PUBLIC;

@@ -24,7 +24,12 @@ CREATE VIEW risk_alert_internal._customer_references AS
                AND risk_alert_internal._mentions_reference(r.name, t.condition)) u (rules, conditions)
      CROSS JOIN LATERAL (
             SELECT pg_catalog.encode(pg_catalog.sha256(pg_catalog.textsend(
-                       pg_catalog.concat(EXTRACT(epoch FROM r.created_at), r.match, u.conditions))), 'hex'),
+                       pg_catalog.concat(EXTRACT(epoch FROM r.created_at), r.match, u.conditions, (
+                           -- the countries of an embargo are part of its definition
+                           SELECT pg_catalog.string_agg(e.value, ' ' ORDER BY e.value COLLATE "C")
+                             FROM risk_alert.list l JOIN risk_alert.list_entry e USING (list_id)
+                            WHERE r.relation = 'risk_alert.sanctions_cause'::regclass
+                              AND pg_catalog.strpos(u.conditions, 'in_list(' || pg_catalog.quote_literal(l.name)) > 0)))), 'hex'),
                    (SELECT pg_catalog.max(l.edition) FROM risk_alert.sanctions_list l)) d (definition, edition)
       LEFT JOIN risk_alert.sanctions_comparison c ON (c.stream_id, c.reference) = (r.stream_id, r.name)
      WHERE pg_catalog.strpos(r.match, 'risk_alert.rescan_on_load()') > 0 AND u.rules IS NOT NULL AND d.edition IS NOT NULL;
@@ -58,7 +63,7 @@ CREATE FUNCTION risk_alert_internal._find_customers(s risk_alert.stream, r risk_
 AS $$
 DECLARE
     -- only the first of conditions that are joined by AND
-    by_name text[] := regexp_match(r.match, '^[(]risk_alert[.]name_score[(](.*), [^,]*[.]name, 2[)] >= '
+    by_name text[] := regexp_match(r.match, '^[(]risk_alert[.]name_score[(](.*), [^,]*[.]name, ([23])[)] >= '
                                             '[(]([0-9.]+)[)]::double precision[)] AND ');
     by_identifier text[] := regexp_match(r.match, '^[(][^( ]*[.]identifier_keys && risk_alert[.]identifier_forms[(](.*)[)][)] AND '
                                                   '[(][^( ]*[.]delisted_at IS NULL[)]');
@@ -68,7 +73,9 @@ DECLARE
                   WHERE a.attrelid = s.relation AND a.atttypid = ANY ('{text,varchar,bpchar}'::regtype[]));
     stored text[];      -- a row of keys and a row of values
 BEGIN
-    IF expression IS NULL OR NOT risk_alert_internal._expression_tokens(expression) <@ harmless THEN
+    IF r.relation = 'risk_alert.sanctions_cause'::regclass AND after_edition >= 0 THEN
+        RETURN '{"keys": [], "too_long": false}';   -- a load changes nothing for its rules
+    ELSIF expression IS NULL OR NOT risk_alert_internal._expression_tokens(expression) <@ harmless THEN
         RETURN NULL;
     END IF;
     stored := risk_alert_internal._query_as_owner(s.relation, format(
@@ -87,7 +94,7 @@ BEGIN
         ), matching (value) AS (
             SELECT m.name COLLATE "C"
               FROM risk_alert.match_names(ARRAY(SELECT g.value FROM given g WHERE g.fits),
-                                          ARRAY(SELECT DISTINCT n.name FROM changed n), by_name[2]::float8, 2) m
+                                          ARRAY(SELECT DISTINCT n.name FROM changed n), by_name[3]::float8, by_name[2]::int) m
              WHERE by_name IS NOT NULL
              UNION ALL
             SELECT g.value FROM given g, unnest(risk_alert.identifier_forms(g.value)) k

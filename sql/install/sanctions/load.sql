@@ -245,8 +245,8 @@ BEGIN
     IF streams IS NOT NULL THEN
         RAISE WARNING 'rules that match every list will now stop the parties of list "%" too', list
             USING DETAIL = format('These streams have references that name no lists: %s.', streams),
-                  HINT = format('If that is not intended, call risk_alert.drop_sanctions(%L), and set up the rules again with the '
-                                'argument "lists" of create_sanctions_rules().', list);
+                  HINT = format('If that is not intended, call risk_alert.upgrade_sanctions_rules() for each stream, with lists => %L.',
+                                (SELECT string_agg(l.list, ', ' ORDER BY l.list) FROM risk_alert.sanctions_lists l WHERE l.list <> $1));
     END IF;
 END
 $$;

@@ -9,6 +9,15 @@ COMMENT ON FUNCTION risk_alert.rescan_on_load() IS
     'change of the lists';
 REVOKE ALL ON FUNCTION risk_alert.rescan_on_load() FROM PUBLIC;
 
+-- src/rules/load/ruleset.c looks for its call in the stored condition
+CREATE FUNCTION risk_alert.at_least() RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN true;
+COMMENT ON FUNCTION risk_alert.at_least() IS
+    'returns true. In the condition of a rule with a decision, it keeps the rule from overriding a stricter decision, whatever '
+    'its priority';
+REVOKE ALL ON FUNCTION risk_alert.at_least() FROM PUBLIC;
+
 -- In a match, a bare column could also be one of sanctioned_names
 CREATE FUNCTION risk_alert_internal._event_operand(argument text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
@@ -53,7 +62,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_operand(regclass, text, text) IS
     'internal: refuses an argument of create_sanctions_rules() that would match nothing';
 
--- A rule that denies outranks rules that approve.  One that asks for a review must not outrank a score that denies.
+-- All of these rules outrank rules that approve.  One that asks for a review must not outrank a denial.
 CREATE FUNCTION risk_alert_internal._add_sanctions_rule(stream text, name text, reference text, condition text, decision text,
                                                         severity text, reason text, status text, entity text, path text)
     RETURNS text
@@ -61,18 +70,178 @@ CREATE FUNCTION risk_alert_internal._add_sanctions_rule(stream text, name text, 
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT risk_alert_internal._create_rule(
-               stream, name, format('%s.entry IS NOT NULL%s', reference, ' AND ' || condition),
+               stream, name, concat_ws(' AND ', reference || '.entry IS NOT NULL', condition,
+                                       CASE decision WHEN 'review' THEN 'risk_alert.at_least()' END),
                CASE decision WHEN 'deny' THEN 100 ELSE 0 END, severity,
                format(reason, format('{%1$s.name}, entry {%1$s.entry} of list {%1$s.list}', reference)), status, 100, decision,
-               CASE decision WHEN 'deny' THEN 1000 ELSE 0 END, NULL, entity, NULL, path, risk_alert_internal._ticket());
+               1000, NULL, entity, CASE WHEN reference IS NULL THEN true END, path, risk_alert_internal._ticket());
     SELECT name
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_sanctions_rule(text, text, text, text, text, text, text, text, text, text) IS
-    'internal: creates a rule that fires if a reference finds an entry, and returns its name';
+    'internal: creates a rule that fires if a reference finds an entry and a condition holds, and returns its name';
+
+CREATE FUNCTION risk_alert_internal._grade_call(party text, reference text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.format('risk_alert.name_grade(%s, %2$I.name, %2$I.kind)', party, reference);
+COMMENT ON FUNCTION risk_alert_internal._grade_call(text, text) IS 'internal: the call that grades a hit of a reference';
+
+CREATE FUNCTION risk_alert_internal._certain_hit(party text, reference text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.format('(NOT %I.weak AND %s = ''certain'')', reference, risk_alert_internal._grade_call(party, reference));
+COMMENT ON FUNCTION risk_alert_internal._certain_hit(text, text) IS 'internal: the condition that a hit of a reference is certain';
+
+-- Returns a text such as " AND sanctions.list IN ('ofac', 'uk')", or NULL if "lists" is NULL
+CREATE FUNCTION risk_alert_internal._only_lists(reference text, lists text) RETURNS text
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    names CONSTANT text[] := regexp_split_to_array(btrim(lists), ' *, *');
+    missing CONSTANT text := (SELECT min(n) FROM unnest(names) n WHERE n NOT IN (SELECT l.list FROM risk_alert.sanctions_lists l));
+BEGIN
+    IF missing IS NOT NULL THEN
+        RAISE undefined_object USING MESSAGE = format('sanctions list "%s" is not loaded', missing),
+            HINT = 'SELECT list FROM risk_alert.sanctions_lists';
+    END IF;
+    RETURN format(' AND %s.list IN (%s)', reference, (SELECT string_agg(quote_literal(n), ', ') FROM unnest(names) n));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._only_lists(text, text) IS 'internal: the part of a match that restricts it to some lists';
+
+CREATE FUNCTION risk_alert_internal._holds_payments(stream text) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert.stream s JOIN risk_alert.stream_option o USING (stream_id)
+                    WHERE s.name = stream AND o.review_within IS NOT NULL
+                      AND (risk_alert_internal._denial_marks(s)).decision IS NOT NULL)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._holds_payments(text) IS 'internal: do a stream''s payments wait for a verdict?';
+
+-- Has uncertain hits wait for an analyst if the stream can hold a payment, and otherwise has them denied.  "id" is the name of
+-- both the reference and its main rule, and "party" the expression with the name.  Returns the name of a rule that it creates.
+CREATE FUNCTION risk_alert_internal._route_uncertain_hits(stream text, id text, party text, path text) RETURNS SETOF text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    certain CONSTANT text := risk_alert_internal._certain_hit(party, id);
+    holds CONSTANT bool := risk_alert_internal._holds_payments(stream);
+    decision CONSTANT text := CASE WHEN holds THEN 'review' ELSE 'deny' END;
+    main risk_alert.rules := (SELECT r FROM risk_alert.rules r WHERE (r.stream, r.rule) = ($1, id));
+    other risk_alert.rules := (SELECT r FROM risk_alert.rules r WHERE (r.stream, r.rule) = ($1, id || '_possible'));
+    is_split CONSTANT bool := strpos(main.condition, ' = ''certain''::text') > 0;
+BEGIN
+    IF main.decision IS DISTINCT FROM 'deny' OR NOT (holds OR is_split) THEN
+        RETURN;
+    ELSIF other.rule IS NULL THEN
+        RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_possible', NULL,
+            CASE WHEN is_split THEN format('%I.entry IS NOT NULL AND NOT (%s)', id, main.condition)
+                 ELSE format('(%s) AND NOT %s', main.condition, certain) END,
+            decision, 'high', replace(main.reason, '%', '%%'), main.status,
+            (SELECT string_agg(quote_ident(k), ', ') FROM unnest(main.entity) k), path);
+    ELSIF (other.decision, other.status) IS DISTINCT FROM (decision, main.status) THEN
+        PERFORM risk_alert.alter_rule(stream, other.rule, decision => decision, status => main.status);
+    END IF;
+    IF NOT is_split THEN
+        PERFORM risk_alert.alter_rule(stream, id, condition => format('(%s) AND %s IS NOT FALSE', main.condition, certain));
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._route_uncertain_hits(text, text, text, text) IS
+    'internal: creates or adjusts the rule for the hits that are not certain';
+
+CREATE FUNCTION risk_alert_internal._notice_unless_held(stream text) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF NOT risk_alert_internal._holds_payments(stream) AND EXISTS (
+           SELECT FROM risk_alert.streams s JOIN pg_trigger g ON g.tgrelid = s.table_name::regclass
+            WHERE s.stream = $1 AND g.tgfoid = 'risk_alert.screen()'::regprocedure) THEN
+        RAISE NOTICE 'stream "%" cannot hold a payment for an analyst', stream
+            USING DETAIL = 'So rules that deny also deny namesakes, and rules that ask for a review raise an alert but stop nothing.',
+                  HINT = format('Give the screen a decision_column, and then: SELECT risk_alert.alter_stream(%1$L, review_within => '
+                                '''1 day''); SELECT risk_alert.upgrade_sanctions_rules(%1$L)', stream);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._notice_unless_held(text) IS 'internal: says so if a screened stream cannot hold a payment';
+
+-- The reference always finds its row.  "operands" are the expressions whose values make up the name of a hit.
+CREATE FUNCTION risk_alert_internal._add_cause_reference(stream text, id text, cause text, operands text[], customers bool, path text)
+    RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._create_reference(stream, quote_ident(id), 'risk_alert.sanctions_cause',
+               format('%I.entry = %L%s%s', id, cause,
+                      (SELECT string_agg(format(' AND risk_alert.part_of_hit(%s, %I.name)', o, id), '') FROM unnest(operands) o
+                        WHERE o IS NOT NULL),
+                      CASE WHEN customers THEN ' AND risk_alert.rescan_on_load()' END),
+               NULL, NULL, path, risk_alert_internal._ticket())
+$$;
+COMMENT ON FUNCTION risk_alert_internal._add_cause_reference(text, text, text, text[], bool, text) IS
+    'internal: creates a reference that gives hits to a rule which compares no names';
+
+CREATE FUNCTION risk_alert_internal._add_script_rule(stream text, id text, party text, customers bool, status text, entity text,
+                                                     path text) RETURNS text
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._add_cause_reference(stream, id || '_script', 'script', ARRAY[party], customers, path);
+    SELECT risk_alert_internal._add_sanctions_rule(stream, id || '_script', NULL,
+               format('NOT risk_alert.name_is_comparable(%s) AND %I.entry IS NOT NULL', party, id || '_script'), 'review', 'medium',
+               'the name cannot be compared with the sanctions lists', status, entity, path)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._add_script_rule(text, text, text, bool, text, text, text) IS
+    'internal: creates the rule for names that cannot be compared, and returns its name';
+
+-- An UPDATE can put a listed name into a row that has passed, or give a cleared name to another entity
+CREATE FUNCTION risk_alert_internal._rescore_checked_columns(stream text) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert.alter_stream($1, rescore => string_agg(DISTINCT quote_ident(c), ', '))
+      FROM risk_alert.streams s JOIN risk_alert.stream_references r USING (stream),
+           unnest(s.rescore::name[] || risk_alert_internal._event_columns(s.table_name::regclass, r.match, r.order_by)
+                  || ARRAY(SELECT a.attname FROM pg_attribute a
+                            WHERE a.attrelid = s.table_name::regclass AND a.attname = ANY (s.entity::name[]))) c
+     WHERE s.stream = $1 AND r.table_name IN ('risk_alert.sanctioned_names', 'risk_alert.sanctions_cause')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._rescore_checked_columns(text) IS
+    'internal: has a stream''s rows scored again when a column changes that its sanctions checks read';
+
+CREATE FUNCTION risk_alert_internal._warn_of_screen(stream text, relation regclass, customers bool) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    -- its arguments, of which the second is the decision column
+    screen CONSTANT text := (SELECT encode(g.tgargs, 'escape') FROM pg_trigger g
+                              WHERE g.tgrelid = relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure LIMIT 1);
+BEGIN
+    IF NOT customers AND screen IS NULL THEN
+        RAISE NOTICE 'stream "%" has no screen, so a hit raises an alert but stops nothing', stream
+            USING HINT = format('SELECT risk_alert.add_screen(%L, on_deny => ''error'', on_failure => ''closed'')', stream);
+    END IF;
+    IF screen !~ E'on_deny *= *(error|skip)|result_column' AND split_part(screen, E'\\000', 2) = '' THEN
+        RAISE WARNING 'the screen of stream "%" stops no hit, since it neither refuses a row nor has a column for its decision', stream
+            USING HINT = format('SELECT risk_alert.alter_screen(%L, on_deny => ''error'')', stream);
+    END IF;
+    IF screen !~ 'on_failure *= *(closed|review)' THEN
+        RAISE WARNING 'the screen of stream "%" lets a row pass if its name cannot be compared', stream
+            USING HINT = format('SELECT risk_alert.alter_screen(%L, on_failure => ''closed'')', stream);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_screen(text, regclass, bool) IS
+    'internal: says so if a stream has no screen, or one that lets sanctions hits pass';
 
 CREATE FUNCTION risk_alert_internal._create_sanctions_rules(stream text, party text, birth_date text, country text, identifier text,
                                                             free_text text, customers bool, id text, threshold float8,
-                                                            decision text, status text, path text)
+                                                            decision text, status text, lists text, embargo text,
+                                                            iban text, bic text, path text)
     RETURNS SETOF text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -80,7 +249,9 @@ AS $$
 DECLARE
     names CONSTANT regclass := 'risk_alert.sanctioned_names';
     -- @ stands for the reference
-    listed text := '@.delisted_at IS NULL' || CASE WHEN customers THEN ' AND risk_alert.rescan_on_load()' ELSE '' END;
+    listed text := concat('@.delisted_at IS NULL', CASE WHEN customers THEN ' AND risk_alert.rescan_on_load()' END,
+                          risk_alert_internal._only_lists('@', lists));
+    who CONSTANT text := risk_alert_internal._event_operand(party) || '::text';
     same_birth text := 'risk_alert.birth_date_agrees(' || risk_alert_internal._event_operand(birth_date)
                        || format(', %I.birth_dates)', id);
     same_country text := 'risk_alert.country_agrees(' || risk_alert_internal._event_operand(country)
@@ -95,12 +266,15 @@ DECLARE
     score text;
     ref text;
     entity text;
-    screen text;        -- its arguments
     s record;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,customers,name,threshold,decision,status', stream, customers::text, id,
                                           threshold::text, decision, status);
-    IF num_nonnulls(party, identifier, free_text) = 0 OR (party IS NULL AND doubt IS NOT NULL) THEN
+    IF embargo IS NULL AND num_nonnulls(iban, bic) > 0 THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'iban and bic are checked against a list of countries, but none was given',
+            HINT = 'Pass its name as the argument embargo. To look for a BIC on the sanctions lists, pass it as identifier.';
+    ELSIF num_nonnulls(party, identifier, free_text, embargo) = 0
+          OR (party IS NULL AND (birth_date IS NOT NULL OR (country IS NOT NULL AND embargo IS NULL))) THEN
         RAISE invalid_parameter_value USING MESSAGE = 'no column with a name was given', HINT = 'Pass it as the argument party.';
     ELSIF threshold NOT BETWEEN 0.5 AND 1 THEN
         RAISE invalid_parameter_value USING MESSAGE = 'threshold must be between 0.5 and 1';
@@ -110,22 +284,26 @@ BEGIN
     SELECT * INTO s FROM risk_alert.streams t WHERE t.stream = _create_sanctions_rules.stream;
     entity := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(COALESCE(s.entity, s.key)) k WHERE customers);
     PERFORM risk_alert_internal._check_operand(s.table_name::regclass, a.parameter, a.argument)
-       FROM unnest('{party,birth_date,country,identifier,free_text}'::text[],
-                   ARRAY[party, birth_date, country, identifier, free_text]) a (parameter, argument);
+       FROM unnest('{party,birth_date,country,identifier,free_text,iban,bic}'::text[],
+                   ARRAY[party, birth_date, country, identifier, free_text, iban, bic]) a (parameter, argument);
 
     IF party IS NOT NULL THEN
         ref := quote_ident(id);
-        score := format('risk_alert.name_score(%s::text, %s.name, 2)', risk_alert_internal._event_operand(party), ref);
+        score := format('risk_alert.name_score(%s, %s.name, 3)', who, ref);
         PERFORM risk_alert_internal._create_reference(stream, ref, names,
-            format('%s >= %s AND %s AND (NOT %s.weak%s)%s', score, threshold, replace(listed, '@', ref), ref, ' OR ' || same_birth,
-                   CASE WHEN details <> '' THEN format(detail, details) END),
-            concat('(' || doubt || '), ', score, ' DESC'), NULL, path, risk_alert_internal._ticket());
+            format('%s >= %s AND %s AND (NOT %s.weak%s)%s AND %s <> ''none''', score, threshold, replace(listed, '@', ref), ref,
+                   ' OR ' || same_birth, CASE WHEN details <> '' THEN format(detail, details) END,
+                   risk_alert_internal._grade_call(who, id)),
+            concat('(' || doubt || '), ', risk_alert_internal._certain_hit(who, id), ' DESC, ', score, ' DESC'), NULL, path,
+            risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id, ref, 'NOT (' || doubt || ')', decision, 'critical',
                                                             'name like %s', status, entity, path);
         IF doubt IS NOT NULL THEN
             RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_doubtful', ref, '(' || doubt || ')', 'review', 'medium',
                 'name like %s, but the date of birth or the country differs', status, entity, path);
         END IF;
+        RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(stream, id, who, path);
+        RETURN NEXT risk_alert_internal._add_script_rule(stream, id, who, customers, status, entity, path);
     END IF;
     IF identifier IS NOT NULL THEN
         ref := quote_ident(id || '_identifier');
@@ -152,42 +330,35 @@ BEGIN
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_text', ref, NULL, 'review', 'high', 'text mentions %s',
                                                             status, entity, path);
     END IF;
-
-    SELECT encode(g.tgargs, 'escape') INTO screen FROM pg_trigger g
-     WHERE g.tgrelid = s.table_name::regclass AND g.tgfoid = 'risk_alert.screen()'::regprocedure;
-    -- an UPDATE can put a listed name into a row that has passed, or give a cleared name to another entity
-    PERFORM risk_alert.alter_stream(s.stream, rescore => string_agg(DISTINCT quote_ident(c), ', '))
-       FROM risk_alert.stream_references r,
-            unnest(s.rescore::name[] || risk_alert_internal._event_columns(s.table_name::regclass, r.match, r.order_by)
-                   || ARRAY(SELECT a.attname FROM pg_attribute a
-                             WHERE a.attrelid = s.table_name::regclass AND a.attname = ANY (s.entity::name[]))) c
-      WHERE r.stream = s.stream AND r.table_name::regclass = names;
-    IF NOT customers AND screen IS NULL THEN
-        RAISE NOTICE 'stream "%" has no screen, so a hit raises an alert but stops nothing', stream
-            USING HINT = format('SELECT risk_alert.add_screen(%L, on_deny => ''error'', on_failure => ''closed'')', stream);
+    IF embargo IS NOT NULL THEN
+        RETURN QUERY SELECT * FROM risk_alert_internal._add_embargo_rules(stream, id, embargo, who, iban, bic, country, customers,
+                                                                          decision, status, entity, path);
     END IF;
-    IF screen !~ 'on_failure *= *(closed|review)' THEN
-        RAISE WARNING 'the screen of stream "%" lets a row pass if its name cannot be compared', stream
-            USING HINT = 'Drop the screen, and add it again with "on_failure => ''closed''".';
-    END IF;
+    PERFORM risk_alert_internal._rescore_checked_columns(stream);
+    PERFORM risk_alert_internal._notice_unless_held(stream) WHERE NOT customers AND num_nonnulls(party, identifier, free_text) > 0;
+    PERFORM risk_alert_internal._warn_of_screen(stream, s.table_name::regclass, customers);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._create_sanctions_rules(text, text, text, text, text, text, bool, text, float8, text, text, text) IS
+COMMENT ON FUNCTION risk_alert_internal._create_sanctions_rules(text, text, text, text, text, text, bool, text, float8, text, text, text, text, text, text, text) IS
     'internal: see create_sanctions_rules()';
 
 CREATE FUNCTION risk_alert.create_sanctions_rules(stream text, party text DEFAULT NULL, birth_date text DEFAULT NULL,
                                                   country text DEFAULT NULL, identifier text DEFAULT NULL, free_text text DEFAULT NULL,
                                                   customers bool DEFAULT false, name text DEFAULT 'sanctions',
                                                   threshold double precision DEFAULT 0.7, decision text DEFAULT 'deny',
-                                                  status text DEFAULT 'active')
+                                                  status text DEFAULT 'active', lists text DEFAULT NULL,
+                                                  embargo text DEFAULT NULL, iban text DEFAULT NULL, bic text DEFAULT NULL)
     RETURNS text[]
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN ARRAY(SELECT * FROM risk_alert_internal._create_sanctions_rules(stream, party, birth_date, country, identifier, free_text,
-                     customers, name, threshold, decision, status, pg_catalog.current_setting('search_path')));
-COMMENT ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text) IS
+                     customers, name, threshold, decision, status, lists, embargo, iban, bic, pg_catalog.current_setting('search_path')));
+COMMENT ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text, text, text, text, text) IS
     'creates the references and rules that check a stream against the loaded sanctions lists, and returns the names of the '
-    'rules, which begin with `name`. `party` is the column or expression with the name to check. A `birth_date` or `country` '
-    'that contradicts the entry lowers a hit from `decision` (deny or review) to review. `identifier` must match exactly, and '
-    '`free_text` is searched for names. With `customers`, stored rows are compared too, now and after each load. See doc/sanctions.md';
-REVOKE ALL ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text)
+    'rules, which begin with `name`. `party` is the column or expression with the name to check. A certain hit gets `decision` '
+    '(deny or review), and other hits wait for an analyst if the stream can hold a payment. A `birth_date` or `country` that '
+    'contradicts the entry lowers a hit to review. `identifier` must match exactly, and `free_text` is searched for names. '
+    '`lists` restricts the check to some lists, separated by commas. `embargo` names your list of country codes, against which '
+    '`iban`, `bic` and `country` are checked. With `customers`, stored rows are compared too, now and after each load. See '
+    'doc/sanctions.md';
+REVOKE ALL ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text, text, text, text, text)
     FROM PUBLIC;

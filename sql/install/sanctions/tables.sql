@@ -52,6 +52,36 @@ $$;
 CREATE INDEX sanctioned_names_identifiers ON risk_alert.sanctioned_names USING gin (identifier_keys) WITH (fastupdate = off);
 COMMENT ON INDEX risk_alert.sanctioned_names_identifiers IS 'finds the entries that have an identifier';
 
+-- Rules that compare no names refer to a row of this table.  That gives them hits, so an alert, a snooze or a clearance covers
+-- only one name or account.  A clearance ends if its row changes, so these texts must stay as they are.
+CREATE TABLE risk_alert.sanctions_cause (
+    entry       text PRIMARY KEY,
+    name        text NOT NULL
+);
+COMMENT ON TABLE risk_alert.sanctions_cause IS 'stands for the listed side in the hits of embargoes and of names that cannot be compared';
+COMMENT ON COLUMN risk_alert.sanctions_cause.entry IS 'country, embargo or script';
+COMMENT ON COLUMN risk_alert.sanctions_cause.name IS 'what such a hit shows as the listed name';
+CREATE TRIGGER risk_alert_reference AFTER INSERT OR UPDATE OR DELETE ON risk_alert.sanctions_cause
+    FOR EACH ROW EXECUTE FUNCTION risk_alert.follow_reference();
+COMMENT ON TRIGGER risk_alert_reference ON risk_alert.sanctions_cause IS 'reports changes to the references that read the table';
+DO $$
+BEGIN
+    ALTER TABLE risk_alert.sanctions_cause DISABLE TRIGGER risk_alert_reference;
+    INSERT INTO risk_alert.sanctions_cause VALUES ('country', 'an unknown country'), ('embargo', 'the embargoed countries'),
+                                                  ('script', 'any listed name')
+        ON CONFLICT DO NOTHING;
+    ALTER TABLE risk_alert.sanctions_cause ENABLE ALWAYS TRIGGER risk_alert_reference;
+END
+$$;
+
+CREATE FUNCTION risk_alert_internal._is_sanctions_table(relation regclass) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT relation IN ('risk_alert.sanctioned_names'::regclass, 'risk_alert.sanctions_cause'::regclass)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_sanctions_table(regclass) IS 'internal: is it one of our tables that references may read?';
+
 CREATE TABLE risk_alert.sanctions_list (
     list        text PRIMARY KEY,
     entries     bigint NOT NULL,

@@ -20,7 +20,7 @@ CREATE FUNCTION risk_alert_internal._uk_countries(written text[]) RETURNS text[]
 COMMENT ON FUNCTION risk_alert_internal._uk_countries(text[]) IS 'internal: countries, with codes for the names that only the UK uses';
 
 -- A field can hold two names, as "A / B" or "A a.k.a B".  Parentheses at its end mostly hold an acronym, a place or a
--- legal form, which is no name by itself, and neither is a rest of a few letters.  They do hold a name in
+-- legal form, which is no name by itself.  Parts of up to five characters are ignored.  Parentheses do hold a name in
 -- 'IMO 9123456 ("SEA STAR")' and in "NTW (Northern Tractor Works)".
 CREATE FUNCTION risk_alert_internal._uk_names(written text[]) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE

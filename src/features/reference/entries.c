@@ -332,6 +332,7 @@ take_match(TupleTableSlot *slot, void *arg)
 	char	   *list = slot_text(slot, last - 3);
 	char	   *label = slot_text(slot, last - 2);
 	char	   *content = slot_text(slot, last);
+	uint64		hash = hash_bytes_extended((unsigned char *) content, (int) strlen(content), 0);
 	RaEntry    *entry = NULL;
 	const RaReferenceRow *row;
 	ListCell   *lc;
@@ -348,8 +349,7 @@ take_match(TupleTableSlot *slot, void *arg)
 	if (entry == NULL && list_length(reading->result.entries) == reading->limit)
 	{
 		reading->result.omitted++;
-		reading->result.omitted_hash +=
-			hash_bytes_extended((unsigned char *) content, (int) strlen(content), 0);
+		reading->result.omitted_hash += hash;
 		return true;
 	}
 
@@ -368,6 +368,7 @@ take_match(TupleTableSlot *slot, void *arg)
 		entry->version = ra_digest(content);
 	}
 	entry->nrows++;
+	entry->hash += hash;
 	return true;
 }
 

@@ -29,6 +29,7 @@ typedef struct RaEntry
 	char	   *version;		/* digest of the whole entry, which identifies it as it is now */
 	const RaReferenceRow *row;	/* the first in the reference's order */
 	int64		nrows;
+	uint64		hash;			/* the sum of the hashes of these rows' contents */
 	bool		cleared;		/* for the caller to set */
 
 	/* of the row with the best score */
@@ -43,7 +44,7 @@ typedef struct RaEntries
 {
 	List	   *entries;		/* in the reference's order */
 	int64		omitted;		/* matching rows of further entries ... */
-	uint64		omitted_hash;	/* ... and a hash of their contents */
+	uint64		omitted_hash;	/* ... and the sum of their hashes */
 } RaEntries;
 
 /* Set reference->name_calls from the compiled match, in the feature set's memory context */

@@ -968,6 +968,7 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 	}
 	draft.rule.decides = row->decision != NULL;
 	draft.rule.priority = row->priority;
+	draft.rule.at_least = strstr(row->condition, "risk_alert.at_least()") != NULL;
 	draft.rule.wait = row->wait.day * USECS_PER_DAY + row->wait.time;
 	draft.runs = draft.rule.status == RA_RULE_SHADOW || draft.rule.status == RA_RULE_ACTIVE;
 	if (draft.rule.wait > 0 && draft.rule.status != RA_RULE_RETIRED)

@@ -87,6 +87,7 @@ typedef struct RaRule
 	bool		decides;		/* it has a decision of its own, see decision.c ... */
 	RaDecision	decision;
 	int			priority;
+	bool		at_least;		/* it overrides no stricter decision */
 	bool		alert_on_refusal;
 	bool		is_limit;
 	RaLimit		limit;

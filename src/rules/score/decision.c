@@ -3,7 +3,8 @@
  *	  Chooses an event's decision from its score and from the rules that decide.
  *
  * The candidates are the decisions of the rules that fired, and that of the score with priority 0.
- * The highest priority wins, and among equal priorities the strictest decision.
+ * The highest priority wins, and among equal priorities the strictest decision.  A rule with
+ * at_least() in its condition then replaces the result only if it is at least as strict.
  */
 #include "postgres.h"
 
@@ -16,6 +17,7 @@ choose(const RaRuleSet *rs, const RaScore *score, int from, int *winner)
 	RaDecision	decision = score->score >= rs->deny_at ? RA_DENY :
 		score->score >= rs->review_at ? RA_REVIEW : RA_APPROVE;
 	int			priority = 0;
+	bool		has_at_least = false;
 
 	*winner = -1;
 
@@ -24,11 +26,23 @@ choose(const RaRuleSet *rs, const RaScore *score, int from, int *winner)
 	{
 		const RaRule *rule = &rs->rules[score->fired[i]];
 
-		if (rule->decides &&
+		has_at_least |= rule->at_least;
+		if (rule->decides && !rule->at_least &&
 			(rule->priority > priority || (rule->priority == priority && rule->decision >= decision)))
 		{
 			decision = rule->decision;
 			priority = rule->priority;
+			*winner = i;
+		}
+	}
+	for (int i = score->nfired - 1; i >= from && has_at_least; i--)
+	{
+		const RaRule *rule = &rs->rules[score->fired[i]];
+
+		if (rule->decides && rule->at_least && rule->priority >= priority &&
+			rule->decision >= decision)
+		{
+			decision = rule->decision;
 			*winner = i;
 		}
 	}

@@ -245,9 +245,10 @@ is(query(sprintf $counts, 'true'), '50|10', 'an alert says when it has reached t
 query(q{INSERT INTO many VALUES (61, 'Ivan Petrov')});
 pay('common', 1, 'Ivan Petrov');
 is(query(sprintf $counts, 'alert_id = ' . latest('common')), '50|11', 'a new entry past the limit is not hidden');
-like(said('SELECT clear_hits(' . latest('common') . ", 'x')"), qr/WARNING.*hit 51 .* cannot be cleared/, '... nor cleared unseen');
+query('SELECT clear_hits(' . latest('common') . ", 'x')");
+query(q{UPDATE many SET remark = repeat('y', 500) WHERE id = 61});
 pay('common', 1, 'Ivan Petrov');
-is(query(sprintf $counts, 'alert_id = ' . latest('common')), '11|', 'the next alert has the rest');
+is(query(sprintf $counts, 'alert_id = ' . latest('common')), '11|', 'their clearance ends when one of them changes');
 query(q{SELECT add_screen('common', on_deny => 'skip')});
 pay('common', 2, 'Ivan Petrov');
 is(query(sprintf $counts, 'refused_id > 0'), '12|49', 'a refused row has as many as fit');

@@ -63,8 +63,9 @@ settle($node);
 
 # ---- the rules may come before the list ----
 
-is(as_ann(q{SELECT create_sanctions_rules('transfers', 'payee', 'born', 'country', 'account', 'purpose')}),
-	'{sanctions,sanctions_doubtful,sanctions_identifier,sanctions_text}', 'an administrator sets up the rules');
+is(as_ann(q{SET client_min_messages = warning;
+SELECT create_sanctions_rules('transfers', 'payee', 'born', 'country', 'account', 'purpose')}),
+	'{sanctions,sanctions_doubtful,sanctions_script,sanctions_identifier,sanctions_text}', 'an administrator sets up the rules');
 is(causes(), join("\n", map { "transfers|empty_sanctions|sanctions$_" } '', '_identifier', '_text'), 'no list is loaded yet');
 
 # ---- OFAC ----
@@ -128,7 +129,7 @@ foreach (
 	[ qr/has a DOCTYPE/, 'un!', '<!DOCTYPE x [<!ENTITY a "b">]><x>&a;</x>' ],
 	[ qr/no entries of list "eu".*<CONSOLIDATED_LIST>/s, 'eu!', '<CONSOLIDATED_LIST/>' ],
 	[ qr/from one file, not 2/, 'eu!', '<a/>', '<a/>' ],
-	[ qr/"uk" is not known/, 'uk', $sdn ],
+	[ qr/"us" is not known/, 'us', $sdn ],
 	[ qr/no file was given/, 'ofac' ])
 {
 	my ($message, @arguments) = @$_;
@@ -243,9 +244,10 @@ foreach (
 is(query(q{SELECT bool_and(birth_date_agrees(d, '{1961-05-17}')) FROM unnest('{1961-00-00,1961-05-16T23:00:00Z}'::text[]) d}), 't',
 	'a date without a day, or from another time zone, contradicts nothing');
 my $rule_causes = q{SELECT name, object FROM protection_causes WHERE name ~ 'sanctions|customers' ORDER BY 1, 2};
-query(q{SELECT create_rule('transfers', 'small', 'id < 0', decision => 'approve', priority => 1)});
-is(query($rule_causes), "hidden_sanctions|sanctions, small\nhidden_sanctions|sanctions_text, small",
-	'a rule that can override a review is reported');
+query(q{SELECT create_rule('transfers', 'small', 'id < 0', decision => 'approve', priority => 1001)});
+is(query($rule_causes), join("\n", map { "hidden_sanctions|sanctions$_, small" } '', '_identifier', '_text')
+	  . "\npartial_sanctions|sanctions_script, small",
+	'a rule that can override a hit is reported');
 query(q{SELECT drop_rule('transfers', 'small');
 CREATE TABLE banned (name text);
 SELECT create_reference('transfers', 'ban', 'banned', 'name_score(event.payee, ban.name) >= 0.7');
@@ -336,7 +338,7 @@ begin($other, 'SET search_path = risk_alert; BEGIN;' . loading('opensanctions', 
 wait_until($node, q{SELECT count(*) FROM pg_locks WHERE relation = 'risk_alert.sanctions_list'::regclass AND NOT granted}, '1');
 answer($loader, 'ROLLBACK TO s; COMMIT');
 like(outcome($other), qr/^2\|2\|0\|0\|0$/m, 'the second of two loads finds the work done');
-is(query("$pending; $reported"), "2\n0", 'the comparison is due, and gets some time');
+is(query("$pending; $reported"), "3\n0", 'the comparison is due, and gets some time');
 query(q{UPDATE sanctions_list SET changed_at = changed_at - interval '15 minutes'});
 is(query($reported), 2, '... before protection reports it');
 answer($writer, 'ROLLBACK');
@@ -356,7 +358,7 @@ my $cause = q{SELECT split_part(cause, ': ', 2) FROM risk_alert.protection_cause
 wait_until($node, $cause, 'The comparison has failed with SQLSTATE 23514.');
 query(q{ALTER TABLE risk_alert.alert DROP CONSTRAINT broken; UPDATE sanctions_comparison SET tried_at = tried_at - interval '1 min'});
 wait_until($node, $cause, 'A name has more than 500 characters or 64 words, and was left out.');
-like(query($alerts), qr/id=4\*1 id=5\*1$/, 'a failed comparison is reported and repeated, and a long name hides no other');
+like(query($alerts), qr/id=4\*1 id=5\*1 id=6\*1$/, 'a failed comparison is reported and repeated, and a long name raises an alert');
 query('DELETE FROM customers WHERE id = 6; SELECT compare_customers()');
 is(query($pending), 0, '... and is reported until it is gone');
 
@@ -378,7 +380,7 @@ is(raises(q{BEGIN; ALTER TABLE customers DISABLE TRIGGER ALL; INSERT INTO custom
 	ALTER TABLE customers ENABLE TRIGGER ALL; COMMIT; SELECT compare_customers()}),
 	'Sea Star=8', 'it is due by itself after an import with disabled triggers');
 query(q{SET risk_alert.require_approval = off; SELECT alter_stream('customers', rescore => 'at')});
-is(query($rule_causes), "partial_sanctions|sanctions, rescore\npartial_sanctions|sanctions_identifier, rescore",
+is(query($rule_causes), join("\n", map { "partial_sanctions|sanctions$_, rescore" } '', '_identifier', '_script'),
 	'customers whose updates are no longer checked are reported');
 
 # The owner leaves
@@ -422,7 +424,7 @@ is(query(q{INSERT INTO transfers (payee) VALUES ('Ivan Petrov'), ('Late Entry') 
 	"deny\napprove", 'the lists are restored');
 query('SELECT compare_customers()', 'restored');
 is(query(q{SELECT count(*) FROM sanctions_comparison WHERE tried_at > } . "'$dumped'", 'restored') . query($alerts, 'restored'),
-	5 . query($alerts), '... and all customers are compared again, which raises nothing twice');
+	9 . query($alerts), '... and all customers are compared again, which raises nothing twice');
 query('BEGIN;' . loading('opensanctions!', "${header}5,Person,Late Entry,,,,\n") . 'COMMIT', 'restored');
 is(query(q{INSERT INTO transfers (payee) VALUES ('Late Entry') RETURNING decision}, 'restored'), 'deny', '... and a load counts');
 

@@ -1,0 +1,87 @@
+-- Brings the definitions that create_sanctions_rules() has made earlier up to what it would make now.
+--
+-- The references and rules are altered in place, so they keep their clearances, their statistics and what users have changed.
+
+-- Upgrades one reference and its rules, and returns the names of the rules that it creates
+CREATE FUNCTION risk_alert_internal._upgrade_reference(r risk_alert.stream_references, lists text) RETURNS SETOF text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    call CONSTANT text := 'risk_alert.name_score(';
+    end_of_old_call CONSTANT text := format(', %I.name, 2)', r.reference);
+    end_of_call CONSTANT text := format(', %I.name, 3)', r.reference);
+    match text := replace(r.match, end_of_old_call, end_of_call);
+    order_by text := replace(r.order_by, end_of_old_call, end_of_call);
+    party CONSTANT text := substr(split_part(match, end_of_call, 1), length(call) + 2);
+    by_name CONSTANT bool := starts_with(match, '(' || call) AND strpos(match, end_of_call || ' >= ') > 0;
+    u risk_alert.rules := (SELECT t FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference));
+BEGIN
+    IF u.rule IS NULL OR (NOT by_name AND strpos(match, call) > 0) THEN
+        RAISE WARNING 'reference "%" is left as it is, since it is not as create_sanctions_rules() makes it', r.reference
+            USING HINT = 'Change it with risk_alert.alter_reference() if it should use version 3 of name_score(), or other lists.';
+        RETURN;
+    ELSIF match <> r.match THEN
+        match := format('%s AND %s <> ''none''', match, risk_alert_internal._grade_call(party, r.reference));
+        order_by := replace(order_by, call || party || end_of_call || ' DESC',
+                            risk_alert_internal._certain_hit(party, r.reference) || ' DESC, ' || call || party || end_of_call || ' DESC');
+    END IF;
+    IF lists IS NOT NULL THEN
+        match := regexp_replace(match, ' AND [(](("[^"]*")+|[^ (]+)[.]list = (''[^'']*''::text|ANY [(][^)]*[)])[)]', '', 'g')
+                 || risk_alert_internal._only_lists(quote_ident(r.reference), lists);
+    END IF;
+    IF match <> r.match THEN
+        PERFORM risk_alert.alter_reference(r.stream, quote_ident(r.reference), match => match, order_by => order_by);
+    END IF;
+    IF by_name THEN
+        RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(r.stream, r.reference, party, 'pg_catalog');
+    END IF;
+    IF by_name AND NOT EXISTS (SELECT FROM risk_alert.stream_references t WHERE (t.stream, t.reference) = (r.stream, r.reference || '_script'))
+    THEN
+        RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, party, strpos(match, 'rescan_on_load()') > 0, u.status,
+                        (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k), 'pg_catalog');
+    END IF;
+    FOR u IN SELECT * FROM risk_alert.rules t
+              WHERE t.stream = r.stream AND t.rule IN (r.reference, r.reference || '_doubtful') AND (t.decision, t.priority) = ('review', 0)
+    LOOP
+        PERFORM risk_alert.alter_rule(r.stream, u.rule, condition => format('(%s) AND risk_alert.at_least()', u.condition),
+                                      priority => 1000);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._upgrade_reference(risk_alert.stream_references, text) IS
+    'internal: see upgrade_sanctions_rules()';
+
+CREATE FUNCTION risk_alert.upgrade_sanctions_rules(stream text, lists text DEFAULT NULL, name text DEFAULT NULL) RETURNS text[]
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    chosen CONSTANT risk_alert.stream_references[] := ARRAY(
+        SELECT t FROM risk_alert.stream_references t
+         WHERE t.stream = $1 AND t.table_name = 'risk_alert.sanctioned_names'
+           AND ($3 IS NULL OR t.reference IN ($3, $3 || '_identifier', $3 || '_text')) ORDER BY t.reference);
+    created text[] := '{}';
+    r risk_alert.stream_references;
+BEGIN
+    PERFORM risk_alert_internal._not_null('stream', stream);
+    IF cardinality(chosen) = 0 THEN
+        RAISE undefined_object USING MESSAGE = format('stream "%s" has no such sanctions check, or does not exist', stream),
+            HINT = 'SELECT stream, reference FROM risk_alert.stream_references WHERE table_name = ''risk_alert.sanctioned_names''';
+    ELSIF lists IS NOT NULL AND name IS NULL
+          AND (SELECT count(DISTINCT risk_alert_internal._named_lists(t.match)) FROM unnest(chosen) t) > 1 THEN
+        RAISE invalid_parameter_value USING MESSAGE = format('the checks of stream "%s" use different lists', stream),
+            HINT = 'Pass the "name" of the check whose lists are to change.';
+    END IF;
+    FOREACH r IN ARRAY chosen LOOP
+        created := created || ARRAY(SELECT * FROM risk_alert_internal._upgrade_reference(r, lists));
+    END LOOP;
+    PERFORM risk_alert_internal._notice_unless_held(stream);
+    RETURN created;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.upgrade_sanctions_rules(text, text, text) IS
+    'moves a stream''s sanctions checks, or only the one called `name`, to version 3 of name_score(). Uncertain hits then wait '
+    'for an analyst if the stream can hold a payment, and are otherwise denied. `lists` sets which lists the checks use. '
+    'Clearances stay. Returns the names of the new rules. See doc/sanctions.md';
+REVOKE ALL ON FUNCTION risk_alert.upgrade_sanctions_rules(text, text, text) FROM PUBLIC;
