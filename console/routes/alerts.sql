@@ -78,12 +78,18 @@ WHERE $1::bigint IS NULL OR snooze_id < $1 ORDER BY snooze_id DESC LIMIT $2;
 SELECT risk_alert.unsnooze(snooze_id) FROM risk_alert.snoozes
 WHERE snooze_id = $1 AND alert_id IS NOT DISTINCT FROM $2;
 
--- route: write clear_hit(alert_id, reason, hit, any_entity, refused_id)
+-- Those of the given alerts that have hits, on any node
+-- route: read alerts_with_hits(alert_ids)
+SELECT result ->> 'alert_id' AS alert_id
+FROM risk_alert.on_all_nodes(format('SELECT alert_id FROM risk_alert.hits WHERE alert_id = ANY (%L::bigint[]) AND hit = 1',
+                                    ARRAY(SELECT jsonb_array_elements_text($1)::bigint)));
+
+-- route: write clear_hits(alert_id, reason, hit, any_entity, refused_id)
 SELECT state FROM risk_alert.clear_hits(alert_id => $1, reason => $2, hit => $3, any_entity => $4, refused_id => $5);
 
 -- Each node numbers its clearances too, so this node's copy is found by what it covers.
--- route: write withdraw_clearance(clearance, reason)
+-- route: write withdraw_clearances(clearances, reason)
 SELECT risk_alert.withdraw_clearance(c.clearance_id, $2)
-FROM risk_alert.clearances c, jsonb_populate_record(NULL::risk_alert.clearances, $1) shown
+FROM risk_alert.clearances c, jsonb_populate_recordset(NULL::risk_alert.clearances, $1) shown
 WHERE c.withdrawn_at IS NULL AND c.name = shown.name AND (c.stream, c.reference, c.entity, c.list, c.entry)
       IS NOT DISTINCT FROM (shown.stream, shown.reference, shown.entity, shown.list, shown.entry);

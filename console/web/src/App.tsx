@@ -20,6 +20,7 @@ import { OverviewPage } from './pages/Overview';
 import { QueuePage } from './pages/queue/Queue';
 import { SnoozesPage } from './pages/queue/Snoozes';
 import { RulesPage } from './pages/rules/Rules';
+import { SanctionsPage } from './pages/sanctions/Sanctions';
 import { SetupBanner } from './pages/setup/notices';
 import { SetupPage } from './pages/setup/Setup';
 import { SystemPage } from './pages/System';
@@ -67,6 +68,8 @@ function pageFor(path: string): ReactNode {
       return <WorkbenchPage />;
     case '/lists':
       return <ListsPage />;
+    case '/sanctions':
+      return <SanctionsPage />;
     case '/overview':
       return <OverviewPage />;
     case '/cases':

@@ -38,7 +38,8 @@ my %special = (
 	approve_event => { stream => 'orders', event_key => '1' },
 	audit_log => { before => undef },
 	cases => { before => undef },
-	clear_hit => { any_entity => 'false' },
+	clear_hits => { any_entity => 'false' },
+	clearances => { before => undef, state => undef },
 	close_case => { outcome => 'reported', take_over => 'true' },
 	configure => { changes => [ { kind => 'deadlines', set => { low => '3 days' } } ], propose => 'false' },
 	create_list => { list => 'trusted' },
@@ -56,13 +57,15 @@ my %special = (
 	resolve => { alert_id => 1, if_events => 100 },
 	resolve_alerts => { if_events => [100] },
 	retry_deliveries => { destination => 'hook' },
+	search_sanctions => { name => 'Ann' },
+	set_up_sanctions => { stream => 'orders', upgrade => 'false', fields => { party => 'decision' }, propose => 'false' },
 	table_columns => { table_name => 'public.payments' },
 	waiting_payments => { stream => undef, alert_ids => undef },
 	watch => { table_name => 'visits', event_time => 'at', entity => undef },
-	withdraw_clearance => { clearance => { name => 'Ann' } });
+	withdraw_clearances => { clearances => [ { name => 'Ann' } ] });
 
 # Routes that fail for all roles here, because they need more than one server and its data
-my %refused = (accept_cause => '42704', clear_hit => '42704', publish_rules => '55000', retry_deliveries => '42704');
+my %refused = (accept_cause => '42704', clear_hits => '42704', publish_rules => '55000', retry_deliveries => '42704');
 
 my $node = console_node('main');
 
@@ -89,6 +92,7 @@ CREATE TABLE orders (id int PRIMARY KEY, decision text, at timestamptz DEFAULT n
 SELECT risk_alert.watch('orders', 'at'), risk_alert.create_rule('orders', 'each', 'id > 0', decision => 'review');
 SELECT risk_alert.add_screen('orders', decision_column => 'decision');
 SELECT risk_alert.alter_stream('orders', review_within => '1 day');
+GRANT SELECT, TRIGGER ON orders TO admin;
 INSERT INTO orders VALUES (1), (2), (3);
 SELECT risk_alert.drain();
 SET SESSION AUTHORIZATION author;

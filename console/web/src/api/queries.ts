@@ -54,6 +54,7 @@ export const QUEUE_ROUTES: Route[] = ['queue', 'queue_counts', 'alert', 'related
 export const ALERT_ROUTES: Route[] = [
   ...QUEUE_ROUTES,
   'alert_item',
+  'clearances',
   'entity_alerts',
   'entity_events',
   'entity_snoozes',
@@ -73,6 +74,7 @@ export const RULE_ROUTES: Route[] = [
   'proposal',
   'open_proposals',
   'protection_causes',
+  'sanctions_checks',
 ];
 export const LIST_ROUTES: Route[] = [
   'lists',

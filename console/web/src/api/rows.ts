@@ -3,6 +3,7 @@
 import type { CaseRows } from './caseRows';
 import type { EventRows } from './eventRows';
 import type { Review, ReviewRows } from './reviewRows';
+import type { SanctionsRows } from './sanctionsRows';
 import type { SetupRows } from './setupRows';
 
 /** A number as PostgreSQL printed it.  Ids and amounts can have more digits than JavaScript's numbers hold. */
@@ -93,16 +94,27 @@ export interface Change {
 }
 
 export type Clearance = {
-  state: 'active' | 'pending' | 'ended';
+  clearance_id: Num;
+  state: 'active' | 'pending' | 'ended' | 'withdrawn';
+  stream: string;
   entity: string | null;
+  name: string;
+  list: string | null;
+  entry: string | null;
+  listed_name: string | null;
   reason: string;
   cleared_by: string;
   cleared_at: string;
   approved_by: string | null;
+  withdrawn_by: string | null;
+  withdrawn_for: string | null;
+  alert_id: Num | null;
+  refused_id: Num | null;
 };
 
 export interface Hit {
   hit: Num;
+  rule: string;
   entity: string | null;
   name: string | null;
   list: string | null;
@@ -111,6 +123,8 @@ export interface Hit {
   score: Num | null;
   explanation: string | null;
   attributes: Record<string, Json> | null;
+  /** In a last row: how many matching names are past the limit */
+  omitted: Num | null;
   clearance: Clearance | null;
 }
 
@@ -360,7 +374,7 @@ export interface Finding {
 }
 
 /** The row type of each route; `unknown` for calls whose result is not used. */
-export interface Rows extends CaseRows, EventRows, ReviewRows, SetupRows {
+export interface Rows extends CaseRows, EventRows, ReviewRows, SanctionsRows, SetupRows {
   rights: Rights;
   cluster: { cluster: boolean };
   streams: Stream;
@@ -387,8 +401,9 @@ export interface Rows extends CaseRows, EventRows, ReviewRows, SetupRows {
   snooze: unknown;
   snoozes: Snooze & { stream: string; cursor: string };
   unsnooze: unknown;
-  clear_hit: Pick<Clearance, 'state'>;
-  withdraw_clearance: unknown;
+  alerts_with_hits: { alert_id: Num };
+  clear_hits: Pick<Clearance, 'state'>;
+  withdraw_clearances: unknown;
 
   entity_events: EntityEvent;
   entity_alerts: AlertSummary;

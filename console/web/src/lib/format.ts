@@ -1,6 +1,6 @@
 // Numbers, times and words for display.
 
-import type { Json, Num, Outcome } from '../api/rows';
+import type { Alert, Json, Num, Outcome } from '../api/rows';
 
 export const NONE = '–';
 export const SEVERITIES = ['critical', 'high', 'medium', 'low'];
@@ -9,6 +9,9 @@ export const OUTCOMES: Record<Outcome, string> = {
   false_positive: 'Genuine',
   inconclusive: 'Inconclusive',
 };
+/** An alert with hits asks who somebody is, not whether a payment is a fraud. */
+export const HIT_OUTCOMES = { ...OUTCOMES, true_positive: 'True hit', false_positive: 'Not a hit' };
+export const outcomesOf = (alert: Pick<Alert, 'hits'>) => (alert.hits?.length ? HIT_OUTCOMES : OUTCOMES);
 export const OUTCOME_KEYS: Record<Outcome, string> = { true_positive: 'f', false_positive: 'g', inconclusive: 'i' };
 
 type Figure = Num | number | null | undefined;

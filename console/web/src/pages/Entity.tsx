@@ -1,6 +1,7 @@
 // All about one value of an entity column, such as a card or a terminal.
 
 import { useState } from 'react';
+import { resolvedIds, useOutcomeNames } from '../api/outcomes';
 import { useRoute } from '../api/queries';
 import type { EntityEvent, Stream } from '../api/rows';
 import { cannotRead, cannotWork, useViewer } from '../api/viewer';
@@ -33,6 +34,7 @@ interface Props {
 
 function EventTable({ stream, column, events }: Omit<Props, 'value'> & { events: EntityEvent[] }) {
   const [length, setLength] = useState(PAGE);
+  const namesOf = useOutcomeNames(resolvedIds(events));
   const hidden = [column, stream.event_time, ...stream.key];
   const rank = (name: string) => (stream.entity_columns.includes(name) ? 0 : name === stream.amount ? 1 : 2);
   const names = Object.keys(events[0]?.event ?? {})
@@ -66,7 +68,8 @@ function EventTable({ stream, column, events }: Omit<Props, 'value'> & { events:
             cell: ({ alert_id, outcome }) =>
               alert_id && (
                 <>
-                  <Link to={alertUrl(alert_id)}>{alert_id}</Link> {outcome && <OutcomeBadge is={outcome} />}
+                  <Link to={alertUrl(alert_id)}>{alert_id}</Link>{' '}
+                  {outcome && <OutcomeBadge is={outcome} names={namesOf(alert_id)} />}
                 </>
               ),
           },

@@ -33,16 +33,24 @@ export function toastError(error: unknown): void {
   else toast({ message: String(error), failed: true });
 }
 
-/** The warning about waiting payments suggests SQL, for which the console has buttons. */
-const withoutVerdictHint = (notice: Notice): Notice =>
-  notice.hint?.includes('risk_alert.deny_event(') ? { ...notice, hint: 'Decide it at the top of the queue.' } : notice;
+/** Some hints suggest a function for which the console has buttons. */
+const HINTS = [
+  ['risk_alert.deny_event(', 'Decide it at the top of the queue.'],
+  ['risk_alert.clear_hits(', 'Clear them in the alert, under Hits.'],
+  ['risk_alert.withdraw_clearance(clearance_id', 'Withdraw the clearances in the alert, under Hits.'],
+] as const;
+
+const withConsoleHint = (notice: Notice): Notice => ({
+  ...notice,
+  hint: HINTS.find(([sql]) => notice.hint?.includes(sql))?.[1] ?? notice.hint,
+});
 
 /** Calls a route that changes something, and records its statement. */
 export async function write<R extends Route>(route: R, params: Params): Promise<Result<Rows[R]>> {
   const result = await call(route, params);
 
   actionLog.set([...actionLog.get().slice(-49), result.sql]);
-  return { ...result, notices: result.notices.map(withoutVerdictHint) };
+  return { ...result, notices: result.notices.map(withConsoleHint) };
 }
 
 /** Performs an action, reports it with its warnings, and reads the affected routes again.  Errors are thrown. */

@@ -1,6 +1,7 @@
 // Small pieces that look the same on every page.
 
 import type { ReactNode } from 'react';
+import type { OutcomeNames } from '../api/outcomes';
 import type { AlertSummary, Outcome, Stream } from '../api/rows';
 import { capitalise, dateText, NONE, OUTCOMES, span, timeText } from '../lib/format';
 import { useNow } from '../lib/hooks';
@@ -32,14 +33,12 @@ export function Severity({ is }: { is: string }) {
   );
 }
 
-export function OutcomeBadge({ is }: { is: Outcome }) {
-  return (
-    <Badge tone={is === 'true_positive' ? 'bad' : is === 'false_positive' ? 'good' : 'plain'}>{OUTCOMES[is]}</Badge>
-  );
+export function OutcomeBadge({ is, names = OUTCOMES }: { is: Outcome; names?: OutcomeNames }) {
+  return <Badge tone={is === 'true_positive' ? 'bad' : is === 'false_positive' ? 'good' : 'plain'}>{names[is]}</Badge>;
 }
 
-export function AlertState({ alert }: { alert: Pick<AlertSummary, 'outcome' | 'status'> }) {
-  return alert.outcome ? <OutcomeBadge is={alert.outcome} /> : <Status is={alert.status} />;
+export function AlertState({ alert, names }: { alert: Pick<AlertSummary, 'outcome' | 'status'>; names: OutcomeNames }) {
+  return alert.outcome ? <OutcomeBadge is={alert.outcome} names={names} /> : <Status is={alert.status} />;
 }
 
 export function Time({ at, seconds }: { at: string | null; seconds?: boolean }) {

@@ -3,7 +3,7 @@
 import { ALERT_ROUTES, useRoute } from '../../api/queries';
 import type { Alert, Outcome } from '../../api/rows';
 import { cannotRead, cannotWork, useStream, useViewer } from '../../api/viewer';
-import { entityText, OUTCOME_KEYS } from '../../lib/format';
+import { entityText, OUTCOME_KEYS, outcomesOf } from '../../lib/format';
 import { navigate, url } from '../../lib/router';
 import { Button, Field, Select } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
@@ -74,7 +74,7 @@ function Snooze({
       onSubmit={(field) => (alert.outcome ? snooze : resolve)(field('note'), field('duration'))}
     >
       <p className="muted">
-        {!alert.outcome && 'The alert is resolved as genuine. '}
+        {!alert.outcome && `The alert is resolved as ${outcomesOf(alert).false_positive.toLowerCase()}. `}
         Its rules raise no alerts for this entity for a while, except about other listed names. Scores and refusals are
         not affected.
       </p>
@@ -127,10 +127,10 @@ export function Actions({ alert, events, values, note, hasSelection, onResolved,
       ) : (
         <>
           <Button look="danger" {...resolveAs('true_positive')}>
-            Fraud
+            {outcomesOf(alert).true_positive}
           </Button>
           <Button look="good" {...resolveAs('false_positive')}>
-            Genuine
+            {outcomesOf(alert).false_positive}
           </Button>
           <Button {...resolveAs('inconclusive')}>Inconclusive</Button>
         </>

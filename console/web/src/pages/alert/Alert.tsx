@@ -4,7 +4,7 @@ import { useState } from 'react';
 import { type Query, useRoute } from '../../api/queries';
 import type { Alert, Cell, Rows as RouteRows, Stream } from '../../api/rows';
 import { cannotRead, useStream, useViewer } from '../../api/viewer';
-import { amountText, count, entityText, jsonText, plural, shorten } from '../../lib/format';
+import { amountText, count, entityText, jsonText, outcomesOf, plural, shorten } from '../../lib/format';
 import { alertUrl, entityUrl, Link, linksUrl, useTitle } from '../../lib/router';
 import { Icon } from '../../ui/Icon';
 import { Callout, Denied, Empty } from '../../ui/messages';
@@ -39,7 +39,7 @@ function Heading({ alert, subjects, links }: { alert: Alert; subjects: Subject[]
         <div className="row wrap">
           <h2>{own ? <Link to={entityUrl(alert.stream, own.column, own.value)}>{title}</Link> : title}</h2>
           <Severity is={alert.severity} />
-          <AlertState alert={alert} />
+          <AlertState alert={alert} names={outcomesOf(alert)} />
           {hasRefusal(alert) && <Badge tone="bad">Refused</Badge>}
         </div>
         <p className="facts">

@@ -3,7 +3,7 @@ import type { Result } from '../../api/client';
 import { ALERT_ROUTES, type Query, refresh } from '../../api/queries';
 import type { Alert, Change, Route } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
-import { OUTCOMES } from '../../lib/format';
+import { outcomesOf, plural } from '../../lib/format';
 import { useHotkey } from '../../lib/hooks';
 import { Button } from '../../ui/controls';
 import { Panel } from '../../ui/Panel';
@@ -11,7 +11,35 @@ import { toast, toastError, write } from '../../ui/toast';
 import { Time } from '../../ui/values';
 import { type Note, NoteField } from './note';
 
-function describe({ action, assignee, outcome, old_score, new_score, changed_by, event_key }: Change): string {
+const ON_MANY: Record<string, string> = {
+  cleared: 'cleared',
+  uncleared: 'withdrew the clearances of',
+  noted: 'asked to clear',
+};
+
+/** A change, or several that one act has made to clearances */
+type Act = Change & { times: number };
+
+/** The history has a line for each hit, which ends with the reason.  Joins the lines that share author and reason. */
+function joinClearances(changes: Change[]): Act[] {
+  const acts: Act[] = [];
+  const keyOf = ({ action, changed_by, note }: Change) =>
+    (action.endsWith('cleared') || note?.startsWith('To be cleared after approval: ')) &&
+    JSON.stringify([action, changed_by, note?.split(': ').at(-1)]);
+
+  for (const change of changes) {
+    const last = acts.at(-1);
+
+    if (last && keyOf(last) && keyOf(last) === keyOf(change)) last.times++;
+    else acts.push({ ...change, times: 1 });
+  }
+  return acts;
+}
+
+function describeAct(alert: Alert, act: Act): string {
+  const { action, assignee, outcome, old_score, new_score, changed_by, event_key, times } = act;
+
+  if (times > 1) return `${ON_MANY[action]} ${plural(times, 'hit')}, the first of them`;
   if (action === 'approved' || action === 'denied')
     return changed_by ? `${action} payment ${event_key}` : `Payment ${event_key} was ${action} at its deadline`;
   if (action === 'raised') return `Raised with score ${new_score}`;
@@ -19,7 +47,7 @@ function describe({ action, assignee, outcome, old_score, new_score, changed_by,
   if (action === 'escalated') return `Escalated from ${old_score} to ${new_score}`;
   if (action === 'assigned') return assignee === changed_by ? 'took it' : `assigned it to ${assignee}`;
   if (action === 'resolved' && !changed_by) return 'Resolved by itself';
-  if (action === 'resolved' && outcome) return `resolved it as ${OUTCOMES[outcome].toLowerCase()}`;
+  if (action === 'resolved' && outcome) return `resolved it as ${outcomesOf(alert)[outcome].toLowerCase()}`;
   if (action === 'cleared') return 'cleared a hit';
   if (action === 'uncleared') return 'withdrew a clearance';
   return action === 'noted' ? 'noted' : `${action} it`;
@@ -27,8 +55,10 @@ function describe({ action, assignee, outcome, old_score, new_score, changed_by,
 
 export function History({ alert, source, note }: { alert: Alert; source: Query; note: Note }) {
   const save = (text: string) => write('add_note', { alert_id: alert.alert_id, note: text });
+  const describe = (act: Act) => describeAct(alert, act);
+  const changes = joinClearances(alert.history ?? []);
 
-  return <HistoryPanel changes={alert.history ?? []} affected={ALERT_ROUTES} {...{ describe, source, note, save }} />;
+  return <HistoryPanel affected={ALERT_ROUTES} {...{ changes, describe, source, note, save }} />;
 }
 
 type Entry = Pick<Change, 'changed_at' | 'changed_by' | 'note'>;

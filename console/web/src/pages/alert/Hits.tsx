@@ -1,18 +1,14 @@
-// The listed entries that the name in an alert or a refused row has matched, and clearing them.
+// The listed entries that the name in an alert or a refused row has matched.
 
-import { ALERT_ROUTES, type Query } from '../../api/queries';
-import type { Alert, Clearance, Hit, Json } from '../../api/rows';
-import { cannotWork, useViewer } from '../../api/viewer';
-import { capitalise, entityText, jsonText, NONE } from '../../lib/format';
-import { Button, Field, Select } from '../../ui/controls';
-import { FormDialog, openDialog } from '../../ui/Dialog';
+import type { Query } from '../../api/queries';
+import type { Hit, Json } from '../../api/rows';
+import { capitalise, count, jsonText, NONE } from '../../lib/format';
 import { Callout } from '../../ui/messages';
 import { Panel } from '../../ui/Panel';
-import { perform } from '../../ui/toast';
-import { Badge, Time } from '../../ui/values';
+import { ClearanceState, ClearanceText, ClearButton, type Holder, WithdrawButton } from './clearing';
 
-/** The alert, or the refused row in its place */
-type Holder = Partial<Pick<Alert, 'alert_id' | 'node'>> & { refused_id?: string };
+/** Above this number, each hit is a line that can be opened. */
+const FEW = 3;
 
 /** The columns of sanctioned_names that tell a namesake from the listed party */
 const FACTS = new Map([
@@ -59,92 +55,9 @@ function Attributes({ of }: { of: Record<string, Json> }) {
   );
 }
 
-function Clear({ alert, hit }: { alert: Holder; hit: Hit }) {
-  const everybody = ['true', 'Everybody who uses this name'] as const;
-  const own = ['false', `Only ${entityText(hit.entity ?? '')}`] as const;
-
-  // An approval must cover the same as the request.
-  const options = hit.clearance
-    ? [hit.clearance.entity ? own : everybody]
-    : hit.entity
-      ? [own, everybody]
-      : [everybody];
-
+function Pair({ alert, hit, all }: { alert: Holder; hit: Hit; all: Hit[] }) {
   return (
-    <FormDialog
-      title={hit.clearance ? 'Approve the clearance' : 'Clear this hit'}
-      submit={hit.clearance ? 'Approve' : 'Clear'}
-      onSubmit={(field) =>
-        perform(
-          'clear_hit',
-          {
-            alert_id: alert.alert_id,
-            refused_id: alert.refused_id,
-            reason: field('reason'),
-            hit: hit.hit,
-            any_entity: field('any_entity'),
-          },
-          ALERT_ROUTES,
-          (row) => {
-            if (row?.state === 'ended') return 'The entry has changed since this hit, so it still matches.';
-            return row?.state === 'pending' ? 'Another analyst must approve it.' : 'The hit is cleared.';
-          },
-        )
-      }
-    >
-      <p>
-        <strong>{hit.name}</strong> will no longer match <strong>{hit.listed_name}</strong>, until that entry changes.
-      </p>
-      <Field label="Reason" hint="What shows that this is somebody else?">
-        <input name="reason" required />
-      </Field>
-      <Field label="For">
-        <Select name="any_entity" options={options} />
-      </Field>
-    </FormDialog>
-  );
-}
-
-function Withdraw({ alert, clearance }: { alert: Holder; clearance: Clearance }) {
-  return (
-    <FormDialog
-      title="Withdraw the clearance"
-      submit="Withdraw"
-      onSubmit={(field) =>
-        perform('withdraw_clearance', { clearance, reason: field('reason') }, ALERT_ROUTES, (row) =>
-          row || !alert.node
-            ? 'The clearance is withdrawn.'
-            : `The clearance remains. Withdraw it on node ${alert.node}.`,
-        )
-      }
-    >
-      <Field label="Reason">
-        <input name="reason" required />
-      </Field>
-    </FormDialog>
-  );
-}
-
-function ClearanceText({ of }: { of: Clearance }) {
-  return (
-    <p>
-      {of.state === 'active' && <Badge tone="good">Cleared</Badge>}
-      {of.state === 'pending' && <Badge tone="warn">Awaits approval</Badge>}
-      {of.state === 'ended' && <Badge>The entry has changed</Badge>} <strong>{of.cleared_by}</strong>
-      {of.approved_by && ` and ${of.approved_by}`}, <Time at={of.cleared_at} />, for{' '}
-      {of.entity ? entityText(of.entity) : 'everybody'}: {of.reason}
-    </p>
-  );
-}
-
-function Pair({ alert, hit }: { alert: Holder; hit: Hit }) {
-  const viewer = useViewer();
-  const denied = cannotWork(viewer);
-  const { clearance } = hit;
-  const own = clearance?.cleared_by === viewer.user ? 'Another analyst must approve it.' : undefined;
-
-  return (
-    <li>
+    <div className="stack">
       <div className="pair">
         <div>
           <small>In the event</small>
@@ -162,27 +75,32 @@ function Pair({ alert, hit }: { alert: Holder; hit: Hit }) {
         </div>
       </div>
       <div className="row wrap">
-        <div className="grow">{clearance && <ClearanceText of={clearance} />}</div>
-        {(!clearance || clearance.state === 'pending') && (
-          <Button denied={denied ?? own} onPress={() => openDialog(<Clear alert={alert} hit={hit} />)}>
-            {clearance ? 'Approve' : 'Clear'}
-          </Button>
-        )}
-        {clearance && clearance.state !== 'ended' && (
-          <Button
-            denied={viewer.admin ? undefined : denied}
-            onPress={() => openDialog(<Withdraw alert={alert} clearance={clearance} />)}
-          >
-            Withdraw
-          </Button>
-        )}
+        <div className="grow">{hit.clearance && <ClearanceText of={hit.clearance} />}</div>
+        <ClearButton alert={alert} all={all} only={hit} />
+        <WithdrawButton clearances={[hit.clearance]} node={alert.node} />
       </div>
-    </li>
+    </div>
+  );
+}
+
+/** What tells most namesakes apart, in one line */
+function Summary({ hit }: { hit: Hit }) {
+  const facts = [hit.attributes?.birth_dates, hit.attributes?.countries].map((fact) => valueText(fact ?? []));
+
+  return (
+    <summary>
+      <strong>{hit.listed_name}</strong>{' '}
+      <span className="muted">
+        {[hit.list, ...facts, `score ${hit.score}`].filter((text) => text && text !== NONE).join(' · ')}
+      </span>{' '}
+      {hit.clearance && <ClearanceState of={hit.clearance} />}
+    </summary>
   );
 }
 
 export function Hits({ alert, hits, source }: { alert: Holder; hits: Hit[]; source: Query }) {
   const pairs = hits.filter((hit) => hit.name !== null && hit.listed_name !== null);
+  const many = pairs.length > FEW;
 
   return (
     <Panel
@@ -190,16 +108,37 @@ export function Hits({ alert, hits, source }: { alert: Holder; hits: Hit[]; sour
       note={alert.refused_id ? 'a clearance applies to later attempts' : 'resolving the alert does not clear them'}
       sql={[source]}
     >
+      {hits.length > 1 && (
+        <div className="row wrap inset">
+          <p className="grow">
+            <strong>{[...new Set(pairs.map((hit) => hit.name))].join(', ')}</strong> matches{' '}
+            {hits.some((hit) => hit.omitted) && 'at least '}
+            {count(pairs.length)} listed {pairs.length === 1 ? 'entry' : 'entries'}.
+          </p>
+          <ClearButton alert={alert} all={hits} />
+          <WithdrawButton clearances={hits.map((hit) => hit.clearance)} node={alert.node} />
+        </div>
+      )}
       {hits
         .filter((hit) => !pairs.includes(hit))
         .map((hit) => (
           <Callout key={hit.hit} tone="warning">
-            {capitalise([hit.entry && `entry ${hit.entry}`, hit.explanation].filter(Boolean).join(': '))}.
+            {capitalise([hit.entry && `entry ${hit.entry}`, hit.explanation].filter(Boolean).join(': '))}.{' '}
+            {hit.clearance && <ClearanceState of={hit.clearance} />}
           </Callout>
         ))}
-      <ol className="hits">
+      <ol className={many ? 'hits many' : 'hits'}>
         {pairs.map((hit) => (
-          <Pair key={hit.hit} alert={alert} hit={hit} />
+          <li key={hit.hit}>
+            {many ? (
+              <details>
+                <Summary hit={hit} />
+                <Pair alert={alert} hit={hit} all={hits} />
+              </details>
+            ) : (
+              <Pair alert={alert} hit={hit} all={hits} />
+            )}
+          </li>
         ))}
       </ol>
     </Panel>

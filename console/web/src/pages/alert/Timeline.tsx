@@ -1,5 +1,6 @@
 // An entity's events over time, and tables of its alerts and snoozes.
 
+import { type OutcomeNames, resolvedIds, useOutcomeNames } from '../../api/outcomes';
 import { ALERT_ROUTES } from '../../api/queries';
 import type { AlertSummary, EntityEvent, Snooze, Stream } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
@@ -16,14 +17,16 @@ const KINDS: [string, Colour][] = [
   ['No alert', 'chart-plain'],
   ['Alert', 'chart-warn'],
   ['Genuine', 'chart-good'],
+  ['Not a hit', 'chart-good'],
   ['Fraud', 'chart-bad'],
+  ['True hit', 'chart-bad'],
   ['This alert', 'accent'],
 ];
 
-function kindOf(event: EntityEvent, current?: string): string {
+function kindOfEvent(event: EntityEvent, names: OutcomeNames, current?: string): string {
   if (event.alert_id === null) return 'No alert';
   if (event.alert_id === current) return 'This alert';
-  return event.outcome === 'true_positive' ? 'Fraud' : event.outcome === 'false_positive' ? 'Genuine' : 'Alert';
+  return event.outcome && event.outcome !== 'inconclusive' ? names[event.outcome] : 'Alert';
 }
 
 const tickFormat = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' });
@@ -47,7 +50,9 @@ export function Timeline({
   height: number;
 }) {
   const column = events.some((event) => event.event[stream.amount ?? ''] != null) ? stream.amount : null;
-  const kinds = KINDS.filter(([name]) => events.some((event) => kindOf(event, current) === name));
+  const namesOf = useOutcomeNames(resolvedIds(events));
+  const kindOf = (event: EntityEvent) => kindOfEvent(event, namesOf(event.alert_id), current);
+  const kinds = KINDS.filter(([name]) => events.some((event) => kindOf(event) === name));
   // The axis is in the browser's zone, so a date goes to its midnight there.
   const placeOf = (time: string) => {
     const date = new Date(time);
@@ -91,10 +96,10 @@ export function Timeline({
           name,
           color: palette(colour),
           itemStyle: { opacity: 1 },
-          symbol: name === 'This alert' ? 'diamond' : name === 'Fraud' ? 'triangle' : 'circle',
+          symbol: name === 'This alert' ? 'diamond' : colour === 'chart-bad' ? 'triangle' : 'circle',
           symbolSize: name === 'No alert' ? 5 : name === 'This alert' ? 13 : 8,
           cursor: name === 'No alert' || name === 'This alert' ? 'default' : 'pointer',
-          data: events.filter((event) => kindOf(event, current) === name).map(point),
+          data: events.filter((event) => kindOf(event) === name).map(point),
         })),
       })}
     />
@@ -102,6 +107,8 @@ export function Timeline({
 }
 
 export function AlertTable({ alerts }: { alerts: AlertSummary[] }) {
+  const namesOf = useOutcomeNames(resolvedIds(alerts));
+
   return (
     <Table
       label="Alerts"
@@ -119,7 +126,7 @@ export function AlertTable({ alerts }: { alerts: AlertSummary[] }) {
         },
         { title: 'Raised', minor: true, cell: (alert) => <Ago at={alert.raised_at} /> },
         { title: 'Amount', kind: 'number', cell: (alert) => amountText(alert.amount) },
-        { title: 'State', cell: (alert) => <AlertState alert={alert} /> },
+        { title: 'State', cell: (alert) => <AlertState alert={alert} names={namesOf(alert.alert_id)} /> },
       ]}
     />
   );

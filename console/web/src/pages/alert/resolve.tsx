@@ -2,8 +2,8 @@
 
 import { ApiError, call, type Notice } from '../../api/client';
 import { ALERT_ROUTES, refresh, useRoute } from '../../api/queries';
-import type { AlertSummary, Outcome, QueueRow } from '../../api/rows';
-import { OUTCOMES, plural } from '../../lib/format';
+import type { Alert, AlertSummary, Outcome, QueueRow } from '../../api/rows';
+import { outcomesOf, plural } from '../../lib/format';
 import { Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Callout, NoticeText } from '../../ui/messages';
@@ -15,7 +15,7 @@ import { NoteField } from './note';
 const ASSIGNED_ELSEWHERE = '55006';
 
 export interface Resolution {
-  alert: AlertSummary;
+  alert: Alert;
   /** How many events the analyst has seen, in all alerts of the item */
   events: number;
   user: string;
@@ -86,7 +86,7 @@ async function askBeforeTakingOver(action: (takeOver: boolean) => Promise<void>)
 
 export function resolveOne(resolution: Resolution): Promise<void> {
   const { alert, events, user, outcome, note, snooze, onResolved, onUndone } = resolution;
-  const name = OUTCOMES[outcome].toLowerCase() + (snooze ? ' and snoozed' : '');
+  const name = outcomesOf(alert)[outcome].toLowerCase() + (snooze ? ' and snoozed' : '');
 
   return askBeforeTakingOver(async (take_over) => {
     const { notices, sql } = await write('resolve', {
@@ -121,8 +121,13 @@ function CaseWarning({ alerts }: { alerts: QueueRow['alert_id'][] }) {
 }
 
 /** Leaves out alerts that leave the selection, or get more events, while the dialog hides them. */
-export function confirmResolveMany(selected: () => QueueRow[], outcome: Outcome, user: string, onResolved: () => void) {
-  const name = OUTCOMES[outcome].toLowerCase();
+export function confirmResolveMany(
+  selected: () => QueueRow[],
+  outcome: Outcome,
+  name: string,
+  user: string,
+  onResolved: () => void,
+) {
   const seen = new Map(selected().map((alert) => [alert.alert_id, alert.events]));
   const resolve = (note: string | null) =>
     askBeforeTakingOver(async (take_over) => {

@@ -1,5 +1,6 @@
 // The audit log: who did what.
 
+import { useOutcomeNames } from '../../api/outcomes';
 import { readAllByTime } from '../../api/pages';
 import { useRoute } from '../../api/queries';
 import type { Rows as RouteRows } from '../../api/rows';
@@ -23,8 +24,8 @@ const KINDS: Record<string, { label: string; noun: string; to?: (object: string)
   list: { label: 'Lists', noun: 'List', to: (list) => url('/lists', { list }) },
   rules: { label: 'Rules and limits', noun: 'Rules of', to: (stream) => url('/rules', { stream, tab: 'versions' }) },
   screen: { label: 'Screens', noun: 'Screen of', to: (stream) => url('/rules', { stream, tab: 'settings' }) },
-  clearance: { label: 'Clearances', noun: 'Clearance' },
-  sanctions: { label: 'Sanctions lists', noun: 'Sanctions list' },
+  clearance: { label: 'Clearances', noun: 'Clearance', to: () => '/sanctions?tab=clearances' },
+  sanctions: { label: 'Sanctions lists', noun: 'Sanctions list', to: () => '/sanctions' },
   proposal: { label: 'Proposals', noun: 'Proposal', to: (id) => `/approvals/${id}` },
   key: { label: 'API keys', noun: 'Key' },
   erasure: { label: 'Erasures', noun: 'Stream' },
@@ -42,12 +43,12 @@ function Subject({ line: { kind, object, node } }: { line: Line }) {
   );
 }
 
-function describe({ kind, action, detail }: Line): string {
+function describe({ kind, action, detail }: Line, names: Record<string, string>): string {
   if (!detail) return capitalise(action);
   if (kind === 'alert' && (action === 'approved' || action === 'denied'))
     return `${capitalise(action)} ${detail.replace(/^event/, 'payment')}`;
   if (action === 'resolved' || action === 'closed')
-    return `${capitalise(action)} as ${CASE_OUTCOMES[detail]?.toLowerCase()}`;
+    return `${capitalise(action)} as ${{ ...CASE_OUTCOMES, ...names }[detail]?.toLowerCase()}`;
   return `${capitalise(action)}${action === 'assigned' ? ' to' : ':'} ${detail}`;
 }
 
@@ -58,6 +59,9 @@ export function AuditPage() {
   const since = isDay(from) ? new Date(`${from}T00:00`).toISOString() : null;
   const filters = { of_kind: kind, of_role: role?.trim(), since };
   const log = useRoute('audit_log', { ...filters, before: before ?? end, max_rows: PAGE_ROWS }, { poll: 30_000 });
+  const namesOf = useOutcomeNames(
+    log.data?.rows.flatMap((line) => (line.kind === 'alert' && line.action === 'resolved' ? line.object : [])) ?? [],
+  );
   const filter = (name: string) => (value: string) => setParams({ [name]: value, before: null }, true);
 
   return (
@@ -108,7 +112,8 @@ export function AuditPage() {
                   kind: 'wide',
                   cell: (line) => (
                     <>
-                      {describe(line)} {line.note && <span className="muted">“{line.note}”</span>}
+                      {describe(line, namesOf(line.kind === 'alert' ? line.object : null))}{' '}
+                      {line.note && <span className="muted">“{line.note}”</span>}
                     </>
                   ),
                 },

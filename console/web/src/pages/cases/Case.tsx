@@ -2,6 +2,7 @@
 
 import type { CaseChange, CaseDetails } from '../../api/caseRows';
 import { callSlow } from '../../api/client';
+import { resolvedIds, useOutcomeNames } from '../../api/outcomes';
 import { type Query, useRoute } from '../../api/queries';
 import { cannotConfigure, cannotWork, useViewer } from '../../api/viewer';
 import { download } from '../../lib/download';
@@ -67,6 +68,7 @@ function Actions({ shown }: { shown: CaseDetails }) {
 function Alerts({ shown, source }: { shown: CaseDetails; source: Query }) {
   const { cluster, analyst } = useViewer();
   const isLinkable = useIsLinkable();
+  const namesOf = useOutcomeNames(resolvedIds(shown.alerts));
 
   return (
     <Panel
@@ -91,7 +93,7 @@ function Alerts({ shown, source }: { shown: CaseDetails; source: Query }) {
           { title: 'Raised', minor: true, cell: (alert) => <Time at={alert.raised_at} /> },
           { title: 'Events', kind: 'number', minor: true, cell: (alert) => count(alert.events) },
           { title: 'Amount', kind: 'number', cell: (alert) => amountText(alert.amount) },
-          { title: 'State', cell: (alert) => <AlertState alert={alert} /> },
+          { title: 'State', cell: (alert) => <AlertState alert={alert} names={namesOf(alert.alert_id)} /> },
           analyst &&
             !shown.outcome && {
               title: 'Remove',

@@ -1,10 +1,11 @@
 // The queue on the left, and the chosen alert on the right.
 
 import { useEffect, useRef, useState } from 'react';
+import { useOutcomeNames } from '../../api/outcomes';
 import { prefetch, QUEUE_ROUTES, refresh, useRoute } from '../../api/queries';
 import type { Outcome, Rows } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { capitalise, compact, count, OUTCOME_KEYS, OUTCOMES, plural, SEVERITIES } from '../../lib/format';
+import { capitalise, compact, count, OUTCOME_KEYS, plural, SEVERITIES } from '../../lib/format';
 import { useFirstChoice, useHotkey, useLatest } from '../../lib/hooks';
 import { changedUrl, entityUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
 import { Button, type Option, Search, Select, Tabs } from '../../ui/controls';
@@ -157,6 +158,8 @@ export function QueuePage() {
   const [checked, setChecked] = useState(new Set<string>());
   const selected = rows.filter((row) => checked.has(row.alert_id) && !row.outcome);
   const latestSelected = useLatest(selected);
+  const selectedIds = selected.map((row) => row.alert_id);
+  const namesOf = useOutcomeNames(selectedIds);
   const selection: Selection | undefined =
     !viewer.analyst || queueName === 'resolved'
       ? undefined
@@ -255,7 +258,7 @@ export function QueuePage() {
           {selected.length > 0 ? (
             <>
               <strong className="grow">{selected.length} selected</strong>
-              {Object.entries(OUTCOMES).map(([outcome, name]) => (
+              {Object.entries(namesOf(...selectedIds)).map(([outcome, name]) => (
                 <Button
                   key={outcome}
                   hotkey={OUTCOME_KEYS[outcome as Outcome]}
@@ -263,6 +266,7 @@ export function QueuePage() {
                     confirmResolveMany(
                       () => latestSelected.current,
                       outcome as Outcome,
+                      name.toLowerCase(),
                       viewer.user,
                       () => setChecked(new Set()),
                     )

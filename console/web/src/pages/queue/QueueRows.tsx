@@ -1,4 +1,5 @@
 import { useEffect, useRef } from 'react';
+import { type OutcomeNames, resolvedIds, useOutcomeNames } from '../../api/outcomes';
 import type { QueueRow } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
 import { amountText, entityText, plural } from '../../lib/format';
@@ -39,7 +40,17 @@ export function Checkbox({ label, rows, selection }: { label: string; rows: Queu
   );
 }
 
-function Row({ row, current, selection }: { row: QueueRow; current: boolean; selection?: Selection }) {
+function Row({
+  row,
+  names,
+  current,
+  selection,
+}: {
+  row: QueueRow;
+  names: OutcomeNames;
+  current: boolean;
+  selection?: Selection;
+}) {
   const { cluster, user } = useViewer();
   const item = useRef<HTMLLIElement>(null);
 
@@ -64,7 +75,7 @@ function Row({ row, current, selection }: { row: QueueRow; current: boolean; sel
           {cluster && row.node && <Badge>{row.node}</Badge>}
           {row.assignee && !row.outcome && <Badge tone="accent">{row.assignee === user ? 'You' : row.assignee}</Badge>}
           {row.outcome ? (
-            <OutcomeBadge is={row.outcome} />
+            <OutcomeBadge is={row.outcome} names={names} />
           ) : row.due_at ? (
             <Due at={row.due_at} />
           ) : (
@@ -85,8 +96,17 @@ export function QueueRows({
   current: string | undefined;
   selection?: Selection;
 }) {
+  const namesOf = useOutcomeNames(resolvedIds(groups.flat()));
   const rowsOf = (rows: QueueRow[]) =>
-    rows.map((row) => <Row key={row.alert_id} row={row} current={row.alert_id === current} selection={selection} />);
+    rows.map((row) => (
+      <Row
+        key={row.alert_id}
+        row={row}
+        names={namesOf(row.alert_id)}
+        current={row.alert_id === current}
+        selection={selection}
+      />
+    ));
 
   return (
     <ul className="items" aria-label="Alerts">

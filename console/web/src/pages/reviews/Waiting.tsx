@@ -120,7 +120,7 @@ export function ReviewsOfAlert({ alert, source, links }: { alert: Alert; source:
                 <span className="grow">
                   <Deadline of={review} />
                 </span>
-                <VerdictButtons payment={review} hasKeys={review === current} />
+                <VerdictButtons payment={review} hasKeys={review === current} hasHits={Boolean(alert.hits?.length)} />
               </>
             ) : (
               <Decided of={review} />

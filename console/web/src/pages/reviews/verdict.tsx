@@ -4,7 +4,7 @@ import { ALERT_ROUTES, refresh, useRoute } from '../../api/queries';
 import type { Payment, Verdict } from '../../api/reviewRows';
 import type { Alert, Outcome } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { amountText, capitalise, OUTCOMES, plural, span, timeText } from '../../lib/format';
+import { amountText, capitalise, outcomesOf, plural, span, timeText } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
 import { Button, Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
@@ -18,11 +18,13 @@ const EFFECTS = {
   approve: 'The application is told that it may pay.',
   deny: 'The application is told not to pay, and the payment counts as a confirmed fraud.',
 };
+const HIT_EFFECTS = { ...EFFECTS, deny: 'The application is told not to pay.' };
 const VERDICT_OF: Partial<Record<Outcome, Verdict>> = { true_positive: 'deny', false_positive: 'approve' };
 
-export const waitingOf = (alert: Alert) => alert.reviews?.filter(({ state }) => state === 'waiting') ?? [];
+export const waitingOf = (alert: Pick<Alert, 'reviews'>) =>
+  alert.reviews?.filter(({ state }) => state === 'waiting') ?? [];
 
-const paymentText = ({ event_key, amount }: Payment) =>
+export const paymentText = ({ event_key, amount }: Payment) =>
   `payment ${event_key}${amount ? ` of ${amountText(amount)}` : ''}`;
 
 /** The time that is left, and what happens then */
@@ -36,7 +38,7 @@ export function Deadline({ of: { deadline, on_timeout } }: { of: Payment }) {
   );
 }
 
-function Decide({ payment, verdict }: { payment: Payment; verdict: Verdict }) {
+function Decide({ payment, verdict, hasHits }: { payment: Payment; verdict: Verdict; hasHits?: boolean }) {
   const { stream, event_key } = payment;
   const decide = (note: string | null) =>
     perform(`${verdict}_event`, { stream, event_key, note }, ALERT_ROUTES, (row) =>
@@ -50,7 +52,7 @@ function Decide({ payment, verdict }: { payment: Payment; verdict: Verdict }) {
       danger={verdict === 'deny'}
       onSubmit={(field) => decide(field('note'))}
     >
-      <p className="muted">{EFFECTS[verdict]} This cannot be undone.</p>
+      <p className="muted">{(hasHits ? HIT_EFFECTS : EFFECTS)[verdict]} This cannot be undone.</p>
       <Field label="Note" hint="Optional. Enter confirms.">
         <NoteField name="note" />
       </Field>
@@ -58,7 +60,15 @@ function Decide({ payment, verdict }: { payment: Payment; verdict: Verdict }) {
   );
 }
 
-export function VerdictButtons({ payment, hasKeys }: { payment: Payment; hasKeys?: boolean }) {
+export function VerdictButtons({
+  payment,
+  hasKeys,
+  hasHits,
+}: {
+  payment: Payment;
+  hasKeys?: boolean;
+  hasHits?: boolean;
+}) {
   const denied = cannotWork(useViewer());
 
   return (
@@ -70,7 +80,7 @@ export function VerdictButtons({ payment, hasKeys }: { payment: Payment; hasKeys
           aria-description={paymentText(payment)}
           hotkey={hasKeys ? KEYS[verdict] : undefined}
           denied={denied}
-          onPress={() => openDialog(<Decide payment={payment} verdict={verdict} />)}
+          onPress={() => openDialog(<Decide payment={payment} verdict={verdict} hasHits={hasHits} />)}
         >
           {capitalise(verdict)}
         </Button>
@@ -119,7 +129,7 @@ export async function askAboutWaiting(alert: Alert, outcome: Outcome, resolve: (
   if (!first) return resolve();
   openDialog(
     <FormDialog
-      title={`Resolve alert ${alert.alert_id} as ${OUTCOMES[outcome].toLowerCase()}`}
+      title={`Resolve alert ${alert.alert_id} as ${outcomesOf(alert)[outcome].toLowerCase()}`}
       submit="Resolve"
       onSubmit={async (field) => {
         if (verdict && field('decide')) await decideAll(verdict);

@@ -38,6 +38,36 @@ interface Props {
 const takesEffect = ({ kind, expect, set }: Change) =>
   set?.status === 'active' || (kind === 'limit' && (expect?.status ?? set?.status ?? 'active') === 'active');
 
+/** The choice between applying and proposing, and the field `note` of a proposal */
+export function ApprovalFields({
+  propose,
+  forced,
+  onChange,
+}: {
+  propose: boolean;
+  forced: boolean;
+  onChange: (propose: boolean) => void;
+}) {
+  return (
+    <>
+      <label className="row">
+        <input
+          type="checkbox"
+          checked={propose}
+          disabled={forced}
+          onChange={(event) => onChange(event.target.checked)}
+        />
+        Ask another administrator for approval
+      </label>
+      {propose && (
+        <Field label="Why">
+          <input name="note" required />
+        </Field>
+      )}
+    </>
+  );
+}
+
 export function ChangeDialog({ stream, title, submit, changes, problem, done, next, onApplied, children }: Props) {
   const { admin, approval } = useViewer();
   const [wanted, setWanted] = useState(false);
@@ -73,22 +103,7 @@ export function ChangeDialog({ stream, title, submit, changes, problem, done, ne
       onSubmit={(field) => send(field('note'))}
     >
       {children}
-      {canPropose && (
-        <label className="row">
-          <input
-            type="checkbox"
-            checked={propose}
-            disabled={mustPropose}
-            onChange={(event) => setWanted(event.target.checked)}
-          />
-          Ask another administrator for approval
-        </label>
-      )}
-      {propose && (
-        <Field label="Why">
-          <input name="note" required />
-        </Field>
-      )}
+      {canPropose && <ApprovalFields propose={propose} forced={mustPropose} onChange={setWanted} />}
     </FormDialog>
   );
 }

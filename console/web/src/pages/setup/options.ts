@@ -29,7 +29,7 @@ export interface OptionField {
 }
 
 /** The columns whose type is in one of these categories, or all */
-const columns = (categories?: string) => (known: Known) =>
+export const columns = (categories?: string) => (known: Known) =>
   known.columns.filter(({ category }) => categories?.includes(category) ?? true).map(({ name }) => name);
 
 /** The columns that a screen may overwrite */

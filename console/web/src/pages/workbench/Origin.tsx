@@ -1,6 +1,6 @@
 import { useRoute, useSlowRoute } from '../../api/queries';
 import type { Alert, Stream } from '../../api/rows';
-import { entityText } from '../../lib/format';
+import { entityText, outcomesOf } from '../../lib/format';
 import { alertUrl, Link } from '../../lib/router';
 import { Failure } from '../../ui/messages';
 import { Panel, Rows, Running } from '../../ui/Panel';
@@ -59,7 +59,8 @@ export function Origin({
       note={
         alert && (
           <>
-            <Link to={alertUrl(id)}>{entityText(alert.entity ?? 'Open')}</Link> <AlertState alert={alert} />
+            <Link to={alertUrl(id)}>{entityText(alert.entity ?? 'Open')}</Link>{' '}
+            <AlertState alert={alert} names={outcomesOf(alert)} />
           </>
         )
       }
