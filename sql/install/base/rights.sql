@@ -60,8 +60,8 @@ DECLARE
       _rescore_checked_columns()'],
     ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() identifier_forms() '
                'part_of_hit() rescan_on_load() at_least() iban_country() bic_country() name_grade() name_is_comparable() '
-               '_name_key() _bic_key()'],
-    ['pg_database_owner', 'sanctioned_names sanctions_cause sanctions_list'],
+               '_bic_key()'],
+    ['pg_database_owner', 'sanctioned_names sanctions_list'],
 
     -- rule packs
     ['risk_alert_admin', 'install_pack() _install_pack() _add_pack() _add_pack_on_trial() _try_pack() _alert_volume()'],
@@ -169,7 +169,7 @@ DECLARE
     ['pg_database_owner', 'review confirmed_event audit_entry audit_entry_entry_id_seq'],
 
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged() _name_key()'],
     ['risk_alert_analyst', 'clear_hits() _clear_hits() _copy_clearances()'],
     ['risk_alert_admin risk_alert_analyst', 'withdraw_clearance() _withdraw_clearance() _withdraw_copy() _act_on_nodes()'],
 

@@ -126,7 +126,7 @@ SELECT o.oid, o.kind, o.schema, o.name, o.argument, o.definer, r.rights,
 	@o{qw(oid kind schema name argument definer rights dumped validator body)} =
 	  split(/\|/, $_, 10);
 	$o{rights} = { map { /(.*):\{(.*)\}/ } split(/;/, $o{rights}) };
-	$o{is_public} = $o{schema} eq 'risk_alert' && ($o{kind} =~ /function|view|wrapper/ || $o{name} eq 'sanctioned_names' && $o{kind} eq 'table');
+	$o{is_public} = $o{schema} eq 'risk_alert' && ($o{kind} =~ /function|view|wrapper/ || $o{name} =~ /^(?:sanctioned_names|sanctions_cause)$/ && $o{kind} eq 'table');
 	$o{uses} = [];
 	$object{ $o{oid} } = \%o;
 	push @{ $by_name{"$o{schema}.$o{name}"} }, $o{oid} if $o{kind} =~ /function|view/;
