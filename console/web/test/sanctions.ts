@@ -108,7 +108,7 @@ await run({
     await button(panel(ada, 'wires'), 'Add a check').click();
     await ada.getByRole('combobox', { name: 'Name', exact: true }).fill('payee');
     await submitDialog(ada, 'Set up');
-    await ada.getByText('so every hit is denied').waitFor();
+    await ada.getByText('"wires" cannot hold a payment').waitFor();
     await ada.getByText('lets a row pass if its name cannot be compared').waitFor();
     await panel(ada, 'wires').getByRole('row', { name: 'Any similar name Refused' }).waitFor();
     await button(ada, 'Dismiss').click();
