@@ -385,7 +385,8 @@ define_settings(void)
 							   NULL, NULL, NULL);
 
 	DefineCustomBoolVariable("risk_alert.debug_backtest_by_row",
-							 "For tests: backtests compute no feature by column, and evaluate every rule.",
+							 "For tests: backtests compute no feature by column, and "
+							 "evaluate every rule.",
 							 NULL,
 							 &ra_debug_backtest_by_row,
 							 false,

@@ -36,7 +36,7 @@ typedef struct RaUnseen
 	Bitmapset  *later;			/* those that the application sets later ... */
 	Bitmapset  *rescored;		/* ... and of these, the ones that have the row scored again */
 	RaHidden	inserted;		/* the outputs, and the stream's set_later */
-	RaHidden	updated;		/* the same with a pack's late columns, for a row that was updated */
+	RaHidden	updated;		/* for an updated row: also a pack's late columns */
 } RaUnseen;
 
 /* "of_pack" has the names of further late columns, as C strings */

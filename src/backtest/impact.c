@@ -2,7 +2,7 @@
  * impact.c
  *	  rule_impact() and rule_variants(): backtests of conditions that are not rules yet.
  *
- * All conditions are evaluated in one pass over the events.  Only those that may hold are evaluated.
+ * One pass over the events serves all conditions.  Only those that may hold are evaluated.
  * A few go through the sieve (sieve.c).  Many have a predicate index of their own
  * (rules/score/guard.c), so that the thresholds of one feature share a binary search.
  */

@@ -200,7 +200,8 @@ put_progress(ReturnSetInfo *rsinfo, const RaProgress *place, double done)
 	double		in_phase = place->share * done / Max(Max(place->steps, done), 1);
 	double		part = place->before + in_phase;
 	double		events = Max(place->events, place->phase == place->first_phase ? done : 0);
-	double		left = in_phase > 0 ? (double) (now - place->phase_began) / in_phase * (1 - part) : 0;
+	double		left = in_phase > 0 ?
+		(double) (now - place->phase_began) / in_phase * (1 - part) : 0;
 	Datum		values[COLUMNS] = {
 		Int32GetDatum(place->pid), Int32GetDatum(place->stream_id),
 		TimestampTzGetDatum(place->started_at),

@@ -152,7 +152,8 @@ begin_replay(Replay *replay)
 	RaStreamStart start = ra_stream_start(fs->stream_id);
 
 	replay->needed = ra_needed(fs, history->all_features && fs->nfeatures > 0 ?
-							   bms_add_range(NULL, 0, fs->nfeatures - 1) : history->inputs.features);
+							   bms_add_range(NULL, 0, fs->nfeatures - 1) :
+							   history->inputs.features);
 	begin_sieving(replay);
 	ra_placement_begin(fs, RA_FOR_HISTORY);
 	if (ra_uses_arrivals(fs))

@@ -145,8 +145,8 @@ use_stream_label(RaBacktest *test)
 					(errmsg("the label of stream \"%s\" is not used", fs->name),
 					 errdetail("You may not read all rows and columns of its table."),
 					 no_delay ? 0 :
-					 errhint("Its label_delay does not apply either, so features may see labels too "
-							 "early. Pass label and label_delay yourself.")));
+					 errhint("Its label_delay does not apply either, so features may see labels "
+							 "too early. Pass label and label_delay yourself.")));
 		if (test->delay == NULL && !no_delay && label != NULL && test->label_text != NULL &&
 			strcmp(test->label_text, label) == 0)
 			test->delay = DatumGetIntervalP(datumCopy(delay, false, sizeof(Interval)));

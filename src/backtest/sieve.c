@@ -402,7 +402,8 @@ calculate(RaSieveNode *node)
 						   fabs(a.value) * b.error + fabs(b.value) * a.error + a.error * b.error};
 	else if (fabs(b.value) > 2 * b.error)
 		result = (Number) {a.value / b.value,
-						   (a.error + fabs(a.value / b.value) * b.error) / (fabs(b.value) - b.error)};
+						   (a.error + fabs(a.value / b.value) * b.error) /
+						   (fabs(b.value) - b.error)};
 	if (most == HUGE_NUMBER)
 		result.error += fabs(result.value) * ROUNDING;
 	if (!(fabs(result.value) + result.error <= most) ||

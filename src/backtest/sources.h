@@ -13,7 +13,8 @@
 extern RaSourceWindows *ra_sources_begin(const RaFeatureSet *fs);
 
 /* Return what tells the arrivals of a source's rows; NULL if their order is ignored */
-extern struct RaArrivals *ra_source_arrivals(const RaSourceWindows *windows, const RaFeatureSet *fs);
+extern struct RaArrivals *ra_source_arrivals(const RaSourceWindows *windows,
+											 const RaFeatureSet *fs);
 
 /* Return the IDs of the sources of which changed rows were read, or add to them */
 extern List *ra_sources_changed(const RaSourceWindows *windows);

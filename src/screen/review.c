@@ -75,7 +75,8 @@ ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTabl
 						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
 						(Datum[]) {Int32GetDatum(stream_id),
 								   CStringGetTextDatum(ra_stored_key(stream, row)),
-								   CStringGetTextDatum(decision == RA_DENY ? "denied" : "waiting")});
+								   CStringGetTextDatum(decision == RA_DENY ?
+													   "denied" : "waiting")});
 }
 
 void
@@ -127,7 +128,8 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 
 	/* the analyst must see the row's present values, in an alert that is open */
 	if (options.on_review_timeout != NULL)
-		screened->renews = begin_review(stream_id, &options, key, former_key, time, unscored_change);
+		screened->renews = begin_review(stream_id, &options, key, former_key, time,
+										unscored_change);
 }
 
 /* Refuse an UPDATE that approves a row which its review has denied, and undo one that clears it */
@@ -201,7 +203,8 @@ begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, cons
 			 TimestampTz time, bool unscored_change)
 {
 	static SPIPlanPtr plan = NULL;
-	Oid			types[] = {INT4OID, TEXTOID, TEXTOID, TIMESTAMPTZOID, INTERVALOID, TEXTOID, BOOLOID};
+	Oid			types[] = {INT4OID, TEXTOID, TEXTOID, TIMESTAMPTZOID, INTERVALOID,
+		TEXTOID, BOOLOID};
 	Datum		values[] = {Int32GetDatum(stream_id), CStringGetTextDatum(key),
 							CStringGetTextDatum(former_key), TimestampTzGetDatum(time),
 							PointerGetDatum(&options->review_within),
@@ -223,7 +226,8 @@ run_as_owner(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values
 
 	ra_become(ra_owner_of(ra_extension_relid("review")), &caller);
 	SPI_connect();
-	if (SPI_execute_plan(ra_kept_plan(plan, sql, n, types), values, NULL, false, 0) != SPI_OK_SELECT)
+	if (SPI_execute_plan(ra_kept_plan(plan, sql, n, types), values, NULL, false, 0) !=
+		SPI_OK_SELECT)
 		elog(ERROR, "could not execute %s", sql);
 	result = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
 	SPI_finish();

@@ -341,7 +341,8 @@ ra_write_verdict(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("the verdict could not be written to table %s", target.table),
 				 errdetail("It has no screen with a decision_column or a result_column."),
-				 errhint("Give it one with risk_alert.add_screen() or risk_alert.alter_screen().")));
+				 errhint("Give it one with risk_alert.add_screen() or "
+						 "risk_alert.alter_screen().")));
 	ra_owner_become(target.rel->rd_rel->relowner, &caller);
 
 	/* the application's triggers may rely on a usual path; the caller's must not be trusted */
@@ -406,7 +407,8 @@ update_decision(const Target *target, List *key, char *decision)
 	appendStringInfo(&update.sql, "UPDATE %s SET ", target->table);
 	if (attno != 0)
 		appendStringInfo(&update.sql, "%s = %s%s", quoted(target, attno),
-						 quote_literal_cstr(decision), target->screen.result_attno != 0 ? ", " : "");
+						 quote_literal_cstr(decision),
+						 target->screen.result_attno != 0 ? ", " : "");
 	if (target->screen.result_attno != 0)
 		appendStringInfo(&update.sql,
 						 "%s = COALESCE(%s::pg_catalog.jsonb, '{}') OPERATOR(pg_catalog.||)"

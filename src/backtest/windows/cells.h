@@ -34,7 +34,7 @@ typedef struct RaCell
 	ra_uint128	squares[FLEXIBLE_ARRAY_MEMBER]; /* their sum, for stddev and variance */
 } RaCell;
 
-/* The features of the current row that are not in fs->values yet, since a numeric is slow to make */
+/* The current row's features that are not in fs->values yet, since a numeric is slow to make */
 typedef struct RaDeferred
 {
 	RaFeatureSet *fs;

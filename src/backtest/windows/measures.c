@@ -3,7 +3,7 @@
  *	  Evaluates the needed measures of an entity for the rows of a backtest.
  *
  * Most filters are simple comparisons, which the sieve settles without the executor.  The measures
- * are evaluated in a copy of the entity, from which such a filter is removed for the row at hand.
+ * are evaluated in a copy of the entity, from which such a filter is removed for the current row.
  */
 #include "postgres.h"
 

@@ -20,7 +20,8 @@
 #define MOST_PASSED_ROWS 100
 
 static void add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f);
-static bool is_scanned(const RaFeatureSet *source, const RaEntity *entity, const RaFeature *feature);
+static bool is_scanned(const RaFeatureSet *source, const RaEntity *entity,
+					   const RaFeature *feature);
 static void place_cells(RaNeeded *needed, const RaFeatureSet *fs, const RaLookup *lookup);
 
 

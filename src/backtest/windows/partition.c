@@ -173,7 +173,8 @@ compute_entity(RaPartitions *state, int entity)
 {
 	const RaWindowJob *job = state->job;
 	uint32		n = (uint32) Min(state->counts[entity], PG_INT32_MAX / 2);
-	Unpacked	unpacked = {{entity, n, NULL, ra_visit_size(&ra_window_entity(job->fs, entity)->spec),
+	Unpacked	unpacked = {{entity, n, NULL,
+							 ra_visit_size(&ra_window_entity(job->fs, entity)->spec),
 							 NULL, job->needed.entities[entity].cells_size}};
 	RaWindowVisits *all = &unpacked.all;
 	RaWindowVisits window;
@@ -263,7 +264,8 @@ unpack_block(const RaPartitions *state, const RaBlock *block, void *array, const
 
 	CHECK_FOR_INTERRUPTS();
 	for (uint32 i = 0; i < block->n && bytes < (const char *) block + VARSIZE(block); i++)
-		bytes = ra_measures_link(spec, ra_visit_at(&visits, places != NULL ? places[i] : i)->measures,
+		bytes = ra_measures_link(spec,
+			ra_visit_at(&visits, places != NULL ? places[i] : i)->measures,
 								 bytes);
 }
 

@@ -17,7 +17,7 @@ extern RaPartitions *ra_partitions_begin(const RaWindowJob *job, RaFindings *fin
 extern void ra_partitions_end(RaPartitions *state);
 
 /*
- * Carry out the visits, which are RaBlocks in the order of their rows, and end their spool.  Appends
+ * Carry out the visits, which are RaBlocks in row order, and end their spool.  Appends
  * RaBlocks of RaCells and RaResults to "results" in the same order.  No expression is evaluated.
  */
 extern void ra_partition_compute(RaPartitions *state, RaSpool *visits, RaSpool *results);

@@ -379,7 +379,8 @@ take_cells(RaPastFeatures *past, const RaBlock *block)
 	{
 		past->first_row = block->head.row;
 		MemoryContextReset(past->batch_cxt);
-		memset(past->cells, 0, past->job.batch_rows * 2 * past->job.fs->nlookups * sizeof(RaCells *));
+		memset(past->cells, 0,
+			   past->job.batch_rows * 2 * past->job.fs->nlookups * sizeof(RaCells *));
 	}
 	array = MemoryContextAlloc(past->batch_cxt, (Size) block->n * block->size);
 	(void) ra_block_read(block, array, block->size, NULL);
@@ -458,7 +459,8 @@ store_lookup(RaPastFeatures *past, int l, bool screened, RaDeferred *deferred)
 		int			f = fs->lookups[l].features[i];
 
 		if (cells != NULL && needed->cell_at[f] != 0)
-			ra_cell_store(deferred, f, (const RaCell *) ((const char *) cells + needed->cell_at[f]));
+			ra_cell_store(deferred, f,
+						  (const RaCell *) ((const char *) cells + needed->cell_at[f]));
 		else if (needed->in_partitions[f])
 			store_result(past, results, f);
 	}

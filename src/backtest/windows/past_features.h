@@ -18,7 +18,7 @@ typedef struct RaPastFeatures RaPastFeatures;
 
 /*
  * Read the rows for doubts->history, and compute most of the needed features.  *doubts is complete
- * once all rows have been passed.  *reader is set for ra_stored_row().  The caller must be connected
+ * once all rows are passed.  *reader is set for ra_stored_row().  The caller must be connected
  * to SPI.
  */
 extern RaPastFeatures *ra_past_features(RaDoubts *doubts, const RaNeeded *needed,

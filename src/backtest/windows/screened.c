@@ -124,7 +124,8 @@ ra_screened_end(const RaWindowJob *job)
 	for (int i = 0; i < job->fs->nentities; i++)
 	{
 		if (is_followed(&job->fs->entities[i]))
-			span = Max(span, job->fs->entities[i].source == NULL ? job->needed.entities[i].span : 0);
+			span = Max(span,
+					   job->fs->entities[i].source == NULL ? job->needed.entities[i].span : 0);
 	}
 	return job->to > PG_INT64_MAX - span ? PG_INT64_MAX : job->to + span;
 }

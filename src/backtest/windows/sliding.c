@@ -300,8 +300,8 @@ find_ranges(Sliding *s, const RaFeature *feature)
 {
 	bool		fixed = feature->zone == NULL && feature->span_months == 0;
 	uint32		lo = 0;
-	uint32		restart = 0;	/* follows the last event that counts for "since" ... */
-	uint32		seen = 0;		/* ... among so many */
+	uint32		restart = 0;	/* index after the last event that matches "since" */
+	uint32		seen = 0;		/* how many events were checked for that */
 
 	for (Reader *reader = s->readers; reader < s->readers + s->nreaders; reader++)
 	{

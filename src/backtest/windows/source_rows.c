@@ -3,7 +3,7 @@
  *	  Scans each source of a backtest once, and turns its rows into visits.
  *
  * A row of a source enters the windows of the entities that stand for that source, and the stream's
- * rows read them.  Both come in order of time, and the source's first among equal times.  A row that
+ * rows read them.  Both come in time order, and the source's first among equal times.  A row that
  * counts for no feature is left out.
  */
 #include "postgres.h"
@@ -38,7 +38,8 @@ typedef struct SourceScan
 	bool		at_end;
 } SourceScan;
 
-static SourceScan *open_scan(const RaWindowJob *job, RaSourceWindows *sources, RaFeatureSet *source);
+static SourceScan *open_scan(const RaWindowJob *job, RaSourceWindows *sources,
+							 RaFeatureSet *source);
 static int	add_row(const SourceScan *scan, const RaStoredRow *stored, RaBatch *batch);
 
 

@@ -189,7 +189,8 @@ add_target(Splitter *splitter, int index, RaSieve *sieve)
 		.visit = palloc0(ra_visit_size(&ra_window_entity(fs, index)->spec))};
 	for (int l = 0; l < fs->nlookups; l++)
 	{
-		if (fs->lookups[l].entity != index || !ra_lookup_has_any(fs, l, splitter->job->needed.features))
+		if (fs->lookups[l].entity != index ||
+			!ra_lookup_has_any(fs, l, splitter->job->needed.features))
 			continue;
 		target->lookups = lappend_int(target->lookups, l);
 		*varies |= reads_columns(fs, &fs->lookups[l].columns, unseen);
@@ -243,7 +244,8 @@ open_rows(Splitter *splitter)
 
 	for (int i = 0; i < fs->nentities && splitter->reader == NULL; i++)
 	{
-		if (fs->entities[i].counts != RA_COUNTS_STORED && splitter->job->needed.entities[i].span > 0)
+		if (fs->entities[i].counts != RA_COUNTS_STORED &&
+			splitter->job->needed.entities[i].span > 0)
 			splitter->reader = ra_refused_rows_all(fs, doubts->first, end);
 	}
 	if (splitter->reader != NULL)

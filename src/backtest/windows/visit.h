@@ -17,7 +17,7 @@
 #define RA_VISIT_REFUSED	0x008	/* it is a refused row */
 #define RA_VISIT_LOST		0x010	/* its arrival is unknown */
 #define RA_VISIT_CLUSTERED	0x020	/* CLUSTER may have moved it */
-#define RA_VISIT_SCREENED	0x040	/* it only reads, without the columns that are filled in later */
+#define RA_VISIT_SCREENED	0x040	/* it only reads, without the columns that are set later */
 #define RA_VISIT_REMOVES	0x080	/* once the label is known, it leaves the window ... */
 #define RA_VISIT_RESTORES	0x100	/* ... and enters this one with its present values */
 #define RA_VISIT_CORRECTS	(RA_VISIT_REMOVES | RA_VISIT_RESTORES)
