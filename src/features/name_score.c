@@ -115,8 +115,9 @@ ra_name_grade_text(PG_FUNCTION_ARGS)
 	static const char *const grades[] = {"none", "possible", "certain"};
 	const char *kind = PG_ARGISNULL(2) ? "" : TextDatumGetCString(PG_GETARG_DATUM(2));
 	RaPartyKind party = strcmp(kind, "person") == 0 ? RA_PARTY_PERSON :
-		strcmp(kind, "organisation") == 0 || strcmp(kind, "vessel") == 0 ||
-		strcmp(kind, "aircraft") == 0 ? RA_PARTY_OTHER : RA_PARTY_UNKNOWN;
+		strcmp(kind, "organisation") == 0 ? RA_PARTY_ORGANISATION :
+		strcmp(kind, "vessel") == 0 || strcmp(kind, "aircraft") == 0 ? RA_PARTY_CRAFT :
+		RA_PARTY_UNKNOWN;
 	const RaName *name;
 	RaNameGrade grade;
 
@@ -128,12 +129,14 @@ ra_name_grade_text(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(grades[grade]));
 }
 
-/* risk_alert.name_is_comparable(name text) returns boolean */
+/* risk_alert.name_is_comparable(name text, free_text boolean) returns boolean */
 Datum
 ra_name_is_comparable_text(PG_FUNCTION_ARGS)
 {
 	const char *name = to_utf8(TextDatumGetCString(PG_GETARG_DATUM(0)));
 
+	if (PG_GETARG_BOOL(1))
+		PG_RETURN_BOOL(ra_text_is_comparable(name, (int32) strlen(name)));
 	PG_RETURN_BOOL(ra_name_is_comparable(name, (int32) strlen(name)));
 }
 

@@ -30,6 +30,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			abort();
 		free(folded);
 		(void) ra_name_is_comparable((const char *) data + start, (int32_t) length);
+		(void) ra_text_is_comparable((const char *) data + start, (int32_t) length);
 		for (RaNameMethod method = RA_NAME_V1; method <= RA_NAME_IN_TEXT; method++)
 		{
 			RaNameFault fault;

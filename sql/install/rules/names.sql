@@ -20,12 +20,12 @@ COMMENT ON FUNCTION risk_alert.name_grade(text, text, text) IS
     'that `kind` (person, organisation, vessel or aircraft) or shares no word, and otherwise `possible`';
 REVOKE ALL ON FUNCTION risk_alert.name_grade(text, text, text) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.name_is_comparable(name text) RETURNS bool
+CREATE FUNCTION risk_alert.name_is_comparable(name text, free_text bool DEFAULT false) RETURNS bool
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_name_is_comparable_text';
-COMMENT ON FUNCTION risk_alert.name_is_comparable(text) IS
-    'returns false if name_score() could not find a name in a list of Latin names: it has letters that are not Latin, Cyrillic, '
-    'Greek or Chinese, has lost its letters, is spelled out letter by letter, or is too long';
-REVOKE ALL ON FUNCTION risk_alert.name_is_comparable(text) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert.name_is_comparable(text, bool) IS
+    'returns false if name_score() could miss a name in a list of Latin names: it has letters that are not Latin, Cyrillic or '
+    'Greek, has lost its letters, is spelled out letter by letter, or is too long. For `free_text`, only the script counts';
+REVOKE ALL ON FUNCTION risk_alert.name_is_comparable(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_score_in_text(free_text text, name text) RETURNS double precision
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 500 AS 'MODULE_PATHNAME', 'ra_name_score_in_text';

@@ -184,18 +184,55 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_cause_reference(text, text, text, text[], bool, text) IS
     'internal: creates a reference that gives hits to a rule which compares no names';
 
-CREATE FUNCTION risk_alert_internal._add_script_rule(stream text, id text, party text, customers bool, status text, entity text,
-                                                     path text) RETURNS text
+CREATE FUNCTION risk_alert_internal._add_script_rule(stream text, id text, operand text, free_text bool, customers bool, status text,
+                                                     entity text, path text) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT risk_alert_internal._add_cause_reference(stream, id || '_script', 'script', ARRAY[party], customers, path);
+    SELECT risk_alert_internal._add_cause_reference(stream, id || '_script', 'script', ARRAY[operand], customers, path);
     SELECT risk_alert_internal._add_sanctions_rule(stream, id || '_script', NULL,
-               format('NOT risk_alert.name_is_comparable(%s) AND %I.entry IS NOT NULL', party, id || '_script'), 'review', 'medium',
-               'the name cannot be compared with the sanctions lists', status, entity, path)
+               format('NOT risk_alert.name_is_comparable(%s, %s) AND %I.entry IS NOT NULL', operand, free_text::text, id || '_script'),
+               'review', 'medium',
+               format('the %s cannot be compared with the sanctions lists', CASE WHEN free_text THEN 'text' ELSE 'name' END),
+               status, entity, path)
 $$;
-COMMENT ON FUNCTION risk_alert_internal._add_script_rule(text, text, text, bool, text, text, text) IS
-    'internal: creates the rule for names that cannot be compared, and returns its name';
+COMMENT ON FUNCTION risk_alert_internal._add_script_rule(text, text, text, bool, bool, text, text, text) IS
+    'internal: creates the rule for names or texts that cannot be compared, and returns its name';
+
+CREATE FUNCTION risk_alert_internal._add_nameless_rule(stream text, id text, party text, status text, entity text, path text)
+    RETURNS text
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._add_sanctions_rule(stream, id || '_no_name', NULL,
+               format('(length(btrim(%s)) > 0) IS NOT TRUE', party), 'review', 'medium',
+               'there is no name to compare with the sanctions lists', status, entity, path)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._add_nameless_rule(text, text, text, text, text, text) IS
+    'internal: creates the rule for rows without a name, and returns its name';
+
+-- "listed" is the condition on the entries, in which @ stands for the reference
+CREATE FUNCTION risk_alert_internal._add_text_rules(stream text, id text, operand text, threshold float8, listed text,
+                                                    customers bool, status text, entity text, path text) RETURNS SETOF text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    ref CONSTANT text := quote_ident(id);
+    score CONSTANT text := format('risk_alert.name_score_in_text(%s, %s.name)', operand, ref);
+BEGIN
+    -- many ships are called by a first name, which resembles a word of many texts
+    PERFORM risk_alert_internal._create_reference(stream, ref, 'risk_alert.sanctioned_names',
+        format('%s >= %s AND %s AND NOT %4$s.weak '
+               'AND (%4$s.kind IS DISTINCT FROM ''vessel'' OR %4$s.name LIKE ''%% %%'' OR %1$s = 1)',
+               score, threshold, replace(listed, '@', ref), ref),
+        score || ' DESC', NULL, path, risk_alert_internal._ticket());
+    RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id, ref, NULL, 'review', 'high', 'text mentions %s', status, entity, path);
+    RETURN NEXT risk_alert_internal._add_script_rule(stream, id, operand, true, customers, status, entity, path);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._add_text_rules(text, text, text, float8, text, bool, text, text, text) IS
+    'internal: creates the rules that search free text, and returns their names';
 
 -- An UPDATE can put a listed name into a row that has passed, or give a cleared name to another entity
 CREATE FUNCTION risk_alert_internal._rescore_checked_columns(stream text) RETURNS void
@@ -303,7 +340,8 @@ BEGIN
                 'name like %s, but the date of birth or the country differs', status, entity, path);
         END IF;
         RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(stream, id, who, path);
-        RETURN NEXT risk_alert_internal._add_script_rule(stream, id, who, customers, status, entity, path);
+        RETURN NEXT risk_alert_internal._add_script_rule(stream, id, who, false, customers, status, entity, path);
+        RETURN NEXT risk_alert_internal._add_nameless_rule(stream, id, who, status, entity, path);
     END IF;
     IF identifier IS NOT NULL THEN
         ref := quote_ident(id || '_identifier');
@@ -318,17 +356,9 @@ BEGIN
                                                             'identifier of %s', status, entity, path);
     END IF;
     IF free_text IS NOT NULL THEN
-        ref := quote_ident(id || '_text');
-        score := format('risk_alert.name_score_in_text(%s::text, %s.name)', risk_alert_internal._event_operand(free_text), ref);
-
-        -- many ships are called by a first name, which resembles a word of many texts
-        PERFORM risk_alert_internal._create_reference(stream, ref, names,
-            format('%s >= %s AND %s AND NOT %4$s.weak '
-                   'AND (%4$s.kind IS DISTINCT FROM ''vessel'' OR %4$s.name LIKE ''%% %%'' OR %1$s = 1)',
-                   score, threshold, replace(listed, '@', ref), ref),
-            score || ' DESC', NULL, path, risk_alert_internal._ticket());
-        RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_text', ref, NULL, 'review', 'high', 'text mentions %s',
-                                                            status, entity, path);
+        RETURN QUERY SELECT * FROM risk_alert_internal._add_text_rules(
+            stream, id || '_text', risk_alert_internal._event_operand(free_text) || '::text', threshold, listed, customers, status,
+            entity, path);
     END IF;
     IF embargo IS NOT NULL THEN
         RETURN QUERY SELECT * FROM risk_alert_internal._add_embargo_rules(stream, id, embargo, who, iban, bic, country, customers,

@@ -15,7 +15,11 @@ DECLARE
     order_by text := replace(r.order_by, end_of_old_call, end_of_call);
     party CONSTANT text := substr(split_part(match, end_of_call, 1), length(call) + 2);
     by_name CONSTANT bool := starts_with(match, '(' || call) AND strpos(match, end_of_call || ' >= ') > 0;
+    text_call CONSTANT text := '(risk_alert.name_score_in_text(';
+    free_text CONSTANT text := CASE WHEN starts_with(match, text_call)
+                                    THEN substr(split_part(match, format(', %I.name) >= ', r.reference), 1), length(text_call) + 1) END;
     u risk_alert.rules := (SELECT t FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference));
+    entity CONSTANT text := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k);
 BEGIN
     IF u.rule IS NULL OR (NOT by_name AND strpos(match, call) > 0) THEN
         RAISE WARNING 'reference "%" is left as it is, since it is not as create_sanctions_rules() makes it', r.reference
@@ -36,10 +40,14 @@ BEGIN
     IF by_name THEN
         RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(r.stream, r.reference, party, 'pg_catalog');
     END IF;
-    IF by_name AND NOT EXISTS (SELECT FROM risk_alert.stream_references t WHERE (t.stream, t.reference) = (r.stream, r.reference || '_script'))
+    IF (by_name OR free_text IS NOT NULL)
+       AND NOT EXISTS (SELECT FROM risk_alert.stream_references t WHERE (t.stream, t.reference) = (r.stream, r.reference || '_script'))
     THEN
-        RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, party, strpos(match, 'rescan_on_load()') > 0, u.status,
-                        (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k), 'pg_catalog');
+        RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, COALESCE(free_text, party), NOT by_name,
+                                                         strpos(match, 'rescan_on_load()') > 0, u.status, entity, 'pg_catalog');
+        IF by_name THEN
+            RETURN NEXT risk_alert_internal._add_nameless_rule(r.stream, r.reference, party, u.status, entity, 'pg_catalog');
+        END IF;
     END IF;
     FOR u IN SELECT * FROM risk_alert.rules t
               WHERE t.stream = r.stream AND t.rule IN (r.reference, r.reference || '_doubtful') AND (t.decision, t.priority) = ('review', 0)

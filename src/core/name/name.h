@@ -84,6 +84,7 @@ typedef struct RaName
 	uint64_t	optional;		/* words that are often left out, such as a middle name */
 	uint64_t	starts;			/* words but the first at which another party's name may start */
 	uint64_t	ends;			/* words but the last at which a name may end */
+	uint64_t	rare_first;		/* the first word, if it is in "ends" only because it is rare */
 	uint64_t	repeated;		/* words of free text that the next window has too */
 	struct RaName *next;		/* the next window of free text, or NULL */
 
@@ -169,7 +170,8 @@ typedef enum RaPartyKind
 {
 	RA_PARTY_UNKNOWN,
 	RA_PARTY_PERSON,
-	RA_PARTY_OTHER				/* an organisation, a ship or an aircraft */
+	RA_PARTY_ORGANISATION,
+	RA_PARTY_CRAFT				/* a ship or an aircraft */
 } RaPartyKind;
 
 typedef enum RaNameGrade
@@ -190,6 +192,9 @@ extern void ra_prepare_evidence(void);
  * too long, spelled out letter by letter, or has lost its letters.
  */
 extern bool ra_name_is_comparable(const char *text, int32_t length);
+
+/* Could all names in free text be found?  They cannot if it has a word in another script. */
+extern bool ra_text_is_comparable(const char *text, int32_t length);
 
 /*
  * Write UTF-8 text without case, accents, spaces, hyphens, dots and apostrophes.  Returns the

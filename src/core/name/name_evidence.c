@@ -41,7 +41,10 @@
 #define RARE_ALONE			11
 
 /* Letters of a rare first word that may be a name by itself */
-#define RARE_FIRST_WORD		8
+#define RARE_FIRST_WORD		5
+
+/* With fewer letters, such a word must be spelled exactly, and identifies only an organisation */
+#define LONG_FIRST_WORD		8
 
 /* Well above the number of words in the lists */
 #define SLOTS 16384
@@ -58,6 +61,7 @@ static bool has_slots = false;
 static void add_words(const char *words, Frequency frequency);
 static uint64_t *find_slot(const RaLetter *key, int length, uint64_t *hash);
 static Frequency frequency_of(const RaName *name, uint64_t words);
+static bool is_short_first_word(const RaNameMatch *match, int side);
 static bool agree_word_for_word(const RaPairing *pairing);
 static double points_of(const RaNameMatch *match, const RaWordPair *pair);
 static bool are_common_names(const RaNameMatch *match, const RaWordPair *pair);
@@ -141,6 +145,17 @@ ra_begins_with_rare_word(const RaName *name)
 		!is_person(name, words);
 }
 
+/* Is the only pair a short first word of this side, with no title, legal form or address beside? */
+static bool
+is_short_first_word(const RaNameMatch *match, int side)
+{
+	const RaName *name = match->names[side];
+
+	return match->npairs == 1 && match->pairs[0].words[side] == name->rare_first &&
+		((name->forms | name->titles) & (name->rare_first << 1 | name->rare_first >> 1)) == 0 &&
+		ra_count_letters(name, name->rare_first) < LONG_FIRST_WORD;
+}
+
 bool
 ra_has_evidence(const RaPairing *pairing)
 {
@@ -154,6 +169,8 @@ ra_has_evidence(const RaPairing *pairing)
 		const RaName *name = match->names[side];
 		uint64_t	unpaired = match->unpaired[side] & ra_ordinary_words(name);
 
+		if (edits > 0 && is_short_first_word(match, side))
+			return false;
 		is_company[side] = (pairing->compared[side] & (name->forms | name->generic)) != 0;
 		for (uint64_t rest = unpaired; rest != 0; rest &= rest - 1)
 		{
@@ -356,10 +373,16 @@ ra_name_grade(const RaName *name, const RaName *listed, RaPartyKind kind)
 	if (ra_name_score(name, listed, &match) == 0)
 		return RA_GRADE_NONE;
 
+	/* "Kamaz Trucks" may be the firm "Kamaz", but "Devon Energy" is not the ship "Devon" */
+	if (is_short_first_word(&match, 1) ||
+		(is_short_first_word(&match, 0) && (kind == RA_PARTY_PERSON || kind == RA_PARTY_CRAFT)))
+		return RA_GRADE_NONE;
+
 	/* the letter in the ship's name "Nadia B" is not the initial of somebody's surname */
 	for (const RaWordPair *pair = match.pairs; pair < match.pairs + match.npairs; pair++)
 	{
-		if (kind == RA_PARTY_OTHER && pair->kind == RA_PAIR_SHORTENED &&
+		if ((kind == RA_PARTY_ORGANISATION || kind == RA_PARTY_CRAFT) &&
+			pair->kind == RA_PAIR_SHORTENED &&
 			(pair->words[1] & listed->initials) != 0 &&
 			ra_count_words(ra_ordinary_words(listed)) == 1 && name->forms == 0)
 			return RA_GRADE_NONE;

@@ -39,6 +39,9 @@
 #define MOST_LOST_LETTERS 2
 #define MOST_SINGLE_LETTERS 7
 
+/* Letters that a name needs in free text.  A single one is often part of an emoticon or a price. */
+#define SHORTEST_FOREIGN_NAME 2
+
 /* Letters of Cyrillic and Greek, and the Latin ones that they look like */
 static const UChar foreign_twins[] = u"АВЕКМНОРСТХУІЈЅаеорсухіјѕкԁһԛԝΑΒΕΖΗΙΚΜΝΟΡΤΥΧοναικρυχϲ";
 static const UChar latin_twins[] = u"ABEKMHOPCTXYIJSaeopcyxijskdhqwABEZHIKMNOPTYXovaikpuxc";
@@ -106,15 +109,39 @@ ra_romanize(RaNameReader *reader, const char *text, size_t length, RaLetter *res
 	return U_SUCCESS(status) ? RA_NAME_OK : RA_NAME_ICU_FAILED;
 }
 
-/* Is a letter of a script that ICU romanizes much as the lists do?  Arabic has no vowels. */
+/*
+ * Is this a letter that ICU does not romanize as the lists do?  Arabic, for example, has no vowels.
+ * Chinese characters are read as Mandarin, which is wrong for Korean, Japanese and Cantonese names.
+ */
 static bool
-has_known_script(UChar32 c)
+is_foreign_letter(UChar32 c)
 {
 	UErrorCode	status = U_ZERO_ERROR;
-	UScriptCode script = c < 0x80 ? USCRIPT_LATIN : uscript_getScript(c, &status);
+	UScriptCode script;
 
-	return script == USCRIPT_LATIN || script == USCRIPT_CYRILLIC || script == USCRIPT_GREEK ||
-		script == USCRIPT_HAN || (script == USCRIPT_COMMON && u_isalpha(c));
+	if (c < 0x80 || !u_isUAlphabetic(c) || u_getCombiningClass(c) != 0)
+		return false;
+	script = uscript_getScript(c, &status);
+	return script != USCRIPT_LATIN && script != USCRIPT_CYRILLIC && script != USCRIPT_GREEK &&
+		!(script == USCRIPT_COMMON && u_isalpha(c));
+}
+
+bool
+ra_text_is_comparable(const char *text, int32_t length)
+{
+	int			in_a_row = 0;
+
+	for (int32_t at = 0; at < length && in_a_row < SHORTEST_FOREIGN_NAME;)
+	{
+		UChar32		c;
+
+		U8_NEXT_OR_FFFD(text, at, length, c);
+		if (is_foreign_letter(c))
+			in_a_row++;
+		else if (c < 0x80 ? c != ' ' : u_isalpha(c))
+			in_a_row = 0;
+	}
+	return in_a_row < SHORTEST_FOREIGN_NAME;
 }
 
 bool
@@ -134,7 +161,7 @@ ra_name_is_comparable(const char *text, int32_t length)
 
 		U8_NEXT_OR_FFFD(text, at, length, c);
 		lost = c == RA_WILDCARD || c == 0xFFFD ? lost + 1 : 0;
-		is_blank &= u_isUWhiteSpace(c);
+		is_blank &= c == ' ';
 		if (u_isalnum(c))
 			words += word_length++ == 0;
 		else if (word_length > 0)
@@ -142,11 +169,8 @@ ra_name_is_comparable(const char *text, int32_t length)
 			single_letters = word_length == 1 && u_isalpha(previous) ? single_letters + 1 : 0;
 			word_length = 0;
 		}
-
-		/* Chinese writes a dot between the parts of a foreign name, which it spells by sound */
 		if (lost > MOST_LOST_LETTERS || single_letters > MOST_SINGLE_LETTERS ||
-			(u_isUAlphabetic(c) && u_getCombiningClass(c) == 0 && !has_known_script(c)) ||
-			((c == 0xB7 || c == 0x30FB) && u_hasBinaryProperty(previous, UCHAR_IDEOGRAPHIC)))
+			is_foreign_letter(c))
 			return false;
 		previous = c;
 	}

@@ -65,7 +65,7 @@ settle($node);
 
 is(as_ann(q{SET client_min_messages = warning;
 SELECT create_sanctions_rules('transfers', 'payee', 'born', 'country', 'account', 'purpose')}),
-	'{sanctions,sanctions_doubtful,sanctions_script,sanctions_identifier,sanctions_text}', 'an administrator sets up the rules');
+	'{sanctions,sanctions_doubtful,sanctions_script,sanctions_no_name,sanctions_identifier,sanctions_text,sanctions_text_script}', 'an administrator sets up the rules');
 is(causes(), join("\n", map { "transfers|empty_sanctions|sanctions$_" } '', '_identifier', '_text'), 'no list is loaded yet');
 
 # ---- OFAC ----
@@ -230,8 +230,9 @@ foreach (
 	[ 'deny', account => 'H0044232' ],
 	[ 'deny', account => '9123456' ],
 	[ 'deny', account => 'rl-0123456', country => 'DE' ],
-	[ 'approve', account => 'RL0123457' ],
-	[ 'approve', account => '12' ],
+	[ 'approve', payee => 'Anna Berg', account => 'RL0123457' ],
+	[ 'approve', payee => 'Anna Berg', account => '12' ],
+	[ 'review', account => '12' ],
 	[ 'review', purpose => 'for Northwind Co Ltd' ])
 {
 	my ($decision, %row) = @$_;
@@ -246,7 +247,7 @@ is(query(q{SELECT bool_and(birth_date_agrees(d, '{1961-05-17}')) FROM unnest('{1
 my $rule_causes = q{SELECT name, object FROM protection_causes WHERE name ~ 'sanctions|customers' ORDER BY 1, 2};
 query(q{SELECT create_rule('transfers', 'small', 'id < 0', decision => 'approve', priority => 1001)});
 is(query($rule_causes), join("\n", map { "hidden_sanctions|sanctions$_, small" } '', '_identifier', '_text')
-	  . "\npartial_sanctions|sanctions_script, small",
+	  . "\npartial_sanctions|sanctions_script, small\npartial_sanctions|sanctions_text_script, small",
 	'a rule that can override a hit is reported');
 query(q{SELECT drop_rule('transfers', 'small');
 CREATE TABLE banned (name text);

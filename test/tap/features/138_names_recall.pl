@@ -94,7 +94,8 @@ load('ordinary_names', 'kind text, name text', 'HEADER');
 load('ofac', 'name text', 'HEADER', data_file('sanctions/ofac-2026-names.csv.gz'));
 my %ordinary = map { $_->[0] => $_ } is_in_manual(q{
 CREATE TABLE stopped AS
-SELECT m.name, bool_or(version = 2) AS two, bool_or(version = 3) AS three,
+SELECT m.name, bool_or(version = 2) AS two,
+       bool_or(version = 3 AND name_grade(m.name, m.listed_name, (SELECT min(s.kind) FROM sdn_names s WHERE s.name = m.listed_name)) <> 'none') AS three,
        bool_or(version = 3 AND name_grade(m.name, m.listed_name) = 'certain') AS certain
   FROM generate_series(2, 3) version,
        match_names(ARRAY(SELECT name FROM ordinary_names), ARRAY(SELECT name FROM ofac), 0.7, version) m GROUP BY 1;
@@ -107,7 +108,7 @@ SELECT CASE WHEN kind = 'company' THEN 'companies' WHEN grouping(kind) = 0 THEN 
        LATERAL (SELECT CASE WHEN kind = 'company' THEN 3 WHEN kind IN ('DE', 'FR', 'GB', 'IT', 'PL', 'US') THEN 1 ELSE 2 END) r (region)
  GROUP BY region, ROLLUP (kind) HAVING region < 3 OR kind IS NOT NULL ORDER BY region, kind});
 cmp_ok($ordinary{'these six'}[3], '<=', 1, 'at most 1 % of Western names are stopped');
-cmp_ok($ordinary{companies}[3], '<=', 2, '... and 2 % of companies');
+cmp_ok($ordinary{companies}[3], '<=', 2.5, '... and 2.5 % of companies');
 cmp_ok($ordinary{$_}[4], '<=', 0.2, "hardly any of $_ are denied") foreach 'these six', 'these twelve', 'companies';
 
 my @pairs = is_in_manual(q{

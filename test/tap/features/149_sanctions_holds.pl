@@ -48,6 +48,9 @@ SELECT add_sanctions_file('list.csv', convert_to('id,schema,name,aliases,birth_d
 7,Company,PAO LAZURFLOT,,,,ABCDAQ2L
 8,Person,"NOVAK, Aleksandr Ilyich",,,,
 9,Person,"SATTAR, Abdul",,,,
+10,Company,ZUMAK PJSC,,,,
+11,Vessel,KORVIN,,,,
+12,Company,TELVANA EXPRESS CARGO,,,,
 ' || (SELECT string_agg(format('n%s,Person,Iván Petrov,,%s,ru,', n, 1700 + n), E'\\n') FROM generate_series(1, $namesakes) n), 'UTF8'));
 SELECT load_sanctions('opensanctions');
 COMMIT});
@@ -81,9 +84,13 @@ is( pay('pay', 'payee', 'Timur Olegovich Veldanov', 'Northwind Shipping Ltd', 'T
 is(query(q{SELECT count(*) FROM reviews WHERE state = 'waiting'}), 4, '... and the others wait');
 is(pay('pay', 'payee', 'Lazurflot Tankers', 'Alexander Novak', 'Abdul Sattar'), 'review review review', '... also these');
 is(query(q{SELECT upgrade_sanctions_rules('pay')}), '{}', 'a second call changes nothing');
-is( pay('pay', 'payee', 'تيمور فيلدانوف', '김민수', 'Mr ????? ???', '蒂穆尔·维尔达诺夫', 'T i m u r V e l d a n o v', 'Тимур Олегович Велданов', '王芳', 'Zoë Müller'),
-	'review review review review review deny approve approve',
+is( pay('pay', 'payee', 'تيمور فيلدانوف', '김민수', 'Mr ????? ???', '蒂穆尔·维尔达诺夫', 'T i m u r V e l d a n o v', 'Тимур Олегович Велданов', '金民秀', 'Zoë Müller'),
+	'review review review review review deny review approve',
 	'a name that cannot be compared waits too');
+is(pay('pay', 'payee', '', ' ') . query('INSERT INTO pay DEFAULT VALUES RETURNING decision'), 'review reviewreview', '... and so does a missing one');
+is( pay('pay', 'payee', 'Zumak Trucks', 'Zumak Oberhausen', 'Zumek Trucks', 'Korvin Energy', 'MV Korvin Energy', 'Telvana'),
+	'review review approve approve review approve',
+	'a short listed name is found before other words if it is that of an organisation, and has no typo');
 query(q{SELECT drain(); SELECT clear_hits(alert_id, 'checked by hand') FROM hits WHERE name = '김민수'});
 is(pay('pay', 'payee', '김민수', '김정은'), 'approve review', '... until that name is cleared');
 query(q{SELECT alter_stream('pay', on_review_timeout => 'approve')});
@@ -165,6 +172,9 @@ SELECT create_reference('old', 'sanctions', 'sanctioned_names',
     'name_score(event.payee::text, sanctions.name, 2) >= 0.7 AND sanctions.delisted_at IS NULL AND (NOT sanctions.weak)',
     'name_score(event.payee::text, sanctions.name, 2) DESC');
 SELECT create_rule('old', 'sanctions', 'sanctions.entry IS NOT NULL', 100, decision => 'deny', priority => 1000);
+SELECT create_reference('old', 'sanctions_text', 'sanctioned_names',
+    'name_score_in_text(event.iban::text, sanctions_text.name) >= 0.7 AND sanctions_text.delisted_at IS NULL');
+SELECT create_rule('old', 'sanctions_text', 'sanctions_text.entry IS NOT NULL', 0, decision => 'review');
 SELECT alter_stream('old', review_within => '1 day')});
 is(pay('old', 'payee', 'Emily Smith', 'Timur Veldanov', 'Jose Garcia'), 'deny deny deny', 'an earlier set-up behaves as before');
 query(q{SELECT drain(); SELECT clear_hits(alert_id, 'a namesake') FROM hits WHERE (stream, name) = ('old', 'Jose Garcia')});
@@ -172,6 +182,13 @@ is(messages(q{SELECT upgrade_sanctions_rules('old')}), '', 'one call moves it');
 is( pay('old', 'payee', 'Emily Smith', 'Timur Veldanov', 'Jose Garcia', 'Timur Olegovich Veldanov', 'محمد علي'),
 	'approve review approve deny review',
 	'... with its clearances');
+is(query(q{INSERT INTO old (payee, iban) VALUES (NULL, NULL), ('Anna Berg', 'for بشار') RETURNING decision}),
+	"review\nreview", '... and the rules for what cannot be compared');
+
+new_stream('texts');
+query(q{ALTER TABLE texts ADD purpose text; SELECT create_sanctions_rules('texts', free_text => 'purpose')});
+is(pay('texts', 'purpose', 'Rent for بشار', '送给金民秀', 'Thanks ツ 😀 ???', 'Miete März', 'rent ' x 400), 'review review approve approve approve',
+	'free text with a word in another script waits');
 
 new_stream('few');
 like(messages(q{SELECT create_sanctions_rules('few', 'payee', lists => 'ofac')}), qr/"ofac" is not loaded/, 'a list must be loaded');

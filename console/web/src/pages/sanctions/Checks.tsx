@@ -28,7 +28,9 @@ const FINDS = Object.entries({
   _doubtful: 'A similar name whose date of birth or country differs',
   _identifier: 'A listed identifier',
   _text: 'A listed name within the text',
+  _text_script: 'A text in a script that cannot be compared',
   _script: 'A name in a script that cannot be compared',
+  _no_name: 'A missing name',
   _embargo: 'A country under embargo',
   _embargo_unknown: 'A country that is not known',
 });
