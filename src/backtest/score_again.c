@@ -17,6 +17,7 @@
 #include "utils/regproc.h"
 #include "utils/timestamp.h"
 
+#include "alerts/hits.h"
 #include "backtest/hidden.h"
 #include "backtest/inputs.h"
 #include "backtest/order/ties.h"
@@ -32,7 +33,7 @@
 #include "rules/score/waited.h"
 
 #define VALUE_MAX 10000			/* longest text shown, in bytes */
-#define RESULT_COLUMNS 6
+#define RESULT_COLUMNS 7
 
 PG_FUNCTION_INFO_V1(ra_score_again);
 
@@ -43,7 +44,7 @@ static Datum function_names(const List *calls);
 /*
  * risk_alert_internal._score_again(stream text, event_key text, version bigint, clock timestamptz,
  * wait bigint, OUT score int, OUT rules text[], OUT features jsonb, OUT event jsonb,
- * OUT functions text, OUT restored xid)
+ * OUT functions text, OUT restored xid, OUT pairs text[])
  *
  * Score the event as of its own time.  Returns NULL if the event no longer exists.  If the stream
  * comes from a dump, "restored" is the transaction that created its trigger, after all the rows.
@@ -103,6 +104,8 @@ ra_score_again(PG_FUNCTION_ARGS)
 		ra_assess_waited(rs, &row, PG_GETARG_INT64(4), &score);
 
 	level = ra_settings_enter();
+	values[6] = ra_hits(rs, &score, RA_MAX_HITS).pairs;
+	nulls[6] = values[6] == (Datum) 0;
 	names = palloc(Max(score.nfired, 1) * sizeof(Datum));
 	for (int i = 0; i < score.nfired; i++)
 		names[i] = CStringGetTextDatum(rs->rules[score.fired[i]].expr.name);

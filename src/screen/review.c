@@ -38,6 +38,8 @@ static bool begin_review(int32 stream_id, const RaOptionsRow *options, const cha
 						 const char *former_key, TimestampTz time, bool unscored_change);
 static void guard_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 						 TupleTableSlot *row);
+static void guard_hit(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+					  TupleTableSlot *row);
 static bool repeat_verdict(int32 stream_id, const char *key);
 static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row);
 static bool run_as_owner(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
@@ -98,7 +100,10 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		(trigger = ra_screen_trigger(rel)) == NULL)
 		return;
 	if (old != NULL)
+	{
 		guard_denial(stream_id, rel, trigger, old, row);
+		guard_hit(stream_id, rel, trigger, old, row);
+	}
 	if (!ra_is_marked(rel, trigger, row, RA_REVIEW) ||
 		(stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return;
@@ -148,6 +153,28 @@ guard_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 				 errdetail("An UPDATE cannot approve it."),
 				 errhint("Insert the payment again with another key."), errtable(rel)));
 	(void) repeat_verdict(stream_id, ra_stored_key(ra_read_stream(stream_id, NULL), old));
+}
+
+/* Refuse an UPDATE that approves a row while it waits for a verdict on a sanctions hit */
+static void
+guard_hit(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+		  TupleTableSlot *row)
+{
+	static SPIPlanPtr plan = NULL;
+
+	if (ra_is_marked(rel, trigger, row, RA_APPROVE) && !ra_is_writing_verdict(stream_id) &&
+		ra_is_marked(rel, trigger, old, RA_REVIEW) && !ra_is_marked(rel, trigger, row, RA_REVIEW) &&
+		ra_has_reviews(stream_id) &&
+		run_as_owner(&plan, "SELECT risk_alert_internal._waits_for_hit($1, $2)", 2,
+					 (Oid[]) {INT4OID, TEXTOID},
+					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(
+						 ra_stored_key(ra_read_stream(stream_id, NULL), old))}))
+		ereport(ERROR,
+				(errcode(ERRCODE_CHECK_VIOLATION),
+				 errmsg("this row of table \"%s\" waits for a verdict on a sanctions hit",
+						RelationGetRelationName(rel)),
+				 errdetail("An UPDATE cannot approve it."),
+				 errhint("Ask an analyst to call risk_alert.approve_event()."), errtable(rel)));
 }
 
 /* Call _repeat_verdict().  Returns false if the key has no verdict. */

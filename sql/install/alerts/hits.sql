@@ -286,10 +286,11 @@ BEGIN
             RAISE WARNING 'hit % of % cannot be cleared', line.n, label USING
                 DETAIL = format('It does not show both names: %s.', line.hit ->> 'explanation');
             CONTINUE;
-        ELSIF (line.hit ->> 'table', c.entry) = ('risk_alert.sanctions_cause', 'embargo') AND (wanted IS NULL OR any_entity) THEN
+        ELSIF (line.hit ->> 'table', c.entry) = ('risk_alert.sanctions_cause', 'embargo')
+              AND (wanted IS NULL OR any_entity OR starts_with(c.name, ' / ')) THEN
             RAISE WARNING 'hit % of % is an embargo, and is not cleared', line.n, label USING
-                DETAIL = 'An embargo is lifted only by itself, and only for one entity.',
-                HINT = format('If this payment has a licence, call clear_hits() with "hit => %s".', line.n);
+                DETAIL = 'An embargo hit must be cleared by its number and for one entity, and needs the name or the IBAN of the payee.',
+                HINT = format('If a licence covers this and later payments to the payee, call clear_hits() with "hit => %s".', line.n);
             CONTINUE;
         ELSIF any_entity THEN
             c.entity := NULL;

@@ -186,8 +186,30 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_of_review(risk_alert.stream, risk_alert.review) IS
     'internal: the alert that has a waiting payment; creates one if there is none';
 
--- Its payee may have been listed, or its row updated, while the payment waited.  An analyst cannot have judged a hit that has
--- raised no alert, and a rule that denies has to be cleared, not overruled.
+CREATE FUNCTION risk_alert_internal._shown_hits(r risk_alert.review) RETURNS text[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT array_remove(array_agg(p), NULL) FROM risk_alert.alert_event e LEFT JOIN unnest(e.pairs) p ON true
+     WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._shown_hits(risk_alert.review) IS
+    'internal: the digests of the hits that alerts show for a payment; NULL if it has no alert yet';
+
+-- Until the payment has its alert, any sanctions check of the stream may be what holds it
+CREATE FUNCTION risk_alert_internal._waits_for_hit(of_stream int, key text) RETURNS bool
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert.review r JOIN risk_alert.reference f USING (stream_id)
+                    WHERE (r.stream_id, r.event_id, r.state) = (of_stream, risk_alert_internal._event_id(key), 'waiting')
+                      AND risk_alert_internal._is_sanctions_table(f.relation)
+                      AND risk_alert_internal._shown_hits(r) IS DISTINCT FROM '{}')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._waits_for_hit(int, text) IS 'internal: does a payment wait for a verdict on a sanctions hit?';
+
+-- Returns the sanctions rule that forbids approving a waiting payment: one that denies it, or one with a hit that no alert
+-- shows.  Its payee may have been listed, or its row updated, while it waited.
 CREATE FUNCTION risk_alert_internal._new_sanctions_hit(s risk_alert.stream, r risk_alert.review) RETURNS name
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -195,8 +217,7 @@ AS $$
 DECLARE
     names CONSTANT name[] := ARRAY(SELECT f.name FROM risk_alert.reference f
                                     WHERE f.stream_id = s.stream_id AND risk_alert_internal._is_sanctions_table(f.relation));
-    has_no_hits CONSTANT bool := (SELECT bool_and(COALESCE(e.pairs, '{}') = '{}') FROM risk_alert.alert_event e
-                                   WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time));
+    shown CONSTANT text[] := risk_alert_internal._shown_hits(r);
     fired name;
 BEGIN
     IF names = '{}' THEN
@@ -205,7 +226,7 @@ BEGIN
     SELECT t.name INTO fired
       FROM risk_alert_internal._score_again(s.name, r.event_key, s.version, r.waiting_since, 0) n, risk_alert.rule t
      WHERE (t.stream_id, t.status) = (s.stream_id, 'active') AND t.name = ANY (n.rules)
-       AND (t.decision = 'deny' OR (t.decision = 'review' AND has_no_hits))
+       AND (t.decision = 'deny' OR (t.decision = 'review' AND NOT n.pairs <@ shown))
        AND EXISTS (SELECT FROM unnest(names) f WHERE risk_alert_internal._mentions_reference(f, t.condition));
     RETURN fired;
 END

@@ -18,7 +18,8 @@ BEGIN
              WHERE CASE WHEN u.status <> 'active' OR u.decision IS DISTINCT FROM 'deny' OR strpos(u.condition, 'name_grade(') = 0
                              OR strpos(u.condition, ' = ''certain''::text') = 0 THEN false
                         WHEN p.status IS DISTINCT FROM 'active' THEN true
-                        ELSE p.decision = 'review' AND NOT risk_alert_internal._holds_payments(s.name) END
+                        ELSE p.decision = 'review' AND NOT risk_alert_internal._holds_payments(s.name)
+                             AND (strpos(r.match, 'rescan_on_load()') = 0 OR risk_alert_internal._has_screen(s.name)) END
              UNION ALL
             SELECT DISTINCT u.stream_id, u.name || ', list',
                    format('List "%s" %s.', l.name, COALESCE('has entries that match no country: ' || w.entries, 'is empty')),

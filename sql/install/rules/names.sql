@@ -24,7 +24,8 @@ CREATE FUNCTION risk_alert.name_is_comparable(name text, free_text bool DEFAULT 
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_name_is_comparable_text';
 COMMENT ON FUNCTION risk_alert.name_is_comparable(text, bool) IS
     'returns false if name_score() could miss a name in a list of Latin names: it has letters that are not Latin, Cyrillic or '
-    'Greek, has lost its letters, is spelled out letter by letter, or is too long. For `free_text`, only the script counts';
+    'Greek, has lost its letters, is spelled out letter by letter, is blank or a placeholder, or is too long. For `free_text`, '
+    'only the script counts';
 REVOKE ALL ON FUNCTION risk_alert.name_is_comparable(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_score_in_text(free_text text, name text) RETURNS double precision

@@ -14,13 +14,16 @@ COMMENT ON FUNCTION risk_alert.bic_country(text) IS 'returns the two-letter code
 REVOKE ALL ON FUNCTION risk_alert.bic_country(text) FROM PUBLIC;
 
 -- A list compares texts exactly, so "Iran" or "ir" would silently match nothing.  Returns SQL that corrects the entries.
+-- An entry whose country is not known is not removed, since that would end its embargo unnoticed.
 CREATE FUNCTION risk_alert_internal._uncoded_countries(list text, OUT entries text, OUT remedy text)
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT string_agg(quote_literal(e.value), ', '),
-           string_agg(concat('SELECT risk_alert.list_add(' || quote_literal($1) || ', ' || quote_literal(e.code) || '); ',
-                             format('SELECT risk_alert.list_remove(%L, %L)', $1, e.value)), '; ')
+           concat_ws(' -- ',
+               string_agg(format('SELECT risk_alert.list_add(%1$L, %2$L); SELECT risk_alert.list_remove(%1$L, %3$L)', $1, e.code, e.value),
+                          '; ') FILTER (WHERE e.code IS NOT NULL),
+               'Replace these by their codes: ' || string_agg(quote_literal(e.value), ', ') FILTER (WHERE e.code IS NULL))
       FROM (SELECT l.value, c.code FROM risk_alert.list_entries l, risk_alert.country_code(l.value) c (code)
              WHERE l.list = $1 AND l.value IS DISTINCT FROM c.code ORDER BY 1 LIMIT 20) e
 $$;
@@ -36,6 +39,9 @@ DECLARE
     wrong record := risk_alert_internal._uncoded_countries(embargo);
     functions CONSTANT text[] := '{iban_country,bic_country,country_code}';
     operands CONSTANT text[] := ARRAY(SELECT risk_alert_internal._event_operand(a) || '::text' FROM unnest(ARRAY[iban, bic, country]) a);
+    -- a hit's name begins with who is paid, and cannot be cleared if that part is empty
+    payee CONSTANT text := format('concat_ws('', '', %s, %s)', COALESCE('NULLIF(' || party || ', '''')', 'NULL::text'),
+                                  COALESCE('NULLIF(' || operands[1] || ', '''')', 'NULL::text'));
 BEGIN
     IF num_nonnulls(iban, bic, country) = 0 THEN
         RAISE invalid_parameter_value USING MESSAGE = 'no column was given for the embargo',
@@ -51,7 +57,7 @@ BEGIN
         RAISE WARNING 'stored customers are not checked for the embargo until a sanctions list is loaded'
             USING HINT = format('SELECT * FROM risk_alert.rescan(%L, as_of => now()) -- now, and after each change of the list', stream);
     END IF;
-    PERFORM risk_alert_internal._add_cause_reference(stream, id || '_embargo', 'embargo', party || operands, customers, path);
+    PERFORM risk_alert_internal._add_cause_reference(stream, id || '_embargo', 'embargo', payee || operands[2:], customers, path);
     RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_embargo', NULL,
         (SELECT '(' || string_agg(format('risk_alert.in_list(%L, risk_alert.%s(%s))', embargo, p.code, p.operand), ' OR ') || ')'
            FROM unnest(functions, operands) p (code, operand) WHERE p.operand IS NOT NULL)
@@ -63,7 +69,8 @@ BEGIN
     -- the first two columns may also hold domestic account numbers and bank codes, which have no country
     RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_embargo_unknown', NULL,
         (SELECT '(' || string_agg(format('(%1$s ~ %2$L AND risk_alert.%3$s(%1$s) IS NULL)', p.operand, p.pattern, p.code), ' OR ') || ')'
-           FROM unnest(functions, operands, ARRAY['[^ -~]', '[^ 0-9-]', '[^ ]']) p (code, operand, pattern)
+           FROM unnest(functions, operands, ARRAY['[^ -~]|(^|[^A-Za-z0-9])[A-Za-z]{2}[0-9]{2} ?[A-Za-z0-9]{4}',
+                                                  '[^ 0-9-]', '[^ ]']) p (code, operand, pattern)
           WHERE p.operand IS NOT NULL) || format(' AND %I.entry IS NOT NULL', id || '_embargo_unknown'),
         'review', 'medium', 'the country is not known, so it cannot be checked for an embargo', status, entity, path);
 END

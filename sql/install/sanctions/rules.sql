@@ -118,15 +118,26 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._holds_payments(text) IS 'internal: do a stream''s payments wait for a verdict?';
 
--- Has uncertain hits wait for an analyst if the stream can hold a payment, and otherwise has them denied.  "id" is the name of
--- both the reference and its main rule, and "party" the expression with the name.  Returns the name of a rule that it creates.
-CREATE FUNCTION risk_alert_internal._route_uncertain_hits(stream text, id text, party text, path text) RETURNS SETOF text
+CREATE FUNCTION risk_alert_internal._has_screen(stream text) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert.streams s JOIN pg_trigger g ON g.tgrelid = s.table_name::regclass
+                    WHERE s.stream = $1 AND g.tgfoid = 'risk_alert.screen()'::regprocedure)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._has_screen(text) IS 'internal: does the table of a stream have a screen?';
+
+-- Sends uncertain hits to an analyst if the stream can hold a payment, or only has customers, and otherwise has them denied.
+-- "id" is the name of both the reference and its main rule, and "party" the expression with the name.  Returns the name of a
+-- rule that it creates.
+CREATE FUNCTION risk_alert_internal._route_uncertain_hits(stream text, id text, party text, customers bool, path text)
+    RETURNS SETOF text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     certain CONSTANT text := risk_alert_internal._certain_hit(party, id);
-    holds CONSTANT bool := risk_alert_internal._holds_payments(stream);
+    holds CONSTANT bool := risk_alert_internal._holds_payments(stream) OR (customers AND NOT risk_alert_internal._has_screen(stream));
     decision CONSTANT text := CASE WHEN holds THEN 'review' ELSE 'deny' END;
     main risk_alert.rules := (SELECT r FROM risk_alert.rules r WHERE (r.stream, r.rule) = ($1, id));
     other risk_alert.rules := (SELECT r FROM risk_alert.rules r WHERE (r.stream, r.rule) = ($1, id || '_possible'));
@@ -148,7 +159,7 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._route_uncertain_hits(text, text, text, text) IS
+COMMENT ON FUNCTION risk_alert_internal._route_uncertain_hits(text, text, text, bool, text) IS
     'internal: creates or adjusts the rule for the hits that are not certain';
 
 CREATE FUNCTION risk_alert_internal._notice_unless_held(stream text) RETURNS void
@@ -156,9 +167,7 @@ CREATE FUNCTION risk_alert_internal._notice_unless_held(stream text) RETURNS voi
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF NOT risk_alert_internal._holds_payments(stream) AND EXISTS (
-           SELECT FROM risk_alert.streams s JOIN pg_trigger g ON g.tgrelid = s.table_name::regclass
-            WHERE s.stream = $1 AND g.tgfoid = 'risk_alert.screen()'::regprocedure) THEN
+    IF NOT risk_alert_internal._holds_payments(stream) AND risk_alert_internal._has_screen(stream) THEN
         RAISE NOTICE 'stream "%" cannot hold a payment for an analyst', stream
             USING DETAIL = 'So rules that deny also deny namesakes, and rules that ask for a review raise an alert but stop nothing.',
                   HINT = format('Give the screen a decision_column, and then: SELECT risk_alert.alter_stream(%1$L, review_within => '
@@ -189,29 +198,19 @@ CREATE FUNCTION risk_alert_internal._add_script_rule(stream text, id text, opera
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT risk_alert_internal._add_cause_reference(stream, id || '_script', 'script', ARRAY[operand], customers, path);
+    SELECT risk_alert_internal._add_cause_reference(stream, id || '_script', 'script', ARRAY[operand], customers, path)
+     WHERE NOT EXISTS (SELECT FROM risk_alert.stream_references r WHERE (r.stream, r.reference) = ($1, id || '_script'));
     SELECT risk_alert_internal._add_sanctions_rule(stream, id || '_script', NULL,
-               format('NOT risk_alert.name_is_comparable(%s, %s) AND %I.entry IS NOT NULL', operand, free_text::text, id || '_script'),
+               format(CASE WHEN free_text THEN 'NOT risk_alert.name_is_comparable(%s, true)'
+                           ELSE 'risk_alert.name_is_comparable(%s) IS NOT TRUE' END || ' AND %I.entry IS NOT NULL', operand, id || '_script'),
                'review', 'medium',
-               format('the %s cannot be compared with the sanctions lists', CASE WHEN free_text THEN 'text' ELSE 'name' END),
+               CASE WHEN free_text THEN 'the text' ELSE 'the name is missing, or' END || ' cannot be compared with the sanctions lists',
                status, entity, path)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_script_rule(text, text, text, bool, bool, text, text, text) IS
     'internal: creates the rule for names or texts that cannot be compared, and returns its name';
 
-CREATE FUNCTION risk_alert_internal._add_nameless_rule(stream text, id text, party text, status text, entity text, path text)
-    RETURNS text
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT risk_alert_internal._add_sanctions_rule(stream, id || '_no_name', NULL,
-               format('(length(btrim(%s)) > 0) IS NOT TRUE', party), 'review', 'medium',
-               'there is no name to compare with the sanctions lists', status, entity, path)
-$$;
-COMMENT ON FUNCTION risk_alert_internal._add_nameless_rule(text, text, text, text, text, text) IS
-    'internal: creates the rule for rows without a name, and returns its name';
-
--- "listed" is the condition on the entries, in which @ stands for the reference
+-- Creates the rules for free text.  "listed" is the condition on the entries, in which @ stands for the reference.
 CREATE FUNCTION risk_alert_internal._add_text_rules(stream text, id text, operand text, threshold float8, listed text,
                                                     customers bool, status text, entity text, path text) RETURNS SETOF text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -339,9 +338,8 @@ BEGIN
             RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_doubtful', ref, '(' || doubt || ')', 'review', 'medium',
                 'name like %s, but the date of birth or the country differs', status, entity, path);
         END IF;
-        RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(stream, id, who, path);
+        RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(stream, id, who, customers, path);
         RETURN NEXT risk_alert_internal._add_script_rule(stream, id, who, false, customers, status, entity, path);
-        RETURN NEXT risk_alert_internal._add_nameless_rule(stream, id, who, status, entity, path);
     END IF;
     IF identifier IS NOT NULL THEN
         ref := quote_ident(id || '_identifier');

@@ -2,6 +2,35 @@
 --
 -- The references and rules are altered in place, so they keep their clearances, their statistics and what users have changed.
 
+-- Adds the rule for what a reference cannot compare, and returns its name.  If users have restricted the reference's rule "u"
+-- to some rows, the new one would hold the others too, so it begins in shadow.
+CREATE FUNCTION risk_alert_internal._add_missing_script_rule(r risk_alert.stream_references, u risk_alert.rules, operand text,
+                                                             free_text bool) RETURNS SETOF text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    relation CONSTANT regclass := (SELECT s.table_name FROM risk_alert.streams s WHERE s.stream = r.stream);
+    is_restricted CONSTANT bool := EXISTS (
+        SELECT FROM pg_attribute a
+         WHERE a.attrelid = relation AND a.attname <> ALL (risk_alert_internal._event_columns(relation, r.match, r.order_by))
+           AND ARRAY[quote_ident(a.attname), 'event.' || quote_ident(a.attname)] && risk_alert_internal._expression_tokens(u.condition));
+BEGIN
+    IF EXISTS (SELECT FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference || '_script')) THEN
+        RETURN;
+    ELSIF is_restricted THEN
+        RAISE WARNING 'rule "%_script" is created in shadow, since rule "%" applies only to some rows', u.rule, u.rule
+            USING DETAIL = 'It sends what cannot be compared with the lists to review.',
+                  HINT = 'Add the same restriction with risk_alert.alter_rule(), and make it active.';
+    END IF;
+    RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, operand, free_text, strpos(r.match, 'rescan_on_load()') > 0,
+                    CASE WHEN is_restricted THEN 'shadow' ELSE u.status END,
+                    (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k), 'pg_catalog');
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._add_missing_script_rule(risk_alert.stream_references, risk_alert.rules, text, bool) IS
+    'internal: see upgrade_sanctions_rules()';
+
 -- Upgrades one reference and its rules, and returns the names of the rules that it creates
 CREATE FUNCTION risk_alert_internal._upgrade_reference(r risk_alert.stream_references, lists text) RETURNS SETOF text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -19,7 +48,6 @@ DECLARE
     free_text CONSTANT text := CASE WHEN starts_with(match, text_call)
                                     THEN substr(split_part(match, format(', %I.name) >= ', r.reference), 1), length(text_call) + 1) END;
     u risk_alert.rules := (SELECT t FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference));
-    entity CONSTANT text := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k);
 BEGIN
     IF u.rule IS NULL OR (NOT by_name AND strpos(match, call) > 0) THEN
         RAISE WARNING 'reference "%" is left as it is, since it is not as create_sanctions_rules() makes it', r.reference
@@ -38,16 +66,11 @@ BEGIN
         PERFORM risk_alert.alter_reference(r.stream, quote_ident(r.reference), match => match, order_by => order_by);
     END IF;
     IF by_name THEN
-        RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(r.stream, r.reference, party, 'pg_catalog');
+        RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(r.stream, r.reference, party,
+                                                                             strpos(match, 'rescan_on_load()') > 0, 'pg_catalog');
     END IF;
-    IF (by_name OR free_text IS NOT NULL)
-       AND NOT EXISTS (SELECT FROM risk_alert.stream_references t WHERE (t.stream, t.reference) = (r.stream, r.reference || '_script'))
-    THEN
-        RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, COALESCE(free_text, party), NOT by_name,
-                                                         strpos(match, 'rescan_on_load()') > 0, u.status, entity, 'pg_catalog');
-        IF by_name THEN
-            RETURN NEXT risk_alert_internal._add_nameless_rule(r.stream, r.reference, party, u.status, entity, 'pg_catalog');
-        END IF;
+    IF by_name OR free_text IS NOT NULL THEN
+        RETURN QUERY SELECT * FROM risk_alert_internal._add_missing_script_rule(r, u, COALESCE(free_text, party), NOT by_name);
     END IF;
     FOR u IN SELECT * FROM risk_alert.rules t
               WHERE t.stream = r.stream AND t.rule IN (r.reference, r.reference || '_doubtful') AND (t.decision, t.priority) = ('review', 0)

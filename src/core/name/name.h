@@ -84,7 +84,6 @@ typedef struct RaName
 	uint64_t	optional;		/* words that are often left out, such as a middle name */
 	uint64_t	starts;			/* words but the first at which another party's name may start */
 	uint64_t	ends;			/* words but the last at which a name may end */
-	uint64_t	rare_first;		/* the first word, if it is in "ends" only because it is rare */
 	uint64_t	repeated;		/* words of free text that the next window has too */
 	struct RaName *next;		/* the next window of free text, or NULL */
 
@@ -158,6 +157,7 @@ typedef struct RaNameMatch
 	int			npairs;
 	RaWordPair	pairs[RA_NAME_MAX_WORDS];
 	uint64_t	unpaired[2];	/* sets of words */
+	bool		by_rare_word;	/* one name is a single rare word, found among the other's words */
 } RaNameMatch;
 
 /*
@@ -189,7 +189,7 @@ extern void ra_prepare_evidence(void);
 
 /*
  * Could a name in UTF-8 be found in a list of Latin names?  It cannot if it is in another script,
- * too long, spelled out letter by letter, or has lost its letters.
+ * too long, spelled out letter by letter, a placeholder such as "N/A", or has lost its letters.
  */
 extern bool ra_name_is_comparable(const char *text, int32_t length);
 

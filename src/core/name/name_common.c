@@ -297,6 +297,6 @@ const char	ra_surnames[] =
 const char	ra_everyday_words[] =
 	"advanced alliant allied america american arab arabian arch asia asian associated british "
 	"canadian chinese community consolidated core dynamic dynamics eastern edge emirates euro "
-	"european federal first french general german gulf iranian islamic italian middle modern new "
-	"northern people plant private public regional resource royal russian science scientific "
-	"southern special state strategic swiss system turkish urban waste western ";
+	"european federal first forum french general german gulf iranian islamic italian middle modern "
+	"new northern people plant private public regional resource royal russian science scientific "
+	"southern space special state strategic swiss system turkish urban waste western ";

@@ -4,7 +4,7 @@
  *
  * "Smith" is shared by millions and "Veldanov" by a few, so each pair earns points by how rare its
  * word is.  Edits and missing words cost points.  Version 3 treats too few points as a conflict.
- * In return, it lets a rare first word be a passage by itself.
+ * In return, it lets a rare word be a passage by itself.
  *
  * A word is rare unless a built-in list has it.
  */
@@ -41,10 +41,10 @@
 #define RARE_ALONE			11
 
 /* Letters of a rare first word that may be a name by itself */
-#define RARE_FIRST_WORD		5
+#define RARE_FIRST_WORD		8
 
-/* With fewer letters, such a word must be spelled exactly, and identifies only an organisation */
-#define LONG_FIRST_WORD		8
+/* Letters of a rare word that is found among any others, if it is spelled exactly */
+#define RARE_ANYWHERE		4
 
 /* Well above the number of words in the lists */
 #define SLOTS 16384
@@ -61,7 +61,6 @@ static bool has_slots = false;
 static void add_words(const char *words, Frequency frequency);
 static uint64_t *find_slot(const RaLetter *key, int length, uint64_t *hash);
 static Frequency frequency_of(const RaName *name, uint64_t words);
-static bool is_short_first_word(const RaNameMatch *match, int side);
 static bool agree_word_for_word(const RaPairing *pairing);
 static double points_of(const RaNameMatch *match, const RaWordPair *pair);
 static bool are_common_names(const RaNameMatch *match, const RaWordPair *pair);
@@ -145,15 +144,27 @@ ra_begins_with_rare_word(const RaName *name)
 		!is_person(name, words);
 }
 
-/* Is the only pair a short first word of this side, with no title, legal form or address beside? */
-static bool
-is_short_first_word(const RaNameMatch *match, int side)
+uint64_t
+ra_find_rare_word(const RaName *name, const RaName *other)
 {
-	const RaName *name = match->names[side];
+	uint64_t	words = ra_ordinary_words(name);
+	uint64_t	sought = ra_ordinary_words(other);
+	uint64_t	found = 0;
+	const RaWord *b;
 
-	return match->npairs == 1 && match->pairs[0].words[side] == name->rare_first &&
-		((name->forms | name->titles) & (name->rare_first << 1 | name->rare_first >> 1)) == 0 &&
-		ra_count_letters(name, name->rare_first) < LONG_FIRST_WORD;
+	if (ra_count_words(sought) != 1 || ra_count_words(words) < 2 || name->syllables ||
+		ra_count_letters(other, sought) < RARE_ANYWHERE || frequency_of(other, sought) != RARE)
+		return 0;
+	b = &other->words[ra_first_word(sought)];
+	for (uint64_t rest = words; rest != 0; rest &= rest - 1)
+	{
+		const RaWord *a = &name->words[ra_first_word(rest)];
+
+		if (a->length == b->length && memcmp(name->letters + a->start, other->letters + b->start,
+											 a->length * sizeof(RaLetter)) == 0)
+			found |= rest & -rest;
+	}
+	return found != 0 && !is_person(name, words) ? found : 0;
 }
 
 bool
@@ -169,8 +180,6 @@ ra_has_evidence(const RaPairing *pairing)
 		const RaName *name = match->names[side];
 		uint64_t	unpaired = match->unpaired[side] & ra_ordinary_words(name);
 
-		if (edits > 0 && is_short_first_word(match, side))
-			return false;
 		is_company[side] = (pairing->compared[side] & (name->forms | name->generic)) != 0;
 		for (uint64_t rest = unpaired; rest != 0; rest &= rest - 1)
 		{
@@ -373,9 +382,12 @@ ra_name_grade(const RaName *name, const RaName *listed, RaPartyKind kind)
 	if (ra_name_score(name, listed, &match) == 0)
 		return RA_GRADE_NONE;
 
-	/* "Kamaz Trucks" may be the firm "Kamaz", but "Devon Energy" is not the ship "Devon" */
-	if (is_short_first_word(&match, 1) ||
-		(is_short_first_word(&match, 0) && (kind == RA_PARTY_PERSON || kind == RA_PARTY_CRAFT)))
+	/*
+	 * "Kamaz Trucks" may be the firm "Kamaz", and "Kamaz" may be "Kamaz Group".  But "Devon Energy"
+	 * is not the ship "Devon", nor "Moderna" the firm "Moderna Express Transporte".
+	 */
+	if (match.by_rare_word && (kind == RA_PARTY_PERSON || kind == RA_PARTY_CRAFT ||
+							   ra_count_words(ra_distinctive_words(listed)) > 1))
 		return RA_GRADE_NONE;
 
 	/* the letter in the ship's name "Nadia B" is not the initial of somebody's surname */

@@ -149,7 +149,8 @@ first_letters(const RaName *name, uint64_t words)
 static inline bool
 has_passages(const RaName *name)
 {
-	return (name->starts | name->ends) != 0 || name->method == RA_NAME_IN_TEXT;
+	return (name->starts | name->ends) != 0 || name->method == RA_NAME_IN_TEXT ||
+		(name->needs_evidence && ra_count_words(ra_ordinary_words(name)) > 1);
 }
 
 static inline Term

@@ -107,10 +107,7 @@ ra_name_read(RaNameReader *reader, const char *text, size_t length, RaNameMethod
 	}
 	ra_find_roles(reader, name);
 	if (name->needs_evidence && ra_begins_with_rare_word(name))
-	{
-		name->rare_first = ra_word_set(ra_first_word(ra_ordinary_words(name)), 1) & ~name->ends;
-		name->ends |= name->rare_first;
-	}
+		name->ends |= ra_word_set(ra_first_word(ra_ordinary_words(name)), 1);
 	if (method != RA_NAME_V1 && name->nwords > 0 && !name->syllables)
 		note_length(name, text, length);
 	return RA_NAME_OK;

@@ -63,6 +63,7 @@ void		(*ra_name_check_interrupts) (void);
 
 static int	compare_names(const RaName *a, const RaName *b);
 static double score_names(RaNameMatch *match, bool same);
+static double score_rare_words(RaNameMatch *match, double best);
 static double score_text(const RaName *text, RaNameMatch *match);
 static uint64_t find_starts(const RaName *text, const RaName *name);
 static uint64_t find_anchors(const RaName *text, const RaName *name);
@@ -107,6 +108,10 @@ ra_name_score(const RaName *a, const RaName *b, RaNameMatch *match)
 	match->names[0] = order > 0 ? b : a;
 	match->names[1] = order > 0 ? a : b;
 	score = a->method == RA_NAME_IN_TEXT ? score_text(a, match) : score_names(match, order == 0);
+	match->by_rare_word = false;
+	if (score > 0 && score <= RA_CONFLICT_FACTOR && a->method != RA_NAME_IN_TEXT &&
+		(a->needs_evidence || b->needs_evidence))
+		score = score_rare_words(match, score);
 	if (order > 0)
 		swap_sides(match);
 	return floor(score * 1000 + 0.5) / 1000;
@@ -154,6 +159,23 @@ score_names(RaNameMatch *match, bool same)
 			}
 		}
 	}
+	return best;
+}
+
+/* Return the score of a name of one rare word among the other's words, if that is above "best" */
+static double
+score_rare_words(RaNameMatch *match, double best)
+{
+	double		before = best;
+
+	for (int side = 0; side < 2; side++)
+	{
+		uint64_t	found = ra_find_rare_word(match->names[side], match->names[!side]);
+
+		if (found != 0)
+			try_passage(side, ra_first_word(found), ra_first_word(found), &best, match);
+	}
+	match->by_rare_word = best > before;
 	return best;
 }
 

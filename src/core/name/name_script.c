@@ -39,7 +39,7 @@
 #define MOST_LOST_LETTERS 2
 #define MOST_SINGLE_LETTERS 7
 
-/* Letters that a name needs in free text.  A single one is often part of an emoticon or a price. */
+/* Foreign letters in a row that count as a word.  A single one is often part of an emoticon. */
 #define SHORTEST_FOREIGN_NAME 2
 
 /* Letters of Cyrillic and Greek, and the Latin ones that they look like */
@@ -119,11 +119,33 @@ is_foreign_letter(UChar32 c)
 	UErrorCode	status = U_ZERO_ERROR;
 	UScriptCode script;
 
-	if (c < 0x80 || !u_isUAlphabetic(c) || u_getCombiningClass(c) != 0)
+	if (c < 0x80 || !u_isalpha(c))
 		return false;
 	script = uscript_getScript(c, &status);
 	return script != USCRIPT_LATIN && script != USCRIPT_CYRILLIC && script != USCRIPT_GREEK &&
-		!(script == USCRIPT_COMMON && u_isalpha(c));
+		script != USCRIPT_COMMON;
+}
+
+/* Is the text one of those that systems write for a missing name, in any case and punctuation? */
+static bool
+is_placeholder(const char *text, int32_t length)
+{
+	static const char placeholders[] =
+		" na nil none noname notavailable notprovided null undefined unknown ";
+	char		word[16] = " ";
+	size_t		n = 1;
+
+	for (int32_t at = 0; at < length; at++)
+	{
+		char		c = (char) (text[at] | 0x20);
+
+		if (n > sizeof(word) - 3 || (text[at] & 0x80) != 0)
+			return false;
+		if (c >= 'a' && c <= 'z')
+			word[n++] = c;
+	}
+	word[n] = ' ';
+	return n == 1 || strstr(placeholders, word) != NULL;
 }
 
 bool
@@ -136,7 +158,7 @@ ra_text_is_comparable(const char *text, int32_t length)
 		UChar32		c;
 
 		U8_NEXT_OR_FFFD(text, at, length, c);
-		if (is_foreign_letter(c))
+		if (is_foreign_letter(c) || c == 0xFFFD)
 			in_a_row++;
 		else if (c < 0x80 ? c != ' ' : u_isalpha(c))
 			in_a_row = 0;
@@ -152,7 +174,6 @@ ra_name_is_comparable(const char *text, int32_t length)
 	int			word_length = 0;
 	int			single_letters = 0; /* words in a row that have one letter */
 	int			lost = 0;		/* question marks in a row */
-	bool		is_blank = true;
 	UChar32		previous = ' ';
 
 	for (int32_t at = 0; at < length; characters++)
@@ -161,7 +182,6 @@ ra_name_is_comparable(const char *text, int32_t length)
 
 		U8_NEXT_OR_FFFD(text, at, length, c);
 		lost = c == RA_WILDCARD || c == 0xFFFD ? lost + 1 : 0;
-		is_blank &= c == ' ';
 		if (u_isalnum(c))
 			words += word_length++ == 0;
 		else if (word_length > 0)
@@ -174,8 +194,8 @@ ra_name_is_comparable(const char *text, int32_t length)
 			return false;
 		previous = c;
 	}
-	return (words > 0 || is_blank) && words <= RA_NAME_MAX_WORDS &&
-		characters <= RA_NAME_MAX_CHARACTERS;
+	return words > 0 && words <= RA_NAME_MAX_WORDS && characters <= RA_NAME_MAX_CHARACTERS &&
+		!is_placeholder(text, length);
 }
 
 int32_t

@@ -310,6 +310,9 @@ extern RaPairing ra_pair_words(RaNameMatch *match, const uint64_t words[2], bool
 /* Could a name's first word be a company's name by itself, as in "Lazurnaya Tankers"? */
 extern bool ra_begins_with_rare_word(const RaName *name);
 
+/* Return the words of a name that equal the other's only word, if that is rare */
+extern uint64_t ra_find_rare_word(const RaName *name, const RaName *other);
+
 /* Do the paired words say enough about who is meant, for version 3? */
 extern bool ra_has_evidence(const RaPairing *pairing);
 

@@ -65,7 +65,7 @@ settle($node);
 
 is(as_ann(q{SET client_min_messages = warning;
 SELECT create_sanctions_rules('transfers', 'payee', 'born', 'country', 'account', 'purpose')}),
-	'{sanctions,sanctions_doubtful,sanctions_script,sanctions_no_name,sanctions_identifier,sanctions_text,sanctions_text_script}', 'an administrator sets up the rules');
+	'{sanctions,sanctions_doubtful,sanctions_script,sanctions_identifier,sanctions_text,sanctions_text_script}', 'an administrator sets up the rules');
 is(causes(), join("\n", map { "transfers|empty_sanctions|sanctions$_" } '', '_identifier', '_text'), 'no list is loaded yet');
 
 # ---- OFAC ----

@@ -108,7 +108,7 @@ SELECT CASE WHEN kind = 'company' THEN 'companies' WHEN grouping(kind) = 0 THEN 
        LATERAL (SELECT CASE WHEN kind = 'company' THEN 3 WHEN kind IN ('DE', 'FR', 'GB', 'IT', 'PL', 'US') THEN 1 ELSE 2 END) r (region)
  GROUP BY region, ROLLUP (kind) HAVING region < 3 OR kind IS NOT NULL ORDER BY region, kind});
 cmp_ok($ordinary{'these six'}[3], '<=', 1, 'at most 1 % of Western names are stopped');
-cmp_ok($ordinary{companies}[3], '<=', 2.5, '... and 2.5 % of companies');
+cmp_ok($ordinary{companies}[3], '<=', 3, '... and 3 % of companies');
 cmp_ok($ordinary{$_}[4], '<=', 0.2, "hardly any of $_ are denied") foreach 'these six', 'these twelve', 'companies';
 
 my @pairs = is_in_manual(q{

@@ -50,7 +50,9 @@ SELECT add_sanctions_file('list.csv', convert_to('id,schema,name,aliases,birth_d
 9,Person,"SATTAR, Abdul",,,,
 10,Company,ZUMAK PJSC,,,,
 11,Vessel,KORVIN,,,,
-12,Company,TELVANA EXPRESS CARGO,,,,
+12,Company,TELVANA EXPRESO CARGA,,,,
+13,Organization,ZRGC,,,,
+14,Company,BREVKO GROUP,,,,
 ' || (SELECT string_agg(format('n%s,Person,Iván Petrov,,%s,ru,', n, 1700 + n), E'\\n') FROM generate_series(1, $namesakes) n), 'UTF8'));
 SELECT load_sanctions('opensanctions');
 COMMIT});
@@ -87,17 +89,23 @@ is(query(q{SELECT upgrade_sanctions_rules('pay')}), '{}', 'a second call changes
 is( pay('pay', 'payee', 'تيمور فيلدانوف', '김민수', 'Mr ????? ???', '蒂穆尔·维尔达诺夫', 'T i m u r V e l d a n o v', 'Тимур Олегович Велданов', '金民秀', 'Zoë Müller'),
 	'review review review review review deny review approve',
 	'a name that cannot be compared waits too');
-is(pay('pay', 'payee', '', ' ') . query('INSERT INTO pay DEFAULT VALUES RETURNING decision'), 'review reviewreview', '... and so does a missing one');
-is( pay('pay', 'payee', 'Zumak Trucks', 'Zumak Oberhausen', 'Zumek Trucks', 'Korvin Energy', 'MV Korvin Energy', 'Telvana'),
-	'review review approve approve review approve',
-	'a short listed name is found before other words if it is that of an organisation, and has no typo');
+is(query(q{INSERT INTO pay (payee) VALUES (NULL), (' '), ('N/A'), ('NOTPROVIDED'), ('123456') RETURNING decision}),
+	join("\n", ('review') x 5), '... and so does a missing one');
+is( pay('pay', 'payee', 'Zumak Trucks', 'Payment to Zumak', 'Friends of ZRGC', 'Brevko', 'MV Korvin', 'Zumek Trucks', 'Korvin Energy',
+		'Telvana', 'Anna Zumak'),
+	'review review review review review approve approve approve approve',
+	'a short listed name is found among other words if it is that of an organisation, and has no typo');
+query('SELECT drain()');
+like(($node->psql('postgres', q{UPDATE pay SET decision = 'approve' WHERE payee = 'Zumak Trucks'}))[2],
+	qr/waits for a verdict on a sanctions hit/, 'an UPDATE does not release such a payment');
+is(query(q{SELECT approve_event('pay', id::text) FROM pay WHERE payee = 'Zumak Trucks'}), 't', '... but an analyst does');
 query(q{SELECT drain(); SELECT clear_hits(alert_id, 'checked by hand') FROM hits WHERE name = '김민수'});
 is(pay('pay', 'payee', '김민수', '김정은'), 'approve review', '... until that name is cleared');
 query(q{SELECT alter_stream('pay', on_review_timeout => 'approve')});
-pay('pay', 'payee', 'بشار');
+pay('pay', 'payee', 'بشار', 'unknown');
 query(q{SELECT drain(); UPDATE review SET deadline = now(), due_at = now() WHERE on_timeout = 'approve'});
-wait_until($node, q{SELECT decision <> 'review' FROM pay WHERE payee = 'بشار'});
-is(query(q{SELECT decision FROM pay WHERE payee = 'بشار'}), 'deny', 'the deadline does not approve it');
+wait_until($node, q{SELECT bool_and(decision <> 'review') FROM pay WHERE payee IN ('بشار', 'unknown')});
+is(query(q{SELECT DISTINCT decision FROM pay WHERE payee IN ('بشار', 'unknown')}), 'deny', 'the deadline does not approve it');
 
 query(q{
 SELECT create_rule('pay', 'trusted', 'customer = 8', decision => 'approve', priority => 10);
@@ -138,8 +146,8 @@ like(messages($embargo), qr/list "closed" is empty or does not exist/, 'an embar
 query(q{SELECT create_list('closed'); SELECT list_add('closed', c) FROM unnest('{AQ,"Bouvet Island"}'::text[]) c});
 query(messages($embargo) =~ /HINT: +(.*)/);
 is(messages($embargo), '', '... of codes, and the hint corrects it');
-is( pay('abroad', 'iban', 'AQ12 3456 7890', ' iban: bv12-3456', 'DE89 3704 0044 0532 0130 00', '12345678'),
-	'deny deny approve approve',
+is( pay('abroad', 'iban', 'AQ12 3456 7890', ' iban: bv12-3456', 'DE89 3704 0044 0532 0130 00', '12345678', 'Acct AQ123456'),
+	'deny deny approve approve review',
 	'the country of an IBAN is checked');
 is(pay('abroad', 'bic', 'ABCDAQ2L', 'abcd bv 2l xxx', 'BIC ABCDAQ2L', 'AQBVDEFF500', '12-34-56', 'AQ?'),
 	'deny deny deny approve approve review', '... that of a BIC');
@@ -156,6 +164,8 @@ my $alert = query(q{SELECT alert_id FROM hits WHERE name = 'AQ12 3456 7890'});
 like(messages("SELECT clear_hits($alert, 'a namesake')"), qr/is an embargo, and is not cleared/, 'clearing all hits lifts no embargo');
 query("SELECT clear_hits($alert, 'a licence', hit => 1)");
 is(pay('abroad', 'iban', 'AQ12 3456 7890', 'AQ12 3456 7891'), 'approve deny', '... but one account can be cleared by itself');
+like(messages(q{SELECT clear_hits(alert_id, 'a licence', hit => 1) FROM hits WHERE name LIKE '% / BVT'}), qr/is not cleared/,
+	'a country is not cleared without a payee');
 query(q{SELECT list_add('closed', 'hm')});
 is(causes('abroad'), 'sanctions_embargo, list', 'protection reports an entry that would match nothing');
 follow_remedy('abroad');
@@ -185,6 +195,11 @@ is( pay('old', 'payee', 'Emily Smith', 'Timur Veldanov', 'Jose Garcia', 'Timur O
 is(query(q{INSERT INTO old (payee, iban) VALUES (NULL, NULL), ('Anna Berg', 'for بشار') RETURNING decision}),
 	"review\nreview", '... and the rules for what cannot be compared');
 
+query(q{SELECT drop_rule('old', 'sanctions_script'); SELECT alter_rule('old', 'sanctions', condition => condition || ' AND customer > 0')
+          FROM rules WHERE (stream, rule) = ('old', 'sanctions')});
+like(messages(q{SELECT upgrade_sanctions_rules('old')}), qr/"sanctions_script" is created in shadow/,
+	'a check of only some rows does not begin to hold the others');
+
 new_stream('texts');
 query(q{ALTER TABLE texts ADD purpose text; SELECT create_sanctions_rules('texts', free_text => 'purpose')});
 is(pay('texts', 'purpose', 'Rent for بشار', '送给金民秀', 'Thanks ツ 😀 ???', 'Miete März', 'rent ' x 400), 'review review approve approve approve',
@@ -207,7 +222,7 @@ is(pay('old', 'payee', 'Ottokar Wendelgast'), 'deny', '... and be given a furthe
 like(messages(q{SELECT upgrade_sanctions_rules('few', lists => 'opensanctions')}), qr/use different lists/, 'lists are not mixed up');
 
 query(q{SELECT create_rule('old', 'large', 'customer = 5', decision => 'review')});
-my $key = query(q{INSERT INTO old (customer, payee) VALUES (5, 'Quentin Zollhaus') RETURNING id});
+my $key = query(q{INSERT INTO old (customer, payee, iban) VALUES (5, 'Quentin Zollhaus', '房租') RETURNING id});
 query(q{
 SELECT drain();
 BEGIN;
@@ -215,7 +230,8 @@ SELECT add_sanctions_file('list.csv', E'id,schema,name,aliases,birth_date,countr
                                       '2,Person,Quentin Amadeus Zollhaus,,,,');
 SELECT load_sanctions('opensanctions_peps');
 COMMIT});
-like(messages("SELECT approve_event('old', '$key')"), qr/has a sanctions hit for it by now/, 'a payee who is listed meanwhile is not approved');
+like(messages("SELECT approve_event('old', '$key')"), qr/has a sanctions hit for it by now/,
+	'a payee who is listed meanwhile is not approved, although the payment has another hit');
 query("SELECT rescan('old', 'id = $key')");
 is(query("SELECT approve_event('old', '$key')"), 't', '... until an alert has shown the hit');
 
@@ -225,16 +241,17 @@ like(messages(q{SELECT create_sanctions_rules('unmarked', 'payee')}), qr/WARNING
 is(query(q{SELECT identifier_forms('SWIFT: ABCDAQ2LAXXX') @> '{ABCDAQ2L}'}), 't', 'a BIC is found in a SWIFT address');
 
 query(q{CREATE TABLE people (id int PRIMARY KEY, name text, at timestamptz DEFAULT now());
-INSERT INTO people VALUES (1, 'Anna Berg'), (2, 'بشار');
+INSERT INTO people VALUES (1, 'Anna Berg'), (2, 'بشار'), (3, NULL), (4, 'Jose Garcia');
 SELECT watch('people', event_time => 'at');
 SELECT create_sanctions_rules('people', 'name', customers => true);
 SELECT compare_customers()});
-is(query(q{SELECT entity FROM open_alerts WHERE stream = 'people'}), 'id=2', 'a stored customer who cannot be compared is reported');
+is(query(q{SELECT entity, decision FROM open_alerts WHERE stream = 'people' ORDER BY 1}), "id=2|review\nid=3|review\nid=4|review",
+	'stored customers go to review if they cannot be compared, have no name, or are an uncertain hit');
 query(q{ALTER TABLE people ADD country text DEFAULT 'TF';
 SELECT create_list('polar'); SELECT list_add('polar', 'AQ');
 SELECT create_sanctions_rules('people', embargo => 'polar', country => 'country', customers => true);
 SELECT compare_customers(); SELECT list_add('polar', 'TF'); SELECT compare_customers()});
-is(query(q{SELECT count(*) FROM hits WHERE (stream, entry) = ('people', 'embargo')}), 2, 'customers are compared when an embargo grows');
+is(query(q{SELECT count(*) FROM hits WHERE (stream, entry) = ('people', 'embargo')}), 4, 'customers are compared when an embargo grows');
 query(q{SELECT list_remove('polar', 'AQ'), list_remove('polar', 'TF')});
 is(causes('people'), 'sanctions_embargo, list', 'an empty embargo is reported');
 

@@ -29,8 +29,7 @@ const FINDS = Object.entries({
   _identifier: 'A listed identifier',
   _text: 'A listed name within the text',
   _text_script: 'A text in a script that cannot be compared',
-  _script: 'A name in a script that cannot be compared',
-  _no_name: 'A missing name',
+  _script: 'A name that is missing, or in a script that cannot be compared',
   _embargo: 'A country under embargo',
   _embargo_unknown: 'A country that is not known',
 });
