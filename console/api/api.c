@@ -5,7 +5,7 @@
  * Each connection has its own thread, which may block.  A request goes through three phases:
  *
  * 1. When its headers have arrived, admit_request() checks path, method, content type and length, and
- *    that it has a key.  Only the database can tell whether the key is valid.
+ *    that it has a key.  If a body follows and the key is new to us, the database checks the key now.
  * 2. Its body is collected.  That of a refused request is discarded, since a client that is still
  *    sending would not see the reason if the connection were closed.
  * 3. endpoint.c answers.
@@ -20,6 +20,7 @@
 
 #include "api/body.h"
 #include "api/endpoint.h"
+#include "api/known_keys.h"
 #include "api/pool.h"
 #include "api/problem.h"
 #include "commands.h"
@@ -29,6 +30,7 @@
 #define MAX_CONNECTIONS 1000
 #define MAX_DISCARDED (16 << 20)
 #define BEARER "Bearer "
+#define PROTECTED "{\"status\": \"ok\""
 
 typedef struct Request
 {
@@ -38,6 +40,9 @@ typedef struct Request
 	Text		body;
 	Reply		reply;			/* has a status once the request is refused or answered */
 } Request;
+
+/* Takes the place of the health check if its parameter "protection" is true */
+static const Endpoint protection_check = {"GET", "/healthz", "protection"};
 
 static const Refusal stopping_server = {503, "57P01", "the API server is shutting down", NULL,
 	"Send the same request again."};
@@ -60,6 +65,8 @@ static enum MHD_Result handle_request(void *unused, struct MHD_Connection *conne
 static void complete_request(void *unused, struct MHD_Connection *connection, void **state,
 							 enum MHD_RequestTerminationCode code);
 static const Refusal *admit_request(Request *request, struct MHD_Connection *connection, const char *method);
+static void check_key(Request *request);
+static void answer(Request *request, struct MHD_Connection *connection, const char *path);
 static enum MHD_Result send_reply(Request *request, struct MHD_Connection *connection);
 static const char *get_header(struct MHD_Connection *connection, const char *name);
 static unsigned long long get_content_length(struct MHD_Connection *connection);
@@ -90,7 +97,7 @@ api_main(int argc, char **argv)
 	daemon = daemon_start(&setup);
 
 	/* This logs what is wrong with the database or the login, which may be mended while we run */
-	pool_call(routes_find("health"), NULL, NULL, &health);
+	pool_call(routes_find("health"), (const char *[]) {NULL}, NULL, &health);
 	reply_free(&health);
 	daemon_announce();
 
@@ -131,9 +138,12 @@ handle_request(void *unused, struct MHD_Connection *connection,
 		*state = request = text_allocated(calloc(1, sizeof(Request)));
 		request->endpoint = endpoint_find(path, method);
 		refusal = admit_request(request, connection, method);
-		if (refusal == NULL)
+		if (refusal != NULL)
+			problem_reply(&request->reply, refusal, NULL);
+		else if (request->endpoint->body != 0)
+			check_key(request);
+		if (request->reply.status == 0)
 			return MHD_YES;
-		problem_reply(&request->reply, refusal, NULL);
 		if (get_header(connection, "Expect") != NULL || get_content_length(connection) > MAX_DISCARDED)
 			return send_reply(request, connection);
 		return MHD_YES;
@@ -151,8 +161,36 @@ handle_request(void *unused, struct MHD_Connection *connection,
 		return request->received <= MAX_DISCARDED ? MHD_YES : MHD_NO;
 	}
 	if (request->reply.status == 0)
-		endpoint_call(request->endpoint, connection, path, &request->body, request->key, &request->reply);
+		answer(request, connection, path);
 	return send_reply(request, connection);
+}
+
+/* Refuse a request unless the database accepts its key, or has done so lately */
+static void
+check_key(Request *request)
+{
+	if (known_keys_has(request->key))
+		return;
+	pool_call(routes_find("health"), (const char *[]) {NULL}, request->key, &request->reply);
+	if (request->reply.status != MHD_HTTP_OK)
+		return;
+	known_keys_note(request->key, true);
+	reply_free(&request->reply);
+	request->reply = (Reply) {0};
+}
+
+/* Make the reply to a request that has arrived whole */
+static void
+answer(Request *request, struct MHD_Connection *connection, const char *path)
+{
+	Reply	   *reply = &request->reply;
+
+	endpoint_call(request->endpoint, connection, path, &request->body, request->key, reply);
+	if (reply->status == no_key.status && request->key != NULL)
+		known_keys_note(request->key, false);
+	if (request->endpoint == &protection_check && reply->status == MHD_HTTP_OK &&
+		strncmp(reply->body.data, PROTECTED, strlen(PROTECTED)) != 0)
+		reply->status = MHD_HTTP_SERVICE_UNAVAILABLE;
 }
 
 /* Called when the reply has been sent, or the connection has broken */
@@ -176,6 +214,7 @@ static const Refusal *
 admit_request(Request *request, struct MHD_Connection *connection, const char *method)
 {
 	const char *authorization = get_header(connection, "Authorization");
+	const char *protection = MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "protection");
 
 	if (stopping)
 		return &stopping_server;
@@ -185,7 +224,11 @@ admit_request(Request *request, struct MHD_Connection *connection, const char *m
 		!(strcmp(method, "HEAD") == 0 && strcmp(request->endpoint->method, "GET") == 0))
 		return &wrong_method;
 	if (strcmp(request->endpoint->route, "health") == 0)
-		return NULL;
+	{
+		if (protection == NULL || strcmp(protection, "false") == 0)
+			return NULL;
+		request->endpoint = &protection_check;
+	}
 	if (authorization == NULL || strncasecmp(authorization, BEARER, strlen(BEARER)) != 0)
 		return &no_key;
 	request->key = authorization + strlen(BEARER);

@@ -11,7 +11,10 @@ WITH RECURSIVE base_type (stream, field, type) AS (
                'description', f.type::text,
                'type', to_jsonb(j.types || CASE WHEN NOT f.not_null AND NOT f.is_key THEN ARRAY['null'] END),
                'format', CASE t.typname WHEN 'timestamptz' THEN 'date-time' WHEN 'date' THEN 'date'
-                                        WHEN 'uuid' THEN 'uuid' WHEN 'int8' THEN 'int64' END)) AS schema
+                                        WHEN 'uuid' THEN 'uuid' WHEN 'int8' THEN 'int64' END,
+               -- without these, generators make types that hold nothing
+               'additionalProperties', CASE WHEN 'object' = ANY (j.types) THEN true END,
+               'items', CASE WHEN 'array' = ANY (j.types) THEN '{}'::jsonb END)) AS schema
     FROM risk_alert.stream_fields f JOIN base_type b USING (stream, field)
     JOIN pg_type t ON t.oid = b.type AND t.typtype <> 'd',
     LATERAL (SELECT CASE WHEN t.typname IN ('int2', 'int4') THEN '{integer}'
@@ -26,6 +29,7 @@ WITH RECURSIVE base_type (stream, field, type) AS (
     -- A name that cannot be part of an identifier is replaced by a digest
     SELECT stream, CASE WHEN stream ~ '^[a-z][a-z0-9_]*$' COLLATE "C" THEN stream
                         ELSE 's' || left(encode(sha256(convert_to(stream, 'UTF8')), 'hex'), 8) END AS id,
+           bool_or((to_jsonb(field.*) -> 'is_payload')::bool) IS TRUE AS has_payload,
            jsonb_object_agg(field, schema) AS all_fields,
            jsonb_object_agg(field, schema) FILTER (WHERE may_insert) AS new_fields,
            jsonb_object_agg(field, schema) FILTER (WHERE may_update AND NOT is_key) AS changed_fields,
@@ -34,10 +38,10 @@ WITH RECURSIVE base_type (stream, field, type) AS (
                        regexp_replace(encode(convert_to(c, 'UTF8'), 'hex'), '(..)', '%\1', 'g') END, '')
             FROM string_to_table(stream, NULL) c) AS path
     FROM field GROUP BY stream
-), schema (name, fields, required) AS (
-    SELECT id || '_event', new_fields, required FROM stream
-    UNION ALL SELECT id || '_changes', changed_fields, NULL FROM stream
-    UNION ALL SELECT id || '_draft', all_fields, NULL FROM stream
+), schema (name, fields, required, is_open) AS (
+    SELECT id || '_event', new_fields, required, has_payload FROM stream
+    UNION ALL SELECT id || '_changes', changed_fields, NULL, false FROM stream
+    UNION ALL SELECT id || '_draft', all_fields, NULL, has_payload FROM stream
 ), operation (path, method, id, summary, function, body, reply, parameters) AS (
     SELECT s.path || o.path, o.method, o.verb || '_' || s.id, o.summary, o.function,
            format(o.body, '#/components/schemas/' || s.id)::jsonb, o.reply, o.parameters::jsonb
@@ -76,7 +80,9 @@ WITH RECURSIVE base_type (stream, field, type) AS (
          '[{"name": "list", "in": "path", "required": true, "schema": {"type": "string"}},
            {"name": "value", "in": "path", "required": true, "schema": {"type": "string"}},
            {"name": "cluster", "in": "query", "schema": {"type": "boolean"}}]'),
-        ('/healthz', 'get', 'health', 'Check that the database can be used', NULL, NULL, 'Health', '[]')
+        ('/healthz', 'get', 'health', 'Check that the database can be used', NULL, NULL, 'Health',
+         '[{"name": "protection", "in": "query", "schema": {"type": "boolean"},
+            "description": "also fail unless all streams are protected; needs a key"}]')
 ), path AS (
     SELECT path, jsonb_object_agg(method, jsonb_strip_nulls(jsonb_build_object(
                'operationId', id, 'summary', summary, 'parameters', parameters,
@@ -102,8 +108,9 @@ SELECT json_build_object(
         'responses', '{"Problem": {"description": "An error; after status 503, send the same request again",
             "content": {"application/problem+json": {"schema": {"$ref": "#/components/schemas/Problem"}}}}}'::jsonb,
         'schemas', (SELECT COALESCE(jsonb_object_agg(name, jsonb_build_object(
-                               'type', 'object', 'properties', fields, 'required', COALESCE(required, '[]'),
-                               'additionalProperties', false)), '{}')
+                               'type', 'object', 'properties', CASE WHEN is_open THEN '{}' ELSE fields END,
+                               'required', CASE WHEN is_open OR required IS NULL THEN '[]' ELSE required END,
+                               'additionalProperties', is_open)), '{}')
                     FROM schema WHERE fields IS NOT NULL) || '{
     "Reason": {"type": "object", "required": ["rule", "points"], "properties": {
         "rule": {"type": "string"}, "points": {"type": "integer"}, "text": {"type": ["string", "null"]}}},
@@ -155,7 +162,8 @@ SELECT json_build_object(
     "Resolved": {"type": "object", "required": ["resolved"], "properties": {"resolved": {"type": "boolean"}}},
     "Added": {"type": "object", "required": ["added"], "properties": {"added": {"type": "boolean"}}},
     "Removed": {"type": "object", "required": ["removed"], "properties": {"removed": {"type": "boolean"}}},
-    "Health": {"type": "object", "required": ["status"], "properties": {"status": {"type": "string"}}},
+    "Health": {"type": "object", "required": ["status"], "properties": {"status": {"type": "string"},
+        "streams": {"type": "object", "additionalProperties": {"type": "string"}}}},
     "Problem": {"type": "object", "required": ["status", "title", "detail", "sqlstate"], "properties": {
         "status": {"type": "integer"}, "title": {"type": "string"}, "detail": {"type": "string"},
         "field": {"type": "string"}, "explanation": {"type": "string"}, "hint": {"type": "string"},

@@ -45,5 +45,11 @@ SELECT json_build_object('added', risk_alert.list_add($1, $2, $3, $4, COALESCE($
 -- route: write list_remove(list, value, cluster)
 SELECT json_build_object('removed', risk_alert.list_remove($1, $2, COALESCE($3, false)));
 
--- route: read health()
-SELECT '{"status": "ok"}';
+-- route: read health(protection)
+SELECT '{"status": "ok"}' WHERE $1::bool IS NOT TRUE;
+
+-- api.c reads the status from the beginning of the reply
+-- route: read protection(protection)
+SELECT format('{"status": "%s", "streams": %s}', COALESCE(max(NULLIF(state, 'protecting')), 'ok'),
+              COALESCE(json_object_agg(stream, state), '{}'))
+FROM risk_alert.protection HAVING $1::bool;

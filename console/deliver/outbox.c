@@ -14,7 +14,11 @@
 
 #include "log.h"
 #include "outbox.h"
+#include "query.h"
 #include "text.h"
+
+/* A server that takes longer for a call may be frozen, so the primary is sought again */
+#define ANSWER_SECONDS 30
 
 /* The columns of lease_deliveries() */
 enum
@@ -382,12 +386,15 @@ put_literal(Text *out, const DlOutbox *outbox, const char *text)
 static PGresult *
 run(DlOutbox *outbox, Text *sql)
 {
-	PGresult   *result = PQexec(outbox->connection, sql->data);
+	PGresult   *result = query_run(outbox->connection, sql->data, ANSWER_SECONDS);
 
 	text_free(sql);
 	if (PQresultStatus(result) == PGRES_TUPLES_OK || PQresultStatus(result) == PGRES_COMMAND_OK)
 		return result;
-	fail(outbox, result);
+	if (result == NULL)
+		give_up(outbox, text_copy(QUERY_NO_ANSWER));
+	else
+		fail(outbox, result);
 	PQclear(result);
 	return NULL;
 }

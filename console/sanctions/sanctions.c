@@ -126,9 +126,9 @@ sanctions_main(int argc, char **argv)
 	}
 
 	conn = PQconnectdbParams(
-		(const char *[]) {"connect_timeout", "dbname", "client_encoding",
+		(const char *[]) {"connect_timeout", "target_session_attrs", "dbname", "client_encoding",
 		"fallback_application_name", NULL},
-		(const char *[]) {"30", conninfo, "UTF8", "risk-alert-console sanctions", NULL}, 1);
+		(const char *[]) {"30", "primary", conninfo, "UTF8", "risk-alert-console sanctions", NULL}, 1);
 	if (PQstatus(conn) != CONNECTION_OK)
 	{
 		log_line("could not connect to the database: %s", PQerrorMessage(conn));

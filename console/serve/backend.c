@@ -41,6 +41,13 @@ static const char *get_parameter(const char *keyword, const char *variable);
 static void set_parameter(Parameters *parameters, const char *keyword, const char *value);
 static void set_default(const char *keyword, const char *variable, const char *value);
 
+/* Does a parameter have several values? */
+static inline bool
+is_list(const char *value)
+{
+	return value != NULL && strchr(value, ',') != NULL;
+}
+
 /* Check --database and complete it, or exit */
 void
 backend_configure(void)
@@ -70,6 +77,10 @@ backend_configure(void)
 
 	if (serve_options.api)
 		configure_api();
+
+	/* With a single server, login.c has a better message for a standby */
+	if (is_list(get_parameter("host", "PGHOST")) || is_list(get_parameter("hostaddr", "PGHOSTADDR")))
+		set_default("target_session_attrs", "PGTARGETSESSIONATTRS", "primary");
 	set_default("application_name", "PGAPPNAME", "risk-alert-console");
 	set_default("connect_timeout", "PGCONNECT_TIMEOUT", "10");
 	set_default("keepalives_idle", NULL, "60");

@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "query.h"
 #include "serve/call.h"
 
 #define MAX_RESULT_BYTES (32 << 20)
@@ -83,7 +84,6 @@ static bool finish_command(Call *call, int sent, PGresult **kept);
 static void note_failure(Call *call, const PGresult *result);
 static PGresult *await_result(Call *call);
 static bool is_unwanted(const Call *call);
-static void send_cancel(PGconn *conn);
 
 void
 call_route(Session *session, const Route *route, const char *arguments, CallClient client, Reply *reply)
@@ -294,7 +294,7 @@ finish_command(Call *call, int sent, PGresult **kept)
 			if (call->rows.length + (size_t) PQgetlength(result, 0, 0) > MAX_RESULT_BYTES)
 			{
 				reply_refusal(call->reply, &too_large);
-				send_cancel(call->conn);
+				(void) query_cancel(call->conn, GRACE_SECONDS);
 			}
 			else
 			{
@@ -349,7 +349,8 @@ await_result(Call *call)
 			return NULL;
 		if (call->cancel_at != 0 && now >= call->cancel_at && is_unwanted(call))
 		{
-			send_cancel(call->conn);
+			if (!query_cancel(call->conn, GRACE_SECONDS))
+				return NULL;
 			call->cancel_at = now + CANCEL_AGAIN_MS;
 		}
 		if (poll(&watched, 1, CHECK_MS) > 0 && !PQconsumeInput(call->conn))
@@ -367,16 +368,4 @@ is_unwanted(const Call *call)
 	return call->route->kind != ROUTE_WRITE &&
 		((call->client.id != 0 && call->client.id == call->session->cancelled_call) ||
 		 serve_client_has_left(call->client.socket));
-}
-
-/* Cancel the running statement, and wait until the server has signalled the backend */
-static void
-send_cancel(PGconn *conn)
-{
-	PGcancel   *cancel = PQgetCancel(conn);
-	char		error[256];
-
-	if (cancel != NULL && !PQcancel(cancel, error, sizeof(error)))
-		log_line("could not cancel a statement: %s", error);
-	PQfreeCancel(cancel);
 }

@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "query.h"
 #include "serve/backend.h"
 #include "serve/login.h"
 #include "serve/throttle.h"
@@ -195,6 +196,7 @@ refuse_failed_connection(Attempt *attempt, PGconn *conn)
 	static const char marker[] = ":  ";
 	const char *said = strstr(PQerrorMessage(conn), marker);
 	char		detail[512] = "";
+	bool		wrong_password;
 
 	if (said != NULL)
 	{
@@ -203,10 +205,12 @@ refuse_failed_connection(Attempt *attempt, PGconn *conn)
 	}
 	log_line("login of \"%s\" from %s failed: %s", attempt->credentials->user, attempt->address, PQerrorMessage(conn));
 
-	attempt->wrong_guess = said != NULL || PQconnectionUsedPassword(conn);
+	/* A standby that has accepted the password says nothing, and libpq goes on to the next host */
+	wrong_password = PQconnectionUsedPassword(conn) && (said != NULL || PQconnectionNeedsPassword(conn));
+	attempt->wrong_guess = said != NULL || wrong_password;
 	if (serve_options.user_header != NULL && said != NULL)
 		reply_refusal(attempt->reply, &(Refusal) {403, "28000", "could not sign on", detail, SIGN_ON_HINT});
-	else if (PQconnectionUsedPassword(conn))
+	else if (wrong_password)
 		reply_refusal(attempt->reply, &(Refusal) {401, "28P01", "could not log in", said != NULL ? detail : NULL,
 					  "Use the name and the password of your database role."});
 	else
@@ -241,7 +245,7 @@ admit_role(Attempt *attempt, PGconn *conn)
 	else if (*PQgetvalue(facts, 0, IS_STANDBY) == 't')
 	{
 		refusal = (Refusal) {503, "25006", "the database is a standby"};
-		text_append(&hint, "Start the console with the primary in --database.");
+		text_append(&hint, "Start the console with the primary in --database, or with all servers of the node.");
 	}
 	else if (PQgetisnull(facts, 0, EXTENSION_VERSION))
 	{
@@ -281,11 +285,12 @@ admit_role(Attempt *attempt, PGconn *conn)
 static PGresult *
 run_query(Attempt *attempt, PGconn *conn, const char *query)
 {
-	PGresult   *result = PQexec(conn, query);
+	PGresult   *result = query_run(conn, query, serve_options.statement_timeout + 5);
 
 	if (PQresultStatus(result) == PGRES_COMMAND_OK || PQresultStatus(result) == PGRES_TUPLES_OK)
 		return result;
-	refuse(attempt, (Refusal) {503, "08006", "could not set up the session", PQerrorMessage(conn), NULL});
+	refuse(attempt, (Refusal) {503, "08006", "could not set up the session",
+		   result != NULL ? PQerrorMessage(conn) : QUERY_NO_ANSWER, NULL});
 	PQclear(result);
 	return NULL;
 }

@@ -111,17 +111,19 @@ $sender = Sender->start(sprintf("[database]\nconnection = host=%s,%s port=%d,%d 
 		$standby->host, $node->host, $standby->port, $node->port, $config));
 pay($node, 1, 'high');
 wait_until_delivered($node, 'failover', 2);
-$node->stop('immediate');
+my @frozen = freeze($node);
 $standby->promote;
 $standby->safe_psql('postgres', q{SELECT setval('risk_alert.alert_alert_id_seq', 202)});
 pay($standby, 1, 'low');
 wait_until_delivered($standby, 'failover', 2);
+kill 'CONT', @frozen;
+$node->stop('immediate');
 
 my %ids;
 $ids{"$_->{json}{data}{alert_id}:$_->{json}{data}{severity}"}{ $_->{headers}{'webhook-id'} }++
   foreach $receiver->messages('failover');
 is(join(' ', map { "$_=" . join(',', values %{ $ids{$_} }) } sort keys %ids), '202:high=2 203:high=1 203:low=1',
-	'the sender finds the new primary, and repeats a forgotten delivery with the same webhook-id');
+	'the sender leaves a frozen primary for the new one, and repeats a forgotten delivery with the same webhook-id');
 is(scalar keys %{ { map { %$_ } values %ids } }, 3, 'an alert that reuses a lost number has a new webhook-id');
 $sender->stop;
 

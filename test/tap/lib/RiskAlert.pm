@@ -29,7 +29,7 @@ use Time::HiRes;
 
 our @EXPORT = qw(new_node new_cluster create_payments drain settle wait_until worker_pid wait_for_worker stop_worker
   wait_for_restart start_again wait_for_logged wait_for wait_for_fast_answer count_sleeps stop_cleanly seed one_line
-  is_same_data data_file write_file own_pg_config neighbour read_all_features);
+  is_same_data data_file write_file own_pg_config neighbour read_all_features freeze);
 
 # Every node's superuser is "postgres", whoever runs the tests.  The released dumps name that role,
 # and the caller's own name might be one that a test gives to another role.
@@ -140,6 +140,23 @@ SELECT risk_alert.create_rule('payments', 'large', 'amount > 1000', points => 60
 SELECT risk_alert.create_rule('payments', 'velocity', 'card_n > 3', points => 50,
 	reason => 'card {card_id}: {card_n} payments, {card_sum} in all');
 });
+}
+
+# A test that dies must still be able to stop its servers
+my @frozen;
+END { kill 'CONT', @frozen; }
+
+# freeze(node): stops all its processes, as a hung machine would.  Returns them for kill('CONT', ...).
+sub freeze
+{
+	my ($node) = @_;
+	my ($postmaster) = slurp_file($node->data_dir . '/postmaster.pid') =~ /^(\d+)/;
+
+	kill 'STOP', $postmaster;
+	my @children = split ' ', slurp_file("/proc/$postmaster/task/$postmaster/children");
+	kill 'STOP', @children;
+	push @frozen, $postmaster, @children;
+	return ($postmaster, @children);
 }
 
 # drain(node, db): all events committed before are processed; dies if not
