@@ -2,18 +2,21 @@
  * columns.c
  *	  Keeps the columns of a table on the risk server in step with those at the source.
  *
+ * The risk server adds new columns by itself, and marks them with a comment until the next run.
  * Replication matches columns by name.  So a renamed column looks like a new one, and rules would go on
  * reading the old one.  What takes a decision or a long lock is left to the user, with its statement.
  */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "follow.h"
 #include "log.h"
 
 #define HAS_COLUMN "SELECT FROM pg_attribute WHERE attrelid = $1::regclass AND attname = $2"
 
-/* The comment of a new column until it is filled, so that an interrupted run is continued */
-#define UNFILLED "'not filled yet: run risk-alert-console follow again'"
+/* As in _add_source_columns() */
+#define IS_ADDED "col_description(attrelid, attnum) = 'added by risk_alert'"
 
 /* Might column $2 of table $1 refuse values of type $3?  Types of the user's are not judged. */
 static const char too_narrow[] =
@@ -23,7 +26,8 @@ static const char too_narrow[] =
 "   AND NOT EXISTS (SELECT FROM pg_cast WHERE castsource = s AND casttarget IN (t.oid, typelem) AND castcontext = 'i')";
 
 static const char *find_type(const FoTable *table, int column);
-static void report_type(const FoTable *table, const char *name, const char *type);
+static const char *find_collation(const FoTable *table, int column);
+static void report_type(const FoTable *table, const char *name, const char *type, const char *collation);
 static void check_gone(const FoTable *table, const char *added);
 
 /* Create the table, or add the columns that it lacks */
@@ -40,21 +44,27 @@ fo_add_columns(const FoTable *table)
 		const char *column = fo_identifier(name);
 		const char *element = find_type(table, i);
 		const char *type = fo_format("%s%s", element, PQgetvalue(table->columns, i, FO_COLUMN_ARRAY));
+		const char *collation = find_collation(table, i);
+		bool		is_missing = !exists || !fo_exists(follow.target, HAS_COLUMN, table->name, name);
+		bool		is_new = exists && (is_missing || fo_exists(follow.target, HAS_COLUMN " AND " IS_ADDED, table->name, name));
 
 		if (!exists)
-			list = fo_format("%s%s %s, ", list, column, type);
-		else if (!fo_exists(follow.target, HAS_COLUMN, table->name, name))
-		{
-			added = column;
-			fo_change(follow.target, "ALTER TABLE %s ADD COLUMN %s %s", table->name, column, type);
-			if (table->subscribed && table->event_time == NULL)
-				fo_change(follow.target, "COMMENT ON COLUMN %s.%s IS " UNFILLED, table->name, column);
-			else if (table->subscribed)
-				log_line("warning: new column %s of %s is NULL in the events that are here already, also for features",
-						 column, table->name);
-		}
-		else if (fo_exists(follow.target, too_narrow, table->name, name, element))
-			report_type(table, name, type);
+			list = fo_format("%s%s %s%s, ", list, column, type, collation);
+		else if (is_missing)
+			fo_change(follow.target, "ALTER TABLE %s ADD COLUMN %s %s%s", table->name, column, type, collation);
+		else if (fo_exists(follow.target, too_narrow, table->name, name, element) ||
+				 (!PQgetisnull(table->columns, i, FO_COLUMN_LOCALE) &&
+				  !fo_exists(follow.target, HAS_COLUMN " AND attcollation IN (SELECT oid FROM pg_collation"
+							 " WHERE NOT collisdeterministic)", table->name, name)))
+			report_type(table, name, type, collation);
+		else if (is_new)
+			fo_change(follow.target, "COMMENT ON COLUMN %s.%s IS NULL", table->name, column);
+		if (!is_new)
+			continue;
+		added = column;
+		if (table->subscribed && table->event_time != NULL)
+			log_line("warning: new column %s of %s is NULL in earlier events; if a rule needs their values,"
+					 " protection says so", column, table->name);
 	}
 	if (exists)
 		check_gone(table, added);
@@ -83,10 +93,32 @@ find_type(const FoTable *table, int column)
 	return fo_format("%s.%s", PQgetvalue(found, 0, 0), type);
 }
 
+/* Return a column's COLLATE clause.  A collation under which different texts are equal is created. */
+static const char *
+find_collation(const FoTable *table, int column)
+{
+	const char *name = PQgetvalue(table->columns, column, FO_COLUMN_COLLATION);
+
+	if (!PQgetisnull(table->columns, column, FO_COLUMN_LOCALE))
+	{
+		fo_change(follow.target, "CREATE COLLATION IF NOT EXISTS %s.%s (%s)", table->schema, fo_identifier(name),
+				  PQgetvalue(table->columns, column, FO_COLUMN_LOCALE));
+		return fo_format(" COLLATE %s.%s", table->schema, fo_identifier(name));
+	}
+	if (name[0] == '\0')
+		return "";
+	if (fo_exists(follow.target, "SELECT WHERE to_regcollation($1) IS NOT NULL", fo_identifier(name)))
+		return fo_format(" COLLATE %s", fo_identifier(name));
+	log_line("warning: the risk server has no collation \"%s\", so column \"%s\" of %s sorts differently here", name,
+			 PQgetvalue(table->columns, column, FO_COLUMN_NAME), table->name);
+	return "";
+}
+
 /* Name the statements that change a column's type.  If rules use it, a capture trigger is in the way. */
 static void
-report_type(const FoTable *table, const char *name, const char *type)
+report_type(const FoTable *table, const char *name, const char *type, const char *collation)
 {
+	const char *create = "";
 	const char *column = fo_identifier(name);
 	PGresult   *around = fo_query(follow.target,
 		"SELECT string_agg(format('DROP TRIGGER %I ON %s; ', tgname, tgrelid::regclass), ''),"
@@ -96,19 +128,29 @@ report_type(const FoTable *table, const char *name, const char *type)
 		"       SELECT objid FROM pg_depend JOIN pg_attribute ON (attrelid, attnum) = (refobjid, refobjsubid)"
 		"        WHERE classid = 'pg_trigger'::regclass AND attrelid = $1::regclass AND attname = $2)", table->name, name, NULL);
 
-	fo_obstacle(fo_format("column %s of %s has a wider or another type at the source", column, table->name),
-				fo_format("BEGIN; %sALTER TABLE %s ALTER %s TYPE %s USING %s::%s; %sCOMMIT -- on the risk server",
-						  PQgetvalue(around, 0, 0), table->name, column, type, column, type, PQgetvalue(around, 0, 1)));
+	/* this run's transaction is rolled back */
+	for (int i = 0; i < PQntuples(table->columns); i++)
+	{
+		if (strcmp(PQgetvalue(table->columns, i, FO_COLUMN_NAME), name) == 0 &&
+			!PQgetisnull(table->columns, i, FO_COLUMN_LOCALE))
+			create = fo_format("CREATE COLLATION IF NOT EXISTS %s (%s); ", collation + strlen(" COLLATE "),
+							   PQgetvalue(table->columns, i, FO_COLUMN_LOCALE));
+	}
+	fo_obstacle(fo_format("column %s of %s has a wider or another type or collation at the source", column, table->name),
+				fo_format("BEGIN; %s%sALTER TABLE %s ALTER %s TYPE %s%s USING %s::%s; %sCOMMIT -- on the risk server", create,
+						  PQgetvalue(around, 0, 0), table->name, column, type, collation, column, type,
+						  PQgetvalue(around, 0, 1)));
 }
 
-/* Report columns that the source lacks.  If one is being added, that may be the same under a new name. */
+/* Report columns that the source lacks, or that are left out.  A new one may be the same under another name. */
 static void
 check_gone(const FoTable *table, const char *added)
 {
 	PGresult   *here = fo_query(follow.target,
-		"SELECT attname FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped"
+		"SELECT attname, attname = ANY ($2) FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped"
 		" AND attgenerated = '' AND attname !~ '^risk_(score|decision|result|reserved_until)$'"
-		" AND col_description(attrelid, attnum) IS DISTINCT FROM 'local'", table->name, NULL);
+		" AND col_description(attrelid, attnum) IS DISTINCT FROM 'local' AND (" IS_ADDED ") IS NOT TRUE",
+		table->name, table->left_out, NULL);
 
 	for (int i = 0; i < PQntuples(here); i++)
 	{
@@ -117,14 +159,18 @@ check_gone(const FoTable *table, const char *added)
 		const char *remedy = fo_format("If it was dropped: ALTER TABLE %s DROP %s; if it is your own:"
 									   " COMMENT ON COLUMN %s.%s IS 'local'", table->name, column, table->name, column);
 
+		if (PQgetvalue(here, i, 1)[0] == 't')
+			log_line("warning: column %s is left out, but the risk server keeps its earlier values until: ALTER TABLE %s DROP %s",
+					 column, table->name, column);
 		if (fo_exists(follow.source, HAS_COLUMN, table->name, PQgetvalue(here, i, 0)))
 			continue;
 		if (added == NULL)
 			log_line("warning: %s, so rules read old values or NULL. %s", problem, remedy);
 		else
 			fo_obstacle(fo_format("%s, but a new column %s", problem, added),
-						fo_format("On the risk server, if it was renamed: ALTER TABLE %s RENAME %s TO %s. %s",
-								  table->name, column, added, remedy));
+						fo_format("On the risk server, if it was renamed: BEGIN; ALTER TABLE %s DROP IF EXISTS %s;"
+								  " ALTER TABLE %s RENAME %s TO %s; COMMIT. %s",
+								  table->name, added, table->name, column, added, remedy));
 	}
 }
 
@@ -146,30 +192,21 @@ fo_check_key(const FoTable *table)
 							  table->event_time != NULL ? PQgetvalue(key, 0, 1) : ""));
 }
 
-/*
- * Fill the new columns of a referenced table.  The changes that were published without them must have
- * arrived.  The lock holds back the later ones, which would otherwise be overwritten with older values.
- */
+/* Copy the rows that are missing here or differ; see sql/install/streams/feed_rows.sql */
 void
-fo_fill_columns(const FoTable *table)
+fo_repair_rows(const FoTable *table)
 {
-	PGresult   *unfilled = fo_query(follow.target, "SELECT quote_ident(attname) FROM pg_attribute"
-		" WHERE attrelid = to_regclass($1) AND col_description(attrelid, attnum) = " UNFILLED, table->name, NULL);
+	PGresult   *statements;
+	long		copied = 0;
 
-	for (int i = 0; i < PQntuples(unfilled) && !follow.dry_run; i++)
-	{
-		const char *column = PQgetvalue(unfilled, i, 0);
-		const char *query = fo_format("SELECT %s, %s AS risk_alert_value FROM %s", table->key_columns, column, table->name);
-
-		printf("filling %s of %s\n", column, table->given);
-		fo_change(follow.target, "BEGIN; LOCK %s IN SHARE MODE; CREATE TEMP TABLE fill ON COMMIT DROP AS %s LIMIT 0",
-				  table->name, query);
-		fo_copy(query, "pg_temp.fill");
-
-		/* keys are compared as text, since their operators may be outside the search path */
-		fo_change(follow.target, "UPDATE %s SET %s = risk_alert_value FROM (SELECT ROW(%s)::text AS risk_alert_key,"
-				  " risk_alert_value FROM pg_temp.fill) risk_alert_fill WHERE ROW(%s)::text = risk_alert_key;"
-				  " COMMENT ON COLUMN %s.%s IS NULL; COMMIT", table->name, column, table->key_columns,
-				  table->key_columns, table->name, column);
-	}
+	if (!table->subscribed || follow.dry_run)
+		return;
+	statements = fo_query(follow.target, "SELECT * FROM risk_alert_internal._repair_statements($1, $2)", follow.name,
+						  table->name, NULL);
+	if (PQntuples(statements) > 0)
+		printf("comparing %s with the source\n", table->given);
+	for (int i = 0; i < PQntuples(statements); i++)
+		copied += strtol(PQgetvalue(fo_query(follow.target, PQgetvalue(statements, i, 0), NULL), 0, 0), NULL, 10);
+	if (copied > 0)
+		printf("copied %ld rows of %s that were missing or differed\n", copied, table->given);
 }

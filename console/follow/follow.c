@@ -9,7 +9,7 @@
  * 2. Note the source's time.  Copied rows from then on are events (src/capture/replicated.c).
  * 3. Create the tables and streams, in one transaction.
  * 4. Publish and copy the referenced tables, and then the streams, whose events look them up.
- * 5. Wait until the feed has caught up, which shows that it works, and fill new columns.
+ * 5. Wait until the feed has caught up, which shows that it works, and copy rows that differ.
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -41,7 +41,8 @@ static const char usage[] =
 "After a --table, for that table:\n"
 "  --event-time COLUMN  make it a stream; without this, it is only there to be referenced\n"
 "  --key COLUMNS        the part of its primary key that identifies a row (default all of it)\n"
-"  --reserve TIME       add a screen for decide(), whose rows wait this long for their payment\n";
+"  --reserve TIME       add a screen for decide(), whose rows wait this long for their payment\n"
+"  --without COLUMNS    do not replicate these; holds for later runs, until you pass others or ''\n";
 
 Follow		follow = {.name = "risk_alert"};
 
@@ -97,7 +98,7 @@ follow_main(int argc, char **argv)
 		start_feed(true);
 		fo_await_changes();
 		for (int i = 0; i < follow.ntables; i++)
-			fo_fill_columns(&follow.tables[i]);
+			fo_repair_rows(&follow.tables[i]);
 	}
 	for (int i = 0; i < follow.ntables && !follow.dry_run; i++)
 		printf("%s %s\n", prepare ? "prepared" : "following", follow.tables[i].given);
@@ -120,6 +121,7 @@ read_options(int argc, char **argv)
 		{"reserve", required_argument, NULL, 'r'},
 		{"source", required_argument, NULL, 's'},
 		{"table", required_argument, NULL, 't'},
+		{"without", required_argument, NULL, 'w'},
 		{NULL, 0, NULL, 0}
 	};
 	FoTable    *table = NULL;
@@ -129,10 +131,12 @@ read_options(int argc, char **argv)
 	follow.tables = text_allocated(calloc(argc, sizeof(FoTable)));
 	while ((option = getopt_long(argc, argv, "h", options, NULL)) != -1)
 	{
-		if (option == 'h' || option == '?' || (strchr("ekr", option) && table == NULL))
+		if (option == 'h' || option == '?' || (strchr("ekrw", option) && table == NULL))
 			return option == 'h' ? EXIT_SUCCESS : EXIT_MISTAKE;
 		if (option == 't')
 			(table = &follow.tables[follow.ntables++])->given = optarg;
+		else if (table != NULL && option == 'w')
+			table->without = optarg;
 		else if (table != NULL && strchr("ekr", option))
 			*(option == 'e' ? &table->event_time : option == 'k' ? &table->key : &table->reserve) = optarg;
 		else if (strchr("sdn", option))

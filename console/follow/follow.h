@@ -10,6 +10,9 @@
 
 #define FO_HAS_SLOT "SELECT FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()"
 #define FO_HAS_TABLE "SELECT WHERE to_regclass($1) IS NOT NULL"
+#define FO_HAS_SUBSCRIPTION \
+"SELECT oid FROM pg_subscription" \
+" WHERE subname = $1 AND subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())"
 #define FO_UTC_NOW "(now() AT TIME ZONE 'UTC')"
 
 /* A table to follow */
@@ -20,6 +23,7 @@ typedef struct FoTable
 	const char *event_time;		/* NULL: a referenced table, not a stream */
 	const char *key;
 	const char *reserve;
+	const char *without;		/* else fo_find_left_out() takes that of an earlier run */
 
 	/* from fo_check_table(); names are quoted */
 	const char *schema;
@@ -29,7 +33,7 @@ typedef struct FoTable
 	const char *key_columns;
 	const char *identity;		/* the columns by which changes name a row, as an array */
 	const PGresult *columns;	/* see FO_COLUMN_... */
-	bool		listed;			/* it is published with a column list */
+	const char *left_out;		/* an array; with columns, it is published with a column list */
 	bool		blocked;		/* its present list makes UPDATE and DELETE fail */
 	bool		zoneless;		/* its event time is a timestamp or a date */
 	bool		local_time;		/* and has a default that is not in UTC */
@@ -41,7 +45,9 @@ typedef struct FoTable
 
 enum
 {
-	FO_COLUMN_NAME, FO_COLUMN_TYPE, FO_COLUMN_ARRAY, FO_COLUMN_EXTENSION
+	FO_COLUMN_NAME, FO_COLUMN_TYPE, FO_COLUMN_ARRAY, FO_COLUMN_EXTENSION,
+	FO_COLUMN_COLLATION,		/* its name, unless it is the default */
+	FO_COLUMN_LOCALE			/* options of CREATE COLLATION, if it is nondeterministic */
 };
 
 typedef struct Follow
@@ -76,8 +82,8 @@ extern const char *fo_literal(const char *value);
 /* Run a statement that changes something; in a dry run, print it instead */
 extern void fo_change(PGconn *conn, const char *format,...) __attribute__((format(printf, 2, 3)));
 
-/* Send the rows of a query at the source into a table of the risk server */
-extern void fo_copy(const char *query, const char *table);
+/* Run one statement on the risk server in a savepoint.  Returns NULL, or why it has failed. */
+extern const char *fo_try(const char *sql);
 
 /* Report why the tables cannot be followed, and what to do */
 extern void fo_obstacle(const char *problem, const char *remedy);
@@ -97,10 +103,18 @@ extern void fo_drop_at_source(void);
 /* columns.c */
 extern void fo_add_columns(const FoTable *table);
 extern void fo_check_key(const FoTable *table);
-extern void fo_fill_columns(const FoTable *table);
+extern void fo_repair_rows(const FoTable *table);
+
+/* constraints.c */
+extern void fo_copy_constraints(const FoTable *table);
+
+/* slot.c */
+extern void fo_create_slot(void);
+extern void fo_let_slot_fail_over(const char *conninfo);
 
 /* target.c */
 extern void fo_check_target(void);
+extern void fo_find_left_out(FoTable *table);
 extern void fo_find_table(FoTable *table);
 extern void fo_create_table(const FoTable *table);
 extern void fo_subscribe(const char *conninfo);

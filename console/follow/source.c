@@ -4,9 +4,11 @@
  *
  * The role needs to own the tables, to create a publication, and to replicate; no superuser.
  *
- * Publishing a table makes its UPDATEs and DELETEs fail if it has no replica identity, or if a column
- * list does not cover the identity, which no list does for FULL.  That goes for future partitions
- * too, which get only the primary key.  So such tables are refused, or published without a list.
+ * Publishing a table makes its UPDATEs and DELETEs fail if it has no replica identity, so such tables
+ * are refused.  That goes for future partitions too, which get only the primary key.
+ *
+ * A table is published whole, since a column list blocks migrations of its columns.  The risk server
+ * adds new columns by itself.  Only --without makes a list, which must cover the replica identity.
  */
 #include <string.h>
 
@@ -52,6 +54,8 @@ static const char server_problems[] =
 "  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '') AS generated," \
 "  ARRAY(SELECT COALESCE((SELECT k FROM pg_attribute WHERE attrelid = c.oid AND attname = k), (parse_ident(k))[1])" \
 "          FROM unnest(string_to_array($2, ',')) k) AS key," \
+"  ARRAY(SELECT COALESCE((SELECT k FROM pg_attribute WHERE attrelid = c.oid AND attname = k), (parse_ident(k))[1])" \
+"          FROM unnest(string_to_array($4, ',')) k) AS left_out," \
 "  COALESCE((SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attname = $3::text)," \
 "           (parse_ident(NULLIF($3, '')))[1]) AS event_time," \
 "  c.relreplident = 'f' OR EXISTS (SELECT FROM pg_partition_tree(c.oid) p JOIN pg_class l ON l.oid = p.relid" \
@@ -74,6 +78,11 @@ static const char table_problems[] = TABLE_FACTS
 "  'the replica identity of %s has a generated column', 'Choose another one with ALTER TABLE ... REPLICA IDENTITY.'),"
 " (NOT key <@ CASE relreplident WHEN 'f' THEN columns ELSE identity END,"
 "  '--key is not a part of the key of %s', 'Choose among: ' || array_to_string(identity, ', ')),"
+" (NOT left_out <@ (columns || generated) OR left_out && (identity || key || event_time),"
+"  '--without names the key or the event time of %s, or a column that it does not have',"
+"  'Pass --without with some of: ' || array_to_string(columns, ', ')),"
+" (left_out <> '{}' AND (is_full OR current_setting('server_version_num')::int < 150000),"
+"  'columns of %s cannot be left out', 'That needs PostgreSQL 15 at the source, and a replica identity other than FULL.'),"
 " (event_time <> ALL (columns), '--event-time names no replicated column of %s',"
 "  'Choose among: ' || array_to_string(columns, ', '))"
 ") v (holds, problem, remedy) WHERE holds"
@@ -83,20 +92,23 @@ static const char table_problems[] = TABLE_FACTS
 " WHERE t.relkind IN ('r', 'p') AND (l.relreplident = 'n' OR l.relreplident = 'i' AND t.relkind = 'p')";
 
 /*
- * The columns of table $1 with types that accept whatever the source's may come to hold: without a
+ * The columns of table $1, except $2, with types that accept whatever the source's may come to hold: without a
  * length or precision, the base type for a domain, and text for an enum or another type of the user's
  */
 static const char column_types[] =
-"WITH RECURSIVE t (attnum, attname, type, is_array, depth) AS ("
-" SELECT attnum, attname, atttypid, false, 0 FROM pg_attribute"
-"  WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = ''"
-" UNION ALL SELECT attnum, attname, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END,"
+"WITH RECURSIVE t (attnum, attname, attcollation, type, is_array, depth) AS ("
+" SELECT attnum, attname, attcollation, atttypid, false, 0 FROM pg_attribute"
+"  WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = '' AND attname <> ALL ($2)"
+" UNION ALL SELECT attnum, attname, attcollation, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END,"
 "                  is_array OR typtype <> 'd', depth + 1"
 "  FROM t JOIN pg_type y ON y.oid = t.type WHERE typtype = 'd' OR typinput = 'array_in'::regproc)"
 " SELECT DISTINCT ON (attnum) attname,"
 "  CASE WHEN e.oid IS NOT NULL OR typnamespace = 'pg_catalog'::regnamespace AND typname !~ '^reg'"
-"       THEN typname ELSE 'text' END, CASE WHEN is_array THEN '[]' END, e.extname"
-" FROM t JOIN pg_type y ON y.oid = t.type"
+"       THEN typname ELSE 'text' END, CASE WHEN is_array THEN '[]' END, e.extname, NULLIF(c.collname, 'default'),"
+"  CASE WHEN NOT c.collisdeterministic THEN format('provider = icu, deterministic = false, locale = %L',"
+"       COALESCE(j ->> 'colllocale', j ->> 'colliculocale', j ->> 'collcollate'))"
+"       || COALESCE(', rules = ' || quote_literal(j ->> 'collicurules'), '') END"
+" FROM t JOIN pg_type y ON y.oid = t.type LEFT JOIN pg_collation c ON c.oid = t.attcollation CROSS JOIN to_jsonb(c) j"
 " LEFT JOIN pg_depend d ON (d.classid, d.objid, d.deptype) = ('pg_type'::regclass, y.oid, 'e') AND y.typtype = 'b'"
 " LEFT JOIN pg_extension e ON e.oid = d.refobjid ORDER BY attnum, depth DESC";
 
@@ -181,19 +193,22 @@ fo_check_table(FoTable *table)
 {
 	const char *key = table->key != NULL ? table->key : "";
 	const char *event_time = table->event_time != NULL ? table->event_time : "";
-	PGresult   *facts;
+	PGresult   *facts = fo_query(follow.source, "SELECT format('%I.%I', nspname, relname) FROM pg_class c"
+								 " JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = $1::regclass", table->given, NULL);
 
-	if (report(fo_query(follow.source, table_problems, table->given, key, event_time, NULL)) > 0)
+	table->name = PQgetvalue(facts, 0, 0);
+	fo_find_left_out(table);
+	if (report(fo_query(follow.source, table_problems, table->given, key, event_time, table->without, NULL)) > 0)
 		return;
 	facts = fo_query(follow.source, TABLE_FACTS "SELECT nspname, relname, event_time, is_full,"
 					 " array_to_string(generated, ', '), unnest(COALESCE(NULLIF(key, '{}'), identity)),"
-					 " CASE relreplident WHEN 'f' THEN columns ELSE identity END FROM t",
-					 table->given, key, event_time, NULL);
+					 " CASE relreplident WHEN 'f' THEN columns ELSE identity END, left_out FROM t",
+					 table->given, key, event_time, table->without, NULL);
 	table->schema = fo_identifier(PQgetvalue(facts, 0, 0));
 	table->name = fo_format("%s.%s", table->schema, fo_identifier(PQgetvalue(facts, 0, 1)));
 	table->time_name = PQgetvalue(facts, 0, 2);
 	table->time_column = fo_identifier(table->time_name);
-	table->listed = PQgetvalue(facts, 0, 3)[0] == 'f' && PQserverVersion(follow.source) >= 150000;
+	table->left_out = PQgetvalue(facts, 0, 7);
 	table->key_columns = join_identifiers(facts, 5);
 	table->identity = PQgetvalue(facts, 0, 6);
 	table->blocked = PQserverVersion(follow.source) >= 150000 &&
@@ -201,11 +216,12 @@ fo_check_table(FoTable *table)
 				  " JOIN pg_attribute ON attrelid = prrelid AND attname = ANY ($3::name[])"
 				  " WHERE pubname = $1 AND prrelid = $2::regclass AND prattrs IS NOT NULL"
 				  " AND ($4 OR attnum <> ALL (prattrs))", follow.name, table->name, table->identity, PQgetvalue(facts, 0, 3));
-	table->columns = fo_query(follow.source, column_types, table->given, NULL);
+	table->columns = fo_query(follow.source, column_types, table->given, table->left_out, NULL);
 	check_time_zone(table);
-	if (!table->listed)
-		log_line("warning: a new column of %s will stop the feed until this command is run again;"
-				 " to avoid that takes PostgreSQL 15, and a replica identity other than FULL", table->name);
+	if (table->without[0] != '\0')
+		log_line("warning: leaving out columns of %s puts a column list on it. At the source, its other columns then cannot"
+				 " change their types or be dropped, and REPLICA IDENTITY FULL or a key on a new column makes UPDATE fail."
+				 " New columns arrive only when this command is run again.", table->name);
 	if (PQgetlength(facts, 0, 4) > 0)
 		log_line("warning: generated columns of %s are left out: %s", table->name, PQgetvalue(facts, 0, 4));
 }
@@ -298,8 +314,8 @@ fo_publish(const FoTable *table)
 		log_line("warning: %s keeps its row filter, so other rows are missing:%s", table->name, filter);
 	}
 	fo_change(follow.source, "BEGIN; %sALTER PUBLICATION \"%s\" ADD TABLE ONLY %s%s%s; COMMIT", drop, follow.name,
-			  table->name, table->listed ? fo_format(" (%s)", join_identifiers(table->columns, FO_COLUMN_NAME)) : "",
-			  filter);
+			  table->name, table->without[0] != '\0' ?
+			  fo_format(" (%s)", join_identifiers(table->columns, FO_COLUMN_NAME)) : "", filter);
 }
 
 /* Undo what others have done to the publication.  A table keeps its place in it when it is renamed. */

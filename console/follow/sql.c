@@ -22,8 +22,9 @@ PGconn *
 fo_connect(const char *conninfo, const char *what)
 {
 	PGconn	   *conn = PQconnectdbParams(
-		(const char *[]) {"connect_timeout", "dbname", "client_encoding", "fallback_application_name", NULL},
-		(const char *[]) {"30", conninfo, "UTF8", "risk-alert-console follow", NULL}, 1);
+		(const char *[]) {"connect_timeout", "target_session_attrs", "dbname", "client_encoding",
+		"fallback_application_name", NULL},
+		(const char *[]) {"30", strchr(conninfo, ',') != NULL ? "primary" : NULL, conninfo, "UTF8", "risk-alert-console follow", NULL}, 1);
 
 	if (PQstatus(keep(conn)) != CONNECTION_OK)
 	{
@@ -31,10 +32,13 @@ fo_connect(const char *conninfo, const char *what)
 		exit(EXIT_FAILURE);
 	}
 
+	if (PQserverVersion(conn) >= 170000)
+		(void) fo_query(conn, "SET transaction_timeout = 0", NULL);
+
 	/* never keep others waiting in a lock's queue for long; but creating a slot takes its time */
 	(void) fo_query(conn, "SET client_min_messages = warning; SET lock_timeout = '3s';"
 					" SET statement_timeout = 0; SET DateStyle = ISO; SET IntervalStyle = postgres;"
-					" SET extra_float_digits = 3", NULL);
+					" SET extra_float_digits = 3; SET standard_conforming_strings = on", NULL);
 	return conn;
 }
 
@@ -79,26 +83,19 @@ fo_change(PGconn *conn, const char *format,...)
 	previous = conn;
 }
 
-void
-fo_copy(const char *query, const char *table)
+const char *
+fo_try(const char *sql)
 {
-	char	   *row;
-	int			length;
+	PGresult   *result;
+	const char *failure;
 
-	if (PQresultStatus(keep(PQexec(follow.source, fo_format("COPY (%s) TO STDOUT", query)))) != PGRES_COPY_OUT)
-		fail(follow.source);
-	if (PQresultStatus(keep(PQexec(follow.target, fo_format("COPY %s FROM STDIN", table)))) != PGRES_COPY_IN)
-		fail(follow.target);
-	while ((length = PQgetCopyData(follow.source, &row, 0)) > 0)
-	{
-		if (PQputCopyData(follow.target, row, length) != 1)
-			fail(follow.target);
-		PQfreemem(row);
-	}
-	if (PQresultStatus(keep(PQgetResult(follow.source))) != PGRES_COMMAND_OK)
-		fail(follow.source);
-	if (PQputCopyEnd(follow.target, NULL) != 1 || PQresultStatus(keep(PQgetResult(follow.target))) != PGRES_COMMAND_OK)
-		fail(follow.target);
+	(void) fo_query(follow.target, "SAVEPOINT attempt", NULL);
+	result = keep(PQexecParams(follow.target, sql, 0, NULL, NULL, NULL, NULL, 0));
+	if (PQresultStatus(result) == PGRES_COMMAND_OK)
+		return NULL;
+	failure = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+	(void) fo_query(follow.target, "ROLLBACK TO attempt", NULL);
+	return failure != NULL ? failure : "no answer";
 }
 
 const char *
@@ -140,7 +137,10 @@ fo_obstacle(const char *problem, const char *remedy)
 	follow.obstacles++;
 }
 
-/* The risk server does not have our environment and files, so what came from there is spelled out */
+/*
+ * The risk server does not have our environment and files, so what came from there is spelled out.
+ * The source's timeouts are turned off, since a copy is one long statement.
+ */
 const char *
 fo_conninfo(const char *given, bool with_password)
 {
@@ -154,8 +154,13 @@ fo_conninfo(const char *given, bool with_password)
 		const char *word = fo_format(" %s ", used[i].keyword);
 		const char *value = written != NULL && !strstr(" service passfile ", word) ? written[i].val : NULL;
 
-		if (strstr(" host hostaddr port user dbname sslmode ", word))
+		if (strstr(" host hostaddr port user dbname sslmode ", word) ||
+			(strcmp(word, " target_session_attrs ") == 0 && strcmp(used[i].val, "any") != 0))
 			value = used[i].val;
+		else if (strcmp(word, " options ") == 0)
+			value = fo_format("%s%s-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0%s",
+							  value != NULL ? value : "", value != NULL ? " " : "",
+							  PQserverVersion(follow.source) >= 170000 ? " -c transaction_timeout=0" : "");
 		else if (strcmp(word, " password ") == 0)
 			value = with_password || PQpass(follow.source)[0] == '\0' ? PQpass(follow.source) : "...";
 		if (value == NULL || value[0] == '\0')

@@ -3,8 +3,8 @@
  *	  Creates the tables, the streams and the subscription on the risk server.
  *
  * Each step first looks whether it is done, so the command can be run again after any failure.
- * The tables have a primary key and no other constraint, so that they refuse nothing that the
- * source has accepted.
+ * The tables refuse nothing that the source has accepted: they have a primary key, and other
+ * constraints apply only to reservations (constraints.c).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,10 +25,6 @@
 #define HAS_TRIGGER \
 "SELECT FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgtype & 1 = 1 AND tgfoid = to_regproc('risk_alert.' || $2)"
 
-#define HAS_SUBSCRIPTION \
-"SELECT oid FROM pg_subscription" \
-" WHERE subname = $1 AND subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())"
-
 static void mend_triggers(const FoTable *table);
 static void add_reservations(const FoTable *table);
 
@@ -45,10 +41,10 @@ fo_check_target(void)
 	if (!fo_exists(follow.target, "SELECT WHERE current_setting('shared_preload_libraries') ~ 'risk_alert'"))
 		fo_obstacle("the risk server has not loaded risk_alert",
 					"Add risk_alert to shared_preload_libraries, and restart it.");
-	follow.subscribed = fo_exists(follow.target, HAS_SUBSCRIPTION, follow.name);
-	follow.unstarted = fo_exists(follow.target, HAS_SUBSCRIPTION " AND NOT subenabled AND oid NOT IN"
+	follow.subscribed = fo_exists(follow.target, FO_HAS_SUBSCRIPTION, follow.name);
+	follow.unstarted = fo_exists(follow.target, FO_HAS_SUBSCRIPTION " AND NOT subenabled AND oid NOT IN"
 								 " (SELECT srsubid FROM pg_subscription_rel WHERE srsubstate <> 'i')", follow.name);
-	follow.mark = PQgetvalue(fo_query(follow.target, "SELECT obj_description((" HAS_SUBSCRIPTION "), 'pg_subscription')",
+	follow.mark = PQgetvalue(fo_query(follow.target, "SELECT obj_description((" FO_HAS_SUBSCRIPTION "), 'pg_subscription')",
 									  follow.name, NULL), 0, 0);
 
 	/* the subscription's statement has the source's password */
@@ -56,11 +52,23 @@ fo_check_target(void)
 					" SET log_min_duration_statement = -1", NULL);
 }
 
+/* Columns that were left out, such as card numbers, must not arrive because an option is forgotten */
+void
+fo_find_left_out(FoTable *table)
+{
+	if (table->without == NULL && fo_exists(follow.target, FO_HAS_TABLE, "risk_alert.followed"))
+		table->without = PQgetvalue(fo_query(follow.target,
+			"SELECT string_agg(quote_ident(c), ',') FROM risk_alert.followed, unnest(left_out) c"
+			" WHERE relation = to_regclass($1)", table->name, NULL), 0, 0);
+	if (table->without == NULL)
+		table->without = "";
+}
+
 void
 fo_find_table(FoTable *table)
 {
 	table->subscribed = fo_exists(follow.target, "SELECT FROM pg_subscription_rel WHERE srrelid = to_regclass($2)"
-								  " AND srsubid = (" HAS_SUBSCRIPTION ")", follow.name, table->name);
+								  " AND srsubid = (" FO_HAS_SUBSCRIPTION ")", follow.name, table->name);
 
 	/* the copy replaces reservations, so decide() can go on */
 	if (!table->subscribed && fo_exists(follow.target, FO_HAS_TABLE, table->name) &&
@@ -83,6 +91,8 @@ fo_create_table(const FoTable *table)
 	if (!table->subscribed)
 		fo_change(follow.target, "INSERT INTO risk_alert.followed VALUES (%s, %s)"
 				  " ON CONFLICT (relation) DO UPDATE SET since = excluded.since", fo_literal(table->name), table->since);
+	fo_change(follow.target, "UPDATE risk_alert.followed SET left_out = %s WHERE relation = %s::regclass",
+			  fo_literal(table->left_out), fo_literal(table->name));
 	if (table->event_time == NULL)
 		return;
 	if (!fo_exists(follow.target, HAS_TRIGGER, table->name, "capture"))
@@ -93,6 +103,8 @@ fo_create_table(const FoTable *table)
 	}
 	if (table->reserve != NULL)
 		add_reservations(table);
+	if (table->reserve != NULL || fo_exists(follow.target, HAS_TRIGGER, table->name, "confirm"))
+		fo_copy_constraints(table);
 }
 
 /* Let our triggers fire for replicated rows again, which ENABLE TRIGGER ALL ends */
@@ -162,19 +174,16 @@ fo_subscribe(const char *conninfo)
 	 */
 	if (!follow.subscribed)
 		fo_change(follow.target, "CREATE SUBSCRIPTION \"%s\" CONNECTION %s PUBLICATION \"%s\""
-				  " WITH (create_slot = false, enabled = false); COMMENT ON SUBSCRIPTION \"%s\" IS %s",
-				  follow.name, connection, follow.name, follow.name, fo_literal(follow.mark));
-	else if (!fo_exists(follow.target, HAS_SUBSCRIPTION " AND subconninfo = $2", follow.name,
+				  " WITH (create_slot = false, enabled = false%s); COMMENT ON SUBSCRIPTION \"%s\" IS %s",
+				  follow.name, connection, follow.name, PQserverVersion(follow.source) >= 170000 &&
+				  PQserverVersion(follow.target) >= 170000 ? ", failover" : "", follow.name, fo_literal(follow.mark));
+	else if (!fo_exists(follow.target, FO_HAS_SUBSCRIPTION " AND subconninfo = $2", follow.name,
 						fo_conninfo(conninfo, true)) && !follow.dry_run)
 		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" CONNECTION %s", follow.name, connection);
 	if (!follow.subscribed || (follow.unstarted && !fo_exists(follow.source, FO_HAS_SLOT, follow.name)))
-	{
-		if (!follow.dry_run)
-			puts("creating the slot, which waits for the source's open transactions");
-		fo_change(follow.source, "SET lock_timeout = 0");
-		fo_change(follow.source, "SELECT pg_create_logical_replication_slot('%s', 'pgoutput')", follow.name);
-		fo_change(follow.source, "SET lock_timeout = '3s'");
-	}
+		fo_create_slot();
+	else
+		fo_let_slot_fail_over(conninfo);
 	fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" ENABLE", follow.name);
 	if (refresh)
 		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" REFRESH PUBLICATION", follow.name);
@@ -197,7 +206,7 @@ fo_await_copy(void)
 			"  FROM pg_subscription_rel b JOIN pg_stat_subscription_stats t ON t.subid = b.srsubid"
 			"  LEFT JOIN pg_stat_subscription w ON (w.subid, w.relid) = (b.srsubid, b.srrelid)"
 			"  LEFT JOIN pg_stat_progress_copy p USING (pid)"
-			" WHERE b.srsubid = (" HAS_SUBSCRIPTION ") AND b.srsubstate NOT IN ('s', 'r')", follow.name, NULL);
+			" WHERE b.srsubid = (" FO_HAS_SUBSCRIPTION ") AND b.srsubstate NOT IN ('s', 'r')", follow.name, NULL);
 
 		if (PQgetisnull(state, 0, 0))
 			return;
@@ -228,7 +237,7 @@ fo_await_changes(void)
 		PGresult   *state = fo_query(follow.target,
 			"SELECT w.latest_end_lsn >= $2, t.apply_error_count, t.apply_error_count > $3::bigint + 1, w.pid"
 			"  FROM pg_stat_subscription w JOIN pg_stat_subscription_stats t USING (subid)"
-			" WHERE subid = (" HAS_SUBSCRIPTION ") AND w.relid IS NULL", follow.name, end, errors != NULL ? errors : "0", NULL);
+			" WHERE subid = (" FO_HAS_SUBSCRIPTION ") AND w.relid IS NULL", follow.name, end, errors != NULL ? errors : "0", NULL);
 
 		if (PQntuples(state) == 0 || PQgetvalue(state, 0, 0)[0] == 't')
 			return;
@@ -257,7 +266,7 @@ fo_unsubscribe(void)
 					"Name that one in --database. If it is gone, leave out --database.");
 
 	/* a clone of the source has the publication too */
-	if (!has_slot && fo_exists(follow.target, "SELECT FROM pg_stat_subscription WHERE subid = (" HAS_SUBSCRIPTION ")"
+	if (!has_slot && fo_exists(follow.target, "SELECT FROM pg_stat_subscription WHERE subid = (" FO_HAS_SUBSCRIPTION ")"
 							   " AND received_lsn IS NOT NULL", follow.name))
 		fo_obstacle(fo_format("subscription \"%s\" is running, but not from this source", follow.name),
 					"Name its source in --source.");

@@ -158,10 +158,11 @@ at_source('ALTER TABLE payments RENAME total TO amount');
 ok(wait_until($risk, $names, 'feed_gap'), '  which leaves a gap');
 sql(sql('SELECT remedy FROM risk_alert.protection'));
 at_source(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label});
-like(run_follow(@tables), qr/^1 .*RENAME "a ""name""" TO "label"/s, '  nor is one of a referenced table');
+my ($rename) = run_follow(@tables) =~ /^1 .*(BEGIN; .*RENAME "a ""name""" TO "label"; COMMIT)/s;
+ok($rename, '  nor is one of a referenced table');
 wait_until($risk, q{SELECT bool_or('a "name"' = ANY (unlisted)) FROM risk_alert.publication_fault});
 ok(wait_until($risk, $names, ''), '  which is no cause, since no rule reads it');
-sql(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label; ALTER TABLE "The shop"."it's" ADD note text;
+sql($rename . q{; ALTER TABLE "The shop"."it's" ADD note text;
 	COMMENT ON COLUMN "The shop"."it's".note IS 'local'});
 at_source(q{ALTER TABLE "The shop"."it's" ADD frozen bool DEFAULT true; INSERT INTO "The shop"."it's" VALUES (2, 'two', false)});
 is((follow($source, $risk, @tables))[0] . sql(q{SELECT string_agg(label || frozen, ' ' ORDER BY shop) FROM "The shop"."it's"}),
@@ -294,14 +295,16 @@ is(sql(q{SELECT string_agg(concat_ws(' ', id, risk_decision, risk_reserved_until
 
 # ---- the end ----
 
+run_follow(@tables[ 0 .. 7 ], '--without' => 'states', @tables[ 8, 9 ]);
 at_source('ALTER TABLE payments_now REPLICA IDENTITY FULL');
 ok(wait_until($risk, q{SELECT state, cause ~ 'UPDATE and DELETE fail at the source' FROM risk_alert.protection}, 'degraded|t'),
 	'a replica identity that does not go with the column list is a cause');
-run_follow(@tables);
+like(run_follow(@tables), qr/^1 .*cannot be left out/s, '  which the command does not give up unasked');
+run_follow(@tables[ 0 .. 7 ], '--without' => '', @tables[ 8, 9 ]);
 is(at_source(q{UPDATE payments SET shop = 1 WHERE id = 'old1' RETURNING id}), 'old1',
 	'  and running it again lets the source write');
 at_source('ALTER TABLE payments_now REPLICA IDENTITY DEFAULT');
-run_follow(@tables);
+run_follow(@tables[ 0 .. 7 ], '--without' => 'states', @tables[ 8, 9 ]);
 
 at_source('ALTER TABLE payments DROP channel CASCADE');
 ok(wait_until($risk, q{SELECT state, cause ~ 'no longer publishes' FROM risk_alert.protection}, 'off|t'),

@@ -1,0 +1,109 @@
+# Following a table harms nothing at its source, and rows that are missing or differ are found and copied.
+
+use strict;
+use warnings FATAL => 'all';
+
+use Feed;
+use RiskAlert;
+use Test::More;
+
+my ($source, $risk) = feed_nodes();
+my @tables = ('--table' => 'payments', '--event-time' => 'at', '--reserve' => '1 hour', '--table' => 'shops');
+my $causes = q{SELECT string_agg(concat_ws(' ', name, object), ', ' ORDER BY name, object) FROM risk_alert.protection_causes};
+my $alerted = q{SELECT string_agg(event_key, ' ' ORDER BY event_key::int) FROM risk_alert.alert_events};
+
+sub at_source { my ($sql) = @_; return $source->safe_psql('postgres', "SET ROLE app; SET statement_timeout = 0; $sql"); }
+sub sql { my ($sql) = @_; return $risk->safe_psql('postgres', $sql); }
+sub run_follow { my (@options) = @_; return join ' ', follow($source, $risk, @options); }
+sub refusal { my ($event) = @_; return ($risk->psql('postgres', "SELECT risk_alert.decide('payments', '$event')"))[2]; }
+
+at_source(q{
+CREATE COLLATION nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+CREATE TYPE tier AS ENUM ('normal', 'risky');
+CREATE DOMAIN quantity AS int CHECK (VALUE > 0);
+CREATE FUNCTION is_even(int) RETURNS bool IMMUTABLE RETURN $1 % 2 = 0;
+CREATE TABLE payments (id int PRIMARY KEY, at timestamptz DEFAULT now(), amount numeric CHECK (amount > 0), items quantity,
+	email text COLLATE nocase, shop int DEFAULT 1, memo varchar(20), legacy text, pairs int CONSTRAINT even CHECK (is_even(pairs)));
+CREATE TABLE shops (id int PRIMARY KEY, tier tier, secret text);
+INSERT INTO payments (id, at, amount) SELECT -n, now() - n * interval '1 hour', 10 FROM generate_series(1, 500) n;
+INSERT INTO shops VALUES (1, 'normal', 'x'), (2, 'risky', 'y');
+RESET ROLE;
+ALTER ROLE app SET statement_timeout = '1h'});
+
+# ---- what is kept ----
+
+like(run_follow(@tables), qr/^1 .*constraint "even" .* cannot be applied/s, 'a constraint on a number that cannot be kept is refused');
+at_source('ALTER TABLE payments DROP pairs');
+like(run_follow(@tables, '--without' => 'id'), qr/^1 .*--without names the key/s, 'a key cannot be left out');
+like(run_follow(@tables, '--without' => 'secret'), qr/^0 .*leaving out columns of "public"."shops" puts a column list/s,
+	'another column can, and the command says what that costs');
+is(sql(q{SELECT risk_alert_internal._ask_source(oid, $$SELECT to_jsonb(current_setting('statement_timeout'))$$, false) FROM pg_subscription}),
+	'"0"', "the subscription's connections have no timeout");
+extend_screen_timeout($risk, 'payments');
+sql(q{
+SELECT risk_alert.create_reference('payments', 's', 'shops', 's.id = event.shop');
+SELECT risk_alert.create_rule('payments', 'large', 'amount > 1000', 60);
+SELECT risk_alert.create_rule('payments', 'risky', $$s.tier = 'high'$$, 60)});
+like(refusal('{"id": 1, "amount": -5}') . refusal('{"id": 1, "amount": 5, "items": 0}'), qr/(violates check constraint.*){2}/s,
+	'constraints of the table and of domains guard reservations');
+at_source(q{ALTER TABLE payments DROP CONSTRAINT payments_amount_check; INSERT INTO payments (id, amount, email) VALUES (1, -5, 'Ann')});
+caught_up($source, $risk);
+is(sql(q{SELECT id FROM payments WHERE email = 'ANN'}), 1, '  but not replicated rows; and a collation is kept');
+
+# ---- migrations ----
+
+at_source('ALTER PUBLICATION risk_alert SET TABLE payments (id, at, amount, items, email, shop, memo, legacy), shops (id, tier)');
+run_follow(@tables);
+is(at_source('SELECT string_agg(prrelid::regclass::text, chr(32)) FROM pg_publication_rel WHERE prattrs IS NOT NULL'), 'shops',
+	'a run removes the column list of 0.4, and remembers what is left out');
+is(refusal('{"id": 2, "amount": -5}'), '', '  and follows the constraints');
+at_source(q{
+ALTER TABLE payments ALTER memo TYPE varchar(200), DROP legacy CASCADE, REPLICA IDENTITY FULL;
+ALTER TABLE payments ADD channel text DEFAULT 'web', ADD tags int[];
+INSERT INTO payments (id, amount, tags) VALUES (3, 5000, '{1}');
+BEGIN;
+ALTER TABLE payments ADD "for a while" int;
+INSERT INTO payments (id, amount, "for a while") VALUES (4, 5000, 1);
+UPDATE payments SET memo = 'seen' WHERE id = 3;
+ALTER TABLE payments DROP "for a while";
+COMMIT;
+INSERT INTO payments (id, amount) VALUES (5, 5000)});
+ok(wait_until($risk, $alerted, '3 4 5'), 'migrations succeed, and the feed resumes by itself, also for a column that is gone again');
+is(sql('SELECT pg_typeof(tags), channel, memo FROM payments WHERE id = 3'), 'integer[]|web|seen', '  with the new columns');
+ok(wait_until($risk, $causes, ''), '  and without a cause');
+sql('ALTER TABLE payments DROP legacy');
+
+# ---- the comparison ----
+
+at_source(q{ALTER TYPE tier RENAME VALUE 'risky' TO 'high'; ALTER TABLE payments ALTER amount TYPE numeric USING amount * 100});
+ok(wait_until($risk, $causes, 'feed_rows public.payments, feed_rows public.shops'), 'changes that are not replicated are found');
+like(run_follow(@tables), qr/^0 .*copied 504 rows of payments.*copied 1 rows of shops/s, '  and the remedy copies the rows');
+is(sql('SELECT sum(amount) FROM payments WHERE id <> 2') . sql($causes), at_source('SELECT sum(amount) FROM payments'),
+	'  which ends the cause');
+
+sql('
+CREATE FUNCTION lose() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RETURN NULL; END$$;
+CREATE TRIGGER lose BEFORE INSERT ON payments FOR EACH ROW EXECUTE FUNCTION lose(); ALTER TABLE payments ENABLE REPLICA TRIGGER lose;
+DELETE FROM payments WHERE id < -400');
+at_source('INSERT INTO payments (id, amount, shop) VALUES (6, 1, 2)');
+ok(wait_until($risk, $causes, 'feed_rows public.payments'), 'a payment that was lost on the way is found');
+sql('DROP TRIGGER lose ON payments');
+like(run_follow(@tables), qr/^0 .*copied 1 rows of payments/s, '  and copied, but not the old rows that were deleted here');
+drain($risk);
+is(sql(q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '6'}) . sql('SELECT risk_reserved_until FROM payments WHERE id = 6'),
+	1, '  and gets its alert');
+
+at_source(q{DO $$ BEGIN FOR i IN 100 .. 3000 LOOP
+	INSERT INTO payments (id, amount) VALUES (i, 1); UPDATE payments SET amount = amount + 1 WHERE id = i - 3; COMMIT;
+	PERFORM pg_sleep(0.002);
+END LOOP; END $$});
+caught_up($source, $risk);
+is(sql($causes), '', 'rows that are on their way are no cause');
+
+at_source('RESET ROLE; ALTER ROLE app NOLOGIN');
+ok(wait_until($risk, $causes, 'feed_unchecked public.payments, feed_unchecked public.shops'), 'a source that cannot be asked is a cause');
+at_source('RESET ROLE; ALTER ROLE app LOGIN');
+ok(wait_until($risk, $causes, ''), '  until it answers');
+
+$_->stop foreach $risk, $source;
+done_testing();
