@@ -87,6 +87,28 @@ ra_extension_marker(void)
 	return ra_extension_relid("stream");
 }
 
+/* Return a version such as "0.5" as a number that sorts by age */
+static long
+version_number(const char *version)
+{
+	char	   *end;
+	long		major = strtol(version, &end, 10);
+
+	return 1000 * major + (*end == '.' ? strtol(end + 1, NULL, 10) : 0);
+}
+
+bool
+ra_extension_is_older(void)
+{
+	char	   *version = NULL;
+	bool		older = OidIsValid(ra_extension_oid(&version)) &&
+		version_number(version) < version_number(RA_VERSION);
+
+	if (version != NULL)
+		pfree(version);
+	return older;
+}
+
 /* Is the version known to match?  Extension scripts are exempt from the check. */
 bool
 ra_version_fits(void)
@@ -127,8 +149,8 @@ ra_check_version(void)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("extension \"%s\" has version %s here, but the server has loaded its "
 						"library of version %s", RA_EXTENSION, version, RA_VERSION),
-				 errhint("Run ALTER EXTENSION risk_alert UPDATE; if the library is the older one, "
-						 "restart the server.")));
+				 ra_extension_is_older() ? errhint(RA_UPDATE_HINT) :
+				 errhint("Install the newer library, and restart the server.")));
 	}
 	pfree(version);
 }

@@ -24,6 +24,14 @@ extern Oid	ra_extension_oid(char **version);
  */
 extern void ra_check_version(void);
 
+/* Is the extension installed here, in a version before the library's?  Reads the catalog. */
+extern bool ra_extension_is_older(void);
+
+/* What to do if the extension is older */
+#define RA_UPDATE_HINT \
+	"ALTER EXTENSION risk_alert UPDATE -- as a superuser. With risk_alert.update_at_start = on, " \
+	"the server does that itself, and payments wait for it."
+
 /* Does it have nothing to say, as far as known without looking? */
 extern bool ra_version_fits(void);
 

@@ -45,6 +45,7 @@ extern int	ra_decision_retention;	/* s */
 extern int	ra_register_retention;	/* s */
 extern int	ra_session_timeout; /* ms */
 extern int	ra_startup_wait;	/* ms */
+extern bool ra_update_at_start;
 extern bool ra_use_server_internals;
 extern bool ra_warm_cache;
 extern int	ra_window_check_interval;	/* ms, 0: never */

@@ -10,6 +10,7 @@
 
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "storage/proc.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
@@ -84,6 +85,33 @@ ra_process_settings(const char *application_name)
 
 	/* there is no client, so disable encoding conversion */
 	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_SUSET, PGC_S_OVERRIDE);
+}
+
+void
+ra_process_skip_audit(void)
+{
+	const char *classes = GetConfigOption("pgaudit.log", true, false);
+
+	if (classes != NULL && classes[0] != '\0')
+		SetConfigOption("pgaudit.log", psprintf("%s, -read, -write, -function, -misc", classes),
+						PGC_SUSET, PGC_S_OVERRIDE);
+}
+
+/* The entries are read without a lock, so the result is an estimate */
+int
+ra_spare_processes(void)
+{
+	int			spare = max_worker_processes;
+
+	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
+	{
+		const PGPROC *proc = &ProcGlobal->allProcs[i];
+
+		spare -= proc->procgloballist == &ProcGlobal->bgworkerFreeProcs &&
+			proc->procLatch.owner_pid != 0 &&
+			(proc->lockGroupLeader == NULL || proc->lockGroupLeader == proc);
+	}
+	return spare;
 }
 
 void

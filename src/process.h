@@ -23,6 +23,12 @@ extern bool ra_start_once(const char *name, const char *function, BackgroundWork
 /* Apply the fixed settings of these processes.  Call after connecting to the database. */
 extern void ra_process_settings(const char *application_name);
 
+/* In a process that polls our tables: keep its queries out of pgaudit's session log, except DDL */
+extern void ra_process_skip_audit(void);
+
+/* How many of max_worker_processes are free, or used only by parallel queries */
+extern int	ra_spare_processes(void);
+
 /* Ask the C library to retain up to this many bytes of freed memory, where that is supported */
 extern void ra_keep_freed_memory(int bytes);
 

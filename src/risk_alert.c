@@ -107,6 +107,7 @@ int			ra_rule_error_limit = 100;
 int			ra_rule_timeout = 100;
 int			ra_session_timeout = 10000;
 int			ra_startup_wait = 10000;
+bool		ra_update_at_start = false;
 bool		ra_use_server_internals = true;
 bool		ra_warm_cache = true;
 int			ra_window_check_interval = 10000;
@@ -191,6 +192,7 @@ _PG_init(void)
 	ra_invalidate_init();
 	ra_untriggered_init();
 	ra_replication_init();
+	ra_subscriptions_init();
 	ra_screen_note_init();
 	ra_statements_init();
 	ra_reloaded_init();
@@ -606,7 +608,7 @@ define_settings(void)
 
 	DefineCustomBoolVariable("risk_alert.require_approval",
 							 "Requires a second role to approve changes of active rules.",
-							 NULL,
+							 "Set it with ALTER DATABASE, so that it also holds after a failover.",
 							 &require_approval,
 							 false,
 							 PGC_SUSET, 0,
@@ -650,6 +652,15 @@ define_settings(void)
 							10000, 0, 50000,
 							PGC_SIGHUP, GUC_UNIT_MS,
 							NULL, NULL, NULL);
+
+	DefineCustomBoolVariable("risk_alert.update_at_start",
+							 "Updates the extension when the server starts with a newer library.",
+							 "New connections wait for that, for up to a minute. When off, screens "
+							 "cannot score until a superuser has run ALTER EXTENSION.",
+							 &ra_update_at_start,
+							 false,
+							 PGC_SIGHUP, 0,
+							 NULL, NULL, NULL);
 
 	DefineCustomBoolVariable("risk_alert.use_server_internals",
 							 "Enables the code that depends on internals of PostgreSQL.",

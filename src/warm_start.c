@@ -1,6 +1,8 @@
 /*
  * warm_start.c
- *	  Delays new connections after a restart until the workers have loaded their large windows.
+ *	  Delays new connections after a restart until their database is ready for payments.
+ *
+ * They wait first for the extension's update (worker/update.c), and then for large windows.
  *
  * After a restart all clients come back at once.  Each payment of a large merchant would read the
  * same weeks of rows, take CPU time from the worker that is loading them, and exceed the screen's
@@ -29,14 +31,19 @@
 #include "storage/latch.h"
 #include "storage/shmem.h"
 #include "utils/guc.h"
+#include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
+#include "extension.h"
 #include "guc.h"
 #include "shmem.h"
 #include "warm_start.h"
 
 #define POLL_MS 10
+
+/* The update may be waiting for a prepared transaction, which only a session can finish */
+#define UPDATE_WAIT_MS 60000
 
 /* How the application_name of a node's connection begins (cluster/net/connect.c) */
 #define NODE_APPLICATION "risk_alert "
@@ -44,6 +51,8 @@
 static TimestampTz started_at;	/* inherited from the postmaster */
 static pg_atomic_uint64 *first_connection = NULL;	/* its time, or 0; in shared memory */
 
+static bool is_updating(void);
+static void pause_briefly(void);
 static bool is_loading(const char *path);
 static char *file_name(int share);
 
@@ -103,6 +112,12 @@ ra_warm_start_xact(XactEvent event)
 	now = GetCurrentTimestamp();
 	if (pg_atomic_compare_exchange_u64(first_connection, &first, now))
 		first = now;
+	until = TimestampTzPlusMilliseconds((TimestampTz) first, UPDATE_WAIT_MS);
+	while (now >= started_at && now < until && is_updating())
+	{
+		pause_briefly();
+		now = GetCurrentTimestamp();
+	}
 	until = TimestampTzPlusMilliseconds((TimestampTz) first, ra_startup_wait);
 
 	/* the second condition means that the clock was set back */
@@ -113,17 +128,39 @@ ra_warm_start_xact(XactEvent event)
 		char	   *path = file_name(share);
 
 		while (is_loading(path) && GetCurrentTimestamp() < until)
-		{
-			(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
-							 PG_WAIT_EXTENSION);
-			ResetLatch(MyLatch);
-			CHECK_FOR_INTERRUPTS();
-		}
+			pause_briefly();
 
 		/* its worker may be gone for good; if it is only slow, it creates the file again */
 		if (is_loading(path))
 			(void) unlink(path);
 	}
+}
+
+/* Is the extension older than the library, and has the worker not given up updating it? */
+static bool
+is_updating(void)
+{
+	RaDatabase *db;
+	bool		given_up;
+
+	if (!ra_update_at_start)
+		return false;
+	LWLockAcquire(ra_shared->lock, LW_SHARED);
+	db = ra_slot_find(MyDatabaseId);
+	given_up = db != NULL && pg_atomic_read_u32(&db->misfit) != 0;
+	LWLockRelease(ra_shared->lock);
+	InvalidateCatalogSnapshot();
+	return !given_up && ra_extension_is_older();
+}
+
+/* Wait for one interval of polling */
+static void
+pause_briefly(void)
+{
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
+					 PG_WAIT_EXTENSION);
+	ResetLatch(MyLatch);
+	CHECK_FOR_INTERRUPTS();
 }
 
 /* Does the file exist, and is it older than the server's start? */

@@ -1,6 +1,6 @@
 /*
  * warm_start.h
- *	  Delays new connections after a restart until the workers have loaded their large windows.
+ *	  Delays new connections after a restart until their database is ready for payments.
  */
 #ifndef RA_WARM_START_H
 #define RA_WARM_START_H
@@ -13,7 +13,7 @@
 extern void ra_warm_start_shmem_request(void);
 extern void ra_warm_start_shmem_startup(void);
 
-/* Wait, if this is a client's first transaction and the workers of its database are loading */
+/* In a client's first transaction, wait for the extension's update and for large windows */
 extern void ra_warm_start_xact(XactEvent event);
 
 /* In a worker's transaction: does it have large windows, and has it finished loading them? */

@@ -24,7 +24,7 @@ BEGIN
             END LOOP;
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
-                       risk_alert.stream_option, risk_alert.clearance;
+                       risk_alert.stream_option, risk_alert.clearance, risk_alert.followed;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -35,7 +35,8 @@ END
 $locks$;
 
 ALTER TABLE risk_alert.stream_option ADD COLUMN review_within interval, ADD COLUMN on_review_timeout text,
-    ADD COLUMN set_later name[], ADD COLUMN late_in_packs name[];
+    ADD COLUMN set_later name[], ADD COLUMN late_in_packs name[], ADD COLUMN payload name;
+ALTER TABLE risk_alert.followed ADD COLUMN left_out name[], ADD COLUMN differs_in oid;
 DROP INDEX risk_alert.clearance_name;
 ALTER TABLE risk_alert.rule ADD COLUMN alert_on_refusal bool;
 ALTER TABLE risk_alert.feature DROP CONSTRAINT feature_counts_check,

@@ -198,6 +198,7 @@ typedef struct RaFeatureSet
 	struct RaPlacement *placement;	/* NULL if that table has all rows */
 	AttrNumber	time_attno;
 	Oid			time_type;		/* timestamptz, timestamp or date */
+	NameData	payload;		/* the column that takes a whole event in JSON; may be empty */
 	RaColumns	key;
 
 	int			ncaptured;		/* columns that events carry, ascending */

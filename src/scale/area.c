@@ -301,6 +301,7 @@ ra_process_attach(Oid dboid, Size offset, const char *name)
 
 	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, 0);
 	ra_process_settings(name);
+	ra_process_skip_audit();
 	return my_slot;
 }
 

@@ -10,6 +10,8 @@
  * node is down from when it cannot be reached, or owes an answer on the quick channel for
  * RA_DOWN_MS, until it answers there again.  Meanwhile all its calls fail at once.  A connection
  * that owes an answer stays open for risk_alert.node_timeout, since the node may only be slow.
+ * If the node comes back on a new connection, the other ones are replaced too: they may lead to a
+ * frozen primary whose standby has taken over.
  */
 #include "postgres.h"
 
@@ -544,6 +546,14 @@ end_statement(Link *link)
 	}
 	if (failed)
 		fail_calls(&link->sent, ra_pack_failure(result));
+	if (link->channel == RA_CHANNEL_QUICK && link->greeting.sql != NULL && is_down(link->node))
+	{
+		for (Link *other = link->node->links; other < link->node->links + RA_CHANNELS; other++)
+		{
+			if (other != link)
+				close_link(other, link->node->state->reason);
+		}
+	}
 	ra_greeting_free(&link->greeting);
 	PQclear(link->result);
 	link->result = NULL;

@@ -23,9 +23,13 @@
 #include "screen/mark.h"
 #include "screen/outcome.h"
 #include "screen/refused.h"
+#include "screen/screen.h"
 #include "screen/stored/deleted.h"
 
+#define CHECK_SETUP "SELECT * FROM risk_alert.check_setup()"
+
 static const char *table_name(const RaScreen *screen);
+static const char *find_remedy(const RaScreen *screen);
 static void count_failure(RaScreen *screen);
 static bool may_lose_row(const RaScreen *screen);
 static void log_refusal(void *arg);
@@ -46,6 +50,8 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 	}
 	if (screen->failure != NULL)
 	{
+		const char *remedy = find_remedy(screen);
+
 		count_failure(screen);
 		ereport(WARNING,
 				(errmsg(ra_screen_is_complete(screen) ? "a rule failed for a row of table \"%s\"" :
@@ -53,7 +59,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 						"a row of table \"%s\" could not be scored",
 						table_name(screen)),
 				 errdetail("%s", screen->failure),
-				 errhint("SELECT * FROM risk_alert.check_setup()")));
+				 errhint("%s", remedy)));
 	}
 	else if (screen->unguarded)
 	{
@@ -109,6 +115,27 @@ table_name(const RaScreen *screen)
 	return get_rel_name(ra_root_table(RelationGetRelid(screen->rel)));
 }
 
+/* Return the hint for a row that could not be scored */
+static const char *
+find_remedy(const RaScreen *screen)
+{
+	const Trigger *trigger;
+
+	if (screen->scored)
+		return CHECK_SETUP;
+	if (!ra_version_fits() && ra_extension_is_older())
+		return RA_UPDATE_HINT;
+	if (screen->stream_id != 0 || (trigger = ra_screen_trigger(screen->rel)) == NULL)
+		return CHECK_SETUP;
+	return psprintf("DROP TRIGGER %s ON %s -- if this database needs no rules. The table is not "
+					"watched, as in a copy of the schema alone. To have the rules here, call "
+					"risk_alert.watch() and risk_alert.import_rules().",
+					quote_identifier(trigger->tgname),
+					quote_qualified_identifier(
+						get_namespace_name(get_rel_namespace(ra_root_table(screen->rel->rd_id))),
+						table_name(screen)));
+}
+
 static void
 count_failure(RaScreen *screen)
 {
@@ -121,6 +148,7 @@ void
 ra_screen_refuse(RaScreen *screen)
 {
 	bool		skip = screen->options.on_deny == RA_DENY_SKIP && !may_lose_row(screen);
+	const char *remedy = find_remedy(screen);
 
 	Assert(ra_screen_refuses(screen));
 	ra_screen_describe(screen, log_refusal, screen);
@@ -135,7 +163,8 @@ ra_screen_refuse(RaScreen *screen)
 			(errcode(RA_ERRCODE_REFUSED),
 			 errmsg("a row of table \"%s\" is refused", table_name(screen)),
 			 errdetail("%s", screen->reasons),
-			 screen->options.on_deny != RA_DENY_SKIP ? 0 :
+			 screen->options.on_deny != RA_DENY_SKIP ?
+			 (screen->scored ? 0 : errhint("%s", remedy)) :
 			 screen->cascade ? errhint("Skipping its update would break a foreign key.") :
 			 errhint("Skipping it could lose a row that this transaction has removed. To move "
 					 "rows, use UPDATE, or DELETE them and insert them unchanged, before any new "

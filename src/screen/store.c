@@ -39,6 +39,7 @@
 #include "features/load/owner.h"
 #include "kept_plan.h"
 #include "rules/api/event.h"
+#include "rules/api/generated.h"
 #include "rules/load/config.h"
 #include "screen/mark.h"
 #include "screen/result.h"
@@ -75,6 +76,7 @@ typedef struct Target
 	char	   *table;			/* quoted and qualified */
 	List	   *key;			/* attribute numbers */
 	AttrNumber	time;			/* the event time */
+	char	   *payload;		/* the column that takes a whole new event, or NULL */
 	Bitmapset  *marked;			/* the columns that screens and reservations fill in */
 	RaScreenOptions screen;		/* of the last screen for INSERT that records its decision */
 	bool		screened;		/* the table has a screen of any kind */
@@ -112,7 +114,9 @@ static int	trigger_depth(void);
 static Target open_target(FunctionCallInfo fcinfo);
 static void find_screens(Target *target, bool disabled_too);
 static void require_marking_screen(const Target *target);
+static List *read_event(const Target *target, Jsonb *event);
 static List *read_fields(const Target *target, Jsonb *event);
+static void check_time(const Target *target, List *fields);
 static bool is_real_time(Form_pg_attribute att, const RaEventField *field);
 static List *key_of(const Target *target, List *fields);
 static void refuse_column(const Target *target, AttrNumber attno, int code, const char *problem);
@@ -169,7 +173,7 @@ ra_decide_event(PG_FUNCTION_ARGS)
 	ra_refuse_null(fcinfo, 1, "event");
 	require_marking_screen(&target);
 	(void) get_call_result_type(fcinfo, NULL, &desc);
-	fields = read_fields(&target, PG_GETARG_JSONB_P(1));
+	fields = read_event(&target, PG_GETARG_JSONB_P(1));
 	insert = insert_statement(&target, fields);
 	appendStringInfoString(&insert.sql, " RETURNING ");
 	append_answer(&target, &insert);
@@ -239,7 +243,7 @@ ra_ingest(PG_FUNCTION_ARGS)
 		CHECK_FOR_INTERRUPTS();
 		MemoryContextReset(cxt);
 		MemoryContextSwitchTo(cxt);
-		insert = insert_statement(&target, read_fields(&target, JsonbValueToJsonb(
+		insert = insert_statement(&target, read_event(&target, JsonbValueToJsonb(
 			getIthJsonbValueFromContainer(&events->root, number))));
 		stored += run(&target, &insert);
 	}
@@ -470,7 +474,7 @@ ra_check_events(PG_FUNCTION_ARGS)
 	error_context_stack = many ? &context : error_context_stack;
 	for (; i < (many ? JB_ROOT_COUNT(events) : 1); i++)
 	{
-		List	   *fields = read_fields(&target, !many ? events : JsonbValueToJsonb(
+		List	   *fields = read_event(&target, !many ? events : JsonbValueToJsonb(
 			getIthJsonbValueFromContainer(&events->root, i)));
 
 		if (need_keys && key_of(&target, fields) == NIL)
@@ -517,6 +521,7 @@ open_target(FunctionCallInfo fcinfo)
 					 errhint("SELECT * FROM risk_alert.check_setup()")));
 	}
 	target.time = get_attnum(stream->relid, stream->event_time);
+	target.payload = ra_read_options(target.stream_id, NULL).payload;
 	find_screens(&target, false);
 	return target;
 }
@@ -577,7 +582,21 @@ require_marking_screen(const Target *target)
 					 quote_literal_cstr(target->name))));
 }
 
-/* Return an event's RaEventFields.  A caller must not be able to forge a decision. */
+/* Return the RaEventFields of a new event.  A payload is followed by the columns generated from it. */
+static List *
+read_event(const Target *target, Jsonb *event)
+{
+	List	   *fields;
+
+	if (target->payload == NULL)
+		return read_fields(target, event);
+	fields = read_fields(target, ra_event_as_payload(target->payload, target->rel->rd_id, event));
+	fields = list_concat(fields, ra_generate_fields(target->rel, linitial(fields)));
+	check_time(target, fields);
+	return fields;
+}
+
+/* Return the RaEventFields that an object names.  A caller must not be able to forge a decision. */
 static List *
 read_fields(const Target *target, Jsonb *event)
 {
@@ -586,14 +605,11 @@ read_fields(const Target *target, Jsonb *event)
 	ListCell   *lc;
 
 	ra_settings_leave(level);
+	check_time(target, fields);
 	foreach(lc, fields)
 	{
-		const RaEventField *field = lfirst(lc);
-		AttrNumber	attno = field->attno;
+		AttrNumber	attno = ((const RaEventField *) lfirst(lc))->attno;
 
-		if (attno == target->time && !is_real_time(column(target, attno), field))
-			refuse_column(target, attno, ERRCODE_DATETIME_VALUE_OUT_OF_RANGE,
-						  "An event time cannot be null, infinite, the year 1 or 1970-01-01T00:00Z.");
 		if (bms_is_member(attno, target->marked))
 			refuse_column(target, attno, ERRCODE_INVALID_PARAMETER_VALUE, "risk_alert fills it in.");
 		if (column(target, attno)->attgenerated ||
@@ -601,6 +617,22 @@ read_fields(const Target *target, Jsonb *event)
 			refuse_column(target, attno, ERRCODE_INVALID_PARAMETER_VALUE, "It is generated.");
 	}
 	return fields;
+}
+
+/* Refuse an event time that no limit would count */
+static void
+check_time(const Target *target, List *fields)
+{
+	ListCell   *lc;
+
+	foreach(lc, fields)
+	{
+		const RaEventField *field = lfirst(lc);
+
+		if (field->attno == target->time && !is_real_time(column(target, target->time), field))
+			refuse_column(target, target->time, ERRCODE_DATETIME_VALUE_OUT_OF_RANGE,
+						  "An event time cannot be null, infinite, the year 1 or 1970-01-01T00:00Z.");
+	}
 }
 
 /* Clients send null or their language's zero for a time that is not set; no limit would count it */
@@ -660,7 +692,7 @@ refuse_column(const Target *target, AttrNumber attno, int code, const char *prob
 static Statement
 insert_statement(const Target *target, List *fields)
 {
-	Statement	insert = {.args = fields};
+	Statement	insert = {.args = target->payload != NULL ? list_make1(linitial(fields)) : fields};
 	List	   *key = key_of(target, fields);
 	bool		timed = target->time <= 0 || column(target, target->time)->atthasdef;
 	ListCell   *lc;
@@ -672,10 +704,10 @@ insert_statement(const Target *target, List *fields)
 					  "It is the event time, and has no default.");
 	initStringInfo(&insert.sql);
 	appendStringInfo(&insert.sql, "INSERT INTO %s ", target->table);
-	foreach(lc, fields)
+	foreach(lc, insert.args)
 		appendStringInfo(&insert.sql, "%s%s", foreach_current_index(lc) == 0 ? "(" : ", ",
 						 quoted(target, ((RaEventField *) lfirst(lc))->attno));
-	for (int i = 1; i <= list_length(fields); i++)
+	for (int i = 1; i <= list_length(insert.args); i++)
 		appendStringInfo(&insert.sql, i == 1 ? ") VALUES ($%d" : ", $%d", i);
 	appendStringInfoString(&insert.sql, fields != NIL ? ")" : "DEFAULT VALUES");
 	foreach(lc, key != NIL ? target->key : NIL)
@@ -789,7 +821,8 @@ rethrow_with_column(const Target *target)
 
 /*
  * Select the stored row that has the event's key.  Returns false if there is none, and raises an
- * error if it has other values.
+ * error if it has other values.  Of a payload, only the generated columns are compared, since
+ * providers change fields such as a count of attempts when they send it again.
  */
 static bool
 find_stored(const Target *target, List *fields)
@@ -799,6 +832,8 @@ find_stored(const Target *target, List *fields)
 	int			at = STORED_KEY + list_length(target->key);
 	ListCell   *lc;
 
+	if (target->payload != NULL)
+		fields = list_copy_tail(fields, 1);
 	initStringInfo(&select.sql);
 	appendStringInfoString(&select.sql, "SELECT ");
 	append_answer(target, &select);

@@ -96,6 +96,7 @@ ra_feeds_tick(void)
 {
 	static TimestampTz next = 0;
 	static TimestampTz next_check = 0;
+	bool		due;
 
 	if (!is_due(&next, NO_FEEDS_MS) ||
 		!run_job("SELECT risk_alert_internal._note_feeds()", ra_subscriptions_void))
@@ -103,8 +104,9 @@ ra_feeds_tick(void)
 	next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FEEDS_MS);
 
 	/* as often as an idle subscription pings its source */
-	if (is_due(&next_check, wal_receiver_timeout > 0 ? wal_receiver_timeout / 2 : PUBLICATIONS_MS))
-		ra_publications_start();
+	due = is_due(&next_check, wal_receiver_timeout > 0 ? wal_receiver_timeout / 2 : PUBLICATIONS_MS);
+	if ((due || ra_subscriptions_lack_columns()) && !ra_publications_start())
+		(void) run_job("SELECT risk_alert_internal._note_source(NULL, false)", NULL);
 }
 
 void

@@ -1,18 +1,16 @@
 /*
  * publications.c
- *	  A short-lived process that asks sources what is wrong with their publications.
+ *	  A short-lived process that checks the feeds of a database at their sources.
  *
- * A table leaves its publication if it is rebuilt, or if a column of its column list is dropped
- * with CASCADE, as some migration tools do.  A new replica identity can make its UPDATEs fail.
- * A publication can leave out changes, columns or rows.  The subscription then looks healthy, and
- * only the source knows, as it does of a lost slot.  The worker must not wait for a network, so it
- * leaves the question to this process.
+ * A subscription can look healthy while it misses rows.  Only the source knows that a table has
+ * left its publication, that the slot is lost, or that rows differ from ours.  The worker must not
+ * wait for a network, so it leaves these questions to this process.  The checks are written in SQL
+ * (sql/install/streams/publications.sql and feed_rows.sql), and reach the source by _ask_source().
  *
- * Each source has its own transaction and timeout, so one that hangs hides no other's answer.
+ * Each check has its own transaction and timeout, so a source that hangs hides no other's answer.
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "access/xact.h"
 #include "catalog/pg_extension.h"
 #include "catalog/pg_type.h"
@@ -22,6 +20,8 @@
 #include "storage/ipc.h"
 #include "storage/lmgr.h"
 #include "tcop/tcopprot.h"
+#include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/timeout.h"
@@ -34,150 +34,183 @@
 
 #define NAME "risk_alert publication check"
 
-/* For each source */
-#define TIMEOUT_MS 10000
+/* For a source's publications, and for a comparison, which may wait for the feed */
+#define ASK_MS 10000
+#define COMPARE_MS 30000
 
-static void begin_transaction(void);
-static void end_transaction(void);
-static void try_source(HeapTuple question, TupleDesc desc);
-static void ask_source(HeapTuple question, TupleDesc desc);
-static void report_failure(HeapTuple question, TupleDesc desc, const char *failure);
+/* The statements of the checks leave the source alone if they take long, or meet a migration */
+#define SOURCE_SETTINGS "SET statement_timeout = '8s'; SET lock_timeout = '2s'; "
 
+PG_FUNCTION_INFO_V1(ra_ask_source);
 
-void
+static bool check_source(const char *subid);
+static List *run(const char *sql, int timeout);
+static bool try_to_run(const char *sql, int timeout, const char *subid, List **values);
+
+bool
 ra_publications_start(void)
 {
 	static BackgroundWorkerHandle *handle = NULL;
 
-	if (!ra_start_once(NAME, "ra_publications_main", &handle))
-		ereport(WARNING,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("no process is free to check the publications of subscriptions"),
-				 errhint("Raise max_worker_processes, and restart the server.")));
+	if (ra_start_once(NAME, "ra_publications_main", &handle))
+		return true;
+	ereport(WARNING,
+			(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+			 errmsg("no process is free to check the publications of subscriptions"),
+			 errhint("Raise max_worker_processes, and restart the server.")));
+	return false;
 }
 
 void
 ra_publications_main(Datum main_arg)
 {
-	List	   *questions = NIL;
+	List	   *sources;
 	ListCell   *lc;
-	TupleDesc	desc;
 
 	pqsignal(SIGTERM, die);
 	BackgroundWorkerUnblockSignals();
 	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(main_arg), InvalidOid, 0);
 	ra_process_settings(NAME);
-	load_file("libpqwalreceiver", false);
+	ra_process_skip_audit();
 
-	begin_transaction();
-	if (SPI_execute("SELECT * FROM risk_alert_internal._publication_queries()", false, 0) !=
-		SPI_OK_SELECT)
-		elog(ERROR, "could not list the subscriptions");
-	MemoryContextSwitchTo(TopMemoryContext);
-	desc = CreateTupleDescCopy(SPI_tuptable->tupdesc);
-	for (uint64 i = 0; i < SPI_processed; i++)
-		questions = lappend(questions, heap_copytuple(SPI_tuptable->vals[i]));
-	end_transaction();
-	foreach(lc, questions)
-		try_source(lfirst(lc), desc);
+	sources = run("SELECT subid FROM risk_alert_internal._sources_to_ask()", ASK_MS);
+	foreach(lc, sources)
+	{
+		bool		answered = check_source(lfirst(lc));
+
+		(void) run(psprintf("SELECT risk_alert_internal._note_source(%s, %s)", (char *) lfirst(lc),
+							answered ? "true" : "false"), ASK_MS);
+	}
 	proc_exit(0);
 }
 
-/* Start a transaction with SPI and the timeout.  Ends the process if the extension is gone. */
-static void
-begin_transaction(void)
+/* Run the checks of one subscription.  Returns false if one has failed. */
+static bool
+check_source(const char *subid)
 {
+	List	   *tables = NIL;
+	bool		answered = true;
+	ListCell   *lc;
+
+	if (!try_to_run(psprintf("SELECT risk_alert_internal._check_source(%s)::oid", subid), ASK_MS,
+					subid, &tables))
+		return false;
+	foreach(lc, tables)
+	{
+		List	   *ignored;
+
+		answered &= try_to_run(psprintf("SELECT risk_alert_internal._compare_sample(%s, %s::oid)",
+										subid, (char *) lfirst(lc)), COMPARE_MS, subid, &ignored);
+	}
+	return answered;
+}
+
+/*
+ * Run a query in a transaction of its own, and return the texts of its first column.  Ends the
+ * process if the extension is gone.
+ */
+static List *
+run(const char *sql, int timeout)
+{
+	List	   *values = NIL;
 	Oid			extension;
 	char	   *version = NULL;
 
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
-	enable_timeout_after(STATEMENT_TIMEOUT, TIMEOUT_MS);
+	enable_timeout_after(STATEMENT_TIMEOUT, timeout);
 	extension = ra_extension_oid(&version);
 	if (!OidIsValid(extension) || strcmp(version, RA_VERSION) != 0)
 		proc_exit(0);			/* nothing to check; the process is never restarted */
 	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
 	PushActiveSnapshot(GetTransactionSnapshot());
 	SPI_connect();
-}
-
-/* Commit what begin_transaction() has started */
-static void
-end_transaction(void)
-{
+	if (SPI_execute(sql, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not execute %s", sql);
+	MemoryContextSwitchTo(TopMemoryContext);
+	for (uint64 i = 0; i < SPI_processed; i++)
+		values = lappend(values, SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1));
 	disable_timeout(STATEMENT_TIMEOUT, false);
 	SPI_finish();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+	MemoryContextSwitchTo(TopMemoryContext);
+	return values;
 }
 
-/* Call ask_source() in a transaction.  After an error, its connection ends with the process. */
-static void
-try_source(HeapTuple question, TupleDesc desc)
+/* Like run(), but after an error it logs a warning and returns false */
+static bool
+try_to_run(const char *sql, int timeout, const char *subid, List **values)
 {
+	char	   *volatile failure = NULL;
+
 	PG_TRY();
 	{
-		begin_transaction();
-		ask_source(question, desc);
-		end_transaction();
+		*values = run(sql, timeout);
 	}
 	PG_CATCH();
 	{
-		char	   *failure;
-
 		disable_timeout(STATEMENT_TIMEOUT, false);
 		MemoryContextSwitchTo(TopMemoryContext);
 		failure = CopyErrorData()->message;
 		FlushErrorState();
 		AbortCurrentTransaction();
-		report_failure(question, desc, failure);
+		MemoryContextSwitchTo(TopMemoryContext);
 	}
 	PG_END_TRY();
+	if (failure != NULL)
+	{
+		List	   *name = run(psprintf("SELECT subname FROM pg_subscription WHERE oid = %s", subid),
+							   ASK_MS);
+
+		ereport(WARNING,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("could not check the publications of subscription \"%s\": %s",
+						name != NIL ? (char *) linitial(name) : subid, failure)));
+	}
+	return failure == NULL;
 }
 
-/* Run a row of _publication_queries() at its source, and record the answer */
-static void
-ask_source(HeapTuple question, TupleDesc desc)
+/* _query_source(subscription, conninfo, query, limited): the one jsonb value of a query at the source */
+Datum
+ra_ask_source(PG_FUNCTION_ARGS)
 {
-	bool		isnull;
-	Datum		arguments[2] = {SPI_getbinval(question, desc, 1, &isnull)};
+	char	   *conninfo = PG_ARGISNULL(1) ? ra_subscription_server_conninfo(PG_GETARG_OID(0)) :
+		text_to_cstring(PG_GETARG_TEXT_PP(1));
+	char	   *query = psprintf("%s%s", PG_GETARG_BOOL(3) ? SOURCE_SETTINGS : "",
+								 text_to_cstring(PG_GETARG_TEXT_PP(2)));
 	char	   *failure = NULL;
-	char	   *conninfo = SPI_getvalue(question, desc, 3);
 	WalReceiverConn *conn;
-	WalRcvExecResult *result = NULL;
+	WalRcvExecResult *volatile result = NULL;
 	TupleTableSlot *slot;
+	Datum		value = (Datum) 0;
+	bool		isnull = true;
 
-	if (conninfo == NULL)
-		conninfo = ra_subscription_server_conninfo(DatumGetObjectId(arguments[0]));
-	conn = ra_walrcv_connect(conninfo, NAME, &failure);
-	if (conn != NULL)
+	load_file("libpqwalreceiver", false);
+	if ((conn = ra_walrcv_connect(conninfo, NAME, &failure)) == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("could not connect to the source: %s", failure)));
+	PG_TRY();
 	{
-		result = walrcv_exec(conn, SPI_getvalue(question, desc, 4), 1, (Oid[]) {JSONBOID});
+		result = walrcv_exec(conn, query, 1, (Oid[]) {JSONBOID});
+	}
+	PG_FINALLY();
+	{
 		walrcv_disconnect(conn);
 	}
-	if (result == NULL || result->status != WALRCV_OK_TUPLES)
-	{
-		report_failure(question, desc, result != NULL ? result->err : failure);
-		return;
-	}
+	PG_END_TRY();
+	if (result->status != WALRCV_OK_TUPLES)
+		ereport(ERROR,
+				(errcode(ERRCODE_CONNECTION_EXCEPTION),
+				 errmsg("a query has failed at the source: %s", result->err)));
 	slot = MakeSingleTupleTableSlot(result->tupledesc, &TTSOpsMinimalTuple);
-	if (!tuplestore_gettupleslot(result->tuplestore, true, false, slot))
-		return;
-	arguments[1] = slot_getattr(slot, 1, &isnull);
-	if (SPI_execute_with_args("SELECT risk_alert_internal._record_publication_faults($1, $2)", 2,
-							  (Oid[]) {OIDOID, JSONBOID}, arguments, isnull ? " n" : NULL, false,
-							  0) != SPI_OK_SELECT)
-		elog(ERROR, "could not record the faults of publications");
-}
-
-/* Warn that a source has given no answer.  This needs no transaction. */
-static void
-report_failure(HeapTuple question, TupleDesc desc, const char *failure)
-{
-	bool		isnull;
-
-	ereport(WARNING,
-			(errcode(ERRCODE_CONNECTION_FAILURE),
-			 errmsg("could not check the publications of subscription \"%s\": %s",
-					NameStr(*DatumGetName(SPI_getbinval(question, desc, 2, &isnull))), failure)));
+	if (tuplestore_gettupleslot(result->tuplestore, true, false, slot))
+		value = slot_getattr(slot, 1, &isnull);
+	if (!isnull)
+		value = datumCopy(value, false, -1);
+	ExecDropSingleTupleTableSlot(slot);
+	walrcv_clear_result(result);
+	fcinfo->isnull = isnull;
+	return value;
 }

@@ -1,6 +1,6 @@
 /*
  * publications.h
- *	  A short-lived process that asks sources whether they still publish the subscribed tables.
+ *	  A short-lived process that checks the feeds of a database at their sources.
  */
 #ifndef RA_PUBLICATIONS_H
 #define RA_PUBLICATIONS_H
@@ -9,8 +9,8 @@
 
 #include "fmgr.h"
 
-/* Start the process, unless the previous one is still running */
-extern void ra_publications_start(void);
+/* Start the process, unless the previous one is still running.  Returns false if there is no room. */
+extern bool ra_publications_start(void);
 
 extern PGDLLEXPORT void ra_publications_main(Datum main_arg);
 

@@ -33,6 +33,7 @@
 #include "guc.h"
 #include "invalidate.h"
 #include "launcher.h"
+#include "process.h"
 #include "rules/load/config.h"
 #include "screen/refused.h"
 #include "worker/division.h"
@@ -46,6 +47,12 @@
 /* How long we wait for a free worker slot before we limit the number of workers */
 #define STARVED_MS		1000
 #define STARVED_RETRY_MS 100
+
+/* Slots that further workers leave free: what one parallel query takes by default */
+#define SLOTS_FOR_QUERIES 2
+
+/* How long they may be taken before a worker gives up its own; short-lived processes need none */
+#define CRAMPED_MS		10000
 
 /* How long that limit lasts before we try again; doubled after each failed try */
 #define CROWDED_OUT_MS	60000
@@ -77,7 +84,9 @@ static void expel_workers(RaDatabase *db);
 static void publish_division(RaDatabase *db, const RaDivision *division);
 static void relation_changed(Oid relid);
 static bool start_worker(int share, BackgroundWorkerHandle **handle);
-static void limit_workers(RaDatabase *db);
+static int	spare_slots(void);
+static bool is_cramped(void);
+static void limit_workers(RaDatabase *db, int leaving);
 static void look_for_room(RaDatabase *db);
 
 
@@ -249,6 +258,8 @@ ra_shares_tend(RaDatabase *db)
 
 	if (pg_atomic_read_u32(&db->most) != 0)
 		look_for_room(db);
+	if (ra_share_count(db) > 1 && is_cramped())
+		limit_workers(db, 1);
 	for (int k = 1; k < ra_share_count(db); k++)
 	{
 		Helper	   *helper = &helpers[k];
@@ -293,14 +304,40 @@ ra_shares_tend(RaDatabase *db)
 			if (starved_since == 0 || starved_since > now)
 				starved_since = now;
 			if (TimestampDifferenceExceeds(starved_since, now, STARVED_MS))
-				limit_workers(db);
+				limit_workers(db, 0);
 			pause = Min(pause, STARVED_RETRY_MS);
 		}
 	}
 	return pause;
 }
 
-/* Start a share's worker.  Returns false if the server has no free worker slot. */
+/* Return the number of free worker slots, less those that are left for parallel queries */
+static int
+spare_slots(void)
+{
+	return ra_spare_processes() - Min(max_parallel_workers, SLOTS_FOR_QUERIES);
+}
+
+/* Have others been using the slots for parallel queries for a while?  Looks once a second. */
+static bool
+is_cramped(void)
+{
+	static TimestampTz looked_at = 0;
+	static TimestampTz roomy_at = 0;
+	TimestampTz now = GetCurrentTimestamp();
+
+	if (now >= looked_at && !TimestampDifferenceExceeds(looked_at, now, 1000))
+		return false;
+	looked_at = now;
+	if (roomy_at == 0 || roomy_at > now || spare_slots() >= 0)
+		roomy_at = now;
+	if (!TimestampDifferenceExceeds(roomy_at, now, CRAMPED_MS))
+		return false;
+	roomy_at = now;
+	return true;
+}
+
+/* Start a share's worker.  Returns false if the server has no worker slot to spare. */
 static bool
 start_worker(int share, BackgroundWorkerHandle **handle)
 {
@@ -313,19 +350,22 @@ start_worker(int share, BackgroundWorkerHandle **handle)
 	snprintf(worker.bgw_name, BGW_MAXLEN, "%.70s (%d)", MyBgworkerEntry->bgw_name, share + 1);
 	memcpy(worker.bgw_extra, &share, sizeof(share));
 	worker.bgw_notify_pid = MyProcPid;
-	started = RegisterDynamicBackgroundWorker(&worker, handle);
+	started = spare_slots() > 0 && RegisterDynamicBackgroundWorker(&worker, handle);
 	MemoryContextSwitchTo(old);
 	return started;
 }
 
-/* Limit the number of workers to those that are running, which makes ra_shares_due() true */
+/* Limit the number of workers to those that run and stay, which makes ra_shares_due() true */
 static void
-limit_workers(RaDatabase *db)
+limit_workers(RaDatabase *db, int leaving)
 {
 	int			running = 1;
 
 	for (int k = 1; k < ra_share_count(db); k++)
 		running += helpers[k].handle != NULL;
+	running -= leaving;
+	if (running == 0)
+		return;
 	if (pg_atomic_fetch_add_u32(&db->crowded_out, 1) == 0)
 		ereport(WARNING,
 				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),

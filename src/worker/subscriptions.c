@@ -17,15 +17,26 @@
  *
  * Times are those of the source's clock.  Whoever reads _feeds() contributes an observation, and the
  * worker does so every second.  RaShared.lock protects the entries.
+ *
+ * A subscription stops when the source sends a column that the table lacks.  Its error is kept
+ * here for the process that adds the column (publications.c), since the source may have dropped it
+ * again by then.  That pause does not count as a failure while the subscription is due to restart.
  */
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/xlog.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "common/hashfn.h"
 #include "funcapi.h"
+#include "mb/pg_wchar.h"
+#include "miscadmin.h"
+#include "replication/logicalworker.h"
 #include "replication/walreceiver.h"
+#include "replication/worker_internal.h"
 #include "storage/shmem.h"
+#include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/pg_lsn.h"
 #include "utils/timestamp.h"
@@ -37,6 +48,9 @@
 
 /* Beyond this many running subscriptions, the one that was observed least recently is forgotten */
 #define MAX_SUBSCRIPTIONS 256
+
+/* How long new columns may pause a subscription, besides three of its attempts to restart */
+#define RESUME_MS 5000
 
 /* A subscription's row of pg_stat_subscription */
 typedef struct Observation
@@ -56,12 +70,22 @@ typedef struct Progress
 	TimestampTz last_seen;
 	TimestampTz complete_at;
 	Observation known;			/* its errors are those until complete_at was set */
+
+	/* the latest error about missing columns */
+	Oid			database;
+	uint32		error_hash;
+	TimestampTz resumes_by;		/* the same error does not extend it */
+	char		error[512];		/* empty once it has been taken */
 } Progress;
 
 static Progress *entries = NULL;
+static emit_log_hook_type prev_emit_log = NULL;
 
 PG_FUNCTION_INFO_V1(ra_subscription_progress);
+PG_FUNCTION_INFO_V1(ra_missing_columns);
+PG_FUNCTION_INFO_V1(ra_is_resuming);
 
+static void note_missing_columns(ErrorData *edata);
 static Progress *find_entry(Oid subscription, TimestampTz now, int64 errors);
 static void observe(Progress *entry, const Observation *seen);
 static void run_deletion(void *sql);
@@ -83,6 +107,89 @@ ra_subscriptions_shmem_startup(void)
 		memset(entries, 0, ra_subscriptions_shmem_size());
 }
 
+void
+ra_subscriptions_init(void)
+{
+	prev_emit_log = emit_log_hook;
+	emit_log_hook = note_missing_columns;
+}
+
+/* emit_log_hook: keep a subscription's error about missing columns, and wake the worker */
+static void
+note_missing_columns(ErrorData *edata)
+{
+	if (edata->elevel == ERROR && IsLogicalWorker() && edata->message_id != NULL &&
+		strstr(edata->message_id, "is missing replicated column") != NULL)
+	{
+		TimestampTz now = GetCurrentTimestamp();
+		int			length = (int) strlen(edata->message);
+		uint32		hash = hash_bytes((const unsigned char *) edata->message, length);
+		Progress   *entry;
+
+		LWLockAcquire(ra_shared->lock, LW_EXCLUSIVE);
+		entry = find_entry(MyLogicalRepWorker->subid, now, 0);
+		if (entry->error_hash != hash)
+			entry->resumes_by =
+				TimestampTzPlusMilliseconds(now, RESUME_MS + 3 * (int64) wal_retrieve_retry_interval);
+		entry->database = MyDatabaseId;
+		entry->error_hash = hash;
+		strlcpy(entry->error, edata->message,
+				pg_mbcliplen(edata->message, length, sizeof(entry->error) - 1) + 1);
+		LWLockRelease(ra_shared->lock);
+		ra_wake_first_worker();
+	}
+	if (prev_emit_log != NULL)
+		prev_emit_log(edata);
+}
+
+bool
+ra_subscriptions_lack_columns(void)
+{
+	TimestampTz now = GetCurrentTimestamp();
+	bool		found = false;
+
+	LWLockAcquire(ra_shared->lock, LW_SHARED);
+	for (const Progress *entry = entries; entry < entries + MAX_SUBSCRIPTIONS; entry++)
+		found |= entry->database == MyDatabaseId && entry->error[0] != '\0' &&
+			now < entry->resumes_by;
+	LWLockRelease(ra_shared->lock);
+	return found;
+}
+
+/* _missing_columns(subscription) */
+Datum
+ra_missing_columns(PG_FUNCTION_ARGS)
+{
+	char		error[sizeof(entries->error)] = "";
+
+	LWLockAcquire(ra_shared->lock, LW_EXCLUSIVE);
+	for (Progress *entry = entries; entry < entries + MAX_SUBSCRIPTIONS; entry++)
+	{
+		if (entry->subscription != PG_GETARG_OID(0))
+			continue;
+		strlcpy(error, entry->error, sizeof(error));
+		entry->error[0] = '\0';
+	}
+	LWLockRelease(ra_shared->lock);
+	PG_RETURN_TEXT_P(cstring_to_text(error));
+}
+
+/* _is_resuming(subscription) */
+Datum
+ra_is_resuming(PG_FUNCTION_ARGS)
+{
+	TimestampTz now = GetCurrentTimestamp();
+	bool		found = false;
+
+	if (entries == NULL)
+		PG_RETURN_BOOL(false);
+	LWLockAcquire(ra_shared->lock, LW_SHARED);
+	for (const Progress *entry = entries; entry < entries + MAX_SUBSCRIPTIONS; entry++)
+		found |= entry->subscription == PG_GETARG_OID(0) && now < entry->resumes_by;
+	LWLockRelease(ra_shared->lock);
+	PG_RETURN_BOOL(found);
+}
+
 /*
  * _subscription_progress(subscription, pid, message_at, keepalive_at, keepalive_lsn, errors):
  * complete_at, first_seen, failing
@@ -101,6 +208,8 @@ ra_subscription_progress(PG_FUNCTION_ARGS)
 		PG_RETURN_NULL();
 	LWLockAcquire(ra_shared->lock, LW_EXCLUSIVE);
 	entry = find_entry(PG_GETARG_OID(0), now, seen.errors);
+	if (now < entry->resumes_by)
+		entry->known.errors = seen.errors;
 	observe(entry, &seen);
 	values[0] = TimestampTzGetDatum(entry->complete_at);
 	values[1] = TimestampTzGetDatum(entry->first_seen);

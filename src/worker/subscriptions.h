@@ -13,6 +13,12 @@
 extern Size ra_subscriptions_shmem_size(void);
 extern void ra_subscriptions_shmem_startup(void);
 
+/* Install the hook that notices when a subscription stops for a column that a table lacks */
+extern void ra_subscriptions_init(void);
+
+/* Has that happened in this database since the sources were last checked? */
+extern bool ra_subscriptions_lack_columns(void);
+
 /*
  * Return the time before which all that sources have committed for the stream is here: DT_NOEND if
  * no subscription feeds it, DT_NOBEGIN if that is not known.  Needs an SPI connection.

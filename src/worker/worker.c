@@ -79,6 +79,7 @@
 #include "worker/protection/rounds.h"
 #include "worker/share.h"
 #include "worker/timers.h"
+#include "worker/update.h"
 #include "worker/worker.h"
 
 /*
@@ -122,6 +123,8 @@ static Oid	extension = InvalidOid;
 static Oid	extension_marker = InvalidOid;	/* see ra_extension_marker() */
 static bool extension_fits = false; /* it is of the library's version */
 static bool extension_stale = true; /* look again */
+static bool update_due = false; /* we are to update it, and have not tried yet */
+static bool update_tried = false;
 
 static bool initialized = false;	/* ra_batch_init() was called */
 static int	error_pause = 0;	/* ms; 0: the last batch went well */
@@ -138,6 +141,7 @@ static void worker_emit_log(ErrorData *edata);
 static void note_state(RaWorkerState state, const char *error, int errcode);
 static bool extension_look(void);
 static void extension_invalidate(Oid relid);
+static void update_extension(void);
 static void end_for_successor(void);
 static bool run_batch(void);
 static void initialize(void);
@@ -171,6 +175,7 @@ ra_worker_main(Datum main_arg)
 
 	BackgroundWorkerInitializeConnectionByOid(my_dboid, InvalidOid, 0);
 	ra_process_settings("risk_alert worker");
+	ra_process_skip_audit();
 	ra_on_relcache(extension_invalidate);
 
 	if (!extension_look() && ra_my_share == 0)
@@ -213,6 +218,11 @@ ra_worker_main(Datum main_arg)
 		{
 			if (ra_my_share != 0)
 				end_for_successor();
+			if (update_due)
+			{
+				update_extension();
+				continue;
+			}
 
 			/* whoever wakes us may have run ALTER EXTENSION, perhaps by COMMIT PREPARED */
 			pg_atomic_write_u32(&my_share->queue_unsettled, 1);
@@ -305,6 +315,19 @@ ra_worker_must_leave(void)
 		(*(volatile int *) &my_slot->holds > 0 ||
 		 (ra_my_share != 0 &&
 		  *(volatile pid_t *) &my_slot->worker_pid != MyBgworkerEntry->bgw_notify_pid));
+}
+
+/* Try the update once.  After a success, a process without the old version's plans takes over. */
+static void
+update_extension(void)
+{
+	ErrorData  *error = ra_update_extension();
+
+	if (error == NULL)
+		end_for_successor();
+	update_tried = true;
+	(void) extension_look();
+	note_state(RA_WORKER_RUNNING, error->message, error->sqlerrcode);
 }
 
 /* Nothing is wrong, but somebody else is to go on */
@@ -494,9 +517,11 @@ extension_look(void)
 	extension_marker = ra_extension_marker();
 	extension = ra_extension_oid(&version);
 	extension_fits = OidIsValid(extension) && strcmp(version, RA_VERSION) == 0;
+	update_due = ra_update_at_start && !update_tried && ra_extension_is_older();
 	if (ra_my_share == 0)
-		pg_atomic_write_u32(&my_slot->misfit, OidIsValid(extension) && !extension_fits);
-	if (OidIsValid(extension) && !extension_fits && ra_my_share == 0 &&
+		pg_atomic_write_u32(&my_slot->misfit,
+							OidIsValid(extension) && !extension_fits && !update_due);
+	if (OidIsValid(extension) && !extension_fits && !update_due && ra_my_share == 0 &&
 		strcmp(version, complained) != 0)
 	{
 		char		message[sizeof(my_slot->last_error)];

@@ -105,7 +105,7 @@ SELECT risk_alert.create_list('pub cards', cluster => true);
 SELECT risk_alert.drop_list('pub cards', cluster => true);
 SELECT risk_alert.pull_cluster('pub', 'nowhere');
 
--- claim: with a register that does not count the caller's own writes, nothing may be written before
+-- claim: a transaction that has written can publish, also if its register does not count the caller's own writes
 SET risk_alert.commit_register = paxos;
 BEGIN;
 CREATE TABLE written ();

@@ -224,7 +224,7 @@ DECLARE
     me CONSTANT name := pg_get_userbyid(caller);
     stored risk_alert.clearance;
 BEGIN
-    c.pending := (c.pending OR current_setting('risk_alert.require_approval', true)::bool) IS TRUE
+    c.pending := (c.pending OR risk_alert_internal._approval_required()) IS TRUE
                  AND NOT (SELECT r.rolsuper FROM pg_roles r WHERE r.oid = caller);
     SELECT * INTO stored FROM risk_alert.clearance o
      WHERE risk_alert_internal._name_key(o.name) = risk_alert_internal._name_key(c.name) AND o.withdrawn_at IS NULL
@@ -342,7 +342,7 @@ CREATE FUNCTION risk_alert.clear_hits(alert_id bigint DEFAULT NULL, reason text 
 AS $$
 DECLARE
     arguments CONSTANT text[] := ARRAY[alert_id::text, refused_id::text, reason, hit::text, any_entity::text,
-                                       current_setting('risk_alert.require_approval', true)];
+                                       risk_alert_internal._approval_required()::text];
     holder CONSTANT text := CASE WHEN risk_alert_internal._is_elsewhere(alert_id)
                                  THEN risk_alert_internal._node_of_alert(alert_id) END;
     cleared jsonb;

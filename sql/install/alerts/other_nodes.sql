@@ -29,7 +29,7 @@ CREATE FUNCTION risk_alert_internal._node_of_alert(alert_id bigint) RETURNS text
 AS $$
 DECLARE
     state jsonb := risk_alert_internal._alert_ranges();
-    others text[] := ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.name <> state ->> 'node');
+    others text[] := ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.added AND n.name <> state ->> 'node');
     owner text;
     failures text;
 BEGIN

@@ -519,6 +519,28 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._definition(int) IS 'internal: a stream''s configuration as kept in rule_set';
 
+CREATE FUNCTION risk_alert_internal._database_requires_approval() RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM pg_db_role_setting s JOIN pg_database d ON d.oid = s.setdatabase, unnest(s.setconfig) c
+                    WHERE d.datname = current_database() AND s.setrole = 0
+                      AND CASE split_part(c, '=', 1) WHEN 'risk_alert.require_approval' THEN split_part(c, '=', 2)::bool END)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._database_requires_approval() IS 'internal: has ALTER DATABASE made approval mandatory?';
+
+-- PostgreSQL applies ALTER DATABASE only to new sessions, but approval must also bind those that a pool keeps open
+CREATE FUNCTION risk_alert_internal._approval_required() RETURNS bool
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN current_setting('risk_alert.require_approval', true)::bool THEN true
+                WHEN NOT risk_alert_internal._database_requires_approval() THEN false
+                ELSE NOT EXISTS (SELECT FROM pg_settings s WHERE s.name = 'risk_alert.require_approval'
+                                    AND s.source IN ('user', 'database user', 'client', 'session')) END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._approval_required() IS 'internal: is four-eyes approval mandatory for this session?';
+
 -- At commit: what the transaction leaves is what the version says
 CREATE FUNCTION risk_alert_internal._complete_rule_set() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -528,7 +550,7 @@ BEGIN
     UPDATE risk_alert.rule_set r
        SET definition = COALESCE(risk_alert_internal._definition(r.stream_id), '{"unwatched": true}')
      WHERE r.stream_id = NEW.stream_id AND r.version = NEW.version AND r.definition IS NULL;
-    IF pg_catalog.current_setting('risk_alert.require_approval', true)::bool THEN
+    IF risk_alert_internal._approval_required() THEN
         PERFORM risk_alert_internal._check_approval(NEW.stream_id, NEW.version);
     END IF;
     PERFORM risk_alert_internal._refresh_put_off(NEW.stream_id);

@@ -80,7 +80,8 @@ CREATE TABLE risk_alert.stream_option (
     review_within interval,
     on_review_timeout text,
     set_later   name[],
-    late_in_packs name[]
+    late_in_packs name[],
+    payload     name
 );
 COMMENT ON TABLE risk_alert.stream_option IS 'the optional settings of streams that have any; see view streams';
 COMMENT ON COLUMN risk_alert.stream_option.stream_id IS 'the stream';
@@ -92,6 +93,7 @@ COMMENT ON COLUMN risk_alert.stream_option.review_within IS 'how long a payment 
 COMMENT ON COLUMN risk_alert.stream_option.on_review_timeout IS 'approve or deny; NULL without review_within';
 COMMENT ON COLUMN risk_alert.stream_option.set_later IS 'columns that get their values after a row was scored';
 COMMENT ON COLUMN risk_alert.stream_option.late_in_packs IS 'columns that an installed pack expects an UPDATE to set';
+COMMENT ON COLUMN risk_alert.stream_option.payload IS 'column that takes the whole of an event in JSON';
 
 -- Which columns a captured event carries; queue rows name their layout
 CREATE TABLE risk_alert.capture_layout (

@@ -73,7 +73,8 @@ CREATE VIEW risk_alert.streams AS
            o.review_within,
            o.on_review_timeout,
            o.set_later,
-           o.late_in_packs
+           o.late_in_packs,
+           o.payload
       FROM risk_alert.stream s
       LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
       LEFT JOIN risk_alert.cluster_stream c ON c.stream_id = s.stream_id
@@ -115,6 +116,7 @@ COMMENT ON COLUMN risk_alert.streams.set_later IS
     'columns that get their values after a row was scored; a backtest hides them from the row itself';
 COMMENT ON COLUMN risk_alert.streams.late_in_packs IS
     'columns that an installed pack expects to be set later; a backtest hides them from rows that were updated';
+COMMENT ON COLUMN risk_alert.streams.payload IS 'column that takes the whole of an event in JSON; NULL if its fields name columns';
 
 CREATE VIEW risk_alert.features AS
     SELECT s.name AS stream,

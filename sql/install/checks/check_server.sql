@@ -234,6 +234,30 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_transactions(name) IS
     'internal: findings about transactions';
 
+-- Configuration files are not replicated.  A standby has a copy of them as they were when it was made.
+CREATE FUNCTION risk_alert_internal._check_standby_settings() RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH standbys AS (
+        SELECT EXISTS (SELECT FROM pg_stat_activity a WHERE a.backend_type = 'walsender' AND a.datid IS NULL)
+               OR EXISTS (SELECT FROM pg_replication_slots s WHERE s.slot_type = 'physical') AS exist
+    ), local AS (
+        SELECT s.name, s.reset_val, s.sourcefile FROM pg_settings s
+         WHERE starts_with(s.name, 'risk_alert.') AND s.source IN ('configuration file', 'command line') AND s.reset_val <> s.boot_val)
+    SELECT 'approval', CASE WHEN b.exist THEN 'warning' ELSE 'info' END, current_database(),
+           'approval is mandatory only by the configuration of this server',
+           'After a failover to a standby that lacks the setting, one administrator can change rules alone.',
+           format('ALTER DATABASE %I SET risk_alert.require_approval = on', current_database())
+      FROM local l, standbys b WHERE l.name = 'risk_alert.require_approval' AND NOT risk_alert_internal._database_requires_approval()
+     UNION ALL
+    SELECT 'standby_settings', 'info', 'server', 'standbys may lack settings that were made with ALTER SYSTEM',
+           string_agg(l.name, ', ' ORDER BY l.name), 'Run the same ALTER SYSTEM on each standby, since it is not replicated.'
+      FROM local l, standbys b
+     WHERE b.exist AND l.sourcefile LIKE '%postgresql.auto.conf' AND l.name <> 'risk_alert.require_approval' HAVING count(*) > 0
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_standby_settings() IS 'internal: findings about settings that a failover can lose';
+
 -- The server: library, worker, transactions that hold things up
 CREATE FUNCTION risk_alert_internal._check_server(reader name)
     RETURNS SETOF risk_alert_internal._finding
@@ -272,6 +296,7 @@ BEGIN
     END IF;
 
     RETURN QUERY SELECT * FROM risk_alert_internal._check_replication_role();
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_standby_settings();
 
     SELECT c.since, c.behind INTO r FROM risk_alert_internal._catching_up() c;
     IF (r.since IS NOT NULL OR r.behind) AND NOT pg_catalog.pg_is_in_recovery()

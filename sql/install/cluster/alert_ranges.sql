@@ -92,7 +92,7 @@ DECLARE
 BEGIN
     -- A server that answers under another name is an alias.  A node without peers keeps its small ids.
     SELECT jsonb_object_agg(a.node, a.answer::jsonb) INTO states
-      FROM risk_alert_internal._ask_nodes(ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.name <> own),
+      FROM risk_alert_internal._ask_nodes(ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.added AND n.name <> own),
                                           'SELECT risk_alert_internal._alert_ranges()') a
      WHERE a.answer IS NULL OR a.answer::jsonb ->> 'node' = a.node
     HAVING count(a.answer) > 0;

@@ -67,7 +67,8 @@ CREATE VIEW risk_alert.nodes AS
            COALESCE(m.self, false) AS self,
            m.load,
            COALESCE(risk_alert_internal._option(s.srvoptions, 'weight')::float8, 1) AS weight,
-           m.last_seen
+           m.last_seen,
+           s.srvname IS NOT NULL OR m.self IS TRUE AS added
       FROM (SELECT v.srvname::text, v.srvoptions
               FROM pg_catalog.pg_foreign_server v
               JOIN pg_catalog.pg_foreign_data_wrapper w ON w.oid = v.srvfdw
@@ -86,6 +87,8 @@ COMMENT ON COLUMN risk_alert.nodes.self IS 'true for this server';
 COMMENT ON COLUMN risk_alert.nodes.load IS 'load that the node last reported; 0 if idle';
 COMMENT ON COLUMN risk_alert.nodes.weight IS 'relative share of requests (option weight of the foreign server)';
 COMMENT ON COLUMN risk_alert.nodes.last_seen IS 'when the cluster last heard from the node';
+COMMENT ON COLUMN risk_alert.nodes.added IS
+    'false for a member without a foreign server here, as before add_node() or after DROP SERVER; it gets no publications';
 
 CREATE VIEW risk_alert.stat_nodes AS
     SELECT s.srvname::text AS name,

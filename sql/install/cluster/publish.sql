@@ -32,7 +32,7 @@ BEGIN
     SELECT array_agg(n.name ORDER BY n.name COLLATE "C"),
            array_agg(n.name ORDER BY n.name COLLATE "C") FILTER (WHERE n.live)
       INTO known, live
-      FROM risk_alert.nodes n;
+      FROM risk_alert.nodes n WHERE n.added;
     IF current_setting('risk_alert.lock_provider') = 'local' THEN
         RETURN known;               -- nobody tells who is live
     END IF;
@@ -52,22 +52,20 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_nodes() IS 'internal: the nodes that a publication goes to';
 
--- A branch to this very node would wait for locks of its own caller
+-- Only register local can commit what the caller has written together with the branches.  A branch to this very node would
+-- also wait for the caller's locks.
 CREATE FUNCTION risk_alert_internal._publish_check() RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF current_setting('risk_alert.commit_register') <> 'local' AND pg_current_xact_id_if_assigned() IS NOT NULL THEN
-        RAISE active_sql_transaction USING
-            MESSAGE = 'publishing must not follow changes in the same transaction',
-            DETAIL = format('With risk_alert.commit_register = %s what is published must be committed before.',
-                            current_setting('risk_alert.commit_register')),
-            HINT = 'Commit first, then publish.';
+    IF pg_current_xact_id_if_assigned() IS NOT NULL THEN
+        PERFORM set_config('risk_alert.commit_register', 'local', true);
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._publish_check() IS 'internal: refuses to publish in a transaction that has changes of its own';
+COMMENT ON FUNCTION risk_alert_internal._publish_check() IS
+    'internal: lets a transaction that has changes of its own publish with register local';
 
 -- One step of a publication on a node
 CREATE FUNCTION risk_alert_internal._publish_run(node text, sql text, VARIADIC params text[]) RETURNS void
@@ -109,6 +107,10 @@ BEGIN
         CONTINUE WHEN node = ANY (nodes);
         PERFORM risk_alert_internal._publish_run(node, sql, object, 'false');
         nodes := nodes || node;
+    END LOOP;
+    FOR node IN SELECT n.name FROM risk_alert.nodes n WHERE n.live AND NOT n.added LOOP
+        RAISE NOTICE 'server "%" is left out, since it is not a node here', node
+            USING HINT = 'Add it with the function add_node, or stop it.';
     END LOOP;
     RETURN nodes;
 END
@@ -766,12 +768,12 @@ BEGIN
     RETURN QUERY
         SELECT a.node, t.stream, t.epoch, t.version, t.modified, a.error
           FROM risk_alert_internal._ask_nodes(
-                   COALESCE((SELECT array_agg(n.name) FROM risk_alert.nodes n WHERE n.name <> own AND (n.live OR unknown)), '{}'),
+                   COALESCE((SELECT array_agg(n.name) FROM risk_alert.nodes n WHERE n.added AND n.name <> own AND (n.live OR unknown)), '{}'),
                    'SELECT COALESCE(pg_catalog.jsonb_agg(pg_catalog.to_jsonb(s)), ''[]'') FROM risk_alert.streams s') a
           LEFT JOIN LATERAL jsonb_to_recordset(a.answer::jsonb) t (stream text, epoch bigint, version bigint, modified bool) ON true;
     RETURN QUERY
         SELECT n.name, NULL::text, NULL::bigint, NULL::bigint, NULL::bool, 'it is no member of the cluster at present'
-          FROM risk_alert.nodes n WHERE n.name <> own AND NOT n.live AND NOT unknown;
+          FROM risk_alert.nodes n WHERE n.added AND n.name <> own AND NOT n.live AND NOT unknown;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._cluster_rule_sets() IS 'internal: see view cluster_rule_sets';

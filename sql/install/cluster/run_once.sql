@@ -104,7 +104,7 @@ BEGIN
     END IF;
     -- The claims must commit together with what is written here, so this node's own commit decides
     PERFORM set_config('risk_alert.commit_register', 'local', true);
-    IF (SELECT count(*) FROM risk_alert.nodes n WHERE n.name <> own) > 0 THEN
+    IF (SELECT count(*) FROM risk_alert.nodes n WHERE n.added AND n.name <> own) > 0 THEN
         nodes := risk_alert_internal._paxos_acceptors();
         identity := risk_alert_internal._paxos_identity();
     ELSE

@@ -66,6 +66,33 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._feed_trigger_problems(risk_alert.stream, bool) IS
     'internal: triggers of a subscribed stream that do not handle its replicated rows';
 
+CREATE FUNCTION risk_alert_internal._source_problems(of_stream int, stream text, of_table regclass, problem text)
+    RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    fullname CONSTANT text := risk_alert_internal._qualified(of_table);
+    subids CONSTANT oid[] := (risk_alert_internal._subscriptions_of(of_table)).subids;
+BEGIN
+    RETURN QUERY
+        SELECT of_stream, 'feed_rows', fullname, 'degraded', 'error', 'rows of a table are missing or differ from the source',
+               'A migration has changed them in a way that is not replicated, or they were changed or deleted here.',
+               'Run risk-alert-console follow again, which copies them. Or, if this is intended: '
+               || risk_alert_internal._accept_call(stream, 'feed_rows', fullname)
+          FROM risk_alert.followed f WHERE f.relation = of_table AND f.differs_in = ANY (subids)
+         UNION ALL
+        SELECT DISTINCT of_stream, 'feed_unchecked', fullname, 'degraded', 'warning', 'the source of a table cannot be checked',
+               'So rows could be missing unnoticed.',
+               'Correct the error that the server log shows after "could not check". The check needs a free one of '
+               'max_worker_processes here, and of max_wal_senders at the source. Or, if this is intended: '
+               || risk_alert_internal._accept_call(stream, 'feed_unchecked', fullname)
+          FROM risk_alert.source_failure x WHERE x.subscription = ANY (subids) AND x.repeated AND problem IS NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._source_problems(int, text, regclass, text) IS
+    'internal: a table that differs from its source, or cannot be compared with it';
+
 CREATE FUNCTION risk_alert_internal._feed_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -119,8 +146,8 @@ BEGIN
                      'Add it to the publication again, or run risk-alert-console follow again. Its changes in between '
                      'are missing.'),
                     ('blocks_updates', false,
-                     'UPDATE and DELETE fail at the source, since a table''s column list does not cover its replica identity',
-                     'Run risk-alert-console follow again, or remove the column list with ALTER PUBLICATION at the source.'),
+                     'UPDATE and DELETE fail at the source, since a table has no replica identity, or its column list does not cover it',
+                     'Give the table a primary key there, or run risk-alert-console follow again, or remove the column list.'),
                     ('copying', false, 'a subscription has not finished copying a table',
                      'SELECT * FROM pg_stat_progress_copy -- if that does not advance, the server log says why'),
                     ('behind', false, 'the subscription that feeds a table is far behind',
@@ -146,6 +173,7 @@ BEGIN
              WHERE (d.stream_id, d.relation) = (f.stream_id, f.relation) AND NOT d.dropped
                AND COALESCE(f.problem, '') NOT IN ('slot_lost', 'unpublished');
 
+        RETURN QUERY SELECT * FROM risk_alert_internal._source_problems(f.stream_id, f.stream, f.relation, f.problem);
         CONTINUE WHEN NOT f.own OR f.problem = 'gone';
         RETURN QUERY
             SELECT p.* FROM risk_alert.stream s, risk_alert_internal._feed_trigger_problems(s, f.copying) p

@@ -156,7 +156,7 @@ CREATE FUNCTION risk_alert_internal._approve_itself(s risk_alert.stream, definit
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF current_setting('risk_alert.require_approval', true)::bool THEN
+    IF risk_alert_internal._approval_required() THEN
         INSERT INTO risk_alert.proposal (stream_id, stream, change, note, base, definition, proposed_by, proposed_login,
                                          approved, decided_at, version)
             SELECT s.stream_id, s.name, '', reason, definition, definition, u.oid, session_user, true, now(), s.version
@@ -175,7 +175,7 @@ AS $$
 DECLARE
     s risk_alert.stream := risk_alert_internal._begin_change(stream_name, caller);
 BEGIN
-    IF current_setting('risk_alert.require_approval', true)::bool THEN
+    IF risk_alert_internal._approval_required() THEN
         PERFORM risk_alert_internal._check_approval(s.stream_id, s.version);
     END IF;
     RETURN s;
@@ -232,7 +232,7 @@ AS $$
 BEGIN
     INSERT INTO risk_alert.dropped_screen
         SELECT s.stream_id, screens
-         WHERE current_setting('risk_alert.require_approval', true)::bool
+         WHERE risk_alert_internal._approval_required()
            AND EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active')
            AND NOT EXISTS (SELECT FROM pg_roles u
                             WHERE u.oid = caller AND u.rolsuper AND pg_has_role(session_user, u.oid, 'MEMBER'))

@@ -58,7 +58,7 @@ CREATE FUNCTION risk_alert_internal._check_delisting(caller regrole) RETURNS voi
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF current_setting('risk_alert.require_approval', true)::bool AND NOT (SELECT r.rolsuper FROM pg_roles r WHERE r.oid = caller) THEN
+    IF risk_alert_internal._approval_required() AND NOT (SELECT r.rolsuper FROM pg_roles r WHERE r.oid = caller) THEN
         RAISE insufficient_privilege USING MESSAGE = 'only a superuser may force a load or drop a sanctions list',
             DETAIL = 'That can delist any number of parties, and risk_alert.require_approval is on.', HINT = 'Ask a superuser.';
     END IF;

@@ -368,7 +368,7 @@ BEGIN
         -- it may also have changes that were not published.
         SELECT a.answer INTO in_use
           FROM risk_alert_internal._ask_nodes(
-                   ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE NOT n.self),
+                   ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.added AND NOT n.self),
                    format('SELECT (risk_alert_internal._current_rule_set(name)).definition FROM risk_alert.stream '
                           'WHERE name = %L AND epoch = %s', stream, epoch)) a
           JOIN pg_foreign_server s ON s.srvname = a.node

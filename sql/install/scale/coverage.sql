@@ -64,7 +64,7 @@ BEGIN
             'Call it on each node, or as a role that row-level security does not restrict.');
         RETURN;
     END IF;
-    FOR node IN SELECT n.name FROM risk_alert.nodes n WHERE n.name <> risk_alert_internal._this_node() LOOP
+    FOR node IN SELECT n.name FROM risk_alert.nodes n WHERE n.added AND n.name <> risk_alert_internal._this_node() LOOP
         BEGIN
             RETURN QUERY SELECT * FROM risk_alert_internal._call_as_analyst(node, action, stream_name || arguments);
         EXCEPTION WHEN connection_exception OR insufficient_privilege OR undefined_object THEN

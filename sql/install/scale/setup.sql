@@ -125,7 +125,7 @@ CREATE FUNCTION risk_alert_internal._store_members(stream_name text) RETURNS voi
 AS $$
 DECLARE
     id int := (risk_alert_internal._find_stream(stream_name)).stream_id;
-    nodes name[] := ARRAY(SELECT n.name FROM risk_alert.nodes n ORDER BY n.name COLLATE "C");
+    nodes name[] := ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.added ORDER BY n.name COLLATE "C");
 BEGIN
     IF nodes IS DISTINCT FROM (SELECT c.members FROM risk_alert.cluster_stream c WHERE c.stream_id = id) THEN
         INSERT INTO risk_alert.cluster_stream (stream_id, members) VALUES (id, nodes)
@@ -213,7 +213,8 @@ CREATE FUNCTION risk_alert.set_owners(stream text, nodes text[]) RETURNS void
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    unknown text;
+    known CONSTANT text[] := ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.added ORDER BY n.name COLLATE "C");
+    unknown CONSTANT text := (SELECT min(u) FROM unnest(nodes) u WHERE u <> ALL (known));
     node text;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,nodes', stream, nodes::text);
@@ -221,20 +222,22 @@ BEGIN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('stream "%s" has no shared entities', stream), DETAIL = 'Its scope is node.',
             HINT = format('SELECT risk_alert.alter_stream(%L, scope => ''cluster'')', stream);
+    ELSIF unknown IS NOT NULL THEN
+        RAISE undefined_object USING MESSAGE = format('node "%s" does not exist', unknown),
+            HINT = 'SELECT name FROM risk_alert.nodes';
     END IF;
     PERFORM risk_alert_internal._publish_check();
     PERFORM risk_alert_internal._publish_lock_all('SELECT risk_alert_internal._publish_lock($1, $2::bool)', stream);
 
-    -- all nodes must take part, since one that is away would not catch up with this
-    FOR node IN SELECT n.name FROM risk_alert.nodes n LOOP
+    -- All nodes must take part, since one that is away would not catch up with this.  They are all locked first: an owner
+    -- discards its windows at once, and could not load them again while a node is down.
+    FOREACH node IN ARRAY known LOOP
+        PERFORM risk_alert_internal._publish_run(node, 'SELECT risk_alert_internal._publish_lock($1, false)', stream);
+    END LOOP;
+    FOREACH node IN ARRAY known LOOP
         PERFORM risk_alert_internal._publish_run(node, 'SELECT risk_alert_internal._store_owners($1, $2::name[])',
                                                  stream, NULLIF(nodes, '{}')::text);
     END LOOP;
-    SELECT unnest(nodes) INTO unknown EXCEPT SELECT n.name FROM risk_alert.nodes n;
-    IF FOUND THEN
-        RAISE undefined_object USING MESSAGE = format('node "%s" does not exist', unknown),
-            HINT = 'SELECT name FROM risk_alert.nodes';
-    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.set_owners(text, text[]) IS

@@ -14,7 +14,8 @@ CREATE VIEW risk_alert.stream_fields AS
            a.attnotnull OR a.attname = s.event_time AS not_null,
            a.atthasdef OR a.attidentity <> '' AS has_default,
            pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS may_insert,
-           pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS may_update
+           pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS may_update,
+           EXISTS (SELECT FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id AND o.payload = a.attname) AS is_payload
       FROM risk_alert.stream s JOIN pg_catalog.pg_attribute a ON a.attrelid = s.relation,
            pg_catalog.decode('00', 'hex') zero,
            pg_catalog.convert_to(a.attname, pg_catalog.getdatabaseencoding()) bytes
@@ -36,3 +37,4 @@ COMMENT ON COLUMN risk_alert.stream_fields.not_null IS 'whether null is refused'
 COMMENT ON COLUMN risk_alert.stream_fields.has_default IS 'whether it gets a value if an event has none';
 COMMENT ON COLUMN risk_alert.stream_fields.may_insert IS 'whether the current role can set it in a new event';
 COMMENT ON COLUMN risk_alert.stream_fields.may_update IS 'whether the current role can change it';
+COMMENT ON COLUMN risk_alert.stream_fields.is_payload IS 'whether it takes the whole of a new event, which then has any fields';

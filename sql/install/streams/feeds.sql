@@ -2,11 +2,15 @@
 
 CREATE TABLE risk_alert.followed (
     relation    regclass PRIMARY KEY,
-    since       timestamptz NOT NULL
+    since       timestamptz NOT NULL,
+    left_out    name[],
+    differs_in  oid
 );
 COMMENT ON TABLE risk_alert.followed IS 'tables that risk-alert-console follow has subscribed to';
 COMMENT ON COLUMN risk_alert.followed.relation IS 'the table, which may be gone';
 COMMENT ON COLUMN risk_alert.followed.since IS 'rows of the initial copy with an earlier event time are history';
+COMMENT ON COLUMN risk_alert.followed.left_out IS 'columns of the source that must not be replicated';
+COMMENT ON COLUMN risk_alert.followed.differs_in IS 'the subscription whose source has rows that are missing here or differ, or NULL';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.followed', '');
 
 CREATE FUNCTION risk_alert.confirm() RETURNS trigger
@@ -23,6 +27,15 @@ CREATE FUNCTION risk_alert_internal._subscription_progress(
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_subscription_progress';
 COMMENT ON FUNCTION risk_alert_internal._subscription_progress(oid, int, timestamptz, timestamptz, pg_lsn, bigint) IS
     'internal: takes an observation of a running subscription, and returns until when it has applied everything';
+
+CREATE FUNCTION risk_alert_internal._missing_columns(subscription oid) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_missing_columns';
+COMMENT ON FUNCTION risk_alert_internal._missing_columns(oid) IS
+    'internal: returns and forgets the latest error of a subscription about columns that a table lacks';
+
+CREATE FUNCTION risk_alert_internal._is_resuming(subscription oid) RETURNS bool
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_is_resuming';
+COMMENT ON FUNCTION risk_alert_internal._is_resuming(oid) IS 'internal: has a subscription just stopped for a new column?';
 
 -- An idle source confirms within wal_receiver_timeout that nothing is missing, so only a longer gap is "behind".
 -- Single partitions that are no longer published are no problem: the source drops old ones.
@@ -64,7 +77,7 @@ BEGIN
                     WHEN w.pid IS NULL AND f.unstarted AND e.apply_error_count = 0
                          AND COALESCE(to_jsonb(e) -> 'sync_table_error_count', to_jsonb(e) -> 'sync_error_count') = '0' THEN 'starting'
                     WHEN f.slot_lost THEN 'slot_lost'
-                    WHEN w.pid IS NULL OR p.failing THEN 'failing'
+                    WHEN (w.pid IS NULL OR p.failing) AND NOT risk_alert_internal._is_resuming(s.oid) THEN 'failing'
                     WHEN f.unpublished THEN 'unpublished'
                     WHEN f.blocks_updates THEN 'blocks_updates'
                     WHEN f.copying THEN 'copying'

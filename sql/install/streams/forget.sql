@@ -448,7 +448,7 @@ BEGIN
     SELECT jsonb_object_agg(s, current_setting(s)) || jsonb_build_object('risk_alert_asked.by', 'analyst',
                'lock_timeout', COALESCE(NULLIF(current_setting('lock_timeout'), '0'), '10s'))
       INTO settings FROM unnest('{datestyle,timezone,intervalstyle}'::text[]) s;
-    FOR node IN SELECT n.name FROM risk_alert.nodes n WHERE n.name <> risk_alert_internal._this_node() ORDER BY 1 LOOP
+    FOR node IN SELECT n.name FROM risk_alert.nodes n WHERE n.added AND n.name <> risk_alert_internal._this_node() ORDER BY 1 LOOP
         BEGIN
             RETURN QUERY
                 SELECT t.kind || CASE WHEN starts_with(t.kind, 'kept:') THEN format(', on node "%s"', node) ELSE '' END,

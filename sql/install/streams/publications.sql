@@ -18,13 +18,35 @@ COMMENT ON COLUMN risk_alert.publication_fault.subscription IS 'the subscription
 COMMENT ON COLUMN risk_alert.publication_fault.relation IS 'the table or partition';
 COMMENT ON COLUMN risk_alert.publication_fault.unpublished IS 'the source no longer publishes its INSERTs';
 COMMENT ON COLUMN risk_alert.publication_fault.blocks_updates IS
-    'its column list does not cover its replica identity, so UPDATE and DELETE fail at the source';
+    'it has no replica identity, or its column list does not cover that, so UPDATE and DELETE fail at the source';
 COMMENT ON COLUMN risk_alert.publication_fault.slot_lost IS 'the subscription''s slot is missing, or has lost WAL';
 COMMENT ON COLUMN risk_alert.publication_fault.omitted IS
     'what is not published: UPDATE, DELETE, rows outside a filter, or other partitions of the same table';
 COMMENT ON COLUMN risk_alert.publication_fault.unlisted IS 'the columns that the source has dropped, or that its column list leaves out';
 COMMENT ON COLUMN risk_alert.publication_fault.seen_columns IS 'all columns that the table has been seen to have at the source';
 COMMENT ON COLUMN risk_alert.publication_fault.partitions IS 'the partitions that it had there at the last check';
+
+-- Not dumped either
+CREATE TABLE risk_alert.source_failure (
+    subscription   oid PRIMARY KEY,
+    repeated       bool NOT NULL
+);
+COMMENT ON TABLE risk_alert.source_failure IS 'subscriptions whose latest check at the source has failed';
+COMMENT ON COLUMN risk_alert.source_failure.subscription IS 'the subscription';
+COMMENT ON COLUMN risk_alert.source_failure.repeated IS 'the check before has failed too';
+
+CREATE FUNCTION risk_alert_internal._query_source(subscription oid, conninfo text, query text, limited bool) RETURNS jsonb
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_ask_source';
+COMMENT ON FUNCTION risk_alert_internal._query_source(oid, text, text, bool) IS 'internal: see _ask_source()';
+
+CREATE FUNCTION risk_alert_internal._ask_source(subid oid, query text, limited bool DEFAULT true) RETURNS jsonb
+    LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._query_source(s.oid, s.subconninfo, query, limited) FROM pg_subscription s WHERE s.oid = subid
+$$;
+COMMENT ON FUNCTION risk_alert_internal._ask_source(oid, text, bool) IS
+    'internal: the jsonb value of a query at the source of a subscription; "limited" replaces the source''s timeouts by short ones';
 
 -- "detail" ends the text of the cause feed_filter, so accepting that covers no further omission.
 CREATE FUNCTION risk_alert_internal._filtered_feeds()
@@ -123,14 +145,14 @@ AS $$
                                 LEFT JOIN pg_catalog.pg_partition_tree(c.oid) part ON part.isleaf
                                 JOIN pg_catalog.pg_class leaf ON leaf.oid = COALESCE(part.relid, c.oid)
                                WHERE p.pubname = ANY (%2$L) AND (p.pubupdate OR p.pubdelete)
-                                 AND pg_catalog.to_jsonb(r) ->> 'prattrs' IS NOT NULL
-                                 AND (leaf.relreplident = 'f' OR EXISTS (
+                                 AND (leaf.relreplident <> 'f' AND pg_catalog.pg_get_replica_identity_index(leaf.oid) IS NULL
+                                      OR pg_catalog.to_jsonb(r) ->> 'prattrs' IS NOT NULL AND (leaf.relreplident = 'f' OR EXISTS (
                                       SELECT FROM pg_catalog.pg_index i
                                         JOIN pg_catalog.pg_attribute k ON k.attrelid = leaf.oid
                                         JOIN pg_catalog.pg_attribute a ON (a.attrelid, a.attname) = (c.oid, k.attname)
                                        WHERE i.indrelid = leaf.oid AND k.attnum = ANY (i.indkey[0:i.indnkeyatts - 1])
                                          AND (i.indisreplident OR i.indisprimary AND leaf.relreplident = 'd')
-                                         AND NOT pg_catalog.to_jsonb(r) -> 'prattrs' @> pg_catalog.to_jsonb(a.attnum)))
+                                         AND NOT pg_catalog.to_jsonb(r) -> 'prattrs' @> pg_catalog.to_jsonb(a.attnum))))
                           ) AS blocks_updates,
                           NOT EXISTS (SELECT FROM pg_catalog.pg_replication_slots s
                                        WHERE s.slot_name = %3$L AND s.database = pg_catalog.current_database()
@@ -139,6 +161,12 @@ AS $$
                           ARRAY(SELECT c FROM unnest(seen) c
                                  WHERE u.relname IS NOT NULL AND (c <> ALL (t.columns) OR NOT u.listed ? c)) AS unlisted,
                           seen AS seen_columns, t.partitions,
+                          (SELECT pg_catalog.jsonb_agg(ARRAY[a.attname, CASE b.typtype WHEN 'e' THEN 'text' ELSE b.typname END]
+                                                       ORDER BY a.attnum)
+                             FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type y ON y.oid = a.atttypid
+                             JOIN pg_catalog.pg_type b ON b.oid = COALESCE(NULLIF(y.typbasetype, 0), y.oid)
+                            WHERE a.attrelid = t.oid AND a.attnum > 0 AND a.attgenerated = '' AND u.relname IS NOT NULL
+                              AND u.listed ? a.attname IS NOT FALSE) AS types,
                           EXISTS (SELECT FROM (SELECT unnest(t.partitions) EXCEPT SELECT unnest(t.former_partitions)) p (oid)
                                     JOIN pg_catalog.pg_type y ON y.typrelid = p.oid,
                                          LATERAL (SELECT h.xmin, h.cmin, h.xmin <> y.xmin AS later
@@ -163,28 +191,17 @@ COMMENT ON FUNCTION risk_alert_internal._publication_query(text, text[], name) I
 
 -- The connection string of a running subscription has passed the server's checks.  That of a failing one may not have,
 -- so it is used only if a superuser owns it.
-CREATE FUNCTION risk_alert_internal._publication_queries(OUT subid oid, OUT subname name, OUT conninfo text, OUT query text)
-    RETURNS SETOF record
+CREATE FUNCTION risk_alert_internal._sources_to_ask() RETURNS TABLE (subid oid)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT s.oid, s.subname, s.subconninfo,
-           risk_alert_internal._publication_query(
-               string_agg(format('(%s, %L, %L, %L::bool, %L::name[], %L::oid[])', c.oid, n.nspname, c.relname, c.relispartition,
-                                 x.seen_columns, x.partitions), ', '), s.subpublications, s.subslotname)
-      FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
-      JOIN pg_class c ON c.oid = b.srrelid AND c.relkind <> 'S' JOIN pg_namespace n ON n.oid = c.relnamespace
-      LEFT JOIN risk_alert.publication_fault x ON (x.subscription, x.relation) = (s.oid, c.oid)
-     WHERE s.oid IN (SELECT o.oid FROM risk_alert_internal._feeds() f
-                       JOIN pg_subscription o ON o.subname = f.subscription JOIN pg_roles r ON r.oid = o.subowner
-                      WHERE COALESCE(f.problem, '') NOT IN ('disabled', 'starting')
-                        AND (r.rolsuper OR COALESCE(f.problem, '') NOT IN ('failing', 'slot_lost')
-                             OR (f.problem = 'slot_lost'
-                                 AND o.oid IN (SELECT w.subid FROM pg_stat_subscription w WHERE w.received_lsn IS NOT NULL))))
-     GROUP BY s.oid, s.subname, s.subconninfo, s.subpublications, s.subslotname
+    SELECT DISTINCT o.oid FROM risk_alert_internal._feeds() f
+      JOIN pg_subscription o ON o.subname = f.subscription JOIN pg_roles r ON r.oid = o.subowner
+      JOIN pg_database d ON (d.oid, d.datname) = (o.subdbid, current_database())
+     WHERE COALESCE(f.problem, '') NOT IN ('disabled', 'starting')
+       AND (r.rolsuper OR o.oid IN (SELECT w.subid FROM pg_stat_subscription w WHERE w.received_lsn IS NOT NULL))
 $$;
-COMMENT ON FUNCTION risk_alert_internal._publication_queries() IS
-    'internal: for each subscription that feeds a stream, the query that asks its source for faults';
+COMMENT ON FUNCTION risk_alert_internal._sources_to_ask() IS 'internal: the subscriptions that feed streams, and whose sources can be asked';
 
 -- A lost slot, an unpublished table and a partition that was attached with rows leave a gap.  So does an omission that ends
 -- without having been accepted, except that of a partition, which is then copied.  The same answer as before writes nothing.
@@ -216,4 +233,97 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._record_publication_faults(oid, jsonb) IS
-    'internal: stores a source''s answer to a query of _publication_queries()';
+    'internal: stores a source''s answer to _publication_query()';
+
+-- "types" has pairs of a column of the source and its type.  A column that a migration has added and dropped again is only in
+-- the feed's "error", which quotes the table and then the columns, with the marks of any language.
+CREATE FUNCTION risk_alert_internal._add_source_columns(f risk_alert.followed, types jsonb, error text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET lock_timeout = '100ms'
+AS $$
+DECLARE
+    marks CONSTANT text := '"\u00ab\u00bb\u201c-\u201e';
+    quoted CONSTANT text[] := ARRAY(SELECT btrim(m[1]) FROM regexp_matches(error, format('[%1$s]([^%1$s]+)[%1$s]', marks), 'g') m);
+    c record;
+BEGIN
+    FOR c IN
+        SELECT w.name, COALESCE(
+                   (SELECT format_type(min(t.oid), -1) FROM pg_type t
+                     WHERE t.typname = min(w.type) AND t.typtype IN ('b', 'r', 'm') AND t.typname !~ '^_?reg'
+                       AND (t.typnamespace = 'pg_catalog'::regnamespace OR (t.typtype, t.typelem) = ('b', 0))),
+                   CASE WHEN starts_with(min(w.type), '_') THEN 'text[]' ELSE 'text' END) AS type
+          FROM (SELECT p ->> 0, p ->> 1, n FROM jsonb_array_elements(types) WITH ORDINALITY e (p, n)
+                 UNION ALL
+                SELECT unnest(quoted[2:]), NULL, NULL FROM pg_class r JOIN pg_namespace s ON s.oid = r.relnamespace
+                 WHERE r.oid = f.relation AND quoted[1] = s.nspname || '.' || r.relname) w (name, type, n)
+         WHERE w.name <> ALL (COALESCE(f.left_out, '{}'))
+           AND NOT EXISTS (SELECT FROM pg_attribute a WHERE (a.attrelid, a.attname) = (f.relation, w.name))
+         GROUP BY w.name ORDER BY min(w.n)
+    LOOP
+        EXECUTE format('ALTER TABLE %1$s ADD %2$I %3$s; COMMENT ON COLUMN %1$s.%2$I IS ''added by risk_alert''',
+                       risk_alert_internal._qualified(f.relation), c.name, c.type);
+        RAISE LOG 'added column "%" to table %, since its source has it', c.name, f.relation;
+    END LOOP;
+EXCEPTION WHEN lock_not_available THEN
+    RAISE LOG 'could not lock table % to add the new columns of its source; this is tried again', f.relation;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._add_source_columns(risk_alert.followed, jsonb, text) IS
+    'internal: gives a followed table the columns without which its feed cannot go on';
+
+CREATE FUNCTION risk_alert_internal._is_comparable(subid oid, of_table regclass) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert.publication_fault x JOIN pg_constraint k ON (k.conrelid, k.contype) = (x.relation, 'p')
+                    WHERE (x.subscription, x.relation) = (subid, of_table) AND x.omitted = '{}' AND NOT x.unpublished
+                      AND NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = k.conrelid AND a.attnum = ANY (k.conkey)
+                                         AND (a.attname <> ALL (x.seen_columns) OR a.attname = ANY (x.unlisted))))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_comparable(oid, regclass) IS
+    'internal: does the source publish all rows of a table, with its primary key?';
+
+-- Returns the followed tables whose rows are to be compared now
+CREATE FUNCTION risk_alert_internal._check_source(subid oid) RETURNS SETOF regclass
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    error CONSTANT text := risk_alert_internal._missing_columns(subid);
+    faults jsonb;
+BEGIN
+    SELECT risk_alert_internal._ask_source(subid, risk_alert_internal._publication_query(
+               string_agg(format('(%s, %L, %L, %L::bool, %L::name[], %L::oid[])', c.oid, n.nspname, c.relname, c.relispartition,
+                                 x.seen_columns, x.partitions), ', '), s.subpublications, s.subslotname)) INTO faults
+      FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
+      JOIN pg_class c ON c.oid = b.srrelid AND c.relkind <> 'S' JOIN pg_namespace n ON n.oid = c.relnamespace
+      LEFT JOIN risk_alert.publication_fault x ON (x.subscription, x.relation) = (s.oid, c.oid)
+     WHERE s.oid = subid GROUP BY s.subpublications, s.subslotname;
+    PERFORM risk_alert_internal._record_publication_faults(subid, faults);
+    PERFORM risk_alert_internal._add_source_columns(f, a -> 'types', error)
+       FROM jsonb_array_elements(faults) a JOIN risk_alert.followed f ON f.relation = (a ->> 'relation')::oid
+      WHERE jsonb_typeof(a -> 'types') = 'array';
+    RETURN QUERY
+        SELECT f.relation FROM risk_alert.followed f
+         WHERE f.differs_in IS DISTINCT FROM subid AND risk_alert_internal._is_comparable(subid, f.relation)
+           AND f.relation IN (SELECT e.relation FROM risk_alert_internal._feeds() e WHERE e.problem IS NULL);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_source(oid) IS
+    'internal: asks the source of a subscription for its faults and new columns';
+
+-- A NULL subscription stands for all.  Writes nothing if the outcome is the same as before.
+CREATE FUNCTION risk_alert_internal._note_source(of_subscription oid, answered bool) RETURNS bool
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    DELETE FROM risk_alert.source_failure x
+     WHERE (x.subscription = of_subscription AND answered) OR x.subscription NOT IN (SELECT oid FROM pg_subscription);
+    INSERT INTO risk_alert.source_failure AS x
+        SELECT s.oid, false FROM pg_subscription s JOIN pg_database d ON (d.oid, d.datname) = (s.subdbid, current_database())
+         WHERE s.oid = COALESCE(of_subscription, s.oid) AND NOT answered
+        ON CONFLICT (subscription) DO UPDATE SET repeated = true WHERE NOT x.repeated;
+    SELECT answered
+$$;
+COMMENT ON FUNCTION risk_alert_internal._note_source(oid, bool) IS 'internal: records whether the checks of a source have run';

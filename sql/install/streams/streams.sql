@@ -573,7 +573,7 @@ CREATE FUNCTION risk_alert_internal._store_options(o risk_alert.stream_option) R
     SET search_path = pg_catalog, pg_temp
 AS $$
     INSERT INTO risk_alert.stream_option
-    SELECT o.* WHERE num_nonnulls(o.entity, o.amount, o.label, o.review_within, o.set_later, o.late_in_packs) > 0
+    SELECT o.* WHERE num_nonnulls(o.entity, o.amount, o.label, o.review_within, o.set_later, o.late_in_packs, o.payload) > 0
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_options(risk_alert.stream_option) IS
     'internal: inserts the options of a stream, if it has any';
@@ -878,7 +878,7 @@ COMMENT ON FUNCTION risk_alert_internal._change_rescore(risk_alert.stream, text)
 CREATE FUNCTION risk_alert_internal._alter_stream(stream_name text, review int, deny int, fold_within interval,
                                                   rescored text, scope text, distributed_by text, entity text,
                                                   amount text, label text, label_delay interval, review_within interval,
-                                                  on_review_timeout text, set_later text, search_path text,
+                                                  on_review_timeout text, set_later text, payload text, search_path text,
                                                   ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -889,7 +889,7 @@ DECLARE
     s risk_alert.stream;
 BEGIN
     IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay,
-                    review_within, on_review_timeout, set_later) = 0 THEN
+                    review_within, on_review_timeout, set_later, payload) = 0 THEN
         s := risk_alert_internal._find_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
@@ -923,31 +923,36 @@ BEGIN
     IF set_later IS NOT NULL THEN
         PERFORM risk_alert_internal._change_set_later(s, set_later);
     END IF;
+    IF payload IS NOT NULL THEN
+        PERFORM risk_alert_internal._change_payload(s, payload);
+    END IF;
     PERFORM risk_alert_internal._attach(s.relation);
     PERFORM risk_alert_internal._end_change(s.stream_id);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
-    text, text, text, interval, interval, text, text, text, bigint) IS 'internal: see alter_stream()';
+    text, text, text, interval, interval, text, text, text, text, bigint) IS 'internal: see alter_stream()';
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
                                         suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
                                         scope text DEFAULT NULL, distributed_by text DEFAULT NULL,
                                         entity text DEFAULT NULL, amount text DEFAULT NULL, label text DEFAULT NULL,
                                         label_delay interval DEFAULT NULL, review_within interval DEFAULT NULL,
-                                        on_review_timeout text DEFAULT NULL, set_later text DEFAULT NULL) RETURNS void
+                                        on_review_timeout text DEFAULT NULL, set_later text DEFAULT NULL,
+                                        payload text DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, scope, distributed_by,
                                              entity, amount, label, label_delay, review_within, on_review_timeout,
-                                             set_later, pg_catalog.current_setting('search_path'),
+                                             set_later, payload, pg_catalog.current_setting('search_path'),
                                              risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                            text, text) IS
+                                            text, text, text) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
     'whose UPDATE has a row scored again; an empty list switches that off. The other arguments are as in '
     'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0. '
     'With `review_within`, a row that the screen marks for review waits that long for a verdict, and then gets '
     '`on_review_timeout`: deny (the default) or approve. A length of 0 switches that off. `set_later` names the '
-    'columns that get their values after a row was scored, which backtests then hide from the row itself';
+    'columns that get their values after a row was scored, which backtests then hide from the row itself. `payload` '
+    'names a jsonb column that takes the whole of an event in JSON; an empty text switches that off';
 REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                               text, text) FROM PUBLIC;
+                                               text, text, text) FROM PUBLIC;

@@ -263,6 +263,7 @@ ra_recovery_main(Datum main_arg)
 		proc_exit(0);			/* there is one already */
 	BackgroundWorkerInitializeConnectionByOid(my_dboid, InvalidOid, 0);
 	ra_process_settings("risk_alert recovery");
+	ra_process_skip_audit();
 	round_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert recovery round", ALLOCSET_DEFAULT_SIZES);
 
 	while (ra_witness_wanted())

@@ -10,6 +10,8 @@
  *
  * An event that is going to be stored is read more strictly: every field must have a column, and
  * that column must hold its value without loss.
+ *
+ * If the stream has a payload column, the whole event is the value of that column.
  */
 #include "postgres.h"
 
@@ -92,7 +94,8 @@ static HeapTupleHeader populate_row(Oid type, HeapTuple base, Jsonb *event);
 void
 ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row)
 {
-	Jsonb	   *named = name_columns(fs, event);
+	Jsonb	   *named = NameStr(fs->payload)[0] == '\0' ? name_columns(fs, event) :
+		ra_event_as_payload(NameStr(fs->payload), fs->relid, event);
 	TupleDesc	desc = lookup_rowtype_tupdesc(get_rel_type_id(fs->relid), -1);
 	HeapTupleHeader header = populate_row_as_owner(fs->relid, times_in_utc(named, desc));
 	Datum	   *values = palloc(desc->natts * sizeof(Datum));
@@ -129,7 +132,7 @@ ra_event_warn_of_unknown(const RaFeatureSet *fs, Jsonb *event)
 	Names		names = {fs->name};
 	StringInfoData unknown;
 
-	if (!has_column_names(event, desc))
+	if (NameStr(fs->payload)[0] == '\0' && !has_column_names(event, desc))
 		read_names(event, desc, &names);
 	initStringInfo(&unknown);
 	for (Field *field = names.fields; field < names.fields + names.nfields; field++)
@@ -184,6 +187,31 @@ ra_event_fields(const char *stream, Relation rel, Jsonb *event)
 		fields = lappend(fields, read);
 	}
 	return fields;
+}
+
+Jsonb *
+ra_event_as_payload(const char *column, Oid relid, Jsonb *event)
+{
+	AttrNumber	attno = get_attnum(relid, column);
+	JsonbParseState *state = NULL;
+	JsonbValue	value;
+
+	if (attno <= 0 || get_atttype(relid, attno) != JSONBOID)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("table \"%s\" no longer has the jsonb column \"%s\" for its payload",
+						get_rel_name(relid), column),
+				 errhint("Name another one, or an empty text, as \"payload\" of "
+						 "risk_alert.alter_stream().")));
+	if (!JB_ROOT_IS_OBJECT(event))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("an event must be a JSON object")));
+	JsonbToJsonbValue(event, &value);
+	ra_jsonb_push(&state, WJB_BEGIN_OBJECT, NULL);
+	ra_json_string(&state, WJB_KEY, column);
+	ra_jsonb_push(&state, WJB_VALUE, &value);
+	return JsonbValueToJsonb(ra_jsonb_push(&state, WJB_END_OBJECT, NULL));
 }
 
 

@@ -33,4 +33,7 @@ typedef struct RaEventField
  */
 extern List *ra_event_fields(const char *stream, Relation rel, Jsonb *event);
 
+/* Return an object whose only field is the event, named after a stream's payload column */
+extern Jsonb *ra_event_as_payload(const char *column, Oid relid, Jsonb *event);
+
 #endif							/* RA_EVENT_H */

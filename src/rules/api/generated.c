@@ -14,6 +14,7 @@
 #include "utils/acl.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "compat.h"
 #include "features/eval/identity.h"
@@ -54,6 +55,38 @@ ra_generate_columns(const RaFeatureSet *fs, TupleDesc desc, Datum *values, bool 
 		if (nulls[column] || has_inputs(event, desc, expr))
 			compute_column(fs->relid, desc, column, expr, values, nulls);
 	}
+}
+
+List *
+ra_generate_fields(Relation rel, const RaEventField *field)
+{
+	TupleDesc	desc = RelationGetDescr(rel);
+	Datum	   *values = palloc0(desc->natts * sizeof(Datum));
+	bool	   *nulls = memset(palloc(desc->natts * sizeof(bool)), true, desc->natts * sizeof(bool));
+	Bitmapset  *given = bms_make_singleton(field->attno - FirstLowInvalidHeapAttributeNumber);
+	List	   *fields = NIL;
+
+	values[field->attno - 1] = field->value;
+	nulls[field->attno - 1] = field->isnull;
+	for (int i = 0; desc->constr != NULL && i < desc->constr->num_defval; i++)
+	{
+		int			column = desc->constr->defval[i].adnum - 1;
+		Bitmapset  *inputs = NULL;
+		RaEventField *generated;
+		Node	   *expr;
+
+		if (TupleDescAttr(desc, column)->attgenerated != ATTRIBUTE_GENERATED_STORED)
+			continue;
+		expr = stringToNode(desc->constr->defval[i].adbin);
+		pull_varattnos(expr, 1, &inputs);
+		if (!bms_equal(inputs, given))
+			continue;
+		compute_column(RelationGetRelid(rel), desc, column, expr, values, nulls);
+		generated = palloc(sizeof(RaEventField));
+		*generated = (RaEventField) {(AttrNumber) (column + 1), values[column], nulls[column]};
+		fields = lappend(fields, generated);
+	}
+	return fields;
 }
 
 /*

@@ -11,6 +11,7 @@
 #include "utils/jsonb.h"
 
 #include "features/featureset.h"
+#include "rules/api/event.h"
 
 /*
  * Compute the stored generated columns that the stream uses and that the row lacks.  "values" and
@@ -19,6 +20,9 @@
  */
 extern void ra_generate_columns(const RaFeatureSet *fs, TupleDesc desc, Datum *values, bool *nulls,
 								Jsonb *event);
+
+/* Return the RaEventFields of the stored generated columns that read only this field's column */
+extern List *ra_generate_fields(Relation rel, const RaEventField *field);
 
 /* Return the role that runs the table's own expressions for an event: its owner or the caller */
 extern Oid	ra_table_code_role(Oid relid);

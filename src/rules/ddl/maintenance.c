@@ -4,19 +4,29 @@
  *
  * While such a command waits for a long reader, such as pg_dump, payments queue up behind it.
  * Payments cannot give up instead: without the configuration and the queue, a row can be neither
- * scored nor captured.  So the command gets a lock_timeout if it has none.  An explicit LOCK only
- * gets a warning, since a timeout would not limit how long it is held.
+ * scored nor captured.  So a command without a lock_timeout is cancelled when it has waited too
+ * long for one of our tables.  A timer looks at what it waits for, since lock_timeout would also
+ * apply to the other tables of the database.  An explicit LOCK only gets a warning, since a timeout
+ * would not limit how long it is held.
  */
 #include "postgres.h"
 
-#include <limits.h>
+#include <signal.h>
 
+#include "access/heapam.h"
+#include "access/table.h"
+#include "access/tableam.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_class.h"
 #include "commands/defrem.h"
 #include "commands/extension.h"
+#include "miscadmin.h"
 #include "storage/proc.h"
 #include "tcop/utility.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/timeout.h"
+#include "utils/timestamp.h"
 
 #include "compat.h"
 #include "extension.h"
@@ -25,6 +35,13 @@
 /* Added to deadlock_timeout, so that the server can first cancel a blocking autovacuum */
 #define EXTRA_WAIT_MS 1000
 
+#define LOOK_MS 100
+
+static List *our_relations = NIL;	/* OIDs of tables and indexes, in TopMemoryContext */
+static volatile sig_atomic_t gave_up = false;
+
+static void list_our_relations(void);
+static void look_at_wait(void);
 static void warn_of_lock(const LockStmt *lock);
 static bool rewrites_our_table(Node *statement);
 static bool reindexes_our_table(const ReindexStmt *reindex);
@@ -36,6 +53,7 @@ static void explain_timeout(void *arg);
 void
 ra_maintenance_command(RaCommand *command)
 {
+	static TimeoutId timer = MAX_TIMEOUTS;
 	ErrorContextCallback context = {error_context_stack, explain_timeout};
 	Node	   *statement = command->pstmt->utilityStmt;
 
@@ -47,8 +65,12 @@ ra_maintenance_command(RaCommand *command)
 		return;
 	}
 
-	/* a local setting would end with the first of the command's transactions */
-	LockTimeout = Min(DeadlockTimeout, INT_MAX - EXTRA_WAIT_MS) + EXTRA_WAIT_MS;
+	if (timer == MAX_TIMEOUTS)
+		timer = RegisterTimeout(USER_TIMEOUT, look_at_wait);
+	disable_timeout(timer, false);	/* an index's function may run such a command too */
+	list_our_relations();
+	gave_up = false;
+	enable_timeout_every(timer, GetCurrentTimestamp(), LOOK_MS);
 	PG_TRY();
 	{
 		error_context_stack = &context;
@@ -56,9 +78,52 @@ ra_maintenance_command(RaCommand *command)
 	}
 	PG_FINALLY();
 	{
-		LockTimeout = 0;
+		disable_timeout(timer, false);
 	}
 	PG_END_TRY();
+}
+
+/* Fill our_relations, since the timer cannot read the catalog */
+static void
+list_our_relations(void)
+{
+	Oid			schema = get_namespace_oid(RA_EXTENSION, false);
+	Relation	classes = table_open(RelationRelationId, AccessShareLock);
+	TableScanDesc scan = table_beginscan_catalog(classes, 0, NULL);
+	HeapTuple	tuple;
+
+	list_free(our_relations);
+	our_relations = NIL;
+	while ((tuple = heap_getnext(scan, ForwardScanDirection)) != NULL)
+	{
+		Form_pg_class class = (Form_pg_class) GETSTRUCT(tuple);
+		MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
+
+		if (class->relnamespace == schema)
+			our_relations = lappend_oid(our_relations, class->oid);
+		MemoryContextSwitchTo(caller);
+	}
+	table_endscan(scan);
+	table_close(classes, AccessShareLock);
+}
+
+/*
+ * Timer, in a signal handler: cancel the command if it has waited too long for a table of ours.
+ * The process that grants the lock clears waitLock, but the lock then exists as long as we hold it.
+ */
+static void
+look_at_wait(void)
+{
+	const LOCK *lock = *(LOCK *volatile *) &MyProc->waitLock;
+	TimestampTz since = (TimestampTz) pg_atomic_read_u64(&MyProc->waitStart);
+
+	if (gave_up || lock == NULL || since == 0 || lock->tag.locktag_type != LOCKTAG_RELATION ||
+		GetCurrentTimestamp() < TimestampTzPlusMilliseconds(since,
+															(int64) DeadlockTimeout + EXTRA_WAIT_MS) ||
+		!list_member_oid(our_relations, lock->tag.locktag_field2))
+		return;
+	gave_up = true;
+	kill(MyProcPid, SIGINT);
 }
 
 /* Warn of a lock on the configuration, which view protection cannot report since it waits too */
@@ -140,11 +205,14 @@ covers_our_table(const RangeVar *table)
 		 get_namespace_oid(RA_EXTENSION, false));
 }
 
-/* Error context callback: say where the timeout comes from */
+/* Error context callback: report our cancellation as the lock timeout that it is */
 static void
 explain_timeout(void *arg)
 {
-	if (geterrcode() == ERRCODE_LOCK_NOT_AVAILABLE)
-		errhint("risk_alert limits this wait, since payments can queue up behind it. "
-				"Try again later, name only your own tables, or set lock_timeout.");
+	if (!gave_up || geterrcode() != ERRCODE_QUERY_CANCELED)
+		return;
+	errcode(ERRCODE_LOCK_NOT_AVAILABLE);
+	errmsg("canceling statement due to lock timeout");
+	errhint("risk_alert limits the wait for its own tables, since payments can queue up behind it. "
+			"Try again later, name only your own tables, or set lock_timeout.");
 }

@@ -79,7 +79,7 @@ enum
 {
 	OPTION_STREAM_ID = 1, OPTION_ENTITY, OPTION_AMOUNT, OPTION_LABEL, OPTION_LABEL_DELAY,
 	OPTION_REVIEW_WITHIN, OPTION_ON_REVIEW_TIMEOUT, OPTION_SET_LATER, OPTION_LATE_IN_PACKS,
-	OPTION_COLUMNS = OPTION_LATE_IN_PACKS
+	OPTION_PAYLOAD, OPTION_COLUMNS = OPTION_PAYLOAD
 };
 
 enum
@@ -424,6 +424,7 @@ read_options_row(const Datum *values, const bool *nulls)
 	row->entity = nulls[OPTION_ENTITY - 1] ? NIL : names_value(values, OPTION_ENTITY);
 	row->amount = nulls[OPTION_AMOUNT - 1] ? NULL : name_value(values, OPTION_AMOUNT);
 	row->label = text_value(values, nulls, OPTION_LABEL);
+	row->payload = nulls[OPTION_PAYLOAD - 1] ? NULL : name_value(values, OPTION_PAYLOAD);
 	row->set_later = nulls[OPTION_SET_LATER - 1] ? NIL : names_value(values, OPTION_SET_LATER);
 	row->late_in_packs = nulls[OPTION_LATE_IN_PACKS - 1] ? NIL :
 		names_value(values, OPTION_LATE_IN_PACKS);

@@ -47,6 +47,7 @@ typedef struct RaOptionsRow
 	Interval	review_within;
 	List	   *set_later;		/* names of columns */
 	List	   *late_in_packs;
+	char	   *payload;		/* name of a column */
 } RaOptionsRow;
 
 typedef struct RaReferenceDefinition

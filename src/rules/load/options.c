@@ -26,6 +26,8 @@ ra_load_options(RaLoader *loader, const RaVersion *version)
 	else
 		loader->options = ra_read_options(loader->stream->stream_id, loader->snapshot);
 
+	if (loader->options.payload != NULL)
+		namestrcpy(&loader->rs->fs.payload, loader->options.payload);
 	if (loader->options.entity != NIL)
 		(void) ra_attempt(BOOTSTRAP_SUPERUSERID, load_entity, loader);
 	if (loader->options.amount != NULL)

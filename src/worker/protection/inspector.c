@@ -79,6 +79,7 @@ ra_inspector_main(Datum main_arg)
 	BackgroundWorkerUnblockSignals();
 	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, 0);
 	ra_process_settings("risk_alert inspector");
+	ra_process_skip_audit();
 
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();

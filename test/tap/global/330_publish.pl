@@ -124,7 +124,7 @@ SELECT risk_alert.set_breaker('payments', 'listed', 10);});
 	answer($session, 'COMMIT');
 	is(epochs(), '6 6 6', 'it is committed');
 	is_same_data(definition($_), definition($node_a), 'the change with it: ' . $_->name) foreach $node_b, $node_c;
-	like(answer($session, 'BEGIN; CREATE TABLE t (); ' . publish()), qr/ERROR:  25001: publishing must not follow changes/, 'with another one it is not');
+	is(answer($session, 'BEGIN; CREATE TABLE t (); ' . publish()), 7, 'a transaction that has written publishes with any register');
 	answer($session, 'ROLLBACK');
 
 	# a killed coordinator

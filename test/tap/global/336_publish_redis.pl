@@ -38,15 +38,15 @@ sub values_of { my ($list, @on) = @_; return on_each("SELECT coalesce(string_agg
 my $publish = q{SELECT risk_alert.publish_cluster('payments')};
 my $session = session($node_a);
 
-# a change on node_a, committed, as it must be before it is published
+# a change on node_a, committed
 sub change { return $node_a->safe_psql('postgres', "SELECT risk_alert.alter_rule('payments', 'large', points => $_[0])"); }
 
 # All nodes
 change(61);
 is(answer($session, $publish), 1, 'a rule set is published');
 is(epochs() . ', ' . points(), '1 1 1, 61 61 61', 'all nodes have it');
-like(answer($session, "BEGIN; SELECT risk_alert.alter_rule('payments', 'large', points => 99); $publish"),
-	qr/ERROR:  25001: publishing must not follow changes in the same transaction\nDETAIL:  With risk_alert\.commit_register = paxos/, 'what is published must be committed before');
+like(answer($session, "BEGIN; SELECT risk_alert.alter_rule('payments', 'large', points => 99); $publish"), qr/^\s*2$/,
+	'a change can be published in its own transaction');
 answer($session, 'ROLLBACK');
 answer($session, 'BEGIN');
 is(answer($session, $publish), 2, 'in a transaction that goes on');

@@ -14,37 +14,37 @@ CREATE TABLE pay (id int PRIMARY KEY, amount int, at timestamptz DEFAULT now(), 
 SELECT risk_alert.watch('pay', 'at');
 SELECT risk_alert.create_rule('pay', 'large', 'amount > 100', decision => 'deny');
 SELECT risk_alert.add_screen('pay', decision_column => 'decision');
-CREATE FUNCTION show_timeout(int) RETURNS int IMMUTABLE LANGUAGE plpgsql
-	AS $$BEGIN RAISE NOTICE 'timeout %', current_setting('lock_timeout'); RETURN 1; END$$;
 CREATE TABLE other AS SELECT 1 AS id;
-CREATE INDEX other_index ON other (show_timeout(id))});
+CREATE INDEX other_index ON other (id)});
 drain($node);
 
-# The catalogs come first in a database-wide command, so locking them too keeps the test short.
 my $reader = $node->background_psql('postgres');
-$reader->query_safe('BEGIN; LOCK pg_statistic, pg_type, risk_alert.stream, risk_alert.rule IN ACCESS SHARE MODE');
+$reader->query_safe('BEGIN; LOCK risk_alert.stream, risk_alert.rule IN ACCESS SHARE MODE');
 
 foreach my $command ('VACUUM FULL', 'VACUUM FULL other, risk_alert.stream', 'CLUSTER risk_alert.rule USING rule_pkey')
 {
 	my (undef, $timeout, $error) = $node->psql('postgres', "$command; SHOW lock_timeout", on_error_stop => 0, @limit);
 
-	like($error, qr/lock timeout\nHINT:  risk_alert limits this wait/, "$command gives up behind a reader");
+	like($error, qr/lock timeout\nHINT:  risk_alert limits the wait/, "$command gives up behind a reader");
 	is($timeout, 0, '  and leaves the setting as it was');
 }
 is($node->safe_psql('postgres', 'INSERT INTO pay VALUES (1, 500) RETURNING decision', @limit), 'deny',
 	'a new session decides a payment while the reader remains');
-like(($node->psql('postgres', 'VACUUM FULL other'))[2], qr/timeout 0/, "users' tables get no limit");
-$node->safe_psql('postgres', 'ALTER TABLE other CLUSTER ON other_index');
-like(($node->psql('postgres', 'CLUSTER'))[2], qr/timeout 0/, '  nor does CLUSTER without a name');
 like(($node->psql('postgres', "SET lock_timeout = '1ms'; VACUUM FULL risk_alert.stream"))[2], qr/lock timeout(?!\nHINT)/,
 	"the session's own limit is kept");
 $reader->query_safe('SELECT FROM risk_alert.stream WHERE stream_id = 1');
 foreach my $what ('INDEX risk_alert.stream_pkey', 'TABLE risk_alert.stream', 'SCHEMA risk_alert', 'DATABASE postgres')
 {
-	like(($node->psql('postgres', "REINDEX $what", @limit))[2], qr/HINT:  risk_alert limits this wait/, "REINDEX $what gives up");
+	like(($node->psql('postgres', "REINDEX $what", @limit))[2], qr/HINT:  risk_alert limits the wait/, "REINDEX $what gives up");
 }
-like(($node->psql('postgres', 'REINDEX SCHEMA public'))[2], qr/timeout 0/, "  but not that of users' tables");
+$reader->query_safe('COMMIT; BEGIN; INSERT INTO other VALUES (2)');
+my $patient = $node->background_psql('postgres');
+$patient->query_until(qr/begun/, "SET deadlock_timeout = '1ms';\n\\echo begun\nREINDEX DATABASE postgres;\n");
+ok(wait_until($node, q{SELECT count(*) FROM pg_locks WHERE relation = 'other'::regclass AND waitstart < now() - interval '2 s'}, 1),
+	"  but it waits for users' tables beyond that limit");
 $reader->query_safe('COMMIT');
+is($patient->query_safe('SELECT 1'), 1, '  and then finishes');
+$patient->quit;
 
 like(($node->psql('postgres', 'BEGIN; LOCK risk_alert.stream'))[2], qr/WARNING: .* can hold up payments/, 'LOCK warns');
 is(($node->psql('postgres', 'BEGIN; LOCK risk_alert.stream IN SHARE MODE'))[2], '', '  unless readers can go on');

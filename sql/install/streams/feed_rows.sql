@@ -1,0 +1,260 @@
+-- Compares the rows of followed tables with their source, and repairs them.  See doc/exact/feeds.md.
+--
+-- The source and the feed move on while we look, so a row counts as different only after three steps:
+--
+--   1. Read some pages at the source, and note the end of its WAL.
+--   2. Wait until the feed has applied all up to there, and compare.
+--   3. Read the pages again, and keep the rows that have not changed meanwhile.
+--
+-- A row travels as a JSON object of texts.  Two further keys, which no column has, hold its version: "" at the source,
+-- and " " here.
+
+-- The columns that both sides have.  "value" is SQL for a column's value in the object s.r.  A row that was reserved keeps its
+-- event time, and the values that the source leaves NULL.
+CREATE FUNCTION risk_alert_internal._fed_columns(subid oid, of_table regclass)
+    RETURNS TABLE (name name, value text, equals text, is_number bool, is_key bool, is_time bool, is_used bool)
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT a.attname, format('CAST(s.r ->> %L AS %s)', a.attname, format_type(t.oid, -1)),
+           replace(risk_alert_internal._equals(t.oid), '$1', format('s.r ->> %L', a.attname)), t.typcategory = 'N',
+           EXISTS (SELECT FROM pg_constraint c WHERE (c.conrelid, c.contype) = (of_table, 'p') AND a.attnum = ANY (c.conkey)),
+           EXISTS (SELECT FROM risk_alert.stream s WHERE (s.relation, s.event_time) = (of_table, a.attname)),
+           a.attnum IN (SELECT unnest(l.attnums) FROM risk_alert.stream s JOIN risk_alert.capture_layout l USING (layout_id)
+                         WHERE s.relation = of_table
+                         UNION ALL
+                        SELECT unnest(u.attnums) FROM risk_alert.reference_use u WHERE u.relation = of_table)
+      FROM risk_alert.publication_fault x JOIN pg_attribute a ON a.attrelid = x.relation
+      JOIN pg_type t ON t.oid = risk_alert_internal._column_base_type(of_table, a.attname)
+     WHERE (x.subscription, x.relation) = (subid, of_table) AND a.attgenerated = ''
+       AND a.attname = ANY (x.seen_columns) AND a.attname <> ALL (x.unlisted) ORDER BY a.attnum
+$$;
+COMMENT ON FUNCTION risk_alert_internal._fed_columns(oid, regclass) IS 'internal: the columns of a table that its feed fills';
+
+CREATE FUNCTION risk_alert_internal._reservation_columns(of_table regclass) RETURNS text[]
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._trigger_arguments(of_table, g.tgname) FROM pg_trigger g
+     WHERE (g.tgrelid, g.tgfoid) = (of_table, 'risk_alert.confirm()'::regprocedure) LIMIT 1
+$$;
+COMMENT ON FUNCTION risk_alert_internal._reservation_columns(regclass) IS
+    'internal: the columns for the end and the decision of a reservation; NULL if the table has no reservations';
+
+-- Returns objects with "name" and "pages", newest first
+CREATE FUNCTION risk_alert_internal._source_parts(subid oid, of_table regclass) RETURNS SETOF jsonb
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT jsonb_array_elements(risk_alert_internal._ask_source(subid, format($query$
+               SELECT jsonb_agg(jsonb_build_object('name', oid::regclass::text, 'pages', pages) ORDER BY oid DESC)
+                 FROM (SELECT %1$L::regclass::oid UNION SELECT relid FROM pg_partition_tree(%1$L)) t (oid),
+                      div(pg_relation_size(oid), current_setting('block_size')::int) pages
+                WHERE pages > 0$query$, risk_alert_internal._qualified(of_table))))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._source_parts(oid, regclass) IS 'internal: a table or its partitions at the source, unless empty';
+
+-- At the start of a page of WAL, the insert position lies after the page's header, which no feed reaches
+CREATE FUNCTION risk_alert_internal._source_rows(subid oid, part text, pages int[], columns name[], OUT rows jsonb, OUT lsn pg_lsn)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT answer -> 0, (answer ->> 1)::pg_lsn - CASE WHEN (answer ->> 2)::int IN (24, 40) THEN (answer ->> 2)::int ELSE 0 END
+      FROM risk_alert_internal._ask_source(subid, format($query$
+               SELECT jsonb_build_array(rows, lsn, (lsn - '0/0') %% current_setting('wal_block_size')::int)
+                 FROM (SELECT COALESCE(jsonb_agg(jsonb_object(%L::text[], ARRAY[concat(t.ctid, t.xmin)%s])), '[]'),
+                              pg_current_wal_insert_lsn()
+                         FROM ONLY %s t
+                        WHERE t.ctid = ANY (ARRAY(SELECT format('(%%s,%%s)', p, n)::tid FROM unnest(%L::int[]) p,
+                                                         generate_series(1, current_setting('block_size')::int / 28) n))
+                      ) r (rows, lsn)$query$, ''::name || columns,
+               (SELECT string_agg(format(', CASE num_nulls(t.%1$I) WHEN 0 THEN concat(t.%1$I) END', c), '') FROM unnest(columns) c),
+               part, pages)) answer
+$$;
+COMMENT ON FUNCTION risk_alert_internal._source_rows(oid, text, int[], name[]) IS
+    'internal: the rows of some pages at the source, and the end of its WAL';
+
+CREATE FUNCTION risk_alert_internal._await_feed(subid oid, lsn pg_lsn) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    until CONSTANT timestamptz := clock_timestamp() + interval '20 seconds';
+    applied pg_lsn;
+BEGIN
+    LOOP
+        SELECT GREATEST(w.latest_end_lsn, o.remote_lsn) INTO applied
+          FROM pg_stat_get_subscription($1) w LEFT JOIN pg_replication_origin_status o ON o.external_id = 'pg_' || w.subid
+         WHERE w.relid IS NULL ORDER BY 1 DESC NULLS LAST LIMIT 1;
+        EXIT WHEN NOT FOUND OR applied >= lsn OR clock_timestamp() > until;
+        PERFORM pg_sleep(0.05);
+    END LOOP;
+    RETURN applied >= lsn IS TRUE;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._await_feed(oid, pg_lsn) IS 'internal: waits until a feed has got this far; false if it stops or is slow';
+
+-- Returns those of the rows that are missing here, or differ in one of the columns.  Old events may have been deleted on
+-- purpose.  So a missing one counts only if it is of the last day, or not older than "oldest" or else than a row that is here.
+CREATE FUNCTION risk_alert_internal._unequal_rows(subid oid, of_table regclass, rows jsonb, compared name[], oldest timestamptz)
+    RETURNS jsonb
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET timezone = 'UTC'
+AS $$
+    SELECT risk_alert_internal._query_as_owner(of_table, format($query$
+               SELECT COALESCE(jsonb_agg(r || jsonb_build_object(' ', version)), '[]')
+                 FROM (SELECT s.r, t.xmin::text AS version, false %1$s %2$s AS differs, %3$s::timestamptz AS at,
+                              min(%3$s::timestamptz) FILTER (WHERE t.xmin IS NOT NULL) OVER () AS oldest
+                         FROM jsonb_array_elements(%4$L) s (r) LEFT JOIN %5$s t ON %6$s) c
+                WHERE CASE WHEN version IS NOT NULL THEN differs
+                           ELSE at >= LEAST(COALESCE(%7$L, oldest), now() - interval '1 day') IS NOT FALSE END$query$,
+               string_agg(format(CASE WHEN c.is_number THEN ' OR %s IS DISTINCT FROM t.%I'
+                                      ELSE ' OR %s::text COLLATE "C" IS DISTINCT FROM t.%I::text COLLATE "C"' END, c.value, c.name)
+                          || CASE WHEN reserved IS NOT NULL THEN format(' AND s.r ->> %L IS NOT NULL', c.name) ELSE '' END, '')
+                   FILTER (WHERE c.name = ANY (compared) AND NOT c.is_key AND NOT (c.is_time AND reserved IS NOT NULL)),
+               ' OR t.' || quote_ident(min(reserved[1])) || ' IS NOT NULL', COALESCE(min(c.value) FILTER (WHERE c.is_time), 'NULL'),
+               rows, risk_alert_internal._qualified(of_table),
+               string_agg(format('t.%I %s', c.name, c.equals), ' AND ') FILTER (WHERE c.is_key), oldest))::jsonb
+      FROM risk_alert_internal._fed_columns(subid, of_table) c, risk_alert_internal._reservation_columns(of_table) reserved
+$$;
+COMMENT ON FUNCTION risk_alert_internal._unequal_rows(oid, regclass, jsonb, name[], timestamptz) IS
+    'internal: compares rows of the source with those here';
+
+-- The three steps.  Returns NULL if the feed has not caught up.
+CREATE FUNCTION risk_alert_internal._differences(subid oid, of_table regclass, part text, pages int[], fetched name[],
+                                                 compared name[], oldest timestamptz) RETURNS jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+DECLARE
+    there CONSTANT record := risk_alert_internal._source_rows(subid, part, pages, fetched);
+    unequal jsonb := risk_alert_internal._unequal_rows(subid, of_table, there.rows, compared, oldest);
+    again jsonb;
+BEGIN
+    IF unequal <> '[]' THEN
+        IF NOT risk_alert_internal._await_feed(subid, there.lsn) THEN
+            RETURN NULL;
+        END IF;
+        unequal := risk_alert_internal._unequal_rows(subid, of_table, there.rows, compared, oldest);
+    END IF;
+    IF unequal = '[]' THEN
+        RETURN unequal;
+    END IF;
+    again := (risk_alert_internal._source_rows(subid, part, pages, '{}')).rows;
+    RETURN (SELECT COALESCE(jsonb_agg(r), '[]') FROM jsonb_array_elements(unequal) r
+             WHERE r ->> '' IN (SELECT a ->> '' FROM jsonb_array_elements(again) a));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._differences(oid, regclass, text, int[], name[], name[], timestamptz) IS
+    'internal: the rows of some pages at the source that are missing here or differ';
+
+-- New rows are mostly at the end of the newest partition.  Older ones come from random pages of a random partition.
+CREATE FUNCTION risk_alert_internal._compare_sample(subid oid, of_table regclass) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET lock_timeout = '1s'
+AS $$
+DECLARE
+    columns CONSTANT name[] := ARRAY(SELECT c.name FROM risk_alert_internal._fed_columns(subid, of_table) c
+                                      WHERE c.is_key OR c.is_time OR c.is_used);
+    parts CONSTANT jsonb[] := ARRAY(SELECT * FROM risk_alert_internal._source_parts(subid, of_table));
+    chosen CONSTANT int := 1 + floor(random() * cardinality(parts));
+    sample record;
+BEGIN
+    FOR sample IN
+        SELECT s.part ->> 'name' AS part, array_agg(DISTINCT s.page) AS pages
+          FROM (SELECT parts[1], (parts[1] -> 'pages')::int - n FROM generate_series(1, 32) n
+                 UNION ALL
+                SELECT parts[chosen], floor(random() * (parts[chosen] -> 'pages')::int)::int FROM generate_series(1, 16)) s (part, page)
+         WHERE s.page >= 0 GROUP BY 1
+    LOOP
+        IF risk_alert_internal._differences(subid, of_table, sample.part, sample.pages, columns, columns, NULL) <> '[]' THEN
+            UPDATE risk_alert.followed f SET differs_in = subid WHERE f.relation = of_table;
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._compare_sample(oid, regclass) IS
+    'internal: compares recent and older rows of a followed table with the source, and records a difference';
+
+-- Rows are written as the feed would write them: no screen fires, and a stream's missing rows are scored.  A row that the feed
+-- has changed since the comparison is left alone.
+CREATE FUNCTION risk_alert_internal._repair_pages(subid oid, of_table regclass, part text, first int, count int, compared name[],
+                                                  oldest timestamptz) RETURNS int
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET session_replication_role = replica
+AS $$
+DECLARE
+    reserved CONSTANT text[] := risk_alert_internal._reservation_columns(of_table);
+    unequal jsonb;
+    sql record;
+BEGIN
+    SELECT array_agg(c.name) AS columns, concat_ws(', ', string_agg(quote_ident(c.name), ', '), quote_ident(reserved[1])) AS names,
+           concat_ws(', ', string_agg(c.value, ', '), CASE WHEN reserved IS NOT NULL THEN 'NULL' END) AS values,
+           string_agg(format('t.%I %s', c.name, c.equals), ' AND ') FILTER (WHERE c.is_key) AS match,
+           concat_ws(', ',
+               string_agg(format(CASE WHEN reserved IS NULL THEN '%I = %s' ELSE '%1$I = COALESCE(%2$s, t.%1$I)' END, c.name, c.value), ', ')
+                   FILTER (WHERE NOT c.is_key AND NOT (c.is_time AND reserved IS NOT NULL)),
+               CASE WHEN reserved IS NOT NULL
+                    THEN format('%1$I = NULL, %2$I = NULLIF(t.%2$I, ''deny'')', reserved[1], reserved[2]) END) AS changes
+      INTO sql FROM risk_alert_internal._fed_columns(subid, of_table) c;
+    unequal := risk_alert_internal._differences(subid, of_table, part, ARRAY(SELECT generate_series(first, first + count - 1)),
+                                                sql.columns, compared, oldest);
+    IF unequal IS NULL THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = 'the feed has stopped or is far behind, so rows cannot be compared',
+            HINT = 'Run the command again when it has caught up.';
+    ELSIF unequal = '[]' THEN
+        RETURN 0;
+    ELSIF sql.changes <> '' THEN
+        EXECUTE format('UPDATE %s t SET %s FROM jsonb_array_elements($1) s (r) WHERE %s AND t.xmin::text = s.r ->> '' ''',
+                       risk_alert_internal._qualified(of_table), sql.changes, sql.match) USING unequal;
+    END IF;
+    EXECUTE format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM jsonb_array_elements($1) s (r) '
+                   'WHERE s.r ->> '' '' IS NULL ON CONFLICT DO NOTHING', risk_alert_internal._qualified(of_table), sql.names, sql.values)
+        USING unequal;
+    RETURN jsonb_array_length(unequal);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._repair_pages(oid, regclass, text, int, int, name[], timestamptz) IS
+    'internal: copies the rows of some pages at the source that are missing here or differ, and returns their number';
+
+-- risk-alert-console follow runs each statement in a transaction of its own.  A referenced table is always compared, in all
+-- columns, which fills new ones.  A stream is compared only if something is known to be wrong, and in the columns in use.
+CREATE FUNCTION risk_alert_internal._repair_statements(subscription name, of_table regclass) RETURNS SETOF text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET timezone = 'UTC'
+AS $$
+DECLARE
+    at_once CONSTANT int := 200;    -- pages
+    subid CONSTANT oid := (SELECT s.oid FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
+                            WHERE (s.subname, b.srrelid) = (subscription, of_table));
+    event_time CONSTANT name := (SELECT s.event_time FROM risk_alert.stream s WHERE s.relation = of_table);
+    oldest timestamptz;
+    compared name[];
+BEGIN
+    PERFORM risk_alert_internal._check_source(subid);
+    IF NOT risk_alert_internal._is_comparable(subid, of_table) THEN
+        RETURN;
+    ELSIF event_time IS NOT NULL THEN
+        PERFORM risk_alert_internal._compare_sample(subid, of_table);
+        IF NOT EXISTS (SELECT FROM risk_alert.followed f WHERE (f.relation, f.differs_in) = (of_table, subid))
+           AND of_table NOT IN (SELECT i.relation FROM risk_alert_internal._interrupted_feeds() i) THEN
+            RETURN;
+        END IF;
+        EXECUTE format('SELECT COALESCE(min(%I)::timestamptz, ''-infinity'') FROM %s', event_time,
+                       risk_alert_internal._qualified(of_table)) INTO oldest;
+    END IF;
+    compared := ARRAY(SELECT c.name FROM risk_alert_internal._fed_columns(subid, of_table) c WHERE c.is_used OR event_time IS NULL);
+    RETURN QUERY
+        SELECT format('SELECT risk_alert_internal._repair_pages(%s, %s::oid, %L, %s, %s, %L, %L)', subid, of_table::oid, p ->> 'name',
+                      page, at_once, compared, oldest)
+          FROM risk_alert_internal._source_parts(subid, of_table) p, generate_series(0, (p -> 'pages')::int - 1, at_once) page;
+    RETURN NEXT format('WITH done AS (UPDATE risk_alert.followed SET differs_in = NULL WHERE relation = %s::oid) SELECT 0', of_table::oid);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._repair_statements(name, regclass) IS
+    'internal: the statements that make a followed table equal to its source; each returns how many rows it has copied';
