@@ -582,7 +582,7 @@ require_marking_screen(const Target *target)
 					 quote_literal_cstr(target->name))));
 }
 
-/* Return the RaEventFields of a new event.  A payload is followed by the columns generated from it. */
+/* Return the RaEventFields of a new event: also the columns that are generated from a payload */
 static List *
 read_event(const Target *target, Jsonb *event)
 {
@@ -631,7 +631,8 @@ check_time(const Target *target, List *fields)
 
 		if (field->attno == target->time && !is_real_time(column(target, target->time), field))
 			refuse_column(target, target->time, ERRCODE_DATETIME_VALUE_OUT_OF_RANGE,
-						  "An event time cannot be null, infinite, the year 1 or 1970-01-01T00:00Z.");
+						  "An event time cannot be null, infinite, the year 1 or "
+						  "1970-01-01T00:00Z.");
 	}
 }
 

@@ -104,7 +104,8 @@ ra_feeds_tick(void)
 	next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FEEDS_MS);
 
 	/* as often as an idle subscription pings its source */
-	due = is_due(&next_check, wal_receiver_timeout > 0 ? wal_receiver_timeout / 2 : PUBLICATIONS_MS);
+	due = is_due(&next_check,
+				 wal_receiver_timeout > 0 ? wal_receiver_timeout / 2 : PUBLICATIONS_MS);
 	if ((due || ra_subscriptions_lack_columns()) && !ra_publications_start())
 		(void) run_job("SELECT risk_alert_internal._note_source(NULL, false)", NULL);
 }

@@ -160,8 +160,8 @@ try_to_run(const char *sql, int timeout, const char *subid, List **values)
 	PG_END_TRY();
 	if (failure != NULL)
 	{
-		List	   *name = run(psprintf("SELECT subname FROM pg_subscription WHERE oid = %s", subid),
-							   ASK_MS);
+		List	   *name = run(psprintf("SELECT subname FROM pg_subscription WHERE oid = %s",
+										subid), ASK_MS);
 
 		ereport(WARNING,
 				(errcode(ERRCODE_CONNECTION_FAILURE),
@@ -171,7 +171,7 @@ try_to_run(const char *sql, int timeout, const char *subid, List **values)
 	return failure == NULL;
 }
 
-/* _query_source(subscription, conninfo, query, limited): the one jsonb value of a query at the source */
+/* _query_source(subscription, conninfo, query, limited): a query's jsonb value at the source */
 Datum
 ra_ask_source(PG_FUNCTION_ARGS)
 {

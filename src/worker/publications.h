@@ -9,7 +9,7 @@
 
 #include "fmgr.h"
 
-/* Start the process, unless the previous one is still running.  Returns false if there is no room. */
+/* Start the process, unless the previous one still runs.  Returns false if there is no room. */
 extern bool ra_publications_start(void);
 
 extern PGDLLEXPORT void ra_publications_main(Datum main_arg);

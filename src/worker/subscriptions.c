@@ -130,7 +130,8 @@ note_missing_columns(ErrorData *edata)
 		entry = find_entry(MyLogicalRepWorker->subid, now, 0);
 		if (entry->error_hash != hash)
 			entry->resumes_by =
-				TimestampTzPlusMilliseconds(now, RESUME_MS + 3 * (int64) wal_retrieve_retry_interval);
+				TimestampTzPlusMilliseconds(now,
+											RESUME_MS + 3 * (int64) wal_retrieve_retry_interval);
 		entry->database = MyDatabaseId;
 		entry->error_hash = hash;
 		strlcpy(entry->error, edata->message,

@@ -33,7 +33,8 @@ ra_update_extension(void)
 	PG_TRY();
 	{
 		run_update();
-		ereport(LOG, errmsg("extension \"%s\" was updated to version %s", RA_EXTENSION, RA_VERSION));
+		ereport(LOG,
+				errmsg("extension \"%s\" was updated to version %s", RA_EXTENSION, RA_VERSION));
 	}
 	PG_CATCH();
 	{

@@ -62,10 +62,11 @@ ra_generate_fields(Relation rel, const RaEventField *field)
 {
 	TupleDesc	desc = RelationGetDescr(rel);
 	Datum	   *values = palloc0(desc->natts * sizeof(Datum));
-	bool	   *nulls = memset(palloc(desc->natts * sizeof(bool)), true, desc->natts * sizeof(bool));
+	bool	   *nulls = palloc(desc->natts * sizeof(bool));
 	Bitmapset  *given = bms_make_singleton(field->attno - FirstLowInvalidHeapAttributeNumber);
 	List	   *fields = NIL;
 
+	memset(nulls, true, desc->natts * sizeof(bool));
 	values[field->attno - 1] = field->value;
 	nulls[field->attno - 1] = field->isnull;
 	for (int i = 0; desc->constr != NULL && i < desc->constr->num_defval; i++)

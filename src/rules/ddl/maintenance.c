@@ -118,8 +118,8 @@ look_at_wait(void)
 	TimestampTz since = (TimestampTz) pg_atomic_read_u64(&MyProc->waitStart);
 
 	if (gave_up || lock == NULL || since == 0 || lock->tag.locktag_type != LOCKTAG_RELATION ||
-		GetCurrentTimestamp() < TimestampTzPlusMilliseconds(since,
-															(int64) DeadlockTimeout + EXTRA_WAIT_MS) ||
+		GetCurrentTimestamp() <
+		TimestampTzPlusMilliseconds(since, (int64) DeadlockTimeout + EXTRA_WAIT_MS) ||
 		!list_member_oid(our_relations, lock->tag.locktag_field2))
 		return;
 	gave_up = true;
