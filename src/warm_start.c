@@ -2,7 +2,10 @@
  * warm_start.c
  *	  Delays new connections after a restart until their database is ready for payments.
  *
- * They wait first for the extension's update (worker/update.c), and then for large windows.
+ * They wait first for the extension's update (worker/update.c), and then for large windows.  If the
+ * update takes long, it may need a prepared transaction to end, which takes a session.  So
+ * connections are let in after some seconds, and then only their payments wait.  So do those of
+ * sessions that were opened on a standby before its promotion.
  *
  * After a restart all clients come back at once.  Each payment of a large merchant would read the
  * same weeks of rows, take CPU time from the worker that is loading them, and exceed the screen's
@@ -31,6 +34,7 @@
 #include "storage/latch.h"
 #include "storage/shmem.h"
 #include "utils/guc.h"
+#include "utils/inval.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
@@ -42,8 +46,9 @@
 
 #define POLL_MS 10
 
-/* The update may be waiting for a prepared transaction, which only a session can finish */
-#define UPDATE_WAIT_MS 60000
+/* Until when, after the first of them, connections and payments wait for the update */
+#define CONNECTION_WAIT_MS 5000
+#define PAYMENT_WAIT_MS 60000
 
 /* How the application_name of a node's connection begins (cluster/net/connect.c) */
 #define NODE_APPLICATION "risk_alert "
@@ -51,6 +56,7 @@
 static TimestampTz started_at;	/* inherited from the postmaster */
 static pg_atomic_uint64 *first_connection = NULL;	/* its time, or 0; in shared memory */
 
+static TimestampTz await_update(int ms);
 static bool is_updating(void);
 static void pause_briefly(void);
 static bool is_loading(const char *path);
@@ -98,7 +104,6 @@ ra_warm_start_report(int share, bool large, bool done)
 void
 ra_warm_start_xact(XactEvent event)
 {
-	uint64		first = 0;
 	TimestampTz until;
 	TimestampTz now;
 
@@ -109,16 +114,8 @@ ra_warm_start_xact(XactEvent event)
 	/* shared windows are loaded over the connections of the cluster's nodes */
 	if (strncmp(application_name, NODE_APPLICATION, strlen(NODE_APPLICATION)) == 0)
 		return;
+	until = TimestampTzPlusMilliseconds(await_update(CONNECTION_WAIT_MS), ra_startup_wait);
 	now = GetCurrentTimestamp();
-	if (pg_atomic_compare_exchange_u64(first_connection, &first, now))
-		first = now;
-	until = TimestampTzPlusMilliseconds((TimestampTz) first, UPDATE_WAIT_MS);
-	while (now >= started_at && now < until && is_updating())
-	{
-		pause_briefly();
-		now = GetCurrentTimestamp();
-	}
-	until = TimestampTzPlusMilliseconds((TimestampTz) first, ra_startup_wait);
 
 	/* the second condition means that the clock was set back */
 	if (now >= until || now < started_at)
@@ -136,6 +133,32 @@ ra_warm_start_xact(XactEvent event)
 	}
 }
 
+void
+ra_await_update(void)
+{
+	if (!ra_version_fits() && MyBackendType == B_BACKEND && first_connection != NULL &&
+		!RecoveryInProgress())
+		(void) await_update(PAYMENT_WAIT_MS);
+}
+
+/* Wait for the update, until so long after the first caller's arrival.  Returns that arrival. */
+static TimestampTz
+await_update(int ms)
+{
+	uint64		first = 0;
+	TimestampTz now = GetCurrentTimestamp();
+
+	if (pg_atomic_compare_exchange_u64(first_connection, &first, now))
+		first = now;
+	while (now >= started_at && now < TimestampTzPlusMilliseconds((TimestampTz) first, ms) &&
+		   is_updating())
+	{
+		pause_briefly();
+		now = GetCurrentTimestamp();
+	}
+	return (TimestampTz) first;
+}
+
 /* Is the extension older than the library, and has the worker not given up updating it? */
 static bool
 is_updating(void)
@@ -149,6 +172,7 @@ is_updating(void)
 	db = ra_slot_find(MyDatabaseId);
 	given_up = db != NULL && pg_atomic_read_u32(&db->misfit) != 0;
 	LWLockRelease(ra_shared->lock);
+	AcceptInvalidationMessages();
 	InvalidateCatalogSnapshot();
 	return !given_up && ra_extension_is_older();
 }

@@ -46,6 +46,7 @@
 #include "screen/stored/reinsert.h"
 #include "screen/stored/updates.h"
 #include "screen/stored/upsert.h"
+#include "warm_start.h"
 
 /* How often a row is scored again because shards have moved */
 #define MAX_RELOADS 3
@@ -132,6 +133,8 @@ ra_screen(PG_FUNCTION_ARGS)
 	.locks = ra_screen_locks()};
 	HeapTuple	result;
 
+	if (row.statement == NULL)
+		ra_await_update();
 	INSTR_TIME_SET_CURRENT(row.start);
 	if (ra_citus_applies_move() && CALLED_AS_TRIGGER(fcinfo))
 		return PointerGetDatum(call->tg_newtuple != NULL ? call->tg_newtuple : call->tg_trigtuple);

@@ -44,6 +44,7 @@
 #include "screen/mark.h"
 #include "screen/result.h"
 #include "screen/store.h"
+#include "warm_start.h"
 
 /* How often decide() tries to insert a row whose duplicate it then cannot find */
 #define ATTEMPTS 3
@@ -495,6 +496,7 @@ open_target(FunctionCallInfo fcinfo)
 	ListCell   *lc;
 
 	ra_refuse_null(fcinfo, 0, "stream");
+	ra_await_update();
 	ra_check_version();
 	target.name = text_to_cstring(PG_GETARG_TEXT_PP(0));
 	target.stream_id = ra_stream_by_name(target.name);

@@ -4,7 +4,7 @@
  *
  * No screen can score while the extension is older than the library.  So the first worker of a
  * database runs ALTER EXTENSION before anything else, and new connections wait for it
- * (warm_start.c).  They hold no locks yet, so they cannot keep the update from getting its own.
+ * (warm_start.c).  They hold no locks on our tables yet, so they cannot hold up the update.
  */
 #include "postgres.h"
 
@@ -21,6 +21,10 @@
 #include "worker/update.h"
 
 #define STATEMENT "ALTER EXTENSION " RA_EXTENSION " UPDATE TO '" RA_VERSION "'"
+
+#define PREPARED \
+	"SELECT pg_catalog.string_agg(pg_catalog.quote_literal(gid), ', ')" \
+	" FROM pg_catalog.pg_prepared_xacts WHERE database = pg_catalog.current_database()"
 
 static void run_update(void);
 
@@ -59,6 +63,8 @@ ra_update_extension(void)
 static void
 run_update(void)
 {
+	const char *prepared;
+
 	debug_query_string = STATEMENT;
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
@@ -69,6 +75,12 @@ run_update(void)
 	if (GetConfigOption("citus.enable_ddl_propagation", true, false) != NULL)
 		SetConfigOption("citus.enable_ddl_propagation", "off", PGC_SUSET, PGC_S_SESSION);
 	SPI_connect();
+	if (SPI_execute(PREPARED, true, 1) == SPI_OK_SELECT &&
+		(prepared = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1)) != NULL)
+		ereport(WARNING,
+				(errmsg("the update of extension \"%s\" may wait for prepared transactions: %s",
+						RA_EXTENSION, prepared),
+				 errhint("Finish them with COMMIT PREPARED or ROLLBACK PREPARED.")));
 	if (SPI_execute(STATEMENT, false, 0) != SPI_OK_UTILITY)
 		elog(ERROR, "could not execute %s", STATEMENT);
 	SPI_finish();

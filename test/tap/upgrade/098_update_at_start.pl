@@ -8,11 +8,11 @@ use Released;
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('update', extension => 0);
+my $node = new_node('update', extension => 0, conf => 'max_prepared_transactions = 5');
 my $version = q{SELECT extversion FROM pg_extension WHERE extname = 'risk_alert'};
 my $payment = 'INSERT INTO payments VALUES (1, 1, 10, now())';
 
-foreach my $db (qw(good blocked))
+foreach my $db (qw(good blocked prepared))
 {
 	$node->safe_psql('postgres', "CREATE DATABASE $db");
 	create_released($node, '0.4', $db);
@@ -25,6 +25,7 @@ like(($node->psql('good', $payment))[2], qr/ERROR: .* is refused\n.*\nHINT:  ALT
 
 # a new table of 0.5 cannot be created here
 $node->safe_psql('blocked', 'CREATE TABLE risk_alert.review ()');
+$node->safe_psql('prepared', q{BEGIN; LOCK risk_alert.alert IN ROW EXCLUSIVE MODE; PREPARE TRANSACTION 'pay'});
 $node->append_conf('postgresql.conf', 'risk_alert.update_at_start = on');
 $node->restart;
 
@@ -35,6 +36,18 @@ $node->command_checks_all([ 'pgbench', '-n', '-c', 4, '-t', 20, '-f', $script, '
 is($node->safe_psql('good', $version), '0.5', '  since the extension is updated');
 like(($node->psql('good', 'INSERT INTO payments SELECT n, 0, 2000, now() FROM generate_series(1, 4) n'))[2], qr/is refused\nDETAIL:  Score 100/,
 	'  and the rules decide');
+
+# ---- a prepared transaction holds up the update ----
+
+my $payer = $node->background_psql('prepared', on_error_stop => 0);
+$payer->query_until(qr/sent/, "\\echo sent\n$payment;\n");
+wait_until($node, q{SELECT count(*) FROM pg_stat_activity WHERE datname = 'prepared' AND query ~ '^INSERT' AND wait_event = 'Extension'}, 1);
+like(slurp_file($node->logfile), qr/may wait for prepared transactions: 'pay'/, 'the log names a prepared transaction');
+$node->safe_psql('prepared', q{COMMIT PREPARED 'pay'});
+is($payer->query('SELECT count(*) FROM payments'), 1, '  which can be finished while a payment waits');
+$payer->quit;
+
+# ---- the update fails ----
 
 is($node->safe_psql('blocked', $version), '0.4', 'if the update fails, connections are let in');
 like($node->safe_psql('blocked', q{SELECT detail FROM risk_alert.check_setup() WHERE name = 'worker'}), qr/"review" already exists/,
