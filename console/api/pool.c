@@ -116,8 +116,10 @@ pool_init(void)
 void
 pool_close(void)
 {
+	pthread_mutex_lock(&idle_lock);
 	while (nidle > 0)
 		PQfinish(idle[--nidle]);
+	pthread_mutex_unlock(&idle_lock);
 }
 
 void
@@ -140,6 +142,10 @@ pool_call(const Route *route, const char *const *values, const char *key, Reply 
 	{
 		note_unavailable(PQstatus(call.conn) == CONNECTION_OK ? "it does not answer" : PQerrorMessage(call.conn));
 		problem_reply(reply, &problem_unavailable, NULL);
+
+		/* the server may be frozen, and each idle connection would cost a request to find that out */
+		if (PQstatus(call.conn) == CONNECTION_OK)
+			pool_close();
 	}
 	else if (call.gave_way && reply->status == blocked.status)
 		problem_reply(reply, &blocked, NULL);
