@@ -15,8 +15,10 @@ ORDER BY queue, raised_at DESC, alert_id DESC LIMIT 50;
 -- route: read entity_features(stream, entity_column, value)
 SELECT f.feature, f.aggregate, f.within, f.include_current AND f.source IS NULL AS include_current,
        a.features ->> f.feature AS value
-FROM risk_alert.risk_assess($1::text, jsonb_build_object($2::text, $3::text)) a, risk_alert.features f
-WHERE f.stream = $1::text AND f.lookup = ARRAY[$2::text::name] AND f.lookup_sql IS NULL AND f.entity_sql IS NULL
+FROM risk_alert.streams s,
+     risk_alert.risk_assess(s.stream, jsonb_build_object(COALESCE(s.payload::text, $2::text), NULL, $2::text, $3::text)) a,
+     risk_alert.features f
+WHERE s.stream = $1::text AND f.stream = $1::text AND f.lookup = ARRAY[$2::text::name] AND f.lookup_sql IS NULL AND f.entity_sql IS NULL
   AND NOT starts_with(f.aggregate, 'hops(')
 ORDER BY f.feature;
 

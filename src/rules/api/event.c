@@ -72,6 +72,9 @@ typedef struct Names
 	Column	   *columns;		/* by attribute number - 1 */
 } Names;
 
+static bool is_payload(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc);
+static void warn_of_lost_fields(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc,
+								const bool *nulls);
 static void refuse_field(const Names *names, Relation rel, const Field *field);
 static void name_field(void *name);
 static Jsonb *name_columns(const RaFeatureSet *fs, Jsonb *event);
@@ -94,9 +97,10 @@ static HeapTupleHeader populate_row(Oid type, HeapTuple base, Jsonb *event);
 void
 ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row)
 {
-	Jsonb	   *named = NameStr(fs->payload)[0] == '\0' ? name_columns(fs, event) :
-		ra_event_as_payload(NameStr(fs->payload), fs->relid, event);
 	TupleDesc	desc = lookup_rowtype_tupdesc(get_rel_type_id(fs->relid), -1);
+	bool		wrap = is_payload(fs, event, desc);
+	Jsonb	   *named = wrap ? ra_event_as_payload(NameStr(fs->payload), fs->relid, event) :
+		name_columns(fs, event);
 	HeapTupleHeader header = populate_row_as_owner(fs->relid, times_in_utc(named, desc));
 	Datum	   *values = palloc(desc->natts * sizeof(Datum));
 	bool	   *nulls = palloc(desc->natts * sizeof(bool));
@@ -114,6 +118,8 @@ ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row)
 		default_to_now(fs, &values[time], &nulls[time]);
 	ra_generate_columns(fs, desc, values, nulls, named);
 	default_to_now(fs, &values[time], &nulls[time]);
+	if (wrap && has_column_names(event, desc))
+		warn_of_lost_fields(fs, event, desc, nulls);
 	ReleaseTupleDesc(desc);
 
 	row->values = palloc0(Max(fs->ncaptured, 1) * sizeof(Datum));
@@ -212,6 +218,37 @@ ra_event_as_payload(const char *column, Oid relid, Jsonb *event)
 	ra_json_string(&state, WJB_KEY, column);
 	ra_jsonb_push(&state, WJB_VALUE, &value);
 	return JsonbValueToJsonb(ra_jsonb_push(&state, WJB_END_OBJECT, NULL));
+}
+
+/* Is the event a payload?  One whose fields are columns, that of the payload among them, is a row. */
+static bool
+is_payload(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc)
+{
+	const char *column = NameStr(fs->payload);
+
+	return column[0] != '\0' &&
+		!(JB_ROOT_IS_OBJECT(event) && has_column_names(event, desc) &&
+		  getKeyJsonValueFromContainer(&event->root, column, (int) strlen(column), NULL) != NULL);
+}
+
+/* Warn if the caller seems to have meant a row: a field is named like a column that stays NULL */
+static void
+warn_of_lost_fields(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc, const bool *nulls)
+{
+	for (int i = 0; i < desc->natts; i++)
+	{
+		const char *name = NameStr(TupleDescAttr(desc, i)->attname);
+		JsonbValue *value = getKeyJsonValueFromContainer(&event->root, name, (int) strlen(name),
+														 NULL);
+
+		if (!nulls[i] || value == NULL || value->type == jbvNull)
+			continue;
+		ereport(WARNING,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("column \"%s\" is NULL, since the event is taken as a payload", name),
+				 errhint("To pass columns, add the field \"%s\": null.", NameStr(fs->payload))));
+		return;
+	}
 }
 
 

@@ -33,6 +33,10 @@ ok(post('decisions', charge('e2', 60000, pending_webhooks => 2))->{duplicate}, '
 is(post('decisions', charge('e2', 1))->{sqlstate}, '23505', '  unless a generated column differs');
 is("@{ post('assessments', charge('e3', 50000)) }{qw(decision)}" . (post('assessments', charge('e3', 1))->{warnings} // ''), 'review',
 	'it counts once, and can be assessed');
+is($node->safe_psql('postgres', q{SELECT a.features = b.features FROM charges c, risk_alert.risk_assess(c) a,
+	risk_alert.risk_assess('charges', to_jsonb(c)) b WHERE c.id = 'e2'}), 't', 'a row can be assessed by its columns');
+like(($node->psql('postgres', q{SELECT risk_alert.risk_score('charges', '{"cents": 5}')}))[2],
+	qr/WARNING: .*taken as a payload\nHINT: .*"body": null/, '  which must include that of the payload');
 is(post('events', [ charge('e2', 60000), charge('e3', 1) ])->{stored}, 1, 'a batch leaves out known payloads');
 is(join(' ', map { post('decisions', $_)->{field} } charge(undef, 1), charge('e4', 1, created => undef)), 'id at',
 	'a payload needs its key and its time');
