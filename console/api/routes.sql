@@ -52,4 +52,4 @@ SELECT '{"status": "ok"}' WHERE $1::bool IS NOT TRUE;
 -- route: read protection(protection)
 SELECT format('{"status": "%s", "streams": %s}', COALESCE(max(NULLIF(state, 'protecting')), 'ok'),
               COALESCE(json_object_agg(stream, state), '{}'))
-FROM risk_alert.protection HAVING $1::bool;
+FROM risk_alert.protection HAVING $1::text IS NOT NULL;

@@ -27,8 +27,9 @@ static const char too_narrow[] =
 
 static const char *find_type(const FoTable *table, int column);
 static const char *find_collation(const FoTable *table, int column);
-static void report_type(const FoTable *table, const char *name, const char *type, const char *collation);
-static void check_gone(const FoTable *table, const char *added);
+static const char *create_collation(const FoTable *table, int column);
+static void report_type(const FoTable *table, int number, const char *type, const char *collation);
+static void check_gone(const FoTable *table, const int *added, int nadded);
 
 /* Create the table, or add the columns that it lacks */
 void
@@ -36,14 +37,17 @@ fo_add_columns(const FoTable *table)
 {
 	bool		exists = fo_exists(follow.target, FO_HAS_TABLE, table->name);
 	const char *list = "";
-	const char *added = NULL;
+	int		   *added = calloc(PQntuples(table->columns) + 1, sizeof(int));
+	int			nadded = 0;
 
+	if (added == NULL)
+		abort();
 	for (int i = 0; i < PQntuples(table->columns); i++)
 	{
 		const char *name = PQgetvalue(table->columns, i, FO_COLUMN_NAME);
 		const char *column = fo_identifier(name);
 		const char *element = find_type(table, i);
-		const char *type = fo_format("%s%s", element, PQgetvalue(table->columns, i, FO_COLUMN_ARRAY));
+		const char *type = fo_format("%s%s", element, PQgetisnull(table->columns, i, FO_COLUMN_ARRAY) ? "" : "[]");
 		const char *collation = find_collation(table, i);
 		bool		is_missing = !exists || !fo_exists(follow.target, HAS_COLUMN, table->name, name);
 		bool		is_new = exists && (is_missing || fo_exists(follow.target, HAS_COLUMN " AND " IS_ADDED, table->name, name));
@@ -56,20 +60,21 @@ fo_add_columns(const FoTable *table)
 				 (!PQgetisnull(table->columns, i, FO_COLUMN_LOCALE) &&
 				  !fo_exists(follow.target, HAS_COLUMN " AND attcollation IN (SELECT oid FROM pg_collation"
 							 " WHERE NOT collisdeterministic)", table->name, name)))
-			report_type(table, name, type, collation);
+			report_type(table, i, type, collation);
 		else if (is_new)
 			fo_change(follow.target, "COMMENT ON COLUMN %s.%s IS NULL", table->name, column);
 		if (!is_new)
 			continue;
-		added = column;
+		added[nadded++] = i;
 		if (table->subscribed && table->event_time != NULL)
 			log_line("warning: new column %s of %s is NULL in earlier events; if a rule needs their values,"
 					 " protection says so", column, table->name);
 	}
 	if (exists)
-		check_gone(table, added);
+		check_gone(table, added, nadded);
 	else
 		fo_change(follow.target, "CREATE TABLE %s (%sPRIMARY KEY (%s))", table->name, list, table->key_columns);
+	free(added);
 }
 
 /* Return the type of a column or of its elements, and create its extension */
@@ -101,8 +106,7 @@ find_collation(const FoTable *table, int column)
 
 	if (!PQgetisnull(table->columns, column, FO_COLUMN_LOCALE))
 	{
-		fo_change(follow.target, "CREATE COLLATION IF NOT EXISTS %s.%s (%s)", table->schema, fo_identifier(name),
-				  PQgetvalue(table->columns, column, FO_COLUMN_LOCALE));
+		fo_change(follow.target, "%s", create_collation(table, column));
 		return fo_format(" COLLATE %s.%s", table->schema, fo_identifier(name));
 	}
 	if (name[0] == '\0')
@@ -114,10 +118,23 @@ find_collation(const FoTable *table, int column)
 	return "";
 }
 
+/* Return the statement that creates a column's nondeterministic collation */
+static const char *
+create_collation(const FoTable *table, int column)
+{
+	const char *rules = PQgetvalue(table->columns, column, FO_COLUMN_RULES);
+
+	return fo_format("CREATE COLLATION IF NOT EXISTS %s.%s (provider = icu, deterministic = false, locale = %s%s)",
+					 table->schema, fo_identifier(PQgetvalue(table->columns, column, FO_COLUMN_COLLATION)),
+					 fo_literal(PQgetvalue(table->columns, column, FO_COLUMN_LOCALE)),
+					 rules[0] != '\0' ? fo_format(", rules = %s", fo_literal(rules)) : "");
+}
+
 /* Name the statements that change a column's type.  If rules use it, a capture trigger is in the way. */
 static void
-report_type(const FoTable *table, const char *name, const char *type, const char *collation)
+report_type(const FoTable *table, int number, const char *type, const char *collation)
 {
+	const char *name = PQgetvalue(table->columns, number, FO_COLUMN_NAME);
 	const char *create = "";
 	const char *column = fo_identifier(name);
 	PGresult   *around = fo_query(follow.target,
@@ -129,22 +146,30 @@ report_type(const FoTable *table, const char *name, const char *type, const char
 		"        WHERE classid = 'pg_trigger'::regclass AND attrelid = $1::regclass AND attname = $2)", table->name, name, NULL);
 
 	/* this run's transaction is rolled back */
-	for (int i = 0; i < PQntuples(table->columns); i++)
-	{
-		if (strcmp(PQgetvalue(table->columns, i, FO_COLUMN_NAME), name) == 0 &&
-			!PQgetisnull(table->columns, i, FO_COLUMN_LOCALE))
-			create = fo_format("CREATE COLLATION IF NOT EXISTS %s (%s); ", collation + strlen(" COLLATE "),
-							   PQgetvalue(table->columns, i, FO_COLUMN_LOCALE));
-	}
+	if (!PQgetisnull(table->columns, number, FO_COLUMN_LOCALE))
+		create = fo_format("%s; ", create_collation(table, number));
 	fo_obstacle(fo_format("column %s of %s has a wider or another type or collation at the source", column, table->name),
 				fo_format("BEGIN; %s%sALTER TABLE %s ALTER %s TYPE %s%s USING %s::%s; %sCOMMIT -- on the risk server", create,
 						  PQgetvalue(around, 0, 0), table->name, column, type, collation, column, type,
 						  PQgetvalue(around, 0, 1)));
 }
 
+/* Return the statements that rename a column.  If the new one was added here already, its values are kept. */
+static const char *
+rename_statements(const FoTable *table, const char *column, const char *new_name)
+{
+	const char *added = fo_identifier(new_name);
+	const char *merge = "";
+
+	if (fo_exists(follow.target, HAS_COLUMN " AND xmin <> pg_current_xact_id()::xid", table->name, new_name))
+		merge = fo_format("UPDATE %s SET %s = %s WHERE %s IS NOT NULL; ALTER TABLE %s DROP %s; ", table->name, column,
+						  added, added, table->name, added);
+	return fo_format("BEGIN; %sALTER TABLE %s RENAME %s TO %s; COMMIT", merge, table->name, column, added);
+}
+
 /* Report columns that the source lacks, or that are left out.  A new one may be the same under another name. */
 static void
-check_gone(const FoTable *table, const char *added)
+check_gone(const FoTable *table, const int *added, int nadded)
 {
 	PGresult   *here = fo_query(follow.target,
 		"SELECT attname, attname = ANY ($2) FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped"
@@ -164,13 +189,17 @@ check_gone(const FoTable *table, const char *added)
 					 column, table->name, column);
 		if (fo_exists(follow.source, HAS_COLUMN, table->name, PQgetvalue(here, i, 0)))
 			continue;
-		if (added == NULL)
+		for (int n = nadded - 1; n >= 0; n--)
+		{
+			const char *name = PQgetvalue(table->columns, added[n], FO_COLUMN_NAME);
+
+			remedy = fo_format("If it was renamed to %s: %s. %s", fo_identifier(name),
+							   rename_statements(table, column, name), remedy);
+		}
+		if (nadded == 0)
 			log_line("warning: %s, so rules read old values or NULL. %s", problem, remedy);
 		else
-			fo_obstacle(fo_format("%s, but a new column %s", problem, added),
-						fo_format("On the risk server, if it was renamed: BEGIN; ALTER TABLE %s DROP IF EXISTS %s;"
-								  " ALTER TABLE %s RENAME %s TO %s; COMMIT. %s",
-								  table->name, added, table->name, column, added, remedy));
+			fo_obstacle(fo_format("%s, but a new column", problem), fo_format("Do one of these on the risk server. %s", remedy));
 	}
 }
 
@@ -209,4 +238,6 @@ fo_repair_rows(const FoTable *table)
 		copied += strtol(PQgetvalue(fo_query(follow.target, PQgetvalue(statements, i, 0), NULL), 0, 0), NULL, 10);
 	if (copied > 0)
 		printf("copied %ld rows of %s that were missing or differed\n", copied, table->given);
+	if (copied > 0 && table->event_time != NULL)
+		log_line("warning: rows of %s that differed are not scored again; risk_alert.rescan() does that", table->given);
 }

@@ -8,6 +8,9 @@
 #include <libpq-fe.h>
 #include <stdbool.h>
 
+/* Keeps users' functions and operators from standing in for built-in ones in our queries */
+#define FO_SAFE_PATH "SET search_path = pg_catalog, pg_temp"
+
 #define FO_HAS_SLOT "SELECT FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()"
 #define FO_HAS_TABLE "SELECT WHERE to_regclass($1) IS NOT NULL"
 #define FO_HAS_SUBSCRIPTION \
@@ -47,7 +50,8 @@ enum
 {
 	FO_COLUMN_NAME, FO_COLUMN_TYPE, FO_COLUMN_ARRAY, FO_COLUMN_EXTENSION,
 	FO_COLUMN_COLLATION,		/* its name, unless it is the default */
-	FO_COLUMN_LOCALE			/* options of CREATE COLLATION, if it is nondeterministic */
+	FO_COLUMN_LOCALE,			/* the collation's ICU locale, if it is nondeterministic */
+	FO_COLUMN_RULES				/* its ICU rules, if it has any */
 };
 
 typedef struct Follow

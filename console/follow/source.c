@@ -105,9 +105,8 @@ static const char column_types[] =
 " SELECT DISTINCT ON (attnum) attname,"
 "  CASE WHEN e.oid IS NOT NULL OR typnamespace = 'pg_catalog'::regnamespace AND typname !~ '^reg'"
 "       THEN typname ELSE 'text' END, CASE WHEN is_array THEN '[]' END, e.extname, NULLIF(c.collname, 'default'),"
-"  CASE WHEN NOT c.collisdeterministic THEN format('provider = icu, deterministic = false, locale = %L',"
-"       COALESCE(j ->> 'colllocale', j ->> 'colliculocale', j ->> 'collcollate'))"
-"       || COALESCE(', rules = ' || quote_literal(j ->> 'collicurules'), '') END"
+"  CASE WHEN NOT c.collisdeterministic THEN COALESCE(j ->> 'colllocale', j ->> 'colliculocale', j ->> 'collcollate') END,"
+"  j ->> 'collicurules'"
 " FROM t JOIN pg_type y ON y.oid = t.type LEFT JOIN pg_collation c ON c.oid = t.attcollation CROSS JOIN to_jsonb(c) j"
 " LEFT JOIN pg_depend d ON (d.classid, d.objid, d.deptype) = ('pg_type'::regclass, y.oid, 'e') AND y.typtype = 'b'"
 " LEFT JOIN pg_extension e ON e.oid = d.refobjid ORDER BY attnum, depth DESC";
@@ -193,17 +192,27 @@ fo_check_table(FoTable *table)
 {
 	const char *key = table->key != NULL ? table->key : "";
 	const char *event_time = table->event_time != NULL ? table->event_time : "";
-	PGresult   *facts = fo_query(follow.source, "SELECT format('%I.%I', nspname, relname) FROM pg_class c"
-								 " JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = $1::regclass", table->given, NULL);
+	PGresult   *facts;
 
+	(void) fo_query(follow.source, "RESET search_path", NULL);
+	facts = fo_query(follow.source, "SELECT pg_catalog.to_regclass($1)::pg_catalog.oid", table->given, NULL);
+	(void) fo_query(follow.source, FO_SAFE_PATH, NULL);
+	if (PQgetisnull(facts, 0, 0))
+	{
+		fo_obstacle(fo_format("table %s does not exist at the source", table->given),
+					"Correct --table. If it was renamed, pass its new name.");
+		return;
+	}
+	facts = fo_query(follow.source, "SELECT format('%I.%I', nspname, relname) FROM pg_class c"
+					 " JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = $1", PQgetvalue(facts, 0, 0), NULL);
 	table->name = PQgetvalue(facts, 0, 0);
 	fo_find_left_out(table);
-	if (report(fo_query(follow.source, table_problems, table->given, key, event_time, table->without, NULL)) > 0)
+	if (report(fo_query(follow.source, table_problems, table->name, key, event_time, table->without, NULL)) > 0)
 		return;
 	facts = fo_query(follow.source, TABLE_FACTS "SELECT nspname, relname, event_time, is_full,"
 					 " array_to_string(generated, ', '), unnest(COALESCE(NULLIF(key, '{}'), identity)),"
 					 " CASE relreplident WHEN 'f' THEN columns ELSE identity END, left_out FROM t",
-					 table->given, key, event_time, table->without, NULL);
+					 table->name, key, event_time, table->without, NULL);
 	table->schema = fo_identifier(PQgetvalue(facts, 0, 0));
 	table->name = fo_format("%s.%s", table->schema, fo_identifier(PQgetvalue(facts, 0, 1)));
 	table->time_name = PQgetvalue(facts, 0, 2);
@@ -216,7 +225,7 @@ fo_check_table(FoTable *table)
 				  " JOIN pg_attribute ON attrelid = prrelid AND attname = ANY ($3::name[])"
 				  " WHERE pubname = $1 AND prrelid = $2::regclass AND prattrs IS NOT NULL"
 				  " AND ($4 OR attnum <> ALL (prattrs))", follow.name, table->name, table->identity, PQgetvalue(facts, 0, 3));
-	table->columns = fo_query(follow.source, column_types, table->given, table->left_out, NULL);
+	table->columns = fo_query(follow.source, column_types, table->name, table->left_out, NULL);
 	check_time_zone(table);
 	if (table->without[0] != '\0')
 		log_line("warning: leaving out columns of %s puts a column list on it. At the source, its other columns then cannot"

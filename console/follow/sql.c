@@ -32,13 +32,15 @@ fo_connect(const char *conninfo, const char *what)
 		exit(EXIT_FAILURE);
 	}
 
+	if (PQserverVersion(conn) >= 140000)
+		(void) fo_query(conn, "SET idle_session_timeout = 0", NULL);
 	if (PQserverVersion(conn) >= 170000)
 		(void) fo_query(conn, "SET transaction_timeout = 0", NULL);
 
 	/* never keep others waiting in a lock's queue for long; but creating a slot takes its time */
 	(void) fo_query(conn, "SET client_min_messages = warning; SET lock_timeout = '3s';"
 					" SET statement_timeout = 0; SET DateStyle = ISO; SET IntervalStyle = postgres;"
-					" SET extra_float_digits = 3; SET standard_conforming_strings = on", NULL);
+					" SET extra_float_digits = 3; SET standard_conforming_strings = on; " FO_SAFE_PATH, NULL);
 	return conn;
 }
 

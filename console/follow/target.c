@@ -25,14 +25,13 @@
 #define HAS_TRIGGER \
 "SELECT FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgtype & 1 = 1 AND tgfoid = to_regproc('risk_alert.' || $2)"
 
+static void check_renamed(const FoTable *table);
 static void mend_triggers(const FoTable *table);
 static void add_reservations(const FoTable *table);
 
 void
 fo_check_target(void)
 {
-	/* a superuser must not run what others have put into the database's search path */
-	(void) fo_query(follow.target, "SET search_path = pg_catalog, pg_temp", NULL);
 	if (!fo_exists(follow.target, "SELECT WHERE current_setting('is_superuser')::bool"))
 	{
 		fo_obstacle("the role on the risk server is no superuser", "Name another user in --database.");
@@ -70,6 +69,9 @@ fo_find_table(FoTable *table)
 	table->subscribed = fo_exists(follow.target, "SELECT FROM pg_subscription_rel WHERE srrelid = to_regclass($2)"
 								  " AND srsubid = (" FO_HAS_SUBSCRIPTION ")", follow.name, table->name);
 
+	if (follow.subscribed && !fo_exists(follow.target, FO_HAS_TABLE, table->name))
+		check_renamed(table);
+
 	/* the copy replaces reservations, so decide() can go on */
 	if (!table->subscribed && fo_exists(follow.target, FO_HAS_TABLE, table->name) &&
 		fo_exists(follow.target, fo_format("SELECT FROM %s %s LIMIT 1", table->name,
@@ -77,6 +79,34 @@ fo_find_table(FoTable *table)
 										   "WHERE risk_reserved_until IS NULL" : "")))
 		fo_obstacle(fo_format("%s has rows on the risk server, with which the copy could collide", table->name),
 					fo_format("TRUNCATE %s -- there, after saving what you need", table->name));
+}
+
+/* A table that is published but unknown here was renamed or moved.  A new stream for it would have no rules. */
+static void
+check_renamed(const FoTable *table)
+{
+	PGresult   *new = fo_query(follow.source, "SELECT relname FROM pg_class c JOIN pg_publication_rel ON prrelid = c.oid"
+							   " JOIN pg_publication p ON p.oid = prpubid WHERE c.oid = $1::regclass AND pubname = $2",
+							   table->name, follow.name, NULL);
+	PGresult   *ours = fo_query(follow.target, "SELECT srrelid::regclass, relnamespace::regnamespace, relname"
+								" FROM pg_subscription_rel JOIN pg_class c ON c.oid = srrelid"
+								" WHERE srsubid = (" FO_HAS_SUBSCRIPTION ")", follow.name, NULL);
+
+	for (int i = 0; i < PQntuples(ours) && PQntuples(new) > 0; i++)
+	{
+		const char *old = PQgetvalue(ours, i, 0);
+		const char *name = fo_identifier(PQgetvalue(new, 0, 0));
+		const char *remedy = "";
+
+		if (fo_exists(follow.source, FO_HAS_TABLE, old))
+			continue;
+		if (strcmp(PQgetvalue(ours, i, 2), PQgetvalue(new, 0, 0)) != 0)
+			remedy = fo_format("ALTER TABLE %s RENAME TO %s; ", old, name);
+		fo_obstacle(fo_format("%s is no longer at the source, and may have been renamed to %s", old, table->name),
+					fo_format("BEGIN; %sCREATE SCHEMA IF NOT EXISTS %s; ALTER TABLE %s.%s SET SCHEMA %s; COMMIT"
+							  " -- if so, on the risk server", remedy, table->schema, PQgetvalue(ours, i, 1), name,
+							  table->schema));
+	}
 }
 
 void

@@ -36,7 +36,8 @@ $locks$;
 
 ALTER TABLE risk_alert.stream_option ADD COLUMN review_within interval, ADD COLUMN on_review_timeout text,
     ADD COLUMN set_later name[], ADD COLUMN late_in_packs name[], ADD COLUMN payload name;
-ALTER TABLE risk_alert.followed ADD COLUMN left_out name[], ADD COLUMN differs_in oid;
+ALTER TABLE risk_alert.followed ADD COLUMN left_out name[], ADD COLUMN differs_in oid, ADD COLUMN labels text[],
+    ADD COLUMN gone_labels text[];
 DROP INDEX risk_alert.clearance_name;
 ALTER TABLE risk_alert.rule ADD COLUMN alert_on_refusal bool;
 ALTER TABLE risk_alert.feature DROP CONSTRAINT feature_counts_check,

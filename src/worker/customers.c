@@ -30,7 +30,7 @@ ra_query_as_owner(PG_FUNCTION_ARGS)
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_TABLE), errmsg("its table has been dropped")));
 	ra_owner_become(owner, &caller);
 	SPI_connect();
-	if (SPI_execute(text_to_cstring(PG_GETARG_TEXT_PP(1)), true, 1) != SPI_OK_SELECT ||
+	if (SPI_execute(text_to_cstring(PG_GETARG_TEXT_PP(1)), !PG_GETARG_BOOL(2), 1) != SPI_OK_SELECT ||
 		SPI_processed != 1 ||
 		(value = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1)) == NULL)
 		ereport(ERROR, (errcode(ERRCODE_NO_DATA_FOUND), errmsg("the query has returned no value")));

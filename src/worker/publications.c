@@ -41,7 +41,7 @@
 /* The statements of the checks leave the source alone if they take long, or meet a migration */
 #define SOURCE_SETTINGS "SET statement_timeout = '8s'; SET lock_timeout = '2s'; "
 
-PG_FUNCTION_INFO_V1(ra_ask_source);
+PG_FUNCTION_INFO_V1(ra_query_source);
 
 static bool check_source(const char *subid);
 static List *run(const char *sql, int timeout);
@@ -173,7 +173,7 @@ try_to_run(const char *sql, int timeout, const char *subid, List **values)
 
 /* _query_source(subscription, conninfo, query, limited): a query's jsonb value at the source */
 Datum
-ra_ask_source(PG_FUNCTION_ARGS)
+ra_query_source(PG_FUNCTION_ARGS)
 {
 	char	   *conninfo = PG_ARGISNULL(1) ? ra_subscription_server_conninfo(PG_GETARG_OID(0)) :
 		text_to_cstring(PG_GETARG_TEXT_PP(1));

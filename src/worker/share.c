@@ -51,7 +51,7 @@
 /* Slots that further workers leave free: what one parallel query takes by default */
 #define SLOTS_FOR_QUERIES 2
 
-/* How long they may be taken before a worker gives up its own; short-lived processes need none */
+/* A further worker exits once fewer are free for this long, so a brief process does not end it */
 #define CRAMPED_MS		10000
 
 /* How long that limit lasts before we try again; doubled after each failed try */

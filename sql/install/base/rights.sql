@@ -171,7 +171,7 @@ DECLARE
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged() _name_key()'],
     ['risk_alert_analyst', 'clear_hits() _clear_hits() _copy_clearances()'],
-    ['risk_alert_admin risk_alert_analyst', '_approval_required() _database_requires_approval()'],
+    ['risk_alert_analyst', '_approval_required() _database_requires_approval()'],
     ['risk_alert_admin risk_alert_analyst', 'withdraw_clearance() _withdraw_clearance() _withdraw_copy() _act_on_nodes()'],
 
     -- cases, and the audit log

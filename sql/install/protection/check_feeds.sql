@@ -82,6 +82,20 @@ BEGIN
                || risk_alert_internal._accept_call(stream, 'feed_rows', fullname)
           FROM risk_alert.followed f WHERE f.relation = of_table AND f.differs_in = ANY (subids)
          UNION ALL
+        SELECT of_stream, 'feed_label', label, 'degraded', 'error', 'the source no longer has an enum label that rules name',
+               format('It was a label of a column of %s, and may have been renamed.', fullname),
+               'Write the new label in the rules, features and references that name it. Or, if they mean something else: '
+               || risk_alert_internal._accept_call(stream, 'feed_label', label)
+          FROM risk_alert.followed f, unnest(f.gone_labels) label
+         WHERE f.relation = of_table
+           AND EXISTS (SELECT FROM (SELECT r.condition FROM risk_alert.rule r WHERE r.stream_id = of_stream AND r.status = 'active'
+                                     UNION ALL
+                                    SELECT concat_ws(' ', x.value, x.filter) FROM risk_alert.feature x
+                                     WHERE of_stream IN (x.stream_id, x.source_id)
+                                     UNION ALL
+                                    SELECT r.match FROM risk_alert.reference r WHERE r.stream_id = of_stream) e (expression)
+                        WHERE strpos(e.expression, quote_literal(label)) > 0)
+         UNION ALL
         SELECT DISTINCT of_stream, 'feed_unchecked', fullname, 'degraded', 'warning', 'the source of a table cannot be checked',
                'So rows could be missing unnoticed.',
                'Correct the error that the server log shows after "could not check". The check needs a free one of '
@@ -140,7 +154,7 @@ BEGIN
                      'Drop the subscription, empty its tables, and copy them again: see "Beginning again" in '
                      'doc/exact/feeds.md. A new slot alone would leave out the changes in between.'),
                     ('failing', true, 'the subscription that feeds a table fails or cannot connect',
-                     'Look for its error in the server log. If a column or table is missing, add it, or run '
+                     'Look for its error in the server log. If a column or table is missing, as after a rename at the source, run '
                      'risk-alert-console follow again.'),
                     ('unpublished', true, 'the source no longer publishes a table',
                      'Add it to the publication again, or run risk-alert-console follow again. Its changes in between '

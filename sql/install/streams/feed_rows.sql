@@ -6,8 +6,7 @@
 --   2. Wait until the feed has applied all up to there, and compare.
 --   3. Read the pages again, and keep the rows that have not changed meanwhile.
 --
--- A row travels as a JSON object of texts.  Two further keys, which no column has, hold its version: "" at the source,
--- and " " here.
+-- A row travels as a JSON object of texts.  Its version at the source is under the empty key, which no column can have.
 
 -- The columns that both sides have.  "value" is SQL for a column's value in the object s.r.  A row that was reserved keeps its
 -- event time, and the values that the source leaves NULL.
@@ -17,8 +16,8 @@ CREATE FUNCTION risk_alert_internal._fed_columns(subid oid, of_table regclass)
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT a.attname, format('CAST(s.r ->> %L AS %s)', a.attname, format_type(t.oid, -1)),
-           replace(risk_alert_internal._equals(t.oid), '$1', format('s.r ->> %L', a.attname)), t.typcategory = 'N',
-           EXISTS (SELECT FROM pg_constraint c WHERE (c.conrelid, c.contype) = (of_table, 'p') AND a.attnum = ANY (c.conkey)),
+           CASE WHEN k.oid IS NOT NULL THEN replace(risk_alert_internal._equals(t.oid), '$1', format('s.r ->> %L', a.attname)) END,
+           t.typcategory = 'N', k.oid IS NOT NULL,
            EXISTS (SELECT FROM risk_alert.stream s WHERE (s.relation, s.event_time) = (of_table, a.attname)),
            a.attnum IN (SELECT unnest(l.attnums) FROM risk_alert.stream s JOIN risk_alert.capture_layout l USING (layout_id)
                          WHERE s.relation = of_table
@@ -26,6 +25,7 @@ AS $$
                         SELECT unnest(u.attnums) FROM risk_alert.reference_use u WHERE u.relation = of_table)
       FROM risk_alert.publication_fault x JOIN pg_attribute a ON a.attrelid = x.relation
       JOIN pg_type t ON t.oid = risk_alert_internal._column_base_type(of_table, a.attname)
+      LEFT JOIN pg_constraint k ON (k.conrelid, k.contype) = (of_table, 'p') AND a.attnum = ANY (k.conkey)
      WHERE (x.subscription, x.relation) = (subid, of_table) AND a.attgenerated = ''
        AND a.attname = ANY (x.seen_columns) AND a.attname <> ALL (x.unlisted) ORDER BY a.attnum
 $$;
@@ -54,7 +54,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._source_parts(oid, regclass) IS 'internal: a table or its partitions at the source, unless empty';
 
--- At the start of a page of WAL, the insert position lies after the page's header, which no feed reaches
+-- At the start of a page of WAL, the insert position lies after the page's header of 24 or 40 bytes.  A feed only gets to
+-- the page's start, so the header is subtracted.
 CREATE FUNCTION risk_alert_internal._source_rows(subid oid, part text, pages int[], columns name[], OUT rows jsonb, OUT lsn pg_lsn)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -94,16 +95,20 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._await_feed(oid, pg_lsn) IS 'internal: waits until a feed has got this far; false if it stops or is slow';
 
--- Returns those of the rows that are missing here, or differ in one of the columns.  Old events may have been deleted on
--- purpose.  So a missing one counts only if it is of the last day, or not older than "oldest" or else than a row that is here.
+-- Returns those of the rows that are missing here, or differ in one of the columns: each as "r", with its "version" here.
+-- Old events may have been deleted on purpose.  So a missing one counts only if it is of the last day, or at least as recent
+-- as "oldest".  If that is NULL, the oldest of the rows that are here takes its place.
 CREATE FUNCTION risk_alert_internal._unequal_rows(subid oid, of_table regclass, rows jsonb, compared name[], oldest timestamptz)
     RETURNS jsonb
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET timezone = 'UTC'
 AS $$
+DECLARE
+    unequal jsonb;
+BEGIN
     SELECT risk_alert_internal._query_as_owner(of_table, format($query$
-               SELECT COALESCE(jsonb_agg(r || jsonb_build_object(' ', version)), '[]')
+               SELECT COALESCE(jsonb_agg(jsonb_build_object('r', r, 'version', version)), '[]')
                  FROM (SELECT s.r, t.xmin::text AS version, false %1$s %2$s AS differs, %3$s::timestamptz AS at,
                               min(%3$s::timestamptz) FILTER (WHERE t.xmin IS NOT NULL) OVER () AS oldest
                          FROM jsonb_array_elements(%4$L) s (r) LEFT JOIN %5$s t ON %6$s) c
@@ -115,13 +120,19 @@ AS $$
                    FILTER (WHERE c.name = ANY (compared) AND NOT c.is_key AND NOT (c.is_time AND reserved IS NOT NULL)),
                ' OR t.' || quote_ident(min(reserved[1])) || ' IS NOT NULL', COALESCE(min(c.value) FILTER (WHERE c.is_time), 'NULL'),
                rows, risk_alert_internal._qualified(of_table),
-               string_agg(format('t.%I %s', c.name, c.equals), ' AND ') FILTER (WHERE c.is_key), oldest))::jsonb
-      FROM risk_alert_internal._fed_columns(subid, of_table) c, risk_alert_internal._reservation_columns(of_table) reserved
+               string_agg(format('t.%I %s', c.name, c.equals), ' AND ') FILTER (WHERE c.is_key), oldest))::jsonb INTO unequal
+      FROM risk_alert_internal._fed_columns(subid, of_table) c, risk_alert_internal._reservation_columns(of_table) reserved;
+
+    -- Rolling back releases the lock on the table.  The caller may wait for the feed, which may need it for a TRUNCATE.
+    RAISE SQLSTATE 'RA000';
+EXCEPTION WHEN SQLSTATE 'RA000' THEN
+    RETURN unequal;
+END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unequal_rows(oid, regclass, jsonb, name[], timestamptz) IS
     'internal: compares rows of the source with those here';
 
--- The three steps.  Returns NULL if the feed has not caught up.
+-- The three steps.  Most rows are equal at once, which spares the wait.
 CREATE FUNCTION risk_alert_internal._differences(subid oid, of_table regclass, part text, pages int[], fetched name[],
                                                  compared name[], oldest timestamptz) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -135,7 +146,8 @@ DECLARE
 BEGIN
     IF unequal <> '[]' THEN
         IF NOT risk_alert_internal._await_feed(subid, there.lsn) THEN
-            RETURN NULL;
+            RAISE object_not_in_prerequisite_state USING MESSAGE = 'the feed has stopped or is far behind, so rows cannot be compared',
+                HINT = 'Try again when it has caught up.';
         END IF;
         unequal := risk_alert_internal._unequal_rows(subid, of_table, there.rows, compared, oldest);
     END IF;
@@ -143,8 +155,8 @@ BEGIN
         RETURN unequal;
     END IF;
     again := (risk_alert_internal._source_rows(subid, part, pages, '{}')).rows;
-    RETURN (SELECT COALESCE(jsonb_agg(r), '[]') FROM jsonb_array_elements(unequal) r
-             WHERE r ->> '' IN (SELECT a ->> '' FROM jsonb_array_elements(again) a));
+    RETURN (SELECT COALESCE(jsonb_agg(u), '[]') FROM jsonb_array_elements(unequal) u
+             WHERE u -> 'r' ->> '' IN (SELECT a ->> '' FROM jsonb_array_elements(again) a));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._differences(oid, regclass, text, int[], name[], name[], timestamptz) IS
@@ -174,13 +186,16 @@ BEGIN
             UPDATE risk_alert.followed f SET differs_in = subid WHERE f.relation = of_table;
         END IF;
     END LOOP;
+EXCEPTION WHEN data_exception THEN
+    -- a value does not fit the column's type here
+    UPDATE risk_alert.followed f SET differs_in = subid WHERE f.relation = of_table;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._compare_sample(oid, regclass) IS
     'internal: compares recent and older rows of a followed table with the source, and records a difference';
 
--- Rows are written as the feed would write them: no screen fires, and a stream's missing rows are scored.  A row that the feed
--- has changed since the comparison is left alone.
+-- Rows are written as the feed would write them: by the table's owner, without a screen, and a stream's missing rows are
+-- scored.  A row that the feed has changed since the comparison is left alone.
 CREATE FUNCTION risk_alert_internal._repair_pages(subid oid, of_table regclass, part text, first int, count int, compared name[],
                                                   oldest timestamptz) RETURNS int
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -203,18 +218,16 @@ BEGIN
       INTO sql FROM risk_alert_internal._fed_columns(subid, of_table) c;
     unequal := risk_alert_internal._differences(subid, of_table, part, ARRAY(SELECT generate_series(first, first + count - 1)),
                                                 sql.columns, compared, oldest);
-    IF unequal IS NULL THEN
-        RAISE object_not_in_prerequisite_state USING MESSAGE = 'the feed has stopped or is far behind, so rows cannot be compared',
-            HINT = 'Run the command again when it has caught up.';
-    ELSIF unequal = '[]' THEN
-        RETURN 0;
-    ELSIF sql.changes <> '' THEN
-        EXECUTE format('UPDATE %s t SET %s FROM jsonb_array_elements($1) s (r) WHERE %s AND t.xmin::text = s.r ->> '' ''',
-                       risk_alert_internal._qualified(of_table), sql.changes, sql.match) USING unequal;
+    IF unequal <> '[]' THEN
+        PERFORM risk_alert_internal._query_as_owner(of_table, format($query$
+            WITH s AS (SELECT * FROM jsonb_to_recordset(%1$L) s (r jsonb, version text)), %2$s
+                 added AS (INSERT INTO %3$s (%4$s) OVERRIDING SYSTEM VALUE SELECT %5$s FROM s WHERE version IS NULL
+                           ON CONFLICT DO NOTHING)
+            SELECT 0$query$, unequal,
+            CASE WHEN sql.changes <> '' THEN format('changed AS (UPDATE %s t SET %s FROM s WHERE %s AND t.xmin::text = s.version),',
+                                                    risk_alert_internal._qualified(of_table), sql.changes, sql.match) END,
+            risk_alert_internal._qualified(of_table), sql.names, sql.values), writes => true);
     END IF;
-    EXECUTE format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM jsonb_array_elements($1) s (r) '
-                   'WHERE s.r ->> '' '' IS NULL ON CONFLICT DO NOTHING', risk_alert_internal._qualified(of_table), sql.names, sql.values)
-        USING unequal;
     RETURN jsonb_array_length(unequal);
 END
 $$;

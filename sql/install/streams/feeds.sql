@@ -4,13 +4,17 @@ CREATE TABLE risk_alert.followed (
     relation    regclass PRIMARY KEY,
     since       timestamptz NOT NULL,
     left_out    name[],
-    differs_in  oid
+    differs_in  oid,
+    labels      text[],
+    gone_labels text[]
 );
 COMMENT ON TABLE risk_alert.followed IS 'tables that risk-alert-console follow has subscribed to';
 COMMENT ON COLUMN risk_alert.followed.relation IS 'the table, which may be gone';
 COMMENT ON COLUMN risk_alert.followed.since IS 'rows of the initial copy with an earlier event time are history';
 COMMENT ON COLUMN risk_alert.followed.left_out IS 'columns of the source that must not be replicated';
 COMMENT ON COLUMN risk_alert.followed.differs_in IS 'the subscription whose source has rows that are missing here or differ, or NULL';
+COMMENT ON COLUMN risk_alert.followed.labels IS 'the labels of the enums in its columns at the source';
+COMMENT ON COLUMN risk_alert.followed.gone_labels IS 'those that they no longer have';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.followed', '');
 
 CREATE FUNCTION risk_alert.confirm() RETURNS trigger

@@ -36,7 +36,7 @@ COMMENT ON COLUMN risk_alert.source_failure.subscription IS 'the subscription';
 COMMENT ON COLUMN risk_alert.source_failure.repeated IS 'the check before has failed too';
 
 CREATE FUNCTION risk_alert_internal._query_source(subscription oid, conninfo text, query text, limited bool) RETURNS jsonb
-    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_ask_source';
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_source';
 COMMENT ON FUNCTION risk_alert_internal._query_source(oid, text, text, bool) IS 'internal: see _ask_source()';
 
 CREATE FUNCTION risk_alert_internal._ask_source(subid oid, query text, limited bool DEFAULT true) RETURNS jsonb
@@ -161,6 +161,10 @@ AS $$
                           ARRAY(SELECT c FROM unnest(seen) c
                                  WHERE u.relname IS NOT NULL AND (c <> ALL (t.columns) OR NOT u.listed ? c)) AS unlisted,
                           seen AS seen_columns, t.partitions,
+                          ARRAY(SELECT DISTINCT e.enumlabel FROM pg_catalog.pg_attribute a
+                                  JOIN pg_catalog.pg_type y ON y.oid = a.atttypid
+                                  JOIN pg_catalog.pg_enum e ON e.enumtypid IN (y.oid, y.typbasetype, y.typelem)
+                                 WHERE a.attrelid = t.oid ORDER BY 1) AS labels,
                           (SELECT pg_catalog.jsonb_agg(ARRAY[a.attname, CASE b.typtype WHEN 'e' THEN 'text' ELSE b.typname END]
                                                        ORDER BY a.attnum)
                              FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type y ON y.oid = a.atttypid
@@ -237,6 +241,9 @@ COMMENT ON FUNCTION risk_alert_internal._record_publication_faults(oid, jsonb) I
 
 -- "types" has pairs of a column of the source and its type.  A column that a migration has added and dropped again is only in
 -- the feed's "error", which quotes the table and then the columns, with the marks of any language.
+--
+-- Nothing is added while the source lacks a column that a stream reads.  It may have been renamed, and the feed must then
+-- wait, since its rows would be scored without the value.
 CREATE FUNCTION risk_alert_internal._add_source_columns(f risk_alert.followed, types jsonb, error text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -247,6 +254,10 @@ DECLARE
     quoted CONSTANT text[] := ARRAY(SELECT btrim(m[1]) FROM regexp_matches(error, format('[%1$s]([^%1$s]+)[%1$s]', marks), 'g') m);
     c record;
 BEGIN
+    IF EXISTS (SELECT FROM risk_alert_internal._filtered_feeds() x, unnest(x.omitted) o
+                WHERE x.relation = f.relation AND NOT x.accepted AND o LIKE 'column %') THEN
+        RETURN;
+    END IF;
     FOR c IN
         SELECT w.name, COALESCE(
                    (SELECT format_type(min(t.oid), -1) FROM pg_type t
@@ -301,8 +312,13 @@ BEGIN
       LEFT JOIN risk_alert.publication_fault x ON (x.subscription, x.relation) = (s.oid, c.oid)
      WHERE s.oid = subid GROUP BY s.subpublications, s.subslotname;
     PERFORM risk_alert_internal._record_publication_faults(subid, faults);
+    UPDATE risk_alert.followed f
+       SET labels = a.labels, gone_labels = ARRAY(SELECT unnest(f.labels || f.gone_labels) EXCEPT SELECT unnest(a.labels))
+      FROM jsonb_to_recordset(faults) a (relation oid, labels text[])
+     WHERE f.relation = a.relation AND a.labels <> '{}' AND a.labels IS DISTINCT FROM f.labels;
     PERFORM risk_alert_internal._add_source_columns(f, a -> 'types', error)
        FROM jsonb_array_elements(faults) a JOIN risk_alert.followed f ON f.relation = (a ->> 'relation')::oid
+       JOIN pg_subscription_rel b ON (b.srsubid, b.srrelid) = (subid, f.relation)
       WHERE jsonb_typeof(a -> 'types') = 'array';
     RETURN QUERY
         SELECT f.relation FROM risk_alert.followed f

@@ -52,7 +52,7 @@ CREATE TABLE keyless (n int);
 CREATE TABLE deferred (n int PRIMARY KEY DEFERRABLE);
 CREATE TABLE nameless (n int PRIMARY KEY) PARTITION BY LIST (n);
 CREATE TABLE nameless_1 PARTITION OF nameless DEFAULT;
-ALTER TABLE nameless_1 REPLICA IDENTITY NOTHING;
+ALTER TABLE public.nameless_1 REPLICA IDENTITY NOTHING;
 CREATE TABLE hidden (n int PRIMARY KEY);
 ALTER TABLE hidden ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 RESET ROLE;
@@ -64,7 +64,7 @@ like(run_follow('--event-time' => 'at', '--table' => 'payments'), qr/^2 .*Usage/
 like(run_follow(@tables, '--name' => 'a"b'), qr/^2 /, 'a name must be fit for a slot');
 my $refusal = run_follow(map { ('--table' => $_) } qw(keyless deferred nameless hidden others payments_now));
 like($refusal, qr/^1 .*$_/s, "refused: $_") foreach 'keyless has no primary key', 'deferred has no primary key',
-  'ALTER TABLE nameless_1 REPLICA IDENTITY DEFAULT', 'hide rows of public.hidden', 'only the owner of public.others',
+  'ALTER TABLE public.nameless_1 REPLICA IDENTITY DEFAULT', 'hide rows of public.hidden', 'only the owner of public.others',
   'payments_now cannot be followed';
 $source->safe_psql('postgres', 'ALTER ROLE app NOREPLICATION; CREATE ROLE rds_replication');
 like(run_follow(@tables), qr/^1 .*hint: GRANT rds_replication TO "app"/s, 'a missing right is named');
@@ -158,6 +158,7 @@ at_source('ALTER TABLE payments RENAME total TO amount');
 ok(wait_until($risk, $names, 'feed_gap'), '  which leaves a gap');
 sql(sql('SELECT remedy FROM risk_alert.protection'));
 at_source(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label});
+wait_until($risk, q{SELECT count(*) FROM pg_attribute WHERE attrelid = '"The shop"."it''s"'::regclass AND attname = 'label'}, 1);
 my ($rename) = run_follow(@tables) =~ /^1 .*(BEGIN; .*RENAME "a ""name""" TO "label"; COMMIT)/s;
 ok($rename, '  nor is one of a referenced table');
 wait_until($risk, q{SELECT bool_or('a "name"' = ANY (unlisted)) FROM risk_alert.publication_fault});

@@ -21,9 +21,12 @@ at_source(q{
 CREATE COLLATION nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 CREATE TYPE tier AS ENUM ('normal', 'risky');
 CREATE DOMAIN quantity AS int CHECK (VALUE > 0);
+CREATE DOMAIN grade AS text CHECK (VALUE IN ('LOW', 'HIGH VALUE'));
+CREATE FUNCTION public.format(text, name, name) RETURNS text RETURN 'not the built-in function';
 CREATE FUNCTION is_even(int) RETURNS bool IMMUTABLE RETURN $1 % 2 = 0;
 CREATE TABLE payments (id int PRIMARY KEY, at timestamptz DEFAULT now(), amount numeric CHECK (amount > 0), items quantity,
-	email text COLLATE nocase, shop int DEFAULT 1, memo varchar(20), legacy text, pairs int CONSTRAINT even CHECK (is_even(pairs)));
+	"g')) --" grade, status text DEFAULT 'new' CHECK (status IS NOT NULL),
+	email text COLLATE nocase, shop int DEFAULT 1, memo varchar(20), meta json, legacy text, pairs int CONSTRAINT even CHECK (is_even(pairs)));
 CREATE TABLE shops (id int PRIMARY KEY, tier tier, secret text);
 INSERT INTO payments (id, at, amount) SELECT -n, now() - n * interval '1 hour', 10 FROM generate_series(1, 500) n;
 INSERT INTO shops VALUES (1, 'normal', 'x'), (2, 'risky', 'y');
@@ -46,13 +49,16 @@ SELECT risk_alert.create_rule('payments', 'large', 'amount > 1000', 60);
 SELECT risk_alert.create_rule('payments', 'risky', $$s.tier = 'high'$$, 60)});
 like(refusal('{"id": 1, "amount": -5}') . refusal('{"id": 1, "amount": 5, "items": 0}'), qr/(violates check constraint.*){2}/s,
 	'constraints of the table and of domains guard reservations');
+is(refusal(q{{"id": 7, "amount": 5, "g'')) --": "HIGH VALUE"}}), '', '  with their literals, and not for a missing default');
+sql('DELETE FROM payments WHERE id = 7');
 at_source(q{ALTER TABLE payments DROP CONSTRAINT payments_amount_check; INSERT INTO payments (id, amount, email) VALUES (1, -5, 'Ann')});
 caught_up($source, $risk);
 is(sql(q{SELECT id FROM payments WHERE email = 'ANN'}), 1, '  but not replicated rows; and a collation is kept');
 
 # ---- migrations ----
 
-at_source('ALTER PUBLICATION risk_alert SET TABLE payments (id, at, amount, items, email, shop, memo, legacy), shops (id, tier)');
+at_source('ALTER PUBLICATION risk_alert SET TABLE payments (id, at, amount, items, "g\')) --", status, email, shop, memo, meta, legacy),
+	shops (id, tier)');
 run_follow(@tables);
 is(at_source('SELECT string_agg(prrelid::regclass::text, chr(32)) FROM pg_publication_rel WHERE prattrs IS NOT NULL'), 'shops',
 	'a run removes the column list of 0.4, and remembers what is left out');
@@ -100,8 +106,45 @@ END LOOP; END $$});
 caught_up($source, $risk);
 is(sql($causes), '', 'rows that are on their way are no cause');
 
+# ---- renames ----
+
+at_source(q{ALTER TABLE payments RENAME memo TO note; ALTER TABLE payments ADD extra int;
+	INSERT INTO payments (id, amount, note, extra) VALUES (8, 1, 'kept', 1)});
+caught_up($source, $risk);
+sql(run_follow(@tables) =~ /^1 .*renamed to "note": (BEGIN; .*?COMMIT)/s);
+is(sql(q{SELECT string_agg(note, ' ' ORDER BY id) FROM payments}), 'seen kept', 'the remedy for a rename keeps old and new values');
+run_follow(@tables);
+
+at_source('ALTER TABLE payments RENAME amount TO total; INSERT INTO payments (id, total) VALUES (9, 5000)');
+ok(wait_until($risk, q{SELECT state FROM risk_alert.protection}, 'off'), 'the feed waits if a column that rules read is renamed');
+sql(run_follow(@tables) =~ /^1 .*renamed to "total": (BEGIN; .*?COMMIT)/s);
+ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '9'}, 1), '  so no alert is lost');
+ok(wait_until($risk, $causes, ''), '  and there is no gap');
+
+at_source(q{ALTER TABLE payments RENAME at TO created; INSERT INTO payments (id, total) VALUES (10, 5000)});
+wait_until($risk, q{SELECT state FROM risk_alert.protection}, 'off');
+@tables = map { $_ eq 'at' ? 'created' : $_ } @tables;
+sql(run_follow(@tables) =~ /^1 .*renamed to "created": (BEGIN; .*?COMMIT)/s);
+ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '10'}, 1), 'the same for the event time');
+
+at_source(q{ALTER TABLE shops RENAME TO stores; INSERT INTO stores VALUES (3, 'high'); INSERT INTO payments (id, total, shop) VALUES (11, 1, 3)});
+like(run_follow(@tables), qr/^1 .*shops does not exist at the source.*new name/s, 'a renamed table is missed');
+$tables[-1] = 'stores';
+sql(run_follow(@tables) =~ /^1 .*may have been renamed.*(BEGIN; .*?COMMIT)/s);
+ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '11'}, 1), '  and keeps its rules under its new name');
+like(run_follow(@tables), qr/^0 /, '  with which the command works');
+sql(q{SELECT risk_alert.accept_cause('payments', name, object) FROM risk_alert.protection_causes WHERE name = 'feed_gap'});
+
+at_source(q{ALTER TYPE tier ADD VALUE 'banned'});
+sql(q{SELECT risk_alert.create_rule('payments', 'banned', $$s.tier = 'banned'$$, 60)});
+wait_until($risk, q{SELECT bool_or('banned' = ANY (labels)) FROM risk_alert.followed});
+at_source(q{ALTER TYPE tier RENAME VALUE 'banned' TO 'blocked'});
+ok(wait_until($risk, $causes, 'feed_label banned'), 'a renamed label that a rule names is a cause, even if no row has it');
+sql(q{SELECT risk_alert.alter_rule('payments', 'banned', condition => $$s.tier = 'blocked'$$)});
+is(sql($causes), '', '  until the rule has the new one');
+
 at_source('RESET ROLE; ALTER ROLE app NOLOGIN');
-ok(wait_until($risk, $causes, 'feed_unchecked public.payments, feed_unchecked public.shops'), 'a source that cannot be asked is a cause');
+ok(wait_until($risk, $causes, 'feed_unchecked public.payments, feed_unchecked public.stores'), 'a source that cannot be asked is a cause');
 at_source('RESET ROLE; ALTER ROLE app LOGIN');
 ok(wait_until($risk, $causes, ''), '  until it answers');
 

@@ -146,7 +146,9 @@ sub upgrade_from
 		't|f', 'rights that were changed by hand stay as they are');
 	my $dump = $node->basedir . '/dump.sql';
 	$node->command_ok([ 'pg_dump', '-f', $dump, $node->connstr('bank') ], 'pg_dump');
-	like(slurp_file($dump), qr/^GRANT SELECT ON TABLE risk_alert.alert TO auditor;\n.*^GRANT SELECT ON TABLE risk_alert.alert_history TO auditor;\n.*^REVOKE SELECT ON TABLE risk_alert.rules FROM risk_alert_analyst;/ms,
+	is(join("\n", sort grep { /^(GRANT|REVOKE) .* TABLE risk_alert\./ } split /\n/, slurp_file($dump)),
+		"GRANT SELECT ON TABLE risk_alert.alert TO auditor;\nGRANT SELECT ON TABLE risk_alert.alert_history TO auditor;\n"
+		  . 'REVOKE SELECT ON TABLE risk_alert.rules FROM risk_alert_analyst;',
 		'  and belong to the dump');
 	$node->safe_psql('bank', q{REVOKE SELECT ON risk_alert.alert, risk_alert.alert_history FROM auditor; GRANT SELECT ON risk_alert.rules TO risk_alert_analyst});
 	same_catalog($node, 'bank', $fresh, 'but for them, the catalogs say the same as after CREATE EXTENSION');

@@ -106,7 +106,7 @@ foreach my $call (
 	[ 'resolve_alert', 'resolve', q{('1', 'inconclusive', NULL, NULL, NULL)} ],
 	[ 'add_entry', 'list_add', q{('blocked', '7', NULL, NULL, NULL)} ],
 	[ 'remove_entry', 'list_remove', q{('blocked', '7', NULL)} ],
-	[ 'health', 'health', '' ])
+	[ 'health', 'health', '(NULL)' ])
 {
 	my ($operation, $route, $arguments) = @$call;
 

@@ -48,7 +48,7 @@ SKIP:
 	# a first namespace to mount in, as its root; in it a second one, where the user
 	# is who he was: PostgreSQL refuses root
 	my $shell = open2($answers, $orders, 'unshare', '--user', '--mount', '--map-root-user', 'sh', '-c',
-		"mount -t tmpfs -o size=40m none $small && exec unshare --user --map-user=$uid --map-group=$gid sh");
+		"mount -t tmpfs -o size=56m none $small && exec unshare --user --map-user=$uid --map-group=$gid sh");
 	local $SIG{PIPE} = 'IGNORE';
 	$orders->autoflush(1);
 	skip 'no private mount namespace to be had', 15 unless in_namespace("touch $small/x");
