@@ -84,7 +84,7 @@ with_subfolders = $(foreach folder,$(1),$(folder) \
 CORE_FOLDERS := $(call with_subfolders,src/core)
 # The modules that run inside the server, in the order of src/README.md
 SERVER_FOLDERS := src $(call with_subfolders,\
-	$(addprefix src/,capture features models rules alerts screen backtest worker cluster scale))
+	$(addprefix src/,base runtime capture features models rules alerts screen backtest worker cluster scale))
 
 CORE_OBJS := $(call objects,$(CORE_FOLDERS))
 OBJS := $(call objects,$(SERVER_FOLDERS)) $(CORE_OBJS)
@@ -190,7 +190,7 @@ ALL_OBJS = $(OBJS) $(PROVIDER_OBJS) src/output/pgoutput.o
 	$(COMPILE.c) $(use_precompiled) -MMD -MP -o $@ $<
 $(ALL_OBJS): $(top)/Makefile
 $(OBJS:.o=.bc): %.bc: %.o
-dependency_files := $(wildcard $(ALL_OBJS:.o=.d) src/precompiled.d)
+dependency_files := $(wildcard $(ALL_OBJS:.o=.d) src/base/precompiled.d)
 -include $(dependency_files)
 
 # PGXS declares all files secondary, so make would overlook that a header is gone
@@ -200,12 +200,12 @@ used_headers := $(sort $(shell sed -n 's/:$$//p' /dev/null $(dependency_files)))
 # PRECOMPILE=yes, for gcc: compile the server's most common headers once instead of for each file
 ifeq (yes,$(PRECOMPILE))
 # These have a private name that one of those headers declares too
-NAME_CLASHES = src/launcher.o src/cluster/twophase/xact.o src/scale/relay.o
+NAME_CLASHES = src/runtime/launcher.o src/cluster/twophase/xact.o src/scale/relay.o
 PRECOMPILED_OBJS := $(filter-out $(CORE_OBJS) $(NAME_CLASHES),$(OBJS))
-$(PRECOMPILED_OBJS): private use_precompiled = -include src/precompiled.h -Winvalid-pch
-$(PRECOMPILED_OBJS): src/precompiled.h.gch
-src/precompiled.h.gch: $(top)/src/precompiled.h $(top)/Makefile | $(FOLDERS)
-	$(COMPILE.c) -MMD -MP -MF src/precompiled.d -o $@ $<
+$(PRECOMPILED_OBJS): private use_precompiled = -include src/base/precompiled.h -Winvalid-pch
+$(PRECOMPILED_OBJS): src/base/precompiled.h.gch
+src/base/precompiled.h.gch: $(top)/src/base/precompiled.h $(top)/Makefile | $(FOLDERS)
+	$(COMPILE.c) -MMD -MP -MF src/base/precompiled.d -o $@ $<
 endif
 
 # Otherwise the JIT compiler would inline functions of an earlier build

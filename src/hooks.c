@@ -14,7 +14,8 @@
 #include "access/xact.h"
 
 #include "alerts/change_notice.h"
-#include "api_key.h"
+#include "base/api_key.h"
+#include "base/command.h"
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/commit_order.h"
@@ -26,8 +27,6 @@
 #include "capture/waking.h"
 #include "cluster/recovery/part.h"
 #include "cluster/twophase/xact.h"
-#include "command.h"
-#include "features/checkpoint/summary_table.h"
 #include "features/eval/budget.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/statement_rows.h"
@@ -35,8 +34,8 @@
 #include "features/reference/shared_index.h"
 #include "features/update/disorder.h"
 #include "features/update/older.h"
+#include "features/update/summary_table.h"
 #include "hooks.h"
-#include "replication.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/ddl/dropped.h"
@@ -50,6 +49,9 @@
 #include "rules/ddl/restore.h"
 #include "rules/ddl/roles.h"
 #include "rules/load/ruleset.h"
+#include "runtime/replication.h"
+#include "runtime/utility.h"
+#include "runtime/warm_start.h"
 #include "scale/scale.h"
 #include "screen/after_row.h"
 #include "screen/audit.h"
@@ -58,8 +60,6 @@
 #include "screen/follow.h"
 #include "screen/reserve.h"
 #include "screen/stored/statements.h"
-#include "utility.h"
-#include "warm_start.h"
 
 static void process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
 							ProcessUtilityContext context, ParamListInfo params,

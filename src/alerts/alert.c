@@ -61,14 +61,14 @@
 #include "utils/timestamp.h"
 #include "utils/uuid.h"
 
-#include "compat.h"
-#include "extension.h"
 #include "alerts/amount.h"
 #include "alerts/draft.h"
 #include "alerts/insert.h"
 #include "alerts/rows.h"
 #include "alerts/snooze.h"
 #include "alerts/spelling.h"
+#include "base/compat.h"
+#include "base/extension.h"
 
 /* keys up to this many bytes are their own event_id; digests are longer */
 #define EVENT_ID_MAX_PLAIN 63

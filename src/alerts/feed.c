@@ -16,8 +16,8 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "compat.h"
-#include "extension.h"
+#include "base/compat.h"
+#include "base/extension.h"
 
 PG_FUNCTION_INFO_V1(ra_feed_position);
 

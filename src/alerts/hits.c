@@ -31,14 +31,14 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "compat.h"
-#include "extension.h"
 #include "alerts/hits.h"
 #include "alerts/spelling.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "features/define/json.h"
+#include "features/define/name_score.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
-#include "features/json.h"
-#include "features/name_score.h"
 #include "features/reference/entries.h"
 
 /* Bytes of an attribute that a hit keeps at most */

@@ -25,11 +25,11 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "compat.h"
-#include "extension.h"
-#include "invalidate.h"
 #include "alerts/insert.h"
 #include "alerts/rows.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/invalidate.h"
 
 typedef struct RaInsertState
 {

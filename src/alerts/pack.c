@@ -12,8 +12,8 @@
 #include "lib/stringinfo.h"
 #include "utils/builtins.h"
 
-#include "compat.h"
 #include "alerts/draft.h"
+#include "base/compat.h"
 
 typedef struct PackedHead
 {

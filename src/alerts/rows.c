@@ -18,8 +18,8 @@
 #include "utils/snapmgr.h"
 
 #include "alerts/rows.h"
-#include "compat.h"
-#include "kept_plan.h"
+#include "base/compat.h"
+#include "base/kept_plan.h"
 
 /*
  * Planner settings to turn off, so that the plan does one index lookup per row.  The penalty for a

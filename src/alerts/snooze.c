@@ -31,12 +31,12 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
-#include "compat.h"
-#include "extension.h"
-#include "invalidate.h"
 #include "alerts/hits.h"
 #include "alerts/snooze.h"
 #include "alerts/spelling.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/invalidate.h"
 
 /* columns of risk_alert.snooze */
 #define Anum_stream_id	2

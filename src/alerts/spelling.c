@@ -26,10 +26,10 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "compat.h"
-#include "extension.h"
 #include "alerts/draft.h"
 #include "alerts/spelling.h"
+#include "base/compat.h"
+#include "base/extension.h"
 
 /* The spelling that all drafts of an entity get */
 typedef struct Spelling

@@ -13,7 +13,7 @@
 #include "common/hashfn.h"
 #include "fmgr.h"
 
-#include "compat.h"
+#include "base/compat.h"
 
 PG_FUNCTION_INFO_V1(ra_text_hash_value);
 PG_FUNCTION_INFO_V1(ra_text_hash_query);

@@ -15,7 +15,7 @@
 #include "utils/tuplestore.h"
 
 #include "backtest/request.h"
-#include "compat.h"
+#include "base/compat.h"
 #include "rules/load/models.h"
 #include "rules/score/decision.h"
 

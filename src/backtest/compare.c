@@ -22,12 +22,12 @@
 #include "utils/tuplestore.h"
 
 #include "backtest/kept/kept.h"
-#include "compat.h"
-#include "extension.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
+#include "features/define/json.h"
+#include "features/define/owner.h"
 #include "features/eval/identity.h"
-#include "features/json.h"
-#include "features/load/owner.h"
-#include "guc.h"
 #include "rules/score/unknown.h"
 
 #define DECISIONS (RA_DENY + 1)

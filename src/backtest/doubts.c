@@ -18,9 +18,9 @@
 
 #include "backtest/doubts.h"
 #include "backtest/late_references.h"
+#include "base/extension.h"
 #include "capture/change_log.h"
 #include "capture/row_origin.h"
-#include "extension.h"
 #include "features/eval/identity.h"
 #include "features/reference/reference.h"
 #include "rules/list/list_at.h"

@@ -14,7 +14,7 @@
 #include "utils/tuplestore.h"
 
 #include "backtest/request.h"
-#include "compat.h"
+#include "base/compat.h"
 
 #define COLUMNS 4
 

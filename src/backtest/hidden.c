@@ -29,9 +29,9 @@
 #include "utils/syscache.h"
 
 #include "backtest/hidden.h"
+#include "base/extension.h"
 #include "capture/change_log.h"
-#include "extension.h"
-#include "features/load/owner.h"
+#include "features/define/owner.h"
 #include "rules/load/config.h"
 #include "screen/options.h"
 

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "backtest/order/arrival.h"
-#include "features/feature.h"
+#include "features/define/feature.h"
 #include "rules/score/score.h"
 
 /* The earlier values of such columns.  The arrays are indexed by attribute number. */

@@ -17,7 +17,7 @@
 
 #include "backtest/kept/kept.h"
 #include "backtest/sieve.h"
-#include "compat.h"
+#include "base/compat.h"
 #include "features/eval/trial.h"
 #include "rules/load/condition.h"
 #include "rules/load/loader.h"

@@ -26,10 +26,10 @@
 #include "utils/syscache.h"
 
 #include "backtest/inputs.h"
-#include "features/computed.h"
+#include "features/compute/hops.h"
+#include "features/compute/last.h"
+#include "features/define/computed.h"
 #include "features/eval/identity.h"
-#include "features/hops.h"
-#include "features/last.h"
 #include "features/reference/reference.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
@@ -179,7 +179,7 @@ add_columns(RaInputs *inputs, const RaFeatureSet *fs, const ExprState *expr)
 	ListCell   *lc;
 
 	pull_varattnos((Node *) expr->expr, 1, &used);
-	pull_varattnos((Node *) expr->expr, INNER_VAR, &used);	/* event.x, see features/last.h */
+	pull_varattnos((Node *) expr->expr, INNER_VAR, &used);	/* event.x, see features/compute/last.h */
 	foreach(lc, ra_reference_params((Node *) expr->expr, NIL))
 		inputs->references |=
 			fs->references[ra_paramid_reference(lfirst_node(Param, lc)->paramid)].needs;

@@ -17,8 +17,8 @@
 #include "utils/lsyscache.h"
 
 #include "backtest/late_references.h"
+#include "base/guc.h"
 #include "capture/xidset.h"
-#include "guc.h"
 
 /* The last arrival among a reference's rows that were found too early */
 typedef struct LateRow

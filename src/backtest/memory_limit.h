@@ -12,7 +12,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
-#include "guc.h"
+#include "base/guc.h"
 
 /* For ereport(): a hint to raise the limit */
 static inline int

@@ -30,9 +30,9 @@
 #include "utils/timestamp.h"
 
 #include "backtest/recorded.h"
+#include "base/guc.h"
 #include "capture/xidset.h"
 #include "features/eval/identity.h"
-#include "guc.h"
 
 /* Number of records fetched at a time */
 #define PORTION 1000

@@ -41,15 +41,15 @@
 #include "backtest/sieve.h"
 #include "backtest/sources.h"
 #include "backtest/windows/past_features.h"
+#include "base/guc.h"
+#include "features/compute/hops.h"
+#include "features/define/owner.h"
+#include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
-#include "features/hops.h"
-#include "features/load/owner.h"
 #include "features/overlay/xact_cache.h"
 #include "features/reference/copy.h"
 #include "features/reference/query.h"
-#include "features/spread/placement.h"
-#include "guc.h"
 #include "rules/list/list.h"
 #include "rules/list/list_at.h"
 #include "rules/score/guard.h"
@@ -483,7 +483,7 @@ store_others(Replay *replay, bool known)
 
 /*
  * Score the row with the rules whose wait has passed.  Their windows lie ahead of the replay, and
- * are read separately (features/load/private_windows.c).
+ * are read separately (features/compute/private_windows.c).
  */
 static void
 score_waits(Replay *replay, const RaRow *row)

@@ -12,7 +12,7 @@
 #include "backtest/hidden.h"
 #include "backtest/inputs.h"
 #include "backtest/windows/cells.h"
-#include "features/feature.h"
+#include "features/define/feature.h"
 #include "rules/score/score.h"
 
 /* Longest label delay, in microseconds (about 30,000 years); a longer one also means "never" */

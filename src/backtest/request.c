@@ -26,14 +26,14 @@
 #include "backtest/label.h"
 #include "backtest/request.h"
 #include "capture/stream.h"
-#include "features/confirmed.h"
+#include "features/compute/confirmed.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
+#include "rules/check/checks.h"
 #include "rules/load/condition.h"
 #include "rules/load/config.h"
 #include "rules/load/version.h"
-#include "rules/parse/checks.h"
-#include "rules/parse/trust.h"
+#include "rules/trust/trust.h"
 
 /* The stream for whose stored row a label is being evaluated, or NULL */
 static RaFeatureSet *labelled = NULL;

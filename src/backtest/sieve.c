@@ -21,10 +21,10 @@
 #include "utils/lsyscache.h"
 
 #include "backtest/sieve.h"
-#include "compat.h"
+#include "base/compat.h"
+#include "base/guc.h"
 #include "core/decimal.h"
 #include "features/reference/reference.h"
-#include "guc.h"
 
 #define ANY_VALUE (RA_MAY_BE_TRUE | RA_MAY_BE_FALSE | RA_MAY_BE_NULL)
 #define ANYTHING (ANY_VALUE | RA_MAY_FAIL)

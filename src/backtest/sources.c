@@ -14,12 +14,12 @@
 #include "parser/parser.h"
 #include "utils/lsyscache.h"
 
-#include "backtest/sources.h"
 #include "backtest/order/timeline.h"
+#include "backtest/sources.h"
+#include "base/guc.h"
 #include "features/eval/identity.h"
 #include "features/load/table_rows.h"
 #include "features/overlay/xact_cache.h"
-#include "guc.h"
 #include "rules/load/version.h"
 
 typedef struct Source

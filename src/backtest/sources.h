@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/source.h"
+#include "features/compute/source.h"
 
 /* Return the windows for features over other streams.  The caller must be connected to SPI. */
 extern RaSourceWindows *ra_sources_begin(const RaFeatureSet *fs);

@@ -21,7 +21,7 @@
 #include "utils/tuplestore.h"
 
 #include "backtest/kept/kept.h"
-#include "compat.h"
+#include "base/compat.h"
 #include "rules/load/condition.h"
 #include "rules/load/models.h"
 

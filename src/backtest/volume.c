@@ -20,7 +20,7 @@
 #include "utils/tuplestore.h"
 
 #include "backtest/request.h"
-#include "compat.h"
+#include "base/compat.h"
 
 #define VOLUME_COLUMNS 4
 #define VOLUME_ARGUMENTS 6

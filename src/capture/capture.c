@@ -50,6 +50,11 @@
 #include "utils/syscache.h"
 #include "utils/wait_event.h"
 
+#include "base/citus.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
+#include "base/invalidate.h"
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/later_changes.h"
@@ -60,12 +65,7 @@
 #include "capture/stream.h"
 #include "capture/verdict.h"
 #include "capture/waking.h"
-#include "citus.h"
-#include "compat.h"
-#include "extension.h"
-#include "guc.h"
-#include "invalidate.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* Citus appends the ID of a shard to the names of its triggers */
 #define SHARD_TRIGGER "risk_alert_capture_"

@@ -44,12 +44,12 @@
 #include "utils/syscache.h"
 #include "utils/timestamp.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
 #include "capture/change_log.h"
 #include "capture/commit_order.h"
 #include "capture/stream.h"
 #include "capture/xidset.h"
-#include "compat.h"
-#include "extension.h"
 
 /* Columns of tables stream, row_change and row_move */
 #define Anum_stream_id			1	/* in all three */

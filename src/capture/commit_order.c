@@ -35,10 +35,10 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
+#include "base/extension.h"
+#include "base/guc.h"
 #include "capture/change_log.h"
 #include "capture/commit_order.h"
-#include "extension.h"
-#include "guc.h"
 
 /* Table commit_order has the fields of RaCommitRecord, and then the time */
 #define Anum_last_xid		2

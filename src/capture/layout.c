@@ -27,9 +27,9 @@
 #include "utils/resowner.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
 #include "capture/layout.h"
-#include "compat.h"
-#include "extension.h"
 
 /* columns of risk_alert.capture_layout that are read here */
 #define Anum_layout_id		1

@@ -22,12 +22,12 @@
 #include "utils/pgstat_internal.h"
 #include "utils/snapmgr.h"
 
+#include "base/citus.h"
+#include "base/compat.h"
+#include "base/extension.h"
 #include "capture/capture.h"
 #include "capture/missed.h"
 #include "capture/restoring.h"
-#include "citus.h"
-#include "compat.h"
-#include "extension.h"
 
 /* The rows of a stream that the server has counted, less those that were captured */
 typedef struct Balance

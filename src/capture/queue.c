@@ -19,11 +19,11 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/extension.h"
+#include "base/invalidate.h"
 #include "capture/queue.h"
 #include "capture/queue_row.h"
-#include "extension.h"
-#include "invalidate.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #define Natts_queue			6
 

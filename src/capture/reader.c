@@ -49,13 +49,13 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
+#include "base/guc.h"
 #include "capture/capture.h"
 #include "capture/layout.h"
 #include "capture/queue.h"
 #include "capture/queue_row.h"
 #include "capture/reader.h"
-#include "guc.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* the columns before it: QueueRow */
 #define Anum_queue_data		6

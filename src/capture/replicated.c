@@ -42,9 +42,9 @@
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
 
+#include "base/extension.h"
+#include "base/kept_plan.h"
 #include "capture/replicated.h"
-#include "extension.h"
-#include "kept_plan.h"
 
 /* The table in which confirm() is running its UPDATE, if any */
 static Oid	confirming = InvalidOid;

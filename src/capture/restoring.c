@@ -21,9 +21,9 @@
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
+#include "base/extension.h"
 #include "capture/restoring.h"
 #include "capture/stream.h"
-#include "extension.h"
 
 /* The table that the running COPY restores, if any */
 static Oid	restored_table = InvalidOid;

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Is a COPY filling this table with rows that come from the same dump as their stream? */
 extern bool ra_restoring(Oid relid);

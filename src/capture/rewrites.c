@@ -14,12 +14,12 @@
 #include "catalog/pg_inherits.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/rewrites.h"
 #include "capture/stream.h"
-#include "compat.h"
-#include "extension.h"
 
 static bool may_rewrite(const AlterTableStmt *statement, List **converted);
 static void warn_of_virtual_columns(Oid relid, const List *converted);

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Record the rewrite and the converted columns, if the command has rewritten rows */
 extern void ra_rewrites_command(RaCommand *command);

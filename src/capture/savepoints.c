@@ -21,8 +21,8 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "base/extension.h"
 #include "capture/savepoints.h"
-#include "extension.h"
 
 /* A row of table queue_savepoint */
 typedef struct SavepointRow

@@ -18,8 +18,8 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/extension.h"
 #include "capture/stream.h"
-#include "extension.h"
 
 /* columns of the table, see sql/install/base/tables.sql */
 #define STREAM_ID			1

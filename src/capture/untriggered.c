@@ -31,16 +31,16 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "base/citus.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/invalidate.h"
 #include "capture/capture.h"
 #include "capture/change_log.h"
 #include "capture/later_changes.h"
 #include "capture/missed.h"
 #include "capture/restoring.h"
 #include "capture/untriggered.h"
-#include "citus.h"
-#include "compat.h"
-#include "extension.h"
-#include "invalidate.h"
 
 /* Tables that a command turned out to affect */
 typedef struct Affected

@@ -9,7 +9,7 @@
 
 #include "access/xact.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Install the object access hook, when the library is loaded */
 extern void ra_untriggered_init(void);

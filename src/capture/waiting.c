@@ -25,12 +25,12 @@
 #include "utils/tuplestore.h"
 #include "utils/xid8.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
 #include "capture/queue.h"
 #include "capture/queue_row.h"
 #include "capture/xidset.h"
-#include "compat.h"
-#include "extension.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* columns of risk_alert.queue_position */
 #define Anum_position_low			3

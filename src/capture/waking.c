@@ -14,7 +14,7 @@
 #include "capture/capture.h"
 #include "capture/verdict.h"
 #include "capture/waking.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* A transaction with this many events is worth a batch of its own */
 #define MANY_EVENTS 100

@@ -16,7 +16,7 @@
 #include "utils/builtins.h"
 #include "utils/float.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "models/file.h"
 
 #define UTF8_MARK "\xEF\xBB\xBF"

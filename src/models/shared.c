@@ -9,7 +9,7 @@
  * The lock protects the table of slots ("places"), and is never held while compiling or attaching.
  * A process that does not find a model claims a slot, so that hundreds of sessions do not all
  * compile the same file.  The others wait, but only for CLAIM_MS, because the claimant may be
- * stopped.  Normally the worker is first (worker/ahead.c).  It does not wait for a session, whose
+ * stopped.  Normally the worker is first (worker/jobs/ahead.c).  It does not wait for a session, whose
  * timeout may be too short to ever finish.
  *
  * A rule set is freed before its next version is loaded.  A process therefore keeps unused models

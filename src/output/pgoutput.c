@@ -19,7 +19,7 @@
 #include "utils/rel.h"
 #include "utils/varlena.h"
 
-#include "replication.h"
+#include "runtime/replication.h"
 
 PG_MODULE_MAGIC;
 

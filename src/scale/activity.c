@@ -19,10 +19,10 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/guc.h"
+#include "base/no_wait.h"
 #include "cluster/node/try.h"
 #include "features/load/table_rows.h"
-#include "guc.h"
-#include "no_wait.h"
 #include "scale/activity.h"
 #include "scale/area.h"
 

@@ -18,8 +18,8 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
-#include "compat.h"
-#include "process.h"
+#include "base/compat.h"
+#include "runtime/process.h"
 #include "scale/area.h"
 
 /* The part of the area that is in the main shared memory */

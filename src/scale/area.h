@@ -11,7 +11,7 @@
 #include "storage/lwlock.h"
 #include "utils/dsa.h"
 
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 extern Size ra_area_shmem_size(void);
 extern void ra_area_shmem_startup(void);

@@ -15,13 +15,13 @@
 
 #include "cluster/lock/locktable.h"
 #include "cluster/node/try.h"
-#include "features/load/owner.h"
+#include "features/define/owner.h"
+#include "runtime/shmem.h"
 #include "scale/ask_owners.h"
 #include "scale/exchange.h"
 #include "scale/message.h"
 #include "scale/origin.h"
 #include "scale/scale.h"
-#include "shmem.h"
 
 /* The requests of one round that go to the same owner, on the same channel */
 typedef struct Parcel

@@ -13,12 +13,12 @@
 #include "storage/ipc.h"
 #include "utils/wait_event.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
 #include "cluster/node/ask_all.h"
 #include "cluster/node/try.h"
-#include "compat.h"
-#include "extension.h"
-#include "features/load/owner.h"
-#include "features/spread/placement.h"
+#include "features/define/owner.h"
+#include "features/define/placement.h"
 #include "scale/relay.h"
 
 /* How often a waiting caller checks that the relay is still there */

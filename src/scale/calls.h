@@ -7,8 +7,8 @@
 
 #include "postgres.h"
 
+#include "base/guc.h"
 #include "features/eval/identity.h"
-#include "guc.h"
 
 /*
  * The relay has one connection to each node for each channel, so that slow calls do not delay quick

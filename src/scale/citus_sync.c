@@ -21,9 +21,9 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
-#include "compat.h"
-#include "extension.h"
-#include "invalidate.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/invalidate.h"
 #include "scale/calls.h"
 #include "scale/scale.h"
 

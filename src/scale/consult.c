@@ -14,9 +14,9 @@
 #include "access/xact.h"
 #include "utils/builtins.h"
 
-#include "features/last.h"
+#include "features/compute/last.h"
 #include "features/overlay/open_rows.h"
-#include "features/spread/own_rows.h"
+#include "features/overlay/own_rows.h"
 #include "scale/ask_owners.h"
 #include "scale/message.h"
 #include "scale/reservations.h"

@@ -27,20 +27,20 @@
 #include "utils/timeout.h"
 #include "utils/timestamp.h"
 
+#include "base/guc.h"
 #include "capture/reader.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/node/try.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
-#include "guc.h"
 #include "rules/load/locks.h"
 #include "rules/load/ruleset.h"
+#include "runtime/shmem.h"
 #include "scale/area.h"
 #include "scale/calls.h"
 #include "scale/exchange.h"
 #include "scale/scale.h"
 #include "scale/send.h"
-#include "shmem.h"
 
 /* With more waiting changes than this, owners read their windows from the tables instead */
 #define MOST_CHANGES 100000

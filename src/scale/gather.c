@@ -18,14 +18,14 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/guc.h"
 #include "cluster/net/connection.h"
 #include "cluster/node/try.h"
-#include "features/load/owner.h"
-#include "guc.h"
+#include "features/define/owner.h"
+#include "runtime/shmem.h"
 #include "scale/area.h"
 #include "scale/message.h"
 #include "scale/scale.h"
-#include "shmem.h"
 
 /* How long another node may wait for a lock on a connection that other queries need too */
 #define LOCK_MS 1

@@ -16,8 +16,8 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
-#include "arguments.h"
-#include "features/load/owner.h"
+#include "base/arguments.h"
+#include "features/define/owner.h"
 #include "scale/message.h"
 
 static char *next_text(RaMessage *message);

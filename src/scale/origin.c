@@ -15,7 +15,7 @@
 #include "utils/builtins.h"
 #include "utils/datum.h"
 
-#include "guc.h"
+#include "base/guc.h"
 #include "scale/area.h"
 #include "scale/origin.h"
 

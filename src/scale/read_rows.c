@@ -18,12 +18,12 @@
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
-#include "arguments.h"
-#include "compat.h"
-#include "features/load/owner.h"
+#include "base/arguments.h"
+#include "base/compat.h"
+#include "base/kept_plan.h"
+#include "features/define/owner.h"
 #include "features/load/partitions.h"
 #include "features/load/table_rows.h"
-#include "kept_plan.h"
 #include "scale/message.h"
 
 /* Number of rows fetched at a time */

@@ -24,13 +24,13 @@
 #include "utils/syscache.h"
 #include "utils/wait_event.h"
 
+#include "base/compat.h"
+#include "base/invalidate.h"
+#include "base/stop_point.h"
 #include "cluster/net/connect.h"
 #include "cluster/net/greeting.h"
 #include "cluster/node/try.h"
-#include "compat.h"
-#include "invalidate.h"
 #include "scale/relay.h"
-#include "stop_point.h"
 
 /* The most messages in one statement */
 #define BATCH 64

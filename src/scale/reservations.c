@@ -11,7 +11,7 @@
 #include "common/hashfn.h"
 #include "utils/memutils.h"
 
-#include "features/spread/own_rows.h"
+#include "features/overlay/own_rows.h"
 #include "scale/exchange.h"
 #include "scale/reservations.h"
 #include "scale/scale.h"

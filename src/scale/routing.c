@@ -19,12 +19,12 @@
 #include "utils/syscache.h"
 #include "utils/wait_event.h"
 
+#include "base/guc.h"
+#include "base/invalidate.h"
 #include "cluster/net/options.h"
-#include "features/last.h"
-#include "guc.h"
-#include "invalidate.h"
+#include "features/compute/last.h"
+#include "runtime/shmem.h"
 #include "scale/message.h"
-#include "shmem.h"
 
 /* A session waits this long for the worker to make the foreign server of a new node of Citus */
 #define NEW_NODE_MS 1000

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "core/rendezvous.h"
-#include "features/spread/shared.h"
+#include "features/compute/shared.h"
 #include "rules/load/ruleset.h"
 
 /* Entities hash to this many slots, each of which has an owner */

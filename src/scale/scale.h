@@ -9,8 +9,8 @@
 
 #include "access/xact.h"
 
-#include "command.h"
-#include "features/spread/shared.h"
+#include "base/command.h"
+#include "features/compute/shared.h"
 #include "rules/newrow/owners.h"
 
 /* gather.c: see ra_gather_hook */

@@ -18,14 +18,14 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
+#include "base/guc.h"
 #include "capture/capture.h"
 #include "capture/reader.h"
-#include "features/load/covering.h"
-#include "guc.h"
+#include "features/table/covering.h"
+#include "runtime/shmem.h"
 #include "scale/activity.h"
 #include "scale/message.h"
 #include "scale/send.h"
-#include "shmem.h"
 
 /* A message has about this many changes, since payments' questions wait behind it */
 #define CHUNK 500

@@ -22,19 +22,19 @@
 #include "utils/tuplestore.h"
 #include "utils/wait_event.h"
 
-#include "arguments.h"
+#include "base/arguments.h"
+#include "base/kept_plan.h"
 #include "capture/stream.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/node/try.h"
+#include "features/define/owner.h"
 #include "features/eval/trial.h"
-#include "features/load/owner.h"
-#include "kept_plan.h"
 #include "rules/api/assess.h"
 #include "rules/load/locks.h"
+#include "runtime/shmem.h"
 #include "scale/exchange.h"
 #include "scale/message.h"
 #include "scale/steps.h"
-#include "shmem.h"
 
 /* A message that is being served */
 typedef struct Serving

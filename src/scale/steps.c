@@ -11,7 +11,7 @@
 
 #include "miscadmin.h"
 
-#include "features/last.h"
+#include "features/compute/last.h"
 #include "features/overlay/open_rows.h"
 #include "features/overlay/xact_cache.h"
 #include "features/update/feed.h"
@@ -251,7 +251,7 @@ measure(Answering *answering, const RaRow *row)
 
 /*
  * Does one of the asker's own changes fall into a bucket?  When a bucket is read, only open rows
- * are added to it (source_range() in spread/shared.c), and only if the window has no delay.
+ * are added to it (source_range() in compute/shared.c), and only if the window has no delay.
  */
 static bool
 is_in_buckets(const Answering *answering)

@@ -12,10 +12,10 @@
 #include "utils/tuplestore.h"
 
 #include "cluster/lock/locktable.h"
+#include "runtime/shmem.h"
 #include "scale/calls.h"
 #include "scale/exchange.h"
 #include "scale/origin.h"
-#include "shmem.h"
 
 PG_FUNCTION_INFO_V1(ra_node_troubles);
 

@@ -13,12 +13,12 @@
 #include "nodes/parsenodes.h"
 #include "utils/builtins.h"
 
+#include "base/citus.h"
+#include "base/extension.h"
 #include "capture/restoring.h"
 #include "capture/stream.h"
-#include "citus.h"
-#include "extension.h"
+#include "features/define/owner.h"
 #include "features/eval/identity.h"
-#include "features/load/owner.h"
 #include "screen/audit.h"
 
 static RangeVar *table_of(const Node *statement);

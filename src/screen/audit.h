@@ -5,7 +5,7 @@
 #ifndef RA_SCREEN_AUDIT_H
 #define RA_SCREEN_AUDIT_H
 
-#include "command.h"
+#include "base/command.h"
 
 extern void ra_screen_audit_command(RaCommand *command);
 

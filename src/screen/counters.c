@@ -25,8 +25,8 @@
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
-#include "features/load/large_reads.h"
-#include "readers.h"
+#include "base/readers.h"
+#include "features/table/large_reads.h"
 #include "screen/counters.h"
 
 #define TRANCHE "risk_alert_screen"

@@ -36,7 +36,7 @@ extern void ra_screen_count(int32 stream_id, RaScreenCount what);
 extern void ra_screen_time(int32 stream_id, instr_time since);
 extern void ra_screen_error(int32 stream_id, const char *error, int sqlerrcode, bool matters);
 
-/* Count a statement that has read much of a table for "object" (features/load/large_reads.h) */
+/* Count a statement that has read much of a table for "object" (features/table/large_reads.h) */
 extern void ra_screen_large_read(int32 stream_id, int64 version, const char *object);
 
 #endif							/* RA_COUNTERS_H */

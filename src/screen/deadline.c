@@ -27,9 +27,9 @@
 #include "utils/timeout.h"
 #include "utils/timestamp.h"
 
-#include "features/name_score.h"
-#include "features/spread/placement.h"
-#include "guc.h"
+#include "base/guc.h"
+#include "features/define/name_score.h"
+#include "features/define/placement.h"
 #include "screen/deadline.h"
 
 static volatile sig_atomic_t running = false;	/* a step is running and may be cancelled */

@@ -21,9 +21,9 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "features/cache/invariants.h"
-#include "features/spread/placement.h"
+#include "features/define/placement.h"
 #include "rules/newrow/deny.h"
 #include "rules/score/score.h"
 #include "screen/entities.h"

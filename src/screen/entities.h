@@ -9,7 +9,7 @@
 
 #include "access/xact.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 #include "rules/score/score.h"
 
 /* The lock keys of the entities that a row must lock */

@@ -30,9 +30,9 @@
 #include "utils/rel.h"
 #include "utils/varlena.h"
 
-#include "citus.h"
-#include "compat.h"
-#include "extension.h"
+#include "base/citus.h"
+#include "base/compat.h"
+#include "base/extension.h"
 #include "screen/follow.h"
 #include "screen/options.h"
 #include "screen/stored/detached.h"

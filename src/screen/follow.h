@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Update screen() triggers when a column that they name is renamed or dropped */
 extern void ra_screen_follow_command(RaCommand *command);

@@ -22,8 +22,8 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "citus.h"
-#include "features/effect.h"
+#include "base/citus.h"
+#include "features/define/effect.h"
 #include "rules/score/unknown.h"
 #include "screen/limits.h"
 #include "screen/mark.h"

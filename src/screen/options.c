@@ -17,7 +17,7 @@
 #include "utils/rel.h"
 #include "utils/varlena.h"
 
-#include "arguments.h"
+#include "base/arguments.h"
 #include "features/eval/identity.h"
 #include "rules/parse/expr.h"
 #include "rules/score/score.h"

@@ -17,7 +17,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "screen/row.h"
 
 static Datum generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnull);

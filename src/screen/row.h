@@ -12,7 +12,7 @@
 #include "utils/relcache.h"
 
 #include "alerts/alert.h"
-#include "features/feature.h"
+#include "features/define/feature.h"
 #include "rules/load/ruleset.h"
 
 /*

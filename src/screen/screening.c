@@ -9,9 +9,9 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/extension.h"
 #include "capture/capture.h"
 #include "capture/restoring.h"
-#include "extension.h"
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
 #include "screen/decide.h"

@@ -2,7 +2,7 @@
  * attempts.c
  *	  Adds refused rows to the cached windows, and evaluates shadow rules for them.
  *
- * screen/refused.c has stored the rows in their table.  Here they enter the windows of the features
+ * screen/refusal/refused.c has stored the rows in their table.  Here they enter the windows of the features
  * that count them, in the same way as the events of a batch.
  *
  * Every window that these rows read is also built if it is not cached.  A card that is refused
@@ -26,7 +26,7 @@
 #include "utils/snapmgr.h"
 
 #include "capture/capture.h"
-#include "features/json.h"
+#include "features/define/json.h"
 #include "rules/load/models.h"
 #include "rules/newrow/session_windows.h"
 #include "rules/score/suspend.h"

@@ -14,7 +14,7 @@
 #include "features/update/apply.h"
 #include "rules/load/ruleset.h"
 #include "rules/score/score.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 #include "worker/overtaken.h"
 
 /* Prepare this process; called in a transaction, again when the extension is new */
@@ -161,7 +161,7 @@ extern void ra_note_prepared(RaQueueReader *reader);
 /* Prepare this process; what is kept goes into the given context */
 extern void ra_resume_init(MemoryContext cxt);
 
-/* The stream has such work (features/checkpoint/summary.h); has any? */
+/* The stream has such work (features/update/summary.h); has any? */
 extern void ra_resume_note(int32 stream_id);
 extern bool ra_resume_waiting(void);
 

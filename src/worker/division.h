@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 typedef struct RaDivision
 {

@@ -28,8 +28,8 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
-#include "kept_plan.h"
-#include "shmem.h"
+#include "base/kept_plan.h"
+#include "runtime/shmem.h"
 #include "worker/lane.h"
 #include "worker/stats/statistics.h"
 #include "worker/tick.h"

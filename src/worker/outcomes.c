@@ -22,10 +22,10 @@
 #include "utils/datum.h"
 #include "utils/timestamp.h"
 
+#include "base/kept_plan.h"
 #include "capture/missed.h"
-#include "features/effect.h"
-#include "features/update/batch_look.h"
-#include "kept_plan.h"
+#include "features/compute/batch_look.h"
+#include "features/define/effect.h"
 #include "worker/outcomes.h"
 #include "worker/stats/inputs.h"
 

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/look.h"
+#include "features/compute/look.h"
 #include "worker/batch.h"
 
 /* Record the rows that an RA_OP_FORGET event reports as missed (capture/missed.h), if any */

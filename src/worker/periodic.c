@@ -15,11 +15,11 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
-#include "guc.h"
+#include "base/guc.h"
 #include "rules/load/ruleset.h"
-#include "worker/publications.h"
+#include "worker/jobs/publications.h"
+#include "worker/jobs/stepwise.h"
 #include "worker/stats/statistics.h"
-#include "worker/stepwise.h"
 #include "worker/subscriptions.h"
 #include "worker/worker.h"
 

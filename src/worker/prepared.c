@@ -17,10 +17,10 @@
 #include "utils/snapmgr.h"
 
 #include "capture/capture.h"
+#include "features/compute/shared.h"
 #include "features/eval/trial.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/unapplied.h"
-#include "features/spread/shared.h"
 #include "worker/batch.h"
 
 static void note_transaction(RaQueueReader *reader, uint64 xid);

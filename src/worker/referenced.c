@@ -17,12 +17,12 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
+#include "base/guc.h"
 #include "features/load/table_rows.h"
-#include "features/reference/changes.h"
+#include "features/overlay/reference_changes.h"
 #include "features/reference/query.h"
 #include "features/reference/table_index.h"
 #include "features/update/apply.h"
-#include "guc.h"
 #include "worker/referenced.h"
 
 /*

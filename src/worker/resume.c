@@ -4,9 +4,9 @@
  *
  * The worker does not wait for a window's next event, because sessions that screen rows need the
  * window earlier.  It first loads the largest windows of screened streams
- * (features/update/preload.c), and then the others that have a checkpoint.  Afterwards it verifies
- * the restored windows against the table (features/checkpoint/summary.c), and loads the small
- * windows of screened streams (features/update/warm.c).  All steps run at the end of a batch of the
+ * (features/warm/preload.c), and then the others that have a checkpoint.  Afterwards it verifies
+ * the restored windows against the table (features/update/summary.c), and loads the small
+ * windows of screened streams (features/warm/warm.c).  All steps run at the end of a batch of the
  * main lane, with that batch's snapshot, for a short time each.
  */
 #include "postgres.h"
@@ -16,13 +16,13 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "citus.h"
-#include "features/checkpoint/summary.h"
-#include "features/checkpoint/summary_table.h"
-#include "features/update/preload.h"
-#include "features/update/warm.h"
-#include "shmem.h"
-#include "warm_start.h"
+#include "base/citus.h"
+#include "features/update/summary.h"
+#include "features/update/summary_table.h"
+#include "features/warm/preload.h"
+#include "features/warm/warm.h"
+#include "runtime/shmem.h"
+#include "runtime/warm_start.h"
 #include "worker/batch.h"
 #include "worker/share.h"
 #include "worker/stats/failure.h"

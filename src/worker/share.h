@@ -10,7 +10,7 @@
 #include "postgres.h"
 
 #include "capture/xidset.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* Divide the streams.  Call at startup, before anything else, while no other worker is running. */
 extern void ra_shares_open(RaDatabase *db);

@@ -9,7 +9,7 @@
 #include "storage/lmgr.h"
 
 #include "capture/stream.h"
-#include "features/spread/placement.h"
+#include "features/define/placement.h"
 #include "rules/load/config.h"
 #include "rules/load/locks.h"
 #include "worker/batch.h"

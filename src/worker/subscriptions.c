@@ -41,9 +41,9 @@
 #include "utils/pg_lsn.h"
 #include "utils/timestamp.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "features/eval/identity.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 #include "worker/subscriptions.h"
 
 /* Beyond this many running subscriptions, the one that was observed least recently is forgotten */

@@ -31,9 +31,9 @@
 #include "utils/memutils.h"
 
 #include "alerts/rows.h"
-#include "features/columns.h"
+#include "features/define/columns.h"
+#include "features/define/owner.h"
 #include "features/eval/trial.h"
-#include "features/load/owner.h"
 #include "features/load/table_rows.h"
 #include "rules/ddl/restore.h"
 #include "rules/score/waited.h"

@@ -17,7 +17,7 @@
 #include "utils/snapmgr.h"
 #include "utils/timeout.h"
 
-#include "extension.h"
+#include "base/extension.h"
 #include "worker/update.h"
 
 #define STATEMENT "ALTER EXTENSION " RA_EXTENSION " UPDATE TO '" RA_VERSION "'"

@@ -3,7 +3,7 @@
  *	  Lets an idle worker verify its cached windows.
  *
  * Every risk_alert.window_check_interval the worker picks a recently stored row, and compares the
- * features of its entity with what SQL computes from the table (features/cache/check.c).  A window
+ * features of its entity with what SQL computes from the table (features/compute/cache_check.c).  A window
  * that differs is dropped, to be rebuilt when it is needed, and a warning is logged.
  *
  * A difference counts only after the worker has processed everything that was committed at the
@@ -26,10 +26,10 @@
 #include "utils/timeout.h"
 #include "utils/timestamp.h"
 
-#include "features/cache/check.h"
-#include "features/checkpoint/summary.h"
+#include "base/guc.h"
+#include "features/compute/cache_check.h"
 #include "features/load/latest.h"
-#include "guc.h"
+#include "features/update/summary.h"
 #include "rules/load/config.h"
 #include "worker/batch.h"
 #include "worker/worker.h"

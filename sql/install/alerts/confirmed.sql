@@ -1,4 +1,4 @@
--- The events that analysts have confirmed as fraud, for features and labels.  src/features/confirmed.c reads them.
+-- The events that analysts have confirmed as fraud, for features and labels.  src/features/compute/confirmed.c reads them.
 --
 -- Resolving an alert judges all its events, and a review judges one.  A withdrawn confirmation is kept for
 -- backtests.  The rows hold no values, so they can outlive their alerts.

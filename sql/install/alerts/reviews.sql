@@ -1,6 +1,6 @@
 -- Reviews: stored payments that wait for a verdict.
 --
--- src/screen/review.c begins a review in the payment's transaction.  It ends once, by an analyst or at its deadline.
+-- src/screen/refusal/review.c begins a review in the payment's transaction.  It ends once, by an analyst or at its deadline.
 -- The verdict is written to the payment's row and to the history of its alert, from which NOTIFY, the feed and
 -- webhooks take it.
 --
@@ -336,7 +336,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._end_review(risk_alert.stream, text, text, text, name) IS
     'internal: gives a waiting payment its verdict';
 
--- Called again and again by the process in src/worker/stepwise.c.  A payment that is locked or fails holds up no other.
+-- Called again and again by the process in src/worker/jobs/stepwise.c.  A payment that is locked or fails holds up no other.
 CREATE FUNCTION risk_alert_internal._expire_review() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -5,7 +5,7 @@
 -- needs no search_path of its own and can pass on the caller's, under which
 -- the caller's expressions are to be read.  The inner one, of the same name with an
 -- underscore before it, is SECURITY DEFINER and checks everything itself; its
--- last argument is a ticket that tells who calls (src/rules/parse/caller.c).  Both
+-- last argument is a ticket that tells who calls (src/rules/trust/caller.c).  Both
 -- may be executed by those whom the role matrix in base/rights.sql names.
 --
 -- Changes of one stream are serialised by the lock on its row, which a change

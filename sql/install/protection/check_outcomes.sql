@@ -96,7 +96,7 @@ BEGIN
          WHERE s.stream_id IN (SELECT r.stream_id FROM risk_alert.review r
                                 WHERE r.state = 'waiting' AND r.deadline < now() - interval '30 seconds')
          UNION ALL
-        -- the names of the files are described in src/screen/spool.c
+        -- the names of the files are described in src/screen/refusal/spool.c
         SELECT DISTINCT s.stream_id, 'refusal_alerts', NULL, 'degraded', 'error', 'refused rows have not got their alerts',
                'They wait in the directory risk_alert_refusals.', 'Correct the error that the server''s log shows.'
           FROM pg_ls_dir('risk_alert_refusals', true, false) f, regexp_match(f, '^([0-9]+)[.]([0-9]+)[.]([0-9]+)[.]') n,

@@ -148,7 +148,7 @@ CREATE FUNCTION risk_alert_internal._large_reads(OUT stream_id int, OUT object t
     RETURNS SETOF record
     LANGUAGE c VOLATILE PARALLEL RESTRICTED ROWS 1 AS 'MODULE_PATHNAME', 'ra_list_large_reads';
 COMMENT ON FUNCTION risk_alert_internal._large_reads() IS
-    'internal: what screens have lately read much of a table for; see src/features/load/large_reads.c';
+    'internal: what screens have lately read much of a table for; see src/features/table/large_reads.c';
 
 CREATE FUNCTION risk_alert_internal._stall_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -1,4 +1,4 @@
--- Compares the cached windows with the table.  See src/features/cache/check.c.
+-- Compares the cached windows with the table.  See src/features/compute/cache_check.c.
 
 -- The feature as a query over two relations that the caller provides: risk_alert_event has the event,
 -- risk_alert_rows the rows of the entity whose window it reads.  Each value that it finds is right, for

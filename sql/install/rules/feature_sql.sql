@@ -44,7 +44,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_conditions(risk_alert.feature) IS
     'internal: which rows are those of the entity that an event looks up';
 
--- The columns by which events are sorted: the time, then the key.  See src/features/key_order.c.
+-- The columns by which events are sorted: the time, then the key.  See src/features/define/key_order.c.
 CREATE FUNCTION risk_alert_internal._event_order(s risk_alert.stream, direction text) RETURNS text[]
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

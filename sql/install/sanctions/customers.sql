@@ -3,7 +3,7 @@
 -- A reference asks for that with rescan_on_load() in its match, so the request is part of the rule set.  Table
 -- sanctions_comparison has the edition and the definition that were last compared; if either is not the present one, a
 -- comparison is due.  So it is for a new partition, which may have come with rows, and when the capture trigger
--- has been altered, since an import may have disabled it.  A background process (src/worker/customers.c) and
+-- has been altered, since an import may have disabled it.  A background process (src/worker/jobs/customers.c) and
 -- compare_customers() run those that are due.
 
 CREATE VIEW risk_alert_internal._customer_references AS

@@ -1,4 +1,4 @@
--- The keys of "risk-alert-console api".  src/api_key.c checks them, and switches to their roles.
+-- The keys of "risk-alert-console api".  src/base/api_key.c checks them, and switches to their roles.
 --
 -- A key is hashed twice.  The API server sends its SHA-256, the digest, so that the key never appears in PostgreSQL's
 -- log.  The table has the digest's SHA-256, so that nothing in a dump opens a request.

@@ -352,7 +352,7 @@ COMMENT ON FUNCTION risk_alert.entity_alerts(text, text, text, int) IS
 REVOKE ALL ON FUNCTION risk_alert.entity_alerts(text, text, text, int) FROM PUBLIC;
 
 -- The names of an entity's parts in alerts, given its stored list of columns and expressions.  They are
--- those of ra_entity_label() in src/rules/parse/entity.c.
+-- those of ra_entity_label() in src/rules/check/entity.c.
 CREATE FUNCTION risk_alert_internal._entity_labels(list text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -1,6 +1,6 @@
--- What only the source of a feed knows: asking it, and keeping its answer.  See src/worker/publications.c.
+-- What only the source of a feed knows: asking it, and keeping its answer.  See src/worker/jobs/publications.c.
 
--- Not dumped, since OIDs change; src/worker/publications.c fills it
+-- Not dumped, since OIDs change; src/worker/jobs/publications.c fills it
 CREATE TABLE risk_alert.publication_fault (
     subscription   oid,
     relation       oid,

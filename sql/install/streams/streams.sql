@@ -445,7 +445,7 @@ COMMENT ON FUNCTION risk_alert_internal._idle_triggers(regclass) IS 'internal: t
 
 -- Attach the triggers that are missing.  Row triggers of a partitioned table
 -- reach its partitions, present and future; triggers on TRUNCATE do not, but
--- src/utility.c sees when a partition is emptied.
+-- src/runtime/utility.c sees when a partition is emptied.
 CREATE FUNCTION risk_alert_internal._attach(relation regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -20,7 +20,7 @@
 #include "utils/builtins.h"
 
 #include "backtest/kept/chunks.h"
-#include "compat.h"
+#include "base/compat.h"
 #include "features/eval/identity.h"
 
 typedef struct Record

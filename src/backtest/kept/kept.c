@@ -25,8 +25,8 @@
 
 #include "backtest/kept/kept.h"
 #include "backtest/kept/signature.h"
+#include "base/guc.h"
 #include "features/eval/identity.h"
-#include "guc.h"
 #include "rules/load/config.h"
 #include "rules/load/version.h"
 

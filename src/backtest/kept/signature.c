@@ -23,11 +23,11 @@
 #include "utils/lsyscache.h"
 
 #include "backtest/kept/signature.h"
-#include "citus.h"
-#include "features/load/owner.h"
+#include "base/citus.h"
+#include "features/define/owner.h"
+#include "features/define/placement.h"
 #include "features/overlay/xact_cache.h"
 #include "features/reference/reference.h"
-#include "features/spread/placement.h"
 #include "rules/load/loader.h"
 
 static uint64 hash_text(const char *string);

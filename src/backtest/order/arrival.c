@@ -50,14 +50,14 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "backtest/order/arrival.h"
 #include "backtest/hidden.h"
+#include "backtest/order/arrival.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
 #include "capture/change_log.h"
 #include "capture/xidset.h"
-#include "compat.h"
-#include "extension.h"
-#include "features/spread/placement.h"
-#include "guc.h"
+#include "features/define/placement.h"
 
 /*
  * Added to commit timestamps, so that they sort after the positions of transactions without one

@@ -25,12 +25,12 @@
 #include "backtest/memory_limit.h"
 #include "backtest/order/insert_order.h"
 #include "backtest/order/stored_rows.h"
-#include "compat.h"
-#include "features/last.h"
-#include "features/load/equality.h"
-#include "features/load/owner.h"
+#include "base/compat.h"
+#include "features/compute/last.h"
+#include "features/define/owner.h"
+#include "features/define/placement.h"
 #include "features/load/table_rows.h"
-#include "features/spread/placement.h"
+#include "features/table/equality.h"
 
 /* Number of rows fetched at a time */
 #define PORTION 1000

@@ -8,8 +8,8 @@
 #include "postgres.h"
 
 #include "backtest/order/arrival.h"
-#include "backtest/windows/spool.h"
-#include "features/feature.h"
+#include "backtest/spill/spool.h"
+#include "features/define/feature.h"
 
 typedef struct RaStoredRows RaStoredRows;
 

@@ -20,13 +20,13 @@
 #include "backtest/order/stored_rows.h"
 #include "backtest/order/ties.h"
 #include "backtest/order/timeline.h"
-#include "features/equal_times.h"
+#include "base/guc.h"
+#include "features/compute/equal_times.h"
+#include "features/compute/look.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/load/refused_rows.h"
 #include "features/load/table_rows.h"
-#include "features/look.h"
-#include "guc.h"
 #include "rules/api/assess.h"
 
 typedef struct Ties

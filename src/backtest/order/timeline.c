@@ -24,8 +24,8 @@
 #include "utils/timestamp.h"
 
 #include "backtest/order/timeline.h"
+#include "base/extension.h"
 #include "capture/change_log.h"
-#include "extension.h"
 
 /* Columns of tables list_transaction and rule_set */
 #define Anum_list_xid			1

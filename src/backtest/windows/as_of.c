@@ -18,7 +18,7 @@
 #include "postgres.h"
 
 #include "backtest/windows/as_of.h"
-#include "features/equal_times.h"
+#include "features/compute/equal_times.h"
 #include "features/load/rebuild.h"
 
 typedef struct PastEvent

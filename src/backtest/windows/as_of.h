@@ -9,7 +9,7 @@
 
 #include "backtest/windows/job.h"
 #include "backtest/windows/visit.h"
-#include "features/access.h"
+#include "features/compute/access.h"
 
 typedef struct RaAsOfWindow RaAsOfWindow;
 

@@ -7,9 +7,9 @@
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
+#include "backtest/spill/block.h"
 #include "backtest/windows/batch.h"
-#include "backtest/windows/block.h"
-#include "guc.h"
+#include "base/guc.h"
 
 /* A batch should fit the CPU's cache, and take a small part of risk_alert.backtest_memory */
 #define MOST_ROWS 2048

@@ -20,8 +20,8 @@
 #include "backtest/windows/by_row.h"
 #include "backtest/windows/order_check.h"
 #include "backtest/windows/screened.h"
-#include "compat.h"
-#include "features/look.h"
+#include "base/compat.h"
+#include "features/compute/look.h"
 #include "features/update/feed.h"
 
 #define POSITION_BITS 34

@@ -7,9 +7,9 @@
 
 #include "postgres.h"
 
-#include "backtest/windows/block.h"
+#include "backtest/spill/block.h"
+#include "backtest/spill/sorter.h"
 #include "backtest/windows/sliding.h"
-#include "backtest/windows/sorter.h"
 
 /*
  * The features that a row reads through one lookup.  Each of RaNeeded.in_partitions follows as

@@ -2,7 +2,7 @@
  * cells.c
  *	  The value of a feature that was computed by column, before it becomes a Datum.
  *
- * The Datum is made by features/aggregate.c, as for a window, so both have the same digits.
+ * The Datum is made by features/define/aggregate.c, as for a window, so both have the same digits.
  */
 #include "postgres.h"
 

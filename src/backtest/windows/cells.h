@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/aggregate.h"
+#include "features/define/aggregate.h"
 
 /* A longer result of lag() is computed from a window instead */
 #define RA_CELL_BYTES 32

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 typedef struct RaGraph RaGraph;
 

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "backtest/sieve.h"
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 typedef struct RaMeasurer RaMeasurer;
 

@@ -13,8 +13,8 @@
 
 #include "backtest/windows/cells.h"
 #include "backtest/windows/needed.h"
-#include "features/last.h"
-#include "guc.h"
+#include "base/guc.h"
+#include "features/compute/last.h"
 
 /* The most rows that a partition passes to the session, for one feature of one event */
 #define MOST_PASSED_ROWS 100
@@ -90,7 +90,7 @@ add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f)
 	}
 }
 
-/* Can one scan of the source serve its feature?  If not, features/source.c reads its windows. */
+/* Can one scan of the source serve its feature?  If not, features/compute/source.c reads its windows. */
 static bool
 is_scanned(const RaFeatureSet *source, const RaEntity *entity, const RaFeature *feature)
 {

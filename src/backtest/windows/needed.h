@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 #include "features/overlay/source_changes.h"
 
 /* What is needed of an entity */

@@ -22,7 +22,7 @@
 
 #include "backtest/windows/parallel.h"
 #include "backtest/windows/partition.h"
-#include "features/last.h"
+#include "features/compute/last.h"
 
 #define KEY_TASK UINT64CONST(1)
 

@@ -10,9 +10,9 @@
 #include "storage/dsm.h"
 #include "storage/shm_toc.h"
 
-#include "backtest/windows/files.h"
+#include "backtest/spill/files.h"
+#include "backtest/spill/spool.h"
 #include "backtest/windows/job.h"
-#include "backtest/windows/spool.h"
 
 /*
  * Replace each partition's spool of visits by one of its results, ready for reading.  A spool is

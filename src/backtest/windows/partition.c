@@ -14,10 +14,10 @@
 #include "port/pg_bitutils.h"
 
 #include "backtest/memory_limit.h"
-#include "backtest/windows/block.h"
+#include "backtest/spill/block.h"
 #include "backtest/windows/by_row.h"
 #include "backtest/windows/partition.h"
-#include "compat.h"
+#include "base/compat.h"
 
 /* The blocks may take a quarter of the memory limit, and an entity's unpacked visits a third */
 #define BLOCKS_SHARE 4

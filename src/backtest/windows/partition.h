@@ -7,8 +7,8 @@
 
 #include "postgres.h"
 
+#include "backtest/spill/spool.h"
 #include "backtest/windows/job.h"
-#include "backtest/windows/spool.h"
 
 typedef struct RaPartitions RaPartitions;
 

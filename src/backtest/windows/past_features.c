@@ -29,7 +29,7 @@
 #include "backtest/windows/past_features.h"
 #include "backtest/windows/resident.h"
 #include "backtest/windows/split.h"
-#include "features/last.h"
+#include "features/compute/last.h"
 #include "features/load/table_rows.h"
 
 /* What the partitions have for a lookup of the current row */

@@ -12,7 +12,7 @@
 #include "backtest/progress.h"
 #include "backtest/windows/cells.h"
 #include "backtest/windows/needed.h"
-#include "features/source.h"
+#include "features/compute/source.h"
 
 typedef struct RaPastFeatures RaPastFeatures;
 

@@ -22,7 +22,7 @@
 #include "utils/timestamp.h"
 
 #include "backtest/windows/screened.h"
-#include "features/effect.h"
+#include "features/define/effect.h"
 
 /* Expired entries are removed when there are more than this, and twice as many as last time */
 #define MIN_FORGET 1000

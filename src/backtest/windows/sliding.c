@@ -6,7 +6,7 @@
  * range of them: from where the feature's window begins, up to the visit itself.  So each feature
  * takes one loop over a column of the events' values, in which that range slides forward.
  *
- * The results are those of features/look.c.  What does not fit this scheme is left to that code,
+ * The results are those of features/compute/look.c.  What does not fit this scheme is left to that code,
  * by leaving RaCells.filled unset:
  *
  * - a visit for which an earlier event in the window had not arrived yet,
@@ -21,7 +21,7 @@
 #include "port/pg_bitutils.h"
 
 #include "backtest/windows/sliding.h"
-#include "features/look.h"
+#include "features/compute/look.h"
 #include "features/update/feed.h"
 
 /* As in a window, the absolute values of a sum must add up to less than this */

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "backtest/windows/batch.h"
-#include "features/source.h"
+#include "features/compute/source.h"
 
 /* Begin a scan of each source that has features in partitions.  Returns a list of them. */
 extern List *ra_source_scans(const RaWindowJob *job, RaSourceWindows *sources);

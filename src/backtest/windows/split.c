@@ -24,7 +24,7 @@
 #include "backtest/windows/source_rows.h"
 #include "backtest/windows/split.h"
 #include "capture/xidset.h"
-#include "features/computed.h"
+#include "features/define/computed.h"
 #include "features/eval/trial.h"
 #include "features/load/refused_rows.h"
 #include "features/overlay/xact_cache.h"

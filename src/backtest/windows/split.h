@@ -8,9 +8,9 @@
 #include "postgres.h"
 
 #include "backtest/order/stored_rows.h"
+#include "backtest/spill/spool.h"
 #include "backtest/windows/job.h"
-#include "backtest/windows/spool.h"
-#include "features/source.h"
+#include "features/compute/source.h"
 
 /* What the first pass leaves.  The spools are still open for writing. */
 typedef struct RaSplit

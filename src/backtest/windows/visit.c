@@ -5,7 +5,7 @@
 #include "postgres.h"
 
 #include "backtest/windows/visit.h"
-#include "compat.h"
+#include "base/compat.h"
 
 /* Does the value point to bytes? */
 static inline bool

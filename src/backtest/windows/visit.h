@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "backtest/order/arrival.h"
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 /* Bits of RaVisit.flags */
 #define RA_VISIT_OWN		0x001	/* the row belongs to the window ... */

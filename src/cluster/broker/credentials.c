@@ -10,8 +10,8 @@
 
 #include "storage/fd.h"
 
+#include "base/guc.h"
 #include "cluster/broker/credentials.h"
-#include "guc.h"
 
 /* Open a file that we need; one with a secret must not be open to others */
 static FILE *

@@ -53,13 +53,13 @@
 #include "utils/syscache.h"
 #include "utils/varlena.h"
 
+#include "base/extension.h"
+#include "base/guc.h"
+#include "base/invalidate.h"
 #include "cluster/decision/acceptor.h"
-#include "cluster/twophase/globalstate.h"
 #include "cluster/net/options.h"
-#include "guc.h"
-#include "invalidate.h"
-#include "extension.h"
-#include "shmem.h"
+#include "cluster/twophase/globalstate.h"
+#include "runtime/shmem.h"
 
 #define ADMISSION_FILE "pg_stat_tmp/risk_alert.acceptor"
 

@@ -34,19 +34,19 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
+#include "base/invalidate.h"
 #include "cluster/decision/acceptor_link.h"
+#include "cluster/decision/register.h"
+#include "cluster/lock/locktable.h"
 #include "cluster/net/dial.h"
 #include "cluster/net/greeting.h"
 #include "cluster/net/hosts.h"
-#include "cluster/lock/locktable.h"
 #include "cluster/net/options.h"
-#include "cluster/decision/register.h"
 #include "cluster/net/waiting.h"
-#include "compat.h"
 #include "core/paxos.h"
-#include "guc.h"
-#include "invalidate.h"
-#include "extension.h"
 
 /* so long may connecting take, unless the server's connect_timeout says otherwise */
 #define CONNECT_SECONDS 10

@@ -15,11 +15,11 @@
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
 
+#include "base/guc.h"
 #include "cluster/decision/decision_rows.h"
 #include "cluster/decision/forget.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/twophase/globalstate.h"
-#include "guc.h"
 
 #define GAPS_AFTER 5000			/* ms, see ra_decision_rows_close_gaps() */
 #define SWEPT_AT_ONCE 10000		/* decision rows */

@@ -15,6 +15,7 @@
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
 
+#include "base/guc.h"
 #include "cluster/decision/decision.h"
 #include "cluster/decision/forget.h"
 #include "cluster/decision/register.h"
@@ -22,7 +23,6 @@
 #include "cluster/node/ask.h"
 #include "cluster/recovery/recovery.h"
 #include "core/gid.h"
-#include "guc.h"
 
 #define EXPIRED_AT_ONCE 10000	/* votes removed in a round */
 #define EXPIRED_VOTES 512		/* removed at a time, about, */

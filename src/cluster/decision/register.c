@@ -6,8 +6,8 @@
 
 #include "utils/timestamp.h"
 
+#include "base/guc.h"
 #include "cluster/decision/register.h"
-#include "guc.h"
 
 /* by kind; NULL: not in this build */
 static const RaRegister *const registers[] = {

@@ -48,17 +48,17 @@
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
-#include "cluster/node/ask.h"
-#include "cluster/twophase/globalstate.h"
-#include "cluster/lock/locktable.h"
-#include "cluster/recovery/part.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
 #include "cluster/decision/register.h"
 #include "cluster/decision/register_local.h"
-#include "compat.h"
+#include "cluster/lock/locktable.h"
+#include "cluster/node/ask.h"
+#include "cluster/recovery/part.h"
+#include "cluster/twophase/globalstate.h"
 #include "core/gid.h"
-#include "guc.h"
-#include "extension.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #define COMMIT_COLUMNS 6
 

@@ -22,13 +22,13 @@
 #include "storage/latch.h"
 #include "utils/memutils.h"
 
+#include "base/compat.h"
+#include "base/guc.h"
 #include "cluster/decision/acceptor.h"
 #include "cluster/decision/acceptor_link.h"
 #include "cluster/decision/register.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/twophase/globalstate.h"
-#include "compat.h"
-#include "guc.h"
 
 /*
  * No proposal lasts longer.  paxos_admit() counts on it: a promise that was

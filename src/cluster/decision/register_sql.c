@@ -9,7 +9,7 @@
 #include "utils/builtins.h"
 
 #include "cluster/decision/register.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #define FORGET_READ_MS 5000
 

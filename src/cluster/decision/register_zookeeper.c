@@ -30,12 +30,12 @@
 #include "storage/shmem.h"
 #include "utils/timestamp.h"
 
+#include "base/compat.h"
+#include "base/guc.h"
 #include "cluster/decision/decision.h"
 #include "cluster/decision/register.h"
 #include "cluster/lock/locktable.h"
-#include "compat.h"
 #include "core/gid.h"
-#include "guc.h"
 
 /* requests at the same time; more wait */
 #define SLOTS 128

@@ -38,13 +38,13 @@
 #include "utils/resowner.h"
 #include "utils/timestamp.h"
 
+#include "base/compat.h"
+#include "base/guc.h"
 #include "cluster/lock/fence.h"
 #include "cluster/lock/lock.h"
 #include "cluster/member/members.h"
 #include "cluster/twophase/global.h"
-#include "compat.h"
-#include "guc.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* One request of the transaction kind, to be undone with its (sub)transaction */
 typedef struct XactHold

@@ -14,8 +14,8 @@
 #include "mb/pg_wchar.h"
 #include "utils/builtins.h"
 
+#include "base/compat.h"
 #include "cluster/lock/lock.h"
-#include "compat.h"
 
 static bool is_convertible(const char *text, int len);
 static void name_digest(const RaLockName *name, RaLockKey *key);

@@ -15,14 +15,14 @@
 #include "storage/shmem.h"
 #include "utils/hsearch.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
 #include "cluster/broker/broker.h"
 #include "cluster/decision/decision.h"
 #include "cluster/lock/fence.h"
-#include "cluster/member/identity.h"
 #include "cluster/lock/locktable.h"
-#include "compat.h"
-#include "guc.h"
-#include "extension.h"
+#include "cluster/member/identity.h"
 
 RaCluster  *ra_cluster = NULL;
 

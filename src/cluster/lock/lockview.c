@@ -12,11 +12,11 @@
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
+#include "base/compat.h"
+#include "base/guc.h"
 #include "cluster/lock/fence.h"
 #include "cluster/lock/lock.h"
-#include "compat.h"
-#include "guc.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* how long a view waits for the coordination service */
 #define LIST_TIMEOUT_MS 5000

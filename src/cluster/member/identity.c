@@ -26,9 +26,9 @@
 
 #include "access/xlog.h"
 
+#include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/identity.h"
-#include "guc.h"
 
 /* Waiting periods, in multiples of the session timeout */
 #define SESSION_TIMEOUTS 2		/* a dead member is gone by then */

@@ -17,13 +17,13 @@
 #include "utils/backend_status.h"
 #include "utils/timestamp.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
 #include "cluster/net/options.h"
 #include "cluster/node/catchup.h"
-#include "compat.h"
-#include "extension.h"
-#include "guc.h"
 
 static int
 compare_names(const void *a, const void *b)

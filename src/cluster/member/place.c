@@ -18,8 +18,8 @@
 
 #include "common/hashfn.h"
 
+#include "base/guc.h"
 #include "cluster/member/place.h"
-#include "guc.h"
 
 #define PLACE_FILE "risk_alert.place"
 #define PLACE_SIZE 384

@@ -19,6 +19,7 @@
 #include "miscadmin.h"
 #include "utils/builtins.h"
 
+#include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/identity.h"
 #include "cluster/member/witness.h"
@@ -26,8 +27,7 @@
 #include "cluster/node/ask.h"
 #include "cluster/recovery/recovery.h"
 #include "cluster/twophase/globalstate.h"
-#include "guc.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #define NS_PER_MS UINT64CONST(1000000)
 #define ASK_INTERVAL_MS 1000

@@ -21,12 +21,12 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "citus.h"
+#include "base/citus.h"
+#include "base/compat.h"
+#include "base/guc.h"
 #include "cluster/net/connect.h"
 #include "cluster/net/connection.h"
 #include "cluster/net/options.h"
-#include "compat.h"
-#include "guc.h"
 
 #define DEFAULT_CONNECT_TIMEOUT 10	/* seconds */
 

@@ -48,6 +48,9 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
+#include "base/guc.h"
+#include "base/invalidate.h"
 #include "cluster/net/connect.h"
 #include "cluster/net/connection_state.h"
 #include "cluster/net/greeting.h"
@@ -57,9 +60,6 @@
 #include "cluster/net/waiting.h"
 #include "cluster/node/nodestat.h"
 #include "cluster/recovery/part.h"
-#include "compat.h"
-#include "guc.h"
-#include "invalidate.h"
 
 /* open at the same time, unless more are in use */
 #define MAX_CONNECTIONS 16

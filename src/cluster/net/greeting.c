@@ -33,11 +33,11 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
 #include "cluster/net/greeting.h"
 #include "cluster/net/options.h"
-#include "guc.h"
 
 #define MARK "risk_alert: this is node "
 #define MARK_PASSIVE "risk_alert: this server is passive, and not node "

@@ -34,7 +34,7 @@
 #include "utils/guc.h"
 #include "utils/rel.h"
 
-#include "citus.h"
+#include "base/citus.h"
 #include "cluster/net/hosts.h"
 #include "cluster/net/options.h"
 

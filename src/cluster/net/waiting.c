@@ -12,8 +12,8 @@
 #include "storage/latch.h"
 #include "utils/memutils.h"
 
+#include "base/compat.h"
 #include "cluster/net/waiting.h"
-#include "compat.h"
 
 #define KEPT_SETS 6				/* each of the nodes of a transaction, all of them, its acceptors */
 #define KEPT_SOCKETS 8			/* what waits for more makes its set anew */

@@ -16,12 +16,12 @@
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
-#include "arguments.h"
+#include "base/arguments.h"
+#include "base/compat.h"
+#include "base/guc.h"
 #include "cluster/node/ask_all.h"
 #include "cluster/node/try.h"
-#include "compat.h"
-#include "guc.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* For cancelling statements on all nodes that have not answered in time */
 #define CANCEL_SECONDS 1

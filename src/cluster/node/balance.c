@@ -22,15 +22,15 @@
 #include "fmgr.h"
 #include "utils/builtins.h"
 
-#include "arguments.h"
+#include "base/arguments.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
 #include "cluster/member/members.h"
-#include "cluster/node/nodestat.h"
 #include "cluster/net/options.h"
-#include "compat.h"
+#include "cluster/node/nodestat.h"
 #include "core/rendezvous.h"
-#include "guc.h"
-#include "extension.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 typedef struct Candidate
 {

@@ -48,12 +48,12 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
 #include "cluster/node/ask.h"
 #include "cluster/node/catchup.h"
 #include "cluster/twophase/globalstate.h"
-#include "guc.h"
 
 #define ASK_TIMEOUT 5000		/* ms */
 #define LOCK_TIMEOUT_SETTING "1s"

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* For the worker, not in a transaction: must events wait until this node has caught up? */
 extern bool ra_catch_up_hold(RaDatabase *db);

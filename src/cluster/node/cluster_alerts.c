@@ -27,15 +27,15 @@
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
-#include "cluster/node/ask_all.h"
-#include "cluster/net/connection.h"
+#include "base/extension.h"
+#include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
+#include "cluster/net/connection.h"
 #include "cluster/net/options.h"
+#include "cluster/node/ask_all.h"
 #include "cluster/node/try.h"
-#include "guc.h"
-#include "extension.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* time limits, for all nodes together; cancelling takes a second more */
 #define CONNECT_MS 3000

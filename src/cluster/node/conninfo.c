@@ -14,7 +14,7 @@
 #include "utils/builtins.h"
 #include "utils/tuplestore.h"
 
-#include "compat.h"
+#include "base/compat.h"
 
 PG_FUNCTION_INFO_V1(ra_parse_conninfo);
 

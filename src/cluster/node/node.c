@@ -14,15 +14,15 @@
 #include "utils/memutils.h"
 #include "utils/tuplestore.h"
 
-#include "arguments.h"
+#include "base/arguments.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
 #include "cluster/member/members.h"
 #include "cluster/net/connection.h"
 #include "cluster/net/options.h"
 #include "cluster/node/nodestat.h"
-#include "compat.h"
-#include "extension.h"
-#include "guc.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #define MEMBER_COLUMNS 6
 

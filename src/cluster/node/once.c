@@ -10,7 +10,7 @@
 #include "fmgr.h"
 #include "utils/builtins.h"
 
-#include "arguments.h"
+#include "base/arguments.h"
 
 PG_FUNCTION_INFO_V1(ra_run_job);
 

@@ -30,6 +30,7 @@
 #include "utils/guc.h"
 #include "utils/snapmgr.h"
 
+#include "base/guc.h"
 #include "cluster/decision/register.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/net/options.h"
@@ -38,8 +39,7 @@
 #include "cluster/recovery/part.h"
 #include "cluster/recovery/recovery.h"
 #include "core/gid.h"
-#include "guc.h"
-#include "process.h"
+#include "runtime/process.h"
 
 /* a register that takes this long without answering is skipped for the rest of the round */
 #define MUTE_NS UINT64CONST(1000000000)

@@ -25,6 +25,7 @@
 #include "utils/json.h"
 #include "utils/snapmgr.h"
 
+#include "base/guc.h"
 #include "cluster/decision/decision_list.h"
 #include "cluster/decision/forget.h"
 #include "cluster/lock/locktable.h"
@@ -33,7 +34,6 @@
 #include "cluster/recovery/lost_decisions.h"
 #include "cluster/recovery/part.h"
 #include "core/gid.h"
-#include "guc.h"
 
 #define AT_ONCE 10000
 

@@ -62,6 +62,8 @@
 #include "utils/timestamp.h"
 #include "utils/varlena.h"
 
+#include "base/extension.h"
+#include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
 #include "cluster/net/options.h"
@@ -70,8 +72,6 @@
 #include "cluster/recovery/recovery.h"
 #include "cluster/twophase/globalstate.h"
 #include "core/gid.h"
-#include "extension.h"
-#include "guc.h"
 
 #define PART_COLUMNS 3
 #define NOTE_PREPARED_AT 3		/* attribute number of prepared_at */

@@ -11,7 +11,7 @@
 #include "datatype/timestamp.h"
 #include "nodes/pg_list.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Record a branch of a global transaction before it is prepared */
 extern void ra_part_command(RaCommand *command);

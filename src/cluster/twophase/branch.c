@@ -28,14 +28,14 @@
 #include "storage/latch.h"
 #include "utils/memutils.h"
 
+#include "base/compat.h"
+#include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/net/statement.h"
 #include "cluster/net/waiting.h"
 #include "cluster/node/nodestat.h"
 #include "cluster/recovery/part.h"
 #include "cluster/twophase/branch.h"
-#include "compat.h"
-#include "guc.h"
 
 #define MAX_BATCH 8
 

@@ -11,14 +11,14 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 
-#include "arguments.h"
+#include "base/arguments.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
+#include "cluster/member/members.h"
 #include "cluster/twophase/branch.h"
 #include "cluster/twophase/global.h"
-#include "cluster/member/members.h"
-#include "compat.h"
-#include "guc.h"
-#include "extension.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 PG_FUNCTION_INFO_V1(ra_global_execute);
 PG_FUNCTION_INFO_V1(ra_global_execute_all);

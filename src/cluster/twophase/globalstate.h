@@ -12,7 +12,7 @@
 #include "storage/lwlock.h"
 #include "utils/timestamp.h"
 
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* Committed transactions whose branches are finished, for recovery to note; what does not fit, it finds itself */
 #define RA_DONE_MAX 16384

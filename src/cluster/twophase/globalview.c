@@ -14,17 +14,17 @@
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
 
-#include "arguments.h"
-#include "cluster/recovery/byhand.h"
-#include "cluster/twophase/globalstate.h"
-#include "cluster/recovery/part.h"
+#include "base/arguments.h"
+#include "base/extension.h"
+#include "base/guc.h"
+#include "base/readers.h"
 #include "cluster/decision/register.h"
 #include "cluster/decision/register_local.h"
+#include "cluster/recovery/byhand.h"
+#include "cluster/recovery/part.h"
+#include "cluster/twophase/globalstate.h"
 #include "core/gid.h"
-#include "guc.h"
-#include "extension.h"
-#include "readers.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #define ASK_TIMEOUT 10000		/* ms */
 #define GID_COLUMNS 8

@@ -22,11 +22,11 @@
 #include "access/xact.h"
 #include "utils/memutils.h"
 
+#include "cluster/lock/lock.h"
 #include "cluster/net/connection.h"
 #include "cluster/twophase/global.h"
-#include "cluster/lock/lock.h"
 #include "cluster/twophase/xact.h"
-#include "announce.h"
+#include "runtime/announce.h"
 
 /* An entry of PostgreSQL's list of callbacks, XactCallbackItem in its xact.c */
 typedef struct Item

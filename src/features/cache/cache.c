@@ -45,11 +45,11 @@
 #include "storage/shmem.h"
 #include "utils/memutils.h"
 
-#include "compat.h"
+#include "base/compat.h"
+#include "base/guc.h"
 #include "features/cache/cache_shared.h"
 #include "features/cache/invariants.h"
-#include "guc.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #define KB_PER_INSTANCE		128 /* of feature memory: sizes the table of instances */
 #define MIN_INSTANCES		32

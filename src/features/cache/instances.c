@@ -25,7 +25,7 @@
 
 #include "features/cache/cache_shared.h"
 #include "features/cache/invariants.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 PG_FUNCTION_INFO_V1(ra_cache_status);
 PG_FUNCTION_INFO_V1(ra_cache_places);

@@ -10,7 +10,7 @@
 #include "features/cache/cache_shared.h"
 #include "features/cache/invariants.h"
 #include "features/overlay/outdated.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #ifdef USE_ASSERT_CHECKING
 

@@ -33,8 +33,8 @@
 #include "utils/timeout.h"
 #include "utils/timestamp.h"
 
+#include "base/guc.h"
 #include "features/eval/budget.h"
-#include "guc.h"
 
 /*
  * How long the worker waits for a lock that a user may keep, in ms.  This is the shortest possible

@@ -27,11 +27,11 @@
 #include "utils/rls.h"
 #include "utils/syscache.h"
 
-#include "compat.h"
+#include "base/compat.h"
+#include "base/readers.h"
 #include "features/eval/budget.h"
 #include "features/eval/identity.h"
 #include "features/eval/settings.h"
-#include "readers.h"
 
 #define RA_SEARCH_PATH "pg_catalog, pg_temp"
 

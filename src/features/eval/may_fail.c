@@ -26,7 +26,7 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "features/eval/may_fail.h"
 
 /* Most digits that a numeric result may have to be safe; leaves a margin for rounding */

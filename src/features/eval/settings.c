@@ -30,8 +30,8 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
-#include "compat.h"
-#include "extension.h"
+#include "base/compat.h"
+#include "base/extension.h"
 #include "features/eval/identity.h"
 #include "features/eval/settings.h"
 

@@ -24,9 +24,9 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/guc.h"
+#include "base/readers.h"
 #include "features/eval/trial.h"
-#include "guc.h"
-#include "readers.h"
 
 /* How long a stream waits for a lock that a rule or feature needs */
 #define BLOCKED_MAX_MS	10000
@@ -34,7 +34,7 @@
 /* A lock timeout later than this after the previous one starts a new waiting period */
 #define BLOCKED_AGAIN_MS 1000
 
-void		(*ra_failure_hook) (const RaFeatureSet *fs, RaExpression *expr,
+void		(*ra_failure_hook) (const struct RaFeatureSet *fs, RaExpression *expr,
 								const RaFailure *failure) = NULL;
 
 bool		(*ra_outdated_hook) (void) = NULL;

@@ -11,8 +11,10 @@
 
 #include "utils/resowner.h"
 
-#include "compat.h"
-#include "features/featureset.h"
+#include "base/compat.h"
+#include "features/eval/budget.h"
+
+struct RaFeatureSet;
 
 /* The caller's state, restored when the trial ends */
 typedef struct RaTrial
@@ -77,7 +79,7 @@ extern bool (*ra_outdated_hook) (void);
  * Called for a failure that will not be retried; fs->row holds the event.  The worker records
  * failures, a backtest counts them, and a session finds the rules that they make unknown.
  */
-extern void (*ra_failure_hook) (const RaFeatureSet *fs, RaExpression *expr,
+extern void (*ra_failure_hook) (const struct RaFeatureSet *fs, RaExpression *expr,
 								const RaFailure *failure);
 
 #endif							/* RA_TRIAL_H */

@@ -13,10 +13,10 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "features/computed.h"
+#include "features/define/computed.h"
 #include "features/load/entity_filter.h"
-#include "features/load/equality.h"
 #include "features/reference/query.h"
+#include "features/table/equality.h"
 
 typedef struct Wanted
 {

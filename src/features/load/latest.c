@@ -26,9 +26,9 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "compat.h"
+#include "base/compat.h"
+#include "features/define/placement.h"
 #include "features/load/latest.h"
-#include "features/spread/placement.h"
 
 struct RaLatestRows
 {

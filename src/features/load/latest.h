@@ -10,7 +10,7 @@
 #include "storage/block.h"
 #include "utils/snapshot.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 typedef struct RaLatestRows RaLatestRows;
 

@@ -19,7 +19,7 @@
 #include "utils/partcache.h"
 #include "utils/rel.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 #include "features/load/partitions.h"
 
 /* A query that may read more partitions is planned each time */

@@ -5,7 +5,7 @@
 #ifndef RA_PARTITIONS_H
 #define RA_PARTITIONS_H
 
-#include "features/featureset.h"
+#include "features/define/featureset.h"
 
 /* How to plan a query that is kept */
 typedef struct RaPartitionPlan

@@ -12,13 +12,13 @@
 #include "port/pg_bitutils.h"
 #include "utils/memutils.h"
 
+#include "base/guc.h"
 #include "capture/xidset.h"
 #include "features/cache/invariants.h"
+#include "features/define/placement.h"
 #include "features/load/partitions.h"
 #include "features/load/rebuild.h"
 #include "features/load/table_rows.h"
-#include "features/spread/placement.h"
-#include "guc.h"
 
 /*
  * Windows of so many events keep aggregates of the older ones: late events cost more in larger
@@ -32,8 +32,6 @@
 static void begin_window(const RaEntity *entity, RaRebuild *rebuild, int64 horizon);
 static void add_row(RaFeatureSet *fs, RaEntity *entity, RaRebuild *rebuild, const RaRow *row,
 					RaAsOf as_of, MemoryContext cxt);
-static RaWindow *append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event,
-						const RaFolding *folding);
 
 void
 ra_rebuild(RaFeatureSet *fs, int entity, RaRebuild *rebuild, int64 upper, Snapshot snapshot,
@@ -154,7 +152,8 @@ add_row(RaFeatureSet *fs, RaEntity *entity, RaRebuild *rebuild, const RaRow *row
 	if (ra_measure_row(fs, entity, values))
 	{
 		MemoryContextSwitchTo(cxt);
-		window = append(rebuild->window, &entity->spec, &event, rebuild->fold ? &folding : NULL);
+		window = ra_window_append_folding(rebuild->window, &entity->spec, &event,
+										  rebuild->fold ? &folding : NULL);
 	}
 	if (window != NULL)
 		rebuild->window = window;
@@ -169,52 +168,6 @@ RaAsOf
 ra_as_of(Snapshot snapshot)
 {
 	return (RaAsOf) {ra_widen_xid(snapshot->xmin), ra_widen_xid(snapshot->xmax)};
-}
-
-RaWindow *
-ra_window_empty(const RaWindowSpec *spec, int64 complete_from)
-{
-	return ra_window_init(palloc(ra_window_size(spec, NULL, 0, 0)), spec, NULL, 0, 0,
-						  complete_from);
-}
-
-RaWindow *
-ra_window_append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event)
-{
-	Assert(ra_window_is_private(window));
-	return append(window, spec, event, NULL);
-}
-
-static RaWindow *
-append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event, const RaFolding *folding)
-{
-	RaGrowth	growth;
-	RaWindow   *next;
-	RaWindowResult result;
-
-	switch (ra_window_add(window, spec, event))
-	{
-		case RA_WINDOW_RANGE:
-			return NULL;
-		case RA_WINDOW_FULL:
-			break;
-		default:
-			return window;
-	}
-
-	/* a window for the cache grows by an eighth, since its unused room is cached with it */
-	if (ra_past_grow(window, spec, folding, event, folding != NULL && window->past == 0 ? 8 : 2,
-					 PG_INT64_MIN, &growth) == 0)
-		return NULL;
-	next = ra_past_move(palloc_extended(growth.size, MCXT_ALLOC_HUGE), window, spec, &growth);
-	result = ra_window_add(next, spec, event);
-	if (result == RA_WINDOW_RANGE || result == RA_WINDOW_FULL)
-	{
-		pfree(next);
-		return NULL;
-	}
-	pfree(window);
-	return next;
 }
 
 RaFolding

@@ -10,7 +10,8 @@
 #include "utils/snapshot.h"
 
 #include "core/bucket/window_past.h"
-#include "features/feature.h"
+#include "features/cache/growing.h"
+#include "features/define/feature.h"
 
 struct RaTableRows;
 
@@ -62,15 +63,6 @@ extern int	ra_rebuild_some(RaFeatureSet *fs, int entity, int n, RaRebuild *rebui
 
 /* Which transactions rows reflect that are read under the snapshot */
 extern RaAsOf ra_as_of(Snapshot snapshot);
-
-/* A window without events, in the current context */
-extern RaWindow *ra_window_empty(const RaWindowSpec *spec, int64 complete_from);
-
-/*
- * Add an event to a window in our own memory.  Returns the window, which is another one if it had
- * to grow; NULL: the numbers don't fit one, and it is as it was.
- */
-extern RaWindow *ra_window_append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event);
 
 /* What of an entity's window may be folded when the latest event is of that time; see RaFolding */
 extern RaFolding ra_folding(const RaEntity *entity, int64 time, int64 kept_from, RaAsOf as_of);

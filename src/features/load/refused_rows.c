@@ -29,11 +29,11 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "compat.h"
-#include "extension.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "features/define/json.h"
+#include "features/define/owner.h"
 #include "features/eval/identity.h"
-#include "features/json.h"
-#include "features/load/owner.h"
 #include "features/load/refused_rows.h"
 
 #define WEEK (7 * USECS_PER_DAY)

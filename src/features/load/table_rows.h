@@ -9,8 +9,8 @@
 
 #include "lib/stringinfo.h"
 
-#include "features/load/index_scan.h"
 #include "features/load/rebuild.h"
+#include "features/table/index_scan.h"
 
 /*
  * Begin reading the rows that count for n entities, from the smallest of their lower bounds up to

@@ -11,14 +11,14 @@
  *
  * For count(DISTINCT x) and count_same(x), a row whose x is being changed counts with all of its
  * values, or with none for the smallest count.  A window holds one value per row, so such features
- * are then computed from the table (features/load/exact.c).
+ * are then computed from the table (features/compute/exact.c).
  */
 #include "postgres.h"
 
 #include "port/pg_bitutils.h"
 
 #include "features/cache/invariants.h"
-#include "features/effect.h"
+#include "features/define/effect.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/open_rows.h"
 

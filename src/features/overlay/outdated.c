@@ -33,7 +33,7 @@
 #include "features/overlay/replay.h"
 #include "features/overlay/xact_cache.h"
 #include "features/reference/reference.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #define SLOTS		256
 #define STAMPS		256			/* streams that share one cause each other needless reads */

@@ -31,7 +31,7 @@
 #include "features/load/rebuild.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* Instances with a higher slot number, and entities with more columns, are not cached */
 #define MAX_FOLLOWED	1024

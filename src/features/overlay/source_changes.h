@@ -9,7 +9,7 @@
 
 #include "commands/trigger.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 /* Return the entity of a source for which an entity of the reading stream stands */
 static inline RaEntity *

@@ -11,7 +11,7 @@
 
 #include "access/xact.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 /*
  * Register a scored row that the current statement is about to insert.  ids has an element per

@@ -42,16 +42,16 @@
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
-#include "compat.h"
+#include "base/compat.h"
+#include "base/guc.h"
 #include "features/cache/invariants.h"
+#include "features/define/placement.h"
 #include "features/overlay/outdated.h"
+#include "features/overlay/own_rows.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
-#include "features/spread/own_rows.h"
-#include "features/spread/placement.h"
-#include "guc.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 #define CHAINS			8192
 #define PARTITIONS		64		/* locks of chains */

@@ -11,7 +11,7 @@
 #include "postgres.h"
 
 #include "capture/xidset.h"
-#include "features/feature.h"
+#include "features/define/feature.h"
 #include "features/overlay/running.h"
 
 /* Set up shared memory */

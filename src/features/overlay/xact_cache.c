@@ -24,11 +24,11 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
+#include "base/guc.h"
 #include "features/cache/invariants.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/open_rows.h"
 #include "features/overlay/xact_cache.h"
-#include "guc.h"
 
 typedef struct KeptKey
 {

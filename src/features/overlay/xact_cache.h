@@ -12,7 +12,7 @@
 #include "access/xact.h"
 #include "common/int.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 #include "features/overlay/unapplied.h"
 
 /* Subtract a span from a time without overflow */

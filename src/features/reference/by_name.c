@@ -13,9 +13,9 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
-#include "features/load/owner.h"
+#include "features/define/name_score.h"
+#include "features/define/owner.h"
 #include "features/eval/trial.h"
-#include "features/name_score.h"
 #include "features/reference/by_name.h"
 
 static bool is_name_score(const Node *node);

@@ -22,14 +22,14 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "base/compat.h"
+#include "base/guc.h"
 #include "capture/xidset.h"
-#include "compat.h"
 #include "features/eval/trial.h"
-#include "features/reference/changes.h"
 #include "features/reference/copy.h"
+#include "features/reference/marks.h"
 #include "features/reference/query.h"
 #include "features/reference/spans.h"
-#include "guc.h"
 
 /* Cost of reading one page into a copy, in queries */
 #define QUERIES_PER_PAGE 8

@@ -26,9 +26,9 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "extension.h"
-#include "features/load/owner.h"
-#include "features/name_score.h"
+#include "base/extension.h"
+#include "features/define/name_score.h"
+#include "features/define/owner.h"
 #include "features/reference/entries.h"
 #include "features/reference/query.h"
 

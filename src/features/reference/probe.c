@@ -3,7 +3,7 @@
  *	  Finds a reference's row in an index of its table, without a query.
  *
  * The parts of the match that compare the row with the event become the conditions of an index scan
- * (load/index_scan.h).  So do those that table_index.c derives for two bounds, prefixes and
+ * (table/index_scan.h).  So do those that table_index.c derives for two bounds, prefixes and
  * networks.  Each row of the scan is tested with the whole match, and the first in the reference's
  * order wins.  If that order is valid_from alone and the index has it, the scan ends after the
  * latest version.
@@ -34,15 +34,15 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
-#include "citus.h"
-#include "compat.h"
-#include "extension.h"
+#include "base/citus.h"
+#include "base/compat.h"
+#include "base/extension.h"
 #include "features/eval/identity.h"
-#include "features/load/index_scan.h"
-#include "features/load/large_reads.h"
 #include "features/reference/probe.h"
 #include "features/reference/query.h"
 #include "features/reference/table_index.h"
+#include "features/table/index_scan.h"
+#include "features/table/large_reads.h"
 
 /* If a scan returns more rows, a query is likely to do better, with an index for order_by */
 #define MAX_ROWS 64

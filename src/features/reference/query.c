@@ -33,17 +33,17 @@
 #include "utils/ruleutils.h"
 #include "utils/snapmgr.h"
 
-#include "citus.h"
+#include "base/citus.h"
+#include "features/define/owner.h"
 #include "features/eval/budget.h"
-#include "features/load/owner.h"
-#include "features/load/equality.h"
-#include "features/load/large_reads.h"
-#include "features/load/rewritten.h"
-#include "features/load/unlocked.h"
-#include "features/reference/changes.h"
+#include "features/reference/marks.h"
 #include "features/reference/query.h"
 #include "features/reference/shared_index.h"
 #include "features/reference/table_index.h"
+#include "features/table/equality.h"
+#include "features/table/large_reads.h"
+#include "features/table/rewritten.h"
+#include "features/table/unlocked.h"
 
 /* Comparing the names on a page takes so many times as long as reading it */
 #define NAME_COST 10
@@ -440,7 +440,7 @@ free_plans(void *arg)
 /*
  * Set the planner up for a form, and return the former settings.  Any execution may plan again, and
  * set_config_option() would cost more than the query.  Without incremental sorts, the planner
- * cannot walk through a whole index to get the order.  load/unlocked.c needs plain scans.
+ * cannot walk through a whole index to get the order.  table/unlocked.c needs plain scans.
  */
 static Planning
 plan_as(Form form)
@@ -703,7 +703,7 @@ ra_reference_push_snapshot(const RaReference *reference)
 }
 
 /*
- * Run a query with the active snapshot, and without predicate locks (load/unlocked.c).  Returns the
+ * Run a query with the active snapshot, and without predicate locks (table/unlocked.c).  Returns the
  * number of pages that it has accessed.
  */
 static int64

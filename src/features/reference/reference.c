@@ -31,8 +31,8 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "citus.h"
-#include "features/load/owner.h"
+#include "base/citus.h"
+#include "features/define/owner.h"
 #include "features/eval/trial.h"
 #include "features/reference/copy.h"
 #include "features/reference/probe.h"

@@ -11,7 +11,7 @@
 #include "nodes/primnodes.h"
 #include "utils/snapshot.h"
 
-#include "features/featureset.h"
+#include "features/define/featureset.h"
 #include "features/reference/shape.h"
 
 #define RA_MAX_REFERENCES 32

@@ -26,11 +26,11 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "base/guc.h"
+#include "features/define/name_score.h"
 #include "features/eval/trial.h"
-#include "features/name_score.h"
 #include "features/reference/row_index.h"
 #include "features/reference/spans.h"
-#include "guc.h"
 
 #define MAX_UNREADABLE 1000
 

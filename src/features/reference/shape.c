@@ -31,7 +31,7 @@
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "features/reference/reference.h"
 
 #define SIGN_BIT (UINT64CONST(1) << 63)

@@ -3,7 +3,7 @@
  *	  Keeps one index in memory (row_index.c) of a referenced table for all server processes.
  *
  * A short-lived background process, the builder, reads the table and leaves the index in a DSM
- * segment.  The worker requests it ahead of time (worker/ahead.c).  A lookup that finds no usable
+ * segment.  The worker requests it ahead of time (worker/jobs/ahead.c).  A lookup that finds no usable
  * index starts a builder too, and waits for it.  If the builder fails, lookups scan the table.
  *
  * An index is never updated.  Instead the table's trigger appends each new row version to a log,
@@ -43,15 +43,15 @@
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
+#include "base/extension.h"
+#include "base/guc.h"
+#include "base/stop_point.h"
 #include "capture/xidset.h"
-#include "extension.h"
+#include "features/define/name_score.h"
+#include "features/define/owner.h"
 #include "features/eval/budget.h"
-#include "features/load/owner.h"
-#include "features/name_score.h"
 #include "features/reference/shared_index.h"
-#include "guc.h"
-#include "process.h"
-#include "stop_point.h"
+#include "runtime/process.h"
 
 #define TRANCHE "risk_alert_reference_indexes"
 #define SLOTS 32

@@ -10,7 +10,7 @@
 #include "access/xact.h"
 #include "storage/itemptr.h"
 
-#include "command.h"
+#include "base/command.h"
 #include "features/reference/row_index.h"
 
 extern void ra_shared_index_shmem_request(void);

@@ -20,10 +20,10 @@
 #include "utils/rel.h"
 #include "utils/ruleutils.h"
 
-#include "features/columns.h"
-#include "features/load/index_scan.h"
+#include "features/define/columns.h"
 #include "features/reference/query.h"
 #include "features/reference/table_index.h"
+#include "features/table/index_scan.h"
 
 /* An index on the keys replaces the index of names if it leaves at most this many rows */
 #define FEW_NAMES 10

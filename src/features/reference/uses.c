@@ -17,7 +17,7 @@
 #include "utils/array.h"
 #include "utils/rel.h"
 
-#include "extension.h"
+#include "base/extension.h"
 #include "features/reference/reference.h"
 #include "features/reference/uses.h"
 

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/featureset.h"
+#include "features/define/featureset.h"
 
 typedef struct RaReferenceUse
 {

@@ -22,14 +22,14 @@
 #include "utils/timestamp.h"
 
 #include "features/cache/invariants.h"
-#include "features/checkpoint/summary.h"
-#include "features/spread/placement.h"
+#include "features/define/placement.h"
 #include "features/update/apply.h"
 #include "features/update/disorder.h"
 #include "features/update/late.h"
 #include "features/update/missing.h"
 #include "features/update/older.h"
-#include "shmem.h"
+#include "features/update/summary.h"
+#include "runtime/shmem.h"
 
 /* How many events ahead memory is fetched */
 #define PREFETCH_EVENT 16

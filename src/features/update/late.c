@@ -14,8 +14,8 @@
 
 #include "miscadmin.h"
 
-#include "features/checkpoint/summary.h"
 #include "features/update/late.h"
+#include "features/update/summary.h"
 
 /* To move fewer events than that does not count */
 #define FEW_MOVES		256

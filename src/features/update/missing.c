@@ -15,11 +15,11 @@
 
 #include "utils/memutils.h"
 
-#include "features/checkpoint/summary.h"
-#include "features/spread/placement.h"
+#include "base/guc.h"
+#include "features/define/placement.h"
 #include "features/update/missing.h"
-#include "guc.h"
-#include "shmem.h"
+#include "features/update/summary.h"
+#include "runtime/shmem.h"
 
 /* Windows in the batch's memory take this part of risk_alert.feature_memory, and two more */
 #define OWN_SHARE 4

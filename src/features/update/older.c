@@ -11,9 +11,9 @@
 #include "executor/executor.h"
 #include "utils/memutils.h"
 
-#include "features/checkpoint/summary.h"
 #include "features/eval/trial.h"
 #include "features/update/older.h"
+#include "features/update/summary.h"
 
 /* Aggregates of older events that this transaction has changed */
 typedef struct Changed

@@ -17,7 +17,7 @@
 
 #include "miscadmin.h"
 
-#include "features/key_order.h"
+#include "features/define/key_order.h"
 #include "features/load/table_rows.h"
 #include "features/update/missing.h"
 #include "features/update/peers.h"

@@ -25,15 +25,15 @@
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
 
+#include "base/citus.h"
+#include "base/compat.h"
+#include "base/extension.h"
 #include "capture/stream.h"
-#include "citus.h"
-#include "compat.h"
-#include "extension.h"
+#include "features/define/json.h"
+#include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
-#include "features/json.h"
 #include "features/overlay/statement_rows.h"
-#include "features/spread/placement.h"
 #include "rules/api/assess.h"
 #include "rules/api/event.h"
 #include "rules/api/generated.h"
@@ -42,7 +42,7 @@
 #include "rules/newrow/session_windows.h"
 #include "rules/score/score.h"
 #include "rules/score/unknown.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 PG_FUNCTION_INFO_V1(ra_risk_score_row);
 PG_FUNCTION_INFO_V1(ra_risk_score_json);

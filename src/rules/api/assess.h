@@ -9,7 +9,7 @@
 
 #include "access/xact.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 #include "rules/newrow/session_windows.h"
 #include "rules/score/score.h"
 

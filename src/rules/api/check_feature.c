@@ -15,12 +15,12 @@
 #include "utils/tuplestore.h"
 
 #include "capture/stream.h"
-#include "features/cache/check.h"
+#include "features/compute/cache_check.h"
+#include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "features/load/latest.h"
-#include "features/spread/placement.h"
 #include "rules/api/assess.h"
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* Rows to scan per requested entity; a few entities may account for most rows */
 #define ROWS_FOR_ENTITY	100

@@ -37,9 +37,9 @@
 #include "utils/typcache.h"
 #include "utils/varlena.h"
 
-#include "compat.h"
+#include "base/compat.h"
+#include "features/define/json.h"
 #include "features/eval/identity.h"
-#include "features/json.h"
 #include "rules/api/event.h"
 #include "rules/api/generated.h"
 #include "rules/parse/expr.h"

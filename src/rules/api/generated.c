@@ -16,9 +16,9 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "compat.h"
+#include "base/compat.h"
+#include "features/define/owner.h"
 #include "features/eval/identity.h"
-#include "features/load/owner.h"
 #include "rules/api/generated.h"
 
 static bool is_captured(const RaFeatureSet *fs, const char *column);

@@ -10,7 +10,7 @@
 #include "access/tupdesc.h"
 #include "utils/jsonb.h"
 
-#include "features/featureset.h"
+#include "features/define/featureset.h"
 #include "rules/api/event.h"
 
 /*

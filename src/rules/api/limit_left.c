@@ -17,9 +17,9 @@
 #include "utils/numeric.h"
 #include "utils/timestamp.h"
 
-#include "features/effect.h"
+#include "features/define/effect.h"
+#include "features/define/placement.h"
 #include "features/eval/identity.h"
-#include "features/spread/placement.h"
 #include "rules/api/assess.h"
 #include "rules/api/event.h"
 #include "rules/load/condition.h"

@@ -13,7 +13,7 @@
 #include "utils/snapmgr.h"
 #include "utils/typcache.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "features/eval/identity.h"
 #include "features/load/rebuild.h"
 #include "features/load/table_rows.h"

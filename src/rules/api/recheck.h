@@ -7,8 +7,8 @@
 
 #include "postgres.h"
 
-#include "features/featureset.h"
-#include "features/feature.h"
+#include "features/define/feature.h"
+#include "features/define/featureset.h"
 
 /*
  * Read the event with the given key into *row.  The key is the text of the key column, or of a row

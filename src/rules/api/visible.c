@@ -24,11 +24,11 @@
 #include "utils/rls.h"
 #include "utils/snapmgr.h"
 
-#include "features/last.h"
-#include "features/load/equality.h"
-#include "features/load/owner.h"
+#include "features/compute/last.h"
+#include "features/define/owner.h"
 #include "features/load/refused_rows.h"
 #include "features/reference/reference.h"
+#include "features/table/equality.h"
 #include "rules/api/visible.h"
 
 static bool may_count(const RaFeatureSet *fs, const RaColumns *columns);

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 /* May the current user see this stored row? */
 extern bool ra_row_is_visible(const RaFeatureSet *fs, const RaRow *row);

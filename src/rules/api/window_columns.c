@@ -18,11 +18,11 @@
 #include "utils/ruleutils.h"
 #include "utils/tuplestore.h"
 
-#include "compat.h"
-#include "features/computed.h"
-#include "features/load/covering.h"
+#include "base/compat.h"
+#include "features/define/computed.h"
 #include "features/overlay/source_changes.h"
 #include "features/reference/query.h"
+#include "features/table/covering.h"
 #include "features/update/apply.h"
 #include "rules/load/ruleset.h"
 

@@ -54,19 +54,19 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
-#include "announce.h"
-#include "arguments.h"
+#include "base/arguments.h"
+#include "base/extension.h"
 #include "capture/queue.h"
 #include "capture/restoring.h"
-#include "extension.h"
 #include "features/cache/cache.h"
 #include "features/eval/identity.h"
 #include "features/reference/uses.h"
+#include "rules/check/entity.h"
 #include "rules/ddl/depend.h"
 #include "rules/ddl/roles.h"
 #include "rules/load/load.h"
-#include "rules/parse/entity.h"
 #include "rules/parse/reason.h"
+#include "runtime/announce.h"
 
 /* What expressions depend on, other than what the server cannot lose */
 typedef struct RaWanted

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Record deferred dependencies before a command that they may forbid */
 extern void ra_depend_command(RaCommand *command);

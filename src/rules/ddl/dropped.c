@@ -14,7 +14,7 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-#include "extension.h"
+#include "base/extension.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/dropped.h"
 #include "rules/load/config.h"

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* After a DROP command, detach the streams whose tables are gone */
 extern void ra_dropped_command(RaCommand *command);

@@ -11,9 +11,9 @@
 #include "executor/spi.h"
 #include "nodes/parsenodes.h"
 
-#include "extension.h"
+#include "base/extension.h"
+#include "features/define/owner.h"
 #include "features/eval/identity.h"
-#include "features/load/owner.h"
 #include "rules/ddl/enabled.h"
 
 static bool enables_all(const Node *statement);

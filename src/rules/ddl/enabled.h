@@ -5,7 +5,7 @@
 #ifndef RA_ENABLED_H
 #define RA_ENABLED_H
 
-#include "command.h"
+#include "base/command.h"
 
 extern void ra_enabled_command(RaCommand *command);
 

@@ -19,7 +19,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "extension.h"
+#include "base/extension.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/former_names.h"
 

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Run a command, and record what it has renamed */
 extern void ra_former_names_command(RaCommand *command);

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Run the command, and replace the hint if it fails because of a capture trigger's dependencies */
 extern void ra_hint_command(RaCommand *command);

@@ -28,8 +28,8 @@
 #include "utils/timeout.h"
 #include "utils/timestamp.h"
 
-#include "compat.h"
-#include "extension.h"
+#include "base/compat.h"
+#include "base/extension.h"
 #include "rules/ddl/maintenance.h"
 
 /* Added to deadlock_timeout, so that the server can first cancel a blocking autovacuum */

@@ -5,7 +5,7 @@
 #ifndef RA_MAINTENANCE_H
 #define RA_MAINTENANCE_H
 
-#include "command.h"
+#include "base/command.h"
 
 extern void ra_maintenance_command(RaCommand *command);
 

@@ -24,9 +24,9 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "base/extension.h"
 #include "capture/capture.h"
 #include "capture/stream.h"
-#include "extension.h"
 #include "features/eval/identity.h"
 #include "features/reference/uses.h"
 #include "rules/ddl/depend.h"

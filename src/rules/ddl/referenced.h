@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Refuse a command that has dropped such a table or column, or changed the column's type */
 extern void ra_referenced_command(RaCommand *command);

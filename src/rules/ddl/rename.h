@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Rewrite rules and features after a rename or a change of type */
 extern void ra_rename_command(RaCommand *command);

@@ -20,9 +20,9 @@
 #include "executor/spi.h"
 #include "utils/syscache.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
 #include "capture/stream.h"
-#include "compat.h"
-#include "extension.h"
 #include "features/eval/identity.h"
 #include "features/reference/uses.h"
 #include "rules/ddl/repack.h"

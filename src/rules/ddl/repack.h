@@ -5,7 +5,7 @@
 #ifndef RA_REPACK_H
 #define RA_REPACK_H
 
-#include "command.h"
+#include "base/command.h"
 
 extern void ra_repack_command(RaCommand *command);
 

@@ -34,9 +34,9 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "base/extension.h"
 #include "capture/restoring.h"
 #include "capture/stream.h"
-#include "extension.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/depend.h"
 #include "rules/ddl/restore.h"

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* Refresh a stream after a restore has created its trigger */
 extern void ra_restore_command(RaCommand *command);

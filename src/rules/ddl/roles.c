@@ -27,7 +27,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
-#include "extension.h"
+#include "base/extension.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/roles.h"
 #include "rules/load/load.h"

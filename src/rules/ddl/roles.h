@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /*
  * Keep these roles, a list of OIDs, from being dropped, in place of those that the stream kept

@@ -53,17 +53,17 @@
 #include "utils/timestamp.h"
 #include "utils/xid8.h"
 
-#include "announce.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/invalidate.h"
 #include "capture/later_changes.h"
 #include "capture/xidset.h"
-#include "compat.h"
-#include "extension.h"
 #include "features/eval/budget.h"
-#include "invalidate.h"
 #include "rules/list/list.h"
 #include "rules/list/list_scan.h"
 #include "rules/list/list_spellings.h"
 #include "rules/load/config.h"
+#include "runtime/announce.h"
 
 /* longer lists are not kept in memory */
 #define LIST_MAX_ENTRIES	100000

@@ -22,9 +22,9 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
-#include "extension.h"
+#include "base/extension.h"
+#include "base/guc.h"
 #include "features/eval/budget.h"
-#include "guc.h"
 #include "rules/list/list.h"
 #include "rules/list/list_at.h"
 

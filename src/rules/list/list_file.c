@@ -14,7 +14,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "models/file.h"
 
 #define UTF8_MARK "\xEF\xBB\xBF"

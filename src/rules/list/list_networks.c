@@ -21,8 +21,8 @@
 #include "utils/inet.h"
 #include "utils/snapmgr.h"
 
-#include "compat.h"
-#include "extension.h"
+#include "base/compat.h"
+#include "base/extension.h"
 #include "rules/list/list_networks.h"
 
 #define IPV6_SIZES	32

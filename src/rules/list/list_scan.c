@@ -12,7 +12,7 @@
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 
-#include "extension.h"
+#include "base/extension.h"
 #include "rules/list/list_scan.h"
 
 /* columns of risk_alert.list_entry */

@@ -17,7 +17,7 @@
 #include "utils/syscache.h"
 #include "utils/varlena.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "rules/list/list_type.h"
 
 /* How many more words than the value a spelling can have: a weekday, AM and a time zone, say */

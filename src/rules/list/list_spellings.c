@@ -39,10 +39,10 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "compat.h"
-#include "extension.h"
+#include "base/compat.h"
+#include "base/extension.h"
 #include "features/eval/budget.h"
-#include "features/load/large_reads.h"
+#include "features/table/large_reads.h"
 #include "rules/list/list.h"
 #include "rules/list/list_networks.h"
 #include "rules/list/list_scan.h"

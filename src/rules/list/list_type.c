@@ -27,7 +27,7 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "features/eval/identity.h"
 #include "rules/list/list_type.h"
 #include "rules/list/list_value.h"

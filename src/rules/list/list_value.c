@@ -26,7 +26,7 @@
 #include "utils/lsyscache.h"
 #include "utils/numeric.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "rules/list/list_type.h"
 #include "rules/list/list_value.h"
 

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "compat.h"
+#include "base/compat.h"
 
 /* The format expected of a list's values, and what the current statement has seen of them */
 typedef struct RaListForm RaListForm;

@@ -8,8 +8,8 @@
  */
 #include "postgres.h"
 
-#include "features/computed.h"
-#include "features/last.h"
+#include "features/compute/last.h"
+#include "features/define/computed.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
 

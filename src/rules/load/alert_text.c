@@ -11,10 +11,10 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/lsyscache.h"
 
-#include "features/computed.h"
+#include "features/define/computed.h"
 #include "features/eval/identity.h"
+#include "rules/check/entity.h"
 #include "rules/load/loader.h"
-#include "rules/parse/entity.h"
 
 /* What a step of ra_load_object() loads */
 typedef struct Loading

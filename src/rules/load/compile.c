@@ -14,8 +14,8 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
-#include "compat.h"
-#include "features/effect.h"
+#include "base/compat.h"
+#include "features/define/effect.h"
 #include "features/eval/identity.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"

@@ -10,9 +10,9 @@
 #include "utils/lsyscache.h"
 #include "utils/ruleutils.h"
 
-#include "features/computed.h"
+#include "features/define/computed.h"
+#include "rules/check/entity.h"
 #include "rules/load/loader.h"
-#include "rules/parse/entity.h"
 
 static AttrNumber find_computed(RaLoader *loader, const RaExpression *user, Oid owner, Node *part);
 static char *index_sql(Relation rel, Node *part);

@@ -9,7 +9,7 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 
-#include "features/hops.h"
+#include "features/compute/hops.h"
 #include "rules/load/condition.h"
 #include "rules/load/load.h"
 #include "rules/load/loader.h"

@@ -35,8 +35,8 @@
 #include "utils/snapmgr.h"
 #include "utils/varlena.h"
 
+#include "base/extension.h"
 #include "capture/queue.h"
-#include "extension.h"
 #include "rules/load/config.h"
 #include "rules/load/ruleset.h"
 

@@ -1,6 +1,6 @@
 /*
  * hops.c
- *	  Compiles features with hops(); see features/hops.c.
+ *	  Compiles features with hops(); see features/compute/hops.c.
  */
 #include "postgres.h"
 
@@ -9,10 +9,10 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 
+#include "features/define/placement.h"
 #include "features/reference/reference.h"
-#include "features/spread/placement.h"
+#include "rules/check/hops.h"
 #include "rules/load/loader.h"
-#include "rules/parse/hops.h"
 
 static void check_placement(const RaFeatureSet *fs);
 static List *event_conjuncts(Node *filter);

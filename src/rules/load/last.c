@@ -1,6 +1,6 @@
 /*
  * last.c
- *	  Compiles features over the last n events of a window; see features/last.c.
+ *	  Compiles features over the last n events of a window; see features/compute/last.c.
  */
 #include "postgres.h"
 
@@ -10,10 +10,10 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "compat.h"
-#include "features/computed.h"
-#include "features/hash.h"
-#include "features/last.h"
+#include "base/compat.h"
+#include "features/compute/last.h"
+#include "features/define/computed.h"
+#include "features/define/hash.h"
 #include "rules/load/loader.h"
 
 /* Context of inner_mutator() */

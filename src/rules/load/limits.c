@@ -8,7 +8,7 @@
  */
 #include "postgres.h"
 
-#include "features/effect.h"
+#include "features/define/effect.h"
 #include "rules/load/limits.h"
 
 static const RaFeature *find_feature(const RaFeatureSet *fs, const char *name);

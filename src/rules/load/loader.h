@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/aggregate.h"
+#include "features/define/aggregate.h"
 #include "rules/load/load.h"
 
 /* A feature that is being loaded */

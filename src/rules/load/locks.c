@@ -8,12 +8,12 @@
 #include "utils/snapmgr.h"
 
 #include "capture/stream.h"
-#include "features/load/rewritten.h"
 #include "features/reference/reference.h"
+#include "features/table/rewritten.h"
 #include "rules/load/config.h"
 #include "rules/load/locks.h"
-#include "rules/load/screened.h"
 #include "rules/load/ruleset.h"
+#include "rules/load/screened.h"
 
 static bool lock_configured(int32 stream_id, bool with_sources);
 static bool lock_table(Oid relid);

@@ -16,9 +16,9 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
-#include "compat.h"
-#include "features/hash.h"
-#include "features/mode.h"
+#include "base/compat.h"
+#include "features/define/hash.h"
+#include "features/define/mode.h"
 #include "rules/load/loader.h"
 
 static bool add_function_version(Oid funcid, void *context);

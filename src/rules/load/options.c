@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "catalog/pg_authid.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "features/eval/identity.h"

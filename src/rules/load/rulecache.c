@@ -26,11 +26,11 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "base/extension.h"
+#include "base/guc.h"
+#include "base/invalidate.h"
 #include "capture/queue.h"
-#include "extension.h"
 #include "features/reference/reference.h"
-#include "guc.h"
-#include "invalidate.h"
 #include "rules/load/loader.h"
 
 #define LOAD_TRIES 3

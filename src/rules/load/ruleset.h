@@ -20,7 +20,7 @@
 #include "utils/snapshot.h"
 #include "utils/timestamp.h"
 
-#include "features/featureset.h"
+#include "features/define/featureset.h"
 
 typedef enum RaRuleStatus
 {

@@ -25,9 +25,9 @@
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 
+#include "base/citus.h"
 #include "capture/capture.h"
 #include "capture/layout.h"
-#include "citus.h"
 #include "rules/load/screened.h"
 
 static void mark_reason(RaVersion *config, const char *reason);

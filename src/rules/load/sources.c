@@ -1,6 +1,6 @@
 /*
  * sources.c
- *	  Loads features over other streams; see features/source.c.
+ *	  Loads features over other streams; see features/compute/source.c.
  *
  * A feature that counts confirmed frauds is loaded with its own stream as the source.
  */
@@ -11,9 +11,9 @@
 #include "nodes/nodeFuncs.h"
 #include "utils/lsyscache.h"
 
-#include "features/computed.h"
+#include "features/define/computed.h"
+#include "rules/check/entity.h"
 #include "rules/load/loader.h"
-#include "rules/parse/entity.h"
 #include "rules/parse/references.h"
 
 static RaRuleSet *load_source(RaLoader *loader, int32 stream_id, List *rows);

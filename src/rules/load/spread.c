@@ -9,7 +9,7 @@
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
 
-#include "features/spread/placement.h"
+#include "features/define/placement.h"
 #include "rules/load/loader.h"
 
 static void describe_group(RaLoader *loader, int nfeatures, List *references, bool apart);

@@ -10,8 +10,8 @@
  * Running it as the caller would hand the caller's privileges to the author's functions.  If no
  * role has the author's name any more, the owner of a current rule or feature with the same text
  * takes its place.  Failing that the caller does, but the expression may then run only code that
- * superusers own (rules/parse/trust.c).  Code that has taken over a name since the version was made
- * is refused (rules/parse/reused.c).
+ * superusers own (rules/trust/trust.c).  Code that has taken over a name since the version was made
+ * is refused (rules/trust/reused.c).
  */
 #include "postgres.h"
 
@@ -29,14 +29,14 @@
 #include "utils/rls.h"
 #include "utils/timestamp.h"
 
+#include "features/define/owner.h"
 #include "features/eval/identity.h"
-#include "features/load/owner.h"
 #include "features/reference/reference.h"
+#include "rules/check/entity.h"
 #include "rules/load/load.h"
 #include "rules/load/version.h"
-#include "rules/parse/entity.h"
-#include "rules/parse/reused.h"
-#include "rules/parse/trust.h"
+#include "rules/trust/reused.h"
+#include "rules/trust/trust.h"
 
 /* The role that a version names as an object's owner, or NULL if there is no such role */
 #define AUTHOR(object) \

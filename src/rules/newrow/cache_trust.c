@@ -22,7 +22,7 @@
  * (*) Windows of refused rows and of sources skip this line: this table does not affect them.
  *
  * A window that is not in the cache, or does not reach back far enough, is always read from the
- * table (LOOK_CACHE_MISS in features/look.c).
+ * table (LOOK_CACHE_MISS in features/compute/look.c).
  */
 #include "postgres.h"
 

@@ -44,8 +44,8 @@
 #include "utils/numeric.h"
 #include "utils/typcache.h"
 
-#include "features/last.h"
-#include "features/source.h"
+#include "features/compute/last.h"
+#include "features/compute/source.h"
 #include "rules/newrow/blame.h"
 #include "rules/newrow/deny.h"
 #include "rules/newrow/highest.h"

@@ -21,7 +21,7 @@
 #include "executor/executor.h"
 #include "port/pg_bitutils.h"
 
-#include "features/source.h"
+#include "features/compute/source.h"
 #include "rules/load/models.h"
 #include "rules/newrow/lazy.h"
 #include "rules/score/basis.h"

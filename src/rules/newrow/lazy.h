@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/look.h"
+#include "features/compute/look.h"
 #include "rules/newrow/new_row.h"
 #include "rules/score/score.h"
 

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/look.h"
+#include "features/compute/look.h"
 #include "rules/newrow/session_windows.h"
 
 /*

@@ -9,8 +9,8 @@
 
 #include "pgtime.h"
 
-#include "features/effect.h"
-#include "features/feature.h"
+#include "features/define/effect.h"
+#include "features/define/feature.h"
 
 /* Which rules a screen evaluates; see screen/limits.c */
 typedef enum RaLimitsMode

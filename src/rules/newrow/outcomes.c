@@ -17,7 +17,7 @@
 
 #include "port/pg_bitutils.h"
 
-#include "features/effect.h"
+#include "features/define/effect.h"
 #include "rules/newrow/deny.h"
 #include "rules/newrow/outcomes.h"
 #include "rules/score/score.h"

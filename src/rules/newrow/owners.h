@@ -9,7 +9,7 @@
 
 #include "postgres.h"
 
-#include "features/access.h"
+#include "features/compute/access.h"
 #include "rules/newrow/cache_trust.h"
 
 typedef struct RaOwnerHooks

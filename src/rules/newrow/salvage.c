@@ -18,10 +18,10 @@
 
 #include "executor/executor.h"
 
-#include "features/computed.h"
+#include "base/no_wait.h"
+#include "features/define/computed.h"
+#include "features/define/placement.h"
 #include "features/eval/identity.h"
-#include "features/spread/placement.h"
-#include "no_wait.h"
 #include "rules/api/assess.h"
 #include "rules/load/models.h"
 #include "rules/newrow/salvage.h"

@@ -50,16 +50,16 @@
 #include "utils/typcache.h"
 #include "utils/varlena.h"
 
-#include "compat.h"
+#include "base/compat.h"
+#include "features/compute/last.h"
 #include "features/eval/identity.h"
-#include "features/last.h"
-#include "rules/parse/collations.h"
+#include "rules/check/collations.h"
+#include "rules/check/hops.h"
 #include "rules/parse/expr.h"
-#include "rules/parse/hops.h"
 #include "rules/parse/list_calls.h"
 #include "rules/parse/literal.h"
 #include "rules/parse/references.h"
-#include "rules/parse/trust.h"
+#include "rules/trust/trust.h"
 
 /* What the hooks and the checks know about the expression at hand */
 typedef struct RaExprContext

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/aggregate.h"
+#include "features/define/aggregate.h"
 #include "features/reference/reference.h"
 #include "rules/load/ruleset.h"
 #include "rules/parse/stored.h"

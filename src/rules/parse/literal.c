@@ -16,7 +16,7 @@
 
 #include "features/eval/identity.h"
 #include "rules/parse/literal.h"
-#include "rules/parse/trust.h"
+#include "rules/trust/trust.h"
 
 static bool hide_walker(Node *node, RaLiterals *literals);
 static Node *make_param(ParseState *pstate, ParamRef *ref);

@@ -14,10 +14,10 @@
 #include "utils/builtins.h"
 #include "utils/varlena.h"
 
-#include "compat.h"
-#include "features/hops.h"
+#include "base/compat.h"
+#include "features/compute/hops.h"
+#include "rules/check/collations.h"
 #include "rules/load/load.h"
-#include "rules/parse/collations.h"
 #include "rules/parse/expr.h"
 #include "rules/parse/references.h"
 

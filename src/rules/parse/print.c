@@ -29,7 +29,7 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "features/eval/identity.h"
 #include "rules/parse/expr.h"
 

@@ -22,7 +22,7 @@
 
 #include "rules/parse/reason.h"
 #include "rules/parse/references.h"
-#include "rules/parse/trust.h"
+#include "rules/trust/trust.h"
 
 typedef struct RaReasonContext
 {

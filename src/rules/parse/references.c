@@ -18,11 +18,11 @@
 #include "utils/lsyscache.h"
 #include "utils/rls.h"
 
-#include "citus.h"
-#include "compat.h"
-#include "no_wait.h"
+#include "base/citus.h"
+#include "base/compat.h"
+#include "base/no_wait.h"
+#include "rules/check/checks.h"
 #include "rules/load/config.h"
-#include "rules/parse/checks.h"
 #include "rules/parse/references.h"
 
 PG_FUNCTION_INFO_V1(ra_check_reference);

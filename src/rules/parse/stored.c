@@ -32,11 +32,11 @@
 #include "utils/regproc.h"
 #include "utils/syscache.h"
 
-#include "compat.h"
-#include "extension.h"
+#include "base/compat.h"
+#include "base/extension.h"
 #include "features/eval/identity.h"
 #include "rules/parse/stored.h"
-#include "rules/parse/trust.h"
+#include "rules/trust/trust.h"
 
 static char *attempt_as_stand_in(RaStored *stored, void (*step) (void *arg), void *arg);
 static bool may_call_ours(Oid role);

@@ -16,7 +16,7 @@
 #include "lib/stringinfo.h"
 #include "utils/datum.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "features/cache/cache.h"
 #include "features/reference/reference.h"
 #include "rules/score/basis.h"

@@ -61,7 +61,7 @@
 #include "utils/typcache.h"
 
 #include "core/decimal.h"
-#include "features/hops.h"
+#include "features/compute/hops.h"
 #include "rules/score/guard.h"
 #include "rules/score/score.h"
 

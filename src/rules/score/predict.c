@@ -20,11 +20,11 @@
 #include "utils/tuplestore.h"
 #include "utils/varlena.h"
 
-#include "arguments.h"
+#include "base/arguments.h"
+#include "base/guc.h"
 #include "capture/stream.h"
 #include "core/decimal.h"
 #include "features/eval/identity.h"
-#include "guc.h"
 #include "models/file.h"
 #include "rules/api/assess.h"
 #include "rules/load/models.h"

@@ -22,8 +22,8 @@
 #include "utils/numeric.h"
 #include "utils/typcache.h"
 
-#include "compat.h"
-#include "features/computed.h"
+#include "base/compat.h"
+#include "features/define/computed.h"
 #include "features/eval/identity.h"
 #include "rules/score/rollout.h"
 
@@ -38,7 +38,7 @@ value_text(const RaColumns *columns, int i, Datum value)
 		return numeric_normalize(DatumGetNumeric(value));
 	if (!ra_text_is_unique(type, columns->collations[i]))
 	{
-		/* use the type's own function: an entity keeps its number when features/hash.c changes */
+		/* use the type's own function: an entity keeps its number when features/define/hash.c changes */
 		TypeCacheEntry *entry = lookup_type_cache(type, TYPECACHE_HASH_EXTENDED_PROC_FINFO);
 
 		return psprintf(UINT64_FORMAT, DatumGetUInt64(

@@ -18,7 +18,7 @@
 #include "utils/lsyscache.h"
 #include "utils/numeric.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "rules/score/shown.h"
 
 #define DECIMALS 2

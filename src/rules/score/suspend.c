@@ -15,9 +15,9 @@
 #include "executor/executor.h"
 #include "utils/lsyscache.h"
 
+#include "base/guc.h"
 #include "features/eval/identity.h"
 #include "features/reference/query.h"
-#include "guc.h"
 #include "rules/score/guard.h"
 #include "rules/score/suspend.h"
 

@@ -17,7 +17,7 @@
 #include "executor/executor.h"
 #include "utils/snapmgr.h"
 
-#include "features/equal_times.h"
+#include "features/compute/equal_times.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "rules/score/waited.h"

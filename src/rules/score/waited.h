@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "features/source.h"
+#include "features/compute/source.h"
 #include "rules/score/score.h"
 
 typedef struct RaWaited

@@ -9,7 +9,7 @@
 
 #include "utils/relcache.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 /* Remember a row that was deleted from rel, until the transaction ends */
 extern void ra_deleted_remember(Relation rel, TupleTableSlot *slot, const RaFeatureSet *fs,

@@ -22,12 +22,12 @@
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/invalidate.h"
 #include "capture/capture.h"
-#include "compat.h"
-#include "extension.h"
+#include "features/define/owner.h"
 #include "features/eval/identity.h"
-#include "features/load/owner.h"
-#include "invalidate.h"
 #include "screen/stored/detached.h"
 
 /* A row of detached_partition */

@@ -9,7 +9,7 @@
 
 #include "commands/trigger.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 /* Where a row that is being inserted comes from */
 typedef enum RaOrigin

@@ -27,9 +27,9 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "compat.h"
+#include "base/compat.h"
 #include "features/eval/identity.h"
-#include "screen/refused.h"
+#include "screen/refusal/refused.h"
 #include "screen/row.h"
 #include "screen/stored/retry.h"
 

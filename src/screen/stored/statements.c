@@ -25,9 +25,9 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "base/compat.h"
 #include "capture/capture.h"
 #include "capture/missed.h"
-#include "compat.h"
 #include "screen/stored/statements.h"
 
 typedef struct Running

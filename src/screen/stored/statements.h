@@ -10,7 +10,7 @@
 #include "commands/trigger.h"
 #include "nodes/execnodes.h"
 
-#include "command.h"
+#include "base/command.h"
 
 /* The part of a statement that writes a table; both are NULL for COPY */
 typedef struct RaStatementTarget

@@ -10,7 +10,7 @@
 #include "executor/tuptable.h"
 #include "utils/relcache.h"
 
-#include "features/feature.h"
+#include "features/define/feature.h"
 
 /* A row that has the same value in a unique index as a new one */
 typedef struct RaConflict

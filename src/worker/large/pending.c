@@ -14,7 +14,7 @@
 #include "utils/memutils.h"
 #include "utils/wait_event.h"
 
-#include "guc.h"
+#include "base/guc.h"
 #include "worker/large/pending.h"
 
 /* All tables of a worker take this part of the memory for windows, but each may have LEAST_BYTES */

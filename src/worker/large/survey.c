@@ -26,8 +26,8 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "base/compat.h"
 #include "capture/capture.h"
-#include "compat.h"
 #include "worker/batch.h"
 #include "worker/large/pending.h"
 #include "worker/large/survey.h"

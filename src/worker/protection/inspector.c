@@ -20,9 +20,9 @@
 #include "tcop/tcopprot.h"
 #include "utils/snapmgr.h"
 
-#include "extension.h"
-#include "guc.h"
-#include "process.h"
+#include "base/extension.h"
+#include "base/guc.h"
+#include "runtime/process.h"
 #include "worker/protection/inspector.h"
 #include "worker/protection/rounds.h"
 

@@ -21,8 +21,8 @@
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
-#include "compat.h"
-#include "guc.h"
+#include "base/compat.h"
+#include "base/guc.h"
 #include "screen/stalls.h"
 #include "worker/protection/rounds.h"
 #include "worker/worker.h"

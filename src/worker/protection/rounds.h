@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "shmem.h"
+#include "runtime/shmem.h"
 
 /* Least milliseconds between two regular rounds; LONG_MAX if they are disabled */
 extern long ra_protection_period(void);

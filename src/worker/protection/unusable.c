@@ -20,13 +20,13 @@
 #include "utils/syscache.h"
 #include "utils/tuplestore.h"
 
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/guc.h"
+#include "base/invalidate.h"
+#include "base/readers.h"
 #include "capture/stream.h"
-#include "compat.h"
-#include "extension.h"
 #include "features/reference/reference.h"
-#include "guc.h"
-#include "invalidate.h"
-#include "readers.h"
 #include "rules/load/locks.h"
 #include "rules/load/ruleset.h"
 

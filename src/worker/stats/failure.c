@@ -13,10 +13,10 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "alerts/rows.h"
+#include "base/readers.h"
 #include "features/eval/trial.h"
 #include "worker/stats/failure.h"
-#include "alerts/rows.h"
-#include "readers.h"
 
 /* So many failures of a rule or a feature are kept; the statement below has the number, too */
 #define KEPT 100

@@ -21,8 +21,8 @@
 #include "utils/hsearch.h"
 #include "utils/timestamp.h"
 
+#include "base/kept_plan.h"
 #include "features/reference/reference.h"
-#include "kept_plan.h"
 #include "rules/score/basis.h"
 #include "worker/lane.h"
 #include "worker/protection/has_rows.h"

@@ -21,14 +21,14 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "alerts/rows.h"
+#include "base/kept_plan.h"
+#include "base/readers.h"
+#include "runtime/shmem.h"
+#include "worker/share.h"
 #include "worker/stats/failure.h"
 #include "worker/stats/inputs.h"
-#include "alerts/rows.h"
-#include "worker/share.h"
 #include "worker/stats/statistics.h"
-#include "kept_plan.h"
-#include "readers.h"
-#include "shmem.h"
 
 /* Names of streams and rules have 63 bytes at most */
 #define LABEL_SIZE 64

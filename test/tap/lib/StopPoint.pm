@@ -1,5 +1,5 @@
 # StopPoint.pm
-#	Stops a background process at a named point (src/stop_point.h), so that a test need not race it.
+#	Stops a background process at a named point (src/base/stop_point.h), so that a test need not race it.
 #
 #	my $stop = StopPoint->new($node, 'batch_scored');
 #	$node->safe_psql('postgres', $insert);

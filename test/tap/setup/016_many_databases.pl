@@ -22,7 +22,7 @@ system("mkdir '$home/tree' && cp -rp --parents Makefile *.control sql src test/b
 (my $own_bin = $bindir) =~ s/^\Q$top\E/$home\/pg/;
 (my $own_lib = $libdir) =~ s/^\Q$top\E/$home\/pg/;
 {
-	my $launcher = "$home/tree/src/launcher.c";
+	my $launcher = "$home/tree/src/runtime/launcher.c";
 	my $source = slurp_file($launcher);
 
 	$source =~ s/^(#define LAUNCHER_INTERVAL_MS)\s+\d+/$1 3600000/m or die "$launcher does not define the interval";

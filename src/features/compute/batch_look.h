@@ -1,0 +1,28 @@
+/*
+ * batch_look.h
+ *	  Computes the features of a batch's events.
+ */
+#ifndef RA_BATCH_LOOK_H
+#define RA_BATCH_LOOK_H
+
+#include "postgres.h"
+
+#include "features/compute/look.h"
+#include "features/update/feed.h"
+
+/* Read the windows of other streams that the events need.  Call before computing features. */
+extern void ra_batch_read_sources(RaFeed *feed);
+
+/* Compute an event's features into fs->values, from the windows as ra_apply() left them */
+extern void ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results);
+
+/*
+ * Compute the features of events in advance, if another order is much cheaper than the batch's.
+ * The given context is reset for each event.  ra_batch_features() then uses the saved values.
+ */
+extern void ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt);
+
+/* Compute the features over shared entities for all events of the batch.  Call outside a trial. */
+extern void ra_batch_compute_shared(RaFeed *feed);
+
+#endif							/* RA_BATCH_LOOK_H */

@@ -1,0 +1,38 @@
+/*
+ * json.h
+ *	  Conversion of rows and values to and from jsonb.
+ */
+#ifndef RA_JSON_H
+#define RA_JSON_H
+
+#include "postgres.h"
+
+#include "lib/stringinfo.h"
+#include "utils/jsonb.h"
+
+#include "features/define/feature.h"
+
+/* Append text to buf.  Text longer than max bytes is cut and followed by "...". */
+extern void ra_clip(StringInfo buf, const char *text, int max);
+
+/*
+ * Push a value as to_jsonb() would: numbers and booleans as such, anything else as a string,
+ * clipped to max bytes.
+ */
+extern void ra_json_value(JsonbParseState **json, Datum value, Oid type, Oid output, int max);
+extern void ra_json_string(JsonbParseState **json, JsonbIteratorToken token, const char *text);
+extern void ra_json_null(JsonbParseState **json);
+
+/* Return {"column": value, ...} for the captured columns, with strings clipped to max bytes */
+extern Jsonb *ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max);
+
+/* Return the captured columns that such an object lacks, or has only in clipped form */
+extern Bitmapset *ra_clipped_columns(const RaFeatureSet *fs, Jsonb *json, int max);
+
+/*
+ * Convert n such objects back to the values of rows.  A column becomes NULL if it is missing, or if
+ * its type has changed and no longer accepts the value.
+ */
+extern void ra_json_rows(const RaFeatureSet *fs, int n, Jsonb *const *jsons, RaRow *const *rows);
+
+#endif							/* RA_JSON_H */

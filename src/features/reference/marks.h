@@ -1,0 +1,37 @@
+/*
+ * marks.h
+ *	  Tells copies of referenced tables which rows may have changed.
+ */
+#ifndef RA_REFERENCE_MARKS_H
+#define RA_REFERENCE_MARKS_H
+
+#include "postgres.h"
+
+#include "access/attnum.h"
+
+struct RaFeatureSet;
+struct RaReference;
+
+/* Set up shared memory */
+extern Size ra_reference_shmem_size(void);
+extern void ra_reference_shmem_startup(void);
+
+/*
+ * Return the latest transaction that may have changed rows whose first key has this hash.  It need
+ * not have committed.
+ */
+extern uint64 ra_reference_changed(const struct RaReference *reference, uint32 key_hash);
+
+/* May a running statement of ours have changed the table, with the trigger yet to fire? */
+extern bool ra_reference_unreported(const struct RaReference *reference);
+
+/* The same for any reference that windows depend on */
+extern bool ra_references_unreported(const struct RaFeatureSet *fs);
+
+/* Changes of transactions before this one may be unknown. */
+extern uint64 ra_reference_changes_since(void);
+
+/* Note that this transaction writes a row with this key.  Column 0 stands for any change. */
+extern void ra_reference_mark(Oid relid, AttrNumber attno, uint32 key_hash);
+
+#endif							/* RA_REFERENCE_MARKS_H */

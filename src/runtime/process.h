@@ -1,0 +1,51 @@
+/*
+ * process.h
+ *	  Code shared by the background processes that connect to a database.
+ */
+#ifndef RA_PROCESS_H
+#define RA_PROCESS_H
+
+#include "postgres.h"
+
+#include "postmaster/bgworker.h"
+
+#include "runtime/shmem.h"
+
+/* Describe a process that connects to this database, and is not restarted when it ends */
+extern BackgroundWorker ra_describe_process(const char *name, const char *function, Oid dboid);
+
+/*
+ * Start such a process for this database, unless the one of *handle is still running.  Returns
+ * false if the server has no room for it.
+ */
+extern bool ra_start_once(const char *name, const char *function, BackgroundWorkerHandle **handle);
+
+/* Apply the fixed settings of these processes.  Call after connecting to the database. */
+extern void ra_process_settings(const char *application_name);
+
+/* In a process that polls our tables: keep its queries out of pgaudit's session log, except DDL */
+extern void ra_process_skip_audit(void);
+
+/* How many of max_worker_processes are free, or used only by parallel queries */
+extern int	ra_spare_processes(void);
+
+/* Ask the C library to retain up to this many bytes of freed memory, where that is supported */
+extern void ra_keep_freed_memory(int bytes);
+
+/*
+ * Additional tasks that a database's workers perform between batches.  risk_alert.c registers those
+ * of the cluster and screening code, so that the worker does not depend on these modules.  Each
+ * callback may be NULL.
+ */
+typedef struct RaWorkerDuties
+{
+	bool		(*hold) (RaDatabase *db);	/* must event processing pause for now? */
+	void		(*tick) (void); /* called frequently, outside any transaction */
+	void		(*leave) (void);	/* the worker leaves its database; must not throw */
+	bool		everyone;		/* run in every worker, for its streams, not only in the first */
+	const struct RaWorkerDuties *next;
+} RaWorkerDuties;
+
+extern const RaWorkerDuties *ra_worker_duties;
+
+#endif							/* RA_PROCESS_H */

@@ -1,0 +1,259 @@
+/*
+ * outcome.c
+ *	  Tells the client of a screened row that could not be scored or is refused.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/fmgrprotos.h"
+#include "utils/jsonb.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "base/citus.h"
+#include "base/extension.h"
+#include "capture/capture.h"
+#include "capture/untriggered.h"
+#include "features/eval/identity.h"
+#include "features/overlay/own_rows.h"
+#include "rules/score/unknown.h"
+#include "screen/counters.h"
+#include "screen/decide.h"
+#include "screen/mark.h"
+#include "screen/refusal/outcome.h"
+#include "screen/refusal/refused.h"
+#include "screen/screen.h"
+#include "screen/stored/deleted.h"
+
+#define CHECK_SETUP "SELECT * FROM risk_alert.check_setup()"
+
+static const char *table_name(const RaScreen *screen);
+static const char *find_remedy(const RaScreen *screen);
+static void count_failure(RaScreen *screen);
+static bool may_lose_row(const RaScreen *screen);
+static void log_refusal(void *arg);
+static void describe_reasons(void *arg);
+static void write_reasons(void *arg);
+
+void
+ra_screen_report_failure(RaScreen *screen, bool *told_once)
+{
+	const RaScore *score = &screen->score;
+	bool		told = *told_once;
+
+	if (ra_screen_is_complete(screen) && score->failed >= 0)
+	{
+		screen->failure = psprintf("rule \"%s\": %s", screen->rs->rules[score->failed].expr.name,
+								   score->error);
+		screen->errcode = score->errcode;
+	}
+	if (screen->failure != NULL)
+	{
+		const char *remedy = find_remedy(screen);
+
+		count_failure(screen);
+		ereport(WARNING,
+				(errmsg(ra_screen_is_complete(screen) ? "a rule failed for a row of table \"%s\"" :
+						screen->scored ? "a row of table \"%s\" could be scored only in part" :
+						"a row of table \"%s\" could not be scored",
+						table_name(screen)),
+				 errdetail("%s", screen->failure),
+				 errhint("%s", remedy)));
+	}
+	else if (screen->unguarded)
+	{
+		bool		missing = screen->answer.open_missing;
+
+		screen->failure = screen->answer.shared.unguarded ?
+			psprintf("a transaction can hold %d rows of one shared entity to a limit",
+					 RA_MOST_OWN_ROWS) : missing ?
+			"an open transaction has rows that cannot be counted" :
+			psprintf("a transaction can lock " INT64_FORMAT " entities", ra_screen_most_locks());
+		screen->errcode = ERRCODE_PROGRAM_LIMIT_EXCEEDED;
+		count_failure(screen);
+		if (!*told_once)
+			ereport(WARNING,
+					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+					 errmsg(missing ? "rows of table \"%s\" are scored without some uncommitted rows" :
+							"further rows of table \"%s\" are scored without waiting for others",
+							table_name(screen)),
+					 errdetail("Option on_failure applies to them, since %s.", screen->failure),
+					 errhint("%s", screen->answer.shared.unguarded ?
+							 "Insert fewer rows at a time." :
+							 missing ?
+							 "This lasts until that transaction ends. It uses different features, "
+							 "or risk_alert.feature_memory is too small for its rows." :
+							 "Insert fewer rows at a time, or raise max_locks_per_transaction.")));
+		*told_once = true;
+	}
+	else if (screen->answer.missing_nodes != NULL)
+	{
+		screen->failure = psprintf("no answer came from %s", screen->answer.missing_nodes);
+		screen->errcode = ERRCODE_CONNECTION_FAILURE;
+		count_failure(screen);
+	}
+
+	/* also beside a failed rule, since the missing rows may be the cause */
+	if (screen->scored && screen->answer.missing_nodes != NULL && !told)
+	{
+		ereport(WARNING,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("rows of table \"%s\" are scored without the rows of some nodes",
+						table_name(screen)),
+				 errdetail("Option on_failure applies to them, since no answer came from %s.",
+						   screen->answer.missing_nodes),
+				 errhint("SELECT * FROM risk_alert.cluster_health")));
+		*told_once = true;
+	}
+}
+
+/* The table to name in messages: the watched one, rather than the row's partition or shard */
+static const char *
+table_name(const RaScreen *screen)
+{
+	return get_rel_name(ra_root_table(RelationGetRelid(screen->rel)));
+}
+
+/* Return the hint for a row that could not be scored */
+static const char *
+find_remedy(const RaScreen *screen)
+{
+	const Trigger *trigger;
+
+	if (screen->scored)
+		return CHECK_SETUP;
+	if (!ra_version_fits() && ra_extension_is_older())
+		return RA_UPDATE_HINT;
+	if (screen->stream_id != 0 || (trigger = ra_screen_trigger(screen->rel)) == NULL)
+		return CHECK_SETUP;
+	return psprintf("DROP TRIGGER %s ON %s -- if this database needs no rules. The table is not "
+					"watched, as in a copy of the schema alone. To have the rules here, call "
+					"risk_alert.watch() and risk_alert.import_rules().",
+					quote_identifier(trigger->tgname),
+					quote_qualified_identifier(
+						get_namespace_name(get_rel_namespace(ra_root_table(screen->rel->rd_id))),
+						table_name(screen)));
+}
+
+static void
+count_failure(RaScreen *screen)
+{
+	ra_screen_count(screen->stream_id, RA_SCREEN_FAILED);
+	ra_screen_error(screen->stream_id, screen->failure, screen->errcode,
+					!screen->scored || ra_unknown_matters(screen->rs, &screen->score));
+}
+
+void
+ra_screen_refuse(RaScreen *screen)
+{
+	bool		skip = screen->options.on_deny == RA_DENY_SKIP && !may_lose_row(screen);
+	const char *remedy = find_remedy(screen);
+
+	Assert(ra_screen_refuses(screen));
+	ra_screen_describe(screen, log_refusal, screen);
+	ra_screen_count(screen->stream_id, skip ? RA_SCREEN_SKIPPED : RA_SCREEN_REFUSED);
+	if (skip)
+		return;
+	if (!screen->scored)
+		screen->reasons = "It could not be scored.";
+	else if (ra_attempt(GetUserId(), describe_reasons, screen) != NULL)
+		screen->reasons = psprintf("Score %d.", screen->score.score);
+	ereport(ERROR,
+			(errcode(RA_ERRCODE_REFUSED),
+			 errmsg("a row of table \"%s\" is refused", table_name(screen)),
+			 errdetail("%s", screen->reasons),
+			 screen->options.on_deny != RA_DENY_SKIP ?
+			 (screen->scored ? 0 : errhint("%s", remedy)) :
+			 screen->cascade ? errhint("Skipping its update would break a foreign key.") :
+			 errhint("Skipping it could lose a row that this transaction has removed. To move "
+					 "rows, use UPDATE, or DELETE them and insert them unchanged, before any new "
+					 "rows. Purge or truncate in a separate transaction.")));
+}
+
+/* Add the row to the log of refused rows */
+static void
+log_refusal(void *arg)
+{
+	RaScreen   *screen = arg;
+
+	ra_refused_note(&(RaRefusal) {
+		.stream_id = screen->stream_id,
+		.table = RelationGetRelationName(screen->rel),
+		.rs = screen->row.values != NULL ? screen->rs : NULL,
+		.row = &screen->row,
+		.score = screen->scored ? &screen->score : NULL,
+		.read = screen->answer.read,
+		.error = screen->failure
+	});
+}
+
+/* A step of ra_attempt(): write the detail of the error */
+static void
+describe_reasons(void *arg)
+{
+	ra_screen_describe(arg, write_reasons, arg);
+}
+
+/* Could the row stand for one that the transaction has removed, so that skipping it loses data? */
+static bool
+may_lose_row(const RaScreen *screen)
+{
+	/* a skipped update leaves the row as it was, which in a cascade breaks the foreign key */
+	if (screen->replaced != NULL)
+		return screen->cascade;
+
+	/* rows that were truncated or dropped can't be recognized, so this may be one of them */
+	if (screen->takes_deleted || ra_untriggered_reduced(screen->stream_id))
+		return true;
+
+	/* rows that a running statement has yet to delete, or of a detached partition, may be missed */
+	if (ra_statements_deleting(screen->stream_id) || screen->detached != NIL)
+		return true;
+	if (screen->sources == NIL || screen->replaced != NULL)
+		return false;
+	return !ra_screen_is_complete(screen) ||
+		ra_deleted_may_include(screen->rel, screen->slot, screen->sources, &screen->rs->fs,
+							   &screen->row, ra_marked_columns(screen));
+}
+
+/* Build the error detail: the score, then a line "rule (points): reason" per fired rule */
+static void
+write_reasons(void *arg)
+{
+	RaScreen   *screen = arg;
+	const RaScore *score = &screen->score;
+	int			level = ra_settings_enter_scoring();
+	Datum		reasons = JsonbPGetDatum(ra_score_reasons(screen->rs, score, false));
+	const RaRule *unchecked = ra_unknown_limit(screen->rs, score);
+	StringInfoData lines;
+
+	ra_settings_leave(level);
+	initStringInfo(&lines);
+	appendStringInfo(&lines, "Score %d.", score->score);
+	for (int i = 0; i < score->nfired; i++)
+	{
+		const RaRule *rule = &screen->rs->rules[score->fired[i]];
+		Datum		reason = DirectFunctionCall2(jsonb_array_element, reasons, Int32GetDatum(i));
+
+		appendStringInfo(&lines, "\n%s (%d): %s", rule->expr.name, rule->worth,
+						 TextDatumGetCString(DirectFunctionCall2(jsonb_object_field_text, reason,
+																 CStringGetTextDatum("text"))));
+	}
+	if (score->failed >= 0 && !score->partial)
+		appendStringInfo(&lines, "\nRule \"%s\" failed.",
+						 screen->rs->rules[score->failed].expr.name);
+	if (unchecked != NULL)
+		appendStringInfo(&lines, "\nLimit \"%s\" could not be checked.", unchecked->expr.name);
+	if (score->partial)
+		appendStringInfoString(&lines, "\nIt could be scored only in part.");
+	else if (screen->unguarded)
+		appendStringInfoString(&lines, screen->answer.shared.unguarded ?
+							   "\nIts transaction has too many rows of a shared entity." :
+							   screen->answer.open_missing ?
+							   "\nRows of an open transaction are not known." :
+							   "\nIts transaction has too many entities.");
+	if (screen->answer.missing_nodes != NULL)
+		appendStringInfo(&lines, "\nNo answer came from %s.", screen->answer.missing_nodes);
+	screen->reasons = lines.data;
+}

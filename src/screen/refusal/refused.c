@@ -1,0 +1,918 @@
+/*
+ * refused.c
+ *	  Passes refused rows to the worker, which writes them to the table refused_event.
+ *
+ * The transaction that tried to store the row usually rolls back, which would undo anything it
+ * wrote to a table.  So the session leaves a note in shared memory, and a worker of its database
+ * inserts that in a transaction of its own.  Pending notes are lost in a crash.  So a refusal that
+ * raises an alert goes to a file instead (spool.c), as a note followed by the packed alert.
+ *
+ * The memory is divided into fixed-size blocks, and a note takes as many as it needs.  Each worker
+ * has a list of notes, oldest first.  A list may grow only as long as it is no larger than the free
+ * space.  So one list whose worker is not running leaves half of the blocks to the others, two
+ * leave a third, and so on.  A note that does not fit is only counted (counters.c).
+ *
+ * The table gets long texts in clipped form.  For the worker's shadow rules, a note also has the
+ * whole row if that fits and the list is short.
+ *
+ * One lock protects everything.  It is held to copy one note or one list, and nothing under it can
+ * throw.  Only the worker removes notes, after it has committed them.
+ */
+#include "postgres.h"
+
+#include <unistd.h>
+
+#include "access/xact.h"
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
+#include "miscadmin.h"
+#include "storage/ipc.h"
+#include "storage/latch.h"
+#include "storage/lmgr.h"
+#include "storage/lwlock.h"
+#include "storage/shmem.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/jsonb.h"
+#include "utils/memutils.h"
+#include "utils/snapmgr.h"
+#include "utils/timestamp.h"
+
+#include "alerts/hits.h"
+#include "alerts/stopped.h"
+#include "base/extension.h"
+#include "capture/commit_order.h"
+#include "features/define/json.h"
+#include "features/eval/identity.h"
+#include "rules/score/score.h"
+#include "runtime/shmem.h"
+#include "screen/counters.h"
+#include "screen/refusal/refused.h"
+#include "screen/refusal/spool.h"
+
+#define TRANCHE "risk_alert_refused"
+#define BLOCKS 8192				/* 4 MB, not touched until rows are refused */
+#define BLOCK_SIZE 512
+#define BLOCK_ROOM ((Size) BLOCK_SIZE - MAXIMUM_ALIGNOF)
+#define NOTE_MAX (32 * BLOCK_ROOM)
+#define NONE (-1)
+
+/* A list with more blocks takes no whole rows, which would crowd out other notes */
+#define WHOLE_BLOCKS (BLOCKS / 16)
+
+/* Delay between attempts to write notes after an error, and the number of attempts */
+#define RETRY_MS 1000
+#define MAX_TRIES 5
+
+/* A transaction takes this many files.  Those that fail are tried again after this time. */
+#define MAX_FILES 1000
+#define FILE_RETRY_MS 10000
+
+/* The columns that are filled in; the last ones are left out if all is too large */
+typedef enum Column
+{
+	STREAM_ID, REFUSED_AT, EVENT_TIME, SCORE, VERSION,
+	STREAM, ROLE, APPLICATION, EVENT_KEY, ENTITY, RULES, ERROR_TEXT, REASONS, EVENT, FEATURES,
+	HITS,						/* must be last: the table of version 0.3 lacks it */
+	COLUMNS,
+	FIRED = COLUMNS,			/* not in the table: numbers of the rules, for their statistics */
+	WHOLE,						/* nor this: see RaRefusedEvent; must be last in a note */
+	FIELDS
+} Column;
+
+#define FIRST_TEXT STREAM		/* this and later fields are varlenas */
+
+static const struct
+{
+	const char *name;
+	Oid			type;
+}			columns[COLUMNS] = {
+	[STREAM_ID] = {"stream_id", INT4OID},
+	[REFUSED_AT] = {"refused_at", TIMESTAMPTZOID},
+	[EVENT_TIME] = {"event_time", TIMESTAMPTZOID},
+	[SCORE] = {"score", INT4OID},
+	[VERSION] = {"rule_set_version", INT8OID},
+	[STREAM] = {"stream", TEXTOID},
+	[ROLE] = {"role", TEXTOID},
+	[APPLICATION] = {"application_name", TEXTOID},
+	[EVENT_KEY] = {"event_key", TEXTOID},
+	[ENTITY] = {"entity", TEXTOID},
+	[RULES] = {"rules", TEXTARRAYOID},
+	[ERROR_TEXT] = {"error", TEXTOID},
+	[REASONS] = {"reasons", JSONBOID},
+	[EVENT] = {"event", JSONBOID},
+	[FEATURES] = {"features", JSONBOID},
+	[HITS] = {"hits", JSONBOID}
+};
+
+/*
+ * A refusal in contiguous memory; the varlena values follow, each MAXALIGNed.  It is also stored in
+ * files that outlast an upgrade, so a change of the layout needs a format number.
+ */
+typedef struct Note
+{
+	uint32		size;			/* including the varlena values */
+	bool		read;			/* see RaRefusal */
+	int			text_max;		/* see RaRefusedEvent */
+	bool		isnull[FIELDS];
+	Datum		values[FIELDS]; /* for a varlena, its offset in the note */
+} Note;
+
+/* What describe() has to know, and its result */
+typedef struct Description
+{
+	const RaRefusal *refusal;
+	bool		plain;			/* without values of the row */
+	Note	   *note;
+	RaAlertDraft *draft;		/* its alert, or NULL */
+} Description;
+
+/* A file that the worker is writing to the tables */
+typedef struct Spooled
+{
+	const char *path;
+	Note	   *note;			/* NULL if it has been written before */
+} Spooled;
+
+typedef struct NoteBlock
+{
+	int			next;
+	char		room[BLOCK_ROOM] pg_attribute_aligned(MAXIMUM_ALIGNOF);
+} NoteBlock;
+
+/* The notes for one worker; lists are indexed like the databases in RaShared */
+typedef struct NoteList
+{
+	Oid			dboid;
+	int			first;
+	int			last;
+	int			nblocks;
+} NoteList;
+
+typedef struct Notes
+{
+	LWLock	   *lock;			/* protects all of this */
+	int			nfree;
+	int			free;			/* head of the list of freed blocks */
+	int			untouched;		/* first block that has never been used */
+	NoteList	lists[RA_MAX_DATABASES][RA_MAX_WORKERS];
+	NoteBlock	blocks[BLOCKS];
+} Notes;
+
+/* The rules that fired for a refused row */
+typedef struct Uncounted
+{
+	int32		stream_id;
+	int			nfired;
+	int32		fired[FLEXIBLE_ARRAY_MEMBER];
+} Uncounted;
+
+static Notes *notes = NULL;
+
+/* In the worker: refusals that the rules' counters lack, in TopMemoryContext */
+static List *uncounted = NIL;
+
+/* In the worker: when to look for files even if there is no new refusal */
+static TimestampTz files_due = DT_NOBEGIN;
+
+void		(*ra_refused_written_hook) (const RaRefusedEvent *refused, int n) = NULL;
+
+static inline int
+blocks_of(const Note *note)
+{
+	return (note->size + BLOCK_ROOM - 1) / BLOCK_ROOM;
+}
+
+static void describe(void *arg);
+static RaAlertDraft *draft_alert(const Description *description, const Note *note);
+static bool keep_in_file(RaDatabase *db, const Description *description);
+static List *raise_spooled(RaDatabase *db, List **paths);
+static void raise_alert(void *arg);
+static void put(Note *note, Column column, Datum value);
+static void put_text(Note *note, Column column, const char *text);
+static void put_score(Note *note, const RaRefusal *refusal, bool plain);
+static void put_fired(Note *note, const RaRuleSet *rs, const RaScore *score);
+static bool keep(RaDatabase *db, Note *note);
+static NoteList *find_list(const RaDatabase *db, int share);
+static void append(NoteList *list, int b);
+static void reclaim(void);
+static int	take_block(void);
+static void remove_blocks(NoteList *list, int n);
+static char *copy_notes(const NoteList *list, int nblocks);
+static int64 insert_note(Note *note);
+static void copy_for_hook(const Note *note, int64 id, MemoryContext cxt, RaRefusedEvent *refused);
+static void keep_for_counting(const Note *note);
+static SPIPlanPtr prepare_insert(int ncolumns);
+
+
+void
+ra_refused_shmem_request(void)
+{
+	RequestAddinShmemSpace(MAXALIGN(sizeof(Notes)));
+	RequestNamedLWLockTranche(TRANCHE, 1);
+}
+
+void
+ra_refused_shmem_startup(void)
+{
+	bool		found;
+
+	notes = ShmemInitStruct("risk_alert refused", sizeof(Notes), &found);
+	if (!found)
+	{
+		memset(notes, 0, offsetof(Notes, blocks));
+		notes->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
+		notes->nfree = BLOCKS;
+		notes->free = NONE;
+	}
+}
+
+
+/*
+ * The session's side
+ */
+
+void
+ra_refused_note(const RaRefusal *refusal)
+{
+	RaDatabase *db = ra_my_database();
+	Description description = {.refusal = refusal};
+
+	if (notes != NULL)
+	{
+		bool		described = ra_attempt(GetUserId(), describe, &description) == NULL;
+
+		/* an output function may have failed; then try without the row's values */
+		description.plain = !described;
+		if (described || ra_attempt(GetUserId(), describe, &description) == NULL)
+		{
+			if (keep_in_file(db, &description) || (db != NULL && keep(db, description.note)))
+			{
+				ra_wake_workers_of(RA_STREAM_BIT(refusal->stream_id));
+				return;
+			}
+		}
+	}
+	ra_screen_count(refusal->stream_id, RA_SCREEN_UNRECORDED);
+}
+
+static void
+describe(void *arg)
+{
+	Description *description = arg;
+	const RaRefusal *refusal = description->refusal;
+	RaRuleSet  *rs = refusal->rs;
+	int			level = ra_settings_enter_scoring();
+	Note	   *note = palloc0(NOTE_MAX);
+	Jsonb	   *event = NULL;
+
+	note->size = MAXALIGN(sizeof(Note));
+	note->read = refusal->read;
+	memset(note->isnull, true, sizeof(note->isnull));
+	put(note, STREAM_ID, Int32GetDatum(refusal->stream_id));
+	put(note, REFUSED_AT, TimestampTzGetDatum(GetCurrentTimestamp()));
+	put_text(note, STREAM, rs != NULL ? rs->fs.name : refusal->table);
+	put_text(note, ROLE, GetUserNameFromId(GetSessionUserId(), true));
+	put_text(note, APPLICATION, application_name);
+	put_text(note, ERROR_TEXT, refusal->error);
+	if (rs != NULL)
+	{
+		put(note, VERSION, Int64GetDatum(rs->fs.version));
+		ra_row_identify(&rs->fs, refusal->row);
+		if (refusal->row->timed)
+			put(note, EVENT_TIME, TimestampTzGetDatum(refusal->row->time));
+	}
+	if (rs != NULL && !description->plain)
+	{
+		/* features need the row's values, so shorten long texts until the row fits */
+		for (int max = RA_REFUSED_TEXT_MAX; max > 0 && note->isnull[EVENT]; max /= 10)
+		{
+			event = ra_row_json(&rs->fs, refusal->row, max);
+			note->text_max = max;
+			put(note, EVENT, JsonbPGetDatum(event));
+		}
+		put_text(note, EVENT_KEY, ra_key_text(&rs->fs, refusal->row));
+	}
+	if (refusal->score != NULL)
+		put_score(note, refusal, description->plain);
+
+	/* a text longer than NOTE_MAX makes the row too large, so put() omits it */
+	if (event != NULL && ra_clipped_columns(&rs->fs, event, note->text_max) != NULL)
+		put(note, WHOLE, JsonbPGetDatum(ra_row_json(&rs->fs, refusal->row, NOTE_MAX)));
+	description->draft = draft_alert(description, note);
+	ra_settings_leave(level);
+	description->note = note;
+}
+
+/* Return the alert of a refusal for which a rule with alert_on_refusal has fired, or NULL */
+static RaAlertDraft *
+draft_alert(const Description *description, const Note *note)
+{
+	const RaRefusal *refusal = description->refusal;
+	const RaScore *score = refusal->score;
+	bool		wanted = false;
+	RaScore		denied;
+	RaRow		row;
+	RaAlertDraft *draft;
+
+	for (int i = 0; score != NULL && score->lead >= 0 && i < score->nfired; i++)
+		wanted |= refusal->rs->rules[score->fired[i]].alert_on_refusal;
+	if (!wanted)
+		return NULL;
+	denied = *score;
+	denied.decision = RA_DENY;
+	row = *refusal->row;
+	if (!row.timed)
+		row.time = DatumGetTimestampTz(note->values[REFUSED_AT]);
+	draft = ra_alert_draft(CurrentMemoryContext, refusal->rs, NULL, &row, &denied,
+						   description->plain);
+	return ra_alert_snoozed(draft) ? NULL : draft;
+}
+
+/* Write a refusal that has an alert to a file.  Returns false for any other refusal. */
+static bool
+keep_in_file(RaDatabase *db, const Description *description)
+{
+	int32		stream_id = description->refusal->stream_id;
+	StringInfoData data;
+	Size		len;
+	char	   *alert;
+
+	if (description->draft == NULL)
+		return false;
+	alert = ra_alert_pack(description->draft, &len);
+	initStringInfo(&data);
+	appendBinaryStringInfo(&data, (const char *) description->note, (int) description->note->size);
+	appendBinaryStringInfo(&data, alert, (int) len);
+	if (!ra_spool_write(stream_id, &data))
+		ereport(ERROR,
+				(errcode(ERRCODE_IO_ERROR),
+				 errmsg("could not record the alert of a refused row"),
+				 errhint("The server's log says why.")));
+
+	/* without a worker, the file waits until one starts */
+	if (db == NULL)
+		return true;
+	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
+	pg_atomic_fetch_add_u64(&db->shares[ra_share_of(db, stream_id)].refused, 1);
+	LWLockRelease(notes->lock);
+	return true;
+}
+
+/* Add the score, rules, reasons, features and hits, in the same form as in an alert */
+static void
+put_score(Note *note, const RaRefusal *refusal, bool plain)
+{
+	RaRuleSet  *rs = refusal->rs;
+	const RaScore *score = refusal->score;
+	Datum	   *names = palloc(Max(score->nfired, 1) * sizeof(Datum));
+	const RaColumns *columns;
+	char	   *entity = plain ? NULL : ra_score_entity(rs, score, refusal->row, &columns);
+
+	for (int i = 0; i < score->nfired; i++)
+		names[i] = CStringGetTextDatum(rs->rules[score->fired[i]].expr.name);
+	put(note, SCORE, Int32GetDatum(score->score));
+	put(note, RULES, PointerGetDatum(construct_array(names, score->nfired, TEXTOID, -1, false,
+													 TYPALIGN_INT)));
+	put_fired(note, rs, score);
+	if (entity != NULL)
+		put_text(note, ENTITY, entity);
+	put(note, REASONS, JsonbPGetDatum(ra_score_reasons(rs, score, plain)));
+	put(note, FEATURES, JsonbPGetDatum(ra_score_features(rs, plain || score->partial)));
+
+	/* show fewer entries until they fit */
+	for (int limit = RA_MAX_HITS; limit > 0 && note->isnull[HITS]; limit /= 2)
+	{
+		Datum		lines = ra_hits(rs, score, limit).lines;
+
+		if (lines == (Datum) 0)
+			break;
+		put(note, HITS, lines);
+	}
+}
+
+/* Add the IDs of the rules that fired, also outside their rollout */
+static void
+put_fired(Note *note, const RaRuleSet *rs, const RaScore *score)
+{
+	int			n = score->nfired + score->nshadow;
+	Datum	   *ids = palloc(Max(n, 1) * sizeof(Datum));
+
+	for (int i = 0; i < n; i++)
+	{
+		int			place = i < score->nfired ? i : rs->nrules - 1 - (i - score->nfired);
+
+		ids[i] = Int32GetDatum(rs->rules[score->fired[place]].expr.id);
+	}
+	put(note, FIRED, PointerGetDatum(construct_array(ids, n, INT4OID, sizeof(int32), true,
+													 TYPALIGN_INT)));
+}
+
+static void
+put(Note *note, Column column, Datum value)
+{
+	if (column >= FIRST_TEXT)
+	{
+		Size		size = VARSIZE_ANY(DatumGetPointer(value));
+
+		if (size > NOTE_MAX - note->size)
+			return;
+		memcpy((char *) note + note->size, DatumGetPointer(value), size);
+		value = note->size;
+		note->size += MAXALIGN(size);
+	}
+	note->values[column] = value;
+	note->isnull[column] = false;
+}
+
+static void
+put_text(Note *note, Column column, const char *text)
+{
+	if (text != NULL)
+		put(note, column, CStringGetTextDatum(text));
+}
+
+/* Append the note to its worker's list; false if there is no room */
+static bool
+keep(RaDatabase *db, Note *note)
+{
+	int			needed;
+	NoteList   *list;
+	bool		fits;
+	int			share;
+
+	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
+	share = ra_share_of(db, DatumGetInt32(note->values[STREAM_ID]));
+	list = find_list(db, share);
+	if (list->nblocks > WHOLE_BLOCKS && !note->isnull[WHOLE])
+	{
+		note->size = note->values[WHOLE];
+		note->isnull[WHOLE] = true;
+	}
+	needed = blocks_of(note);
+	if (list->nblocks + needed > notes->nfree)
+		reclaim();
+	fits = list->nblocks + needed <= notes->nfree;
+	for (int i = 0; fits && i < needed; i++)
+	{
+		int			b = take_block();
+
+		memcpy(notes->blocks[b].room, (char *) note + i * BLOCK_ROOM, BLOCK_ROOM);
+		append(list, b);
+	}
+	if (fits)
+		pg_atomic_fetch_add_u64(&db->shares[share].refused, 1);
+	LWLockRelease(notes->lock);
+	return fits;
+}
+
+
+/*
+ * Lists and blocks; the caller has the lock
+ */
+
+static NoteList *
+find_list(const RaDatabase *db, int share)
+{
+	NoteList   *list = &notes->lists[db - ra_shared->databases][share];
+
+	Assert(LWLockHeldByMeInMode(notes->lock, LW_EXCLUSIVE));
+
+	/* discard notes of a database that had this slot before */
+	if (list->dboid != db->dboid)
+		remove_blocks(list, list->nblocks);
+	list->dboid = db->dboid;
+	return list;
+}
+
+/* Free the notes of databases that no longer have a slot */
+static void
+reclaim(void)
+{
+	for (int i = 0; i < RA_MAX_DATABASES; i++)
+	{
+		for (int k = 0; k < RA_MAX_WORKERS; k++)
+			if (notes->lists[i][k].nblocks > 0)
+				(void) find_list(&ra_shared->databases[i], k);
+	}
+}
+
+/* Append a block that was just allocated, or is being moved from another list */
+static void
+append(NoteList *list, int b)
+{
+	if (list->nblocks++ == 0)
+		list->first = b;
+	else
+		notes->blocks[list->last].next = b;
+	list->last = b;
+}
+
+static int
+take_block(void)
+{
+	int			b = notes->free;
+
+	if (b == NONE)
+		b = notes->untouched++;
+	else
+		notes->free = notes->blocks[b].next;
+	Assert(notes->nfree > 0 && b >= 0 && b < BLOCKS);
+	notes->nfree--;
+	return b;
+}
+
+/* Free the first n blocks of the list */
+static void
+remove_blocks(NoteList *list, int n)
+{
+	Assert(LWLockHeldByMeInMode(notes->lock, LW_EXCLUSIVE));
+	Assert(n <= list->nblocks);
+	for (int i = 0; i < n; i++)
+	{
+		int			b = list->first;
+
+		list->first = notes->blocks[b].next;
+		notes->blocks[b].next = notes->free;
+		notes->free = b;
+	}
+	list->nblocks -= n;
+	notes->nfree += n;
+}
+
+
+/*
+ * The worker's side
+ */
+
+void
+ra_refused_divide(RaDatabase *db)
+{
+	NoteList	all = {.dboid = db->dboid};
+
+	Assert(ra_is_worker() && ra_my_share == 0);
+	if (notes == NULL)
+		return;
+	files_due = DT_NOBEGIN;
+	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
+	for (int k = 0; k < RA_MAX_WORKERS; k++)
+	{
+		NoteList   *list = find_list(db, k);
+
+		for (int i = 0, b = list->first; i < list->nblocks; i++)
+		{
+			int			next = notes->blocks[b].next;
+
+			append(&all, b);
+			b = next;
+		}
+		list->nblocks = 0;
+		pg_atomic_write_u64(&db->shares[k].refused_written,
+							pg_atomic_read_u64(&db->shares[k].refused));
+	}
+	for (int i = 0, b = all.first; i < all.nblocks;)
+	{
+		const Note *note = (const Note *) notes->blocks[b].room;
+		int			n = blocks_of(note);
+		int			share = ra_share_of(db, DatumGetInt32(note->values[STREAM_ID]));
+
+		pg_atomic_fetch_add_u64(&db->shares[share].refused, 1);
+		for (int end = i + n; i < end; i++)
+		{
+			int			next = notes->blocks[b].next;
+
+			append(&notes->lists[db - ra_shared->databases][share], b);
+			b = next;
+		}
+	}
+	LWLockRelease(notes->lock);
+}
+
+void
+ra_refused_write(void)
+{
+	static bool started = false;
+	static int	tries = 0;
+	static TimestampTz tried_at = 0;
+	static MemoryContext written_cxt = NULL;
+	RaRefusedEvent *written;
+	int			nwritten = 0;
+	RaDatabase *db = ra_my_database();
+	RaShare    *share = db != NULL ? &db->shares[ra_my_share] : NULL;
+	uint64		reached;
+	TimestampTz now;
+	NoteList   *list;
+	Oid			relid;
+	char	   *copy;
+	int			nblocks;
+	List	   *pending;
+	List	   *paths = NIL;
+	bool		more_files;
+	ListCell   *lc;
+
+	Assert(ra_is_worker() && !IsTransactionState());
+
+	/* the hook needs what a new worker sets up for its first batch, which follows this call */
+	if (!started)
+	{
+		started = true;
+		SetLatch(MyLatch);
+		return;
+	}
+	if (notes == NULL || db == NULL)
+		return;
+
+	/* no counter knows of the files from before a restart */
+	if (files_due == DT_NOBEGIN)
+	{
+		files_due = DT_NOEND;
+		if (ra_spool_list(db) != NIL)
+			pg_atomic_fetch_add_u64(&share->refused, 1);
+	}
+	reached = pg_atomic_read_u64(&share->refused);
+	now = GetCurrentTimestamp();
+	if (reached == pg_atomic_read_u64(&share->refused_written) && now < files_due)
+		return;
+	if (tries > 0 && now >= tried_at && now < TimestampTzPlusMilliseconds(tried_at, RETRY_MS))
+		return;
+
+	SetCurrentStatementStartTimestamp();
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+
+	/* scoring must not wait because somebody has locked the table */
+	relid = ra_extension_relid("refused_event");
+	if (!OidIsValid(relid) || !ConditionalLockRelationOid(relid, RowExclusiveLock))
+	{
+		PopActiveSnapshot();
+		CommitTransactionCommand();
+		return;
+	}
+	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
+	list = find_list(db, ra_my_share);
+	nblocks = list->nblocks;
+	LWLockRelease(notes->lock);
+	copy = copy_notes(list, nblocks);
+	tried_at = now;
+	tries++;
+	if (written_cxt == NULL)
+		written_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert refused rows",
+											ALLOCSET_DEFAULT_SIZES);
+	MemoryContextReset(written_cxt);
+	SPI_connect();
+	pending = tries <= MAX_TRIES ? raise_spooled(db, &paths) : NIL;
+	more_files = list_length(paths) == MAX_FILES;
+	if (tries > MAX_TRIES)
+		files_due = TimestampTzPlusMilliseconds(now, FILE_RETRY_MS);
+	for (int b = 0; b < nblocks; b += blocks_of(llast(pending)))
+		pending = lappend(pending, copy + b * BLOCK_ROOM);
+	written = MemoryContextAlloc(written_cxt, (list_length(pending) + 1) * sizeof(RaRefusedEvent));
+	foreach(lc, pending)
+	{
+		Note	   *note = lfirst(lc);
+
+		if (tries == 1)
+			keep_for_counting(note);
+		if (tries <= MAX_TRIES)
+		{
+			int64		id = insert_note(note);
+
+			if (id != 0 && !note->isnull[EVENT] && !note->isnull[EVENT_TIME])
+				copy_for_hook(note, id, written_cxt, &written[nwritten++]);
+		}
+		else
+			ra_screen_count(DatumGetInt32(note->values[STREAM_ID]),
+							RA_SCREEN_UNRECORDED);
+	}
+	MemoryContextSwitchTo(written_cxt);
+	paths = list_copy(paths);
+	foreach(lc, paths)
+		lfirst(lc) = pstrdup(lfirst(lc));
+	SPI_finish();
+
+	/* lets a backtest find the transactions that are open now, and may see these rows */
+	if (nwritten > 0)
+		ra_commit_order_note(GetTopTransactionId());
+
+	/* a crash loses pending notes anyway, so wait for the WAL flush only before removing files */
+	if (paths != NIL)
+		ForceSyncCommit();
+	(void) set_config_option("synchronous_commit", "off", PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_LOCAL, true, 0, false);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+
+	foreach(lc, paths)
+		(void) unlink(lfirst(lc));
+
+	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
+	remove_blocks(list, nblocks);
+	LWLockRelease(notes->lock);
+	tries = 0;
+	if (ra_refused_written_hook != NULL && nwritten > 0)
+		ra_refused_written_hook(written, nwritten);
+	MemoryContextReset(written_cxt);
+	pg_atomic_fetch_add_u64(&db->refused_changes, 1);
+	if (more_files)
+		SetLatch(MyLatch);
+	else
+		pg_atomic_write_u64(&share->refused_written, reached);
+	ConditionVariableBroadcast(&db->drain_cv);
+}
+
+/*
+ * Raise the alerts of this worker's files, and return the notes that are still to be inserted.  The
+ * files that may be removed after the commit are appended to *paths.
+ */
+static List *
+raise_spooled(RaDatabase *db, List **paths)
+{
+	List	   *pending = NIL;
+	ListCell   *lc;
+
+	files_due = DT_NOEND;
+	foreach(lc, ra_spool_list(db))
+	{
+		Spooled		spooled = {lfirst(lc)};
+		char	   *failure;
+
+		if (list_length(*paths) == MAX_FILES)
+		{
+			files_due = GetCurrentTimestamp();
+			break;
+		}
+		failure = ra_attempt(GetUserId(), raise_alert, &spooled);
+		if (failure != NULL)
+		{
+			ereport(WARNING, (errmsg("could not raise the alert in file \"%s\": %s", spooled.path,
+									 failure)));
+			files_due = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FILE_RETRY_MS);
+			continue;
+		}
+		*paths = lappend(*paths, lfirst(lc));
+		if (spooled.note != NULL)
+			pending = lappend(pending, spooled.note);
+	}
+	return pending;
+}
+
+/* Read a file, and raise its alert, unless a crash has come between the commit and its removal */
+static void
+raise_alert(void *arg)
+{
+	static RaStreamCounters counters;
+	Spooled    *spooled = arg;
+	StringInfo	data = ra_spool_read(spooled->path);
+	Note	   *note = (Note *) data->data;
+	RaAlertDraft *draft;
+
+	if (data->len < (int) sizeof(Note) || note->size >= (uint32) data->len)
+		elog(ERROR, "the file is malformed");
+	if (SPI_execute_with_args("SELECT FROM risk_alert.refused_event WHERE stream_id = $1"
+							  " AND refused_at = $2 AND COALESCE(event_key = $3, true)", 3,
+							  (Oid[]) {INT4OID, TIMESTAMPTZOID, TEXTOID},
+							  (Datum[]) {note->values[STREAM_ID], note->values[REFUSED_AT],
+										 PointerGetDatum(data->data + note->values[EVENT_KEY])},
+							  note->isnull[EVENT_KEY] ? "  n" : NULL, true, 1) != SPI_OK_SELECT)
+		elog(ERROR, "could not read the refused rows");
+	if (SPI_processed > 0)
+		return;
+	ra_alert_begin();
+	draft = ra_alert_unpack(data->data + note->size, data->len - note->size, &counters);
+	ra_alert_of_refusal(draft, note->isnull[EVENT] ? (Datum) 0 :
+						PointerGetDatum(data->data + note->values[EVENT]));
+	ra_alert_add(draft);
+	(void) ra_alert_write(true);
+	spooled->note = note;
+}
+
+/*
+ * Copy the first blocks of the list into consecutive memory.  nblocks must have been read under the
+ * lock: keep() appends a note block by block, so any other count may end in the middle of a note.
+ * The blocks are still there, since only this worker removes them.
+ */
+static char *
+copy_notes(const NoteList *list, int nblocks)
+{
+	char	   *copy = palloc(Max(nblocks, 1) * BLOCK_ROOM);
+	int			b;
+
+	LWLockAcquire(notes->lock, LW_SHARED);
+	b = list->first;
+	for (int i = 0; i < nblocks; i++)
+	{
+		memcpy(copy + i * BLOCK_ROOM, notes->blocks[b].room, BLOCK_ROOM);
+		b = notes->blocks[b].next;
+	}
+	LWLockRelease(notes->lock);
+	return copy;
+}
+
+/* Insert a note into refused_event and return its ID, or 0 if a trigger skipped the row */
+static int64
+insert_note(Note *note)
+{
+	static SPIPlanPtr plans[2];
+	SPIPlanPtr *plan = &plans[note->isnull[HITS]];
+	char		nulls[COLUMNS + 1] = "";
+	int64		id = 0;
+	bool		isnull;
+
+	if (*plan == NULL)
+		*plan = prepare_insert(note->isnull[HITS] ? HITS : COLUMNS);
+	for (int c = 0; c < COLUMNS; c++)
+	{
+		nulls[c] = note->isnull[c] ? 'n' : ' ';
+		if (c >= FIRST_TEXT && !note->isnull[c])
+			note->values[c] = PointerGetDatum((char *) note + note->values[c]);
+	}
+	if (SPI_execute_plan(*plan, note->values, nulls, false, 0) != SPI_OK_INSERT_RETURNING)
+		elog(ERROR, "could not write what was refused");
+	if (SPI_processed > 0)
+		id = DatumGetInt64(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	SPI_freetuptable(SPI_tuptable);
+	return id;
+}
+
+/* Copy what ra_refused_written_hook needs, since the note is freed with the transaction */
+static void
+copy_for_hook(const Note *note, int64 id, MemoryContext cxt, RaRefusedEvent *refused)
+{
+	MemoryContext old = MemoryContextSwitchTo(cxt);
+
+	refused->stream_id = DatumGetInt32(note->values[STREAM_ID]);
+	refused->refused_id = id;
+	refused->event = DatumGetJsonbPCopy(note->values[EVENT]);
+	refused->read = note->read;
+	refused->text_max = note->text_max;
+	refused->whole = note->isnull[WHOLE] ? NULL :
+		DatumGetJsonbPCopy(PointerGetDatum((const char *) note + note->values[WHOLE]));
+	MemoryContextSwitchTo(old);
+}
+
+/* Keep the fired rules until the next batch, which can load the stream's current rule set */
+static void
+keep_for_counting(const Note *note)
+{
+	ArrayType  *fired;
+	MemoryContext caller;
+	Uncounted  *row;
+	int			n;
+
+	if (note->isnull[FIRED])
+		return;
+	fired = (ArrayType *) ((char *) note + note->values[FIRED]);
+	n = ArrayGetNItems(ARR_NDIM(fired), ARR_DIMS(fired));
+	caller = MemoryContextSwitchTo(TopMemoryContext);
+	row = palloc(offsetof(Uncounted, fired) + n * sizeof(int32));
+	row->stream_id = DatumGetInt32(note->values[STREAM_ID]);
+	row->nfired = n;
+	memcpy(row->fired, ARR_DATA_PTR(fired), n * sizeof(int32));
+	uncounted = lappend(uncounted, row);
+	MemoryContextSwitchTo(caller);
+}
+
+void
+ra_refused_count(bool (*rules_of) (int32 stream_id, RaRuleSet **rs))
+{
+	/* from the end, where deleting from a list is cheap */
+	for (int i = list_length(uncounted) - 1; i >= 0; i--)
+	{
+		Uncounted  *row = list_nth(uncounted, i);
+		RaRuleSet  *rs;
+
+		if (!rules_of(row->stream_id, &rs))
+			continue;
+		if (rs != NULL)
+			ra_score_count(rs, row->nfired, row->fired);
+		uncounted = list_delete_nth_cell(uncounted, i);
+		pfree(row);
+	}
+}
+
+/* Prepare the INSERT of the first ncolumns columns */
+static SPIPlanPtr
+prepare_insert(int ncolumns)
+{
+	Oid			types[COLUMNS];
+	StringInfoData names;
+	StringInfoData params;
+	SPIPlanPtr	plan;
+
+	initStringInfo(&names);
+	initStringInfo(&params);
+	for (int c = 0; c < ncolumns; c++)
+	{
+		types[c] = columns[c].type;
+		appendStringInfo(&names, "%s%s", c > 0 ? ", " : "", columns[c].name);
+		appendStringInfo(&params, "%s$%d", c > 0 ? ", " : "", c + 1);
+	}
+	plan = SPI_prepare(psprintf("INSERT INTO risk_alert.refused_event (%s) VALUES (%s)"
+								" RETURNING refused_id", names.data, params.data), ncolumns,
+					   types);
+	if (plan == NULL)
+		elog(ERROR, "could not prepare a statement: %s", SPI_result_code_string(SPI_result));
+	SPI_keepplan(plan);
+	return plan;
+}

@@ -1,0 +1,58 @@
+/*
+ * refused.h
+ *	  Passes refused rows to the worker, which writes them to the table refused_event.
+ */
+#ifndef RA_REFUSED_H
+#define RA_REFUSED_H
+
+#include "postgres.h"
+
+#include "features/define/feature.h"
+#include "features/load/refused_rows.h"
+#include "rules/load/ruleset.h"
+#include "runtime/shmem.h"
+
+/* The SQLSTATE by which applications recognize a refused row */
+#define RA_ERRCODE_REFUSED MAKE_SQLSTATE('R', 'A', '0', '0', '1')
+
+struct RaScore;
+
+typedef struct RaRefusal
+{
+	int32		stream_id;
+	const char *table;			/* name of the row's table */
+	RaRuleSet  *rs;				/* NULL if the rules could not be loaded */
+	RaRow	   *row;			/* valid only if rs is set */
+	const struct RaScore *score;	/* NULL if the row could not be scored */
+	bool		read;			/* some of its windows were not in the cache */
+	const char *error;			/* why scoring or a rule failed, or NULL */
+} RaRefusal;
+
+/* Set up shared memory; startup is called with AddinShmemInitLock held */
+extern void ra_refused_shmem_request(void);
+extern void ra_refused_shmem_startup(void);
+
+/* Hand a refusal to the worker.  It is recorded even if the transaction rolls back. */
+extern void ra_refused_note(const RaRefusal *refusal);
+
+/*
+ * Redistribute pending refusals after streams were reassigned to workers; no worker may be running
+ */
+extern void ra_refused_divide(RaDatabase *db);
+
+/* Write pending refusals to the table.  Called in the worker, outside a transaction. */
+extern void ra_refused_write(void);
+
+/*
+ * Called by ra_refused_write() with the written rows that have an event time, outside a transaction
+ * and before drain() is woken
+ */
+extern void (*ra_refused_written_hook) (const RaRefusedEvent *refused, int n);
+
+/*
+ * Add the written refusals to the counters of their rules, in the worker.  rules_of() sets *rs to a
+ * stream's current rule set, or NULL if the stream is gone; it returns false to be asked later.
+ */
+extern void ra_refused_count(bool (*rules_of) (int32 stream_id, RaRuleSet **rs));
+
+#endif							/* RA_REFUSED_H */

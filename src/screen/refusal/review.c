@@ -1,0 +1,263 @@
+/*
+ * review.c
+ *	  Makes sure that a row which a screen marks for review reaches a person.
+ *
+ * This looks at the row as it is stored, and needs no rule set, since the row may be marked because
+ * the rules could not be loaded.  The review begins in the row's transaction, so every committed
+ * row has one.  sql/install/alerts/reviews.sql does the rest.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
+#include "utils/builtins.h"
+#include "utils/datum.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/timestamp.h"
+
+#include "alerts/stopped.h"
+#include "base/extension.h"
+#include "base/kept_plan.h"
+#include "features/define/owner.h"
+#include "features/eval/identity.h"
+#include "screen/mark.h"
+#include "screen/refusal/review.h"
+#include "screen/screen.h"
+#include "screen/store.h"
+
+/* The latest transaction that has called ra_review_expect() */
+static FullTransactionId expecting = {0};
+
+/* Likewise for ra_review_expect_moved() */
+static FullTransactionId moving = {0};
+
+static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
+static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
+						 const char *former_key, TimestampTz time, bool unscored_change);
+static void guard_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+						 TupleTableSlot *row);
+static void guard_hit(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+					  TupleTableSlot *row);
+static bool repeat_verdict(int32 stream_id, const char *key);
+static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row);
+static bool run_as_owner(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
+
+bool
+ra_has_reviews(int32 stream_id)
+{
+	return ra_read_options(stream_id, NULL).on_review_timeout != NULL;
+}
+
+void
+ra_review_expect(void)
+{
+	expecting = GetTopFullTransactionId();
+}
+
+void
+ra_review_expect_moved(int32 stream_id)
+{
+	if (!FullTransactionIdEquals(moving, GetTopFullTransactionId()) && ra_has_reviews(stream_id))
+		moving = GetTopFullTransactionId();
+}
+
+bool
+ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row,
+				RaDecision decision)
+{
+	static SPIPlanPtr plan = NULL;
+	const RaStreamRow *stream;
+
+	if (!ra_is_marked(rel, trigger, row, decision) || !ra_has_reviews(stream_id) ||
+		(stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return false;
+	return run_as_owner(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
+						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
+						(Datum[]) {Int32GetDatum(stream_id),
+								   CStringGetTextDatum(ra_stored_key(stream, row)),
+								   CStringGetTextDatum(decision == RA_DENY ?
+													   "denied" : "waiting")});
+}
+
+void
+ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row,
+				 RaVerdict *screened)
+{
+	bool		expected = FullTransactionIdEquals(expecting, GetTopFullTransactionId());
+	const Trigger *trigger;
+	const RaStreamRow *stream;
+	RaOptionsRow options;
+	char	   *key;
+	char	   *former_key;
+	TimestampTz time;
+	bool		was_marked;
+	bool		unscored_change = false;
+
+	/* besides the screen, an UPDATE can set the mark, or change a row that has it */
+	if ((!expected && old == NULL && !FullTransactionIdEquals(moving, GetTopFullTransactionId())) ||
+		(trigger = ra_screen_trigger(rel)) == NULL)
+		return;
+	if (old != NULL)
+	{
+		guard_denial(stream_id, rel, trigger, old, row);
+		guard_hit(stream_id, rel, trigger, old, row);
+	}
+	if (!ra_is_marked(rel, trigger, row, RA_REVIEW) ||
+		(stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return;
+	key = ra_stored_key(stream, row);
+	time = event_time(stream, row);
+	options = ra_read_options(stream_id, NULL);
+	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW);
+	former_key = was_marked ? ra_stored_key(stream, old) : key;
+	if (screened->alert == RA_VERDICT_NONE)
+	{
+		bool		by_screen = expected && !was_marked;
+		RaAlertDraft *draft;
+
+		unscored_change = old != NULL && !by_screen && changes_amount(&options, old, row);
+		if (!by_screen &&
+			(options.on_review_timeout == NULL ||
+			 (was_marked && !unscored_change && strcmp(key, former_key) == 0) ||
+			 repeat_verdict(stream_id, key)))
+			return;
+		draft = by_screen ?
+			ra_alert_unscored(stream, key, time, "on_failure", "the row could not be scored") :
+			ra_alert_unscored(stream, key, time, "review_within", "the row was updated");
+		*screened = (RaVerdict) {.alert = RA_VERDICT_DEFERRED, .rescore = true,
+								 .reserved = screened->reserved};
+		screened->draft = ra_alert_pack(draft, &screened->draft_len);
+	}
+
+	/* the analyst must see the row's present values, in an alert that is open */
+	if (options.on_review_timeout != NULL)
+		screened->renews = begin_review(stream_id, &options, key, former_key, time,
+										unscored_change);
+}
+
+/* Refuse an UPDATE that approves a row which its review has denied, and undo one that clears it */
+static void
+guard_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+			 TupleTableSlot *row)
+{
+	if (!ra_is_marked(rel, trigger, old, RA_DENY) || ra_is_marked(rel, trigger, row, RA_DENY) ||
+		!ra_review_holds(stream_id, rel, trigger, old, RA_DENY))
+		return;
+	if (ra_is_marked(rel, trigger, row, RA_APPROVE))
+		ereport(ERROR,
+				(errcode(ERRCODE_CHECK_VIOLATION),
+				 errmsg("a review has denied this row of table \"%s\"",
+						RelationGetRelationName(rel)),
+				 errdetail("An UPDATE cannot approve it."),
+				 errhint("Insert the payment again with another key."), errtable(rel)));
+	(void) repeat_verdict(stream_id, ra_stored_key(ra_read_stream(stream_id, NULL), old));
+}
+
+/* Refuse an UPDATE that approves a row while it waits for a verdict on a sanctions hit */
+static void
+guard_hit(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+		  TupleTableSlot *row)
+{
+	static SPIPlanPtr plan = NULL;
+
+	if (ra_is_marked(rel, trigger, row, RA_APPROVE) && !ra_is_writing_verdict(stream_id) &&
+		ra_is_marked(rel, trigger, old, RA_REVIEW) && !ra_is_marked(rel, trigger, row, RA_REVIEW) &&
+		ra_has_reviews(stream_id) &&
+		run_as_owner(&plan, "SELECT risk_alert_internal._waits_for_hit($1, $2)", 2,
+					 (Oid[]) {INT4OID, TEXTOID},
+					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(
+						 ra_stored_key(ra_read_stream(stream_id, NULL), old))}))
+		ereport(ERROR,
+				(errcode(ERRCODE_CHECK_VIOLATION),
+				 errmsg("this row of table \"%s\" waits for a verdict on a sanctions hit",
+						RelationGetRelationName(rel)),
+				 errdetail("An UPDATE cannot approve it."),
+				 errhint("Ask an analyst to call risk_alert.approve_event()."), errtable(rel)));
+}
+
+/* Call _repeat_verdict().  Returns false if the key has no verdict. */
+static bool
+repeat_verdict(int32 stream_id, const char *key)
+{
+	static SPIPlanPtr plan = NULL;
+
+	return run_as_owner(&plan, "SELECT risk_alert_internal._repeat_verdict($1, $2)", 2,
+						(Oid[]) {INT4OID, TEXTOID},
+						(Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
+}
+
+/* Do two versions of a row have different values in the stream's amount column? */
+static bool
+changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row)
+{
+	int			attno = options->amount != NULL ?
+		SPI_fnumber(row->tts_tupleDescriptor, options->amount) : 0;
+	Form_pg_attribute att;
+
+	if (attno <= 0)
+		return false;
+	att = TupleDescAttr(row->tts_tupleDescriptor, attno - 1);
+	slot_getsomeattrs(old, attno);
+	slot_getsomeattrs(row, attno);
+	return old->tts_isnull[attno - 1] != row->tts_isnull[attno - 1] ||
+		(!row->tts_isnull[attno - 1] &&
+		 !datum_image_eq(old->tts_values[attno - 1], row->tts_values[attno - 1], att->attbyval,
+						 att->attlen));
+}
+
+/* Return the row's event time, or the present if it has none */
+static TimestampTz
+event_time(const RaStreamRow *stream, TupleTableSlot *row)
+{
+	TupleDesc	desc = row->tts_tupleDescriptor;
+	int			attno = SPI_fnumber(desc, stream->event_time);
+	bool		isnull = true;
+	Datum		value = attno > 0 ? slot_getattr(row, attno, &isnull) : 0;
+	int64		time;
+
+	if (isnull ||
+		!ra_time_value(&(RaFeatureSet) {.time_type = getBaseType(SPI_gettypeid(desc, attno))},
+					   value, &time))
+		return GetCurrentTimestamp();
+	return time;
+}
+
+/* Call _begin_review().  Returns true if the key has had a review before. */
+static bool
+begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, const char *former_key,
+			 TimestampTz time, bool unscored_change)
+{
+	static SPIPlanPtr plan = NULL;
+	Oid			types[] = {INT4OID, TEXTOID, TEXTOID, TIMESTAMPTZOID, INTERVALOID,
+		TEXTOID, BOOLOID};
+	Datum		values[] = {Int32GetDatum(stream_id), CStringGetTextDatum(key),
+							CStringGetTextDatum(former_key), TimestampTzGetDatum(time),
+							PointerGetDatum(&options->review_within),
+							CStringGetTextDatum(options->on_review_timeout),
+							BoolGetDatum(unscored_change)};
+
+	return run_as_owner(&plan,
+						"SELECT risk_alert_internal._begin_review($1, $2, $3, $4, $5, $6, $7)",
+						lengthof(types), types, values);
+}
+
+/* Run a query for one boolean as the extension's owner.  An error fails the payment. */
+static bool
+run_as_owner(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values)
+{
+	RaIdentity	caller;
+	bool		isnull;
+	bool		result;
+
+	ra_become(ra_owner_of(ra_extension_relid("review")), &caller);
+	SPI_connect();
+	if (SPI_execute_plan(ra_kept_plan(plan, sql, n, types), values, NULL, false, 0) !=
+		SPI_OK_SELECT)
+		elog(ERROR, "could not execute %s", sql);
+	result = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	SPI_finish();
+	ra_unbecome(&caller);
+	return result;
+}

@@ -1,0 +1,24 @@
+/*
+ * spool.h
+ *	  Files that keep refusals with an alert until a worker has committed them.
+ */
+#ifndef RA_SCREEN_SPOOL_H
+#define RA_SCREEN_SPOOL_H
+
+#include "postgres.h"
+
+#include "lib/stringinfo.h"
+#include "nodes/pg_list.h"
+
+#include "runtime/shmem.h"
+
+/* Write a file and flush it to disk.  Logs the error and returns false if that fails. */
+extern bool ra_spool_write(int32 stream_id, const StringInfoData *data);
+
+/* Return the paths of the files for this worker's streams, oldest first */
+extern List *ra_spool_list(const RaDatabase *db);
+
+/* Return the content of a file, suitably aligned */
+extern StringInfo ra_spool_read(const char *path);
+
+#endif							/* RA_SCREEN_SPOOL_H */

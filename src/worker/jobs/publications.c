@@ -1,0 +1,216 @@
+/*
+ * publications.c
+ *	  A short-lived process that checks the feeds of a database at their sources.
+ *
+ * A subscription can look healthy while it misses rows.  Only the source knows that a table has
+ * left its publication, that the slot is lost, or that rows differ from ours.  The worker must not
+ * wait for a network, so it leaves these questions to this process.  The checks are written in SQL
+ * (sql/install/streams/publications.sql and feed_rows.sql), and reach the source by _ask_source().
+ *
+ * Each check has its own transaction and timeout, so a source that hangs hides no other's answer.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_extension.h"
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
+#include "miscadmin.h"
+#include "replication/walreceiver.h"
+#include "storage/ipc.h"
+#include "storage/lmgr.h"
+#include "tcop/tcopprot.h"
+#include "utils/builtins.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
+#include "utils/snapmgr.h"
+#include "utils/timeout.h"
+#include "utils/tuplestore.h"
+
+#include "base/compat.h"
+#include "base/extension.h"
+#include "runtime/process.h"
+#include "worker/jobs/publications.h"
+
+#define NAME "risk_alert publication check"
+
+/* For a source's publications, and for a comparison, which may wait for the feed */
+#define ASK_MS 10000
+#define COMPARE_MS 30000
+
+/* The statements of the checks leave the source alone if they take long, or meet a migration */
+#define SOURCE_SETTINGS "SET statement_timeout = '8s'; SET lock_timeout = '2s'; "
+
+PG_FUNCTION_INFO_V1(ra_query_source);
+
+static bool check_source(const char *subid);
+static List *run(const char *sql, int timeout);
+static bool try_to_run(const char *sql, int timeout, const char *subid, List **values);
+
+bool
+ra_publications_start(void)
+{
+	static BackgroundWorkerHandle *handle = NULL;
+
+	if (ra_start_once(NAME, "ra_publications_main", &handle))
+		return true;
+	ereport(WARNING,
+			(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+			 errmsg("no process is free to check the publications of subscriptions"),
+			 errhint("Raise max_worker_processes, and restart the server.")));
+	return false;
+}
+
+void
+ra_publications_main(Datum main_arg)
+{
+	List	   *sources;
+	ListCell   *lc;
+
+	pqsignal(SIGTERM, die);
+	BackgroundWorkerUnblockSignals();
+	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(main_arg), InvalidOid, 0);
+	ra_process_settings(NAME);
+	ra_process_skip_audit();
+
+	sources = run("SELECT subid FROM risk_alert_internal._sources_to_ask()", ASK_MS);
+	foreach(lc, sources)
+	{
+		bool		answered = check_source(lfirst(lc));
+
+		(void) run(psprintf("SELECT risk_alert_internal._note_source(%s, %s)", (char *) lfirst(lc),
+							answered ? "true" : "false"), ASK_MS);
+	}
+	proc_exit(0);
+}
+
+/* Run the checks of one subscription.  Returns false if one has failed. */
+static bool
+check_source(const char *subid)
+{
+	List	   *tables = NIL;
+	bool		answered = true;
+	ListCell   *lc;
+
+	if (!try_to_run(psprintf("SELECT risk_alert_internal._check_source(%s)::oid", subid), ASK_MS,
+					subid, &tables))
+		return false;
+	foreach(lc, tables)
+	{
+		List	   *ignored;
+
+		answered &= try_to_run(psprintf("SELECT risk_alert_internal._compare_sample(%s, %s::oid)",
+										subid, (char *) lfirst(lc)), COMPARE_MS, subid, &ignored);
+	}
+	return answered;
+}
+
+/*
+ * Run a query in a transaction of its own, and return the texts of its first column.  Ends the
+ * process if the extension is gone.
+ */
+static List *
+run(const char *sql, int timeout)
+{
+	List	   *values = NIL;
+	Oid			extension;
+	char	   *version = NULL;
+
+	SetCurrentStatementStartTimestamp();
+	StartTransactionCommand();
+	enable_timeout_after(STATEMENT_TIMEOUT, timeout);
+	extension = ra_extension_oid(&version);
+	if (!OidIsValid(extension) || strcmp(version, RA_VERSION) != 0)
+		proc_exit(0);			/* nothing to check; the process is never restarted */
+	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
+	PushActiveSnapshot(GetTransactionSnapshot());
+	SPI_connect();
+	if (SPI_execute(sql, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not execute %s", sql);
+	MemoryContextSwitchTo(TopMemoryContext);
+	for (uint64 i = 0; i < SPI_processed; i++)
+		values = lappend(values, SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1));
+	disable_timeout(STATEMENT_TIMEOUT, false);
+	SPI_finish();
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(TopMemoryContext);
+	return values;
+}
+
+/* Like run(), but after an error it logs a warning and returns false */
+static bool
+try_to_run(const char *sql, int timeout, const char *subid, List **values)
+{
+	char	   *volatile failure = NULL;
+
+	PG_TRY();
+	{
+		*values = run(sql, timeout);
+	}
+	PG_CATCH();
+	{
+		disable_timeout(STATEMENT_TIMEOUT, false);
+		MemoryContextSwitchTo(TopMemoryContext);
+		failure = CopyErrorData()->message;
+		FlushErrorState();
+		AbortCurrentTransaction();
+		MemoryContextSwitchTo(TopMemoryContext);
+	}
+	PG_END_TRY();
+	if (failure != NULL)
+	{
+		List	   *name = run(psprintf("SELECT subname FROM pg_subscription WHERE oid = %s",
+										subid), ASK_MS);
+
+		ereport(WARNING,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("could not check the publications of subscription \"%s\": %s",
+						name != NIL ? (char *) linitial(name) : subid, failure)));
+	}
+	return failure == NULL;
+}
+
+/* _query_source(subscription, conninfo, query, limited): a query's jsonb value at the source */
+Datum
+ra_query_source(PG_FUNCTION_ARGS)
+{
+	char	   *conninfo = PG_ARGISNULL(1) ? ra_subscription_server_conninfo(PG_GETARG_OID(0)) :
+		text_to_cstring(PG_GETARG_TEXT_PP(1));
+	char	   *query = psprintf("%s%s", PG_GETARG_BOOL(3) ? SOURCE_SETTINGS : "",
+								 text_to_cstring(PG_GETARG_TEXT_PP(2)));
+	char	   *failure = NULL;
+	WalReceiverConn *conn;
+	WalRcvExecResult *volatile result = NULL;
+	TupleTableSlot *slot;
+	Datum		value = (Datum) 0;
+	bool		isnull = true;
+
+	load_file("libpqwalreceiver", false);
+	if ((conn = ra_walrcv_connect(conninfo, NAME, &failure)) == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_CONNECTION_FAILURE),
+				 errmsg("could not connect to the source: %s", failure)));
+	PG_TRY();
+	{
+		result = walrcv_exec(conn, query, 1, (Oid[]) {JSONBOID});
+	}
+	PG_FINALLY();
+	{
+		walrcv_disconnect(conn);
+	}
+	PG_END_TRY();
+	if (result->status != WALRCV_OK_TUPLES)
+		ereport(ERROR,
+				(errcode(ERRCODE_CONNECTION_EXCEPTION),
+				 errmsg("a query has failed at the source: %s", result->err)));
+	slot = MakeSingleTupleTableSlot(result->tupledesc, &TTSOpsMinimalTuple);
+	if (tuplestore_gettupleslot(result->tuplestore, true, false, slot))
+		value = slot_getattr(slot, 1, &isnull);
+	if (!isnull)
+		value = datumCopy(value, false, -1);
+	ExecDropSingleTupleTableSlot(slot);
+	walrcv_clear_result(result);
+	fcinfo->isnull = isnull;
+	return value;
+}
