@@ -21,6 +21,7 @@
 #include "base/guc.h"
 #include "capture/capture.h"
 #include "capture/reader.h"
+#include "features/load/table_rows.h"
 #include "features/table/covering.h"
 #include "runtime/shmem.h"
 #include "scale/activity.h"
