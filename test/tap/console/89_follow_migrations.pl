@@ -126,6 +126,7 @@ wait_until($risk, q{SELECT state FROM risk_alert.protection}, 'off');
 @tables = map { $_ eq 'at' ? 'created' : $_ } @tables;
 sql(run_follow(@tables) =~ /^1 .*renamed to "created": (BEGIN; .*?COMMIT)/s);
 ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '10'}, 1), 'the same for the event time');
+sql(sql(q{SELECT remedy FROM risk_alert.protection_causes WHERE name = 'feed_time'}));
 
 at_source(q{ALTER TABLE shops RENAME TO stores; INSERT INTO stores VALUES (3, 'high'); INSERT INTO payments (id, total, shop) VALUES (11, 1, 3)});
 like(run_follow(@tables), qr/^1 .*shops does not exist at the source.*new name/s, 'a renamed table is missed');
