@@ -10,13 +10,12 @@
 
 #include <fcntl.h>
 
-#include "storage/fd.h"
 #include "utils/resowner.h"
-#include "utils/wait_event.h"
 
 #include "backtest/spill/files.h"
 #include "backtest/spill/spool.h"
 #include "base/compat.h"
+#include "base/spill_file.h"
 
 struct RaSpool
 {
@@ -103,13 +102,9 @@ write_block(RaSpool *spool)
 		CurrentResourceOwner = owner;
 	}
 	*(uint64 *) spool->block = spool->used;
-	if (FileWrite(spool->file, spool->block, size, spool->position,
-				  WAIT_EVENT_BUFFILE_WRITE) != size)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not write to file \"%s\": %m", FilePathName(spool->file)),
-				 errhint("A backtest needs temporary files. Choose a shorter period, or set "
-						 "temp_tablespaces to a disk with more room.")));
+	ra_spill_write(&spool->file, spool->block, size, spool->position,
+				   "A backtest needs temporary files. Choose a shorter period, or set "
+				   "temp_tablespaces to a disk with more room.");
 	ra_start_writeback(spool->file, spool->position, size);
 	spool->position += size;
 	spool->used = 0;
@@ -183,12 +178,7 @@ read_block(RaSpool *spool)
 	if (spool->file == 0 || (spool->position > 0 && records == 0))
 		return false;
 	make_room(spool, records);
-	errno = EIO;				/* in case the file is too short */
-	if (FileRead(spool->file, block_at(spool, 0), size, spool->position,
-				 WAIT_EVENT_BUFFILE_READ) != size)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not read file \"%s\": %m", FilePathName(spool->file))));
+	ra_spill_read(spool->file, block_at(spool, 0), size, spool->position);
 	spool->position += size;
 	spool->used = records;
 	spool->next = 0;

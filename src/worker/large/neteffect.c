@@ -19,13 +19,11 @@
 
 #include "common/hashfn.h"
 #include "miscadmin.h"
-#include "pgstat.h"
-#include "storage/fd.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
-#include "utils/wait_event.h"
 
+#include "base/spill_file.h"
 #include "capture/capture.h"
 #include "worker/batch.h"
 #include "worker/large/neteffect.h"
@@ -312,19 +310,7 @@ spill_write(RaNetEffects *e, Spill *spill, const void *data, size_t size)
 		spill->buffer = MemoryContextAlloc(e->cxt, BLCKSZ);
 	if (spill->used + size > BLCKSZ)
 	{
-		/* it outlives the transaction */
-		if (spill->file == 0)
-			spill->file = OpenTemporaryFile(true);
-		errno = 0;
-		if (FileWrite(spill->file, spill->buffer, spill->used, spill->written,
-					  WAIT_EVENT_BUFFILE_WRITE) != spill->used)
-		{
-			if (errno == 0)
-				errno = ENOSPC;
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not write a temporary file of a large transaction: %m")));
-		}
+		ra_spill_write(&spill->file, spill->buffer, spill->used, spill->written, NULL);
 		spill->written += spill->used;
 		spill->used = 0;
 	}
@@ -340,11 +326,8 @@ spill_read_all(const Spill *spill)
 	char	   *all = MemoryContextAllocHuge(CurrentMemoryContext,
 											 Max(spill->written + spill->used, 1));
 
-	if (spill->written > 0 &&
-		FileRead(spill->file, all, spill->written, 0, WAIT_EVENT_BUFFILE_READ) != spill->written)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not read a temporary file of a large transaction: %m")));
+	if (spill->written > 0)
+		ra_spill_read(spill->file, all, spill->written, 0);
 	if (spill->used > 0)
 		memcpy(all + spill->written, spill->buffer, spill->used);
 	return all;

@@ -9,12 +9,10 @@
  */
 #include "postgres.h"
 
-#include "pgstat.h"
-#include "storage/fd.h"
 #include "utils/memutils.h"
-#include "utils/wait_event.h"
 
 #include "base/guc.h"
+#include "base/spill_file.h"
 #include "worker/large/pending.h"
 
 /* All tables of a worker take this part of the memory for windows, but each may have LEAST_BYTES */
@@ -107,23 +105,12 @@ ra_pending_note(RaPending *pending, uint64 key, int64 place)
 static void
 write_table(RaPending *pending)
 {
-	/* it outlives the transaction */
-	if (pending->file == 0)
-		pending->file = OpenTemporaryFile(true);
 	for (uint64 i = 0; i < pending->size; i += WRITE_SLOTS)
 	{
 		int			bytes = (int) (Min(pending->size - i, WRITE_SLOTS) * sizeof(Slot));
 		off_t		offset = (off_t) ((pending->written * pending->size + i) * sizeof(Slot));
 
-		errno = 0;
-		if (FileWrite(pending->file, (char *) &pending->slots[i], bytes, offset,
-					  WAIT_EVENT_BUFFILE_WRITE) == bytes)
-			continue;
-		if (errno == 0)
-			errno = ENOSPC;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not write a temporary file of queued events: %m")));
+		ra_spill_write(&pending->file, &pending->slots[i], bytes, offset, NULL);
 	}
 	pending->written++;
 	pending->used = 0;
@@ -152,12 +139,8 @@ place_in_file(const RaPending *pending, int table, uint64 key)
 		uint64		n = Min(pending->size - i, READ_SLOTS);
 		int			bytes = (int) (n * sizeof(Slot));
 
-		if (FileRead(pending->file, (char *) slots, bytes,
-					 (off_t) ((table * pending->size + i) * sizeof(Slot)),
-					 WAIT_EVENT_BUFFILE_READ) != bytes)
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not read a temporary file of queued events: %m")));
+		ra_spill_read(pending->file, slots, bytes,
+					  (off_t) ((table * pending->size + i) * sizeof(Slot)));
 		for (uint64 k = 0; k < n; k++)
 		{
 			if (slots[k].after == 0 || slots[k].key == key)

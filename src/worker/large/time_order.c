@@ -9,10 +9,8 @@
 #include "postgres.h"
 
 #include "lib/binaryheap.h"
-#include "pgstat.h"
-#include "storage/fd.h"
-#include "utils/wait_event.h"
 
+#include "base/spill_file.h"
 #include "worker/large/time_order.h"
 
 /* Events in a run, and events that are read from a run at a time */
@@ -152,21 +150,8 @@ write_run(RaTimeOrder *order)
 	int			bytes = RUN_EVENTS * sizeof(RaTimedEvent);
 
 	qsort(order->unwritten, RUN_EVENTS, sizeof(RaTimedEvent), compare_events);
-
-	/* the file outlives the transaction */
-	if (order->file == 0)
-		order->file = OpenTemporaryFile(true);
-	errno = 0;
-	if (FileWrite(order->file, (char *) order->unwritten, bytes,
-				  (off_t) (order->written * sizeof(RaTimedEvent)),
-				  WAIT_EVENT_BUFFILE_WRITE) != bytes)
-	{
-		if (errno == 0)
-			errno = ENOSPC;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not write a temporary file of a large transaction: %m")));
-	}
+	ra_spill_write(&order->file, order->unwritten, bytes,
+				   (off_t) (order->written * sizeof(RaTimedEvent)), NULL);
 	order->written += RUN_EVENTS;
 	order->nunwritten = 0;
 }
@@ -180,11 +165,7 @@ read_run(const RaTimeOrder *order, Run *run)
 
 	if (n == 0)
 		return false;
-	if (FileRead(order->file, (char *) run->buffer, bytes,
-				 (off_t) (run->next * sizeof(RaTimedEvent)), WAIT_EVENT_BUFFILE_READ) != bytes)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not read a temporary file of a large transaction: %m")));
+	ra_spill_read(order->file, run->buffer, bytes, (off_t) (run->next * sizeof(RaTimedEvent)));
 	run->next += n;
 	run->current = run->buffer;
 	run->last = run->buffer + n - 1;
