@@ -26,6 +26,7 @@
 #include "capture/commit_order.h"
 #include "capture/untriggered.h"
 #include "cluster/broker/broker.h"
+#include "cluster/decision/decision.h"
 #include "cluster/decision/register.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
@@ -37,6 +38,9 @@
 #include "cluster/twophase/globalstate.h"
 #include "features/cache/cache.h"
 #include "features/define/name_score.h"
+#include "features/overlay/outdated.h"
+#include "features/overlay/running.h"
+#include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
 #include "features/reference/marks.h"
 #include "features/reference/shared_index.h"
@@ -755,30 +759,36 @@ check_node_name(char **newval, void **extra, GucSource source)
 	return check_name(*newval);
 }
 
+/* The fixed areas of shared memory, in the order in which they are initialized */
+static const RaShmemArea *const areas[] = {
+	&ra_main_shmem, &ra_warm_start_shmem, &ra_commit_order_shmem,
+	&ra_cache_shmem, &ra_reference_shmem, &ra_shared_index_shmem,
+	&ra_recent_shmem, &ra_running_shmem, &ra_source_shmem, &ra_outdated_shmem,
+	&ra_model_shmem, &ra_counters_shmem, &ra_stalls_shmem, &ra_refused_shmem,
+	&ra_progress_shmem, &ra_subscriptions_shmem,
+	&ra_locktable_shmem, &ra_decisions_shmem, &ra_nodestat_shmem, &ra_global_shmem,
+	&ra_known_names_shmem, &ra_area_shmem, &ra_exchange_shmem
+};
+
+static Size
+area_size(const RaShmemArea *area)
+{
+	return area->compute_size != NULL ? area->compute_size() : area->size;
+}
+
 static void
 shmem_request(void)
 {
 	if (prev_shmem_request)
 		prev_shmem_request();
-	ra_shmem_request();
-	RequestAddinShmemSpace(ra_cache_shmem_size());
-	ra_counters_shmem_request();
-	ra_stalls_shmem_request();
-	ra_progress_shmem_request();
-	ra_commit_order_shmem_request();
-	ra_warm_start_shmem_request();
-	ra_model_shmem_request();
-	ra_refused_shmem_request();
-	RequestAddinShmemSpace(ra_recent_shmem_size());
-	RequestAddinShmemSpace(ra_subscriptions_shmem_size());
-	RequestAddinShmemSpace(ra_reference_shmem_size());
-	ra_shared_index_shmem_request();
-	RequestAddinShmemSpace(ra_area_shmem_size());
-	RequestAddinShmemSpace(ra_exchange_shmem_size());
-	ra_locktable_shmem_request();
-	ra_nodestat_shmem_request();
-	ra_global_shmem_request();
-	ra_known_names_shmem_request();
+	for (int i = 0; i < lengthof(areas); i++)
+	{
+		RequestAddinShmemSpace(CACHELINEALIGN(area_size(areas[i])));
+		if (areas[i]->hash_size != NULL)
+			RequestAddinShmemSpace(areas[i]->hash_size());
+		if (areas[i]->tranche != NULL)
+			RequestNamedLWLockTranche(areas[i]->tranche, areas[i]->nlocks);
+	}
 }
 
 static void
@@ -787,24 +797,14 @@ shmem_startup(void)
 	if (prev_shmem_startup)
 		prev_shmem_startup();
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
-	ra_shmem_startup();
-	ra_cache_shmem_startup();
-	ra_counters_shmem_startup();
-	ra_stalls_shmem_startup();
-	ra_progress_shmem_startup();
-	ra_commit_order_shmem_startup();
-	ra_model_shmem_startup();
-	ra_refused_shmem_startup();
-	ra_recent_shmem_startup();
-	ra_subscriptions_shmem_startup();
-	ra_reference_shmem_startup();
-	ra_shared_index_shmem_startup();
-	ra_area_shmem_startup();
-	ra_exchange_shmem_startup();
-	ra_locktable_shmem_startup();
-	ra_nodestat_shmem_startup();
-	ra_global_shmem_startup();
-	ra_known_names_shmem_startup();
-	ra_warm_start_shmem_startup();
+	for (int i = 0; i < lengthof(areas); i++)
+	{
+		const RaShmemArea *area = areas[i];
+		bool		found;
+		void	   *memory = ShmemInitStruct(area->name, area_size(area), &found);
+
+		Assert(!found);
+		area->init(memory, area->tranche != NULL ? GetNamedLWLockTranche(area->tranche) : NULL);
+	}
 	LWLockRelease(AddinShmemInitLock);
 }

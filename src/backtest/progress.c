@@ -19,14 +19,12 @@
 #include "port/atomics.h"
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
 #include "backtest/progress.h"
 
-#define TRANCHE "risk_alert_backtest"
 #define PLACES 64
 #define COLUMNS 7
 
@@ -65,27 +63,20 @@ static void release_places(int code, Datum arg);
 static void put_progress(ReturnSetInfo *rsinfo, const RaProgress *place, double done);
 
 
-void
-ra_progress_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(MAXALIGN(sizeof(Places)));
-	RequestNamedLWLockTranche(TRANCHE, 1);
+	shared = memory;
+	memset(shared, 0, sizeof(Places));
+	shared->lock = &locks->lock;
+	for (int i = 0; i < PLACES; i++)
+		pg_atomic_init_u64(&shared->places[i].done, 0);
 }
 
-void
-ra_progress_shmem_startup(void)
-{
-	bool		found;
-
-	shared = ShmemInitStruct("risk_alert backtests", sizeof(Places), &found);
-	if (!found)
-	{
-		memset(shared, 0, sizeof(Places));
-		shared->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
-		for (int i = 0; i < PLACES; i++)
-			pg_atomic_init_u64(&shared->places[i].done, 0);
-	}
-}
+const RaShmemArea ra_progress_shmem = {
+	.name = "risk_alert backtests", .size = sizeof(Places), .tranche = "risk_alert_backtest",
+	.nlocks = 1, .init = init_area
+};
 
 RaProgress *
 ra_progress_begin(int32 stream_id)

@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "base/shmem_area.h"
+
 /* A running backtest's entry in shared memory, which parallel workers may use too */
 typedef struct RaProgress RaProgress;
 
@@ -15,9 +17,7 @@ typedef enum RaPhase
 	RA_PHASE_READING, RA_PHASE_FEATURES, RA_PHASE_SCORING
 } RaPhase;
 
-/* Called at server start; the caller of startup holds AddinShmemInitLock (risk_alert.c) */
-extern void ra_progress_shmem_request(void);
-extern void ra_progress_shmem_startup(void);
+extern const RaShmemArea ra_progress_shmem;
 
 /*
  * Start reporting a backtest.  The caller must pass the result to ra_progress_end(), even after an

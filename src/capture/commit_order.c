@@ -26,9 +26,7 @@
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
-#include "storage/ipc.h"
 #include "storage/lmgr.h"
-#include "storage/shmem.h"
 #include "utils/fmgroids.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -67,24 +65,20 @@ static uint64 *sort_xids(const List *noted, bool *in_order);
 static void write_records(RaCommitRecord *record, const uint64 *xids, int n);
 
 
-void
-ra_commit_order_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(SLOTS * sizeof(Positions));
-}
-
-void
-ra_commit_order_shmem_startup(void)
-{
-	bool		found;
-
-	slots = ShmemInitStruct("risk_alert commit order", SLOTS * sizeof(Positions), &found);
-	for (int i = 0; !found && i < SLOTS; i++)
+	slots = memory;
+	for (int i = 0; i < SLOTS; i++)
 	{
 		pg_atomic_init_u64(&slots[i].committed, 0);
 		pg_atomic_init_u64(&slots[i].taken, 0);
 	}
 }
+
+const RaShmemArea ra_commit_order_shmem = {
+	.name = "risk_alert commit order", .size = SLOTS * sizeof(Positions), .init = init_area
+};
 
 static inline Positions *
 my_positions(void)

@@ -9,6 +9,8 @@
 
 #include "access/xact.h"
 
+#include "base/shmem_area.h"
+
 /* A row of table commit_order.  All but the first two fields describe the whole transaction. */
 typedef struct RaCommitRecord
 {
@@ -29,8 +31,7 @@ ra_commit_position(uint64 xid)
 	return xid << 8;
 }
 
-extern void ra_commit_order_shmem_request(void);
-extern void ra_commit_order_shmem_startup(void);
+extern const RaShmemArea ra_commit_order_shmem;
 
 /* Note that the current transaction has inserted a row with this xmin into a watched table */
 extern void ra_commit_order_note(TransactionId xmin);

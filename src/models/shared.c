@@ -23,7 +23,6 @@
 #include "storage/dsm.h"
 #include "storage/latch.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 #include "utils/timestamp.h"
@@ -33,7 +32,6 @@
 #include "models/file.h"
 #include "models/shared.h"
 
-#define TRANCHE "risk_alert_models"
 #define PLACES 128
 #define CLAIM_MS 2000
 
@@ -73,25 +71,18 @@ static dsm_segment *try_segment(Size size);
 static void join_place(Held *held, Place *place, dsm_segment *segment, bool first);
 static void leave_place(dsm_segment *segment, Datum place);
 
-void
-ra_model_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(MAXALIGN(sizeof(Places)));
-	RequestNamedLWLockTranche(TRANCHE, 1);
+	shared = memory;
+	memset(shared, 0, sizeof(Places));
+	shared->lock = &locks->lock;
 }
 
-void
-ra_model_shmem_startup(void)
-{
-	bool		found;
-
-	shared = ShmemInitStruct("risk_alert models", sizeof(Places), &found);
-	if (!found)
-	{
-		memset(shared, 0, sizeof(Places));
-		shared->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
-	}
-}
+const RaShmemArea ra_model_shmem = {
+	.name = "risk_alert models", .size = sizeof(Places), .tranche = "risk_alert_models",
+	.nlocks = 1, .init = init_area
+};
 
 const RaCompiledModel *
 ra_model_use(const char *digest, MemoryContext cxt, char *(*content) (void *arg), void *arg)

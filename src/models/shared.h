@@ -7,10 +7,10 @@
 
 #include "postgres.h"
 
+#include "base/shmem_area.h"
 #include "core/model/model.h"
 
-extern void ra_model_shmem_request(void);
-extern void ra_model_shmem_startup(void);
+extern const RaShmemArea ra_model_shmem;
 
 /*
  * Return the compiled model whose file has this SHA-256 digest.  It stays valid until cxt is reset

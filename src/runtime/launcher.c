@@ -55,6 +55,7 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "runtime/launcher.h"
+#include "runtime/process.h"
 #include "runtime/shmem.h"
 
 /* look at pg_database at least that often, and sleep that long at most */
@@ -121,16 +122,10 @@ static int	oid_cmp(const void *a, const void *b);
 void
 ra_launcher_register(void)
 {
-	BackgroundWorker worker;
+	BackgroundWorker worker =
+		ra_describe_process("risk_alert launcher", "ra_launcher_main", InvalidOid);
 
-	memset(&worker, 0, sizeof(worker));
-	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
-	worker.bgw_start_time = BgWorkerStart_RecoveryFinished;
 	worker.bgw_restart_time = 1;
-	snprintf(worker.bgw_library_name, BGW_MAXLEN, "risk_alert");
-	snprintf(worker.bgw_function_name, BGW_MAXLEN, "ra_launcher_main");
-	snprintf(worker.bgw_name, BGW_MAXLEN, "risk_alert launcher");
-	snprintf(worker.bgw_type, BGW_MAXLEN, "risk_alert launcher");
 	RegisterBackgroundWorker(&worker);
 }
 
@@ -535,19 +530,11 @@ start_worker(int slot, TimestampTz now)
 	RaDatabase *db = &ra_shared->databases[slot];
 	Oid			dboid = db->dboid;
 	const KnownDatabase *database = find_known(dboid);
-	BackgroundWorker worker;
+	BackgroundWorker worker = ra_describe_process("risk_alert worker", "ra_worker_main", dboid);
 	int			others;
 
-	memset(&worker, 0, sizeof(worker));
-	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
-	worker.bgw_start_time = BgWorkerStart_RecoveryFinished;
-	worker.bgw_restart_time = BGW_NEVER_RESTART;	/* that's our affair */
-	snprintf(worker.bgw_library_name, BGW_MAXLEN, "risk_alert");
-	snprintf(worker.bgw_function_name, BGW_MAXLEN, "ra_worker_main");
 	snprintf(worker.bgw_name, BGW_MAXLEN, "risk_alert worker for %s",
 			 database ? database->name : "?");
-	snprintf(worker.bgw_type, BGW_MAXLEN, "risk_alert worker");
-	worker.bgw_main_arg = ObjectIdGetDatum(dboid);
 	worker.bgw_notify_pid = MyProcPid;
 
 	MemoryContextSwitchTo(TopMemoryContext);

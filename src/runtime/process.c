@@ -8,13 +8,20 @@
 #include <malloc.h>
 #endif
 
+#include "access/xact.h"
+#include "catalog/pg_extension.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "storage/ipc.h"
+#include "storage/lmgr.h"
 #include "storage/proc.h"
+#include "tcop/tcopprot.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
+#include "utils/snapmgr.h"
 
 #include "base/compat.h"
+#include "base/extension.h"
 #include "runtime/process.h"
 
 const RaWorkerDuties *ra_worker_duties = NULL;
@@ -72,10 +79,11 @@ static const struct
 
 
 void
-ra_process_settings(const char *application_name)
+ra_process_connect(Oid dboid, const char *application_name)
 {
 	int			i;
 
+	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, 0);
 	for (i = 0; i < (int) lengthof(settings); i++)
 	{
 		if (settings[i].name)
@@ -85,6 +93,36 @@ ra_process_settings(const char *application_name)
 
 	/* there is no client, so disable encoding conversion */
 	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_SUSET, PGC_S_OVERRIDE);
+}
+
+void
+ra_job_start(Datum database)
+{
+	pqsignal(SIGTERM, die);
+	BackgroundWorkerUnblockSignals();
+	ra_process_connect(DatumGetObjectId(database), MyBgworkerEntry->bgw_type);
+}
+
+void
+ra_job_begin(void)
+{
+	char	   *version = NULL;
+	Oid			extension;
+
+	SetCurrentStatementStartTimestamp();
+	StartTransactionCommand();
+	extension = ra_extension_oid(&version);
+	if (!OidIsValid(extension) || strcmp(version, RA_VERSION) != 0)
+		proc_exit(0);
+	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
+	PushActiveSnapshot(GetTransactionSnapshot());
+}
+
+void
+ra_job_commit(void)
+{
+	PopActiveSnapshot();
+	CommitTransactionCommand();
 }
 
 void

@@ -20,8 +20,17 @@ extern BackgroundWorker ra_describe_process(const char *name, const char *functi
  */
 extern bool ra_start_once(const char *name, const char *function, BackgroundWorkerHandle **handle);
 
-/* Apply the fixed settings of these processes.  Call after connecting to the database. */
-extern void ra_process_settings(const char *application_name);
+/* Connect to the database, with the fixed settings of our processes */
+extern void ra_process_connect(Oid dboid, const char *application_name);
+
+/*
+ * The frame of a short-lived process: ra_job_start(), then for each transaction ra_job_begin() and
+ * ra_job_commit().  SIGTERM ends it, and so does ra_job_begin() if the extension is gone or has
+ * another version.  It is never restarted; whoever needs it starts another.
+ */
+extern void ra_job_start(Datum database);
+extern void ra_job_begin(void);
+extern void ra_job_commit(void);
 
 /* In a process that polls our tables: keep its queries out of pgaudit's session log, except DDL */
 extern void ra_process_skip_audit(void);

@@ -30,8 +30,6 @@
 #include "funcapi.h"
 #include "miscadmin.h"
 #include "portability/instr_time.h"
-#include "storage/ipc.h"
-#include "storage/shmem.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/timestamp.h"
@@ -72,68 +70,62 @@ static bool is_answered(RaDatabase *db, Awaited *awaited);
 static long elapsed_ms(instr_time start);
 static const char *status_name(RaDatabase *db);
 
-void
-ra_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(MAXALIGN(sizeof(RaShared)));
-	RequestNamedLWLockTranche(RA_EXTENSION, 1);
-}
-
-void
-ra_shmem_startup(void)
-{
-	bool		found;
 	int			i;
 
-	ra_shared = ShmemInitStruct("risk_alert", sizeof(RaShared), &found);
-	if (!found)
+	ra_shared = memory;
+	memset(ra_shared, 0, sizeof(RaShared));
+	ra_shared->lock = &locks->lock;
+	pg_atomic_init_u64(&ra_shared->arrived, 0);
+	for (i = 0; i < RA_MAX_DATABASES; i++)
 	{
-		memset(ra_shared, 0, sizeof(RaShared));
-		ra_shared->lock = &GetNamedLWLockTranche(RA_EXTENSION)->lock;
-		pg_atomic_init_u64(&ra_shared->arrived, 0);
-		for (i = 0; i < RA_MAX_DATABASES; i++)
-		{
-			RaDatabase *db = &ra_shared->databases[i];
+		RaDatabase *db = &ra_shared->databases[i];
 
-			db->dboid = InvalidOid;
-			pg_atomic_init_u32(&db->queue_current, 0);
-			pg_atomic_init_u32(&db->empty_queue, 0);
-			for (int t = 0; t < RA_MAX_CHANGING; t++)
-			{
-				pg_atomic_init_u32(&db->changing[t], 0);
-				pg_atomic_init_u64(&db->prepared[t], 0);
-			}
-			pg_atomic_init_u64(&db->drain_requested, 0);
-			pg_atomic_init_u32(&db->syncs, 0);
-			pg_atomic_init_u64(&db->refused_changes, 0);
-			pg_atomic_init_u64(&db->rules_written, 0);
-			pg_atomic_init_u64(&db->caught_up, 0);
-			pg_atomic_init_u64(&db->members_asked, 0);
-			pg_atomic_init_u64(&db->catching_up, 0);
-			pg_atomic_init_u32(&db->rebuilding, 0);
-			pg_atomic_init_u32(&db->prepared_noted, 0);
-			pg_atomic_init_u32(&db->misfit, 0);
-			pg_atomic_init_u64(&db->batches, 0);
-			pg_atomic_init_u64(&db->events, 0);
-			pg_atomic_init_u64(&db->wakeups, 0);
-			pg_atomic_init_u64(&db->last_batch_at, 0);
-			pg_atomic_init_u64(&db->reloaded_at, 0);
-			pg_atomic_init_u64(&db->next_round, 0);
-			pg_atomic_init_u64(&db->next_inspector, 0);
-			pg_atomic_init_u32(&db->nshares, 0);
-			pg_atomic_init_u32(&db->divisions, 0);
-			pg_atomic_init_u32(&db->most, 0);
-			pg_atomic_init_u32(&db->crowded_out, 0);
-			pg_atomic_init_u32(&db->held, 0);
-			for (int k = 0; k < RA_MAX_WORKERS; k++)
-				share_init(&db->shares[k], k == 0);
-			share_init(&db->exchange, false);
-			share_init(&db->relay, false);
-			ConditionVariableInit(&db->drain_cv);
-			ConditionVariableInit(&db->worker_cv);
+		db->dboid = InvalidOid;
+		pg_atomic_init_u32(&db->queue_current, 0);
+		pg_atomic_init_u32(&db->empty_queue, 0);
+		for (int t = 0; t < RA_MAX_CHANGING; t++)
+		{
+			pg_atomic_init_u32(&db->changing[t], 0);
+			pg_atomic_init_u64(&db->prepared[t], 0);
 		}
+		pg_atomic_init_u64(&db->drain_requested, 0);
+		pg_atomic_init_u32(&db->syncs, 0);
+		pg_atomic_init_u64(&db->refused_changes, 0);
+		pg_atomic_init_u64(&db->rules_written, 0);
+		pg_atomic_init_u64(&db->caught_up, 0);
+		pg_atomic_init_u64(&db->members_asked, 0);
+		pg_atomic_init_u64(&db->catching_up, 0);
+		pg_atomic_init_u32(&db->rebuilding, 0);
+		pg_atomic_init_u32(&db->prepared_noted, 0);
+		pg_atomic_init_u32(&db->misfit, 0);
+		pg_atomic_init_u64(&db->batches, 0);
+		pg_atomic_init_u64(&db->events, 0);
+		pg_atomic_init_u64(&db->wakeups, 0);
+		pg_atomic_init_u64(&db->last_batch_at, 0);
+		pg_atomic_init_u64(&db->reloaded_at, 0);
+		pg_atomic_init_u64(&db->next_round, 0);
+		pg_atomic_init_u64(&db->next_inspector, 0);
+		pg_atomic_init_u32(&db->nshares, 0);
+		pg_atomic_init_u32(&db->divisions, 0);
+		pg_atomic_init_u32(&db->most, 0);
+		pg_atomic_init_u32(&db->crowded_out, 0);
+		pg_atomic_init_u32(&db->held, 0);
+		for (int k = 0; k < RA_MAX_WORKERS; k++)
+			share_init(&db->shares[k], k == 0);
+		share_init(&db->exchange, false);
+		share_init(&db->relay, false);
+		ConditionVariableInit(&db->drain_cv);
+		ConditionVariableInit(&db->worker_cv);
 	}
 }
+
+const RaShmemArea ra_main_shmem = {
+	.name = "risk_alert", .size = sizeof(RaShared), .tranche = RA_EXTENSION, .nlocks = 1,
+	.init = init_area
+};
 
 /* The first worker may find rows of an earlier time; the others have none before they have begun */
 static void

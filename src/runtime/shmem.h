@@ -14,6 +14,8 @@
 #include "storage/lwlock.h"
 #include "utils/timestamp.h"
 
+#include "base/shmem_area.h"
+
 #ifndef RA_MAX_DATABASES		/* (a test has fewer) */
 #define RA_MAX_DATABASES 128
 #endif
@@ -139,9 +141,7 @@ typedef struct RaShared
 /* NULL when the library was not preloaded */
 extern RaShared *ra_shared;
 
-/* When the server starts; the caller of startup holds AddinShmemInitLock (risk_alert.c) */
-extern void ra_shmem_request(void);
-extern void ra_shmem_startup(void);
+extern const RaShmemArea ra_main_shmem;
 
 /* This database's slot, made if need be; NULL: not preloaded, or no slot is left */
 extern RaDatabase *ra_my_database(void);

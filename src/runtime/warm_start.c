@@ -30,9 +30,7 @@
 #include "common/file_perm.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
-#include "storage/ipc.h"
 #include "storage/latch.h"
-#include "storage/shmem.h"
 #include "utils/guc.h"
 #include "utils/inval.h"
 #include "utils/snapmgr.h"
@@ -63,21 +61,17 @@ static bool is_loading(const char *path);
 static char *file_name(int share);
 
 
-void
-ra_warm_start_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(sizeof(pg_atomic_uint64));
-}
-
-void
-ra_warm_start_shmem_startup(void)
-{
-	bool		found;
-
-	first_connection = ShmemInitStruct("risk_alert warm start", sizeof(pg_atomic_uint64), &found);
+	first_connection = memory;
 	pg_atomic_init_u64(first_connection, 0);
 	started_at = GetCurrentTimestamp();
 }
+
+const RaShmemArea ra_warm_start_shmem = {
+	.name = "risk_alert warm start", .size = sizeof(pg_atomic_uint64), .init = init_area
+};
 
 void
 ra_warm_start_report(int share, bool large, bool done)

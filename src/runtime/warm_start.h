@@ -9,9 +9,9 @@
 
 #include "access/xact.h"
 
-/* Called whenever shared memory is created, which includes a restart after a crash */
-extern void ra_warm_start_shmem_request(void);
-extern void ra_warm_start_shmem_startup(void);
+#include "base/shmem_area.h"
+
+extern const RaShmemArea ra_warm_start_shmem;
 
 /* In a client's first transaction, wait for the extension's update and for large windows */
 extern void ra_warm_start_xact(XactEvent event);

@@ -12,7 +12,6 @@
 #include "postmaster/bgworker.h"
 #include "postmaster/interrupt.h"
 #include "storage/ipc.h"
-#include "storage/shmem.h"
 #include "tcop/tcopprot.h"
 #include "utils/guc.h"
 #include "utils/hsearch.h"
@@ -84,31 +83,24 @@ header_of(const void *data)
 	return (const Record *) ((const char *) data - MAXALIGN(sizeof(Record)));
 }
 
-Size
-ra_area_shmem_size(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	return MAXALIGN(sizeof(AreaShared)) + FIRST_SEGMENT;
+	dsa_area   *created;
+
+	shared = memory;
+	shared->tranche = ra_new_tranche("risk_alert_spread");
+	shared->records = InvalidDsaPointer;
+	LWLockInitialize(&shared->lock, shared->tranche);
+	created = dsa_create_in_place(first_segment(), FIRST_SEGMENT, shared->tranche, NULL);
+	dsa_pin(created);
+	dsa_detach(created);
 }
 
-/* Called with AddinShmemInitLock held */
-void
-ra_area_shmem_startup(void)
-{
-	bool		found;
-
-	shared = ShmemInitStruct("risk_alert spread streams", ra_area_shmem_size(), &found);
-	if (!found)
-	{
-		dsa_area   *created;
-
-		shared->tranche = ra_new_tranche("risk_alert_spread");
-		shared->records = InvalidDsaPointer;
-		LWLockInitialize(&shared->lock, shared->tranche);
-		created = dsa_create_in_place(first_segment(), FIRST_SEGMENT, shared->tranche, NULL);
-		dsa_pin(created);
-		dsa_detach(created);
-	}
-}
+const RaShmemArea ra_area_shmem = {
+	.name = "risk_alert spread streams", .size = MAXALIGN(sizeof(AreaShared)) + FIRST_SEGMENT,
+	.init = init_area
+};
 
 dsa_area *
 ra_area(void)
@@ -299,8 +291,7 @@ ra_process_attach(Oid dboid, Size offset, const char *name)
 	if (my_slot == NULL)
 		proc_exit(0);
 
-	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, 0);
-	ra_process_settings(name);
+	ra_process_connect(dboid, name);
 	ra_process_skip_audit();
 	return my_slot;
 }

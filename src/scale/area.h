@@ -11,10 +11,10 @@
 #include "storage/lwlock.h"
 #include "utils/dsa.h"
 
+#include "base/shmem_area.h"
 #include "runtime/shmem.h"
 
-extern Size ra_area_shmem_size(void);
-extern void ra_area_shmem_startup(void);
+extern const RaShmemArea ra_area_shmem;
 
 /* Return the area, attaching to it if necessary */
 extern dsa_area *ra_area(void);

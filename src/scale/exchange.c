@@ -21,7 +21,6 @@
 #include "pgstat.h"
 #include "storage/ipc.h"
 #include "storage/procarray.h"
-#include "storage/shmem.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/timeout.h"
@@ -105,20 +104,11 @@ exchange_of(const RaDatabase *db)
 	return &exchanges[db - ra_shared->databases];
 }
 
-Size
-ra_exchange_shmem_size(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	return MAXALIGN(RA_MAX_DATABASES * sizeof(Exchange));
-}
-
-/* Called with AddinShmemInitLock held */
-void
-ra_exchange_shmem_startup(void)
-{
-	bool		found;
-
-	exchanges = ShmemInitStruct("risk_alert exchanges", ra_exchange_shmem_size(), &found);
-	for (Exchange *exchange = exchanges; !found && exchange < exchanges + RA_MAX_DATABASES;
+	exchanges = memory;
+	for (Exchange *exchange = exchanges; exchange < exchanges + RA_MAX_DATABASES;
 		 exchange++)
 	{
 		pg_atomic_init_u64(&exchange->requested, 0);
@@ -130,6 +120,10 @@ ra_exchange_shmem_startup(void)
 			pg_atomic_init_u64(&exchange->prepared[i], 0);
 	}
 }
+
+const RaShmemArea ra_exchange_shmem = {
+	.name = "risk_alert exchanges", .size = RA_MAX_DATABASES * sizeof(Exchange), .init = init_area
+};
 
 bool
 ra_exchange_send(RaOrigin *origin, bool verify)

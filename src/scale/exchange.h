@@ -9,6 +9,7 @@
 
 #include "fmgr.h"
 
+#include "base/shmem_area.h"
 #include "scale/origin.h"
 
 /*
@@ -39,8 +40,8 @@ extern bool ra_exchange_before_prepare(bool bulk);
 /* Make sure that the process runs; false if it cannot be started */
 extern bool ra_exchange_runs(void);
 
-extern Size ra_exchange_shmem_size(void);
-extern void ra_exchange_shmem_startup(void);
+extern const RaShmemArea ra_exchange_shmem;
+
 extern PGDLLEXPORT void ra_exchange_main(Datum main_arg);
 
 #endif							/* RA_EXCHANGE_H */

@@ -18,9 +18,7 @@
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
-#include "storage/ipc.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
@@ -29,7 +27,6 @@
 #include "features/table/large_reads.h"
 #include "screen/counters.h"
 
-#define TRANCHE "risk_alert_screen"
 #define PLACES 1024
 #define STATUS_COLUMNS (RA_SCREEN_COUNTS + 6)
 
@@ -77,34 +74,27 @@ PG_FUNCTION_INFO_V1(ra_screen_failed_again);
 static Place *find_place(int32 stream_id);
 
 
-void
-ra_counters_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(MAXALIGN(sizeof(Places)));
-	RequestNamedLWLockTranche(TRANCHE, 1);
-}
-
-void
-ra_counters_shmem_startup(void)
-{
-	bool		found;
-
-	shared = ShmemInitStruct("risk_alert screening", sizeof(Places), &found);
-	if (!found)
+	shared = memory;
+	memset(shared, 0, sizeof(Places));
+	shared->lock = &locks->lock;
+	for (int i = 0; i < PLACES; i++)
 	{
-		memset(shared, 0, sizeof(Places));
-		shared->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
-		for (int i = 0; i < PLACES; i++)
-		{
-			Place	   *place = &shared->places[i];
+		Place	   *place = &shared->places[i];
 
-			for (int c = 0; c < RA_SCREEN_COUNTS; c++)
-				pg_atomic_init_u64(&place->counts[c], 0);
-			pg_atomic_init_u64(&place->time, 0);
-			pg_atomic_init_u64(&place->max_time, 0);
-		}
+		for (int c = 0; c < RA_SCREEN_COUNTS; c++)
+			pg_atomic_init_u64(&place->counts[c], 0);
+		pg_atomic_init_u64(&place->time, 0);
+		pg_atomic_init_u64(&place->max_time, 0);
 	}
 }
+
+const RaShmemArea ra_counters_shmem = {
+	.name = "risk_alert screening", .size = sizeof(Places), .tranche = "risk_alert_screen",
+	.nlocks = 1, .init = init_area
+};
 
 void
 ra_screen_count(int32 stream_id, RaScreenCount what)

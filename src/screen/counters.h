@@ -9,6 +9,8 @@
 
 #include "portability/instr_time.h"
 
+#include "base/shmem_area.h"
+
 /* The columns of risk_alert_internal._screen_status(), in their order */
 typedef enum RaScreenCount
 {
@@ -24,9 +26,7 @@ typedef enum RaScreenCount
 	RA_SCREEN_COUNTS
 } RaScreenCount;
 
-/* Set up shared memory; startup is called with AddinShmemInitLock held */
-extern void ra_counters_shmem_request(void);
-extern void ra_counters_shmem_startup(void);
+extern const RaShmemArea ra_counters_shmem;
 
 /*
  * Count an outcome, add the time elapsed, record the last error and whether it could have changed

@@ -17,7 +17,6 @@
 #include "port/atomics.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
-#include "storage/shmem.h"
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
@@ -41,21 +40,23 @@ PG_FUNCTION_INFO_V1(ra_screening_now);
 
 static void clear_at_exit(int code, Datum arg);
 
-void
-ra_stalls_shmem_request(void)
+static Size
+area_size(void)
 {
-	RequestAddinShmemSpace(mul_size(MaxBackends, sizeof(Entry)));
+	return mul_size(MaxBackends, sizeof(Entry));
 }
 
-void
-ra_stalls_shmem_startup(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	bool		found;
-
-	entries = ShmemInitStruct("risk_alert stalls", mul_size(MaxBackends, sizeof(Entry)), &found);
-	for (int i = 0; !found && i < MaxBackends; i++)
+	entries = memory;
+	for (int i = 0; i < MaxBackends; i++)
 		pg_atomic_init_u64(&entries[i].since, 0);
 }
+
+const RaShmemArea ra_stalls_shmem = {
+	.name = "risk_alert stalls", .compute_size = area_size, .init = init_area
+};
 
 void
 ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg)

@@ -7,9 +7,9 @@
 
 #include "postgres.h"
 
-/* Set up shared memory; startup is called with AddinShmemInitLock held */
-extern void ra_stalls_shmem_request(void);
-extern void ra_stalls_shmem_startup(void);
+#include "base/shmem_area.h"
+
+extern const RaShmemArea ra_stalls_shmem;
 
 /* Run a step in the screening of a row, and let other sessions see how long it is taking */
 extern void ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg);

@@ -35,7 +35,6 @@
 #include "replication/logicalworker.h"
 #include "replication/walreceiver.h"
 #include "replication/worker_internal.h"
-#include "storage/shmem.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/pg_lsn.h"
@@ -91,21 +90,17 @@ static void observe(Progress *entry, const Observation *seen);
 static void run_deletion(void *sql);
 
 
-Size
-ra_subscriptions_shmem_size(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	return MAX_SUBSCRIPTIONS * sizeof(Progress);
+	entries = memory;
+	memset(entries, 0, MAX_SUBSCRIPTIONS * sizeof(Progress));
 }
 
-void
-ra_subscriptions_shmem_startup(void)
-{
-	bool		found;
-
-	entries = ShmemInitStruct("risk_alert subscriptions", ra_subscriptions_shmem_size(), &found);
-	if (!found)
-		memset(entries, 0, ra_subscriptions_shmem_size());
-}
+const RaShmemArea ra_subscriptions_shmem = {
+	.name = "risk_alert subscriptions", .size = MAX_SUBSCRIPTIONS * sizeof(Progress),
+	.init = init_area
+};
 
 void
 ra_subscriptions_init(void)

@@ -9,9 +9,9 @@
 
 #include "datatype/timestamp.h"
 
-/* Set up shared memory */
-extern Size ra_subscriptions_shmem_size(void);
-extern void ra_subscriptions_shmem_startup(void);
+#include "base/shmem_area.h"
+
+extern const RaShmemArea ra_subscriptions_shmem;
 
 /* Install the hook that notices when a subscription stops for a column that a table lacks */
 extern void ra_subscriptions_init(void);

@@ -173,8 +173,7 @@ ra_worker_main(Datum main_arg)
 	prev_emit_log = emit_log_hook;
 	emit_log_hook = worker_emit_log;
 
-	BackgroundWorkerInitializeConnectionByOid(my_dboid, InvalidOid, 0);
-	ra_process_settings("risk_alert worker");
+	ra_process_connect(my_dboid, "risk_alert worker");
 	ra_process_skip_audit();
 	ra_on_relcache(extension_invalidate);
 

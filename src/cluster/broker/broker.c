@@ -60,6 +60,7 @@
 #include "cluster/member/place.h"
 #include "cluster/twophase/globalstate.h"
 #include "provider/provider.h"
+#include "runtime/process.h"
 
 /* the leader's lock; users' keys begin with 't' or 'i' */
 #define LEADER_KEY "leader"
@@ -146,14 +147,9 @@ ra_broker_register(void)
 
 	if (!ra_broker_needed())
 		return;
-	memset(&worker, 0, sizeof(worker));
-	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
+	worker = ra_describe_process("risk_alert broker", "ra_broker_main", InvalidOid);
 	worker.bgw_start_time = BgWorkerStart_ConsistentState;
 	worker.bgw_restart_time = 5;
-	snprintf(worker.bgw_library_name, BGW_MAXLEN, "risk_alert");
-	snprintf(worker.bgw_function_name, BGW_MAXLEN, "ra_broker_main");
-	snprintf(worker.bgw_name, BGW_MAXLEN, "risk_alert broker");
-	snprintf(worker.bgw_type, BGW_MAXLEN, "risk_alert broker");
 	RegisterBackgroundWorker(&worker);
 }
 

@@ -11,12 +11,11 @@
 #include "nodes/pg_list.h"
 #include "storage/lwlock.h"
 
+#include "base/shmem_area.h"
 #include "cluster/decision/register.h"
 #include "provider/provider.h"
 
-/* In shared memory, with the lock table's */
-extern Size ra_decisions_shmem_size(void);
-extern void ra_decisions_shmem_startup(LWLock *lock);
+extern const RaShmemArea ra_decisions_shmem;
 
 /*
  * For the broker: what an earlier one has left is ended; what sessions ask for is

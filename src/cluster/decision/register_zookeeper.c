@@ -27,7 +27,6 @@
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 #include "utils/timestamp.h"
 
 #include "base/compat.h"
@@ -140,29 +139,23 @@ const RaRegister ra_register_zookeeper = {
 	.forget = zk_forget,
 };
 
-Size
-ra_decisions_shmem_size(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	return MAXALIGN(sizeof(Decisions));
-}
-
-/* The caller holds AddinShmemInitLock */
-void
-ra_decisions_shmem_startup(LWLock *lock)
-{
-	bool		found;
 	int			i;
 
-	decisions = ShmemInitStruct("risk_alert decisions", sizeof(Decisions), &found);
-	if (found)
-		return;
+	decisions = memory;
 	memset(decisions, 0, sizeof(Decisions));
-	decisions->lock = lock;
+	decisions->lock = &ra_cluster->partitions[RA_LOCK_PARTITIONS + 1].lock;
 	ConditionVariableInit(&decisions->freed);
 	pg_atomic_init_u64(&decisions->mute_at, 0);
 	for (i = 0; i < SLOTS; i++)
 		pg_atomic_init_u32(&decisions->slots[i].stands, 0);
 }
+
+const RaShmemArea ra_decisions_shmem = {
+	.name = "risk_alert decisions", .size = sizeof(Decisions), .init = init_area
+};
 
 /* ---- sessions ---- */
 

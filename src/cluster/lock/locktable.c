@@ -12,7 +12,6 @@
 #include <time.h>
 
 #include "miscadmin.h"
-#include "storage/shmem.h"
 #include "utils/hsearch.h"
 
 #include "base/compat.h"
@@ -28,7 +27,6 @@ RaCluster  *ra_cluster = NULL;
 
 static HTAB *entries = NULL;
 
-#define TRANCHE "risk_alert_locks"
 
 static uint32
 key_hash(const void *key, Size size)
@@ -49,60 +47,45 @@ ra_lock_partition(const RaLockKey *key)
 	return partition_of(key_hash(key, sizeof(*key)));
 }
 
-Size
-ra_locktable_shmem_size(void)
+static Size
+hash_size(void)
 {
-	return add_size(add_size(MAXALIGN(sizeof(RaCluster)), ra_decisions_shmem_size()),
-					hash_estimate_size(ra_max_locks, sizeof(RaLockEntry)));
+	return hash_estimate_size(ra_max_locks, sizeof(RaLockEntry));
 }
 
-void
-ra_locktable_shmem_request(void)
-{
-	RequestAddinShmemSpace(ra_locktable_shmem_size());
-	RequestNamedLWLockTranche(TRANCHE, RA_LOCK_PARTITIONS + 2);
-}
-
-/* The caller holds AddinShmemInitLock */
-void
-ra_locktable_shmem_startup(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
 	HASHCTL		info;
-	bool		found;
 
-	ra_cluster = ShmemInitStruct("risk_alert cluster", sizeof(RaCluster), &found);
-	if (!found)
-	{
-		memset(ra_cluster, 0, sizeof(RaCluster));
-		ra_cluster->partitions = GetNamedLWLockTranche(TRANCHE);
-		ra_cluster->lock = &ra_cluster->partitions[RA_LOCK_PARTITIONS].lock;
-		SpinLockInit(&ra_cluster->queue_lock);
-		dlist_init(&ra_cluster->queue);
-		pg_atomic_init_u64(&ra_cluster->epoch, 0);
-		pg_atomic_init_u64(&ra_cluster->valid_until, 0);
-		pg_atomic_init_u64(&ra_cluster->leader_epoch, 0);
-		pg_atomic_init_u64(&ra_cluster->generation, 0);
-		pg_atomic_init_u64(&ra_cluster->local_token, 0);
-		pg_atomic_init_u64(&ra_cluster->users_id, 0);
-		pg_atomic_init_u64(&ra_cluster->grants, 0);
-		pg_atomic_init_u64(&ra_cluster->handovers, 0);
-		pg_atomic_init_u64(&ra_cluster->requests, 0);
-		pg_atomic_init_u64(&ra_cluster->losses, 0);
-		ra_cluster->zookeeper = ra_broker_serves_zookeeper();
-		ra_cluster->has_broker = ra_broker_needed();
-		ra_cluster->passive = ra_identity_in_doubt();
-		ConditionVariableInit(&ra_cluster->list_changed);
-		ra_cluster->list_segment = DSM_HANDLE_INVALID;
+	ra_cluster = memory;
+	memset(ra_cluster, 0, sizeof(RaCluster));
+	ra_cluster->partitions = locks;
+	ra_cluster->lock = &ra_cluster->partitions[RA_LOCK_PARTITIONS].lock;
+	SpinLockInit(&ra_cluster->queue_lock);
+	dlist_init(&ra_cluster->queue);
+	pg_atomic_init_u64(&ra_cluster->epoch, 0);
+	pg_atomic_init_u64(&ra_cluster->valid_until, 0);
+	pg_atomic_init_u64(&ra_cluster->leader_epoch, 0);
+	pg_atomic_init_u64(&ra_cluster->generation, 0);
+	pg_atomic_init_u64(&ra_cluster->local_token, 0);
+	pg_atomic_init_u64(&ra_cluster->users_id, 0);
+	pg_atomic_init_u64(&ra_cluster->grants, 0);
+	pg_atomic_init_u64(&ra_cluster->handovers, 0);
+	pg_atomic_init_u64(&ra_cluster->requests, 0);
+	pg_atomic_init_u64(&ra_cluster->losses, 0);
+	ra_cluster->zookeeper = ra_broker_serves_zookeeper();
+	ra_cluster->has_broker = ra_broker_needed();
+	ra_cluster->passive = ra_identity_in_doubt();
+	ConditionVariableInit(&ra_cluster->list_changed);
+	ra_cluster->list_segment = DSM_HANDLE_INVALID;
 
-		/*
-		 * Without a coordination service the tokens are counted here, anew in
-		 * each life of this memory: each has a generation of its own.
-		 */
-		if (ra_lock_provider == RA_LOCK_PROVIDER_LOCAL)
-			pg_atomic_write_u64(&ra_cluster->generation, ra_generation_raise());
-	}
-
-	ra_decisions_shmem_startup(&ra_cluster->partitions[RA_LOCK_PARTITIONS + 1].lock);
+	/*
+	 * Without a coordination service the tokens are counted here, anew in
+	 * each life of this memory: each has a generation of its own.
+	 */
+	if (ra_lock_provider == RA_LOCK_PROVIDER_LOCAL)
+		pg_atomic_write_u64(&ra_cluster->generation, ra_generation_raise());
 
 	memset(&info, 0, sizeof(info));
 	info.keysize = sizeof(RaLockKey);
@@ -112,6 +95,11 @@ ra_locktable_shmem_startup(void)
 	entries = ra_shmem_hash("risk_alert locks", ra_max_locks, &info,
 							HASH_ELEM | HASH_FUNCTION | HASH_PARTITION | HASH_FIXED_SIZE);
 }
+
+const RaShmemArea ra_locktable_shmem = {
+	.name = "risk_alert cluster", .size = sizeof(RaCluster), .tranche = "risk_alert_locks",
+	.nlocks = RA_LOCK_PARTITIONS + 2, .hash_size = hash_size, .init = init_area
+};
 
 uint64
 ra_boottime(void)

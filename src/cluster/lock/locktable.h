@@ -23,6 +23,8 @@
 #include "storage/spin.h"
 #include "utils/timestamp.h"
 
+#include "base/shmem_area.h"
+
 /* longest key that users may ask for, in bytes of UTF-8 */
 #define RA_LOCK_KEY_MAX 255
 
@@ -197,9 +199,7 @@ typedef struct RaCluster
 
 extern RaCluster *ra_cluster;
 
-extern Size ra_locktable_shmem_size(void);
-extern void ra_locktable_shmem_request(void);
-extern void ra_locktable_shmem_startup(void);
+extern const RaShmemArea ra_locktable_shmem;
 
 extern uint64 ra_boottime(void);
 

@@ -10,12 +10,9 @@
 
 #include "miscadmin.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 
 #include "cluster/lock/locktable.h"
 #include "cluster/net/known_names.h"
-
-#define TRANCHE "risk_alert_names"
 
 /* Cache size; the entry that was resolved longest ago is evicted first */
 #define MAX_NAMES 64
@@ -38,24 +35,18 @@ typedef struct KnownNames
 
 static KnownNames *known = NULL;
 
-void
-ra_known_names_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(MAXALIGN(sizeof(KnownNames)));
-	RequestNamedLWLockTranche(TRANCHE, 1);
-}
-
-void
-ra_known_names_shmem_startup(void)
-{
-	bool		found;
-
-	known = ShmemInitStruct("risk_alert host names", sizeof(KnownNames), &found);
-	if (found)
-		return;
+	known = memory;
 	memset(known, 0, sizeof(KnownNames));
-	known->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
+	known->lock = &locks->lock;
 }
+
+const RaShmemArea ra_known_names_shmem = {
+	.name = "risk_alert host names", .size = sizeof(KnownNames), .tranche = "risk_alert_names",
+	.nlocks = 1, .init = init_area
+};
 
 bool
 ra_known_name(const char *host, char *addresses, bool *fresh)

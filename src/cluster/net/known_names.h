@@ -7,11 +7,10 @@
 
 #include "postgres.h"
 
+#include "base/shmem_area.h"
 #include "provider/addresses.h"
 
-/* Called at server start; the caller of startup holds AddinShmemInitLock (risk_alert.c) */
-extern void ra_known_names_shmem_request(void);
-extern void ra_known_names_shmem_startup(void);
+extern const RaShmemArea ra_known_names_shmem;
 
 /*
  * Copy a host's cached addresses into a buffer of RA_ADDRESSES_MAX bytes, or return false if there

@@ -17,9 +17,7 @@
 #include "funcapi.h"
 #include "mb/pg_wchar.h"
 #include "port/atomics.h"
-#include "storage/ipc.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
@@ -27,7 +25,6 @@
 #include "cluster/node/nodestat.h"
 
 #define MAX_NODES 64
-#define TRANCHE "risk_alert_nodes"
 #define STATUS_COLUMNS 9
 
 typedef struct NodeStat
@@ -57,27 +54,19 @@ PG_FUNCTION_INFO_V1(ra_node_status);
 static NodeStat *find(const char *node);
 static NodeStat *find_or_make(const char *node);
 
-void
-ra_nodestat_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(MAXALIGN(sizeof(NodeStats)));
-	RequestNamedLWLockTranche(TRANCHE, 1);
+	stats = memory;
+	memset(stats, 0, sizeof(NodeStats));
+	stats->lock = &locks->lock;
+	pg_atomic_init_u32(&stats->turn, 0);
 }
 
-/* The caller holds AddinShmemInitLock */
-void
-ra_nodestat_shmem_startup(void)
-{
-	bool		found;
-
-	stats = ShmemInitStruct("risk_alert nodes", sizeof(NodeStats), &found);
-	if (!found)
-	{
-		memset(stats, 0, sizeof(NodeStats));
-		stats->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
-		pg_atomic_init_u32(&stats->turn, 0);
-	}
-}
+const RaShmemArea ra_nodestat_shmem = {
+	.name = "risk_alert nodes", .size = sizeof(NodeStats), .tranche = "risk_alert_nodes",
+	.nlocks = 1, .init = init_area
+};
 
 void
 ra_nodestat_begin(const char *node)

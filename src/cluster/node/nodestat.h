@@ -7,8 +7,9 @@
 
 #include "postgres.h"
 
-extern void ra_nodestat_shmem_request(void);
-extern void ra_nodestat_shmem_startup(void);
+#include "base/shmem_area.h"
+
+extern const RaShmemArea ra_nodestat_shmem;
 
 /* A request begins, and ends.  Both never throw; without shared memory they do nothing. */
 extern void ra_nodestat_begin(const char *node);

@@ -194,14 +194,8 @@ write_note_in_worker(const Note *note)
 	shared = dsm_segment_address(segment);
 	*shared = *note;
 
-	memset(&worker, 0, sizeof(worker));
-	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
+	worker = ra_describe_process("risk_alert decision", "ra_by_hand_main", InvalidOid);
 	worker.bgw_start_time = BgWorkerStart_ConsistentState;
-	worker.bgw_restart_time = BGW_NEVER_RESTART;
-	snprintf(worker.bgw_library_name, BGW_MAXLEN, "risk_alert");
-	snprintf(worker.bgw_function_name, BGW_MAXLEN, "ra_by_hand_main");
-	snprintf(worker.bgw_name, BGW_MAXLEN, "risk_alert decision");
-	snprintf(worker.bgw_type, BGW_MAXLEN, "risk_alert decision");
 	worker.bgw_main_arg = UInt32GetDatum(dsm_segment_handle(segment));
 	worker.bgw_notify_pid = MyProcPid;
 	written = RegisterDynamicBackgroundWorker(&worker, &handle) &&
@@ -223,8 +217,7 @@ ra_by_hand_main(Datum main_arg)
 		return;					/* the operator has given up */
 	note = dsm_segment_address(segment);
 
-	BackgroundWorkerInitializeConnectionByOid(note->database, InvalidOid, 0);
-	ra_process_settings("risk_alert decision");
+	ra_process_connect(note->database, "risk_alert decision");
 
 	/* the operator may hold a lock that we need, and that deadlock would go undetected */
 	SetConfigOption("lock_timeout", "1s", PGC_SUSET, PGC_S_OVERRIDE);

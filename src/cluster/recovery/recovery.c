@@ -186,17 +186,9 @@ may_start(TimestampTz now)
 static void
 start_recovery(void)
 {
-	BackgroundWorker worker;
+	BackgroundWorker worker =
+		ra_describe_process("risk_alert recovery", "ra_recovery_main", MyDatabaseId);
 
-	memset(&worker, 0, sizeof(worker));
-	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
-	worker.bgw_start_time = BgWorkerStart_RecoveryFinished;
-	worker.bgw_restart_time = BGW_NEVER_RESTART;
-	snprintf(worker.bgw_library_name, BGW_MAXLEN, "risk_alert");
-	snprintf(worker.bgw_function_name, BGW_MAXLEN, "ra_recovery_main");
-	snprintf(worker.bgw_name, BGW_MAXLEN, "risk_alert recovery");
-	snprintf(worker.bgw_type, BGW_MAXLEN, "risk_alert recovery");
-	worker.bgw_main_arg = ObjectIdGetDatum(MyDatabaseId);
 	worker.bgw_notify_pid = MyProcPid;
 	MemoryContextSwitchTo(TopMemoryContext);
 	if (!RegisterDynamicBackgroundWorker(&worker, &handle))
@@ -261,8 +253,7 @@ ra_recovery_main(Datum main_arg)
 	my_dboid = DatumGetObjectId(main_arg);
 	if (!recovery_attach())
 		proc_exit(0);			/* there is one already */
-	BackgroundWorkerInitializeConnectionByOid(my_dboid, InvalidOid, 0);
-	ra_process_settings("risk_alert recovery");
+	ra_process_connect(my_dboid, "risk_alert recovery");
 	ra_process_skip_audit();
 	round_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert recovery round", ALLOCSET_DEFAULT_SIZES);
 

@@ -12,35 +12,21 @@
 #include "storage/latch.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
-#include "storage/shmem.h"
 
 #include "cluster/lock/locktable.h"
 #include "cluster/twophase/globalstate.h"
-
-#define TRANCHE "risk_alert_global"
 
 /* once half full, recovery is asked so often to make room */
 #define WAKE_EVERY 512
 
 RaGlobalState *ra_global_state = NULL;
 
-void
-ra_global_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(MAXALIGN(sizeof(RaGlobalState)));
-	RequestNamedLWLockTranche(TRANCHE, 1);
-}
-
-void
-ra_global_shmem_startup(void)
-{
-	bool		found;
-
-	ra_global_state = ShmemInitStruct("risk_alert global transactions", sizeof(RaGlobalState), &found);
-	if (found)
-		return;
+	ra_global_state = memory;
 	memset(ra_global_state, 0, sizeof(RaGlobalState));
-	ra_global_state->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
+	ra_global_state->lock = &locks->lock;
 	pg_atomic_init_u64(&ra_global_state->number, 0);
 	pg_atomic_init_u64(&ra_global_state->admissions, 0);
 	while (ra_global_state->epoch == 0)
@@ -51,6 +37,11 @@ ra_global_shmem_startup(void)
 					 errmsg("could not generate random values")));
 	}
 }
+
+const RaShmemArea ra_global_shmem = {
+	.name = "risk_alert global transactions", .size = sizeof(RaGlobalState),
+	.tranche = "risk_alert_global", .nlocks = 1, .init = init_area
+};
 
 RaRecovery *
 ra_recovery_slot(Oid dboid, bool make)

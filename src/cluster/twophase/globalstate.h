@@ -12,6 +12,7 @@
 #include "storage/lwlock.h"
 #include "utils/timestamp.h"
 
+#include "base/shmem_area.h"
 #include "runtime/shmem.h"
 
 /* Committed transactions whose branches are finished, for recovery to note; what does not fit, it finds itself */
@@ -61,8 +62,7 @@ typedef struct RaGlobalState
 
 extern RaGlobalState *ra_global_state;
 
-extern void ra_global_shmem_request(void);
-extern void ra_global_shmem_startup(void);
+extern const RaShmemArea ra_global_shmem;
 
 /* Under the lock.  NULL: there is none, or no room for one more. */
 extern RaRecovery *ra_recovery_slot(Oid dboid, bool make);

@@ -42,7 +42,6 @@
 #include "miscadmin.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 #include "utils/memutils.h"
 
 #include "base/compat.h"
@@ -133,8 +132,8 @@ shared_size(void)
 	return MAXALIGN(offsetof(CacheShared, instances) + instance_count() * sizeof(InstanceSlot));
 }
 
-Size
-ra_cache_shmem_size(void)
+static Size
+area_size(void)
 {
 	Size		size = shared_size();
 
@@ -142,75 +141,71 @@ ra_cache_shmem_size(void)
 	return add_size(size, (Size) ra_feature_memory * 1024);
 }
 
-/* Called with AddinShmemInitLock held */
-void
-ra_cache_shmem_startup(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	bool		found;
 	Size		chains_size = MAXALIGN((Size) chain_count() * sizeof(RaOffset));
+	Size		mixed = MAXALIGN((Size) ra_feature_memory * 1024 / MIXED_SHARE);
+	char	   *place = (char *) memory + shared_size() + chains_size;
+	int			i;
 
-	cache = ShmemInitStruct("risk_alert feature cache", ra_cache_shmem_size(), &found);
-	ra_cache_shared = cache;
+	ra_cache_shared = cache = memory;
 	chains = (RaOffset *) ((char *) cache + shared_size());
-
-	if (!found)
+	memset(cache, 0, shared_size());
+	cache->ninstances = instance_count();
+	cache->tranche = ra_new_tranche("risk_alert_features");
+	cache->zone_tranche = ra_new_tranche("risk_alert_features_memory");
+	LWLockInitialize(&cache->instance_lock, cache->tranche);
+	for (i = 0; i < CACHE_PARTITIONS; i++)
 	{
-		char	   *place = (char *) chains + chains_size;
-		Size		mixed = MAXALIGN((Size) ra_feature_memory * 1024 / MIXED_SHARE);
-		int			i;
-
-		memset(cache, 0, shared_size());
-		cache->ninstances = instance_count();
-		cache->tranche = ra_new_tranche("risk_alert_features");
-		cache->zone_tranche = ra_new_tranche("risk_alert_features_memory");
-		LWLockInitialize(&cache->instance_lock, cache->tranche);
-		for (i = 0; i < CACHE_PARTITIONS; i++)
-		{
-			LWLockInitialize(&cache->partitions[i].lock, cache->tranche);
-			cache->masks[i] = CHAINS_AT_FIRST - 1;
-		}
-		pg_atomic_init_u32(&cache->chains_used, CHAINS_AT_FIRST);
-
-		/* a secret that initdb has made: stored summaries need the same hashes after a restart */
-		for (i = 0; i < (int) lengthof(cache->seed); i++)
-			cache->seed[i] = hash_bytes_extended((unsigned char *) GetMockAuthenticationNonce(),
-												 MOCK_AUTH_NONCE_LEN, i + 1);
-		cache->nchains = chain_count();
-		cache->size = (Size) ra_feature_memory * 1024;
-		pg_atomic_init_u32(&cache->clock, 0);
-		pg_atomic_init_u32(&cache->next_serial, 1);
-		for (i = 0; i < cache->ninstances; i++)
-		{
-			InstanceSlot *slot = &cache->instances[i];
-
-			pg_atomic_init_u32(&slot->serial, 0);
-			pg_atomic_init_u64(&slot->followed, 0);
-			pg_atomic_init_u64(&slot->horizon, 0);
-			pg_atomic_init_u64(&slot->entities, 0);
-			pg_atomic_init_u64(&slot->wide, 0);
-			pg_atomic_init_u64(&slot->bytes, 0);
-			pg_atomic_init_u64(&slot->hits, 0);
-			pg_atomic_init_u64(&slot->rebuilds, 0);
-			pg_atomic_init_u64(&slot->evictions, 0);
-			pg_atomic_init_u64(&slot->checked, 0);
-			pg_atomic_init_u64(&slot->differing, 0);
-			for (int k = 0; k < (int) lengthof(slot->late); k++)
-			{
-				pg_atomic_init_u64(&slot->late[k], 0);
-				pg_atomic_init_u64(&slot->late_by[k], 0);
-			}
-		}
-		for (i = 0; i < (int) cache->nchains; i++)
-			chains[i] = 0;
-
-		cache->main.heap = ra_heap_init(place, cache->size - mixed);
-		cache->mixed.heap = ra_heap_init(place + cache->size - mixed, mixed);
-		cache->mixed.reserve = mixed / RESERVE_SHARE;
-		cache->main.threshold = cache->mixed.threshold = PG_UINT32_MAX;
-		LWLockInitialize(&cache->main.lock, cache->zone_tranche);
-		LWLockInitialize(&cache->mixed.lock, cache->zone_tranche);
+		LWLockInitialize(&cache->partitions[i].lock, cache->tranche);
+		cache->masks[i] = CHAINS_AT_FIRST - 1;
 	}
+	pg_atomic_init_u32(&cache->chains_used, CHAINS_AT_FIRST);
+
+	/* a secret that initdb has made: stored summaries need the same hashes after a restart */
+	for (i = 0; i < (int) lengthof(cache->seed); i++)
+		cache->seed[i] = hash_bytes_extended((unsigned char *) GetMockAuthenticationNonce(),
+											 MOCK_AUTH_NONCE_LEN, i + 1);
+	cache->nchains = chain_count();
+	cache->size = (Size) ra_feature_memory * 1024;
+	pg_atomic_init_u32(&cache->clock, 0);
+	pg_atomic_init_u32(&cache->next_serial, 1);
+	for (i = 0; i < cache->ninstances; i++)
+	{
+		InstanceSlot *slot = &cache->instances[i];
+
+		pg_atomic_init_u32(&slot->serial, 0);
+		pg_atomic_init_u64(&slot->followed, 0);
+		pg_atomic_init_u64(&slot->horizon, 0);
+		pg_atomic_init_u64(&slot->entities, 0);
+		pg_atomic_init_u64(&slot->wide, 0);
+		pg_atomic_init_u64(&slot->bytes, 0);
+		pg_atomic_init_u64(&slot->hits, 0);
+		pg_atomic_init_u64(&slot->rebuilds, 0);
+		pg_atomic_init_u64(&slot->evictions, 0);
+		pg_atomic_init_u64(&slot->checked, 0);
+		pg_atomic_init_u64(&slot->differing, 0);
+		for (int k = 0; k < (int) lengthof(slot->late); k++)
+		{
+			pg_atomic_init_u64(&slot->late[k], 0);
+			pg_atomic_init_u64(&slot->late_by[k], 0);
+		}
+	}
+	for (i = 0; i < (int) cache->nchains; i++)
+		chains[i] = 0;
+
+	cache->main.heap = ra_heap_init(place, cache->size - mixed);
+	cache->mixed.heap = ra_heap_init(place + cache->size - mixed, mixed);
+	cache->mixed.reserve = mixed / RESERVE_SHARE;
+	cache->main.threshold = cache->mixed.threshold = PG_UINT32_MAX;
+	LWLockInitialize(&cache->main.lock, cache->zone_tranche);
+	LWLockInitialize(&cache->mixed.lock, cache->zone_tranche);
 }
+
+const RaShmemArea ra_cache_shmem = {
+	.name = "risk_alert feature cache", .compute_size = area_size, .init = init_area
+};
 
 uint64
 ra_cache_seed(int i)

@@ -9,12 +9,11 @@
 
 #include "port/atomics.h"
 
+#include "base/shmem_area.h"
 #include "core/bucket/window_past.h"
 #include "core/window/window.h"
 
-/* For shmem.c */
-extern Size ra_cache_shmem_size(void);
-extern void ra_cache_shmem_startup(void);
+extern const RaShmemArea ra_cache_shmem;
 
 /*
  * Windows belong to an instance: one definition of an entity (stream, columns,

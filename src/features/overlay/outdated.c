@@ -23,10 +23,10 @@
 #include "miscadmin.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "base/compat.h"
 #include "features/cache/invariants.h"
 #include "features/load/rebuild.h"
 #include "features/overlay/outdated.h"
@@ -81,27 +81,20 @@ stamp_of(int32 stream_id)
 	return &shared->stamps[(MyDatabaseId * 31 + (uint32) stream_id) % STAMPS];
 }
 
-Size
-ra_outdated_shmem_size(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	return MAXALIGN(sizeof(OutdatedShared));
-}
-
-/* Called with AddinShmemInitLock held */
-void
-ra_outdated_shmem_startup(int tranche)
-{
-	bool		found;
-
-	shared = ShmemInitStruct("risk_alert outdated ranges", sizeof(OutdatedShared), &found);
-	if (found)
-		return;
-	LWLockInitialize(&shared->lock, tranche);
+	shared = memory;
+	LWLockInitialize(&shared->lock, ra_new_tranche("risk_alert_recent"));
 	pg_atomic_init_u32(&shared->used, 0);
 	pg_atomic_init_u32(&shared->count, 0);
 	for (int i = 0; i < STAMPS; i++)
 		pg_atomic_init_u32(&shared->stamps[i], 0);
 }
+
+const RaShmemArea ra_outdated_shmem = {
+	.name = "risk_alert outdated ranges", .size = sizeof(OutdatedShared), .init = init_area
+};
 
 void
 ra_outdate(RaOutdated range)

@@ -9,6 +9,7 @@
 
 #include "access/xact.h"
 
+#include "base/shmem_area.h"
 #include "features/overlay/unapplied.h"
 
 /* Rows of a stream that have changed without being recorded */
@@ -20,9 +21,7 @@ typedef struct RaOutdated
 	int64		to;
 } RaOutdated;
 
-/* Set up shared memory */
-extern Size ra_outdated_shmem_size(void);
-extern void ra_outdated_shmem_startup(int tranche);
+extern const RaShmemArea ra_outdated_shmem;
 
 /* Report such changes of the current transaction */
 extern void ra_outdate(RaOutdated range);

@@ -11,7 +11,6 @@
 #include "port/atomics.h"
 #include "storage/latch.h"
 #include "storage/proc.h"
-#include "storage/shmem.h"
 #include "utils/wait_event.h"
 
 #include "features/overlay/running.h"
@@ -25,22 +24,23 @@
 static pg_atomic_uint64 *counters = NULL;
 static RaStatementId current = 0;
 
-Size
-ra_running_shmem_size(void)
+static Size
+area_size(void)
 {
-	return MAXALIGN(MaxBackends * sizeof(pg_atomic_uint64));
+	return MaxBackends * sizeof(pg_atomic_uint64);
 }
 
-/* Called with AddinShmemInitLock held */
-void
-ra_running_shmem_startup(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	bool		found;
-
-	counters = ShmemInitStruct("risk_alert running statements", ra_running_shmem_size(), &found);
-	for (int i = 0; i < MaxBackends && !found; i++)
+	counters = memory;
+	for (int i = 0; i < MaxBackends; i++)
 		pg_atomic_init_u64(&counters[i], 0);
 }
+
+const RaShmemArea ra_running_shmem = {
+	.name = "risk_alert running statements", .compute_size = area_size, .init = init_area
+};
 
 RaStatementId
 ra_running_begin(void)

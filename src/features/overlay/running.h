@@ -9,12 +9,12 @@
 
 #include "nodes/pg_list.h"
 
+#include "base/shmem_area.h"
+
 /* Identifies a statement among all sessions; never 0 */
 typedef uint64 RaStatementId;
 
-/* Set up shared memory */
-extern Size ra_running_shmem_size(void);
-extern void ra_running_shmem_startup(void);
+extern const RaShmemArea ra_running_shmem;
 
 /*
  * ra_running_begin() returns the ID of this session's statement, which lasts until

@@ -22,7 +22,6 @@
 #include "executor/tuptable.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
-#include "storage/shmem.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -75,24 +74,17 @@ static bool note_row(const Followed *followed, RaInstance instance, Relation rel
 static void invalidate(RaWindow *window, const RaWindowSpec *spec, int64 time);
 
 
-Size
-ra_source_shmem_size(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	return MAXALIGN(sizeof(SourcesShared));
-}
-
-/* Called with AddinShmemInitLock held */
-void
-ra_source_shmem_startup(void)
-{
-	bool		found;
-
-	sources = ShmemInitStruct("risk_alert followed sources", sizeof(SourcesShared), &found);
-	if (found)
-		return;
+	sources = memory;
 	memset(sources, 0, sizeof(SourcesShared));
 	pg_atomic_init_u32(&sources->used, 0);
 }
+
+const RaShmemArea ra_source_shmem = {
+	.name = "risk_alert followed sources", .size = sizeof(SourcesShared), .init = init_area
+};
 
 bool
 ra_source_follow(int32 stream_id, const RaEntity *own, RaInstance instance, Snapshot snapshot)

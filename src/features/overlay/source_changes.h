@@ -9,6 +9,7 @@
 
 #include "commands/trigger.h"
 
+#include "base/shmem_area.h"
 #include "features/define/feature.h"
 
 /* Return the entity of a source for which an entity of the reading stream stands */
@@ -21,9 +22,7 @@ ra_source_entity(const RaEntity *own)
 /* May our transaction have changed rows of the source that ra_source_changed() has yet to see? */
 extern bool (*ra_source_changing_hook) (const RaFeatureSet *source);
 
-/* Set up shared memory */
-extern Size ra_source_shmem_size(void);
-extern void ra_source_shmem_startup(void);
+extern const RaShmemArea ra_source_shmem;
 
 /*
  * In the worker: have the changes recorded that concern "own", an entity of the stream that stands

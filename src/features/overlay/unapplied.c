@@ -36,7 +36,6 @@
 #include "storage/latch.h"
 #include "storage/lwlock.h"
 #include "storage/procarray.h"
-#include "storage/shmem.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
@@ -185,42 +184,30 @@ static void forget_in_chain(uint32 chain, bool (*gone) (const Change *change, vo
 static bool is_aborted(const Change *change, void *arg);
 
 
-Size
-ra_recent_shmem_size(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	return MAXALIGN(sizeof(RecentShared)) + ra_running_shmem_size() + ra_source_shmem_size() +
-		ra_outdated_shmem_size();
-}
-
-/* Called with AddinShmemInitLock held */
-void
-ra_recent_shmem_startup(void)
-{
-	bool		found;
-
-	recent_shared = ShmemInitStruct("risk_alert recent changes", sizeof(RecentShared), &found);
-	if (!found)
+	recent_shared = memory;
+	memset(recent_shared, 0, sizeof(RecentShared));
+	recent_shared->tranche = ra_new_tranche("risk_alert_recent");
+	pg_atomic_init_u64(&recent_shared->bytes, 0);
+	pg_atomic_init_u64(&recent_shared->losses, 0);
+	pg_atomic_init_u64(&recent_shared->lost, 0);
+	pg_atomic_init_u64(&recent_shared->more_unseen, 0);
+	for (int i = 0; i < MAX_UNSEEN; i++)
+		pg_atomic_init_u64(&recent_shared->unseen[i], 0);
+	for (int i = 0; i < PARTITIONS; i++)
+		LWLockInitialize(&recent_shared->locks[i].lock, recent_shared->tranche);
+	for (int i = 0; i < CHAINS; i++)
 	{
-		memset(recent_shared, 0, sizeof(RecentShared));
-		recent_shared->tranche = ra_new_tranche("risk_alert_recent");
-		pg_atomic_init_u64(&recent_shared->bytes, 0);
-		pg_atomic_init_u64(&recent_shared->losses, 0);
-		pg_atomic_init_u64(&recent_shared->lost, 0);
-		pg_atomic_init_u64(&recent_shared->more_unseen, 0);
-		for (int i = 0; i < MAX_UNSEEN; i++)
-			pg_atomic_init_u64(&recent_shared->unseen[i], 0);
-		for (int i = 0; i < PARTITIONS; i++)
-			LWLockInitialize(&recent_shared->locks[i].lock, recent_shared->tranche);
-		for (int i = 0; i < CHAINS; i++)
-		{
-			pg_atomic_init_u32(&recent_shared->additions[i], 0);
-			recent_shared->chains[i] = 0;
-		}
+		pg_atomic_init_u32(&recent_shared->additions[i], 0);
+		recent_shared->chains[i] = 0;
 	}
-	ra_running_shmem_startup();
-	ra_source_shmem_startup();
-	ra_outdated_shmem_startup(recent_shared->tranche);
 }
+
+const RaShmemArea ra_recent_shmem = {
+	.name = "risk_alert recent changes", .size = sizeof(RecentShared), .init = init_area
+};
 
 /* The memory that changes may use; they take it from the windows' budget */
 static Size

@@ -10,13 +10,12 @@
 
 #include "postgres.h"
 
+#include "base/shmem_area.h"
 #include "capture/xidset.h"
 #include "features/define/feature.h"
 #include "features/overlay/running.h"
 
-/* Set up shared memory */
-extern Size ra_recent_shmem_size(void);
-extern void ra_recent_shmem_startup(void);
+extern const RaShmemArea ra_recent_shmem;
 
 /*
  * How uncommitted rows of other transactions count, as two sets of measures (open_rows.c).  For a

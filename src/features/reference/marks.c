@@ -14,7 +14,6 @@
 #include "common/hashfn.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
-#include "storage/shmem.h"
 #include "utils/rel.h"
 
 #include "base/compat.h"
@@ -41,25 +40,18 @@ mark_of(Oid relid, AttrNumber attno, uint32 hash)
 }
 
 
-Size
-ra_reference_shmem_size(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	return MAXALIGN(sizeof(Marks));
-}
-
-/* Called with AddinShmemInitLock held */
-void
-ra_reference_shmem_startup(void)
-{
-	bool		found;
-
-	marks = ShmemInitStruct("risk_alert changed references", sizeof(Marks), &found);
-	if (found)
-		return;
+	marks = memory;
 	pg_atomic_init_u64(&marks->since, 0);
 	for (int i = 0; i < MARKS; i++)
 		pg_atomic_init_u64(&marks->latest[i], 0);
 }
+
+const RaShmemArea ra_reference_shmem = {
+	.name = "risk_alert changed references", .size = sizeof(Marks), .init = init_area
+};
 
 uint64
 ra_reference_changed(const RaReference *reference, uint32 key_hash)

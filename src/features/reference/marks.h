@@ -9,12 +9,12 @@
 
 #include "access/attnum.h"
 
+#include "base/shmem_area.h"
+
 struct RaFeatureSet;
 struct RaReference;
 
-/* Set up shared memory */
-extern Size ra_reference_shmem_size(void);
-extern void ra_reference_shmem_startup(void);
+extern const RaShmemArea ra_reference_shmem;
 
 /*
  * Return the latest transaction that may have changed rows whose first key has this hash.  It need

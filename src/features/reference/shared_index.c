@@ -35,7 +35,6 @@
 #include "storage/ipc.h"
 #include "storage/latch.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -53,7 +52,6 @@
 #include "features/reference/shared_index.h"
 #include "runtime/process.h"
 
-#define TRANCHE "risk_alert_reference_indexes"
 #define SLOTS 32
 
 #define LOG_SIZE 2048
@@ -169,24 +167,18 @@ is_overdue(const State *state)
 }
 
 
-void
-ra_shared_index_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(MAXALIGN(sizeof(Shared)));
-	RequestNamedLWLockTranche(TRANCHE, 1);
-}
-
-void
-ra_shared_index_shmem_startup(void)
-{
-	bool		found;
-
-	shared = ShmemInitStruct("risk_alert reference indexes", sizeof(Shared), &found);
-	if (found)
-		return;
+	shared = memory;
 	memset(shared, 0, offsetof(Shared, logs));
-	shared->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
+	shared->lock = &locks->lock;
 }
+
+const RaShmemArea ra_shared_index_shmem = {
+	.name = "risk_alert reference indexes", .size = sizeof(Shared),
+	.tranche = "risk_alert_reference_indexes", .nlocks = 1, .init = init_area
+};
 
 bool
 ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought *sought,

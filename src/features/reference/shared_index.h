@@ -11,10 +11,10 @@
 #include "storage/itemptr.h"
 
 #include "base/command.h"
+#include "base/shmem_area.h"
 #include "features/reference/row_index.h"
 
-extern void ra_shared_index_shmem_request(void);
-extern void ra_shared_index_shmem_startup(void);
+extern const RaShmemArea ra_shared_index_shmem;
 
 /*
  * Append the places of all rows that the active snapshot sees and that may match.  Waits if the

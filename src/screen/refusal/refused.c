@@ -26,11 +26,9 @@
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
-#include "storage/ipc.h"
 #include "storage/latch.h"
 #include "storage/lmgr.h"
 #include "storage/lwlock.h"
-#include "storage/shmem.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
@@ -51,7 +49,6 @@
 #include "screen/refusal/refused.h"
 #include "screen/refusal/spool.h"
 
-#define TRANCHE "risk_alert_refused"
 #define BLOCKS 8192				/* 4 MB, not touched until rows are refused */
 #define BLOCK_SIZE 512
 #define BLOCK_ROOM ((Size) BLOCK_SIZE - MAXIMUM_ALIGNOF)
@@ -206,27 +203,20 @@ static void keep_for_counting(const Note *note);
 static SPIPlanPtr prepare_insert(int ncolumns);
 
 
-void
-ra_refused_shmem_request(void)
+static void
+init_area(void *memory, LWLockPadded *locks)
 {
-	RequestAddinShmemSpace(MAXALIGN(sizeof(Notes)));
-	RequestNamedLWLockTranche(TRANCHE, 1);
+	notes = memory;
+	memset(notes, 0, offsetof(Notes, blocks));
+	notes->lock = &locks->lock;
+	notes->nfree = BLOCKS;
+	notes->free = NONE;
 }
 
-void
-ra_refused_shmem_startup(void)
-{
-	bool		found;
-
-	notes = ShmemInitStruct("risk_alert refused", sizeof(Notes), &found);
-	if (!found)
-	{
-		memset(notes, 0, offsetof(Notes, blocks));
-		notes->lock = &GetNamedLWLockTranche(TRANCHE)->lock;
-		notes->nfree = BLOCKS;
-		notes->free = NONE;
-	}
-}
+const RaShmemArea ra_refused_shmem = {
+	.name = "risk_alert refused", .size = sizeof(Notes), .tranche = "risk_alert_refused",
+	.nlocks = 1, .init = init_area
+};
 
 
 /*

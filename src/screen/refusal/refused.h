@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "base/shmem_area.h"
 #include "features/define/feature.h"
 #include "features/load/refused_rows.h"
 #include "rules/load/ruleset.h"
@@ -28,9 +29,7 @@ typedef struct RaRefusal
 	const char *error;			/* why scoring or a rule failed, or NULL */
 } RaRefusal;
 
-/* Set up shared memory; startup is called with AddinShmemInitLock held */
-extern void ra_refused_shmem_request(void);
-extern void ra_refused_shmem_startup(void);
+extern const RaShmemArea ra_refused_shmem;
 
 /* Hand a refusal to the worker.  It is recorded even if the transaction rolls back. */
 extern void ra_refused_note(const RaRefusal *refusal);

@@ -12,18 +12,15 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "catalog/pg_extension.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "storage/ipc.h"
 #include "storage/lmgr.h"
 #include "storage/proc.h"
-#include "tcop/tcopprot.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
-#include "base/extension.h"
 #include "capture/stream.h"
 #include "features/reference/query.h"
 #include "features/reference/shared_index.h"
@@ -108,26 +105,14 @@ ra_index_builder_main(Datum main_arg)
 {
 	int32		stream_id;
 	Oid			relid;
-	Oid			extension;
-	char	   *version = NULL;
 	RaRuleSet  *rs = NULL;
 
-	pqsignal(SIGTERM, die);
 	stream_id = ra_shared_index_accept(&relid);
 	if (stream_id == 0)
 		proc_exit(0);			/* the request has expired, or another builder has taken it */
-	BackgroundWorkerUnblockSignals();
-	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(main_arg), InvalidOid, 0);
-	ra_process_settings("risk_alert index builder");
+	ra_job_start(main_arg);
 	LockTimeout = BUILDER_LOCK_TIMEOUT_MS;
-
-	SetCurrentStatementStartTimestamp();
-	StartTransactionCommand();
-	extension = ra_extension_oid(&version);
-	if (!OidIsValid(extension) || strcmp(version, RA_VERSION) != 0)
-		proc_exit(0);
-	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
-	PushActiveSnapshot(GetTransactionSnapshot());
+	ra_job_begin();
 	if (!ConditionalLockRelationOid(relid, AccessShareLock))
 		proc_exit(0);
 
@@ -139,7 +124,6 @@ ra_index_builder_main(Datum main_arg)
 	RollbackAndReleaseCurrentSubTransaction();
 	if (rs != NULL)
 		ra_shared_index_build(&rs->fs);
-	PopActiveSnapshot();
-	CommitTransactionCommand();
+	ra_job_commit();
 	proc_exit(0);
 }

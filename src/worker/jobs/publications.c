@@ -12,23 +12,18 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "catalog/pg_extension.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "replication/walreceiver.h"
 #include "storage/ipc.h"
-#include "storage/lmgr.h"
-#include "tcop/tcopprot.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/memutils.h"
-#include "utils/snapmgr.h"
 #include "utils/timeout.h"
 #include "utils/tuplestore.h"
 
 #include "base/compat.h"
-#include "base/extension.h"
 #include "runtime/process.h"
 #include "worker/jobs/publications.h"
 
@@ -67,10 +62,7 @@ ra_publications_main(Datum main_arg)
 	List	   *sources;
 	ListCell   *lc;
 
-	pqsignal(SIGTERM, die);
-	BackgroundWorkerUnblockSignals();
-	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(main_arg), InvalidOid, 0);
-	ra_process_settings(NAME);
+	ra_job_start(main_arg);
 	ra_process_skip_audit();
 
 	sources = run("SELECT subid FROM risk_alert_internal._sources_to_ask()", ASK_MS);
@@ -113,17 +105,9 @@ static List *
 run(const char *sql, int timeout)
 {
 	List	   *values = NIL;
-	Oid			extension;
-	char	   *version = NULL;
 
-	SetCurrentStatementStartTimestamp();
-	StartTransactionCommand();
+	ra_job_begin();
 	enable_timeout_after(STATEMENT_TIMEOUT, timeout);
-	extension = ra_extension_oid(&version);
-	if (!OidIsValid(extension) || strcmp(version, RA_VERSION) != 0)
-		proc_exit(0);			/* nothing to check; the process is never restarted */
-	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
-	PushActiveSnapshot(GetTransactionSnapshot());
 	SPI_connect();
 	if (SPI_execute(sql, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not execute %s", sql);
@@ -132,8 +116,7 @@ run(const char *sql, int timeout)
 		values = lappend(values, SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1));
 	disable_timeout(STATEMENT_TIMEOUT, false);
 	SPI_finish();
-	PopActiveSnapshot();
-	CommitTransactionCommand();
+	ra_job_commit();
 	MemoryContextSwitchTo(TopMemoryContext);
 	return values;
 }

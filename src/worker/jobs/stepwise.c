@@ -9,16 +9,10 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
-#include "catalog/pg_extension.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
-#include "storage/lmgr.h"
-#include "tcop/tcopprot.h"
-#include "utils/snapmgr.h"
 
-#include "base/extension.h"
 #include "runtime/process.h"
 #include "worker/jobs/stepwise.h"
 
@@ -53,14 +47,11 @@ ra_deadlines_main(Datum main_arg)
 	run_steps(main_arg, "SELECT risk_alert_internal._expire_review()");
 }
 
-/* The whole life of such a process.  It is never restarted; the worker starts another. */
+/* The whole life of such a process */
 static void
 run_steps(Datum database, const char *query)
 {
-	pqsignal(SIGTERM, die);
-	BackgroundWorkerUnblockSignals();
-	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(database), InvalidOid, 0);
-	ra_process_settings(MyBgworkerEntry->bgw_type);
+	ra_job_start(database);
 	while (run_step(query))
 		CHECK_FOR_INTERRUPTS();
 	proc_exit(0);
@@ -70,24 +61,15 @@ run_steps(Datum database, const char *query)
 static bool
 run_step(const char *query)
 {
-	char	   *version = NULL;
-	Oid			extension;
 	bool		isnull;
 	bool		found;
 
-	SetCurrentStatementStartTimestamp();
-	StartTransactionCommand();
-	extension = ra_extension_oid(&version);
-	if (!OidIsValid(extension) || strcmp(version, RA_VERSION) != 0)
-		return false;
-	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
-	PushActiveSnapshot(GetTransactionSnapshot());
+	ra_job_begin();
 	SPI_connect();
 	if (SPI_execute(query, false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not execute %s", query);
 	found = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
 	SPI_finish();
-	PopActiveSnapshot();
-	CommitTransactionCommand();
+	ra_job_commit();
 	return found;
 }

@@ -11,16 +11,10 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
-#include "catalog/pg_extension.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "storage/ipc.h"
-#include "storage/lmgr.h"
-#include "tcop/tcopprot.h"
-#include "utils/snapmgr.h"
 
-#include "base/extension.h"
 #include "base/guc.h"
 #include "runtime/process.h"
 #include "worker/protection/inspector.h"
@@ -70,27 +64,13 @@ ra_inspectors_start(void)
 void
 ra_inspector_main(Datum main_arg)
 {
-	Oid			dboid = DatumGetObjectId(main_arg);
-	Oid			extension;
-	char	   *version = NULL;
 	RaDatabase *db;
 
-	pqsignal(SIGTERM, die);
-	BackgroundWorkerUnblockSignals();
-	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, 0);
-	ra_process_settings("risk_alert inspector");
+	ra_job_start(main_arg);
 	ra_process_skip_audit();
-
-	SetCurrentStatementStartTimestamp();
-	StartTransactionCommand();
-	extension = ra_extension_oid(&version);
-	if (!OidIsValid(extension) || strcmp(version, RA_VERSION) != 0)
-		proc_exit(0);			/* nothing to check; inspectors are never restarted */
-	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
-	PushActiveSnapshot(GetTransactionSnapshot());
+	ra_job_begin();
 	ra_protection_round();
-	PopActiveSnapshot();
-	CommitTransactionCommand();
+	ra_job_commit();
 
 	db = ra_my_database();
 	if (db != NULL)
