@@ -1,6 +1,22 @@
 /*
  * shmem_area.h
  *	  Describes a fixed area of shared memory.  risk_alert.c has the table of all areas.
+ *
+ * Shared memory is a cache: after a crash, all of it is rebuilt from tables.
+ *
+ * ARM may reorder any two accesses to different addresses.  volatile, pg_atomic_read_*() and
+ * pg_atomic_write_*() do not prevent that, and no test on x86 or under an emulator shows it.  So
+ * each read without a lock must be one of:
+ *
+ * - Independent: a constant, a statistic, or a hint that is checked again under the lock or at the
+ *   next wake-up.
+ * - Ordered on both sides: the writer stores the data, then the flag or counter; the reader loads
+ *   them in the opposite order.  Each has a barrier in between.  A lightweight lock (also that of a
+ *   snapshot or a commit), an atomic read-modify-write, SetLatch() and ResetLatch() are barriers.
+ *   Elsewhere use pg_write_barrier() and pg_read_barrier(), or pg_memory_barrier() between a store
+ *   and a load, and name the other side in a comment.
+ *
+ * The threads of the providers and the console use mutexes and sequentially consistent C11 atomics.
  */
 #ifndef RA_SHMEM_AREA_H
 #define RA_SHMEM_AREA_H

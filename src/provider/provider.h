@@ -35,6 +35,11 @@
  * Registers.  decide() gives a name a value unless it has one, and tells which one it
  * has; that never changes until forget().  What has no answer by its deadline
  * ends with an error, and its outcome is unknown; it is not sent any more then.
+ *
+ * A further provider implements this interface in files whose names begin with that of its service,
+ * including a module like redis_module.c.  Add it to PROVIDERS in the Makefile, to the values of
+ * risk_alert.lock_provider, and to cluster/broker/broker.c.  test/provider/ runs the same tests
+ * against all providers.
  */
 #ifndef RA_PROVIDER_H
 #define RA_PROVIDER_H

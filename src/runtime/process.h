@@ -1,6 +1,25 @@
 /*
  * process.h
  *	  Code shared by the background processes that connect to a database.
+ *
+ * These processes run for long:
+ *
+ * - The launcher (launcher.c) starts the first worker of each database.  It is connected to none.
+ * - A worker (worker/worker.c) processes the events of its share of the streams, and is the only
+ *   writer of their windows.  The first one starts the others (worker/share.c).
+ * - The broker (cluster/broker/) talks to ZooKeeper or Redis, and alone loads a provider.
+ * - Recovery (cluster/recovery/) finishes the branches of global transactions that a crash has
+ *   left.
+ * - The exchange (scale/exchange.c) sends the changes of shared entities to their owners.
+ * - The relay (scale/relay.c) calls other nodes for sessions, workers and the exchange.
+ *
+ * These do one job and end:
+ *
+ * - The inspector (worker/protection/inspector.c) runs the checks of view protection if the worker
+ *   does not.
+ * - The publication check, the customer check, review deadlines and the index builder
+ *   (worker/jobs/) do what a worker must not wait for.
+ * - Parallel workers of a backtest (backtest/windows/parallel.c) compute partitions of windows.
  */
 #ifndef RA_PROCESS_H
 #define RA_PROCESS_H

@@ -19,6 +19,17 @@
  * changes, regardless of the isolation level and of the worker's lag
  * (features/overlay/unapplied.h).  Concurrent payments do not see each other unless entity locks
  * serialize them (entities.c).
+ *
+ * For that, the session replays the changes that the worker has not applied yet on the cached
+ * windows.  Where these are not all known, it reads the window, or its later part, from the table
+ * (rules/newrow/cache_trust.c).  A row that arrives out of order must also fit the windows of later
+ * rows (rules/newrow/later_windows.c).  With concurrency=pending, an accepted row is reserved until
+ * it is stored (reserve.c).
+ *
+ * The queued event carries the decision (capture/verdict.c).  If the row, the rules or a window
+ * differs from what the screen saw, the worker scores the row again (worker/verdicts.c).  A refused
+ * row never reaches the queue.  It passes through shared memory to the worker (refusal/refused.c),
+ * which also adds it to the windows that count refusals (worker/attempts.c).
  */
 #include "postgres.h"
 

@@ -1,6 +1,21 @@
 /*
  * invariants.h
  *	  Checks of the feature cache's locks and windows, for use in assertions.
+ *
+ * All code takes locks in this order:
+ *
+ * 1. The extension itself, in share mode by its OID, so that it cannot be dropped during a batch.
+ * 2. Users' tables.  The worker waits for these locks for 1 ms at most (load/table_rows.c).  If it
+ *    does not get one, the stream waits in a lane of its own.
+ * 3. Rows: of table "stream" when the configuration changes, and of open alerts in a batch,
+ *    skipping those that an analyst has locked.  screen() takes advisory locks on entities, in the
+ *    order of their hashes, before it reads anything.
+ * 4. Lightweight locks.  RaShared.lock protects the databases' slots, and no other lock is taken
+ *    under it.  cache.c has one lock for instances and one per partition of windows, and
+ *    overlay/unapplied.c one per partition of changes; no process holds two of these.  The lock of
+ *    a zone of the cache's memory comes before them.  Nothing throws or allocates under a
+ *    partition's lock.  The order of the cluster's locks is in cluster/lock/locktable.c.  Under the
+ *    lock of scale/area.c, only that area's own locks are taken.
  */
 #ifndef RA_CACHE_INVARIANTS_H
 #define RA_CACHE_INVARIANTS_H

@@ -14,6 +14,11 @@
  * A feature with a delay is computed as if for an earlier event that is not in the window.
  *
  * If an entity's numbers do not fit a window, its features are computed from the table, row by row.
+ *
+ * Not every feature comes from a window of its own stream.  See source.c for another stream's rows,
+ * last.c for the latest n rows, hops.c for searches in the table, and shared.c for entities whose
+ * rows are on several nodes.  A further kind is called from ra_lookup_compute().  It reads the
+ * table with ra_look_snapshot(), and passes each row through ra_look_visible() (access.h).
  */
 #include "postgres.h"
 
