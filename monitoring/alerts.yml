@@ -14,7 +14,7 @@ groups:
           summary: 'Rows of stream {{ $labels.stream }} are not scored, or not screened'
           description: >-
             SELECT * FROM risk_alert.protection says why, and what to do. See
-            doc/protection.md#causes
+            doc/monitoring.md#causes
 
       - alert: RiskAlertProtectionDegraded
         expr: risk_alert_protection_degraded == 1
@@ -24,7 +24,7 @@ groups:
           summary: 'Stream {{ $labels.stream }} is only partly protected'
           description: >-
             SELECT * FROM risk_alert.protection says why, and what to do. See
-            doc/protection.md#causes
+            doc/monitoring.md#causes
 
       - alert: RiskAlertWorkerDown
         expr: risk_alert_worker_up == 0

@@ -1,4 +1,4 @@
--- View protection: is each stream protected?  See doc/protection.md.
+-- View protection: is each stream protected?  See doc/monitoring.md.
 --
 -- _checks() is the one list of checks.  The views, check_setup() and the alerts (alerts.sql) all read it.  A check is a
 -- function that returns a _problem for each thing that is wrong, for all streams at once.  It runs every second, so:

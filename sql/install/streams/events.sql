@@ -7,7 +7,7 @@ CREATE FUNCTION risk_alert.decide(stream text, event jsonb,
 COMMENT ON FUNCTION risk_alert.decide(text, jsonb) IS
     'stores an event, given as a JSON object, and returns the decision of the stream''s screen with its reasons and the '
     'version of the rules. A retry with the same key gets the first answer, and `duplicate` is then true. '
-    '`skipped` says what could not be evaluated, so that `on_failure` may have decided. See doc/decisions.md';
+    '`skipped` says what could not be evaluated, so that `on_failure` may have decided. See doc/api.md';
 REVOKE ALL ON FUNCTION risk_alert.decide(text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.ingest(stream text, events jsonb) RETURNS bigint

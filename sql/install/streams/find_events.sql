@@ -382,6 +382,6 @@ END;
 COMMENT ON FUNCTION risk_alert.find_events(text, text, text, text, text, text, timestamptz, timestamptz, text, int, int) IS
     'returns a page of this node''s stored and refused events, latest first, with the decisions that were recorded. '
     '`decision` can also be refused. Pass the last row''s `cursor` as `after` for the next page. `max_scan` bounds the '
-    'search. See doc/events.md';
+    'search. See doc/screening.md';
 REVOKE ALL ON FUNCTION risk_alert.find_events(text, text, text, text, text, text, timestamptz, timestamptz, text, int, int)
     FROM PUBLIC;

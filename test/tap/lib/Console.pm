@@ -87,7 +87,7 @@ sub proxy_secret
 	return '0123456789abcdef' x 4;
 }
 
-# sign_on_options(node, users...): sets the node up as doc/sign-on.md does, so that a console can connect as these
+# sign_on_options(node, users...): sets the node up as doc/console-setup.md does, so that a console can connect as these
 # roles.  Returns the options for that console, except --trusted-proxy.
 sub sign_on_options
 {
