@@ -35,7 +35,7 @@ groups:
           description: >-
             Its worker does not run; events wait, and none is lost. Run SELECT * FROM
             risk_alert.check_setup() there: it says why, and what to do. See
-            doc/operations.md#processes
+            doc/server.md#processes
 
       - alert: RiskAlertStreamStopped
         expr: risk_alert_stream_up == 0 and on (instance, datname) risk_alert_worker_up == 1
@@ -80,7 +80,7 @@ groups:
           summary: 'Events of stream {{ $labels.stream }} could not be scored'
           description: >-
             The column last_skip of risk_alert.stat_streams says why. They are not scored later:
-            look at these rows yourself. See doc/operations.md#processes
+            look at these rows yourself. See doc/server.md#processes
 
       - alert: RiskAlertRuleSuspended
         expr: risk_alert_rule_suspended == 1

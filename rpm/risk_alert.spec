@@ -111,7 +111,7 @@ done
 
 %files
 %license LICENSE
-%doc CHANGELOG.md README.md doc monitoring
+%doc CHANGELOG.md README.md SECURITY.md doc monitoring
 %{pglibdir}/%{sname}*.so
 %{pglibdir}/%{sname}/
 %{pgsharedir}/extension/%{sname}--*.sql
