@@ -59,29 +59,67 @@ foreach my $function (@functions)
 	push @function_names, $function->{name} if !$overloads{ $function->{name} };
 	push @{ $overloads{ $function->{name} } }, $function;
 }
-my %is_view = map { $_->{name} => 1 } @views;
+my %view = map { $_->{name} => $_ } @views;
 my %is_setting = map { $_->{name} => 1 } @settings;
 
-die "$_ is a function and a view, which would share an anchor\n" foreach grep { $is_view{$_} } @function_names;
+die "$_ is a function and a view, which would share an anchor\n" foreach grep { $view{$_} } @function_names;
+
+my @main = map { [ split ' ', $_, 2 ] } split /\n/, slurp('main');
+my @plumbing = split ' ', slurp('plumbing');
+my %is_apart = map { $_ => 1 } @plumbing, map { $_->[0] } @main;
+my @printed_views;
+
+check_names('main or plumbing', keys %is_apart);
 
 print <<'TEXT';
 # Functions, views and settings
 
-Look up any [function](#functions), [view](#views) or [setting](#settings) here, with its types and defaults. Functions
-and views are in the schema `risk_alert`. [Roles](roles.md) says who may use them.
+Most work needs only [the main functions and views](#the-main-functions-and-views). Find the others [by task](#by-task),
+or among all [functions](#functions), [views](#views) and [settings](#settings). [Plumbing](#plumbing) is kept apart.
+All are in the schema `risk_alert`, and [Roles](roles.md) says who may use them.
 
 psql shows the same descriptions: `\df+ risk_alert.*`, `\d+ risk_alert.alerts`. This page is generated from the catalog
 by `make reference`; do not edit it.
+
+## The main functions and views
+
+| to | use |
+|---|---|
 TEXT
 
+printf "| %s | %s |\n", $_->[1], link_to($_->[0], $_->[0]) foreach @main;
+print_object($_->[0]) foreach @main;
 print_tasks();
 print "\n## Functions\n";
-print_function($_) foreach @function_names;
+print_object($_) foreach grep { !$is_apart{$_} } @function_names;
 print "\n## Views\n";
-print_view($_) foreach @views;
+print_object($_) foreach grep { !$is_apart{$_} } map { $_->{name} } @views;
 print "\n## Settings\n\n", wrapped(join(', ', map { link_to($_->{name}, $_->{name}) } @settings));
 print "\n[Operations](operations.md#settings) explains how to change them.\n";
 print_setting($_) foreach @settings;
+print "\n## Plumbing\n\n",
+  wrapped('The console, the HTTP API, the sender, and the triggers and rules that risk_alert generates call these. '
+	  . 'You rarely need them yourself.');
+print_object($_) foreach sort @plumbing;
+
+# A file of this folder, without its comments
+sub slurp
+{
+	my ($name) = @_;
+
+	open(my $file, '<', "$FindBin::Bin/$name") or die "could not read $name: $!\n";
+	my $text = join('', grep { !/^#/ } <$file>);
+	close($file);
+	return $text =~ s/^\n+//r;
+}
+
+sub check_names
+{
+	my ($file, @names) = @_;
+
+	die "$file names $_, which does not exist\n" foreach grep { !$overloads{$_} && !$view{$_} } @names;
+	return;
+}
 
 # The rows of a query, as hashes
 sub query
@@ -99,26 +137,30 @@ sub query
 # The index, from the file "tasks"
 sub print_tasks
 {
-	my %unlisted = map { $_ => 1 } @function_names, keys %is_view;
+	my %unlisted = map { $_ => 1 } @function_names, keys %view;
 
-	open(my $file, '<', "$FindBin::Bin/tasks") or die "could not read tasks: $!\n";
-	my @paragraphs = split /\n\n+/, join('', grep { !/^#/ } <$file>) =~ s/^\n+//r;
-	close($file);
-
+	delete @unlisted{@plumbing};
 	print "\n## By task\n\n| task | functions | views |\n|---|---|---|\n";
-	foreach my $paragraph (@paragraphs)
+	foreach my $paragraph (split /\n\n+/, slurp('tasks'))
 	{
 		my ($task, $guide, $text) = $paragraph =~ /^([^\n]*): (\S+)\n(.*)/s;
 		my @names = split ' ', $text;
 
-		die "tasks names $_, which does not exist\n" foreach grep { !$overloads{$_} && !$is_view{$_} } @names;
+		check_names('tasks', @names);
 		delete @unlisted{@names};
 		printf "| [%s](%s) | %s | %s |\n", $task, $guide,
 		  join(', ', map { link_to($_, $_) } grep { $overloads{$_} } @names),
-		  join(', ', map { link_to($_, $_) } grep { $is_view{$_} } @names);
+		  join(', ', map { link_to($_, $_) } grep { $view{$_} } @names);
 	}
 	die "$_ is missing in sql/reference/tasks\n" foreach sort keys %unlisted;
 	return;
+}
+
+sub print_object
+{
+	my ($name) = @_;
+
+	return $view{$name} ? print_view($view{$name}) : print_function($name);
 }
 
 # Overloads that have the same comment share it.
@@ -181,18 +223,41 @@ sub short_type
 	return $type =~ s/timestamp with time zone/timestamptz/r =~ s/ without time zone//r;
 }
 
+# Columns that an earlier view describes in the same words are only named, if they are many.
 sub print_view
 {
 	my ($view) = @_;
+	my ($like, @shared);
+
+	foreach my $earlier (@printed_views)
+	{
+		my %has = map { column_key($_) => 1 } @{ $earlier->{columns} };
+		my @same = grep { $has{ column_key($_) } } @{ $view->{columns} };
+		($like, @shared) = ($earlier->{name}, @same) if @same >= 5 && @same > @shared;
+	}
+	push @printed_views, $view if !@shared;
+
+	my %is_shared = map { $_->{name} => 1 } @shared;
+	my @own = grep { !$is_shared{ $_->{name} } } @{ $view->{columns} };
 
 	print "\n### $view->{name}\n\n", wrapped(sentence(description($view->{name}, $view->{comment})));
-	print "\n| column | type | description |\n|---|---|---|\n";
-	foreach my $column (@{ $view->{columns} })
+	print "\n",
+	  wrapped('Columns as in ' . link_to($like, $like) . ': ' . join(', ', map { "`$_->{name}`" } @shared) . '.')
+	  if @shared;
+	print "\n| column | type | description |\n|---|---|---|\n" if @own;
+	foreach my $column (@own)
 	{
 		my $text = description("$view->{name}.$column->{name}", $column->{comment});
 		print "| `$column->{name}` | ", short_type($column->{type}), " | $text |\n";
 	}
 	return;
+}
+
+sub column_key
+{
+	my ($column) = @_;
+
+	return join("\n", map { $_ // '' } @$column{qw(name type comment)});
 }
 
 sub print_setting
@@ -258,7 +323,7 @@ sub description
 	$text =~ s/([*<|\$\[])/\\$1/g;
 	$text =~ s{\b(?:risk_alert\.)?(\w+)\(\)}{$overloads{$1} && $1 ne $object ? link_to($1, "$1()") : $&}ge;
 	$text =~ s{\brisk_alert\.\w+}{$is_setting{$&} ? link_to($&, $&) : $&}ge;
-	$text =~ s{\b(see|view) (\w+)\b}{$is_view{$2} ? "$1 " . link_to($2, $2) : $&}ge;
+	$text =~ s{\b(see|view) (\w+)\b}{$view{$2} ? "$1 " . link_to($2, $2) : $&}ge;
 	$text =~ s{\bdoc/([\w/-]+\.md)}{[$1]($1)}g;
 	return $text;
 }
