@@ -1,4 +1,4 @@
-# Runs doc/models.md as printed: the three commands, and the recipe that exports history, trains in
+# Runs doc/models.md as printed, and the recipe of doc/exact/models.md that exports history, trains in
 # Python, loads the model and gets an alert.  Then compares our probabilities and AUC with those of
 # XGBoost and scikit-learn.
 
@@ -17,7 +17,7 @@ my $node = new_node('training');
 my @blocks = readme_blocks('doc/models.md');
 my ($train, $load, $suggest) = grep { $_->{kind} eq 'sh' } @blocks;
 my ($sales) = grep { $_->{kind} eq 'sql' } @blocks;    # the table, its history and its features
-my @steps = grep { $_->{section} eq 'Training by hand' } @blocks;
+my @steps = grep { $_->{section} eq 'Training by hand' } readme_blocks('doc/exact/models.md');
 is(join(' ', map { $_->{kind} } @steps), 'sql python sql', 'the recipe has three steps');
 
 local %ENV = (%ENV, package_environment($node));

@@ -1,4 +1,4 @@
-# The table of roles in doc/exact/servers.md is true: each role may call, read and use what it says, and
+# The list of privileges in doc/exact/servers.md is true: each role may call, read and use what it says, and
 # nothing else of the extension.  A new function or view needs a place there.
 
 use strict;
@@ -40,19 +40,17 @@ $node->safe_psql('postgres', 'CREATE ROLE db_owner; ALTER DATABASE postgres OWNE
 # ---- what doc/exact/servers.md says: names and patterns, and who may ----
 
 my ($section) = slurp_file('doc/exact/servers.md') =~ /^### Privileges of each role\n(.*?)^#/ms;
-my ($head, undef, @lines) = grep { /^\|/ } split(/\n/, $section);
-my (undef, undef, @columns) = map { s/[` ]//gr } split(/\|/, $head);
-@columns = map { $_ eq 'PUBLIC' ? $_ : "risk_alert_$_" } @columns;
-is("@columns", "@groups PUBLIC", 'doc/exact/servers.md has a table of roles');
-$columns[-1] = 'public';
 
+# An entry is "- **role, role**: `object`, `object`".  Roles outside @groups are not checked here.
 my %says;
-foreach my $line (@lines)
+while ($section =~ /^- \*\*([\w, ]+)\*\*: (.*(?:\n  .*)*)/mg)
 {
-	my (undef, $what, @marks) = split(/\|/, $line);
-	my %may = map { $columns[$_] => 1 } grep { $marks[$_] =~ /x/ } 0 .. $#columns;
+	my ($who, $what) = ($1, $2);
+	my %named = map { ("risk_alert_$_" => 1) } split(/, /, $who);
+	my %may = map { $_ => 1 } $who eq 'PUBLIC' ? (@groups, 'public') : grep { $named{$_} } @groups;
 	$says{$_} = { may => \%may, used => 0 } foreach $what =~ /`([^`]+)`/g;
 }
+cmp_ok(scalar(keys %says), '>', 100, 'doc/exact/servers.md lists what each role may use');
 
 # readme(name, argument): who may, as a hash; undef if it is not there.  resolve(gid), which names
 # the first argument, counts more than the name alone, and that more than a pattern.
@@ -197,7 +195,7 @@ $needs{db_owner} = $needs{public};
 my @wrong;
 foreach my $o (sort { "$a->{kind} $a->{name}" cmp "$b->{kind} $b->{name}" } values %object)
 {
-	push @wrong, "$o->{kind} $o->{name} is not in the table"		# (the server calls validators)
+	push @wrong, "$o->{kind} $o->{name} is not in the list"		# (the server calls validators)
 	  if $o->{is_public} && $o->{validator} eq 'f' && !readme($o->{name}, $o->{argument});
 	foreach my $role (sort keys %{ $o->{rights} })
 	{
