@@ -30,7 +30,8 @@ CREATE SERVER node_a FOREIGN DATA WRAPPER risk_alert_node OPTIONS (host '127.0.0
 CREATE USER MAPPING FOR CURRENT_USER SERVER node_a;
 SELECT node, entity, missing_nodes FROM risk_alert.cluster_alerts WHERE stream = 'ca_pay';
 
--- claim: a node that can't be asked is a warning, and missing
+-- claim: a node that can't be asked is missing (the warning quotes libpq, so the TAP test checks it)
+SET client_min_messages = error;
 \set VERBOSITY terse
 CREATE SERVER ca_gone FOREIGN DATA WRAPPER risk_alert_node OPTIONS (host '127.0.0.1', port '1');
 CREATE USER MAPPING FOR CURRENT_USER SERVER ca_gone;
@@ -45,6 +46,7 @@ SELECT x FROM risk_alert.on_node('ca_b', 'SELECT 1') AS t (x int);
 SELECT node, entity, missing_nodes FROM risk_alert.cluster_alerts WHERE stream = 'ca_pay';
 ALTER SERVER ca_b OPTIONS (ADD node_name 'node_a');
 DROP SERVER ca_gone CASCADE;
+SET client_min_messages = warning;
 -- claim: that a node's statement is cancelled there is its answer, and the connection is of use
 SELECT answer, error FROM risk_alert_internal._ask_nodes('{ca_b}', 'SELECT pg_cancel_backend(pg_backend_pid()), pg_sleep(10)');
 SELECT answer, error FROM risk_alert_internal._ask_nodes('{ca_b}', 'SELECT 1');

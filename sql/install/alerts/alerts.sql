@@ -458,10 +458,9 @@ BEGIN
         ARRAY(SELECT pg_get_userbyid(unnest(risk_alert_internal._own_roles(current_user)))));
     EXECUTE format('SELECT to_jsonb(r) FROM (%s) r', query) INTO c;
     IF c IS NULL AND risk_alert_internal._first_id(true) <= ANY (alert_ids) THEN
-        SELECT n.result -> 0 INTO c
-          FROM risk_alert_internal._query_nodes(risk_alert_internal._readable_nodes(NULL),
-                   query || ' AND LEAST(a.alert_id, c.case_id) >= ' || risk_alert_internal._first_id(true), NULL) n
-         WHERE n.result IS NOT NULL;
+        SELECT n.result INTO c
+          FROM risk_alert_internal._gather(risk_alert_internal._readable_nodes(NULL),
+                   query || ' AND LEAST(a.alert_id, c.case_id) >= ' || risk_alert_internal._first_id(true), NULL) n;
     END IF;
     IF c IS NOT NULL THEN
         RAISE object_in_use USING

@@ -333,11 +333,11 @@ BEGIN
     alerts := ARRAY(SELECT risk_alert_internal._find_items(ARRAY(SELECT h.alert_id FROM unnest(held) h), '{}',
                                                            risk_alert_internal._other_nodes(true), NULL));
     SELECT array_agg(r) INTO theirs
-      FROM risk_alert_internal._query_nodes(
+      FROM risk_alert_internal._gather(
                ARRAY(SELECT a.node FROM unnest(alerts) a EXCEPT SELECT risk_alert_internal._this_node()),
                format('SELECT * FROM risk_alert_internal._deliveries_of(%L, %L)', d.name,
                       ARRAY(SELECT a.alert_id FROM unnest(alerts) a)), NULL) n,
-           jsonb_populate_recordset(NULL::risk_alert.delivery, n.result) r;
+           jsonb_populate_record(NULL::risk_alert.delivery, n.result) r;
 
     PERFORM risk_alert_internal._find_destination(d.name, lock_row => true);
     WITH other AS MATERIALIZED (

@@ -124,9 +124,9 @@ BEGIN
                   FROM risk_alert_internal._shared_alerts(alert_ids, NULL, NULL, analyst) s
                 UNION
                 SELECT s.stream, s.lead_rule, s.entity, s.entity_hash, s.outcome
-                  FROM risk_alert_internal._query_nodes(
+                  FROM risk_alert_internal._gather(
                            holders, format(question, alert_ids, NULL, NULL, analyst, NULL), NULL) n,
-                       jsonb_populate_recordset(NULL::risk_alert_internal._item_alert, n.result) s) k;
+                       jsonb_populate_record(NULL::risk_alert_internal._item_alert, n.result) s) k;
         IF seeds IS NULL THEN
             RETURN;
         END IF;
@@ -136,9 +136,9 @@ BEGIN
             SELECT * FROM risk_alert_internal._shared_alerts(NULL, seeds, search, analyst, filters)
             UNION ALL
             SELECT s.*
-              FROM risk_alert_internal._query_nodes(others, format(question, NULL, seeds, search, analyst, filters),
-                                                    warning) n,
-                   jsonb_populate_recordset(NULL::risk_alert_internal._item_alert, n.result) s)
+              FROM risk_alert_internal._gather(
+                       others, format(question, NULL, seeds, search, analyst, filters), warning) n,
+                   jsonb_populate_record(NULL::risk_alert_internal._item_alert, n.result) s)
         SELECT * FROM u
          ORDER BY u.stream, u.lead_rule, COALESCE(u.entity_hash::text, u.entity), u.outcome, u.starts, u.alert_id
     LOOP
@@ -217,17 +217,14 @@ CREATE FUNCTION risk_alert_internal._act_on_nodes(nodes text[], action text, arg
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    result jsonb;
 BEGIN
     IF nodes = ARRAY[risk_alert_internal._this_node()] THEN
-        EXECUTE risk_alert_internal._call_text(action, arguments) INTO result;
-        RETURN result;
+        RETURN risk_alert_internal._call_on(nodes[1], action, VARIADIC arguments);
     END IF;
-    RETURN (SELECT jsonb_agg(n.result) #> '{0,0,value}' FROM risk_alert_internal._query_nodes(nodes,
+    RETURN (SELECT jsonb_agg(n.result) #> '{0,value}' FROM risk_alert_internal._gather(nodes,
                 format('SELECT risk_alert_internal._answer_analyst(%L, %L, %L) AS value',
                        current_user, action, arguments),
-                warning, hint) n);
+                warning, hint => hint) n);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._act_on_nodes(text[], text, text[], text, text) IS

@@ -170,50 +170,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text, bool) IS
     'internal: resolve_alerts() for alerts of several nodes, and the other alerts of their items';
 
--- Servers from CREATE SERVER count only on request: programs written for 0.2 have such servers, and expect local alerts.
-CREATE FUNCTION risk_alert_internal._other_nodes(cluster bool) RETURNS text[]
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-BEGIN
-    RETURN ARRAY(
-        SELECT n.name FROM risk_alert.nodes n LEFT JOIN pg_foreign_server s ON s.srvname = n.name
-         WHERE n.name <> risk_alert_internal._this_node()
-           AND COALESCE(cluster, s.srvversion = 'add_node' OR (s.oid IS NULL AND n.host IS NOT NULL)
-                                 OR risk_alert_internal._option(s.srvoptions, 'citus_group') IS NOT NULL));
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._other_nodes(bool) IS
-    'internal: the other nodes whose alerts a function covers, by its argument "cluster"';
-
--- A node that fails has no row.  "warning" says what that means, with %s for the node; with NULL nothing is reported.
-CREATE FUNCTION risk_alert_internal._query_nodes(nodes text[], query text, warning text, hint text DEFAULT NULL,
-                                                 OUT node text, OUT result jsonb)
-    RETURNS SETOF record
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 10
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    a record;
-BEGIN
-    IF nodes = '{}' THEN
-        RETURN;
-    END IF;
-    FOR a IN SELECT * FROM risk_alert_internal._ask_nodes(
-                               nodes, format('SELECT pg_catalog.jsonb_agg(r.*) FROM (%s) r', query))
-    LOOP
-        IF a.error IS NULL THEN
-            RETURN QUERY SELECT a.node, a.answer::jsonb;
-        ELSIF warning IS NOT NULL THEN
-            RAISE WARNING '%: %', format(warning, a.node), a.error
-                USING HINT = COALESCE(hint, a.hint, format('SELECT * FROM risk_alert.check_node(%L)', a.node));
-        END IF;
-    END LOOP;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._query_nodes(text[], text, text, text) IS
-    'internal: runs a query on other nodes at once, and returns the rows of each as an array';
-
 -- A node that fails is not reported, since the caller goes on to act on its alerts.
 CREATE FUNCTION risk_alert_internal._query_alerts(alert_ids bigint[], query text) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -226,37 +182,10 @@ DECLARE
 BEGIN
     EXECUTE format('SELECT jsonb_agg(r.*) FROM (%s) r', format(restricted, query, alert_ids)) INTO own;
     RETURN COALESCE(own, '[]') || to_jsonb(ARRAY(
-        SELECT jsonb_array_elements(n.result) FROM risk_alert_internal._query_nodes(
+        SELECT n.result FROM risk_alert_internal._gather(
             ARRAY(SELECT DISTINCT risk_alert_internal._node_of_alert(min(i)) FROM unnest(remote) i
                    GROUP BY risk_alert_internal._range_of(i)), format(restricted, query, remote), NULL) n));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._query_alerts(bigint[], text) IS
     'internal: runs a query on the nodes of these alerts, and returns the rows with their ids as an array';
-
-CREATE FUNCTION risk_alert_internal._readable_nodes(cluster bool) RETURNS text[]
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-BEGIN
-    RETURN ARRAY(SELECT unnest(risk_alert_internal._other_nodes(cluster))
-                 UNION
-                 SELECT s.srvname::text FROM pg_foreign_server s
-                  WHERE cluster IS NULL AND has_server_privilege(s.oid, 'USAGE')
-                    AND s.srvname = ANY (risk_alert_internal._other_nodes(true)));
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._readable_nodes(bool) IS
-    'internal: _other_nodes(), and by default also those from CREATE SERVER that the caller may use';
-
-CREATE FUNCTION risk_alert_internal._rows_of_nodes(cluster bool, query text, OUT node text, OUT result jsonb)
-    RETURNS SETOF record
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 10
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT n.node, jsonb_array_elements(n.result)
-      FROM risk_alert_internal._query_nodes(risk_alert_internal._readable_nodes(cluster), query,
-                                            'alerts of node "%s" are missing') n
-$$;
-COMMENT ON FUNCTION risk_alert_internal._rows_of_nodes(bool, text) IS
-    'internal: runs a query on the other nodes at once, and warns of those that do not answer';

@@ -317,10 +317,11 @@ BEGIN
     END IF;
     LOOP
         key := string_to_array(after, ',');
-        SELECT jsonb_object_agg(n.node, COALESCE(n.result, '[]')), COALESCE(array_agg(n.node), '{}')
+        SELECT jsonb_object_agg(n.node, n.result -> 'page'), COALESCE(array_agg(n.node), '{}')
           INTO answers, others
-          FROM risk_alert_internal._query_nodes(others, format(
-                   'SELECT * FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true%s)',
+          FROM risk_alert_internal._gather(others, format(
+                   'SELECT COALESCE(pg_catalog.jsonb_agg(p.*), ''[]'') AS page'
+                   ' FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true%s) p',
                    queue, stream, severity, rule, search, key, max_rows, analyst, ', ' || quote_literal(filters)),
                    'alerts of node "%s" are missing') n;
         page := ARRAY(
@@ -455,15 +456,17 @@ BEGIN
     PERFORM risk_alert_internal._check_queue(queue, severity, search);
     RETURN QUERY
         WITH answer AS (
-            SELECT * FROM risk_alert_internal._query_nodes(nodes,
-                              format('SELECT * FROM risk_alert_internal._group_counts(%L, %L, true%s)', search, analyst,
-                                     ', ' || quote_literal(filters)),
-                              'alerts of node "%s" are missing')
+            SELECT * FROM risk_alert_internal._gather(nodes,
+                format('SELECT COALESCE(pg_catalog.jsonb_agg(c.*), ''[]'') AS counts'
+                       ' FROM risk_alert_internal._group_counts(%L, %L, true%s) c',
+                       search, analyst, ', ' || quote_literal(filters)),
+                'alerts of node "%s" are missing')
         ), counted AS (
             SELECT * FROM risk_alert_internal._group_counts(search, analyst, false, filters)
             UNION ALL
             SELECT r.* FROM answer n,
-                   jsonb_to_recordset(n.result) r (stream text, rule text, severity text, queue text, alerts bigint)
+                   jsonb_to_recordset(n.result -> 'counts')
+                       r (stream text, rule text, severity text, queue text, alerts bigint)
             UNION ALL
             SELECT r.stream, r.rule, r.severity, r.queue, -1 FROM risk_alert_internal._repeated_alerts(ARRAY(
                        SELECT risk_alert_internal._find_items(NULL, NULL, ARRAY(SELECT n.node FROM answer n), NULL,

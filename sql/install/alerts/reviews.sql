@@ -407,7 +407,8 @@ BEGIN
     IF NOT EXISTS (SELECT FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = (stream_name, key)) THEN
         nodes := ARRAY(SELECT g.node FROM risk_alert_internal._gather(
             risk_alert_internal._readable_nodes(NULL),
-            format('SELECT 1 FROM risk_alert.reviews WHERE (stream, event_key) = (%L, %L)', stream_name, key), 'reviews', false) g);
+            format('SELECT 1 FROM risk_alert.reviews WHERE (stream, event_key) = (%L, %L)', stream_name, key),
+            'reviews of node "%s" are missing') g);
     END IF;
     IF cardinality(nodes) > 1 THEN
         RAISE cardinality_violation USING

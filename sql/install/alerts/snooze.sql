@@ -167,8 +167,8 @@ DECLARE
     z jsonb := (SELECT to_jsonb(l) FROM risk_alert_internal._latest_snooze(wanted) l);
 BEGIN
     IF holder <> risk_alert_internal._this_node() AND EXISTS (SELECT FROM risk_alert_internal._spread_streams()) THEN
-        SELECT n.result -> 0 INTO z
-          FROM risk_alert_internal._query_nodes(
+        SELECT n.result INTO z
+          FROM risk_alert_internal._gather(
                    ARRAY[holder], format('SELECT * FROM risk_alert_internal._latest_snooze(%s)', wanted),
                    'the snooze holds only on node "%s"') n;
         PERFORM risk_alert_internal._copy_snooze(z, risk_alert_internal._ticket()) WHERE z IS NOT NULL;

@@ -123,8 +123,8 @@ DECLARE
 
     -- the queue, and one alert in detail
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
-     'alert_queue() alert_counts() _queue_page() _group_counts() _check_queue() _other_nodes() _rows_of_nodes()
-      _query_nodes() _readable_nodes() _queue_filters() _check_page()
+     'alert_queue() alert_counts() _queue_page() _group_counts() _check_queue() _queue_filters()
+      _check_page()
       alert_item() _spread_streams() _shared_alerts() _find_items() _items_of() _repeated_alerts()
       alert_details() alert_row() explain_alert() _shown_alert() _alert_context() _table_of_alert() _key_values()
       _alert_row() _explain_alert() _explain_as_of() _translate_alert() _mentions() _fixed_text()'],
@@ -177,7 +177,7 @@ DECLARE
     -- cases, and the audit log
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'cases legal_holds case_list() case_details() alert_cases() case_evidence() audit_log()
-      _gather() _nodes_for() _home_of_case() _stored_case() _case_members() _read_case() _case_page() _cases_with()
+      _home_of_case() _stored_case() _case_members() _read_case() _case_page() _cases_with()
       _case_evidence() _alert_evidence() _evidence_events() _evidence_row() _evidence_table() _audit_page() _audit_kinds()
       _check_page_size() _check_length() _first_id()'],
     ['risk_alert_analyst',
@@ -257,7 +257,8 @@ DECLARE
     ['risk_alert_admin', '_number_nodes() _store_alert_ranges()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      '_alert_ranges() _this_node() _range_of() _node_of_alert() _call_as_analyst() _answer_analyst()
-      _is_elsewhere() _call_text() _literals()'],
+      _is_elsewhere() _call_text() _literals()
+      _gather() _nodes_for() _other_nodes() _readable_nodes()'],
     ['risk_alert_analyst',
      '_involves_nodes() _act_on_item() _resolve_on() _resolve_on_nodes()
       _check_item_assignees() _report_assignee() _next_alert_of_nodes() _next_alert_rank() _next_item() _claim_alert()

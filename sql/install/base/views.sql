@@ -413,14 +413,72 @@ CREATE VIEW risk_alert.open_alerts AS
               a.magnitude DESC, a.raised_at, a.alert_id;
 COMMENT ON VIEW risk_alert.open_alerts IS 'the alerts that are not resolved yet, worst first: by severity, decision and score';
 
--- The other nodes send theirs by name of column, so versions may differ; see
--- src/cluster/node/cluster_alerts.c
+-- Columns are matched by name, since other nodes may run another version.  A node that is known not
+-- to be live is not asked, which could only take time.  Without a connection to a coordination
+-- service that is not known, so all are asked.
 CREATE FUNCTION risk_alert_internal._cluster_alerts(OUT node text, OUT alert risk_alert.open_alerts, OUT missing_nodes text[])
     RETURNS SETOF record
-    LANGUAGE c VOLATILE PARALLEL UNSAFE ROWS 100
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 100
     SET search_path = pg_catalog, pg_temp
     SET intervalstyle = 'postgres'
-    AS 'MODULE_PATHNAME', 'ra_cluster_alerts';
+AS $$
+DECLARE
+    own CONSTANT text := risk_alert_internal._this_node();
+    failure CONSTANT text := 'alerts of node "%s" are missing';
+    -- a node without alerts returns one row too
+    query CONSTANT text :=
+        'SELECT n.name, a AS alert'
+        ' FROM pg_catalog.current_setting(''risk_alert.node_name'', true) n (name)'
+        ' LEFT JOIN risk_alert.open_alerts a ON true';
+    asked text[] := '{}';
+    alerts risk_alert.open_alerts[];
+    holders text[];     -- the node of each of these alerts
+    n record;
+BEGIN
+    missing_nodes := '{}';
+    FOR n IN
+        SELECT * FROM (SELECT v.*, bool_or(v.self AND v.live) OVER () AS is_connected
+                         FROM risk_alert.nodes v) v
+         WHERE v.name <> own ORDER BY v.name COLLATE "C"
+    LOOP
+        missing_nodes := missing_nodes || n.name;       -- until it has answered
+        IF NOT n.added THEN
+            RAISE WARNING '%: this database has no server for it', format(failure, n.name)
+                USING HINT = format('Make one with CREATE SERVER, named %I and of the '
+                                    'foreign-data wrapper risk_alert_node.', n.name);
+        ELSIF n.is_connected AND NOT n.live
+              AND current_setting('risk_alert.lock_provider') <> 'local' THEN
+            RAISE WARNING '%: it is not a live member of the cluster', format(failure, n.name);
+        ELSE
+            asked := asked || n.name;
+        END IF;
+    END LOOP;
+
+    FOR n IN
+        SELECT g.node, min(g.result ->> 'name') AS calls_itself,
+               array_remove(array_agg(g.result -> 'alert'), 'null') AS alerts
+          FROM risk_alert_internal._gather(asked, query, failure) g GROUP BY 1 ORDER BY 1
+    LOOP
+        IF n.calls_itself NOT IN ('', n.node) THEN
+            RAISE WARNING '%: it calls itself "%"', format(failure, n.node), n.calls_itself
+                USING DETAIL = 'Its alerts might be counted twice.',
+                      HINT = format('SELECT * FROM risk_alert.check_node(%L)', n.node);
+            CONTINUE;
+        END IF;
+        BEGIN
+            alerts := alerts || ARRAY(SELECT jsonb_populate_record(NULL::risk_alert.open_alerts, j)
+                                        FROM unnest(n.alerts) j);
+            holders := holders || array_fill(n.node, ARRAY[cardinality(n.alerts)]);
+            missing_nodes := array_remove(missing_nodes, n.node);
+        EXCEPTION WHEN data_exception THEN
+            RAISE WARNING '%: %', format(failure, n.node), SQLERRM;
+        END;
+    END LOOP;
+
+    RETURN QUERY SELECT NULLIF(own, ''), a, missing_nodes FROM risk_alert.open_alerts a;
+    RETURN QUERY SELECT unnest(holders), unnest(alerts), missing_nodes;
+END
+$$;
 COMMENT ON FUNCTION risk_alert_internal._cluster_alerts() IS 'internal: see view cluster_alerts';
 
 CREATE VIEW risk_alert.cluster_alerts AS

@@ -253,7 +253,8 @@ BEGIN
         SELECT l.*, NULLIF(g.node, '')
           FROM risk_alert_internal._gather(risk_alert_internal._nodes_for(NULL),
                    format('SELECT * FROM risk_alert_internal._audit_page(%L, %L, %L, %s, risk_alert_internal._ticket())',
-                          kinds, of_role, COALESCE(before, 'infinity'), max_rows), 'changes', false) g,
+                          kinds, of_role, COALESCE(before, 'infinity'), max_rows),
+                   'changes of node "%s" are missing') g,
                jsonb_to_record(g.result) l (at timestamptz, role text, kind text, object text, action text, detail text, note text)
          ORDER BY 1 DESC FETCH FIRST (max_rows) ROWS WITH TIES) page ORDER BY 1 DESC, 3, 4, 5, 8;
 END

@@ -88,7 +88,7 @@ BEGIN
       FROM jsonb_to_recordset(c -> 'alerts') m (alert_id bigint, node text, events bigint, raised_at timestamptz),
            risk_alert_internal._gather(ARRAY[m.node],
                                        format('SELECT risk_alert_internal._alert_evidence(%s, %s) AS a', m.alert_id, wanted),
-                                       'alerts', true) g,
+                                       'cannot read the alerts of node "%s"', true) g,
            jsonb_extract_path(g.result, 'a') a;
     RETURN concat(format($html$<!DOCTYPE html>
 <html lang="en">

@@ -136,7 +136,7 @@ BEGIN
        FROM risk_alert_internal._gather(risk_alert_internal._nodes_for(case_id),
                 format('SELECT 1 FROM risk_alert.legal_holds WHERE case_id = %1$s'
                        ' UNION SELECT 1 FROM risk_alert.cases WHERE case_id = %1$s AND held', case_id),
-                'legal holds', true) g;
+                'cannot read the legal holds of node "%s"', true) g;
     IF NOT FOUND THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('case %s is not under a legal hold', case_id),
             HINT = 'SELECT * FROM risk_alert.case_list(''held'')';

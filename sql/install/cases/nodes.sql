@@ -1,65 +1,4 @@
--- How the functions on cases reach this node and the others alike.  The caller's node makes all requests, through the
--- caller's user mappings, as in alerts/other_nodes.sql.
-
--- A node that fails is an error if all are "required", and else a warning.  "subject" names the rows in these messages.
-CREATE FUNCTION risk_alert_internal._gather(nodes text[], query text, subject text, required bool, OUT node text,
-                                            OUT result jsonb) RETURNS SETOF record
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    own CONSTANT text := risk_alert_internal._this_node();
-    others CONSTANT text[] := array_remove(nodes, own);
-    a record;
-BEGIN
-    IF own = ANY (nodes) THEN
-        RETURN QUERY EXECUTE format('SELECT $1, to_jsonb(r.*) FROM (%s) r', query) USING own;
-    END IF;
-    FOR a IN SELECT * FROM risk_alert_internal._ask_nodes(NULLIF(others, '{}'),
-                                                          format('SELECT pg_catalog.jsonb_agg(r.*) FROM (%s) r', query),
-                                                          answer_ms => CASE WHEN required THEN 20000 ELSE 5000 END)
-    LOOP
-        a.hint := COALESCE(a.hint, format('SELECT * FROM risk_alert.check_node(%L)', a.node));
-        IF a.error IS NULL THEN
-            RETURN QUERY SELECT a.node, jsonb_array_elements(a.answer::jsonb);
-        ELSIF required THEN
-            RAISE connection_exception USING MESSAGE = format('cannot read the %s of node "%s"', subject, a.node),
-                DETAIL = a.error, HINT = a.hint;
-        ELSE
-            RAISE WARNING '% of node "%" are missing: %', subject, a.node, a.error USING HINT = a.hint;
-        END IF;
-    END LOOP;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._gather(text[], text, text, bool) IS
-    'internal: runs a query on some nodes, which may include this one, and returns its rows';
-
-CREATE FUNCTION risk_alert_internal._nodes_for(id bigint) RETURNS text[]
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT risk_alert_internal._this_node() || CASE WHEN risk_alert_internal._range_of(id) < 0 THEN '{}'
-                                                    ELSE risk_alert_internal._readable_nodes(NULL) END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._nodes_for(bigint) IS
-    'internal: the nodes on which the id of a case or alert means the same; for NULL, all nodes';
-
-CREATE FUNCTION risk_alert_internal._call_on(node text, action text, VARIADIC arguments text[]) RETURNS jsonb
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    result jsonb;
-BEGIN
-    IF node <> risk_alert_internal._this_node() THEN
-        RETURN risk_alert_internal._call_as_analyst(node, action, arguments);
-    END IF;
-    EXECUTE risk_alert_internal._call_text(action, arguments) INTO result;
-    RETURN result;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._call_on(text, text, text[]) IS
-    'internal: calls a function on any node under the caller''s name';
+-- Cases in a cluster: finding the node that stores a case, and dropping copies of cases.
 
 CREATE FUNCTION risk_alert_internal._home_of_case(wanted bigint) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -79,7 +18,8 @@ BEGIN
     SELECT COALESCE(array_agg(r.node), nodes) INTO nodes
       FROM jsonb_to_recordset(risk_alert_internal._alert_ranges() -> 'ranges') r (number int, node text)
      WHERE r.number = risk_alert_internal._range_of(wanted) AND r.node = ANY (nodes);
-    SELECT g.node INTO home FROM risk_alert_internal._gather(nodes, query, 'cases', true) g;
+    SELECT g.node INTO home
+      FROM risk_alert_internal._gather(nodes, query, 'cannot read the cases of node "%s"', true) g;
     IF NOT FOUND THEN
         RAISE undefined_object USING MESSAGE = format('case %s does not exist', wanted),
             HINT = 'SELECT * FROM risk_alert.case_list()';

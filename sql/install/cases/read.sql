@@ -54,7 +54,8 @@ DECLARE
     alerts jsonb[];
 BEGIN
     SELECT g.result -> 'c' INTO c FROM risk_alert_internal._gather(
-        ARRAY[home], format('SELECT risk_alert_internal._stored_case(%s) AS c', wanted), 'cases', true) g;
+        ARRAY[home], format('SELECT risk_alert_internal._stored_case(%s) AS c', wanted),
+        'cannot read the cases of node "%s"', true) g;
     SELECT COALESCE(array_agg(m.alert_id) FILTER (WHERE NOT m.removed), '{}') AS listed,
            COALESCE(array_agg(m.alert_id) FILTER (WHERE m.removed), '{}') AS removed, array_agg(m.node) AS nodes
       INTO stored FROM jsonb_to_recordset(c -> 'listed') m (alert_id bigint, node text, removed bool);
@@ -67,7 +68,8 @@ BEGIN
                           stored.listed, stored.removed, c ->> 'stream',
                           CASE WHEN c ->> 'outcome' IS NULL THEN c ->> 'entity' END, c ->> 'open_since', home,
                           CASE WHEN (c -> 'held')::bool THEN wanted END),
-                   'alerts', every_node) g,
+                   CASE WHEN every_node THEN 'cannot read the alerts of node "%s"'
+                        ELSE 'alerts of node "%s" are missing' END, every_node) g,
                jsonb_to_record(g.result -> 'a') a (alert_id bigint, raised_at timestamptz)
          ORDER BY a.alert_id <> ALL (stored.listed), a.raised_at, a.alert_id);
     IF cardinality(alerts) > 1000 THEN
@@ -152,7 +154,7 @@ BEGIN
         SELECT c.* FROM risk_alert_internal._gather(risk_alert_internal._nodes_for(NULL),
                             format('SELECT * FROM risk_alert_internal._case_page(%L, %L, %L, %s, %L, %L)', state,
                                    NULLIF(btrim(search), ''), before, max_rows, current_user, risk_alert_internal._this_node())
-                            COLLATE "default", 'cases', false) g,
+                            COLLATE "default", 'cases of node "%s" are missing') g,
                         jsonb_populate_record(NULL::risk_alert.cases, g.result) c
          ORDER BY c.opened_at DESC FETCH FIRST (max_rows) ROWS WITH TIES;
 END
@@ -185,7 +187,8 @@ AS $$
     SELECT c.* FROM risk_alert.alert_details($1) a,
                     risk_alert_internal._gather(risk_alert_internal._nodes_for($1),
                         format('SELECT * FROM risk_alert_internal._cases_with(%s, %L, %L, %L)', $1, a ->> 'stream',
-                               a ->> 'entity', a ->> 'resolved_at'), 'cases', false) g,
+                               a ->> 'entity', a ->> 'resolved_at'),
+                        'cases of node "%s" are missing') g,
                     jsonb_populate_record(NULL::risk_alert.cases, g.result) c
      WHERE c.case_id >= risk_alert_internal._first_id(g.node <> risk_alert_internal._this_node()
                                                       OR risk_alert_internal._is_elsewhere($1))
@@ -202,7 +205,7 @@ AS $$
     SELECT (g.result -> 'alert_id')::bigint FROM risk_alert_internal._gather(risk_alert_internal._nodes_for(NULL), format(
         'SELECT a.alert_id FROM pg_catalog.jsonb_to_recordset(%L) a (alert_id bigint, stream text, entity text),'
         ' risk_alert_internal._cases_with(a.alert_id, a.stream, a.entity, NULL) c WHERE c.outcome IS NULL', alerts),
-        'cases', false) g
+        'cases of node "%s" are missing') g
 $$;
 COMMENT ON FUNCTION risk_alert_internal._in_open_cases(jsonb) IS
     'internal: the ids of those unresolved alerts that are in an open case of any node';

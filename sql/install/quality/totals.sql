@@ -62,9 +62,10 @@ AS $$
       FROM (SELECT * FROM risk_alert_internal._daily_alerts(stream, from_time, to_time, current_setting('timezone'))
             UNION ALL
             SELECT r.*
-              FROM risk_alert_internal._rows_of_nodes(NULL, format(
+              FROM risk_alert_internal._gather(risk_alert_internal._readable_nodes(NULL), format(
                        'SELECT * FROM risk_alert_internal._daily_alerts(%L, %L, %L, %L)', stream,
-                       to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}', current_setting('timezone'))) n,
+                       to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}', current_setting('timezone')),
+                       'alerts of node "%s" are missing') n,
                    jsonb_to_record(n.result) r (day date, alerts bigint, unresolved bigint, true_positives bigint,
                                                 false_positives bigint, amount_confirmed numeric, on_time bigint,
                                                 late bigint)) t
@@ -131,8 +132,10 @@ BEGIN
           LEFT JOIN (SELECT * FROM risk_alert_internal._alerted(stream, keys)
                      UNION
                      SELECT r.*
-                       FROM risk_alert_internal._rows_of_nodes(risk_alert_internal._spans_nodes(stream), format(
-                                'SELECT * FROM risk_alert_internal._alerted(%L, %L)', stream, keys)) n,
+                       FROM risk_alert_internal._gather(
+                           risk_alert_internal._readable_nodes(risk_alert_internal._spans_nodes(stream)),
+                           format('SELECT * FROM risk_alert_internal._alerted(%L, %L)', stream, keys),
+                           'alerts of node "%s" are missing') n,
                             jsonb_to_record(n.result) r (event_key text, event_time timestamptz)) c
                  USING (event_key, event_time)
          GROUP BY 1 ORDER BY 1;
@@ -188,9 +191,10 @@ AS $$
       FROM (SELECT * FROM risk_alert_internal._resolutions(stream, from_time, to_time)
             UNION ALL
             SELECT r.*
-              FROM risk_alert_internal._rows_of_nodes(NULL, format(
+              FROM risk_alert_internal._gather(risk_alert_internal._readable_nodes(NULL), format(
                        'SELECT * FROM risk_alert_internal._resolutions(%L, %L, %L)', stream,
-                       to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}')) n,
+                       to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}'),
+                       'alerts of node "%s" are missing') n,
                    jsonb_to_record(n.result) r (analyst name, outcome text, seconds float8[])) t,
            unnest(t.seconds) s (seconds)
      GROUP BY t.analyst ORDER BY count(*) DESC, t.analyst

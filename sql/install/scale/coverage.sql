@@ -90,12 +90,9 @@ DECLARE
     asked_by text := current_setting('risk_alert_asked.by', true);
 BEGIN
     PERFORM set_config('risk_alert_asked.by', 'analyst', true);
-    RETURN QUERY EXECUTE format('SELECT $1, to_jsonb(r.*) FROM (%s) r', sql)
-        USING NULLIF(current_setting('risk_alert.node_name', true), '');
+    RETURN QUERY SELECT NULLIF(g.node, ''), g.result FROM risk_alert_internal._gather(
+        risk_alert_internal._nodes_for(NULL), sql, 'node "%s" is left out') g;
     PERFORM set_config('risk_alert_asked.by', COALESCE(asked_by, ''), true);
-    RETURN QUERY SELECT n.node, jsonb_array_elements(n.result)
-                   FROM risk_alert_internal._query_nodes(risk_alert_internal._readable_nodes(NULL), sql,
-                                                         'node "%s" is left out') n;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.on_all_nodes(text) IS

@@ -38,7 +38,7 @@ lead($node_a, 'node_b', $node_c);
 	like(answer($session, 'BEGIN;' . on('node_b', take(1)) . ';' . on('node_a', give(1))), $elsewhere, 'nor does global_execute()');
 	answer($session, 'ROLLBACK');
 	like(answer($session, 'SELECT node FROM risk_alert.cluster_alerts'),
-		qr/WARNING:  01000: alerts of node "node_b" are missing: the address of node "node_b" leads to another server\nDETAIL:  That is node "node_c"\./,
+		qr/WARNING:  01000: alerts of node "node_b" are missing: the address of node "node_b" leads to another server: That is node "node_c"\./,
 		'cluster_alerts does not count its alerts twice');
 	is($node_a->safe_psql('postgres', q{SELECT error FROM risk_alert.cluster_rule_sets WHERE node = 'node_b'}),
 		'the address of node "node_b" leads to another server: That is node "node_c".', 'nor does cluster_rule_sets count its rules');

@@ -79,11 +79,11 @@ GRANT SELECT ON risk_alert.open_alerts TO PUBLIC});
 	like($warning, qr/"node_b" are missing: role operator has no user mapping for node "node_b"/, 'and is told');
 	is(() = $warning =~ /WARNING/g, 1, 'once');
 	$node_a->safe_psql('postgres', q{CREATE USER MAPPING FOR operator SERVER node_b OPTIONS ("user" 'remote', password 'wrong')});
-	like((ask_all($session))[1], qr/"node_b" are missing: could not connect to node "node_b"\nDETAIL:.*password authentication failed/, 'a wrong password is told');
+	like((ask_all($session))[1], qr/"node_b" are missing: could not connect to node "node_b": .*password authentication failed/, 'a wrong password is told');
 	$node_a->safe_psql('postgres', q{ALTER USER MAPPING FOR operator SERVER node_b OPTIONS (SET password 't0p-secret')});
 	is((ask_all($session))[0], 'node_a:0 node_b:1 node_c:2|', 'put right, it is there again');
 
-	# more rows than are converted at once
+	# many rows
 	$node_b->safe_psql('postgres', q{INSERT INTO payments SELECT 1000 + g, 10000 + g, 2000, '2026-03-03 10:00Z' FROM generate_series(1, 2500) g});
 	drain($node_b);
 	is(answer($session, q{SELECT node, count(*), count(DISTINCT alert_id), count(event_key) FROM risk_alert.cluster_alerts GROUP BY node ORDER BY node}),
@@ -177,7 +177,7 @@ GRANT SELECT ON risk_alert.open_alerts TO PUBLIC});
 	$node_c->stop;
 	($out, $warning) = ask_all($session);
 	is($out, 'node_a:0 node_b:1|node_c', 'a node that is down is missing');
-	like($warning, qr/"node_c" are missing: could not connect to node "node_c"\nDETAIL:  .*(refused|No such file)/, 'the warning says why');
+	like($warning, qr/"node_c" are missing: could not connect to node "node_c": .*(refused|No such file)/, 'the warning says why');
 	$node_c->start;
 	is((ask_all($session))[0], 'node_a:0 node_b:1 node_c:2|', 'when it is up, it is there again');
 	$_->quit foreach $session, $new;
@@ -210,7 +210,7 @@ $_->stop foreach @nodes;
 	ok(wait_until($node[0], q{SELECT state <> 'connected' FROM risk_alert.stat_coordination}), 'the service does not answer');
 	$warnings = $missing->();
 	unlike($warnings, qr/"node_1"/, 'then all nodes are asked');
-	like($warnings, qr/"node_3" are missing: the address of node "node_3" leads to another server\nDETAIL:  That is node "node_0"/, 'as it is not known who lives');
+	like($warnings, qr/"node_3" are missing: the address of node "node_3" leads to another server: That is node "node_0"/, 'as it is not known who lives');
 	$cluster->{service}->resume;
 	$cluster->stop;
 }
