@@ -1,0 +1,116 @@
+-- check_setup(): can a stream's table be read, and by whom?  Locks, its owner, row-level security.
+
+-- Who keeps others from reading a stream's table, or NULL.  If nobody does, it can't be locked until we are done: what
+-- checks features and rules opens the table, and would wait.
+CREATE FUNCTION risk_alert_internal._check_lock(s risk_alert.stream, st risk_alert.stat_streams) RETURNS risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET citus.enable_ddl_propagation = off      -- or Citus would lock the table on all nodes
+AS $$
+DECLARE
+    fullname text := risk_alert_internal._qualified(s.relation);
+    readable bool := true;
+    b record;
+BEGIN
+    BEGIN
+        EXECUTE pg_catalog.format('LOCK TABLE ONLY %s IN ACCESS SHARE MODE NOWAIT', fullname);
+    EXCEPTION WHEN lock_not_available THEN
+        readable := false;
+    END;
+    -- the lock may be one of an index
+    IF readable AND st.state <> 'table locked' THEN
+        RETURN NULL;
+    END IF;
+    SELECT * INTO b FROM risk_alert_internal._blockers(ARRAY(SELECT t.pid FROM risk_alert_internal._table_locks t WHERE t.relation = s.relation));
+    IF readable AND b.detail IS NULL THEN
+        RETURN NULL;
+    END IF;
+    RETURN ROW('table_lock', CASE WHEN st.queued > 0 THEN 'warning' ELSE 'info' END, s.name,
+        CASE WHEN st.queued > 0 THEN 'events wait for a lock on the table' ELSE 'the table is locked, and was not checked' END,
+        pg_catalog.concat_ws(' ', pg_catalog.format('Table %s; %s events wait.', fullname, st.queued), b.detail),
+        b.remediation)::risk_alert_internal._finding;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_lock(risk_alert.stream, risk_alert.stat_streams) IS 'internal: who keeps a stream''s table locked, or NULL';
+
+-- May the owner of a stream's table read it?  Windows are read with his rights.
+CREATE FUNCTION risk_alert_internal._check_owner(s risk_alert.stream, st risk_alert.stat_streams)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    fullname text := risk_alert_internal._qualified(s.relation);
+    owner oid := (SELECT c.relowner FROM pg_catalog.pg_class c WHERE c.oid = s.relation);
+    d record := risk_alert_internal._denied(s);
+    needed bool := EXISTS (SELECT FROM risk_alert.feature f WHERE f.stream_id = s.stream_id);
+BEGIN
+    IF d.reason IS NOT NULL THEN
+        RETURN NEXT ROW('table_owner',
+            CASE WHEN needed OR st.queued > 0 THEN 'error' ELSE 'warning' END, s.name,
+            'the owner of the table may not read it',
+            pg_catalog.format('Features of table %s are computed with his rights: %s. '
+                              '%s events wait.', fullname, d.reason, st.queued),
+            COALESCE(d.remedy, pg_catalog.format('Give role %I the right.',
+                                                 pg_catalog.pg_get_userbyid(owner)))
+            )::risk_alert_internal._finding;
+    ELSIF st.state = 'permission denied' THEN
+        RETURN NEXT ROW('table_owner', 'warning', s.name,
+            'events wait since the owner of the table could not read it',
+            pg_catalog.concat_ws(' ', 'The last time: ' || st.problem || '.',
+                                 pg_catalog.format('%s events wait.', st.queued)),
+            pg_catalog.format('Wait ten seconds. If it is still so, give role %I the right.',
+                              pg_catalog.pg_get_userbyid(owner)))::risk_alert_internal._finding;
+    ELSIF NOT risk_alert_internal._role_exists(owner) THEN
+        RETURN NEXT ROW('table_owner', 'warning', s.name, 'the owner of the table no longer exists',
+            pg_catalog.format('Table %s belongs to the role with OID %s.', fullname, owner),
+            pg_catalog.format('ALTER TABLE %s OWNER TO CURRENT_USER', fullname)
+            )::risk_alert_internal._finding;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_owner(risk_alert.stream, risk_alert.stat_streams) IS
+    'internal: findings about the owner of a stream''s table';
+
+-- Row-level security may have been switched on after watch().  Then there can be features and rules
+-- of roles that could not make them now.
+CREATE FUNCTION risk_alert_internal._check_row_security(s risk_alert.stream)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    barred name[];      -- roles that may not see all rows
+    visible text := 'Features count all rows. Members of risk_alert_admin and risk_alert_analyst '
+                    'see them, and the reasons and features of alerts.';
+BEGIN
+    IF NOT (SELECT c.relrowsecurity FROM pg_catalog.pg_class c WHERE c.oid = s.relation) THEN
+        RETURN;
+    END IF;
+    SELECT pg_catalog.array_agg(r.rolname ORDER BY r.rolname) INTO barred
+      FROM pg_catalog.pg_roles r
+     WHERE r.oid IN (SELECT f.owner FROM risk_alert.feature f WHERE f.stream_id = s.stream_id
+                     UNION ALL
+                     SELECT m.owner FROM risk_alert.model m WHERE m.stream_id = s.stream_id AND m.status <> 'retired'
+                     UNION ALL
+                     SELECT u.owner FROM risk_alert.rule u
+                      WHERE u.stream_id = s.stream_id AND u.status <> 'retired')
+       AND NOT r.rolsuper AND NOT r.rolbypassrls
+       AND NOT EXISTS (SELECT FROM pg_catalog.pg_class c
+                        WHERE c.oid = s.relation
+                          AND pg_catalog.pg_has_role(r.oid, c.relowner, 'USAGE'));
+    IF barred IS NULL THEN
+        RETURN NEXT ROW('row_security', 'info', s.name,
+            'features and alerts do not follow the policies of the table', visible, NULL
+            )::risk_alert_internal._finding;
+    ELSE
+        RETURN NEXT ROW('row_security', 'warning', s.name,
+            'features and rules belong to roles that may not see all rows of the table',
+            pg_catalog.format('Roles: %s. %s', risk_alert_internal._column_list(barred), visible),
+            'Let the owner of the table, or a role with BYPASSRLS, write them.'
+            )::risk_alert_internal._finding;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_row_security(risk_alert.stream) IS
+    'internal: findings about row-level security of a stream''s table';

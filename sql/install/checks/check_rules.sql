@@ -1,0 +1,260 @@
+-- check_setup(): can each option, feature and rule of a stream be evaluated?
+
+-- Returns why a call of one of our checking functions fails, or NULL
+CREATE FUNCTION risk_alert_internal._fails(call text, sees_values bool) RETURNS text
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    EXECUTE format('SELECT risk_alert_internal.%s', call);
+    RETURN NULL;
+EXCEPTION WHEN OTHERS THEN
+    RETURN CASE WHEN sees_values THEN SQLERRM ELSE 'SQLSTATE ' || SQLSTATE END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._fails(text, bool) IS 'internal: the error of a check, or NULL';
+
+-- The entity, amount and label of a stream, and the entities of its rules.  They have no owner, and are checked with
+-- the privileges of the extension's owner.
+CREATE FUNCTION risk_alert_internal._check_options(s risk_alert.stream, sees_values bool)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    me oid := quote_ident(current_user)::regrole;
+BEGIN
+    RETURN QUERY
+        SELECT 'option', 'warning', s.name, format('the stream''s %s cannot be used', c.option), problem,
+               format('SELECT risk_alert.alter_stream(%L, %s => '''') -- or give it another one', s.name, c.option)
+          FROM risk_alert.stream_option o,
+               LATERAL (VALUES ('entity', format('_check_entity(%s, %L, %s)', s.stream_id,
+                                                 risk_alert_internal._column_list(o.entity), me)),
+                               ('amount', format('_check_amount(%L, %L, %L)', s.relation::oid, quote_ident(o.amount), me)),
+                               ('label', format('_check_label(%s, %L, ''pg_catalog'', %s)', s.stream_id, o.label, me))
+                       ) c (option, call),
+               risk_alert_internal._fails(c.call, sees_values) problem
+         WHERE o.stream_id = s.stream_id AND problem IS NOT NULL;
+    RETURN QUERY
+        SELECT 'rule', 'error', format('%s.%s', s.name, r.name), 'a rule''s entity cannot be used', problem,
+               format('SELECT risk_alert.alter_rule(%L, %L, entity => '''') -- or give it another one', s.name, r.name)
+          FROM risk_alert.rule r,
+               risk_alert_internal._fails(format('_entity_expressions(%s, %L, ''pg_catalog'', %s)', s.stream_id,
+                                                 risk_alert_internal._entity_text(r.entity, r.entity_sql), me),
+                                          sees_values) problem
+         WHERE r.stream_id = s.stream_id AND r.status <> 'retired' AND num_nonnulls(r.entity, r.entity_sql) > 0
+           AND problem IS NOT NULL
+         ORDER BY r.name;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_options(risk_alert.stream, bool) IS
+    'internal: findings about entities, amounts and labels';
+
+-- Can each feature be computed, and does an index find its events?  "problems" is as in _check_rules().
+CREATE FUNCTION risk_alert_internal._check_stream_features(s risk_alert.stream, problems jsonb)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r record;
+    problem jsonb;
+    missing text;
+BEGIN
+    FOR r IN
+        SELECT f.*, f AS feature, t.relation, t.event_time
+          FROM risk_alert.feature f LEFT JOIN risk_alert.stream t ON t.stream_id = COALESCE(f.source_id, f.stream_id)
+         WHERE f.stream_id = s.stream_id ORDER BY f.name
+    LOOP
+        problem := problems -> ('feature ' || r.name);
+        missing := CASE WHEN problem IS NULL THEN (risk_alert_internal._index_to_create(r.feature)).statement END;
+        RETURN QUERY
+            SELECT 'feature', 'warning', format('%s.%s', s.name, r.name), 'a feature can miss refused attempts',
+                   format('Refused rows keep at most 1,000 bytes of column %I. A longer value counts as NULL.', a.attname),
+                   'Copy the part that the feature reads to a stored generated column, and use that.'
+              FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+             WHERE r.counts IN ('refused', 'all') AND a.attrelid = r.relation AND a.attnum > 0
+               AND (t.typcategory IN ('A', 'C') OR t.oid IN ('json'::regtype, 'jsonb'::regtype))
+               AND regexp_replace(concat_ws(' ', r.value, r.filter, r.since), $re$'[^']*'$re$, '', 'g')
+                   ~ ('(?<![[:alnum:]_])' || risk_alert_internal._regexp_quote(quote_ident(a.attname)) || '(?![[:alnum:]_(])')
+             ORDER BY a.attnum;
+        IF problem IS NOT NULL THEN
+            RETURN QUERY
+                SELECT 'feature', 'error', format('%s.%s', s.name, r.name), 'a feature cannot be computed',
+                       problem ->> 'detail',
+                       CASE WHEN NOT risk_alert_internal._role_exists(f.owner) THEN risk_alert_internal._take_feature(s.name, f)
+                            ELSE COALESCE(problem ->> 'remedy', 'Repair what it uses, or drop it and create it again.') END
+                  FROM risk_alert.feature f WHERE f.feature_id = r.feature_id;
+        ELSIF r.counts = 'refused' THEN
+            RETURN NEXT ROW('index', 'ok', pg_catalog.format('%s.%s', s.name, r.name), 'an index finds the entity''s events',
+                'risk_alert.refused_event', NULL)::risk_alert_internal._finding;
+        ELSIF missing IS NOT NULL THEN
+            RETURN NEXT ROW('index', 'warning', pg_catalog.format('%s.%s', s.name, r.name), 'a feature has no index',
+                'Each entity that is not in memory is read from the table, by a sequential scan.'
+                || CASE WHEN EXISTS (SELECT FROM pg_catalog.pg_index i
+                                      WHERE i.indrelid = r.relation
+                                        AND risk_alert_internal._index_columns(i.indexrelid)
+                                            @> (r.entity || r.event_time))
+                        THEN ' An index on these columns does not count if it is partial or '
+                             'invalid, or has another column order, collation or operator class.'
+                        ELSE '' END,
+                missing)::risk_alert_internal._finding;
+        ELSIF r.entity_sql IS NOT NULL THEN
+            RETURN NEXT ROW('index', 'info', pg_catalog.format('%s.%s', s.name, r.name), 'a feature has a computed entity',
+                'It needs an index on its expressions and the event time, or on the column that its reference is matched by.',
+                NULL)::risk_alert_internal._finding;
+        ELSE
+            RETURN NEXT ROW('index', 'ok', pg_catalog.format('%s.%s', s.name, r.name), 'an index finds the entity''s events',
+                risk_alert_internal._column_list(r.entity || r.event_time), NULL)::risk_alert_internal._finding;
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_stream_features(risk_alert.stream, jsonb) IS
+    'internal: findings about a stream''s features';
+
+-- Can the active rules, without the broken ones, reach the thresholds?
+CREATE FUNCTION risk_alert_internal._check_reachable_score(s risk_alert.stream, broken text[])
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r record;
+    reachable bigint;
+BEGIN
+    SELECT COALESCE(pg_catalog.sum(CASE u.decision WHEN 'deny' THEN 100 WHEN 'review' THEN GREATEST(u.points, s.review_at)
+                                   ELSE GREATEST(u.points, u.former_points, 0) END), 0) INTO reachable
+      FROM risk_alert.rule u
+     WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.suspended_at IS NULL AND u.name <> ALL (broken);
+    SELECT pg_catalog.count(*) FILTER (WHERE u.status = 'active') AS active,
+           pg_catalog.count(*) FILTER (WHERE u.status = 'shadow') AS shadow,
+           pg_catalog.count(*) FILTER (WHERE u.status = 'draft') AS draft,
+           pg_catalog.count(*) FILTER (WHERE u.status = 'retired') AS retired INTO r
+      FROM risk_alert.rule u WHERE u.stream_id = s.stream_id;
+    IF r.active + r.shadow + r.draft = 0 AND EXISTS (SELECT FROM risk_alert.feature f WHERE f.source_id = s.stream_id) THEN
+        RETURN NEXT ROW('rules', 'ok', s.name, 'the stream is a source of features, and has no rules', NULL, NULL
+            )::risk_alert_internal._finding;
+    ELSIF r.active = 0 THEN
+        RETURN NEXT ROW('rules', 'warning', s.name, 'no rule is active, so every score is 0',
+            pg_catalog.format('Rules: %s shadow, %s draft, %s retired.', r.shadow, r.draft, r.retired),
+            CASE WHEN r.shadow + r.draft + r.retired > 0
+                 THEN pg_catalog.format('SELECT risk_alert.alter_rule(stream, rule, status => ''active'') FROM risk_alert.rules WHERE stream = %L AND status = %L', s.name,
+                                        CASE WHEN r.shadow > 0 THEN 'shadow' WHEN r.draft > 0 THEN 'draft' ELSE 'retired' END)
+                 ELSE 'Make one with risk_alert.create_rule().' END)::risk_alert_internal._finding;
+    ELSIF reachable < s.review_at THEN
+        RETURN NEXT ROW('thresholds', 'warning', s.name, 'no score can reach review_at, so there will be no alerts',
+            pg_catalog.format('The active rules add up to %s points at most; review_at is %s.', reachable, s.review_at),
+            CASE reachable WHEN 0 THEN 'Give a rule points, or the decision review or deny.'
+            ELSE pg_catalog.format('SELECT risk_alert.alter_stream(%L, review_at => %s) -- or give rules more points', s.name, reachable)
+            END)::risk_alert_internal._finding;
+    ELSE
+        RETURN NEXT ROW('rules', 'ok', s.name, pg_catalog.format('active rules: %s', r.active),
+            pg_catalog.format('They add up to %s points at most; review_at is %s, deny_at is %s.', reachable, s.review_at, s.deny_at),
+            NULL)::risk_alert_internal._finding;
+        IF reachable < s.deny_at THEN
+            RETURN NEXT ROW('thresholds', 'info', s.name, 'no score can reach deny_at',
+                pg_catalog.format('The active rules add up to %s points at most; deny_at is %s.', reachable, s.deny_at), NULL)::risk_alert_internal._finding;
+        END IF;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_reachable_score(risk_alert.stream, text[]) IS
+    'internal: findings about a stream''s highest score';
+
+-- A stream's features and rules: can each be evaluated?  _check_streams() keeps from
+-- those who don't see values what findings say about thresholds, and all remediations but indexes.
+CREATE FUNCTION risk_alert_internal._check_rules(s risk_alert.stream, sees_values bool)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r record;
+    -- by kind and name: why it cannot be loaded, and the GRANT that is missing
+    problems CONSTANT jsonb := (
+        SELECT jsonb_object_agg(p.kind || ' ' || p.name, jsonb_build_object(
+                   'detail', CASE WHEN sees_values THEN p.message ELSE 'SQLSTATE ' || p.code END,
+                   'remedy', CASE WHEN p.code = '42501' THEN NULLIF(p.hint, '') END))
+          FROM risk_alert_internal._load_problems(s.stream_id) p);
+    problem jsonb;
+    broken text[] := '{}';
+BEGIN
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_references(s, problems);
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_options(s, sees_values);
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_stream_features(s, problems);
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_models(s, problems);
+
+    FOR r IN
+        SELECT u.*, st.errors, st.errors_in_row, st.last_error, st.last_error_at,
+               st.last_error_plain, pg_catalog.concat_ws(' ', u.condition, u.former_condition) AS conditions,
+               st.last_error LIKE 'feature "%" exceeded its budget of %' AS over_budget
+          FROM risk_alert.rule u LEFT JOIN risk_alert.rule_stat st USING (rule_id)
+         WHERE u.stream_id = s.stream_id AND u.status <> 'retired'
+         ORDER BY u.name
+    LOOP
+        IF NOT sees_values THEN
+            r.suspended_for := r.suspended_for_plain;
+            r.last_error := r.last_error_plain;
+        END IF;
+        RETURN QUERY
+            SELECT 'rule', 'error', format('%s.%s', s.name, r.name), format('a rule''s %s cannot be used', c.part), p ->> 'detail',
+                   format('SELECT risk_alert.alter_rule(%L, %L, %s', s.name, r.name, c.remedy)
+              FROM (VALUES ('former condition', 'rollout => 100) -- this gives all entities the new condition'),
+                           ('reason', format('reason => %L) -- or give it another one', translate(r.name, '{}', '()')))
+                   ) c (part, remedy),
+                   jsonb_extract_path(problems, format('%s of rule %s', c.part, r.name)) p
+             WHERE p IS NOT NULL;
+        problem := problems -> ('rule ' || r.name);
+        IF problem IS NOT NULL THEN
+            broken := broken || r.name;
+            RETURN NEXT ROW('rule', CASE r.status WHEN 'draft' THEN 'warning' ELSE 'error' END,
+                pg_catalog.format('%s.%s', s.name, r.name), 'a rule cannot be evaluated', problem ->> 'detail',
+                CASE WHEN NOT risk_alert_internal._role_exists(r.owner)
+                     THEN risk_alert_internal._take_rule(s.name, r.name, r.condition)
+                     ELSE COALESCE(problem ->> 'remedy',
+                                   'Put right what it uses, or correct its condition with risk_alert.alter_rule().') END
+                )::risk_alert_internal._finding;
+        ELSIF pg_catalog.strpos(r.conditions, 'in_list') > 0 AND risk_alert_internal._missing_lists(r.conditions) IS NOT NULL THEN
+            broken := broken || r.name;
+            RETURN NEXT ROW('rule', 'error', pg_catalog.format('%s.%s', s.name, r.name), 'a rule looks up a list that does not exist',
+                CASE WHEN sees_values THEN
+                    'Lists: ' || pg_catalog.array_to_string(
+                        risk_alert_internal._missing_lists(r.conditions), ', ') || '.' END,
+                (SELECT pg_catalog.string_agg(pg_catalog.format('SELECT risk_alert.create_list(%L)', l), '; ' ORDER BY l)
+                   FROM pg_catalog.unnest(risk_alert_internal._missing_lists(r.conditions)) l))::risk_alert_internal._finding;
+        ELSIF r.suspended_at IS NOT NULL THEN
+            RETURN NEXT ROW('rule', 'error', pg_catalog.format('%s.%s', s.name, r.name), 'a rule is suspended after repeated errors',
+                r.suspended_for,
+                pg_catalog.format('SELECT risk_alert.alter_rule(%L, %L, status => %L) -- once its condition is correct', s.name, r.name, r.status))::risk_alert_internal._finding;
+        ELSIF r.tripped_at IS NOT NULL THEN
+            RETURN NEXT ROW('rule', 'warning', pg_catalog.format('%s.%s', s.name, r.name),
+                'a rule fired for far more events than usual, and is shadow now',
+                pg_catalog.format('Its breaker did that at %s.', pg_catalog.date_trunc('second', r.tripped_at)),
+                pg_catalog.format('SELECT risk_alert.alter_rule(%L, %L, status => ''active'') -- or ''shadow'', if it is to stay so', s.name, r.name))::risk_alert_internal._finding;
+        ELSIF r.errors_in_row > 0 OR r.last_error_at > pg_catalog.clock_timestamp() - interval '1 day' THEN
+            RETURN NEXT ROW('rule',
+                CASE WHEN r.errors_in_row > 0
+                          OR r.status = 'active' AND r.last_error_at > pg_catalog.clock_timestamp() - interval '1 minute'
+                     THEN 'warning' ELSE 'info' END,
+                pg_catalog.format('%s.%s', s.name, r.name),
+                CASE WHEN r.errors_in_row > 0 THEN 'a rule fails' ELSE 'a rule has failed for some events' END,
+                pg_catalog.format('%s times, the last time with: %s', r.errors, r.last_error),
+                CASE WHEN r.over_budget
+                     THEN 'With risk_alert.alter_feature(), pass a larger budget as the fourth argument of hops(), '
+                          'or filter out hubs. risk_alert.failed_evaluations lists the events.'
+                     ELSE 'Put right what it uses, or correct its condition with risk_alert.alter_rule().'
+                END)::risk_alert_internal._finding;
+        END IF;
+    END LOOP;
+
+    RETURN QUERY
+        SELECT 'rule', 'warning', pg_catalog.format('%s.%s', s.name, l.lifting), 'a rule lifts a rule on a sum',
+               pg_catalog.format('Rows that it approves pass whatever their amount, despite %s.', l.lifted),
+               'No rule lifts a limit that risk_alert.create_limit() has made.'
+          FROM risk_alert_internal._lifted_rules(s) l;
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_reachable_score(s, broken);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_rules(risk_alert.stream, bool) IS
+    'internal: findings about a stream''s features and rules';

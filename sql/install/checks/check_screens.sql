@@ -1,0 +1,94 @@
+-- check_setup(): do a stream's screens fit its features and rules?
+
+-- A trigger with screen() may name an entity whose features are gone: see src/screen/entities.c.  Its arguments
+-- end with a zero byte each.
+CREATE FUNCTION risk_alert_internal._check_screens(s risk_alert.stream)
+    RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r record;
+    known bool;
+BEGIN
+    FOR r IN
+        SELECT t.on_table, t.trigger,
+               pg_catalog.convert_from(pg_catalog.decode(a.entity, 'escape'),
+                                       pg_catalog.getdatabaseencoding()) AS entity
+          FROM risk_alert_internal._screens(s.relation) t
+          JOIN pg_catalog.pg_trigger g ON g.tgrelid = t.on_table AND g.tgname = t.trigger
+         CROSS JOIN LATERAL pg_catalog.regexp_split_to_table(
+                   pg_catalog.encode(g.tgargs, 'escape'), E'\\\\000') arg
+         CROSS JOIN LATERAL pg_catalog.substring(arg, '^entity=(.*)') a (entity)
+         WHERE a.entity IS NOT NULL
+    LOOP
+        BEGIN
+            known := risk_alert_internal._is_entity(
+                s.stream_id, risk_alert_internal._columns(s.relation, r.entity));
+        EXCEPTION WHEN OTHERS THEN
+            known := false;
+        END;
+        IF NOT known THEN
+            RETURN NEXT ROW('screen', 'warning', s.name,
+                'a trigger names an entity that no feature has',
+                pg_catalog.format('Trigger "%s" on table %s has the option entity=%s. Rows that '
+                                  'have it in common do not wait for each other.', r.trigger,
+                                  risk_alert_internal._qualified(r.on_table), r.entity),
+                'Make a feature of this entity, or make the trigger anew without the option.'
+                )::risk_alert_internal._finding;
+        END IF;
+    END LOOP;
+
+    FOR r IN
+        SELECT pg_catalog.string_agg(f.name, ', ' ORDER BY f.name) AS features
+          FROM risk_alert.feature f
+         WHERE f.stream_id = s.stream_id AND f.counts IN ('refused', 'all')
+           AND NOT EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
+                            WHERE t.definition ~ 'on_deny=(error|skip)')
+        HAVING pg_catalog.count(*) > 0
+    LOOP
+        RETURN NEXT ROW('screen', 'warning', s.name,
+            'features count refused rows, and nothing refuses any',
+            pg_catalog.format('Features: %s.', r.features),
+            CASE WHEN EXISTS (SELECT FROM risk_alert_internal._screens(s.relation))
+                 THEN 'Make the trigger with screen() anew, with the option on_deny=error or on_deny=skip.'
+                 ELSE pg_catalog.format('SELECT risk_alert.add_screen(%L, on_deny => %L)', s.name, 'error')
+            END)::risk_alert_internal._finding;
+    END LOOP;
+
+    RETURN QUERY
+        SELECT (ROW('screen', 'warning', s.name,
+                    'a backdated row can exceed a limit on these features',
+                    format('Features: %s. A row is not checked against later rows that read its '
+                           'window with a lookup or a delay.', string_agg(f.name, ', ' ORDER BY f.name)),
+                    'Do not backdate rows, especially reversals.'
+                   )::risk_alert_internal._finding).*
+          FROM risk_alert.feature f
+         WHERE f.stream_id = s.stream_id AND f.source_id IS NULL AND (f.lookup <> f.entity OR f.delay IS NOT NULL)
+           AND f.function IN ('sum', 'count', 'count_distinct', 'count_same')
+           AND EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
+                        WHERE t.definition ~ 'concurrency=(pending|serial)')
+        HAVING count(*) > 0;
+
+    RETURN QUERY
+        SELECT 'screen', 'warning', s.name, 'a backdated row can exceed a limit that depends on the time',
+               format('Rules: %s. When a late row is checked against later rows, the event time and references '
+                      'with valid_from are still its own.', string_agg(u.name, ', ' ORDER BY u.name)),
+               'Move a condition on the time into the filter of the feature, or do not backdate rows.'
+          FROM risk_alert.rule u, risk_alert_internal._expression_tokens(concat_ws(' ', u.condition, u.former_condition)) tokens
+         WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.wait IS NULL
+           AND (GREATEST(u.points, u.former_points) >= s.deny_at OR u.decision = 'deny')
+           AND (tokens && ARRAY[quote_ident(s.event_time), 'event.' || quote_ident(s.event_time)]
+                OR EXISTS (SELECT FROM risk_alert.reference t, unnest(tokens) token
+                            WHERE t.stream_id = s.stream_id AND t.valid_from IS NOT NULL
+                              AND starts_with(token, quote_ident(t.name) || '.')))
+           AND tokens && ARRAY(SELECT quote_ident(f.name) FROM risk_alert.feature f
+                                WHERE f.stream_id = s.stream_id AND f.source_id IS NULL
+                                  AND f.function IN ('sum', 'count', 'count_distinct', 'count_same'))
+           AND EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
+                        WHERE t.definition ~ 'concurrency=(pending|serial)')
+        HAVING count(*) > 0;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_screens(risk_alert.stream) IS
+    'internal: findings about triggers that screen a stream';
