@@ -10,8 +10,6 @@
 #include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
-#include "nodes/nodeFuncs.h"
-#include "parser/parser.h"
 #include "utils/lsyscache.h"
 
 #include "backtest/order/timeline.h"
@@ -21,6 +19,7 @@
 #include "features/load/table_rows.h"
 #include "features/overlay/xact_cache.h"
 #include "rules/load/version.h"
+#include "rules/text/scanner.h"
 
 typedef struct Source
 {
@@ -32,7 +31,6 @@ typedef struct Source
 static uint64 arrival_of(RaSourceWindows *windows, const RaFeatureSet *fs, const RaTableRows *rows);
 static bool has_lost_rows(const RaFeatureSet *fs, int64 from, int64 to);
 static void report_label(const RaFeatureSet *fs);
-static bool find_names(Node *node, List **names);
 
 
 RaSourceWindows *
@@ -179,7 +177,6 @@ has_lost_rows(const RaFeatureSet *fs, int64 from, int64 to)
 static void
 report_label(const RaFeatureSet *fs)
 {
-	List	   *names = NIL;
 	Bitmapset  *columns = NULL;
 	RaIdentity	caller;
 	char	   *label;
@@ -201,11 +198,10 @@ report_label(const RaFeatureSet *fs)
 		return;
 	label = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
 	delay = DatumGetFloat8(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2, &isnull));
-	(void) find_names(linitial_node(RawStmt, raw_parser(label, RAW_PARSE_PLPGSQL_EXPR))->stmt,
-					  &names);
-	foreach(lc, names)
+	foreach(lc, ra_scan_terms(label))
 	{
-		AttrNumber	attno = get_attnum(fs->relid, lfirst(lc));
+		const RaTerm *term = lfirst(lc);
+		AttrNumber	attno = term->kind == RA_TERM_COLUMN ? get_attnum(fs->relid, term->name) : 0;
 
 		columns = attno > 0 ? bms_add_member(columns, attno) : columns;
 	}
@@ -226,13 +222,4 @@ report_label(const RaFeatureSet *fs)
 					 errhint("Give the feature a delay that is as long as that stream's "
 							 "label_delay.")));
 	}
-}
-
-/* Collect the last names of the column references in a raw parse tree */
-static bool
-find_names(Node *node, List **names)
-{
-	if (node != NULL && IsA(node, ColumnRef) && IsA(llast(((ColumnRef *) node)->fields), String))
-		*names = lappend(*names, strVal(llast(((ColumnRef *) node)->fields)));
-	return raw_expression_tree_walker(node, find_names, (void *) names);
 }

@@ -476,6 +476,7 @@ ra_repack_options(Node *statement, RangeVar **table)
 #define RA_SIGNAL_ARGS postgres_signal_arg, pg_siginfo
 #define ra_boot_value(setting, type) ((setting)->_##type.boot_val)
 #define ra_scanner_no_warnings(extra) ((void) 0)
+#define ra_scanner_standard_strings(extra) ((void) 0)
 #define standard_conforming_strings true
 #else
 #define ra_table_beginscan(...) table_beginscan(__VA_ARGS__)
@@ -488,6 +489,7 @@ ra_repack_options(Node *statement, RangeVar **table)
 #define RA_SIGNAL_ARGS postgres_signal_arg
 #define ra_boot_value(setting, type) (((const struct config_##type *) (setting))->boot_val)
 #define ra_scanner_no_warnings(extra) ((extra)->escape_string_warning = false)
+#define ra_scanner_standard_strings(extra) ((extra)->standard_conforming_strings = true)
 #define PG_SIG_IGN SIG_IGN
 #define build_simple_rel_hook get_relation_info_hook
 #define build_simple_rel_hook_type get_relation_info_hook_type

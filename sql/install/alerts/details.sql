@@ -151,7 +151,7 @@ DECLARE
     s risk_alert.streams;
     relation regclass;
     definition jsonb;
-    expressions text;
+    used_names text[];
     shown record;
     key_values text[];
     names name[];
@@ -191,13 +191,15 @@ BEGIN
     PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
 
     definition := (risk_alert_internal._translate_alert(wanted, '{}')).definition;
-    SELECT string_agg(e #>> '{}', ' ') INTO expressions
+    SELECT risk_alert_internal._expression_names(VARIADIC array_agg(e #>> '{}')) INTO used_names
       FROM unnest('{"$.rules[*] ? (@.status == \"active\").condition", "$.rules[*].former_condition", $.models[*].inputs[*],
-                    $.features[*].lookup[*], $.features[*].lookup_sql, $.references[*].match,
+                    $.features[*].lookup_sql, $.references[*].match,
                     "$.features[*].aggregate ? (@ starts with \"hops(\")"}'::jsonpath[]) path,
            jsonb_path_query(definition, path) e;
     RETURN QUERY
-        SELECT c.attname, format_type(c.atttypid, c.atttypmod), u.value, risk_alert_internal._mentions(expressions, u.name)
+        SELECT c.attname, format_type(c.atttypid, c.atttypmod), u.value,
+               used_names && ARRAY[quote_ident(u.name), 'event.' || quote_ident(u.name)]
+               OR jsonb_path_query_array(definition, '$.features[*].lookup[*]') ? u.name
           FROM unnest(names, texts) u (name, value) JOIN pg_attribute c ON c.attrelid = relation AND c.attname = u.name
          WHERE texts IS NOT NULL ORDER BY c.attnum;
 END

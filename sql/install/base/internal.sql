@@ -700,8 +700,8 @@ CREATE FUNCTION risk_alert_internal._lists_used(condition text) RETURNS SETOF te
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT DISTINCT pg_catalog.replace(m.part[1], '''''', '''')
-      FROM pg_catalog.regexp_matches(condition, '(?:^|[^a-z0-9_$])risk_alert[.]in_list[(]''((?:[^'']|'''')*)''::text', 'g') m (part)
+    SELECT DISTINCT l.list FROM risk_alert_internal._list_arguments(condition) l
+     WHERE pg_catalog.strpos(condition, 'in_list(') > 0
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lists_used(text) IS 'internal: lists that a condition uses';
 
@@ -772,21 +772,3 @@ AS $$
                             pg_catalog.regexp_match(aggregate, E'^(\\w+)\\((.*)\\)$'))) a (parts)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._aggregate_parts(text) IS 'internal: function and value as table feature has them';
-
--- Splits a stored expression into tokens.  A cast or COLLATE clause is one token, and the name of a
--- function includes the opening parenthesis.
-CREATE FUNCTION risk_alert_internal._expression_tokens(expression text) RETURNS text[]
-    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT ARRAY(
-        SELECT t.token[1]
-          FROM regexp_matches(expression,
-                   '(?:''[^'']*'')+'
-                   '|(?:::|COLLATE )(?:"[^"]*"|[a-z0-9_$.])+(?: precision| varying)?'
-                   '(?:[(][0-9,]+[)])?(?: with(?:out)? time zone)?'
-                   '|(?:"[^"]*"|[[:alnum:]_$.])+[(]?|[-+*/<>=~!@#%^&|`?]+|[^[:space:]]',
-                   'g') t (token))
-$$;
-COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
-    'internal: the tokens of a stored expression';

@@ -19,7 +19,7 @@ DECLARE
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()
-                _proposal_conflict() _event_id()'],
+                _proposal_conflict() _event_id() _expression_terms()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'risk_alert_internal'],
 
@@ -41,7 +41,7 @@ DECLARE
       approve_changes() _approve_changes() list_entries=arwd'],
     ['risk_alert_admin', '_lock_configuration()'],
     ['risk_alert_admin risk_alert_analyst',
-     'configure() _configure() _change_statements() _change_statement() _check_screen_target() _expression_tokens()
+     'configure() _configure() _change_statements() _change_statement() _check_screen_target()
       retry_on_lock() _retry_on_lock()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'configuration()'],
 
@@ -116,7 +116,7 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alerts_export _cell() entity_events() entity_alerts() _equals()
       recheck() _score_again() _alert_xid() _event_of_alert() _widen_xid() _written_since()
-      _lists_used() _recheck() _require_recheckable() _recheck_features() _recheck_cause()
+      _lists_used() _list_arguments() _recheck() _require_recheckable() _recheck_features() _recheck_cause()
       _entity_events() _entity_alert_ids() _fixed_input() _fixed_output()
       _column_base_type() _equals_text() _compares_time()
       _spans_nodes() _is_forwarded() _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
@@ -127,13 +127,13 @@ DECLARE
       _check_page()
       alert_item() _spread_streams() _shared_alerts() _find_items() _items_of() _repeated_alerts()
       alert_details() alert_row() explain_alert() _shown_alert() _alert_context() _table_of_alert() _key_values()
-      _alert_row() _explain_alert() _explain_as_of() _translate_alert() _mentions() _fixed_text()'],
+      _alert_row() _explain_alert() _explain_as_of() _translate_alert() _expression_names() _fixed_text()'],
 
     -- events with their decisions, and where else an entity occurs
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'find_events() _find_events() _stored_events() _stored_query() _refused_events() _alerted_keys() _stream_number()
       _recorded_decision() _screen_columns() _readable_columns() _lacks_index() _require_index() _index_statement()
-      entity_streams() entity_references() _entity_references()'],
+      entity_streams() entity_references() _entity_references() _expression_tokens()'],
 
     -- the lists and snoozes of one value
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',

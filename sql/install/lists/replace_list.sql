@@ -1,34 +1,25 @@
 -- Loading lists from files: the text form of values, and replacing a whole list at once.
 
--- The calls of in_list() in an expression.  Expressions are stored in a canonical form, so a
--- regular expression finds them.
-CREATE FUNCTION risk_alert_internal._list_arguments(expression text, OUT list text,
-                                                    OUT argument text) RETURNS SETOF record
-    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE ROWS 1
+-- column_name: as in _expression_names(), if the argument is only a column with casts and COLLATE
+-- casts: the types of all casts
+-- type_name, collation_name: of the cast or COLLATE clause that applies to the whole argument
+CREATE FUNCTION risk_alert_internal._list_operand(
+        argument text, OUT column_name text, OUT casts text[], OUT type_name text,
+        OUT collation_name text)
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    balanced text := '';
-BEGIN
-    -- a pattern for an expression with balanced parentheses, up to this depth
-    FOR depth IN 1 .. 12 LOOP
-        balanced := format('(?:[^()''"]|''[^'']*''|"[^"]*"|[(]%s[)])*', balanced);
-    END LOOP;
-    FOR list, argument IN
-        SELECT replace(m.call[1], '''''', ''''), m.call[2]
-          FROM regexp_matches(expression,
-                   'risk_alert[.]in_list[(]''((?:[^'']|'''')*)''(?:::text)?, (?:(' || balanced
-                   || ')[)])?', 'g') m (call)
-    LOOP
-        RETURN NEXT;
-        IF strpos(argument, 'in_list(') > 0 THEN
-            RETURN QUERY SELECT * FROM risk_alert_internal._list_arguments(argument);
-        END IF;
-    END LOOP;
-END
+    SELECT CASE count(*) FILTER (WHERE kind <> 'cast' AND written NOT IN ('(', ')')
+                                   AND (kind, following) <> ('collation', 1))
+                WHEN 1 THEN min(written) FILTER (WHERE kind = 'column') END,
+           COALESCE(array_agg(written) FILTER (WHERE kind = 'cast'), '{}'),
+           min(written) FILTER (WHERE (kind, following) = ('cast', 0) AND place > 2),
+           min(written) FILTER (WHERE (kind, following) = ('collation', 1))
+      FROM (SELECT *, count(*) OVER () - place AS following
+              FROM risk_alert_internal._expression_terms(argument)) t
 $$;
-COMMENT ON FUNCTION risk_alert_internal._list_arguments(text) IS
-    'internal: the lists that an expression uses, and what it looks up in them';
+COMMENT ON FUNCTION risk_alert_internal._list_operand(text) IS
+    'internal: the column, casts and collation of what in_list() looks up';
 
 -- The calls of in_list() in rules, with the name and type of what each one looks up: a column of the
 -- stream or of a reference, perhaps with COLLATE, or a cast.  These are NULL for other expressions.
@@ -41,17 +32,15 @@ CREATE FUNCTION risk_alert_internal._list_calls(
     SET search_path = pg_catalog, pg_temp
     SET jit = off
 AS $$
-DECLARE
-    identifier CONSTANT text := '(?:"[^"]*"|[a-z0-9_$.])+';
 BEGIN
     RETURN QUERY
         SELECT l.list, s.relation::oid,
                COALESCE(a.attname, CASE WHEN t.oid IS NOT NULL THEN l.argument::name END),
                COALESCE(a.atttypid, t.oid), COALESCE(a.atttypmod, -1),
-               COALESCE(to_regcollation(e.collated[2])::oid, a.attcollation, t.typcollation)
+               COALESCE(to_regcollation(e.collation_name)::oid, a.attcollation, t.typcollation)
           FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
          CROSS JOIN risk_alert_internal._list_arguments(concat_ws(' ', r.condition, r.former_condition)) l
-         CROSS JOIN regexp_match(l.argument, '^[(](.*) COLLATE (' || identifier || ')[)]$') e (collated)
+         CROSS JOIN risk_alert_internal._list_operand(l.argument) e
           LEFT JOIN LATERAL (
                 SELECT c.*
                   FROM (VALUES (s.relation, ''), (s.relation, 'event.')
@@ -59,16 +48,15 @@ BEGIN
                         SELECT f.relation, quote_ident(f.name) || '.' FROM risk_alert.reference f
                          WHERE f.stream_id = s.stream_id) o (relation, prefix)
                   JOIN pg_attribute c ON c.attrelid = o.relation
-                 WHERE regexp_replace(COALESCE(e.collated[1], l.argument), '^[(](.*)[)]::text$', E'\\1')
-                       = o.prefix || quote_ident(c.attname)
+                 WHERE e.column_name = o.prefix || quote_ident(c.attname)
+                   AND e.casts IN ('{}', '{text}')
                  LIMIT 1) a ON true
           -- a cast to text or varchar keeps the collation of its operand, which is not known here
           LEFT JOIN pg_type t
-                 ON t.oid = to_regtype(substring(l.argument, '[)]::(' || identifier
-                        || '(?: precision| with(?:out)? time zone)?)(?:[(][0-9,]+[)])?$'))
-                AND t.oid <> 'text'::regtype
-         WHERE strpos(concat_ws(' ', r.condition, r.former_condition),
-                      'risk_alert.in_list(''' || concat(replace(only_list, '''', ''''''))) > 0
+                 ON t.oid = to_regtype(e.type_name) AND t.oid <> ALL ('{text,varchar}'::regtype[])
+         WHERE strpos(concat(r.condition, r.former_condition), 'in_list(') > 0
+           AND strpos(concat(r.condition, r.former_condition),
+                      concat('''', replace(only_list, '''', ''''''))) > 0
            AND (only_list IS NULL OR l.list = only_list);
 END
 $$;
@@ -103,11 +91,12 @@ AS $$
     SELECT DISTINCT l.list, s.name, l.argument, a.attname
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
      CROSS JOIN risk_alert_internal._list_arguments(concat_ws(' ', r.condition, r.former_condition)) l
-     CROSS JOIN regexp_replace(l.argument, '^[(](.*) COLLATE [^()]+[)]$', E'\\1') uncollated
+     CROSS JOIN risk_alert_internal._list_operand(l.argument) e
       LEFT JOIN pg_attribute a
              ON a.attrelid = s.relation
-            AND regexp_replace(uncollated, '^[(](.*)[)]::[a-z0-9_.]+$', E'\\1')
-                IN (quote_ident(a.attname), 'event.' || quote_ident(a.attname))
+            AND e.column_name IN (quote_ident(a.attname), 'event.' || quote_ident(a.attname))
+            -- a second cast or a type modifier could change the value
+            AND cardinality(e.casts) <= 1 AND strpos(e.casts::text, '(') = 0
      WHERE r.status <> 'retired' AND strpos(concat_ws(' ', r.condition, r.former_condition), 'in_list(') > 0
 $$;
 COMMENT ON FUNCTION risk_alert.list_lookups() IS

@@ -32,23 +32,19 @@ CREATE FUNCTION risk_alert_internal._split_reason(reason text, objects jsonb)
     SET standard_conforming_strings = on
 AS $$
 DECLARE
-    expression CONSTANT text := '\{\((?:''[^'']*''|"[^"]*"|[^{}''"])*\)\}';
-    token text[];
+    piece record;
     parts text[];
 BEGIN
-    -- The longest alternative wins.  Read as a name, an expression with a " in a literal would extend to the next ".
-    FOR token IN
-        SELECT regexp_matches(reason, format('(\{\{|[^{]+)|(%1$s|(?!%1$s)\{(?:"[^"]*"|[^{}"])+\})|(\{)', expression), 'g')
-    LOOP
-        IF token[2] LIKE '{(%)}' THEN
+    FOR piece IN SELECT * FROM risk_alert_internal._scan_reason(reason) LOOP
+        IF piece.placeholder LIKE '(%)' THEN
             RETURN QUERY SELECT '{', '', NULL::text, NULL::text;
-            RETURN QUERY SELECT * FROM risk_alert_internal._split_expression(left(substr(token[2], 2), -1));
+            RETURN QUERY SELECT * FROM risk_alert_internal._split_expression(piece.placeholder);
             RETURN QUERY SELECT '}', '', NULL::text, NULL::text;
             CONTINUE;
         END IF;
-        before := concat(token[1], token[3]);
-        written := COALESCE(token[2], '');
-        name := btrim(left(substr(token[2], 2), -1));
+        name := btrim(piece.placeholder);
+        before := CASE WHEN name IS NULL THEN piece.written ELSE '' END;
+        written := CASE WHEN name IS NULL THEN '' ELSE piece.written END;
         parts := CASE WHEN name ~ '^(event\.)?"' OR objects -> 'reference' ? split_part(name, '.', 1) AND name ~ '\.'
                       THEN parse_ident(name)
                       WHEN name ~ '^event\.' THEN ARRAY['event', substr(name, 7)]

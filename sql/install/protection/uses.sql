@@ -8,15 +8,17 @@ AS $$
 DECLARE
     token text := quote_ident(wanted);
 BEGIN
-    RETURN EXISTS (SELECT FROM risk_alert.rule r, concat_ws(' ', r.condition, r.former_condition) e
+    RETURN EXISTS (SELECT FROM risk_alert.rule r, unnest(ARRAY[r.condition, r.former_condition]) e
                     WHERE r.stream_id = of_stream AND r.status = 'active'
-                      AND CASE WHEN strpos(e, token) > 0 THEN token = ANY (risk_alert_internal._expression_tokens(e)) END)
-        OR EXISTS (SELECT FROM (SELECT m.name, array_to_string(m.inputs, ' ') FROM risk_alert.model m
+                      AND CASE WHEN strpos(e, token) > 0
+                               THEN token = ANY (risk_alert_internal._expression_names(e)) END)
+        OR EXISTS (SELECT FROM (SELECT m.name, m.inputs FROM risk_alert.model m
                                  WHERE m.stream_id = of_stream AND m.status = 'active'
                                  UNION ALL
-                                SELECT f.name, concat_ws(' ', f.value, f.filter) FROM risk_alert.feature f
-                                 WHERE f.stream_id = of_stream AND f.last IS NOT NULL) u (name, expression)
-                    WHERE CASE WHEN u.name <> wanted AND token = ANY (risk_alert_internal._expression_tokens(u.expression))
+                                SELECT f.name, ARRAY[f.value, f.filter] FROM risk_alert.feature f
+                                 WHERE f.stream_id = of_stream AND f.last IS NOT NULL) u (name, texts)
+                    WHERE CASE WHEN u.name <> wanted
+                               AND token = ANY (risk_alert_internal._expression_names(VARIADIC u.texts))
                                THEN risk_alert_internal._rules_read(of_stream, u.name) END);
 END
 $$;
@@ -78,14 +80,12 @@ BEGIN
                      SELECT u.condition FROM risk_alert.rule u
                       WHERE u.stream_id = r.stream_id AND u.status = 'active' AND strpos(u.condition, prefix) > 0
                     ) e (expression),
-                    LATERAL (SELECT array_agg(t.token ORDER BY t.n)
-                               FROM unnest(risk_alert_internal._expression_tokens(e.expression)) WITH ORDINALITY t (token, n)
-                              WHERE t.token NOT IN ('(', ')') AND NOT starts_with(t.token, '::')) w (tokens),
+                    risk_alert_internal._expression_tokens(e.expression) w (tokens),
                     generate_subscripts(w.tokens, 1) i
          WHERE COALESCE(w.tokens[i] = token, starts_with(w.tokens[i], prefix))
            AND ARRAY[w.tokens[i - 1], w.tokens[i + 1]] && '{*,/}'
            AND NOT EXISTS (SELECT FROM generate_subscripts(w.tokens, 1) j
-                            WHERE (w.tokens[j] = 'COALESCE(' AND j < i AND w.tokens[j + 2] <> ',')
+                            WHERE (starts_with(w.tokens[j], 'COALESCE(') AND j < i AND w.tokens[j + 2] <> ',')
                                OR (COALESCE(w.tokens[j] = token, starts_with(w.tokens[j], prefix)) AND w.tokens[j + 1] = 'IS')));
 END
 $$;

@@ -39,8 +39,8 @@ BEGIN
           FROM pg_shdepend d JOIN pg_database b ON b.oid = d.dbid AND b.datname = current_database()
          WHERE d.classid = 'pg_proc'::regclass AND d.objid = 'risk_alert_internal._rules_run_as_this_role(int)'::regprocedure
            AND d.objsubid = s.stream_id AND NOT pg_has_role(d.refobjid, caller, 'MEMBER')
-           AND EXISTS (SELECT FROM unnest(risk_alert_internal._expression_tokens(query)) t
-                        WHERE t ~ '^(OPERATOR[(]|[^'']*[.].*[(]$|::.*[.])')
+           AND EXISTS (SELECT FROM risk_alert_internal._expression_terms(query) t
+                        WHERE t.kind IN ('call', 'cast', 'operator') AND t.qualifier IS NOT NULL)
          LIMIT 1;
         IF FOUND THEN
             RAISE insufficient_privilege USING
@@ -93,7 +93,7 @@ AS $$
        AND a.priority > CASE WHEN d.decision = 'deny' THEN d.priority WHEN d.points >= s.deny_at THEN 0 END
        AND EXISTS (SELECT FROM risk_alert.feature f
                     WHERE f.stream_id = s.stream_id AND f.function = 'sum'
-                      AND quote_ident(f.name) = ANY (risk_alert_internal._expression_tokens(d.condition)))
+                      AND quote_ident(f.name) = ANY (risk_alert_internal._expression_names(d.condition)))
      GROUP BY a.name ORDER BY a.name
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lifted_rules(risk_alert.stream) IS

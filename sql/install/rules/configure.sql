@@ -23,7 +23,8 @@ BEGIN
         SELECT 'model', m.model, unnest(m.inputs) FROM risk_alert.models m WHERE m.stream = of_stream AND m.status <> 'retired')
     SELECT string_agg(DISTINCT format('%s "%s"', r.kind, r.name), ', ') INTO readers
       FROM reader r
-     WHERE risk_alert_internal._expression_tokens(r.expression) && ARRAY[quote_ident(target), 'event.' || quote_ident(target)];
+     WHERE risk_alert_internal._expression_names(r.expression)
+           && ARRAY[quote_ident(target), 'event.' || quote_ident(target)];
     IF readers IS NOT NULL THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('the screen would overwrite column "%s", which is in use', target),

@@ -80,18 +80,18 @@ AS $$
         '    FROM chain JOIN %7$s AS "row" ON "row".%8$I %9$s chain.account\n'
         '   WHERE "row".%5$I > chain.at AND "row".%5$I < event.%5$I AND chain.hops < %10$s%11$s)\n'
         ' SELECT min(hops) FROM chain WHERE account %9$s %6$s AND hops > 0)',
-        f.lookup[1], account.type, b.since, c.columns[1], s.event_time,
-        c.columns[2],
+        f.lookup[1], account.type, b.since, c.arguments[1], s.event_time,
+        c.arguments[2],
         risk_alert_internal._qualified(s.relation), f.entity[1],
         replace(account.equals, 'OPERATOR(pg_catalog.=)', '='), split_part(f.function, '_', 2),
         CASE WHEN f.filter IS NOT NULL
              THEN E'\n     AND ' || risk_alert_internal._with_references(s, '"row"', f.filter, NULL) END)
       FROM risk_alert_internal._window_bounds(s, f) b,
-           regexp_match(f.value, '^ROW[(]((?:"[^"]*")+|[^", ]+), (.*)[)]$') c (columns),
+           risk_alert_internal._expression_terms(f.value) c,
            pg_attribute e,
            regexp_match(risk_alert_internal._equals(e.atttypid), '^(.*) CAST[(][$]1 AS (.*)[)]$') m (parts),
            LATERAL (SELECT m.parts[1], m.parts[2]) account (equals, type)
-     WHERE e.attrelid = s.relation AND e.attname = f.entity[1]
+     WHERE e.attrelid = s.relation AND e.attname = f.entity[1] AND c.place = 1
 $$;
 COMMENT ON FUNCTION risk_alert_internal._hops_feature(risk_alert.stream, risk_alert.feature) IS
     'internal: a recursive subquery that computes a feature with hops() for one event';

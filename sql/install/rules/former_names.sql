@@ -98,20 +98,18 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._column_map(risk_alert.stream, jsonb, timestamptz, text[], bool) IS
     'internal: the present text for each way in which an expression names a renamed column';
 
--- Reads a reason as src/rules/parse/reason.c writes it.  {(...)} is an expression, whose strings may contain braces.
--- Anything else in braces is a name, which is quoted only if it has to be.
+-- {(...)} is an expression.  Anything else in braces is a name, quoted only if it has to be.
 CREATE FUNCTION risk_alert_internal._translate_reason(reason text, columns jsonb, labels jsonb) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT COALESCE(string_agg(
-               COALESCE('{' || COALESCE(columns ->> p.piece[2], columns ->> quote_ident(p.piece[2]),
-                                        columns ->> ('event.' || quote_ident(substring(p.piece[2] FROM '^event[.](.*)'))),
-                                        CASE WHEN p.piece[2] LIKE '(%)'
-                                             THEN risk_alert_internal._translate_expression(p.piece[2], columns, labels) END)
-                        || '}', p.piece[1]), '' ORDER BY p.n), '')
-      FROM regexp_matches(reason, '([{][{]|[^{]+|[{]|[{]([(](?:''[^'']*''|"[^"]*"|[^{}''"])*[)]'
-                                  '|[^{}"]+|(?![(])(?:"[^"]*"|[^{}"])+)[}])', 'g') WITH ORDINALITY p (piece, n)
+    SELECT COALESCE(string_agg(COALESCE('{' || COALESCE(
+               columns ->> p.inside, columns ->> quote_ident(p.inside),
+               columns ->> ('event.' || quote_ident(substring(p.inside FROM '^event[.](.*)'))),
+               CASE WHEN p.inside LIKE '(%)'
+                    THEN risk_alert_internal._translate_expression(p.inside, columns, labels) END)
+               || '}', p.written), '' ORDER BY p.n), '')
+      FROM risk_alert_internal._scan_reason(reason) WITH ORDINALITY p (written, inside, n)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_reason(text, jsonb, jsonb) IS
     'internal: replaces the names of columns in a reason';

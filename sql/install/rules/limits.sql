@@ -10,12 +10,14 @@ COMMENT ON FUNCTION risk_alert.over_limit(numeric, numeric, bool, bool, bool) IS
     '`adds` to the window, if the row is not `complete`, or `used` exceeds `maximum`, or that is null';
 REVOKE ALL ON FUNCTION risk_alert.over_limit(numeric, numeric, bool, bool, bool) FROM PUBLIC;
 
--- The arguments of over_limit() are named, so the stored condition can be split at these names.
+-- The parts are NULL unless the condition is just the call, with named arguments in their order.
 CREATE VIEW risk_alert_internal._limits AS
     SELECT r.stream_id, r.rule_id, r.name, r.status, r.owner,
-           m.parts[1] AS maximum, m.parts[2] AS filter, m.parts[3] AS adds, m.parts[4] AS complete
-      FROM risk_alert.rule r,
-           pg_catalog.regexp_match(r.condition, ', maximum => (.*), filter => (.*), adds => (.*), complete => (.*)[)]$') m (parts)
+           c.arguments[2] AS maximum, c.arguments[3] AS filter, c.arguments[4] AS adds,
+           c.arguments[5] AS complete
+      FROM risk_alert.rule r
+      LEFT JOIN risk_alert_internal._expression_terms(r.condition) c
+             ON c.written = r.condition AND c.parameters[2:] = '{maximum,filter,adds,complete}'
      WHERE pg_catalog.starts_with(r.condition, 'risk_alert.over_limit(');
 COMMENT ON VIEW risk_alert_internal._limits IS 'internal: the rules that are limits, with the parts of their conditions';
 
@@ -106,14 +108,11 @@ CREATE FUNCTION risk_alert_internal._chooses_refunds(filter text, amount text) R
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    WITH bare (tokens, place) AS (
-        SELECT array_agg(t.token ORDER BY t.n), e.place
-          FROM unnest(ARRAY[filter, amount]) WITH ORDINALITY e (expression, place),
-               unnest(risk_alert_internal._expression_tokens(e.expression)) WITH ORDINALITY t (token, n)
-         WHERE t.token NOT IN ('(', ')') AND NOT starts_with(t.token, '::') GROUP BY e.place)
     SELECT EXISTS (
-        SELECT FROM bare f, bare a, cardinality(a.tokens) n, generate_subscripts(f.tokens, 1) i
-         WHERE (f.place, a.place) = (1, 2) AND f.tokens[i:i + n - 1] = a.tokens
+        SELECT FROM risk_alert_internal._expression_tokens(filter) f (tokens),
+                    risk_alert_internal._expression_tokens(amount) a (tokens),
+                    cardinality(a.tokens) n, generate_subscripts(f.tokens, 1) i
+         WHERE f.tokens[i:i + n - 1] = a.tokens
            AND COALESCE(f.tokens[i - 1], 'AND') IN ('AND', 'OR', 'NOT')
            AND f.tokens[i + n] IN ('<', '<=', '<>', '>=', '>') AND f.tokens[i + n + 1] ~ '^(0([.]0*)?|''-[0-9.]+'')$')
 $$;
@@ -145,7 +144,7 @@ BEGIN
     END IF;
 
     -- A filter that makes exceptions must not leave a row out for a NULL, as when its decision or outcome is still to come.
-    IF risk_alert_internal._expression_tokens(own_filter) && mark_columns THEN
+    IF risk_alert_internal._expression_names(own_filter) && mark_columns THEN
         decision := NULL;
     END IF;
     IF own_filter !~ ' IS NOT FALSE[)]?$'

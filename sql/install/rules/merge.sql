@@ -3,6 +3,7 @@
 -- The units are whole objects: a setting of the stream, a reference, a feature, a model or a rule.  There is a conflict if
 -- both sides have changed one object differently, or if one has changed an object that a change of the other uses.
 
+-- Searches any text, not just expressions, and errs on the side of a conflict
 CREATE FUNCTION risk_alert_internal._mentions(expressions text, name text) RETURNS bool
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -36,7 +36,8 @@ AS $$
                                     CASE i.state WHEN 'failed' THEN 'See the server log, and check '
                                          'risk_alert.reference_memory, max_worker_processes and the size of /dev/shm.'
                                     ELSE 'Create an index that the match can use.' ||
-                                         CASE WHEN r.match ~* ' ([<>]=?|between) '
+                                         CASE WHEN risk_alert_internal._expression_tokens(r.match)
+                                                   && '{<,<=,>,>=}'
                                               THEN ' Compare text bounds with COLLATE "C".' ELSE '' END END)
                      WHERE i.state IN ('large', 'failed') OR (i.state = 'small' AND i.definition IS NOT NULL)
                     UNION ALL
@@ -78,23 +79,6 @@ CREATE FUNCTION risk_alert_internal._check_reference(
 COMMENT ON FUNCTION risk_alert_internal._check_reference(int, name, oid, text, text, text, text, oid) IS
     'internal: checks a reference''s definition, and returns the form in which it is stored';
 
--- Canonical text has a column of a reference as name.column.  Outside of string literals, only
--- functions, types and collations have a qualified name too.
-CREATE FUNCTION risk_alert_internal._mentions_reference(reference name, VARIADIC expressions text[])
-    RETURNS bool
-    LANGUAGE sql IMMUTABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT EXISTS (
-        SELECT FROM unnest(expressions) e,
-                    regexp_matches(e, '''[^'']*''|(::|COLLATE |OPERATOR[(])?((?:"[^"]*")+|[[:alnum:]_$]+)'
-                                      '([.](?:(?:"[^"]*")+|[[:alnum:]_$]+)[(]?)?', 'g') m
-         WHERE strpos(e, quote_ident(reference) || '.') > 0
-           AND m[1] IS NULL AND m[2] = quote_ident(reference) AND m[3] NOT LIKE '%(')
-$$;
-COMMENT ON FUNCTION risk_alert_internal._mentions_reference(name, text[]) IS
-    'internal: does one of the canonical expressions use the reference?';
-
 -- With a source, only the lookup speaks of the feature's own stream
 CREATE FUNCTION risk_alert_internal._feature_uses_reference(f risk_alert.feature, r risk_alert.reference)
     RETURNS bool
@@ -126,9 +110,8 @@ BEGIN
             SELECT format('rule "%s"', t.name), t.stream_id FROM risk_alert.rule t
              WHERE t.stream_id = s.stream_id
                AND (risk_alert_internal._mentions_reference(r.name, t.condition, t.former_condition, t.entity_sql)
-                    OR EXISTS (SELECT FROM risk_alert_internal._split_reason(t.reason, '{}') p
-                                WHERE p.qualifier = r.name AND p.written !~ '^[{]')
-                    OR strpos(replace(t.reason, '{{', ''), '{' || quote_ident(r.name) || '.') > 0)
+                    OR EXISTS (SELECT FROM risk_alert_internal._scan_reason(t.reason) p
+                                WHERE risk_alert_internal._mentions_reference(r.name, p.placeholder)))
             UNION ALL
             SELECT 'the stream''s label', o.stream_id FROM risk_alert.stream_option o
              WHERE o.stream_id = s.stream_id AND risk_alert_internal._mentions_reference(r.name, o.label)
@@ -377,7 +360,8 @@ BEGIN
        AND (NOT risk_alert_internal._role_exists(r.owner) OR risk_alert_internal._qualified(r.relation) IS NULL);
     PERFORM risk_alert_internal._add_reference(s, id, table_name, match, order_by, valid_from, search_path, caller);
     PERFORM risk_alert_internal._replace_reference(s, id);
-    IF table_name = s.relation AND num_nonnulls(order_by, valid_from) > 0 AND match !~ '[<>]|!=' THEN
+    IF table_name = s.relation AND num_nonnulls(order_by, valid_from) > 0
+       AND NOT risk_alert_internal._expression_tokens(match) && '{<,<=,>,>=,<>,!=}' THEN
         RAISE WARNING 'reference "%" may match the event''s own row', id USING
             DETAIL = 'The worker and backtests see that row, but a screen does not.',
             HINT = format('To leave it out, add %1$I.%2$I < event.%2$I to the match.', id, s.event_time);

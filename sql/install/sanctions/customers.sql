@@ -68,14 +68,18 @@ DECLARE
     by_identifier text[] := regexp_match(r.match, '^[(][^( ]*[.]identifier_keys && risk_alert[.]identifier_forms[(](.*)[)][)] AND '
                                                   '[(][^( ]*[.]delisted_at IS NULL[)]');
     expression text := COALESCE(by_name[1], by_identifier[1]);
-    harmless text[] := ARRAY['(', ')', ',', '||', '::text', 'concat_ws(', ''' ''']
+    harmless text[] := ARRAY['(', ')', ',', '||', ''' ''']
         || ARRAY(SELECT 'event.' || quote_ident(a.attname) FROM pg_attribute a
                   WHERE a.attrelid = s.relation AND a.atttypid = ANY ('{text,varchar,bpchar}'::regtype[]));
     stored text[];      -- a row of keys and a row of values
 BEGIN
     IF r.relation = 'risk_alert.sanctions_cause'::regclass AND after_edition >= 0 THEN
         RETURN '{"keys": [], "too_long": false}';   -- a load changes nothing for its rules
-    ELSIF expression IS NULL OR NOT risk_alert_internal._expression_tokens(expression) <@ harmless THEN
+    ELSIF expression IS NULL OR EXISTS (
+        SELECT FROM risk_alert_internal._expression_terms(expression) t
+         WHERE CASE t.kind WHEN 'call' THEN NOT starts_with(t.written, 'concat_ws(')
+                           WHEN 'cast' THEN t.written <> 'text'
+                           ELSE t.written <> ALL (harmless) END) THEN
         RETURN NULL;
     END IF;
     stored := risk_alert_internal._query_as_owner(s.relation, format(

@@ -27,10 +27,15 @@ CREATE FUNCTION risk_alert_internal._named_lists(match text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT ARRAY(SELECT word
-                   FROM regexp_matches(match, '[.]list = (?:ANY [(][^)]*|''[^'']*'')|''[^'']*''::text = [^ ]*[.]list(?![a-z_])', 'g') comparison,
-                        regexp_split_to_table(comparison[1], '[][ ,''"{}]') word
-                  WHERE risk_alert_internal._sanctions_format(word) IS NOT NULL)
+    SELECT ARRAY(
+        SELECT word
+          FROM risk_alert_internal._expression_tokens(match) t, generate_subscripts(t, 1) i,
+               unnest(CASE WHEN t[i + 1:i + 3] = '{=,ANY,ARRAY}' THEN t[i:array_position(t, ']', i)]
+                           WHEN t[i + 1:i + 2] = '{=,ANY}' THEN ARRAY[t[i + 3]]
+                           WHEN t[i + 1] = '=' THEN ARRAY[t[i + 2]]
+                           WHEN t[i - 1] = '=' THEN ARRAY[t[i - 2]] END) literal,
+               string_to_table(btrim(literal, '''{}'), ',') word
+         WHERE t[i] LIKE '%.list' AND risk_alert_internal._sanctions_format(word) IS NOT NULL)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._named_lists(text) IS 'internal: the sanctions lists that a reference''s match asks for by name';
 

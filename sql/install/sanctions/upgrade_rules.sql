@@ -14,7 +14,8 @@ DECLARE
     is_restricted CONSTANT bool := EXISTS (
         SELECT FROM pg_attribute a
          WHERE a.attrelid = relation AND a.attname <> ALL (risk_alert_internal._event_columns(relation, r.match, r.order_by))
-           AND ARRAY[quote_ident(a.attname), 'event.' || quote_ident(a.attname)] && risk_alert_internal._expression_tokens(u.condition));
+           AND ARRAY[quote_ident(a.attname), 'event.' || quote_ident(a.attname)]
+               && risk_alert_internal._expression_names(u.condition));
 BEGIN
     IF EXISTS (SELECT FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference || '_script')) THEN
         RETURN;

@@ -357,21 +357,12 @@ CREATE FUNCTION risk_alert_internal._entity_labels(list text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    WITH token AS (
-        -- a comma outside parentheses and brackets separates two parts
-        SELECT m.n, t.token,
-               t.token = ',' AND sum((t.token IN ('(', '['))::int - (t.token IN (')', ']'))::int)
-                                     OVER (ORDER BY m.n) = 0 AS separates
-          FROM regexp_matches(list, '''[^'']*''|"[^"]*"|.', 'g') WITH ORDINALITY m (found, n),
-               unnest(m.found) t (token)
-    ), part AS (
-        SELECT t.place, btrim(string_agg(t.token, '' ORDER BY t.n)) AS written
-          FROM (SELECT *, sum(separates::int) OVER (ORDER BY n) AS place FROM token) t
-         WHERE NOT t.separates GROUP BY 1
-    )
-    SELECT ARRAY(SELECT CASE WHEN p.written ~ '^(?:(?:"[^"]*")+|[a-z0-9_]+)$' THEN (parse_ident(p.written))[1]
-                             ELSE translate(p.written, E',=\n', ';~ ')::name::text COLLATE "default" END
-                   FROM part p ORDER BY p.place)
+    SELECT ARRAY(
+        SELECT COALESCE(t.name, translate(p.written, E',=\n', ';~ '))::name::text COLLATE "default"
+          FROM unnest(risk_alert_internal._expression_list(list)) WITH ORDINALITY p (written, place)
+          LEFT JOIN risk_alert_internal._expression_terms(p.written) t
+                 ON t.kind = 'column' AND t.qualifier IS NULL AND t.written = p.written
+         ORDER BY p.place)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_labels(text) IS
     'internal: the names that alerts give the parts of an entity';

@@ -44,9 +44,12 @@ BEGIN
           FROM risk_alert.stream_references v, pg_class c JOIN pg_attribute a ON a.attrelid = c.oid
          WHERE v.stream = stream_name AND c.relname = (parse_ident(v.table_name))[2]
            AND risk_alert_internal._qualified(c.oid) = v.table_name
-           AND regexp_replace(v.match, '[()]|::(text|bpchar|bigint|numeric)', '', 'g')
+           AND array_to_string(risk_alert_internal._expression_tokens(v.match), ' ')
                IN (format('%I.%I = event.%I', v.reference, a.attname, own),
                    format('event.%I = %I.%I', own, v.reference, a.attname))
+           AND NOT EXISTS (SELECT FROM risk_alert_internal._expression_terms(v.match) t
+                            WHERE t.kind IN ('cast', 'operator')
+                              AND t.written NOT IN ('=', 'text', 'bpchar', 'bigint', 'numeric'))
          ORDER BY v.reference
     LOOP
         IF NOT r.readable OR risk_alert_internal._lacks_index(r.relation, r.attname) THEN

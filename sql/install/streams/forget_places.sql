@@ -80,10 +80,6 @@ CREATE FUNCTION risk_alert_internal._expression_flow(
 COMMENT ON FUNCTION risk_alert_internal._expression_flow(text) IS
     'internal: which columns can reach the result of an expression, and how';
 
-CREATE FUNCTION risk_alert_internal._expression_list(list text) RETURNS text[]
-    LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_expression_list';
-COMMENT ON FUNCTION risk_alert_internal._expression_list(text) IS 'internal: the expressions of a list';
-
 -- Every definition that these streams have had.  The present one has a key without a version.
 CREATE FUNCTION risk_alert_internal._versions(ids int[])
     RETURNS TABLE (key text, stream_id int, made_at timestamptz, definition jsonb)

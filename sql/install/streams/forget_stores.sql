@@ -272,16 +272,16 @@ AS $$
 BEGIN
     RETURN QUERY
     WITH piece AS (
-        SELECT m.n, p.name, m.part[1] AS placeholder,
-               CASE WHEN p.name IS NULL THEN risk_alert_internal._regexp_quote(COALESCE(m.part[3], left(m.part[2], 1)))
+        SELECT m.n, p.name, m.placeholder,
+               CASE WHEN p.name IS NULL THEN risk_alert_internal._regexp_quote(
+                                                 replace(replace(m.written, '{{', '{'), '}}', '}'))
                     -- a number has no space, which helps to split a text such as '{card} {shop}'
                     WHEN COALESCE(jsonb_typeof(features -> p.name) = 'number', EXISTS (
                              SELECT FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
                               WHERE a.attrelid = relation AND a.attname = p.name AND t.typcategory = 'N'))
                     THEN '[^ ]*' ELSE '.*' END AS pattern
-          FROM regexp_matches(template, '[{]([(](?:''[^'']*''|"[^"]*"|[^{}''"])*[)]|(?:"[^"]*"|[^{}"])+)[}]'
-                                        '|([{][{]|[}][}]?)|([^{}]+)', 'g') WITH ORDINALITY m (part, n),
-               replace(regexp_replace(m.part[1], '^(event[.])?"?|"$', '', 'g'), '""', '"') p (name)
+          FROM risk_alert_internal._scan_reason(template) WITH ORDINALITY m (written, placeholder, n),
+               replace(regexp_replace(m.placeholder, '^(event[.])?"?|"$', '', 'g'), '""', '"') p (name)
     )
     -- a model appends its inputs to the reason
     SELECT p.name, p.placeholder, COALESCE(string_agg(p.pattern, '') OVER before, ''), p.pattern,

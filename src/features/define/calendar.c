@@ -14,26 +14,30 @@
 
 static TimestampTz first_instant(Timestamp local, pg_tz *zone);
 
-pg_tz *
-ra_calendar_zone(const char *since)
+const char *
+ra_calendar_zone_name(const char *since)
 {
 	static const char *const units[] = {"day in ", "week in ", "month in ", "year in "};
 
 	for (int i = 0; since != NULL && i < lengthof(units); i++)
 	{
-		const char *name = since + strlen(units[i]);
-		pg_tz	   *zone;
-
-		if (strncmp(since, units[i], strlen(units[i])) != 0)
-			continue;
-		zone = pg_tzset(name);
-		if (zone == NULL)
-			ereport(ERROR,
-					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-					 errmsg("time zone \"%s\" not recognized", name)));
-		return zone;
+		if (strncmp(since, units[i], strlen(units[i])) == 0)
+			return since + strlen(units[i]);
 	}
 	return NULL;
+}
+
+pg_tz *
+ra_calendar_zone(const char *since)
+{
+	const char *name = ra_calendar_zone_name(since);
+	pg_tz	   *zone = name != NULL ? pg_tzset(name) : NULL;
+
+	if (name != NULL && zone == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("time zone \"%s\" not recognized", name)));
+	return zone;
 }
 
 int64

@@ -11,43 +11,39 @@
  * complete rule set therefore keeps the other features in windows of their own (RaEntity.apart).
  * As a result, adding such a feature does not invalidate the windows that payments read either.
  *
- * Uses are found by the names in the stored texts, because parsing a text would lock the tables
+ * Uses are found by the names in the stored texts, because analyzing a text would lock the tables
  * that it mentions.  A name that happens to mean something else only makes a screen load more.
  */
 #include "postgres.h"
-
-#include <ctype.h>
 
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/pg_trigger.h"
 #include "utils/fmgroids.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "base/citus.h"
 #include "capture/capture.h"
 #include "capture/layout.h"
 #include "rules/load/screened.h"
+#include "rules/text/scanner.h"
 
 static void mark_reason(RaVersion *config, const char *reason);
 static void mark_expression(RaVersion *config, const char *text);
-static const char *read_quoted(const char *start, StringInfo word);
 static void mark_name(RaVersion *config, const char *name);
 static void mark_model(RaVersion *config, RaModelRow *model);
 static void mark_feature(RaVersion *config, RaFeatureRow *feature);
 static void mark_reference(RaVersion *config, RaReferenceDefinition *reference);
 static bool has_option(HeapTuple trigger, TupleDesc desc, const char *option);
 
-static inline bool
-is_word_char(char c)
-{
-	return isalnum((unsigned char) c) || c == '_' || c == '$' || IS_HIGHBIT_SET(c);
-}
-
 void
 ra_mark_screened(RaVersion *config)
 {
+	MemoryContext tokens = AllocSetContextCreate(CurrentMemoryContext, "risk_alert tokens",
+												 ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(tokens);
 	ListCell   *lc;
 
 	foreach(lc, config->features)
@@ -65,24 +61,24 @@ ra_mark_screened(RaVersion *config)
 		mark_expression(config, rule->former_condition);
 		mark_expression(config, rule->entity_sql);
 		mark_reason(config, rule->reason);
+		MemoryContextReset(tokens);
 	}
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(tokens);
 }
 
 /* Mark what a reason names in braces.  A feature's name needs no quotes there. */
 static void
 mark_reason(RaVersion *config, const char *reason)
 {
-	for (const char *open = strchr(reason, '{'); open != NULL; open = strchr(open + 1, '{'))
-	{
-		const char *end = open + 1;
-		StringInfoData quoted;
-		char	   *inside;
+	const char *open;
+	const char *close = reason;
 
-		initStringInfo(&quoted);
-		while (*end != '\0' && *end != '}')
-			end = *end == '"' || *end == '\'' ? read_quoted(end, &quoted) : end + 1;
-		mark_expression(config, pnstrdup(open + 1, end - open - 1));
-		inside = pnstrdup(open + 1, strcspn(open + 1, "}"));
+	while ((open = ra_scan_placeholder(close, &close)) != NULL)
+	{
+		char	   *inside = pnstrdup(open + 1, close - open - 1);
+
+		mark_expression(config, inside);
 		mark_name(config, inside);
 	}
 }
@@ -91,42 +87,14 @@ mark_reason(RaVersion *config, const char *reason)
 static void
 mark_expression(RaVersion *config, const char *text)
 {
-	StringInfoData word;
-
-	initStringInfo(&word);
-	while (text != NULL && *text != '\0')
+	if (text == NULL)
+		return;
+	for (const RaToken *token = ra_scan_tokens(text); token->code != RA_TOKEN_END;
+		 token = token->next)
 	{
-		bool		is_string = *text == '\'';
-
-		resetStringInfo(&word);
-		if (is_string || *text == '"')
-			text = read_quoted(text, &word);
-		else if (!is_word_char(*text))
-			text++;
-		else
-		{
-			while (is_word_char(*text))
-				appendStringInfoChar(&word, *text++);
-		}
-		if (word.len > 0 && !is_string)
-			mark_name(config, word.data);
+		if (token->code == RA_TOKEN_NAME)
+			mark_name(config, token->value);
 	}
-	pfree(word.data);
-}
-
-/* Append the content of a string literal or quoted identifier to "word", and return what follows */
-static const char *
-read_quoted(const char *start, StringInfo word)
-{
-	const char *p = start + 1;
-
-	for (; *p != '\0'; p++)
-	{
-		if (*p == *start && *++p != *start)
-			break;
-		appendStringInfoChar(word, *p);
-	}
-	return p;
 }
 
 /* Mark the objects of this name, and what they use in turn */

@@ -22,8 +22,6 @@
 #include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
-#include "parser/parser.h"
-#include "parser/scanner.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/ruleutils.h"
@@ -32,6 +30,7 @@
 #include "base/compat.h"
 #include "features/eval/identity.h"
 #include "rules/parse/expr.h"
+#include "rules/text/scanner.h"
 
 /* Context of shadowed_mutator() */
 typedef struct Shadowing
@@ -390,17 +389,7 @@ shadowed_mutator(Node *node, const Shadowing *shadowing)
 static char *
 name_params(const RaNames *names, const char *text)
 {
-	/* numbers of tokens that any parser with this scanner has, see scanner.h */
-	enum
-	{
-		TOKEN_PARAM = 267
-	};
-	core_yyscan_t scanner;
-	core_yy_extra_type extra;
-	core_YYSTYPE value;
-	YYLTYPE		location;
 	StringInfoData buf;
-	int			token;
 	int			copied = 0;
 	int			depth = 0;
 	int			last = -1;		/* where the last token is, and ... */
@@ -408,44 +397,41 @@ name_params(const RaNames *names, const char *text)
 	bool		strip;
 
 	initStringInfo(&buf);
-	scanner = scanner_init(text, &extra, &ScanKeywords, ScanKeywordTokens);
-	while ((token = core_yylex(&value, &location, scanner)) != 0)
+	for (const RaToken *token = ra_scan_tokens(text); token->code != RA_TOKEN_END;
+		 token = token->next)
 	{
-		last = location;
-		if (token == '(')
+		last = token->start;
+		if (token->code == '(')
 			depth++;
-		else if (token == ')')
+		else if (token->code == ')')
 		{
 			depth--;
 			if (depth == 0 && closed < 0)
-				closed = location;
+				closed = token->start;
 		}
-		else if (token == TOKEN_PARAM)
+		else if (token->code == RA_TOKEN_PARAM)
 		{
-			int			end = location + 1;
+			int			id = pg_strtoint32(token->value + 1);
 			const char *name;
 
-			appendBinaryStringInfo(&buf, text + copied, location - copied);
-			while (text[end] >= '0' && text[end] <= '9')
-				end++;
-			copied = end;
+			appendBinaryStringInfo(&buf, text + copied, token->start - copied);
+			copied = token->end;
 
-			if (value.ival >= RA_REFERENCE_PARAMS)
-				appendStringInfoString(&buf, ra_reference_column_name(names->references, value.ival));
-			else if (value.ival > names->nfeatures)
+			if (id >= RA_REFERENCE_PARAMS)
+				appendStringInfoString(&buf, ra_reference_column_name(names->references, id));
+			else if (id > names->nfeatures)
 			{
-				AttrNumber	attno = value.ival -
-					(value.ival >= RA_EVENT_PARAMS ? RA_EVENT_PARAMS : names->nfeatures);
+				AttrNumber	attno = id -
+					(id >= RA_EVENT_PARAMS ? RA_EVENT_PARAMS : names->nfeatures);
 
 				name = NameStr(TupleDescAttr(RelationGetDescr(names->rel), attno - 1)->attname);
 				appendStringInfo(&buf, "%s.%s", RA_ROW_ALIAS, quote_identifier(name));
 			}
 			else
 				appendStringInfoString(&buf,
-									   quote_identifier(names->features[value.ival - 1].name));
+									   quote_identifier(names->features[id - 1].name));
 		}
 	}
-	scanner_finish(scanner);
 	appendStringInfoString(&buf, text + copied);
 
 	strip = (text[0] == '(' && closed >= 0 && closed == last && text[last + 1] == '\0');

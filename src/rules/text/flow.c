@@ -50,9 +50,7 @@ static const char *const types[] = {
 };
 
 PG_FUNCTION_INFO_V1(ra_expression_flow);
-PG_FUNCTION_INFO_V1(ra_expression_list);
 
-static List *parse_list(const char *source);
 static bool follow(Node *node, void *context);
 static void follow_condition(Node *node, Flow *flow);
 static void note_cast(const TypeCast *cast, Flow *flow);
@@ -68,7 +66,8 @@ Datum
 ra_expression_flow(PG_FUNCTION_ARGS)
 {
 	char	   *source = text_to_cstring(PG_GETARG_TEXT_PP(0));
-	List	   *targets = parse_list(source);
+	RawStmt    *raw = linitial_node(RawStmt, raw_parser(source, RAW_PARSE_PLPGSQL_EXPR));
+	List	   *targets = castNode(SelectStmt, raw->stmt)->targetList;
 	Flow		flow = {.in_result = true,.computable = true,.plain = true};
 	TupleDesc	desc;
 	Datum		values[9];
@@ -95,38 +94,6 @@ ra_expression_flow(PG_FUNCTION_ARGS)
 	values[8] = CStringGetTextDatum(quoted_name(flow.collation));
 	nulls[8] = flow.collation == NIL;
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls)));
-}
-
-/* risk_alert_internal._expression_list(list text): splits a list of expressions at its commas */
-Datum
-ra_expression_list(PG_FUNCTION_ARGS)
-{
-	char	   *source = text_to_cstring(PG_GETARG_TEXT_PP(0));
-	List	   *targets = parse_list(source);
-	ArrayBuildState *parts = initArrayResult(TEXTOID, CurrentMemoryContext, false);
-
-	for (int i = 0; i < list_length(targets); i++)
-	{
-		int			start = list_nth_node(ResTarget, targets, i)->location;
-		int			end = i + 1 < list_length(targets) ?
-			list_nth_node(ResTarget, targets, i + 1)->location : (int) strlen(source);
-
-		while (end > start && strchr(", \n", source[end - 1]) != NULL)
-			end--;
-		accumArrayResult(parts,
-						 PointerGetDatum(cstring_to_text_with_len(source + start, end - start)),
-						 false, TEXTOID, CurrentMemoryContext);
-	}
-	return makeArrayResult(parts, CurrentMemoryContext);
-}
-
-/* Parse a list of expressions, and return its ResTargets */
-static List *
-parse_list(const char *source)
-{
-	RawStmt    *raw = linitial_node(RawStmt, raw_parser(source, RAW_PARSE_PLPGSQL_EXPR));
-
-	return castNode(SelectStmt, raw->stmt)->targetList;
 }
 
 /* Tree walker: record in the Flow what a node and its children do to the values of columns */

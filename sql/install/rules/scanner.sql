@@ -1,0 +1,76 @@
+-- What stored expressions and reasons use.  Ask these functions, and do not match patterns against
+-- the texts.  They look nothing up and take no locks; see src/rules/text/scanner.c.
+
+-- kind: column (also for a feature or model), call, cast, collation, operator, string or other
+-- written: the term's text.  That of a call includes the arguments, whose terms follow it.
+-- qualifier, name: the last two parts of a name, without quotes; for a string, name is its value
+-- arguments, parameters: the texts of a call's arguments, and their names or ''
+CREATE FUNCTION risk_alert_internal._expression_terms(expression text)
+    RETURNS TABLE (place int, kind text, written text, qualifier text, name text, arguments text[],
+                   parameters text[])
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE ROWS 10 AS 'MODULE_PATHNAME', 'ra_expression_terms';
+COMMENT ON FUNCTION risk_alert_internal._expression_terms(text) IS
+    'internal: the names, calls and other terms of a stored expression, list or sort order';
+
+CREATE FUNCTION risk_alert_internal._expression_list(list text) RETURNS text[]
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_expression_list';
+COMMENT ON FUNCTION risk_alert_internal._expression_list(text) IS
+    'internal: the expressions of a list';
+
+CREATE FUNCTION risk_alert_internal._scan_reason(reason text)
+    RETURNS TABLE (written text, placeholder text)
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_scan_reason';
+COMMENT ON FUNCTION risk_alert_internal._scan_reason(text) IS
+    'internal: the literal texts of a reason, and its placeholders with what is in their braces';
+
+CREATE FUNCTION risk_alert_internal._expression_names(VARIADIC expressions text[]) RETURNS text[]
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT ARRAY(SELECT concat(quote_ident(t.qualifier) || '.', quote_ident(t.name))
+                   FROM unnest(expressions) e, risk_alert_internal._expression_terms(e) t
+                  WHERE t.kind = 'column')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._expression_names(text[]) IS
+    'internal: the columns, features and models that expressions read, such as {n,event."Id"}';
+
+CREATE FUNCTION risk_alert_internal._expression_tokens(expression text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT ARRAY(SELECT CASE t.kind WHEN 'operator' THEN t.name ELSE t.written END
+                   FROM risk_alert_internal._expression_terms(expression) t
+                  WHERE t.kind <> 'cast' AND t.written NOT IN ('(', ')'))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
+    'internal: the terms of a stored expression in their order, without casts and parentheses';
+
+CREATE FUNCTION risk_alert_internal._mentions_reference(reference name, VARIADIC expressions text[])
+    RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM unnest(expressions) e, risk_alert_internal._expression_terms(e) t
+                    WHERE strpos(e, quote_ident(reference) || '.') > 0
+                      AND t.kind = 'column' AND t.qualifier = reference)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._mentions_reference(name, text[]) IS
+    'internal: does one of the canonical expressions use the reference?';
+
+CREATE FUNCTION risk_alert_internal._list_arguments(expression text, OUT list text,
+                                                    OUT argument text) RETURNS SETOF record
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE ROWS 1
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        SELECT l.name, c.arguments[3 - list_place]
+          FROM risk_alert_internal._expression_terms(expression) c,
+               COALESCE(array_position(c.parameters, 'list'), 1) list_place,
+               risk_alert_internal._expression_terms(c.arguments[list_place]) l
+         WHERE (c.kind, c.qualifier, c.name) = ('call', 'risk_alert', 'in_list')
+           AND (l.place, l.kind) = (1, 'string');
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._list_arguments(text) IS
+    'internal: the lists that an expression names by a literal, and what it looks up in them';
