@@ -8,7 +8,8 @@ SET search_path = risk_alert_internal, risk_alert, public;
 
 -- claim: each kind of term is recognized, and a call has the texts of its arguments
 SELECT * FROM _expression_terms(
-    $$s."F(x"(ARRAY[1, 2], b => ('a,'')'::text COLLATE s."C")) OPERATOR(s.<=) (fx."U""sd")::numeric(9,2)$$);
+    $$s."F(x"(ARRAY[1, 2], b => ('a,'')'::text COLLATE s."C"))
+      OPERATOR(s.<=) (fx."U""sd")::numeric(9,2)$$);
 SELECT arguments FROM _expression_terms('now()');
 SELECT _expression_list($$a, "b,c", f(d, ','::text), (ARRAY[1, 2])[1]$$);
 
@@ -81,6 +82,16 @@ SELECT create_rule('sc', 'n', 'over_limit(used => n, maximum => 1, filter => tru
 
 -- claim: a reason is split at its placeholders, which may contain braces in quotes
 SELECT * FROM _scan_reason($${{a} {b}{"c}"} {it's} {(d || '}"'::text)} {} {e$$);
+
+-- claim: a screen computes the features that only a reason names, also if the name is not SQL
+CREATE INDEX ON sc (day, at);
+SELECT count(create_feature('sc', quote_ident(f), 'day', 'count(*)', '1 day'))
+  FROM unnest(ARRAY['it''s', '1st', 'a}b', 'Inner']) f;
+SELECT FROM create_rule('sc', 'shown', 'day = 7', decision => 'deny',
+                        reason => $${{n}} {it's} {1st} {"a}b"} {'}' || "Inner"}$$);
+ALTER TABLE sc ADD decision text, ADD risk jsonb;
+SELECT FROM add_screen('sc', decision_column => 'decision', result_column => 'risk');
+INSERT INTO sc (id, at, day, name) VALUES (1, now(), 7, 'x') RETURNING decision, risk -> 'reasons';
 
 SELECT drain() AS drained \gset
 SELECT unwatch('sc');

@@ -116,7 +116,8 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alerts_export _cell() entity_events() entity_alerts() _equals()
       recheck() _score_again() _alert_xid() _event_of_alert() _widen_xid() _written_since()
-      _lists_used() _list_arguments() _recheck() _require_recheckable() _recheck_features() _recheck_cause()
+      _lists_used() _list_arguments()
+      _recheck() _require_recheckable() _recheck_features() _recheck_cause()
       _entity_events() _entity_alert_ids() _fixed_input() _fixed_output()
       _column_base_type() _equals_text() _compares_time()
       _spans_nodes() _is_forwarded() _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
@@ -127,7 +128,8 @@ DECLARE
       _check_page()
       alert_item() _spread_streams() _shared_alerts() _find_items() _items_of() _repeated_alerts()
       alert_details() alert_row() explain_alert() _shown_alert() _alert_context() _table_of_alert() _key_values()
-      _alert_row() _explain_alert() _explain_as_of() _translate_alert() _expression_names() _fixed_text()'],
+      _alert_row() _explain_alert() _explain_as_of() _translate_alert() _fixed_text()
+      _expression_names()'],
 
     -- events with their decisions, and where else an entity occurs
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',

@@ -53,8 +53,9 @@ BEGIN
             SELECT i.place, n.place AS named
               FROM unnest(inputs) WITH ORDINALITY i (input, place),
                    LATERAL (SELECT i.input
-                            UNION SELECT t.name FROM risk_alert_internal._expression_terms(i.input) t
-                                   WHERE t.kind <> 'string') w (word),
+                            UNION
+                            SELECT t.name FROM risk_alert_internal._expression_terms(i.input) t
+                             WHERE t.kind <> 'string') w (word),
                    unnest(names) WITH ORDINALITY n (name, place)
              WHERE lower(w.word) = lower(n.name))
         SELECT FROM mentions m

@@ -12,14 +12,15 @@ BEGIN
                     WHERE r.stream_id = of_stream AND r.status = 'active'
                       AND CASE WHEN strpos(e, token) > 0
                                THEN token = ANY (risk_alert_internal._expression_names(e)) END)
-        OR EXISTS (SELECT FROM (SELECT m.name, m.inputs FROM risk_alert.model m
-                                 WHERE m.stream_id = of_stream AND m.status = 'active'
-                                 UNION ALL
-                                SELECT f.name, ARRAY[f.value, f.filter] FROM risk_alert.feature f
-                                 WHERE f.stream_id = of_stream AND f.last IS NOT NULL) u (name, texts)
-                    WHERE CASE WHEN u.name <> wanted
-                               AND token = ANY (risk_alert_internal._expression_names(VARIADIC u.texts))
-                               THEN risk_alert_internal._rules_read(of_stream, u.name) END);
+        OR EXISTS (
+            SELECT FROM (SELECT m.name, m.inputs FROM risk_alert.model m
+                          WHERE m.stream_id = of_stream AND m.status = 'active'
+                          UNION ALL
+                         SELECT f.name, ARRAY[f.value, f.filter] FROM risk_alert.feature f
+                          WHERE f.stream_id = of_stream AND f.last IS NOT NULL) u (name, texts)
+             WHERE CASE WHEN u.name <> wanted
+                             AND token = ANY (risk_alert_internal._expression_names(VARIADIC texts))
+                        THEN risk_alert_internal._rules_read(of_stream, u.name) END);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rules_read(int, name) IS
@@ -85,7 +86,8 @@ BEGIN
          WHERE COALESCE(w.tokens[i] = token, starts_with(w.tokens[i], prefix))
            AND ARRAY[w.tokens[i - 1], w.tokens[i + 1]] && '{*,/}'
            AND NOT EXISTS (SELECT FROM generate_subscripts(w.tokens, 1) j
-                            WHERE (starts_with(w.tokens[j], 'COALESCE(') AND j < i AND w.tokens[j + 2] <> ',')
+                            WHERE (starts_with(w.tokens[j], 'COALESCE(') AND j < i
+                                   AND w.tokens[j + 2] <> ',')
                                OR (COALESCE(w.tokens[j] = token, starts_with(w.tokens[j], prefix)) AND w.tokens[j + 1] = 'IS')));
 END
 $$;

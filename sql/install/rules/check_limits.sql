@@ -93,7 +93,8 @@ AS $$
        AND a.priority > CASE WHEN d.decision = 'deny' THEN d.priority WHEN d.points >= s.deny_at THEN 0 END
        AND EXISTS (SELECT FROM risk_alert.feature f
                     WHERE f.stream_id = s.stream_id AND f.function = 'sum'
-                      AND quote_ident(f.name) = ANY (risk_alert_internal._expression_names(d.condition)))
+                      AND quote_ident(f.name)
+                          = ANY (risk_alert_internal._expression_names(d.condition)))
      GROUP BY a.name ORDER BY a.name
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lifted_rules(risk_alert.stream) IS

@@ -316,7 +316,8 @@ CREATE FUNCTION risk_alert_internal._feature_uses_feature(f risk_alert.feature, 
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT f.last IS NOT NULL AND f.source_id IS NULL AND other.stream_id = f.stream_id AND other.last IS NULL
-           AND quote_ident(other.name) = ANY (risk_alert_internal._expression_names(f.value, f.filter))
+           AND quote_ident(other.name)
+               = ANY (risk_alert_internal._expression_names(f.value, f.filter))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_uses_feature(risk_alert.feature, risk_alert.feature) IS
     'internal: does a feature aggregate the values of another one?';

@@ -110,8 +110,8 @@ BEGIN
             SELECT format('rule "%s"', t.name), t.stream_id FROM risk_alert.rule t
              WHERE t.stream_id = s.stream_id
                AND (risk_alert_internal._mentions_reference(r.name, t.condition, t.former_condition, t.entity_sql)
-                    OR EXISTS (SELECT FROM risk_alert_internal._scan_reason(t.reason) p
-                                WHERE risk_alert_internal._mentions_reference(r.name, p.placeholder)))
+                    OR EXISTS (SELECT FROM risk_alert_internal._scan_reason(t.reason)
+                                WHERE risk_alert_internal._mentions_reference(r.name, placeholder)))
             UNION ALL
             SELECT 'the stream''s label', o.stream_id FROM risk_alert.stream_option o
              WHERE o.stream_id = s.stream_id AND risk_alert_internal._mentions_reference(r.name, o.label)

@@ -32,8 +32,10 @@ CREATE FUNCTION risk_alert_internal._event_columns(relation regclass, match text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT ARRAY(SELECT a.attname FROM pg_attribute a, risk_alert_internal._expression_names(match, order_by) names
-                  WHERE a.attrelid = relation AND 'event.' || quote_ident(a.attname) = ANY (names) ORDER BY a.attnum)
+    SELECT ARRAY(SELECT a.attname
+                   FROM pg_attribute a, risk_alert_internal._expression_names(match, order_by) names
+                  WHERE a.attrelid = relation AND 'event.' || quote_ident(a.attname) = ANY (names)
+                  ORDER BY a.attnum)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_columns(regclass, text, text) IS 'internal: the event''s columns that a reference reads';
 

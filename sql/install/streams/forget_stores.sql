@@ -280,8 +280,10 @@ BEGIN
                              SELECT FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
                               WHERE a.attrelid = relation AND a.attname = p.name AND t.typcategory = 'N'))
                     THEN '[^ ]*' ELSE '.*' END AS pattern
-          FROM risk_alert_internal._scan_reason(template) WITH ORDINALITY m (written, placeholder, n),
-               replace(regexp_replace(m.placeholder, '^(event[.])?"?|"$', '', 'g'), '""', '"') p (name)
+          FROM risk_alert_internal._scan_reason(template)
+               WITH ORDINALITY m (written, placeholder, n),
+               replace(regexp_replace(m.placeholder, '^(event[.])?"?|"$', '', 'g'),
+                       '""', '"') p (name)
     )
     -- a model appends its inputs to the reason
     SELECT p.name, p.placeholder, COALESCE(string_agg(p.pattern, '') OVER before, ''), p.pattern,

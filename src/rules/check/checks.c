@@ -10,8 +10,6 @@
  */
 #include "postgres.h"
 
-#include <ctype.h>
-
 #include "access/htup_details.h"
 #include "access/relation.h"
 #include "catalog/pg_type.h"
@@ -36,6 +34,7 @@
 #include "rules/check/checks.h"
 #include "rules/load/load.h"
 #include "rules/parse/reason.h"
+#include "rules/text/scanner.h"
 
 PG_FUNCTION_INFO_V1(ra_columns);
 PG_FUNCTION_INFO_V1(ra_sample);
@@ -72,8 +71,7 @@ static Datum check_expression(FunctionCallInfo fcinfo, RaExprKind kind);
 static void take_sample(void *arg);
 static void find_use(void *arg);
 static void find_column(void *arg);
-static bool mentions(const char *text, const char *name);
-static bool is_identifier_char(char c);
+static bool mentions(const RaUse *use);
 static void open_names(RaChecking *check, int32 stream_id);
 static void planning_context(void *arg);
 static Datum column_names(Relation rel, int n, const AttrNumber *attnos);
@@ -283,7 +281,7 @@ ra_uses_feature(PG_FUNCTION_ARGS)
 	use.owner = PG_GETARG_OID(4);
 	use.used = false;
 	if (ra_attempt_stored(&use.stored, use.owner, find_use, &use) != NULL)
-		use.used = mentions(use.condition, use.name) || mentions(use.reason, use.name);
+		use.used = mentions(&use);
 	ra_settings_leave(nestlevel);
 	PG_RETURN_BOOL(use.used);
 }
@@ -353,40 +351,18 @@ find_column(void *arg)
 	relation_close(check.names.rel, NoLock);
 }
 
-/*
- * Does the name stand in the text, as a word, plain or as a quoted identifier
- * has it?
- */
+/* Is the name an identifier of the condition or the reason? */
 static bool
-mentions(const char *text, const char *name)
+mentions(const RaUse *use)
 {
-	StringInfoData doubled;
+	ListCell   *lc;
 
-	initStringInfo(&doubled);
-	for (const char *p = name; *p != '\0'; p++)
+	foreach(lc, ra_scan_identifiers(use->condition, use->reason))
 	{
-		if (*p == '"')
-			appendStringInfoChar(&doubled, '"');
-		appendStringInfoChar(&doubled, *p);
-	}
-	for (int form = 0; form < 2; form++)
-	{
-		const char *word = form == 0 ? name : doubled.data;
-		int			len = strlen(word);
-
-		for (const char *p = strstr(text, word); p != NULL; p = strstr(p + 1, word))
-		{
-			if ((p == text || !is_identifier_char(p[-1])) && !is_identifier_char(p[len]))
-				return true;
-		}
+		if (strcmp(lfirst(lc), use->name) == 0)
+			return true;
 	}
 	return false;
-}
-
-static bool
-is_identifier_char(char c)
-{
-	return isalnum((unsigned char) c) || c == '_' || c == '$' || IS_HIGHBIT_SET(c);
 }
 
 static void

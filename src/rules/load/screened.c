@@ -30,8 +30,7 @@
 #include "rules/load/screened.h"
 #include "rules/text/scanner.h"
 
-static void mark_reason(RaVersion *config, const char *reason);
-static void mark_expression(RaVersion *config, const char *text);
+static void mark_texts(RaVersion *config, const char *expression, const char *reason);
 static void mark_name(RaVersion *config, const char *name);
 static void mark_model(RaVersion *config, RaModelRow *model);
 static void mark_feature(RaVersion *config, RaFeatureRow *feature);
@@ -57,44 +56,23 @@ ra_mark_screened(RaVersion *config)
 
 		if (!ra_rule_row_is_screened(rule))
 			continue;
-		mark_expression(config, rule->condition);
-		mark_expression(config, rule->former_condition);
-		mark_expression(config, rule->entity_sql);
-		mark_reason(config, rule->reason);
+		mark_texts(config, rule->condition, rule->reason);
+		mark_texts(config, rule->former_condition, NULL);
+		mark_texts(config, rule->entity_sql, NULL);
 		MemoryContextReset(tokens);
 	}
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(tokens);
 }
 
-/* Mark what a reason names in braces.  A feature's name needs no quotes there. */
+/* Mark every object that a canonical expression or a reason names.  Either may be NULL. */
 static void
-mark_reason(RaVersion *config, const char *reason)
+mark_texts(RaVersion *config, const char *expression, const char *reason)
 {
-	const char *open;
-	const char *close = reason;
+	ListCell   *lc;
 
-	while ((open = ra_scan_placeholder(close, &close)) != NULL)
-	{
-		char	   *inside = pnstrdup(open + 1, close - open - 1);
-
-		mark_expression(config, inside);
-		mark_name(config, inside);
-	}
-}
-
-/* Mark every object whose name is an identifier of a canonical expression, which may be NULL */
-static void
-mark_expression(RaVersion *config, const char *text)
-{
-	if (text == NULL)
-		return;
-	for (const RaToken *token = ra_scan_tokens(text); token->code != RA_TOKEN_END;
-		 token = token->next)
-	{
-		if (token->code == RA_TOKEN_NAME)
-			mark_name(config, token->value);
-	}
+	foreach(lc, ra_scan_identifiers(expression, reason))
+		mark_name(config, lfirst(lc));
 }
 
 /* Mark the objects of this name, and what they use in turn */
@@ -139,7 +117,7 @@ mark_model(RaVersion *config, RaModelRow *model)
 
 	model->screened = true;
 	foreach(lc, model->inputs)
-		mark_expression(config, lfirst(lc));
+		mark_texts(config, lfirst(lc), NULL);
 }
 
 /* Mark a feature and what it uses.  If it has a source, only its lookup refers to this stream. */
@@ -147,13 +125,13 @@ static void
 mark_feature(RaVersion *config, RaFeatureRow *feature)
 {
 	feature->screened = true;
-	mark_expression(config, feature->lookup_sql);
+	mark_texts(config, feature->lookup_sql, NULL);
 	if (feature->source_id != 0)
 		return;
-	mark_expression(config, feature->entity_sql);
-	mark_expression(config, feature->value);
-	mark_expression(config, feature->filter);
-	mark_expression(config, feature->since);
+	mark_texts(config, feature->entity_sql, NULL);
+	mark_texts(config, feature->value, NULL);
+	mark_texts(config, feature->filter, NULL);
+	mark_texts(config, feature->since, NULL);
 }
 
 /* Mark a reference and the earlier ones that it uses */
@@ -161,8 +139,8 @@ static void
 mark_reference(RaVersion *config, RaReferenceDefinition *reference)
 {
 	reference->screened = true;
-	mark_expression(config, reference->match);
-	mark_expression(config, reference->order_by);
+	mark_texts(config, reference->match, NULL);
+	mark_texts(config, reference->order_by, NULL);
 }
 
 void

@@ -46,6 +46,7 @@ static void read_name(RaTerm *term, const RaToken *token);
 static const RaToken *find_closing(const RaToken *open, bool or_comma);
 static bool opens_arguments(const RaToken *token);
 static bool is_among(const char *word, const char *const *words);
+static const char *find_placeholder(const char *reason, const char **close);
 static const char *find_brace(const char *open, const char *quotes);
 static Datum split_list(const char *text, const RaToken *open, Datum *parameters);
 static Datum text_between(const char *text, int start, int end);
@@ -91,20 +92,26 @@ ra_scan_terms(const char *text)
 	return terms;
 }
 
-/* {(...)} is an expression, whose strings may contain braces.  In a name, ' is no quote. */
-const char *
-ra_scan_placeholder(const char *reason, const char **close)
+List *
+ra_scan_identifiers(const char *expression, const char *reason)
 {
-	for (const char *open = reason; (open = strchr(open, '{')) != NULL;
-		 open += open[1] == '{' ? 2 : 1)
+	const RaToken *token = ra_scan_tokens(expression != NULL ? expression : "");
+	List	   *names = NIL;
+	const char *open;
+
+	for (; token->code != RA_TOKEN_END; token = token->next)
 	{
-		*close = open[1] == '(' ? find_brace(open, "'\"") : NULL;
-		if (*close == NULL || (*close)[-1] != ')')
-			*close = find_brace(open, "\"");
-		if (*close != NULL && *close > open + 1)
-			return open;
+		if (token->code == RA_TOKEN_NAME)
+			names = lappend(names, unconstify(char *, token->value));
 	}
-	return NULL;
+	while (reason != NULL && (open = find_placeholder(reason, &reason)) != NULL)
+	{
+		char	   *inside = pnstrdup(open + 1, reason - open - 1);
+
+		/* a name alone needs no quotes there */
+		names = list_concat(lappend(names, inside), ra_scan_identifiers(inside, NULL));
+	}
+	return names;
 }
 
 /* risk_alert_internal._expression_terms(expression text) */
@@ -160,7 +167,7 @@ ra_scan_reason(PG_FUNCTION_ARGS)
 	while (*rest != '\0')
 	{
 		const char *close = NULL;
-		const char *open = ra_scan_placeholder(rest, &close);
+		const char *open = find_placeholder(rest, &close);
 		int			length = open == NULL ? strlen(rest) : (open > rest ? open : close + 1) - rest;
 		Datum		values[2] = {text_between(rest, 0, length)};
 		bool		nulls[2] = {false, open != rest};
@@ -306,6 +313,25 @@ is_among(const char *word, const char *const *words)
 	while (*words != NULL && strcmp(word, *words) != 0)
 		words++;
 	return *words != NULL;
+}
+
+/*
+ * Return the next "{" that opens a placeholder of a reason, or NULL, and set *close to its "}".
+ * {(...)} is an expression, whose strings may contain braces.  In a name, ' is no quote.
+ */
+static const char *
+find_placeholder(const char *reason, const char **close)
+{
+	for (const char *open = reason; (open = strchr(open, '{')) != NULL;
+		 open += open[1] == '{' ? 2 : 1)
+	{
+		*close = open[1] == '(' ? find_brace(open, "'\"") : NULL;
+		if (*close == NULL || (*close)[-1] != ')')
+			*close = find_brace(open, "\"");
+		if (*close != NULL && *close > open + 1)
+			return open;
+	}
+	return NULL;
 }
 
 /* Return the next brace outside these quotes if it is a closing one, or else NULL */

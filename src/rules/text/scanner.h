@@ -58,7 +58,10 @@ extern const RaToken *ra_scan_tokens(const char *text);
 /* Return the RaTerms of a text, in their order.  A calendar period has none. */
 extern List *ra_scan_terms(const char *text);
 
-/* Return the next "{" that opens a placeholder of a reason, or NULL.  Sets *close to its "}". */
-extern const char *ra_scan_placeholder(const char *reason, const char **close);
+/*
+ * Return as C strings all identifiers of an expression and of a reason's placeholders, whatever
+ * they stand for.  Either text may be NULL.
+ */
+extern List *ra_scan_identifiers(const char *expression, const char *reason);
 
 #endif							/* RA_SCANNER_H */

@@ -29,8 +29,8 @@ my %helpers = (
 		  _reopen_case _decide_review), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
-	public => [ qw(_check_setup _citus_kind _distribution_column _event_id _expression_terms _proposal_conflict
-		  _queued _sees_values _ticket) ]);
+	public => [ qw(_check_setup _citus_kind _distribution_column _event_id _expression_terms
+		  _proposal_conflict _queued _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
   risk_alert_scorer risk_alert_transactor risk_alert_reader risk_alert_delivery);
