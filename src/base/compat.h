@@ -400,7 +400,9 @@ ra_subscription_server_conninfo(Oid subid)
 #if PG_VERSION_NUM >= 190000
 	return SubscriptionConninfo(GetSubscription(subid, false));
 #else
-	elog(ERROR, "subscription %u has no connection string", subid);
+	ereport(ERROR,
+			(errcode(ERRCODE_UNDEFINED_OBJECT),
+			 errmsg("subscription %u has no connection string", subid)));
 	return NULL;
 #endif
 }

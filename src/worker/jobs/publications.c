@@ -158,17 +158,20 @@ try_to_run(const char *sql, int timeout, const char *subid, List **values)
 Datum
 ra_query_source(PG_FUNCTION_ARGS)
 {
-	char	   *conninfo = PG_ARGISNULL(1) ? ra_subscription_server_conninfo(PG_GETARG_OID(0)) :
-		text_to_cstring(PG_GETARG_TEXT_PP(1));
-	char	   *query = psprintf("%s%s", PG_GETARG_BOOL(3) ? SOURCE_SETTINGS : "",
-								 text_to_cstring(PG_GETARG_TEXT_PP(2)));
+	char	   *conninfo;
+	char	   *query;
 	char	   *failure = NULL;
 	WalReceiverConn *conn;
 	WalRcvExecResult *volatile result = NULL;
 	TupleTableSlot *slot;
-	Datum		value = (Datum) 0;
-	bool		isnull = true;
+	Datum		value;
 
+	if (PG_ARGISNULL(0) || PG_ARGISNULL(2) || PG_ARGISNULL(3))
+		PG_RETURN_NULL();
+	conninfo = PG_ARGISNULL(1) ? ra_subscription_server_conninfo(PG_GETARG_OID(0)) :
+		text_to_cstring(PG_GETARG_TEXT_PP(1));
+	query = psprintf("%s%s", PG_GETARG_BOOL(3) ? SOURCE_SETTINGS : "",
+					 text_to_cstring(PG_GETARG_TEXT_PP(2)));
 	load_file("libpqwalreceiver", false);
 	if ((conn = ra_walrcv_connect(conninfo, NAME, &failure)) == NULL)
 		ereport(ERROR,
@@ -188,12 +191,10 @@ ra_query_source(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_CONNECTION_EXCEPTION),
 				 errmsg("a query has failed at the source: %s", result->err)));
 	slot = MakeSingleTupleTableSlot(result->tupledesc, &TTSOpsMinimalTuple);
-	if (tuplestore_gettupleslot(result->tuplestore, true, false, slot))
-		value = slot_getattr(slot, 1, &isnull);
-	if (!isnull)
-		value = datumCopy(value, false, -1);
+	fcinfo->isnull = !tuplestore_gettupleslot(result->tuplestore, true, false, slot) ||
+		slot_attisnull(slot, 1);
+	value = fcinfo->isnull ? (Datum) 0 : datumCopy(slot->tts_values[0], false, -1);
 	ExecDropSingleTupleTableSlot(slot);
 	walrcv_clear_result(result);
-	fcinfo->isnull = isnull;
 	return value;
 }

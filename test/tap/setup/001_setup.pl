@@ -67,7 +67,8 @@ foreach my $version ('0.0.1', '99')
 {
 	$node->safe_psql('postgres', "UPDATE pg_extension SET extversion = '$version' WHERE extname = 'risk_alert'");
 	my ($rc, $out, $err) = $node->psql('postgres', q{SELECT risk_alert.drain('5 s')});
-	like($err, qr/ERROR.*HINT.*ALTER EXTENSION risk_alert UPDATE/s, "SQL objects of version $version: an error that names ALTER EXTENSION UPDATE");
+	my $hint = $version eq '99' ? 'Install the newer library' : 'ALTER EXTENSION risk_alert UPDATE';
+	like($err, qr/ERROR.*HINT.*$hint/s, "SQL objects of version $version: an error whose hint says \"$hint\"");
 	is($node->psql('postgres', "INSERT INTO payments VALUES ((SELECT count(*) + 1 FROM payments), 1, 5000, '2026-01-01Z')"), 0, 'users are not disturbed');
 	like($node->safe_psql('postgres', q{SELECT string_agg(concat_ws(' ', level, name, remediation), ';') FROM risk_alert.check_setup() WHERE level = 'error'}),
 		qr/ALTER EXTENSION risk_alert UPDATE/, 'check_setup() reports it');
