@@ -75,8 +75,8 @@ BEGIN
               FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
              WHERE r.counts IN ('refused', 'all') AND a.attrelid = r.relation AND a.attnum > 0
                AND (t.typcategory IN ('A', 'C') OR t.oid IN ('json'::regtype, 'jsonb'::regtype))
-               AND regexp_replace(concat_ws(' ', r.value, r.filter, r.since), $re$'[^']*'$re$, '', 'g')
-                   ~ ('(?<![[:alnum:]_])' || risk_alert_internal._regexp_quote(quote_ident(a.attname)) || '(?![[:alnum:]_(])')
+               AND risk_alert_internal._expression_names(r.value, r.filter, r.since)
+                   && ARRAY[quote_ident(a.attname), 'event.' || quote_ident(a.attname)]
              ORDER BY a.attnum;
         IF problem IS NOT NULL THEN
             RETURN QUERY

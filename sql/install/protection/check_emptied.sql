@@ -58,7 +58,8 @@ BEGIN
                    'Load the list again. If this is intended: ' || risk_alert_internal._accept_call(s.name, 'empty_list', emptied)
               FROM risk_alert.stream s
              WHERE s.stream_id IN (SELECT e.stream_id FROM risk_alert_internal._needed_expressions(
-                                       format('risk_alert.in_list(''%s''::text', replace(emptied, '''', ''''''))) e);
+                                       'risk_alert.in_list(') e
+                                    WHERE emptied IN (SELECT * FROM risk_alert_internal._lists_used(e.expression)));
     END LOOP;
 END
 $$;
