@@ -55,7 +55,7 @@ like($installed, qr{/extension/risk_alert--\Q$version\E\.sql$}m, '  the script o
 like(make('make again', '-n', 'all'), qr/^(?!.*\b(?:gcc|clang|cc)\b)/s, 'and there is nothing left to do');
 
 # A header that few files include, and only directly
-my $header = 'stop_point.h';
+my $header = 'base/stop_point.h';
 my @rebuilt = make("make after a change of $header", '-n', "-W src/$header", 'all') =~ / -c .*-o \S+\.o (\S+\.c)$/mg;
 is_same_data(join("\n", sort map { s{^\./}{}r } @rebuilt), `grep -rlF '#include "$header"' src | sort` =~ s/\n\z//r,
 	'  compiles the files that include it, and no others');

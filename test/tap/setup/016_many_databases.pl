@@ -31,7 +31,7 @@ system("mkdir '$home/tree' && cp -rp --parents Makefile *.control sql src test/b
 {
 	local $ENV{CC} = 'gcc';
 	my $log = "$home/make.log";
-	unlink map { "$objects/src/$_.o" } qw(launcher shmem utility worker/worker);
+	unlink map { "$objects/src/$_.o" } qw(runtime/launcher runtime/shmem runtime/utility worker/worker);
 	is(system("'$home/tree/test/build' PROFILE=-DRA_MAX_DATABASES=2 risk_alert.so >'$log' 2>&1"),
 		0, 'a library with places for two databases') or diag(slurp_file($log));
 }
