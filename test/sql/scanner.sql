@@ -93,6 +93,22 @@ ALTER TABLE sc ADD decision text, ADD risk jsonb;
 SELECT FROM add_screen('sc', decision_column => 'decision', result_column => 'risk');
 INSERT INTO sc (id, at, day, name) VALUES (1, now(), 7, 'x') RETURNING decision, risk -> 'reasons';
 
+-- claim: an aggregate is split into function and value, and joined again
+SELECT p.*, _aggregate(p.function, p.value) = a AS is_same
+  FROM unnest(ARRAY['count(*)', 'count(DISTINCT ROW(a, b))', 'sum(round(a, 2))', 'lag(round(a, 2))', 'lag(round(a, 2), 3)',
+                    'hops(a1, event.b2, 4, 500)', 'mode() WITHIN GROUP (ORDER BY (a || '')''::text))',
+                    'percentile_cont(0.95) WITHIN GROUP (ORDER BY a)']) a, _aggregate_parts(a) p;
+
+-- claim: a call inside a string, or of another schema's function, is no call of ours
+SELECT e, _calls(e, 'rescan_on_load')
+  FROM unnest(ARRAY['a AND risk_alert.rescan_on_load()', 'a = ''risk_alert.rescan_on_load()''::text',
+                    'public.rescan_on_load()']) e;
+
+-- claim: a name is mentioned as a whole, also in a reason that is no SQL
+SELECT string, name, _mentions(string, name)
+  FROM (VALUES ('n_day > 1', 'n'), ('event."A b" > 1', 'A b'), ('card.limit > 1', 'card'), ('it''s {n}', 'n'),
+               ('it''s {event.A b}', 'A b'), ('it''s {(n + 1)}', 'n'), ('A b', 'A b')) t (string, name);
+
 SELECT drain() AS drained \gset
 SELECT unwatch('sc');
 SELECT drop_list('sc_names');

@@ -36,7 +36,11 @@ BEGIN
          WHERE m NOT IN (SELECT jsonb_array_elements(present -> 'models')) OR strpos(used::text, m ->> 'name') > 0;
     END IF;
     names := risk_alert_internal._lists_of(used);
-    computes := used::text ~ 'risk_alert[.]in_list[(][^'']';
+    computes := EXISTS (
+        SELECT FROM jsonb_path_query(used, 'strict $.** ? (@.type() == "string")') string,
+                    risk_alert_internal._expression_terms(string #>> '{}') t
+         WHERE (t.kind, t.qualifier, t.name) = ('call', 'risk_alert', 'in_list')
+           AND NOT starts_with(t.arguments[COALESCE(array_position(t.parameters, 'list'), 1)], ''''));
     RETURN QUERY
         SELECT l.name::text FROM risk_alert.list l
          WHERE CASE WHEN computes OR l.name = ANY (names)

@@ -753,22 +753,26 @@ AS $$
                 WHEN function LIKE '%)' THEN function || ' WITHIN GROUP (ORDER BY '
                 WHEN function ~ '^lag_' THEN 'lag('
                 ELSE function || '(' END
-           || CASE WHEN function ~ '^hops_' THEN substring(value, '^ROW[(](.*)[)]$') ELSE COALESCE(value, '*') END
+           || CASE WHEN function ~ '^hops_' THEN left(substr(value, length('ROW(') + 1), -1) ELSE COALESCE(value, '*') END
            || COALESCE(replace(substring(function, '^(?:lag|hops)(_.*)'), '_', ', '), '') || ')'
 $$;
 COMMENT ON FUNCTION risk_alert_internal._aggregate(text, text) IS 'internal: a feature''s aggregate as users write it';
 
--- And back
+-- The inverse of _aggregate().  The constants of lag() and hops() are part of the function: lag_3.
 CREATE FUNCTION risk_alert_internal._aggregate_parts(aggregate text, OUT function text, OUT value text)
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT CASE WHEN parts[1] = 'count(DISTINCT ' THEN 'count_distinct'
-                ELSE pg_catalog.concat(pg_catalog.split_part(parts[1], ' WITHIN ', 1), '_' || pg_catalog.replace(parts[3], ', ', '_')) END,
-           CASE WHEN parts[1] = 'hops' THEN 'ROW(' || parts[2] || ')' ELSE parts[2] END
-      FROM (SELECT COALESCE(pg_catalog.regexp_match(aggregate, E'^(lag)\\((.*), (\\d+)\\)$'),
-                            pg_catalog.regexp_match(aggregate, '^(hops)[(](.*[^0-9, ][0-9]*), ([0-9, ]+)[)]$'),
-                            pg_catalog.regexp_match(aggregate, E'^(count\\(DISTINCT |\\w+\\([^()]*\\) WITHIN GROUP \\(ORDER BY )(.*)\\)$'),
-                            pg_catalog.regexp_match(aggregate, E'^(\\w+)\\((.*)\\)$'))) a (parts)
+    SELECT CASE WHEN c.written <> aggregate THEN c.written
+                WHEN starts_with(aggregate, 'count(DISTINCT ') THEN 'count_distinct'
+                ELSE array_to_string(c.name || constants, '_') END,
+           CASE WHEN c.written <> aggregate
+                THEN left(substr(aggregate, length(c.written || ' WITHIN GROUP (ORDER BY ') + 1), -1)
+                WHEN starts_with(aggregate, 'count(DISTINCT ') THEN substr(c.arguments[1], length('DISTINCT ') + 1)
+                WHEN c.name = 'hops' THEN format('ROW(%s, %s)', VARIADIC c.arguments)
+                ELSE COALESCE(c.arguments[1], '') END
+      FROM risk_alert_internal._expression_terms(aggregate) c,
+           LATERAL (SELECT c.arguments[CASE c.name WHEN 'hops' THEN 3 ELSE 2 END:]) a (constants)
+     WHERE c.place = 1
 $$;
 COMMENT ON FUNCTION risk_alert_internal._aggregate_parts(text) IS 'internal: function and value as table feature has them';

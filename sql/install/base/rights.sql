@@ -57,7 +57,8 @@ DECLARE
       _check_operand() _event_columns() upgrade_sanctions_rules() _route_uncertain_hits() _holds_payments() _grade_call()
       _certain_hit() _add_embargo_rules() _uncoded_countries() _only_lists() _named_lists() _sanctions_format()
       _add_cause_reference() _add_script_rule() _notice_unless_held() _upgrade_reference() _warn_of_screen()
-      _rescore_checked_columns() _add_missing_script_rule() _add_text_rules() _has_screen()'],
+      _rescore_checked_columns() _add_missing_script_rule() _add_text_rules() _has_screen()
+      _calls() _requires_certain_hit() _sanctions_comparison() _without_lists()'],
     ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() identifier_forms() '
                'part_of_hit() rescan_on_load() at_least() iban_country() bic_country() name_grade() name_is_comparable() '
                '_bic_key()'],

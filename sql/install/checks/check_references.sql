@@ -34,7 +34,8 @@ BEGIN
                         format('CREATE INDEX ON %s (entry)', fullname))::risk_alert_internal._finding).*
               FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attname = 'entry'
               LEFT JOIN pg_attribute l ON l.attrelid = c.oid AND l.attname = 'list'
-             WHERE c.oid = r.relation AND c.reltuples > 10000 AND r.match ~ 'risk_alert[.](name_score|part_of_hit)'
+             WHERE c.oid = r.relation AND c.reltuples > 10000
+               AND risk_alert_internal._calls(r.match, 'name_score', 'name_score_in_text', 'part_of_hit')
                AND NOT EXISTS (SELECT FROM pg_index x
                                 WHERE x.indrelid = c.oid AND x.indisvalid AND x.indpred IS NULL
                                   AND (x.indkey[0] = a.attnum OR (x.indkey[0], x.indkey[1]) = (l.attnum, a.attnum)));

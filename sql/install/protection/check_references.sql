@@ -116,7 +116,7 @@ BEGIN
          WHERE CASE WHEN i.attnum = 0 AND i.hits = 0 AND i.misses_in_row >= 100 AND k.had_rows
                          AND i.definition = hashtextextended(r.match, r.relation::oid::bigint)
                          AND risk_alert_internal._table_exists(r.relation) AND r.relation <> 'risk_alert.sanctioned_names'::regclass
-                         AND r.match !~ 'risk_alert[.](name_score|part_of_hit)'
+                         AND NOT risk_alert_internal._calls(r.match, 'name_score', 'name_score_in_text', 'part_of_hit')
                     THEN risk_alert_internal._reference_matters(r) END;
 END
 $$;

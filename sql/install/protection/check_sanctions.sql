@@ -22,7 +22,7 @@ AS $$
                           (SELECT string_agg(DISTINCT quote_ident(c), ', ') FROM unnest(e.columns::name[] || used) c))
               FROM risk_alert.stream s LEFT JOIN risk_alert.rescore e USING (stream_id),
                    risk_alert_internal._event_columns(s.relation, r.match, r.order_by) used
-             WHERE s.stream_id = r.stream_id AND strpos(r.match, 'risk_alert.rescan_on_load()') > 0
+             WHERE s.stream_id = r.stream_id AND risk_alert_internal._calls(r.match, 'rescan_on_load')
                AND NOT used <@ COALESCE(e.columns::name[], '{}')) p (object, detail, remedy)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._partial_sanctions(risk_alert.reference, text) IS
@@ -42,7 +42,8 @@ DECLARE
 BEGIN
     FOR r IN
         SELECT * FROM risk_alert.reference t
-         WHERE CASE WHEN (t.relation = 'risk_alert.sanctioned_names'::regclass OR strpos(t.match, 'risk_alert.name_score') > 0)
+         WHERE CASE WHEN (t.relation = 'risk_alert.sanctioned_names'::regclass
+                          OR risk_alert_internal._calls(t.match, 'name_score', 'name_score_in_text'))
                          AND risk_alert_internal._table_exists(t.relation) THEN risk_alert_internal._reference_matters(t) END
          ORDER BY t.reference_id
     LOOP
@@ -104,7 +105,7 @@ BEGIN
         RETURN QUERY SELECT * FROM risk_alert_internal._partial_sanctions(r, stream);
 
         -- the comparison that follows a load gets some time, or each daily load would raise an alert
-        CONTINUE WHEN strpos(r.match, 'risk_alert.rescan_on_load()') = 0;
+        CONTINUE WHEN NOT risk_alert_internal._calls(r.match, 'rescan_on_load');
         RETURN QUERY
             SELECT r.stream_id, 'customers', r.name::text, 'degraded', CASE WHEN c.failure IS NULL THEN 'warning' ELSE 'error' END,
                    'stored rows are not yet compared with the sanctions lists',

@@ -15,11 +15,12 @@ BEGIN
                    format('SELECT risk_alert.upgrade_sanctions_rules(%L, name => %L)', s.name, u.name)
               FROM risk_alert.reference r JOIN risk_alert.rule u USING (stream_id, name) JOIN risk_alert.stream s USING (stream_id)
               LEFT JOIN risk_alert.rule p ON (p.stream_id, p.name::text) = (u.stream_id, u.name || '_possible')
-             WHERE CASE WHEN u.status <> 'active' OR u.decision IS DISTINCT FROM 'deny' OR strpos(u.condition, 'name_grade(') = 0
-                             OR strpos(u.condition, ' = ''certain''::text') = 0 THEN false
+             WHERE CASE WHEN u.status <> 'active' OR u.decision IS DISTINCT FROM 'deny' THEN false
+                        WHEN NOT risk_alert_internal._requires_certain_hit(u.condition) THEN false
                         WHEN p.status IS DISTINCT FROM 'active' THEN true
                         ELSE p.decision = 'review' AND NOT risk_alert_internal._holds_payments(s.name)
-                             AND (strpos(r.match, 'rescan_on_load()') = 0 OR risk_alert_internal._has_screen(s.name)) END
+                             AND (NOT risk_alert_internal._calls(r.match, 'rescan_on_load')
+                                  OR risk_alert_internal._has_screen(s.name)) END
              UNION ALL
             SELECT DISTINCT u.stream_id, u.name || ', list',
                    format('List "%s" %s.', l.name, COALESCE('has entries that match no country: ' || w.entries, 'is empty')),

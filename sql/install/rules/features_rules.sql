@@ -21,7 +21,7 @@ DECLARE
 BEGIN
     IF since_text IS NULL THEN
         RETURN NULL;
-    ELSIF aggregate ~* E'^\\s*first_seen\\s*\\(' THEN
+    ELSIF risk_alert_internal._first_name(aggregate) = 'first_seen' THEN
         RAISE feature_not_supported USING
             MESSAGE = 'the window of first_seen() has no beginning',
             HINT = 'Use first(x).';
@@ -242,7 +242,7 @@ DECLARE
 BEGIN
     -- some windows need none, and one without a beginning has none
     window_length := COALESCE(window_length, risk_alert_internal._calendar_length(since_text),
-                              CASE WHEN aggregate ~* E'^\\s*first_seen\\s*\\(' THEN '10 years'::interval END);
+                              CASE WHEN risk_alert_internal._first_name(aggregate) = 'first_seen' THEN '10 years'::interval END);
     PERFORM risk_alert_internal._not_null('stream,name,entity,aggregate,within,include_current,counts',
                                  stream_name, feature_name, entity_columns, aggregate,
                                  window_length::text, current_too::text, counted);

@@ -23,7 +23,9 @@ COMMENT ON VIEW risk_alert_internal._limits IS 'internal: the rules that are lim
 
 CREATE VIEW risk_alert.limits AS
     SELECT s.name AS stream, l.name, COALESCE(f.entity_sql, e.columns, '') AS entity, f.value AS amount, f.within,
-           pg_catalog.regexp_replace(l.maximum, '^[(]?([0-9.]+)[)]?::numeric$', E'\\1') AS maximum,
+           COALESCE((SELECT t.written FROM risk_alert_internal._expression_terms(l.maximum) t    -- a number, without its cast
+                      WHERE t.kind = 'other' AND l.maximum IN (t.written || '::numeric', '(' || t.written || ')::numeric')),
+                    l.maximum) AS maximum,
            f.since, NULLIF(l.filter, 'true') AS filter, l.status
       FROM risk_alert_internal._limits l
       JOIN risk_alert.stream s USING (stream_id)
@@ -147,7 +149,7 @@ BEGIN
     IF risk_alert_internal._expression_names(own_filter) && mark_columns THEN
         decision := NULL;
     END IF;
-    IF own_filter !~ ' IS NOT FALSE[)]?$'
+    IF own_filter NOT LIKE ALL ('{% IS NOT FALSE, % IS NOT FALSE)}')
        AND risk_alert_internal._expression_tokens(replace(own_filter, ' IS NOT ', ' IS ')) && (mark_columns || '{NOT,<>}') THEN
         own_filter := '(' || own_filter || ') IS NOT FALSE';
     END IF;
@@ -305,7 +307,9 @@ BEGIN
     PERFORM risk_alert_internal._warn_of_index(s, limit_name::name);
     IF EXISTS (SELECT FROM pg_attribute a JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (a.attrelid, a.attnum)
                 WHERE (a.attrelid, a.attname, a.atttypid) = (s.relation, s.event_time, 'timestamp'::regtype)
-                  AND pg_get_expr(d.adbin, d.adrelid) ~ '^(now[(]|\w+_timestamp[(]|CURRENT_TIMESTAMP|LOCALTIMESTAMP)') THEN
+                  AND risk_alert_internal._first_name(pg_get_expr(d.adbin, d.adrelid))
+                      IN ('now', 'clock_timestamp', 'statement_timestamp', 'transaction_timestamp', 'current_timestamp',
+                          'localtimestamp')) THEN
         RAISE WARNING 'the default of column "%" depends on the session''s time zone', s.event_time
             USING DETAIL = 'Payments from sessions in different zones fall into different windows.',
                   HINT = format('ALTER TABLE %s ALTER %I SET DEFAULT timezone(%L, now())', s.relation, s.event_time, 'UTC');

@@ -3,18 +3,6 @@
 -- The units are whole objects: a setting of the stream, a reference, a feature, a model or a rule.  There is a conflict if
 -- both sides have changed one object differently, or if one has changed an object that a change of the other uses.
 
--- Searches any text, not just expressions, and errs on the side of a conflict
-CREATE FUNCTION risk_alert_internal._mentions(expressions text, name text) RETURNS bool
-    LANGUAGE sql IMMUTABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT strpos(expressions, name) > 0
-           AND expressions ~ format('(^|[^[:alnum:]_$])%s($|[^[:alnum:]_$])',
-                                    regexp_replace(name, '([^[:alnum:]_])', E'\\\\\\1', 'g'))
-           OR strpos(expressions, quote_ident(name)) > 0 AND quote_ident(name) <> name
-$$;
-COMMENT ON FUNCTION risk_alert_internal._mentions(text, text) IS 'internal: does a text have this name as a whole word?';
-
 CREATE FUNCTION risk_alert_internal._objects(definition jsonb)
     RETURNS TABLE (kind text, name text, status text, place bigint, object jsonb, content jsonb)
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -58,12 +46,13 @@ AS $$
           FROM risk_alert_internal._objects(base) b
           FULL JOIN risk_alert_internal._objects(proposed) p USING (kind, name, status)
           FULL JOIN risk_alert_internal._objects(present) n USING (kind, name, status)
-    ), used (name, ours, expressions) AS (
-        SELECT u.name, u.ours, (SELECT string_agg(e.value, ' ')
-                                  FROM jsonb_each_text(CASE WHEN u.ours THEN u.proposed ELSE u.present END) e
-                                 WHERE e.key IN ('condition', 'aggregate', 'filter', 'inputs', 'match', 'entity_sql',
-                                                 'lookup_sql', 'since', 'former_condition', 'reason', 'order_by'))
-          FROM unit u WHERE (u.ours OR u.theirs) AND u.kind <> 'setting'
+    ), used (name, ours, expression) AS (
+        SELECT u.name, u.ours, string #>> '{}'
+          FROM unit u, jsonb_each(CASE WHEN u.kind = 'setting' THEN NULL WHEN u.ours THEN u.proposed ELSE u.present END) e,
+               jsonb_path_query(e.value, '$[*]') string
+         WHERE (u.ours OR u.theirs)
+           AND e.key IN ('condition', 'aggregate', 'filter', 'inputs', 'match', 'entity_sql', 'lookup_sql', 'since',
+                         'former_condition', 'reason', 'order_by')
     ), merged AS (
         SELECT u.kind, u.name, u.place,
                CASE WHEN NOT u.ours THEN u.present WHEN u.kind = 'setting' THEN u.proposed
@@ -78,7 +67,7 @@ AS $$
            (SELECT string_agg(DISTINCT format('%s "%s"', u.kind, u.name), ', ') FROM unit u
              WHERE u.ours AND u.theirs
                 OR (u.ours OR u.theirs) AND u.kind IN ('reference', 'feature', 'model')
-                   AND EXISTS (SELECT FROM used e WHERE e.ours <> u.ours AND risk_alert_internal._mentions(e.expressions, u.name)))
+                   AND EXISTS (SELECT FROM used e WHERE e.ours <> u.ours AND risk_alert_internal._mentions(e.expression, u.name)))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._merge(jsonb, jsonb, jsonb, name) IS
     'internal: the present definition with the changes from base to proposed, and the objects that conflict';

@@ -45,6 +45,38 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._expression_tokens(text) IS
     'internal: the terms of a stored expression in their order, without casts and parentheses';
 
+CREATE FUNCTION risk_alert_internal._first_name(expression text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN (SELECT t.name FROM risk_alert_internal._expression_terms(expression) t WHERE t.place = 1);
+COMMENT ON FUNCTION risk_alert_internal._first_name(text) IS
+    'internal: the function, column or keyword with which an expression begins';
+
+CREATE FUNCTION risk_alert_internal._calls(expression text, VARIADIC functions text[]) RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert_internal._expression_terms(expression) t
+                    WHERE t.kind = 'call' AND t.qualifier = 'risk_alert' AND t.name = ANY (functions))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._calls(text, text[]) IS
+    'internal: does a stored expression call one of these functions of the extension?';
+
+-- "string" may be any text of a definition: an expression, a reason, or a name without quotes.
+CREATE FUNCTION risk_alert_internal._mentions(string text, name text) RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN strpos(string, name) > 0 OR strpos(string, quote_ident(name)) > 0 THEN EXISTS (
+        SELECT FROM (SELECT string
+                      UNION ALL
+                     SELECT r.placeholder FROM risk_alert_internal._scan_reason(string) r) p (part)
+          LEFT JOIN risk_alert_internal._expression_terms(p.part) t ON true
+         WHERE $2 IN (p.part, t.name, t.qualifier) OR $2 = ANY (string_to_array(p.part, '.')))
+    ELSE false END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._mentions(text, text) IS
+    'internal: does a text of a definition have this name, in whatever role?';
+
 CREATE FUNCTION risk_alert_internal._mentions_reference(reference name, VARIADIC expressions text[])
     RETURNS bool
     LANGUAGE sql IMMUTABLE PARALLEL SAFE

@@ -29,10 +29,10 @@ CREATE VIEW risk_alert_internal._customer_references AS
                            SELECT pg_catalog.string_agg(e.value, ' ' ORDER BY e.value COLLATE "C")
                              FROM risk_alert.list l JOIN risk_alert.list_entry e USING (list_id)
                             WHERE r.relation = 'risk_alert.sanctions_cause'::regclass
-                              AND pg_catalog.strpos(u.conditions, 'in_list(' || pg_catalog.quote_literal(l.name)) > 0)))), 'hex'),
+                              AND l.name IN (SELECT risk_alert_internal._lists_used(u.conditions)))))), 'hex'),
                    (SELECT pg_catalog.max(l.edition) FROM risk_alert.sanctions_list l)) d (definition, edition)
       LEFT JOIN risk_alert.sanctions_comparison c ON (c.stream_id, c.reference) = (r.stream_id, r.name)
-     WHERE pg_catalog.strpos(r.match, 'risk_alert.rescan_on_load()') > 0 AND u.rules IS NOT NULL AND d.edition IS NOT NULL;
+     WHERE risk_alert_internal._calls(r.match, 'rescan_on_load') AND u.rules IS NOT NULL AND d.edition IS NOT NULL;
 COMMENT ON VIEW risk_alert_internal._customer_references IS
     'internal: the references of active rules whose stored rows are compared after a load, and how far that has got';
 
@@ -62,12 +62,10 @@ CREATE FUNCTION risk_alert_internal._find_customers(s risk_alert.stream, r risk_
     SET row_security = off
 AS $$
 DECLARE
-    -- only the first of conditions that are joined by AND
-    by_name text[] := regexp_match(r.match, '^[(]risk_alert[.]name_score[(](.*), [^,]*[.]name, ([23])[)] >= '
-                                            '[(]([0-9.]+)[)]::double precision[)] AND ');
-    by_identifier text[] := regexp_match(r.match, '^[(][^( ]*[.]identifier_keys && risk_alert[.]identifier_forms[(](.*)[)][)] AND '
-                                                  '[(][^( ]*[.]delisted_at IS NULL[)]');
-    expression text := COALESCE(by_name[1], by_identifier[1]);
+    comparison CONSTANT record := risk_alert_internal._sanctions_comparison(r.name, r.match);
+    by_name CONSTANT bool := comparison.function = 'name_score';
+    expression CONSTANT text := CASE WHEN by_name AND comparison.version IN ('2', '3') AND comparison.threshold IS NOT NULL
+                                          OR comparison.function = 'identifier_forms' THEN comparison.operand END;
     harmless text[] := ARRAY['(', ')', ',', '||', ''' ''']
         || ARRAY(SELECT 'event.' || quote_ident(a.attname) FROM pg_attribute a
                   WHERE a.attrelid = s.relation AND a.atttypid = ANY ('{text,varchar,bpchar}'::regtype[]));
@@ -93,16 +91,17 @@ BEGIN
              WHERE n.delisted_at IS NULL
                AND (n.list, n.entry) IN (SELECT e.list, e.entry FROM risk_alert.sanctioned_names e WHERE e.edition > after_edition)
         ), given AS MATERIALIZED (
-            SELECT c.value, by_name IS NULL OR c.value = risk_alert_internal._scorable_name(c.value) AS fits
+            SELECT c.value, NOT by_name OR c.value = risk_alert_internal._scorable_name(c.value) AS fits
               FROM customer c WHERE c.value IS NOT NULL GROUP BY 1
         ), matching (value) AS (
             SELECT m.name COLLATE "C"
               FROM risk_alert.match_names(ARRAY(SELECT g.value FROM given g WHERE g.fits),
-                                          ARRAY(SELECT DISTINCT n.name FROM changed n), by_name[3]::float8, by_name[2]::int) m
-             WHERE by_name IS NOT NULL
+                                          ARRAY(SELECT DISTINCT n.name FROM changed n),
+                                          comparison.threshold::float8, comparison.version::int) m
+             WHERE by_name
              UNION ALL
             SELECT g.value FROM given g, unnest(risk_alert.identifier_forms(g.value)) k
-             WHERE by_name IS NULL AND k IN (SELECT unnest(n.identifier_keys) COLLATE "C" FROM changed n))
+             WHERE NOT by_name AND k IN (SELECT unnest(n.identifier_keys) COLLATE "C" FROM changed n))
         SELECT jsonb_build_object('too_long', EXISTS (SELECT FROM given g WHERE NOT g.fits),
                                   'keys', ARRAY(SELECT c.id FROM customer c WHERE c.value IN (TABLE matching))));
 EXCEPTION WHEN OTHERS THEN

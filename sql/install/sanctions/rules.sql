@@ -23,8 +23,9 @@ CREATE FUNCTION risk_alert_internal._event_operand(argument text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT format(CASE WHEN btrim(argument) ~ '^(("[^"]*")+|[^]["''().,:|+*/[:space:]-]+)$' THEN 'event.%s' ELSE '(%s)' END,
-                  btrim(argument))
+    SELECT format(CASE WHEN count(*) = 1 AND bool_and(t.kind IN ('column', 'other') AND t.qualifier IS NULL)
+                       THEN 'event.%s' ELSE '(%s)' END, btrim(argument))
+      FROM risk_alert_internal._expression_terms(argument) t
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_operand(text) IS 'internal: a column or expression of the event, as a match has it';
 
@@ -55,7 +56,8 @@ BEGIN
         RAISE datatype_mismatch USING MESSAGE = format('birth_date cannot be of type %s', found_type.oid::regtype),
             HINT = format('Pass an expression such as %s.', CASE found_type.typcategory WHEN 'N' THEN 'event.' || btrim(argument) || '::text'
                           ELSE format('event.%s AT TIME ZONE ''UTC''', btrim(argument)) END);
-    ELSIF strpos(argument, '||') > 0 AND argument !~* 'coalesce' THEN
+    ELSIF (SELECT bool_or(t.written = '||') AND NOT bool_or(t.name = 'coalesce')
+             FROM risk_alert_internal._expression_terms(argument) t) THEN
         RAISE WARNING '% is not checked if one of its parts is NULL', parameter
             USING HINT = 'Join the parts with the function concat_ws instead of ||.';
     END IF;
@@ -91,6 +93,38 @@ CREATE FUNCTION risk_alert_internal._certain_hit(party text, reference text) RET
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN pg_catalog.format('(NOT %I.weak AND %s = ''certain'')', reference, risk_alert_internal._grade_call(party, reference));
 COMMENT ON FUNCTION risk_alert_internal._certain_hit(text, text) IS 'internal: the condition that a hit of a reference is certain';
+
+CREATE FUNCTION risk_alert_internal._requires_certain_hit(condition text) RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert_internal._expression_terms(condition) t
+                    WHERE (t.kind, t.qualifier, t.name) = ('call', 'risk_alert', 'name_grade')
+                      AND strpos(condition, t.written || ' = ''certain''::text') > 0)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._requires_certain_hit(text) IS 'internal: does a stored condition have the test of _certain_hit()?';
+
+-- Recognizes the comparison with which create_sanctions_rules() begins a match, and returns its parts, or NULLs for any other
+-- match.  "function" is name_score, name_score_in_text or identifier_forms, and "operand" is what it gets of the event.
+CREATE FUNCTION risk_alert_internal._sanctions_comparison(reference name, match text, OUT function text, OUT operand text,
+                                                          OUT version text, OUT threshold text)
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT min(c.name), min(c.arguments[1]), min(c.arguments[3]), min(n.written)    -- always one row
+      FROM risk_alert_internal._expression_terms(match) c
+      LEFT JOIN risk_alert_internal._expression_terms(match) n
+             ON n.kind = 'other' AND starts_with(match, format('(%s >= (%s)::double precision) AND ', c.written, n.written))
+     WHERE c.kind = 'call' AND c.qualifier = 'risk_alert' AND c.place <= 4
+       AND CASE WHEN c.name IN ('name_score', 'name_score_in_text')
+                THEN starts_with(match, format('(%s >= ', c.written)) AND c.arguments[2] = format('%I.name', reference)
+                     AND '' = ALL (c.parameters)
+                WHEN c.name = 'identifier_forms'
+                THEN starts_with(match, format('(%1$I.identifier_keys && %2$s) AND (%1$I.delisted_at IS NULL)', reference, c.written))
+           END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._sanctions_comparison(name, text) IS
+    'internal: what the match of a sanctions reference compares with the lists, and how';
 
 -- Returns a text such as " AND sanctions.list IN ('ofac', 'uk')", or NULL if "lists" is NULL
 CREATE FUNCTION risk_alert_internal._only_lists(reference text, lists text) RETURNS text
@@ -143,7 +177,7 @@ DECLARE
     decision CONSTANT text := CASE WHEN holds THEN 'review' ELSE 'deny' END;
     main risk_alert.rules := (SELECT r FROM risk_alert.rules r WHERE (r.stream, r.rule) = ($1, id));
     other risk_alert.rules := (SELECT r FROM risk_alert.rules r WHERE (r.stream, r.rule) = ($1, id || '_possible'));
-    is_split CONSTANT bool := strpos(main.condition, ' = ''certain''::text') > 0;
+    is_split CONSTANT bool := risk_alert_internal._requires_certain_hit(main.condition);
 BEGIN
     IF main.decision IS DISTINCT FROM 'deny' OR NOT (holds OR is_split) THEN
         RETURN;

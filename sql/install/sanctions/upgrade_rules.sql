@@ -24,13 +24,38 @@ BEGIN
             USING DETAIL = 'It sends what cannot be compared with the lists to review.',
                   HINT = 'Add the same restriction with risk_alert.alter_rule(), and make it active.';
     END IF;
-    RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, operand, free_text, strpos(r.match, 'rescan_on_load()') > 0,
+    RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, operand, free_text,
+                    risk_alert_internal._calls(r.match, 'rescan_on_load'),
                     CASE WHEN is_restricted THEN 'shadow' ELSE u.status END,
                     (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k), 'pg_catalog');
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_missing_script_rule(risk_alert.stream_references, risk_alert.rules, text, bool) IS
     'internal: see upgrade_sanctions_rules()';
+
+-- Removes what _only_lists() has added to a match.  A restriction of another form is refused, since it would go on excluding
+-- lists that the caller asks for.
+CREATE FUNCTION risk_alert_internal._without_lists(reference name, match text) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    named CONSTANT text[] := risk_alert_internal._named_lists(match);
+    literals CONSTANT text := (SELECT string_agg(format('%L::text', n), ', ') FROM unnest(named) n);
+    compared text;
+BEGIN
+    FOREACH compared IN ARRAY ARRAY[literals, format('ANY (ARRAY[%s])', literals), format('ANY (%L::text[])', named)] LOOP
+        match := replace(match, format(' AND (%I.list = %s)', reference, compared), '');
+    END LOOP;
+    IF risk_alert_internal._named_lists(match) <> '{}' THEN
+        RAISE feature_not_supported USING MESSAGE = format('cannot change the lists of reference "%s"', reference),
+            DETAIL = 'Its match names them in another way than create_sanctions_rules() does.',
+            HINT = 'Change the match with risk_alert.alter_reference().';
+    END IF;
+    RETURN match;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._without_lists(name, text) IS 'internal: see upgrade_sanctions_rules()';
 
 -- Upgrades one reference and its rules, and returns the names of the rules that it creates
 CREATE FUNCTION risk_alert_internal._upgrade_reference(r risk_alert.stream_references, lists text) RETURNS SETOF text
@@ -43,14 +68,13 @@ DECLARE
     end_of_call CONSTANT text := format(', %I.name, 3)', r.reference);
     match text := replace(r.match, end_of_old_call, end_of_call);
     order_by text := replace(r.order_by, end_of_old_call, end_of_call);
-    party CONSTANT text := substr(split_part(match, end_of_call, 1), length(call) + 2);
-    by_name CONSTANT bool := starts_with(match, '(' || call) AND strpos(match, end_of_call || ' >= ') > 0;
-    text_call CONSTANT text := '(risk_alert.name_score_in_text(';
-    free_text CONSTANT text := CASE WHEN starts_with(match, text_call)
-                                    THEN substr(split_part(match, format(', %I.name) >= ', r.reference), 1), length(text_call) + 1) END;
+    comparison CONSTANT record := risk_alert_internal._sanctions_comparison(r.reference, match);
+    party CONSTANT text := comparison.operand;
+    by_name CONSTANT bool := (comparison.function = 'name_score' AND comparison.version = '3') IS TRUE;
+    by_text CONSTANT bool := (comparison.function = 'name_score_in_text') IS TRUE;
     u risk_alert.rules := (SELECT t FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference));
 BEGIN
-    IF u.rule IS NULL OR (NOT by_name AND strpos(match, call) > 0) THEN
+    IF u.rule IS NULL OR (NOT by_name AND risk_alert_internal._calls(match, 'name_score')) THEN
         RAISE WARNING 'reference "%" is left as it is, since it is not as create_sanctions_rules() makes it', r.reference
             USING HINT = 'Change it with risk_alert.alter_reference() if it should use version 3 of name_score(), or other lists.';
         RETURN;
@@ -60,18 +84,17 @@ BEGIN
                             risk_alert_internal._certain_hit(party, r.reference) || ' DESC, ' || call || party || end_of_call || ' DESC');
     END IF;
     IF lists IS NOT NULL THEN
-        match := regexp_replace(match, ' AND [(](("[^"]*")+|[^ (]+)[.]list = (''[^'']*''::text|ANY [(][^)]*[)])[)]', '', 'g')
-                 || risk_alert_internal._only_lists(quote_ident(r.reference), lists);
+        match := risk_alert_internal._without_lists(r.reference, match) || risk_alert_internal._only_lists(quote_ident(r.reference), lists);
     END IF;
     IF match <> r.match THEN
         PERFORM risk_alert.alter_reference(r.stream, quote_ident(r.reference), match => match, order_by => order_by);
     END IF;
     IF by_name THEN
         RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(r.stream, r.reference, party,
-                                                                             strpos(match, 'rescan_on_load()') > 0, 'pg_catalog');
+                                       risk_alert_internal._calls(match, 'rescan_on_load'), 'pg_catalog');
     END IF;
-    IF by_name OR free_text IS NOT NULL THEN
-        RETURN QUERY SELECT * FROM risk_alert_internal._add_missing_script_rule(r, u, COALESCE(free_text, party), NOT by_name);
+    IF by_name OR by_text THEN
+        RETURN QUERY SELECT * FROM risk_alert_internal._add_missing_script_rule(r, u, party, by_text);
     END IF;
     FOR u IN SELECT * FROM risk_alert.rules t
               WHERE t.stream = r.stream AND t.rule IN (r.reference, r.reference || '_doubtful') AND (t.decision, t.priority) = ('review', 0)

@@ -83,9 +83,11 @@ CREATE FUNCTION risk_alert_internal._is_joined_in_reasons(who risk_alert_interna
 AS $$
     SELECT EXISTS (
         SELECT FROM risk_alert.rule_set v, jsonb_path_query(v.definition, '$.rules[*].reason') reason,
-                    regexp_matches(reason #>> '{}', '(?<=[A-Za-z0-9}])[{]([^{}]*)[}]|[{]([^{}]*)[}](?=[A-Za-z0-9{])', 'g') m,
-                    COALESCE(m[1], m[2]) placeholder, risk_alert_internal._row_scope(v.stream_id, v.version, who) r
-         WHERE v.stream_id = ANY (who.ids || who.readers)
+                    LATERAL (SELECT p.placeholder, concat(right(lag(p.written) OVER places, 1), left(lead(p.written) OVER places, 1))
+                               FROM risk_alert_internal._scan_reason(reason #>> '{}') WITH ORDINALITY p
+                             WINDOW places AS (ORDER BY p.ordinality)) m (placeholder, neighbors),
+                    risk_alert_internal._row_scope(v.stream_id, v.version, who) r
+         WHERE v.stream_id = ANY (who.ids || who.readers) AND placeholder IS NOT NULL AND neighbors ~ '[A-Za-z0-9{}]'
            AND (r.scope ? placeholder
                 OR CASE WHEN placeholder ~ '^[(][^''"]*[)]$'
                         THEN risk_alert_internal._form_of(placeholder, r.scope, who) IS NOT NULL

@@ -60,6 +60,7 @@
 #include "rules/score/rollout.h"
 #include "rules/score/score.h"
 #include "rules/score/shown.h"
+#include "rules/text/scanner.h"
 
 typedef struct RaRuleDraft
 {
@@ -968,7 +969,7 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 	}
 	draft.rule.decides = row->decision != NULL;
 	draft.rule.priority = row->priority;
-	draft.rule.at_least = strstr(row->condition, "risk_alert.at_least()") != NULL;
+	draft.rule.at_least = ra_scan_calls(row->condition, "at_least");
 	draft.rule.wait = row->wait.day * USECS_PER_DAY + row->wait.time;
 	draft.runs = draft.rule.status == RA_RULE_SHADOW || draft.rule.status == RA_RULE_ACTIVE;
 	if (draft.rule.wait > 0 && draft.rule.status != RA_RULE_RETIRED)

@@ -92,6 +92,24 @@ ra_scan_terms(const char *text)
 	return terms;
 }
 
+bool
+ra_scan_calls(const char *text, const char *function)
+{
+	ListCell   *lc;
+
+	if (strstr(text, function) == NULL)
+		return false;
+	foreach(lc, ra_scan_terms(text))
+	{
+		const RaTerm *term = lfirst(lc);
+
+		if (term->kind == RA_TERM_CALL && strcmp(term->name, function) == 0 &&
+			term->qualifier != NULL && strcmp(term->qualifier, "risk_alert") == 0)
+			return true;
+	}
+	return false;
+}
+
 List *
 ra_scan_identifiers(const char *expression, const char *reason)
 {

@@ -64,4 +64,7 @@ extern List *ra_scan_terms(const char *text);
  */
 extern List *ra_scan_identifiers(const char *expression, const char *reason);
 
+/* Does the text call this function of the extension? */
+extern bool ra_scan_calls(const char *text, const char *function);
+
 #endif							/* RA_SCANNER_H */
