@@ -166,7 +166,7 @@ check_float(const RaMeasureSpec *measure, const RaValue **values, uint32_t n,
 	}
 }
 
-/* Exercise hints and prefetching as real use does, with ranges that slide and are noted */
+/* Exercise hints as real use does, with ranges that slide and are noted */
 static void
 check_noted(const Model *model, int m)
 {
@@ -177,17 +177,11 @@ check_noted(const Model *model, int m)
 	{
 		int64_t		begin = model->now - (8 << 3 * nth);
 		uint32_t	lo = model_bound(model, begin);
-		RaWindowReads reads = {0};
 
 		CHECK(ra_window_begin(w, &model->spec, nth + 7 * m, begin) == lo);
 		ra_window_note_begin(w, &model->spec, nth + 7 * m, lo);
 		CHECK(ra_window_begin(w, &model->spec, RA_WINDOW_NOW, begin) == lo);
 		ra_window_note_begin(w, &model->spec, RA_WINDOW_NOW, lo);
-		ra_window_reads(&reads, m, nth + 7 * m, RA_WANT_MAX);
-		ra_window_prefetch_end(w, &model->spec);
-		ra_window_prefetch_ranges(w, &model->spec, &reads, nth > 0);
-		if (model->count > 0)
-			ra_window_prefetch_values(w, &model->spec, model->events[model->count / 2].values);
 		if (measure->kind == RA_MEASURE_INT && measure->minmax)
 			ra_window_note_extremum(w, &model->spec, m, nth, lo, w->count - (w->count > lo),
 									nth % 2);

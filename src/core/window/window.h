@@ -292,29 +292,6 @@ extern void ra_window_note_extremum(RaWindow *w, const RaWindowSpec *spec, int m
 extern void ra_window_note_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth,
 									uint32_t lo, uint32_t hi);
 
-/* What features read of a window */
-typedef struct RaWindowReads
-{
-	uint8_t		begins[RA_MAX_MEASURES];	/* by measure: of ranges, a bit for each */
-	uint8_t		all;			/* those of all measures */
-	uint64_t	extrema;		/* a bit for each measure */
-} RaWindowReads;
-
-/* One more: the range of ra_window_begin()'s nth, and what is wanted of it */
-extern void ra_window_reads(RaWindowReads *reads, int m, int nth, int want);
-
-/*
- * Ask the processor for the memory that an event's arrival will touch, or its ranges, if it is held
- * or not.  The window may change, or become another's, meanwhile.
- */
-extern void ra_window_prefetch_end(const RaWindow *w, const RaWindowSpec *spec);
-extern void ra_window_prefetch_ranges(const RaWindow *w, const RaWindowSpec *spec,
-									  const RaWindowReads *reads, bool held);
-
-/* Likewise what the values of an event that is to arrive will touch; the window must not change */
-extern void ra_window_prefetch_values(const RaWindow *w, const RaWindowSpec *spec,
-									  const RaValue *values);
-
 /* Index of the event with that time and key, or -1 */
 extern int64_t ra_window_find(const RaWindow *w, int64_t time, uint64_t key);
 

@@ -318,61 +318,18 @@ ra_cache_prefetch_chain(RaInstance instance, RaEntityHash hash)
 }
 
 /* p may point to an entry that was freed: nothing is read there */
-static inline void
-prefetch_entry(RaOffset p)
-{
-	if (p != 0)
-	{
-		char	   *entry = ra_cache_address(p);
-
-		__builtin_prefetch(entry);
-		__builtin_prefetch(entry + 64);
-		__builtin_prefetch(entry + 128);
-	}
-}
-
 void
 ra_cache_prefetch_entry(RaInstance instance, RaEntityHash hash)
 {
+	RaOffset	p;
+
 	if (instance.serial == 0)
 		return;
 
 	/* without the lock: whatever it points to by now, a prefetch can't fault */
-	prefetch_entry(chains[chain_of(position_of(instance.serial, hash.h[0]))]);
-}
-
-void
-ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
-						 const RaWindowReads *reads)
-{
-	uint32		position;
-	RaOffset	p;
-
-	Assert(ra_holds_no_lock());
-	if (instance.serial == 0)
-		return;
-
-	/*
-	 * This needs the lock, since it reads the window at offsets that it computes from the window's
-	 * header.  Any process may evict the entry and reuse its memory, which would make them point
-	 * anywhere.  A hint is not worth waiting for.
-	 */
-	position = position_of(instance.serial, hash.h[0]);
-	if (!LWLockConditionalAcquire(chain_lock(position), LW_SHARED))
-		return;
-	p = chains[chain_of(position)];
-	if (p != 0)
-	{
-		CacheEntry *entry = entry_at(p);
-
-		if (entry->h[0] != hash.h[0] || entry->serial != instance.serial)
-			prefetch_entry(entry->next);
-		else if (!entry->wide && reads != NULL)
-			ra_window_prefetch_ranges(ENTRY_WINDOW(entry), spec, reads, true);
-		else if (!entry->wide)
-			ra_window_prefetch_end(ENTRY_WINDOW(entry), spec);
-	}
-	LWLockRelease(chain_lock(position));
+	p = chains[chain_of(position_of(instance.serial, hash.h[0]))];
+	for (Size at = 0; p != 0 && at < 192; at += 64)
+		__builtin_prefetch((char *) ra_cache_address(p) + at);
 }
 
 bool

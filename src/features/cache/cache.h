@@ -109,14 +109,11 @@ extern void ra_cache_note_check(RaInstance instance, bool differs);
 extern void ra_cache_note_late(RaInstance instance, bool screened, int64 by);
 
 /*
- * Hints that the entity will be looked up soon: first the chain's head, a few
- * events later the entry it leads to, then what will be touched of its window: by these reads,
- * or (NULL) by an event that arrives.  All of this is seldom in the processor's cache.
+ * Prefetch an entity that will be looked up soon: first the head of its chain, and a few events
+ * later the entry that this leads to.
  */
 extern void ra_cache_prefetch_chain(RaInstance instance, RaEntityHash hash);
 extern void ra_cache_prefetch_entry(RaInstance instance, RaEntityHash hash);
-extern void ra_cache_prefetch_window(RaInstance instance, RaEntityHash hash,
-									 const RaWindowSpec *spec, const RaWindowReads *reads);
 
 /*
  * Only an instance's one writer calls what follows, without holding a lock of the cache.

@@ -484,7 +484,6 @@ ra_features_arrange(RaFeatureSet *fs)
 				Max(e->measures[feature->measure].values_span, span + e->delay);
 		if (spec->kind == RA_MEASURE_HASH)
 		{
-			e->has_distinct = true;
 			spec->span = Max(spec->span, span);
 			spec->distinct |= !feature->needs_values;
 		}
@@ -521,8 +520,6 @@ ra_features_arrange(RaFeatureSet *fs)
 		}
 		if (spec->kind == RA_MEASURE_HASH && span == spec->span)
 			spec->begin = feature->begin;
-		ra_window_reads(&e->reads, feature->measure, feature->begin,
-						ra_aggregates[feature->function].want);
 		if (ra_aggregates[feature->function].look == RA_READ_PERCENTILE &&
 			feature->noted < RA_FRACTIONS)
 			e->spec.fractions[feature->measure][feature->noted] = (float) feature->fraction;

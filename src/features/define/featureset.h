@@ -132,11 +132,9 @@ typedef struct RaEntity
 	uint64		layout_hash;	/* identifies the relation, columns and measures */
 	uint64		identity_hash;	/* like layout_hash, but independent of the measures */
 	RaWindowSpec spec;
-	RaWindowReads reads;		/* parts of a window that its features read */
 	RaMeasure  *measures;		/* spec.nmeasures of them */
 	uint64		left_out;		/* bitmap of measures not to evaluate; see ra_session_lookup() */
 	int64		max_span;		/* longest window plus delay, in us (month = 31 days) */
-	bool		has_distinct;	/* some measure is used to count distinct values */
 	bool		read_own;		/* some feature reads the event's own window */
 	bool		has_index;		/* a btree index starts with the columns, then the time */
 	bool		shared;			/* events read windows that have rows of other nodes */

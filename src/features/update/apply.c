@@ -36,8 +36,6 @@
 #define PREFETCH_IDS 12
 #define PREFETCH_CHAIN 8
 #define PREFETCH_ENTRY 4
-#define PREFETCH_WINDOW 2
-#define PREFETCH_VALUES 1
 
 /* A window that no rule has needed is loaded after this many events */
 #define FREQUENT_EVENTS 32
@@ -60,8 +58,7 @@ static bool is_frequent(RaEntityHash hash);
 static void note_foreign(RaFeed *feed, RaBatchEvent *event);
 static void apply_in_order(RaFeed *feed, int n);
 static bool apply_by_window(RaFeed *feed, int n);
-static void prefetch_entity(RaFeed *feed, int e, int n, bool ranges);
-static void prefetch_values(RaFeed *feed, const RaBatchEvent *event, int n);
+static void prefetch_entity(RaFeed *feed, int e, int n);
 static void apply_event(RaFeed *feed, int n, const RaBatchEvent *event);
 static void apply_arrival(RaFeed *feed, RaBatchEvent *event);
 static void apply_remove(RaFeed *feed, int n, RaEntityId id, const RaRow *row);
@@ -247,7 +244,7 @@ void
 ra_apply_prefetch(RaFeed *feed, int e)
 {
 	for (int n = 0; n < feed->nentities; n++)
-		prefetch_entity(feed, e, n, true);
+		prefetch_entity(feed, e, n);
 }
 
 static void
@@ -359,7 +356,7 @@ apply_in_order(RaFeed *feed, int n)
 {
 	for (int e = feed->forgotten; e < feed->nevents; e++)
 	{
-		prefetch_entity(feed, e, n, false);
+		prefetch_entity(feed, e, n);
 		if (feed->events[e].usable)
 			apply_event(feed, n, &feed->events[e]);
 	}
@@ -394,12 +391,9 @@ apply_by_window(RaFeed *feed, int n)
 	return true;
 }
 
-/*
- * Fetch ahead what the events behind event number e will need to be applied, or
- * (ranges) to be scored.
- */
+/* Prefetch the cache entries of the events after event number e */
 static void
-prefetch_entity(RaFeed *feed, int e, int n, bool ranges)
+prefetch_entity(RaFeed *feed, int e, int n)
 {
 	if (e + PREFETCH_EVENT < feed->nevents)
 		__builtin_prefetch(&feed->events[e + PREFETCH_EVENT].ids);
@@ -419,33 +413,6 @@ prefetch_entity(RaFeed *feed, int e, int n, bool ranges)
 		if (id->present)
 			ra_cache_prefetch_entry(feed->instances[n], id->hash);
 	}
-	if (e + PREFETCH_WINDOW < feed->nevents)
-	{
-		RaEntityId *id = &feed->events[e + PREFETCH_WINDOW].ids[n];
-
-		if (id->present)
-			ra_cache_prefetch_window(feed->instances[n], id->hash,
-									 &feed->fs->entities[n].spec,
-									 ranges ? &feed->fs->entities[n].reads : NULL);
-	}
-	if (!ranges && e + PREFETCH_VALUES < feed->nevents && feed->fs->entities[n].has_distinct)
-		prefetch_values(feed, &feed->events[e + PREFETCH_VALUES], n);
-}
-
-/* Fetch ahead what an event's values will be compared with where they are looked for */
-static void
-prefetch_values(RaFeed *feed, const RaBatchEvent *event, int n)
-{
-	RaWindow   *window;
-	bool		wide;
-
-	if (!event->usable || event->op == RA_OP_DELETE || !event->row.timed || !event->ids[n].present ||
-		event->measures[n] == NULL)
-		return;
-	window = ra_cache_lock(feed->instances[n], event->ids[n].hash, RA_CACHE_WRITE, &wide);
-	if (window && !wide)
-		ra_window_prefetch_values(window, &feed->fs->entities[n].spec, event->measures[n]);
-	ra_cache_unlock(feed->instances[n], event->ids[n].hash);
 }
 
 /* Bring the event's windows of entity definition n up to date */

@@ -19,7 +19,7 @@
 #define PREFETCH_IDS	8
 #define PREFETCH_CHAIN	6
 #define PREFETCH_ENTRY	4
-#define PREFETCH_WINDOW	2
+#define PREFETCH_VALUES	2
 
 RaBatchEvent *
 ra_feed_add(RaFeed *feed)
@@ -176,12 +176,9 @@ ra_feed_prefetch(const RaFeed *feed, RaBatchEvent *const *events, int i, int n, 
 		ra_cache_prefetch_chain(instance, id->hash);
 	if ((id = first_id(events, i + PREFETCH_ENTRY, n, entity, lookup)) != NULL)
 		ra_cache_prefetch_entry(instance, id->hash);
-	if ((id = first_id(events, i + PREFETCH_WINDOW, n, entity, lookup)) != NULL)
-		ra_cache_prefetch_window(instance, id->hash, &feed->fs->entities[entity].spec,
-								 lookup >= 0 ? &feed->fs->entities[entity].reads : NULL);
-	if (i + PREFETCH_WINDOW < n && events[i + PREFETCH_WINDOW]->op != RA_OP_DELETE &&
-		events[i + PREFETCH_WINDOW]->row.timed)
-		__builtin_prefetch(events[i + PREFETCH_WINDOW]->measures[entity]);
+	if (i + PREFETCH_VALUES < n && events[i + PREFETCH_VALUES]->op != RA_OP_DELETE &&
+		events[i + PREFETCH_VALUES]->row.timed)
+		__builtin_prefetch(events[i + PREFETCH_VALUES]->measures[entity]);
 }
 
 HTAB *
