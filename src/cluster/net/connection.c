@@ -430,12 +430,6 @@ ra_conn_refused(RaConn *conn, const PGresult *res, RaConnFailure *why)
 	return ra_greeting_refused(&conn->greeting, conn->node, res, why);
 }
 
-RaPreparedSet **
-ra_conn_prepared(RaConn *conn)
-{
-	return &conn->prepared;
-}
-
 bool
 ra_conn_lost(RaConn *conn)
 {
@@ -657,7 +651,6 @@ ra_conn_close(RaConn *conn)
 	if (conn->busy)
 		ra_nodestat_end(conn->node);
 	PQclear(conn->result);
-	ra_prepared_free(conn->prepared);
 	ra_connect_end(&conn->connecting);
 	ra_greeting_free(&conn->greeting);
 	if (conn->pg)

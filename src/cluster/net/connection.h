@@ -29,7 +29,6 @@
 #include "foreign/foreign.h"
 #include "libpq-fe.h"
 
-#include "cluster/net/prepared.h"
 
 typedef struct RaConn RaConn;
 
@@ -135,9 +134,6 @@ extern uint32 *ra_conn_notes(RaConn *conn);
 
 /* The name that the database there has as a part of global transactions (part.h); empty at first */
 extern char *ra_conn_part(RaConn *conn);
-
-/* And the statements that it has had prepared there */
-extern RaPreparedSet **ra_conn_prepared(RaConn *conn);
 
 /*
  * Has the node given up waiting for its synchronous standby at a COMMIT or PREPARE TRANSACTION?  The

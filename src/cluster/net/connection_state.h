@@ -46,7 +46,6 @@ struct RaConn
 	bool		unreplicated;	/* see ra_conn_unreplicated() */
 	uint32		notes;			/* for use by its owner */
 	char		part[RA_PART_NAME_SIZE];	/* see ra_conn_part() */
-	RaPreparedSet *prepared;	/* statements that its owner has prepared */
 
 	bool		taken;
 	bool		adopted;		/* released by its owner, not at transaction end */

@@ -23,10 +23,4 @@ extern RaStatementKind ra_statement_kind(const char *sql);
  */
 extern bool ra_may_follow(const char *sql);
 
-/*
- * Does the text alone say of which types its constants and parameters are?  That is, it has no string constant, and
- * each parameter is followed by its type: $1::int.
- */
-extern bool ra_fixed_types(const char *sql);
-
 #endif							/* RA_STATEMENT_H */

@@ -56,7 +56,6 @@
 typedef struct Statement
 {
 	const char *name;			/* prepared by it, if not NULL */
-	bool		make;			/* only that: sql is to be */
 	bool		simple;			/* a command of ours that is all of the message */
 	const char *sql;
 	int			nparams;
@@ -86,7 +85,7 @@ static void add_statement(Batch *batch, const char *sql, int nparams, const char
 static void make_room(RaBranch *branch);
 static void add_pending(Batch *batch, RaBranch *branch);
 static void enter_level(Batch *batch, RaBranch *branch, int level);
-static bool send_batch(RaBranch *branch, const Batch *batch, int first, int counted, int asked, RaPrepared *prepared);
+static bool send_batch(RaBranch *branch, const Batch *batch, int counted, int asked);
 static bool send_statement(RaBranch *branch, const Statement *s);
 static bool advance(RaBranch *branch);
 static void take_result(RaBranch *branch, PGresult *res);
@@ -231,9 +230,7 @@ ra_branch_start(RaBranch *branch, const char *sql, int nparams, const char *cons
 	bool		writes = kind == RA_STATEMENT_WRITES;
 	Batch		batch = {0};
 	int			user;
-	int			first;
 	int			asked = -1;
-	RaPrepared *prepared = NULL;
 
 	Assert(branch->state == RA_BRANCH_ACTIVE && !branch->busy);
 	if (kind == RA_STATEMENT_CONTROLS)
@@ -244,8 +241,6 @@ ra_branch_start(RaBranch *branch, const char *sql, int nparams, const char *cons
 
 	if (kind == RA_STATEMENT_DEALLOCATES)
 		*ra_conn_notes(branch->conn) |= NOTE_DEALLOCATED;
-	if (writes && (*ra_conn_notes(branch->conn) & NOTE_DEALLOCATED) == 0)
-		prepared = ra_prepared_find(ra_conn_prepared(branch->conn), sql);
 	make_room(branch);
 
 	/* all modes: what plain BEGIN means there may change at any time, by a reload for instance */
@@ -259,17 +254,8 @@ ra_branch_start(RaBranch *branch, const char *sql, int nparams, const char *cons
 	}
 	add_pending(&batch, branch);
 	enter_level(&batch, branch, level);
-	first = batch.n;
-	if (prepared && prepared->state == RA_PREPARED_LATER)
-	{
-		add_statement(&batch, sql, 0, NULL);
-		batch.statements[first].name = prepared->name;
-		batch.statements[first].make = true;
-	}
 	user = batch.n;
 	add_statement(&batch, sql, nparams, params);
-	if (prepared && (prepared->state == RA_PREPARED_LATER || prepared->state == RA_PREPARED_DONE))
-		batch.statements[user].name = prepared->name;
 
 	/* with others, it will be prepared if it has written: most statements tell that themselves */
 	if (branch->xid[0] == '\0' && !last && !(has_others() && (writes || branch->wrote)))
@@ -286,7 +272,7 @@ ra_branch_start(RaBranch *branch, const char *sql, int nparams, const char *cons
 		branch->base_work = true;
 	if (kind == RA_STATEMENT_NOTIFIES)
 		branch->wrote = true;	/* what PREPARE has to say about it shall be heard */
-	if (!send_batch(branch, &batch, first, user, asked, prepared))
+	if (!send_batch(branch, &batch, user, asked))
 	{
 		branch->state = RA_BRANCH_BROKEN;
 		ereport(ERROR,
@@ -335,7 +321,7 @@ ra_branch_ask(RaBranch *branch)
 
 	add_pending(&batch, branch);
 	asked = add_question(&batch, branch);
-	if (!send_batch(branch, &batch, -1, -1, asked, NULL))
+	if (!send_batch(branch, &batch, -1, asked))
 		ra_branch_check(branch);
 }
 
@@ -433,7 +419,7 @@ spoiled(RaBranch *branch)
 		return status != PQTRANS_INTRANS;
 
 	/* it has ended with the savepoint made, or nobody knows */
-	return branch->position < branch->first ||
+	return branch->position < branch->counted ||
 		(branch->position <= branch->counted && status != PQTRANS_INERROR);
 }
 
@@ -495,11 +481,11 @@ ra_branch_send(RaBranch *branch, const char *command)
 	add_pending(&batch, branch);
 	add_statement(&batch, command, 0, NULL);
 	batch.statements[0].simple = batch.n == 1;
-	return send_batch(branch, &batch, -1, -1, -1, NULL);
+	return send_batch(branch, &batch, -1, -1);
 }
 
 static bool
-send_batch(RaBranch *branch, const Batch *batch, int first, int counted, int asked, RaPrepared *prepared)
+send_batch(RaBranch *branch, const Batch *batch, int counted, int asked)
 {
 	int			i;
 
@@ -509,9 +495,7 @@ send_batch(RaBranch *branch, const Batch *batch, int first, int counted, int ask
 	branch->position = 0;
 	branch->affected = 0;
 	branch->tag[0] = '\0';
-	branch->first = first;
 	branch->counted = counted;
-	branch->prepared = prepared;
 	branch->asked = asked;
 	branch->pipeline = batch->n > 1;
 
@@ -539,8 +523,6 @@ send_statement(RaBranch *branch, const Statement *s)
 {
 	if (s->simple)
 		return PQsendQuery(branch->pg, s->sql);
-	if (s->make)
-		return PQsendPrepare(branch->pg, s->name, s->sql, 0, NULL);
 	if (s->name)
 		return PQsendQueryPrepared(branch->pg, s->name, s->nparams, s->params, NULL, NULL, 0);
 	return PQsendQueryParams(branch->pg, s->sql, s->nparams, NULL, s->params, NULL, NULL, 0);
@@ -610,11 +592,7 @@ take_result(RaBranch *branch, PGresult *res)
 
 				branch->affected = n[0] ? strtoll(n, NULL, 10) : 0;
 				branch->wrote = branch->wrote || (branch->writer && branch->affected > 0);
-				if (branch->prepared && PQnfields(res) == 0)
-					ra_prepared_ran(branch->prepared);
 			}
-			else if (branch->position == branch->first)
-				branch->prepared->state = RA_PREPARED_DONE;
 			else if (branch->position == branch->asked && PQntuples(res) == 1)
 			{
 				branch->unsure = false;
@@ -641,23 +619,12 @@ take_result(RaBranch *branch, PGresult *res)
 	PQclear(res);
 }
 
-/* What its prepared statements have to do with it */
+/* Stop using XID_STATEMENT if somebody has deallocated it */
 static void
 note_failure(RaBranch *branch, const char *sqlstate)
 {
-	bool		ours = branch->position >= branch->first && branch->position <= branch->counted &&
-		branch->prepared && branch->prepared->sql;
-
-	if (sqlstate == NULL)
-		return;
-
-	/* somebody has taken them away */
-	if (strcmp(sqlstate, "26000") == 0 && (ours || branch->position == branch->asked))
+	if (sqlstate != NULL && strcmp(sqlstate, "26000") == 0 && branch->position == branch->asked)
 		*ra_conn_notes(branch->conn) |= NOTE_DEALLOCATED;
-
-	/* it was prepared for a type, say, that is not there any more; a right that is missing is no such case */
-	if (ours && strcmp(sqlstate, "42501") != 0 && (strncmp(sqlstate, "42", 2) == 0 || strncmp(sqlstate, "XX", 2) == 0))
-		ra_prepared_start_over(branch->prepared);
 }
 
 static void
