@@ -15,33 +15,30 @@ CREATE FUNCTION bench.window_query() RETURNS text LANGUAGE sql STABLE AS $$
 $$;
 
 -- Runs a query into a temporary table, and returns the events per second
-CREATE FUNCTION bench.rate(result text, query text, workers int DEFAULT 0) RETURNS float8
+CREATE FUNCTION bench.rate(result text, query text) RETURNS float8
 LANGUAGE plpgsql AS $$
 DECLARE
     events bigint := (SELECT count(*) FROM payments);
     began timestamptz := clock_timestamp();
 BEGIN
-    PERFORM set_config('max_parallel_workers_per_gather', workers::text, true);
-    PERFORM set_config('parallel_setup_cost', '0', true);    -- also for the few rows of --short
     EXECUTE format('CREATE TEMP TABLE %I ON COMMIT DROP AS %s', result, query);
     RETURN events / extract(epoch FROM clock_timestamp() - began);
 END
 $$;
 
--- Events per second of backtest() without and with a parallel worker, and of the query
-CREATE FUNCTION bench.time_backtest(OUT alone float8, OUT shared float8, OUT windows float8)
+-- Events per second of backtest() and of the query
+CREATE FUNCTION bench.time_backtest(OUT alone float8, OUT windows float8)
 LANGUAGE plpgsql AS $$
 DECLARE
     ours text := 'SELECT rule, fired FROM risk_alert.backtest(''payments'') WHERE rule IS NOT NULL';
     different bigint;
 BEGIN
     alone := bench.rate('found', ours);
-    shared := bench.rate('found_shared', ours, workers => 1);
     windows := bench.rate('expected', bench.window_query());
 
     SELECT count(*) INTO different
-      FROM found f FULL JOIN found_shared s USING (rule) FULL JOIN expected e USING (rule)
-     WHERE f.fired IS DISTINCT FROM e.fired OR s.fired IS DISTINCT FROM e.fired;
+      FROM found f FULL JOIN expected e USING (rule)
+     WHERE f.fired IS DISTINCT FROM e.fired;
     IF different > 0 OR (SELECT sum(fired) FROM found) = 0 THEN
         RAISE 'backtest() and the query differ for % rules, or find nothing', different;
     END IF;

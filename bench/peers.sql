@@ -35,13 +35,12 @@ BEGIN
 END
 $$;
 
--- Runs backtest(), with a parallel worker allowed for each core
-CREATE FUNCTION bench.time_backtest(cores int, OUT seconds float8, OUT fired bigint)
+-- Runs backtest()
+CREATE FUNCTION bench.time_backtest(OUT seconds float8, OUT fired bigint)
 LANGUAGE plpgsql AS $$
 DECLARE
     began timestamptz := clock_timestamp();
 BEGIN
-    PERFORM set_config('max_parallel_workers_per_gather', cores::text, true);
     SELECT b.fired INTO STRICT fired FROM risk_alert.backtest('payments') b WHERE rule = 'unusual';
     seconds := extract(epoch FROM clock_timestamp() - began);
 END

@@ -9,7 +9,7 @@
 
 #include "base/shmem_area.h"
 
-/* A running backtest's entry in shared memory, which parallel workers may use too */
+/* A running backtest's entry in shared memory */
 typedef struct RaProgress RaProgress;
 
 typedef enum RaPhase

@@ -19,7 +19,6 @@
  *   does not.
  * - The publication check, the customer check, review deadlines and the index builder
  *   (worker/jobs/) do what a worker must not wait for.
- * - Parallel workers of a backtest (backtest/windows/parallel.c) compute partitions of windows.
  */
 #ifndef RA_PROCESS_H
 #define RA_PROCESS_H

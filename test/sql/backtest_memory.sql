@@ -11,19 +11,16 @@ SELECT risk_alert.watch('bm_pay', 'at');
 SELECT risk_alert.create_feature('bm_pay', 'spent', 'card', 'sum(amount)', '1 day');
 SELECT risk_alert.create_rule('bm_pay', 'spends', 'spent > 0');
 
--- claim: any number of cards fits, also with parallel workers
+-- claim: any number of cards fits
 SET risk_alert.backtest_memory = '4MB';
 SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule = 'spends';
 \set SHOW_CONTEXT never
-SET parallel_setup_cost = 0;
-SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule = 'spends';
 
 -- claim: one window that exceeds the limit ends the backtest with an error
 SELECT risk_alert.create_feature('bm_pay', 'pad', '', 'lag(repeat(id::text, 100))', '1 day');
 SELECT risk_alert.create_rule('bm_pay', 'padded', $$pad = ''$$);
 SELECT events, fired FROM risk_alert.backtest('bm_pay') WHERE rule IS NULL;
 \echo :LAST_ERROR_SQLSTATE
-RESET parallel_setup_cost;
 
 -- claim: the limit is on what that window holds at one time, not on the length of the history
 SELECT risk_alert.alter_feature('bm_pay', 'pad', within => '1 minute');

@@ -10,14 +10,14 @@
 #include "storage/dsm.h"
 #include "storage/fileset.h"
 
-/* The temporary files of a backtest.  The last process to detach from the segment deletes them. */
+/* The temporary files of a backtest.  Detaching from the segment deletes them, as an error does. */
 typedef struct RaBacktestFiles
 {
 	dsm_segment *segment;
 	FileSet    *files;
 } RaBacktestFiles;
 
-/* Create an empty set of files.  The caller must be the last to detach. */
+/* Create an empty set of files. */
 extern RaBacktestFiles ra_backtest_files(void);
 
 /* Call this after appending "size" bytes at "position", to have a large file written steadily */

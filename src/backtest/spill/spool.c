@@ -1,14 +1,12 @@
 /*
  * spool.c
- *	  A sequence of records that is written once and then read once, perhaps by another process.
+ *	  A sequence of records that is written once and then read once.
  *
  * Records are collected in blocks, and each block goes to a temporary file after its size.  So
  * records are written and read in place, which a tuplestore does not allow.  A spool of one block
- * needs no file unless it is exported.
+ * needs no file.
  */
 #include "postgres.h"
-
-#include <fcntl.h>
 
 #include "utils/resowner.h"
 
@@ -119,29 +117,6 @@ ra_spool_rewind(RaSpool *spool)
 		write_block(spool);
 	write_block(spool);
 	spool->position = 0;
-}
-
-void
-ra_spool_export(RaSpool *spool)
-{
-	write_block(spool);
-	ra_spool_rewind(spool);
-	FileClose(spool->file);
-	pfree(spool->block);
-	pfree(spool);
-}
-
-RaSpool *
-ra_spool_open(FileSet *files, const char *name, int number)
-{
-	RaSpool    *spool = ra_spool_create(files, name, number, RA_SPOOL_BLOCK);
-
-	spool->file = FileSetOpen(files, spool->name, O_RDONLY);
-	if (spool->file <= 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not open temporary file \"%s\" of a backtest: %m", spool->name)));
-	return spool;
 }
 
 void *

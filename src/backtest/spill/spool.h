@@ -1,6 +1,6 @@
 /*
  * spool.h
- *	  A sequence of records that is written once and then read once, perhaps by another process.
+ *	  A sequence of records that is written once and then read once.
  */
 #ifndef RA_SPOOL_H
 #define RA_SPOOL_H
@@ -31,10 +31,6 @@ extern void ra_spool_put(RaSpool *spool, const void *record);
 
 /* Finish writing, and begin to read */
 extern void ra_spool_rewind(RaSpool *spool);
-
-/* Finish writing, and free the spool.  One process can then read it with ra_spool_open(). */
-extern void ra_spool_export(RaSpool *spool);
-extern RaSpool *ra_spool_open(FileSet *files, const char *name, int number);
 
 /* Return the next record, or NULL at the end.  It is valid until the next block is read. */
 extern void *ra_spool_next(RaSpool *spool);

@@ -32,7 +32,7 @@ typedef struct RaScreenFacts
 	int64		live_until;		/* ... stamped during its transaction */
 } RaScreenFacts;
 
-/* parallel.c copies this to its workers, and must know of every pointer that they follow */
+/* What the passes of a backtest share */
 typedef struct RaWindowJob
 {
 	RaFeatureSet *fs;

@@ -40,7 +40,7 @@ typedef struct Area
 	Size		room;
 } Area;
 
-struct RaPartitions
+typedef struct RaPartitions
 {
 	const RaWindowJob *job;
 	MemoryContext cxt;
@@ -51,7 +51,7 @@ struct RaPartitions
 	Size		used;			/* by the blocks */
 	uint64	   *counts;			/* by entity: its visits in these blocks */
 	Area		arrays;
-};
+} RaPartitions;
 
 /* The visits of an entity, in RaPartitions.arrays */
 typedef struct Unpacked
@@ -63,6 +63,7 @@ typedef struct Unpacked
 	void	   *scratch;		/* for ra_slide() */
 } Unpacked;
 
+static void compute_partition(RaPartitions *state, RaSpool *visits, RaSpool *results);
 static bool read_blocks(RaPartitions *state, RaSpool *visits);
 static bool compute_entity(RaPartitions *state, int entity);
 static void find_places(const RaPartitions *state, Unpacked *unpacked);
@@ -87,30 +88,41 @@ next_block(const RaPartitions *state, const RaBlock *block)
 	for (const RaBlock *block = NULL; (block = next_block(state, block)) != NULL;) \
 		if (block->head.index == (e))
 
-RaPartitions *
-ra_partitions_begin(const RaWindowJob *job, RaFindings *findings)
+RaFindings
+ra_compute_partitions(const RaWindowJob *job, FileSet *files, RaSpool *spools[RA_PARTITIONS])
 {
 	MemoryContext cxt = AllocSetContextCreate(CurrentMemoryContext, "risk_alert partitions",
 											  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(cxt);
-	RaPartitions *state = palloc(sizeof(RaPartitions));
+	RaFindings	findings = ra_no_findings();
+	RaPartitions state = {job, cxt, ra_sorter(0)};
 
-	*state = (RaPartitions) {job, cxt, ra_sorter(0)};
-	state->by_row = ra_by_row(job, findings, state->results);
-	initStringInfo(&state->block);
-	state->counts = palloc(job->fs->nentities * sizeof(uint64));
+	state.by_row = ra_by_row(job, &findings, state.results);
+	initStringInfo(&state.block);
+	state.counts = palloc(job->fs->nentities * sizeof(uint64));
 	MemoryContextSwitchTo(caller);
-	return state;
+
+	for (int p = 0; p < RA_PARTITIONS; p++)
+	{
+		RaSpool    *visits = spools[p];
+
+		if (visits == NULL)
+			continue;
+		spools[p] = ra_spool_create(files, RA_RESULTS_SPOOL, p, RA_SPOOL_BLOCK);
+		ra_spool_rewind(visits);
+		compute_partition(&state, visits, spools[p]);
+		ra_spool_rewind(spools[p]);
+	}
+	MemoryContextDelete(cxt);
+	return findings;
 }
 
-void
-ra_partitions_end(RaPartitions *state)
-{
-	MemoryContextDelete(state->cxt);
-}
-
-void
-ra_partition_compute(RaPartitions *state, RaSpool *visits, RaSpool *results)
+/*
+ * Carry out the visits, which are RaBlocks in row order, and end their spool.  Appends RaBlocks of
+ * RaCells and RaResults to "results" in the same order.
+ */
+static void
+compute_partition(RaPartitions *state, RaSpool *visits, RaSpool *results)
 {
 	bool		fits = read_blocks(state, visits);
 	List	   *too_large = NIL;

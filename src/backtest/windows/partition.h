@@ -10,16 +10,11 @@
 #include "backtest/spill/spool.h"
 #include "backtest/windows/job.h"
 
-typedef struct RaPartitions RaPartitions;
-
-/* Prepare this process to compute partitions, one after another, and to add to *findings */
-extern RaPartitions *ra_partitions_begin(const RaWindowJob *job, RaFindings *findings);
-extern void ra_partitions_end(RaPartitions *state);
-
 /*
- * Carry out the visits, which are RaBlocks in row order, and end their spool.  Appends
- * RaBlocks of RaCells and RaResults to "results" in the same order.  No expression is evaluated.
+ * Replace each partition's spool of visits by one of its results, ready for reading.  A spool is
+ * NULL if the partition is empty.  No expression is evaluated.
  */
-extern void ra_partition_compute(RaPartitions *state, RaSpool *visits, RaSpool *results);
+extern RaFindings ra_compute_partitions(const RaWindowJob *job, FileSet *files,
+										RaSpool *spools[RA_PARTITIONS]);
 
 #endif							/* RA_PARTITION_H */

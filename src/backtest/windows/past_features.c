@@ -6,7 +6,7 @@
  *
  * 1. The session reads the rows in event-time order, and evaluates the expressions of features.
  *	  What a row does with a window goes to that window's partition on disk (split.c).
- * 2. Each partition is computed window by window, perhaps by a parallel worker (partition.c).
+ * 2. Each partition is computed window by window (partition.c).
  * 3. The session goes through the rows again.  Each partition has its results in the same order, so
  *	  those of the current row are the next ones.  This file collects them.
  *
@@ -23,9 +23,10 @@
 #include "utils/snapmgr.h"
 
 #include "backtest/memory_limit.h"
+#include "backtest/spill/files.h"
 #include "backtest/windows/by_row.h"
 #include "backtest/windows/graph.h"
-#include "backtest/windows/parallel.h"
+#include "backtest/windows/partition.h"
 #include "backtest/windows/past_features.h"
 #include "backtest/windows/resident.h"
 #include "backtest/windows/split.h"
@@ -178,8 +179,7 @@ compute_partitions(RaPastFeatures *past, double share)
 	RaSplit    *split = &past->split;
 
 	ra_progress_phase(past->job.progress, RA_PHASE_FEATURES, (double) split->nvisits, share);
-	past->findings =
-		ra_compute_partitions(&past->job, past->files, split->partitions, split->nrows);
+	past->findings = ra_compute_partitions(&past->job, past->files.files, split->partitions);
 	past->doubts->first_seen |= past->findings.first_seen;
 	memcpy(past->doubts->unordered, past->findings.unordered, sizeof(past->doubts->unordered));
 	if (past->findings.screened[RA_SCREEN_LATER] != RA_NO_ROW)

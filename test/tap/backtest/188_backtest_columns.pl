@@ -91,10 +91,10 @@ sub same_both_ways
 	{
 		my $by_row = with_messages('SET risk_alert.debug_backtest_by_row = on', $questions[$n]);
 
-		is_same_data(with_messages('SET max_parallel_workers_per_gather = 0', $questions[$n]), $by_row, "$caption, question $n");
+		is_same_data(with_messages('SET risk_alert.debug_backtest_by_row = off', $questions[$n]), $by_row, "$caption, question $n");
 		next if $n > 0;
-		is_same_data(with_messages(q{SET parallel_setup_cost = 0; SET risk_alert.backtest_memory = '8MB'}, $questions[$n]),
-			$by_row, '  and in parallel, in little memory');
+		is_same_data(with_messages(q{SET risk_alert.backtest_memory = '8MB'}, $questions[$n]),
+			$by_row, '  and in little memory');
 	}
 	return;
 }

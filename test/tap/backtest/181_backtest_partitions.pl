@@ -1,4 +1,4 @@
-# A backtest gives the same results and warnings with and without parallel workers, and in little
+# A backtest gives the same results and warnings by column and by row, and in little
 # memory, and they are those of window functions.  It computes only the features that the question needs.
 
 use strict;
@@ -7,10 +7,7 @@ use warnings FATAL => 'all';
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('parallel', conf => "timezone = 'UTC'\nmax_worker_processes = 16");
-
-my $serial = 'SET max_parallel_workers_per_gather = 0;';
-my $parallel = 'SET max_parallel_workers_per_gather = 2; SET parallel_setup_cost = 0;';
+my $node = new_node('partitions', conf => "timezone = 'UTC'");
 
 # Some payments have no card or no shop, and two amounts are too large for a window
 $node->safe_psql('postgres', q{
@@ -47,28 +44,23 @@ SELECT id, at, amount, fraud,
 FROM payments p WINDOW by_card AS (PARTITION BY card ORDER BY at);
 CREATE ROLE analyst IN ROLE risk_alert_analyst;});
 
-# Run SQL, and return its output with the warnings and errors, and whether workers took part
+# Run SQL, and return its output with the warnings and errors
 sub run_sql
 {
 	my ($sql) = @_;
-	my (undef, $stdout, $stderr) = $node->psql('postgres', "SET client_min_messages = debug1; $sql");
-	my $mode = $stderr =~ /parallel workers of the backtest: [1-9]/ ? 'parallel' : 'serial';
+	my (undef, $stdout, $stderr) = $node->psql('postgres', "SET client_min_messages = notice; $sql");
 
-	# The server's own debug messages can have several lines
-	return (join("\n", $stdout, grep { !/DEBUG:/ } split(/\n(?=psql:)/, $stderr)), $mode);
+	return join("\n", $stdout, split(/\n(?=psql:)/, $stderr));
 }
 
-# Check that SQL gives the same with workers as without, and return that.  Workers start only if the entities fall into
-# several partitions.  Each cluster has its own seed, so every case needs at least seven entities.
+# Check that SQL gives the same by column as by row, and return that
 sub same_both_ways
 {
-	my ($sql, $expected_mode, $caption) = @_;
-	my ($alone, $serial_mode) = run_sql("$serial $sql");
-	my ($shared, $mode) = run_sql("$parallel $sql");
+	my ($sql, $caption) = @_;
+	my $by_column = run_sql($sql);
 
-	is("$serial_mode, $mode", "serial, $expected_mode", "$caption: runs $expected_mode");
-	is_same_data($shared, $alone, "$caption: same output");
-	return $shared;
+	is_same_data($by_column, run_sql("SET risk_alert.debug_backtest_by_row = on; $sql"), "$caption: same output");
+	return $by_column;
 }
 
 # Check that rule_variants() counts as a query over the oracle does
@@ -82,7 +74,7 @@ sub check_variants
 		same_both_ways(qq{
 SELECT fired, new_alerts, true_positives, amount_caught
 FROM risk_alert.rule_variants('payments', ARRAY[$array], $from, label => 'fraud', amount => 'amount')},
-			'parallel', $caption),
+			$caption),
 		$node->safe_psql('postgres', join(';', map { qq{
 SELECT count(*), count(*) FILTER (WHERE (n > 3 AND spent > 3500) IS NOT TRUE), count(*) FILTER (WHERE fraud),
 	COALESCE(sum(amount) FILTER (WHERE fraud), 0)
@@ -95,7 +87,7 @@ is_same_data(
 	same_both_ways(q{
 SELECT event_key, features->>'n', trim_scale((features->>'spent')::numeric), features->>'last_shop',
 	trim_scale((features->>'largest')::numeric), features->>'everyone', features->>'payee_paid'
-FROM risk_alert.backtest_events('payments')}, 'parallel', 'features'),
+FROM risk_alert.backtest_events('payments')}, 'features'),
 	$node->safe_psql('postgres', q{
 SELECT id, n, trim_scale(spent), last_shop, trim_scale(largest), everyone, payee_paid FROM oracle ORDER BY at}),
 	'features: as window functions');
@@ -108,16 +100,16 @@ check_variants('a feature that no rule reads', 'largest > 190');
 is( same_both_ways(q{
 SELECT events, fired, errors
 FROM risk_alert.rule_variants('payments', ARRAY['n >= 0', '1 / (id % 1000 + (id < 3000)::int) >= 0', 'id > 4000'])},
-		'parallel', 'a condition that fails'),
+		'a condition that fails'),
 	"5000|5000|0\n5000|4997|3\n5000|1000|0", 'each event counts once');
 same_both_ways(q{
 BEGIN;
 SELECT FROM risk_alert.create_rule('payments', 'fails', 'n / (id - 2500) >= 0', points => 60);
 SELECT * FROM risk_alert.backtest_events('payments');
-ROLLBACK}, 'parallel', 'an uncommitted rule that fails');
+ROLLBACK}, 'an uncommitted rule that fails');
 like(
 	same_both_ways(q{SELECT * FROM risk_alert.backtest('payments', label => '1 / (id - 2500) > 0')},
-		'parallel', 'a label that fails'),
+		'a label that fails'),
 	qr/ERROR:  division by zero/, 'a label that fails is an error');
 
 same_both_ways(q{
@@ -125,35 +117,32 @@ BEGIN;
 INSERT INTO payments VALUES (0, '2026-01-02 00:00:30', 1, 1, 'shop 1', 5000, true);
 SELECT FROM risk_alert.create_feature('payments', 'shops', 'card', 'count(DISTINCT shop)', '1 day');
 SELECT * FROM risk_alert.backtest_events('payments', '2026-01-02', '2026-01-03');
-ROLLBACK}, 'parallel', 'uncommitted rows and features');
-same_both_ways(q{SET ROLE analyst; SELECT * FROM risk_alert.backtest('payments')}, 'parallel',
+ROLLBACK}, 'uncommitted rows and features');
+same_both_ways(q{SET ROLE analyst; SELECT * FROM risk_alert.backtest('payments')},
 	'an analyst who may not read the table');
 same_both_ways(q{
 SELECT * FROM risk_alert.backtest('payments', label => 'fraud', label_delay => '1 day', amount => 'amount')},
-	'parallel', 'a label delay');
+	'a label delay');
 
-# Workers evaluate no expression, so they serve any rule set
+# Functions in conditions, labels and features
 $node->safe_psql('postgres', q{
-CREATE FUNCTION unsafe(n bigint) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RETURN n > 3; END $$;
+CREATE FUNCTION many(n bigint) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RETURN n > 3; END $$;
 CREATE FUNCTION noisy(amount numeric) RETURNS numeric LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
 	RAISE NOTICE 'measured';
 	RETURN amount;
 END $$;});
-same_both_ways(q{SET max_parallel_workers = 0; SELECT * FROM risk_alert.backtest('payments')}, 'serial',
-	'no worker is free');
-same_both_ways(q{RESET parallel_setup_cost; SELECT * FROM risk_alert.backtest('payments')}, 'serial', 'few rows');
-same_both_ways(q{SELECT * FROM risk_alert.rule_impact('payments', 'unsafe(n)')}, 'parallel',
-	'a parallel unsafe function');
-same_both_ways(q{SELECT * FROM risk_alert.backtest('payments', label => 'unsafe(id)')}, 'parallel',
+same_both_ways(q{SELECT * FROM risk_alert.rule_impact('payments', 'many(n)')},
+	'a function in a condition');
+same_both_ways(q{SELECT * FROM risk_alert.backtest('payments', label => 'many(id)')},
 	'a function in the label');
 same_both_ways(q{SELECT * FROM risk_alert.backtest_events('payments', to_time => '2026-01-02', version => 3)},
-	'parallel', 'an earlier version');
+	'an earlier version');
 same_both_ways(q{
 BEGIN;
 SELECT FROM risk_alert.create_feature('payments', 'frauds', 'card', 'count(*) FILTER (WHERE fraud)', '2 days');
 SELECT * FROM risk_alert.rule_impact('payments', 'frauds > 1', label => 'fraud', label_delay => '1 day');
-ROLLBACK}, 'parallel', 'a feature over the delayed label');
+ROLLBACK}, 'a feature over the delayed label');
 
 foreach my $case ([ 'n > 0', 0 ], [ 'loud > 0', 9 ])
 {
@@ -162,7 +151,7 @@ foreach my $case ([ 'n > 0', 0 ], [ 'loud > 0', 9 ])
 BEGIN;
 SELECT FROM risk_alert.create_feature('payments', 'loud', 'shop', 'sum(noisy(amount))', '1 hour');
 SELECT * FROM risk_alert.rule_impact('payments', '$condition', to_time => '2026-01-01 00:10');
-ROLLBACK}, 'parallel', "a function in a feature, $condition");
+ROLLBACK}, "a function in a feature, $condition");
 
 	is(scalar(() = $output =~ /NOTICE:  measured/g), $times, "$condition computes the feature $times times");
 }
@@ -180,7 +169,7 @@ DO $$ BEGIN
 END $$;
 UPDATE payments SET amount = amount + 1 WHERE id % 50 = 0 AND id > 10000;});
 drain($node);
-like(same_both_ways(q{SELECT * FROM risk_alert.backtest_events('payments', '2026-01-04')}, 'parallel', 'late rows'),
+like(same_both_ways(q{SELECT * FROM risk_alert.backtest_events('payments', '2026-01-04')}, 'late rows'),
 	qr/WARNING:  the order of arrival is not known for rows that were updated/, 'late rows: there are warnings');
 
 same_both_ways(q{
@@ -189,7 +178,7 @@ CREATE TEMP TABLE saved AS SELECT * FROM payments WHERE id BETWEEN 10201 AND 102
 DELETE FROM payments WHERE id BETWEEN 10201 AND 10220;
 INSERT INTO payments TABLE saved;
 SELECT * FROM risk_alert.backtest_events('payments', '2026-01-04');
-ROLLBACK}, 'parallel', 'rows that the transaction has inserted again');
+ROLLBACK}, 'rows that the transaction has inserted again');
 
 # Features that the session computes from windows and rows of its own, or from the table if memory is short.  The
 # oracle is plain SQL.  The note makes rows large, and the batches arrive out of order.
@@ -236,9 +225,9 @@ SELECT id,
 			WHERE b.payer = a.payee AND b.payee = e.payer AND b.at > a.at AND b.at < e.at) THEN 2 END)
 		FROM seen(e) a WHERE a.payer = e.payee AND a.at < e.at)
 FROM transfers e ORDER BY at});
-is_same_data(same_both_ways($features, 'parallel', 'features of the session'), $expected, '  as in SQL');
+is_same_data(same_both_ways($features, 'features of the session'), $expected, '  as in SQL');
 
-my ($little) = run_sql("$parallel SET risk_alert.backtest_memory = '3MB'; $features");
+my $little = run_sql("SET risk_alert.backtest_memory = '3MB'; $features");
 my ($rows, @notices) = split /\n[^\n]*NOTICE: /, $little;
 is_same_data($rows, $expected, 'the same in little memory');
 is(scalar(grep { /goes on more slowly/ } @notices), 2, '  with a notice for the windows and one for hops()');
@@ -254,14 +243,14 @@ SELECT risk_alert.watch('visits', event_time => 'at');
 SELECT risk_alert.create_feature('visits', 'n', 'card', 'count(*)', '30 seconds');});
 is_same_data(
 	same_both_ways(q{SET risk_alert.backtest_memory = '2MB';
-SELECT fired FROM risk_alert.rule_impact('visits', 'n = LEAST((id + 2) / 3, 10)')}, 'parallel', 'large partitions'),
+SELECT fired FROM risk_alert.rule_impact('visits', 'n = LEAST((id + 2) / 3, 10)')}, 'large partitions'),
 	30000, '  give the right counts');
 
 # Labels that are known only after their events have left the window take no memory
 is(same_both_ways(q{SET risk_alert.backtest_memory = '2MB'; BEGIN;
 SELECT FROM risk_alert.create_feature('visits', 'known', '', 'count(*) FILTER (WHERE ok)', '1 minute');
 SELECT fired FROM risk_alert.rule_impact('visits', 'known = 0', label => 'ok', label_delay => '30 days'); ROLLBACK},
-	'serial', 'a long label delay'), 30010, '  hides all labels');
+	'a long label delay'), 30010, '  hides all labels');
 
 # More refused rows than are read at a time
 $node->safe_psql('postgres', q{
@@ -275,7 +264,7 @@ INSERT INTO tries SELECT -n, clock_timestamp(), CASE n % 2 WHEN 1 THEN 1 ELSE n 
 FROM generate_series(1, 600) n;});
 wait_until($node, 'SELECT count(*) = 600 FROM risk_alert.refused_events');
 $node->safe_psql('postgres', 'INSERT INTO tries VALUES (1, now(), 1)');
-is(same_both_ways(q{SELECT features FROM risk_alert.backtest_events('tries')}, 'parallel', 'many refused rows'),
+is(same_both_ways(q{SELECT features FROM risk_alert.backtest_events('tries')}, 'many refused rows'),
 	'{"refused": 300}', '  are all counted');
 
 $node->stop;
