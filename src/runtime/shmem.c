@@ -127,7 +127,7 @@ const RaShmemArea ra_main_shmem = {
 	.init = init_area
 };
 
-/* The first worker may find rows of an earlier time; the others have none before they have begun */
+/* Only the first worker can find queue rows from before it started */
 static void
 share_init(RaShare *share, bool first)
 {
@@ -291,7 +291,10 @@ ra_my_database(void)
 	if (ra_shared == NULL || !OidIsValid(MyDatabaseId))
 		return NULL;
 	if (mine && mine->dboid == MyDatabaseId)
+	{
+		pg_read_barrier();		/* pairs with the barrier before dboid is set */
 		return mine;
+	}
 
 	LWLockAcquire(ra_shared->lock, LW_SHARED);
 	mine = ra_slot_find(MyDatabaseId);
@@ -368,7 +371,7 @@ ra_wake_workers_later(uint64 streams)
 	wake(streams, wake_share_later);
 }
 
-/* A worker that does not run is the first one's affair: it starts the others */
+/* The first worker starts any worker that is not running */
 static void
 wake(uint64 streams, void (*wake_one) (RaShare *share))
 {

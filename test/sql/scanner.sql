@@ -109,6 +109,9 @@ SELECT string, name, _mentions(string, name)
   FROM (VALUES ('n_day > 1', 'n'), ('event."A b" > 1', 'A b'), ('card.limit > 1', 'card'), ('it''s {n}', 'n'),
                ('it''s {event.A b}', 'A b'), ('it''s {(n + 1)}', 'n'), ('A b', 'A b')) t (string, name);
 
+-- claim: prose that the lexer dislikes causes neither an error nor a notice
+SELECT _mentions($$n E'\uXXXX'$$, 'n'), _mentions('n ' || repeat('w', 70), 'n');
+
 SELECT drain() AS drained \gset
 SELECT unwatch('sc');
 SELECT drop_list('sc_names');

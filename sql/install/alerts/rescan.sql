@@ -37,8 +37,7 @@ BEGIN
     END IF;
     names := risk_alert_internal._lists_of(used);
     computes := EXISTS (
-        SELECT FROM jsonb_path_query(used, 'strict $.** ? (@.type() == "string")') string,
-                    risk_alert_internal._expression_terms(string #>> '{}') t
+        SELECT FROM risk_alert_internal._conditions_and_inputs(used) e, risk_alert_internal._expression_terms(e) t
          WHERE (t.kind, t.qualifier, t.name) = ('call', 'risk_alert', 'in_list')
            AND NOT starts_with(t.arguments[COALESCE(array_position(t.parameters, 'list'), 1)], ''''));
     RETURN QUERY

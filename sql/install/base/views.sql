@@ -189,8 +189,8 @@ CREATE VIEW risk_alert.rules AS
            COALESCE(r.alert_on_refusal, EXISTS (
                SELECT FROM risk_alert.reference f
                 WHERE f.stream_id = r.stream_id AND f.relation = pg_catalog.to_regclass('risk_alert.sanctioned_names')
-                  AND pg_catalog.strpos(' ' || pg_catalog.translate(r.condition, '([', '  '),
-                                        ' ' || pg_catalog.quote_ident(f.name) || '.') > 0)) AS alert_on_refusal
+                  AND f.name IN (SELECT t.qualifier FROM risk_alert_internal._expression_terms(r.condition) t
+                                  WHERE t.kind = 'column'))) AS alert_on_refusal
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.rules IS 'the rules of all streams';
 COMMENT ON COLUMN risk_alert.rules.stream IS 'name of the stream';

@@ -2,6 +2,15 @@
 -- calls a function on one.  The caller's node makes all requests, through the caller's user
 -- mappings.  Code that handles each node's error itself uses _ask_nodes(), which _gather() wraps.
 
+CREATE FUNCTION risk_alert_internal._ask_nodes(
+        nodes text[], sql text, connect_ms int DEFAULT 3000, answer_ms int DEFAULT 5000,
+        OUT node text, OUT answer text, OUT error text, OUT hint text, OUT denied text, OUT asked_at timestamptz,
+        OUT answered_at timestamptz)
+    RETURNS SETOF record
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'ra_ask_nodes';
+COMMENT ON FUNCTION risk_alert_internal._ask_nodes(text[], text, int, int) IS
+    'internal: asks nodes at the same time, with the caller''s rights there; the first value of what each says, or why it does not (denied: the role there that lacks a right); within connect_ms and then answer_ms';
+
 -- Servers from CREATE SERVER count only on request: programs written for 0.2 have such servers, and expect local alerts.
 CREATE FUNCTION risk_alert_internal._other_nodes(cluster bool) RETURNS text[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

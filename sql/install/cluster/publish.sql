@@ -167,13 +167,21 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publish_state(text, text[]) IS 'internal: a stream''s epoch, 0 if it was never published, and which of the lists are not there';
 
+CREATE FUNCTION risk_alert_internal._conditions_and_inputs(definition jsonb) RETURNS SETOF text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE ROWS 20
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT e #>> '{}'
+      FROM unnest('{$.rules[*].condition, $.rules[*].former_condition, $.models[*].inputs[*]}'::jsonpath[]) path,
+           jsonb_path_query(definition, path) e
+$$;
+COMMENT ON FUNCTION risk_alert_internal._conditions_and_inputs(jsonb) IS 'internal: the expressions of a definition that may use lists';
+
 CREATE FUNCTION risk_alert_internal._lists_of(definition jsonb) RETURNS text[]
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT ARRAY(SELECT DISTINCT risk_alert_internal._lists_used(e #>> '{}')
-                   FROM unnest('{$.rules[*].condition, $.rules[*].former_condition, $.models[*].inputs[*]}'::jsonpath[]) path,
-                        jsonb_path_query(definition, path) e)
+    SELECT ARRAY(SELECT DISTINCT risk_alert_internal._lists_used(e) FROM risk_alert_internal._conditions_and_inputs(definition) e)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._lists_of(jsonb) IS
     'internal: the lists that a definition''s rules and models use';
@@ -742,15 +750,6 @@ COMMENT ON FUNCTION risk_alert_internal._catching_up() IS
     'internal: since when events wait until this node has caught up with publications of others (NULL: they do not), and whether it has yet to';
 
 -- Comparing nodes
-
-CREATE FUNCTION risk_alert_internal._ask_nodes(
-        nodes text[], sql text, connect_ms int DEFAULT 3000, answer_ms int DEFAULT 5000,
-        OUT node text, OUT answer text, OUT error text, OUT hint text, OUT denied text, OUT asked_at timestamptz,
-        OUT answered_at timestamptz)
-    RETURNS SETOF record
-    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE ROWS 10 AS 'MODULE_PATHNAME', 'ra_ask_nodes';
-COMMENT ON FUNCTION risk_alert_internal._ask_nodes(text[], text, int, int) IS
-    'internal: asks nodes at the same time, with the caller''s rights there; the first value of what each says, or why it does not (denied: the role there that lacks a right); within connect_ms and then answer_ms';
 
 CREATE FUNCTION risk_alert_internal._cluster_rule_sets(
         OUT node text, OUT stream text, OUT epoch bigint, OUT version bigint, OUT modified bool, OUT error text)

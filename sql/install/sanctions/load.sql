@@ -245,7 +245,8 @@ BEGIN
     SELECT string_agg(format('"%s" (%s)', t.stream, t.names), ', ' ORDER BY t.stream) INTO streams
       FROM (SELECT s.name, string_agg(r.name, ', ' ORDER BY r.name) FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
              WHERE CASE WHEN r.relation = 'risk_alert.sanctioned_names'::regclass AND risk_alert_internal._named_lists(r.match) = '{}'
-                             AND NOT risk_alert_internal._mentions(r.match, list)
+                             AND NOT EXISTS (SELECT FROM risk_alert_internal._expression_terms(r.match) e
+                                              WHERE e.kind = 'string' AND e.name ~ (E'\\m' || list || E'\\M'))
                         THEN risk_alert_internal._reference_matters(r) END
              GROUP BY 1) t (stream, names);
     IF streams IS NOT NULL THEN

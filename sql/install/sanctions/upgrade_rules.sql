@@ -47,7 +47,8 @@ BEGIN
     FOREACH compared IN ARRAY ARRAY[literals, format('ANY (ARRAY[%s])', literals), format('ANY (%L::text[])', named)] LOOP
         match := replace(match, format(' AND (%I.list = %s)', reference, compared), '');
     END LOOP;
-    IF risk_alert_internal._named_lists(match) <> '{}' THEN
+    IF EXISTS (SELECT FROM risk_alert_internal._expression_tokens(match) t, generate_subscripts(t, 1) i
+                WHERE t[i] = format('%I.list', reference) AND '=' IN (t[i - 1], t[i + 1])) THEN
         RAISE feature_not_supported USING MESSAGE = format('cannot change the lists of reference "%s"', reference),
             DETAIL = 'Its match names them in another way than create_sanctions_rules() does.',
             HINT = 'Change the match with risk_alert.alter_reference().';

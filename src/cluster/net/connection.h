@@ -29,7 +29,6 @@
 #include "foreign/foreign.h"
 #include "libpq-fe.h"
 
-
 typedef struct RaConn RaConn;
 
 typedef enum RaConnPurpose

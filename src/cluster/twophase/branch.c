@@ -51,7 +51,7 @@
 /* What is known of a connection (ra_conn_notes()) */
 #define NOTE_CHECKED 1
 #define NOTE_PREPARED 2			/* XID_STATEMENT was made */
-#define NOTE_DEALLOCATED 4		/* and the user takes such statements away */
+#define NOTE_DEALLOCATED 4		/* the user has deallocated prepared statements */
 
 typedef struct Statement
 {

@@ -187,12 +187,6 @@ lows_find_last(Hashes hashes, uint32_t p, uint32_t q, uint16_t low)
 	return NOWHERE;
 }
 
-uint32_t
-ra_window_find_low(Hashes hashes, uint32_t p, uint32_t q, uint16_t low)
-{
-	return lows_find_last(hashes, p, q, low);
-}
-
 /* The last slot in [p, q) with that hash, or NOWHERE */
 static uint32_t
 hashes_find_last(Hashes hashes, uint32_t p, uint32_t q, uint64_t hash)

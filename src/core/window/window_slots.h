@@ -456,7 +456,6 @@ extern void ra_window_fetch(const Window *w, const RaWindowSpec *spec, int m, ui
 							RaValue *value);
 extern uint32_t ra_window_bound_from(const Window *w, uint32_t guess, int64_t time);
 extern int64_t ra_window_find_key(const Window *w, uint32_t hi, uint64_t key);
-extern uint32_t ra_window_find_low(Hashes hashes, uint32_t p, uint32_t q, uint16_t low);
 extern uint32_t ra_window_find_hash(const Window *w, const RaWindowSpec *spec, int m, uint32_t p,
 									uint32_t q, uint64_t hash);
 extern const Extremum *ra_window_extremum(const Window *w, const RaWindowSpec *spec, int m,

@@ -317,7 +317,6 @@ ra_cache_prefetch_chain(RaInstance instance, RaEntityHash hash)
 	__builtin_prefetch(chain_lock(position), 1);
 }
 
-/* p may point to an entry that was freed: nothing is read there */
 void
 ra_cache_prefetch_entry(RaInstance instance, RaEntityHash hash)
 {

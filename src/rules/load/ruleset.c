@@ -985,7 +985,7 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 	draft.rule.changing = row->former_condition != NULL;
 	draft.rule.former = former;
 	draft.rule.is_limit = ra_is_limit_condition(row->condition);
-	rs->reads_lists |= strstr(row->condition, "risk_alert.in_list(") != NULL;
+	rs->reads_lists |= ra_scan_calls(row->condition, "in_list");
 
 	draft.error = ra_load_object(loader, row->owner, draft.rule.status != RA_RULE_RETIRED, load_rule,
 								 &draft);

@@ -21,6 +21,7 @@
 #include "parser/scanner.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 #include "utils/tuplestore.h"
 
 #include "base/compat.h"
@@ -56,6 +57,10 @@ ra_scan_tokens(const char *text)
 {
 	MemoryContext context = CurrentMemoryContext;
 	RaToken    *first = palloc0(sizeof(RaToken));
+	int			level = client_min_messages;
+
+	/* the text may be prose, whose long words deserve no notice about truncated identifiers */
+	client_min_messages = Max(level, WARNING);
 
 	/* the lexer holds nothing but memory, so its errors need no subtransaction */
 	PG_TRY();
@@ -64,12 +69,15 @@ ra_scan_tokens(const char *text)
 	}
 	PG_CATCH();
 	{
-		if (geterrcode() != ERRCODE_SYNTAX_ERROR)
+		client_min_messages = level;
+		if (geterrcode() != ERRCODE_SYNTAX_ERROR &&
+			ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_DATA_EXCEPTION)
 			PG_RE_THROW();
 		MemoryContextSwitchTo(context);
 		FlushErrorState();
 	}
 	PG_END_TRY();
+	client_min_messages = level;
 	return first;
 }
 
@@ -198,7 +206,7 @@ ra_scan_reason(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* Fill in a chain of tokens.  It is complete whenever the lexer can throw an error. */
+/* Fill in the tokens.  The chain stays terminated if the lexer throws an error. */
 static void
 read_tokens(const char *text, RaToken *token)
 {

@@ -106,8 +106,8 @@ run(const char *sql, int timeout)
 {
 	List	   *values = NIL;
 
-	ra_job_begin();
 	enable_timeout_after(STATEMENT_TIMEOUT, timeout);
+	ra_job_begin();
 	SPI_connect();
 	if (SPI_execute(sql, false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not execute %s", sql);

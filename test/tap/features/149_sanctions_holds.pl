@@ -219,11 +219,12 @@ is(messages(q{SELECT upgrade_sanctions_rules('old', lists => 'opensanctions')}),
 is(pay('old', 'payee', 'Ottokar Wendelgast', 'Northwind Shipping'), 'approve deny', '... to some lists');
 query(q{SELECT upgrade_sanctions_rules('old', lists => 'opensanctions, opensanctions_peps')});
 is(pay('old', 'payee', 'Ottokar Wendelgast'), 'deny', '... and be given a further one');
-like(messages(q{BEGIN;
-SELECT alter_reference(stream, reference, match => format('%s AND ''opensanctions'' = %I.list', match, reference))
+like(messages(qq{BEGIN;
+SELECT alter_reference(stream, reference, match => format(\$\$%s AND $_\$\$, match, reference))
 FROM stream_references WHERE stream = 'old' AND table_name = 'risk_alert.sanctioned_names';
 SELECT upgrade_sanctions_rules('old', lists => 'opensanctions_peps')}),
-	qr/cannot change the lists/, 'a restriction that was written by hand is not silently kept');
+	qr/cannot change the lists/, "a restriction such as $_ is not silently kept")
+  foreach (q{'opensanctions' = %I.list}, q{%I.list = 'OFAC'});
 like(messages(q{SELECT upgrade_sanctions_rules('few', lists => 'opensanctions')}), qr/use different lists/, 'lists are not mixed up');
 
 query(q{SELECT create_rule('old', 'large', 'customer = 5', decision => 'review')});
