@@ -24,7 +24,7 @@ typedef struct RaVerdict
 	bool		reserved;		/* the owners of its shared entities had reserved it */
 	bool		confirms;		/* a replicated row replaces its reservation */
 	bool		denied;			/* the screen has denied the row, and stored it */
-	bool		raised;			/* an unscreened UPDATE, which needs an alert only if it is denied */
+	bool		raised;			/* an unscreened UPDATE; only a stopping decision raises an alert */
 	bool		renews;			/* its deferred alert replaces the row's earlier one in any case */
 	int			nfired;			/* number of fired rules, including shadow rules */
 	const int32 *fired;			/* their rule_ids */

@@ -371,7 +371,8 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	ra_score_predicted(rs, score);
 	ra_idle_limits(rs, false);
 	note_scored(stream, event, score);
-	if (event->verdict != NULL && event->verdict->raised && score->decision != RA_DENY)
+	if (event->verdict != NULL && event->verdict->raised && score->decision != RA_DENY &&
+		!(rs->has_reviews && score->decision == RA_REVIEW))
 		return;
 	if (event->verdict != NULL && !event->verdict->rescore)
 		may_be_higher = compare_with_screen(rs, event->verdict, score);

@@ -102,6 +102,21 @@ SELECT id, decision, state, event_amount, note FROM rv_main JOIN reviews ON stre
 UPDATE rv_main SET decision = 'approve' WHERE id = 2;
 SELECT alter_stream('rv_main', on_review_timeout => 'deny');
 
+-- claim: an UPDATE does not approve a waiting payment, in one step or in two
+INSERT INTO rv_main VALUES (16, 16, 200);
+UPDATE rv_main SET decision = 'approve' WHERE id = 16;
+UPDATE rv_main SET decision = NULL WHERE id = 16;
+UPDATE rv_main SET decision = 'approve' WHERE id = 16;
+UPDATE rv_main SET decision = 'review' WHERE id = 16;
+SELECT deny_event('rv_main', '16');
+
+-- claim: an UPDATE that is not screened raises an alert if the rules would now hold the payment
+INSERT INTO rv_main VALUES (17, 17, 20), (18, 18, 20);
+SELECT drain();
+UPDATE rv_main SET amount = CASE id WHEN 17 THEN 900 ELSE 30 END WHERE id IN (17, 18);
+SELECT drain();
+SELECT entity, decision FROM open_alerts WHERE stream = 'rv_main' AND entity IN ('card=17', 'card=18');
+
 -- claim: a screen for updates lets a verdict pass, and a raised amount needs a new one
 SELECT alter_screen('rv_main', updates => true) IS NOT NULL;
 SELECT approve_event('rv_main', '5');

@@ -196,18 +196,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._shown_hits(risk_alert.review) IS
     'internal: the digests of the hits that alerts show for a payment; NULL if it has no alert yet';
 
--- Until the payment has its alert, any sanctions check of the stream may be what holds it
-CREATE FUNCTION risk_alert_internal._waits_for_hit(of_stream int, key text) RETURNS bool
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT EXISTS (SELECT FROM risk_alert.review r JOIN risk_alert.reference f USING (stream_id)
-                    WHERE (r.stream_id, r.event_id, r.state) = (of_stream, risk_alert_internal._event_id(key), 'waiting')
-                      AND risk_alert_internal._is_sanctions_table(f.relation)
-                      AND risk_alert_internal._shown_hits(r) IS DISTINCT FROM '{}')
-$$;
-COMMENT ON FUNCTION risk_alert_internal._waits_for_hit(int, text) IS 'internal: does a payment wait for a verdict on a sanctions hit?';
-
 -- Returns the sanctions rule that forbids approving a waiting payment: one that denies it, or one with a hit that no alert
 -- shows.  Its payee may have been listed, or its row updated, while it waited.
 CREATE FUNCTION risk_alert_internal._new_sanctions_hit(s risk_alert.stream, r risk_alert.review) RETURNS name

@@ -95,7 +95,7 @@ DECLARE
                  (SELECT min(k.screen) FROM risk_alert.known_table k WHERE k.stream_id = s.stream_id)));
 BEGIN
     RETURN format(
-        'DO %L -- this discards the stream''s snoozes, alarms, running waits, cluster scope and history of versions',
+        'DO %L -- this discards the stream''s reviews, snoozes, alarms, running waits, cluster scope and history of versions',
         format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
                'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
                'EXECUTE rules; %5$sEND', s.name, successor, quote_ident(s.event_time),

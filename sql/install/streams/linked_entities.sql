@@ -16,7 +16,7 @@ CREATE FUNCTION risk_alert_internal._link_columns(s risk_alert.streams, start na
 AS $$
 DECLARE
     linking CONSTANT text := 'card|device|addr|payee|payer|acc(oun)?t|customer|merchant|e_?mail|phone|iban|beneficiary|sender'
-                             '|receiver|recipient|debtor|creditor|(^|_)(ip|user)($|_)';
+                             '|receiver|recipient|debtor|creditor|counterpart|(^|_)(ip|user)($|_)';
     describing CONSTANT text := '(^|_)(country|currency|status|state|type|kind|category|code|mcc|channel|brand|score|decision'
                                 '|amount|age|count)$';
     roles CONSTANT text := 'payer|payee|sender|receiver|recipient|beneficiary|originator|destination|debtor|creditor|source|target'

@@ -244,7 +244,15 @@ BEGIN
         RAISE duplicate_object USING
             MESSAGE = pg_catalog.format('stream "%s" is screened already', s.name),
             DETAIL = pg_catalog.format('There is: %s', t.definition),
-            HINT = pg_catalog.format('SELECT risk_alert.drop_screen(%L)', s.name);
+            -- the defaults are left out, since they would weaken the screen that a limit has added
+            HINT = format('SELECT risk_alert.alter_screen(%L%s)', s.name, (
+                SELECT string_agg(format(', %s => %L', a.name, a.value), '')
+                  FROM (VALUES ('score_column', score_column), ('decision_column', decision_column),
+                               ('on_deny', NULLIF(on_deny, 'mark')), ('concurrency', NULLIF(concurrency, 'committed')),
+                               ('timeout', time_limit::text), ('on_failure', NULLIF(on_failure, 'open')),
+                               ('entities', entities::text), ('skipped_column', skipped_column),
+                               ('result_column', result_column), ('updates', NULLIF(updates, false)::text)) a (name, value)
+                 WHERE a.value IS NOT NULL));
     END IF;
     RETURN risk_alert_internal._put_screen(s, jsonb_build_object(
         'score_column', score_column, 'decision_column', decision_column, 'on_deny', on_deny, 'concurrency', concurrency,

@@ -185,6 +185,7 @@ ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, Ra
 		ra_load_models(&loader, config.models);
 		make_values_slot(rs);
 		ra_load_options(&loader, version);
+		loader.rs->has_reviews = loader.options.on_review_timeout != NULL;
 		load_rules(&loader, config.rules);
 		ra_link_models(rs);
 		ra_find_active(&loader);

@@ -200,6 +200,7 @@ typedef struct RaRuleSet
 	RaRuleSetKind kind;
 	RaDecision	on_failure;		/* the strictest option among the table's screens */
 	bool		pending;		/* one of them has concurrency=pending, or may be given it */
+	bool		has_reviews;	/* rows that are marked for review wait for a verdict */
 	bool		has_limits;		/* an active rule is a limit ... */
 	Bitmapset  *limit_columns;	/* ... and these read such columns, with the key and the time */
 	bool		active_only;	/* for the present event, other rules are not evaluated */

@@ -1,6 +1,6 @@
 /*
  * raised.c
- *	  Finds the denying rules that an UPDATE may make fire.
+ *	  Finds the limits and the stopping rules that an UPDATE may make fire.
  *
  * A limit judges an update only if it adds to a window: it raises the amount, makes the row pass
  * the filter, or moves a row that counts to another entity or time.  So a payment can always be
@@ -8,9 +8,9 @@
  * adds nothing is "idle" for the row, and is not evaluated.
  *
  * An ordinary rule is not enforced for updates, but the worker raises an alert if it now denies the
- * row (worker/outcomes.c).  That is tried if the update changes a column that the rule reads, or
- * takes one of its sums further from zero.  A count matters only if the row moves: labels and
- * outcomes pass the filters of counts all the time.
+ * row, or would hold it for a verdict (worker/outcomes.c).  That is tried if the update changes a
+ * column that the rule reads, or takes one of its sums further from zero.  A count matters only if
+ * the row moves: labels and outcomes pass the filters of counts all the time.
  */
 #include "postgres.h"
 
@@ -33,7 +33,7 @@ ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, co
 			(bms_overlap(rule->limit.amount_columns, changed) &&
 			 lacks_amount(fs, rule->limit.feature));
 
-	if (!ra_rule_denies(rs, rule))
+	if (!ra_rule_denies(rs, rule) && !ra_rule_holds(rs, rule))
 		return false;
 	if (bms_overlap(rule->columns, changed))
 		return true;

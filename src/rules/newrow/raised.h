@@ -1,6 +1,6 @@
 /*
  * raised.h
- *	  Finds the denying rules that an UPDATE may make fire.
+ *	  Finds the limits and the stopping rules that an UPDATE may make fire.
  */
 #ifndef RA_RAISED_H
 #define RA_RAISED_H
@@ -13,8 +13,8 @@
 
 /*
  * Can the change from "old" to "new" take the row over a limit, or make another rule fire that
- * denies by itself?  "changed" has the columns that differ.  The new row must be stored in the
- * feature set, and a trial must be under way if a feature can fail.
+ * denies or holds it by itself?  "changed" has the columns that differ.  The new row must be stored
+ * in the feature set, and a trial must be under way if a feature can fail.
  */
 extern bool ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed,
 							 const RaMeasured *old, const RaMeasured *new);

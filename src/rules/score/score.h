@@ -98,6 +98,14 @@ ra_rule_denies(const RaRuleSet *rs, const RaRule *rule)
 		((rule->decides && rule->decision == RA_DENY) || rule->points >= rs->deny_at);
 }
 
+/* Does a row wait for a verdict because of this rule alone, unless another rule overrides it? */
+static inline bool
+ra_rule_holds(const RaRuleSet *rs, const RaRule *rule)
+{
+	return rs->has_reviews && ra_rule_is_screened(rule) &&
+		((rule->decides && rule->decision == RA_REVIEW) || rule->points >= rs->review_at);
+}
+
 /* Does the rule speak against an event for which it fires? */
 static inline bool
 ra_rule_accuses(const RaRule *rule)

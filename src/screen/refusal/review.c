@@ -38,8 +38,9 @@ static bool begin_review(int32 stream_id, const RaOptionsRow *options, const cha
 						 const char *former_key, TimestampTz time, bool unscored_change);
 static void guard_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 						 TupleTableSlot *row);
-static void guard_hit(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-					  TupleTableSlot *row);
+static void guard_waiting(int32 stream_id, Relation rel, const Trigger *trigger,
+						  TupleTableSlot *old, TupleTableSlot *row);
+static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
 static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row);
 static bool run_as_owner(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
@@ -67,18 +68,8 @@ bool
 ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row,
 				RaDecision decision)
 {
-	static SPIPlanPtr plan = NULL;
-	const RaStreamRow *stream;
-
-	if (!ra_is_marked(rel, trigger, row, decision) || !ra_has_reviews(stream_id) ||
-		(stream = ra_read_stream(stream_id, NULL)) == NULL)
-		return false;
-	return run_as_owner(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
-						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
-						(Datum[]) {Int32GetDatum(stream_id),
-								   CStringGetTextDatum(ra_stored_key(stream, row)),
-								   CStringGetTextDatum(decision == RA_DENY ?
-													   "denied" : "waiting")});
+	return ra_is_marked(rel, trigger, row, decision) &&
+		has_review(stream_id, row, decision == RA_DENY ? "denied" : "waiting");
 }
 
 void
@@ -102,7 +93,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	if (old != NULL)
 	{
 		guard_denial(stream_id, rel, trigger, old, row);
-		guard_hit(stream_id, rel, trigger, old, row);
+		guard_waiting(stream_id, rel, trigger, old, row);
 	}
 	if (!ra_is_marked(rel, trigger, row, RA_REVIEW) ||
 		(stream = ra_read_stream(stream_id, NULL)) == NULL)
@@ -155,26 +146,36 @@ guard_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 	(void) repeat_verdict(stream_id, ra_stored_key(ra_read_stream(stream_id, NULL), old));
 }
 
-/* Refuse an UPDATE that approves a row while it waits for a verdict on a sanctions hit */
+/* Refuse an UPDATE that approves a waiting row, as saving a stale copy of it would */
 static void
-guard_hit(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-		  TupleTableSlot *row)
+guard_waiting(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+			  TupleTableSlot *row)
 {
-	static SPIPlanPtr plan = NULL;
-
 	if (ra_is_marked(rel, trigger, row, RA_APPROVE) && !ra_is_writing_verdict(stream_id) &&
-		ra_is_marked(rel, trigger, old, RA_REVIEW) && !ra_is_marked(rel, trigger, row, RA_REVIEW) &&
-		ra_has_reviews(stream_id) &&
-		run_as_owner(&plan, "SELECT risk_alert_internal._waits_for_hit($1, $2)", 2,
-					 (Oid[]) {INT4OID, TEXTOID},
-					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(
-						 ra_stored_key(ra_read_stream(stream_id, NULL), old))}))
+		!ra_is_marked(rel, trigger, old, RA_APPROVE) && has_review(stream_id, old, "waiting"))
 		ereport(ERROR,
 				(errcode(ERRCODE_CHECK_VIOLATION),
-				 errmsg("this row of table \"%s\" waits for a verdict on a sanctions hit",
+				 errmsg("this row of table \"%s\" waits for a verdict",
 						RelationGetRelationName(rel)),
 				 errdetail("An UPDATE cannot approve it."),
-				 errhint("Ask an analyst to call risk_alert.approve_event()."), errtable(rel)));
+				 errhint("Read the row again before you save it, or leave its decision out. "
+						 "An analyst can call risk_alert.approve_event()."), errtable(rel)));
+}
+
+/* Does the row have a review in this state? */
+static bool
+has_review(int32 stream_id, TupleTableSlot *row, const char *state)
+{
+	static SPIPlanPtr plan = NULL;
+	const RaStreamRow *stream;
+
+	if (!ra_has_reviews(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return false;
+	return run_as_owner(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
+						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
+						(Datum[]) {Int32GetDatum(stream_id),
+								   CStringGetTextDatum(ra_stored_key(stream, row)),
+								   CStringGetTextDatum(state)});
 }
 
 /* Call _repeat_verdict().  Returns false if the key has no verdict. */

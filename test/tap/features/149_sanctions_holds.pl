@@ -97,7 +97,7 @@ is( pay('pay', 'payee', 'Zumak Trucks', 'Payment to Zumak', 'Friends of ZRGC', '
 	'a short listed name is found among other words if it is that of an organisation, and has no typo');
 query('SELECT drain()');
 like(($node->psql('postgres', q{UPDATE pay SET decision = 'approve' WHERE payee = 'Zumak Trucks'}))[2],
-	qr/waits for a verdict on a sanctions hit/, 'an UPDATE does not release such a payment');
+	qr/waits for a verdict/, 'an UPDATE does not release such a payment');
 is(query(q{SELECT approve_event('pay', id::text) FROM pay WHERE payee = 'Zumak Trucks'}), 't', '... but an analyst does');
 query(q{SELECT drain(); SELECT clear_hits(alert_id, 'checked by hand') FROM hits WHERE name = '김민수'});
 is(pay('pay', 'payee', '김민수', '김정은'), 'approve review', '... until that name is cleared');
