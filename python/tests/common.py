@@ -51,7 +51,8 @@ def _connect() -> psycopg.Connection[Any]:
 
 def query(text: str, *arguments: object) -> list[Any]:
     """Runs a query.  The first call creates the stream."""
-    return _connect().execute(text, arguments or None).fetchall()
+    cursor = _connect().execute(text, arguments or None)
+    return cursor.fetchall() if cursor.description else []
 
 
 def read_table(*expressions: str) -> Any:
