@@ -51,6 +51,7 @@
 #include "screen/screen.h"
 #include "screen/stalls.h"
 #include "screen/stored/deleted.h"
+#include "screen/stored/moved.h"
 #include "screen/stored/reinsert.h"
 #include "screen/stored/retry.h"
 #include "screen/stored/statements.h"
@@ -99,7 +100,7 @@ static CommandId latest_command = FirstCommandId;
 
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *verdict_len);
-static void check_limits(const Change *change, char op);
+static void check_limits(const Change *change, char op, TupleTableSlot *old);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
 static void announce_unscreened(Change *change);
@@ -161,46 +162,44 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 {
 	Change		change = {stream_id, rel, {row, new_row}};
 	void	   *decided = NULL;
+	TupleTableSlot *old;
 	const Trigger *trigger;
 	bool		raised;
 	RaVerdict	verdict;
 
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
 		ra_retry_check_stored(stream_id, rel);
-	if (op != RA_OP_FORGET && ra_capture_has_limits(RelationGetRelid(rel)))
-		check_limits(&change, op);
+	if (op == RA_OP_DELETE)
+		ra_moved_remember(rel, row);
+	if (op != RA_OP_INSERT && op != RA_OP_UPDATE)
+		return NULL;
+
+	old = op == RA_OP_UPDATE ? row : ra_moved_take(rel);
+	if (ra_capture_has_limits(RelationGetRelid(rel)))
+		check_limits(&change, op, old);
 	if (decided != NULL)
 	{
 		verdict = judge_insert(&change, decided);
-		ra_review_stored(stream_id, rel, NULL, row, &verdict);
+		ra_review_stored(stream_id, rel, old, row, &verdict);
 		return ra_verdict_pack(&verdict, verdict_len);
 	}
-	if (op != RA_OP_INSERT && op != RA_OP_UPDATE)
-		return NULL;
 
 	/* an UPDATE that moves a row to another partition is captured as DELETE and INSERT */
 	raised = op == RA_OP_UPDATE && (change.raises_rule || !change.measured) &&
 		(trigger = ra_screen_trigger(rel)) != NULL && !ra_is_marked(rel, trigger, new_row, RA_DENY);
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	verdict = judge_update(&change, raised);
-	ra_review_stored(stream_id, rel, op == RA_OP_UPDATE ? row : NULL, change.slots[0], &verdict);
+	ra_review_stored(stream_id, rel, old, change.slots[0], &verdict);
 	return pack_if_needed(&verdict, verdict_len);
 }
 
 /* Raise an error if the stored row exceeds a limit, unless that has been ruled out already */
 static void
-check_limits(const Change *change, char op)
+check_limits(const Change *change, char op, TupleTableSlot *old)
 {
 	int			stored = op == RA_OP_UPDATE ? 1 : 0;
-	TupleTableSlot *old;
 	const Trigger *trigger;
 
-	if (op == RA_OP_DELETE)
-	{
-		ra_limits_note_deleted(change->rel, change->slots[0]);
-		return;
-	}
-	old = op == RA_OP_UPDATE ? change->slots[0] : ra_limits_take_moved(change->rel);
 	if (change->measured && (ra_limits_have_passed(change->rs, &change->rows[stored]) ||
 							 (op == RA_OP_UPDATE && !change->raises_limit)))
 		return;

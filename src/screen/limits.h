@@ -27,10 +27,4 @@ extern void ra_limits_pass(const RaScreen *screen, HeapTuple tuple);
 /* Has a stored row been passed in this way?  Each call of ra_limits_pass() counts once. */
 extern bool ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row);
 
-/* Remember a deleted row if an UPDATE is moving it to another partition */
-extern void ra_limits_note_deleted(Relation rel, TupleTableSlot *slot);
-
-/* For an inserted row: return that former version with the columns of rel, or NULL if it is new */
-extern TupleTableSlot *ra_limits_take_moved(Relation rel);
-
 #endif							/* RA_SCREEN_LIMITS_H */

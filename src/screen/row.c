@@ -18,6 +18,8 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "rules/load/config.h"
+#include "rules/text/scanner.h"
 #include "screen/row.h"
 
 static Datum generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnull);
@@ -169,6 +171,27 @@ ra_screen_active_inputs(const TriggerData *call, const RaRuleSet *rs)
 			columns = add_column(columns, rel, attno_in(rel, &rs->fs, i));
 	}
 	return add_condition(columns, call);
+}
+
+Bitmapset *
+ra_screen_outcomes(Relation rel, const RaRuleSet *rs)
+{
+	RaOptionsRow options = ra_read_options(rs->fs.stream_id, NULL);
+	Bitmapset  *columns = NULL;
+	ListCell   *lc;
+
+	foreach(lc, list_concat(options.set_later, ra_scan_identifiers(options.label, NULL)))
+	{
+		AttrNumber	attno = get_attnum(rs->fs.relid, lfirst(lc));
+		bool		is_outcome = attno > 0;
+
+		for (const RaRule *rule = rs->rules; is_outcome && rule < rs->rules + rs->nrules; rule++)
+			is_outcome = rule->status != RA_RULE_ACTIVE || rule->is_limit ||
+				!bms_is_member(attno, rule->columns);
+		if (is_outcome)
+			columns = bms_add_member(columns, get_attnum(RelationGetRelid(rel), lfirst(lc)));
+	}
+	return columns;
 }
 
 /* Add the columns of the new row that the trigger's condition reads */

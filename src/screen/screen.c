@@ -272,10 +272,7 @@ classify(Row *row)
 	screen->slot = call->tg_trigslot;
 	screen->tuple = call->tg_trigtuple;
 	if (ra_statement_moves_row(statement->target))
-	{
-		ra_review_expect_moved(screen->stream_id);
 		return ROW_SETTLED;
-	}
 	if ((row->original = find_original(screen, call)) != NULL)
 		return ROW_RETURNING;
 	row->retry.target = statement->target;
@@ -297,15 +294,22 @@ keeps_reviewed(Row *row, RaDecision decision)
 	return true;
 }
 
-/* Does an update leave alone all that active rules read, apart from the screen's own columns? */
+/*
+ * Does an update leave alone all that active rules read?  The screen's own columns do not count,
+ * and neither do outcomes that only features read: recording one must not reopen the decision.
+ */
 static bool
 changes_no_input(RaScreen *screen, const TriggerData *call)
 {
-	return ra_screen_read(screen) &&
-		ra_screen_same(screen->rel,
-					   bms_del_members(ra_screen_active_inputs(call, screen->rs),
-									   ra_marked_columns(screen)),
-					   screen->slot, screen->replaced);
+	Bitmapset  *inputs;
+
+	if (!ra_screen_read(screen))
+		return false;
+	inputs = bms_del_members(ra_screen_active_inputs(call, screen->rs), ra_marked_columns(screen));
+	if (ra_screen_same(screen->rel, inputs, screen->slot, screen->replaced))
+		return true;
+	inputs = bms_del_members(inputs, ra_screen_outcomes(screen->rel, screen->rs));
+	return ra_screen_same(screen->rel, inputs, screen->slot, screen->replaced);
 }
 
 /* If the transaction puts back a row that it has deleted, return that */

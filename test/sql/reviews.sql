@@ -117,6 +117,70 @@ UPDATE rv_main SET amount = CASE id WHEN 17 THEN 900 ELSE 30 END WHERE id IN (17
 SELECT drain();
 SELECT entity, decision FROM open_alerts WHERE stream = 'rv_main' AND entity IN ('card=17', 'card=18');
 
+-- claim: it also reopens the alert of an approved payment whose amount it changes
+INSERT INTO rv_main VALUES (19, 19, 200);
+SELECT drain();
+SELECT approve_event('rv_main', '19'), resolve(alert_id, 'false_positive') FROM reviews WHERE stream = 'rv_main' AND event_key = '19';
+UPDATE rv_main SET amount = 990 WHERE id = 19;
+SELECT drain();
+SELECT a.status, a.decision, r.event_amount FROM reviews r JOIN alerts a USING (alert_id) WHERE r.stream = 'rv_main' AND r.event_key = '19';
+
+-- claim: a denial cannot be overturned by way of another mark or another key
+BEGIN;
+UPDATE rv_main SET decision = NULL WHERE id = 16;
+UPDATE rv_main SET decision = 'approve' WHERE id = 16;
+ROLLBACK;
+BEGIN;
+UPDATE rv_main SET id = 116 WHERE id = 16;
+UPDATE rv_main SET decision = 'approve' WHERE id = 116;
+ROLLBACK;
+
+-- claim: a review follows its row to another partition, and still guards it
+CREATE TABLE rv_parts (id int, status text DEFAULT 'new', amount int, decision text, at timestamptz DEFAULT now(),
+                       PRIMARY KEY (id, status)) PARTITION BY LIST (status);
+CREATE TABLE rv_new PARTITION OF rv_parts FOR VALUES IN ('new');
+CREATE TABLE rv_done (decision text, at timestamptz, amount int, status text NOT NULL, id int NOT NULL);
+ALTER TABLE rv_parts ATTACH PARTITION rv_done DEFAULT;
+SELECT FROM watch('rv_parts', 'at', name => 'rv_parts');
+SELECT FROM create_rule('rv_parts', 'large', 'amount > 100', decision => 'review');
+SELECT FROM add_screen('rv_parts', decision_column => 'decision');
+SELECT FROM alter_stream('rv_parts', review_within => '4 hours');
+INSERT INTO rv_parts (id, amount) VALUES (1, 200), (2, 200);
+SELECT deny_event('rv_parts', '(2,new)');
+UPDATE rv_parts SET status = 'done', decision = 'approve' WHERE id = 1;
+UPDATE rv_parts SET status = 'done', decision = 'approve' WHERE id = 2;
+UPDATE rv_parts SET status = 'done';
+SELECT event_key, state FROM reviews WHERE stream = 'rv_parts' ORDER BY 1;
+SELECT approve_event('rv_parts', '(1,done)');
+SELECT id, decision FROM rv_parts ORDER BY 1;
+SELECT drain(), unwatch('rv_parts');
+DROP TABLE rv_parts;
+
+-- claim: with screened updates, recording an outcome neither reopens a review nor is refused, but a limit still holds
+CALL make('rv_later');
+ALTER TABLE rv_later ADD declined bool NOT NULL DEFAULT false, ADD fraud bool;
+SELECT FROM create_feature('rv_later', 'bad', 'card', 'count(*)', '1 day', filter => 'declined OR fraud');
+SELECT FROM create_rule('rv_later', 'large', 'amount > 100 OR bad > 5', decision => 'review');
+SELECT FROM add_screen('rv_later', decision_column => 'decision', on_deny => 'error', updates => true);
+SELECT FROM create_limit('rv_later', 'daily', 'card', 'amount', '1 day', 1000, filter => 'NOT declined');
+SELECT FROM alter_stream('rv_later', review_within => '4 hours', set_later => 'declined', label => 'fraud');
+INSERT INTO rv_later VALUES (1, 1, 600), (2, 2, 600);
+SELECT approve_event('rv_later', '1'), deny_event('rv_later', '2');
+UPDATE rv_later SET declined = true WHERE id = 1 RETURNING decision;
+INSERT INTO rv_later VALUES (3, 1, 600);
+UPDATE rv_later SET declined = false WHERE id = 1;
+-- a stale copy that is screened again does not reopen a denial
+BEGIN;
+UPDATE rv_later SET decision = 'review' WHERE id = 2;
+UPDATE rv_later SET amount = 601 WHERE id = 2;
+SELECT event_key, state FROM reviews WHERE stream = 'rv_later' ORDER BY 1;
+ROLLBACK;
+SELECT FROM create_rule('rv_later', 'blocked', 'card = 1', decision => 'deny');
+UPDATE rv_later SET fraud = true WHERE id = 1 RETURNING decision;
+SELECT deny_event('rv_later', '3');
+SELECT drain(), unwatch('rv_later');
+DROP TABLE rv_later;
+
 -- claim: a screen for updates lets a verdict pass, and a raised amount needs a new one
 SELECT alter_screen('rv_main', updates => true) IS NOT NULL;
 SELECT approve_event('rv_main', '5');

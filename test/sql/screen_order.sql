@@ -121,6 +121,9 @@ VALUES (1, 0, -50, '2026-03-01 10:02Z'), (2, 0, 50, '2026-03-01 10:02Z') RETURNI
 -- claim: check_setup() names the features whose later windows a backdated row is not checked against
 CREATE INDEX ON o_spent (shop, at);
 SELECT risk_alert.create_feature('o_spent', 'received', 'shop', 'sum(amount)', '1 day', lookup => 'card');
+-- no denying rule reads it yet
+SELECT count(*) FROM risk_alert.check_setup() WHERE description ~ 'backdated';
+SELECT risk_alert.create_rule('o_spent', 'receives_much', 'received > 1e9', decision => 'deny');
 SELECT object, detail FROM risk_alert.check_setup() WHERE description ~ 'backdated';
 
 -- claim: limits also hold for counts

@@ -102,9 +102,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._change_reviews(risk_alert.stream, interval, text) IS
     'internal: sets how long payments wait for a verdict, and what happens then';
 
--- A payment that is screened again keeps its deadline while it waits.  After its verdict, it gets a new review.
-CREATE FUNCTION risk_alert_internal._begin_review(of_stream int, key text, former_key text, at timestamptz,
-                                                  within interval, by_default text, unscored_change bool) RETURNS bool
+-- A payment that is screened again keeps its deadline while it waits.  After an approval it gets a new review, but a denial stays.
+CREATE FUNCTION risk_alert_internal._begin_review(of_stream int, key text, at timestamptz, within interval, by_default text,
+                                                  is_update bool, unscored_change bool) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -114,10 +114,12 @@ DECLARE
     r risk_alert.review;
     had bool;
 BEGIN
-    DELETE FROM risk_alert.review t
-     WHERE t.stream_id = of_stream AND t.event_id = risk_alert_internal._event_id(former_key) RETURNING * INTO r;
+    SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, id) FOR UPDATE;
     had := FOUND;
-    IF r.state IS DISTINCT FROM 'waiting' THEN
+    IF r.state = 'denied' AND is_update THEN
+        PERFORM risk_alert_internal._repeat_verdict(of_stream, key);
+        RETURN false;
+    ELSIF r.state IS DISTINCT FROM 'waiting' THEN
         r := ROW(of_stream, id, key, at, 'waiting', moment, moment + within, by_default, moment + within);
     END IF;
     IF unscored_change THEN
@@ -131,8 +133,30 @@ BEGIN
     RETURN had;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._begin_review(int, text, text, timestamptz, interval, text, bool) IS
-    'internal: makes a stored payment wait for a verdict; true if it has had a review before';
+COMMENT ON FUNCTION risk_alert_internal._begin_review(int, text, timestamptz, interval, text, bool, bool) IS
+    'internal: makes a stored payment wait for a verdict; true if that replaces an earlier review';
+
+CREATE FUNCTION risk_alert_internal._move_review(of_stream int, former_key text, key text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r risk_alert.review;
+BEGIN
+    DELETE FROM risk_alert.review t
+     WHERE (t.stream_id, t.event_id) = (of_stream, risk_alert_internal._event_id(former_key)) RETURNING * INTO r;
+    IF FOUND THEN
+        r.event_key := key;
+        r.event_id := risk_alert_internal._event_id(key);
+        -- a row that is gone may have left one under that key
+        DELETE FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
+        INSERT INTO risk_alert.review VALUES (r.*);
+    END IF;
+    RETURN r.state IS NOT NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._move_review(int, text, text) IS
+    'internal: lets a review follow its payment to another key; false if it has none';
 
 -- An application that saves a stale copy of a payment marks it for review again, or clears its decision.
 CREATE FUNCTION risk_alert_internal._repeat_verdict(of_stream int, key text) RETURNS bool

@@ -66,6 +66,10 @@ BEGIN
           FROM risk_alert.feature f
          WHERE f.stream_id = s.stream_id AND f.source_id IS NULL AND (f.lookup <> f.entity OR f.delay IS NOT NULL)
            AND f.function IN ('sum', 'count', 'count_distinct', 'count_same')
+           AND EXISTS (SELECT FROM risk_alert.rule u
+                        WHERE u.stream_id = s.stream_id AND u.status = 'active'
+                          AND (GREATEST(u.points, u.former_points) >= s.deny_at OR u.decision = 'deny')
+                          AND quote_ident(f.name) = ANY (risk_alert_internal._expression_names(u.condition, u.former_condition)))
            AND EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
                         WHERE t.definition ~ 'concurrency=(pending|serial)')
         HAVING count(*) > 0;

@@ -30,16 +30,15 @@
 /* The latest transaction that has called ra_review_expect() */
 static FullTransactionId expecting = {0};
 
-/* Likewise for ra_review_expect_moved() */
-static FullTransactionId moving = {0};
-
 static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
 static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
-						 const char *former_key, TimestampTz time, bool unscored_change);
-static void guard_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-						 TupleTableSlot *row);
-static void guard_waiting(int32 stream_id, Relation rel, const Trigger *trigger,
+						 TimestampTz time, bool is_update, bool unscored_change);
+static void guard_verdict(int32 stream_id, Relation rel, const Trigger *trigger,
 						  TupleTableSlot *old, TupleTableSlot *row);
+static bool follow_key(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row);
+static void alert_if_raised(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
+							RaVerdict *screened);
+static void defer_alert(RaVerdict *screened, RaAlertDraft *draft);
 static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
 static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row);
@@ -55,13 +54,6 @@ void
 ra_review_expect(void)
 {
 	expecting = GetTopFullTransactionId();
-}
-
-void
-ra_review_expect_moved(int32 stream_id)
-{
-	if (!FullTransactionIdEquals(moving, GetTopFullTransactionId()) && ra_has_reviews(stream_id))
-		moving = GetTopFullTransactionId();
 }
 
 bool
@@ -81,19 +73,22 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	const RaStreamRow *stream;
 	RaOptionsRow options;
 	char	   *key;
-	char	   *former_key;
 	TimestampTz time;
-	bool		was_marked;
+	bool		was_marked = false;
+	bool		has_moved = false;
 	bool		unscored_change = false;
 
 	/* besides the screen, an UPDATE can set the mark, or change a row that has it */
-	if ((!expected && old == NULL && !FullTransactionIdEquals(moving, GetTopFullTransactionId())) ||
-		(trigger = ra_screen_trigger(rel)) == NULL)
+	if ((!expected && old == NULL) || (trigger = ra_screen_trigger(rel)) == NULL)
 		return;
 	if (old != NULL)
 	{
-		guard_denial(stream_id, rel, trigger, old, row);
-		guard_waiting(stream_id, rel, trigger, old, row);
+		was_marked = ra_is_marked(rel, trigger, old, RA_REVIEW);
+		if (was_marked || ra_is_marked(rel, trigger, old, RA_DENY))
+			has_moved = follow_key(stream_id, old, row);
+		guard_verdict(stream_id, rel, trigger, old, row);
+		if (screened->raised && screened->rescore && ra_is_marked(rel, trigger, row, RA_APPROVE))
+			alert_if_raised(stream_id, old, row, screened);
 	}
 	if (!ra_is_marked(rel, trigger, row, RA_REVIEW) ||
 		(stream = ra_read_stream(stream_id, NULL)) == NULL)
@@ -101,58 +96,53 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	key = ra_stored_key(stream, row);
 	time = event_time(stream, row);
 	options = ra_read_options(stream_id, NULL);
-	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW);
-	former_key = was_marked ? ra_stored_key(stream, old) : key;
 	if (screened->alert == RA_VERDICT_NONE)
 	{
 		bool		by_screen = expected && !was_marked;
-		RaAlertDraft *draft;
 
 		unscored_change = old != NULL && !by_screen && changes_amount(&options, old, row);
 		if (!by_screen &&
-			(options.on_review_timeout == NULL ||
-			 (was_marked && !unscored_change && strcmp(key, former_key) == 0) ||
+			(options.on_review_timeout == NULL || (was_marked && !unscored_change && !has_moved) ||
 			 repeat_verdict(stream_id, key)))
 			return;
-		draft = by_screen ?
-			ra_alert_unscored(stream, key, time, "on_failure", "the row could not be scored") :
-			ra_alert_unscored(stream, key, time, "review_within", "the row was updated");
-		*screened = (RaVerdict) {.alert = RA_VERDICT_DEFERRED, .rescore = true,
-								 .reserved = screened->reserved};
-		screened->draft = ra_alert_pack(draft, &screened->draft_len);
+		defer_alert(screened, by_screen ?
+					ra_alert_unscored(stream, key, time, "on_failure",
+									  "the row could not be scored") :
+					ra_alert_unscored(stream, key, time, "review_within", "the row was updated"));
 	}
 
 	/* the analyst must see the row's present values, in an alert that is open */
 	if (options.on_review_timeout != NULL)
-		screened->renews = begin_review(stream_id, &options, key, former_key, time,
+		screened->renews = begin_review(stream_id, &options, key, time, old != NULL,
 										unscored_change);
 }
 
-/* Refuse an UPDATE that approves a row which its review has denied, and undo one that clears it */
+/*
+ * Refuse an UPDATE that approves a row which waits or was denied, as saving a stale copy of it
+ * would.  If one clears a denial, have that written again.
+ */
 static void
-guard_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-			 TupleTableSlot *row)
-{
-	if (!ra_is_marked(rel, trigger, old, RA_DENY) || ra_is_marked(rel, trigger, row, RA_DENY) ||
-		!ra_review_holds(stream_id, rel, trigger, old, RA_DENY))
-		return;
-	if (ra_is_marked(rel, trigger, row, RA_APPROVE))
-		ereport(ERROR,
-				(errcode(ERRCODE_CHECK_VIOLATION),
-				 errmsg("a review has denied this row of table \"%s\"",
-						RelationGetRelationName(rel)),
-				 errdetail("An UPDATE cannot approve it."),
-				 errhint("Insert the payment again with another key."), errtable(rel)));
-	(void) repeat_verdict(stream_id, ra_stored_key(ra_read_stream(stream_id, NULL), old));
-}
-
-/* Refuse an UPDATE that approves a waiting row, as saving a stale copy of it would */
-static void
-guard_waiting(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+guard_verdict(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 			  TupleTableSlot *row)
 {
-	if (ra_is_marked(rel, trigger, row, RA_APPROVE) && !ra_is_writing_verdict(stream_id) &&
-		!ra_is_marked(rel, trigger, old, RA_APPROVE) && has_review(stream_id, old, "waiting"))
+	bool		approves = ra_is_marked(rel, trigger, row, RA_APPROVE);
+
+	if (ra_is_writing_verdict(stream_id) ||
+		(approves ? ra_is_marked(rel, trigger, old, RA_APPROVE) :
+		 !ra_is_marked(rel, trigger, old, RA_DENY) || ra_is_marked(rel, trigger, row, RA_DENY)))
+		return;
+	if (has_review(stream_id, row, "denied"))
+	{
+		if (approves)
+			ereport(ERROR,
+					(errcode(ERRCODE_CHECK_VIOLATION),
+					 errmsg("a review has denied this row of table \"%s\"",
+							RelationGetRelationName(rel)),
+					 errdetail("An UPDATE cannot approve it."),
+					 errhint("Insert the payment again with another key."), errtable(rel)));
+		(void) repeat_verdict(stream_id, ra_stored_key(ra_read_stream(stream_id, NULL), row));
+	}
+	else if (approves && has_review(stream_id, row, "waiting"))
 		ereport(ERROR,
 				(errcode(ERRCODE_CHECK_VIOLATION),
 				 errmsg("this row of table \"%s\" waits for a verdict",
@@ -160,6 +150,55 @@ guard_waiting(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableS
 				 errdetail("An UPDATE cannot approve it."),
 				 errhint("Read the row again before you save it, or leave its decision out. "
 						 "An analyst can call risk_alert.approve_event()."), errtable(rel)));
+}
+
+/* If an UPDATE has changed the row's key, move its review to the new one, and return true */
+static bool
+follow_key(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row)
+{
+	static SPIPlanPtr plan = NULL;
+	const RaStreamRow *stream;
+	char	   *former_key;
+	char	   *key;
+
+	if (!ra_has_reviews(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return false;
+	former_key = ra_stored_key(stream, old);
+	key = ra_stored_key(stream, row);
+	if (strcmp(former_key, key) == 0)
+		return false;
+	return run_as_owner(&plan, "SELECT risk_alert_internal._move_review($1, $2, $3)", 3,
+						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
+						(Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(former_key),
+								   CStringGetTextDatum(key)});
+}
+
+/*
+ * An approval was given for one amount.  If an unscreened UPDATE changes that, renew the alert,
+ * which the worker would leave resolved because the score is the same.
+ */
+static void
+alert_if_raised(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row, RaVerdict *screened)
+{
+	RaOptionsRow options = ra_read_options(stream_id, NULL);
+	const RaStreamRow *stream;
+
+	if (!changes_amount(&options, old, row) || !has_review(stream_id, row, "approved") ||
+		(stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return;
+	defer_alert(screened,
+				ra_alert_unscored(stream, ra_stored_key(stream, row), event_time(stream, row),
+								  "review_within", "the amount was changed after its approval"));
+	screened->renews = true;
+}
+
+/* Have the worker write the alert, and then score the row */
+static void
+defer_alert(RaVerdict *screened, RaAlertDraft *draft)
+{
+	*screened = (RaVerdict) {.alert = RA_VERDICT_DEFERRED, .rescore = true,
+							 .reserved = screened->reserved};
+	screened->draft = ra_alert_pack(draft, &screened->draft_len);
 }
 
 /* Does the row have a review in this state? */
@@ -225,19 +264,18 @@ event_time(const RaStreamRow *stream, TupleTableSlot *row)
 	return time;
 }
 
-/* Call _begin_review().  Returns true if the key has had a review before. */
+/* Call _begin_review().  Returns true if the new review replaces an earlier one. */
 static bool
-begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, const char *former_key,
-			 TimestampTz time, bool unscored_change)
+begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, TimestampTz time,
+			 bool is_update, bool unscored_change)
 {
 	static SPIPlanPtr plan = NULL;
-	Oid			types[] = {INT4OID, TEXTOID, TEXTOID, TIMESTAMPTZOID, INTERVALOID,
-		TEXTOID, BOOLOID};
+	Oid			types[] = {INT4OID, TEXTOID, TIMESTAMPTZOID, INTERVALOID, TEXTOID, BOOLOID,
+		BOOLOID};
 	Datum		values[] = {Int32GetDatum(stream_id), CStringGetTextDatum(key),
-							CStringGetTextDatum(former_key), TimestampTzGetDatum(time),
-							PointerGetDatum(&options->review_within),
+							TimestampTzGetDatum(time), PointerGetDatum(&options->review_within),
 							CStringGetTextDatum(options->on_review_timeout),
-							BoolGetDatum(unscored_change)};
+							BoolGetDatum(is_update), BoolGetDatum(unscored_change)};
 
 	return run_as_owner(&plan,
 						"SELECT risk_alert_internal._begin_review($1, $2, $3, $4, $5, $6, $7)",

@@ -19,9 +19,6 @@ extern bool ra_has_reviews(int32 stream_id);
 /* Note that a screen has marked a row of this transaction for review, and owes it an alert */
 extern void ra_review_expect(void);
 
-/* Likewise for a row that an UPDATE is moving to another partition */
-extern void ra_review_expect_moved(int32 stream_id);
-
 /* Does a stored row have this decision, review or deny, because its review waits or denied it? */
 extern bool ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger,
 							TupleTableSlot *row, RaDecision decision);
