@@ -78,7 +78,7 @@ step(Way way, size_t row, double *out)
 	for (int i = 0; i < n && way < OURS_SHAP; i++)
 	{
 		if (way == OURS)
-			out[i] = ra_model_margin(file.model, inputs + i * INPUTS);
+			out[i] = ra_model_margin(file.model, inputs + (size_t) i * INPUTS);
 		else if (way == COMPILED)
 			out[i] = compiled_margin(floats + (row + i) * INPUTS);
 		else if (way == LIBRARY)
@@ -102,7 +102,7 @@ main(int argc, char **argv)
 	require(XGBoosterCreate(NULL, 0, &booster) == 0 && XGBoosterLoadModel(booster, argv[1]) == 0 &&
 			XGBoosterSetParam(booster, "nthread", "1") == 0, "cannot load the model");
 	work = allocate(ra_model_work_size(file.model));
-	for (; n < MAX_ROWS * INPUTS && fscanf(rows, "%lf,", &doubles[n]) == 1; n++)
+	for (; n < (size_t) MAX_ROWS * INPUTS && fscanf(rows, "%lf,", &doubles[n]) == 1; n++)
 		floats[n] = (float) doubles[n];
 	n = n / INPUTS / RA_MODEL_BATCH * RA_MODEL_BATCH;
 	require(n > 0, "too few rows");
@@ -116,9 +116,9 @@ main(int argc, char **argv)
 			clock_t		began = clock();
 			size_t		done = 0;
 
-			while (clock() - began < SECONDS * CLOCKS_PER_SEC)
+			while ((double) (clock() - began) < SECONDS * CLOCKS_PER_SEC)
 				done += step(way, done % n, out);
-			printf("%g ", 1e6 * (clock() - began) / CLOCKS_PER_SEC / done);
+			printf("%g ", 1e6 * (double) (clock() - began) / CLOCKS_PER_SEC / (double) done);
 		}
 		printf("\n");
 	}

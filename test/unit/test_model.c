@@ -4,7 +4,7 @@
  *	  libraries that trained them, and damaged files are rejected.  An optional argument names
  *	  another directory of such files.
  */
-#define _POSIX_C_SOURCE 200809L
+#define _POSIX_C_SOURCE 200809L	/* NOLINT(bugprone-reserved-identifier) */
 
 #include <glob.h>
 #include <math.h>

@@ -249,7 +249,7 @@ mode_of(int m, const RaValue *values, uint32_t n)
 	for (uint32_t i = 0; i < n; i++)
 		sorted[i] = &values[i];
 	sorted_measure = m;
-	qsort(sorted, n, sizeof(sorted[0]), compare_stably);
+	qsort(sorted, n, sizeof(const RaValue *), compare_stably);
 	for (uint32_t i = 0; i < n; i++)
 	{
 		run = i > 0 && compare(m, sorted[i - 1], sorted[i]) == 0 ? run + 1 : 1;

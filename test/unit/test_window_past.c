@@ -275,7 +275,7 @@ random_changes_agree_with_the_table(void **state)
 			if (draw(30) == 0)
 			{
 				int64_t		upto = draw(4) == 0 ? now - draw(2000) : now;
-				int64_t		lower = upto - 1 - draw(4) * 1000 - draw(50);
+				int64_t		lower = upto - 1 - (int64_t) draw(4) * 1000 - draw(50);
 
 				t->from = now - 8000 > t->from ? now - 8000 : t->from;
 				if (lower >= ra_past_from(t->window) && lower >= t->from)

@@ -362,7 +362,7 @@ random_changes_agree_with_the_table(void **state)
 			if (draw(40) == 0)
 			{
 				int64_t		upto = draw(4) == 0 ? now - draw(1000) : now;
-				int64_t		lower = upto - 1 - draw(4) * 700 - draw(50);
+				int64_t		lower = upto - 1 - (int64_t) draw(4) * 700 - draw(50);
 
 				t->from = now - 3300 > t->from ? now - 3300 : t->from;
 				t->folding.kept_from = t->from;

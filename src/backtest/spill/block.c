@@ -22,7 +22,7 @@ typedef uint64 Word __attribute__((may_alias));
 #define FOR_EACH(type, statement) \
 	for (uint32 i = 0; i < n; i++) \
 	{ \
-		type	   *column = (type *) next; \
+		type	   *column = (type *) next;	/* NOLINT(bugprone-macro-parentheses) */ \
 		statement; \
 	}
 #define BY_WIDTH(width, qualifier, statement) \

@@ -139,7 +139,7 @@ ra_sorter_next(RaSorter *sorter, uint64 *key)
 	{
 		const char *ahead = sorter->records + sorter->sorted[sorter->next + LOOK_AHEAD].offset;
 
-		for (int line = 0; line < 3; line++)
+		for (Size line = 0; line < 3; line++)
 			__builtin_prefetch(ahead + line * 64);
 	}
 	*key = sorter->sorted[sorter->next].key;

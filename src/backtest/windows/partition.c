@@ -85,8 +85,8 @@ next_block(const RaPartitions *state, const RaBlock *block)
 
 /* Loop over an entity's blocks in memory */
 #define foreach_block(block, state, e) \
-	for (const RaBlock *block = NULL; (block = next_block(state, block)) != NULL;) \
-		if (block->head.index == (e))
+	for (const RaBlock *(block) = NULL; ((block) = next_block(state, block)) != NULL;) \
+		if ((block)->head.index == (e))
 
 RaFindings
 ra_compute_partitions(const RaWindowJob *job, FileSet *files, RaSpool *spools[RA_PARTITIONS])

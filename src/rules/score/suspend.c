@@ -183,6 +183,7 @@ make_up_values(TupleTableSlot *slot, int n)
 			case INT2OID:
 			case INT4OID:
 			case INT8OID:
+				/* NOLINTNEXTLINE(bugprone-branch-clone): they differ on 32-bit platforms */
 				slot->tts_values[i] = att->attlen < 8 ? Int32GetDatum(n) : Int64GetDatum(n);
 				break;
 			case BPCHAROID:
