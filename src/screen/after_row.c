@@ -5,7 +5,7 @@
  * The capture trigger reports each change here after it has happened.  The change is recorded in
  * shared memory, so that the next row to be scored counts it (features/overlay/unapplied.c).  A
  * change that cannot be recorded makes screens read the table for a while (overlay/outdated.c).
- * Only the guard of retry.c and the check of limits (limits.c) raise an error here.
+ * Only retry.c, the check of limits (limits.c) and that of reviews (review.c) raise an error here.
  *
  * If the screen's decision calls for an alert, the alert is written here, in the same transaction,
  * and the row's event in the queue carries a verdict that says so.  Where writing it could fail
@@ -78,7 +78,7 @@ typedef struct Change
 	RaValue   **measures[2];
 	bool		measured;		/* the rest is valid */
 	bool		raises_limit;	/* an UPDATE may exceed a limit ... */
-	bool		raises_rule;	/* ... or make another denying rule fire */
+	bool		raises_rule;	/* ... or make another rule deny or hold the row */
 	RaAlertDraft *draft;		/* for identify_alert() */
 	RaEntityId *announced;		/* these two are for announce() */
 	SubTransactionId subxact;
@@ -621,7 +621,7 @@ judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSl
 
 /*
  * Return the verdict for the new version of a row.  "raised" says that the update may make a
- * denying rule fire on a row that is not denied.
+ * rule deny or hold a row that is not denied.
  */
 static RaVerdict
 judge_update(Change *change, bool raised)

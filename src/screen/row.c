@@ -177,13 +177,19 @@ Bitmapset *
 ra_screen_outcomes(Relation rel, const RaRuleSet *rs)
 {
 	RaOptionsRow options = ra_read_options(rs->fs.stream_id, NULL);
+	List	   *in_label = ra_scan_identifiers(options.label, NULL);
+	List	   *names = options.set_later;
 	Bitmapset  *columns = NULL;
 	ListCell   *lc;
 
-	foreach(lc, list_concat(options.set_later, ra_scan_identifiers(options.label, NULL)))
+	/* of several columns, as in "chargeback AND amount > 100", it is unknown which is set later */
+	if (list_length(in_label) == 1)
+		names = list_concat(names, in_label);
+	foreach(lc, names)
 	{
 		AttrNumber	attno = get_attnum(rs->fs.relid, lfirst(lc));
-		bool		is_outcome = attno > 0;
+		bool		is_outcome = attno > 0 &&
+			(options.amount == NULL || strcmp(options.amount, lfirst(lc)) != 0);
 
 		for (const RaRule *rule = rs->rules; is_outcome && rule < rs->rules + rs->nrules; rule++)
 			is_outcome = rule->status != RA_RULE_ACTIVE || rule->is_limit ||

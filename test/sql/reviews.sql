@@ -134,6 +134,20 @@ BEGIN;
 UPDATE rv_main SET id = 116 WHERE id = 16;
 UPDATE rv_main SET decision = 'approve' WHERE id = 116;
 ROLLBACK;
+BEGIN;
+UPDATE rv_main SET decision = NULL WHERE id = 16;
+UPDATE rv_main SET id = 116 WHERE id = 16;
+UPDATE rv_main SET id = 117, decision = 'approve' WHERE id = 116;
+ROLLBACK;
+
+-- claim: another amount is approved neither by a default nor by an earlier verdict, whatever mark comes with it
+BEGIN;
+SELECT FROM alter_stream('rv_main', on_review_timeout => 'approve');
+UPDATE rv_main SET decision = 'review', amount = 995 WHERE id = 19;
+INSERT INTO rv_main VALUES (30, 30, 200);
+UPDATE rv_main SET decision = NULL, amount = 900 WHERE id = 30;
+SELECT event_key, state, on_timeout FROM reviews WHERE stream = 'rv_main' AND event_key IN ('19', '30') ORDER BY 1;
+ROLLBACK;
 
 -- claim: a review follows its row to another partition, and still guards it
 CREATE TABLE rv_parts (id int, status text DEFAULT 'new', amount int, decision text, at timestamptz DEFAULT now(),

@@ -33,11 +33,12 @@ static FullTransactionId expecting = {0};
 static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
 static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
 						 TimestampTz time, bool is_update, bool unscored_change);
-static void guard_verdict(int32 stream_id, Relation rel, const Trigger *trigger,
-						  TupleTableSlot *old, TupleTableSlot *row);
-static bool follow_key(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row);
-static void alert_if_raised(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
-							RaVerdict *screened);
+static bool guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+						 TupleTableSlot *row);
+static void refuse_if_stopped(int32 stream_id, Relation rel, TupleTableSlot *row);
+static bool move_review(int32 stream_id, const char *former_key, const char *key);
+static void alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
+									RaVerdict *screened);
 static void defer_alert(RaVerdict *screened, RaAlertDraft *draft);
 static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
@@ -74,21 +75,20 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	RaOptionsRow options;
 	char	   *key;
 	TimestampTz time;
-	bool		was_marked = false;
+	bool		was_marked;
 	bool		has_moved = false;
 	bool		unscored_change = false;
 
 	/* besides the screen, an UPDATE can set the mark, or change a row that has it */
 	if ((!expected && old == NULL) || (trigger = ra_screen_trigger(rel)) == NULL)
 		return;
-	if (old != NULL)
+	if (old != NULL && !ra_is_writing_verdict(stream_id))
 	{
-		was_marked = ra_is_marked(rel, trigger, old, RA_REVIEW);
-		if (was_marked || ra_is_marked(rel, trigger, old, RA_DENY))
-			has_moved = follow_key(stream_id, old, row);
-		guard_verdict(stream_id, rel, trigger, old, row);
-		if (screened->raised && screened->rescore && ra_is_marked(rel, trigger, row, RA_APPROVE))
-			alert_if_raised(stream_id, old, row, screened);
+		if (!ra_is_marked(rel, trigger, old, RA_APPROVE))
+			has_moved = guard_review(stream_id, rel, trigger, old, row);
+		else if (screened->raised && screened->rescore &&
+				 ra_is_marked(rel, trigger, row, RA_APPROVE))
+			alert_if_amount_changed(stream_id, old, row, screened);
 	}
 	if (!ra_is_marked(rel, trigger, row, RA_REVIEW) ||
 		(stream = ra_read_stream(stream_id, NULL)) == NULL)
@@ -96,14 +96,15 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	key = ra_stored_key(stream, row);
 	time = event_time(stream, row);
 	options = ra_read_options(stream_id, NULL);
+	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW);
 	if (screened->alert == RA_VERDICT_NONE)
 	{
 		bool		by_screen = expected && !was_marked;
 
 		unscored_change = old != NULL && !by_screen && changes_amount(&options, old, row);
 		if (!by_screen &&
-			(options.on_review_timeout == NULL || (was_marked && !unscored_change && !has_moved) ||
-			 repeat_verdict(stream_id, key)))
+			(options.on_review_timeout == NULL ||
+			 (!unscored_change && ((was_marked && !has_moved) || repeat_verdict(stream_id, key)))))
 			return;
 		defer_alert(screened, by_screen ?
 					ra_alert_unscored(stream, key, time, "on_failure",
@@ -118,31 +119,52 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 }
 
 /*
- * Refuse an UPDATE that approves a row which waits or was denied, as saving a stale copy of it
- * would.  If one clears a denial, have that written again.
+ * Keep the review of a row that is not approved in force through an UPDATE, which may be the save
+ * of a stale copy.  Returns true if the review has moved to another key.
  */
-static void
-guard_verdict(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-			  TupleTableSlot *row)
+static bool
+guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+			 TupleTableSlot *row)
 {
-	bool		approves = ra_is_marked(rel, trigger, row, RA_APPROVE);
+	RaOptionsRow options = ra_read_options(stream_id, NULL);
+	const RaStreamRow *stream;
+	char	   *key;
+	bool		has_moved;
 
-	if (ra_is_writing_verdict(stream_id) ||
-		(approves ? ra_is_marked(rel, trigger, old, RA_APPROVE) :
-		 !ra_is_marked(rel, trigger, old, RA_DENY) || ra_is_marked(rel, trigger, row, RA_DENY)))
-		return;
-	if (has_review(stream_id, row, "denied"))
+	if (options.on_review_timeout == NULL || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return false;
+	key = ra_stored_key(stream, row);
+	has_moved = move_review(stream_id, ra_stored_key(stream, old), key);
+
+	if (ra_is_marked(rel, trigger, row, RA_APPROVE))
+		refuse_if_stopped(stream_id, rel, row);
+	else if (ra_is_marked(rel, trigger, old, RA_DENY))
 	{
-		if (approves)
-			ereport(ERROR,
-					(errcode(ERRCODE_CHECK_VIOLATION),
-					 errmsg("a review has denied this row of table \"%s\"",
-							RelationGetRelationName(rel)),
-					 errdetail("An UPDATE cannot approve it."),
-					 errhint("Insert the payment again with another key."), errtable(rel)));
-		(void) repeat_verdict(stream_id, ra_stored_key(ra_read_stream(stream_id, NULL), row));
+		/* if it has cleared a denial, a background process writes that again */
+		if (!ra_is_marked(rel, trigger, row, RA_DENY) && has_review(stream_id, row, "denied"))
+			(void) repeat_verdict(stream_id, key);
 	}
-	else if (approves && has_review(stream_id, row, "waiting"))
+	else if (!ra_is_marked(rel, trigger, row, RA_REVIEW) && changes_amount(&options, old, row) &&
+			 has_review(stream_id, row, "waiting"))
+	{
+		/* without its mark, a row with another amount must not be approved by default either */
+		(void) begin_review(stream_id, &options, key, event_time(stream, row), true, true);
+	}
+	return has_moved;
+}
+
+/* Raise an error if a row that an UPDATE approves waits for a verdict, or was denied by one */
+static void
+refuse_if_stopped(int32 stream_id, Relation rel, TupleTableSlot *row)
+{
+	if (has_review(stream_id, row, "denied"))
+		ereport(ERROR,
+				(errcode(ERRCODE_CHECK_VIOLATION),
+				 errmsg("a review has denied this row of table \"%s\"",
+						RelationGetRelationName(rel)),
+				 errdetail("An UPDATE cannot approve it."),
+				 errhint("Insert the payment again with another key."), errtable(rel)));
+	if (has_review(stream_id, row, "waiting"))
 		ereport(ERROR,
 				(errcode(ERRCODE_CHECK_VIOLATION),
 				 errmsg("this row of table \"%s\" waits for a verdict",
@@ -152,25 +174,17 @@ guard_verdict(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableS
 						 "An analyst can call risk_alert.approve_event()."), errtable(rel)));
 }
 
-/* If an UPDATE has changed the row's key, move its review to the new one, and return true */
+/* Call _move_review() if the keys differ.  Returns true if a review has moved. */
 static bool
-follow_key(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row)
+move_review(int32 stream_id, const char *former_key, const char *key)
 {
 	static SPIPlanPtr plan = NULL;
-	const RaStreamRow *stream;
-	char	   *former_key;
-	char	   *key;
 
-	if (!ra_has_reviews(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
-		return false;
-	former_key = ra_stored_key(stream, old);
-	key = ra_stored_key(stream, row);
-	if (strcmp(former_key, key) == 0)
-		return false;
-	return run_as_owner(&plan, "SELECT risk_alert_internal._move_review($1, $2, $3)", 3,
-						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
-						(Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(former_key),
-								   CStringGetTextDatum(key)});
+	return strcmp(former_key, key) != 0 &&
+		run_as_owner(&plan, "SELECT risk_alert_internal._move_review($1, $2, $3)", 3,
+					 (Oid[]) {INT4OID, TEXTOID, TEXTOID},
+					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(former_key),
+								CStringGetTextDatum(key)});
 }
 
 /*
@@ -178,7 +192,8 @@ follow_key(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row)
  * which the worker would leave resolved because the score is the same.
  */
 static void
-alert_if_raised(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row, RaVerdict *screened)
+alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
+						RaVerdict *screened)
 {
 	RaOptionsRow options = ra_read_options(stream_id, NULL);
 	const RaStreamRow *stream;
