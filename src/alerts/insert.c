@@ -10,6 +10,8 @@
  * columns and all indexes, including those that users added.
  *
  * If users have added triggers or rewrite rules to the table, an INSERT statement is used instead.
+ *
+ * With a statement for each batch, an alert takes a fifth longer in "bench/run latency".
  */
 #include "postgres.h"
 

@@ -14,6 +14,8 @@
  * 4. If an alert, a refusal or the result column shows the features, compute the rest.
  *
  * A feature is computed once, so what is shown is what has decided.
+ *
+ * Computing all features would make a screen add up to a fifth more in "bench/run screen".
  */
 #include "postgres.h"
 
