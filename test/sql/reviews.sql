@@ -143,8 +143,8 @@ ROLLBACK;
 -- claim: another amount is approved neither by a default nor by an earlier verdict, whatever mark comes with it
 BEGIN;
 SELECT FROM alter_stream('rv_main', on_review_timeout => 'approve');
-UPDATE rv_main SET decision = 'review', amount = 995 WHERE id = 19;
 INSERT INTO rv_main VALUES (30, 30, 200);
+UPDATE rv_main SET decision = 'review', amount = 995 WHERE id = 19;
 UPDATE rv_main SET decision = NULL, amount = 900 WHERE id = 30;
 SELECT event_key, state, on_timeout FROM reviews WHERE stream = 'rv_main' AND event_key IN ('19', '30') ORDER BY 1;
 ROLLBACK;

@@ -101,7 +101,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	{
 		bool		by_screen = expected && !was_marked;
 
-		unscored_change = old != NULL && !by_screen && changes_amount(&options, old, row);
+		unscored_change = old != NULL && changes_amount(&options, old, row);
 		if (!by_screen &&
 			(options.on_review_timeout == NULL ||
 			 (!unscored_change && ((was_marked && !has_moved) || repeat_verdict(stream_id, key)))))
