@@ -32,6 +32,7 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "base/kept_plan.h"
+#include "base/trigger_depth.h"
 #include "capture/capture.h"
 #include "capture/replicated.h"
 #include "capture/stream.h"
@@ -111,7 +112,6 @@ static Writing writing;
 static bool select_answer(const Target *target, List *key, const char *locking);
 static char *stored_decision(void);
 static void update_decision(const Target *target, List *key, char *decision);
-static int	trigger_depth(void);
 static Target open_target(FunctionCallInfo fcinfo);
 static void find_screens(Target *target, bool disabled_too);
 static void require_marking_screen(const Target *target);
@@ -421,7 +421,7 @@ update_decision(const Target *target, List *key, char *decision)
 	append_key_condition(target, &update, key);
 	appendStringInfoString(&update.sql, " RETURNING ");
 	append_answer(target, &update);
-	writing = (Writing) {target->stream_id, trigger_depth() + 1};
+	writing = (Writing) {target->stream_id, ra_trigger_depth() + 1};
 	PG_TRY();
 	{
 		updated = run(target, &update) > 0;
@@ -443,14 +443,7 @@ update_decision(const Target *target, List *key, char *decision)
 bool
 ra_is_writing_verdict(int32 stream_id)
 {
-	return writing.stream_id == stream_id && writing.depth == trigger_depth();
-}
-
-/* Return pg_trigger_depth() */
-static int
-trigger_depth(void)
-{
-	return DatumGetInt32(OidFunctionCall0(F_PG_TRIGGER_DEPTH));
+	return writing.stream_id == stream_id && writing.depth == ra_trigger_depth();
 }
 
 /* check_events(stream, events, need_keys): the events, unchanged */

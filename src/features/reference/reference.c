@@ -32,6 +32,7 @@
 #include "utils/rel.h"
 
 #include "base/citus.h"
+#include "base/trigger_depth.h"
 #include "features/define/owner.h"
 #include "features/eval/trial.h"
 #include "features/reference/copy.h"
@@ -383,8 +384,5 @@ ra_reference_pages(const RaReference *reference)
 bool
 ra_references_read_latest(void)
 {
-	LOCAL_FCINFO(fcinfo, 0);
-
-	InitFunctionCallInfoData(*fcinfo, NULL, 0, InvalidOid, NULL, NULL);
-	return DatumGetInt32(pg_trigger_depth(fcinfo)) > 0 && !IsInParallelMode();
+	return ra_trigger_depth() > 0 && !IsInParallelMode();
 }

@@ -2,8 +2,9 @@
  * moved.c
  *	  The former version of a row that an UPDATE moves to another partition.
  *
- * The capture trigger reports such a row as a DELETE that is directly followed by an INSERT.
- * Limits and reviews must treat the two as one update.
+ * The capture trigger reports such a row as a DELETE that is followed by an INSERT.  Limits and
+ * reviews must treat the two as one update.  Other triggers may write to watched tables in between,
+ * so the two are matched by their trigger depth.
  */
 #include "postgres.h"
 
@@ -14,16 +15,24 @@
 #include "utils/rel.h"
 
 #include "base/citus.h"
+#include "base/trigger_depth.h"
 #include "screen/stored/moved.h"
 
-/* The row that an UPDATE has just taken from a partition, in TopTransactionContext */
-static struct
+/* A row that an UPDATE has just taken from a partition */
+typedef struct Moved
 {
-	bool		registered;		/* forget_moved() is going to be called */
-	HeapTuple	tuple;			/* or NULL */
+	HeapTuple	tuple;
 	Oid			partition;
-}			moved;
+	int			depth;			/* of the capture trigger that has seen it */
+} Moved;
 
+/* At most one row for each depth, the deepest last.  In TopTransactionContext. */
+static List *moved_rows = NIL;
+
+/* Is forget_moved() going to be called? */
+static bool registered = false;
+
+static Moved take_row(void);
 static void forget_moved(void *arg);
 
 void
@@ -31,51 +40,76 @@ ra_moved_remember(Relation rel, TupleTableSlot *slot)
 {
 	static MemoryContextCallback ended = {.func = forget_moved};
 	HeapTuple	tuple = ExecFetchSlotHeapTuple(slot, false, NULL);
+	Moved		stale = take_row();
+	Moved	   *row;
 	MemoryContext caller;
 
-	if (moved.tuple != NULL)
-		heap_freetuple(moved.tuple);
-	moved.tuple = NULL;
+	if (stale.tuple != NULL)
+		heap_freetuple(stale.tuple);
 	if (!HeapTupleHeaderIndicatesMovedPartitions(tuple->t_data))
 		return;
-	if (!moved.registered)
+	if (!registered)
 		MemoryContextRegisterResetCallback(TopTransactionContext, &ended);
-	moved.registered = true;
+	registered = true;
 	caller = MemoryContextSwitchTo(TopTransactionContext);
-	moved.tuple = heap_copytuple(tuple);
-	moved.partition = RelationGetRelid(rel);
+	row = palloc(sizeof(Moved));
+	*row = (Moved) {heap_copytuple(tuple), RelationGetRelid(rel), ra_trigger_depth()};
+	moved_rows = lappend(moved_rows, row);
 	MemoryContextSwitchTo(caller);
 }
 
 TupleTableSlot *
 ra_moved_take(Relation rel)
 {
-	HeapTuple	tuple = moved.tuple;
+	Moved		row = take_row();
 	Relation	from;
 	TupleConversionMap *map;
 	TupleTableSlot *slot = NULL;
 
-	moved.tuple = NULL;
-	if (tuple == NULL || (from = try_table_open(moved.partition, AccessShareLock)) == NULL)
+	if (row.tuple == NULL || (from = try_table_open(row.partition, AccessShareLock)) == NULL)
 		return NULL;
 
 	/* a trigger may have dropped the moved row, so that this one belongs to another table */
-	if (ra_root_table(moved.partition) == ra_root_table(RelationGetRelid(rel)))
+	if (ra_root_table(row.partition) == ra_root_table(RelationGetRelid(rel)))
 	{
 		map = convert_tuples_by_name(RelationGetDescr(from), RelationGetDescr(rel));
 		slot = MakeSingleTupleTableSlot(CreateTupleDescCopyConstr(RelationGetDescr(rel)),
 										&TTSOpsHeapTuple);
-		ExecStoreHeapTuple(map != NULL ? execute_attr_map_tuple(tuple, map) : heap_copytuple(tuple),
-						   slot, false);
+		ExecStoreHeapTuple(map != NULL ? execute_attr_map_tuple(row.tuple, map) :
+						   heap_copytuple(row.tuple), slot, false);
 	}
 	table_close(from, NoLock);
-	heap_freetuple(tuple);
+	heap_freetuple(row.tuple);
 	return slot;
+}
+
+/*
+ * Remove and return the row of the present trigger depth; its tuple is NULL if there is none.
+ * Deeper rows are discarded, since their statements have ended.
+ */
+static Moved
+take_row(void)
+{
+	Moved		result = {0};
+
+	while (moved_rows != NIL && ((Moved *) llast(moved_rows))->depth >= ra_trigger_depth())
+	{
+		Moved	   *row = llast(moved_rows);
+
+		moved_rows = list_delete_last(moved_rows);
+		if (row->depth == ra_trigger_depth())
+			result = *row;
+		else
+			heap_freetuple(row->tuple);
+		pfree(row);
+	}
+	return result;
 }
 
 /* The reset callback of TopTransactionContext */
 static void
 forget_moved(void *arg)
 {
-	memset(&moved, 0, sizeof(moved));
+	moved_rows = NIL;
+	registered = false;
 }
