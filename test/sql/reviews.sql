@@ -163,6 +163,12 @@ INSERT INTO rv_parts (id, amount) VALUES (1, 200), (2, 200);
 SELECT deny_event('rv_parts', '(2,new)');
 UPDATE rv_parts SET status = 'done', decision = 'approve' WHERE id = 1;
 UPDATE rv_parts SET status = 'done', decision = 'approve' WHERE id = 2;
+-- also if another trigger writes to a watched table in the middle of the move
+CALL make('rv_log');
+CREATE FUNCTION log_move() RETURNS trigger LANGUAGE plpgsql AS
+    'BEGIN INSERT INTO rv_log VALUES (OLD.id); DELETE FROM rv_log; RETURN NULL; END';
+CREATE TRIGGER write_log AFTER DELETE ON rv_parts FOR EACH ROW EXECUTE FUNCTION log_move();
+UPDATE rv_parts SET status = 'done', decision = 'approve' WHERE id = 1;
 UPDATE rv_parts SET status = 'done';
 SELECT event_key, state FROM reviews WHERE stream = 'rv_parts' ORDER BY 1;
 SELECT approve_event('rv_parts', '(1,done)');
@@ -192,6 +198,15 @@ ROLLBACK;
 SELECT FROM create_rule('rv_later', 'blocked', 'card = 1', decision => 'deny');
 UPDATE rv_later SET fraud = true WHERE id = 1 RETURNING decision;
 SELECT deny_event('rv_later', '3');
+
+-- claim: set_later, which needs no approval, cannot hide an update that the rules deny
+SELECT FROM create_feature('rv_later', 'items_bought', 'card', 'sum(items)', '1 day');
+SELECT FROM create_rule('rv_later', 'hoarding', 'items_bought > 50', decision => 'deny');
+SELECT FROM alter_stream('rv_later', set_later => 'declined, items');
+INSERT INTO rv_later VALUES (4, 4, 10, 1) RETURNING decision;
+UPDATE rv_later SET items = 99 WHERE id = 4 RETURNING decision;
+SELECT drain();
+SELECT decision, lead_rule FROM alerts WHERE stream = 'rv_later' AND event_key = '4';
 SELECT drain(), unwatch('rv_later');
 DROP TABLE rv_later;
 
@@ -236,6 +251,22 @@ SELECT drain();
 DELETE FROM risk_alert.alert WHERE stream = 'rv_main';
 SELECT approve_event('rv_main', '5');
 SELECT event_key, state, alert_id IS NOT NULL FROM reviews WHERE stream = 'rv_main' ORDER BY 1;
+
+-- claim: switching reviews off releases no payment that waits or was denied
+BEGIN;
+SELECT FROM alter_stream('rv_main', on_review_timeout => 'approve');
+INSERT INTO rv_main VALUES (31, 31, 200), (32, 32, 200);
+SELECT deny_event('rv_main', '32');
+SELECT FROM alter_stream('rv_main', review_within => '0');
+\set ON_ERROR_ROLLBACK on
+UPDATE rv_main SET decision = 'approve' WHERE id = 31;
+UPDATE rv_main SET decision = 'approve' WHERE id = 32;
+\set ON_ERROR_ROLLBACK off
+UPDATE rv_main SET amount = 50 WHERE id = 31 RETURNING decision;
+SELECT state, on_timeout, deadline - waiting_since FROM reviews WHERE stream = 'rv_main' AND event_key = '31';
+SELECT approve_event('rv_main', '31');
+SELECT decision FROM rv_main WHERE id = 31;
+ROLLBACK;
 
 -- claim: the options are part of the rule set
 SELECT version AS with_reviews FROM streams WHERE stream = 'rv_main' \gset

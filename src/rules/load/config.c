@@ -419,7 +419,7 @@ read_rescored(const Datum *values, const bool *nulls)
 static void *
 read_options_row(const Datum *values, const bool *nulls)
 {
-	RaOptionsRow *row = palloc(sizeof(RaOptionsRow));
+	RaOptionsRow *row = palloc0(sizeof(RaOptionsRow));
 
 	row->entity = nulls[OPTION_ENTITY - 1] ? NIL : names_value(values, OPTION_ENTITY);
 	row->amount = nulls[OPTION_AMOUNT - 1] ? NULL : name_value(values, OPTION_AMOUNT);

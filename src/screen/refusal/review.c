@@ -5,6 +5,8 @@
  * This looks at the row as it is stored, and needs no rule set, since the row may be marked because
  * the rules could not be loaded.  The review begins in the row's transaction, so every committed
  * row has one.  sql/install/alerts/reviews.sql does the rest.
+ *
+ * Switching reviews off only prevents new ones.  Those that have begun still guard their rows.
  */
 #include "postgres.h"
 
@@ -40,6 +42,7 @@ static bool move_review(int32 stream_id, const char *former_key, const char *key
 static void alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
 									RaVerdict *screened);
 static void defer_alert(RaVerdict *screened, RaAlertDraft *draft);
+static bool has_review_table(void);
 static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
 static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row);
@@ -76,6 +79,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	char	   *key;
 	TimestampTz time;
 	bool		was_marked;
+	bool		waits;
 	bool		has_moved = false;
 	bool		unscored_change = false;
 
@@ -97,13 +101,15 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	time = event_time(stream, row);
 	options = ra_read_options(stream_id, NULL);
 	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW);
+	waits = options.on_review_timeout != NULL ||
+		(old != NULL && has_review(stream_id, row, "waiting"));
 	if (screened->alert == RA_VERDICT_NONE)
 	{
 		bool		by_screen = expected && !was_marked;
 
 		unscored_change = old != NULL && changes_amount(&options, old, row);
 		if (!by_screen &&
-			(options.on_review_timeout == NULL ||
+			(!waits ||
 			 (!unscored_change && ((was_marked && !has_moved) || repeat_verdict(stream_id, key)))))
 			return;
 		defer_alert(screened, by_screen ?
@@ -113,7 +119,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	}
 
 	/* the analyst must see the row's present values, in an alert that is open */
-	if (options.on_review_timeout != NULL)
+	if (waits)
 		screened->renews = begin_review(stream_id, &options, key, time, old != NULL,
 										unscored_change);
 }
@@ -131,7 +137,7 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 	char	   *key;
 	bool		has_moved;
 
-	if (options.on_review_timeout == NULL || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+	if (!has_review_table() || (stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return false;
 	key = ra_stored_key(stream, row);
 	has_moved = move_review(stream_id, ra_stored_key(stream, old), key);
@@ -216,6 +222,13 @@ defer_alert(RaVerdict *screened, RaAlertDraft *draft)
 	screened->draft = ra_alert_pack(draft, &screened->draft_len);
 }
 
+/* The table is missing until the extension has been updated from 0.4 */
+static bool
+has_review_table(void)
+{
+	return OidIsValid(ra_extension_relid("review"));
+}
+
 /* Does the row have a review in this state? */
 static bool
 has_review(int32 stream_id, TupleTableSlot *row, const char *state)
@@ -223,7 +236,7 @@ has_review(int32 stream_id, TupleTableSlot *row, const char *state)
 	static SPIPlanPtr plan = NULL;
 	const RaStreamRow *stream;
 
-	if (!ra_has_reviews(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+	if (!has_review_table() || (stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return false;
 	return run_as_owner(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
 						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
@@ -279,17 +292,21 @@ event_time(const RaStreamRow *stream, TupleTableSlot *row)
 	return time;
 }
 
-/* Call _begin_review().  Returns true if the new review replaces an earlier one. */
+/*
+ * Call _begin_review().  Returns true if the new review replaces an earlier one.  If reviews are
+ * switched off, the row must have one that waits, which keeps its deadline.
+ */
 static bool
 begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, TimestampTz time,
 			 bool is_update, bool unscored_change)
 {
 	static SPIPlanPtr plan = NULL;
+	const char *on_timeout = options->on_review_timeout ? options->on_review_timeout : "deny";
 	Oid			types[] = {INT4OID, TEXTOID, TIMESTAMPTZOID, INTERVALOID, TEXTOID, BOOLOID,
 		BOOLOID};
 	Datum		values[] = {Int32GetDatum(stream_id), CStringGetTextDatum(key),
 							TimestampTzGetDatum(time), PointerGetDatum(&options->review_within),
-							CStringGetTextDatum(options->on_review_timeout),
+							CStringGetTextDatum(on_timeout),
 							BoolGetDatum(is_update), BoolGetDatum(unscored_change)};
 
 	return run_as_owner(&plan,
