@@ -122,6 +122,19 @@ INSERT INTO cl_mark VALUES (10, 2, -5000, 1), (11, 2, 5900, 1) RETURNING id, dec
 SELECT alter_screen('cl_mark', decision_column => '', on_deny => 'error') IS NOT NULL;
 INSERT INTO cl_mark VALUES (12, 2, 1, 1);
 
+-- claim: a limit on amounts that are mostly negative is reported, and both remedies end that
+CALL make('cl_ledger');
+INSERT INTO cl_ledger SELECT i, i, CASE WHEN i % 10 = 0 THEN 2000 ELSE -i END FROM generate_series(1, 200) i;
+ANALYZE cl_ledger;
+CREATE VIEW sign_findings AS SELECT object, description FROM check_setup() WHERE name = 'limit' AND object LIKE 'cl_ledger%';
+SELECT create_limit('cl_ledger', 'daily', 'card', 'amount', '1 day', 1000);
+TABLE sign_findings;
+SELECT remediation FROM check_setup() WHERE object = 'cl_ledger.daily' AND name = 'limit' \gexec
+TABLE sign_findings;
+INSERT INTO cl_ledger VALUES (201, 201, -1001);
+SELECT alter_limit('cl_ledger', 'daily', amount => 'amount', filter => 'amount > 0');
+TABLE sign_findings;
+
 -- claim: a limit counts rows without an amount, and its maximum can read a reference
 CALL make('cl_count');
 CREATE TABLE holders (card int PRIMARY KEY, most int);

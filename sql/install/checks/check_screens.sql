@@ -1,4 +1,4 @@
--- check_setup(): do a stream's screens fit its features and rules?
+-- check_setup(): do a stream's screens and limits fit its features, rules and rows?
 
 -- A trigger with screen() may name an entity whose features are gone: see src/screen/entities.c.  Its arguments
 -- end with a zero byte each.
@@ -96,3 +96,28 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_screens(risk_alert.stream) IS
     'internal: findings about triggers that screen a stream';
+
+-- Limits skip negative amounts as refunds, so one never holds if the table has money out as negative.  This reads the
+-- planner's statistics, which needs no lock.  A limit is trusted if its amount or its filter can deal with the sign.
+CREATE FUNCTION risk_alert_internal._check_limit_signs(s risk_alert.stream) RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT DISTINCT 'limit', 'warning', format('%s.%s', s.name, l.name), 'a limit leaves out most rows',
+           format('Column %I is mostly negative, and negative amounts count as refunds.', t.attname),
+           format('SELECT risk_alert.alter_limit(%L, %L, amount => %L) -- or, if it limits money in: filter => %L',
+                  s.name, l.name, '-(' || l.amount || ')', concat('(' || l.filter || ') AND ', quote_ident(t.attname), ' > 0'))
+      FROM risk_alert.limits l, pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+      JOIN pg_stats t ON (t.schemaname, t.tablename) = (n.nspname, c.relname),
+           LATERAL (SELECT COALESCE(sum(share), 0), COALESCE(sum(share) FILTER (WHERE value LIKE '-%'), 0)
+                      FROM unnest(t.most_common_vals::text::text[], t.most_common_freqs) v (value, share)) common (share, negative),
+           LATERAL (SELECT COALESCE(avg((value LIKE '-%')::int), 0) FROM unnest(t.histogram_bounds::text::text[]) value) rest (negative)
+     WHERE l.stream = s.name AND l.status = 'active' AND c.oid = s.relation
+       AND t.attname = ANY (SELECT e.name FROM risk_alert_internal._expression_terms(l.amount) e WHERE e.kind = 'column')
+       AND NOT quote_ident(t.attname) = ANY (risk_alert_internal._expression_names(l.filter))
+       AND NOT EXISTS (SELECT FROM unnest(risk_alert_internal._expression_tokens(l.amount)) token
+                        WHERE token IN ('abs', '@', 'CASE') OR token ~ '^''?-')
+       AND common.negative + (1 - t.null_frac - common.share) * rest.negative > 0.5
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_limit_signs(risk_alert.stream) IS
+    'internal: findings about limits on amounts that are mostly negative';

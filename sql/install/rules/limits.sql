@@ -271,6 +271,7 @@ DECLARE
         'filter', filter_text, 'status', new_status,
         'within', risk_alert_internal._interval_text(COALESCE(window_length, risk_alert_internal._calendar_length(since_text)))));
     s risk_alert.stream;
+    finding record;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,name', stream_name, limit_name);
     PERFORM risk_alert_internal._check_length(a.key, a.value) FROM jsonb_each_text(given) a;
@@ -305,6 +306,9 @@ BEGIN
         END IF;
     END IF;
     PERFORM risk_alert_internal._warn_of_index(s, limit_name::name);
+    FOR finding IN SELECT * FROM risk_alert_internal._check_limit_signs(s) f WHERE f.object = s.name || '.' || limit_name LOOP
+        RAISE WARNING 'limit "%" leaves out most rows', limit_name USING DETAIL = finding.detail, HINT = finding.remediation;
+    END LOOP;
     IF EXISTS (SELECT FROM pg_attribute a JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (a.attrelid, a.attnum)
                 WHERE (a.attrelid, a.attname, a.atttypid) = (s.relation, s.event_time, 'timestamp'::regtype)
                   AND risk_alert_internal._first_name(pg_get_expr(d.adbin, d.adrelid))
