@@ -133,6 +133,7 @@ SELECT remediation FROM check_setup() WHERE object = 'cl_ledger.daily' AND name 
 TABLE sign_findings;
 INSERT INTO cl_ledger VALUES (201, 201, -1001);
 SELECT alter_limit('cl_ledger', 'daily', amount => 'amount', filter => 'amount > 0');
+SELECT create_limit('cl_ledger', 'turnover', 'card', 'abs(amount)', '1 day', 5000);
 TABLE sign_findings;
 
 -- claim: a limit counts rows without an amount, and its maximum can read a reference

@@ -97,26 +97,25 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_screens(risk_alert.stream) IS
     'internal: findings about triggers that screen a stream';
 
--- Limits skip negative amounts as refunds, so one never holds if the table has money out as negative.  This reads the
--- planner's statistics, which needs no lock.  A limit is trusted if its amount or its filter can deal with the sign.
+-- A limit skips negative amounts as refunds.  Warn if its amount is a column that is mostly negative, according to the
+-- planner's statistics, unless the limit's filter reads that column.
 CREATE FUNCTION risk_alert_internal._check_limit_signs(s risk_alert.stream) RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT DISTINCT 'limit', 'warning', format('%s.%s', s.name, l.name), 'a limit leaves out most rows',
-           format('Column %I is mostly negative, and negative amounts count as refunds.', t.attname),
-           format('SELECT risk_alert.alter_limit(%L, %L, amount => %L) -- or, if it limits money in: filter => %L',
-                  s.name, l.name, '-(' || l.amount || ')', concat('(' || l.filter || ') AND ', quote_ident(t.attname), ' > 0'))
-      FROM risk_alert.limits l, pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-      JOIN pg_stats t ON (t.schemaname, t.tablename) = (n.nspname, c.relname),
+           format('Column %s is mostly negative, and negative amounts count as refunds.', l.amount),
+           format('SELECT risk_alert.alter_limit(%L, %L, amount => %L) -- if it limits money out; otherwise add %s > 0 to its filter',
+                  s.name, l.name, '-' || l.amount, l.amount)
+      FROM risk_alert.limits l
+      JOIN pg_attribute a ON a.attrelid = s.relation AND quote_ident(a.attname) = l.amount
+      JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace,
+           LATERAL (SELECT * FROM pg_stats x
+                     WHERE x.schemaname = n.nspname AND x.tablename = c.relname AND x.attname = a.attname OFFSET 0) t,
            LATERAL (SELECT COALESCE(sum(share), 0), COALESCE(sum(share) FILTER (WHERE value LIKE '-%'), 0)
                       FROM unnest(t.most_common_vals::text::text[], t.most_common_freqs) v (value, share)) common (share, negative),
            LATERAL (SELECT COALESCE(avg((value LIKE '-%')::int), 0) FROM unnest(t.histogram_bounds::text::text[]) value) rest (negative)
-     WHERE l.stream = s.name AND l.status = 'active' AND c.oid = s.relation
-       AND t.attname = ANY (SELECT e.name FROM risk_alert_internal._expression_terms(l.amount) e WHERE e.kind = 'column')
-       AND NOT quote_ident(t.attname) = ANY (risk_alert_internal._expression_names(l.filter))
-       AND NOT EXISTS (SELECT FROM unnest(risk_alert_internal._expression_tokens(l.amount)) token
-                        WHERE token IN ('abs', '@', 'CASE') OR token ~ '^''?-')
+     WHERE l.stream = s.name AND l.status = 'active' AND l.amount <> ALL (risk_alert_internal._expression_names(l.filter))
        AND common.negative + (1 - t.null_frac - common.share) * rest.negative > 0.5
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_limit_signs(risk_alert.stream) IS
