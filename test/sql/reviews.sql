@@ -169,6 +169,15 @@ CREATE FUNCTION log_move() RETURNS trigger LANGUAGE plpgsql AS
     'BEGIN INSERT INTO rv_log VALUES (OLD.id); DELETE FROM rv_log; RETURN NULL; END';
 CREATE TRIGGER write_log AFTER DELETE ON rv_parts FOR EACH ROW EXECUTE FUNCTION log_move();
 UPDATE rv_parts SET status = 'done', decision = 'approve' WHERE id = 1;
+-- a move that fails half-way leaves nothing behind for the next new row
+BEGIN;
+INSERT INTO rv_log VALUES (1);
+SAVEPOINT before_move;
+UPDATE rv_parts SET status = 'done' WHERE id = 1;
+ROLLBACK TO before_move;
+INSERT INTO rv_parts (id, amount) VALUES (3, 5);
+SELECT event_key, state FROM reviews WHERE stream = 'rv_parts' ORDER BY 1;
+ROLLBACK;
 UPDATE rv_parts SET status = 'done';
 SELECT event_key, state FROM reviews WHERE stream = 'rv_parts' ORDER BY 1;
 SELECT approve_event('rv_parts', '(1,done)');
@@ -253,20 +262,30 @@ SELECT approve_event('rv_main', '5');
 SELECT event_key, state, alert_id IS NOT NULL FROM reviews WHERE stream = 'rv_main' ORDER BY 1;
 
 -- claim: switching reviews off releases no payment that waits or was denied
+CALL make('rv_off');
+SELECT FROM create_rule('rv_off', 'large', 'amount > 100', decision => 'review');
+SELECT FROM add_screen('rv_off', decision_column => 'decision', updates => true);
+SELECT FROM alter_stream('rv_off', review_within => '4 hours', on_review_timeout => 'approve');
+INSERT INTO rv_off SELECT i, i, 200 FROM generate_series(1, 4) i;
+SELECT drain(), deny_event('rv_off', '2');
+SELECT FROM alter_stream('rv_off', review_within => '0');
+UPDATE rv_off SET decision = 'approve' WHERE id = 1;
+UPDATE rv_off SET decision = 'approve' WHERE id = 2;
+-- another amount is not approved by default, also under a snooze
+SELECT count(snooze(alert_id, now() + interval '1 day', 'known')) FROM reviews WHERE stream = 'rv_off' AND event_key = '3';
+UPDATE rv_off SET amount = CASE id WHEN 1 THEN 50 ELSE 900 END WHERE id IN (1, 3) RETURNING decision;
+SELECT event_key, state, on_timeout, deadline - waiting_since FROM reviews WHERE stream = 'rv_off' ORDER BY 1;
+-- a verdict is still written, and is due again after the save of a stale copy
+SELECT approve_event('rv_off', '4');
+SELECT decision FROM rv_off WHERE id = 4;
 BEGIN;
-SELECT FROM alter_stream('rv_main', on_review_timeout => 'approve');
-INSERT INTO rv_main VALUES (31, 31, 200), (32, 32, 200);
-SELECT deny_event('rv_main', '32');
-SELECT FROM alter_stream('rv_main', review_within => '0');
-\set ON_ERROR_ROLLBACK on
-UPDATE rv_main SET decision = 'approve' WHERE id = 31;
-UPDATE rv_main SET decision = 'approve' WHERE id = 32;
-\set ON_ERROR_ROLLBACK off
-UPDATE rv_main SET amount = 50 WHERE id = 31 RETURNING decision;
-SELECT state, on_timeout, deadline - waiting_since FROM reviews WHERE stream = 'rv_main' AND event_key = '31';
-SELECT approve_event('rv_main', '31');
-SELECT decision FROM rv_main WHERE id = 31;
+UPDATE rv_off SET decision = 'review' WHERE id = 4;
+SELECT r.due_at IS NOT NULL FROM risk_alert.review r JOIN risk_alert.stream s USING (stream_id)
+ WHERE (s.name, r.event_key) = ('rv_off', '4');
 ROLLBACK;
+SELECT deny_event('rv_off', '1');
+SELECT deny_event('rv_off', '3');
+SELECT drain(), unwatch('rv_off');
 
 -- claim: the options are part of the rule set
 SELECT version AS with_reviews FROM streams WHERE stream = 'rv_main' \gset

@@ -10,16 +10,21 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/stratnum.h"
+#include "access/table.h"
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
 #include "alerts/stopped.h"
+#include "base/compat.h"
 #include "base/extension.h"
 #include "base/kept_plan.h"
 #include "features/define/owner.h"
@@ -28,6 +33,9 @@
 #include "screen/refusal/review.h"
 #include "screen/screen.h"
 #include "screen/store.h"
+
+/* The column of table review that begins its primary key */
+#define REVIEW_STREAM_ID 1
 
 /* The latest transaction that has called ra_review_expect() */
 static FullTransactionId expecting = {0};
@@ -42,7 +50,7 @@ static bool move_review(int32 stream_id, const char *former_key, const char *key
 static void alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
 									RaVerdict *screened);
 static void defer_alert(RaVerdict *screened, RaAlertDraft *draft);
-static bool has_review_table(void);
+static bool may_have_review(int32 stream_id);
 static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
 static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row);
@@ -103,14 +111,18 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW);
 	waits = options.on_review_timeout != NULL ||
 		(old != NULL && has_review(stream_id, row, "waiting"));
-	if (screened->alert == RA_VERDICT_NONE)
+
+	/* with reviews off, the screen heeds a snooze, which must not hide a change to a waiting row */
+	if (screened->alert == RA_VERDICT_NONE ||
+		(screened->alert == RA_VERDICT_SNOOZED && waits && options.on_review_timeout == NULL))
 	{
 		bool		by_screen = expected && !was_marked;
 
 		unscored_change = old != NULL && changes_amount(&options, old, row);
-		if (!by_screen &&
-			(!waits ||
-			 (!unscored_change && ((was_marked && !has_moved) || repeat_verdict(stream_id, key)))))
+		if (!by_screen && !unscored_change &&
+			((was_marked && !has_moved) || repeat_verdict(stream_id, key)))
+			return;
+		if (!by_screen && !waits)
 			return;
 		defer_alert(screened, by_screen ?
 					ra_alert_unscored(stream, key, time, "on_failure",
@@ -137,7 +149,7 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 	char	   *key;
 	bool		has_moved;
 
-	if (!has_review_table() || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+	if (!may_have_review(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return false;
 	key = ra_stored_key(stream, row);
 	has_moved = move_review(stream_id, ra_stored_key(stream, old), key);
@@ -222,11 +234,28 @@ defer_alert(RaVerdict *screened, RaAlertDraft *draft)
 	screened->draft = ra_alert_pack(draft, &screened->draft_len);
 }
 
-/* The table is missing until the extension has been updated from 0.4 */
+/* Are reviews switched on, or has the stream any from the time when they were? */
 static bool
-has_review_table(void)
+may_have_review(int32 stream_id)
 {
-	return OidIsValid(ra_extension_relid("review"));
+	Oid			relid = ra_extension_relid("review");
+	Relation	rel;
+	ScanKeyData key;
+	SysScanDesc scan;
+	bool		found;
+
+	/* the table is missing until the extension has been updated from 0.4 */
+	if (!OidIsValid(relid))
+		return false;
+	if (ra_has_reviews(stream_id))
+		return true;
+	rel = table_open(relid, AccessShareLock);
+	ScanKeyInit(&key, REVIEW_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
+	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, NULL, 1, &key);
+	found = systable_getnext(scan) != NULL;
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return found;
 }
 
 /* Does the row have a review in this state? */
@@ -236,7 +265,7 @@ has_review(int32 stream_id, TupleTableSlot *row, const char *state)
 	static SPIPlanPtr plan = NULL;
 	const RaStreamRow *stream;
 
-	if (!has_review_table() || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+	if (!may_have_review(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return false;
 	return run_as_owner(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
 						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
@@ -251,9 +280,10 @@ repeat_verdict(int32 stream_id, const char *key)
 {
 	static SPIPlanPtr plan = NULL;
 
-	return run_as_owner(&plan, "SELECT risk_alert_internal._repeat_verdict($1, $2)", 2,
-						(Oid[]) {INT4OID, TEXTOID},
-						(Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
+	return may_have_review(stream_id) &&
+		run_as_owner(&plan, "SELECT risk_alert_internal._repeat_verdict($1, $2)", 2,
+					 (Oid[]) {INT4OID, TEXTOID},
+					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }
 
 /* Do two versions of a row have different values in the stream's amount column? */
@@ -293,8 +323,8 @@ event_time(const RaStreamRow *stream, TupleTableSlot *row)
 }
 
 /*
- * Call _begin_review().  Returns true if the new review replaces an earlier one.  If reviews are
- * switched off, the row must have one that waits, which keeps its deadline.
+ * Call _begin_review().  Returns true if the new review replaces an earlier one.  With reviews off,
+ * call this only for a waiting row; its deadline is kept.
  */
 static bool
 begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, TimestampTz time,

@@ -11,6 +11,7 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/tupconvert.h"
+#include "access/xact.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
@@ -24,6 +25,7 @@ typedef struct Moved
 	HeapTuple	tuple;
 	Oid			partition;
 	int			depth;			/* of the capture trigger that has seen it */
+	TransactionId xid;			/* a rollback to a savepoint may have undone the move */
 } Moved;
 
 /* At most one row for each depth, the deepest last.  In TopTransactionContext. */
@@ -53,7 +55,8 @@ ra_moved_remember(Relation rel, TupleTableSlot *slot)
 	registered = true;
 	caller = MemoryContextSwitchTo(TopTransactionContext);
 	row = palloc(sizeof(Moved));
-	*row = (Moved) {heap_copytuple(tuple), RelationGetRelid(rel), ra_trigger_depth()};
+	*row = (Moved) {heap_copytuple(tuple), RelationGetRelid(rel), ra_trigger_depth(),
+					GetCurrentTransactionId()};
 	moved_rows = lappend(moved_rows, row);
 	MemoryContextSwitchTo(caller);
 }
@@ -85,7 +88,7 @@ ra_moved_take(Relation rel)
 
 /*
  * Remove and return the row of the present trigger depth; its tuple is NULL if there is none.
- * Deeper rows are discarded, since their statements have ended.
+ * Rows that are deeper or were rolled back are discarded, since their statements have ended.
  */
 static Moved
 take_row(void)
@@ -97,7 +100,7 @@ take_row(void)
 		Moved	   *row = llast(moved_rows);
 
 		moved_rows = list_delete_last(moved_rows);
-		if (row->depth == ra_trigger_depth())
+		if (row->depth == ra_trigger_depth() && TransactionIdIsCurrentTransactionId(row->xid))
 			result = *row;
 		else
 			heap_freetuple(row->tuple);
