@@ -182,14 +182,13 @@ sub remove_node
 }
 
 # Stops all processes of a node while the others try so many payments
-sub freeze
+sub freeze_for
 {
 	my ($node, $attempts) = @_;
+	my @processes = freeze($node);
 
-	kill 'STOP', @frozen = ($node->{_pid});
-	kill 'STOP', @frozen = (@frozen, GlobalKill::children($node));
 	await_attempts($attempts, others($node));
-	kill 'CONT', splice @frozen;
+	kill 'CONT', @processes;
 	return;
 }
 
@@ -228,8 +227,8 @@ my %faults = (
 		await_attempts(60, others($node));
 		kill 'CONT', splice @frozen;
 	},
-	'is frozen briefly' => sub { my ($node) = @_; freeze($node, 5); },
-	'is frozen' => sub { my ($node) = @_; freeze($node, 250); },
+	'is frozen briefly' => sub { my ($node) = @_; freeze_for($node, 5); },
+	'is frozen' => sub { my ($node) = @_; freeze_for($node, 250); },
 	'publishes the stream for a new node' => sub {
 		my ($node) = @_;
 		my $new = add_node();

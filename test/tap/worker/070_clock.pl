@@ -9,7 +9,8 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
-my $node = new_node('clock', start => 0, conf => "max_worker_processes = 4\n");
+# Two launchers, two workers, and the two slots that further workers leave for parallel queries
+my $node = new_node('clock', start => 0, conf => "max_worker_processes = 6\n");
 my $clock = $node->basedir . '/clock';
 
 # Set the server's clock off by so many seconds, as of now
