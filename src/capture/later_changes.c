@@ -14,6 +14,7 @@
 
 #include "access/xact.h"
 #include "utils/memutils.h"
+#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 #include "utils/timestamp.h"
 
@@ -96,6 +97,10 @@ ra_later_changes_xact(XactEvent event)
 	if (event == XACT_EVENT_PRE_COMMIT &&
 		!TimestampDifferenceExceeds(watched_at, GetCurrentStatementStartTimestamp(), LONG_OPEN_MS))
 		return;
+
+	/* there is no snapshot during COMMIT, and the server requires one for a table with TOAST */
+	PushActiveSnapshot(GetTransactionSnapshot());
 	foreach(lc, watches)
 		ra_later_changes_report(((Watch *) lfirst(lc))->input);
+	PopActiveSnapshot();
 }
