@@ -6,7 +6,7 @@
  * doc/managed.md is its manual.  It sets things up and ends; PostgreSQL's replication does the rest.
  *
  * 1. Check both servers (source.c, target.c).  Nothing is changed if there is an obstacle.
- * 2. Note the source's time.  Copied rows from then on are events (src/capture/replicated.c).
+ * 2. Note the source's time.  Copied rows from then on are events (src/capture/bypass/replicated.c).
  * 3. Create the tables and streams, in one transaction.
  * 4. Publish and copy the referenced tables, and then the streams, whose events look them up.
  * 5. Wait until the feed has caught up, which shows that it works, and copy rows that differ.

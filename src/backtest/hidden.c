@@ -30,7 +30,7 @@
 
 #include "backtest/hidden.h"
 #include "base/extension.h"
-#include "capture/change_log.h"
+#include "capture/history/change_log.h"
 #include "features/define/owner.h"
 #include "rules/load/config.h"
 #include "screen/options.h"

@@ -36,7 +36,7 @@
 #include "base/extension.h"
 #include "base/guc.h"
 #include "base/kept_plan.h"
-#include "capture/replicated.h"
+#include "capture/bypass/replicated.h"
 #include "features/define/owner.h"
 #include "features/define/placement.h"
 #include "features/eval/identity.h"

@@ -27,8 +27,8 @@ typedef struct RaXidSet
  *
  * The result is exact for a transaction that is less than 2^32 IDs old, which includes every ID in
  * a snapshot and the xmin of every row that is not frozen.  For a frozen row it is an upper bound:
- * see capture/row_origin.h.  Always widen the xmin of a stored row before comparing it, because
- * comparisons modulo 2^32, age() among them, go wrong after 2^31 transactions.
+ * see capture/history/row_origin.h.  Always widen the xmin of a stored row before comparing it,
+ * because comparisons modulo 2^32, age() among them, go wrong after 2^31 transactions.
  */
 static inline uint64
 ra_widen_xid_at(TransactionId xid, uint64 next)

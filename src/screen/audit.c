@@ -15,7 +15,7 @@
 
 #include "base/citus.h"
 #include "base/extension.h"
-#include "capture/restoring.h"
+#include "capture/bypass/restoring.h"
 #include "capture/stream.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"

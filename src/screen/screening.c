@@ -10,8 +10,8 @@
 #include "utils/rel.h"
 
 #include "base/extension.h"
+#include "capture/bypass/restoring.h"
 #include "capture/capture.h"
-#include "capture/restoring.h"
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
 #include "screen/decide.h"

@@ -42,7 +42,7 @@
 #include "base/readers.h"
 #include "base/stop_point.h"
 #include "capture/capture.h"
-#include "capture/commit_order.h"
+#include "capture/history/commit_order.h"
 #include "capture/savepoints.h"
 #include "features/compute/shared.h"
 #include "features/define/owner.h"

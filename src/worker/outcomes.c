@@ -4,7 +4,7 @@
  *
  * These checks need not know how a bad payment got stored:
  *
- * 1. Was every stored row seen?  Sessions report those that were not (capture/missed.c).
+ * 1. Was every stored row seen?  Sessions report those that were not (capture/bypass/missed.c).
  * 2. Is a row stored, and not denied, that a denying rule fires on?  A screened row is scored again
  *	  if it differs from what the screen saw (verdicts.c), if an UPDATE raises it
  *	  (rules/newrow/raised.c), or if it arrives after a later payment that did not count it.  Each
@@ -23,7 +23,7 @@
 #include "utils/timestamp.h"
 
 #include "base/kept_plan.h"
-#include "capture/missed.h"
+#include "capture/bypass/missed.h"
 #include "features/compute/batch_look.h"
 #include "features/define/effect.h"
 #include "worker/outcomes.h"

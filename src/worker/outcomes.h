@@ -10,7 +10,7 @@
 #include "features/compute/look.h"
 #include "worker/batch.h"
 
-/* Record the rows that an RA_OP_FORGET event reports as missed (capture/missed.h), if any */
+/* Record the rows that an RA_OP_FORGET event reports as missed (capture/bypass/missed.h), if any */
 extern void ra_outcomes_note_missed(const RaQueueEvent *queued);
 
 /*

@@ -30,8 +30,8 @@
 
 #include "base/guc.h"
 #include "capture/capture.h"
-#include "capture/change_log.h"
-#include "capture/commit_order.h"
+#include "capture/history/change_log.h"
+#include "capture/history/commit_order.h"
 #include "capture/savepoints.h"
 #include "features/table/covering.h"
 #include "runtime/shmem.h"

@@ -112,7 +112,7 @@ COMMENT ON COLUMN risk_alert.stat_progress.phase IS 'reading rows, computing fea
 -- What a backtest needs to know of the past, and the watched table does not tell.  These tables are
 -- not dumped: transaction IDs and column numbers mean nothing on another server.
 
--- See src/capture/change_log.c
+-- See src/capture/history/change_log.c
 CREATE TABLE risk_alert.row_change (
     stream_id   int NOT NULL,
     first_day   date NOT NULL,
@@ -143,7 +143,7 @@ COMMENT ON COLUMN risk_alert.row_move.xid IS 'the transaction or subtransaction'
 COMMENT ON COLUMN risk_alert.row_move.last_day IS 'last day (UTC) of the moved rows'' event times; -infinity for a rewrite by ALTER TABLE';
 COMMENT ON INDEX risk_alert.row_move_day IS 'finds recent rewrites';
 
--- See src/capture/commit_order.c
+-- See src/capture/history/commit_order.c
 CREATE TABLE risk_alert.commit_order (
     first_xid   xid8 NOT NULL,
     last_xid    xid8 NOT NULL,

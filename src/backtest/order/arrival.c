@@ -4,7 +4,8 @@
  *
  * The worker processes transactions in commit order, so a row's inserting transaction tells which
  * other rows the worker had seen by then.  Commit timestamps give that order if the server keeps
- * them.  Otherwise transaction IDs are used, corrected by the records of capture/commit_order.c.
+ * them.  Otherwise transaction IDs are used, corrected by the records of
+ * capture/history/commit_order.c.
  *
  * Those records also tell when the order of commits does not settle what a row has seen.  The
  * worker may have taken two overlapping transactions in one batch, screen() scores a row before its
@@ -13,9 +14,9 @@
  * A row's xmin is not the transaction in which it arrived if
  *	- an UPDATE wrote this row version.  The tuple header shows that.
  *	- the row was moved to another partition, or deleted and inserted again.  The header does not
- *	  show that, so the capture trigger records it (capture/change_log.c).
+ *	  show that, so the capture trigger records it (capture/history/change_log.c).
  *	- ALTER TABLE has rewritten the table.  The row then has the xmin of the altered column's
- *	  catalog row, until that is altered again; capture/rewrites.c records it as a move too.
+ *	  catalog row, until that is altered again; capture/history/rewrites.c records it as a move too.
  *	  VACUUM FULL and CLUSTER preserve xmin.
  *	- the row existed before the table was watched.  It is then history, which may have been loaded
  *	  in any order, for example from a dump.  Such a row is older than the stream or, after a
@@ -55,7 +56,7 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "base/guc.h"
-#include "capture/change_log.h"
+#include "capture/history/change_log.h"
 #include "capture/xidset.h"
 #include "features/define/placement.h"
 

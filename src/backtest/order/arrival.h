@@ -14,8 +14,8 @@
 #include "storage/itemptr.h"
 #include "utils/hsearch.h"
 
-#include "capture/commit_order.h"
-#include "capture/row_origin.h"
+#include "capture/history/commit_order.h"
+#include "capture/history/row_origin.h"
 
 /* How far an event time without a time zone can be from UTC */
 #define RA_MAX_ZONE_OFFSET (14 * USECS_PER_HOUR)
@@ -73,7 +73,7 @@ typedef enum RaTieOrder
 /* More about the transaction of a row whose arrival is certain.  It is all zero for other rows. */
 typedef struct RaInserter
 {
-	uint64		id;				/* position of its commit; see capture/commit_order.c */
+	uint64		id;				/* position of its commit; see capture/history/commit_order.c */
 	uint64		opened;			/* with a screen, position of the row's xmin; else 0 */
 	uint64		step;			/* order within the transaction, by xmin; 0 if unknown */
 

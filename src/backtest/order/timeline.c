@@ -25,7 +25,7 @@
 
 #include "backtest/order/timeline.h"
 #include "base/extension.h"
-#include "capture/change_log.h"
+#include "capture/history/change_log.h"
 
 /* Columns of tables list_transaction and rule_set */
 #define Anum_list_xid			1

@@ -51,7 +51,7 @@
 #include "utils/typcache.h"
 
 #include "base/guc.h"
-#include "capture/row_origin.h"
+#include "capture/history/row_origin.h"
 #include "features/cache/invariants.h"
 #include "features/define/key_order.h"
 #include "features/define/owner.h"

@@ -29,7 +29,7 @@
 #include "base/citus.h"
 #include "base/compat.h"
 #include "capture/capture.h"
-#include "capture/commit_order.h"
+#include "capture/history/commit_order.h"
 #include "capture/later_changes.h"
 #include "capture/stream.h"
 #include "features/overlay/outdated.h"

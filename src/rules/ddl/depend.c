@@ -56,8 +56,8 @@
 
 #include "base/arguments.h"
 #include "base/extension.h"
+#include "capture/bypass/restoring.h"
 #include "capture/queue.h"
-#include "capture/restoring.h"
 #include "features/cache/cache.h"
 #include "features/eval/identity.h"
 #include "features/reference/uses.h"

@@ -35,7 +35,7 @@
 #include "utils/rel.h"
 
 #include "base/extension.h"
-#include "capture/restoring.h"
+#include "capture/bypass/restoring.h"
 #include "capture/stream.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/depend.h"

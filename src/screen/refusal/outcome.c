@@ -13,8 +13,8 @@
 
 #include "base/citus.h"
 #include "base/extension.h"
+#include "capture/bypass/untriggered.h"
 #include "capture/capture.h"
-#include "capture/untriggered.h"
 #include "features/eval/identity.h"
 #include "features/overlay/own_rows.h"
 #include "rules/score/unknown.h"

@@ -40,7 +40,7 @@
 #include "alerts/hits.h"
 #include "alerts/stopped.h"
 #include "base/extension.h"
-#include "capture/commit_order.h"
+#include "capture/history/commit_order.h"
 #include "features/define/json.h"
 #include "features/eval/identity.h"
 #include "rules/score/score.h"

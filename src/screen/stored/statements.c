@@ -26,8 +26,8 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
+#include "capture/bypass/missed.h"
 #include "capture/capture.h"
-#include "capture/missed.h"
 #include "screen/stored/statements.h"
 
 typedef struct Running

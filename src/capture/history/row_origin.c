@@ -18,7 +18,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "capture/row_origin.h"
+#include "capture/history/row_origin.h"
 #include "capture/xidset.h"
 
 /* A whole page is read at this many consecutive requests for its rows */

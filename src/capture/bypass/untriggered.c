@@ -35,12 +35,12 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "base/invalidate.h"
+#include "capture/bypass/missed.h"
+#include "capture/bypass/restoring.h"
+#include "capture/bypass/untriggered.h"
 #include "capture/capture.h"
-#include "capture/change_log.h"
+#include "capture/history/change_log.h"
 #include "capture/later_changes.h"
-#include "capture/missed.h"
-#include "capture/restoring.h"
-#include "capture/untriggered.h"
 
 /* Tables that a command turned out to affect */
 typedef struct Affected

@@ -35,8 +35,8 @@
 
 #include "base/extension.h"
 #include "base/guc.h"
-#include "capture/change_log.h"
-#include "capture/commit_order.h"
+#include "capture/history/change_log.h"
+#include "capture/history/commit_order.h"
 
 /* Table commit_order has the fields of RaCommitRecord, and then the time */
 #define Anum_last_xid		2

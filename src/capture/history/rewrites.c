@@ -17,8 +17,8 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "capture/capture.h"
-#include "capture/change_log.h"
-#include "capture/rewrites.h"
+#include "capture/history/change_log.h"
+#include "capture/history/rewrites.h"
 #include "capture/stream.h"
 
 static bool may_rewrite(const AlterTableStmt *statement, List **converted);

@@ -25,9 +25,9 @@
 #include "base/citus.h"
 #include "base/compat.h"
 #include "base/extension.h"
+#include "capture/bypass/missed.h"
+#include "capture/bypass/restoring.h"
 #include "capture/capture.h"
-#include "capture/missed.h"
-#include "capture/restoring.h"
 
 /* The rows of a stream that the server has counted, less those that were captured */
 typedef struct Balance

@@ -44,7 +44,7 @@
 
 #include "base/extension.h"
 #include "base/kept_plan.h"
-#include "capture/replicated.h"
+#include "capture/bypass/replicated.h"
 
 /* The table in which confirm() is running its UPDATE, if any */
 static Oid	confirming = InvalidOid;

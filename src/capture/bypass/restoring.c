@@ -22,7 +22,7 @@
 #include "utils/snapmgr.h"
 
 #include "base/extension.h"
-#include "capture/restoring.h"
+#include "capture/bypass/restoring.h"
 #include "capture/stream.h"
 
 /* The table that the running COPY restores, if any */

@@ -46,8 +46,8 @@
 
 #include "base/compat.h"
 #include "base/extension.h"
-#include "capture/change_log.h"
-#include "capture/commit_order.h"
+#include "capture/history/change_log.h"
+#include "capture/history/commit_order.h"
 #include "capture/stream.h"
 #include "capture/xidset.h"
 
