@@ -20,7 +20,7 @@ $(error PAGES must be yes, built or no, not "$(PAGES)")
 endif
 
 version := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" ../risk_alert.control)
-sources := $(sort $(wildcard *.c api/*.c serve/*.c deliver/*.c follow/*.c sanctions/*.c))
+sources := $(sort $(wildcard *.c api/*.c serve/*.c serve/*/*.c deliver/*.c follow/*.c sanctions/*.c))
 objects := $(sources:%.c=$(BUILD)/%.o) $(BUILD)/embedded.o
 
 override CPPFLAGS += -I. -isystem $(shell $(PG_CONFIG) --includedir) -D_GNU_SOURCE -DRA_CONSOLE_VERSION='"$(version)"'

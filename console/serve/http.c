@@ -17,12 +17,12 @@
 #include <strings.h>
 
 #include "serve/backend.h"
-#include "serve/call.h"
 #include "serve/http.h"
-#include "serve/login.h"
+#include "serve/login/login.h"
+#include "serve/login/proxy.h"
 #include "serve/pages.h"
-#include "serve/proxy.h"
-#include "serve/stream.h"
+#include "serve/session/call.h"
+#include "serve/session/stream.h"
 
 #define API "/api/"
 #define HEALTH "/healthz"

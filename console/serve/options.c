@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "serve/proxy.h"
+#include "serve/login/proxy.h"
 #include "serve/serve.h"
 
 #define TRY_HELP \

@@ -8,11 +8,11 @@
 #include "serve/backend.h"
 #include "serve/daemon.h"
 #include "serve/http.h"
+#include "serve/login/proxy.h"
+#include "serve/login/throttle.h"
 #include "serve/pages.h"
-#include "serve/proxy.h"
 #include "serve/routes.h"
-#include "serve/session.h"
-#include "serve/throttle.h"
+#include "serve/session/session.h"
 
 int
 serve_main(int argc, char **argv)

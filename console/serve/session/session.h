@@ -10,8 +10,8 @@
 
 #include <libpq-fe.h>
 
-#include "serve/events.h"
 #include "serve/serve.h"
+#include "serve/session/events.h"
 
 typedef struct Connection
 {

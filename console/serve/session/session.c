@@ -17,7 +17,7 @@
 #include <time.h>
 
 #include "serve/reply.h"
-#include "serve/session.h"
+#include "serve/session/session.h"
 
 /* One more login of a role ends its least recently used session */
 #define MAX_SESSIONS_PER_ROLE 5

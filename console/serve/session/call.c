@@ -20,7 +20,7 @@
 #include <string.h>
 
 #include "query.h"
-#include "serve/call.h"
+#include "serve/session/call.h"
 
 #define MAX_RESULT_BYTES (32 << 20)
 

@@ -19,8 +19,8 @@
 
 #include "query.h"
 #include "serve/backend.h"
-#include "serve/login.h"
-#include "serve/throttle.h"
+#include "serve/login/login.h"
+#include "serve/login/throttle.h"
 
 /* A login in progress takes connection slots of the server, even with a wrong password */
 #define MAX_CONCURRENT_LOGINS 10

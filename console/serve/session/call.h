@@ -7,7 +7,7 @@
 
 #include "serve/reply.h"
 #include "serve/routes.h"
-#include "serve/session.h"
+#include "serve/session/session.h"
 
 typedef struct CallClient
 {

@@ -7,7 +7,7 @@
 
 #include <microhttpd.h>
 
-#include "serve/session.h"
+#include "serve/session/session.h"
 
 /* Returns NULL if the session has too many streams */
 extern struct MHD_Response *events_open_stream(Session *session, int client_socket);

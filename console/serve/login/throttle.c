@@ -15,8 +15,8 @@
 
 #include <openssl/hmac.h>
 
+#include "serve/login/throttle.h"
 #include "serve/serve.h"
-#include "serve/throttle.h"
 #include "text.h"
 
 #define NLIMITS 3

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "serve/events.h"
+#include "serve/session/events.h"
 
 static void append_event(Text *output, const PGnotify *notification);
 

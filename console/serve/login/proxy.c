@@ -14,7 +14,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "serve/proxy.h"
+#include "serve/login/proxy.h"
 
 #define MAX_NETWORKS 32
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "serve/stream.h"
+#include "serve/session/stream.h"
 
 #define MAX_STREAMS_PER_SESSION 8
 

@@ -6,7 +6,7 @@
 #define RA_CONSOLE_LOGIN_H
 
 #include "serve/reply.h"
-#include "serve/session.h"
+#include "serve/session/session.h"
 
 /* Returns an active reference to the new session, or NULL with the refusal in the reply */
 extern Session *login_attempt(const Credentials *credentials, const char *address, Reply *reply);
