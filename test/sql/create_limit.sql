@@ -129,6 +129,16 @@ ANALYZE cl_ledger;
 CREATE VIEW sign_findings AS SELECT object, description FROM check_setup() WHERE name = 'limit' AND object LIKE 'cl_ledger%';
 SELECT create_limit('cl_ledger', 'daily', 'card', 'amount', '1 day', 1000);
 TABLE sign_findings;
+-- the statistics tell about the rows, so a monitor gets the finding only if it may read the table
+CREATE ROLE ra_limit_monitor IN ROLE risk_alert_monitor;
+GRANT USAGE ON SCHEMA limited TO ra_limit_monitor;
+SET ROLE ra_limit_monitor;
+SELECT count(*) FROM check_setup() WHERE name = 'limit' AND object = 'cl_ledger.daily';
+RESET ROLE;
+GRANT SELECT ON cl_ledger TO ra_limit_monitor;
+SET ROLE ra_limit_monitor;
+SELECT count(*) FROM check_setup() WHERE name = 'limit' AND object = 'cl_ledger.daily';
+RESET ROLE;
 SELECT remediation FROM check_setup() WHERE object = 'cl_ledger.daily' AND name = 'limit' \gexec
 TABLE sign_findings;
 INSERT INTO cl_ledger VALUES (201, 201, -1001);
@@ -269,4 +279,4 @@ DELETE FROM risk_alert.alert WHERE stream LIKE 'cl\_%';
 DELETE FROM risk_alert.refused_event WHERE stream LIKE 'cl\_%';
 SET client_min_messages = warning;
 DROP SCHEMA limited CASCADE;
-DROP ROLE ra_limit_admin, ra_limit_analyst;
+DROP ROLE ra_limit_admin, ra_limit_analyst, ra_limit_monitor;
