@@ -18,6 +18,7 @@
 #include "storage/bufmgr.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 
 #include "base/extension.h"
 #include "base/invalidate.h"
@@ -98,6 +99,7 @@ ra_queue_append(RaQueueRow *row, int32 stream_id, int32 layout_id, char op)
 	fixed->layout_id = layout_id;
 	fixed->op = op;
 	Assert(matches_table(row, RelationGetDescr(rel)));
+	Assert(HaveRegisteredOrActiveSnapshot());	/* required for a table with TOAST */
 	/* NO_LOGICAL: the queue is of no use to subscribers, so their senders need not decode it */
 	heap_insert(rel, &row->tuple, GetCurrentCommandId(true),
 				HEAP_INSERT_SKIP_FSM | HEAP_INSERT_NO_LOGICAL, NULL);
