@@ -18,6 +18,7 @@
 #include "access/genam.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "commands/trigger.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
 #include "rewrite/rewriteHandler.h"
@@ -212,7 +213,7 @@ prepare_insert(const RaInsert *insert)
 {
 	RaInsertState *state = insert->state;
 	Relation	rel = state->rel;
-	const TriggerDesc *triggers = rel->trigdesc;
+	const TriggerDesc *triggers = CopyTriggerDesc(rel->trigdesc);
 	MemoryContext old;
 
 	/*

@@ -284,7 +284,7 @@ is_watched_shard(Relation rel)
 		const char *name = rel->trigdesc->triggers[i].tgname;
 
 		if (strncmp(name, SHARD_TRIGGER, strlen(SHARD_TRIGGER)) == 0)
-			return ra_citus_installed() && isdigit((unsigned char) name[strlen(SHARD_TRIGGER)]);
+			return isdigit((unsigned char) name[strlen(SHARD_TRIGGER)]) && ra_citus_installed();
 	}
 	return false;
 }

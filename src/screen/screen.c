@@ -34,6 +34,7 @@
 #include "postgres.h"
 
 #include "catalog/pg_trigger.h"
+#include "commands/trigger.h"
 #include "portability/instr_time.h"
 #include "replication/logicalworker.h"
 #include "utils/inval.h"
@@ -189,10 +190,10 @@ ra_screen_trigger(Relation rel)
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */
 	for (int i = 0; i < rel->trigdesc->numtriggers && !IsLogicalWorker(); i++)
 	{
-		const Trigger *trigger = &rel->trigdesc->triggers[i];
+		Trigger    *trigger = &rel->trigdesc->triggers[i];
 
 		if (trigger->tgfoid == function && TRIGGER_FOR_INSERT(trigger->tgtype) && fires(trigger))
-			return trigger;
+			return CopyTriggerDesc(&(TriggerDesc) {.triggers = trigger, .numtriggers = 1})->triggers;
 	}
 	return NULL;
 }
@@ -509,7 +510,7 @@ postpones_limits(const Row *row)
 	{
 		const Trigger *trigger = &screen->rel->trigdesc->triggers[i];
 
-		if (ra_is_capture_trigger(trigger) && fires(trigger) && trigger->tgqual == NULL)
+		if (fires(trigger) && trigger->tgqual == NULL && ra_is_capture_trigger(trigger))
 			return true;
 	}
 	return false;

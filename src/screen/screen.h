@@ -11,7 +11,10 @@
 #include "utils/reltrigger.h"
 #include "utils/relcache.h"
 
-/* Return the trigger that screens the table's new rows in this session, or NULL */
+/*
+ * Return the trigger that screens the table's new rows in this session, or NULL.  It is a copy in
+ * the current memory context, since any lock or catalog lookup can free rel->trigdesc.
+ */
 extern const Trigger *ra_screen_trigger(Relation rel);
 
 /*

@@ -110,9 +110,11 @@ is_capture_deferred(Relation rel)
 bool
 ra_is_capture_trigger(const Trigger *trigger)
 {
+	Oid			function = trigger->tgfoid;
+
 	return !trigger->tgisinternal && TRIGGER_FOR_ROW(trigger->tgtype) &&
-		strcmp(get_func_name(trigger->tgfoid), "capture") == 0 &&
-		strcmp(get_namespace_name(get_func_namespace(trigger->tgfoid)), RA_EXTENSION) == 0;
+		strcmp(get_func_name(function), "capture") == 0 &&
+		strcmp(get_namespace_name(get_func_namespace(function)), RA_EXTENSION) == 0;
 }
 
 bool

@@ -33,7 +33,7 @@ typedef struct RaScreening
  */
 extern RaScreening *ra_screening_begin(FunctionCallInfo fcinfo);
 
-/* Is this a row trigger with the function capture()? */
+/* Is this a row trigger with the function capture()?  The lookup can free rel->trigdesc. */
 extern bool ra_is_capture_trigger(const Trigger *trigger);
 
 /* Return the milliseconds that a statement may wait for reserved rows */
