@@ -10,6 +10,7 @@
  *	  (rules/newrow/raised.c), or if it arrives after a later payment that did not count it.  Each
  *	  such row raises an ordinary alert.  Several in a minute are also a cause.
  * 3. Does a rule that approves take nearly all rows, and so override the others?
+ * 4. Does a limit leave out most of its rows as refunds, since their amounts have the wrong sign?
  *
  * stats/inputs.c checks that the rules still get their inputs.
  */
@@ -26,6 +27,9 @@
 #include "capture/bypass/missed.h"
 #include "features/compute/batch_look.h"
 #include "features/define/effect.h"
+#include "features/eval/identity.h"
+#include "features/eval/trial.h"
+#include "rules/load/condition.h"
 #include "worker/outcomes.h"
 #include "worker/stats/inputs.h"
 
@@ -43,6 +47,7 @@ static bool fires_later(RaStream *stream, const RaBatchEvent *event, int rule,
 						RaFeatureResult *results);
 static void keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
 						  RaFeatureResult *results);
+static void count_for_limit(const RaRuleSet *rs, const RaRule *rule);
 static bool is_approved_by_rule(const RaRuleSet *rs, const RaBatchEvent *event,
 								const RaScore *score);
 
@@ -180,13 +185,52 @@ keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
 void
 ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *score)
 {
+	const RaRuleSet *rs = stream->rs;
 	RaOutcomeCounts *counts = &stream->outcomes;
 
 	counts->scored++;
 	counts->passed += score != NULL && score->decision == RA_DENY && event->verdict != NULL &&
 		!event->verdict->denied && !event->verdict->confirms;
 	counts->weight++;
-	counts->approved += is_approved_by_rule(stream->rs, event, score);
+	counts->approved += is_approved_by_rule(rs, event, score);
+
+	if (!rs->has_limits || event->op != RA_OP_INSERT)
+		return;
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->limit.adds != NULL && rule->status == RA_RULE_ACTIVE)
+			count_for_limit(rs, rule);
+	}
+}
+
+/* If the stored event passes a limit's filter, count whether its amount is above zero */
+static void
+count_for_limit(const RaRuleSet *rs, const RaRule *rule)
+{
+	MemoryContext cxt = CurrentMemoryContext;
+
+	PG_TRY();
+	{
+		RaIdentity	caller;
+		bool		isnull;
+		bool		applies;
+		bool		adds;
+
+		ra_become_to_evaluate(rule->owner, &rs->nature, &caller);
+		applies = ra_condition_holds(rs, rule->limit.filter, &isnull);
+		adds = applies && ra_condition_holds(rs, rule->limit.adds, &isnull);
+		ra_unbecome(&caller);
+		if (applies && !isnull)
+			ra_inputs_count_amount(&rs->fs, rule->expr.id, adds);
+	}
+	PG_CATCH();
+	{
+		RaFailure	failure;
+
+		/* the limit's rule fails in the same way, which is reported */
+		ra_trial_failed(&failure, cxt);
+	}
+	PG_END_TRY();
 }
 
 /* Has an allow rule fired for the event, in the worker or else in the screen? */

@@ -88,6 +88,14 @@ BEGIN
                       risk_alert_internal._accept_call(c.name, 'override', NULL))
           FROM counted c WHERE c.attnum = -5 AND c.missing_at > clock_timestamp() - interval '1 hour'
          UNION ALL
+        -- see AMOUNTS_OF_LIMIT in src/worker/stats/inputs.c
+        SELECT c.stream_id, 'limit', r.name::text, 'degraded', 'warning', 'a limit does not apply to most payments',
+               'Their amounts are negative or zero, so they count as refunds.',
+               format('SELECT amount, filter FROM risk_alert.limits WHERE (stream, name) = (%L, %L) -- then have alter_limit() '
+                      'negate the amount, or leave these rows out with a filter', c.name, r.name)
+          FROM counted c JOIN risk_alert.rule r ON (r.stream_id, r.rule_id) = (c.stream_id, -100 - c.attnum)
+         WHERE c.missing_at > clock_timestamp() - interval '1 day'
+         UNION ALL
         SELECT s.stream_id, 'overdue_reviews', NULL, 'degraded', 'error', 'payments still wait after their deadline',
                'Their rows are locked, a trigger fails, or no background process is free. The server''s log has errors.',
                format('SELECT * FROM risk_alert.reviews WHERE stream = %L AND state = ''waiting'' AND deadline < now() '
@@ -115,4 +123,5 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._outcome_problems() IS
-    'internal: rows that were not scored or not denied, rules that override all others, and inputs that have turned NULL';
+    'internal: rows that were not scored or not denied, rules that override all others, limits that apply to few rows, '
+    'and inputs that have turned NULL';

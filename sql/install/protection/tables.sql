@@ -120,7 +120,8 @@ COMMENT ON COLUMN risk_alert.input_stat.reference_id IS 'the reference; 0 for th
 COMMENT ON COLUMN risk_alert.input_stat.attnum IS
     'what was missing: 0 for the row, a column''s number for its value, -1 for a version that a later one has replaced, '
     '-2 for all rows of a table that had some, -3 for the zone of event times; '
-    '-4 for the denial of a row that the rules deny, -5 for rows that no rule approves';
+    '-4 for the denial of a row that the rules deny, -5 for rows that no rule approves; '
+    '-100 minus the ID of a limit''s rule for amounts above zero';
 COMMENT ON COLUMN risk_alert.input_stat.hits IS 'lookups that found a row, or events that arrived in time';
 COMMENT ON COLUMN risk_alert.input_stat.misses IS 'the others before the latest hit, at most 100 for each hit';
 COMMENT ON COLUMN risk_alert.input_stat.misses_in_row IS 'those after the latest hit';

@@ -11,21 +11,31 @@
 #include "features/define/effect.h"
 #include "rules/load/limits.h"
 
+/* Positions of the arguments of over_limit() */
+#define ARG_MAXIMUM 1
+#define ARG_FILTER 2
+#define ARG_ADDS 3
+
+static Node *argument(Node *call, int position);
 static const RaFeature *find_feature(const RaFeatureSet *fs, const char *name);
 
 void
-ra_load_maximum(RaLoader *loader, RaRule *rule, Node *condition)
+ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition)
 {
 	Node	   *maximum;
 	MemoryContext caller;
 
-	if (!IsA(condition, FuncExpr) || list_length(((FuncExpr *) condition)->args) < 2)
+	if (!IsA(condition, FuncExpr) || list_length(((FuncExpr *) condition)->args) <= ARG_ADDS)
 		elog(ERROR, "the condition of limit \"%s\" is no call of over_limit()", rule->expr.name);
-	maximum = lsecond(((FuncExpr *) condition)->args);
-	if (IsA(maximum, NamedArgExpr))
-		maximum = (Node *) ((NamedArgExpr *) maximum)->arg;
+	maximum = argument(condition, ARG_MAXIMUM);
 	if (loader->rs->kind == RA_COMPLETE)
-		rule->limit.maximum = ra_compile(loader, maximum, &loader->rs->nature);
+	{
+		RaNature   *nature = &loader->rs->nature;
+
+		rule->limit.maximum = ra_compile(loader, maximum, nature);
+		rule->limit.filter = ra_compile(loader, argument(condition, ARG_FILTER), nature);
+		rule->limit.adds = ra_compile(loader, argument(condition, ARG_ADDS), nature);
+	}
 	caller = MemoryContextSwitchTo(loader->rs->fs.cxt);
 	rule->limit.maximum_columns = ra_columns_behind(&loader->rs->fs, maximum, NULL);
 	MemoryContextSwitchTo(caller);
@@ -67,6 +77,15 @@ ra_link_limits(RaRuleSet *rs)
 			rs->limit_columns = bms_add_member(rs->limit_columns, fs->key.attnos[k]);
 	}
 	MemoryContextSwitchTo(caller);
+}
+
+/* Return an argument of a function call, without its name */
+static Node *
+argument(Node *call, int position)
+{
+	Node	   *node = list_nth(((FuncExpr *) call)->args, position);
+
+	return IsA(node, NamedArgExpr) ? (Node *) ((NamedArgExpr *) node)->arg : node;
 }
 
 /* Return the feature of this name, or NULL if it could not be loaded */

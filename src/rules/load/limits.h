@@ -9,8 +9,8 @@
 
 #include "rules/load/loader.h"
 
-/* Compile the maximum of a limit whose parsed condition is given */
-extern void ra_load_maximum(RaLoader *loader, RaRule *rule, Node *condition);
+/* Compile the parts of a limit whose parsed condition is given */
+extern void ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition);
 
 /* Link the limits with their features, after ra_find_active() */
 extern void ra_link_limits(RaRuleSet *rs);

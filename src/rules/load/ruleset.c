@@ -1103,7 +1103,7 @@ load_rule(void *arg)
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
 		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);
 		if (draft->rule.is_limit)
-			ra_load_maximum(loader, &draft->rule, condition);
+			ra_load_limit(loader, &draft->rule, condition);
 		old = MemoryContextSwitchTo(rs->fs.cxt);
 		draft->rule.columns = bms_copy(read);
 		draft->rule.features = ra_features_used(rs, draft->rule.condition);

@@ -65,6 +65,8 @@ typedef struct RaLimit
 	Bitmapset  *amount_columns; /* that the summed value reads */
 	ExprState  *maximum;
 	Bitmapset  *maximum_columns;
+	ExprState  *filter;			/* does it apply to the row? */
+	ExprState  *adds;			/* is the row's amount above zero? */
 } RaLimit;
 
 /*

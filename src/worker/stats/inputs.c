@@ -13,6 +13,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
@@ -35,6 +37,14 @@
 #define REPLACED_VERSION (-1)
 #define EMPTY_TABLE (-2)
 #define LOCAL_TIME (-3)
+#define AMOUNTS_OF_LIMIT(rule_id) (-100 - (rule_id))
+
+/*
+ * A limit's amounts are judged from MIN_AMOUNTS rows on.  Older rows weigh less, but so many are
+ * remembered that a nightly batch of refunds is no majority.
+ */
+#define MIN_AMOUNTS 100
+#define REMEMBERED_AMOUNTS 100000.0
 
 typedef struct InputKey
 {
@@ -51,6 +61,11 @@ typedef struct Input
 	RaVersions	versions;		/* of WHOLE_ROW: what a table with valid_from has held */
 	RaLocalTimes local_times;	/* of LOCAL_TIME */
 	uint64		total;			/* of a column of the stream: the rows that were counted */
+
+	/* of AMOUNTS_OF_LIMIT, under one version of the rules */
+	int64		version;
+	double		amounts;
+	double		positive;
 
 	/* since the last write */
 	int64		hits;
@@ -79,6 +94,7 @@ static void note_presence(Input *input, bool present, const RaFeatureSet *fs, co
 						  const RaBatchEvent *event);
 static void note_if_empty(Input *row, const RaReference *reference);
 static void count_outcome(Input *input, bool hit);
+static void note_outcome(Input *input, bool present);
 static uint32 hash_inputs(const RaFeatureSet *fs, const RaReference *reference);
 
 
@@ -241,10 +257,28 @@ ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed)
 }
 
 void
+ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, bool positive)
+{
+	Input	   *input = find_input(fs->stream_id, 0, AMOUNTS_OF_LIMIT(rule_id));
+	double		decay = input->version == fs->version ? 1 - 1 / REMEMBERED_AMOUNTS : 0;
+
+	input->version = fs->version;
+	input->amounts = input->amounts * decay + 1;
+	input->positive = input->positive * decay + positive;
+	if (rint(input->amounts) >= MIN_AMOUNTS)
+		note_outcome(input, input->positive < input->amounts / 2);
+}
+
+void
 ra_inputs_note_outcome(int32 stream_id, RaOutcome outcome, bool present)
 {
-	Input	   *input = find_input(stream_id, 0, outcome);
+	note_outcome(find_input(stream_id, 0, outcome), present);
+}
 
+/* Have input_stat.missing_at set to the present, or cleared */
+static void
+note_outcome(Input *input, bool present)
+{
 	if (!present && !input->missing)
 		return;
 	input->missing = input->missed_again = present;

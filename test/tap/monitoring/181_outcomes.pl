@@ -131,6 +131,30 @@ ask(q{SELECT risk_alert.alter_rule('allowed', 'vip', condition => 'note IS NOT N
 INSERT INTO allowed (card, amount, note) SELECT i, 1, '' FROM generate_series(1, 100) i});
 is(causes('allowed'), 'override', '  approving all is a cause');
 
+# ---- does a limit take payments for refunds? ----
+
+# Seven in ten amounts of the ledger are money out, and negative
+my $ledger = 'SELECT i, CASE WHEN i % 10 < 7 THEN -5 ELSE 5 END FROM generate_series(1, 120) i';
+create_stream('signs');
+ask(q{CREATE TABLE rates AS SELECT i AS card, 2 AS eur FROM generate_series(1, 200) i; ALTER TABLE rates ADD PRIMARY KEY (card);
+SELECT risk_alert.create_reference('signs', 'fx', 'rates', 'fx.card = event.card');
+SELECT risk_alert.create_limit('signs', 'converted', 'card', 'amount * fx.eur', '1 day', 1000);
+SELECT risk_alert.create_limit('signs', 'money_out', 'card', '-amount', '1 day', 1000);
+SELECT risk_alert.create_limit('signs', 'money_in', 'card', 'amount', '1 day', 1000, filter => 'amount > 0');
+SELECT risk_alert.create_limit('signs', 'never', 'card', 'amount', '1 day', 1000, filter => 'amount < 0');
+SELECT risk_alert.create_limit('signs', 'shadow', 'card', 'amount', '1 day', 1000, status => 'shadow');
+SELECT risk_alert.create_limit('signs', 'number', 'card', within => '1 day', maximum => 1000)});
+ask("INSERT INTO signs (card, amount) $ledger");
+is(causes('signs'), 'limit:converted', 'a limit whose amounts are mostly negative is a cause');
+ask("INSERT INTO signs (card, amount) $ledger");
+is(causes('signs'), 'limit:converted limit:never', '  once 100 rows have passed its filter');
+is(ask(q{CREATE ROLE exporter IN ROLE pg_monitor; SET ROLE exporter; SELECT state FROM risk_alert.protection WHERE stream = 'signs'}),
+	'degraded', '  also for a monitor');
+ask(q{SELECT risk_alert.alter_limit('signs', 'converted', amount => '-amount * fx.eur');
+SELECT risk_alert.alter_limit('signs', 'never', amount => '-amount')});
+ask("INSERT INTO signs (card, amount) $ledger") foreach 1, 2;
+is(causes('signs'), '', '  negating the amount ends it');
+
 # ---- do the rules get their inputs? ----
 
 create_stream('blind');
