@@ -45,7 +45,7 @@ extern Bitmapset *ra_screen_inputs(const TriggerData *call, const RaFeatureSet *
 /* The same without the columns that no active rule depends on */
 extern Bitmapset *ra_screen_active_inputs(const TriggerData *call, const RaRuleSet *rs);
 
-/* Return the columns of rel that are set later or make the label, and that no condition reads */
+/* Return the columns of rel that are set later, and that of the label if no condition reads it */
 extern Bitmapset *ra_screen_outcomes(Relation rel, const RaRuleSet *rs);
 
 /*

@@ -297,7 +297,7 @@ keeps_reviewed(Row *row, RaDecision decision)
 
 /*
  * Does an update leave alone all that active rules read?  The screen's own columns do not count,
- * and neither do outcomes that only features read: recording one must not reopen the decision.
+ * and neither do outcomes: recording one must not reopen the decision.
  */
 static bool
 changes_no_input(RaScreen *screen, const TriggerData *call)

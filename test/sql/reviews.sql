@@ -219,6 +219,59 @@ SELECT decision, lead_rule FROM alerts WHERE stream = 'rv_later' AND event_key =
 SELECT drain(), unwatch('rv_later');
 DROP TABLE rv_later;
 
+-- claim: with the card pack and screened updates, check_setup() has the remedy that keeps an approval through its outcome
+CALL make('rv_pack');
+ALTER TABLE rv_pack ADD declined bool;
+SET client_min_messages = error;
+SELECT count(*) > 0 FROM install_pack('rv_pack', 'card_payments', backtest => '0');
+SELECT count(alter_rule(stream, rule, status => 'active')) > 0 FROM rules WHERE stream = 'rv_pack';
+RESET client_min_messages;
+SELECT FROM create_rule('rv_pack', 'large', 'amount > 100', decision => 'review');
+SELECT FROM add_screen('rv_pack', decision_column => 'decision', updates => true);
+SELECT FROM alter_stream('rv_pack', review_within => '4 hours');
+SELECT remediation FROM check_setup() WHERE (name, object) = ('screen', 'rv_pack') \gexec
+SELECT description FROM check_setup() WHERE (name, object) = ('screen', 'rv_pack');
+INSERT INTO rv_pack VALUES (1, 1, 200) RETURNING decision;
+SELECT approve_event('rv_pack', '1');
+UPDATE rv_pack SET declined = false RETURNING decision;
+UPDATE rv_pack SET amount = 300 RETURNING decision;
+
+-- claim: dropping the screen warns of waiting payments
+BEGIN;
+SELECT drop_screen('rv_pack');
+ROLLBACK;
+SELECT deny_event('rv_pack', '1'), drain(), unwatch('rv_pack');
+DROP TABLE rv_pack;
+
+-- claim: an UPDATE that approves a denied row gives it an open alert, also without reviews
+CREATE TABLE rv_bare (id int PRIMARY KEY, amount numeric, tries int, note text, decision text, at timestamptz DEFAULT now());
+SELECT FROM watch('rv_bare', 'at', name => 'rv_bare');
+SELECT FROM create_rule('rv_bare', 'large', 'amount > 100', decision => 'review');
+SELECT FROM create_rule('rv_bare', 'huge', 'amount > 5000', decision => 'deny');
+SELECT FROM add_screen('rv_bare', decision_column => 'decision');
+CREATE VIEW bare_alerts AS SELECT event_key FROM alerts WHERE stream = 'rv_bare' AND status = 'open' GROUP BY 1 ORDER BY 1;
+INSERT INTO rv_bare VALUES (1, 9000), (2, 9000) RETURNING decision;
+SELECT drain();
+SELECT count(resolve(alert_id, 'true_positive')) FROM alerts WHERE stream = 'rv_bare';
+UPDATE rv_bare SET decision = CASE id WHEN 1 THEN 'approve' ELSE 'cancelled' END;
+SELECT drain();
+TABLE bare_alerts;
+SELECT count(resolve(alert_id, 'true_positive')) FROM alerts WHERE stream = 'rv_bare' AND status = 'open';
+SELECT deny_event('rv_bare', '1');
+
+-- claim: a raised amount is noticed although the stream has no option "amount"
+SELECT FROM alter_stream('rv_bare', review_within => '4 hours', on_review_timeout => 'approve');
+INSERT INTO rv_bare SELECT i, 200 FROM generate_series(3, 6) i;
+SELECT approve_event('rv_bare', '3'), approve_event('rv_bare', '4'), drain();
+SELECT count(resolve(alert_id, 'false_positive')) FROM alerts WHERE stream = 'rv_bare' AND event_key IN ('3', '4');
+UPDATE rv_bare SET amount = 400 WHERE id IN (3, 5);
+UPDATE rv_bare SET tries = 2, note = 'sent' WHERE id IN (4, 6);
+SELECT drain();
+TABLE bare_alerts;
+SELECT event_key, on_timeout FROM reviews WHERE stream = 'rv_bare' AND state = 'waiting' ORDER BY 1;
+SELECT deny_event('rv_bare', '5'), deny_event('rv_bare', '6'), unwatch('rv_bare');
+DROP TABLE rv_bare CASCADE;
+
 -- claim: a screen for updates lets a verdict pass, and a raised amount needs a new one
 SELECT alter_screen('rv_main', updates => true) IS NOT NULL;
 SELECT approve_event('rv_main', '5');

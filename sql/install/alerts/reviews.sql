@@ -298,7 +298,11 @@ BEGIN
     IF r.state IS NULL THEN
         RAISE undefined_object USING
             MESSAGE = format('event "%s" of stream "%s" does not wait for a verdict', left(key, 100), s.name),
-            HINT = 'SELECT * FROM risk_alert.reviews WHERE state = ''waiting''';
+            HINT = CASE WHEN EXISTS (SELECT FROM risk_alert.stream_option o
+                                      WHERE o.stream_id = s.stream_id AND o.review_within IS NOT NULL)
+                        THEN 'SELECT * FROM risk_alert.reviews WHERE state = ''waiting'''
+                        ELSE format('SELECT risk_alert.alter_stream(%L, review_within => ''4 hours'') '
+                                    '-- to have payments wait from now on', s.name) END;
     ELSIF r.state = states ->> wanted THEN
         RETURN false;
     ELSIF r.state <> 'waiting' THEN

@@ -16,6 +16,7 @@
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "parser/parse_coerce.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/fmgroids.h"
@@ -44,16 +45,20 @@ static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
 static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
 						 TimestampTz time, bool is_update, bool unscored_change);
 static bool guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-						 TupleTableSlot *row);
+						 TupleTableSlot *row, const RaVerdict *screened);
 static void refuse_if_stopped(int32 stream_id, Relation rel, TupleTableSlot *row);
 static bool move_review(int32 stream_id, const char *former_key, const char *key);
 static void alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
 									RaVerdict *screened);
+static void renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char *reason,
+						RaVerdict *screened);
 static void defer_alert(RaVerdict *screened, RaAlertDraft *draft);
 static bool may_have_review(int32 stream_id);
 static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
-static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row);
+static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row,
+						   const RaVerdict *screened);
+static bool changes_column(TupleTableSlot *old, TupleTableSlot *row, int attno);
 static bool run_as_owner(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
 
 bool
@@ -97,7 +102,13 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	if (old != NULL && !ra_is_writing_verdict(stream_id))
 	{
 		if (!ra_is_marked(rel, trigger, old, RA_APPROVE))
-			has_moved = guard_review(stream_id, rel, trigger, old, row);
+		{
+			has_moved = guard_review(stream_id, rel, trigger, old, row, screened);
+			if (screened->raised && ra_is_marked(rel, trigger, row, RA_APPROVE) &&
+				ra_is_marked(rel, trigger, old, RA_DENY))
+				renew_alert(stream_id, row, "on_deny", "an UPDATE has approved the denied row",
+							screened);
+		}
 		else if (screened->raised && screened->rescore &&
 				 ra_is_marked(rel, trigger, row, RA_APPROVE))
 			alert_if_amount_changed(stream_id, old, row, screened);
@@ -118,7 +129,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	{
 		bool		by_screen = expected && !was_marked;
 
-		unscored_change = old != NULL && changes_amount(&options, old, row);
+		unscored_change = old != NULL && changes_amount(&options, old, row, screened);
 		if (!by_screen && !unscored_change &&
 			((was_marked && !has_moved) || repeat_verdict(stream_id, key)))
 			return;
@@ -142,7 +153,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
  */
 static bool
 guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-			 TupleTableSlot *row)
+			 TupleTableSlot *row, const RaVerdict *screened)
 {
 	RaOptionsRow options = ra_read_options(stream_id, NULL);
 	const RaStreamRow *stream;
@@ -162,8 +173,8 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 		if (!ra_is_marked(rel, trigger, row, RA_DENY) && has_review(stream_id, row, "denied"))
 			(void) repeat_verdict(stream_id, key);
 	}
-	else if (!ra_is_marked(rel, trigger, row, RA_REVIEW) && changes_amount(&options, old, row) &&
-			 has_review(stream_id, row, "waiting"))
+	else if (!ra_is_marked(rel, trigger, row, RA_REVIEW) &&
+			 changes_amount(&options, old, row, screened) && has_review(stream_id, row, "waiting"))
 	{
 		/* without its mark, a row with another amount must not be approved by default either */
 		(void) begin_review(stream_id, &options, key, event_time(stream, row), true, true);
@@ -214,14 +225,23 @@ alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *ro
 						RaVerdict *screened)
 {
 	RaOptionsRow options = ra_read_options(stream_id, NULL);
-	const RaStreamRow *stream;
 
-	if (!changes_amount(&options, old, row) || !has_review(stream_id, row, "approved") ||
-		(stream = ra_read_stream(stream_id, NULL)) == NULL)
+	if (changes_amount(&options, old, row, screened) && has_review(stream_id, row, "approved"))
+		renew_alert(stream_id, row, "review_within", "the amount was changed after its approval",
+					screened);
+}
+
+/* Give the row an open alert, even if its earlier one is resolved */
+static void
+renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char *reason,
+			RaVerdict *screened)
+{
+	const RaStreamRow *stream = ra_read_stream(stream_id, NULL);
+
+	if (stream == NULL)
 		return;
-	defer_alert(screened,
-				ra_alert_unscored(stream, ra_stored_key(stream, row), event_time(stream, row),
-								  "review_within", "the amount was changed after its approval"));
+	defer_alert(screened, ra_alert_unscored(stream, ra_stored_key(stream, row),
+											event_time(stream, row), cause, reason));
 	screened->renews = true;
 }
 
@@ -286,12 +306,33 @@ repeat_verdict(int32 stream_id, const char *key)
 					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }
 
-/* Do two versions of a row have different values in the stream's amount column? */
+/*
+ * Does an UPDATE change the stream's amount?  If the stream names none, any number counts, provided
+ * that the UPDATE is not screened and changes what a rule that holds or denies reads.
+ */
 static bool
-changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row)
+changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row,
+			   const RaVerdict *screened)
 {
-	int			attno = options->amount != NULL ?
-		SPI_fnumber(row->tts_tupleDescriptor, options->amount) : 0;
+	TupleDesc	desc = row->tts_tupleDescriptor;
+
+	if (options->amount != NULL)
+		return changes_column(old, row, SPI_fnumber(desc, options->amount));
+	for (int i = 0; screened->raised && screened->rescore && i < desc->natts; i++)
+	{
+		Form_pg_attribute att = TupleDescAttr(desc, i);
+
+		if (!att->attisdropped && changes_column(old, row, att->attnum) &&
+			TypeCategory(att->atttypid) == TYPCATEGORY_NUMERIC)
+			return true;
+	}
+	return false;
+}
+
+/* Do two versions of a row have different values in this column?  False if attno is no column. */
+static bool
+changes_column(TupleTableSlot *old, TupleTableSlot *row, int attno)
+{
 	Form_pg_attribute att;
 
 	if (attno <= 0)
