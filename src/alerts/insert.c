@@ -18,7 +18,6 @@
 #include "access/genam.h"
 #include "access/table.h"
 #include "access/xact.h"
-#include "commands/trigger.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
 #include "rewrite/rewriteHandler.h"
@@ -213,7 +212,7 @@ prepare_insert(const RaInsert *insert)
 {
 	RaInsertState *state = insert->state;
 	Relation	rel = state->rel;
-	const TriggerDesc *triggers = CopyTriggerDesc(rel->trigdesc);
+	const TriggerDesc *triggers = rel->trigdesc;
 	MemoryContext old;
 
 	/*
@@ -223,10 +222,11 @@ prepare_insert(const RaInsert *insert)
 	state->stale = false;
 	state->relid = RelationGetRelid(rel);
 	state->nindexes = 0;
-	state->by_statement = rel->rd_rules != NULL || !has_columns(insert) ||
+	state->by_statement = rel->rd_rules != NULL ||
 		(triggers != NULL &&
 		 (triggers->trig_insert_before_row || triggers->trig_insert_after_row ||
-		  triggers->trig_insert_before_statement || triggers->trig_insert_after_statement));
+		  triggers->trig_insert_before_statement || triggers->trig_insert_after_statement)) ||
+		!has_columns(insert);	/* last, since its lookups can free "triggers" */
 	if (!state->by_statement)
 	{
 		MemoryContextReset(state->cxt);

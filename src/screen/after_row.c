@@ -19,6 +19,7 @@
 #include "executor/tuptable.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
+#include "parser/parse_coerce.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -79,6 +80,7 @@ typedef struct Change
 	bool		measured;		/* the rest is valid */
 	bool		raises_limit;	/* an UPDATE may exceed a limit ... */
 	bool		raises_rule;	/* ... or make another rule deny or hold the row */
+	bool		raises_number;	/* ... and changes a number that such a rule reads */
 	RaAlertDraft *draft;		/* for identify_alert() */
 	RaEntityId *announced;		/* these two are for announce() */
 	SubTransactionId subxact;
@@ -121,6 +123,7 @@ static void measure_in_time(void *arg);
 static void attempt_measuring(void *arg);
 static void try_to_measure(void *arg);
 static void measure_rows(Change *change);
+static bool reads_number(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *columns);
 static RaVerdict judge_insert(const Change *change, const RaDecided *decided);
 static void write_alert(void *arg);
 static bool lock_alert_tables(void);
@@ -165,6 +168,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	TupleTableSlot *old;
 	const Trigger *trigger;
 	bool		raised;
+	bool		raises_number;
 	RaVerdict	verdict;
 
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
@@ -180,16 +184,17 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	if (decided != NULL)
 	{
 		verdict = judge_insert(&change, decided);
-		ra_review_stored(stream_id, rel, old, row, &verdict);
+		ra_review_stored(stream_id, rel, old, row, false, &verdict);
 		return ra_verdict_pack(&verdict, verdict_len);
 	}
 
 	/* an UPDATE that moves a row to another partition is captured as DELETE and INSERT */
 	raised = op == RA_OP_UPDATE && (change.raises_rule || !change.measured) &&
 		(trigger = ra_screen_trigger(rel)) != NULL && !ra_is_marked(rel, trigger, new_row, RA_DENY);
+	raises_number = change.raises_number;
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	verdict = judge_update(&change, raised);
-	ra_review_stored(stream_id, rel, old, change.slots[0], &verdict);
+	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, &verdict);
 	return pack_if_needed(&verdict, verdict_len);
 }
 
@@ -518,10 +523,30 @@ measure_rows(Change *change)
 		if (ra_update_raises(rs, rule, changed,
 							 &(RaMeasured) {&change->rows[0], change->ids[0], change->measures[0]},
 							 &(RaMeasured) {&change->rows[1], change->ids[1], change->measures[1]}))
+		{
 			*(rule->is_limit ? &change->raises_limit : &change->raises_rule) = true;
+			change->raises_number |= !rule->is_limit && reads_number(rs, rule, changed);
+		}
 		else if (rule->is_limit && bms_overlap(rule->limit.maximum_columns, changed))
 			change->raises_rule = true; /* it adds nothing, so it can only raise an alert */
 	}
+}
+
+/* Is one of these columns a number that the rule or its features read? */
+static bool
+reads_number(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *columns)
+{
+	Bitmapset  *inputs = NULL;
+	Bitmapset  *features = NULL;
+
+	ra_add_rule_inputs(rs, rule, &inputs, &features);
+	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0;)
+	{
+		if (bms_is_member(attno, inputs) &&
+			TypeCategory(get_atttype(rs->fs.relid, attno)) == TYPCATEGORY_NUMERIC)
+			return true;
+	}
+	return false;
 }
 
 /* Write an inserted row's alert, if any, and return the verdict */
@@ -615,7 +640,7 @@ judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSl
 	Change		change = {stream_id, rel, {row}};
 	RaVerdict	verdict = judge_update(&change, false);
 
-	ra_review_stored(stream_id, rel, old, row, &verdict);
+	ra_review_stored(stream_id, rel, old, row, false, &verdict);
 	return pack_if_needed(&verdict, verdict_len);
 }
 

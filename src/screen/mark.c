@@ -126,21 +126,27 @@ ra_mark_reset(const RaScreen *screen)
 bool
 ra_is_marked(Relation rel, const Trigger *trigger, TupleTableSlot *row, RaDecision decision)
 {
+	const char *mark = ra_stored_mark(rel, trigger, row);
+
+	return mark != NULL && ra_names_decision(mark, decision);
+}
+
+char *
+ra_stored_mark(Relation rel, const Trigger *trigger, TupleTableSlot *row)
+{
 	RaScreen	screen = {.rel = rel, .slot = row};
 	Datum		path = CStringGetTextDatum("decision");
 	Datum		value;
 	bool		isnull;
-	const char *marked;
 
 	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &screen.options);
 	if (screen.options.decision_attno != InvalidAttrNumber ||
 		screen.options.result_attno == InvalidAttrNumber)
-		return (marked = column_text(&screen, screen.options.decision_attno)) != NULL &&
-			ra_names_decision(marked, decision);
+		return column_text(&screen, screen.options.decision_attno);
 	value = slot_getattr(row, screen.options.result_attno, &isnull);
 	if (!isnull)
 		value = jsonb_get_element(DatumGetJsonbP(value), &path, 1, &isnull, true);
-	return !isnull && ra_names_decision(TextDatumGetCString(value), decision);
+	return isnull ? NULL : TextDatumGetCString(value);
 }
 
 /* Return the row's value as text; NULL if it has none, or the screen does not have the column */

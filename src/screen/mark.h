@@ -12,7 +12,10 @@
 /* Return the row with the screen's columns filled in */
 extern HeapTuple ra_mark(const RaScreen *screen);
 
-/* Does a stored row show this decision in a column of the screen that a trigger makes? */
+/* Return what a stored row shows as its decision, in a column of the trigger's screen; or NULL */
+extern char *ra_stored_mark(Relation rel, const Trigger *trigger, TupleTableSlot *row);
+
+/* Does it show this decision? */
 extern bool ra_is_marked(Relation rel, const Trigger *trigger, TupleTableSlot *row,
 						 RaDecision decision);
 

@@ -23,7 +23,6 @@
 #include "screen/row.h"
 
 static Datum generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnull);
-static bool is_in_condition(const RaRuleSet *rs, const char *column);
 static Bitmapset *add_condition(Bitmapset *columns, const TriggerData *call);
 static Bitmapset *add_columns_of(Bitmapset *columns, Relation rel, Node *expression, Index varno);
 static Bitmapset *add_column(Bitmapset *columns, Relation rel, AttrNumber attno);
@@ -184,9 +183,31 @@ ra_screen_outcomes(Relation rel, const RaRuleSet *rs)
 	ListCell   *lc;
 
 	/* of several columns, as in "chargeback AND amount > 100", it is unknown which is set later */
-	if (list_length(in_label) == 1 && !is_in_condition(rs, linitial(in_label)))
+	if (list_length(in_label) == 1)
 		names = list_concat(names, in_label);
 	foreach(lc, names)
+	{
+		AttrNumber	attno = get_attnum(rs->fs.relid, lfirst(lc));
+		bool		is_outcome = attno > 0 &&
+			(options.amount == NULL || strcmp(options.amount, lfirst(lc)) != 0);
+
+		for (const RaRule *rule = rs->rules; is_outcome && rule < rs->rules + rs->nrules; rule++)
+			is_outcome = rule->status != RA_RULE_ACTIVE || rule->is_limit ||
+				!bms_is_member(attno, rule->columns);
+		if (is_outcome)
+			columns = bms_add_member(columns, get_attnum(RelationGetRelid(rel), lfirst(lc)));
+	}
+	return columns;
+}
+
+Bitmapset *
+ra_screen_late_columns(Relation rel, const RaRuleSet *rs)
+{
+	RaOptionsRow options = ra_read_options(rs->fs.stream_id, NULL);
+	Bitmapset  *columns = NULL;
+	ListCell   *lc;
+
+	foreach(lc, list_concat_copy(options.set_later, options.late_in_packs))
 	{
 		AttrNumber	attno = get_attnum(RelationGetRelid(rel), lfirst(lc));
 
@@ -194,21 +215,6 @@ ra_screen_outcomes(Relation rel, const RaRuleSet *rs)
 			columns = bms_add_member(columns, attno);
 	}
 	return columns;
-}
-
-/* Does an active rule other than a limit read this column from the row that it scores? */
-static bool
-is_in_condition(const RaRuleSet *rs, const char *column)
-{
-	AttrNumber	attno = get_attnum(rs->fs.relid, column);
-
-	for (const RaRule *rule = rs->rules; attno > 0 && rule < rs->rules + rs->nrules; rule++)
-	{
-		if (rule->status == RA_RULE_ACTIVE && !rule->is_limit &&
-			bms_is_member(attno, rule->columns))
-			return true;
-	}
-	return false;
 }
 
 /* Add the columns of the new row that the trigger's condition reads */

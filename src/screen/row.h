@@ -45,8 +45,11 @@ extern Bitmapset *ra_screen_inputs(const TriggerData *call, const RaFeatureSet *
 /* The same without the columns that no active rule depends on */
 extern Bitmapset *ra_screen_active_inputs(const TriggerData *call, const RaRuleSet *rs);
 
-/* Return the columns of rel that are set later, and that of the label if no condition reads it */
+/* Return the columns of rel that are set later or make the label, and that no condition reads */
 extern Bitmapset *ra_screen_outcomes(Relation rel, const RaRuleSet *rs);
+
+/* Return the columns of rel that the stream or a pack says are set later, except for the amount */
+extern Bitmapset *ra_screen_late_columns(Relation rel, const RaRuleSet *rs);
 
 /*
  * Are these columns of a row of rel identical in the other row?  That one may be of another

@@ -120,6 +120,7 @@ PG_FUNCTION_INFO_V1(ra_screen);
 static RowKind classify(Row *row);
 static bool keeps_reviewed(Row *row, RaDecision decision);
 static bool changes_no_input(RaScreen *screen, const TriggerData *call);
+static bool records_outcome(Row *row);
 static TupleTableSlot *find_original(RaScreen *screen, const TriggerData *call);
 static void decide(Row *row);
 static Step choose_step(Row *row, Step last);
@@ -162,6 +163,11 @@ ra_screen(PG_FUNCTION_ARGS)
 	/* only a verdict releases a payment that waits for one */
 	if (row.kind == ROW_CHANGED && row.screen.decision < RA_REVIEW &&
 		keeps_reviewed(&row, RA_REVIEW))
+		row.kind = ROW_SETTLED;
+
+	/* nor does an outcome make an approved payment wait again */
+	if (row.kind == ROW_CHANGED && row.screen.decision == RA_REVIEW && records_outcome(&row) &&
+		keeps_reviewed(&row, RA_APPROVE))
 		row.kind = ROW_SETTLED;
 	result = carry_out(&row);
 	if (result != NULL && row.screen.has_limits && needs_no_check(&row))
@@ -297,7 +303,7 @@ keeps_reviewed(Row *row, RaDecision decision)
 
 /*
  * Does an update leave alone all that active rules read?  The screen's own columns do not count,
- * and neither do outcomes: recording one must not reopen the decision.
+ * and neither do outcomes that only features read: recording one must not reopen the decision.
  */
 static bool
 changes_no_input(RaScreen *screen, const TriggerData *call)
@@ -311,6 +317,21 @@ changes_no_input(RaScreen *screen, const TriggerData *call)
 		return true;
 	inputs = bms_del_members(inputs, ra_screen_outcomes(screen->rel, screen->rs));
 	return ra_screen_same(screen->rel, inputs, screen->slot, screen->replaced);
+}
+
+/* Of all that active rules read, does an update change only columns that are set later? */
+static bool
+records_outcome(Row *row)
+{
+	RaScreen   *screen = &row->screen;
+	Bitmapset  *inputs;
+
+	if (!screen->scored)
+		return false;
+	inputs = ra_screen_active_inputs(row->call, screen->rs);
+	inputs = bms_del_members(inputs, ra_marked_columns(screen));
+	inputs = bms_del_members(inputs, ra_screen_late_columns(screen->rel, screen->rs));
+	return ra_screen_same(screen->rel, inputs, row->call->tg_newslot, screen->replaced);
 }
 
 /* If the transaction puts back a row that it has deleted, return that */

@@ -194,11 +194,11 @@ ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *sc
 	counts->weight++;
 	counts->approved += is_approved_by_rule(rs, event, score);
 
-	if (!rs->has_limits || event->op != RA_OP_INSERT)
+	if (!rs->has_limits || !event->arrived)
 		return;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->limit.adds != NULL && rule->status == RA_RULE_ACTIVE)
+		if (rule->limit.adds != NULL && rule->status == RA_RULE_ACTIVE && !rule->suspended)
 			count_for_limit(rs, rule);
 	}
 }
@@ -220,14 +220,13 @@ count_for_limit(const RaRuleSet *rs, const RaRule *rule)
 		applies = ra_condition_holds(rs, rule->limit.filter, &isnull);
 		adds = applies && ra_condition_holds(rs, rule->limit.adds, &isnull);
 		ra_unbecome(&caller);
-		if (applies && !isnull)
-			ra_inputs_count_amount(&rs->fs, rule->expr.id, adds);
+		ra_inputs_count_amount(&rs->fs, rule->expr.id, applies && !isnull, adds);
 	}
 	PG_CATCH();
 	{
 		RaFailure	failure;
 
-		/* the limit's rule fails in the same way, which is reported */
+		/* the screen has evaluated the same expressions, and reports their errors */
 		ra_trial_failed(&failure, cxt);
 	}
 	PG_END_TRY();

@@ -126,7 +126,6 @@ INSERT INTO cl_mark VALUES (12, 2, 1, 1);
 CALL make('cl_ledger');
 INSERT INTO cl_ledger SELECT i, i, CASE WHEN i % 10 = 0 THEN 2000 ELSE -i END FROM generate_series(1, 200) i;
 ANALYZE cl_ledger;
-SELECT drain();
 CREATE VIEW sign_findings AS SELECT object, description FROM check_setup() WHERE name = 'limit' AND object LIKE 'cl_ledger%';
 SELECT create_limit('cl_ledger', 'daily', 'card', 'amount', '1 day', 1000);
 TABLE sign_findings;

@@ -219,7 +219,7 @@ SELECT decision, lead_rule FROM alerts WHERE stream = 'rv_later' AND event_key =
 SELECT drain(), unwatch('rv_later');
 DROP TABLE rv_later;
 
--- claim: with the card pack and screened updates, check_setup() has the remedy that keeps an approval through its outcome
+-- claim: with the card pack and screened updates, an approval outlasts the outcome, but not another amount or a denial
 CALL make('rv_pack');
 ALTER TABLE rv_pack ADD declined bool;
 SET client_min_messages = error;
@@ -229,11 +229,13 @@ RESET client_min_messages;
 SELECT FROM create_rule('rv_pack', 'large', 'amount > 100', decision => 'review');
 SELECT FROM add_screen('rv_pack', decision_column => 'decision', updates => true);
 SELECT FROM alter_stream('rv_pack', review_within => '4 hours');
-SELECT remediation FROM check_setup() WHERE (name, object) = ('screen', 'rv_pack') \gexec
-SELECT description FROM check_setup() WHERE (name, object) = ('screen', 'rv_pack');
 INSERT INTO rv_pack VALUES (1, 1, 200) RETURNING decision;
 SELECT approve_event('rv_pack', '1');
 UPDATE rv_pack SET declined = false RETURNING decision;
+BEGIN;
+SELECT FROM create_rule('rv_pack', 'no_declines', 'declined', decision => 'deny');
+UPDATE rv_pack SET declined = true RETURNING decision;
+ROLLBACK;
 UPDATE rv_pack SET amount = 300 RETURNING decision;
 
 -- claim: dropping the screen warns of waiting payments
@@ -243,17 +245,17 @@ ROLLBACK;
 SELECT deny_event('rv_pack', '1'), drain(), unwatch('rv_pack');
 DROP TABLE rv_pack;
 
--- claim: an UPDATE that approves a denied row gives it an open alert, also without reviews
+-- claim: an UPDATE that approves a denied row, or clears its decision, gives it an open alert, also without reviews
 CREATE TABLE rv_bare (id int PRIMARY KEY, amount numeric, tries int, note text, decision text, at timestamptz DEFAULT now());
 SELECT FROM watch('rv_bare', 'at', name => 'rv_bare');
-SELECT FROM create_rule('rv_bare', 'large', 'amount > 100', decision => 'review');
+SELECT FROM create_rule('rv_bare', 'large', 'amount > 100 OR note = ''odd''', decision => 'review');
 SELECT FROM create_rule('rv_bare', 'huge', 'amount > 5000', decision => 'deny');
 SELECT FROM add_screen('rv_bare', decision_column => 'decision');
 CREATE VIEW bare_alerts AS SELECT event_key FROM alerts WHERE stream = 'rv_bare' AND status = 'open' GROUP BY 1 ORDER BY 1;
-INSERT INTO rv_bare VALUES (1, 9000), (2, 9000) RETURNING decision;
+INSERT INTO rv_bare VALUES (0, 9000), (1, 9000), (2, 9000) RETURNING decision;
 SELECT drain();
 SELECT count(resolve(alert_id, 'true_positive')) FROM alerts WHERE stream = 'rv_bare';
-UPDATE rv_bare SET decision = CASE id WHEN 1 THEN 'approve' ELSE 'cancelled' END;
+UPDATE rv_bare SET decision = CASE id WHEN 1 THEN 'approve' WHEN 2 THEN 'cancelled' END;
 SELECT drain();
 TABLE bare_alerts;
 SELECT count(resolve(alert_id, 'true_positive')) FROM alerts WHERE stream = 'rv_bare' AND status = 'open';

@@ -92,16 +92,6 @@ BEGIN
            AND EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
                         WHERE t.definition ~ 'concurrency=(pending|serial)')
         HAVING count(*) > 0;
-
-    RETURN QUERY
-        SELECT 'screen', 'warning', s.name, 'recording an outcome screens the payment again',
-               format('A pack expects an UPDATE to set %s. That can be refused, or hold an approved payment again.',
-                      risk_alert_internal._column_list(o.late_in_packs)),
-               format('SELECT risk_alert.alter_stream(%L, set_later => %L)', s.name, risk_alert_internal._column_list(
-                   ARRAY(SELECT DISTINCT c FROM unnest(o.set_later || o.late_in_packs) c ORDER BY 1)))
-          FROM risk_alert.stream_option o
-         WHERE o.stream_id = s.stream_id AND NOT o.late_in_packs <@ COALESCE(o.set_later, '{}')
-           AND risk_alert_internal._screen_options(s) ->> 'updates' = 'true';
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_screens(risk_alert.stream) IS

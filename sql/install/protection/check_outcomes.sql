@@ -89,12 +89,13 @@ BEGIN
           FROM counted c WHERE c.attnum = -5 AND c.missing_at > clock_timestamp() - interval '1 hour'
          UNION ALL
         -- see AMOUNTS_OF_LIMIT in src/worker/stats/inputs.c
-        SELECT c.stream_id, 'limit', r.name::text, 'degraded', 'warning', 'a limit does not apply to most payments',
-               'Their amounts are negative or zero, so they count as refunds.',
+        SELECT c.stream_id, 'negative_amounts', r.name::text, 'degraded', 'warning', 'a limit takes most payments for refunds',
+               'Their amounts are negative or zero, so it never refuses them.',
                format('SELECT amount, filter FROM risk_alert.limits WHERE (stream, name) = (%L, %L) -- then have alter_limit() '
-                      'negate the amount, or leave these rows out with a filter', c.name, r.name)
+                      'negate the amount; or, if this is intended: %s', c.name, r.name,
+                      risk_alert_internal._accept_call(c.name, 'negative_amounts', r.name))
           FROM counted c JOIN risk_alert.rule r ON (r.stream_id, r.rule_id) = (c.stream_id, -100 - c.attnum)
-         WHERE c.missing_at > clock_timestamp() - interval '1 day'
+         WHERE r.status = 'active' AND c.missing_at > clock_timestamp() - interval '1 day'
          UNION ALL
         SELECT s.stream_id, 'overdue_reviews', NULL, 'degraded', 'error', 'payments still wait after their deadline',
                'Their rows are locked, a trigger fails, or no background process is free. The server''s log has errors.',

@@ -176,7 +176,7 @@ DECLARE
         '{column_name,empty_list,empty_sanctions,feed_dropped,feed_filter,feed_gap,feed_label,feed_partition,feed_rows,'
         'feed_screen,feed_time,feed_unchecked,'
         'hidden_challenge,hidden_sanctions,inheritance,large_reads,local_time,lost_key,missed_rows,missing_rows,'
-        'null_input,override,partial_sanctions,rules,skipped,subscription,table_name,unmatched,unread_challenge,valid_from,wait}';
+        'negative_amounts,null_input,override,partial_sanctions,rules,skipped,subscription,table_name,unmatched,unread_challenge,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

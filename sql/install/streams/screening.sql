@@ -367,7 +367,7 @@ BEGIN
     PERFORM risk_alert_internal._remind_of_screens(s);
     IF EXISTS (SELECT FROM risk_alert.review r WHERE r.stream_id = s.stream_id AND r.state = 'waiting') THEN
         RAISE WARNING 'payments of stream "%" still wait for a verdict', s.name
-            USING DETAIL = 'Until the stream has a screen again, they cannot get one, and an UPDATE can approve them.',
+            USING DETAIL = 'Until the stream has a screen again, they cannot get a verdict, and an UPDATE can approve them.',
                   HINT = format('SELECT * FROM risk_alert.reviews WHERE stream = %L AND state = ''waiting''', s.name);
     END IF;
 END

@@ -16,7 +16,6 @@
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
-#include "parser/parse_coerce.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/fmgroids.h"
@@ -45,11 +44,13 @@ static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
 static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
 						 TimestampTz time, bool is_update, bool unscored_change);
 static bool guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-						 TupleTableSlot *row, const RaVerdict *screened);
+						 TupleTableSlot *row, bool raises_number);
+static bool lifts_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+						 TupleTableSlot *row);
 static void refuse_if_stopped(int32 stream_id, Relation rel, TupleTableSlot *row);
 static bool move_review(int32 stream_id, const char *former_key, const char *key);
 static void alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
-									RaVerdict *screened);
+									bool raises_number, RaVerdict *screened);
 static void renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char *reason,
 						RaVerdict *screened);
 static void defer_alert(RaVerdict *screened, RaAlertDraft *draft);
@@ -57,8 +58,7 @@ static bool may_have_review(int32 stream_id);
 static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
 static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row,
-						   const RaVerdict *screened);
-static bool changes_column(TupleTableSlot *old, TupleTableSlot *row, int attno);
+						   bool raises_number);
 static bool run_as_owner(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
 
 bool
@@ -78,12 +78,13 @@ ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTabl
 				RaDecision decision)
 {
 	return ra_is_marked(rel, trigger, row, decision) &&
-		has_review(stream_id, row, decision == RA_DENY ? "denied" : "waiting");
+		has_review(stream_id, row, decision == RA_DENY ? "denied" :
+				   decision == RA_APPROVE ? "approved" : "waiting");
 }
 
 void
 ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row,
-				 RaVerdict *screened)
+				 bool raises_number, RaVerdict *screened)
 {
 	bool		expected = FullTransactionIdEquals(expecting, GetTopFullTransactionId());
 	const Trigger *trigger;
@@ -103,15 +104,14 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	{
 		if (!ra_is_marked(rel, trigger, old, RA_APPROVE))
 		{
-			has_moved = guard_review(stream_id, rel, trigger, old, row, screened);
-			if (screened->raised && ra_is_marked(rel, trigger, row, RA_APPROVE) &&
-				ra_is_marked(rel, trigger, old, RA_DENY))
-				renew_alert(stream_id, row, "on_deny", "an UPDATE has approved the denied row",
+			has_moved = guard_review(stream_id, rel, trigger, old, row, raises_number);
+			if (screened->raised && lifts_denial(stream_id, rel, trigger, old, row))
+				renew_alert(stream_id, row, "on_deny", "an UPDATE has removed the row's denial",
 							screened);
 		}
 		else if (screened->raised && screened->rescore &&
 				 ra_is_marked(rel, trigger, row, RA_APPROVE))
-			alert_if_amount_changed(stream_id, old, row, screened);
+			alert_if_amount_changed(stream_id, old, row, raises_number, screened);
 	}
 	if (!ra_is_marked(rel, trigger, row, RA_REVIEW) ||
 		(stream = ra_read_stream(stream_id, NULL)) == NULL)
@@ -129,7 +129,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	{
 		bool		by_screen = expected && !was_marked;
 
-		unscored_change = old != NULL && changes_amount(&options, old, row, screened);
+		unscored_change = old != NULL && changes_amount(&options, old, row, raises_number);
 		if (!by_screen && !unscored_change &&
 			((was_marked && !has_moved) || repeat_verdict(stream_id, key)))
 			return;
@@ -153,7 +153,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
  */
 static bool
 guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-			 TupleTableSlot *row, const RaVerdict *screened)
+			 TupleTableSlot *row, bool raises_number)
 {
 	RaOptionsRow options = ra_read_options(stream_id, NULL);
 	const RaStreamRow *stream;
@@ -174,12 +174,27 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 			(void) repeat_verdict(stream_id, key);
 	}
 	else if (!ra_is_marked(rel, trigger, row, RA_REVIEW) &&
-			 changes_amount(&options, old, row, screened) && has_review(stream_id, row, "waiting"))
+			 changes_amount(&options, old, row, raises_number) &&
+			 has_review(stream_id, row, "waiting"))
 	{
 		/* without its mark, a row with another amount must not be approved by default either */
 		(void) begin_review(stream_id, &options, key, event_time(stream, row), true, true);
 	}
 	return has_moved;
+}
+
+/* Does an UPDATE change deny to approve or NULL?  A review's denial is written again instead. */
+static bool
+lifts_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+			 TupleTableSlot *row)
+{
+	const char *mark;
+
+	if (!ra_is_marked(rel, trigger, old, RA_DENY))
+		return false;
+	mark = ra_stored_mark(rel, trigger, row);
+	return (mark == NULL || ra_names_decision(mark, RA_APPROVE)) &&
+		!has_review(stream_id, row, "denied");
 }
 
 /* Raise an error if a row that an UPDATE approves waits for a verdict, or was denied by one */
@@ -222,11 +237,12 @@ move_review(int32 stream_id, const char *former_key, const char *key)
  */
 static void
 alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
-						RaVerdict *screened)
+						bool raises_number, RaVerdict *screened)
 {
 	RaOptionsRow options = ra_read_options(stream_id, NULL);
 
-	if (changes_amount(&options, old, row, screened) && has_review(stream_id, row, "approved"))
+	if (changes_amount(&options, old, row, raises_number) &&
+		has_review(stream_id, row, "approved"))
 		renew_alert(stream_id, row, "review_within", "the amount was changed after its approval",
 					screened);
 }
@@ -306,37 +322,17 @@ repeat_verdict(int32 stream_id, const char *key)
 					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }
 
-/*
- * Does an UPDATE change the stream's amount?  If the stream names none, any number counts, provided
- * that the UPDATE is not screened and changes what a rule that holds or denies reads.
- */
+/* Does an UPDATE change the stream's amount?  If the stream names none, raises_number answers. */
 static bool
 changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row,
-			   const RaVerdict *screened)
+			   bool raises_number)
 {
-	TupleDesc	desc = row->tts_tupleDescriptor;
-
-	if (options->amount != NULL)
-		return changes_column(old, row, SPI_fnumber(desc, options->amount));
-	for (int i = 0; screened->raised && screened->rescore && i < desc->natts; i++)
-	{
-		Form_pg_attribute att = TupleDescAttr(desc, i);
-
-		if (!att->attisdropped && changes_column(old, row, att->attnum) &&
-			TypeCategory(att->atttypid) == TYPCATEGORY_NUMERIC)
-			return true;
-	}
-	return false;
-}
-
-/* Do two versions of a row have different values in this column?  False if attno is no column. */
-static bool
-changes_column(TupleTableSlot *old, TupleTableSlot *row, int attno)
-{
+	int			attno = options->amount != NULL ?
+		SPI_fnumber(row->tts_tupleDescriptor, options->amount) : 0;
 	Form_pg_attribute att;
 
 	if (attno <= 0)
-		return false;
+		return raises_number;
 	att = TupleDescAttr(row->tts_tupleDescriptor, attno - 1);
 	slot_getsomeattrs(old, attno);
 	slot_getsomeattrs(row, attno);

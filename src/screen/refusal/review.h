@@ -19,15 +19,16 @@ extern bool ra_has_reviews(int32 stream_id);
 /* Note that a screen has marked a row of this transaction for review, and owes it an alert */
 extern void ra_review_expect(void);
 
-/* Does a stored row have this decision, review or deny, because its review waits or denied it? */
+/* Does a stored row have this decision because its review waits, or has ended so? */
 extern bool ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger,
 							TupleTableSlot *row, RaDecision decision);
 
 /*
  * If a stored row is marked for review, start its review, and add an alert to the screen's result
- * if that has none.  "old" is the row before an UPDATE, or NULL.
+ * if that has none.  "old" is the row before an UPDATE, or NULL.  "raises_number" says that the
+ * UPDATE changes a numeric column that a holding or denying rule reads.
  */
 extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
-							 TupleTableSlot *row, RaVerdict *screened);
+							 TupleTableSlot *row, bool raises_number, RaVerdict *screened);
 
 #endif							/* RA_SCREEN_REVIEW_H */

@@ -257,16 +257,21 @@ ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed)
 }
 
 void
-ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, bool positive)
+ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, bool applies, bool positive)
 {
 	Input	   *input = find_input(fs->stream_id, 0, AMOUNTS_OF_LIMIT(rule_id));
-	double		decay = input->version == fs->version ? 1 - 1 / REMEMBERED_AMOUNTS : 0;
+	const double decay = 1 - 1 / REMEMBERED_AMOUNTS;
 
+	if (input->version != fs->version)
+		input->amounts = input->positive = 0;
 	input->version = fs->version;
-	input->amounts = input->amounts * decay + 1;
-	input->positive = input->positive * decay + positive;
-	if (rint(input->amounts) >= MIN_AMOUNTS)
-		note_outcome(input, input->positive < input->amounts / 2);
+	if (applies)
+	{
+		input->amounts = input->amounts * decay + 1;
+		input->positive = input->positive * decay + positive;
+	}
+	note_outcome(input,
+				 rint(input->amounts) >= MIN_AMOUNTS && input->positive < input->amounts / 2);
 }
 
 void

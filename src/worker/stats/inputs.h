@@ -37,8 +37,9 @@ extern void ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *even
 /* Count the NULLs of the batch's new rows, in each column that active rules read */
 extern void ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed);
 
-/* Count a row that passes a limit's filter, and whether its amount is above zero */
-extern void ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, bool positive);
+/* Count whether a new row's amount is above zero, if the limit applies to the row */
+extern void ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, bool applies,
+								   bool positive);
 
 /* What worker/outcomes.c records under these values of input_stat.attnum */
 typedef enum RaOutcome

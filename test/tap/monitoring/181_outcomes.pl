@@ -145,11 +145,14 @@ SELECT risk_alert.create_limit('signs', 'never', 'card', 'amount', '1 day', 1000
 SELECT risk_alert.create_limit('signs', 'shadow', 'card', 'amount', '1 day', 1000, status => 'shadow');
 SELECT risk_alert.create_limit('signs', 'number', 'card', within => '1 day', maximum => 1000)});
 ask("INSERT INTO signs (card, amount) $ledger");
-is(causes('signs'), 'limit:converted', 'a limit whose amounts are mostly negative is a cause');
+is(causes('signs'), 'negative_amounts:converted', 'a limit whose amounts are mostly negative is a cause');
 ask("INSERT INTO signs (card, amount) $ledger");
-is(causes('signs'), 'limit:converted limit:never', '  once 100 rows have passed its filter');
+is(causes('signs'), 'negative_amounts:converted negative_amounts:never', '  once 100 rows have passed its filter');
 is(ask(q{CREATE ROLE exporter IN ROLE pg_monitor; SET ROLE exporter; SELECT state FROM risk_alert.protection WHERE stream = 'signs'}),
 	'degraded', '  also for a monitor');
+ask(q{SELECT risk_alert.accept_cause('signs', 'negative_amounts', l) FROM unnest('{converted,never}'::text[]) l});
+is(ask(q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'negative_amounts' AND accepted_by IS NOT NULL}),
+	2, '  it can be accepted');
 ask(q{SELECT risk_alert.alter_limit('signs', 'converted', amount => '-amount * fx.eur');
 SELECT risk_alert.alter_limit('signs', 'never', amount => '-amount')});
 ask("INSERT INTO signs (card, amount) $ledger") foreach 1, 2;
