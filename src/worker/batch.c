@@ -934,8 +934,15 @@ process_batch(RaLane *lane, Snapshot snapshot)
 			ra_lane_of(queued.stream_id) != NULL)
 			continue;
 		stream = ready_stream(lane, queued.stream_id);
-		if (stream == NULL)
+
+		/* the main lane leaves the event to the stream's own lane, but that one must try again */
+		if (stream == NULL && lane->kind == RA_LANE_MAIN)
 			continue;
+		if (stream == NULL)
+		{
+			ra_at_stream = queued.stream_id;
+			ereport(ERROR, (errcode(ERRCODE_LOCK_NOT_AVAILABLE), errmsg("its table is locked")));
+		}
 
 		/* record a savepoint beyond the new position, or its rows would look unprocessed */
 		if (queued.subxid != queued.xid && queued.subxid >= unreached)
