@@ -8,6 +8,7 @@
 #include "utils/snapmgr.h"
 
 #include "capture/stream.h"
+#include "features/eval/budget.h"
 #include "features/reference/reference.h"
 #include "features/table/rewritten.h"
 #include "rules/load/config.h"
@@ -125,11 +126,15 @@ lock_configured(int32 stream_id, bool with_sources)
 	return true;
 }
 
-/* Lock a table without waiting.  False if it is locked, or was rewritten after our snapshot. */
+/*
+ * Lock a table without waiting.  False if it is locked, or may have been rewritten after the
+ * worker's snapshot.  Other processes then take a new snapshot: see ra_snapshot_for_table().
+ */
 static bool
 lock_table(Oid relid)
 {
 	return !OidIsValid(relid) ||
 		(ConditionalLockRelationOid(relid, AccessShareLock) &&
-		 !(ActiveSnapshotSet() && ra_rewritten_after(relid, GetActiveSnapshot())));
+		 !(ra_budget_in_worker() && ActiveSnapshotSet() &&
+		   ra_rewritten_after(relid, GetActiveSnapshot())));
 }
