@@ -203,7 +203,7 @@ ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *sc
 	}
 }
 
-/* If the stored event passes a limit's filter, count whether its amount is above zero */
+/* If the stored event passes a limit's filter, count the sign of its amount */
 static void
 count_for_limit(const RaRuleSet *rs, const RaRule *rule)
 {
@@ -213,14 +213,14 @@ count_for_limit(const RaRuleSet *rs, const RaRule *rule)
 	{
 		RaIdentity	caller;
 		bool		isnull;
-		bool		applies;
-		bool		adds;
+		int			sign = 0;
 
 		ra_become_to_evaluate(rule->owner, &rs->nature, &caller);
-		applies = ra_condition_holds(rs, rule->limit.filter, &isnull);
-		adds = applies && ra_condition_holds(rs, rule->limit.adds, &isnull);
+		if (ra_condition_holds(rs, rule->limit.filter, &isnull))
+			sign = ra_condition_holds(rs, rule->limit.adds, &isnull) ? 1 :
+				ra_condition_holds(rs, rule->limit.refunds, &isnull) ? -1 : 0;
 		ra_unbecome(&caller);
-		ra_inputs_count_amount(&rs->fs, rule->expr.id, applies && !isnull, adds);
+		ra_inputs_count_amount(&rs->fs, rule->expr.id, sign);
 	}
 	PG_CATCH();
 	{

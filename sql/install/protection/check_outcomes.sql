@@ -90,7 +90,7 @@ BEGIN
          UNION ALL
         -- see AMOUNTS_OF_LIMIT in src/worker/stats/inputs.c
         SELECT c.stream_id, 'negative_amounts', r.name::text, 'degraded', 'warning', 'a limit takes most payments for refunds',
-               'Their amounts are negative or zero, so it never refuses them.',
+               'Their amounts are negative, so it never refuses them.',
                format('SELECT amount, filter FROM risk_alert.limits WHERE (stream, name) = (%L, %L) -- then have alter_limit() '
                       'negate the amount; or, if this is intended: %s', c.name, r.name,
                       risk_alert_internal._accept_call(c.name, 'negative_amounts', r.name))

@@ -8,6 +8,10 @@
  */
 #include "postgres.h"
 
+#include "catalog/namespace.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+
 #include "features/define/effect.h"
 #include "rules/load/limits.h"
 
@@ -17,6 +21,7 @@
 #define ARG_ADDS 3
 
 static Node *argument(Node *call, int position);
+static Node *reverse(Node *adds);
 static const RaFeature *find_feature(const RaFeatureSet *fs, const char *name);
 
 void
@@ -35,6 +40,7 @@ ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition)
 		rule->limit.maximum = ra_compile(loader, maximum, nature);
 		rule->limit.filter = ra_compile(loader, argument(condition, ARG_FILTER), nature);
 		rule->limit.adds = ra_compile(loader, argument(condition, ARG_ADDS), nature);
+		rule->limit.refunds = ra_compile(loader, reverse(argument(condition, ARG_ADDS)), nature);
 	}
 	caller = MemoryContextSwitchTo(loader->rs->fs.cxt);
 	rule->limit.maximum_columns = ra_columns_behind(&loader->rs->fs, maximum, NULL);
@@ -86,6 +92,20 @@ argument(Node *call, int position)
 	Node	   *node = list_nth(((FuncExpr *) call)->args, position);
 
 	return IsA(node, NamedArgExpr) ? (Node *) ((NamedArgExpr *) node)->arg : node;
+}
+
+/* Turn "amount > 0" into "amount < 0".  Anything else, as in a limit that counts, becomes false. */
+static Node *
+reverse(Node *adds)
+{
+	OpExpr	   *test = IsA(adds, OpExpr) ? copyObject((OpExpr *) adds) : NULL;
+
+	if (test == NULL || list_length(test->args) != 2)
+		return makeBoolConst(false, false);
+	test->opno = OpernameGetOprid(list_make2(makeString("pg_catalog"), makeString("<")),
+								  exprType(linitial(test->args)), exprType(lsecond(test->args)));
+	test->opfuncid = InvalidOid;
+	return OidIsValid(test->opno) ? (Node *) test : makeBoolConst(false, false);
 }
 
 /* Return the feature of this name, or NULL if it could not be loaded */

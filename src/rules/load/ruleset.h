@@ -66,7 +66,8 @@ typedef struct RaLimit
 	ExprState  *maximum;
 	Bitmapset  *maximum_columns;
 	ExprState  *filter;			/* does it apply to the row? */
-	ExprState  *adds;			/* is the row's amount above zero? */
+	ExprState  *adds;			/* is the row's amount above zero ... */
+	ExprState  *refunds;		/* ... or below? */
 } RaLimit;
 
 /*

@@ -257,7 +257,7 @@ ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed)
 }
 
 void
-ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, bool applies, bool positive)
+ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, int sign)
 {
 	Input	   *input = find_input(fs->stream_id, 0, AMOUNTS_OF_LIMIT(rule_id));
 	const double decay = 1 - 1 / REMEMBERED_AMOUNTS;
@@ -265,13 +265,13 @@ ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, bool applies, bool
 	if (input->version != fs->version)
 		input->amounts = input->positive = 0;
 	input->version = fs->version;
-	if (applies)
+	if (sign != 0)
 	{
 		input->amounts = input->amounts * decay + 1;
-		input->positive = input->positive * decay + positive;
+		input->positive = input->positive * decay + (sign > 0);
 	}
 	note_outcome(input,
-				 rint(input->amounts) >= MIN_AMOUNTS && input->positive < input->amounts / 2);
+				 rint(input->amounts) >= MIN_AMOUNTS && input->positive < input->amounts / 3);
 }
 
 void

@@ -37,9 +37,8 @@ extern void ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *even
 /* Count the NULLs of the batch's new rows, in each column that active rules read */
 extern void ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed);
 
-/* Count whether a new row's amount is above zero, if the limit applies to the row */
-extern void ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, bool applies,
-								   bool positive);
+/* Count the sign of a new row's amount for a limit; 0 also if the limit does not apply to it */
+extern void ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, int sign);
 
 /* What worker/outcomes.c records under these values of input_stat.attnum */
 typedef enum RaOutcome

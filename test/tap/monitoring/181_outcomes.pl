@@ -138,10 +138,11 @@ my $ledger = 'SELECT i, CASE WHEN i % 10 < 7 THEN -5 ELSE 5 END FROM generate_se
 create_stream('signs');
 ask(q{CREATE TABLE rates AS SELECT i AS card, 2 AS eur FROM generate_series(1, 200) i; ALTER TABLE rates ADD PRIMARY KEY (card);
 SELECT risk_alert.create_reference('signs', 'fx', 'rates', 'fx.card = event.card');
-SELECT risk_alert.create_limit('signs', 'converted', 'card', 'amount * fx.eur', '1 day', 1000);
+SELECT risk_alert.create_limit('signs', 'converted', 'card', 'amount * fx.eur * 0.01', '1 day', 1000);
 SELECT risk_alert.create_limit('signs', 'money_out', 'card', '-amount', '1 day', 1000);
 SELECT risk_alert.create_limit('signs', 'money_in', 'card', 'amount', '1 day', 1000, filter => 'amount > 0');
 SELECT risk_alert.create_limit('signs', 'never', 'card', 'amount', '1 day', 1000, filter => 'amount < 0');
+SELECT risk_alert.create_limit('signs', 'zeros', 'card', 'GREATEST(amount, 0)', '1 day', 1000);
 SELECT risk_alert.create_limit('signs', 'shadow', 'card', 'amount', '1 day', 1000, status => 'shadow');
 SELECT risk_alert.create_limit('signs', 'number', 'card', within => '1 day', maximum => 1000)});
 ask("INSERT INTO signs (card, amount) $ledger");
