@@ -22,7 +22,7 @@ SELECT risk_alert.import_rules('card_payments', $rules$
         {"name": "lon", "type": "number", "description": "longitude of the payment, in degrees"},
         {"name": "prepaid", "type": "boolean", "description": "true for a prepaid card"},
         {"name": "cvc_failed", "type": "boolean", "late": true, "description": "true if the security code was wrong"},
-        {"name": "fraud", "type": "boolean",
+        {"name": "fraud", "type": "boolean", "late": true,
          "description": "true for a confirmed fraud; may be set up to 7 days later"}
     ],
     "features": [

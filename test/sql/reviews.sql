@@ -221,7 +221,7 @@ DROP TABLE rv_later;
 
 -- claim: with the card pack and screened updates, an approval outlasts the outcome, but not another amount or a denial
 CALL make('rv_pack');
-ALTER TABLE rv_pack ADD declined bool;
+ALTER TABLE rv_pack ADD declined bool, ADD merchant int, ADD fraud bool;
 SET client_min_messages = error;
 SELECT count(*) > 0 FROM install_pack('rv_pack', 'card_payments', backtest => '0');
 SELECT count(alter_rule(stream, rule, status => 'active')) > 0 FROM rules WHERE stream = 'rv_pack';
@@ -232,6 +232,7 @@ SELECT FROM alter_stream('rv_pack', review_within => '4 hours');
 INSERT INTO rv_pack VALUES (1, 1, 200) RETURNING decision;
 SELECT approve_event('rv_pack', '1');
 UPDATE rv_pack SET declined = false RETURNING decision;
+UPDATE rv_pack SET fraud = true RETURNING decision;
 BEGIN;
 SELECT FROM create_rule('rv_pack', 'no_declines', 'declined', decision => 'deny');
 UPDATE rv_pack SET declined = true RETURNING decision;
