@@ -300,7 +300,11 @@ DECLARE
     options jsonb;
     screens jsonb;
 BEGIN
-    PERFORM risk_alert_internal._lock_for_screen(s, caller);
+    PERFORM risk_alert_internal._check_table_exists(s);
+    PERFORM risk_alert_internal._check_access(s.relation, caller, true);
+
+    -- DROP TRIGGER needs this lock.  Taking a weaker one first would deadlock with transactions that read and then write.
+    EXECUTE format('LOCK TABLE %s IN ACCESS EXCLUSIVE MODE', risk_alert_internal._qualified(s.relation));
     options := risk_alert_internal._screen_options(s);
     IF options IS NULL THEN
         RAISE undefined_object USING

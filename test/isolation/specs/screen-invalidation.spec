@@ -31,6 +31,7 @@ session a
 step anote		{ UPDATE pay SET id = 2, note = 'moved' RETURNING decision; }
 step acheck		{ SELECT event_key, state FROM risk_alert.reviews WHERE stream = 'iso'; }
 step apay		{ BEGIN; INSERT INTO pay VALUES (3, 1); }
+step aread		{ BEGIN; SELECT count(*) FROM pay; }
 step anothing	{ }
 step acommit	{ COMMIT; }
 
@@ -39,6 +40,7 @@ step block		{ BEGIN; LOCK risk_alert.review; }
 step bgrant		{ GRANT SELECT ON pay TO PUBLIC; COMMIT; }
 step bgate		{ BEGIN; LOCK gate; }
 step bholders	{ GRANT SELECT ON pay, holders TO PUBLIC; COMMIT; }
+step balter		{ SELECT FROM risk_alert.alter_screen('iso', updates => true); }
 step bpay		{ INSERT INTO pay VALUES (4, 1) RETURNING decision; }
 
 # The update waits in the capture trigger, and learns of the GRANT when it gets its lock
@@ -46,3 +48,6 @@ permutation block anote bgrant acheck
 
 # The capture trigger still records its row after a GRANT on a referenced table, so other payments can be checked
 permutation bgate apay bholders anothing bpay acommit
+
+# alter_screen() does not deadlock with a transaction that has read the table and goes on to write
+permutation aread balter anote acommit
