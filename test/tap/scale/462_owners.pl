@@ -193,8 +193,6 @@ $_->quit foreach $on_a, $on_b;
 ($on_a, $on_b) = map { session($_) } $node_a, $node_b;
 answer($on_b, q{BEGIN; INSERT INTO sales (shop, payee, amount, at)
 	SELECT 10000 + i / 10, 0, 90, '2200-01-01' FROM generate_series(0, 49999) i});
-$_->append_conf('postgresql.conf', "risk_alert.node_timeout = '5s'") foreach @nodes;
-$_->reload foreach @nodes;
 $on_c->quit;
 $node_c->restart;
 wait_for { answer($on_a, payment(14999, 50, '100 years')) eq '50' } 'the owner is in sync again';
@@ -203,6 +201,9 @@ answer($on_b, 'ROLLBACK');
 
 # ---- a table that stays locked on another node
 
+# From here on, the tests wait for time-outs
+$_->append_conf('postgresql.conf', "risk_alert.node_timeout = '5s'") foreach @nodes;
+$_->reload foreach @nodes;
 answer($on_b, 'BEGIN; LOCK sales');
 like(answer($on_a, payment(20, 5)), qr/no answer came from node_b/, 'a payment gives up on a table that stays locked');
 like(answer($on_a, "SET statement_timeout = '10s'; DO \$\$ DECLARE n int; BEGIN FOR i IN 1 .. 30 LOOP "
