@@ -166,6 +166,7 @@ try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
 			applied = true;
 		AbortOutOfAnyTransaction();
 		FlushErrorState();
+		ra_batch_forget_events();
 		ra_budget_end();
 		LockTimeout = 0;
 		RESUME_INTERRUPTS();

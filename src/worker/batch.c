@@ -935,7 +935,7 @@ process_batch(RaLane *lane, Snapshot snapshot)
 			continue;
 		stream = ready_stream(lane, queued.stream_id);
 
-		/* the main lane leaves the event to the stream's own lane, but that one must try again */
+		/* the main lane leaves the event to a new side lane; a side lane must repeat its batch */
 		if (stream == NULL && lane->kind == RA_LANE_MAIN)
 			continue;
 		if (stream == NULL)

@@ -40,7 +40,7 @@ ra_stream(int32 stream_id)
 	}
 
 	/* one rule set for the whole batch, and one lock */
-	if (stream->feed.nevents > 0)
+	if (stream->feed.nevents > 0 || stream->ready_in == ra_batch_number)
 		return stream;
 	if (stream->blocked_in == ra_batch_number)
 		return NULL;
@@ -116,6 +116,7 @@ ra_batch_end_windows(int32 stream_id)
 	stream->feed.events = NULL;
 	stream->feed.nevents = stream->feed.nalloc = 0;
 	stream->generation = ra_config_generation - 1;
+	stream->ready_in = 0;
 }
 
 void

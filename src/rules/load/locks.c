@@ -128,7 +128,7 @@ lock_configured(int32 stream_id, bool with_sources)
 
 /*
  * Lock a table without waiting.  False if it is locked, or may have been rewritten after the
- * worker's snapshot.  Other processes then take a new snapshot: see ra_snapshot_for_table().
+ * worker's snapshot.  Other processes get a newer snapshot from ra_snapshot_for_table().
  */
 static bool
 lock_table(Oid relid)

@@ -11,8 +11,8 @@
 
 /*
  * Lock the tables of a stream's references and sources without waiting.  Returns false if that is
- * not possible, or if the active snapshot is too old to read one of them.  fs is NULL if it may be
- * outdated.
+ * not possible, or if the worker's snapshot is too old to read one of them.  fs is NULL if it may
+ * be outdated.
  */
 extern bool ra_referenced_lock(int32 stream_id, const RaFeatureSet *fs);
 
