@@ -191,7 +191,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	/* an UPDATE that moves a row to another partition is captured as DELETE and INSERT */
 	raised = op == RA_OP_UPDATE && (change.raises_rule || !change.measured) &&
 		(trigger = ra_screen_trigger(rel)) != NULL && !ra_is_marked(rel, trigger, new_row, RA_DENY);
-	raises_number = change.raises_number;
+	raises_number = raised && (change.raises_number || !change.measured);
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	verdict = judge_update(&change, raised);
 	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, &verdict);

@@ -178,7 +178,7 @@ ra_screen_outcomes(Relation rel, const RaRuleSet *rs)
 {
 	RaOptionsRow options = ra_read_options(rs->fs.stream_id, NULL);
 	List	   *in_label = ra_scan_identifiers(options.label, NULL);
-	List	   *names = options.set_later;
+	List	   *names = list_concat_copy(options.set_later, options.late_in_packs);
 	Bitmapset  *columns = NULL;
 	ListCell   *lc;
 

@@ -165,7 +165,7 @@ ra_screen(PG_FUNCTION_ARGS)
 		keeps_reviewed(&row, RA_REVIEW))
 		row.kind = ROW_SETTLED;
 
-	/* nor does an outcome make an approved payment wait again */
+	/* recording an outcome does not make an approved payment wait again */
 	if (row.kind == ROW_CHANGED && row.screen.decision == RA_REVIEW && records_outcome(&row) &&
 		keeps_reviewed(&row, RA_APPROVE))
 		row.kind = ROW_SETTLED;
@@ -319,19 +319,26 @@ changes_no_input(RaScreen *screen, const TriggerData *call)
 	return ra_screen_same(screen->rel, inputs, screen->slot, screen->replaced);
 }
 
-/* Of all that active rules read, does an update change only columns that are set later? */
+/*
+ * Does an update change a column that is set later, and nothing else that active rules read?  It
+ * must also leave the row approved, and all rules must be known.
+ */
 static bool
 records_outcome(Row *row)
 {
 	RaScreen   *screen = &row->screen;
-	Bitmapset  *inputs;
+	const TriggerData *call = row->call;
+	Bitmapset  *late;
+	Bitmapset  *others;
 
-	if (!screen->scored)
+	if (!ra_screen_is_complete(screen) ||
+		!ra_is_marked(screen->rel, call->tg_trigger, call->tg_newslot, RA_APPROVE))
 		return false;
-	inputs = ra_screen_active_inputs(row->call, screen->rs);
-	inputs = bms_del_members(inputs, ra_marked_columns(screen));
-	inputs = bms_del_members(inputs, ra_screen_late_columns(screen->rel, screen->rs));
-	return ra_screen_same(screen->rel, inputs, row->call->tg_newslot, screen->replaced);
+	late = ra_screen_late_columns(screen->rel, screen->rs);
+	others = bms_del_members(ra_screen_active_inputs(call, screen->rs), ra_marked_columns(screen));
+	others = bms_del_members(others, late);
+	return !ra_screen_same(screen->rel, late, call->tg_newslot, screen->replaced) &&
+		ra_screen_same(screen->rel, others, call->tg_newslot, screen->replaced);
 }
 
 /* If the transaction puts back a row that it has deleted, return that */

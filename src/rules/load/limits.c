@@ -94,7 +94,7 @@ argument(Node *call, int position)
 	return IsA(node, NamedArgExpr) ? (Node *) ((NamedArgExpr *) node)->arg : node;
 }
 
-/* Turn "amount > 0" into "amount < 0".  Anything else, as in a limit that counts, becomes false. */
+/* Turn "amount > 0" into "amount < 0".  A limit that counts has no such test; it gets false. */
 static Node *
 reverse(Node *adds)
 {

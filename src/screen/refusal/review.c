@@ -183,7 +183,7 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 	return has_moved;
 }
 
-/* Does an UPDATE change deny to approve or NULL?  A review's denial is written again instead. */
+/* Does an UPDATE change deny to approve or NULL?  Not if guard_review() restores the denial. */
 static bool
 lifts_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 			 TupleTableSlot *row)

@@ -19,7 +19,7 @@ extern bool ra_has_reviews(int32 stream_id);
 /* Note that a screen has marked a row of this transaction for review, and owes it an alert */
 extern void ra_review_expect(void);
 
-/* Does a stored row have this decision because its review waits, or has ended so? */
+/* Is a stored row marked with this decision, and is its review in the matching state? */
 extern bool ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger,
 							TupleTableSlot *row, RaDecision decision);
 
