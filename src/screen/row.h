@@ -48,7 +48,7 @@ extern Bitmapset *ra_screen_active_inputs(const TriggerData *call, const RaRuleS
 /* Return the columns of rel that are set later or make the label, and that no condition reads */
 extern Bitmapset *ra_screen_outcomes(Relation rel, const RaRuleSet *rs);
 
-/* Return those that are set later even if a condition reads them.  Neither set has the amount. */
+/* Return all columns of rel that are set later, except the stream's amount */
 extern Bitmapset *ra_screen_late_columns(Relation rel, const RaRuleSet *rs);
 
 /*

@@ -124,5 +124,5 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._outcome_problems() IS
-    'internal: rows that were not scored or not denied, rules that override all others, limits that apply to few rows, '
+    'internal: rows that were not scored or not denied, rules that override all others, limits on mostly negative amounts, '
     'and inputs that have turned NULL';

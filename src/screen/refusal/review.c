@@ -322,7 +322,7 @@ repeat_verdict(int32 stream_id, const char *key)
 					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }
 
-/* Does an UPDATE change the stream's amount?  If the stream names none, raises_number answers. */
+/* Does an UPDATE change the stream's amount?  If the stream has none, return raises_number. */
 static bool
 changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row,
 			   bool raises_number)

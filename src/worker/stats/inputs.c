@@ -40,8 +40,9 @@
 #define AMOUNTS_OF_LIMIT(rule_id) (-100 - (rule_id))
 
 /*
- * A limit's amounts are judged from MIN_AMOUNTS rows on.  Older rows weigh less, but so many are
- * remembered that a nightly batch of refunds is no majority.
+ * A limit is reported if more than two thirds of its amounts are negative, once it has seen
+ * MIN_AMOUNTS of them.  The counts decay over about REMEMBERED_AMOUNTS rows, which is long enough
+ * that a nightly batch of refunds does not cause a false alarm.
  */
 #define MIN_AMOUNTS 100
 #define REMEMBERED_AMOUNTS 100000.0
