@@ -1,4 +1,4 @@
--- From 0.4 to 0.5: changes to the tables, types, indexes and triggers that 0.4 has.
+-- From 0.5 to 0.6: changes to the tables, types, indexes and triggers that 0.5 has.
 -- New objects, functions, views, comments and rights are taken from sql/install/ automatically.
 
 -- Take all locks that conflict with applications now, or none.  Waiting for one while holding
@@ -33,16 +33,3 @@ BEGIN
     PERFORM pg_catalog.set_config('lock_timeout', before, true);
 END
 $locks$;
-
-ALTER TABLE risk_alert.stream_option ADD COLUMN review_within interval, ADD COLUMN on_review_timeout text,
-    ADD COLUMN set_later name[], ADD COLUMN late_in_packs name[], ADD COLUMN payload name;
-ALTER TABLE risk_alert.followed ADD COLUMN left_out name[], ADD COLUMN differs_in oid, ADD COLUMN labels text[],
-    ADD COLUMN gone_labels text[];
-DROP INDEX risk_alert.clearance_name;
-ALTER TABLE risk_alert.rule ADD COLUMN alert_on_refusal bool;
-ALTER TABLE risk_alert.feature DROP CONSTRAINT feature_counts_check,
-    ADD CONSTRAINT feature_counts_check CHECK (counts IN ('stored', 'refused', 'all', 'confirmed'));
-ALTER TABLE risk_alert.alert_change DROP CONSTRAINT alert_change_action_check,
-    ADD CONSTRAINT alert_change_action_check
-        CHECK (action IN ('acknowledged', 'assigned', 'unassigned', 'noted', 'resolved', 'reopened', 'escalated', 'snoozed',
-                          'unsnoozed', 'cleared', 'uncleared', 'approved', 'denied'));
