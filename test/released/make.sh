@@ -14,6 +14,7 @@
 #	VERSION.interface	the public functions, view columns and settings
 #	VERSION.openapi		the HTTP API's description (from 0.4 on)
 #	VERSION.console		the commands, options, requests and statuses of risk-alert-console (from 0.4 on)
+#	VERSION.refusals/	the files of refused rows whose alerts wait for a worker (from 0.5 on)
 
 set -eu
 version=$1
@@ -55,7 +56,7 @@ pg_dump --no-comments | sed '/^\\\(un\)\{0,1\}restrict /d' >"$version.dump.sql"
 {
 	./0.1.rest.sh bank
 	for table in rule_hour window_summary window_journal reference_use alert_count alert_counted \
-		input_stat lapse sanctions_comparison kept_set kept_chunk
+		input_stat lapse sanctions_comparison kept_set kept_chunk gap source_failure
 	do
 		[ -n "$(sql -c "SELECT to_regclass('risk_alert.$table')")" ] || continue
 		echo "DELETE FROM risk_alert.$table;"
@@ -75,6 +76,15 @@ pg_dump --no-comments | sed '/^\\\(un\)\{0,1\}restrict /d' >"$version.dump.sql"
 			 WHERE xid = '$xid' ORDER BY arrived"
 	echo 'COMMIT;'
 } >"$version.rest.sql"
+
+case $version in
+	0.[234]) ;;
+	*)
+		sql -f 0.5.refused.sql
+		rm -rf "$version.refusals"
+		install -D -m 644 -t "$version.refusals" "$PGDATA"/risk_alert_refusals/*
+		;;
+esac
 
 case $version in
 	0.[23]) ;;

@@ -53,13 +53,13 @@ sub create_released
 }
 
 # released_node(version): a running server.  Its database "bank" has what the real library of that
-# version has stored.
+# version has stored.  With "refusals => 1", it also has that version's files of refused rows.
 #
 # A stored summary is valid only with the server's secret and the OIDs of its database, table and owner.  So
 # these are made the same as in make.sh, where "postgres" is the first role and the table the first object.
 sub released_node
 {
-	my ($version) = @_;
+	my ($version, %option) = @_;
 	my $files = "test/released/$version";
 	my $dump = slurp_file("$files.dump.sql");
 	my $node = new_node("from_$version" =~ tr/./_/r, start => 0, conf => q{
@@ -83,6 +83,8 @@ risk_alert.window_check_interval = 0
 		restore($node, 'bank', $_) foreach write_file($node->basedir . "/$version.dump.sql", $dump), "$files.rest.sql";
 	}
 	_restamp_summary($node) if -e "$files.nonce";
+	system_or_bail('cp', '-r', "$files.refusals", $node->data_dir . '/risk_alert_refusals')
+	  if $option{refusals} && -d "$files.refusals";
 	$node->restart;
 	return $node;
 }

@@ -5,6 +5,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use Data_0_4;
+use Data_0_5;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Released;
@@ -54,9 +55,10 @@ is($node->safe_psql('bank', q{SELECT rules, features FROM risk_alert.alerts WHER
 	'{large,velocity}|{"card_n": 6, "card_sum": 13003.00, "last_merchant": "c"}', '  and what comes then is scored with the restored rows as history');
 
 # Dumps of later versions, which also have a screen, refused rows and models.  Versions before 0.4 did not ask
-# for the index, customers are compared after each restore, and 0.4.make.sql causes the other findings on purpose.
+# for the index, customers are compared after each restore, and the *.make.sql cause the other findings on purpose.
 my $intended = q{('index', 'transfers.fx'), ('customers', 'clients.sanctions'),
-	('delivery', 'desk'), ('empty_list', 'refunds.risky_shops'), ('feed', 'copies.public.copies'), ('rules', 'copies')};
+	('delivery', 'desk'), ('empty_list', 'refunds.risky_shops'), ('feed', 'copies.public.copies'), ('rules', 'copies'),
+	('feed', 'bookings.public.bookings'), ('feed_label', 'bookings.phone')};
 foreach my $version (released_versions('0.2'))
 {
 	$node->safe_psql('postgres', 'CREATE DATABASE bank2');
@@ -71,6 +73,7 @@ foreach my $version (released_versions('0.2'))
 	is($node->safe_psql('bank2', q{SELECT decision, features ->> 'usd_1d' FROM assessed WHERE id = 1}),
 		'deny|600.00', '  references and sources are read') if is_since($version, '0.3');
 	data_of_0_4_works($node, 'bank2') if is_since($version, '0.4');
+	data_of_0_5_works($node, 'bank2') if is_since($version, '0.5');
 	$node->safe_psql('postgres', 'DROP DATABASE bank2');
 }
 

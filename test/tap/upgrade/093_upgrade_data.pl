@@ -1,12 +1,13 @@
 # The upgrade from 0.2 and later with what the real library has stored: waiting events, a summary with its
-# journal, models, refused rows and timers, and what Data_0_4.pm tests.  And what screens do between the
-# restart and ALTER EXTENSION UPDATE.
+# journal, models, refused rows and timers, files of refusals, and what Data_0_*.pm test.  And what screens do
+# between the restart and ALTER EXTENSION UPDATE.
 
 use strict;
 use warnings FATAL => 'all';
 
 use Config;
 use Data_0_4;
+use Data_0_5;
 use PostgreSQL::Test::Utils;
 use Released;
 use RiskAlert;
@@ -29,7 +30,7 @@ sub upgrade_from
 {
 	my ($version) = @_;
 
-	$node = released_node($version);
+	$node = released_node($version, refusals => 1);
 
 	# ---- between the restart and the update ----
 
@@ -65,6 +66,7 @@ sub upgrade_from
 		like(($node->psql('bank', q{CREATE ROLE early IN ROLE risk_alert_api; SET SESSION AUTHORIZATION early;
 			SELECT risk_alert.begin_api_request('')}))[2], $outdated, '  and so does a request of the API');
 	}
+	data_of_0_5_is_guarded($node, 'bank') if is_since($version, '0.5');
 
 	# ---- after the update ----
 
@@ -117,6 +119,16 @@ sub upgrade_from
 		# The set is stale, since its rows were restored.  So the features are computed again.
 		is_same_data(bank("$impact, kept => 'tuning')"), bank("$impact)"), "a backtest can name the features that $version has kept");
 		data_of_0_4_works($node, 'bank');
+	}
+
+	if (is_since($version, '0.5'))
+	{
+		is(bank(q{SELECT a.entity, a.reason, r.event ->> 'shop' FROM risk_alert.alerts a JOIN refusals r USING (stream, event_key)
+			WHERE stream = 'spendings' AND event_key = '7'}),
+			'card=5|30.00 at a casino|casino', "a refusal that $version has left in a file is recorded once, with its alert");
+		is(bank(q{SELECT count(alert_id), count(refused_id) FROM risk_alert.hits WHERE entity = 'customer=50'}), '1|1', '  and its hits');
+		is_deeply([ glob($node->data_dir . '/risk_alert_refusals/*') ], [], '  and the files are removed');
+		data_of_0_5_works($node, 'bank');
 	}
 
 	$node->stop;

@@ -15,7 +15,7 @@ my $payment = 'INSERT INTO payments VALUES (1, 1, 10, now())';
 foreach my $db (qw(good blocked prepared))
 {
 	$node->safe_psql('postgres', "CREATE DATABASE $db");
-	create_released($node, '0.4', $db);
+	create_released($node, $db eq 'blocked' ? '0.4' : (released_versions())[-1], $db);
 	create_payments($node, $db);
 	$node->safe_psql($db, q{CREATE TRIGGER risk_alert_screen BEFORE INSERT ON payments FOR EACH ROW
 		EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'on_failure=closed')});
@@ -33,7 +33,8 @@ my $script = $node->basedir . '/pay.sql';
 write_file($script, 'INSERT INTO payments SELECT n, n % 100000, 10, now() FROM CAST(random() * 1e15 AS bigint) n');
 $node->command_checks_all([ 'pgbench', '-n', '-c', 4, '-t', 20, '-f', $script, 'good' ], 0, [qr{processed: 80/80}], [qr/^$/],
 	'clients that connect right after the restart pay');
-is($node->safe_psql('good', $version), '0.5', '  since the extension is updated');
+is($node->safe_psql('good', $version), $node->safe_psql('good', 'SELECT risk_alert_internal._library_version()'),
+	'  since the extension is updated');
 like(($node->psql('good', 'INSERT INTO payments SELECT n, 0, 2000, now() FROM generate_series(1, 4) n'))[2], qr/is refused\nDETAIL:  Score 100/,
 	'  and the rules decide');
 
