@@ -18,18 +18,19 @@ use Test::More;
 our @EXPORT = qw(data_of_0_5_is_guarded data_of_0_5_works);
 
 my ($node, $db);
+my $refused = qr/ERROR: .* is refused\n.*\nHINT:  ALTER EXTENSION risk_alert UPDATE/;
 
 sub data_of_0_5_is_guarded
 {
 	($node, $db) = @_;
 
 	is(_bank('INSERT INTO spendings (id, card, amount) VALUES (10, 1, 401) RETURNING id'), '', 'before the update, no row passes a limit');
-	is(_bank('BEGIN; INSERT INTO payouts (id, account, amount) VALUES (10, 1, 201) RETURNING decision; ROLLBACK'),
-		'deny', '  also where denied rows are stored');
-	_error('UPDATE spendings SET amount = 1001 WHERE id = 1');
-	is(_bank('SELECT amount FROM spendings WHERE id = 1'), '600.00', '  nor does an UPDATE');
-	unlike(join('', $node->psql($db, qq{BEGIN; UPDATE payouts SET decision = 'approve' WHERE id = $_ RETURNING 'now ' || decision})),
-		qr/now approve/, "  an UPDATE does not approve the stopped payment $_") foreach 3, 6;
+	like(_error('INSERT INTO payouts (id, account, amount) VALUES (10, 1, 201)'), $refused, '  and none is stored as denied');
+	like(_error('UPDATE spendings SET amount = 1001 WHERE id = 1'), $refused, '  an UPDATE is refused too');
+	is(_bank(q{BEGIN; UPDATE payouts SET decision = 'approve' WHERE id = 3 RETURNING decision; ROLLBACK}),
+		'review', '  the application cannot approve a waiting payment');
+	like(_error(q{SELECT risk_alert.approve_event('payouts', '3')}), qr/ERROR: .*\nHINT:  ALTER EXTENSION risk_alert UPDATE/,
+		'  a verdict asks for the update');
 	is(_bank(q{BEGIN; UPDATE remittances SET decision = 'review' WHERE id = 1;
 		SELECT state FROM risk_alert.reviews WHERE stream = 'remittances'; ROLLBACK}), 'waiting', '  a review can begin');
 	return;
