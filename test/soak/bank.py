@@ -142,4 +142,4 @@ def draw_banks(dice):
     options = [('mark', 'error'), ('pending', 'serial'), (True, False), ('approve', 'deny'),
                ('amount', 'amount * ref.rate')]
     first, second = zip(*(dice.sample(values, 2) for values in options))
-    return [Bank('plain', 12000, *first), Bank('part', 99, *second)]
+    return [Bank('plain', 20000, *first), Bank('part', 99, *second)]
