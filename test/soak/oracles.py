@@ -83,6 +83,7 @@ def check_tables(run, sql):
         run.report.fail(Promise.PROGRESS, 'the worker does not finish',
                         sql('SELECT stream, queued, state, problem FROM risk_alert.stat_streams'))
         return
+    sql('SET enable_nestloop = off')        # the statistics may be far behind the tables
     for promise, query in ORACLES.items():
         for bank in run.banks:
             # a cause may be shown for a while after its disturbance
