@@ -35,6 +35,11 @@ my $node = new_node(
 	extension => 0,
 	conf => "risk_alert.node_name = 'node_a'\nwal_level = logical\n");
 
+# Copying a database is much cheaper than CREATE EXTENSION
+$node->safe_psql('postgres', 'CREATE DATABASE installed IS_TEMPLATE true');
+$node->safe_psql('installed', 'CREATE EXTENSION risk_alert');
+my $initial_roles = $node->safe_psql('postgres', q{SELECT string_agg(oid::text, ', ') FROM pg_roles});
+
 foreach my $page (@pages)
 {
 	my @blocks = readme_blocks($page);
@@ -44,9 +49,8 @@ foreach my $page (@pages)
 	ok(@sql && @commands, "$page has examples and commands") if $released || $page eq 'README.md';
 	next if !@sql && !@commands;
 
-	$node->safe_psql('postgres', 'CREATE DATABASE app');
-	$node->safe_psql('app', 'CREATE EXTENSION risk_alert')
-	  if !grep { $_->{text} =~ /^CREATE EXTENSION (?:IF NOT EXISTS )?risk_alert\b/m } @sql;
+	my $installs = grep { $_->{text} =~ /^CREATE EXTENSION (?:IF NOT EXISTS )?risk_alert\b/m } sql_blocks(@blocks);
+	$node->safe_psql('postgres', 'CREATE DATABASE app' . ($installs ? '' : ' TEMPLATE installed'));
 
 	my $listener = $node->background_psql('app');
 	$listener->query_safe('LISTEN risk_alert');
@@ -223,12 +227,12 @@ sub check_commands
 # Removes what a page has left in the server: slots, databases, roles and settings.
 sub reset_server
 {
-	$node->safe_psql('postgres', <<'PSQL');
+	$node->safe_psql('postgres', <<'PSQL', extra_params => [ '-v', "initial_roles=$initial_roles" ]);
 SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots;
 SELECT format('ALTER DATABASE %I IS_TEMPLATE false', datname), format('DROP DATABASE %I (FORCE)', datname)
-  FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1') \gexec
+  FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1', 'installed') \gexec
 SELECT format('DROP OWNED BY %I', rolname), format('DROP ROLE %I', rolname)
-  FROM pg_roles WHERE rolname !~ '^pg_' AND rolname <> current_user \gexec
+  FROM pg_roles WHERE oid NOT IN (:initial_roles) \gexec
 ALTER SYSTEM RESET ALL;
 SELECT pg_reload_conf();
 PSQL

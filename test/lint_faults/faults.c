@@ -37,3 +37,5 @@ fine(const char *text)
 	MemoryContextDelete(cxt);
 	return len;
 }
+
+int			_Reserved;			/* fault: the name belongs to the C library */

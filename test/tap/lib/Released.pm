@@ -22,13 +22,22 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
-our @EXPORT = qw(released_versions is_since create_released released_node restore catalog same_catalog same_rows);
+our @EXPORT = qw(released_versions sampled_versions is_since create_released released_node restore catalog same_catalog same_rows);
 
 # released_versions([first]): the released versions, oldest first
 sub released_versions
 {
 	my ($first) = @_;
 	return grep { is_since($_, $first // '0.1') } map { /risk_alert--(\d+\.\d+)\.sql$/ } sort glob('sql/released/*.sql');
+}
+
+# sampled_versions(old): for tests that are expensive for each version.  Returns that old version, whose update runs
+# all later steps, and the latest release.  With RISK_ALERT_ALL_CASES, it returns all released versions.
+sub sampled_versions
+{
+	my ($old) = @_;
+	my @all = released_versions();
+	return $ENV{RISK_ALERT_ALL_CASES} ? @all : ($old, $all[-1]);
 }
 
 # is_since(version, first): is it that version or a later one?

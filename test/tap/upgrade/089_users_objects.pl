@@ -67,7 +67,7 @@ SELECT has_function_privilege('clerk', 'risk_alert.create_rule'::regproc, 'EXECU
        has_function_privilege('risk_alert_admin', 'risk_alert.alter_rule'::regproc, 'EXECUTE');
 SQL
 
-foreach my $version (released_versions())
+foreach my $version (sampled_versions('0.2'))
 {
 	my ($db, $copy) = map { $_ . $version =~ tr/./_/r } 'from_', 'copy_';
 

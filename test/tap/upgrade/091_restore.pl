@@ -89,7 +89,7 @@ $node->safe_psql('postgres', 'ALTER DATABASE postgres OWNER TO postgres');
 	my $here = `pwd` =~ s/\n//r;
 	my $new = new_node('upgraded', start => 0);
 
-	foreach my $version (released_versions())
+	foreach my $version (sampled_versions('0.1'))
 	{
 		$node->safe_psql('postgres', qq{CREATE DATABASE "old$version"});
 		create_released($node, $version, "old$version");
@@ -109,7 +109,7 @@ $node->safe_psql('postgres', 'ALTER DATABASE postgres OWNER TO postgres');
 	is($new->safe_psql('bank', q{SELECT event_key, rules FROM risk_alert.alerts WHERE event_key IN ('103', '104') ORDER BY 1}),
 		"103|{large,velocity}\n104|{stolen}", '  everything goes on');
 	same_catalog($new, 'postgres', $fresh, '  the catalogs say the same as before');
-	foreach my $version (released_versions())
+	foreach my $version (sampled_versions('0.1'))
 	{
 		$new->safe_psql("old$version", 'ALTER EXTENSION risk_alert UPDATE');
 		same_catalog($new, "old$version", $fresh, "  and so they do where $version is updated afterwards");
