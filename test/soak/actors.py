@@ -68,7 +68,7 @@ class Actor:
         except psycopg2.Error as error:
             if error.pgcode != REFUSED:
                 raise
-            rows, refusal = [('deny', None)], str(error)
+            rows, refusal = [('deny', None)], f'{error.diag.message_primary}: {error.diag.message_detail}'
         warnings = list(dict.fromkeys(self.sql.notices))
         locked = self.bank.was_locked_since(began)
         if copy_data and not refusal:

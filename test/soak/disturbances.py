@@ -145,6 +145,15 @@ def build_backlog(admin):
             bank.rush = False
 
 
+def reload_often(admin):
+    """Change a table that only the worker reads in quick succession, to hit the moments between its steps"""
+    for _ in range(40):
+        admin.do('TRUNCATE {schema}.ratings; INSERT INTO {schema}.ratings SELECT generate_series(0, 99), false')
+        for _ in range(5):
+            admin.do('GRANT SELECT ON {schema}.ratings TO reader')
+            time.sleep(admin.dice.random() / 100)
+
+
 def interrupt_detach(admin):
     """Leave a partition "detach pending".  No query sees its payment any more, so the limit must not count it."""
     card = NEW_CARDS + admin.words['n']
@@ -188,6 +197,8 @@ def restart_server(admin):
         admin.run.stop.wait(2)
 
 
+# GRANT takes no lock, and fails with an internal error if another administrator changes the table
+_ALONE = 'LOCK ONLY {table} IN SHARE UPDATE EXCLUSIVE MODE; '
 _ATTACH = ['CREATE TABLE part.p{n} (LIKE {watched})', 'ALTER TABLE {watched} ATTACH PARTITION part.p{n} {future}']
 
 # The words in braces come from Administrator._draw_words() and Bank.format()
@@ -209,10 +220,11 @@ DISTURBANCES = {
     'reload': one_of(Locking('BEGIN; TRUNCATE {schema}.shops; ' + FILL_SHOPS + '; COMMIT'),
                      'BEGIN; DELETE FROM {schema}.shops; ' + FILL_SHOPS + '; COMMIT',
                      Locking('BEGIN; TRUNCATE {table}; ROLLBACK')),
+    'reload_often': Disturbance(reload_often, rest=2),
 
     # Migrations
-    'grant': one_of(['GRANT SELECT ON {table} TO reader', 'REVOKE SELECT ON {table} FROM reader'],
-                    ['CREATE ROLE r{n}', 'DROP ROLE r{n}'], rest=1),
+    'grant': one_of([_ALONE + 'GRANT SELECT ON {table} TO reader', _ALONE + 'REVOKE SELECT ON {table} FROM reader'],
+                    ['CREATE ROLE r{n}', 'DROP ROLE r{n}']),
     'index': one_of(['CREATE INDEX CONCURRENTLY i{n} ON {leaf} {indexed}', '{briefly}',
                      'DROP INDEX CONCURRENTLY {schema}.i{n}']),
     'column': one_of([Locking('ALTER TABLE {table} ADD c{n} int DEFAULT 1'), Locking('ALTER TABLE {table} DROP c{n}')]),

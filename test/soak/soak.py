@@ -37,7 +37,7 @@ class Run:
         self.banks = bank.draw_banks(dice)
         self.settings = [
             f"risk_alert.queue_rotate_size={dice.choice(['64kB', '64MB'])}",
-            f'risk_alert.batch_size={dice.choice([5, 100, 10000, 10000])}',
+            f'risk_alert.batch_size={dice.choice([50, 500, 10000, 10000])}',
             f'risk_alert.workers={dice.choice([1, 2])}',
             f"risk_alert.feature_memory={dice.choice(['2MB', '8MB', '128MB'])}",
             *options.set]
