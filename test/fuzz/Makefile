@@ -14,13 +14,14 @@ FUZZ_CFLAGS = -std=c11 -ffp-contract=off -I../../src -I../../console -D_GNU_SOUR
 	-Wall -Wextra -Wno-missing-field-initializers -Werror -fsanitize=fuzzer,address,undefined \
 	-fno-sanitize-recover=all -g -O1
 
-targets = fuzz_decimal fuzz_window fuzz_model fuzz_name fuzz_request fuzz_api
+targets = fuzz_decimal fuzz_window fuzz_model fuzz_name fuzz_request fuzz_api fuzz_old_files
 
 fuzz_decimal_srcs = $(srcdir)/decimal.c
 fuzz_window_srcs = $(wildcard $(srcdir)/window/*.c $(srcdir)/bucket/*.c)
 fuzz_model_srcs = $(wildcard $(srcdir)/model/model*.c $(srcdir)/model/trees*.c) $(srcdir)/model/json.c
 fuzz_name_srcs = $(wildcard $(srcdir)/name/*.c)
 fuzz_name_libs = -licui18n -licuuc
+fuzz_old_files_srcs = $(srcdir)/old_files.c
 fuzz_request_srcs = $(addprefix ../../console/,serve/request.c serve/json.c text.c utf8.c log.c)
 fuzz_api_srcs = $(addprefix ../../console/,api/body.c serve/json.c text.c utf8.c log.c)
 fuzz_api_libs = -ljansson
@@ -38,6 +39,7 @@ check: $(targets:%=$(out)/%)
 		mkdir -p $(out)/corpus/$$target; \
 		seeds=; if [ -d corpus/$$target ]; then seeds=corpus/$$target; fi; \
 		if [ $$target = fuzz_model ]; then seeds="-max_len=8192 -timeout=10 ../models"; fi; \
+		if [ $$target = fuzz_old_files ]; then seeds="-max_len=4096 $$seeds ../released/0.5.refusals"; fi; \
 		$(out)/$$target -seed=$(RISK_ALERT_SEED) -runs=$(RUNS) -max_total_time=$(SECONDS) -max_len=2048 \
 			-artifact_prefix=$(out)/ -verbosity=0 -print_final_stats=1 \
 			$(out)/corpus/$$target $$seeds; \

@@ -150,6 +150,8 @@ BEGIN
                 SELECT 1 AS part, a.*
                   FROM risk_alert_internal._check_server(reader) WITH ORDINALITY a
                  UNION ALL
+                SELECT 1.5, e.* FROM risk_alert_internal._check_files() WITH ORDINALITY e
+                 UNION ALL
                 SELECT 2, b.* FROM risk_alert_internal._check_cluster() WITH ORDINALITY b
                  UNION ALL
                 SELECT 2, p.* FROM risk_alert_internal._check_parts() WITH ORDINALITY p

@@ -105,14 +105,6 @@ BEGIN
          WHERE s.stream_id IN (SELECT r.stream_id FROM risk_alert.review r
                                 WHERE r.state = 'waiting' AND r.deadline < now() - interval '30 seconds')
          UNION ALL
-        -- the names of the files are described in src/screen/refusal/spool.c
-        SELECT DISTINCT s.stream_id, 'refusal_alerts', NULL, 'degraded', 'error', 'refused rows have not got their alerts',
-               'They wait in the directory risk_alert_refusals.', 'Correct the error that the server''s log shows.'
-          FROM pg_ls_dir('risk_alert_refusals', true, false) f, regexp_match(f, '^([0-9]+)[.]([0-9]+)[.]([0-9]+)[.]') n,
-               risk_alert.stream s, pg_database d
-         WHERE d.datname = current_database() AND (n[1], n[2]) = (d.oid::text, s.stream_id::text) AND NOT pg_is_in_recovery()
-           AND n[3]::float8 / 1e6 < extract(epoch FROM now() - '2000-01-01 00:00:30Z')
-         UNION ALL
         -- a run of NULLs that has a chance of less than one in a billion; a longer one if NULL has occurred before
         SELECT c.stream_id, 'null_input', a.attname::text, 'degraded', 'warning', 'a column has turned NULL',
                'An active rule reads it, and it used to have values.',

@@ -46,6 +46,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._delivery_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._outcome_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._refusal_problems();
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._checks(name) IS 'internal: runs all checks of view protection';
@@ -173,7 +174,7 @@ CREATE FUNCTION risk_alert_internal._accept_cause(stream_name text, wanted text,
 AS $$
 DECLARE
     acceptable CONSTANT text[] :=
-        '{column_name,empty_list,empty_sanctions,feed_dropped,feed_filter,feed_gap,feed_label,feed_partition,feed_rows,'
+        '{column_name,damaged_refusal,empty_list,empty_sanctions,feed_dropped,feed_filter,feed_gap,feed_label,feed_partition,feed_rows,'
         'feed_screen,feed_time,feed_unchecked,'
         'hidden_challenge,hidden_sanctions,inheritance,large_reads,local_time,lost_key,missed_rows,missing_rows,'
         'negative_amounts,null_input,override,partial_sanctions,rules,skipped,subscription,table_name,unmatched,unread_challenge,valid_from,wait}';

@@ -11,8 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/state_file.h"
 #include "cluster/broker/sessionfile.h"
 #include "cluster/member/place.h"
+#include "core/old_files.h"
 #include "provider/provider.h"
 
 /*
@@ -28,8 +30,8 @@
  * Where the file is, and which run of the machine this is: no copy has the same, not even one of the
  * machine's disk
  */
-static bool
-place_of(int fd, char *text)
+static void
+place_of(const struct stat *st, char *text)
 {
 	char		place[PLACE_MAX - 64];
 	char		boot[40] = "";
@@ -42,10 +44,8 @@ place_of(int fd, char *text)
 		close(boot_fd);
 	}
 	boot[strcspn(boot, "\n")] = '\0';
-	if (!ra_place_of(fd, place, sizeof(place)))
-		return false;
+	ra_place_of(st, place, sizeof(place));
 	snprintf(text, PLACE_MAX, "%s:%s", place, boot);
-	return true;
 }
 
 /* Two lines: the session, and the file's place */
@@ -53,53 +53,36 @@ char *
 ra_session_file_read(void)
 {
 	char		place[PLACE_MAX];
-	char	   *text;
-	char	   *end;
-	int			fd;
-	int			n;
+	StringInfoData text;
+	struct stat st;
 
-	fd = open(SESSION_FILE, O_RDONLY | PG_BINARY);
-	if (fd < 0)
-		return NULL;
-	text = palloc(RA_SESSION_MAX + PLACE_MAX);
-	n = read(fd, text, RA_SESSION_MAX + PLACE_MAX - 1);
-	text[Max(n, 0)] = '\0';
-	end = strchr(text, '\n');
-	if (end == NULL || end - text >= RA_SESSION_MAX || !place_of(fd, place) ||
-		strcmp(end + 1, place) != 0)
+	if (ra_file_read(SESSION_FILE, ra_is_old_session, &text, &st) == RA_FILE_OK)
 	{
-		close(fd);
-		pfree(text);
-		return NULL;
+		char	   *end = strchr(text.data, '\n');
+
+		place_of(&st, place);
+		if (end != NULL && end - text.data < RA_SESSION_MAX && strcmp(end + 1, place) == 0)
+		{
+			*end = '\0';
+			return text.data;
+		}
 	}
-	close(fd);
-	*end = '\0';
-	return text;
+	pfree(text.data);
+	return NULL;
 }
 
 bool
 ra_session_file_write(const char *description)
 {
-	char		text[RA_SESSION_MAX + PLACE_MAX];
 	char		place[PLACE_MAX];
-	int			fd;
-	bool		done;
-	int			error;
+	RaFileWriter writer;
 
 	unlink(SESSION_FILE);
-	fd = open(SESSION_FILE, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY, S_IRUSR | S_IWUSR);
-	if (fd < 0)
+	if (!ra_file_create(&writer, SESSION_FILE, S_IRUSR | S_IWUSR))
 		return false;
-	errno = 0;
-	done = place_of(fd, place);
-	snprintf(text, sizeof(text), "%s\n%s", description, place);
-	done = done && write(fd, text, strlen(text)) == (ssize_t) strlen(text);
-	error = errno ? errno : ENOSPC;
-	close(fd);
-	if (!done)
-		unlink(SESSION_FILE);	/* half a description might be another session's */
-	errno = error;
-	return done;
+	place_of(&writer.stat, place);
+	ra_file_printf(&writer, "%s\n%s", description, place);
+	return ra_file_finish(&writer, false);
 }
 
 void

@@ -24,9 +24,6 @@
  */
 #include "postgres.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/skey.h"
@@ -36,12 +33,12 @@
 #include "catalog/indexing.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_type.h"
+#include "common/file_perm.h"
 #include "executor/spi.h"
 #include "fmgr.h"
 #include "foreign/foreign.h"
 #include "funcapi.h"
 #include "miscadmin.h"
-#include "storage/fd.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
@@ -56,9 +53,11 @@
 #include "base/extension.h"
 #include "base/guc.h"
 #include "base/invalidate.h"
+#include "base/state_file.h"
 #include "cluster/decision/acceptor.h"
 #include "cluster/net/options.h"
 #include "cluster/twophase/globalstate.h"
+#include "core/old_files.h"
 #include "runtime/shmem.h"
 
 #define ADMISSION_FILE "pg_stat_tmp/risk_alert.acceptor"
@@ -106,7 +105,7 @@ static Datum serve(FunctionCallInfo fcinfo, const RaPaxosRequest *request);
 static void begin_request(FunctionCallInfo fcinfo, SyncCommitLevel level);
 static void check_admission(const char *acceptors, const char *node);
 static char *problem(Admission *admission);
-static bool read_file(Admission *admission, bool *copied);
+static const char *read_file(Admission *admission, bool *copied);
 static bool read_table(Admission *admission);
 static void write_file(const char *incarnation);
 static bool first_request(const char *gid, const RaPaxosRequest *request, RaPaxosAcceptor *state,
@@ -469,8 +468,10 @@ problem(Admission *admission)
 		return pstrdup("Its database is a copy of the one that was admitted.");
 	if (read_at != admissions)
 	{
-		if (!read_file(&file, &copied))
-			return pstrdup("It is a copy of the server that was admitted, restored from a backup or promoted.");
+		const char *why = read_file(&file, &copied);
+
+		if (why != NULL)
+			return pstrdup(why);
 		read_at = copied ? 0 : admissions;
 	}
 	if (copied || file.system != GetSystemIdentifier() || admission->system != file.system ||
@@ -481,37 +482,29 @@ problem(Admission *admission)
 	return NULL;
 }
 
-/* copied: it is not the file that was written here */
-static bool
+/* Why the file gives no vote, or NULL.  copied: it is not the file that was written here */
+static const char *
 read_file(Admission *admission, bool *copied)
 {
-	char		text[256];
+	StringInfoData text;
 	struct stat st;
 	unsigned long long system;
 	unsigned long long inode;
-	int			fd = OpenTransientFile(ADMISSION_FILE, O_RDONLY | PG_BINARY);
-	int			n;
+	RaFileResult result = ra_file_read(ADMISSION_FILE, ra_is_old_admission, &text, &st);
 
-	if (fd < 0)
-	{
-		if (errno != ENOENT)
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not open file \"%s\": %m", ADMISSION_FILE)));
-		return false;
-	}
-	n = read(fd, text, sizeof(text) - 1);
-	if (n < 0 || fstat(fd, &st) != 0)
+	if (result == RA_FILE_MISSING)
+		return "It is a copy of the server that was admitted, restored from a backup or promoted.";
+	if (result == RA_FILE_UNREADABLE)
 		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not read file \"%s\": %m", ADMISSION_FILE)));
-	CloseTransientFile(fd);
-	text[n] = '\0';
-	if (sscanf(text, "%47s %llu %u %llu", admission->incarnation, &system, &admission->timeline, &inode) != 4)
-		return false;
+				(errcode(ERRCODE_IO_ERROR),
+				 errmsg("could not read file \"%s\"", ADMISSION_FILE),
+				 errhint("The server's log says why.")));
+	if (result == RA_FILE_DAMAGED ||
+		sscanf(text.data, "%47s %llu %u %llu", admission->incarnation, &system, &admission->timeline, &inode) != 4)
+		return "The file that records its admission is damaged.";
 	admission->system = system;
 	*copied = (unsigned long long) st.st_ino != inode;
-	return true;
+	return NULL;
 }
 
 /* Each request asks: a plain look at the one row costs a fraction of what a query does */
@@ -546,35 +539,18 @@ read_table(Admission *admission)
 static void
 write_file(const char *incarnation)
 {
-	static const char *const temporary = ADMISSION_FILE ".tmp";
-	struct stat st;
-	char		text[256];
-	int			fd;
-	int			len;
+	RaFileWriter writer;
 
-	if (unlink(temporary) != 0 && errno != ENOENT)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", temporary)));
-	fd = OpenTransientFile(temporary, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY);
-	if (fd < 0 || fstat(fd, &st) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not create file \"%s\": %m", temporary)));
-	len = snprintf(text, sizeof(text), "%s %llu %u %llu\n", incarnation,
+	(void) ra_file_create(&writer, ADMISSION_FILE, pg_file_create_mode);
+	ra_file_printf(&writer, "%.47s %llu %u %llu\n", incarnation,
 				   (unsigned long long) GetSystemIdentifier(), GetWALInsertionTimeLine(),
-				   (unsigned long long) st.st_ino);
-	if (write(fd, text, len) != len)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not write file \"%s\": %m", temporary)));
-	if (CloseTransientFile(fd) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not close file \"%s\": %m", temporary)));
+				   (unsigned long long) writer.stat.st_ino);
 	/* counted before, too: who reads the old file in between shall read again */
 	pg_atomic_fetch_add_u64(&ra_global_state->admissions, 1);
-	durable_rename(temporary, ADMISSION_FILE, ERROR);
+	if (!ra_file_finish(&writer, true))
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not write file \"%s\": %m", ADMISSION_FILE)));
 	pg_atomic_fetch_add_u64(&ra_global_state->admissions, 1);
 }
 

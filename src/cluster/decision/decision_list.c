@@ -3,24 +3,23 @@
  *	  Lists the recent commit decisions in ZooKeeper.  The broker does this for recovery.
  *
  * There may be millions of decisions, and every database needs them after a promotion.  So the
- * broker writes them to a file, one "name milliseconds" line each, and renames the file when it is
- * complete.  A failed listing is retried for as long as a request is unanswered.
+ * broker writes them to a file, one "name milliseconds" line each.  A failed listing is retried for
+ * as long as a request is unanswered.  If the file is damaged, recovery fails and asks again.
  */
 #include "postgres.h"
 
-#include <unistd.h>
-
+#include "common/file_perm.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
 #include "utils/timestamp.h"
 
+#include "base/state_file.h"
 #include "cluster/decision/decision_list.h"
 #include "cluster/lock/locktable.h"
 #include "core/gid.h"
 
 /* Base backups leave this directory out */
 #define LIST_FILE "pg_stat_tmp/risk_alert.commits"
-#define NEW_FILE LIST_FILE ".new"
 
 #define RETRY_NS UINT64CONST(5000000000)
 #define MS_BEFORE_2000 ((int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY * 1000)
@@ -28,7 +27,7 @@
 static uint64 ticket = 0;		/* recovery process: its request number, or 0 */
 
 /* state of the broker */
-static FILE *list = NULL;		/* NULL if no listing is in progress */
+static RaFileWriter list;		/* its file is NULL if no listing is in progress */
 static uint64 listing = 0;		/* it answers the requests up to this one */
 static uint64 retry_at = 0;		/* ra_boottime() */
 static const char *failure = NULL;	/* last listing's error; a constant string */
@@ -55,7 +54,7 @@ ra_decision_list_ready(TimestampTz since)
 void
 ra_decision_list_read(RaDecisionVisitor visit, void *arg)
 {
-	FILE	   *file = AllocateFile(LIST_FILE, "r");
+	FILE	   *file = ra_file_open(LIST_FILE);
 	char		line[RA_GID_SIZE + 32];
 
 	ticket = 0;
@@ -71,17 +70,17 @@ ra_decision_list_read(RaDecisionVisitor visit, void *arg)
 	}
 	if (file == NULL || ferror(file))
 		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not read file \"%s\": %m", LIST_FILE)));
+				(errcode(ERRCODE_IO_ERROR),
+				 errmsg("could not read file \"%s\"", LIST_FILE),
+				 errdetail("The commits are listed again.")));
 	FreeFile(file);
 }
 
 void
 ra_decision_list_begin(void)
 {
-	if (list != NULL)
-		(void) fclose(list);
-	list = NULL;
+	if (list.file != NULL)
+		ra_file_abandon(&list);
 }
 
 void
@@ -91,7 +90,7 @@ ra_decision_list_serve(const RaProviderOps *ops, RaProvider *provider)
 	TimestampTz since;
 
 	/* no lock needed: a process that asks right now sets our latch afterwards */
-	if (list != NULL ||
+	if (list.file != NULL ||
 		*(volatile uint64 *) &ra_cluster->commits_asked == ra_cluster->commits_listed)
 		return;
 	if (failure != NULL && failure != logged)
@@ -105,16 +104,10 @@ ra_decision_list_serve(const RaProviderOps *ops, RaProvider *provider)
 	listing = ra_cluster->commits_asked;
 	since = ra_cluster->commits_since;
 	LWLockRelease(ra_cluster->lock);
-	list = fopen(NEW_FILE, "w");
-	if (list != NULL)
-	{
+	if (ra_file_create(&list, LIST_FILE, pg_file_create_mode))
 		ops->recall(provider, "commit", since / 1000 + MS_BEFORE_2000);
-		return;
-	}
-	retry_at = ra_boottime() + RETRY_NS;
-	ereport(LOG,
-			(errcode_for_file_access(),
-			 errmsg("could not create file \"%s\": %m", NEW_FILE)));
+	else
+		retry_at = ra_boottime() + RETRY_NS;
 }
 
 /* A callback, which must not throw */
@@ -122,23 +115,19 @@ void
 ra_decision_list_add(void *arg, const char *name, int namelen, int64_t since_ms, const char *error)
 {
 	RaGid		gid;
-	bool		written;
 
 	if (name != NULL)
 	{
 		if (ra_gid_parse(name, namelen, &gid))
-			fprintf(list, "%.*s " INT64_FORMAT "\n", namelen, name, (int64) since_ms);
+			ra_file_printf(&list, "%.*s " INT64_FORMAT "\n", namelen, name, (int64) since_ms);
 		return;
 	}
-	written = !ferror(list);
-	written = fclose(list) == 0 && written;
-	list = NULL;
 	failure = error;
-	if (error == NULL && (!written || rename(NEW_FILE, LIST_FILE) != 0))
+	if (error == NULL && !ra_file_finish(&list, false))
 		failure = "file \"" LIST_FILE "\" could not be written";
 	if (failure != NULL)
 	{
-		(void) unlink(NEW_FILE);
+		ra_file_abandon(&list);
 		retry_at = ra_boottime() + RETRY_NS;
 		return;
 	}

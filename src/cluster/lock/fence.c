@@ -8,23 +8,25 @@
  * server remembers the highest one it has seen in a file of its data directory,
  * and a new one is also never below the seconds since 1970, so that one is
  * higher even if all who knew the last one are gone.
+ *
+ * A damaged file may have held a generation that is ahead of the clock.  So the server
+ * grants no locks until an administrator has dealt with it, but it does start.
  */
 #include "postgres.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
+#include "common/file_perm.h"
 #include "fmgr.h"
-#include "miscadmin.h"
-#include "storage/fd.h"
 #include "utils/builtins.h"
 
+#include "base/state_file.h"
 #include "cluster/lock/fence.h"
+#include "core/old_files.h"
 
 #define GENERATION_FILE "risk_alert.generation"
 
+static bool generation_read(uint64 *generation);
 static void generation_write(uint64 generation);
 
 Numeric
@@ -38,45 +40,24 @@ ra_token_numeric(uint64 generation, uint64 token, int sequence)
 											   ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1)));
 }
 
+void
+ra_generation_unknown(void)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_DATA_CORRUPTED),
+			 errmsg("file \"%s\" is damaged or could not be read", GENERATION_FILE),
+			 errdetail("Without it, fencing tokens could repeat, so this server grants no locks."),
+			 errhint("Make sure that the clock was not set back, remove \"%s\" from the data directory, and restart the server.",
+					 GENERATION_FILE RA_DAMAGED_SUFFIX)));
+}
+
 uint64
 ra_generation_seen(void)
 {
-	char		text[32];
-	int			fd;
-	int			n;
-	char	   *end;
 	uint64		generation;
 
-	fd = OpenTransientFile(GENERATION_FILE, O_RDONLY | PG_BINARY);
-	if (fd < 0)
-	{
-		if (errno != ENOENT)
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not open file \"%s\": %m", GENERATION_FILE)));
-		return 0;
-	}
-	n = read(fd, text, sizeof(text) - 1);
-	if (n < 0)
-	{
-		int			saved_errno = errno;
-
-		CloseTransientFile(fd);
-		errno = saved_errno;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not read file \"%s\": %m", GENERATION_FILE)));
-	}
-	CloseTransientFile(fd);
-	text[n] = '\0';
-	errno = 0;
-	generation = strtoull(text, &end, 10);
-	if (n == 0 || end == text || *end != '\n' || errno != 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATA_CORRUPTED),
-				 errmsg("file \"%s\" does not hold a number", GENERATION_FILE),
-				 errdetail("It keeps the generation of the fencing tokens."),
-				 errhint("Remove the file: a new generation will not be below the current time in seconds.")));
+	if (!generation_read(&generation))
+		ra_generation_unknown();
 	return generation;
 }
 
@@ -90,42 +71,36 @@ ra_generation_note(uint64 generation)
 uint64
 ra_generation_raise(void)
 {
-	uint64		generation = Max(ra_generation_seen() + 1, (uint64) time(NULL));
+	uint64		generation;
 
+	if (!generation_read(&generation))
+		return 0;
+	generation = Max(generation + 1, (uint64) time(NULL));
 	generation_write(generation);
 	return generation;
+}
+
+/* Read the highest generation, which is 0 before the first.  Returns false if it is unknown. */
+static bool
+generation_read(uint64 *generation)
+{
+	StringInfoData text;
+	RaFileResult result = ra_file_read(GENERATION_FILE, ra_is_old_generation, &text, NULL);
+
+	*generation = strtoull(text.data, NULL, 10);
+	pfree(text.data);
+	return result == RA_FILE_OK || result == RA_FILE_MISSING;
 }
 
 static void
 generation_write(uint64 generation)
 {
-	const char *temporary = GENERATION_FILE ".tmp";
-	char		text[32];
-	int			fd;
-	int			n;
+	RaFileWriter writer;
 
-	n = snprintf(text, sizeof(text), UINT64_FORMAT "\n", generation);
-	fd = OpenTransientFile(temporary, O_WRONLY | O_CREAT | O_TRUNC | PG_BINARY);
-	if (fd < 0)
+	(void) ra_file_create(&writer, GENERATION_FILE, pg_file_create_mode);
+	ra_file_printf(&writer, UINT64_FORMAT "\n", generation);
+	if (!ra_file_finish(&writer, true))
 		ereport(ERROR,
 				(errcode_for_file_access(),
-				 errmsg("could not create file \"%s\": %m", temporary)));
-	errno = 0;
-	if (write(fd, text, n) != n)
-	{
-		int			saved_errno = errno ? errno : ENOSPC;
-
-		/* the broker has no transaction that would close it */
-		CloseTransientFile(fd);
-		errno = saved_errno;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not write file \"%s\": %m", temporary)));
-	}
-	if (CloseTransientFile(fd) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not close file \"%s\": %m", temporary)));
-	/* flushes the file before and the directory after */
-	durable_rename(temporary, GENERATION_FILE, ERROR);
+				 errmsg("could not write file \"%s\": %m", GENERATION_FILE)));
 }

@@ -22,7 +22,10 @@ extern uint64 ra_generation_seen(void);
 /* The service's generation is this: remember it, if it is higher */
 extern void ra_generation_note(uint64 generation);
 
-/* A generation higher than any seen, remembered */
+/* A generation higher than any seen, remembered; 0 if the highest is unknown */
 extern uint64 ra_generation_raise(void);
+
+/* Throw the error that says so */
+extern void ra_generation_unknown(void);
 
 #endif							/* RA_FENCE_H */

@@ -132,6 +132,8 @@ ra_lock_acquire(const RaLockName *name, const RaLockKey *key, const RaLockReques
 				 errhint("Take the lock on the primary server, or promote this one.")));
 	if (ra_lock_provider != RA_LOCK_PROVIDER_LOCAL)
 		ra_refuse_passive();
+	else if (pg_atomic_read_u64(&ra_cluster->generation) == 0)
+		ra_generation_unknown();
 	init_session();
 	reconcile();
 

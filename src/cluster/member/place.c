@@ -8,18 +8,20 @@
  * may also mean that the node has moved; only other servers know whether the original is alive
  * (identity.c).
  *
- * The file is not fsynced.  If it is lost, nothing is known, as before the first start.
+ * Without the file, nothing is known, as before the first start.  A damaged one may have said that
+ * this is a copy, so that is assumed until an administrator removes it.
  */
 #include "postgres.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/file_perm.h"
 #include "common/hashfn.h"
 
 #include "base/guc.h"
+#include "base/state_file.h"
 #include "cluster/member/place.h"
+#include "core/old_files.h"
 
 #define PLACE_FILE "risk_alert.place"
 #define PLACE_SIZE 384
@@ -31,40 +33,35 @@ static const char *const words[] = {
 	[RA_PLACE_COPY] = "copy",
 };
 
-static bool read_file(char *node, char *noted, char *actual);
+static RaFileResult read_file(char *node, char *noted, char *actual);
 
-bool
-ra_place_of(int fd, char *text, Size size)
+void
+ra_place_of(const struct stat *st, char *text, Size size)
 {
 	char		host[256] = "";
-	struct stat st;
 
-	if (fstat(fd, &st) != 0 || gethostname(host, sizeof(host) - 1) != 0)
-		return false;
-	snprintf(text, size, "%s:%llx:%llx", host, (unsigned long long) st.st_dev,
-			 (unsigned long long) st.st_ino);
-	return true;
+	(void) gethostname(host, sizeof(host) - 1);
+	snprintf(text, size, "%s:%llx:%llx", host, (unsigned long long) st->st_dev,
+			 (unsigned long long) st->st_ino);
 }
 
 /*
  * Read the file's only line: the node name, and a location or state ("noted").  "actual" receives
- * the file's real location.  Returns false if there is no valid file.
+ * the file's real location.
  */
-static bool
+static RaFileResult
 read_file(char *node, char *noted, char *actual)
 {
-	char		text[PLACE_SIZE];
-	int			fd = open(PLACE_FILE, O_RDONLY | PG_BINARY);
-	int			n;
-	bool		known;
+	StringInfoData text;
+	struct stat st;
+	RaFileResult result = ra_file_read(PLACE_FILE, ra_is_old_place, &text, &st);
 
-	if (fd < 0)
-		return false;
-	n = read(fd, text, sizeof(text) - 1);
-	known = ra_place_of(fd, actual, PLACE_SIZE);
-	close(fd);
-	text[Max(n, 0)] = '\0';
-	return known && sscanf(text, "%63s %383s", node, noted) == 2;
+	if (result == RA_FILE_OK && sscanf(text.data, "%63s %383s", node, noted) != 2)
+		result = RA_FILE_DAMAGED;
+	if (result == RA_FILE_OK)
+		ra_place_of(&st, actual, PLACE_SIZE);
+	pfree(text.data);
+	return result;
 }
 
 RaPlace
@@ -73,8 +70,13 @@ ra_place_look(void)
 	char		node[NAMEDATALEN];
 	char		noted[PLACE_SIZE];
 	char		actual[PLACE_SIZE];
+	RaFileResult result = ra_node_name[0] ? read_file(node, noted, actual) : RA_FILE_MISSING;
 
-	if (!read_file(node, noted, actual) || strcmp(node, ra_node_name) != 0)
+	if (result == RA_FILE_DAMAGED)
+		return RA_PLACE_COPY;
+	if (result == RA_FILE_UNREADABLE)
+		return RA_PLACE_MOVED;
+	if (result == RA_FILE_MISSING || strcmp(node, ra_node_name) != 0)
 		return RA_PLACE_OURS;
 	for (int i = 0; i < (int) lengthof(words); i++)
 	{
@@ -91,7 +93,7 @@ ra_place_mark(void)
 	char		noted[PLACE_SIZE];
 	char		actual[PLACE_SIZE];
 
-	if (!read_file(node, noted, actual))
+	if (read_file(node, noted, actual) != RA_FILE_OK)
 		return 0;
 	return hash_bytes((const unsigned char *) actual, (int) strlen(actual)) | 1;
 }
@@ -101,25 +103,16 @@ ra_place_note(RaPlace place)
 {
 	char		node[NAMEDATALEN];
 	char		text[PLACE_SIZE];
-	char		line[PLACE_SIZE + NAMEDATALEN];
 	char		actual[PLACE_SIZE];
-	int			fd;
+	RaFileWriter writer;
 
 	if (ra_node_name[0] == '\0')
 		return;
-	if (place == RA_PLACE_OURS && read_file(node, text, actual) &&
+	if (place == RA_PLACE_OURS && read_file(node, text, actual) == RA_FILE_OK &&
 		strcmp(node, ra_node_name) == 0 && strcmp(text, actual) == 0)
 		return;
-	unlink(PLACE_FILE);
-	fd = open(PLACE_FILE, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY, S_IRUSR | S_IWUSR);
-	if (fd < 0)
-		return;
-	if (words[place])
-		strlcpy(text, words[place], sizeof(text));
-	else if (!ra_place_of(fd, text, sizeof(text)))
-		text[0] = '\0';
-	snprintf(line, sizeof(line), "%s %s\n", ra_node_name, text);
-	if (text[0] == '\0' || write(fd, line, strlen(line)) != (ssize_t) strlen(line))
-		unlink(PLACE_FILE);
-	close(fd);
+	(void) ra_file_create(&writer, PLACE_FILE, pg_file_create_mode);
+	ra_place_of(&writer.stat, text, sizeof(text));
+	ra_file_printf(&writer, "%s %s\n", ra_node_name, words[place] ? words[place] : text);
+	(void) ra_file_finish(&writer, true);
 }

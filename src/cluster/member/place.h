@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include <sys/stat.h>
+
 typedef enum RaPlace
 {
 	RA_PLACE_OURS,				/* the node's own, as far as is known */
@@ -25,7 +27,7 @@ extern void ra_place_note(RaPlace place);
 /* Return a number that distinguishes the node's data directory from its copies, or 0 if unknown */
 extern uint32 ra_place_mark(void);
 
-/* Format an open file's location, which differs for every copy of the file; false on failure */
-extern bool ra_place_of(int fd, char *text, Size size);
+/* Format a file's location, which differs for every copy of the file */
+extern void ra_place_of(const struct stat *st, char *text, Size size);
 
 #endif							/* RA_PLACE_H */

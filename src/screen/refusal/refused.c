@@ -105,7 +105,7 @@ static const struct
 
 /*
  * A refusal in contiguous memory; the varlena values follow, each MAXALIGNed.  It is also stored in
- * files that outlast an upgrade, so a change of the layout needs a format number.
+ * files that outlast an upgrade, so a change of the layout needs a new format (base/state_file.c).
  */
 typedef struct Note
 {
@@ -130,6 +130,7 @@ typedef struct Spooled
 {
 	const char *path;
 	Note	   *note;			/* NULL if it has been written before */
+	bool		damaged;
 } Spooled;
 
 typedef struct NoteBlock
@@ -740,7 +741,8 @@ raise_spooled(RaDatabase *db, List **paths)
 			files_due = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FILE_RETRY_MS);
 			continue;
 		}
-		*paths = lappend(*paths, lfirst(lc));
+		if (!spooled.damaged)
+			*paths = lappend(*paths, lfirst(lc));
 		if (spooled.note != NULL)
 			pending = lappend(pending, spooled.note);
 	}
@@ -754,11 +756,13 @@ raise_alert(void *arg)
 	static RaStreamCounters counters;
 	Spooled    *spooled = arg;
 	StringInfo	data = ra_spool_read(spooled->path);
-	Note	   *note = (Note *) data->data;
+	Note	   *note;
 	RaAlertDraft *draft;
 
-	if (data->len < (int) sizeof(Note) || note->size >= (uint32) data->len)
-		elog(ERROR, "the file is malformed");
+	spooled->damaged = data == NULL;
+	if (data == NULL)
+		return;
+	note = (Note *) data->data;
 	if (SPI_execute_with_args("SELECT FROM risk_alert.refused_event WHERE stream_id = $1"
 							  " AND refused_at = $2 AND COALESCE(event_key = $3, true)", 3,
 							  (Oid[]) {INT4OID, TIMESTAMPTZOID, TEXTOID},

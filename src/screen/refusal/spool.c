@@ -4,41 +4,39 @@
  *
  * The refused transaction rolls back, so it cannot write the alert to a table, and it must not wait
  * for a worker.  A file is named "database.stream.time.pid", with the time in microseconds since
- * 2000.  It gets that name only when it is complete.  _outcome_problems() reads the names too.
+ * 2000.  An unfinished or damaged file has a suffix.  _refusal_problems() reads the names too.
  */
 #include "postgres.h"
 
+#include "common/file_perm.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
 #include "utils/timestamp.h"
 
+#include "base/state_file.h"
+#include "core/old_files.h"
 #include "screen/refusal/spool.h"
 
 /* In the data directory */
 #define DIRECTORY "risk_alert_refusals"
 
 static int	compare_paths(const ListCell *a, const ListCell *b);
+static bool is_old_refusal(const char *data, size_t len);
+static bool is_text(const char *data, size_t len);
 
 bool
 ra_spool_write(int32 stream_id, const StringInfoData *data)
 {
-	char	   *unfinished = psprintf(DIRECTORY "/unfinished.%d", MyProcPid);
 	char	   *path = psprintf(DIRECTORY "/%u.%d." INT64_FORMAT ".%d", MyDatabaseId, stream_id,
 								GetCurrentTimestamp(), MyProcPid);
-	FILE	   *file;
-	bool		written;
+	RaFileWriter writer;
 
 	if (MakePGDirectory(DIRECTORY) == 0)
 		fsync_fname(".", true);
-	file = AllocateFile(unfinished, PG_BINARY_W);
-	written = file != NULL && fwrite(data->data, data->len, 1, file) == 1;
-	if ((file != NULL && FreeFile(file) != 0) || !written)
-	{
-		ereport(LOG,
-				(errcode_for_file_access(), errmsg("could not write file \"%s\": %m", unfinished)));
-		return false;
-	}
-	return durable_rename(unfinished, path, LOG) == 0;
+	(void) ra_file_create(&writer, path, pg_file_create_mode);
+	ra_file_append(&writer, data->data, data->len);
+	return ra_file_finish(&writer, true);
 }
 
 List *
@@ -55,6 +53,7 @@ ra_spool_list(const RaDatabase *db)
 		char	   *rest;
 
 		if (strtoul(entry->d_name, &rest, 10) == MyDatabaseId && *rest == '.' &&
+			rest[strspn(rest, ".-0123456789")] == '\0' &&
 			ra_share_of(db, (int32) strtol(rest + 1, NULL, 10)) == ra_my_share)
 			paths = lappend(paths, psprintf(DIRECTORY "/%s", entry->d_name));
 	}
@@ -73,15 +72,22 @@ compare_paths(const ListCell *a, const ListCell *b)
 StringInfo
 ra_spool_read(const char *path)
 {
-	FILE	   *file = AllocateFile(path, PG_BINARY_R);
-	StringInfo	data = makeStringInfo();
-	char		buffer[BLCKSZ];
-	size_t		n;
+	StringInfo	data = palloc(sizeof(StringInfoData));
+	RaFileResult result = ra_file_read(path, is_old_refusal, data, NULL);
 
-	while (file != NULL && (n = fread(buffer, 1, sizeof(buffer), file)) > 0)
-		appendBinaryStringInfo(data, buffer, (int) n);
-	if (file == NULL || ferror(file))
-		ereport(ERROR, (errcode_for_file_access(), errmsg("could not read file \"%s\": %m", path)));
-	FreeFile(file);
-	return data;
+	if (result == RA_FILE_UNREADABLE)
+		ereport(ERROR, (errcode(ERRCODE_IO_ERROR), errmsg("could not read file \"%s\"", path)));
+	return result == RA_FILE_OK ? data : NULL;
+}
+
+static bool
+is_old_refusal(const char *data, size_t len)
+{
+	return ra_is_old_refusal(data, len, is_text);
+}
+
+static bool
+is_text(const char *data, size_t len)
+{
+	return pg_verifymbstr(data, (int) len, true);
 }

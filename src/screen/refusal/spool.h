@@ -18,7 +18,7 @@ extern bool ra_spool_write(int32 stream_id, const StringInfoData *data);
 /* Return the paths of the files for this worker's streams, oldest first */
 extern List *ra_spool_list(const RaDatabase *db);
 
-/* Return the content of a file, suitably aligned */
+/* Return the content of a file, suitably aligned, or NULL if it is damaged or gone */
 extern StringInfo ra_spool_read(const char *path);
 
 #endif							/* RA_SCREEN_SPOOL_H */

@@ -190,6 +190,12 @@ SELECT (SELECT count(*) FROM pg_settings s WHERE s::text LIKE '%$secret%') +
 	is((stat($node->data_dir . '/pg_stat_tmp/risk_alert.session'))[2] & 0777, 0600, "$provider: the session's file is private");
 	stop_cleanly($node, "$provider: the server stops while it has a session");
 	ok(!-e $node->data_dir . '/pg_stat_tmp/risk_alert.session', "$provider: it is gone with the session");
+	write_file($node->data_dir . '/pg_stat_tmp/risk_alert.session', "\0" x 100);
+	$node->start;
+	ok(wait_until($node, q{SELECT level FROM risk_alert.check_setup() WHERE name = 'damaged_file'}, 'warning'),
+		"$provider: a damaged one is reported");
+	ok(wait_for(sub { -s $node->data_dir . '/pg_stat_tmp/risk_alert.session' }, 'a new session'), '  and replaced');
+	$node->stop;
 	$service->kill9;
 	undef $service;
 }

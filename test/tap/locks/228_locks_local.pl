@@ -50,15 +50,6 @@ $node->start;
 token_grows('than those of a time to come');
 $node->restart;
 token_grows('and after these');
-is(slurp_file($file), $ahead + 2 . "\n", 'by counting');
+is((split /\n/, slurp_file($file))[1], $ahead + 2, 'by counting');
 
-# what is not a number is not guessed
-$node->stop;
-append_to_file("$file.new", "rubbish\n");
-rename "$file.new", $file;
-ok(!$node->start(fail_ok => 1), 'a file that was spoilt: no start');
-like(slurp_file($node->logfile), qr/"risk_alert.generation" does not hold a number.*HINT:  Remove the file/s, 'which says what to do');
-unlink $file;
-$node->start;
-ok($node->safe_psql('postgres', q{SELECT risk_alert.advisory_lock('k') IS NOT NULL}), 'and without the file');
 done_testing();

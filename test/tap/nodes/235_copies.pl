@@ -92,7 +92,7 @@ sub promote_beside
 	like(answer($session, $write), $refused, '  and gets no branch');
 	$session->quit;
 	ok(wait_until($node, $member, 'node_0 t t f'), '  it sees who is the node');
-	is(slurp_file($node->data_dir . '/risk_alert.place'), "node_0 copy\n", '  and never takes its place');
+	like(slurp_file($node->data_dir . '/risk_alert.place'), qr/^node_0 copy$/m, '  and never takes its place');
 	$_->stop foreach $node, $rival;
 	return;
 }

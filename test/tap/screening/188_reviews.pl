@@ -130,12 +130,12 @@ is(ask($refusals) . join('', glob "$spool/*"), '1|1|1', '  and has its alert aft
 
 $node->stop;
 write_file($file, $content);
-write_file($file =~ s/\.\d+\.\d+$/.1.1/r, 'damaged');
+mkdir($file =~ s/\.\d+\.\d+$/.1.1/r) or die "could not create a directory: $!";
 $node->start;
 drain($node);
 is(ask($refusals), '1|1|1', '  only once, even if the crash comes before its file is removed');
 is(ask(q{SELECT name FROM risk_alert.protection_causes WHERE stream = 'wires' AND name <> 'worker'}), 'refusal_alerts',
-	'  protection reports a file that cannot be written');
+	'  protection reports a file that cannot be read');
 
 # ---- failover ----
 

@@ -1,0 +1,30 @@
+-- Checks of view protection: the files of refused rows.  Their names are described in src/screen/refusal/spool.c.
+
+CREATE FUNCTION risk_alert_internal._refusal_problems() RETURNS SETOF risk_alert_internal._problem
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN QUERY
+        WITH file AS (
+            SELECT s.stream_id, s.name AS stream, f AS name, n[4] IS NOT NULL AS damaged,
+                   timestamp '2000-01-01' + n[3]::float8 * interval '1 microsecond' AS utc
+              FROM pg_ls_dir('risk_alert_refusals', true, false) f,
+                   regexp_match(f, '^([0-9]+)[.]([0-9]+)[.]([0-9]{1,18})[.][0-9]+([.]damaged)?$') n,
+                   risk_alert.stream s, pg_database d
+             WHERE d.datname = current_database() AND (n[1], n[2]) = (d.oid::text, s.stream_id::text)
+               AND NOT pg_is_in_recovery())
+        SELECT DISTINCT f.stream_id, 'refusal_alerts', NULL, 'degraded', 'error', 'refused rows have not got their alerts',
+               'They wait in the directory risk_alert_refusals.', 'Correct the error that the server''s log shows.'
+          FROM file f WHERE NOT f.damaged AND f.utc AT TIME ZONE 'UTC' < now() - interval '30 seconds'
+         UNION ALL
+        -- the text changes with each further file, which ends an acceptance
+        SELECT f.stream_id, 'damaged_refusal', NULL, 'degraded', 'error', 'refused rows have lost their alerts',
+               format('Damaged files in the directory risk_alert_refusals: %s. The last is %s, for a refusal at %s UTC.',
+                      count(*), max(f.name), to_char(max(f.utc), 'YYYY-MM-DD HH24:MI:SS')),
+               'Check the disk, and find the refusals in the server''s log. Then remove the files, or: '
+               || risk_alert_internal._accept_call(f.stream, 'damaged_refusal', NULL)
+          FROM file f WHERE f.damaged GROUP BY f.stream_id, f.stream;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refusal_problems() IS 'internal: files of refused rows that wait or are damaged';

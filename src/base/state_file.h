@@ -1,0 +1,56 @@
+/*
+ * state_file.h
+ *	  Writes and reads our files in the data directory, with a format version and a checksum.
+ *
+ * These functions log their errors instead of throwing them, and need no transaction.
+ */
+#ifndef RA_STATE_FILE_H
+#define RA_STATE_FILE_H
+
+#include "postgres.h"
+
+#include <sys/stat.h>
+
+#include "lib/stringinfo.h"
+#include "port/pg_crc32c.h"
+
+#define RA_DAMAGED_SUFFIX ".damaged"
+
+typedef struct RaFileWriter
+{
+	const char *path;
+	char		temporary[MAXPGPATH];
+	FILE	   *file;			/* NULL unless it is being written */
+	struct stat stat;			/* has the device and inode that the finished file keeps */
+	pg_crc32c	crc;
+} RaFileWriter;
+
+typedef enum RaFileResult
+{
+	RA_FILE_OK,
+	RA_FILE_MISSING,
+	RA_FILE_DAMAGED,			/* it was set aside, now or earlier, and has no successor */
+	RA_FILE_UNREADABLE			/* a system call has failed; a later attempt may succeed */
+} RaFileResult;
+
+/* Is this the content of a file that version 0.5 or older has written?  See core/old_files.h. */
+typedef bool (*RaOldFileCheck) (const char *data, size_t len);
+
+/*
+ * Write a file in parts.  ra_file_finish() replaces the old file atomically, and with "flush" also
+ * durably.  It returns false after any error, so the other results may be ignored.
+ */
+extern bool ra_file_create(RaFileWriter *writer, const char *path, int mode);
+extern void ra_file_append(RaFileWriter *writer, const char *data, size_t len);
+extern void ra_file_printf(RaFileWriter *writer, const char *format,...) pg_attribute_printf(2, 3);
+extern bool ra_file_finish(RaFileWriter *writer, bool flush);
+extern void ra_file_abandon(RaFileWriter *writer);
+
+/* Read a file into "content", which is initialized here, and MAXALIGNed.  "st" may be NULL. */
+extern RaFileResult ra_file_read(const char *path, RaOldFileCheck is_old, StringInfo content,
+								 struct stat *st);
+
+/* Verify a large file, and return it positioned at its content, for FreeFile(); or return NULL */
+extern FILE *ra_file_open(const char *path);
+
+#endif							/* RA_STATE_FILE_H */
