@@ -1,4 +1,4 @@
-"""The tables and rules.  There are two banks, each in its own schema: one has plain tables, and one partitioned ones."""
+"""The tables and rules.  Two banks have a schema each, one with plain and one with partitioned tables."""
 import contextlib
 import dataclasses
 import itertools
@@ -41,7 +41,8 @@ FILL_SHOPS = 'INSERT INTO {schema}.shops SELECT g, g = {blocked_shop}, {limit}, 
 HISTORY = """
 INSERT INTO ratings SELECT g, false FROM generate_series(0, 99) g;
 INSERT INTO pay (id, card, shop, amount, kind, at)
-  SELECT -g, {honest_cards} + g % 6000, 1 + g % 99, 1, 'old', now() - g * interval '1 s' FROM generate_series(1, 11000) g;
+  SELECT -g, {honest_cards} + g % 6000, 1 + g % 99, 1, 'old', now() - g * interval '1 s'
+  FROM generate_series(1, 11000) g;
 INSERT INTO logins (id, card, shop, failed, at)
   SELECT -g, g % 20, 1, 1, now() - g * interval '1 s' FROM generate_series(1, 2500) g;
 ANALYZE pay, logins, shops, ratings"""

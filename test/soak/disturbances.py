@@ -159,7 +159,8 @@ def interrupt_detach(admin):
     card = NEW_CARDS + admin.words['n']
     at = f"to_timestamp({admin.bank.opened}) - interval '5 h' - interval '{admin.words['n']} us'"
     try:
-        admin.do(Locking("CREATE TABLE part.p{n} PARTITION OF part.pay FOR VALUES FROM ({at}) TO ({at} + '1 us')"), at=at)
+        admin.do(Locking("CREATE TABLE part.p{n} PARTITION OF part.pay FOR VALUES FROM ({at}) TO ({at} + '1 us')"),
+                 at=at)
         admin.do('INSERT INTO part.gone VALUES ({n})')
         admin.pay(f"INSERT INTO part.pay ({COLUMNS}, at) VALUES ({admin.words['n']}, {card}, 1, 900, 'own', 0, {at})",
                   'approve')

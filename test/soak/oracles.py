@@ -27,7 +27,8 @@ ORACLES = {
         WHERE card < {honest_cards} AND NOT declined AND decision IS DISTINCT FROM 'deny'
         GROUP BY card HAVING sum(amount) > {limit}""",
     'the blocked shop is never paid': """
-        SELECT id, decision, skipped FROM {schema}.pay WHERE shop = {blocked_shop} AND decision IS DISTINCT FROM 'deny'""",
+        SELECT id, decision, skipped FROM {schema}.pay
+        WHERE shop = {blocked_shop} AND decision IS DISTINCT FROM 'deny'""",
     'each payment has a decision': 'SELECT id FROM {schema}.pay WHERE id > 0 AND decision IS NULL',
     'a stopped payment has one alert': _not_alerted_once('pay', "t.decision <> 'approve' AND skipped IS NULL"),
     'a login at the blocked shop has one alert': _not_alerted_once('logins', 'shop = {blocked_shop}'),

@@ -2,6 +2,7 @@
 
 The server listens only on a socket in its own folder, so runs cannot compete for a port.
 """
+import contextlib
 import io
 import os
 import re
@@ -117,6 +118,11 @@ class Session:
             cursor.copy_expert(statement, io.StringIO(copy_data))
         except SystemError as error:        # psycopg2 wraps the loss of a connection during COPY
             raise error.__cause__ or error
+        finally:
+            # it also keeps the warnings of COPY until the next statement, so send an empty one
+            if self.is_open():
+                with contextlib.suppress(psycopg2.ProgrammingError):
+                    cursor.execute(';')
         return []
 
     def value(self, query):
