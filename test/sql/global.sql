@@ -534,7 +534,7 @@ SELECT risk_alert.global_outcome(regexp_replace(:'one', ':[0-9a-f]+$', ':0'));
 SELECT risk_alert.global_outcome('mine');
 SELECT risk_alert.global_outcome('ra:other:node_a:l:5:1:1:1');
 SELECT risk_alert.resolve(:'one');
-SELECT risk_alert.resolve(:'one', 'perhaps');
+SELECT risk_alert.resolve_global(:'one', 'perhaps');
 SELECT risk_alert.resolve(NULL::text);
 
 -- claim: recovery leaves alone what is not its own, and finishes what is

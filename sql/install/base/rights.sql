@@ -228,8 +228,11 @@ DECLARE
     ['risk_alert_admin risk_alert_transactor', 'global_execute() global_execute_all()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor risk_alert_transactor',
      'global_outcome() _global_outcome()'],
+    ['risk_alert_admin risk_alert_analyst', 'resolve(text,text)'],
+    -- these run with the caller's privileges, and roles that users have granted resolve() need them
+    ['PUBLIC', '_resolve_as_alert() _resolve_as_global()'],
     ['risk_alert_admin',
-     'resolve(text,text) _resolve_branches() _local_outcome() _coordinator_alive()
+     'resolve_global() _resolve_branches() _local_outcome() _coordinator_alive()
       _branch_fate() _hear_by_hand() settle_lost_part() _parts_with() _part_committed()
       _votes_to_commit() _parts_missing() _node_answers()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',

@@ -210,7 +210,7 @@ BEGIN
                     (SELECT pg_catalog.format('Last error of recovery: %s.', k.last_error)
                        FROM risk_alert_internal._recovery_status_for(reader) k
                       WHERE k.last_error IS NOT NULL)),
-                pg_catalog.format('Bring node %1$s back. If it is lost for good, do as the other nodes did, SELECT risk_alert.resolve(%2$L, ''commit'') or SELECT risk_alert.resolve(%2$L, ''abort''), and do not use ROLLBACK PREPARED.',
+                pg_catalog.format('Bring node %1$s back. If it is lost for good, do as the other nodes did, SELECT risk_alert.resolve_global(%2$L, ''commit'') or SELECT risk_alert.resolve_global(%2$L, ''abort''), and do not use ROLLBACK PREPARED.',
                                   r.coordinator, r.transaction))::risk_alert_internal._finding;
             CONTINUE;
         END IF;

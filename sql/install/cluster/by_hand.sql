@@ -1,4 +1,4 @@
--- Heuristic decisions: resolve(gid, 'commit') or 'abort', when the register is unreachable or
+-- Heuristic decisions: resolve_global(gid, 'commit') or 'abort', when the register is unreachable or
 -- against its decision.  Each node sends its own to the others: see src/cluster/recovery/byhand.c.
 
 CREATE TABLE risk_alert.global_by_hand (

@@ -173,7 +173,7 @@ CREATE FUNCTION risk_alert_internal._resolve_branches(gid text, decision text) R
     LANGUAGE c VOLATILE CALLED ON NULL INPUT PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     AS 'MODULE_PATHNAME', 'ra_resolve_branches';
-COMMENT ON FUNCTION risk_alert_internal._resolve_branches(text, text) IS 'internal: see resolve(text, text)';
+COMMENT ON FUNCTION risk_alert_internal._resolve_branches(text, text) IS 'internal: see resolve_global()';
 
 CREATE VIEW risk_alert.stat_recovery AS
     SELECT r.pid, r.rounds, r.committed, r.aborted, r.waiting, r.last_run, r.last_error, r.last_error_at
@@ -246,11 +246,35 @@ COMMENT ON COLUMN risk_alert.global_transactions.since IS
 COMMENT ON COLUMN risk_alert.global_transactions.age IS 'time elapsed since then';
 REVOKE ALL ON risk_alert.global_transactions FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.resolve(gid text, decision text DEFAULT NULL) RETURNS bigint
+CREATE FUNCTION risk_alert.resolve_global(gid text, decision text DEFAULT NULL) RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._resolve_branches(gid, decision);
-COMMENT ON FUNCTION risk_alert.resolve(text, text) IS
+COMMENT ON FUNCTION risk_alert.resolve_global(text, text) IS
     'finishes the branches of a global transaction that are prepared in this database, immediately and irrevocably, '
     'and returns their number. It follows the decision register, which `decision` (commit or abort) must not '
     'contradict. Only if the register is unreachable does `decision` apply, as a heuristic decision';
+REVOKE ALL ON FUNCTION risk_alert.resolve_global(text, text) FROM PUBLIC;
+
+-- PostgreSQL chooses resolve(text, text) for any two untyped arguments, so it serves alerts too.  A caller needs the
+-- privileges for every branch of a CASE.  These two functions, which their SET keeps from being inlined, delay that check.
+CREATE FUNCTION risk_alert_internal._resolve_as_alert(alert_id bigint, outcome text) RETURNS bigint
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    RETURN (SELECT pg_catalog.count(*) FROM risk_alert.resolve(alert_id, outcome));
+COMMENT ON FUNCTION risk_alert_internal._resolve_as_alert(bigint, text) IS 'internal: resolve(text, text) for an alert';
+
+CREATE FUNCTION risk_alert_internal._resolve_as_global(gid text, decision text) RETURNS bigint
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    RETURN risk_alert_internal._resolve_branches(gid, decision);
+COMMENT ON FUNCTION risk_alert_internal._resolve_as_global(text, text) IS 'internal: resolve(text, text) for a global transaction';
+
+CREATE FUNCTION risk_alert.resolve(gid text, decision text DEFAULT NULL) RETURNS bigint
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN CASE WHEN gid ~ '^[-+ ]*[0-9]+ *$' OR decision IN ('true_positive', 'false_positive', 'inconclusive')
+                THEN risk_alert_internal._resolve_as_alert(gid::bigint, decision)
+                ELSE risk_alert_internal._resolve_as_global(gid, decision) END;
+COMMENT ON FUNCTION risk_alert.resolve(text, text) IS
+    'with an alert''s identifier as text and an outcome, closes that alert and returns 1. Otherwise it is the former name '
+    'of resolve_global(). The caller needs the privileges for the one or the other';
 REVOKE ALL ON FUNCTION risk_alert.resolve(text, text) FROM PUBLIC;

@@ -3,7 +3,7 @@
  *	  Heuristic decisions: global transactions that an operator has resolved "by hand".
  *
  * If a register is permanently unreachable, operators finish the branches on each node with
- * resolve().  They may decide differently on different nodes, or the register may come back with
+ * resolve_global().  They may decide differently on different nodes, or the register may come back with
  * the opposite decision.  Therefore:
  *	1. before a node follows its operator, it asks the other nodes what they have done;
  *	2. the decision is recorded in table global_by_hand;
@@ -15,7 +15,7 @@
  *
  * A branch stays finished if the operator's transaction rolls back, so the record must survive too.
  * A background worker therefore commits the record first.  If that fails, the operator's
- * transaction writes it: resolve() is for emergencies, and must not depend on a free worker slot.
+ * transaction writes it: resolve_global() is for emergencies, and must not depend on a free worker slot.
  */
 #include "postgres.h"
 
@@ -157,7 +157,7 @@ report_contradiction(const char *gid, const RaWish *wish, const char *node)
 			 errmsg("node \"%s\" has %s its part of global transaction \"%s\"", node,
 					wish->commit ? "rolled back" : "committed", gid),
 			 wish->force ? 0 :
-			 errhint("Do the same here: SELECT risk_alert.resolve('%s', '%s')", gid,
+			 errhint("Do the same here: SELECT risk_alert.resolve_global('%s', '%s')", gid,
 					 wish->commit ? "abort" : "commit")));
 }
 

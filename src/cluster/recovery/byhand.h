@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 /*
- * The decision that an operator passes to resolve(): 'commit' or 'abort', optionally prefixed with
+ * The decision that an operator passes to resolve_global(): 'commit' or 'abort', optionally prefixed with
  * 'force ' to override what other nodes have done.  ra_wish() parses it; NULL means that no
  * decision is given, and any other text raises an ERROR.
  */

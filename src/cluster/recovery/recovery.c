@@ -765,7 +765,7 @@ find_decision(const Found *found, char **reason)
 	}
 	if (decision == RA_DECISION_NONE && ra_may_be_forgotten(kind, found->prepared))
 	{
-		*reason = psprintf("register %s knows nothing of the transaction, but may have known: the branch is older than decisions are kept; decide with risk_alert.resolve()", decider->name);
+		*reason = psprintf("register %s knows nothing of the transaction, but may have known: the branch is older than decisions are kept; decide with risk_alert.resolve_global()", decider->name);
 		return RA_DECISION_UNKNOWN;
 	}
 	if (decision == RA_DECISION_NONE && kind != RA_REGISTER_LOCAL && (own || over(found, age, reason)))

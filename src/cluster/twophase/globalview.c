@@ -280,7 +280,7 @@ ra_resolve_branches(PG_FUNCTION_ARGS)
 						 errdetail("%s", reason ? reason : "Its register can't be asked."),
 						 errhint("Recovery tries again by itself. If the register is lost for "
 								 "good, decide, and do the same on all nodes: "
-								 "risk_alert.resolve(gid, 'commit') or 'abort'.")));
+								 "risk_alert.resolve_global(gid, 'commit') or 'abort'.")));
 			ereport(WARNING,
 					(errmsg("the register of global transaction \"%s\" could not be asked", name),
 					 errdetail("%s", reason ? reason : "No reason is known.")));

@@ -33,7 +33,7 @@ sub lose_coordinator
 sub resolve
 {
 	my ($node, $gid, $decision) = @_;
-	my $sql = "SELECT risk_alert.resolve('$gid', '$decision')";
+	my $sql = "SELECT risk_alert.resolve_global('$gid', '$decision')";
 	my ($rc, $out, $err) = $node->psql('postgres', $sql);
 	return "$out$err";
 }
@@ -109,15 +109,15 @@ my @orphans = map { "ra:risk_alert:node_z:l:5:1:$_:1" } 1 .. 3;
 my $recorded = 'SELECT decision, decided_by FROM risk_alert.decisions_by_hand WHERE gid =';
 $node_b->safe_psql('postgres', "BEGIN; PREPARE TRANSACTION '$_:1'") foreach @orphans;
 $node_b->safe_psql('postgres', "SET SESSION AUTHORIZATION operator;
-	BEGIN; SELECT risk_alert.resolve('$orphans[0]', 'commit'); ROLLBACK");
+	BEGIN; SELECT risk_alert.resolve_global('$orphans[0]', 'commit'); ROLLBACK");
 is($node_b->safe_psql('postgres', "$recorded '$orphans[0]'"), 'commit|operator',
 	'ROLLBACK leaves the record');
 $node_b->psql('postgres',
-	"SELECT risk_alert.resolve(g, 'abort') FROM unnest(ARRAY['$orphans[1]', 'nonsense']) g");
+	"SELECT risk_alert.resolve_global(g, 'abort') FROM unnest(ARRAY['$orphans[1]', 'nonsense']) g");
 is($node_b->safe_psql('postgres', "$recorded '$orphans[1]'"), "abort|$who",
 	'so does a later row that fails');
 my (undef, undef, $warning) = $node_b->psql('postgres', "BEGIN; LOCK risk_alert.global_by_hand;
-	SELECT risk_alert.resolve('$orphans[2]', 'abort'); COMMIT");
+	SELECT risk_alert.resolve_global('$orphans[2]', 'abort'); COMMIT");
 like($warning, qr/WARNING:  .* is recorded only if this transaction commits/,
 	'if nobody else can write it, the operator is told');
 is($node_b->safe_psql('postgres', "$recorded '$orphans[2]'"), "abort|$who", 'and writes it himself');

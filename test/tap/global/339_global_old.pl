@@ -99,12 +99,12 @@ $_->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)') foreac
 	is($node_c->safe_psql('postgres', "SELECT risk_alert_internal._register_read('paxos', '${gid}1')"), 'abort', 'which its register knows');
 	$prepare->(2);
 	$time->(42);
-	ok(wait_until($node_b, q{SELECT waiting, last_error LIKE '%register paxos knows nothing of the transaction, but may have known: the branch is older than decisions are kept; decide with risk\_alert.resolve()%' FROM risk_alert.stat_recovery}, '1|t'),
+	ok(wait_until($node_b, q{SELECT waiting, last_error LIKE '%register paxos knows nothing of the transaction, but may have known: the branch is older than decisions are kept; decide with risk\_alert.resolve_global()%' FROM risk_alert.stat_recovery}, '1|t'),
 		'one that is older may have been committed: nobody guesses');
 	is($votes->("${gid}2"), '0 0 0', 'nor proposes anything');
 	is($node_b->safe_psql('postgres', q{SELECT gid, state FROM risk_alert.global_transactions}), "${gid}2|in doubt", 'view global_transactions shows it');
 	like($node_b->safe_psql('postgres', q{SELECT level, object, detail, remediation FROM risk_alert.check_setup() WHERE name = 'global_transaction'}),
-		qr/^warning\|\Q${gid}2\E:1\|Node node_a coordinates it; .*older than decisions are kept.*\|.*resolve\('\Q${gid}2\E', 'commit'\)/, 'so does check_setup(), with what to do');
+		qr/^warning\|\Q${gid}2\E:1\|Node node_a coordinates it; .*older than decisions are kept.*\|.*resolve_global\('\Q${gid}2\E', 'commit'\)/, 'so does check_setup(), with what to do');
 	ok(wait_for_logged($node_b, "WARNING:  branch \"${gid}2:1\" of a global transaction is prepared for longer than risk_alert.prepared_warning", 1), 'and the log');
 	($rc, $out, $err) = $node_b->psql('postgres', "\\set VERBOSITY verbose\nSELECT risk_alert.resolve('${gid}2')");
 	like($err, qr/ERROR:  08007:.*older than decisions are kept/s, 'resolve() does not guess either');

@@ -30,7 +30,7 @@ my %helpers = (
 	risk_alert_reader => [ '_items_of', @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
 	public => [ qw(_check_setup _citus_kind _distribution_column _event_id _expression_terms
-		  _proposal_conflict _queued _sees_values _ticket) ]);
+		  _proposal_conflict _queued _resolve_as_alert _resolve_as_global _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
   risk_alert_scorer risk_alert_transactor risk_alert_reader risk_alert_delivery);
@@ -173,6 +173,9 @@ foreach my $role ('public', @groups)
 		{
 			my $kind = $object{$used}{kind};
 
+			# these fail for a caller who lacks the privilege
+			next if $o->{name} =~ /^_resolve_as_/;
+
 			# these check first whether the caller may
 			next if $role ne 'risk_alert_admin'
 			  && "$o->{name} $object{$used}{name}" =~ /^(?:_publish_entries\ _publish_list
@@ -252,7 +255,9 @@ foreach my $role ('public', @groups)
 	}
 	is("@refused", join(' ', map { $_->{name} } grep { !$needs{$role}{ $_->{oid} } } @tried),
 		"$role: may call and read that");
-	is("@helpers", '', '  with the helpers that it takes');
+
+	# an analyst may call resolve(text, text) for an alert, but not for a global transaction
+	is("@helpers", $role eq 'risk_alert_analyst' ? 'resolve: _resolve_branches' : '', '  with the helpers that it takes');
 }
 
 $node->stop;
