@@ -133,7 +133,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._change_statements(text, jsonb) IS
     'internal: the statements for the changes of configure(); refuses objects that are not as expected';
 
--- Screens and deadlines are not part of the rule set, so the stream's lock does not cover them.
+-- The stream's lock covers neither deadlines nor a screen's trigger that is changed by hand.
 CREATE FUNCTION risk_alert_internal._lock_configuration(stream_name text, changes jsonb, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp

@@ -86,7 +86,10 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._put_definition(text, jsonb, regrole) IS
     'internal: makes a stream''s configuration that of a definition, and returns its version';
 
--- Locks a stream's configuration, which is to be read and then changed
+-- Locks a stream's configuration, which is to be read and then changed.
+--
+-- Every function that changes a stream or its screen locks in this order: the stream's row, here or in _begin_change();
+-- the stream's table; the tables that it references.  Payments and the worker lock the tables in that order too.
 CREATE FUNCTION risk_alert_internal._lock_stream(stream_name text) RETURNS risk_alert.stream
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -233,7 +233,7 @@ CREATE FUNCTION risk_alert_internal._add_screen(
 AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
-    s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    s risk_alert.stream := risk_alert_internal._lock_stream(stream_name);
     t record;
 BEGIN
     PERFORM risk_alert_internal._not_null('on_deny,concurrency,on_failure,updates',
@@ -296,7 +296,7 @@ CREATE FUNCTION risk_alert_internal._alter_screen(
 AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
-    s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    s risk_alert.stream := risk_alert_internal._lock_stream(stream_name);
     options jsonb;
     screens jsonb;
 BEGIN
@@ -356,7 +356,7 @@ CREATE FUNCTION risk_alert_internal._drop_screen(stream_name text, ticket bigint
 AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
-    s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    s risk_alert.stream := risk_alert_internal._lock_stream(stream_name);
     screens jsonb;
 BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);

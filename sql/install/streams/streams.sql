@@ -816,6 +816,11 @@ BEGIN
         RAISE NOTICE 'stream "%" is dropped on this node only', s.name
             USING HINT = format('SELECT risk_alert.unwatch(%L) -- on each other node', s.name);
     END IF;
+
+    -- DROP TRIGGER needs this lock.  Take it before any row or referenced table that its holders may go on to wait for.
+    IF risk_alert_internal._qualified(s.relation) IS NOT NULL AND NOT risk_alert_internal._is_citus_copy(s.relation) THEN
+        EXECUTE format('LOCK TABLE ONLY %s IN ACCESS EXCLUSIVE MODE', risk_alert_internal._qualified(s.relation));
+    END IF;
     IF EXISTS (SELECT FROM risk_alert.review r WHERE r.stream_id = s.stream_id AND r.state = 'waiting') THEN
         RAISE WARNING 'payments of stream "%" still wait for a verdict, and will get none', s.name
             USING DETAIL = 'Their rows stay marked for review.',
@@ -890,7 +895,7 @@ DECLARE
 BEGIN
     IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay,
                     review_within, on_review_timeout, set_later, payload) = 0 THEN
-        s := risk_alert_internal._find_stream(stream_name);
+        s := risk_alert_internal._lock_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
         PERFORM risk_alert_internal._attach(s.relation);
