@@ -28,6 +28,7 @@
 #include "cluster/recovery/part.h"
 #include "cluster/twophase/xact.h"
 #include "features/eval/budget.h"
+#include "features/eval/owner_session.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/xact_cache.h"
@@ -74,6 +75,7 @@ static void subxact_callback(SubXactEvent event, SubTransactionId subid, SubTran
  * after it from bottom to top.
  */
 static const RaCommandHandler command_handlers[] = {
+	ra_owner_session_command,	/* restrict the commands of a verdict's triggers */
 	ra_part_command,			/* record a branch of a global transaction before PREPARE */
 	ra_screen_follow_command,	/* keep column names in screen() triggers up to date */
 	ra_screen_audit_command,	/* record changes of screens in the audit log */

@@ -38,6 +38,7 @@
 #include "cluster/twophase/globalstate.h"
 #include "features/cache/cache.h"
 #include "features/define/name_score.h"
+#include "features/eval/settings.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/running.h"
 #include "features/overlay/source_changes.h"
@@ -193,6 +194,7 @@ _PG_init(void)
 	shmem_request_hook = shmem_request;
 	prev_shmem_startup = shmem_startup_hook;
 	shmem_startup_hook = shmem_startup;
+	ra_settings_init();
 	ra_invalidate_init();
 	ra_untriggered_init();
 	ra_replication_init();

@@ -24,7 +24,7 @@ BEGIN
             END LOOP;
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
-                       risk_alert.stream_option, risk_alert.clearance, risk_alert.followed;
+                       risk_alert.stream_option, risk_alert.clearance, risk_alert.followed, risk_alert.review;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -33,3 +33,6 @@ BEGIN
     PERFORM pg_catalog.set_config('lock_timeout', before, true);
 END
 $locks$;
+
+ALTER TABLE risk_alert.review ADD COLUMN revision int NOT NULL DEFAULT 0, ADD COLUMN unfinished int NOT NULL DEFAULT 0,
+    ADD COLUMN obstacle text, ADD COLUMN error text;

@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "catalog/objectaddress.h"
 #include "catalog/pg_type.h"
 #include "funcapi.h"
 #include "utils/array.h"
@@ -25,29 +26,33 @@
 #include "capture/stream.h"
 #include "features/define/json.h"
 #include "features/eval/identity.h"
+#include "features/eval/trial.h"
 #include "rules/api/assess.h"
 #include "rules/api/recheck.h"
 #include "rules/api/visible.h"
 #include "rules/load/version.h"
 #include "rules/newrow/session_windows.h"
+#include "rules/score/unknown.h"
 #include "rules/score/waited.h"
 
 #define VALUE_MAX 10000			/* longest text shown, in bytes */
-#define RESULT_COLUMNS 7
+#define RESULT_COLUMNS 9
 
 PG_FUNCTION_INFO_V1(ra_score_again);
 
 static void assess_afresh(RaRuleSet *rs, RaRow *row, RaRow *screened, RaScore *score);
+static char *describe_obstacle(const RaRuleSet *rs, const RaScore *score);
 static Datum function_names(const List *calls);
 
 
 /*
  * risk_alert_internal._score_again(stream text, event_key text, version bigint, clock timestamptz,
  * wait bigint, OUT score int, OUT rules text[], OUT features jsonb, OUT event jsonb,
- * OUT functions text, OUT restored xid, OUT pairs text[])
+ * OUT functions text, OUT restored xid, OUT pairs text[], OUT unknown text[], OUT obstacle text)
  *
  * Score the event as of its own time.  Returns NULL if the event no longer exists.  If the stream
  * comes from a dump, "restored" is the transaction that created its trigger, after all the rows.
+ * "unknown" lists the rules that could not be evaluated; for "obstacle", see describe_obstacle().
  */
 Datum
 ra_score_again(PG_FUNCTION_ARGS)
@@ -68,6 +73,7 @@ ra_score_again(PG_FUNCTION_ARGS)
 	bool		nulls[RESULT_COLUMNS] = {false};
 	Datum	   *names;
 	uint64		restored = PG_UINT64_MAX;
+	char	   *obstacle;
 	int			level;
 	ListCell   *lc;
 
@@ -124,6 +130,10 @@ ra_score_again(PG_FUNCTION_ARGS)
 	}
 	values[5] = TransactionIdGetDatum((TransactionId) restored);
 	nulls[5] = restored == PG_UINT64_MAX;
+	values[7] = PointerGetDatum(strlist_to_textarray(ra_rule_names(rs, score.unknown)));
+	obstacle = describe_obstacle(rs, &score);
+	values[8] = obstacle != NULL ? CStringGetTextDatum(obstacle) : (Datum) 0;
+	nulls[8] = obstacle == NULL;
 	ra_settings_leave(level);
 	return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls));
 }
@@ -146,6 +156,24 @@ assess_afresh(RaRuleSet *rs, RaRow *row, RaRow *screened, RaScore *score)
 
 	/* another rule set may later be allocated at the same address */
 	ra_session_windows_forget();
+}
+
+/* Say why a rule is unknown.  Returns NULL if none is, or only because of the event's data. */
+static char *
+describe_obstacle(const RaRuleSet *rs, const RaScore *score)
+{
+	for (int r = -1; (r = bms_next_member(score->unknown, r)) >= 0;)
+	{
+		const char *error = rs->rules[r].error;
+
+		if (r == score->failed && !ra_is_caused_by_values(score->errcode))
+			error = score->error;
+		else if (bms_is_member(r, score->lacking))
+			error = "a node does not answer";
+		if (error != NULL)
+			return psprintf("rule \"%s\": %s", rs->rules[r].expr.name, error);
+	}
+	return NULL;
 }
 
 /* List the functions of RaStableCalls as a text, each once */

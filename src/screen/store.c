@@ -6,7 +6,7 @@
  * row-level security apply.  The stream's key makes a repeated call harmless: ON CONFLICT leaves the
  * stored row alone, and waits for a transaction that is still inserting it.
  *
- * The verdict of a review is written in the same way, but with the rights of the table's owner.
+ * The verdict of a review is written in the same way, but as the table's owner (owner_session.c).
  */
 #include "postgres.h"
 
@@ -22,7 +22,6 @@
 #include "utils/date.h"
 #include "utils/datetime.h"
 #include "utils/fmgroids.h"
-#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -38,6 +37,7 @@
 #include "capture/stream.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
+#include "features/eval/owner_session.h"
 #include "features/table/equality.h"
 #include "rules/api/event.h"
 #include "rules/api/generated.h"
@@ -91,7 +91,16 @@ typedef struct Statement
 {
 	StringInfoData sql;
 	List	   *args;			/* RaEventFields */
+	bool		unforced;		/* the table's forced row-level security does not apply */
 } Statement;
+
+/* The argument of update_decision() */
+typedef struct Verdict
+{
+	const Target *target;
+	List	   *key;
+	const char *decision;
+} Verdict;
 
 PG_FUNCTION_INFO_V1(ra_check_events);
 PG_FUNCTION_INFO_V1(ra_decide_event);
@@ -111,7 +120,7 @@ static Writing writing;
 
 static bool select_answer(const Target *target, List *key, const char *locking);
 static char *stored_decision(void);
-static void update_decision(const Target *target, List *key, char *decision);
+static void update_decision(void *arg);
 static Target open_target(FunctionCallInfo fcinfo);
 static void find_screens(Target *target, bool disabled_too);
 static void require_marking_screen(const Target *target);
@@ -125,6 +134,7 @@ static Statement insert_statement(const Target *target, List *fields);
 static void append_answer(const Target *target, Statement *statement);
 static void append_key_condition(const Target *target, Statement *statement, List *key);
 static uint64 run(const Target *target, const Statement *statement);
+static SPIPlanPtr prepare_unforced(const char *sql, int n, Oid *types);
 static void rethrow_with_column(const Target *target);
 static bool find_stored(const Target *target, List *fields);
 static bool is_same_value(Form_pg_attribute att, Datum a, Datum b);
@@ -327,15 +337,16 @@ ra_stored_decision(PG_FUNCTION_ARGS)
  * _write_verdict(stream, event_key, decision): lock a row, and give it the decision if it is marked
  * for review or not at all.  Returns the decision that it has then, or the given one if the row is
  * gone.  Any value of the application's other than approve, such as "cancelled", counts as deny.
+ * With the decision "review", the row is only locked.
  */
 Datum
 ra_write_verdict(PG_FUNCTION_ARGS)
 {
 	Target		target = open_target(fcinfo);
 	char	   *decision = text_to_cstring(PG_GETARG_TEXT_PP(2));
-	const char *schema = quote_identifier(get_namespace_name(RelationGetNamespace(target.rel)));
 	RaIdentity	caller;
 	List	   *key;
+	bool		writes = false;
 
 	if (target.screen.decision_attno == 0 && target.screen.result_attno == 0)
 		find_screens(&target, true);
@@ -349,10 +360,6 @@ ra_write_verdict(PG_FUNCTION_ARGS)
 				 errhint("Give it one with risk_alert.add_screen() or "
 						 "risk_alert.alter_screen().")));
 	ra_owner_become(target.rel->rd_rel->relowner, &caller);
-
-	/* the application's triggers may rely on a usual path; the caller's must not be trusted */
-	(void) set_config_option("search_path", psprintf("\"$user\", %s, public, pg_temp", schema),
-							 PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 	key = key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1)));
 	SPI_connect();
 	if (select_answer(&target, key, " FOR NO KEY UPDATE"))
@@ -362,10 +369,12 @@ ra_write_verdict(PG_FUNCTION_ARGS)
 		if (present != NULL && !ra_names_decision(present, RA_REVIEW))
 			decision = ra_names_decision(present, RA_APPROVE) ? "approve" : "deny";
 		else
-			update_decision(&target, key, decision);
+			writes = !ra_names_decision(decision, RA_REVIEW);
 	}
 	SPI_finish();
 	ra_unbecome(&caller);
+	if (writes)
+		ra_in_owner_session(target.rel, update_decision, &(Verdict) {&target, key, decision});
 	table_close(target.rel, NoLock);
 	PG_RETURN_TEXT_P(cstring_to_text(decision));
 }
@@ -400,14 +409,20 @@ stored_decision(void)
 
 /* Write a decision to the screen's columns, and check that the row has kept it */
 static void
-update_decision(const Target *target, List *key, char *decision)
+update_decision(void *arg)
 {
+	const Verdict *verdict = arg;
+	const Target *target = verdict->target;
+	const char *decision = verdict->decision;
 	AttrNumber	attno = target->screen.decision_attno;
 	const char *result = quoted(target, target->screen.result_attno);
 	Statement	update = {0};
 	Writing		outer = writing;
 	volatile bool updated = false;
 
+	/* no policy may hide the payment itself, but the actions of a rewrite rule must obey theirs */
+	update.unforced = target->rel->rd_rules == NULL;
+	SPI_connect();
 	initStringInfo(&update.sql);
 	appendStringInfo(&update.sql, "UPDATE %s SET ", target->table);
 	if (attno != 0)
@@ -418,7 +433,7 @@ update_decision(const Target *target, List *key, char *decision)
 		appendStringInfo(&update.sql,
 						 "%s = COALESCE(%s::pg_catalog.jsonb, '{}') OPERATOR(pg_catalog.||)"
 						 " '{\"decision\": \"%s\", \"reviewed\": true}'", result, result, decision);
-	append_key_condition(target, &update, key);
+	append_key_condition(target, &update, verdict->key);
 	appendStringInfoString(&update.sql, " RETURNING ");
 	append_answer(target, &update);
 	writing = (Writing) {target->stream_id, ra_trigger_depth() + 1};
@@ -438,6 +453,7 @@ update_decision(const Target *target, List *key, char *decision)
 				 errmsg("the verdict could not be written to table %s", target->table),
 				 errdetail("A trigger has skipped the update, or has changed the decision."),
 				 errhint("Let the table's triggers pass an update of the screen's columns.")));
+	SPI_finish();
 }
 
 bool
@@ -772,10 +788,12 @@ run(const Target *target, const Statement *statement)
 	PG_TRY();
 	{
 		/* a call from a trigger must not replace the kept plan that is running */
-		if ((nested ?
-			 SPI_execute_with_args(statement->sql.data, n, types, values, nulls, false, 0) :
-			 SPI_execute_plan(ra_plan_of_text(statement->sql.data, n, types, 0), values, nulls,
-							  false, 0)) < 0)
+		const char *sql = statement->sql.data;
+		SPIPlanPtr	plan = statement->unforced ? prepare_unforced(sql, n, types) :
+			nested ? NULL : ra_plan_of_text(sql, n, types, 0);
+
+		if ((plan != NULL ? SPI_execute_plan(plan, values, nulls, false, 0) :
+			 SPI_execute_with_args(sql, n, types, values, nulls, false, 0)) < 0)
 			elog(ERROR, "could not write an event of stream \"%s\"", target->name);
 	}
 	PG_CATCH();
@@ -789,6 +807,22 @@ run(const Target *target, const Statement *statement)
 	PG_END_TRY();
 	running = nested;
 	return SPI_processed;
+}
+
+/*
+ * Prepare a statement of the table's owner without the table's policies.  They are added during
+ * parsing, which is not repeated for a plan that is not kept, so triggers are not affected.
+ */
+static SPIPlanPtr
+prepare_unforced(const char *sql, int n, Oid *types)
+{
+	RaIdentity	owner;
+	SPIPlanPtr	plan;
+
+	ra_owner_become(GetUserId(), &owner);
+	plan = SPI_prepare(sql, n, types);
+	ra_unbecome(&owner);
+	return plan;
 }
 
 /* Throw the current error again, with the column's name if it is of a CHECK on only one column */

@@ -124,9 +124,14 @@ ra_deadlines_tick(void)
 {
 	static TimestampTz next = 0;
 
-	if (is_due(&next, DEADLINES_MS))
-		(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review WHERE due_at <= now())",
-					   ra_deadlines_start);
+	if (is_due(&next, DEADLINES_MS) &&
+		run_job("SELECT EXISTS (SELECT FROM risk_alert.review WHERE due_at <= now())", NULL))
+	{
+		(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review"
+					   " WHERE due_at <= now() AND unfinished = 0)", ra_deadlines_start);
+		(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review"
+					   " WHERE due_at <= now() AND unfinished > 0)", ra_slow_deadlines_start);
+	}
 }
 
 /*

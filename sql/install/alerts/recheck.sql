@@ -7,7 +7,8 @@
 CREATE FUNCTION risk_alert_internal._score_again(stream text, event_key text, version bigint,
                                                  clock timestamptz, wait bigint, OUT score int, OUT rules text[],
                                                  OUT features jsonb, OUT event jsonb,
-                                                 OUT functions text, OUT restored xid, OUT pairs text[])
+                                                 OUT functions text, OUT restored xid, OUT pairs text[],
+                                                 OUT unknown text[], OUT obstacle text)
     RETURNS record
     LANGUAGE c STABLE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_score_again';
 COMMENT ON FUNCTION risk_alert_internal._score_again(text, text, bigint, timestamptz, bigint) IS

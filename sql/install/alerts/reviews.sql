@@ -5,7 +5,7 @@
 -- webhooks take it.
 --
 -- Locking: the payment's row comes before the row of its review, as in the application's own transactions.
--- Only _expire_review() takes them the other way round.  It skips locked reviews, and waits just 20 ms for a payment.
+-- _claim_review() locks a review alone, but waits for nothing and commits at once.
 
 CREATE TABLE risk_alert.review (
     stream_id     int NOT NULL,
@@ -20,6 +20,10 @@ CREATE TABLE risk_alert.review (
     decided_by    name,
     decided_at    timestamptz,
     change_id     bigint,
+    revision      int NOT NULL DEFAULT 0,
+    unfinished    int NOT NULL DEFAULT 0,
+    obstacle      text,
+    error         text,
     PRIMARY KEY (stream_id, event_id)
 );
 CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
@@ -38,6 +42,10 @@ COMMENT ON COLUMN risk_alert.review.due_at IS 'the deadline, or when to try agai
 COMMENT ON COLUMN risk_alert.review.decided_by IS 'the analyst; NULL if the deadline has decided';
 COMMENT ON COLUMN risk_alert.review.decided_at IS 'when the verdict was given';
 COMMENT ON COLUMN risk_alert.review.change_id IS 'the line of the alert''s history that has the verdict and its note';
+COMMENT ON COLUMN risk_alert.review.revision IS 'how often a change of the payment has renewed the review';
+COMMENT ON COLUMN risk_alert.review.unfinished IS 'attempts at the deadline that have not returned, including a running one';
+COMMENT ON COLUMN risk_alert.review.obstacle IS 'why the latest attempt has failed';
+COMMENT ON COLUMN risk_alert.review.error IS 'the message of its error, which may quote values';
 COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';
 COMMENT ON INDEX risk_alert.review_waiting IS 'finds the waiting payments';
 COMMENT ON INDEX risk_alert.review_key IS 'finds the review of a payment';
@@ -103,6 +111,7 @@ COMMENT ON FUNCTION risk_alert_internal._change_reviews(risk_alert.stream, inter
     'internal: sets how long payments wait for a verdict, and what happens then';
 
 -- A payment that is screened again keeps its deadline while it waits.  After an approval it gets a new review, but a denial stays.
+-- Unlike a query, ON CONFLICT takes no predicate lock, so SERIALIZABLE transactions that only insert do not conflict here.
 CREATE FUNCTION risk_alert_internal._begin_review(of_stream int, key text, at timestamptz, within interval, by_default text,
                                                   is_update bool, unscored_change bool) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -110,27 +119,23 @@ CREATE FUNCTION risk_alert_internal._begin_review(of_stream int, key text, at ti
 AS $$
 DECLARE
     moment CONSTANT timestamptz := clock_timestamp();
-    id CONSTANT text := risk_alert_internal._event_id(key);
-    r risk_alert.review;
     had bool;
 BEGIN
-    SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, id) FOR UPDATE;
-    had := FOUND;
-    IF r.state = 'denied' AND is_update THEN
-        PERFORM risk_alert_internal._repeat_verdict(of_stream, key);
-        RETURN false;
-    ELSIF r.state IS DISTINCT FROM 'waiting' THEN
-        r := ROW(of_stream, id, key, at, 'waiting', moment, moment + within, by_default, moment + within);
-    END IF;
-    IF unscored_change THEN
-        r.on_timeout := 'deny';
-    END IF;
-    INSERT INTO risk_alert.review
-        VALUES (of_stream, id, key, at, 'waiting', r.waiting_since, r.deadline, r.on_timeout, r.due_at)
+    INSERT INTO risk_alert.review AS t
+        VALUES (of_stream, risk_alert_internal._event_id(key), key, at, 'waiting', moment, moment + within,
+                CASE WHEN unscored_change THEN 'deny' ELSE by_default END, moment + within)
         ON CONFLICT (stream_id, event_id) DO UPDATE
-           SET (event_time, state, waiting_since, deadline, on_timeout, due_at, decided_by, decided_at, change_id)
-             = (at, 'waiting', r.waiting_since, r.deadline, r.on_timeout, r.due_at, NULL, NULL, NULL);
-    RETURN had;
+           SET (event_time, state, revision, decided_by, decided_at, change_id) = (at, 'waiting', t.revision + 1, NULL, NULL, NULL),
+               (waiting_since, deadline, due_at, unfinished, obstacle, error) = (
+                   SELECT k.waiting_since, k.deadline, k.due_at, k.unfinished, k.obstacle, k.error
+                     FROM unnest(ARRAY[CASE t.state WHEN 'waiting' THEN t ELSE excluded END]) k),
+               on_timeout = CASE WHEN t.state = 'waiting' AND NOT unscored_change THEN t.on_timeout ELSE excluded.on_timeout END
+         WHERE NOT (t.state = 'denied' AND is_update)
+        RETURNING t.revision > 0 INTO had;
+    IF NOT FOUND THEN
+        PERFORM risk_alert_internal._repeat_verdict(of_stream, key);
+    END IF;
+    RETURN had IS TRUE;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._begin_review(int, text, timestamptz, interval, text, bool, bool) IS
@@ -221,46 +226,66 @@ COMMENT ON FUNCTION risk_alert_internal._shown_hits(risk_alert.review) IS
     'internal: the digests of the hits that alerts show for a payment; NULL if it has no alert yet';
 
 -- Returns the sanctions rule that forbids approving a waiting payment: one that denies it, or one with a hit that no alert
--- shows.  Its payee may have been listed, or its row updated, while it waited.
-CREATE FUNCTION risk_alert_internal._new_sanctions_hit(s risk_alert.stream, r risk_alert.review) RETURNS name
+-- shows.  Its payee may have been listed, or its row updated, while it waited.  If "shown" is NULL, only a denial counts.
+-- Raises an error if such a rule cannot be evaluated.
+CREATE FUNCTION risk_alert_internal._new_sanctions_hit(s risk_alert.stream, r risk_alert.review, shown text[]) RETURNS name
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     names CONSTANT name[] := ARRAY(SELECT f.name FROM risk_alert.reference f
                                     WHERE f.stream_id = s.stream_id AND risk_alert_internal._is_sanctions_table(f.relation));
-    shown CONSTANT text[] := risk_alert_internal._shown_hits(r);
     fired name;
+    is_unknown bool;
 BEGIN
     IF names = '{}' THEN
         RETURN NULL;
     END IF;
-    SELECT t.name INTO fired
+    SELECT t.name, t.name = ANY (n.unknown) INTO fired, is_unknown
       FROM risk_alert_internal._score_again(s.name, r.event_key, s.version, r.waiting_since, 0) n, risk_alert.rule t
-     WHERE (t.stream_id, t.status) = (s.stream_id, 'active') AND t.name = ANY (n.rules)
-       AND (t.decision = 'deny' OR (t.decision = 'review' AND NOT n.pairs <@ shown))
-       AND EXISTS (SELECT FROM unnest(names) f WHERE risk_alert_internal._mentions_reference(f, t.condition));
+     WHERE (t.stream_id, t.status) = (s.stream_id, 'active') AND t.decision IN ('deny', 'review')
+       AND (t.name = ANY (n.unknown) OR (t.name = ANY (n.rules) AND (t.decision = 'deny' OR NOT n.pairs <@ shown)))
+       AND EXISTS (SELECT FROM unnest(names) f WHERE risk_alert_internal._mentions_reference(f, t.condition))
+     ORDER BY 2, 1;
+    IF is_unknown THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('sanctions rule "%s" could not be evaluated', fired),
+            DETAIL = 'A payment is not approved without that check.',
+            HINT = format('SELECT * FROM risk_alert.explain_event(%L, %L)', s.name, r.event_key);
+    END IF;
     RETURN fired;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._new_sanctions_hit(risk_alert.stream, risk_alert.review) IS
+COMMENT ON FUNCTION risk_alert_internal._new_sanctions_hit(risk_alert.stream, risk_alert.review, text[]) IS
     'internal: the rule that has found a sanctions hit for a payment while it waited, or NULL';
 
 -- Returns NULL if the deadline may approve the payment.  References, lists and windows may have changed while it waited.
+-- Raises an error if that cannot be told now.
 CREATE FUNCTION risk_alert_internal._objection(s risk_alert.stream, r risk_alert.review) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    objection text;
+    n record;
 BEGIN
-    RETURN COALESCE(
-        (SELECT CASE WHEN bool_or(a.outcome = 'true_positive') THEN 'its alert is a true positive'
-                     WHEN bool_or(e.pairs <> '{}' AND a.outcome IS DISTINCT FROM 'false_positive') THEN 'it has a hit on a list' END
-           FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
-          WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time) AND e.wait >= 0),
-        (SELECT 'the rules deny it' FROM risk_alert_internal._score_again(s.name, r.event_key, s.version, r.waiting_since, 0) n
-          WHERE risk_alert_internal._rules_deny(r) OR n.score >= s.deny_at OR EXISTS (
-                    SELECT FROM risk_alert.rule t WHERE t.stream_id = s.stream_id AND t.name = ANY (n.rules) AND t.decision = 'deny')),
-        CASE WHEN risk_alert_internal._new_sanctions_hit(s, r) IS NOT NULL THEN 'it has a hit on a list' END);
+    SELECT CASE WHEN bool_or(a.outcome = 'true_positive') THEN 'its alert is a true positive'
+                WHEN bool_or(e.pairs <> '{}' AND a.outcome IS DISTINCT FROM 'false_positive') THEN 'it has a hit on a list'
+                WHEN bool_or(e.decision = 'deny') THEN 'the rules deny it' END INTO objection
+      FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
+     WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time) AND e.wait >= 0;
+    IF objection IS NOT NULL THEN
+        RETURN objection;
+    END IF;
+    SELECT * INTO n FROM risk_alert_internal._score_again(s.name, r.event_key, s.version, r.waiting_since, 0);
+    IF n.obstacle IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = n.obstacle;
+    END IF;
+    RETURN CASE WHEN n.score >= s.deny_at OR EXISTS (
+                         SELECT FROM risk_alert.rule t WHERE t.stream_id = s.stream_id AND t.name = ANY (n.rules) AND t.decision = 'deny')
+                THEN 'the rules deny it'
+                WHEN risk_alert_internal._new_sanctions_hit(s, r, COALESCE(risk_alert_internal._shown_hits(r), '{}')) IS NOT NULL
+                THEN 'it has a hit on a list' END;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._objection(risk_alert.stream, risk_alert.review) IS
@@ -285,13 +310,14 @@ DECLARE
     states CONSTANT jsonb := '{"approve": "approved", "deny": "denied"}';
     id CONSTANT text := risk_alert_internal._event_id(key);
     r risk_alert.review;
-    version xid := (SELECT t.xmin FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id));
+    seen int;
     written text;
     hit name;
     of_alert bigint;
 BEGIN
     SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
     IF r.state = 'waiting' THEN
+        seen := r.revision;
         written := risk_alert_internal._write_verdict(s.name, key, wanted);
         SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id) FOR UPDATE;
     END IF;
@@ -314,12 +340,11 @@ BEGIN
             MESSAGE = format('the row of event "%s" is no longer marked for review', left(key, 100)),
             DETAIL = format('An UPDATE has given it a decision that counts as %s.', written),
             HINT = format('SELECT risk_alert.%s_event(%L, %L)', written, s.name, key);
-    ELSIF written = 'approve' AND analyst IS NOT NULL AND r.due_at = r.deadline AND NOT EXISTS (
-              SELECT FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id) AND t.xmin = version) THEN
+    ELSIF written = 'approve' AND analyst IS NOT NULL AND r.revision <> seen THEN
         RAISE serialization_failure USING
             MESSAGE = format('event "%s" has just been changed', left(key, 100)), HINT = 'Look at it again before you approve it.';
     ELSIF written = 'approve' AND analyst IS NOT NULL THEN
-        hit := risk_alert_internal._new_sanctions_hit(s, r);
+        hit := risk_alert_internal._new_sanctions_hit(s, r, risk_alert_internal._shown_hits(r));
         IF hit IS NOT NULL THEN
             RAISE object_not_in_prerequisite_state USING
                 MESSAGE = format('event "%s" cannot be approved, since rule "%s" has a sanctions hit for it by now', left(key, 100), hit),
@@ -338,7 +363,8 @@ BEGIN
           FROM risk_alert.alert a WHERE a.alert_id = of_alert
         RETURNING change_id, changed_at INTO STRICT r.change_id, r.decided_at;
     UPDATE risk_alert.review t
-       SET (state, due_at, decided_by, decided_at, change_id) = (states ->> written, NULL, analyst, r.decided_at, r.change_id)
+       SET (state, due_at, decided_by, decided_at, change_id) = (states ->> written, NULL, analyst, r.decided_at, r.change_id),
+           (unfinished, obstacle, error) = (0, NULL, NULL)
      WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
     IF analyst IS NOT NULL THEN
         PERFORM risk_alert_internal._confirm_events(ARRAY[of_alert], written = 'deny', key);
@@ -352,8 +378,34 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._end_review(risk_alert.stream, text, text, text, name) IS
     'internal: gives a waiting payment its verdict';
 
--- Called again and again by the process in src/worker/jobs/stepwise.c.  A payment that is locked or fails holds up no other.
-CREATE FUNCTION risk_alert_internal._expire_review() RETURNS bool
+-- Chooses a review for src/worker/jobs/stepwise.c, and records the attempt as unfinished.  Reviews that have failed come
+-- last.  Only the "slow" process takes those with unfinished attempts.  It then helps with the others, since the cause may
+-- be that a new process takes long to load the rules.
+CREATE FUNCTION risk_alert_internal._claim_review(slow bool) RETURNS TABLE (of_stream int, id text, seconds int)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    SET LOCAL synchronous_commit = off;
+    FOR turn IN (NOT slow)::int .. 2 LOOP
+        SELECT t.stream_id, t.event_id, 4 ^ LEAST(t.unfinished, 3) INTO of_stream, id, seconds FROM risk_alert.review t
+         WHERE t.due_at <= now() AND turn = CASE WHEN t.unfinished > 0 THEN 0 WHEN t.obstacle IS NULL THEN 1 ELSE 2 END
+         ORDER BY t.due_at LIMIT 1 FOR UPDATE SKIP LOCKED;
+        CONTINUE WHEN NOT FOUND;
+        UPDATE risk_alert.review t
+           SET unfinished = t.unfinished + 1, due_at = clock_timestamp() + make_interval(secs => 2 * seconds),
+               obstacle = CASE turn WHEN 0 THEN 'A trigger or rule takes too long, or ends its process' ELSE t.obstacle END,
+               error = CASE WHEN turn > 0 THEN t.error END
+         WHERE (t.stream_id, t.event_id) = (of_stream, id);
+        RETURN NEXT;
+        EXIT;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._claim_review(bool) IS
+    'internal: the next review whose deadline has passed, if any, and the time allowed for ending it';
+
+CREATE FUNCTION risk_alert_internal._expire_review(of_stream int, id text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET lock_timeout = '20ms'
@@ -362,37 +414,46 @@ DECLARE
     r risk_alert.review;
     s risk_alert.stream;
     objection text;
-    pause interval;
+    trouble text := 'A row cannot be locked';
+    is_brief bool;
 BEGIN
-    SELECT * INTO r FROM risk_alert.review t WHERE t.due_at <= now() ORDER BY t.due_at LIMIT 1 FOR UPDATE SKIP LOCKED;
-    IF NOT FOUND THEN
-        RETURN false;
+    PERFORM risk_alert_internal._write_verdict(m.name, t.event_key, 'review')
+       FROM risk_alert.review t JOIN risk_alert.stream m USING (stream_id) WHERE (t.stream_id, t.event_id) = (of_stream, id);
+
+    -- a verdict since the claim has reset the counter
+    SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, id) AND t.unfinished > 0 FOR UPDATE;
+    SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = of_stream;
+    IF (r.state, r.on_timeout) = ('waiting', 'approve') THEN
+        trouble := 'The rules cannot be evaluated';
+        objection := risk_alert_internal._objection(s, r);
     END IF;
-    SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = r.stream_id;
-    SET CONSTRAINTS ALL IMMEDIATE;      -- see _give_verdict()
-    BEGIN
-        IF r.state <> 'waiting' THEN
-            PERFORM risk_alert_internal._write_verdict(s.name, r.event_key, CASE r.state WHEN 'denied' THEN 'deny' ELSE 'approve' END);
-            UPDATE risk_alert.review t SET due_at = NULL WHERE (t.stream_id, t.event_id) = (r.stream_id, r.event_id);
-        ELSE
-            objection := CASE r.on_timeout WHEN 'approve' THEN risk_alert_internal._objection(s, r) END;
-            PERFORM risk_alert_internal._end_review(s, r.event_key, CASE WHEN objection IS NULL THEN r.on_timeout ELSE 'deny' END,
-                                                    concat_ws(', and ', 'the deadline has passed', objection), NULL);
-        END IF;
-    EXCEPTION
-        WHEN lock_not_available OR deadlock_detected THEN
-            pause := '1 second';
-        WHEN OTHERS THEN
-            pause := '30 seconds';
-            RAISE WARNING 'could not end a review of stream "%": %', s.name, SQLERRM;
-    END;
-    UPDATE risk_alert.review t SET due_at = clock_timestamp() + pause
-     WHERE pause IS NOT NULL AND (t.stream_id, t.event_id) = (r.stream_id, r.event_id);
-    RETURN true;
+    trouble := 'The verdict cannot be written';
+    IF r.state = 'waiting' THEN
+        PERFORM risk_alert_internal._end_review(s, r.event_key, CASE WHEN objection IS NULL THEN r.on_timeout ELSE 'deny' END,
+                                                concat_ws(', and ', 'the deadline has passed', objection), NULL);
+    ELSIF r.state IS NOT NULL THEN
+        PERFORM risk_alert_internal._write_verdict(s.name, r.event_key, CASE r.state WHEN 'denied' THEN 'deny' ELSE 'approve' END);
+        UPDATE risk_alert.review t SET (due_at, unfinished, obstacle, error) = (NULL, 0, NULL, NULL)
+         WHERE (t.stream_id, t.event_id) = (of_stream, id);
+    END IF;
+EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
+    is_brief := SQLSTATE IN ('55P03', '40P01');         -- a lock timeout or a deadlock
+    IF NOT is_brief AND r.error IS DISTINCT FROM left(SQLERRM, 500) THEN
+        RAISE WARNING 'could not end a review of stream "%": %',
+            (SELECT t.name FROM risk_alert.stream t WHERE t.stream_id = of_stream), SQLERRM;
+    END IF;
+
+    -- after other errors, the pause grows with the delay
+    PERFORM FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, id) AND t.unfinished > 0 FOR UPDATE SKIP LOCKED;
+    UPDATE risk_alert.review t
+       SET unfinished = t.unfinished - 1, obstacle = trouble, error = left(SQLERRM, 500),
+           due_at = clock_timestamp() + GREATEST('1 s', CASE WHEN NOT is_brief
+                                                             THEN LEAST((now() - LEAST(t.deadline, t.decided_at)) / 4, '30 s') END)
+     WHERE FOUND AND (t.stream_id, t.event_id) = (of_stream, id);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._expire_review() IS
-    'internal: ends one review whose deadline has passed; false if there is none';
+COMMENT ON FUNCTION risk_alert_internal._expire_review(int, text) IS
+    'internal: ends a review that _claim_review() has chosen, or records why that fails';
 
 CREATE FUNCTION risk_alert_internal._decide_review(stream_name text, key text, decision text, remark text, ticket bigint)
     RETURNS bool
@@ -418,7 +479,6 @@ CREATE FUNCTION risk_alert_internal._give_verdict(stream_name text, key text, de
 AS $$
 DECLARE
     nodes text[];
-    node text;
 BEGIN
     IF NOT EXISTS (SELECT FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = (stream_name, key)) THEN
         nodes := ARRAY(SELECT g.node FROM risk_alert_internal._gather(
@@ -431,15 +491,8 @@ BEGIN
             MESSAGE = format('several nodes have an event "%s"', left(key, 100)),
             DETAIL = format('They are: %s.', array_to_string(nodes, ', ')), HINT = 'Give the verdict on the payment''s node.';
     END IF;
-    node := COALESCE(nodes[1], risk_alert_internal._this_node());
-    BEGIN
-        RETURN risk_alert_internal._call_on(node, '_decide_review', stream_name, key, decision, remark);
-    EXCEPTION WHEN insufficient_privilege THEN
-        -- The owner's triggers cannot be deferred, since they would run with the caller's privileges at the commit.
-        -- This must not be SECURITY DEFINER, because it fires the caller's pending triggers.
-        SET CONSTRAINTS ALL IMMEDIATE;
-    END;
-    RETURN risk_alert_internal._call_on(node, '_decide_review', stream_name, key, decision, remark);
+    RETURN risk_alert_internal._call_on(COALESCE(nodes[1], risk_alert_internal._this_node()), '_decide_review',
+                                        stream_name, key, decision, remark);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._give_verdict(text, text, text, text) IS

@@ -52,7 +52,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._close_gap(int, bigint) IS 'internal: forgets the rows that were missed before this statement';
 
 -- What the worker has counted holds for one version of the rules.
-CREATE FUNCTION risk_alert_internal._outcome_problems() RETURNS SETOF risk_alert_internal._problem
+CREATE FUNCTION risk_alert_internal._outcome_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET timezone = 'UTC'
@@ -98,12 +98,17 @@ BEGIN
          WHERE r.status = 'active' AND c.missing_at > clock_timestamp() - interval '1 day'
          UNION ALL
         SELECT s.stream_id, 'overdue_reviews', NULL, 'degraded', 'error', 'payments still wait after their deadline',
-               'Their rows are locked, a trigger fails, or no background process is free. The server''s log has errors.',
+               COALESCE(r.obstacle, 'A row is locked, or no background process is free')
+               || CASE WHEN risk_alert_internal._sees_values(s.relation, reader)
+                       THEN format(' (event "%s"%s).', left(r.event_key, 100), ': ' || r.error) ELSE '.' END,
                format('SELECT * FROM risk_alert.reviews WHERE stream = %L AND state = ''waiting'' AND deadline < now() '
                       '-- then call approve_event() or deny_event()', s.name)
           FROM risk_alert.stream s
-         WHERE s.stream_id IN (SELECT r.stream_id FROM risk_alert.review r
-                                WHERE r.state = 'waiting' AND r.deadline < now() - interval '30 seconds')
+          JOIN (SELECT DISTINCT ON (t.stream_id) t.* FROM risk_alert.review t
+                 WHERE (t.state = 'waiting' AND t.deadline < now() - interval '30 seconds')
+                    -- a verdict that must be written again; its next attempt is never further away
+                    OR (t.state <> 'waiting' AND t.due_at < now() + interval '3 minutes' AND t.obstacle <> 'A row cannot be locked')
+                 ORDER BY t.stream_id, t.obstacle IS NULL, t.deadline, t.event_id) r USING (stream_id)
          UNION ALL
         -- a run of NULLs that has a chance of less than one in a billion; a longer one if NULL has occurred before
         SELECT c.stream_id, 'null_input', a.attname::text, 'degraded', 'warning', 'a column has turned NULL',
@@ -115,6 +120,6 @@ BEGIN
            AND c.misses_in_row * ln((c.misses + 1) / (c.hits + c.misses + 2)::float8) < ln(1e-9);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._outcome_problems() IS
+COMMENT ON FUNCTION risk_alert_internal._outcome_problems(name) IS
     'internal: rows that were not scored or not denied, rules that override all others, limits on mostly negative amounts, '
     'and inputs that have turned NULL';

@@ -45,7 +45,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._local_time_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._delivery_problems();
-    RETURN QUERY SELECT * FROM risk_alert_internal._outcome_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._outcome_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._refusal_problems();
 END
 $$;

@@ -23,11 +23,13 @@
 #include "base/guc.h"
 #include "features/compute/equal_times.h"
 #include "features/compute/look.h"
+#include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/load/refused_rows.h"
 #include "features/load/table_rows.h"
 #include "rules/api/assess.h"
+#include "rules/score/unknown.h"
 
 typedef struct Ties
 {
@@ -41,6 +43,7 @@ typedef struct Ties
 /* The event that skip_later(), which has no argument for it, works for */
 static const Ties *current = NULL;
 
+static void add_unknown(const RaRuleSet *rs, RaScore *score, const RaScore *other);
 static void assess_image(RaRuleSet *rs, RaRow *row, bool warn, RaScore *score);
 static void find_later_rows(Ties *ties);
 static RaStoredRow find_later_stored(Ties *ties, RaArrivals *arrivals);
@@ -60,16 +63,30 @@ void
 ra_assess_stored(RaRuleSet *rs, RaRow *row, RaRow *screened, RaScore *score)
 {
 	RaScore		worker;
+	RaScore		screen;
 
 	assess_image(rs, row, true, score);
 	if (screened == NULL)
 		return;
 	worker = ra_copy_score(score);
 	assess_image(rs, screened, false, score);
+	screen = *score;
 
 	/* the rule set's slots must hold the row and the features that go with the result */
 	if (ra_worker_prevails(&worker, score))
 		assess_image(rs, row, false, score);
+	add_unknown(rs, score, &worker);
+	add_unknown(rs, score, &screen);
+}
+
+/* Add the unknown rules of another score, which might have prevailed if they were known */
+static void
+add_unknown(const RaRuleSet *rs, RaScore *score, const RaScore *other)
+{
+	score->unknown = bms_union(score->unknown, other->unknown);
+	score->lacking = bms_union(score->lacking, other->lacking);
+	if (other->failed >= 0)
+		ra_note_unknown(rs, score, other->failed, other->errcode, other->error);
 }
 
 /* Score the event with the values in "row" */
@@ -225,6 +242,7 @@ score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score)
 
 	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
 	ra_trial_begin(&trial);
+	ra_failures_begin(fs, ties->row);
 	PG_TRY();
 	{
 		RaEntityId *ids;
@@ -236,13 +254,18 @@ score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score)
 			lookups[l] = ra_look_lookup_id(fs, &look, l);
 		ra_features_compute(fs, &look, ra_feature_results(fs));
 		ra_score_rules(rs, score);
+		ra_note_failed_features(rs, score);
 	}
 	PG_CATCH();
 	{
+		ra_failures_end();
 		ra_trial_abandon(&trial);
 	}
 	PG_END_TRY();
+	ra_failures_end();
 	ra_trial_end(&trial);
+	if (ra_missing_nodes(fs) != NULL)
+		ra_note_missing_nodes(rs, score);
 }
 
 /* Read a window without the event and the later rows.  Returns NULL if its numbers do not fit. */

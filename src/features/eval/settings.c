@@ -10,6 +10,8 @@
  * connection's options replaces it, so then it is looked up in the catalog and in the files, once
  * per session and reload.
  *
+ * The triggers of a verdict get all settings of a role's new session in the same way.
+ *
  * The server has no stable interface for listing changed settings, so this file has its own
  * conditions on the version.
  */
@@ -19,6 +21,7 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_db_role_setting.h"
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
@@ -47,13 +50,26 @@ static const char *const server_settings[] = {
 	"array_nulls", "default_text_search_config", "timezone_abbreviations", "xmlbinary", "xmloption"
 };
 
+/* Settings that ra_settings_of_login() keeps: how the client is addressed, and how long it waits */
+static const char *const connection_settings[] = {
+	"application_name", "client_encoding", "client_min_messages", "exit_on_error", "lock_timeout",
+	"statement_timeout", "transaction_timeout"
+};
+
+/* The server's command line, as a list of Configured */
+static List *command_line = NIL;
+
+static void set_for_login(const char *name, const char *value);
+static struct config_generic **all_settings(int *n);
 static List *find_changed(void);
 static inline List *add_if_changed(List *changed, struct config_generic *setting);
 static bool load_library_of(const List *changed);
 static void load_library(void *name);
 static const char *shared_value(const struct config_generic *setting);
-static char *database_value(Oid database, const char *name);
-static char *file_value(const char *file, const char *name);
+static List *catalog_values(Oid database, Oid role);
+static List *server_values(void);
+static List *add_value(List *values, const char *name, const char *value);
+static char *last_value(const List *values, const char *name);
 static const char *default_value(const struct config_generic *setting);
 
 
@@ -86,6 +102,95 @@ ra_settings_restore(int *nestlevel, bool placeholders)
 								 true, DEBUG1, false);
 	}
 	list_free(changed);
+}
+
+void
+ra_settings_of_login(Oid role)
+{
+	int			n;
+	struct config_generic **all = all_settings(&n);
+	List	   *server = server_values();
+	List	   *values = NIL;
+	ListCell   *lc;
+
+	for (int i = 0; i < n; i++)
+	{
+		const char *value;
+
+		if (all[i]->source < PGC_S_GLOBAL || all[i]->context < PGC_SUSET)
+			continue;
+		if (all[i]->reset_source < PGC_S_GLOBAL)
+			set_for_login(all[i]->name, NULL);
+		else
+		{
+			/* the default comes first, since the file's value may be invalid or partial */
+			set_for_login(all[i]->name, default_value(all[i]));
+			if ((value = last_value(server, all[i]->name)) != NULL)
+				set_for_login(all[i]->name, value);
+		}
+	}
+	values = list_concat(values, catalog_values(InvalidOid, InvalidOid));
+	values = list_concat(values, catalog_values(MyDatabaseId, InvalidOid));
+	values = list_concat(values, catalog_values(InvalidOid, role));
+	values = list_concat(values, catalog_values(MyDatabaseId, role));
+	foreach(lc, values)
+		set_for_login(((Configured *) lfirst(lc))->name, ((Configured *) lfirst(lc))->value);
+}
+
+/* Change a setting, or reset it if the value is NULL.  As at a login, a bad value is no error. */
+static void
+set_for_login(const char *name, const char *value)
+{
+	for (int i = 0; i < lengthof(connection_settings); i++)
+	{
+		if (pg_strcasecmp(name, connection_settings[i]) == 0)
+			return;
+	}
+	if (!(GetConfigOptionFlags(name, true) & GUC_NO_RESET_ALL))
+		(void) set_config_option(name, value, PGC_SUSET, PGC_S_SESSION, GUC_ACTION_SAVE, true,
+								 DEBUG1, false);
+}
+
+const char *
+ra_outer_search_path(void)
+{
+	int			n;
+	struct config_generic **setting = all_settings(&n);
+	const char *path = namespace_search_path;
+
+	while (strcmp((*setting)->name, "search_path") != 0)
+		setting++;
+	for (const GucStack *saved = (*setting)->stack; saved != NULL; saved = saved->prev)
+		path = saved->state == GUC_SAVE ? saved->prior.val.stringval : path;
+	return path;
+}
+
+void
+ra_settings_init(void)
+{
+	int			n;
+	struct config_generic **all = all_settings(&n);
+	MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
+
+	for (int i = 0; i < n; i++)
+	{
+		if (all[i]->source == PGC_S_ARGV && all[i]->context >= PGC_SUSET)
+			command_line = add_value(command_line, all[i]->name,
+									 GetConfigOption(all[i]->name, false, false));
+	}
+	MemoryContextSwitchTo(caller);
+}
+
+/* Return all settings, including placeholders */
+static struct config_generic **
+all_settings(int *n)
+{
+#if PG_VERSION_NUM >= 160000
+	return get_guc_variables(n);
+#else
+	*n = GetNumConfigOptions();
+	return get_guc_variables();
+#endif
 }
 
 #if PG_VERSION_NUM >= 160000
@@ -237,13 +342,11 @@ shared_value(const struct config_generic *setting)
 			return entry->value != NULL ? entry->value : default_value(setting);
 	}
 
-	value = database_value(MyDatabaseId, setting->name);
+	value = last_value(catalog_values(MyDatabaseId, InvalidOid), setting->name);
 	if (value == NULL)
-		value = database_value(InvalidOid, setting->name);
+		value = last_value(catalog_values(InvalidOid, InvalidOid), setting->name);
 	if (value == NULL)
-		value = file_value(PG_AUTOCONF_FILENAME, setting->name);
-	if (value == NULL)
-		value = file_value(ConfigFileName, setting->name);
+		value = last_value(server_values(), setting->name);
 
 	caller = MemoryContextSwitchTo(cxt);
 	entry = palloc(sizeof(Configured));
@@ -254,14 +357,13 @@ shared_value(const struct config_generic *setting)
 	return value != NULL ? value : default_value(setting);
 }
 
-/* The value for all roles in this database, or in all databases if it is InvalidOid; or NULL */
-static char *
-database_value(Oid database, const char *name)
+/* List what ALTER DATABASE or ALTER ROLE has set for just this pair; InvalidOid stands for all */
+static List *
+catalog_values(Oid database, Oid role)
 {
 	Relation	rel = table_open(DbRoleSettingRelationId, AccessShareLock);
 	SysScanDesc scan = systable_beginscan(rel, InvalidOid, false, NULL, 0, NULL);
-	size_t		len = strlen(name);
-	char	   *value = NULL;
+	List	   *values = NIL;
 	HeapTuple	tuple;
 
 	while ((tuple = systable_getnext(scan)) != NULL)
@@ -273,38 +375,63 @@ database_value(Oid database, const char *name)
 		Datum	   *items;
 		int			n;
 
-		if (row->setdatabase != database || OidIsValid(row->setrole) || isnull)
+		if (row->setdatabase != database || row->setrole != role || isnull)
 			continue;
 		deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &items, NULL,
 						  &n);
 		for (int i = 0; i < n; i++)
 		{
 			char	   *item = TextDatumGetCString(items[i]);
+			char	   *equals = strchr(item, '=');
 
-			if (pg_strncasecmp(item, name, len) == 0 && item[len] == '=')
-				value = item + len + 1;
+			if (equals != NULL)
+				values = add_value(values, pnstrdup(item, equals - item), equals + 1);
 		}
 	}
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
-	return value;
+	return values;
 }
 
-/* The last value in a configuration file and those that it includes, or NULL */
-static char *
-file_value(const char *file, const char *name)
+/* List the values of the configuration files and the command line, in ascending precedence */
+static List *
+server_values(void)
 {
 	ConfigVariable *first = NULL;
 	ConfigVariable *last = NULL;
-	char	   *value = NULL;
+	List	   *values = NIL;
 
-	(void) ParseConfigFile(file, false, NULL, 0, 0, DEBUG1, &first, &last);
+	(void) ParseConfigFile(ConfigFileName, false, NULL, 0, 0, DEBUG1, &first, &last);
+	(void) ParseConfigFile(PG_AUTOCONF_FILENAME, false, NULL, 0, 0, DEBUG1, &first, &last);
 	for (const ConfigVariable *item = first; item != NULL; item = item->next)
 	{
-		if (item->name != NULL && pg_strcasecmp(item->name, name) == 0)
-			value = item->value;
+		if (item->name != NULL)
+			values = add_value(values, item->name, item->value);
 	}
-	return value;
+	return list_concat(values, command_line);
+}
+
+static List *
+add_value(List *values, const char *name, const char *value)
+{
+	Configured *entry = palloc(sizeof(Configured));
+
+	*entry = (Configured) {pstrdup(name), pstrdup(value)};
+	return lappend(values, entry);
+}
+
+/* Return a setting's last value in a list of Configured, or NULL */
+static char *
+last_value(const List *values, const char *name)
+{
+	for (int i = list_length(values) - 1; i >= 0; i--)
+	{
+		const Configured *entry = list_nth(values, i);
+
+		if (pg_strcasecmp(entry->name, name) == 0)
+			return entry->value;
+	}
+	return NULL;
 }
 
 /* The built-in default as text.  A string cannot be set to NULL, so it becomes empty. */

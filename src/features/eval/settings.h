@@ -14,4 +14,16 @@
  */
 extern void ra_settings_restore(int *nestlevel, bool placeholders);
 
+/*
+ * Give all settings the values of a new session of this role, until the present GUC nest level ends.
+ * Those that belong to the connection or the transaction are kept.
+ */
+extern void ra_settings_of_login(Oid role);
+
+/* Return the search_path that applies outside all functions with a SET clause */
+extern const char *ra_outer_search_path(void);
+
+/* In the postmaster: remember the settings of the command line */
+extern void ra_settings_init(void);
+
 #endif							/* RA_SETTINGS_H */

@@ -73,7 +73,10 @@ ra_note_unknown(const RaRuleSet *rs, RaScore *score, int rule, int errcode, cons
 	if (!has_say(&rs->rules[rule]))
 		return;
 	score->unknown = bms_add_member(score->unknown, rule);
-	if (score->failed >= 0)
+
+	/* an error of the data must not hide one that a later attempt may not have */
+	if (score->failed >= 0 &&
+		(ra_is_caused_by_values(errcode) || !ra_is_caused_by_values(score->errcode)))
 		return;
 	score->failed = rule;
 	score->errcode = errcode;

@@ -6,18 +6,32 @@
  * table.  So the worker only notices that such a job is due (periodic.c), and starts a process.
  * That calls an SQL function in one transaction after another, until it returns false.  If no
  * process is free, view protection reports the job as overdue.
+ *
+ * A trigger can hang, catch a cancellation, or end its process.  So an attempt to end a review is
+ * recorded in a transaction before it, and the process is terminated when the attempt's time is up.
+ * Such a review is then left to a second process, which allows it more time.
  */
 #include "postgres.h"
 
+#include <signal.h>
+
+#include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
+#include "utils/builtins.h"
+#include "utils/memutils.h"
+#include "utils/timeout.h"
 
 #include "runtime/process.h"
 #include "worker/jobs/stepwise.h"
 
-static void run_steps(Datum database, const char *query);
+#define SLOW_DEADLINES "risk_alert slow review deadlines"
+
+static bool expire_review(bool slow, TimeoutId timer);
+static void terminate_self(void);
 static bool run_step(const char *query);
+static Datum result_column(int column);
 
 void
 ra_customers_start(void)
@@ -30,7 +44,10 @@ ra_customers_start(void)
 void
 ra_customers_main(Datum main_arg)
 {
-	run_steps(main_arg, "SELECT risk_alert_internal._next_comparison(true)");
+	ra_job_start(main_arg);
+	while (run_step("SELECT risk_alert_internal._next_comparison(true)"))
+		CHECK_FOR_INTERRUPTS();
+	proc_exit(0);
 }
 
 void
@@ -42,34 +59,89 @@ ra_deadlines_start(void)
 }
 
 void
-ra_deadlines_main(Datum main_arg)
+ra_slow_deadlines_start(void)
 {
-	run_steps(main_arg, "SELECT risk_alert_internal._expire_review()");
+	static BackgroundWorkerHandle *handle = NULL;
+
+	(void) ra_start_once(SLOW_DEADLINES, "ra_deadlines_main", &handle);
 }
 
-/* The whole life of such a process */
-static void
-run_steps(Datum database, const char *query)
+void
+ra_deadlines_main(Datum main_arg)
 {
-	ra_job_start(database);
-	while (run_step(query))
+	TimeoutId	timer;
+
+	ra_job_start(main_arg);
+	timer = RegisterTimeout(USER_TIMEOUT, terminate_self);
+	while (expire_review(strcmp(MyBgworkerEntry->bgw_type, SLOW_DEADLINES) == 0, timer))
 		CHECK_FOR_INTERRUPTS();
 	proc_exit(0);
+}
+
+/* Claim a review that is due, and try to end it.  Returns false if there is none. */
+static bool
+expire_review(bool slow, TimeoutId timer)
+{
+	Datum		stream_id = 0;
+	char	   *event_id = NULL;
+	int			seconds = 0;
+
+	ra_job_begin();
+	SPI_connect();
+	(void) SPI_execute_with_args("SELECT * FROM risk_alert_internal._claim_review($1)", 1,
+								 (Oid[]) {BOOLOID}, (Datum[]) {BoolGetDatum(slow)}, NULL, false, 0);
+	if (SPI_processed > 0)
+	{
+		stream_id = result_column(1);
+		event_id = MemoryContextStrdup(TopMemoryContext, TextDatumGetCString(result_column(2)));
+		seconds = DatumGetInt32(result_column(3));
+	}
+	SPI_finish();
+	ra_job_commit();
+	if (event_id == NULL)
+		return false;
+
+	/* the commit is not timed: it runs none of the application's code, but may wait for a standby */
+	ra_job_begin();
+	SPI_connect();
+	enable_timeout_after(timer, seconds * 1000);
+	(void) SPI_execute_with_args("SELECT risk_alert_internal._expire_review($1, $2)", 2,
+								 (Oid[]) {INT4OID, TEXTOID},
+								 (Datum[]) {stream_id, CStringGetTextDatum(event_id)}, NULL, false, 0);
+	disable_timeout(timer, false);
+	SPI_finish();
+	ra_job_commit();
+	pfree(event_id);
+	return true;
+}
+
+static void
+terminate_self(void)
+{
+	(void) kill(MyProcPid, SIGTERM);
 }
 
 /* Run the query in a transaction, and return its result */
 static bool
 run_step(const char *query)
 {
-	bool		isnull;
 	bool		found;
 
 	ra_job_begin();
 	SPI_connect();
 	if (SPI_execute(query, false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not execute %s", query);
-	found = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	found = DatumGetBool(result_column(1));
 	SPI_finish();
 	ra_job_commit();
 	return found;
+}
+
+/* Return a column of the latest query's first row */
+static Datum
+result_column(int column)
+{
+	bool		isnull;
+
+	return SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, column, &isnull);
 }

@@ -13,6 +13,9 @@ extern void ra_customers_start(void);
 /* Start the process that ends reviews at their deadlines, unless it runs */
 extern void ra_deadlines_start(void);
 
+/* Likewise for the process that repeats the attempts that did not finish */
+extern void ra_slow_deadlines_start(void);
+
 extern PGDLLEXPORT void ra_customers_main(Datum main_arg);
 extern PGDLLEXPORT void ra_deadlines_main(Datum main_arg);
 
