@@ -34,5 +34,7 @@ BEGIN
 END
 $locks$;
 
+-- Its parsed body uses the row type, which forbids new columns with defaults.  It is created again below.
+DROP FUNCTION risk_alert_internal._rules_deny(risk_alert.review);
 ALTER TABLE risk_alert.review ADD COLUMN revision int NOT NULL DEFAULT 0, ADD COLUMN unfinished int NOT NULL DEFAULT 0,
     ADD COLUMN obstacle text, ADD COLUMN error text;

@@ -302,6 +302,8 @@ SELECT role, f.proname AS function, c.proname AS lacks
   FROM unnest('{risk_alert_admin,risk_alert_analyst,risk_alert_monitor,risk_alert_locker,risk_alert_scorer,risk_alert_transactor,risk_alert_reader,risk_alert_delivery}'::text[]) role,
        calls JOIN ours f ON f.oid = caller JOIN ours c ON c.proname = callee
  WHERE NOT f.prosecdef AND has_function_privilege(role, f.oid, 'EXECUTE') AND NOT has_function_privilege(role, c.oid, 'EXECUTE')
+   -- these are meant to fail for a caller who may not
+   AND f.proname NOT IN ('_resolve_as_alert', '_resolve_as_global')
    -- these check first whether the caller may
    AND (f.proname, c.proname) NOT IN (('_publish_entries', '_publish_list'), ('_try_statements', 'drop_rule'),
                                       ('_try_statements', '_begin_trial'), ('_try_statements', '_end_trial'),

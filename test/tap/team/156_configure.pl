@@ -102,7 +102,7 @@ query('ALTER TABLE pay ENABLE TRIGGER risk_alert_screen');
 is_same_data(everything(), $before, 'the refused calls have changed nothing');
 
 my ($holder, $ada) = (session($node), session($node, 'ada'));
-my $is_waiting = q{SELECT count(*) FROM pg_stat_activity WHERE usename = 'ada' AND wait_event IN ('relation', 'PgSleep')};
+my $is_waiting = q{SELECT count(*) FROM pg_stat_activity WHERE usename = 'ada' AND wait_event IN ('relation', 'transactionid', 'PgSleep')};
 
 sub retried { return 'SELECT risk_alert.retry_on_lock($s$' . call($mark) . "\$s\$, $_[0])"; }
 
