@@ -175,6 +175,13 @@ sub _status_of
 sub _check_value
 {
 	my ($where, $value, $schema) = @_;
+
+	if ($schema->{oneOf})
+	{
+		my @problems = map { [ _check_value($where, $value, $_) ] } @{ $schema->{oneOf} };
+		return (any { !@$_ } @problems) ? () : map { @$_ } @problems;
+	}
+
 	my %pattern = (object => qr/^\{/, array => qr/^\[/, string => qr/^"/, integer => qr/^-?\d+$/, number => qr/^-?\d/,
 		boolean => qr/^[tf]/, null => qr/^n/);
 	my $text = $json->encode($value);

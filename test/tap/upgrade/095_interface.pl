@@ -96,24 +96,34 @@ is($errors, '', 'the source of the console has the tables that console.pl reads'
 # The description is written by hand, so the routes' statements are run too: [ operation, route, arguments ]
 my %statements = slurp_file('console/api/routes.sql') =~ /^-- route: \w+ (\w+)\(.*?\)\n(.*?;)$/msg;
 my %replies;
-$node->safe_psql('postgres', q{SELECT risk_alert.create_rule('sample', 'large', 'amount > 10', reason => '{amount}'), risk_alert.create_list('blocked')});
+$node->safe_psql('postgres', q{SELECT risk_alert.create_rule('sample', 'large', 'amount > 10', reason => '{amount}'), risk_alert.create_list('blocked');
+	SELECT risk_alert.alter_stream('sample', review_within => '1 day')});
 foreach my $call (
 	[ 'decide_sample', 'decide', q{('sample', '{"id": "a", "card": 1, "amount": 11}')} ],
 	[ 'assess_sample', 'assess', q{('sample', '{"amount": 11}')} ],
 	[ 'ingest_sample', 'ingest', q{('sample', '[{"id": "b", "card": 1}]')} ],
 	[ 'update_sample', 'update_event', q{('sample', 'b', '{"declined": true}')} ],
 	[ 'list_alerts', 'alerts', q{(NULL, NULL, NULL)} ],
+	[ 'get_alert', 'alert', q{('1')} ],
+	[ 'status_sample', 'event', q{('sample', 'a')} ],
 	[ 'resolve_alert', 'resolve', q{('1', 'inconclusive', NULL, NULL, NULL)} ],
 	[ 'add_entry', 'list_add', q{('blocked', '7', NULL, NULL, NULL)} ],
 	[ 'remove_entry', 'list_remove', q{('blocked', '7', NULL)} ],
-	[ 'health', 'health', '(NULL)' ])
+	[ 'health', 'protection', q{('true')} ],
+	[ 'plain_health', 'health', '(NULL)' ])
 {
 	my ($operation, $route, $arguments) = @$call;
 
 	drain($node) if $route eq 'alerts';
 	$replies{$operation} = decode_json($node->safe_psql('postgres', "PREPARE route AS $statements{$route} EXECUTE route $arguments"));
 }
-ok(@{ $replies{list_alerts}{alerts} } && @{ $replies{decide_sample}{reasons} }, 'the replies have an alert and a reason');
+ok(@{ $replies{list_alerts}{alerts} } && @{ $replies{decide_sample}{reasons} } && @{ $replies{get_alert}{reviews} },
+	'the replies have an alert, a reason and a review');
+is($replies{plain_health}{status}, 'ok', 'the check of health also has a status if it does not ask for protection');
+
+# Two replies share the schema of a review, and each has always lacked one of its optional fields
+$replies{get_alert}{reviews}[0]{timed_out} //= JSON::PP::false;
+$replies{status_sample}{review}{event_key} //= 'a';
 
 foreach my $version (released_versions('0.4'))
 {
