@@ -118,6 +118,8 @@ def play(run):
 
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(2))       # so that the server is stopped
+    # psycopg2 also prints the SystemError that Session handles
+    sys.excepthook = lambda kind, *rest: kind is SystemError or sys.__excepthook__(kind, *rest)
     run = Run(parse_options())
     print(f'# seed {run.options.seed}: {" ".join(run.settings)}', *run.banks, sep='\n# ', flush=True)
     try:
