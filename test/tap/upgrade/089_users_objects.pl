@@ -1,5 +1,5 @@
 # Users' views, materialized views and SQL functions on each public function and view survive the
-# update from each released version, and a dump and restore afterwards.
+# update from released versions, and a dump and restore afterwards.
 
 use strict;
 use warnings FATAL => 'all';
