@@ -29,6 +29,7 @@
 #include "cluster/twophase/xact.h"
 #include "features/eval/budget.h"
 #include "features/eval/owner_session.h"
+#include "features/eval/trial.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/xact_cache.h"
@@ -159,6 +160,7 @@ xact_callback(XactEvent event, void *arg)
 	ra_disorder_xact(event);
 	ra_summary_xact(event);
 	ra_assess_xact(event);
+	ra_trial_xact(event);
 	ra_waking_xact(event);
 	ra_shared_indexes_xact(event);
 	ra_ruleset_xact(event);

@@ -38,3 +38,4 @@ $locks$;
 DROP FUNCTION risk_alert_internal._rules_deny(risk_alert.review);
 ALTER TABLE risk_alert.review ADD COLUMN revision int NOT NULL DEFAULT 0, ADD COLUMN unfinished int NOT NULL DEFAULT 0,
     ADD COLUMN obstacle text, ADD COLUMN error text;
+ALTER TABLE risk_alert.queue_lane ADD COLUMN waiting_since timestamptz, ADD COLUMN reason text, ADD COLUMN reason_plain text;

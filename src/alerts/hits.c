@@ -182,9 +182,8 @@ try_reference(Collecting *hits)
 	PG_CATCH();
 	{
 		JsonbParseState *json;
-		int			errcode;
+		int			errcode = ra_trial_caught(&trial).sqlerrcode;
 
-		(void) ra_trial_caught(&trial, &errcode);
 		hits->entity = (Entity) {0};
 		json = begin_line(hits);
 		add_member(&json, "explanation",

@@ -40,6 +40,7 @@
 #include "features/define/owner.h"
 #include "features/define/placement.h"
 #include "features/eval/identity.h"
+#include "features/eval/trial.h"
 #include "features/load/table_rows.h"
 #include "rules/api/visible.h"
 #include "rules/load/version.h"
@@ -78,6 +79,7 @@ PG_FUNCTION_INFO_V1(ra_rescan);
 PG_FUNCTION_INFO_V1(ra_rescan_as_owner);
 
 static Datum run_rescan(FunctionCallInfo fcinfo, bool as_owner);
+static void score_rows(void *arg);
 static void close_gap(int32 stream_id, int64 scored);
 static RaRuleSet *load_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
 static List *choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews);
@@ -152,31 +154,7 @@ run_rescan(FunctionCallInfo fcinfo, bool as_owner)
 	ra_finish_desc(rescan.draft_desc);
 
 	check_feeds(&rescan);
-	if (rescan.reviews)
-		read_rows(&rescan, review_row);
-	else
-	{
-		await_worker(rs);
-
-		/* a replay has the rows of all nodes, but alerts belong on the node of their row */
-		if (rescan.filter != NULL || ra_is_spread(&rs->fs))
-		{
-			rescan.chosen = hash_create("risk_alert rows to rescan", BATCH,
-										&(HASHCTL) {.keysize = sizeof(uint64),
-											.entrysize = sizeof(uint64),
-										.hcxt = CurrentMemoryContext},
-										HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-			rescan.history.from = PG_INT64_MAX;
-			rescan.history.to = PG_INT64_MIN;
-			read_rows(&rescan, choose_row);
-		}
-		rescan.history.inputs = ra_inputs_of_rules(&rescan.history.rs, true);
-		rescan.history.waited = take_replayed;
-		if (rescan.history.from < rescan.history.to)
-			ra_replay(&rescan.history, NULL, take_replayed, &rescan);
-		if (rescan.earliest != DT_NOEND && !ra_backtest_present_lists)
-			warn_of_changed_lists(&rescan);
-	}
+	ra_evaluate_strictly(score_rows, &rescan);
 	write_alerts(&rescan);
 	if (!rescan.reviews && !rescan.named && !as_owner)
 		close_gap(rs->fs.stream_id, rescan.filter != NULL ? rescan.counters.scored : PG_INT64_MAX);
@@ -196,6 +174,40 @@ run_rescan(FunctionCallInfo fcinfo, bool as_owner)
 		Int64GetDatum(rescan.written - counters->alerts), Int64GetDatum(counters->repeated),
 		Int64GetDatum(counters->snoozed)
 	}, (bool[5]) {false})));
+}
+
+/* Score the rows that pass the filter, and draft their alerts */
+static void
+score_rows(void *arg)
+{
+	Rescan	   *rescan = arg;
+	RaHistory  *history = &rescan->history;
+
+	if (rescan->reviews)
+	{
+		read_rows(rescan, review_row);
+		return;
+	}
+	await_worker(history->rs);
+
+	/* a replay has the rows of all nodes, but alerts belong on the node of their row */
+	if (rescan->filter != NULL || ra_is_spread(&history->rs->fs))
+	{
+		rescan->chosen = hash_create("risk_alert rows to rescan", BATCH,
+									 &(HASHCTL) {.keysize = sizeof(uint64),
+												 .entrysize = sizeof(uint64),
+												 .hcxt = CurrentMemoryContext},
+									 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+		history->from = PG_INT64_MAX;
+		history->to = PG_INT64_MIN;
+		read_rows(rescan, choose_row);
+	}
+	history->inputs = ra_inputs_of_rules(&history->rs, true);
+	history->waited = take_replayed;
+	if (history->from < history->to)
+		ra_replay(history, NULL, take_replayed, rescan);
+	if (rescan->earliest != DT_NOEND && !ra_backtest_present_lists)
+		warn_of_changed_lists(rescan);
 }
 
 /* Tell view protection how many rows have been scored, which may be those that were missed */

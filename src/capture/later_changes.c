@@ -21,7 +21,7 @@
 #include "capture/capture.h"
 #include "capture/later_changes.h"
 
-/* A COMMIT that comes this long after the last screened row has the rows scored again */
+/* A COMMIT that comes this long after the first screened row has the rows scored again */
 #define LONG_OPEN_MS 50
 
 typedef struct Watch
@@ -34,7 +34,7 @@ typedef struct Watch
 /* The Watches of this transaction, in TopTransactionContext */
 static List *watches = NIL;
 
-/* When the latest of them was made or renewed */
+/* When the first of them was made */
 static TimestampTz watched_at;
 
 /* The reset callback of TopTransactionContext */
@@ -52,7 +52,8 @@ ra_later_changes_watch(Oid root, Oid input)
 	MemoryContext caller;
 	ListCell   *lc;
 
-	watched_at = GetCurrentTimestamp();
+	if (watches == NIL)
+		watched_at = GetCurrentTimestamp();
 	foreach(lc, watches)
 	{
 		Watch	   *known = lfirst(lc);
@@ -95,7 +96,7 @@ ra_later_changes_xact(XactEvent event)
 	if (watches == NIL || (event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE))
 		return;
 	if (event == XACT_EVENT_PRE_COMMIT &&
-		!TimestampDifferenceExceeds(watched_at, GetCurrentStatementStartTimestamp(), LONG_OPEN_MS))
+		!TimestampDifferenceExceeds(watched_at, GetCurrentTimestamp(), LONG_OPEN_MS))
 		return;
 
 	/* there is no snapshot during COMMIT, and the server requires one for a table with TOAST */

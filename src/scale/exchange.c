@@ -97,6 +97,7 @@ static Task *task_for(List **tasks, int32 stream_id);
 static void note_gaps(uint64 streams);
 static void try_task(Task *task);
 static void run_task(void *arg);
+static void run_strictly(void *task);
 
 static inline Exchange *
 exchange_of(const RaDatabase *db)
@@ -439,7 +440,7 @@ note_gaps(uint64 streams)
 static void
 try_task(Task *task)
 {
-	const ErrorData *error = ra_try(run_task, task);
+	const ErrorData *error = ra_try(run_strictly, task);
 
 	ra_culprit = NULL;
 	if (error != NULL)
@@ -448,6 +449,13 @@ try_task(Task *task)
 				 errmsg("could not exchange rows of stream %d with other nodes: %s",
 						task->stream_id,
 						error->message)));
+}
+
+/* Run a task so that a row whose entity cannot be computed now is not taken for one without it */
+static void
+run_strictly(void *task)
+{
+	ra_evaluate_strictly(run_task, task);
 }
 
 /* Send a stream's changes and news, unless it is locked or cannot be loaded */

@@ -60,7 +60,7 @@ static void agree(Serving *serving);
 static void require_trigger_privilege(const RaFeatureSet *fs);
 static void pass_barrier(Serving *serving);
 static void await_prepared(void);
-static void serve_as_owner(Serving *serving);
+static void serve_as_owner(void *arg);
 static void take_changes(Serving *serving);
 static void take_sync(Serving *serving);
 static void answer_questions(Serving *serving);
@@ -147,7 +147,7 @@ serve_message(void *arg)
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
-		serve_as_owner(serving);
+		ra_evaluate_strictly(serve_as_owner, serving);
 	}
 	PG_CATCH();
 	{
@@ -262,8 +262,9 @@ await_prepared(void)
 
 /* Serve changes or questions, under the lock on the stream's windows */
 static void
-serve_as_owner(Serving *serving)
+serve_as_owner(void *arg)
 {
+	Serving    *serving = arg;
 	RaOwned    *owned = &serving->owned;
 	RaFeatureSet *fs = owned->fs;
 	uint64		state = ra_shared_state(fs, owned->routing);

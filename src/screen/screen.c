@@ -60,7 +60,7 @@
 #include "screen/stored/updates.h"
 #include "screen/stored/upsert.h"
 
-/* How often a row is scored again because shards have moved */
+/* How often a row is scored again because shards have moved or a table was rewritten */
 #define MAX_RELOADS 3
 
 /* What the trigger has fired for.  Only the first two kinds get a decision of their own. */
@@ -545,15 +545,18 @@ postpones_limits(const Row *row)
 }
 
 /*
- * Could rows not be read, with rules that have changed since?  Citus may have moved and dropped a
- * shard that the rule set names, or the owners may have new features.
+ * Could rows not be read, with rules that have changed since?  A partition may have been rewritten
+ * while the row waited for its lock, Citus may have moved and dropped a shard that the rule set
+ * names, or the owners may have new features.
  */
 static bool
 has_outdated_rules(const RaScreen *screen)
 {
-	if (screen->rs == NULL || screen->timed_out ||
-		(screen->answer.missing_nodes == NULL &&
-		 (screen->failure == NULL || !ra_citus_installed())))
+	if (screen->rs == NULL || screen->timed_out)
+		return false;
+	if (ra_ruleset_lost_storage(screen->rs))
+		return true;
+	if (screen->answer.missing_nodes == NULL && (screen->failure == NULL || !ra_citus_installed()))
 		return false;
 	AcceptInvalidationMessages();
 	return screen->rs->stale;

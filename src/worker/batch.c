@@ -114,6 +114,7 @@ uint64		ra_batch_number = 0;
 int32		ra_at_stream = 0;
 
 static TimestampTz tick_began;	/* the main lane's tick has all that was committed by then */
+static TimestampTz ticked_until;	/* the same for the latest tick that it has completed */
 static RaXidSet *tick_ended;	/* what had ended when it began; NULL before the first tick */
 static MemoryContext tick_cxt;	/* holds that */
 static bool sides_turn;			/* side lanes and the main lane take turns */
@@ -138,13 +139,12 @@ static void take_batch(Step *step);
 static void commit_batch(const Step *step);
 static bool finish_step(const Step *step);
 static void end_transaction(void);
-static void fire_timers(Step *step);
+static void fire_timers(Step *step, TimestampTz horizon);
 static void resume_windows(bool any_event, Snapshot snapshot);
 static bool waits(int32 stream_id);
 static void note_refused(RaDatabase *db);
 static bool rules_to_count(int32 stream_id, RaRuleSet **rs);
 static void note_progress(void);
-static bool is_outdated(void);
 static bool is_more(RaDatabase *db);
 static bool may_go_on(RaLane *lane);
 static bool is_its_turn(const RaLane *lane);
@@ -158,7 +158,7 @@ static int	process_batch(RaLane *lane, Snapshot snapshot);
 static bool servers_fault(int sqlerrcode);
 static bool lacks_file_space(int sqlerrcode);
 static bool handle_failure(MemoryContext cxt, RaLane *lane);
-static void hold_up(RaLane *lane, int32 stream_id, const ErrorData *error);
+static void hold_up(RaLane *lane, const ErrorData *error, const char *expression);
 
 
 void
@@ -182,7 +182,6 @@ ra_batch_init(void)
 	ra_resume_init(worker_cxt);
 	ra_timers_init(worker_cxt);
 	ra_statistics_init(worker_cxt);
-	ra_outdated_hook = is_outdated;
 	dirty = false;
 	ra_at_stream = 0;
 	last_flush = last_rule_flush = GetCurrentTimestamp();
@@ -375,7 +374,7 @@ step_main(Step *step)
 	resume_windows(step->events > 0, step->snapshot);
 	step->tick_done = lane->tick.end == lane->tick.nitems;
 	if (step->tick_done)
-		fire_timers(step);
+		fire_timers(step, tick_began);
 	step->reached = ra_tick_reached(lane, worker_cxt);
 	commit_batch(step);
 
@@ -384,20 +383,22 @@ step_main(Step *step)
 		if (!ra_timers_left() && !ra_timers_postponed(tick_began))
 			drained = Max(drained, lane->tick.drain);
 		ra_lane_partial = NULL;
+		ticked_until = tick_began;
 	}
 	return finish_step(step) || ra_timers_left();
 }
 
-/* The main lane's tick is processed: evaluate the timers that were due when it began */
+/* Evaluate the timers of the lane's streams that were due at "horizon", which the lane has reached */
 static void
-fire_timers(Step *step)
+fire_timers(Step *step, TimestampTz horizon)
 {
 	bool		begun = false;
 	int32		stream_id;
 
-	while ((stream_id = ra_timers_next(tick_began)) != 0)
+	while ((stream_id = ra_timers_next(horizon, step->lane->stream_id)) != 0)
 	{
-		RaStream   *stream = waits(stream_id) ? NULL : ready_stream(step->lane, stream_id);
+		RaStream   *stream = step->lane == ra_main_lane && waits(stream_id) ? NULL :
+			ready_stream(step->lane, stream_id);
 
 		if (stream == NULL)
 			continue;
@@ -408,7 +409,7 @@ fire_timers(Step *step)
 		begun = true;
 		ra_stream_remember(stream);
 		ra_at_stream = stream_id;
-		step->alerts += ra_timers_fire(stream, tick_began, step->snapshot);
+		step->alerts += ra_timers_fire(stream, horizon, step->snapshot);
 		ra_at_stream = 0;
 	}
 	if (begun)
@@ -439,6 +440,11 @@ step_held(Step *step)
 	step->reached = ra_tick_reached(lane, worker_cxt);
 	step->tick_done = lane->tick.end == lane->tick.nitems;
 	step->gone = step->tick_done && ra_xidset_equal(step->reached, ra_main_lane->low);
+
+	/* if a timer has held the stream up, it must not fail the main lane's batches again and again */
+	if (step->gone && lane->retries > 0 && ra_lane_active(lane->stream_id) == NULL &&
+		ra_lane_active(0) == NULL)
+		fire_timers(step, ticked_until);
 	commit_batch(step);
 
 	/* if the tick stopped at a large transaction of the stream, that one comes next */
@@ -561,6 +567,8 @@ commit_batch(const Step *step)
 	bool		write;
 	bool		rules;
 
+	ra_streams_check_storage();
+
 	/*
 	 * Rules are many.  Somebody waits for an alert, so their counters are left to
 	 * a batch without any, if one comes soon.
@@ -607,7 +615,13 @@ commit_batch(const Step *step)
 		ra_batch_events += step->events;
 		pg_atomic_write_u64(&db->last_batch_at, (uint64) GetCurrentTimestamp());
 	}
-	lane->failures = lane->denials = 0;
+	lane->failures = lane->denials = lane->retries = 0;
+	if (lane->waiting_since != 0)
+	{
+		lane->waiting_since = 0;
+		ra_lanes_moved();
+		note_progress();
+	}
 	lane->skip = 0;
 }
 
@@ -713,15 +727,6 @@ ra_batch_rules_counted(void)
 {
 	note_progress();
 	last_rule_flush = 0;
-}
-
-/* See ra_outdated_hook */
-static bool
-is_outdated(void)
-{
-	const RaRuleSet *rs = ra_ruleset_known(ra_at_stream, RA_COMPLETE);
-
-	return rs != NULL && rs->stale;
 }
 
 /* Is there something to do right away? */
@@ -832,7 +837,7 @@ ready_stream(const RaLane *lane, int32 stream_id)
 	held = ra_lane_of(stream_id);
 	if (stream == NULL)
 	{
-		put_aside(stream_id, "its table is locked");
+		put_aside(stream_id, ra_stream_obstacle(stream_id));
 		return NULL;
 	}
 	large = ra_side_lanes != NIL ? ra_lane_active(stream_id) : NULL;
@@ -860,19 +865,14 @@ ready_stream(const RaLane *lane, int32 stream_id)
 	return stream;
 }
 
-/* The stream waits for a moment, in a lane of its own */
+/* Have the stream wait in a lane of its own.  The reason must have no values of events. */
 static void
 put_aside(int32 stream_id, const char *reason)
 {
-	RaLane	   *held = ra_lane_of(stream_id);
+	RaLane	   *held = ra_lane_hold(stream_id);
 
-	if (held == NULL)
-	{
-		held = ra_lane_hold(stream_id);
-		note_progress();		/* stat_streams tells it */
-	}
-	if (!held->denied)
-		(void) ra_lane_explain(held, reason);
+	if (!held->denied && ra_lane_explain(held, reason, reason))
+		note_progress();		/* for stat_streams and protection */
 }
 
 /*
@@ -899,7 +899,7 @@ static void
 deny(RaLane *lane, const RaStream *stream, const RaDenial *denial)
 {
 	bool		news = ra_lane_explain(lane, psprintf("the owner of its table may not read it: %s",
-													  denial->reason));
+													  denial->reason), "");
 
 	if (news || !lane->denied)
 	{
@@ -941,7 +941,8 @@ process_batch(RaLane *lane, Snapshot snapshot)
 		if (stream == NULL)
 		{
 			ra_at_stream = queued.stream_id;
-			ereport(ERROR, (errcode(ERRCODE_LOCK_NOT_AVAILABLE), errmsg("its table is locked")));
+			ereport(ERROR, (errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+							errmsg("%s", ra_lane_of(queued.stream_id)->reason)));
 		}
 
 		/* record a savepoint beyond the new position, or its rows would look unprocessed */
@@ -957,6 +958,10 @@ process_batch(RaLane *lane, Snapshot snapshot)
 				queued.arrived > ra_tick_through(lane);
 		else
 			stream->feed.settled |= lane->kind != RA_LANE_LARGE && tick->end < tick->sorted;
+
+		/* the notice of capture/later_changes.c is a transaction's last event, in another batch */
+		if ((lane->kind == RA_LANE_LARGE || tick->end < tick->sorted) && stream->rs != NULL)
+			stream->feed.inputs_changed |= ra_reads_other_tables(stream->rs);
 		if (lane->skip != 0 && queued.arrived == lane->skip)
 		{
 			stream->batch.processed++;
@@ -1012,24 +1017,12 @@ process_batch(RaLane *lane, Snapshot snapshot)
 	return alerts;
 }
 
-/*
- * Is the error of a kind that an event can't have caused, and that goes away:
- * resources, operator intervention, locks, system?
- */
+/* Is the error one of the server or the network, which no event can have caused? */
 static bool
 servers_fault(int sqlerrcode)
 {
-	switch (ERRCODE_TO_CATEGORY(sqlerrcode))
-	{
-		case MAKE_SQLSTATE('0', '8', '0', '0', '0'):
-		case MAKE_SQLSTATE('4', '0', '0', '0', '0'):
-		case MAKE_SQLSTATE('5', '3', '0', '0', '0'):
-		case MAKE_SQLSTATE('5', '7', '0', '0', '0'):
-		case MAKE_SQLSTATE('5', '8', '0', '0', '0'):
-			return true;
-		default:
-			return false;
-	}
+	return ra_is_interruption(sqlerrcode) ||
+		ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_CONNECTION_EXCEPTION;
 }
 
 /* The former comes of temp_file_limit */
@@ -1040,14 +1033,14 @@ lacks_file_space(int sqlerrcode)
 }
 
 /*
- * An error ended the transaction.  (Those of users' expressions don't come here: see
- * features/eval/trial.h.)  True: the stream has a lane of its own now, and the others go on at
- * once.  False: the caller reports the error, and waits before it tries again.
+ * Handle an error that has ended the transaction.  Returns true if the stream has a lane of its own
+ * now, and the others can go on at once.  Otherwise the caller reports the error, and pauses.
  */
 static bool
 handle_failure(MemoryContext cxt, RaLane *lane)
 {
 	int32		stream_id = ra_at_stream;
+	char	   *expression = NULL;
 	ErrorData  *error;
 
 	ra_budget_end();
@@ -1057,7 +1050,7 @@ handle_failure(MemoryContext cxt, RaLane *lane)
 	lane->tick.old = true;		/* the next try has another snapshot */
 	if (ra_streams)
 		ra_streams_undo();
-	ra_timers_undo();
+	ra_timers_undo(stream_id == 0);
 
 	/*
 	 * More locks than there is room for, or too large a value, may be the stream's own trouble.  A
@@ -1066,7 +1059,8 @@ handle_failure(MemoryContext cxt, RaLane *lane)
 	if (lane->kind == RA_LANE_LARGE && lacks_file_space(geterrcode()))
 		stream_id = lane->stream_id;
 	else if (stream_id == 0 ||
-			 (servers_fault(geterrcode()) && geterrcode() != ERRCODE_OUT_OF_MEMORY))
+			 (servers_fault(geterrcode()) && geterrcode() != ERRCODE_OUT_OF_MEMORY &&
+			  ra_postponed_expression() == NULL))
 	{
 		if (lane->kind == RA_LANE_LARGE)
 			ra_tick_forget(lane);
@@ -1076,38 +1070,51 @@ handle_failure(MemoryContext cxt, RaLane *lane)
 	MemoryContextSwitchTo(cxt);
 	error = CopyErrorData();
 	FlushErrorState();
+	if (ra_postponed_expression() != NULL)
+		expression = pstrdup(ra_postponed_expression());
 	AbortOutOfAnyTransaction();
 	MemoryContextSwitchTo(cxt);
-	if (lane->kind == RA_LANE_MAIN || error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
-		hold_up(ra_lane_hold(stream_id), stream_id, error);
+	if (lane->kind == RA_LANE_MAIN || lane->stream_id != stream_id ||
+		(error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE && expression == NULL))
+		hold_up(ra_lane_hold(stream_id), error, expression);
 	else
-		hold_up(lane, stream_id, error);
+		hold_up(lane, error, expression);
 	if (lane->kind == RA_LANE_LARGE)
 		ra_tick_forget(lane);	/* its net effects are read once */
 	FreeErrorData(error);
+	if (expression != NULL)
+		pfree(expression);
 	return true;
 }
 
 /*
- * The stream's events can't be processed now: try again later, and after some tries event by event
+ * Have a side lane try again later.  "expression" names the rule or feature that could not be
+ * evaluated, or is NULL.  Only if an event's data may be the cause does the lane go on event by
+ * event, and at last skip the one that fails.
  */
 static void
-hold_up(RaLane *lane, int32 stream_id, const ErrorData *error)
+hold_up(RaLane *lane, const ErrorData *error, const char *expression)
 {
 	const RaTick *tick = &lane->tick;
-	bool		locked = error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE;
-	bool		denied = error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE;
-	bool		news = ra_lane_explain(lane, error->message) || (denied && lane->denials == 1);
-	int			pause = MIN_RETRY_MS;
+	int			code = error->sqlerrcode;
+	bool		locked = code == ERRCODE_LOCK_NOT_AVAILABLE;
+	bool		denied = code == ERRCODE_INSUFFICIENT_PRIVILEGE && expression == NULL;
+	MemoryContext caller = MemoryContextSwitchTo(batch_cxt);
+	const char *prefix = expression != NULL ? psprintf("%s: ", expression) : "";
+	bool		news = ra_lane_explain(lane, psprintf("%s%s", prefix, error->message),
+									   psprintf("%s%s", prefix, ra_plain_error(code)));
+	int			pause = Min(MIN_RETRY_MS << Min(lane->retries, 10), MAX_RETRY_MS);
 
-	strlcpy(lane->plain, ra_plain_error(error->sqlerrcode), sizeof(lane->plain));
+	MemoryContextSwitchTo(caller);
+	lane->retries++;
+	note_progress();
 
-	/* the first time, the next look may find out what is missing, and tell it */
+	/* after the first denial, the next attempt may find out what is missing, and report that */
 	if (!locked && !(denied && lane->denials == 0))
-		ereport(news ? WARNING : DEBUG1,
-				(errmsg("events of stream %d wait: %s", stream_id, error->message),
+		ereport(news || (denied && lane->denials == 1) ? WARNING : DEBUG1,
+				(errmsg("events of stream %d wait: %s", lane->stream_id, lane->reason),
 				 errhint("SELECT * FROM risk_alert.check_setup()")));
-	if (servers_fault(error->sqlerrcode))
+	if (ERRCODE_TO_CATEGORY(code) == ERRCODE_INSUFFICIENT_RESOURCES && expression == NULL)
 		pause = SHORTAGE_RETRY_MS;
 	else if (denied)
 	{
@@ -1115,12 +1122,10 @@ hold_up(RaLane *lane, int32 stream_id, const ErrorData *error)
 		lane->denied = true;
 		lane->denials++;
 		ra_lanes_moved();
-		note_progress();
 	}
-	else if (!locked)
+	else if (expression == NULL && ra_error_kind(error) != RA_ERROR_NOT_NOW)
 	{
 		lane->failures++;
-		pause = Min(MIN_RETRY_MS << Min(lane->failures, 10), MAX_RETRY_MS);
 		if (lane->failures == FAILURES_TO_SINGLE && tick->end > tick->next)
 			lane->single_through = Max(lane->single_through, tick->items[tick->end - 1].arrived);
 		if (lane->failures >= FAILURES_TO_SKIP && tick->end - tick->next == 1)

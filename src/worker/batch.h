@@ -55,7 +55,8 @@ typedef struct RaStream
 	RaOrder		order;
 	uint64		locked_in;		/* the batch for which we have locked its table ... */
 	uint64		ready_in;		/* ... and for which nothing else holds its events up */
-	uint64		blocked_in;		/* the batch in which we did not get its locks */
+	uint64		blocked_in;		/* the batch in which we did not get its locks ... */
+	Oid			blocked_by;		/* ... and the table or index that was in the way */
 	uint64		remembered_in;	/* the transaction before which its rules' counters were saved */
 
 	/* counted since statistics were last written ... */
@@ -123,6 +124,12 @@ extern void ra_batch_end_windows(int32 stream_id);
  * wait for that.  The lock is not tried again in the same batch.
  */
 extern RaStream *ra_stream(int32 stream_id);
+
+/* Say why ra_stream() has returned NULL */
+extern const char *ra_stream_obstacle(int32 stream_id);
+
+/* Before a batch commits: raise an error if it may have read a partition that was rewritten meanwhile */
+extern void ra_streams_check_storage(void);
 
 /* The windows of a stream that ra_stream() has returned before; needs no transaction */
 extern RaFeed *ra_stream_feed(int32 stream_id);

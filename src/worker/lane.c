@@ -112,7 +112,7 @@ ra_lanes_load(MemoryContext cxt)
 				text = SPI_getvalue(row, rows->tupdesc, 5);
 				lane->denied = text != NULL;
 				if (lane->denied)
-					(void) ra_lane_explain(lane, text);
+					(void) ra_lane_explain(lane, text, "");
 			}
 			else
 			{
@@ -231,15 +231,23 @@ ra_lanes_store(const RaLane *lane, const RaXidSet *low, bool gone)
 	nstoring = 0;
 	foreach(lc, ra_side_lanes)
 	{
-		Oid			lane_types[6] = {INT4OID, INT8OID, TEXTOID, TIMESTAMPTZOID, TEXTOID, INT8OID};
+		Oid			lane_types[] = {INT4OID, INT8OID, TEXTOID, TIMESTAMPTZOID, TEXTOID, INT8OID,
+		TIMESTAMPTZOID, TEXTOID, TEXTOID};
 		RaLane	   *side = lfirst(lc);
-		Datum		lane_values[6];
-		char		lane_nulls[7] = "    n ";
+		Datum		lane_values[lengthof(lane_types)];
+		char		lane_nulls[] = "    n nnn";
 
 		if (side == lane && gone)
 			continue;
 		lane_values[0] = Int32GetDatum(side->stream_id);
 		lane_values[5] = Int64GetDatum(side == lane ? ra_tick_by_time(side) : side->done_by_time);
+		if (side->waiting_since != 0 && side != lane)
+		{
+			lane_values[6] = TimestampTzGetDatum(side->waiting_since);
+			lane_values[7] = CStringGetTextDatum(side->reason);
+			lane_values[8] = CStringGetTextDatum(side->plain);
+			memset(lane_nulls + 6, ' ', 3);
+		}
 		if (side->kind == RA_LANE_HELD)
 		{
 			RaXidSet   *done = ra_xidset_copy(side == lane ? low : side->low, CurrentMemoryContext);
@@ -267,10 +275,11 @@ ra_lanes_store(const RaLane *lane, const RaXidSet *low, bool gone)
 		if (SPI_execute_plan(ra_kept_plan(&insert,
 										  psprintf("INSERT INTO risk_alert.queue_lane"
 												   " (stream_id, xid, low, done_through, denied,"
-												   " done_by_time, share) VALUES ($1,"
+												   " done_by_time, waiting_since, reason,"
+												   " reason_plain, share) VALUES ($1,"
 												   " $2::text::xid8, $3::pg_snapshot, $4, $5, $6,"
-												   " %d)", ra_my_share),
-										  6, lane_types),
+												   " $7, $8, $9, %d)", ra_my_share),
+										  lengthof(lane_types), lane_types),
 							 lane_values, lane_nulls, false, 0) != SPI_OK_INSERT)
 			elog(ERROR, "could not store a lane of the queue");
 		nstoring++;
@@ -314,10 +323,14 @@ ra_lane_turn(RaLane *lane)
 }
 
 bool
-ra_lane_explain(RaLane *lane, const char *reason)
+ra_lane_explain(RaLane *lane, const char *reason, const char *plain)
 {
-	if (lane->reason != NULL && strcmp(lane->reason, reason) == 0)
+	if (lane->waiting_since == 0)
+		lane->waiting_since = GetCurrentTimestamp();
+	else if (strcmp(lane->reason, reason) == 0)
 		return false;
+	side_lanes_changed = true;
+	strlcpy(lane->plain, plain, sizeof(lane->plain));
 	if (lane->reason)
 		pfree(lane->reason);
 	lane->reason = MemoryContextStrdup(lanes_cxt, reason);

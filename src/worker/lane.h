@@ -90,11 +90,13 @@ typedef struct RaLane
 	TimestampTz retry_at;
 	bool		denied;			/* the owner of its table may not read it */
 	int			denials;		/* consecutive permission errors */
-	int			failures;		/* consecutive other errors */
+	int			failures;		/* consecutive errors that an event may have caused */
+	int			retries;		/* consecutive errors of any kind */
+	TimestampTz waiting_since;	/* no batch has succeeded since; 0 if it is not held up */
 	int64		single_through; /* go event by event up to this arrival */
 	int64		skip;			/* arrival of an event that can't be processed; or 0 */
 	char	   *reason;			/* why the lane is held up */
-	char		plain[16];		/* the same without data values, see readers.h */
+	char		plain[4 * NAMEDATALEN]; /* the same without data values, see readers.h */
 } RaLane;
 
 /* The main lane and the side lanes, as of the last committed transaction */
@@ -134,8 +136,8 @@ extern void ra_lane_remove(RaLane *lane);
 /* Let the other side lanes go first the next time */
 extern void ra_lane_turn(RaLane *lane);
 
-/* Set the reason why the lane is held up.  Returns true if the reason has changed. */
-extern bool ra_lane_explain(RaLane *lane, const char *reason);
+/* Set why the lane is held up, with and without values.  Returns true if that is new. */
+extern bool ra_lane_explain(RaLane *lane, const char *reason, const char *plain);
 
 /* Return the lane of the stream's current or next large transaction, or NULL */
 extern RaLane *ra_lane_active(int32 stream_id);

@@ -133,7 +133,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_scoring_identify(stream);
 	ra_verdicts_begin(&verdicts, stream);
 	ra_apply(&stream->feed, snapshot, skip);
-	if (rs->nstages > 0)
+	if (rs->nstages > 0 || rs->nproblems > 0)
 		ra_timers_set(stream);
 	alerts += take_screened_alerts(stream);
 	ra_batch_compute_shared(&stream->feed);

@@ -2,14 +2,23 @@
  * streams.c
  *	  The worker's state for each stream: its rule set, its windows, and the rule counters of the
  *	  current batch.
+ *
+ * A batch must read a table with a snapshot that is newer than the table's storage, since the rows of
+ * a rewritten table look deleted to an older one.  But only the snapshot tells which streams have
+ * events, so it comes before the locks.  ra_stream() therefore takes the locks, and leaves the stream
+ * to the next snapshot if its storage has changed in between.  A stream's partitions can be too many
+ * to lock, so their stamp is compared once more before the batch commits.
  */
 #include "postgres.h"
 
 #include "access/transam.h"
 #include "storage/lmgr.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
 
 #include "capture/stream.h"
 #include "features/define/placement.h"
+#include "features/table/storage.h"
 #include "rules/load/config.h"
 #include "rules/load/locks.h"
 #include "worker/batch.h"
@@ -17,6 +26,8 @@
 #include "worker/stats/statistics.h"
 
 HTAB	   *ra_streams = NULL;
+
+static RaStream *block_stream(RaStream *stream, Oid relid);
 
 void
 ra_streams_init(MemoryContext cxt)
@@ -48,27 +59,25 @@ ra_stream(int32 stream_id)
 	{
 		Oid			relid = stream->rs ? stream->rs->fs.relid : ra_stream_relation(stream_id);
 
-		if ((OidIsValid(relid) && !ConditionalLockRelationOid(relid, AccessShareLock)) ||
-			(stream->rs != NULL && !ra_referenced_lock(stream_id, &stream->rs->fs)))
-		{
-			stream->blocked_in = ra_batch_number;
-			return NULL;
-		}
+		if (OidIsValid(relid) && !ConditionalLockRelationOid(relid, AccessShareLock))
+			return block_stream(stream, relid);
+
+		/* a stale rule set may name a table that the stream no longer reads */
+		if (stream->rs != NULL && !stream->rs->stale && !ra_referenced_lock(stream_id, &stream->rs->fs))
+			return block_stream(stream, ra_unavailable_table);
 		stream->locked_in = ra_batch_number;
 	}
 
 	/* only we have rule sets loaded in this process, so ours is not gone (assess.c) */
 	if (!found || stream->rs == NULL || stream->generation != ra_config_generation ||
-		stream->rs->stale)
+		stream->rs->stale || stream->rs->check_storage)
 	{
 		RaRuleSet  *before = stream->rs;
 		int32		outer = ra_at_stream;
+		ListCell   *lc;
 
 		if (!ra_referenced_lock(stream_id, NULL))
-		{
-			stream->blocked_in = ra_batch_number;
-			return NULL;
-		}
+			return block_stream(stream, ra_unavailable_table);
 		if (before)
 			ra_statistics_absorb(before);
 		stream->rs = NULL;
@@ -77,6 +86,13 @@ ra_stream(int32 stream_id)
 			ra_at_stream = stream_id;
 		stream->rs = ra_ruleset_get(stream_id, RA_COMPLETE);
 		ra_at_stream = outer;
+
+		/* its rules would be left out, and the windows of its features dropped */
+		if (stream->rs != NULL && ra_ruleset_met_lock(stream->rs))
+		{
+			stream->rs = NULL;
+			return block_stream(stream, InvalidOid);
+		}
 		stream->feed.stream_id = stream_id;
 		stream->feed.fs = stream->rs ? &stream->rs->fs : NULL;
 		stream->generation = ra_config_generation;
@@ -86,8 +102,54 @@ ra_stream(int32 stream_id)
 		/* of another worker's stream we may want to know the columns (prepared.c) */
 		if (ra_share_is_mine(stream_id))
 			ra_apply_instances(&stream->feed);
+		foreach(lc, stream->rs != NULL ? stream->rs->storage : NIL)
+		{
+			if (ra_storage_is_newer(lfirst(lc), GetActiveSnapshot()))
+				return block_stream(stream, ((const RaStorage *) lfirst(lc))->relid);
+		}
+		if (stream->rs != NULL && !ra_referenced_lock(stream_id, &stream->rs->fs))
+			return block_stream(stream, ra_unavailable_table);
 	}
 	return stream;
+}
+
+/* Leave the stream out of this batch because of a table or index, and return NULL */
+static RaStream *
+block_stream(RaStream *stream, Oid relid)
+{
+	stream->blocked_in = ra_batch_number;
+	stream->blocked_by = relid;
+	return NULL;
+}
+
+const char *
+ra_stream_obstacle(int32 stream_id)
+{
+	const RaStream *stream = hash_search(ra_streams, &stream_id, HASH_FIND, NULL);
+	const char *name = get_rel_name(stream->blocked_by);
+
+	return name == NULL ? "a table that its rules read is locked" :
+		psprintf("%s \"%s\" is locked",
+				 get_rel_relkind(stream->blocked_by) == RELKIND_INDEX ? "index" : "table", name);
+}
+
+void
+ra_streams_check_storage(void)
+{
+	HASH_SEQ_STATUS seq;
+	RaStream   *stream;
+
+	hash_seq_init(&seq, ra_streams);
+	while ((stream = hash_seq_search(&seq)) != NULL)
+	{
+		if (stream->ready_in != ra_batch_number || stream->rs == NULL ||
+			!ra_ruleset_lost_storage(stream->rs))
+			continue;
+		ra_at_stream = stream->stream_id;
+		ereport(ERROR,
+				(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				 errmsg("partitions have changed during the batch")));
+	}
 }
 
 RaFeed *

@@ -14,6 +14,10 @@
  * them in portions, in order of time, and advances the request.  Meanwhile it evaluates none of the
  * stream's timers, since an event whose timer is gone would get another one.
  *
+ * An active rule that cannot be loaded may stay so for days, and must not hold up the others.  Each
+ * event that it misses gets a timer whose "waited" is OWED plus the rule's ID.  These timers are due
+ * when the rule can be loaded again, and are deleted if it is no longer active.
+ *
  * If subscriptions feed the stream, a wait ends only when they have brought all rows until then.
  *
  * The worker remembers when each stream's next timer is due, and reads the table only then.  It
@@ -36,11 +40,16 @@
 #include "features/eval/trial.h"
 #include "features/load/table_rows.h"
 #include "rules/ddl/restore.h"
+#include "rules/newrow/raised.h"
+#include "rules/score/guard.h"
 #include "rules/score/waited.h"
 #include "worker/share.h"
 #include "worker/stats/failure.h"
 #include "worker/subscriptions.h"
 #include "worker/timers.h"
+
+/* See above; longer than any wait */
+#define OWED 9000000000000000000
 
 /* Most timers that a transaction evaluates for a stream */
 #define PORTION 1000
@@ -102,6 +111,10 @@ static uint64 written_in;		/* numbers of transactions, as in ra_batch_number */
 static uint64 left_in;
 
 static Waiting *note_due(int32 stream_id, TimestampTz due);
+static void owe_rules(const RaRuleSet *rs, int64 wait, const RaRow *const *rows, int n);
+static const RaRule *owed_rule(const RaRuleSet *rs, int64 waited);
+static bool score_owed(RaRuleSet *rs, const RaRule *rule, const RaRow *row, const RaWaited *how,
+					   RaScore *score);
 static Datum key_texts(const RaFeatureSet *fs, const RaRow *row);
 static void find_streams(void);
 static void note_timer(int32 stream_id, int64 waited, TimestampTz time);
@@ -194,6 +207,9 @@ ra_timers_set(RaStream *stream)
 	static SPIPlanPtr move_plan = NULL;
 	static TupleDesc move_columns = NULL;
 	const RaFeatureSet *fs = &stream->rs->fs;
+	const RaRow **scored = palloc(stream->feed.nevents * sizeof(RaRow *));
+	int			nscored = 0;
+	int64		first_wait = ra_next_wait(stream->rs, 0);
 	RaRows		added;
 
 	SPI_connect();
@@ -202,12 +218,15 @@ ra_timers_set(RaStream *stream)
 	{
 		const RaBatchEvent *event = &stream->feed.events[e];
 
-		if (!ra_has_arrived(event))
+		if (event->score)
+			scored[nscored++] = &event->row;
+		if (first_wait == 0 || !ra_has_arrived(event))
 			continue;
 		add_timer(&added, fs, &event->row, 0);
-		note_due(fs->stream_id, due_at(event->row.time, stream->rs->stages[0]));
+		note_due(fs->stream_id, due_at(event->row.time, first_wait));
 	}
 	insert_timers(&added);
+	owe_rules(stream->rs, 0, scored, nscored);
 
 	/* one by one, since a row may be moved again */
 	for (int e = 0; e < stream->feed.nevents; e++)
@@ -235,10 +254,76 @@ ra_timers_set(RaStream *stream)
 						 " INSERT INTO risk_alert.timer SELECT d.stream_id, g.waited, d.new_time,"
 						 " risk_alert_internal._event_id(d.new_key::text), d.new_key"
 						 " FROM d, gone g ON CONFLICT DO NOTHING", SPI_OK_INSERT);
-		note_due(fs->stream_id, due_at(event->row.time, stream->rs->stages[0]))->listed_at = 0;
+		note_due(fs->stream_id, due_at(event->row.time, first_wait))->listed_at = 0;
 		written_in = ra_batch_number;
 	}
 	SPI_finish();
+}
+
+/* Give the rows a timer for each active rule with this wait that cannot be loaded */
+static void
+owe_rules(const RaRuleSet *rs, int64 wait, const RaRow *const *rows, int n)
+{
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		RaRows		timers;
+
+		/* a limit that cannot be loaded has refused the rows that it concerns */
+		if (rule->error == NULL || rule->status != RA_RULE_ACTIVE || rule->wait != wait ||
+			rule->is_limit)
+			continue;
+		begin_timers(&timers, n);
+		for (int i = 0; i < n; i++)
+			add_timer(&timers, &rs->fs, rows[i], OWED + rule->expr.id);
+		insert_timers(&timers);
+	}
+}
+
+/*
+ * Return the active rule that timers with this value of "waited" are owed to, or NULL.  Of the two
+ * entries of a rule that is being changed, prefer one that cannot be loaded.
+ */
+static const RaRule *
+owed_rule(const RaRuleSet *rs, int64 waited)
+{
+	for (const RaRule *rule = rs->rules; waited > OWED && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->expr.id == waited - OWED && rule->status == RA_RULE_ACTIVE)
+			return rule->changing && rule[1].error != NULL ? rule + 1 : rule;
+	}
+	return NULL;
+}
+
+/*
+ * Score a row that a rule has missed, and return whether that rule fires.  The other rules add
+ * their points, but have counted the row already.
+ */
+static bool
+score_owed(RaRuleSet *rs, const RaRule *rule, const RaRow *row, const RaWaited *how, RaScore *score)
+{
+	uint64	   *counted = palloc(2 * sizeof(uint64) * rs->nrules);
+	bool		fires = false;
+
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		counted[r] = rs->rules[r].evaluated;
+		counted[rs->nrules + r] = rs->rules[r].fired;
+	}
+	ra_guard_begin(rs);
+	ra_idle_limits(rs, true);
+	ra_score_waited(rs, row, rule->wait, how, score);
+	ra_idle_limits(rs, false);
+	ra_guard_settle(rs);
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		if (rs->rules[r].expr.id == rule->expr.id)
+			continue;
+		rs->rules[r].evaluated = counted[r];
+		rs->rules[r].fired = counted[rs->nrules + r];
+	}
+	for (int i = 0; i < score->nfired; i++)
+		fires |= ra_score_fired(rs, score, i)->expr.id == rule->expr.id;
+	return fires;
 }
 
 /* Return the values of the row's key as a text[] */
@@ -292,7 +377,7 @@ insert_timers(const RaRows *rows)
 }
 
 int32
-ra_timers_next(TimestampTz horizon)
+ra_timers_next(TimestampTz horizon, int32 only)
 {
 	HASH_SEQ_STATUS seq;
 	Waiting    *entry;
@@ -304,7 +389,8 @@ ra_timers_next(TimestampTz horizon)
 	hash_seq_init(&seq, waiting);
 	while ((entry = hash_seq_search(&seq)) != NULL)
 	{
-		if (entry->due > horizon || entry->offered_in == ra_batch_number)
+		if (entry->due > horizon || entry->offered_in == ra_batch_number ||
+			(only != 0 && entry->stream_id != only))
 			continue;
 		entry->offered_in = ra_batch_number;
 		hash_seq_term(&seq);
@@ -382,7 +468,8 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 		}
 
 		/* wait for timers of the same time from the previous stage: each would reset the key */
-		if (stage_due(stream->rs, stage) > fed || stage->first == unfinished)
+		if (stage_due(stream->rs, stage) > fed ||
+			(stage->first == unfinished && stage->waited < OWED))
 			continue;
 		alerts += fire_stage(stream, stage, fed, snapshot);
 		advance_stage(stream->stream_id, stage);
@@ -472,8 +559,9 @@ static TimestampTz
 stage_due(const RaRuleSet *rs, const Stage *stage)
 {
 	int64		wait = ra_next_wait(rs, stage->waited);
+	const RaRule *owed = owed_rule(rs, stage->waited);
 
-	if (stage->first == DT_NOEND)
+	if (stage->first == DT_NOEND || (owed != NULL && owed->error != NULL))
 		return DT_NOEND;
 	return stage->waited >= 0 && wait > 0 ? due_at(stage->first, wait) : DT_NOBEGIN;
 }
@@ -629,7 +717,7 @@ insert_missing_timers(const RaRows *rows)
 					 " FROM unnest($1)"
 					 " AS d (stream_id int, waited bigint, event_time timestamptz, key text[])),"
 					 " stages AS MATERIALIZED (" STAGES("(SELECT stream_id FROM d LIMIT 1)")
-					 " SELECT waited FROM stage)"
+					 " SELECT waited FROM stage WHERE waited < " CppAsString2(OWED) ")"
 					 " INSERT INTO risk_alert.timer SELECT * FROM d WHERE NOT EXISTS ("
 					 "SELECT FROM stages s, LATERAL (SELECT FROM risk_alert.timer t"
 					 " WHERE (t.stream_id, t.waited, t.event_time, t.event_id)"
@@ -658,6 +746,9 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 	RaScore		score = {.fired = palloc(Max(rs->nrules, 1) * sizeof(int))};
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext row_cxt = AllocSetContextCreate(caller, "risk_alert timer", ALLOCSET_DEFAULT_SIZES);
+	const RaRule *owed = owed_rule(rs, waited);
+	const RaRow **scored = palloc(PORTION * sizeof(RaRow *));
+	int			nscored = 0;
 	RaRows		again;
 	RaTrial		trial;
 
@@ -666,7 +757,7 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 	ra_failure_stream(stream);
 	ra_alert_begin();
 	ra_trial_begin(&trial);
-	for (uint64 i = 0; wait > 0 && i < due->numvals; i++)
+	for (uint64 i = 0; (wait > 0 || owed != NULL) && i < due->numvals; i++)
 	{
 		bool		isnull;
 		bool		is_due;
@@ -674,12 +765,20 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 		RaRow		row;
 
 		CHECK_FOR_INTERRUPTS();
-		MemoryContextReset(row_cxt);
+		if (nscored == 0)		/* otherwise it holds the rows of "scored" */
+			MemoryContextReset(row_cxt);
 		MemoryContextSwitchTo(row_cxt);
 		key = SPI_getbinval(due->vals[i], due->tupdesc, 1, &isnull);
 		row.time = DatumGetTimestampTz(SPI_getbinval(due->vals[i], due->tupdesc, 2, &isnull));
 		if (!read_row(&rs->fs, key, snapshot, &row))
 			continue;
+		if (owed != NULL)
+		{
+			/* as for an UPDATE, the result may replace that of the row's earlier alert */
+			if (score_owed(rs, owed, &row, &how, &score) && ra_is_alert(score.decision))
+				ra_scoring_draft(stream, &(RaBatchEvent) {.op = RA_OP_UPDATE, .row = row}, &score);
+			continue;
+		}
 
 		/* the row may have a later time than its timer knew */
 		is_due = row.time <= horizon - wait;
@@ -687,12 +786,15 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 			ra_score_waited(rs, &row, wait, &how, &score);
 		if (is_due && ra_is_alert(score.decision) && score.lead >= 0)
 			ra_scoring_draft(stream, &(RaBatchEvent) {.op = RA_OP_INSERT, .row = row}, &score);
+		if (is_due && rs->nproblems > 0)
+			scored[nscored++] = memcpy(palloc(sizeof(row)), &row, sizeof(row));
 		MemoryContextSwitchTo(caller);
 		if (!is_due || ra_next_wait(rs, wait) > 0)
 			add_timer(&again, &rs->fs, &row, is_due ? wait : waited);
 	}
 	ra_trial_end(&trial);
 	insert_timers(&again);
+	owe_rules(rs, wait, scored, nscored);
 	return ra_alert_write(true);
 }
 
@@ -764,10 +866,11 @@ ra_timers_postponed(TimestampTz horizon)
 }
 
 void
-ra_timers_undo(void)
+ra_timers_undo(bool pause)
 {
 	known_generation = ra_config_generation - 1;
-	not_before = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), RETRY_MS);
+	if (pause)
+		not_before = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), RETRY_MS);
 }
 
 long

@@ -17,9 +17,9 @@ extern void ra_timers_set(RaStream *stream);
 
 /*
  * Return a stream with a timer that was due at "horizon", or 0.  Each stream is returned at most
- * once per transaction.
+ * once per transaction.  If "only" is not 0, no other stream is returned.
  */
-extern int32 ra_timers_next(TimestampTz horizon);
+extern int32 ra_timers_next(TimestampTz horizon, int32 only);
 
 /*
  * Evaluate some of the stream's timers that were due at "horizon".  The stream's windows must have
@@ -34,8 +34,8 @@ extern bool ra_timers_left(void);
 /* Are timers that may be due at "horizon" put off because of an error? */
 extern bool ra_timers_postponed(TimestampTz horizon);
 
-/* The transaction has failed: read again when timers are due, after a pause */
-extern void ra_timers_undo(void);
+/* The transaction has failed: read again when timers are due, at once or after a pause */
+extern void ra_timers_undo(bool pause);
 
 /* Return the milliseconds until the next timer is due, but at most "longest" */
 extern long ra_timers_pause(long longest);

@@ -362,6 +362,9 @@ CREATE TABLE risk_alert.queue_lane (
     denied      text,
     share       int NOT NULL DEFAULT 0,
     done_by_time bigint NOT NULL DEFAULT 0,
+    waiting_since timestamptz,
+    reason      text,
+    reason_plain text,
     CHECK ((xid IS NULL) = (low IS NOT NULL) AND (xid IS NOT NULL OR stream_id <> 0))
 );
 ALTER TABLE risk_alert.queue_lane REPLICA IDENTITY FULL;
@@ -376,6 +379,9 @@ COMMENT ON COLUMN risk_alert.queue_lane.denied IS
 COMMENT ON COLUMN risk_alert.queue_lane.share IS 'the number of the worker that processes them';
 COMMENT ON COLUMN risk_alert.queue_lane.done_by_time IS
     'how many of the events that arrived after done_through are processed, in order of event time';
+COMMENT ON COLUMN risk_alert.queue_lane.waiting_since IS 'since when no batch has succeeded; NULL if nothing holds the lane up';
+COMMENT ON COLUMN risk_alert.queue_lane.reason IS 'what holds it up';
+COMMENT ON COLUMN risk_alert.queue_lane.reason_plain IS 'the same for roles that may not see values';
 
 -- See src/capture/savepoints.c
 CREATE TABLE risk_alert.queue_savepoint (

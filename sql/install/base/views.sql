@@ -736,9 +736,9 @@ CREATE VIEW risk_alert.stat_streams AS
                               AND s.relation::oid IN (SELECT t.relation FROM risk_alert_internal._table_locks t) THEN 'table locked'
                          ELSE k.state END,
                     'no worker') AS state,
-           CASE WHEN reader.sees THEN COALESCE(l.denied, st.problem)
+           CASE WHEN reader.sees THEN COALESCE(l.denied, st.problem, l.reason)
                 WHEN l.denied IS NOT NULL THEN 'the owner of its table may not read it'
-                ELSE st.problem_plain END AS problem,
+                ELSE COALESCE(st.problem_plain, l.reason_plain) END AS problem,
            COALESCE(st.repeated, 0) AS repeated,
            COALESCE(st.snoozed, 0) AS snoozed
       FROM risk_alert.stream s

@@ -65,7 +65,7 @@ CREATE FUNCTION risk_alert_internal._held_problems(reader name) RETURNS SETOF ri
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF NOT EXISTS (SELECT FROM risk_alert.queue_lane l WHERE l.xid IS NULL) THEN
+    IF NOT EXISTS (SELECT FROM risk_alert.queue_lane) THEN
         RETURN;
     END IF;
     RETURN QUERY
@@ -75,24 +75,19 @@ BEGIN
           FROM risk_alert.stream s JOIN risk_alert.queue_lane l USING (stream_id)
          WHERE l.xid IS NULL AND l.denied IS NOT NULL;
 
-    -- _queued() would wait for a locked queue, and _stall_problems() could not report it
-    IF EXISTS (SELECT FROM pg_locks k
-                WHERE k.relation = ANY ('{risk_alert.queue_0,risk_alert.queue_1,risk_alert.queue_2}'::regclass[])
-                  AND k.mode = 'AccessExclusiveLock') THEN
-        RETURN QUERY SELECT s.stream_id, 'backlog', NULL, NULL, NULL, NULL, NULL, NULL FROM risk_alert.stream s;
-        RETURN;
-    END IF;
     RETURN QUERY
-        SELECT s.stream_id, 'backlog', NULL, 'degraded', 'warning', 'events have been held up for more than a minute',
-               'The worker cannot lock or read a table that the stream uses.',
-               'SELECT relation::regclass, pid FROM pg_locks WHERE mode = ''AccessExclusiveLock'' AND relation IS NOT NULL '
-               '-- then end that transaction'
+        SELECT DISTINCT ON (s.stream_id)
+               s.stream_id, 'backlog', NULL, 'degraded', 'warning', 'events wait to be scored',
+               CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN l.reason ELSE l.reason_plain END,
+               CASE WHEN l.reason_plain LIKE ANY ('{% is locked,%SQLSTATE 55P03}')
+                    THEN 'SELECT relation::regclass, pid FROM pg_locks WHERE mode = ''AccessExclusiveLock'' '
+                         'AND relation IS NOT NULL -- the events are scored when that transaction has ended'
+                    ELSE 'Remove the cause of the error, or change the rule or feature. The events are then scored.' END
           FROM risk_alert.stream s JOIN risk_alert.queue_lane l USING (stream_id)
-         WHERE l.xid IS NULL AND l.denied IS NULL
-           AND CASE WHEN s.relation NOT IN (SELECT k.relation FROM pg_locks k
-                                             WHERE k.locktype = 'relation' AND k.mode = 'AccessExclusiveLock')
-                    THEN s.stream_id IN (SELECT q.stream_id FROM risk_alert_internal._queued() q
-                                          WHERE q.oldest < clock_timestamp() - interval '1 minute') END;
+         WHERE CASE WHEN l.denied IS NULL AND l.waiting_since < clock_timestamp() - interval '5 seconds'
+                    THEN s.relation NOT IN (SELECT k.relation FROM pg_locks k
+                                             WHERE k.locktype = 'relation' AND k.mode = 'AccessExclusiveLock') END
+         ORDER BY s.stream_id, l.waiting_since;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._held_problems(name) IS

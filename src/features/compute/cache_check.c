@@ -86,7 +86,6 @@ ra_check_event(RaFeatureSet *fs, RaRow *row, int lookup, int feature, RaCheck *c
 		ra_failure_hook;
 	int			level = ra_settings_enter();
 	RaTrial		trial;
-	int			errcode;
 
 	check_result->error = NULL;
 	ra_trial_begin(&trial);
@@ -100,7 +99,7 @@ ra_check_event(RaFeatureSet *fs, RaRow *row, int lookup, int feature, RaCheck *c
 	PG_CATCH();
 	{
 		ra_failure_hook = failure_hook;
-		check_result->error = ra_trial_caught(&trial, &errcode);
+		check_result->error = ra_trial_dismiss(&trial);
 		result = RA_CHECK_IMPOSSIBLE;
 	}
 	PG_END_TRY();

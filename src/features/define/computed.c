@@ -58,10 +58,13 @@ evaluate_safely(RaFeatureSet *fs, RaComputed *computed, bool *isnull)
 	{
 		RaFailure	failure;
 
-		/* there may be no outer trial that would end this one */
-		if (ra_evaluation_disturbed(geterrcode()))
-			ra_trial_abandon(&trial);
-		ra_trial_failed(&failure, trial.cxt);
+		/* in parallel mode this throws, with a message that has no values */
+		if (IsInParallelMode())
+			ra_trial_failed(&failure, trial.cxt);
+
+		/* this ends the trial, since there may be no outer one to do so after a rethrow */
+		failure = ra_trial_caught(&trial);
+		ra_trial_begin(&trial);
 		*isnull = true;
 		if (ra_failure_hook != NULL)
 			ra_failure_hook(fs, &computed->expr, &failure);

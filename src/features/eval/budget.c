@@ -11,8 +11,8 @@
  *   query.  The limit is therefore independent of the load on the machine.
  * - Waiting time.  A process that waits for a lock, the disk or a sleep uses no CPU between two
  *   timer ticks.  This limit is much higher, but shrinks with each consecutive timeout, so that a
- *   rule that always hangs does not delay the others for long.  Waiting for the CPU is not counted:
- *   the process handles no ticks until it runs again.
+ *   rule that always hangs does not delay other streams for long.  Waiting for the CPU is not
+ *   counted: the process handles no ticks until it runs again.
  *
  * Time spent reloading a list, or other stale data, is not charged to the evaluation.  Loading a
  * rule or feature also has a budget, because the planner evaluates its constant parts; that budget
@@ -155,13 +155,14 @@ ra_budget_end(void)
 		disable_timeout(budget_timeout, false);
 }
 
-bool
+RaOverrun
 ra_budget_exceeded(void)
 {
-	bool		answer = out_of_time;
+	RaOverrun	answer = !out_of_time ? RA_IN_TIME :
+		seen.used >= limit_used ? RA_COMPUTED_TOO_LONG : RA_WAITED_TOO_LONG;
 
 	/* if another error came first, the pending cancel must not hit later work */
-	if (answer)
+	if (out_of_time)
 		QueryCancelPending = false;
 	out_of_time = false;
 	return answer;
@@ -170,9 +171,6 @@ ra_budget_exceeded(void)
 void
 ra_budget_pause(void)
 {
-	/* a lock conflict on this data makes the stream wait without the BLOCKED_MAX_MS limit */
-	if (ra_culprit != NULL)
-		ra_culprit->blocked_at = 0;
 	if (budget_active)
 		paused_at = cpu_clock();
 }
@@ -309,27 +307,4 @@ ra_evaluation_end(void)
 				 : errmsg("rule \"%s\" took too long", ra_culprit->name)));
 	}
 	ra_culprit = NULL;
-}
-
-/*
- * In a user's session, cancels, timeouts and server-side failures end the statement, whichever
- * expression was running.  In the worker they only fail the rule or feature for the current event.
- * So a cancel skips one evaluation, and an expression that always runs out of memory or always
- * deadlocks does not stop the stream.
- */
-bool
-ra_evaluation_disturbed(int sqlerrcode)
-{
-	if (budget_registered)
-		return false;
-	switch (ERRCODE_TO_CATEGORY(sqlerrcode))
-	{
-		case MAKE_SQLSTATE('4', '0', '0', '0', '0'):	/* deadlock, serialization */
-		case MAKE_SQLSTATE('5', '3', '0', '0', '0'):	/* resources */
-		case MAKE_SQLSTATE('5', '7', '0', '0', '0'):	/* cancelled */
-		case MAKE_SQLSTATE('5', '8', '0', '0', '0'):	/* I/O */
-			return true;
-		default:
-			return false;
-	}
 }

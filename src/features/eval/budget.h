@@ -18,8 +18,8 @@ typedef struct RaExpression
 	const char *name;
 	bool		reported;		/* its first failure has been logged */
 	int			hung;			/* consecutive cancellations for waiting too long */
-	TimestampTz blocked_since;	/* when it first failed to get a lock ... */
-	TimestampTz blocked_at;		/* ... and when it last did */
+	bool		advisory;		/* a shadow rule or a challenger: no alert depends on it */
+	bool		retried;		/* a batch has been repeated for an RA_ERROR_UNCLEAR of it */
 } RaExpression;
 
 /*
@@ -44,8 +44,13 @@ extern int	ra_budget_wait_briefly(void);
 extern void ra_budget_begin(void);
 extern void ra_budget_end(void);
 
-/* Was the error being handled caused by the time limit?  Clears that state. */
-extern bool ra_budget_exceeded(void);
+typedef enum RaOverrun
+{
+	RA_IN_TIME, RA_COMPUTED_TOO_LONG, RA_WAITED_TOO_LONG
+} RaOverrun;
+
+/* Which time limit, if any, has caused the error being handled?  Clears that state. */
+extern RaOverrun ra_budget_exceeded(void);
 
 /*
  * Stop and restart the clock around work that should not be charged to the expression, such as
@@ -79,8 +84,5 @@ extern bool ra_loading_end(void);
 
 /* Cancel the evaluation again if a function has caught its cancellation */
 extern void ra_budget_subxact(SubXactEvent event);
-
-/* Must an error be rethrown rather than blamed on the expression?  See budget.c for the cases. */
-extern bool ra_evaluation_disturbed(int sqlerrcode);
 
 #endif							/* RA_BUDGET_H */

@@ -30,6 +30,7 @@
 #include "base/compat.h"
 #include "base/readers.h"
 #include "features/eval/budget.h"
+#include "features/eval/error_kind.h"
 #include "features/eval/identity.h"
 #include "features/eval/settings.h"
 
@@ -161,7 +162,7 @@ ra_attempt(Oid owner, void (*step) (void *arg), void *arg)
 		}
 		PG_CATCH();
 		{
-			if (ra_evaluation_disturbed(geterrcode()))
+			if (ra_is_interruption(geterrcode()))
 				PG_RE_THROW();
 			ra_throw_plain("loading of rules", cxt);
 		}
@@ -204,16 +205,8 @@ ra_attempt(Oid owner, void (*step) (void *arg), void *arg)
 			message = edata->message != NULL ? edata->message : "unknown error";
 		attempt_errcode = too_long ? ERRCODE_PROGRAM_LIMIT_EXCEEDED : edata->sqlerrcode;
 		attempt_hint = edata->hint;
-		switch (too_long ? 0 : ERRCODE_TO_CATEGORY(edata->sqlerrcode))
-		{
-			case MAKE_SQLSTATE('5', '3', '0', '0', '0'):	/* resources */
-			case MAKE_SQLSTATE('5', '7', '0', '0', '0'):	/* cancelled */
-			case MAKE_SQLSTATE('5', '8', '0', '0', '0'):	/* I/O */
-			case MAKE_SQLSTATE('4', '0', '0', '0', '0'):	/* deadlock */
-				ReThrowError(edata);
-			default:
-				break;
-		}
+		if (ra_is_interruption(attempt_errcode))
+			ReThrowError(edata);
 	}
 	PG_END_TRY();
 	return message;

@@ -12,7 +12,10 @@
  * do not: code that holds any (a query result, for example) while expressions are evaluated must
  * begin its own trial after acquiring them.
  *
- * A lock timeout does not immediately count as a failure of the expression; see is_blocked().
+ * An evaluation ends with a value, an error of the data, or "not now" (error_kind.c).  A screen has
+ * to answer at once, so there both errors make the rule unknown (rules/score/unknown.c).  Where the
+ * result is stored, evaluation is "strict": "not now" is rethrown, and the caller repeats the work.
+ * That applies to the worker, rescan() and the owners of shared windows.
  *
  * Parallel workers cannot use subtransactions, so there an error ends the query.
  */
@@ -22,25 +25,28 @@
 #include "miscadmin.h"
 #include "storage/proc.h"
 #include "utils/memutils.h"
-#include "utils/timestamp.h"
 
 #include "base/guc.h"
 #include "base/readers.h"
 #include "features/eval/trial.h"
 
-/* How long a stream waits for a lock that a rule or feature needs */
-#define BLOCKED_MAX_MS	10000
-
-/* A lock timeout later than this after the previous one starts a new waiting period */
-#define BLOCKED_AGAIN_MS 1000
-
 void		(*ra_failure_hook) (const struct RaFeatureSet *fs, RaExpression *expr,
 								const RaFailure *failure) = NULL;
 
-bool		(*ra_outdated_hook) (void) = NULL;
-
 /* Nest level of the innermost open trial, or 0 */
 static int	trial_level = 0;
+
+/* Is ra_evaluate_strictly() running? */
+static bool strict = false;
+
+/* For ra_postponed_expression(); empty if there is none */
+static char postponed[3 * NAMEDATALEN];
+
+/* For ra_values_are_incomplete() */
+static bool incomplete = false;
+
+static RaFailure classify_failure(RaExpression *culprit, ErrorData *error);
+static bool must_rethrow(const RaExpression *culprit, const RaFailure *failure);
 
 void
 ra_trial_begin(RaTrial *trial)
@@ -98,45 +104,36 @@ ra_trial_abandon(const RaTrial *trial)
 	ReThrowError(roll_back_trial(trial));
 }
 
+RaFailure
+ra_trial_caught(const RaTrial *trial)
+{
+	RaExpression *culprit = ra_culprit;
+	ErrorData  *error = roll_back_trial(trial);
+	RaFailure	failure = classify_failure(culprit, error);
+
+	if (must_rethrow(culprit, &failure))
+		ReThrowError(error);
+	return failure;
+}
+
 char *
-ra_trial_caught(const RaTrial *trial, int *errcode)
+ra_trial_dismiss(const RaTrial *trial)
 {
 	ErrorData  *error = roll_back_trial(trial);
 
-	if (ra_evaluation_disturbed(error->sqlerrcode))
+	postponed[0] = '\0';
+	if (!ra_budget_in_worker() && ra_is_interruption(error->sqlerrcode))
 		ReThrowError(error);
-	*errcode = error->sqlerrcode;
 	return error->message != NULL ? error->message : pstrdup("unknown error");
-}
-
-/*
- * Should the stream wait, instead of failing the expression?  The worker waits only briefly for a
- * lock (ra_budget_wait_briefly()).  After a timeout the stream releases its locks and is retried
- * soon, for at most BLOCKED_MAX_MS.
- */
-static bool
-is_blocked(RaExpression *expr)
-{
-	TimestampTz now = GetCurrentTimestamp();
-
-	if (expr == NULL || geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE || LockTimeout == 0)
-		return false;
-	if (TimestampDifferenceExceeds(expr->blocked_at, now, BLOCKED_AGAIN_MS))
-		expr->blocked_since = now;
-	expr->blocked_at = now;
-	return !TimestampDifferenceExceeds(expr->blocked_since, now, BLOCKED_MAX_MS);
 }
 
 void
 ra_trial_failed(RaFailure *failure, MemoryContext cxt)
 {
-	const RaExpression *culprit = ra_culprit;
+	RaExpression *culprit = ra_culprit;
 	ErrorData  *error;
 
-	if (ra_evaluation_disturbed(geterrcode()) ||
-		(ra_budget_in_worker() && is_blocked(ra_culprit)) ||
-		(geterrcode() == ERRCODE_INSUFFICIENT_PRIVILEGE && ra_outdated_hook &&
-		 ra_outdated_hook()) ||
+	if ((!ra_budget_in_worker() && ra_is_interruption(geterrcode())) ||
 		(!IsInParallelMode() && trial_level != GetCurrentTransactionNestLevel()))
 		PG_RE_THROW();
 
@@ -149,16 +146,100 @@ ra_trial_failed(RaFailure *failure, MemoryContext cxt)
 								  culprit->name), cxt);
 	error = CopyErrorData();
 	FlushErrorState();
-	failure->out_of_time = ra_budget_exceeded();
-	failure->sqlerrcode = failure->out_of_time ? ERRCODE_QUERY_CANCELED : error->sqlerrcode;
-	if (failure->out_of_time)
-		failure->message = psprintf("took longer than risk_alert.rule_timeout (%d ms)",
-									ra_rule_timeout);
-	else
-		failure->message = pstrdup(error->message ? error->message : "unknown error");
+	*failure = classify_failure(culprit, error);
+	if (must_rethrow(culprit, failure))
+		ReThrowError(error);
 	FreeErrorData(error);
 
 	RollbackAndReleaseCurrentSubTransaction();
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(cxt);
+}
+
+/* Describe an error as one of the data or as "not now".  A timeout gets a message of our own. */
+static RaFailure
+classify_failure(RaExpression *culprit, ErrorData *error)
+{
+	RaOverrun	overrun = ra_budget_exceeded();
+	RaErrorKind kind = ra_error_kind(error);
+
+	if (overrun != RA_IN_TIME)
+	{
+		kind = overrun == RA_COMPUTED_TOO_LONG ? RA_ERROR_OF_DATA : RA_ERROR_NOT_NOW;
+		error->sqlerrcode = ERRCODE_QUERY_CANCELED;
+		error->message = psprintf("took longer than risk_alert.rule_timeout (%d ms)", ra_rule_timeout);
+	}
+	else if (postponed[0] != '\0')
+		kind = RA_ERROR_NOT_NOW;	/* an inner trial has rethrown it */
+	else if (kind == RA_ERROR_UNCLEAR && ra_budget_in_worker() && culprit != NULL &&
+			 !culprit->retried)
+	{
+		culprit->retried = true;
+		kind = RA_ERROR_NOT_NOW;
+	}
+	else if (kind == RA_ERROR_UNCLEAR)
+		kind = RA_ERROR_OF_DATA;
+
+	incomplete |= kind == RA_ERROR_NOT_NOW && culprit != NULL && culprit->is_feature;
+	return (RaFailure) {error->sqlerrcode, overrun != RA_IN_TIME,
+	pstrdup(error->message != NULL ? error->message : "unknown error"), kind};
+}
+
+/* Must the caller's work end with this failure?  In the worker, also note what it waits for. */
+static bool
+must_rethrow(const RaExpression *culprit, const RaFailure *failure)
+{
+	if (failure->kind == RA_ERROR_OF_DATA)
+		return false;
+	if (!ra_budget_in_worker())
+		return strict || ra_is_interruption(failure->sqlerrcode);
+	if (culprit == NULL)
+		return true;
+
+	/* a mistake in a rule on trial must not hold up the alerts of the active ones */
+	if (culprit->advisory && failure->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE &&
+		(failure->sqlerrcode != ERRCODE_QUERY_CANCELED || failure->out_of_time))
+		return false;
+	snprintf(postponed, sizeof(postponed), "%s \"%s\"", culprit->is_feature ? "feature" : "rule",
+			 culprit->name != NULL ? culprit->name : "?");
+	return true;
+}
+
+void
+ra_evaluate_strictly(void (*step) (void *arg), void *arg)
+{
+	bool		outer = strict;
+
+	strict = true;
+	PG_TRY();
+	{
+		step(arg);
+	}
+	PG_FINALLY();
+	{
+		strict = outer;
+	}
+	PG_END_TRY();
+}
+
+const char *
+ra_postponed_expression(void)
+{
+	return postponed[0] != '\0' ? postponed : NULL;
+}
+
+bool
+ra_values_are_incomplete(void)
+{
+	return incomplete;
+}
+
+void
+ra_trial_xact(XactEvent event)
+{
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+	{
+		incomplete = false;
+		postponed[0] = '\0';
+	}
 }

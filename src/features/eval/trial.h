@@ -13,6 +13,7 @@
 
 #include "base/compat.h"
 #include "features/eval/budget.h"
+#include "features/eval/error_kind.h"
 
 struct RaFeatureSet;
 
@@ -32,18 +33,8 @@ typedef struct RaFailure
 	int			sqlerrcode;
 	bool		out_of_time;
 	char	   *message;
+	RaErrorKind kind;			/* RA_ERROR_NOT_NOW only if evaluation is not strict */
 } RaFailure;
-
-/* Is it an error that the values of one row cause, unlike a missing privilege or a lock timeout? */
-static inline bool
-ra_is_caused_by_values(int errcode)
-{
-	int			category = ERRCODE_TO_CATEGORY(errcode);
-
-	return category == ERRCODE_DATA_EXCEPTION || category == ERRCODE_PLPGSQL_ERROR ||
-		category == ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION ||
-		category == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
-}
 
 /*
  * Begin and end a trial, within which errors of expressions can be caught.  Nothing may be written
@@ -56,24 +47,41 @@ extern void ra_trial_end(const RaTrial *trial);
 pg_noreturn extern void ra_trial_abandon(const RaTrial *trial);
 
 /*
- * In PG_CATCH(): roll back and end the trial, and return the error's message and SQLSTATE.
- * Rethrows errors for which ra_evaluation_disturbed() is true, and all errors in parallel mode.
+ * In PG_CATCH(): roll back and end the trial, and return the failure.  Rethrows what
+ * ra_trial_failed() would.
  */
-extern char *ra_trial_caught(const RaTrial *trial, int *errcode);
+extern RaFailure ra_trial_caught(const RaTrial *trial);
+
+/*
+ * The same for optional work, such as making a copy of a table, which is not repeated even if
+ * evaluation is strict.  Returns the error's message.
+ */
+extern char *ra_trial_dismiss(const RaTrial *trial);
 
 /*
  * In PG_CATCH(), after an expression has failed: roll back the trial and start a new one.  Fills in
- * *failure, with the message allocated in cxt.  Rethrows errors that are not the expression's fault
- * (see ra_evaluation_disturbed()), lock timeouts for which the worker's stream should wait, and all
- * errors in parallel mode.
+ * *failure, with the message allocated in cxt.  Rethrows an interruption of a user's statement, all
+ * errors in parallel mode, and RA_ERROR_NOT_NOW if evaluation is strict.
  */
 extern void ra_trial_failed(RaFailure *failure, MemoryContext cxt);
 
+/* Run a step with strict evaluation, as the worker always has it; see trial.c */
+extern void ra_evaluate_strictly(void (*step) (void *arg), void *arg);
+
 /*
- * In a worker: has the rule set been invalidated during this batch?  A new one may choose other
- * roles, so ra_trial_failed() then rethrows a missing privilege, and the batch is repeated.
+ * Return the rule or feature whose error is ending the worker's transaction, as in 'rule "large"',
+ * or NULL.
  */
-extern bool (*ra_outdated_hook) (void);
+extern const char *ra_postponed_expression(void);
+
+/*
+ * Has a feature failed with RA_ERROR_NOT_NOW in this transaction?  Then the values that the
+ * transaction computes may be incomplete, and must not be kept or passed to other sessions.
+ */
+extern bool ra_values_are_incomplete(void);
+
+/* Reset both when a transaction ends */
+extern void ra_trial_xact(XactEvent event);
 
 /*
  * Called for a failure that will not be retried; fs->row holds the event.  The worker records

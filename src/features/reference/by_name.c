@@ -139,9 +139,7 @@ ra_reference_explain_names(RaFeatureSet *fs, RaReference *reference)
 	}
 	PG_CATCH();
 	{
-		int			errcode;
-
-		(void) ra_trial_caught(&trial, &errcode);
+		(void) ra_trial_caught(&trial);
 	}
 	PG_END_TRY();
 	return text;

@@ -259,9 +259,7 @@ try_load(RaFeatureSet *fs, RaReference *reference, RaReferenceCopy *copy)
 	}
 	PG_CATCH();
 	{
-		int			errcode;
-
-		(void) ra_trial_caught(&trial, &errcode);
+		(void) ra_trial_dismiss(&trial);
 	}
 	PG_END_TRY();
 	ra_culprit = culprit;

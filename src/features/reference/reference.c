@@ -178,9 +178,7 @@ ra_reference_shown(RaFeatureSet *fs, int paramid, bool *isnull)
 		}
 		PG_CATCH();
 		{
-			int			errcode;
-
-			(void) ra_trial_caught(&trial, &errcode);
+			(void) ra_trial_caught(&trial);
 		}
 		PG_END_TRY();
 	}

@@ -231,11 +231,9 @@ add_invisible(Building *building, const RaSpan *version, ItemPointer tid)
 	}
 	PG_CATCH();
 	{
-		int			errcode;
-
 		if (index->nunreadable == MAX_UNREADABLE)
 			ra_trial_abandon(&trial);
-		(void) ra_trial_caught(&trial, &errcode);
+		(void) ra_trial_dismiss(&trial);
 		ra_culprit = culprit;
 		index->spans.n = n;
 		index->unreadable[index->nunreadable++] = *tid;

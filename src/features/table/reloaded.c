@@ -18,7 +18,6 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "capture/stream.h"
 #include "features/eval/budget.h"
 #include "features/table/reloaded.h"
 #include "features/table/rewritten.h"
@@ -40,10 +39,7 @@ ra_reloaded_init(void)
 	ExecutorStart_hook = executor_start;
 }
 
-/*
- * Check the tables of a query that an expression runs.  Watched tables are exempt, since the worker
- * reads them with an older snapshot on purpose.
- */
+/* Check the tables of a query that an expression runs */
 static void
 executor_start(QueryDesc *query, int eflags)
 {
@@ -61,8 +57,7 @@ executor_start(QueryDesc *query, int eflags)
 
 		if (rel != NULL && rel->rd_tableam == GetHeapamTableAmRoutine() &&
 			ra_rewritten_after(RelationGetRelid(rel), query->snapshot) &&
-			has_new_file(rel, query->snapshot) && has_only_new_rows(rel, query->snapshot) &&
-			ra_stream_by_relid(RelationGetRelid(rel)) == 0)
+			has_new_file(rel, query->snapshot) && has_only_new_rows(rel, query->snapshot))
 			ereport(ERROR,
 					(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 					 errmsg("table \"%s\" was reloaded by a concurrent transaction",

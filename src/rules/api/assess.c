@@ -382,6 +382,8 @@ ra_assess_step(RaRuleSet *rs, void (*step) (RaReading *reading, void *arg), void
 	}
 	PG_CATCH();
 	{
+		RaFailure	caught;
+
 		ra_failures_end();
 
 		/* nothing of ours, then: the server has run out of memory, say */
@@ -393,7 +395,9 @@ ra_assess_step(RaRuleSet *rs, void (*step) (RaReading *reading, void *arg), void
 		if (reading->snapshot != NULL)
 			UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
 		reading->snapshot = NULL;
-		failure = ra_trial_caught(&reading->trial, errcode);
+		caught = ra_trial_caught(&reading->trial);
+		failure = caught.message;
+		*errcode = caught.sqlerrcode;
 	}
 	PG_END_TRY();
 	if (reading->snapshot != NULL)

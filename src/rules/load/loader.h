@@ -194,4 +194,7 @@ extern void ra_append_function_versions(StringInfo buf, Node *expr);
 extern void ra_add_problem(RaRuleSet *rs, const char *kind, const char *name, const char *error,
 						   int errcode, const char *hint);
 
+/* Remember the storage of a table that the rule set reads, and return it */
+extern const struct RaStorage *ra_load_storage(RaRuleSet *rs, Oid relid);
+
 #endif							/* RA_LOADER_H */

@@ -4,7 +4,9 @@
  */
 #include "postgres.h"
 
+#include "access/relation.h"
 #include "storage/lmgr.h"
+#include "utils/rel.h"
 #include "utils/snapmgr.h"
 
 #include "capture/stream.h"
@@ -16,6 +18,12 @@
 #include "rules/load/ruleset.h"
 #include "rules/load/screened.h"
 
+/* The worker locks the partitions of a referenced table in advance up to this number */
+#define FEW_PARTITIONS 32
+
+Oid			ra_unavailable_table = InvalidOid;
+
+static bool lock_with_indexes(const List *relids);
 static bool lock_configured(int32 stream_id, bool with_sources);
 static bool lock_table(Oid relid);
 
@@ -45,7 +53,8 @@ ra_referenced_lock(int32 stream_id, const RaFeatureSet *fs)
 		return lock_configured(stream_id, true);
 	for (int i = 0; i < fs->nreferences; i++)
 	{
-		if (!lock_table(fs->references[i].relid))
+		if (!lock_table(fs->references[i].relid) ||
+			(ra_budget_in_worker() && !lock_with_indexes(fs->references[i].relids)))
 			return false;
 	}
 	foreach(lc, fs->sources)
@@ -104,6 +113,38 @@ ra_referenced_lock_measured(const RaFeatureSet *fs)
 	return true;
 }
 
+/*
+ * Lock a table's partitions and all their indexes without waiting, so that a batch does not begin
+ * during a REINDEX.  With many partitions, the query that meets a lock fails the batch instead.
+ */
+static bool
+lock_with_indexes(const List *relids)
+{
+	ListCell   *lc;
+	ListCell   *index;
+
+	foreach(lc, list_length(relids) <= FEW_PARTITIONS + 1 ? relids : NIL)
+	{
+		Relation	rel;
+		List	   *indexes;
+
+		ra_unavailable_table = lfirst_oid(lc);
+		if (!ConditionalLockRelationOid(lfirst_oid(lc), AccessShareLock))
+			return false;
+		if ((rel = try_relation_open(lfirst_oid(lc), NoLock)) == NULL)
+			continue;
+		indexes = RelationGetIndexList(rel);
+		relation_close(rel, NoLock);
+		foreach(index, indexes)
+		{
+			ra_unavailable_table = lfirst_oid(index);
+			if (!ConditionalLockRelationOid(lfirst_oid(index), AccessShareLock))
+				return false;
+		}
+	}
+	return true;
+}
+
 /* Lock the tables that the stream's stored configuration names, before it is loaded */
 static bool
 lock_configured(int32 stream_id, bool with_sources)
@@ -133,6 +174,7 @@ lock_configured(int32 stream_id, bool with_sources)
 static bool
 lock_table(Oid relid)
 {
+	ra_unavailable_table = relid;
 	return !OidIsValid(relid) ||
 		(ConditionalLockRelationOid(relid, AccessShareLock) &&
 		 !(ra_budget_in_worker() && ActiveSnapshotSet() &&

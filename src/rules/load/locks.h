@@ -16,6 +16,9 @@
  */
 extern bool ra_referenced_lock(int32 stream_id, const RaFeatureSet *fs);
 
+/* The table or index that the latest unsuccessful call could not lock */
+extern Oid	ra_unavailable_table;
+
 /* Lock the tables and partitions that entities and measures read, without waiting */
 extern bool ra_referenced_lock_measured(const RaFeatureSet *fs);
 

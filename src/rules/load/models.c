@@ -48,7 +48,8 @@ ra_load_models(RaLoader *loader, List *rows)
 
 		/* the time budget treats a model as a feature with a negative ID */
 		*model = (RaModel) {
-			.expr = {true, -row->model_id, MemoryContextStrdup(rs->fs.cxt, shown)},
+			.expr = {true, -row->model_id, MemoryContextStrdup(rs->fs.cxt, shown),
+					 .advisory = name == NULL},
 			.name = MemoryContextStrdup(rs->fs.cxt, row->name),
 			.version = row->version,
 			.challenger = name == NULL,

@@ -36,6 +36,7 @@
 #include "features/reference/entries.h"
 #include "features/reference/probe.h"
 #include "features/reference/uses.h"
+#include "features/table/storage.h"
 #include "rules/load/loader.h"
 #include "rules/parse/references.h"
 #include "rules/trust/trust.h"
@@ -419,8 +420,8 @@ find_identity(Draft *draft, Node *exprs)
 	RaFeatureSet *fs = &draft->loader->rs->fs;
 	RaReference *reference = &fs->references[draft->index];
 	Oid			storage = ra_table_storage(reference->relid);
-	List	   *relids = get_rel_relkind(storage) == RELKIND_RELATION ?
-		list_make1_oid(storage) : find_all_inheritors(storage, NoLock, NULL);
+	const RaStorage *files = ra_load_storage(draft->loader->rs, storage);
+	List	   *relids = lcons_oid(storage, list_copy(files->partitions));
 	uint64	   *hash = &reference->definition_hash;
 	StringInfoData identity;
 	int			without_functions;

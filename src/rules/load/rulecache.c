@@ -31,6 +31,7 @@
 #include "base/invalidate.h"
 #include "capture/queue.h"
 #include "features/reference/reference.h"
+#include "features/table/storage.h"
 #include "rules/load/loader.h"
 
 #define LOAD_TRIES 3
@@ -64,6 +65,7 @@ static bool casts_to_domain(const RaRuleSet *rs);
 static void carry_over(RaRuleSet *new, const RaRuleSet *old);
 static void add_former_counters(RaRuleSet *rs, RaRule *rule, const RaRule *former);
 static bool depends_on(const RaRuleSet *rs, int cacheid, uint32 hashvalue);
+static void mark_stale(RaRuleSet *rs);
 static void relcache_callback(Oid relid);
 static void object_callback(int cacheid, uint32 hashvalue);
 static void everything_callback(int cacheid, uint32 hashvalue);
@@ -81,7 +83,29 @@ ra_ruleset_current(int32 stream_id, RaRuleSetKind kind)
 {
 	RaRuleSet  *rs = ra_ruleset_known(stream_id, kind);
 
+	if (rs != NULL && !rs->stale && rs->check_storage)
+		(void) ra_ruleset_lost_storage(rs);
 	return rs == NULL || rs->stale || superuser_rules_allowed != ra_allow_superuser_rules ? NULL : rs;
+}
+
+bool
+ra_ruleset_lost_storage(RaRuleSet *rs)
+{
+	uint64		generation = ra_config_generation;
+	ListCell   *lc;
+
+	foreach(lc, rs->stale || rs->check_storage ? rs->storage : NIL)
+	{
+		if (ra_storage_has_changed(lfirst(lc)))
+		{
+			mark_stale(rs);
+			return true;
+		}
+	}
+
+	/* reading the catalog may have brought further invalidations */
+	rs->check_storage &= generation != ra_config_generation;
+	return false;
 }
 
 void
@@ -308,6 +332,20 @@ reads_table(const RaFeatureSet *fs, Oid relid)
 	return fs->relid == relid;
 }
 
+/* Is it a partition of a table that the rule set reads? */
+static bool
+reads_partition(const RaRuleSet *rs, Oid relid)
+{
+	ListCell   *lc;
+
+	foreach(lc, rs->storage)
+	{
+		if (list_member_oid(((const RaStorage *) lfirst(lc))->partitions, relid))
+			return true;
+	}
+	return false;
+}
+
 static void
 relcache_callback(Oid relid)
 {
@@ -322,8 +360,16 @@ relcache_callback(Oid relid)
 	{
 		for (int kind = 0; kind < lengthof(entry->rs); kind++)
 		{
-			if (entry->rs[kind] != NULL && (all || reads_table(&entry->rs[kind]->fs, relid)))
-				mark_stale(entry->rs[kind]);
+			RaRuleSet  *rs = entry->rs[kind];
+
+			if (rs != NULL && (all || reads_table(&rs->fs, relid)))
+				mark_stale(rs);
+			else if (rs != NULL && reads_partition(rs, relid))
+			{
+				/* mostly this is only ANALYZE, which is no reason to load the rules again */
+				rs->check_storage = true;
+				ra_config_generation++;
+			}
 		}
 	}
 

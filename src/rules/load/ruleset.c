@@ -32,6 +32,7 @@
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
+#include "storage/proc.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -49,6 +50,7 @@
 #include "features/eval/identity.h"
 #include "features/overlay/source_changes.h"
 #include "features/reference/by_name.h"
+#include "features/table/storage.h"
 #include "rules/check/entity.h"
 #include "rules/check/feature_type.h"
 #include "rules/load/limits.h"
@@ -177,6 +179,7 @@ ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, Ra
 	{
 		RaVersion	config = version != NULL ? *version : read_config(&loader);
 
+		(void) ra_load_storage(rs, rs->fs.relid);
 		ra_load_placement(&loader);
 		choose_objects(&loader, &config);
 		ra_load_references(&loader, config.references);
@@ -219,6 +222,17 @@ ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, Ra
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(scratch);
 	return rs;
+}
+
+const RaStorage *
+ra_load_storage(RaRuleSet *rs, Oid relid)
+{
+	MemoryContext caller = MemoryContextSwitchTo(rs->fs.cxt);
+	RaStorage  *storage = ra_storage_read(relid);
+
+	rs->storage = lappend(rs->storage, storage);
+	MemoryContextSwitchTo(caller);
+	return storage;
 }
 
 /* Read the rows of the stream's present references, features, models and rules */
@@ -413,8 +427,10 @@ find_stream_columns(RaLoader *loader)
 char *
 ra_load_object(RaLoader *loader, Oid owner, bool in_use, void (*step) (void *arg), void *arg)
 {
+	int			lock_timeout = ra_budget_wait_briefly();
 	char	   *error = ra_attempt_stored(&loader->stored, owner, step, arg);
 
+	LockTimeout = lock_timeout;
 	if (loader->stored.needs_role && in_use && loader->uses != NULL)
 		loader->uses->roles = list_append_unique_oid(loader->uses->roles, owner);
 	loader->stored.stand_in = false;
@@ -807,6 +823,7 @@ static void
 finish_entities(RaLoader *loader)
 {
 	RaRuleSet  *rs = loader->rs;
+	uint64		storage = ((const RaStorage *) linitial(rs->storage))->stamp;
 	StringInfoData buf;
 	int			kept = 0;
 
@@ -907,6 +924,8 @@ finish_entities(RaLoader *loader)
 			appendStringInfoString(&buf, "; ordered by key");
 		foreach(lc, ra_shard_count(&rs->fs) > 0 ? ra_local_tables(&rs->fs) : NIL)
 			appendStringInfo(&buf, "; shard %u", lfirst_oid(lc));
+		if (storage != 0)
+			appendStringInfo(&buf, "; storage " UINT64_FORMAT, storage);
 		e->layout_hash = hash_bytes_extended((unsigned char *) buf.data, buf.len, 0);
 		for (RaEntity *other = rs->fs.entities; other < e; other++)
 		{
@@ -979,6 +998,7 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 		return;
 
 	draft.rule.expr.id = row->rule_id;
+	draft.rule.expr.advisory = draft.rule.status != RA_RULE_ACTIVE;
 	draft.rule.expr.name = MemoryContextStrdup(rs->fs.cxt, row->name);
 	draft.rule.points = row->points;
 	draft.rule.suspended = row->suspended;

@@ -229,8 +229,17 @@ typedef struct RaRuleSet
 	RaProblem  *problems;
 	int32		layout_id;		/* of capture_layout; 0: none yet */
 	List	   *inval_items;	/* PlanInvalItems: a change makes this stale */
+	List	   *storage;		/* RaStorages: of its table, then of references and sources */
+	bool		check_storage;	/* one of these may have changed */
 	bool		stale;			/* configuration changed: reload */
 } RaRuleSet;
+
+/* May its results depend on lists, references or sources? */
+static inline bool
+ra_reads_other_tables(const RaRuleSet *rs)
+{
+	return rs->reads_lists || rs->nmodels > 0 || rs->fs.sources != NIL || rs->fs.nreferences > 0;
+}
 
 /*
  * Load the stream's rule set as it is now, whatever the transaction's snapshot;
@@ -250,8 +259,14 @@ extern RaRuleSet *ra_ruleset_get(int32 stream_id, RaRuleSetKind kind);
 /* Advance ra_config_generation with every change, even if no rule set has been loaded yet */
 extern void ra_ruleset_listen(void);
 
-/* The same if there is nothing to load, else NULL.  Does not throw. */
+/* The same if there is nothing to load, else NULL */
 extern RaRuleSet *ra_ruleset_current(int32 stream_id, RaRuleSetKind kind);
+
+/*
+ * Has a table that the rule set reads been rewritten, or got other partitions, since it was
+ * loaded?  Rows that were read meanwhile may then be wrong, and the rule set becomes stale.
+ */
+extern bool ra_ruleset_lost_storage(RaRuleSet *rs);
 
 /* The one that this process has already, which may be stale; or NULL.  Does not throw. */
 extern RaRuleSet *ra_ruleset_known(int32 stream_id, RaRuleSetKind kind);

@@ -45,6 +45,7 @@ ra_load_sources(RaLoader *loader, List *rows)
 		old = MemoryContextSwitchTo(fs->cxt);
 		fs->sources = lappend(fs->sources, &source->fs);
 		loader->rs->inval_items = list_concat(loader->rs->inval_items, source->inval_items);
+		loader->rs->storage = list_concat(loader->rs->storage, source->storage);
 		MemoryContextSwitchTo(old);
 		fs->nature.may_fail = true;
 		fs->nature.by_settings |= source->fs.nature.by_settings;

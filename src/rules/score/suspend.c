@@ -2,7 +2,7 @@
  * suspend.c
  *	  Counts the errors of rules in the worker, and suspends a rule that would hold it up.
  *
- * An error costs little and may be caused by the event's values, so errors never suspend a rule.
+ * An error costs little and is caused by the event's values, so errors never suspend a rule.
  * Otherwise a payer could switch a rule off by sending malformed payments.
  *
  * A rule that runs out of time for every event delays the alerts of all other rules, and is

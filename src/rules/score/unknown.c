@@ -109,7 +109,7 @@ ra_failures_end(void)
 static void
 collect_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
 {
-	bool		of_event = !ra_is_caused_by_values(failure->sqlerrcode) || is_event_stored(fs);
+	bool		of_event = failure->kind == RA_ERROR_NOT_NOW || is_event_stored(fs);
 	Failure    *noted = NULL;
 	MemoryContext caller;
 	ListCell   *lc;
