@@ -43,6 +43,7 @@
 #include "features/overlay/running.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
+#include "features/overlay/unrecorded.h"
 #include "features/reference/marks.h"
 #include "features/reference/shared_index.h"
 #include "features/table/reloaded.h"
@@ -765,7 +766,7 @@ check_node_name(char **newval, void **extra, GucSource source)
 static const RaShmemArea *const areas[] = {
 	&ra_main_shmem, &ra_warm_start_shmem, &ra_commit_order_shmem,
 	&ra_cache_shmem, &ra_reference_shmem, &ra_shared_index_shmem,
-	&ra_recent_shmem, &ra_running_shmem, &ra_source_shmem, &ra_outdated_shmem,
+	&ra_recent_shmem, &ra_running_shmem, &ra_source_shmem, &ra_outdated_shmem, &ra_unrecorded_shmem,
 	&ra_model_shmem, &ra_counters_shmem, &ra_stalls_shmem, &ra_refused_shmem,
 	&ra_progress_shmem, &ra_subscriptions_shmem,
 	&ra_locktable_shmem, &ra_decisions_shmem, &ra_nodestat_shmem, &ra_global_shmem,

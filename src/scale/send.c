@@ -443,7 +443,7 @@ bring_in_sync(RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
 	if (!any)
 		return;
 	latest = ra_activity_bound(fs);
-	ra_recent_require_prepared();
+	ra_recent_require_prepared(fs->stream_id, false);
 	foreach(lc, ra_origin_open(origin, fs))
 	{
 		RaReservation *reservation = lfirst(lc);

@@ -38,6 +38,7 @@
 #include "features/overlay/statement_rows.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
+#include "features/reference/reference.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "rules/load/locks.h"
@@ -119,6 +120,7 @@ static RaDecided *adopt_decision(Change *change);
 static void identify_alert(void *arg);
 static bool are_many_deleted(void);
 static bool measure(Change *change);
+static RaRuleSet *screen_ruleset(int32 stream_id);
 static void measure_in_time(void *arg);
 static void attempt_measuring(void *arg);
 static void try_to_measure(void *arg);
@@ -255,10 +257,18 @@ record_rows(Change *change, char op, void **decided)
 	}
 	if (op == RA_OP_FORGET || !measure(change))
 	{
+		/* other transactions go on counting the row as the screen has seen it */
 		if (op == RA_OP_INSERT)
-			ra_recent_note_unseen(writer.top);
+			ra_recent_keep_reservations();
 		skip_recording(change->stream_id, NULL);
 		return false;
+	}
+
+	/* sessions with a newer rule set may have other windows, for which the row is not recorded */
+	for (int s = 0; s <= stored && change->rs->stale; s++)
+	{
+		if (change->rows[s].timed)
+			ra_outdate((RaOutdated) {change->stream_id, 0, change->rows[s].time, change->rows[s].time});
 	}
 	for (int s = 0; s <= stored; s++)
 		versions[s] = (RaMeasured) {&change->rows[s], change->ids[s], change->measures[s], stamp,
@@ -436,6 +446,8 @@ static bool
 measure(Change *change)
 {
 	change->rs = ra_assess_ruleset_ready(change->stream_id);
+	if (change->rs == NULL)
+		change->rs = screen_ruleset(change->stream_id);
 	if (change->rs != NULL && !change->rs->fs.nature.may_fail && !ra_screen_computes(change->rel) &&
 		ra_referenced_lock_measured(&change->rs->fs))
 	{
@@ -444,6 +456,26 @@ measure(Change *change)
 	}
 	ra_run_watched(change->stream_id, measure_in_time, change);
 	return change->measured;
+}
+
+/*
+ * Return the stale rule set that has screened the running statement's rows, or NULL.  Loading a new
+ * one would have to wait for a migration of any table that it reads.  But if measuring reads such a
+ * table, that may have changed, and the old rule set cannot be used.
+ */
+static RaRuleSet *
+screen_ruleset(int32 stream_id)
+{
+	RaRuleSet  *rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS);
+
+	if (rs == NULL || !ra_proposed_with(&rs->fs) || ra_stream_invalidated() || ra_culprit != NULL)
+		return NULL;
+	for (int r = 0; r < rs->fs.nreferences; r++)
+	{
+		if (rs->fs.references[r].in_windows != NULL)
+			return NULL;
+	}
+	return rs;
 }
 
 /* After a timeout of the screen, apply its limit here too: a feature may have been the cause */
@@ -475,7 +507,7 @@ try_to_measure(void *arg)
 
 	/* the screen's timeout has ended, so we must not wait for a referenced table */
 	ra_check_version();
-	if (change->rs != NULL || ra_referenced_lock_screened(change->stream_id))
+	if (change->rs == NULL && ra_referenced_lock_screened(change->stream_id))
 		change->rs = ra_assess_ruleset(change->stream_id, RA_FOR_SCREENS, NULL);
 	if (change->rs == NULL || !ra_referenced_lock_measured(&change->rs->fs))
 		ereport(ERROR,

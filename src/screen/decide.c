@@ -11,6 +11,7 @@
 
 #include "common/pg_prng.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/rel.h"
 
 #include "alerts/stopped.h"
@@ -69,6 +70,8 @@ static void score_row(void *arg);
 static void read_marked(void *arg);
 static void read_without_waiting(void *arg);
 static void try_reading(void *arg);
+static void try_awaiting(void *arg);
+static void await_transaction(void *xid);
 static char *attempt(RaScreen *screen, void (*step) (void *arg));
 static bool misses_limits(const RaScreen *screen);
 static void read_row(void *arg);
@@ -357,6 +360,37 @@ ra_screen_await_nodes(RaScreen *screen, int waits)
 	PG_END_TRY();
 	*screen->patience -=
 		(int) Max(TimestampDifferenceMilliseconds(start, GetCurrentTimestamp()), 1);
+}
+
+bool
+ra_screen_await_uncounted(RaScreen *screen)
+{
+	TimestampTz start = GetCurrentTimestamp();
+	bool		limited = screen->options.timeout > 0;
+
+	if (limited && *screen->patience <= 0)
+		return false;
+	(void) run_in_time(screen, limited ? *screen->patience : 0, try_awaiting, screen);
+	if (limited)
+		*screen->patience -= (int) TimestampDifferenceMilliseconds(start, GetCurrentTimestamp());
+	return !TransactionIdIsValid(screen->answer.uncounted);
+}
+
+/* The step of ra_screen_await_uncounted(); it resets RaAnswer.uncounted if it succeeds */
+static void
+try_awaiting(void *arg)
+{
+	RaAnswer   *answer = &((RaScreen *) arg)->answer;
+
+	if (ra_attempt(GetUserId(), await_transaction, &answer->uncounted) == NULL)
+		answer->uncounted = InvalidTransactionId;
+}
+
+/* Wait in the lock manager, which detects deadlocks and shows the wait in pg_blocking_pids() */
+static void
+await_transaction(void *xid)
+{
+	XactLockTableWait(*(TransactionId *) xid, NULL, NULL, XLTW_None);
 }
 
 void

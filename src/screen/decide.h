@@ -59,4 +59,10 @@ extern bool ra_screen_owes_alert(const RaScreen *screen);
 /* Build only the alert of such a row whose scoring was incomplete; NULL if it needs none */
 extern RaDecided *ra_screen_alert_only(RaScreen *screen);
 
+/*
+ * Wait for the end of the transaction RaAnswer.uncounted.  Returns false if the screen's timeout or
+ * lock_timeout comes first.
+ */
+extern bool ra_screen_await_uncounted(RaScreen *screen);
+
 #endif							/* RA_SCREEN_DECIDE_H */

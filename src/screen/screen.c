@@ -82,6 +82,7 @@ typedef enum Step
 	STEP_SALVAGE,				/* after a failure, evaluate the rules that still can be */
 	STEP_AWAIT_NODES,			/* wait for rows that other nodes have reserved */
 	STEP_AWAIT_STATEMENTS,		/* the same for running statements of this node */
+	STEP_AWAIT_UNCOUNTED,		/* wait for a transaction whose rows cannot be counted */
 	STEP_AWAIT_DUPLICATE,		/* wait for the transaction that stores a row with the same key */
 	STEP_COMPARE,				/* score the stored version of an upserted row */
 	STEP_DONE
@@ -113,6 +114,7 @@ typedef struct Row
 	int			reloads;
 	int			node_waits;
 	bool		awaited_statements;
+	bool		gave_up;		/* STEP_AWAIT_UNCOUNTED has timed out */
 } Row;
 
 PG_FUNCTION_INFO_V1(ra_screen);
@@ -392,6 +394,12 @@ decide(Row *row)
 				ra_running_wait(screen->answer.statements, screen->patience);
 				row->awaited_statements = true;
 				break;
+			case STEP_AWAIT_UNCOUNTED:
+				ra_screen_unlock(row->locks);
+				if (screen->question.reserves)
+					ra_owner_hooks->settle(false);
+				row->gave_up = !ra_screen_await_uncounted(screen);
+				break;
 			case STEP_AWAIT_DUPLICATE:
 				/* the other transaction may need this row's entities to finish */
 				ra_screen_unlock(row->locks);
@@ -443,6 +451,8 @@ choose_step(Row *row, Step last)
 			return STEP_SCORE;
 		if (screen->failure != NULL)
 			return STEP_SALVAGE;
+		if (TransactionIdIsValid(screen->answer.uncounted) && !row->gave_up)
+			return STEP_AWAIT_UNCOUNTED;
 	}
 	ra_screen_conclude(screen);
 

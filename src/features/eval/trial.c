@@ -180,7 +180,8 @@ classify_failure(RaExpression *culprit, ErrorData *error)
 	else if (kind == RA_ERROR_UNCLEAR)
 		kind = RA_ERROR_OF_DATA;
 
-	incomplete |= kind == RA_ERROR_NOT_NOW && culprit != NULL && culprit->is_feature;
+	incomplete |= kind == RA_ERROR_NOT_NOW && culprit != NULL && culprit->is_feature &&
+		!ra_budget_in_worker();
 	return (RaFailure) {error->sqlerrcode, overrun != RA_IN_TIME,
 	pstrdup(error->message != NULL ? error->message : "unknown error"), kind};
 }

@@ -2,8 +2,8 @@
  * outdated.c
  *	  Ranges of event time in which cached windows may differ from the table.
  *
- * Some changes are not recorded row by row (unapplied.c): a new exchange rate, a purge, or whatever
- * finds no room.  The transaction only notes which event times they concern.  Until the worker has
+ * Some changes are not recorded row by row (unapplied.c): a new exchange rate, a purge, a backlog or
+ * whatever finds no room.  The transaction only notes which event times they concern.  Until the worker has
  * processed it, a screen takes the events from the start of that range on from the table, and the
  * earlier ones from the cache.  So a new rate costs only the rows since it came into force, and a
  * purge of rows that are older than a window makes nobody read that window.
@@ -20,6 +20,7 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
@@ -46,6 +47,7 @@ typedef struct Slot
 	RaOutdated	range;
 	Oid			dboid;
 	uint64		xid;			/* the latest of the transactions that it stands for */
+	uint64		entities;		/* see ra_outdate_ended(); 0 for a range of ra_outdate() */
 } Slot;
 
 typedef struct OutdatedShared
@@ -67,6 +69,7 @@ static bool published = false;
 
 static bool extend(RaOutdated *range, const RaOutdated *other);
 static void publish(const RaOutdated *range);
+static void occupy_slot(Slot new, const RaXidSet *ended);
 static bool concerns(const RaOutdated *range, const RaFeatureSet *fs, const RaEntity *entity);
 
 static inline bool
@@ -145,15 +148,29 @@ ra_outdated_xact(XactEvent event)
 	own_ranges = NIL;
 }
 
-/*
- * Put a range of the current transaction into a slot.  It can take over the slot of a transaction
- * that has a lower ID and has ended, because the worker processes such a one before ours.
- */
+/* Make a range of the current transaction known to other sessions */
 static void
 publish(const RaOutdated *range)
 {
-	uint64		xid = U64FromFullTransactionId(GetTopFullTransactionId());
-	RaXidSet   *ended = ra_xidset_from_snapshot(GetLatestSnapshot(), CurrentMemoryContext);
+	occupy_slot((Slot) {*range, MyDatabaseId, U64FromFullTransactionId(GetTopFullTransactionId())},
+				ra_xidset_from_snapshot(GetLatestSnapshot(), CurrentMemoryContext));
+}
+
+/* The range belongs to the next transaction to begin, which the worker processes after all ended ones */
+void
+ra_outdate_ended(Oid dboid, const RaOutdated *range, uint64 entities)
+{
+	occupy_slot((Slot) {*range, dboid, U64FromFullTransactionId(ReadNextFullTransactionId()), entities},
+				NULL);
+}
+
+/*
+ * Put a range into a slot.  It can take over the slot of a transaction that has a lower ID and has
+ * ended, because the worker processes such a one first.  "ended" is NULL for ra_outdate_ended().
+ */
+static void
+occupy_slot(Slot new, const RaXidSet *ended)
+{
 	Slot	   *latest = NULL;
 	int			alike = 0;
 	uint32		used;
@@ -163,26 +180,31 @@ publish(const RaOutdated *range)
 	used = pg_atomic_read_u32(&shared->used);
 	for (Slot *slot = shared->slots; slot < shared->slots + used; slot++)
 	{
-		if (slot->dboid != MyDatabaseId || !same_cause(&slot->range, range))
+		if (slot->dboid != new.dboid || !same_cause(&slot->range, &new.range) ||
+			(slot->entities == 0) != (new.entities == 0))
 			continue;
 		alike++;
-		if (slot->xid < xid && ra_xidset_ended(ended, slot->xid) &&
+		if ((ended == NULL || (slot->xid < new.xid && ra_xidset_ended(ended, slot->xid))) &&
 			(latest == NULL || slot->xid > latest->xid))
 			latest = slot;
 	}
-	if (latest != NULL && (alike >= MANY_RANGES || used == SLOTS))
+	if (latest != NULL && (alike >= MANY_RANGES || used == SLOTS || latest->xid == new.xid))
 	{
-		(void) extend(&latest->range, range);
-		latest->xid = xid;
+		(void) extend(&latest->range, &new.range);
+		latest->xid = Max(latest->xid, new.xid);
+		latest->entities |= new.entities;
 	}
 	else if (used < SLOTS)
 	{
-		shared->slots[used] = (Slot) {*range, MyDatabaseId, xid};
+		shared->slots[used] = new;
 		pg_atomic_write_u32(&shared->used, used + 1);
 	}
 	else
-		ra_recent_lose(xid);
-	pg_atomic_fetch_add_u32(&shared->count, 1);
+		ra_recent_lose(new.xid);
+
+	/* a window that a transaction keeps has all rows that were committed when it was read */
+	if (ended != NULL)
+		pg_atomic_fetch_add_u32(&shared->count, 1);
 	LWLockRelease(&shared->lock);
 }
 
@@ -240,7 +262,8 @@ ra_outdated_advance_stamp(int32 stream_id)
 }
 
 int64
-ra_outdated_from(const RaFeatureSet *fs, const RaEntity *entity, int64 time, bool *by_others)
+ra_outdated_from(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash, int64 time,
+				 bool *by_others)
 {
 	int64		lower = ra_time_before(time, entity->max_span);
 	int64		from = PG_INT64_MAX;
@@ -267,9 +290,10 @@ ra_outdated_from(const RaFeatureSet *fs, const RaEntity *entity, int64 time, boo
 	{
 		const Slot *slot = &shared->slots[i];
 
-		if (slot->dboid != MyDatabaseId || !concerns(&slot->range, fs, entity))
+		if (slot->dboid != MyDatabaseId || !concerns(&slot->range, fs, entity) ||
+			(slot->entities != 0 && (slot->entities & ra_outdated_entity_bit(hash)) == 0))
 			continue;
-		*by_others = true;
+		*by_others |= slot->entities == 0;
 		if (slot->range.to > lower)
 			from = Min(from, slot->range.from);
 	}

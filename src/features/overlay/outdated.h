@@ -26,15 +26,28 @@ extern const RaShmemArea ra_outdated_shmem;
 /* Report such changes of the current transaction */
 extern void ra_outdate(RaOutdated range);
 
+/*
+ * Report the same of transactions that have ended.  Only entities are concerned whose
+ * ra_outdated_entity_bit() is in "entities".
+ */
+extern void ra_outdate_ended(Oid dboid, const RaOutdated *range, uint64 entities);
+
+static inline uint64
+ra_outdated_entity_bit(RaEntityHash hash)
+{
+	return UINT64CONST(1) << hash.h[0] % 64;
+}
+
 /* Publish the transaction's ranges before it commits, and forget them when it has ended */
 extern void ra_outdated_xact(XactEvent event);
 
 /*
  * Return the time from which an entity's cached windows are outdated for an event at "time", or
- * PG_INT64_MAX.  Sets *by_others if another transaction has a range, whichever times it covers.
+ * PG_INT64_MAX.  Sets *by_others if another transaction that may still be open has a range,
+ * whichever times it covers.
  */
-extern int64 ra_outdated_from(const RaFeatureSet *fs, const RaEntity *entity, int64 time,
-							  bool *by_others);
+extern int64 ra_outdated_from(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash,
+							  int64 time, bool *by_others);
 
 /*
  * Return a copy of a cached window without the events from RaRecent.outdated_from on, and set

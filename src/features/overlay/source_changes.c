@@ -252,8 +252,15 @@ ra_source_cached(const RaEntity *own, RaInstance instance, RaEntityHash hash)
 	RaWindow   *window;
 	uint32		unused;
 
+	if (is_spoiled(instance))
+		return NULL;
+
 	/* the records come first: one that is gone by now has been absorbed */
 	ra_recent_collect(own, hash, false, NIL, &recent);
+
+	/* with a long backlog, reading the table is cheaper, and writers can stop recording */
+	if (recent.nrows > MAX_TOUCHES && instance.slot < MAX_FOLLOWED)
+		sources->entries[instance.slot].spoiled = true;
 	window = recent.unknown ? NULL : ra_cache_copy(instance, hash, &unused);
 	if (window == NULL || is_spoiled(instance) ||
 		(TransactionIdIsValid(GetTopTransactionIdIfAny()) && ra_source_changing_hook(own->source)))

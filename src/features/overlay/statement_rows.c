@@ -221,6 +221,12 @@ ra_proposed_count(void)
 	return nproposed;
 }
 
+bool
+ra_proposed_with(const RaFeatureSet *fs)
+{
+	return nproposed > 0 && proposed[nproposed - 1].fs == fs;
+}
+
 void
 ra_proposed_settle(int n)
 {

@@ -53,4 +53,7 @@ extern bool ra_proposed_note(RaFeatureSet *fs, const RaEntityId *lookups, bool a
 /* Forget all rows at the end of the transaction */
 extern void ra_proposed_xact(XactEvent event);
 
+/* Has the latest row of the running statements been scored with this feature set? */
+extern bool ra_proposed_with(const RaFeatureSet *fs);
+
 #endif							/* RA_STATEMENT_ROWS_H */

@@ -18,8 +18,13 @@
  * Of several changes of one row, the latest recorded one counts.  So none is removed before the
  * earlier ones, although the worker may process them in another order.
  *
- * If there is no room for a change, only its event time is noted (outdated.c).  If there is no room
- * for that either, all entities are read from the table until the worker has processed it.
+ * A backlog must neither take the memory of uncommitted rows nor make each payment replay it.  So
+ * when a chain gets long or memory short, sessions "shed" the changes of ended transactions: only
+ * their range of event times remains (outdated.c), which readers take from the table.
+ *
+ * If there is still no room for a change, it gets such a range too, and a new row is noted without
+ * its values (unrecorded.c).  If there is no room for a range, all entities are read from the table
+ * until the worker has processed the transaction.
  *
  * With concurrency=pending, a row is also recorded before it is stored, as a reservation.  Only
  * other transactions count that, and only while the row may still be committed.
@@ -45,10 +50,12 @@
 #include "base/guc.h"
 #include "features/cache/invariants.h"
 #include "features/define/placement.h"
+#include "features/eval/trial.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/own_rows.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
+#include "features/overlay/unrecorded.h"
 #include "features/overlay/xact_cache.h"
 #include "runtime/shmem.h"
 
@@ -68,8 +75,11 @@
 /* From this age on, a transaction's 32-bit ID may stand for another one */
 #define ANCIENT			(UINT64CONST(1) << 31)
 
-/* How many transactions with unrecorded inserts can be tracked individually */
-#define MAX_UNSEEN		64
+/* A reader sheds a chain's changes if other transactions have more than this many in it */
+#define MOST_REPLAYED	256
+
+/* While memory is short, a writer looks at about this many chains and changes for some to shed */
+#define SHED_STEPS		64
 
 /* Rows without changes by other sessions that ra_recent_stays_quiet() requires */
 #define MANY_QUIET		64
@@ -100,6 +110,7 @@ typedef struct Change
 	bool		touch;			/* see ra_recent_touch(); "key" has the instance */
 	bool		absorbed;		/* ra_source_absorb() has applied this touch */
 	bool		wide;			/* a value does not fit a window */
+	bool		incomplete;		/* see ra_values_are_incomplete() */
 	bool		reserved;		/* the row is not stored yet */
 	RaStatementId statement;	/* with whose end the reservation expires, or 0 */
 	uint64		identity;		/* the kind of entity */
@@ -133,8 +144,7 @@ typedef struct RecentShared
 	pg_atomic_uint64 bytes;
 	pg_atomic_uint64 losses;	/* how often changes were lost */
 	pg_atomic_uint64 lost;		/* the latest transaction with such changes */
-	pg_atomic_uint64 unseen[MAX_UNSEEN];	/* transactions with unrecorded inserts */
-	pg_atomic_uint64 more_unseen;	/* the latest one that did not fit there */
+	pg_atomic_uint32 hand;		/* the chain that is shed next while memory is short */
 	pg_atomic_uint32 additions[CHAINS]; /* how many changes were added to each */
 	LWLockPadded locks[PARTITIONS];
 	RaOffset	chains[CHAINS];
@@ -144,6 +154,9 @@ static RecentShared *recent_shared = NULL;
 
 /* This process's share of "additions" */
 static uint32 own_additions[CHAINS];
+
+/* The latest statement that has reservations which expire with it, or 0 */
+static RaStatementId reserving = 0;
 
 /* See ra_recent_watch() */
 static struct
@@ -164,12 +177,13 @@ static Change *change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEnt
 						   const RaRow *row, const RaValue *values, const RaValue *before);
 static void change_add(Change *change, const RaWriter *writer);
 static bool change_share(Change *change, const RaWriter *writer);
+static void count_addition(uint32 chain);
 static void raise_to(pg_atomic_uint64 *latest, uint64 xid);
-static bool is_open(uint64 xid);
 static uint32 chain_of(uint64 identity, RaEntityHash hash);
 static LWLock *chain_lock(uint32 chain);
 static bool change_is_of(const Change *change, const RaEntity *entity, RaEntityHash hash);
-static Size copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room);
+static Size copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room,
+						 int *length);
 static ChangeState change_state(const Change *change, Snapshot snapshot, uint64 next);
 static int	compare_changes(const void *a, const void *b);
 static int	find_latest(const RaEntity *entity, Change **changes, int n, RaUnappliedRow **rows,
@@ -178,6 +192,9 @@ static void note_open(RaRecent *recent, Change *change);
 static RaValue *change_values(const RaEntity *entity, Change *change);
 static bool have_ended(uint64 latest);
 static bool is_any_prepared(void);
+static void await_prepared(bool wait);
+static int	shed_chain(uint32 chain, Snapshot snapshot, int least);
+static bool is_shed(const Change *change, void *arg);
 static void absorb_in_chain(uint32 chain, void *processed);
 static void forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
 							bool (*holds) (const Change *change, void *arg), void *arg);
@@ -193,9 +210,7 @@ init_area(void *memory, LWLockPadded *locks)
 	pg_atomic_init_u64(&recent_shared->bytes, 0);
 	pg_atomic_init_u64(&recent_shared->losses, 0);
 	pg_atomic_init_u64(&recent_shared->lost, 0);
-	pg_atomic_init_u64(&recent_shared->more_unseen, 0);
-	for (int i = 0; i < MAX_UNSEEN; i++)
-		pg_atomic_init_u64(&recent_shared->unseen[i], 0);
+	pg_atomic_init_u32(&recent_shared->hand, 0);
 	for (int i = 0; i < PARTITIONS; i++)
 		LWLockInitialize(&recent_shared->locks[i].lock, recent_shared->tranche);
 	for (int i = 0; i < CHAINS; i++)
@@ -258,7 +273,7 @@ ra_recent_note(const RaFeatureSet *fs, const RaMeasured *old, const RaMeasured *
 		change->replaces = update;
 		change->first = new->first || (in_place && old->first);
 		change->arrived = in_place ? ra_arrival() : 0;
-		if (writer->level > 0 && (new->first || change->wide))
+		if (writer->level > 0 && (new->first || change->wide || change->incomplete))
 			ra_kept_drop(entity, new->ids[i].hash);
 		else if (writer->level > 0)
 			ra_kept_add(entity, new->ids[i].hash,
@@ -301,7 +316,34 @@ ra_recent_reserve(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash h
 	change->replaces = replaces;
 	change->reserved = true;
 	change->statement = statement;
+	if (statement != 0)
+		reserving = statement;
 	change_add(change, &writer);
+}
+
+void
+ra_recent_keep_reservations(void)
+{
+	RaStatementId kept = reserving;
+
+	reserving = 0;
+	if (kept == 0 || !ra_running(kept))
+		return;
+	for (uint32 chain = 0; chain < CHAINS; chain++)
+	{
+		if (recent_shared->chains[chain] == 0)
+			continue;
+		LWLockAcquire(chain_lock(chain), LW_EXCLUSIVE);
+		for (RaOffset p = recent_shared->chains[chain]; p != 0;)
+		{
+			Change	   *change = ra_cache_address(p);
+
+			if (change->statement == kept)
+				change->statement = 0;
+			p = change->next;
+		}
+		LWLockRelease(chain_lock(chain));
+	}
 }
 
 bool
@@ -347,33 +389,6 @@ raise_to(pg_atomic_uint64 *latest, uint64 xid)
 		;
 }
 
-void
-ra_recent_note_unseen(uint64 xid)
-{
-	if (recent_shared == NULL)
-		return;
-	for (int i = 0; i < MAX_UNSEEN; i++)
-		if (pg_atomic_read_u64(&recent_shared->unseen[i]) == xid)
-			return;
-	for (int i = 0; i < MAX_UNSEEN; i++)
-	{
-		uint64		before = pg_atomic_read_u64(&recent_shared->unseen[i]);
-
-		if (!is_open(before) &&
-			pg_atomic_compare_exchange_u64(&recent_shared->unseen[i], &before, xid))
-			return;
-	}
-	raise_to(&recent_shared->more_unseen, xid);
-}
-
-static bool
-is_open(uint64 xid)
-{
-	Assert(!ra_recent_holds_lock());
-	return xid != 0 && U64FromFullTransactionId(ReadNextFullTransactionId()) - xid < ANCIENT &&
-		TransactionIdIsInProgress((TransactionId) xid);
-}
-
 /* Build a change in local memory, with the new and the old values.  Either may be NULL. */
 static Change *
 change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash, const RaRow *row,
@@ -398,7 +413,7 @@ change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash, c
 		.nvalues = values != NULL ? n : -1, .nbefore = before != NULL ? n : -1,
 		.wide = values != NULL && !ra_values_fit(entity, values), .identity = entity->identity_hash,
 		.layout = entity->layout_hash, .sibling_layout = entity->sibling_layout, .entity = hash,
-	.time = row->time, .key = row->key};
+	.time = row->time, .key = row->key, .incomplete = ra_values_are_incomplete()};
 	for (int i = 0; i < total; i++)
 	{
 		RaValue    *value = &CHANGE_VALUES(change)[i];
@@ -433,21 +448,27 @@ is_addition(const Change *change)
 
 /*
  * Is there memory for the change?  Updates, deletions and changes of sources leave a quarter free
- * for new payments.  Those of one transaction leave half, so that other payments can be updated
- * beside a backfill.
+ * for new payments.  One transaction's new rows leave as much for others, and its other changes
+ * leave half, so that payments can be updated beside a backfill.
  */
 static bool
 has_room(const Change *change)
 {
 	static uint64 transaction = 0;
-	static Size own_bytes;
-	Size		needed = pg_atomic_read_u64(&recent_shared->bytes) + change->size;
+	static Size own_bytes[2];
+	bool		adds = is_addition(change);
+	Size		eighth = recent_limit() / 8;
 
-	if (is_addition(change))
-		return needed <= recent_limit();
-	own_bytes = (transaction == change->top ? own_bytes : 0) + change->size;
+	if (transaction != change->top)
+		own_bytes[0] = own_bytes[1] = 0;
 	transaction = change->top;
-	return needed <= recent_limit() / 4 * 3 && own_bytes <= recent_limit() / 2;
+	own_bytes[adds] += change->size;
+	if (own_bytes[adds] > (adds ? 6 : 4) * eighth)
+		return false;
+	for (int steps = 0; steps < SHED_STEPS &&
+		 pg_atomic_read_u64(&recent_shared->bytes) > Max(5 * eighth, own_bytes[0] + own_bytes[1]);)
+		steps += 1 + shed_chain(pg_atomic_fetch_add_u32(&recent_shared->hand, 1) % CHAINS, NULL, 1);
+	return pg_atomic_read_u64(&recent_shared->bytes) + change->size <= (adds ? 8 : 6) * eighth;
 }
 
 /* Move the change to shared memory, or report it as unrecorded if there is no room */
@@ -457,7 +478,10 @@ change_add(Change *change, const RaWriter *writer)
 	if (!change_share(change, writer))
 	{
 		if (is_addition(change))
-			ra_recent_note_unseen(writer->top);
+		{
+			ra_unrecorded_add(writer->top, change->stream_id, change->identity, change->entity);
+			count_addition(chain_of(change->identity, change->entity));
+		}
 		if (writer->level > 0)
 			ra_outdate((RaOutdated) {change->stream_id, 0, change->time, change->time});
 		else
@@ -489,10 +513,17 @@ change_share(Change *change, const RaWriter *writer)
 	LWLockAcquire(chain_lock(chain), LW_EXCLUSIVE);
 	shared->next = recent_shared->chains[chain];
 	recent_shared->chains[chain] = p;
-	pg_atomic_fetch_add_u32(&recent_shared->additions[chain], 1);
+	count_addition(chain);
 	LWLockRelease(chain_lock(chain));
-	own_additions[chain]++;
 	return true;
+}
+
+/* Count a change of a chain's entity, which outdates the windows that other transactions keep */
+static void
+count_addition(uint32 chain)
+{
+	pg_atomic_fetch_add_u32(&recent_shared->additions[chain], 1);
+	own_additions[chain]++;
 }
 
 static uint32
@@ -573,6 +604,7 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 	bool		unused = false;
 	const Change *aborted[MANY_ABORTED];
 	int			naborted = 0;
+	int			length;
 
 	*recent = (RaRecent) {.open_too = open_too, .outdated_from = PG_INT64_MAX};
 	if (recent_shared == NULL)
@@ -593,12 +625,14 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 	snapshot = GetLatestSnapshot();
 	for (;;)
 	{
-		used = copy_changes(entity, hash, copy, room);
+		used = copy_changes(entity, hash, copy, room, &length);
 		if (used <= room)
 			break;
 		room = used + used / 4;
 		copy = palloc(room);
 	}
+	if (length > MOST_REPLAYED)
+		(void) shed_chain(chain_of(entity->identity_hash, hash), snapshot, MOST_REPLAYED / 2);
 	if (used == 0)
 		return;
 
@@ -621,12 +655,14 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 		previous = change;
 
 		/*
-		 * The values of a change that was recorded for other features cannot be read.  Once it has
+		 * Values that are incomplete, or were recorded for other features, are of no use.  Once it has
 		 * committed, the row comes from the table: see ra_recent_suffices() and ra_kept_window().
 		 */
-		if (change->layout != entity->layout_hash)
+		if (change->layout != entity->layout_hash || change->incomplete)
 		{
-			recent->unreadable |= open_too && state == CHANGE_OPEN && is_addition(change);
+			if (open_too && state == CHANGE_OPEN && is_addition(change))
+				recent->uncounted = (TransactionId) change->top;
+			recent->unknown |= change->incomplete && state != CHANGE_OPEN && state != CHANGE_ABORTED;
 			if (state == CHANGE_OPEN && !change->reserved)
 				note_open(recent, change);
 			continue;
@@ -856,18 +892,25 @@ ra_recent_overlapped(void)
 	return overlapped;
 }
 
-/* Copy the entity's changes as far as there is room; returns how much is needed */
+/*
+ * Copy the entity's changes as far as there is room, and return how much is needed.  Sets *length
+ * to the number of stored rows of other transactions in the whole chain.
+ */
 static Size
-copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room)
+copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room, int *length)
 {
 	uint32		chain = chain_of(entity->identity_hash, hash);
+	uint64		own = U64FromFullTransactionId(GetTopFullTransactionIdIfAny());
 	Size		used = 0;
 
 	Assert(ra_holds_no_lock());
+	*length = 0;
 	LWLockAcquire(chain_lock(chain), LW_SHARED);
 	for (RaOffset p = recent_shared->chains[chain]; p != 0;)
 	{
 		const Change *change = ra_cache_address(p);
+
+		*length += change->top != own && !change->reserved && !change->touch;
 
 		/* under the lock, a reservation expires only after the stored row has been recorded */
 		if (change_is_of(change, entity, hash) &&
@@ -941,19 +984,6 @@ have_ended(uint64 latest)
 	return latest == 0 || ra_widen_xid(GetLatestSnapshot()->xmin) > latest;
 }
 
-bool
-ra_recent_has_open(void)
-{
-	for (int i = 0; i < MAX_UNSEEN; i++)
-	{
-		uint64		xid = pg_atomic_read_u64(&recent_shared->unseen[i]);
-
-		if (xid != 0 && !TransactionIdIsCurrentTransactionId((TransactionId) xid) && is_open(xid))
-			return false;
-	}
-	return have_ended(pg_atomic_read_u64(&recent_shared->more_unseen));
-}
-
 static bool
 is_any_prepared(void)
 {
@@ -970,7 +1000,7 @@ is_any_prepared(void)
 }
 
 void
-ra_recent_require_prepared(void)
+ra_recent_require_prepared(int32 stream_id, bool wait)
 {
 	RaDatabase *db = ra_my_database();
 	TimestampTz begun;
@@ -987,24 +1017,32 @@ ra_recent_require_prepared(void)
 		begun = GetCurrentTimestamp();
 		while (pg_atomic_read_u32(&db->prepared_noted) == RA_PREPARED_UNKNOWN &&
 			   !TimestampDifferenceExceeds(begun, GetCurrentTimestamp(), PREPARED_WAIT_MS))
-		{
-			(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 10,
-							 PG_WAIT_EXTENSION);
-			ResetLatch(MyLatch);
-			CHECK_FOR_INTERRUPTS();
-		}
+			await_prepared(true);
 
 		/* if no worker starts, later payments must not wait again */
 		(void) pg_atomic_compare_exchange_u32(&db->prepared_noted, &unknown, RA_PREPARED_GIVEN_UP);
 		if (pg_atomic_read_u32(&db->prepared_noted) != RA_PREPARED_NOTED)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("it is not known yet what prepared transactions have inserted"),
-					 errhint("See the worker's state in risk_alert.stat_workers.")));
+			await_prepared(false);
 	}
 
 	/* ra_note_prepared() sets the flag last, so its records must be read after the flag */
 	pg_read_barrier();
+	while (ra_unrecorded_is_unread(stream_id))
+		await_prepared(wait);
+}
+
+/* Give the worker a moment to record prepared transactions, or raise an error if we cannot wait */
+static void
+await_prepared(bool wait)
+{
+	if (!wait)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("it is not known yet what prepared transactions have inserted"),
+				 errhint("See the worker's state in risk_alert.stat_workers.")));
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 10, PG_WAIT_EXTENSION);
+	ResetLatch(MyLatch);
+	CHECK_FOR_INTERRUPTS();
 }
 
 
@@ -1070,6 +1108,86 @@ ra_recent_forget(const RaXidSet *processed, const RaXidSet *ended, bool (*waits)
 		forget_in_chain(chain, is_processed, is_overtaken, &arg);
 	}
 	ra_outdated_forget(is_range_processed, &arg);
+}
+
+/* What shed_chain() removes: one stream's changes of ended transactions */
+typedef struct Shedding
+{
+	RaXidSet   *ended;
+	uint64		own;			/* our transaction, which a snapshot does not list as running */
+	Oid			dboid;
+	RaOutdated	range;
+} Shedding;
+
+/* May the change be shed?  Those of sources have no range of time that could stand for them. */
+static inline bool
+can_shed(const Change *change, const Shedding *shedding)
+{
+	return !change->touch && change->top != shedding->own &&
+		ra_xidset_ended(shedding->ended, change->top);
+}
+
+/*
+ * Replace changes of ended transactions by an outdated range, if the chain has at least "least" of
+ * them.  Those of one stream go, which is the stream of the oldest, in whichever database.  The range
+ * is published first, so a reader finds one or the other.  Returns the chain's former length.
+ */
+static int
+shed_chain(uint32 chain, Snapshot snapshot, int least)
+{
+	Shedding	shedding = {.own = U64FromFullTransactionId(GetTopFullTransactionIdIfAny())};
+	RaOutdated *range = &shedding.range;
+	uint64		entities = 0;
+	int			length = 0;
+	int			found = 0;
+
+	if (recent_shared->chains[chain] == 0)
+		return 0;
+	shedding.ended = ra_xidset_from_snapshot(snapshot != NULL ? snapshot : GetLatestSnapshot(),
+											 CurrentMemoryContext);
+	LWLockAcquire(chain_lock(chain), LW_SHARED);
+	for (RaOffset p = recent_shared->chains[chain]; p != 0; length++)
+	{
+		const Change *change = ra_cache_address(p);
+
+		p = change->next;
+		if (!can_shed(change, &shedding))
+			continue;
+		found++;
+		shedding.dboid = change->dboid;
+		*range = (RaOutdated) {change->stream_id, 0, change->time, change->time};
+	}
+	for (RaOffset p = recent_shared->chains[chain]; p != 0 && found >= least;)
+	{
+		const Change *change = ra_cache_address(p);
+
+		p = change->next;
+		if (!is_shed(change, &shedding))
+			continue;
+		range->from = Min(range->from, change->time);
+		range->to = Max(range->to, change->time);
+		entities |= ra_outdated_entity_bit(change->entity);
+	}
+	LWLockRelease(chain_lock(chain));
+	if (found >= least)
+	{
+		ra_outdate_ended(shedding.dboid, range, entities);
+		forget_in_chain(chain, is_shed, NULL, &shedding);
+	}
+	if (shedding.ended->running != NULL)
+		pfree(shedding.ended->running);
+	pfree(shedding.ended);
+	return length;
+}
+
+/* Is it one of the changes that a Shedding removes? */
+static bool
+is_shed(const Change *change, void *arg)
+{
+	const Shedding *shedding = arg;
+
+	return change->dboid == shedding->dboid && change->stream_id == shedding->range.stream_id &&
+		can_shed(change, shedding);
 }
 
 /* Tell the cached windows of sources about the changes that are going to be removed */
@@ -1148,7 +1266,7 @@ is_among(const Change *change, void *arg)
 static bool
 is_range_ended(int32 stream_id, uint64 xid, void *arg)
 {
-	return ra_share_is_mine(stream_id) && !is_open(xid);
+	return ra_share_is_mine(stream_id) && !ra_transaction_is_open(xid);
 }
 
 /* Whether a transaction has ended may have to be read from disk, so no lock is held meanwhile */
@@ -1181,7 +1299,7 @@ ra_recent_forget_ended(void)
 	}
 	for (Size i = 0; i < found; i++)
 	{
-		if (!is_open(ended.xids[i]))
+		if (!ra_transaction_is_open(ended.xids[i]))
 			ended.xids[ended.n++] = ended.xids[i];
 	}
 	qsort(ended.xids, ended.n, sizeof(uint64), compare_xids);
@@ -1216,14 +1334,14 @@ forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),
 		RaOffset	p = *place;
 		Change	   *change = ra_cache_address(p);
 
-		if (change->dboid != MyDatabaseId || !gone(change, arg))
+		if ((change->dboid != MyDatabaseId && gone != is_shed) || !gone(change, arg))
 		{
 			place = &change->next;
 			continue;
 		}
 
 		/* any other change must stay until the worker has put it into the window */
-		Assert(gone == is_aborted || ra_is_worker_of(change->stream_id));
+		Assert(gone == is_aborted || gone == is_shed || ra_is_worker_of(change->stream_id));
 		*place = change->next;
 		change->next = freed;
 		freed = p;

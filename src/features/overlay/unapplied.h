@@ -57,7 +57,8 @@ typedef struct RaRecent
 	RaUnappliedRow *updated;	/* the same in the form of "rows", if open_stored */
 	bool		open_updates;	/* some of these were written by an UPDATE */
 	bool		open_stored;	/* a window may hold an earlier version of one of them */
-	bool		unreadable;		/* an open row is left out: it was recorded for other features */
+	TransactionId uncounted;	/* an open transaction whose row is left out, if any: its values
+								 * are not recorded, incomplete, or for other features */
 	int			nwriters;
 	TransactionId *writers;		/* other open (sub)transactions that have changes */
 	List	   *statements;		/* running statements whose reservations are among the events */
@@ -168,14 +169,14 @@ extern void ra_recent_reserve(const RaFeatureSet *fs, const RaEntity *entity, Ra
 /* Report that a transaction has unrecorded changes, of which not even the range is known */
 extern void ra_recent_lose(uint64 xid);
 
-/* Report that it has inserted unrecorded rows, which other sessions may have to count */
-extern void ra_recent_note_unseen(uint64 xid);
+/* Let the running statement's reservations last until the transaction ends */
+extern void ra_recent_keep_reservations(void);
 
-/* Raise an error unless the rows of prepared transactions have been recorded since the restart */
-extern void ra_recent_require_prepared(void);
-
-/* Are all rows that other open transactions have inserted or reserved recorded? */
-extern bool ra_recent_has_open(void);
+/*
+ * Raise an error unless the stream's rows of prepared transactions have been recorded since the
+ * restart.  With "wait", wait for those that the worker cannot read yet.
+ */
+extern void ra_recent_require_prepared(int32 stream_id, bool wait);
 
 /*
  * In the worker: remove the changes of the processed transactions, which are now in the windows,

@@ -31,6 +31,7 @@
 #include "features/overlay/open_rows.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/statement_rows.h"
+#include "features/overlay/unrecorded.h"
 #include "features/overlay/xact_cache.h"
 #include "rules/newrow/cache_trust.h"
 
@@ -163,9 +164,13 @@ collect(const RaFeatureSet *fs, RaNewRow *new, int64 time, int lookup, RaEntityI
 	 * Look at the ranges twice.  One that is removed meanwhile may cover a change that we collect.
 	 * One that is published meanwhile is counted in recent->others, so a kept window would miss it.
 	 */
-	outdated = ra_outdated_from(fs, entity, time, &by_others);
+	outdated = ra_outdated_from(fs, entity, id.hash, time, &by_others);
 	ra_recent_collect(entity, id.hash, new->outcome.open_too, new->outcome.rolled_back, recent);
-	outdated = Min(outdated, ra_outdated_from(fs, entity, time, &by_others));
+
+	/* if such a transaction has committed just now, the second look finds its range */
+	if (new->outcome.open_too && !TransactionIdIsValid(recent->uncounted))
+		recent->uncounted = ra_unrecorded_writer(fs->stream_id, entity->identity_hash, id.hash);
+	outdated = Min(outdated, ra_outdated_from(fs, entity, id.hash, time, &by_others));
 	recent->outdated_from = Min(recent->outdated_from, outdated);
 	recent->others_outdate = by_others;
 

@@ -85,6 +85,7 @@ typedef struct RaAnswer
 	bool		adds_nothing;	/* see moved.h */
 	bool		excused;		/* a window did not count; see RaOpenOutcome.may_excuse */
 	bool		open_missing;	/* not all uncommitted rows could be counted */
+	TransactionId uncounted;	/* a transaction of this node that has such a row, if any */
 	char	   *missing_nodes;	/* see ra_missing_nodes() */
 	List	   *statements;		/* running statements whose reservations were counted */
 	RaSharedRow shared;

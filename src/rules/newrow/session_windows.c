@@ -71,7 +71,7 @@ static void score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScor
 static bool seeks_pass(const Making *making, const RaNewRow *new);
 static const RaKnownFeatures *ask_owners(const RaWindowAccess *look);
 static void consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
-static bool lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent);
+static void note_uncounted(const RaRuleSet *rs, const RaRecent *recent, RaAnswer *answer);
 static void watch_windows(const RaFeatureSet *fs, const RaWindowAccess *look, const bool *used);
 static void measure_new(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void prefetch(const RaFeatureSet *fs, const RaWindowAccess *look);
@@ -300,7 +300,7 @@ score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 
 	prefetch(&rs->fs, look);
 	if (new->question->pending)
-		ra_recent_require_prepared();
+		ra_recent_require_prepared(rs->fs.stream_id, true);
 	new->answer->adds_nothing = new->question->check_move && !ra_move_adds(rs, look, new);
 	new->answer->excused = false;
 	score_once(rs, *look, new, score);
@@ -344,21 +344,22 @@ seeks_pass(const Making *making, const RaNewRow *new)
 	return new->answer->shared.reserving != NIL && !making->may_pass;
 }
 
-/* May the decision depend on uncommitted rows that cannot be counted?  "recent" is by lookup. */
-static bool
-lacks_open_rows(const RaRuleSet *rs, const RaRecent *recent)
+/* Note if the decision may depend on uncommitted rows that cannot be counted.  "recent" is by lookup. */
+static void
+note_uncounted(const RaRuleSet *rs, const RaRecent *recent, RaAnswer *answer)
 {
 	for (int l = 0; l < rs->fs.nlookups; l++)
 	{
-		if (!recent[l].unreadable)
+		if (!TransactionIdIsValid(recent[l].uncounted))
 			continue;
 		for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 		{
-			if (ra_rule_weight(rule) > 0 && bms_is_member(l, rule->lookups))
-				return true;
+			if (ra_rule_weight(rule) <= 0 || !bms_is_member(l, rule->lookups))
+				continue;
+			answer->open_missing = true;
+			answer->uncounted = recent[l].uncounted;
 		}
 	}
-	return !ra_recent_has_open();
 }
 
 /* Decide where the windows of a new row come from: the cache, the table or their owners */
@@ -400,7 +401,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	/* an older snapshot would miss a row that commits before the changes are collected */
 	Assert(making->reading->snapshot == NULL);
 	choose_sources(fs, &look, new);
-	new->answer->open_missing |= new->outcome.open_too && lacks_open_rows(rs, making->trust.recent);
+	note_uncounted(rs, making->trust.recent, new->answer);
 	new->outcome.may_excuse = new->outcome.as_committed ||
 		list_length(making->trust.writers) <= RA_MAX_WRITERS;
 
@@ -584,7 +585,7 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	RaEntity   *entity = &fs->entities[fs->lookups[lookup].entity];
 	const RaRow *row = look->row;
 	bool		keep = recent != NULL && recent->own > 0 && recent->statements == NIL &&
-		!recent->unreadable && !recent->others_outdate && !recent->partly_valid &&
+		!TransactionIdIsValid(recent->uncounted) && !recent->others_outdate && !recent->partly_valid &&
 		look->replaced == NULL && entity->left_out == 0 &&
 		(look->instances[fs->lookups[lookup].entity].serial != 0 || making->trust.all_noted);
 	int64		upper = ra_look_upper(look, entity);
@@ -614,7 +615,8 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 			making->wide[lookup] = true;
 		return NULL;
 	}
-	if (ra_remove_own_row(fs, look, lookup, window) || !keep || ra_missing_nodes(fs) != NULL)
+	if (ra_remove_own_row(fs, look, lookup, window) || !keep || ra_missing_nodes(fs) != NULL ||
+		ra_values_are_incomplete())
 		return window;
 	ra_kept_keep(entity, look->lookups[lookup].hash, recent, window, making->reading->level);
 

@@ -82,7 +82,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 					 errhint("%s", screen->answer.shared.unguarded ?
 							 "Insert fewer rows at a time." :
 							 missing ?
-							 "This lasts until that transaction ends. It uses different features, "
+							 "Try again when that transaction has ended. It uses different features, "
 							 "or risk_alert.feature_memory is too small for its rows." :
 							 "Insert fewer rows at a time, or raise max_locks_per_transaction.")));
 		*told_once = true;

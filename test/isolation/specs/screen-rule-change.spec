@@ -25,6 +25,7 @@ step feature	{ BEGIN; DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'i
 step shadow		{ BEGIN; DO $$ BEGIN PERFORM risk_alert.create_feature('rc_pay', 'ids', 'card', 'max(id)', '1 day'), risk_alert.create_rule('rc_pay', 'ids', 'ids < 0', 1, status => 'shadow'); END $$; }
 step early		{ INSERT INTO rc_pay (at) VALUES ('2026-01-01 10:00') RETURNING decision; }
 step commit		{ COMMIT; }
+step rollback	{ ROLLBACK; }
 
 session payer
 step later		{ INSERT INTO rc_pay (at) VALUES ('2026-01-01 10:01') RETURNING decision; }
@@ -45,19 +46,20 @@ permutation later drain rule early commit drain alerts
 permutation later drain feature early commit drain alerts
 permutation rule early later commit
 
-# A row that was recorded for other features cannot be counted, so on_failure applies to its card.
-permutation feature early later other commit
-permutation begin early alter later other commit
+# A row that was recorded for other features cannot be counted, so payments of its card wait for it.
+permutation feature early other later commit
+permutation begin early alter other later commit
+permutation begin early alter later rollback
 
 # That holds if the limit's feature has moved to a short window.  Rows that begin afterwards count.
-permutation begin early longer later other commit
-permutation longer begin early later other commit
+permutation begin early longer other later commit
+permutation longer begin early other later commit
 
 # It also holds for a new short window beside a long one that stays as it is.
-permutation counting begin early daily later other commit
+permutation counting begin early daily other later commit
 
 # The feature of a shadow rule makes no difference.
-permutation shadow early later other commit
+permutation shadow early other later commit
 
 # That does not matter for an entity that no rule reads.
 permutation unused begin early alter_unused other commit

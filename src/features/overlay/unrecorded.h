@@ -1,0 +1,36 @@
+/*
+ * unrecorded.h
+ *	  Open transactions whose new rows are not recorded in unapplied.c.
+ */
+#ifndef RA_UNRECORDED_H
+#define RA_UNRECORDED_H
+
+#include "postgres.h"
+
+#include "base/shmem_area.h"
+#include "features/define/feature.h"
+
+extern const RaShmemArea ra_unrecorded_shmem;
+
+/* Note that a transaction has an unrecorded row of an entity, whose kind is "identity" */
+extern void ra_unrecorded_add(uint64 xid, int32 stream_id, uint64 identity, RaEntityHash hash);
+
+/* Return another open transaction that may have such a row, or InvalidTransactionId */
+extern TransactionId ra_unrecorded_writer(int32 stream_id, uint64 identity, RaEntityHash hash);
+
+/*
+ * For a transaction that was prepared before the server started: set the streams, as RA_STREAM_BITs,
+ * whose rows the worker has yet to read (worker/prepared.c).  Their entities are not known.
+ */
+extern void ra_unrecorded_set_unread(uint64 xid, uint64 streams);
+
+/* Return the database's next such transaction and its streams, or 0.  *position starts at 0. */
+extern uint64 ra_unrecorded_next_unread(int *position, uint64 *streams);
+
+/* May the stream have such rows? */
+extern bool ra_unrecorded_is_unread(int32 stream_id);
+
+/* Has the top-level transaction yet to end? */
+extern bool ra_transaction_is_open(uint64 xid);
+
+#endif							/* RA_UNRECORDED_H */
