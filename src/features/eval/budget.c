@@ -32,6 +32,7 @@
 #include "storage/proc.h"
 #include "utils/timeout.h"
 #include "utils/timestamp.h"
+#include "utils/wait_event.h"
 
 #include "base/guc.h"
 #include "features/eval/budget.h"
@@ -70,6 +71,7 @@ static struct
 	int64		used;			/* CPU time used since the first tick */
 	int64		waited;			/* time spent waiting since then */
 	int64		next_cancel;	/* earliest used + waited for the next cancellation */
+	bool		own_fault;		/* it was cancelled while it computed or slept */
 } seen;
 
 /* Timer period and limits for the current evaluation or loading, in us */
@@ -159,7 +161,7 @@ RaOverrun
 ra_budget_exceeded(void)
 {
 	RaOverrun	answer = !out_of_time ? RA_IN_TIME :
-		seen.used >= limit_used ? RA_COMPUTED_TOO_LONG : RA_WAITED_TOO_LONG;
+		seen.own_fault ? RA_OVER_BUDGET : RA_KEPT_WAITING;
 
 	/* if another error came first, the pending cancel must not hit later work */
 	if (out_of_time)
@@ -239,6 +241,7 @@ budget_handler(void)
 		seen.next_cancel = seen.used + seen.waited + limit_used;
 		if (ra_culprit != NULL && seen.waited >= patience)
 			ra_culprit->hung++;
+		seen.own_fault = seen.used >= limit_used || *my_wait_event_info == WAIT_EVENT_PG_SLEEP;
 		out_of_time = true;
 		QueryCancelPending = true;
 		InterruptPending = true;

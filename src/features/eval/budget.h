@@ -46,7 +46,9 @@ extern void ra_budget_end(void);
 
 typedef enum RaOverrun
 {
-	RA_IN_TIME, RA_COMPUTED_TOO_LONG, RA_WAITED_TOO_LONG
+	RA_IN_TIME,
+	RA_OVER_BUDGET,				/* the expression has computed or slept for too long */
+	RA_KEPT_WAITING				/* it has waited too long for the disk, the network or a process */
 } RaOverrun;
 
 /* Which time limit, if any, has caused the error being handled?  Clears that state. */

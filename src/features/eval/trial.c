@@ -165,7 +165,7 @@ classify_failure(RaExpression *culprit, ErrorData *error)
 
 	if (overrun != RA_IN_TIME)
 	{
-		kind = overrun == RA_COMPUTED_TOO_LONG ? RA_ERROR_OF_DATA : RA_ERROR_NOT_NOW;
+		kind = overrun == RA_OVER_BUDGET ? RA_ERROR_OF_DATA : RA_ERROR_NOT_NOW;
 		error->sqlerrcode = ERRCODE_QUERY_CANCELED;
 		error->message = psprintf("took longer than risk_alert.rule_timeout (%d ms)", ra_rule_timeout);
 	}
