@@ -115,10 +115,13 @@ int32		ra_at_stream = 0;
 
 static TimestampTz tick_began;	/* the main lane's tick has all that was committed by then */
 static TimestampTz ticked_until;	/* the same for the latest tick that it has completed */
+static uint64 tick_number = 1;	/* grows when it completes one */
+static bool in_timers;			/* timers are being evaluated */
 static RaXidSet *tick_ended;	/* what had ended when it began; NULL before the first tick */
 static MemoryContext tick_cxt;	/* holds that */
 static bool sides_turn;			/* side lanes and the main lane take turns */
 static uint64 drained;			/* drain() calls that the main lane has answered */
+static uint64 retried_for;		/* the latest one for which failing rules were tried again */
 static bool had_side_lanes;		/* when drain() was last to be answered */
 
 static bool dirty;				/* something to write ... */
@@ -362,6 +365,9 @@ step_main(Step *step)
 	open_queue(lane);
 	if (lane->tick.state == RA_TICK_IDLE)
 	{
+		if (step->drain > retried_for)
+			ra_timers_retry_owed();
+		retried_for = step->drain;
 		ra_tick_begin(lane, reader, step->snapshot, step->drain);
 		tick_began = step->began;
 		tick_ended = NULL;
@@ -384,6 +390,7 @@ step_main(Step *step)
 			drained = Max(drained, lane->tick.drain);
 		ra_lane_partial = NULL;
 		ticked_until = tick_began;
+		tick_number++;
 	}
 	return finish_step(step) || ra_timers_left();
 }
@@ -409,7 +416,9 @@ fire_timers(Step *step, TimestampTz horizon)
 		begun = true;
 		ra_stream_remember(stream);
 		ra_at_stream = stream_id;
+		in_timers = true;
 		step->alerts += ra_timers_fire(stream, horizon, step->snapshot);
+		in_timers = false;
 		ra_at_stream = 0;
 	}
 	if (begun)
@@ -441,8 +450,9 @@ step_held(Step *step)
 	step->tick_done = lane->tick.end == lane->tick.nitems;
 	step->gone = step->tick_done && ra_xidset_equal(step->reached, ra_main_lane->low);
 
-	/* if a timer has held the stream up, it must not fail the main lane's batches again and again */
-	if (step->gone && lane->retries > 0 && ra_lane_active(lane->stream_id) == NULL &&
+	/* a failed timer is tried again here, where it cannot roll back the batches of other streams */
+	step->gone &= lane->timer_failed_in < tick_number;
+	if (step->gone && lane->timer_failed_in != 0 && ra_lane_active(lane->stream_id) == NULL &&
 		ra_lane_active(0) == NULL)
 		fire_timers(step, ticked_until);
 	commit_batch(step);
@@ -615,9 +625,10 @@ commit_batch(const Step *step)
 		ra_batch_events += step->events;
 		pg_atomic_write_u64(&db->last_batch_at, (uint64) GetCurrentTimestamp());
 	}
-	lane->failures = lane->denials = lane->retries = 0;
-	if (lane->waiting_since != 0)
+	lane->failures = lane->denials = 0;
+	if (lane->waiting_since != 0 && lane->timer_failed_in == 0)
 	{
+		lane->retries = 0;
 		lane->waiting_since = 0;
 		ra_lanes_moved();
 		note_progress();
@@ -1040,11 +1051,13 @@ static bool
 handle_failure(MemoryContext cxt, RaLane *lane)
 {
 	int32		stream_id = ra_at_stream;
+	bool		by_timer = in_timers;
 	char	   *expression = NULL;
 	ErrorData  *error;
 
 	ra_budget_end();
 	ra_at_stream = 0;
+	in_timers = false;
 	LockTimeout = 0;
 	ra_queue_reader_reset(reader);
 	lane->tick.old = true;		/* the next try has another snapshot */
@@ -1074,6 +1087,8 @@ handle_failure(MemoryContext cxt, RaLane *lane)
 		expression = pstrdup(ra_postponed_expression());
 	AbortOutOfAnyTransaction();
 	MemoryContextSwitchTo(cxt);
+	if (by_timer && lane->kind == RA_LANE_MAIN)
+		ra_lane_hold(stream_id)->timer_failed_in = tick_number;
 	if (lane->kind == RA_LANE_MAIN || lane->stream_id != stream_id ||
 		(error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE && expression == NULL))
 		hold_up(ra_lane_hold(stream_id), error, expression);

@@ -241,7 +241,7 @@ ra_lanes_store(const RaLane *lane, const RaXidSet *low, bool gone)
 			continue;
 		lane_values[0] = Int32GetDatum(side->stream_id);
 		lane_values[5] = Int64GetDatum(side == lane ? ra_tick_by_time(side) : side->done_by_time);
-		if (side->waiting_since != 0 && side != lane)
+		if (side->waiting_since != 0)
 		{
 			lane_values[6] = TimestampTzGetDatum(side->waiting_since);
 			lane_values[7] = CStringGetTextDatum(side->reason);

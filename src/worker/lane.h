@@ -93,6 +93,7 @@ typedef struct RaLane
 	int			failures;		/* consecutive errors that an event may have caused */
 	int			retries;		/* consecutive errors of any kind */
 	TimestampTz waiting_since;	/* no batch has succeeded since; 0 if it is not held up */
+	uint64		timer_failed_in;	/* the main lane's tick in which a timer first failed, or 0 */
 	int64		single_through; /* go event by event up to this arrival */
 	int64		skip;			/* arrival of an event that can't be processed; or 0 */
 	char	   *reason;			/* why the lane is held up */

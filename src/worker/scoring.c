@@ -133,7 +133,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_scoring_identify(stream);
 	ra_verdicts_begin(&verdicts, stream);
 	ra_apply(&stream->feed, snapshot, skip);
-	if (rs->nstages > 0 || rs->nproblems > 0)
+	if (rs->nstages > 0 || ra_timers_exist(stream->stream_id))
 		ra_timers_set(stream);
 	alerts += take_screened_alerts(stream);
 	ra_batch_compute_shared(&stream->feed);
@@ -169,6 +169,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	if (group.n > 0)
 		score_group(stream, &group, &score);
 	ra_trial_end(&trial);
+	ra_timers_store_owed();
 	ra_verdicts_end(&verdicts);
 	ra_outcomes_end(stream);
 	ra_guard_settle(rs);
@@ -371,6 +372,8 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	ra_score_predicted(rs, score);
 	ra_idle_limits(rs, false);
 	note_scored(stream, event, score);
+	if (score->owed != NULL)
+		ra_timers_owe(rs, &event->row, score);
 	if (event->verdict != NULL && event->verdict->raised && score->decision != RA_DENY &&
 		!(rs->has_reviews && score->decision == RA_REVIEW))
 		return;

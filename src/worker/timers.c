@@ -14,9 +14,8 @@
  * them in portions, in order of time, and advances the request.  Meanwhile it evaluates none of the
  * stream's timers, since an event whose timer is gone would get another one.
  *
- * An active rule that cannot be loaded may stay so for days, and must not hold up the others.  Each
- * event that it misses gets a timer whose "waited" is OWED plus the rule's ID.  These timers are due
- * when the rule can be loaded again, and are deleted if it is no longer active.
+ * An event that a rule has missed has a timer for that rule too; see owed.c.  While the rule still
+ * fails, only its first timer is tried from time to time.
  *
  * If subscriptions feed the stream, a wait ends only when they have brought all rows until then.
  *
@@ -40,16 +39,12 @@
 #include "features/eval/trial.h"
 #include "features/load/table_rows.h"
 #include "rules/ddl/restore.h"
-#include "rules/newrow/raised.h"
-#include "rules/score/guard.h"
 #include "rules/score/waited.h"
+#include "worker/owed.h"
 #include "worker/share.h"
 #include "worker/stats/failure.h"
 #include "worker/subscriptions.h"
 #include "worker/timers.h"
-
-/* See above; longer than any wait */
-#define OWED 9000000000000000000
 
 /* Most timers that a transaction evaluates for a stream */
 #define PORTION 1000
@@ -61,12 +56,15 @@
 /* Pause before due timers are tried again, if their stream was held up or had an error */
 #define RETRY_MS 200
 
+/* Pause before a rule is tried again for the first event that it has missed */
+#define OWED_RETRY_MS 5000
+
 /* When timers are due, stages that were listed longer ago than this are read again */
 #define RELIST_MS 60000
 
 /* The parameter of run(), and the timers of its stage from the remembered key on */
 #define PARAMETER "unnest($1) AS d (stream_id int, waited bigint, first timestamptz," \
-	" first_id text, until timestamptz)"
+	" first_id text, until timestamptz, portion int)"
 #define REMAINING "risk_alert.timer t WHERE t.stream_id = d.stream_id AND t.waited = d.waited" \
 	" AND (t.event_time, t.event_id) >= (d.first, d.first_id)"
 
@@ -94,6 +92,10 @@ typedef struct Stage
 	int64		waited;
 	TimestampTz first;			/* none has a lower event time ... */
 	char	   *first_id;		/* ... or, at that time, a lower event_id; NULL if unknown */
+
+	/* for timers that are owed to a rule */
+	bool		works;			/* the latest attempt has succeeded ... */
+	TimestampTz retry_at;		/* ... or else when the next one is due; 0: now */
 } Stage;
 
 /* A request for timers for stored events */
@@ -109,12 +111,9 @@ static uint64 known_generation; /* of the configuration for which "waiting" is c
 static TimestampTz not_before;	/* after an error */
 static uint64 written_in;		/* numbers of transactions, as in ra_batch_number */
 static uint64 left_in;
+static List *unstored = NIL;	/* RaRows for ra_timers_store_owed(), in the transaction's memory */
 
 static Waiting *note_due(int32 stream_id, TimestampTz due);
-static void owe_rules(const RaRuleSet *rs, int64 wait, const RaRow *const *rows, int n);
-static const RaRule *owed_rule(const RaRuleSet *rs, int64 waited);
-static bool score_owed(RaRuleSet *rs, const RaRule *rule, const RaRow *row, const RaWaited *how,
-					   RaScore *score);
 static Datum key_texts(const RaFeatureSet *fs, const RaRow *row);
 static void find_streams(void);
 static void note_timer(int32 stream_id, int64 waited, TimestampTz time);
@@ -183,7 +182,8 @@ note_timer(int32 stream_id, int64 waited, TimestampTz time)
 		{
 			if (stage->first_id != NULL)
 				pfree(stage->first_id);
-			*stage = (Stage) {waited, time};
+			stage->first = time;
+			stage->first_id = NULL;
 		}
 		return;
 	}
@@ -207,9 +207,6 @@ ra_timers_set(RaStream *stream)
 	static SPIPlanPtr move_plan = NULL;
 	static TupleDesc move_columns = NULL;
 	const RaFeatureSet *fs = &stream->rs->fs;
-	const RaRow **scored = palloc(stream->feed.nevents * sizeof(RaRow *));
-	int			nscored = 0;
-	int64		first_wait = ra_next_wait(stream->rs, 0);
 	RaRows		added;
 
 	SPI_connect();
@@ -218,15 +215,12 @@ ra_timers_set(RaStream *stream)
 	{
 		const RaBatchEvent *event = &stream->feed.events[e];
 
-		if (event->score)
-			scored[nscored++] = &event->row;
-		if (first_wait == 0 || !ra_has_arrived(event))
+		if (stream->rs->nstages == 0 || !ra_has_arrived(event))
 			continue;
 		add_timer(&added, fs, &event->row, 0);
-		note_due(fs->stream_id, due_at(event->row.time, first_wait));
+		note_due(fs->stream_id, due_at(event->row.time, stream->rs->stages[0]));
 	}
 	insert_timers(&added);
-	owe_rules(stream->rs, 0, scored, nscored);
 
 	/* one by one, since a row may be moved again */
 	for (int e = 0; e < stream->feed.nevents; e++)
@@ -254,76 +248,71 @@ ra_timers_set(RaStream *stream)
 						 " INSERT INTO risk_alert.timer SELECT d.stream_id, g.waited, d.new_time,"
 						 " risk_alert_internal._event_id(d.new_key::text), d.new_key"
 						 " FROM d, gone g ON CONFLICT DO NOTHING", SPI_OK_INSERT);
-		note_due(fs->stream_id, due_at(event->row.time, first_wait))->listed_at = 0;
+		note_due(fs->stream_id, due_at(event->row.time, ra_next_wait(stream->rs, 0)))->listed_at = 0;
 		written_in = ra_batch_number;
 	}
 	SPI_finish();
 }
 
-/* Give the rows a timer for each active rule with this wait that cannot be loaded */
-static void
-owe_rules(const RaRuleSet *rs, int64 wait, const RaRow *const *rows, int n)
+void
+ra_timers_owe(const RaRuleSet *rs, const RaRow *row, const RaScore *score)
 {
-	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
-	{
-		RaRows		timers;
+	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
 
-		/* a limit that cannot be loaded has refused the rows that it concerns */
-		if (rule->error == NULL || rule->status != RA_RULE_ACTIVE || rule->wait != wait ||
-			rule->is_limit)
+	for (int r = -1; (r = bms_next_member(score->owed, r)) >= 0;)
+	{
+		/* a limit that cannot be evaluated has refused the rows that it concerns */
+		if (rs->rules[r].is_limit)
 			continue;
-		begin_timers(&timers, n);
-		for (int i = 0; i < n; i++)
-			add_timer(&timers, &rs->fs, rows[i], OWED + rule->expr.id);
-		insert_timers(&timers);
+		if (unstored == NIL || ((RaRows *) llast(unstored))->n == PORTION)
+		{
+			unstored = lappend(unstored, palloc(sizeof(RaRows)));
+			begin_timers(llast(unstored), PORTION);
+		}
+		add_timer(llast(unstored), &rs->fs, row, RA_OWED + rs->rules[r].expr.id);
+		note_due(rs->fs.stream_id, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), RETRY_MS));
 	}
+	MemoryContextSwitchTo(caller);
 }
 
-/*
- * Return the active rule that timers with this value of "waited" are owed to, or NULL.  Of the two
- * entries of a rule that is being changed, prefer one that cannot be loaded.
- */
-static const RaRule *
-owed_rule(const RaRuleSet *rs, int64 waited)
+void
+ra_timers_store_owed(void)
 {
-	for (const RaRule *rule = rs->rules; waited > OWED && rule < rs->rules + rs->nrules; rule++)
-	{
-		if (rule->expr.id == waited - OWED && rule->status == RA_RULE_ACTIVE)
-			return rule->changing && rule[1].error != NULL ? rule + 1 : rule;
-	}
-	return NULL;
+	if (unstored == NIL)
+		return;
+	SPI_connect();
+	for (; unstored != NIL; unstored = list_delete_last(unstored))
+		insert_timers(llast(unstored));
+	SPI_finish();
 }
 
-/*
- * Score a row that a rule has missed, and return whether that rule fires.  The other rules add
- * their points, but have counted the row already.
- */
-static bool
-score_owed(RaRuleSet *rs, const RaRule *rule, const RaRow *row, const RaWaited *how, RaScore *score)
+bool
+ra_timers_exist(int32 stream_id)
 {
-	uint64	   *counted = palloc(2 * sizeof(uint64) * rs->nrules);
-	bool		fires = false;
+	if (known_generation != ra_config_generation)
+		find_streams();
+	return hash_search(waiting, &stream_id, HASH_FIND, NULL) != NULL;
+}
 
-	for (int r = 0; r < rs->nrules; r++)
+void
+ra_timers_retry_owed(void)
+{
+	HASH_SEQ_STATUS seq;
+	Waiting    *entry;
+	ListCell   *lc;
+
+	hash_seq_init(&seq, waiting);
+	while ((entry = hash_seq_search(&seq)) != NULL)
 	{
-		counted[r] = rs->rules[r].evaluated;
-		counted[rs->nrules + r] = rs->rules[r].fired;
+		foreach(lc, entry->stages)
+		{
+			Stage	   *stage = lfirst(lc);
+
+			stage->retry_at = 0;
+			if (stage->waited > RA_OWED && stage->first != DT_NOEND)
+				entry->due = DT_NOBEGIN;
+		}
 	}
-	ra_guard_begin(rs);
-	ra_idle_limits(rs, true);
-	ra_score_waited(rs, row, rule->wait, how, score);
-	ra_idle_limits(rs, false);
-	ra_guard_settle(rs);
-	for (int r = 0; r < rs->nrules; r++)
-	{
-		if (rs->rules[r].expr.id == rule->expr.id)
-			continue;
-		rs->rules[r].evaluated = counted[r];
-		rs->rules[r].fired = counted[rs->nrules + r];
-	}
-	for (int i = 0; i < score->nfired; i++)
-		fires |= ra_score_fired(rs, score, i)->expr.id == rule->expr.id;
-	return fires;
 }
 
 /* Return the values of the row's key as a text[] */
@@ -469,7 +458,7 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 
 		/* wait for timers of the same time from the previous stage: each would reset the key */
 		if (stage_due(stream->rs, stage) > fed ||
-			(stage->first == unfinished && stage->waited < OWED))
+			(stage->first == unfinished && stage->waited < RA_OWED))
 			continue;
 		alerts += fire_stage(stream, stage, fed, snapshot);
 		advance_stage(stream->stream_id, stage);
@@ -546,7 +535,8 @@ advance_stage(int32 stream_id, Stage *stage)
 
 	if (stage->first_id != NULL)
 		pfree(stage->first_id);
-	*stage = (Stage) {stage->waited, DT_NOEND};
+	stage->first = DT_NOEND;
+	stage->first_id = NULL;
 	if (rows->numvals == 0)
 		return;
 	stage->first = DatumGetTimestampTz(SPI_getbinval(rows->vals[0], rows->tupdesc, 1, &isnull));
@@ -559,10 +549,12 @@ static TimestampTz
 stage_due(const RaRuleSet *rs, const Stage *stage)
 {
 	int64		wait = ra_next_wait(rs, stage->waited);
-	const RaRule *owed = owed_rule(rs, stage->waited);
+	const RaRule *owed = ra_owed_rule(rs, stage->waited);
 
-	if (stage->first == DT_NOEND || (owed != NULL && owed->error != NULL))
+	if (stage->first == DT_NOEND || (owed != NULL && (owed->error != NULL || owed->suspended)))
 		return DT_NOEND;
+	if (stage->retry_at != 0)
+		return stage->retry_at;
 	return stage->waited >= 0 && wait > 0 ? due_at(stage->first, wait) : DT_NOBEGIN;
 }
 
@@ -585,12 +577,13 @@ run(SPIPlanPtr *plan, const char *sql, int32 stream_id, const Stage *stage, Time
 	static TupleDesc columns = NULL;
 	RaRows		rows;
 
-	ra_rows_begin(&rows, &columns, 1, 5,
-				  (Oid[]) {INT4OID, INT8OID, TIMESTAMPTZOID, TEXTOID, TIMESTAMPTZOID});
+	ra_rows_begin(&rows, &columns, 1, 6,
+				  (Oid[]) {INT4OID, INT8OID, TIMESTAMPTZOID, TEXTOID, TIMESTAMPTZOID, INT4OID});
 	ra_rows_add(&rows, (Datum[]) {Int32GetDatum(stream_id), Int64GetDatum(stage->waited),
 				TimestampTzGetDatum(stage->first),
 				CStringGetTextDatum(stage->first_id != NULL ? stage->first_id : ""),
-				TimestampTzGetDatum(until)});
+				TimestampTzGetDatum(until),
+				Int32GetDatum(stage->waited > RA_OWED && !stage->works ? 1 : PORTION)});
 	ra_rows_by_index(&rows, plan, sql, SPI_OK_SELECT);
 	return SPI_tuptable;
 }
@@ -717,7 +710,7 @@ insert_missing_timers(const RaRows *rows)
 					 " FROM unnest($1)"
 					 " AS d (stream_id int, waited bigint, event_time timestamptz, key text[])),"
 					 " stages AS MATERIALIZED (" STAGES("(SELECT stream_id FROM d LIMIT 1)")
-					 " SELECT waited FROM stage WHERE waited < " CppAsString2(OWED) ")"
+					 " SELECT waited FROM stage WHERE waited < " CppAsString2(RA_OWED) ")"
 					 " INSERT INTO risk_alert.timer SELECT * FROM d WHERE NOT EXISTS ("
 					 "SELECT FROM stages s, LATERAL (SELECT FROM risk_alert.timer t"
 					 " WHERE (t.stream_id, t.waited, t.event_time, t.event_id)"
@@ -738,7 +731,7 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 							 "SELECT t.ctid FROM " PARAMETER ", LATERAL (SELECT t.ctid FROM "
 							 REMAINING " AND t.event_time <= d.until"
 							 " ORDER BY t.event_time, t.event_id"
-							 " LIMIT " CppAsString2(PORTION) ") t)) RETURNING key, event_time)"
+							 " LIMIT d.portion) t)) RETURNING key, event_time)"
 							 " SELECT key, event_time FROM gone ORDER BY event_time, key",
 							 stream->stream_id, stage, wait > 0 ? horizon - wait : DT_NOEND);
 	RaWaited	how = {snapshot, stream->feed.instances, ra_source_windows(),
@@ -746,13 +739,13 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 	RaScore		score = {.fired = palloc(Max(rs->nrules, 1) * sizeof(int))};
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext row_cxt = AllocSetContextCreate(caller, "risk_alert timer", ALLOCSET_DEFAULT_SIZES);
-	const RaRule *owed = owed_rule(rs, waited);
-	const RaRow **scored = palloc(PORTION * sizeof(RaRow *));
-	int			nscored = 0;
+	const RaRule *owed = ra_owed_rule(rs, waited);
 	RaRows		again;
 	RaTrial		trial;
 
 	written_in = ra_batch_number;
+	stage->works = true;
+	stage->retry_at = 0;
 	begin_timers(&again, PORTION);
 	ra_failure_stream(stream);
 	ra_alert_begin();
@@ -765,8 +758,7 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 		RaRow		row;
 
 		CHECK_FOR_INTERRUPTS();
-		if (nscored == 0)		/* otherwise it holds the rows of "scored" */
-			MemoryContextReset(row_cxt);
+		MemoryContextReset(row_cxt);
 		MemoryContextSwitchTo(row_cxt);
 		key = SPI_getbinval(due->vals[i], due->tupdesc, 1, &isnull);
 		row.time = DatumGetTimestampTz(SPI_getbinval(due->vals[i], due->tupdesc, 2, &isnull));
@@ -774,27 +766,31 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 			continue;
 		if (owed != NULL)
 		{
-			/* as for an UPDATE, the result may replace that of the row's earlier alert */
-			if (score_owed(rs, owed, &row, &how, &score) && ra_is_alert(score.decision))
-				ra_scoring_draft(stream, &(RaBatchEvent) {.op = RA_OP_UPDATE, .row = row}, &score);
+			if (stage->works && ra_owed_score(stream, owed, &row, &how, &score))
+				continue;
+			stage->works = false;
+			stage->retry_at = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), OWED_RETRY_MS);
+			MemoryContextSwitchTo(caller);
+			add_timer(&again, &rs->fs, &row, waited);
 			continue;
 		}
 
 		/* the row may have a later time than its timer knew */
 		is_due = row.time <= horizon - wait;
 		if (is_due)
+		{
 			ra_score_waited(rs, &row, wait, &how, &score);
+			ra_timers_owe(rs, &row, &score);
+		}
 		if (is_due && ra_is_alert(score.decision) && score.lead >= 0)
 			ra_scoring_draft(stream, &(RaBatchEvent) {.op = RA_OP_INSERT, .row = row}, &score);
-		if (is_due && rs->nproblems > 0)
-			scored[nscored++] = memcpy(palloc(sizeof(row)), &row, sizeof(row));
 		MemoryContextSwitchTo(caller);
 		if (!is_due || ra_next_wait(rs, wait) > 0)
 			add_timer(&again, &rs->fs, &row, is_due ? wait : waited);
 	}
 	ra_trial_end(&trial);
 	insert_timers(&again);
-	owe_rules(rs, wait, scored, nscored);
+	ra_timers_store_owed();
 	return ra_alert_write(true);
 }
 
@@ -868,6 +864,7 @@ ra_timers_postponed(TimestampTz horizon)
 void
 ra_timers_undo(bool pause)
 {
+	unstored = NIL;
 	known_generation = ra_config_generation - 1;
 	if (pause)
 		not_before = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), RETRY_MS);

@@ -16,6 +16,19 @@ extern void ra_timers_init(MemoryContext cxt);
 extern void ra_timers_set(RaStream *stream);
 
 /*
+ * Give a row that was just scored a timer for each rule in score->owed (owed.c).  This may be called
+ * in a trial; ra_timers_store_owed() writes the timers afterwards.
+ */
+extern void ra_timers_owe(const RaRuleSet *rs, const RaRow *row, const RaScore *score);
+extern void ra_timers_store_owed(void);
+
+/* Does the worker know of timers of the stream? */
+extern bool ra_timers_exist(int32 stream_id);
+
+/* Have rules that still failed for such timers tried again now, for drain() */
+extern void ra_timers_retry_owed(void);
+
+/*
  * Return a stream with a timer that was due at "horizon", or 0.  Each stream is returned at most
  * once per transaction.  If "only" is not 0, no other stream is returned.
  */

@@ -97,8 +97,14 @@ BEGIN
                format('SELECT * FROM risk_alert.failed_evaluations WHERE stream = %L AND rule = %L '
                       '-- then correct it with alter_rule()', s.name, r.name)
           FROM risk_alert.rule_stat t JOIN risk_alert.rule r USING (rule_id) JOIN risk_alert.stream s USING (stream_id)
-         WHERE r.status = 'active' AND r.suspended_at IS NULL AND (t.errors_in_row > 0 OR t.last_error_at > recently)
-           AND CASE WHEN t.last_error_at > (SELECT v.made_at FROM risk_alert.rule_set v
+         WHERE r.status = 'active' AND r.suspended_at IS NULL AND t.last_error_at IS NOT NULL
+           -- events wait for the rule, and the worker keeps trying it; see RA_OWED in src/worker/owed.h
+           AND CASE WHEN (SELECT min(w.event_time) FROM risk_alert.timer w
+                           WHERE (w.stream_id, w.waited) = (s.stream_id, 9000000000000000000 + r.rule_id)) IS NOT NULL
+                    THEN EXISTS (SELECT FROM risk_alert.failed_evaluation e
+                                  WHERE (e.is_feature, e.id) = (false, r.rule_id) AND e.failed_at > recently)
+                    WHEN (t.errors_in_row > 0 OR t.last_error_at > recently)
+                     AND t.last_error_at > (SELECT v.made_at FROM risk_alert.rule_set v
                                              WHERE v.stream_id = s.stream_id AND v.version = s.version)
                     THEN t.errors_in_row > 1 OR risk_alert_internal._fails_repeatedly(false, r.rule_id) END;
 

@@ -69,7 +69,7 @@ COMMENT ON COLUMN risk_alert.timer.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.timer.waited IS
     'longest wait that the event has been evaluated for, in microseconds; 0: none; negative: the row is no timer, '
     'but requests timers for the stored events after event_time; 9 * 10^18 plus the ID of a rule: that rule could not be '
-    'loaded when the event was scored';
+    'evaluated for the event yet';
 COMMENT ON COLUMN risk_alert.timer.event_time IS 'time of the event';
 COMMENT ON COLUMN risk_alert.timer.event_id IS 'key of the row, or a digest of a long one';
 COMMENT ON COLUMN risk_alert.timer.key IS 'values of the key''s columns';

@@ -18,7 +18,7 @@ typedef struct RaExpression
 	const char *name;
 	bool		reported;		/* its first failure has been logged */
 	int			hung;			/* consecutive cancellations for waiting too long */
-	bool		advisory;		/* a shadow rule or a challenger: no alert depends on it */
+	bool		advisory;		/* a challenger model, on which no alert depends */
 	bool		retried;		/* a batch has been repeated for an RA_ERROR_UNCLEAR of it */
 } RaExpression;
 

@@ -3,8 +3,8 @@
  *	  Tells an error that an event's data causes from one that only means "not now".
  *
  * After an error of the data, the rule does not fire for that event, and the error is recorded.
- * After any other error, the stream waits.  Either mistake does harm: a lock timeout that counts as
- * bad data loses an alert, and bad data that counts as "not now" lets one payment hold up a stream.
+ * After any other error, the work is repeated.  Either mistake does harm: a lock timeout that counts as
+ * bad data loses an alert, and bad data that counts as "not now" is repeated without end.
  * The first is silent and the second is reported, so the errors of data are the ones listed here.
  */
 #include "postgres.h"

@@ -156,7 +156,7 @@ ra_trial_failed(RaFailure *failure, MemoryContext cxt)
 	MemoryContextSwitchTo(cxt);
 }
 
-/* Describe an error as one of the data or as "not now".  A timeout gets a message of our own. */
+/* Classify an error.  It stays unclear only if the worker can try again, which it does once. */
 static RaFailure
 classify_failure(RaExpression *culprit, ErrorData *error)
 {
@@ -171,14 +171,10 @@ classify_failure(RaExpression *culprit, ErrorData *error)
 	}
 	else if (postponed[0] != '\0')
 		kind = RA_ERROR_NOT_NOW;	/* an inner trial has rethrown it */
-	else if (kind == RA_ERROR_UNCLEAR && ra_budget_in_worker() && culprit != NULL &&
-			 !culprit->retried)
-	{
-		culprit->retried = true;
-		kind = RA_ERROR_NOT_NOW;
-	}
-	else if (kind == RA_ERROR_UNCLEAR)
+	else if (kind == RA_ERROR_UNCLEAR && (!ra_budget_in_worker() || culprit == NULL || culprit->retried))
 		kind = RA_ERROR_OF_DATA;
+	else if (kind == RA_ERROR_UNCLEAR)
+		culprit->retried = true;
 
 	incomplete |= kind == RA_ERROR_NOT_NOW && culprit != NULL && culprit->is_feature &&
 		!ra_budget_in_worker();
@@ -197,8 +193,12 @@ must_rethrow(const RaExpression *culprit, const RaFailure *failure)
 	if (culprit == NULL)
 		return true;
 
-	/* a mistake in a rule on trial must not hold up the alerts of the active ones */
-	if (culprit->advisory && failure->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE &&
+	/*
+	 * A missing table or privilege may last, and must not hold up the other rules.  The caller
+	 * leaves the rule for later (worker/owed.c).  A feature has to wait, since windows keep its values.
+	 */
+	if ((!culprit->is_feature || culprit->advisory) && failure->kind == RA_ERROR_NOT_NOW &&
+		failure->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE &&
 		(failure->sqlerrcode != ERRCODE_QUERY_CANCELED || failure->out_of_time))
 		return false;
 	snprintf(postponed, sizeof(postponed), "%s \"%s\"", culprit->is_feature ? "feature" : "rule",

@@ -33,7 +33,7 @@ typedef struct RaFailure
 	int			sqlerrcode;
 	bool		out_of_time;
 	char	   *message;
-	RaErrorKind kind;			/* RA_ERROR_NOT_NOW only if evaluation is not strict */
+	RaErrorKind kind;			/* never RA_ERROR_UNCLEAR */
 } RaFailure;
 
 /*
@@ -61,7 +61,8 @@ extern char *ra_trial_dismiss(const RaTrial *trial);
 /*
  * In PG_CATCH(), after an expression has failed: roll back the trial and start a new one.  Fills in
  * *failure, with the message allocated in cxt.  Rethrows an interruption of a user's statement, all
- * errors in parallel mode, and RA_ERROR_NOT_NOW if evaluation is strict.
+ * errors in parallel mode, and RA_ERROR_NOT_NOW if evaluation is strict.  In the worker, a rule's
+ * "not now" is returned instead if it may last.
  */
 extern void ra_trial_failed(RaFailure *failure, MemoryContext cxt);
 

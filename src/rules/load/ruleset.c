@@ -998,7 +998,6 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 		return;
 
 	draft.rule.expr.id = row->rule_id;
-	draft.rule.expr.advisory = draft.rule.status != RA_RULE_ACTIVE;
 	draft.rule.expr.name = MemoryContextStrdup(rs->fs.cxt, row->name);
 	draft.rule.points = row->points;
 	draft.rule.suspended = row->suspended;

@@ -256,6 +256,8 @@ try_rules(RaRuleSet *rs, bool evaluate, RaScore *result)
 				result->nfailed++;
 				if (has_effect(&rs->rules[result->rule]))
 					ra_note_unknown(rs, result, result->rule, failure.sqlerrcode, failure.message);
+				if (has_effect(&rs->rules[result->rule]) && failure.kind == RA_ERROR_NOT_NOW)
+					result->owed = bms_add_member(result->owed, result->rule);
 				ra_count_rule_error(rs, &rs->rules[result->rule], &failure);
 				result->rule++;
 				result->again = false;
@@ -402,6 +404,7 @@ note_unusable(const RaRuleSet *rs, RaScore *result)
 
 	if (rule->status != RA_RULE_ACTIVE || (rule->rollout == 0 && !rule->former))
 		return;
+	result->owed = bms_add_member(result->owed, result->rule);
 	if (rule->error != NULL)
 		ra_note_unknown(rs, result, result->rule, rule->errcode, rule->error);
 	else

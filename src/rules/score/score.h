@@ -38,6 +38,7 @@ typedef struct RaScore
 	/* see unknown.c */
 	Bitmapset  *unknown;		/* indexes of the unknown rules that have a say */
 	Bitmapset  *lacking;		/* those of them that only lack rows of other nodes or transactions */
+	Bitmapset  *owed;			/* unknown rules whose cause is not the event's data */
 	int			failed;			/* the first rule that is unknown because of an error, or -1 */
 	int			errcode;		/* that error */
 	const char *error;

@@ -174,6 +174,17 @@ foreach my $node ($node_b, $node_c)
 	settle($_) foreach @nodes;
 	is(answer($spread[0], payment(2001, 7, 150)), '', 'a prepared payment counts after a restart of ' . $node->name);
 }
+
+# The same if a lock keeps its node's worker from reading the row at first
+run($_, 'CREATE TABLE payees (payee int PRIMARY KEY)') foreach @nodes;
+run($node_a, q{SELECT risk_alert.create_reference('spread_sum', 'ref', 'payees', 'ref.payee = event.shop');
+	SELECT risk_alert.publish_cluster('spread_sum')});
+run($node_b, q{BEGIN; LOCK payees; PREPARE TRANSACTION 'migration'});
+$node_b->restart;
+drain($node_b);
+run($node_b, q{ROLLBACK PREPARED 'migration'});
+settle($_) foreach @nodes;
+is(answer($spread[0], payment(2001, 7, 150)), '', '  and also if its stream was locked at the restart');
 run($node_b, q{ROLLBACK PREPARED 'payment'});
 is(answer($spread[0], payment(2001, 7, 150)), '2001', 'until it is rolled back');
 

@@ -1,0 +1,76 @@
+/*
+ * owed.c
+ *	  Evaluates a rule for the events that it has missed.
+ *
+ * An active rule may be unusable for days, because it is suspended, a privilege was revoked, or a
+ * table that its function reads is gone.  That must neither hold up the stream's other rules nor
+ * count as "did not fire".  So each such event gets a timer for that rule (timers.c), and is scored
+ * again, as of its own time, once the rule works.  The timers are deleted if the rule is no longer
+ * active.
+ */
+#include "postgres.h"
+
+#include "rules/newrow/raised.h"
+#include "rules/score/guard.h"
+#include "worker/owed.h"
+
+/* What a rule has counted before an event is scored again */
+typedef struct Counters
+{
+	uint64		evaluated;
+	uint64		fired;
+	uint64		errors;
+	uint64		errors_in_row;
+} Counters;
+
+/* Of the two entries of a rule that is being changed, prefer one that cannot be loaded */
+const RaRule *
+ra_owed_rule(const RaRuleSet *rs, int64 waited)
+{
+	for (const RaRule *rule = rs->rules; waited > RA_OWED && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->expr.id == waited - RA_OWED && rule->status == RA_RULE_ACTIVE)
+			return rule->changing && rule[1].error != NULL ? rule + 1 : rule;
+	}
+	return NULL;
+}
+
+bool
+ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWaited *how,
+			  RaScore *score)
+{
+	RaRuleSet  *rs = stream->rs;
+	Counters   *before = palloc(rs->nrules * sizeof(Counters));
+	bool		evaluated = true;
+	bool		fires = false;
+
+	for (const RaRule *it = rs->rules; it < rs->rules + rs->nrules; it++)
+		before[it - rs->rules] = (Counters) {it->evaluated, it->fired, it->errors, it->errors_in_row};
+
+	/* the other rules add their points, but a stored row has met its limits */
+	ra_guard_begin(rs);
+	ra_idle_limits(rs, true);
+	ra_score_waited(rs, row, rule->wait, how, score);
+	ra_idle_limits(rs, false);
+	ra_guard_settle(rs);
+	for (int r = -1; (r = bms_next_member(score->owed, r)) >= 0;)
+		evaluated &= rs->rules[r].expr.id != rule->expr.id;
+
+	/* the statistics have this event already, except for this rule's result */
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		if (evaluated && rs->rules[r].expr.id == rule->expr.id)
+			continue;
+		rs->rules[r].evaluated = before[r].evaluated;
+		rs->rules[r].fired = before[r].fired;
+		rs->rules[r].errors = before[r].errors;
+		rs->rules[r].errors_in_row = before[r].errors_in_row;
+	}
+
+	/* as after an UPDATE, the result may replace that of the row's earlier alert */
+	for (int i = 0; i < score->nfired; i++)
+		fires |= ra_score_fired(rs, score, i)->expr.id == rule->expr.id;
+	if (fires && ra_is_alert(score->decision) && score->lead >= 0)
+		ra_scoring_draft(stream, &(RaBatchEvent) {.op = RA_OP_UPDATE, .row = *row}, score);
+	return evaluated;
+}

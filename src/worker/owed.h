@@ -1,0 +1,26 @@
+/*
+ * owed.h
+ *	  Evaluates a rule for the events that it has missed.
+ */
+#ifndef RA_OWED_H
+#define RA_OWED_H
+
+#include "postgres.h"
+
+#include "rules/score/waited.h"
+#include "worker/batch.h"
+
+/* A timer whose "waited" is this plus a rule's ID is owed to that rule.  No wait is so long. */
+#define RA_OWED 9000000000000000000
+
+/* Return the active rule that timers with this value of "waited" are owed to, or NULL */
+extern const RaRule *ra_owed_rule(const RaRuleSet *rs, int64 waited);
+
+/*
+ * Score a row that the rule has missed, and draft its alert if the rule fires.  Returns false if
+ * the rule still cannot be evaluated.  Call in a trial.
+ */
+extern bool ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row,
+						  const RaWaited *how, RaScore *score);
+
+#endif							/* RA_OWED_H */

@@ -1,0 +1,168 @@
+# A rule or feature that cannot be evaluated for a reason other than its data is evaluated later, and
+# a rewrite or detach neither hides rows nor leaves them in a window.
+
+use strict;
+use warnings FATAL => 'all';
+
+use RiskAlert;
+use Session;
+use StopPoint;
+use Test::More;
+
+my $node = new_node('not_now', conf => "max_prepared_transactions = 5\nrisk_alert.rule_timeout = 0");
+my ($session, $dba) = map { session($node) } 1 .. 2;
+
+sub sql { my ($sql) = @_; return $session->query_safe($sql) }
+sub alerted
+{
+	my ($stream, $rule) = @_;
+	return qq{SELECT string_agg(event_key, ' ' ORDER BY event_key) FROM risk_alert.alert_events
+		WHERE stream = '$stream' AND '$rule' = ANY (rules)};
+}
+sub alerts { my @names = @_; drain($node); return sql(alerted(@names)) }
+sub cause { my ($stream, $name) = @_; return "SELECT cause FROM risk_alert.protection_causes WHERE (stream, name) = ('$stream', '$name')" }
+
+sub stream
+{
+	my ($table, $more) = @_;
+	return sql(qq{
+CREATE TABLE $table (id int PRIMARY KEY, card int DEFAULT 1, shop int DEFAULT 1, amount int DEFAULT 1, note text, spare int,
+	at timestamptz DEFAULT now());
+CREATE INDEX ON $table (card, at);
+GRANT SELECT ON $table TO author;
+SELECT risk_alert.watch('$table', 'at', suppress => '0');
+$more});
+}
+
+sql(q{
+SET client_min_messages = error;
+CREATE ROLE author IN ROLE risk_alert_admin;
+CREATE TABLE shops (shop int PRIMARY KEY, blocked bool, rate int);
+INSERT INTO shops SELECT g, g = 1, 1 FROM generate_series(1, 20000) g;
+ANALYZE shops;
+GRANT SELECT ON shops TO author;
+CREATE FUNCTION is_blocked(int) RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN blocked FROM public.shops WHERE shop = $1; END';
+CREATE FUNCTION rate(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN rate FROM public.shops WHERE shop = $1; END'});
+
+stream('by_reference', q{
+SELECT risk_alert.create_reference('by_reference', 'ref', 'shops', 'ref.shop = event.shop');
+SELECT risk_alert.create_rule('by_reference', 'blocked', 'ref.blocked')});
+stream('by_function', q{SET ROLE author;
+SELECT risk_alert.create_rule('by_function', 'blocked', 'public.is_blocked(shop)'), risk_alert.create_rule('by_function', 'large', 'amount > 9');
+RESET ROLE});
+stream('by_timer', q{SELECT risk_alert.create_rule('by_timer', 'blocked', 'public.is_blocked(shop)', wait => '1 s')});
+stream('limited', q{SELECT risk_alert.create_limit('limited', 'daily', 'card', 'amount * public.rate(shop)', '1 day', 1000)});
+stream('apart', q{SELECT risk_alert.create_rule('apart', 'late', 'true', wait => '2 s')});
+
+# REINDEX locks only the index against readers
+{
+	sql("INSERT INTO limited (id) VALUES ($_); SELECT risk_alert.drain()") foreach 1 .. 3;
+	my $worker = stop_worker($node);
+	sql('INSERT INTO limited (id, amount) VALUES (4, 900)');
+	$dba->query_safe('BEGIN; REINDEX TABLE shops');
+	sql("INSERT INTO $_ (id) VALUES (1)") foreach qw(by_reference by_function by_timer apart);
+	kill('CONT', $worker);
+
+	my $timeout = 'canceling statement due to lock timeout';
+	my %reasons = (by_reference => 'index "shops_pkey" is locked', by_function => qq{rule "blocked": $timeout},
+		by_timer => qq{rule "blocked": $timeout}, limited => qq{feature "daily": $timeout});
+	ok(wait_until($node, cause($_, 'backlog'), "events wait to be scored: $reasons{$_}"), "$_: protection says what it waits for")
+		foreach sort keys %reasons;
+	ok(wait_until($node, alerted('apart', 'late'), 1), "another stream's events and timers go on");
+	like(answer($session, q{BEGIN; SET LOCAL lock_timeout = 1; SELECT risk_alert.rescan('by_function', as_of => now())}),
+		qr/ERROR:  55P03/, 'rescan(), which compares customers with sanctions lists, fails instead of finding nothing');
+	answer($session, 'ROLLBACK');
+	$dba->query_safe('COMMIT');
+
+	is(alerts($_, 'blocked'), 1, "$_: the alert comes afterwards") foreach qw(by_reference by_function by_timer);
+	like(answer($session, 'INSERT INTO limited (id, amount) VALUES (5, 98)'), qr/RA001/, 'the cached window has the amount');
+	is(answer($session, 'INSERT INTO limited (id, amount) VALUES (5, 97)'), '', '  and has it once');
+	is(sql('SELECT count(*) FROM risk_alert.failed_evaluations'), 0, 'no evaluation counts as failed');
+}
+
+# What may last does not hold up the other rules
+my $id = 1;
+foreach my $case (
+	[ 'REVOKE SELECT ON shops FROM author', 'GRANT SELECT ON shops TO author' ],
+	[ 'ALTER TABLE shops RENAME TO stores', 'ALTER TABLE stores RENAME TO shops' ],
+	[ 'REVOKE ALL ON FUNCTION is_blocked FROM PUBLIC', 'GRANT ALL ON FUNCTION is_blocked TO PUBLIC' ])
+{
+	my ($break, $mend) = @$case;
+	my ($small, $large) = ($id + 1, $id + 2);
+
+	$id += 2;
+	drain($node);
+	sql("$break; INSERT INTO by_function (id, shop, amount) VALUES ($small, 1, 1), ($large, 1, 10), (-$id, 2, 1)");
+	like(alerts('by_function', 'large'), qr/$large$/, "$break: the other rule raises its alert");
+	like(sql(cause('by_function', 'rule')), qr/blocked/, '  protection names the rule');
+	sql($mend);
+	is(alerts('by_function', 'blocked'), join(' ', 1 .. $id), '  which catches up when it works again');
+}
+is(sql(q{SELECT fired, (SELECT count(*) FROM risk_alert.timer) FROM risk_alert.stat_rules WHERE rule = 'large'}), '3|0',
+	'the other rule has counted each event once, and nothing is left to do');
+
+# A payer's values must not hold up a stream, whatever their SQLSTATE
+stream('poisoned', q{
+CREATE FUNCTION picky(text) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$
+BEGIN
+	IF $1 = 'raise' THEN RAISE 'bad' USING ERRCODE = 'ZX123'; END IF;
+	RETURN numnode($1::tsquery);
+END $$;
+SELECT risk_alert.create_feature('poisoned', 'words', 'card', 'sum(public.picky(note))', '1 day');
+SELECT risk_alert.create_rule('poisoned', 'any', 'words > 0');
+INSERT INTO poisoned (id, card, note) VALUES (1, 1, 'raise'), (2, 2, 'a & & b'), (3, 3, 'fine')});
+is(alerts('poisoned', 'any'), 3, 'errors of the data concern only their events');
+
+# A cancel hits the evaluation of a rule
+stream('cancelled', q{
+CREATE SEQUENCE calls;
+CREATE FUNCTION cancels_once(int) RETURNS bool STABLE LANGUAGE plpgsql AS $$
+BEGIN
+	PERFORM pg_cancel_backend(pg_backend_pid()), pg_sleep(60) WHERE nextval('public.calls') = 1;
+	RETURN true;
+END $$;
+SELECT risk_alert.create_rule('cancelled', 'any', 'public.cancels_once(id)');
+INSERT INTO cancelled (id) VALUES (1)});
+is(alerts('cancelled', 'any') . '|' . sql('SELECT last_value FROM calls'), '1|2', 'a cancelled evaluation is repeated');
+
+# The table is rewritten between the worker's snapshot and its lock
+{
+	stream('rewritten', q{SELECT risk_alert.create_rule('rewritten', 'any', 'true', wait => '1 hour'); SELECT risk_alert.drain()});
+	my $stop = StopPoint->new($node, 'batch_chosen');
+
+	sql(q{INSERT INTO rewritten (id, at) VALUES (1, now() - interval '2 hours')});
+	$stop->await;
+	sql('ALTER TABLE rewritten ALTER spare TYPE bigint');
+	$stop->release;
+	is(alerts('rewritten', 'any'), 1, 'a rewrite does not make the row of a timer look deleted');
+}
+
+sql(q{
+CREATE TABLE parted (id serial, card int, amount int, at timestamptz DEFAULT now(), PRIMARY KEY (id, at)) PARTITION BY RANGE (at);
+CREATE TABLE parted_old PARTITION OF parted FOR VALUES FROM (MINVALUE) TO (now() - interval '1 day');
+CREATE TABLE parted_new PARTITION OF parted FOR VALUES FROM (now() - interval '1 hour') TO (MAXVALUE);
+CREATE INDEX ON parted (card, at);
+INSERT INTO parted (card, amount, at) SELECT g, 900, now() - interval '2 days' FROM generate_series(1, 2) g;
+SELECT risk_alert.watch('parted', 'at');
+SELECT risk_alert.create_limit('parted', 'monthly', 'card', 'amount', '30 days', 1000);
+INSERT INTO parted (card, amount) VALUES (3, 1)});
+drain($node);
+$dba->query_safe('BEGIN; ALTER TABLE parted_old SET UNLOGGED');
+begin($session, 'INSERT INTO parted (card, amount) VALUES (2, 200)');
+wait_until($node, q{SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'relation' AND query ~ '^INSERT'}, 1);
+$dba->query_safe('COMMIT');
+like(outcome($session), qr/RA001/, 'a payment that has waited for the rewrite of a partition counts its rows');
+
+answer($session, 'INSERT INTO parted (card, amount) VALUES (1, 1); SELECT risk_alert.drain()') foreach 1 .. 3;
+sql(q{BEGIN; LOCK parted IN ACCESS SHARE MODE; PREPARE TRANSACTION 'report'});
+begin($dba, 'ALTER TABLE parted DETACH PARTITION parted_old CONCURRENTLY');
+wait_until($node, 'SELECT bool_or(inhdetachpending) FROM pg_inherits');
+sql(q{SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query ~ '^ALTER TABLE parted DETACH'});
+like(outcome($dba), qr/57014/, 'DETACH CONCURRENTLY is interrupted');
+sql(q{COMMIT PREPARED 'report'});
+is(answer($session, 'INSERT INTO parted (card, amount) VALUES (1, 997)'), '', "  and the partition's rows no longer count");
+like(answer($session, 'INSERT INTO parted (card, amount) VALUES (1, 1)'), qr/RA001/, '  but the others do');
+
+$_->quit foreach $session, $dba;
+$node->stop;
+done_testing();
