@@ -117,8 +117,7 @@ INSERT INTO labelled (card, amount, at) SELECT n % 1000, 1, '2025-01-01Z' FROM g
 
 	$backfill->query_safe('ROLLBACK; BEGIN; ALTER TABLE labelled DISABLE TRIGGER screen; COMMIT');
 	$backfill->query_safe('BEGIN; INSERT INTO labelled (card, amount) SELECT 0, 0 FROM generate_series(1, 20000)');
-	like(passes('plain', 1), qr/54000.*without some uncommitted rows.*feature_memory/s,
-		'beside more open inserts than memory holds, on_failure applies');
+	is(passes('plain', 1), 't', 'more open inserts than memory holds do not concern another stream');
 	$backfill->query_safe('ROLLBACK');
 	$backfill->quit;
 	$payer->query_safe('SELECT risk_alert.drain()');
