@@ -112,8 +112,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._find_customers(risk_alert.stream, risk_alert.reference, bigint, text) IS
     'internal: the stored rows that changes of the sanctions lists concern';
 
--- A failure is recorded instead of raised, so that the view protection can show it.  The record is also the lock that lets one
--- comparison of a reference run at a time.
+-- A failure is recorded instead of raised, so that the view protection can show it.
 CREATE FUNCTION risk_alert_internal._compare_reference(of_stream int, of_reference name, whole bool,
                                                        OUT matched bigint, OUT raised bigint, OUT failure text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -133,6 +132,8 @@ DECLARE
     latest timestamptz;
     code text;
 BEGIN
+    -- One comparison at a time.  Those of two references would deadlock over their rows and the lock of rescan().
+    LOCK TABLE risk_alert.sanctions_comparison IN SHARE UPDATE EXCLUSIVE MODE;
     INSERT INTO risk_alert.sanctions_comparison AS c (stream_id, reference, tried_at) VALUES (of_stream, of_reference, now())
         ON CONFLICT (stream_id, reference) DO UPDATE SET tried_at = c.tried_at;
     SELECT * INTO due FROM risk_alert_internal._customer_references c
