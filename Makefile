@@ -2,7 +2,7 @@
 #
 #   make, make install, make installcheck    as for any extension
 #   make check                               builds, and runs the core tests
-#   make check-long [ONLY=job]               the jobs chaos, size and platforms: see test/README.md
+#   make check-long [ONLY=job]               the jobs variants, chaos, size and platforms: see test/README.md
 #   make console                             builds console/risk-alert-console: see console/README.md
 #   make demo, make bench                    see demo/ and bench/
 #   make reference                           generates doc/reference.md from the catalog

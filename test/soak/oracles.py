@@ -55,10 +55,10 @@ ORACLES = {
                       risk_alert.check_feature(f.stream, f.feature, 100)""",
     'no rule fails in the worker': """
         SELECT rule, feature, message FROM risk_alert.failed_evaluations WHERE stream IN ('{pay}', '{logins}')""",
-    # screen_failure follows a refusal, which its client has judged
+    # screen_failure follows a refusal, which its client has judged.  wait follows a lock that has outlasted a rule's wait.
     PROTECTING: """
         SELECT name, object, cause FROM risk_alert.protection_causes
-        WHERE stream IN ('{pay}', '{logins}') AND name <> 'screen_failure'""",
+        WHERE stream IN ('{pay}', '{logins}') AND name NOT IN ('screen_failure', 'wait')""",
 }
 
 ALL_DONE = """SELECT NOT EXISTS (SELECT FROM risk_alert.reviews WHERE state = 'waiting')
