@@ -25,6 +25,7 @@ SELECT risk_alert.resolve_global('mine', 'commit');
 EXECUTE two(:'a', 'true_positive');
 SET ROLE regress_ru_operator;
 SELECT risk_alert.resolve(gid => 'mine');
+SELECT risk_alert.resolve('mine', d) FROM unnest(ARRAY['abort']) d;
 
 -- claim: an analyst closes alerts, and finishes no global transaction
 SET ROLE regress_ru_analyst;

@@ -33,7 +33,8 @@ INSERT INTO vt_pay VALUES
     (4, 'INSERT INTO entries VALUES (5); INSERT INTO entries VALUES (-5)'),
     (5, 'INSERT INTO entries VALUES (6); INSERT INTO entries VALUES (-6)'),
     (6, 'INSERT INTO entries VALUES (7)'), (7, 'SET CONSTRAINTS ALL IMMEDIATE'),
-    (8, 'INSERT INTO entries VALUES (0); CREATE TEMP TABLE left_behind ()'), (9, 'RESET ROLE');
+    (8, 'INSERT INTO entries VALUES (0); CREATE TEMP TABLE left_behind ()'), (9, 'RESET ROLE'),
+    (10, 'DO $$BEGIN INSERT INTO entries VALUES (8), (-8); EXCEPTION WHEN OTHERS THEN END$$');
 ALTER TABLE balances ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 ALTER TABLE vt_pay ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 CREATE POLICY own ON balances USING (tenant = current_setting('app.tenant', true));
@@ -71,6 +72,9 @@ BEGIN;
 INSERT INTO entries VALUES (0);
 SELECT approve_event('vt_pay', '7');
 COMMIT;
+-- also if the trigger catches all errors
+SELECT approve_event('vt_pay', '10');
+SELECT count(*) FROM entries WHERE amount = 8;
 
 -- claim: a trigger leaves nothing in the caller's session, and cannot become its user
 SELECT approve_event('vt_pay', '8');

@@ -277,14 +277,22 @@ BEGIN
     IF objection IS NOT NULL THEN
         RETURN objection;
     END IF;
-    SELECT * INTO n FROM risk_alert_internal._score_again(s.name, r.event_key, s.version, r.waiting_since, 0);
-    IF n.obstacle IS NOT NULL THEN
-        RAISE object_not_in_prerequisite_state USING MESSAGE = n.obstacle;
-    END IF;
-    RETURN CASE WHEN n.score >= s.deny_at OR EXISTS (
-                         SELECT FROM risk_alert.rule t WHERE t.stream_id = s.stream_id AND t.name = ANY (n.rules) AND t.decision = 'deny')
-                THEN 'the rules deny it'
-                WHEN risk_alert_internal._new_sanctions_hit(s, r, COALESCE(risk_alert_internal._shown_hits(r), '{}')) IS NOT NULL
+
+    -- the worker may not have got to the rules whose wait has passed
+    FOR n IN
+        SELECT a.* FROM (SELECT 0 UNION SELECT (extract(epoch FROM t.wait) * 1e6)::bigint FROM risk_alert.rule t
+                          WHERE (t.stream_id, t.status) = (s.stream_id, 'active') AND r.event_time + t.wait <= now()) w (wait),
+                        risk_alert_internal._score_again(s.name, r.event_key, s.version,
+                                                         r.waiting_since + make_interval(secs => w.wait / 1e6), w.wait) a
+    LOOP
+        IF n.obstacle IS NOT NULL THEN
+            RAISE object_not_in_prerequisite_state USING MESSAGE = n.obstacle;
+        ELSIF n.score >= s.deny_at OR EXISTS (
+            SELECT FROM risk_alert.rule t WHERE t.stream_id = s.stream_id AND t.name = ANY (n.rules) AND t.decision = 'deny') THEN
+            RETURN 'the rules deny it';
+        END IF;
+    END LOOP;
+    RETURN CASE WHEN risk_alert_internal._new_sanctions_hit(s, r, COALESCE(risk_alert_internal._shown_hits(r), '{}')) IS NOT NULL
                 THEN 'it has a hit on a list' END;
 END
 $$;

@@ -25,7 +25,7 @@ extern void ra_generation_note(uint64 generation);
 /* A generation higher than any seen, remembered; 0 if the highest is unknown */
 extern uint64 ra_generation_raise(void);
 
-/* Throw the error that says so */
+/* Raise the error for a damaged or unreadable generation file */
 extern void ra_generation_unknown(void);
 
 #endif							/* RA_FENCE_H */

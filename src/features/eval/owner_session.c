@@ -37,6 +37,7 @@ static bool restricting = false;
 static bool deferring = false;
 
 static bool try_restricted(Relation rel, void (*step) (void *arg), void *arg);
+static void notice_refusal(void *refused);
 static void run_step(Relation rel, void (*step) (void *arg), void *arg, bool defer);
 static char *path_for_triggers(Relation rel);
 static void set_search_path(const char *path);
@@ -92,13 +93,19 @@ try_restricted(Relation rel, void (*step) (void *arg), void *arg)
 	MemoryContext cxt = CurrentMemoryContext;
 	ResourceOwner resources = CurrentResourceOwner;
 	ErrorData  *volatile error = NULL;
+	volatile bool refused = false;
+	ErrorContextCallback notice = {error_context_stack, notice_refusal, unvolatize(bool *, &refused)};
 
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(cxt);
 	PG_TRY();
 	{
+		error_context_stack = &notice;
 		run_step(rel, step, arg, false);
-		ReleaseCurrentSubTransaction();
+		if (refused)
+			RollbackAndReleaseCurrentSubTransaction();
+		else
+			ReleaseCurrentSubTransaction();
 	}
 	PG_CATCH();
 	{
@@ -110,9 +117,16 @@ try_restricted(Relation rel, void (*step) (void *arg), void *arg)
 	PG_END_TRY();
 	MemoryContextSwitchTo(cxt);
 	CurrentResourceOwner = resources;
-	if (error != NULL && error->sqlerrcode != ERRCODE_INSUFFICIENT_PRIVILEGE)
+	if (error != NULL && (!refused || error->sqlerrcode == ERRCODE_QUERY_CANCELED))
 		ReThrowError(error);
-	return error == NULL;
+	return !refused;
+}
+
+/* An error context callback that sees the refusal to defer a trigger, even if a function catches it */
+static void
+notice_refusal(void *refused)
+{
+	*(bool *) refused |= geterrcode() == ERRCODE_INSUFFICIENT_PRIVILEGE;
 }
 
 /* Run the step as the owner: restricted, or with "defer" as phases 2 and 3 */
