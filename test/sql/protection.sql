@@ -334,6 +334,16 @@ CREATE TABLE pr (LIKE pr_archive INCLUDING ALL);
 :show
 INSERT INTO pr (card, amount) VALUES (1, 5000);
 
+-- claim: rows that such a table got before the remedy are reported until they are rescanned
+ALTER TABLE pr RENAME TO pr_before;
+CREATE TABLE pr (LIKE pr_before INCLUDING ALL);
+INSERT INTO pr (card, amount) VALUES (7, 5000);
+:remedy
+:show
+:remedy
+:show
+DROP TABLE pr_before;
+
 -- claim: a watched table that is gone
 SELECT FROM risk_alert.drain();
 DROP TABLE pr;

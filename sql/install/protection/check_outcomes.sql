@@ -10,7 +10,7 @@ CREATE TABLE risk_alert.gap (
 ALTER TABLE risk_alert.gap REPLICA IDENTITY FULL;
 COMMENT ON TABLE risk_alert.gap IS 'times at which rows were stored or changed without our triggers; see view protection';
 COMMENT ON COLUMN risk_alert.gap.stream_id IS 'the stream';
-COMMENT ON COLUMN risk_alert.gap.first_at IS 'when the first such transaction began';
+COMMENT ON COLUMN risk_alert.gap.first_at IS 'when the first such transaction began; -infinity if the table has replaced a watched one';
 COMMENT ON COLUMN risk_alert.gap.last_at IS 'when the latest one committed';
 COMMENT ON COLUMN risk_alert.gap.rows IS 'the most rows that one of them has inserted, and at least 1';
 
@@ -40,6 +40,38 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._note_gap(int, timestamptz, timestamptz, bigint) IS
     'internal: records a transaction whose rows got past the triggers';
 
+-- A table that has replaced a watched one has rows that nobody has scored: those stored since, and those that were still
+-- queued.  unwatch() notes the table for the rest of the transaction, and watch() then begins the new stream with a gap.
+CREATE FUNCTION risk_alert_internal._note_successor(of_stream int) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM set_config('risk_alert_successor.table_' || n.successor::oid, 'on', true)
+       FROM (SELECT t.successor FROM risk_alert_internal._taken_names t JOIN risk_alert.stream s USING (stream_id, relation)
+              WHERE t.stream_id = of_stream
+              UNION ALL
+             SELECT to_regclass(l.name) FROM risk_alert_internal._lost_tables l WHERE l.stream_id = of_stream AND l.restored) n;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._note_successor(int) IS 'internal: notes the table that has replaced that of a stream';
+
+CREATE FUNCTION risk_alert_internal._inherit_gap(of_stream int, relation regclass) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF current_setting('risk_alert_successor.table_' || relation::oid, true) = 'on' THEN
+        INSERT INTO risk_alert.gap
+            SELECT of_stream, '-infinity', clock_timestamp(), 1
+             WHERE pg_relation_size(relation) > 0
+                OR EXISTS (SELECT FROM pg_partition_tree(relation) p WHERE pg_relation_size(p.relid) > 0);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._inherit_gap(int, regclass) IS
+    'internal: records a gap for a new stream whose table has replaced a watched one, unless it is empty';
+
 -- A rescan with a filter that has scored fewer rows than were missed cannot have covered them.
 CREATE FUNCTION risk_alert_internal._close_gap(of_stream int, scored bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -67,8 +99,9 @@ BEGIN
                AND t.missing_at > (SELECT v.made_at FROM risk_alert.rule_set v
                                     WHERE v.stream_id = s.stream_id AND v.version = s.version))
         SELECT s.stream_id, 'missed_rows', NULL, 'degraded', 'error', 'rows were stored or changed without being scored',
-               format('They got past the triggers from %s on, as with session_replication_role = replica.',
-                      date_trunc('second', g.first_at)),
+               CASE WHEN g.first_at = '-infinity' THEN 'The table has replaced a watched one, and had rows before it was watched.'
+                    ELSE format('They got past the triggers from %s on, as with session_replication_role = replica.',
+                                date_trunc('second', g.first_at)) END,
                format('SELECT * FROM risk_alert.rescan(%L) -- with a filter, if you know the rows; or, if they are history: %s',
                       s.name, risk_alert_internal._accept_call(s.name, 'missed_rows', NULL))
           FROM (SELECT x.stream_id, min(x.first_at) FROM risk_alert.gap x GROUP BY 1) g (stream_id, first_at)

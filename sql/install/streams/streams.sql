@@ -766,6 +766,7 @@ BEGIN
     PERFORM risk_alert_internal._sync_citus_nodes(false)
       WHERE risk_alert_internal._citus_kind(table_name) = 'distributed';
     PERFORM risk_alert_internal._end_change(new_id);
+    PERFORM risk_alert_internal._inherit_gap(new_id, table_name);
     PERFORM risk_alert_internal._warn_of_owner(new_id);
     PERFORM risk_alert_internal._warn_of_capture(table_name);
     RETURN stream_name;
@@ -826,6 +827,7 @@ BEGIN
             USING DETAIL = 'Their rows stay marked for review.',
                   HINT = 'In a new stream with review_within, they wait again if an UPDATE clears the mark and another sets it.';
     END IF;
+    PERFORM risk_alert_internal._note_successor(s.stream_id);
     DELETE FROM risk_alert.reference WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.rescore WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.stream_option WHERE stream_id = s.stream_id;
