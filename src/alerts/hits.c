@@ -182,7 +182,7 @@ try_reference(Collecting *hits)
 	PG_CATCH();
 	{
 		JsonbParseState *json;
-		int			errcode = ra_trial_caught(&trial).sqlerrcode;
+		int			errcode = ra_trial_omit(&trial);
 
 		hits->entity = (Entity) {0};
 		json = begin_line(hits);

@@ -71,6 +71,7 @@ typedef struct Rescan
 	RaStreamCounters counters;
 	int64		written;		/* rows that have raised an alert or were added to one */
 	int64		failed;			/* rows for which a rule has failed */
+	bool		partial;		/* a suspended rule was left out */
 } Rescan;
 
 typedef void (*RowCallback) (Rescan *rescan, RaRow *row);
@@ -156,7 +157,7 @@ run_rescan(FunctionCallInfo fcinfo, bool as_owner)
 	check_feeds(&rescan);
 	ra_evaluate_strictly(score_rows, &rescan);
 	write_alerts(&rescan);
-	if (!rescan.reviews && !rescan.named && !as_owner)
+	if (!rescan.reviews && !rescan.named && !as_owner && !rescan.partial)
 		close_gap(rs->fs.stream_id, rescan.filter != NULL ? rescan.counters.scored : PG_INT64_MAX);
 
 	/* a replay has warned by itself */
@@ -478,6 +479,7 @@ take_score(Rescan *rescan, const RaRow *row, const RaScore *score)
 	Size		len;
 
 	rescan->failed += score->nfailed > 0;
+	rescan->partial |= score->owed != NULL;
 	if (!ra_is_alert(score->decision) || score->lead < 0)
 		return;
 	draft = ra_alert_draft(CurrentMemoryContext, rescan->history.rs, &rescan->counters, row, score,

@@ -25,6 +25,7 @@
 #include "backtest/order/timeline.h"
 #include "capture/stream.h"
 #include "features/define/json.h"
+#include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "rules/api/assess.h"
@@ -74,6 +75,7 @@ ra_score_again(PG_FUNCTION_ARGS)
 	Datum	   *names;
 	uint64		restored = PG_UINT64_MAX;
 	char	   *obstacle;
+	ErrorContextCallback notice = {error_context_stack, ra_notice_lock_timeout};
 	int			level;
 	ListCell   *lc;
 
@@ -104,10 +106,13 @@ ra_score_again(PG_FUNCTION_ARGS)
 		(screened != NULL && !ra_entities_are_visible(&rs->fs, screened)))
 		ra_check_hidden_rows(rs->fs.relid);
 	ra_clock_set(PG_GETARG_TIMESTAMPTZ(3));
+	ra_values_incomplete = false;
+	error_context_stack = &notice;
 	if (PG_GETARG_INT64(4) == 0)
 		assess_afresh(rs, &row, screened, &score);
 	else
 		ra_assess_waited(rs, &row, PG_GETARG_INT64(4), &score);
+	error_context_stack = notice.previous;
 
 	level = ra_settings_enter();
 	values[6] = ra_hits(rs, &score, RA_MAX_HITS).pairs;
@@ -168,12 +173,14 @@ describe_obstacle(const RaRuleSet *rs, const RaScore *score)
 
 		if (r == score->failed && !ra_is_caused_by_values(score->errcode))
 			error = score->error;
-		else if (bms_is_member(r, score->lacking))
-			error = "a node does not answer";
 		if (error != NULL)
 			return psprintf("rule \"%s\": %s", rs->rules[r].expr.name, error);
 	}
-	return NULL;
+
+	/* these can also be behind an error of the data, such as a division by a count of zero */
+	if (ra_missing_nodes(&rs->fs) != NULL)
+		return psprintf("no answer came from %s", ra_missing_nodes(&rs->fs));
+	return ra_values_incomplete ? "a feature cannot be computed now" : NULL;
 }
 
 /* List the functions of RaStableCalls as a text, each once */

@@ -176,7 +176,7 @@ verify_file(const char *path, FILE *file, RaOldFileCheck is_old, StringInfo cont
 			(errcode(ERRCODE_DATA_CORRUPTED),
 			 errmsg("file \"%s\" is damaged, or of a later version of risk_alert", path),
 			 errdetail("It is set aside as \"%s\".", aside),
-			 errhint("SELECT * FROM risk_alert.check_setup() says what to do.")));
+			 errhint("SELECT * FROM risk_alert.check_setup()")));
 	if (rename(path, aside) != 0)
 		ereport(LOG, (errcode_for_file_access(), errmsg("could not rename file \"%s\": %m", path)));
 	return RA_FILE_DAMAGED;

@@ -148,6 +148,12 @@ ra_after_row_limit(int32 stream_id, int ms)
 	limit_ms = ms;
 }
 
+bool
+ra_after_row_is_limited(int32 stream_id)
+{
+	return stream_id == limited_stream;
+}
+
 void
 ra_after_row_xact(XactEvent event)
 {
@@ -264,8 +270,10 @@ record_rows(Change *change, char op, void **decided)
 		return false;
 	}
 
-	/* sessions with a newer rule set may have other windows, for which the row is not recorded */
-	for (int s = 0; s <= stored && change->rs->stale; s++)
+	/* the row may be in further windows: of an entity that has failed, or of a newer rule set */
+	if (ra_values_incomplete)
+		ra_recent_keep_reservations();
+	for (int s = 0; s <= stored && (ra_values_incomplete || change->rs->stale); s++)
 	{
 		if (change->rows[s].timed)
 			ra_outdate((RaOutdated) {change->stream_id, 0, change->rows[s].time, change->rows[s].time});
@@ -445,6 +453,7 @@ are_many_deleted(void)
 static bool
 measure(Change *change)
 {
+	ra_values_incomplete = false;
 	change->rs = ra_assess_ruleset_ready(change->stream_id);
 	if (change->rs == NULL)
 		change->rs = screen_ruleset(change->stream_id);

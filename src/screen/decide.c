@@ -63,6 +63,8 @@ static void score_in_time(RaScreen *screen, void (*step) (void *arg), int ms);
 static bool run_in_time(const RaScreen *screen, int ms, void (*step) (void *arg), void *arg);
 static void run_timed(void *arg);
 static void read_and_score(void *arg);
+static void run_step(RaScreen *screen, void (*step) (void *arg));
+static void attempt_reading(void *screen);
 static void read_and_lock(void *arg);
 static void pose_question(RaScreen *screen);
 static bool has_unreported_rows(const RaScreen *screen);
@@ -95,6 +97,7 @@ void
 ra_screen_score(RaScreen *screen)
 {
 	screen->answer = (RaAnswer) {0};
+	ra_values_incomplete = false;
 	screen->assumed_decision = RA_APPROVE;
 	screen->assumed_score = 0;
 	score_in_time(screen, read_and_score, screen->options.timeout);
@@ -153,7 +156,24 @@ read_and_score(void *arg)
 	if (screen->failure != NULL)
 		return;
 	pose_question(screen);
-	score_row(screen);
+	run_step(screen, score_row);
+}
+
+/* Run a step, without waiting for locks if RaScreen.no_wait is set */
+static void
+run_step(RaScreen *screen, void (*step) (void *arg))
+{
+	if (screen->no_wait)
+		ra_without_waiting(step, screen);
+	else
+		step(screen);
+}
+
+/* Read the row; an error is left in screen->failure */
+static void
+attempt_reading(void *screen)
+{
+	((RaScreen *) screen)->failure = attempt(screen, read_row);
 }
 
 /* Read the row and lock its entities.  Rules that change during the wait may name others. */
@@ -164,16 +184,18 @@ read_and_lock(void *arg)
 	int			locks = ra_screen_locks();
 	int			long_locks = ra_screen_long_locks();
 
-	screen->failure = attempt(screen, read_row);
+	run_step(screen, attempt_reading);
 	while (screen->failure == NULL && screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
 	{
 		RaScreenEntities locked = screen->entities;
 
+		screen->locking = true;
 		screen->unguarded = !ra_screen_lock(&locked,
 											screen->options.concurrency == RA_CONCURRENCY_SERIAL);
+		screen->locking = false;
 		if (!screen->rs->stale)
 			return;
-		screen->failure = attempt(screen, read_row);
+		run_step(screen, attempt_reading);
 		if (screen->failure != NULL || screen->entities.n == 0 ||
 			(screen->entities.n == locked.n &&
 			 memcmp(screen->entities.keys, locked.keys, locked.n * sizeof(uint64)) == 0))
@@ -314,7 +336,8 @@ ra_screen_conclude(RaScreen *screen)
 	if (screen->scored && screen->answer.missing_nodes != NULL)
 		ra_note_missing_nodes(screen->rs, &screen->score);
 	if (screen->scored && screen->unguarded)
-		ra_note_missing_payments(screen->rs, &screen->score);
+		ra_note_missing_payments(screen->rs, &screen->score,
+								 !(screen->score.partial && screen->checked_later));
 	if (screen->scored)
 		screen->decision = ra_decision_or(screen->rs, &screen->score, on_failure);
 	else

@@ -46,6 +46,7 @@
 #include "features/table/large_reads.h"
 #include "rules/newrow/owners.h"
 #include "runtime/warm_start.h"
+#include "screen/after_row.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
 #include "screen/limits.h"
@@ -126,9 +127,11 @@ static bool records_outcome(Row *row);
 static TupleTableSlot *find_original(RaScreen *screen, const TriggerData *call);
 static void decide(Row *row);
 static Step choose_step(Row *row, Step last);
+static Step choose_after_failure(RaScreen *screen);
 static bool needs_all_owners(const RaScreen *screen);
 static bool assumes_other_result(Row *row);
 static bool postpones_limits(const Row *row);
+static bool can_check_stored(const RaScreen *screen);
 static bool has_outdated_rules(const RaScreen *screen);
 static bool awaits_other_nodes(const RaScreen *screen, bool first);
 static RaRetryKind examine_duplicate(Row *row);
@@ -229,7 +232,7 @@ ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTab
 		.cxt = CurrentMemoryContext, .subxact = GetCurrentSubTransactionId(),
 		.patience = &statement.patience, .rows = &rows,
 		.slot = stored, .replaced = stored, .overwritten = old,
-		.question.limits = RA_LIMITS_ONLY
+		.no_wait = ra_after_row_is_limited(stream_id), .question.limits = RA_LIMITS_ONLY
 	};
 	decide(&row);
 
@@ -450,7 +453,7 @@ choose_step(Row *row, Step last)
 		if (has_outdated_rules(screen) && row->reloads++ < MAX_RELOADS)
 			return STEP_SCORE;
 		if (screen->failure != NULL)
-			return STEP_SALVAGE;
+			return choose_after_failure(screen);
 		if (TransactionIdIsValid(screen->answer.uncounted) && !row->gave_up)
 			return STEP_AWAIT_UNCOUNTED;
 	}
@@ -482,6 +485,25 @@ choose_step(Row *row, Step last)
 			 ra_statement_is_upsert(row->statement->target))
 		row->kind = ROW_RETRY;	/* it may be one, so fail-open keeps the stored decision */
 	return STEP_DONE;
+}
+
+/*
+ * Return the step that follows a failure.  Salvaging cannot tell whether a row fits beside concurrent
+ * ones, but another rule's failure must not make a limit refuse it.  So that is left to the check of
+ * the stored row, which gets a second attempt that leaves out locked tables.
+ */
+static Step
+choose_after_failure(RaScreen *screen)
+{
+	if (!screen->has_limits || screen->locking || screen->no_wait)
+		return STEP_SALVAGE;
+	if (screen->question.limits == RA_LIMITS_ONLY)
+	{
+		screen->no_wait = true;
+		return STEP_SCORE;
+	}
+	screen->checked_later = can_check_stored(screen);
+	return STEP_SALVAGE;
 }
 
 /*
@@ -542,8 +564,13 @@ postpones_limits(const Row *row)
 	if (screen->replaced != NULL ? !ra_has_later_triggers(row->call, TRIGGER_TYPE_UPDATE) :
 		!row->statement->later_triggers)
 		return false;
+	return can_check_stored(screen);
+}
 
-	/* only the capture trigger can check the stored row */
+/* Will the capture trigger fire?  Only that can check the stored row against the limits. */
+static bool
+can_check_stored(const RaScreen *screen)
+{
 	for (int i = 0; i < screen->rel->trigdesc->numtriggers; i++)
 	{
 		const Trigger *trigger = &screen->rel->trigdesc->triggers[i];

@@ -60,6 +60,9 @@ typedef struct RaScreen
 	char	   *failure;		/* why scoring or a rule failed, or NULL */
 	int			errcode;		/* SQLSTATE of the failure */
 	bool		timed_out;		/* the failure is the screen's timeout */
+	bool		locking;		/* it is waiting for the locks of its entities */
+	bool		no_wait;		/* the rules must not wait for a table */
+	bool		checked_later;	/* after a failure: limits are checked again once it is stored */
 	bool		unguarded;		/* concurrent rows may have been missed */
 	bool		scored;			/* "score" is valid, but may be partial */
 	RaDecision	decision;

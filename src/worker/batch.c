@@ -234,9 +234,11 @@ ra_batch_run(RaDatabase *db)
 	MemoryContext old = CurrentMemoryContext;
 	RaLane	   *volatile lane = choose_lane();
 	volatile bool more = false;
+	ErrorContextCallback notice = {error_context_stack, ra_notice_lock_timeout};
 
 	PG_TRY();
 	{
+		error_context_stack = &notice;
 		more = run_lane(db, lane);
 	}
 	PG_CATCH();

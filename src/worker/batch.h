@@ -148,7 +148,10 @@ extern void ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapsho
  */
 extern bool ra_events_keys(const RaQueueEvent *queued, uint64 *before, uint64 *after);
 
-/* Unpack the new row of an INSERT or UPDATE for the present rule set; false if that is impossible */
+/*
+ * Unpack the new row of an INSERT or UPDATE for the present rule set.  Returns false if the event
+ * lacks values, which are then NULL.  row->timed is false if it cannot be read at all.
+ */
 extern bool ra_events_new_row(const RaQueueEvent *queued, RaRow *row);
 
 /* The latest event taken is an INSERT of a row that another event has left as it is now */

@@ -97,6 +97,7 @@ ra_events_new_row(const RaQueueEvent *queued, RaRow *row)
 	LayoutMap  *map;
 	const char *data = queued->data;
 
+	row->timed = false;
 	if (stream == NULL || stream->rs == NULL || stream->rs->broken)
 		return false;
 	map = layout_get(queued->layout_id, stream->rs);

@@ -3,13 +3,15 @@
  *	  Evaluates a rule for the events that it has missed.
  *
  * An active rule may be unusable for days, because it is suspended, a privilege was revoked, or a
- * table that its function reads is gone.  That must neither hold up the stream's other rules nor
+ * table or node that it reads is gone.  That must neither hold up the stream's other rules nor
  * count as "did not fire".  So each such event gets a timer for that rule (timers.c), and is scored
  * again, as of its own time, once the rule works.  The timers are deleted if the rule is no longer
  * active.
  */
 #include "postgres.h"
 
+#include "features/define/placement.h"
+#include "rules/load/models.h"
 #include "rules/newrow/raised.h"
 #include "rules/score/guard.h"
 #include "worker/owed.h"
@@ -23,7 +25,7 @@ typedef struct Counters
 	uint64		errors_in_row;
 } Counters;
 
-/* Of the two entries of a rule that is being changed, prefer one that cannot be loaded */
+/* During a rollout a rule has two entries.  Return the one that failed to load, so that timers wait. */
 const RaRule *
 ra_owed_rule(const RaRuleSet *rs, int64 waited)
 {
@@ -35,12 +37,40 @@ ra_owed_rule(const RaRuleSet *rs, int64 waited)
 	return NULL;
 }
 
+Bitmapset *
+ra_owed_rules(const RaRuleSet *rs, const RaScore *score)
+{
+	Bitmapset  *owed = bms_copy(score->owed);
+	bool		lacks_nodes = ra_missing_nodes(&rs->fs) != NULL;
+
+	for (int r = 0; r < rs->nrules && (lacks_nodes || rs->model_failed); r++)
+	{
+		const RaRule *rule = &rs->rules[r];
+		bool		missed = false;
+
+		for (int l = -1; lacks_nodes && (l = bms_next_member(rule->lookups, l)) >= 0;)
+		{
+			const RaEntity *entity = &rs->fs.entities[rs->fs.lookups[l].entity];
+
+			missed |= entity->shared || !ra_entity_has_windows(entity);
+		}
+		for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
+			missed |= rs->models[m].failures[rs->model_place].kind == RA_ERROR_NOT_NOW;
+		if (missed && rule->status == RA_RULE_ACTIVE && rule->wait == score->wait)
+			owed = bms_add_member(owed, r);
+	}
+	for (int i = 0; i < score->nfired; i++)
+		owed = bms_del_member(owed, score->fired[i]);
+	return owed;
+}
+
 bool
 ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWaited *how,
 			  RaScore *score)
 {
 	RaRuleSet  *rs = stream->rs;
 	Counters   *before = palloc(rs->nrules * sizeof(Counters));
+	const Bitmapset *owed;
 	bool		evaluated = true;
 	bool		fires = false;
 
@@ -53,7 +83,8 @@ ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWa
 	ra_score_waited(rs, row, rule->wait, how, score);
 	ra_idle_limits(rs, false);
 	ra_guard_settle(rs);
-	for (int r = -1; (r = bms_next_member(score->owed, r)) >= 0;)
+	owed = ra_owed_rules(rs, score);
+	for (int r = -1; (r = bms_next_member(owed, r)) >= 0;)
 		evaluated &= rs->rules[r].expr.id != rule->expr.id;
 
 	/* the statistics have this event already, except for this rule's result */

@@ -16,6 +16,9 @@
 /* Return the active rule that timers with this value of "waited" are owed to, or NULL */
 extern const RaRule *ra_owed_rule(const RaRuleSet *rs, int64 waited);
 
+/* Return the indexes of the rules that have missed the event which was just scored */
+extern Bitmapset *ra_owed_rules(const RaRuleSet *rs, const RaScore *score);
+
 /*
  * Score a row that the rule has missed, and draft its alert if the rule fires.  Returns false if
  * the rule still cannot be evaluated.  Call in a trial.

@@ -120,7 +120,8 @@ note_event(const RaQueueEvent *event, bool record)
 	RaFeatureSet *fs = stream && stream->rs ? &stream->rs->fs : NULL;
 	RaEntityId *ids;
 	RaValue   **measures;
-	RaRow		row;
+	RaRow		row = {0};
+	bool		complete = false;
 	bool		screened;
 	bool		inserted = event->op == RA_OP_INSERT;
 	uint32		stamp = ra_outdated_stamp(event->stream_id);
@@ -134,19 +135,24 @@ note_event(const RaQueueEvent *event, bool record)
 	if (!screened && get_rel_relkind(fs->relid) != RELKIND_PARTITIONED_TABLE)
 		return true;
 
-	/* other events also remove or change rows that are in windows */
-	if (!inserted)
+	if (inserted || event->op == RA_OP_UPDATE)
+		complete = ra_events_new_row(event, &row);
+
+	/* only a complete new row is all that windows need to know of the event */
+	if (!inserted || !complete)
 		ra_recent_lose(event->xid);
-	if ((!inserted && event->op != RA_OP_UPDATE) || !ra_events_new_row(event, &row))
-		return !inserted;
 	if (!row.timed)
 		return true;
 	if (!measure_row(fs, &row, &ids, &measures))
 		return false;
 	if (!record)
 		return true;
+
+	/* if the rules have begun to read a further column, payments of the row's entities must wait */
+	ra_values_incomplete = !complete;
 	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures, stamp}, !inserted,
 				   &(RaWriter) {(TransactionId) event->xid, event->xid, 0});
+	ra_values_incomplete = false;
 	if (ra_has_shared(fs))
 		ra_reserve_prepared_hook(fs, &row, event->xid, !inserted);
 	return true;

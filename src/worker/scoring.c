@@ -372,8 +372,7 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	ra_score_predicted(rs, score);
 	ra_idle_limits(rs, false);
 	note_scored(stream, event, score);
-	if (score->owed != NULL)
-		ra_timers_owe(rs, &event->row, score);
+	ra_timers_owe(rs, &event->row, score);
 	if (event->verdict != NULL && event->verdict->raised && score->decision != RA_DENY &&
 		!(rs->has_reviews && score->decision == RA_REVIEW))
 		return;

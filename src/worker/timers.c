@@ -15,7 +15,7 @@
  * stream's timers, since an event whose timer is gone would get another one.
  *
  * An event that a rule has missed has a timer for that rule too; see owed.c.  While the rule still
- * fails, only its first timer is tried from time to time.
+ * fails, one of its timers is tried from time to time, each in turn.
  *
  * If subscriptions feed the stream, a wait ends only when they have brought all rows until then.
  *
@@ -56,7 +56,7 @@
 /* Pause before due timers are tried again, if their stream was held up or had an error */
 #define RETRY_MS 200
 
-/* Pause before a rule is tried again for the first event that it has missed */
+/* Pause before a rule is tried again for an event that it has missed */
 #define OWED_RETRY_MS 5000
 
 /* When timers are due, stages that were listed longer ago than this are read again */
@@ -64,7 +64,7 @@
 
 /* The parameter of run(), and the timers of its stage from the remembered key on */
 #define PARAMETER "unnest($1) AS d (stream_id int, waited bigint, first timestamptz," \
-	" first_id text, until timestamptz, portion int)"
+	" first_id text, until timestamptz, skipped int, portion int)"
 #define REMAINING "risk_alert.timer t WHERE t.stream_id = d.stream_id AND t.waited = d.waited" \
 	" AND (t.event_time, t.event_id) >= (d.first, d.first_id)"
 
@@ -94,6 +94,7 @@ typedef struct Stage
 	char	   *first_id;		/* ... or, at that time, a lower event_id; NULL if unknown */
 
 	/* for timers that are owed to a rule */
+	int			failing;		/* so many of the first ones have failed, and are passed over */
 	bool		works;			/* the latest attempt has succeeded ... */
 	TimestampTz retry_at;		/* ... or else when the next one is due; 0: now */
 } Stage;
@@ -257,9 +258,10 @@ ra_timers_set(RaStream *stream)
 void
 ra_timers_owe(const RaRuleSet *rs, const RaRow *row, const RaScore *score)
 {
+	const Bitmapset *owed = ra_owed_rules(rs, score);
 	MemoryContext caller = MemoryContextSwitchTo(TopTransactionContext);
 
-	for (int r = -1; (r = bms_next_member(score->owed, r)) >= 0;)
+	for (int r = -1; (r = bms_next_member(owed, r)) >= 0;)
 	{
 		/* a limit that cannot be evaluated has refused the rows that it concerns */
 		if (rs->rules[r].is_limit)
@@ -497,13 +499,25 @@ list_stages(Waiting *entry)
 		" WHERE t.stream_id = d.stream_id AND t.waited = s.waited) FROM " PARAMETER ","
 		" LATERAL (" STAGES("d.stream_id") " SELECT waited FROM stage WHERE waited IS NOT NULL) s";
 	SPITupleTable *rows = run(&plan, sql, entry->stream_id, &(Stage) {0}, 0);
+	Waiting		former = *entry;
 	bool		isnull;
+	ListCell   *lc;
+	ListCell   *old;
 
-	forget_stages(entry);
+	entry->stages = NIL;
 	for (uint64 i = 0; i < rows->numvals; i++)
 		note_timer(entry->stream_id,
 				   DatumGetInt64(SPI_getbinval(rows->vals[i], rows->tupdesc, 1, &isnull)),
 				   DatumGetTimestampTz(SPI_getbinval(rows->vals[i], rows->tupdesc, 2, &isnull)));
+	foreach(lc, entry->stages)
+	{
+		foreach(old, former.stages)
+		{
+			if (((Stage *) lfirst(old))->waited == ((Stage *) lfirst(lc))->waited)
+				((Stage *) lfirst(lc))->failing = ((Stage *) lfirst(old))->failing;
+		}
+	}
+	forget_stages(&former);
 	entry->listed_at = GetCurrentTimestamp();
 }
 
@@ -577,12 +591,13 @@ run(SPIPlanPtr *plan, const char *sql, int32 stream_id, const Stage *stage, Time
 	static TupleDesc columns = NULL;
 	RaRows		rows;
 
-	ra_rows_begin(&rows, &columns, 1, 6,
-				  (Oid[]) {INT4OID, INT8OID, TIMESTAMPTZOID, TEXTOID, TIMESTAMPTZOID, INT4OID});
+	ra_rows_begin(&rows, &columns, 1, 7,
+				  (Oid[]) {INT4OID, INT8OID, TIMESTAMPTZOID, TEXTOID, TIMESTAMPTZOID, INT4OID,
+				  INT4OID});
 	ra_rows_add(&rows, (Datum[]) {Int32GetDatum(stream_id), Int64GetDatum(stage->waited),
 				TimestampTzGetDatum(stage->first),
 				CStringGetTextDatum(stage->first_id != NULL ? stage->first_id : ""),
-				TimestampTzGetDatum(until),
+				TimestampTzGetDatum(until), Int32GetDatum(stage->failing),
 				Int32GetDatum(stage->waited > RA_OWED && !stage->works ? 1 : PORTION)});
 	ra_rows_by_index(&rows, plan, sql, SPI_OK_SELECT);
 	return SPI_tuptable;
@@ -731,7 +746,7 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 							 "SELECT t.ctid FROM " PARAMETER ", LATERAL (SELECT t.ctid FROM "
 							 REMAINING " AND t.event_time <= d.until"
 							 " ORDER BY t.event_time, t.event_id"
-							 " LIMIT d.portion) t)) RETURNING key, event_time)"
+							 " OFFSET d.skipped LIMIT d.portion) t)) RETURNING key, event_time)"
 							 " SELECT key, event_time FROM gone ORDER BY event_time, key",
 							 stream->stream_id, stage, wait > 0 ? horizon - wait : DT_NOEND);
 	RaWaited	how = {snapshot, stream->feed.instances, ra_source_windows(),
@@ -744,7 +759,10 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 	RaTrial		trial;
 
 	written_in = ra_batch_number;
-	stage->works = true;
+	/* after the last timer, begin again with the first that has failed */
+	stage->works = due->numvals > 0;
+	if (!stage->works)
+		stage->failing = 0;
 	stage->retry_at = 0;
 	begin_timers(&again, PORTION);
 	ra_failure_stream(stream);
@@ -763,11 +781,17 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 		key = SPI_getbinval(due->vals[i], due->tupdesc, 1, &isnull);
 		row.time = DatumGetTimestampTz(SPI_getbinval(due->vals[i], due->tupdesc, 2, &isnull));
 		if (!read_row(&rs->fs, key, snapshot, &row))
+		{
+			stream->batch.skipped += owed != NULL;
+			if (owed != NULL)
+				ra_note_skip(stream, "a row was deleted before a rule could be evaluated for it", NULL);
 			continue;
+		}
 		if (owed != NULL)
 		{
 			if (stage->works && ra_owed_score(stream, owed, &row, &how, &score))
 				continue;
+			stage->failing += stage->works;
 			stage->works = false;
 			stage->retry_at = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), OWED_RETRY_MS);
 			MemoryContextSwitchTo(caller);

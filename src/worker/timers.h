@@ -16,8 +16,8 @@ extern void ra_timers_init(MemoryContext cxt);
 extern void ra_timers_set(RaStream *stream);
 
 /*
- * Give a row that was just scored a timer for each rule in score->owed (owed.c).  This may be called
- * in a trial; ra_timers_store_owed() writes the timers afterwards.
+ * Give a row that was just scored a timer for each rule that has missed it (owed.c).  This may be
+ * called in a trial; ra_timers_store_owed() writes the timers afterwards.
  */
 extern void ra_timers_owe(const RaRuleSet *rs, const RaRow *row, const RaScore *score);
 extern void ra_timers_store_owed(void);

@@ -32,7 +32,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('exempt: messages without values of events', 'delivery: last_error reached; destination: last_error;
         queue_lane: denied reason_plain; rule: suspended_for_plain; accepted_cause: cause; lapse: description detail remedy;
         rule_stat: last_error_plain; stream_stat: problem last_skip_plain problem_plain'),
-    ('exempt: gone when the queued events are processed', 'queue_lane: reason'),
+    ('exempt: errors that are kept only while work waits', 'queue_lane: reason; review: obstacle error'),
     ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;
         alert: stream lead_rule rules first_rules; alert_count: stream rule; alert_event: rules;
         case_file: stream; case_alert: node; case_change: detail;

@@ -95,7 +95,7 @@ BEGIN
                CASE WHEN r.decision IS NOT NULL OR abs(r.points) >= s.review_at THEN 'warning' ELSE 'info' END, 'a rule fails',
                CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN t.last_error ELSE t.last_error_plain END,
                format('SELECT * FROM risk_alert.failed_evaluations WHERE stream = %L AND rule = %L '
-                      '-- then correct it with alter_rule()', s.name, r.name)
+                      '-- then remove the cause, or correct the rule with alter_rule()', s.name, r.name)
           FROM risk_alert.rule_stat t JOIN risk_alert.rule r USING (rule_id) JOIN risk_alert.stream s USING (stream_id)
          WHERE r.status = 'active' AND r.suspended_at IS NULL AND t.last_error_at IS NOT NULL
            -- events wait for the rule, and the worker keeps trying it; see RA_OWED in src/worker/owed.h

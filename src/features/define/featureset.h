@@ -129,7 +129,8 @@ typedef struct RaEntity
 	RaColumns	columns;
 	RaCounts	counts;
 	int64		delay;			/* its features' windows end this long before the event */
-	uint64		layout_hash;	/* identifies the relation, columns and measures */
+	uint64		layout_hash;	/* identifies the relation, its storage, columns and measures */
+	uint64		values_hash;	/* like layout_hash, but independent of the storage */
 	uint64		identity_hash;	/* like layout_hash, but independent of the measures */
 	RaWindowSpec spec;
 	RaMeasure  *measures;		/* spec.nmeasures of them */
@@ -141,7 +142,8 @@ typedef struct RaEntity
 	bool		apart;			/* kept apart from what screens read (rules/load/screened.c) ... */
 	bool		unscreened;		/* ... which has another entity with the same columns */
 	bool		is_short;		/* see rules/load/short_windows.c */
-	uint64		sibling_layout; /* of the other, short or long, entity with this identity; or 0 */
+	uint64		sibling_layout; /* values_hash of the other, short or long, entity with this
+								 * identity; or 0 */
 	uint32		references;		/* bitmap of the references that its windows depend on */
 	char	   *label;			/* 'card_id' or 'device, country' */
 

@@ -87,6 +87,9 @@ static volatile sig_atomic_t out_of_time = false;
 /* Number of calls of ra_budget_relax() that are in effect */
 static volatile sig_atomic_t relaxed = 0;
 
+/* See ra_evaluation_met_lock() */
+static bool met_lock = false;
+
 /* Is a rule or feature being loaded? */
 static volatile sig_atomic_t loading = false;
 
@@ -291,6 +294,7 @@ ra_evaluation_begin(RaExpression *expr)
 {
 	evaluation++;
 	out_of_time = false;
+	met_lock = false;
 	ra_culprit = expr;
 }
 
@@ -309,5 +313,23 @@ ra_evaluation_end(void)
 				 ra_culprit->is_feature ? errmsg("feature \"%s\" took too long", ra_culprit->name)
 				 : errmsg("rule \"%s\" took too long", ra_culprit->name)));
 	}
+	if (unlikely(met_lock))
+		ereport(ERROR,
+				(errcode(ERRCODE_LOCK_NOT_AVAILABLE), errmsg("a function has caught a lock timeout")));
 	ra_culprit = NULL;
+}
+
+void
+ra_notice_lock_timeout(void *unused)
+{
+	met_lock |= ra_culprit != NULL && geterrcode() == ERRCODE_LOCK_NOT_AVAILABLE;
+}
+
+bool
+ra_evaluation_met_lock(void)
+{
+	bool		answer = met_lock;
+
+	met_lock = false;
+	return answer;
 }

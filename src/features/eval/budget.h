@@ -19,7 +19,7 @@ typedef struct RaExpression
 	bool		reported;		/* its first failure has been logged */
 	int			hung;			/* consecutive cancellations for waiting too long */
 	bool		advisory;		/* a challenger model, on which no alert depends */
-	bool		retried;		/* a batch has been repeated for an RA_ERROR_UNCLEAR of it */
+	TimestampTz unclear_at;		/* when it last had an RA_ERROR_UNCLEAR in the worker */
 } RaExpression;
 
 /*
@@ -83,6 +83,15 @@ extern void ra_evaluation_end(void);
  */
 extern void ra_loading_begin(void);
 extern bool ra_loading_end(void);
+
+/*
+ * An error context callback for callers that set a short lock timeout of their own.  A function may
+ * catch that with WHEN OTHERS, so ra_evaluation_end() raises it again.
+ */
+extern void ra_notice_lock_timeout(void *unused);
+
+/* Has that callback seen a lock timeout in the current evaluation?  Clears that state. */
+extern bool ra_evaluation_met_lock(void);
 
 /* Cancel the evaluation again if a function has caught its cancellation */
 extern void ra_budget_subxact(SubXactEvent event);

@@ -30,8 +30,13 @@
 #include "base/readers.h"
 #include "features/eval/trial.h"
 
+/* An unclear error counts as recurring within this time, which must exceed that of a batch */
+#define RECURS_WITHIN_MS 600000
+
 void		(*ra_failure_hook) (const struct RaFeatureSet *fs, RaExpression *expr,
 								const RaFailure *failure) = NULL;
+
+bool		ra_values_incomplete = false;
 
 /* Nest level of the innermost open trial, or 0 */
 static int	trial_level = 0;
@@ -42,10 +47,8 @@ static bool strict = false;
 /* For ra_postponed_expression(); empty if there is none */
 static char postponed[3 * NAMEDATALEN];
 
-/* For ra_values_are_incomplete() */
-static bool incomplete = false;
-
 static RaFailure classify_failure(RaExpression *culprit, ErrorData *error);
+static RaErrorKind settle_unclear(RaExpression *culprit, int errcode);
 static bool must_rethrow(const RaExpression *culprit, const RaFailure *failure);
 
 void
@@ -116,12 +119,27 @@ ra_trial_caught(const RaTrial *trial)
 	return failure;
 }
 
+int
+ra_trial_omit(const RaTrial *trial)
+{
+	RaExpression *culprit = ra_culprit;
+	ErrorData  *error = roll_back_trial(trial);
+	RaFailure	failure = classify_failure(culprit, error);
+
+	if ((failure.sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE || ra_is_interruption(failure.sqlerrcode)) &&
+		must_rethrow(culprit, &failure))
+		ReThrowError(error);
+	postponed[0] = '\0';
+	return failure.sqlerrcode;
+}
+
 char *
 ra_trial_dismiss(const RaTrial *trial)
 {
 	ErrorData  *error = roll_back_trial(trial);
 
 	postponed[0] = '\0';
+	(void) ra_evaluation_met_lock();
 	if (!ra_budget_in_worker() && ra_is_interruption(error->sqlerrcode))
 		ReThrowError(error);
 	return error->message != NULL ? error->message : pstrdup("unknown error");
@@ -156,7 +174,7 @@ ra_trial_failed(RaFailure *failure, MemoryContext cxt)
 	MemoryContextSwitchTo(cxt);
 }
 
-/* Classify an error.  It stays unclear only if the worker can try again, which it does once. */
+/* Classify an error.  A timeout also gets a message of our own. */
 static RaFailure
 classify_failure(RaExpression *culprit, ErrorData *error)
 {
@@ -169,17 +187,39 @@ classify_failure(RaExpression *culprit, ErrorData *error)
 		error->sqlerrcode = ERRCODE_QUERY_CANCELED;
 		error->message = psprintf("took longer than risk_alert.rule_timeout (%d ms)", ra_rule_timeout);
 	}
+	else if (ra_evaluation_met_lock())
+	{
+		/* a function may have caught it, and raised another error */
+		kind = RA_ERROR_NOT_NOW;
+		error->sqlerrcode = ERRCODE_LOCK_NOT_AVAILABLE;
+	}
 	else if (postponed[0] != '\0')
 		kind = RA_ERROR_NOT_NOW;	/* an inner trial has rethrown it */
-	else if (kind == RA_ERROR_UNCLEAR && (!ra_budget_in_worker() || culprit == NULL || culprit->retried))
-		kind = RA_ERROR_OF_DATA;
 	else if (kind == RA_ERROR_UNCLEAR)
-		culprit->retried = true;
+		kind = settle_unclear(culprit, error->sqlerrcode);
 
-	incomplete |= kind == RA_ERROR_NOT_NOW && culprit != NULL && culprit->is_feature &&
+	ra_values_incomplete |= kind == RA_ERROR_NOT_NOW && culprit != NULL && culprit->is_feature &&
 		!ra_budget_in_worker();
 	return (RaFailure) {error->sqlerrcode, overrun != RA_IN_TIME,
 	pstrdup(error->message != NULL ? error->message : "unknown error"), kind};
+}
+
+/* Decide what an unclear error counts as.  It stays unclear if the worker should repeat its batch. */
+static RaErrorKind
+settle_unclear(RaExpression *culprit, int errcode)
+{
+	TimestampTz before;
+
+	if (!ra_budget_in_worker() || culprit == NULL)
+		return RA_ERROR_OF_DATA;
+
+	/* the object may come back, and a rule can wait for that without holding up others */
+	if (errcode == ERRCODE_UNDEFINED_OBJECT && !culprit->is_feature)
+		return RA_ERROR_NOT_NOW;
+	before = culprit->unclear_at;
+	culprit->unclear_at = GetCurrentTimestamp();
+	return TimestampDifferenceExceeds(before, culprit->unclear_at, RECURS_WITHIN_MS) ?
+		RA_ERROR_UNCLEAR : RA_ERROR_OF_DATA;
 }
 
 /* Must the caller's work end with this failure?  In the worker, also note what it waits for. */
@@ -210,10 +250,12 @@ void
 ra_evaluate_strictly(void (*step) (void *arg), void *arg)
 {
 	bool		outer = strict;
+	ErrorContextCallback notice = {error_context_stack, ra_notice_lock_timeout};
 
 	strict = true;
 	PG_TRY();
 	{
+		error_context_stack = &notice;
 		step(arg);
 	}
 	PG_FINALLY();
@@ -229,18 +271,9 @@ ra_postponed_expression(void)
 	return postponed[0] != '\0' ? postponed : NULL;
 }
 
-bool
-ra_values_are_incomplete(void)
-{
-	return incomplete;
-}
-
 void
 ra_trial_xact(XactEvent event)
 {
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
-	{
-		incomplete = false;
 		postponed[0] = '\0';
-	}
 }

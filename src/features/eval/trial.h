@@ -53,6 +53,12 @@ pg_noreturn extern void ra_trial_abandon(const RaTrial *trial);
 extern RaFailure ra_trial_caught(const RaTrial *trial);
 
 /*
+ * The same for a detail of an alert, which is raised anyway.  An error that may last is not rethrown,
+ * since it would hold up the alert.  Returns the SQLSTATE.
+ */
+extern int	ra_trial_omit(const RaTrial *trial);
+
+/*
  * The same for optional work, such as making a copy of a table, which is not repeated even if
  * evaluation is strict.  Returns the error's message.
  */
@@ -75,14 +81,14 @@ extern void ra_evaluate_strictly(void (*step) (void *arg), void *arg);
  */
 extern const char *ra_postponed_expression(void);
 
-/*
- * Has a feature failed with RA_ERROR_NOT_NOW in this transaction?  Then the values that the
- * transaction computes may be incomplete, and must not be kept or passed to other sessions.
- */
-extern bool ra_values_are_incomplete(void);
-
-/* Reset both when a transaction ends */
+/* Forget that when a transaction ends */
 extern void ra_trial_xact(XactEvent event);
+
+/*
+ * Set outside the worker when a feature fails with RA_ERROR_NOT_NOW, and reset before each row.  The
+ * values that were computed for the row may then be incomplete, and must not be relied on.
+ */
+extern bool ra_values_incomplete;
 
 /*
  * Called for a failure that will not be retried; fs->row holds the event.  The worker records

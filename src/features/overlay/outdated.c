@@ -156,7 +156,10 @@ publish(const RaOutdated *range)
 				ra_xidset_from_snapshot(GetLatestSnapshot(), CurrentMemoryContext));
 }
 
-/* The range belongs to the next transaction to begin, which the worker processes after all ended ones */
+/*
+ * Label the range with the next transaction ID, so that it stays until the worker has processed all
+ * transactions that have ended by now.
+ */
 void
 ra_outdate_ended(Oid dboid, const RaOutdated *range, uint64 entities)
 {

@@ -107,7 +107,7 @@ ra_source_follow(int32 stream_id, const RaEntity *own, RaInstance instance, Snap
 		specs[instance.slot] = MemoryContextAlloc(TopMemoryContext, sizeof(RaWindowSpec));
 	*specs[instance.slot] = entity->spec;
 	*entry = (Followed) {.dboid = MyDatabaseId, .relid = own->source->relid, .stream_id = stream_id,
-	.ncolumns = entity->columns.n, .identity = own->identity_hash, .layout = own->layout_hash};
+	.ncolumns = entity->columns.n, .identity = own->identity_hash, .layout = own->values_hash};
 	memcpy(entry->attnos, entity->columns.attnos, entry->ncolumns * sizeof(AttrNumber));
 	memcpy(entry->types, entity->columns.types, entry->ncolumns * sizeof(Oid));
 	entry->attnos[entry->ncolumns] = own->source->time_attno;

@@ -40,6 +40,7 @@
 #include "port/atomics.h"
 #include "storage/latch.h"
 #include "storage/lwlock.h"
+#include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
@@ -71,11 +72,15 @@
 
 /* How long a session waits, after a server start, for the rows of prepared transactions */
 #define PREPARED_WAIT_MS 5000
+#define PREPARED_NAP_MS 10
 
 /* From this age on, a transaction's 32-bit ID may stand for another one */
 #define ANCIENT			(UINT64CONST(1) << 31)
 
-/* A reader sheds a chain's changes if other transactions have more than this many in it */
+/*
+ * A reader sheds a chain's changes if other transactions have more new rows than this in it.  Updates
+ * do not count: they are scattered over the window, so all of it would have to be read instead.
+ */
 #define MOST_REPLAYED	256
 
 /* While memory is short, a writer looks at about this many chains and changes for some to shed */
@@ -110,11 +115,11 @@ typedef struct Change
 	bool		touch;			/* see ra_recent_touch(); "key" has the instance */
 	bool		absorbed;		/* ra_source_absorb() has applied this touch */
 	bool		wide;			/* a value does not fit a window */
-	bool		incomplete;		/* see ra_values_are_incomplete() */
+	bool		incomplete;		/* see ra_values_incomplete */
 	bool		reserved;		/* the row is not stored yet */
 	RaStatementId statement;	/* with whose end the reservation expires, or 0 */
 	uint64		identity;		/* the kind of entity */
-	uint64		layout;			/* of the entity's windows, and so of the values */
+	uint64		layout;			/* RaEntity.values_hash */
 	uint64		sibling_layout; /* the writer has recorded the row for this one too */
 	RaEntityHash entity;
 	int64		time;
@@ -412,8 +417,8 @@ change_make(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash, c
 	*change = (Change) {.size = size, .dboid = MyDatabaseId, .stream_id = fs->stream_id,
 		.nvalues = values != NULL ? n : -1, .nbefore = before != NULL ? n : -1,
 		.wide = values != NULL && !ra_values_fit(entity, values), .identity = entity->identity_hash,
-		.layout = entity->layout_hash, .sibling_layout = entity->sibling_layout, .entity = hash,
-	.time = row->time, .key = row->key, .incomplete = ra_values_are_incomplete()};
+		.layout = entity->values_hash, .sibling_layout = entity->sibling_layout, .entity = hash,
+	.time = row->time, .key = row->key, .incomplete = ra_values_incomplete};
 	for (int i = 0; i < total; i++)
 	{
 		RaValue    *value = &CHANGE_VALUES(change)[i];
@@ -648,7 +653,7 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 		change = (Change *) (copy + at);
 
 		/* a short and a long window share their chain, and each has a change of its own */
-		if (change->sibling_layout == entity->layout_hash)
+		if (change->sibling_layout == entity->values_hash)
 			continue;
 		if (previous == NULL || change->xid != previous->xid || change->top != previous->top)
 			state = change_state(change, snapshot, next);
@@ -658,7 +663,7 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 		 * Values that are incomplete, or were recorded for other features, are of no use.  Once it has
 		 * committed, the row comes from the table: see ra_recent_suffices() and ra_kept_window().
 		 */
-		if (change->layout != entity->layout_hash || change->incomplete)
+		if (change->layout != entity->values_hash || change->incomplete)
 		{
 			if (open_too && state == CHANGE_OPEN && is_addition(change))
 				recent->uncounted = (TransactionId) change->top;
@@ -894,7 +899,7 @@ ra_recent_overlapped(void)
 
 /*
  * Copy the entity's changes as far as there is room, and return how much is needed.  Sets *length
- * to the number of stored rows of other transactions in the whole chain.
+ * to the number of rows in the whole chain that other transactions have inserted.
  */
 static Size
 copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room, int *length)
@@ -910,7 +915,7 @@ copy_changes(const RaEntity *entity, RaEntityHash hash, char *copy, Size room, i
 	{
 		const Change *change = ra_cache_address(p);
 
-		*length += change->top != own && !change->reserved && !change->touch;
+		*length += change->top != own && !change->reserved && !change->touch && is_addition(change);
 
 		/* under the lock, a reservation expires only after the stored row has been recorded */
 		if (change_is_of(change, entity, hash) &&
@@ -1027,8 +1032,8 @@ ra_recent_require_prepared(int32 stream_id, bool wait)
 
 	/* ra_note_prepared() sets the flag last, so its records must be read after the flag */
 	pg_read_barrier();
-	while (ra_unrecorded_is_unread(stream_id))
-		await_prepared(wait);
+	for (int naps = 0; ra_unrecorded_is_unread(stream_id); naps++)
+		await_prepared(wait && (LockTimeout == 0 || naps < LockTimeout / PREPARED_NAP_MS));
 }
 
 /* Give the worker a moment to record prepared transactions, or raise an error if we cannot wait */
@@ -1040,7 +1045,8 @@ await_prepared(bool wait)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("it is not known yet what prepared transactions have inserted"),
 				 errhint("See the worker's state in risk_alert.stat_workers.")));
-	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 10, PG_WAIT_EXTENSION);
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, PREPARED_NAP_MS,
+					 PG_WAIT_EXTENSION);
 	ResetLatch(MyLatch);
 	CHECK_FOR_INTERRUPTS();
 }
@@ -1129,8 +1135,8 @@ can_shed(const Change *change, const Shedding *shedding)
 
 /*
  * Replace changes of ended transactions by an outdated range, if the chain has at least "least" of
- * them.  Those of one stream go, which is the stream of the oldest, in whichever database.  The range
- * is published first, so a reader finds one or the other.  Returns the chain's former length.
+ * them.  Only one stream is shed: that of the oldest such change, which may be in another database.
+ * The range is published first, so a reader finds one or the other.  Returns the chain's former length.
  */
 static int
 shed_chain(uint32 chain, Snapshot snapshot, int least)

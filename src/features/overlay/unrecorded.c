@@ -7,9 +7,9 @@
  * waits for the transaction to end, and then reads the table.  Other payments are not affected.
  *
  * Each such transaction has a slot, and its entities are in a Bloom filter that all slots share.  So
- * noting a row cannot fail, and a false positive only causes a needless wait.  The filter is cleared
- * when a slot is taken while all others are free.  A slot is freed by the next process that finds
- * its transaction ended.
+ * noting a row cannot fail, but a false positive makes an unrelated payment wait too.  The filter is
+ * cleared when a transaction needs it and no other does.  A slot is freed by the next process that
+ * finds its transaction ended.
  *
  * One lock protects all of this.  Usually no slot is in use, which is tested without the lock.
  */
@@ -90,7 +90,14 @@ const RaShmemArea ra_unrecorded_shmem = {
 void
 ra_unrecorded_add(uint64 xid, int32 stream_id, uint64 identity, RaEntityHash hash)
 {
-	lock_slot(xid)->streams |= RA_STREAM_BIT(stream_id);
+	Slot	   *own = lock_slot(xid);
+	bool		in_use = false;
+
+	for (uint32 i = 0; i < pg_atomic_read_u32(&shared->used); i++)
+		in_use |= shared->slots[i].xid != 0 && shared->slots[i].streams != 0;
+	if (!in_use)
+		memset(shared->slots + slot_count(), 0, filter_size());
+	own->streams |= RA_STREAM_BIT(stream_id);
 	(void) probe_filter(xid, identity, hash, true);
 	LWLockRelease(&shared->lock);
 }
@@ -180,8 +187,6 @@ lock_slot(uint64 xid)
 		}
 		if (swept && vacant < shared->slots + slot_count())
 		{
-			if (end == shared->slots)
-				memset(shared->slots + slot_count(), 0, filter_size());
 			if (vacant == end)
 				pg_atomic_fetch_add_u32(&shared->used, 1);
 			*vacant = (Slot) {xid, MyDatabaseId};

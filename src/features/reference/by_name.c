@@ -139,7 +139,7 @@ ra_reference_explain_names(RaFeatureSet *fs, RaReference *reference)
 	}
 	PG_CATCH();
 	{
-		(void) ra_trial_caught(&trial);
+		(void) ra_trial_omit(&trial);
 	}
 	PG_END_TRY();
 	return text;

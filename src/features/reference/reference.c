@@ -178,7 +178,7 @@ ra_reference_shown(RaFeatureSet *fs, int paramid, bool *isnull)
 		}
 		PG_CATCH();
 		{
-			(void) ra_trial_caught(&trial);
+			(void) ra_trial_omit(&trial);
 		}
 		PG_END_TRY();
 	}

@@ -924,15 +924,14 @@ finish_entities(RaLoader *loader)
 			appendStringInfoString(&buf, "; ordered by key");
 		foreach(lc, ra_shard_count(&rs->fs) > 0 ? ra_local_tables(&rs->fs) : NIL)
 			appendStringInfo(&buf, "; shard %u", lfirst_oid(lc));
-		if (storage != 0)
-			appendStringInfo(&buf, "; storage " UINT64_FORMAT, storage);
-		e->layout_hash = hash_bytes_extended((unsigned char *) buf.data, buf.len, 0);
+		e->values_hash = hash_bytes_extended((unsigned char *) buf.data, buf.len, 0);
+		e->layout_hash = e->values_hash + storage;
 		for (RaEntity *other = rs->fs.entities; other < e; other++)
 		{
 			if (other->identity_hash != e->identity_hash || other->is_short == e->is_short)
 				continue;
-			other->sibling_layout = e->layout_hash;
-			e->sibling_layout = other->layout_hash;
+			other->sibling_layout = e->values_hash;
+			e->sibling_layout = other->values_hash;
 		}
 	}
 }

@@ -402,7 +402,7 @@ first_alike(const RaFeatureSet *fs, int lookup)
 	for (int l = 0; l < lookup; l++)
 	{
 		if (fs->entities[fs->lookups[l].entity].sibling_layout ==
-			fs->entities[own->entity].layout_hash &&
+			fs->entities[own->entity].values_hash &&
 			memcmp(fs->lookups[l].columns.attnos, own->columns.attnos,
 				   own->columns.n * sizeof(AttrNumber)) == 0)
 			return l;

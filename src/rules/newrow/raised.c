@@ -14,10 +14,12 @@
  */
 #include "postgres.h"
 
+#include "features/eval/trial.h"
 #include "rules/newrow/raised.h"
 
 static bool adds_to_feature(const RaFeatureSet *fs, const RaFeature *feature, bool strict,
 							const RaMeasured *old, const RaMeasured *new);
+static bool reads_columns(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *columns);
 static bool keeps_time(int64 old, int64 new);
 static bool lacks_amount(RaFeatureSet *fs, const RaFeature *feature);
 
@@ -29,13 +31,15 @@ ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, co
 
 	if (rule->is_limit)
 		return rule->limit.feature == NULL ||
+			(ra_values_incomplete && reads_columns(rs, rule, changed)) ||
 			adds_to_feature(fs, rule->limit.feature, true, old, new) ||
 			(bms_overlap(rule->limit.amount_columns, changed) &&
 			 lacks_amount(fs, rule->limit.feature));
 
 	if (!ra_rule_denies(rs, rule) && !ra_rule_holds(rs, rule))
 		return false;
-	if (bms_overlap(rule->columns, changed))
+	if (bms_overlap(rule->columns, changed) ||
+		(ra_values_incomplete && reads_columns(rs, rule, changed)))
 		return true;
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 	{
@@ -44,6 +48,17 @@ ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, co
 			return true;
 	}
 	return false;
+}
+
+/* Does the rule or one of its features read one of these columns, or is the event time among them? */
+static bool
+reads_columns(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *columns)
+{
+	Bitmapset  *inputs = bms_make_singleton(rs->fs.time_attno);
+	Bitmapset  *features = NULL;
+
+	ra_add_rule_inputs(rs, rule, &inputs, &features);
+	return bms_overlap(inputs, columns);
 }
 
 /*

@@ -616,7 +616,7 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 		return NULL;
 	}
 	if (ra_remove_own_row(fs, look, lookup, window) || !keep || ra_missing_nodes(fs) != NULL ||
-		ra_values_are_incomplete())
+		ra_values_incomplete)
 		return window;
 	ra_kept_keep(entity, look->lookups[lookup].hash, recent, window, making->reading->level);
 

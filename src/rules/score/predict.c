@@ -61,7 +61,8 @@ ra_model_take(RaRuleSet *rs, RaModel *model, int place)
 
 	if (ra_rule_error_limit > 0 && model->timeouts >= ra_rule_error_limit)
 	{
-		*failure = (RaFailure) {ERRCODE_QUERY_CANCELED, true, "its inputs took too long too often"};
+		*failure = (RaFailure) {ERRCODE_QUERY_CANCELED, true, "its inputs took too long too often",
+		RA_ERROR_NOT_NOW};
 		return;
 	}
 	try_inputs(rs, model, values, failure);

@@ -55,7 +55,7 @@ static bool is_minus_infinity(Datum value, Oid type);
 static bool spoils_rule(const RaRuleSet *rs, const RaRule *rule, const Failure *failure);
 static bool spoils_any(const RaFeatureSet *fs, const Bitmapset *features, const Failure *failure);
 static bool spoils_feature(const RaFeatureSet *fs, int f, const Failure *failure);
-static void note_lacking(const RaRuleSet *rs, RaScore *score, const Bitmapset *lookups);
+static void note_lacking(const RaRuleSet *rs, RaScore *score, const Bitmapset *lookups, bool limits_too);
 static bool is_in_doubt(const RaRuleSet *rs, const RaScore *score, int rule);
 static bool has_fired(const RaScore *score, int rule);
 static bool decides_otherwise(const RaRuleSet *rs, RaScore *assumed, int points, RaDecision actual);
@@ -320,11 +320,11 @@ ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score)
 			(fs->placement != NULL && fs->placement->shard_missing))
 			lookups = bms_add_member(lookups, l);
 	}
-	note_lacking(rs, score, lookups);
+	note_lacking(rs, score, lookups, true);
 }
 
 void
-ra_note_missing_payments(const RaRuleSet *rs, RaScore *score)
+ra_note_missing_payments(const RaRuleSet *rs, RaScore *score, bool limits_too)
 {
 	const RaFeatureSet *fs = &rs->fs;
 	Bitmapset  *lookups = NULL;
@@ -336,16 +336,17 @@ ra_note_missing_payments(const RaRuleSet *rs, RaScore *score)
 		if (ra_entity_has_windows(entity) && entity->counts != RA_COUNTS_REFUSED)
 			lookups = bms_add_member(lookups, l);
 	}
-	note_lacking(rs, score, lookups);
+	note_lacking(rs, score, lookups, limits_too);
 }
 
 /* Make the rules unknown that read one of these lookups */
 static void
-note_lacking(const RaRuleSet *rs, RaScore *score, const Bitmapset *lookups)
+note_lacking(const RaRuleSet *rs, RaScore *score, const Bitmapset *lookups, bool limits_too)
 {
 	for (int r = 0; r < rs->nrules; r++)
 	{
-		if (!bms_overlap(rs->rules[r].lookups, lookups) || !is_in_doubt(rs, score, r))
+		if (!bms_overlap(rs->rules[r].lookups, lookups) || !is_in_doubt(rs, score, r) ||
+			(rs->rules[r].is_limit && !limits_too))
 			continue;
 		score->unknown = bms_add_member(score->unknown, r);
 		score->lacking = bms_add_member(score->lacking, r);

@@ -28,7 +28,7 @@ extern bool ra_feature_depends_on(const RaFeatureSet *fs, int feature, const RaE
 
 /* Make the rules unknown whose windows may lack rows of other nodes, or of concurrent payments */
 extern void ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score);
-extern void ra_note_missing_payments(const RaRuleSet *rs, RaScore *score);
+extern void ra_note_missing_payments(const RaRuleSet *rs, RaScore *score, bool limits_too);
 
 /*
  * Remove the unknown rules that have fired in the event's favour from the score, and decide again

@@ -156,8 +156,15 @@ features_match('and its own stream waits for it', @all, $waiting);
 
 # A node stays away for longer than the timeout.  The others count as missing too if they pause for a fifth of it.
 run($node_a, q{ALTER TABLE payments ADD skipped text});
+run($_, 'CREATE TABLE visits (id int PRIMARY KEY, shop int, at timestamptz DEFAULT now()); CREATE INDEX ON visits (shop, at)')
+  foreach @nodes;
+run($node_a, q{SELECT risk_alert.watch('visits', 'at', scope => 'cluster');
+	SELECT risk_alert.create_feature('visits', 'n', 'shop', 'count(*)', '1 day'); SELECT risk_alert.create_rule('visits', 'again', 'n > 1');
+	SELECT risk_alert.publish_cluster('visits'); SELECT risk_alert.set_owners('visits', '{node_b}')});
+run($node_b, 'INSERT INTO visits VALUES (1, 1); SELECT risk_alert.drain()');
 set_timeout($node_a, '10s');
 $node_b->stop('immediate');
+run($node_a, 'INSERT INTO visits VALUES (2, 1)');
 my $marked = pay($node_a);
 drain($node_a);
 like(run($node_a, q{SELECT (risk_alert.risk_assess(p)).features ->> '_missing_nodes' FROM payments p LIMIT 1}),
@@ -179,6 +186,9 @@ like(run($node_a, q{SELECT cause FROM risk_alert.protection WHERE stream = 'paym
 $node_b->start;
 await_nodes(\@nodes);
 like(differences(@all, $marked), qr/\A(without node_b.*\n?)+\z/, 'the alerts of that time name the missing node');
+
+ok(wait_until($node_a, q{SELECT count(*) FROM risk_alert.alert_events WHERE stream = 'visits'}, 1),
+	'a rule that has lacked its rows fires once the node is back');
 
 # The owner hangs, keeps its windows, and misses changes
 drain($_) foreach @nodes;

@@ -108,6 +108,17 @@ ask(q{SELECT risk_alert.drop_rule('pay', 'much'), risk_alert.drop_feature('pay',
 let_expire();
 wait_until($node, decisions(5), 'approve approve');
 
+# the worker has yet to evaluate a rule whose wait has passed
+ask(q{CREATE FUNCTION is_listed(n int) RETURNS bool LANGUAGE plpgsql STABLE AS 'BEGIN RETURN n IN (TABLE public.listed); END';
+      SELECT risk_alert.create_rule('pay', 'late', 'id = 7 AND is_listed(id)', decision => 'deny', wait => '1 hour');
+      INSERT INTO pay (id, at) VALUES (7, now() - interval '2 hours')});
+let_expire();
+ok(is_reported('event "7": rule "late"'), 'a deadline waits for a rule with a wait too');
+ask('CREATE TABLE listed AS SELECT 7');
+let_expire();
+ok(wait_until($node, decisions(7), 'deny'), '  which then denies the payment');
+ask(q{SELECT risk_alert.drop_rule('pay', 'late')});
+
 # ---- triggers that fail ----
 
 $holder->query_safe('BEGIN; LOCK seen');

@@ -28,7 +28,7 @@ $node->safe_psql('postgres', q{
 CREATE TABLE shops (shop int PRIMARY KEY, risky bool);
 INSERT INTO shops VALUES (1, false);
 CREATE TABLE terminals (LIKE shops INCLUDING ALL);
-CREATE TABLE pay (id serial PRIMARY KEY, card int, shop int DEFAULT 1, amount int, at timestamptz DEFAULT now());
+CREATE TABLE pay (id serial PRIMARY KEY, card int, shop int DEFAULT 1, amount int, memo text, at timestamptz DEFAULT now());
 CREATE INDEX ON pay (card, at);
 SELECT risk_alert.watch('pay', 'at', suppress => '0');
 SELECT risk_alert.create_limit('pay', 'daily', 'card', 'amount', '1 day', 1000);
@@ -84,6 +84,16 @@ has_room(3, 1000, '  and does not concern other cards');
 has_room(4, 700, '  while its own card counts it');
 $other->query_safe('COMMIT');
 
+# A fail-open screen times out on a table that only another rule reads
+$dba->query_safe(q{SELECT risk_alert.alter_screen('pay', timeout => '1 s', on_failure => 'open'),
+	risk_alert.create_rule('pay', 'shop', 'ref.risky', 5); ANALYZE shops});
+$dba->query_safe('BEGIN; LOCK shops');
+answer($other, 'BEGIN; ' . pay(7, 300));
+answer($payer, 'SET client_min_messages = error');
+has_room(7, 700, 'a limit stays exact while another rule times out');
+answer($other, 'ROLLBACK');
+$dba->query_safe(q{COMMIT; SELECT risk_alert.alter_screen('pay', timeout => '0'), risk_alert.drop_rule('pay', 'shop')});
+
 # The worker takes the second transaction in several batches.  The pause is what makes a transaction long.
 foreach my $rows (1, 1500)
 {
@@ -110,6 +120,17 @@ $node->safe_psql('postgres', q{ROLLBACK PREPARED 'migration'});
 like(outcome($payer), qr/over the limit/, 'payments wait until it can');
 has_room(6, 700, '  and then count the prepared one');
 has_room(3, 1000, '  which does not concern other cards');
+
+# The prepared row lacks a column that the rules read by now
+$node->safe_psql('postgres', q{SELECT risk_alert.create_rule('pay', 'noted', 'memo IS NOT NULL')});
+$payer->quit;
+$node->restart;
+$payer = session($node);
+has_room(3, 1000, 'a prepared row that cannot be read in full does not concern other cards either');
+begin($payer, pay(6, 701));
+await_wait('transactionid');
+$node->safe_psql('postgres', q{COMMIT PREPARED 'payment'});
+like(outcome($payer), qr/over the limit/, '  and its own card waits for it');
 $payer->quit;
 
 $node->stop;

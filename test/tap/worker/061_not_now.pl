@@ -51,7 +51,12 @@ stream('by_function', q{SET ROLE author;
 SELECT risk_alert.create_rule('by_function', 'blocked', 'public.is_blocked(shop)'), risk_alert.create_rule('by_function', 'large', 'amount > 9');
 RESET ROLE});
 stream('by_timer', q{SELECT risk_alert.create_rule('by_timer', 'blocked', 'public.is_blocked(shop)', wait => '1 s')});
-stream('limited', q{SELECT risk_alert.create_limit('limited', 'daily', 'card', 'amount * public.rate(shop)', '1 day', 1000)});
+stream('limited', q{SELECT risk_alert.create_limit('limited', 'daily', 'card', 'amount * public.rate(shop)', '1 day', 1000);
+INSERT INTO limited (id, card, amount) VALUES (0, 2, 900)});
+stream('caught', q{
+CREATE FUNCTION careless(int) RETURNS bool STABLE LANGUAGE plpgsql AS
+	'BEGIN RETURN public.is_blocked($1); EXCEPTION WHEN OTHERS THEN RETURN false; END';
+SELECT risk_alert.create_rule('caught', 'blocked', 'public.careless(shop)')});
 stream('apart', q{SELECT risk_alert.create_rule('apart', 'late', 'true', wait => '2 s')});
 
 # REINDEX locks only the index against readers
@@ -60,21 +65,24 @@ stream('apart', q{SELECT risk_alert.create_rule('apart', 'late', 'true', wait =>
 	my $worker = stop_worker($node);
 	sql('INSERT INTO limited (id, amount) VALUES (4, 900)');
 	$dba->query_safe('BEGIN; REINDEX TABLE shops');
-	sql("INSERT INTO $_ (id) VALUES (1)") foreach qw(by_reference by_function by_timer apart);
+	sql("INSERT INTO $_ (id) VALUES (1)") foreach qw(by_reference by_function by_timer caught apart);
 	kill('CONT', $worker);
 
 	my $timeout = 'canceling statement due to lock timeout';
 	my %reasons = (by_reference => 'index "shops_pkey" is locked', by_function => qq{rule "blocked": $timeout},
-		by_timer => qq{rule "blocked": $timeout}, limited => qq{feature "daily": $timeout});
+		by_timer => qq{rule "blocked": $timeout}, limited => qq{feature "daily": $timeout},
+		caught => 'rule "blocked": a function has caught a lock timeout');
 	ok(wait_until($node, cause($_, 'backlog'), "events wait to be scored: $reasons{$_}"), "$_: protection says what it waits for")
 		foreach sort keys %reasons;
 	ok(wait_until($node, alerted('apart', 'late'), 1), "another stream's events and timers go on");
 	like(answer($session, q{BEGIN; SET LOCAL lock_timeout = 1; SELECT risk_alert.rescan('by_function', as_of => now())}),
 		qr/ERROR:  55P03/, 'rescan(), which compares customers with sanctions lists, fails instead of finding nothing');
+	like(answer($session, 'ROLLBACK; BEGIN; SET LOCAL lock_timeout = 1; UPDATE limited SET card = 1 WHERE id = 0'), qr/RA001/,
+		'an UPDATE whose amount cannot be computed does not pass a limit');
 	answer($session, 'ROLLBACK');
 	$dba->query_safe('COMMIT');
 
-	is(alerts($_, 'blocked'), 1, "$_: the alert comes afterwards") foreach qw(by_reference by_function by_timer);
+	is(alerts($_, 'blocked'), 1, "$_: the alert comes afterwards") foreach qw(by_reference by_function by_timer caught);
 	like(answer($session, 'INSERT INTO limited (id, amount) VALUES (5, 98)'), qr/RA001/, 'the cached window has the amount');
 	is(answer($session, 'INSERT INTO limited (id, amount) VALUES (5, 97)'), '', '  and has it once');
 	is(sql('SELECT count(*) FROM risk_alert.failed_evaluations'), 0, 'no evaluation counts as failed');
@@ -100,6 +108,15 @@ foreach my $case (
 }
 is(sql(q{SELECT fired, (SELECT count(*) FROM risk_alert.timer) FROM risk_alert.stat_rules WHERE rule = 'large'}), '3|0',
 	'the other rule has counted each event once, and nothing is left to do');
+
+stream('in_turn', q{
+CREATE FUNCTION has_table(text) RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1::regclass IS NOT NULL; END';
+SELECT risk_alert.create_rule('in_turn', 'any', 'public.has_table(note)');
+INSERT INTO in_turn (id, note) VALUES (1, 'never'), (2, 'public.later');
+SELECT risk_alert.drain();
+CREATE TABLE later ()});
+is((wait_for { alerts('in_turn', 'any') } 'an alert'), 2,
+	'an event that keeps failing does not hold up those behind it');
 
 # A payer's values must not hold up a stream, whatever their SQLSTATE
 stream('poisoned', q{
