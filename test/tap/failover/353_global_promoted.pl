@@ -55,6 +55,7 @@ $node_c->safe_psql('postgres', q{CREATE SERVER gone FOREIGN DATA WRAPPER risk_al
 	  . $node_a->host . q{', port '} . $node_a->port . q{')});
 $node_c->reload;
 wait_until($node_c, 'SHOW risk_alert.decision_retention', '1s');
+wait_until($node_c, q{SELECT max(prepared) < now() - interval '1s' FROM pg_prepared_xacts});
 $node_b->start;
 ok(wait_until($node_c, q{SELECT waiting, last_error LIKE '%and forgotten it%' FROM risk_alert.stat_recovery}, '1|t'),
 	'it comes back: what it has committed commits, and an old branch is not rolled back');

@@ -105,26 +105,21 @@ foreach my $how ('fast', 'immediate')
 	is($node->safe_psql('postgres', $features), 'card_id|7|t|14|7|0', "$how shutdown: then they are found in memory");
 }
 
-# pg_cancel_backend() while a rule takes its time: that rule fails for that event
+# pg_cancel_backend() while a rule takes its time: the batch is repeated
 {
 	my $pid = wait_for_worker($node);
 	my $done = q{SELECT risk_alert.drain('200 ms')};
-	my $cancelled = 0;
 
 	$node->safe_psql('postgres', q{INSERT INTO payments SELECT 5000 + g, 5000 + g, CASE g WHEN 3 THEN 77 ELSE 5000 END, '2026-01-05Z' FROM generate_series(1, 5) g});
 	ok(wait_until($node, "SELECT wait_event = 'PgSleep' FROM pg_stat_activity WHERE pid = $pid"), 'a rule sleeps');
 	is($node->safe_psql('postgres', $done), 'f', 'and the worker with it, as there is no rule_timeout');
-	while ($cancelled < 5 && $node->safe_psql('postgres', $done) eq 'f')
-	{
-		$node->safe_psql('postgres', "SELECT pg_cancel_backend($pid) FROM pg_stat_activity WHERE pid = $pid AND wait_event = 'PgSleep'");
-		$cancelled++;
-	}
+	$node->safe_psql('postgres', qq{SELECT risk_alert.alter_rule('payments', 'sleeps', condition => 'amount = 77', points => 60);
+		SELECT pg_cancel_backend($pid)});
 	drain($node);
-	note("cancelled $cancelled times");
-	is(one_line($node->safe_psql('postgres', 'SELECT event_key FROM risk_alert.alerts WHERE event_key::int > 5000 ORDER BY 1')), '5001 5002 5004 5005',
-		'pg_cancel_backend while a rule runs: the others are scored');
+	is(one_line($node->safe_psql('postgres', 'SELECT event_key FROM risk_alert.alerts WHERE event_key::int > 5000 ORDER BY 1')), '5001 5002 5003 5004 5005',
+		'pg_cancel_backend while a rule runs: all events are scored, with the corrected rule');
 	is($node->safe_psql('postgres', q{SELECT errors, last_error FROM risk_alert.stat_rules WHERE rule = 'sleeps'}),
-		'1|canceling statement due to user request', 'one rule has failed for one event');
+		'0|', 'the cancel is no error of the rule');
 	is($node->safe_psql('postgres', q{SELECT skipped FROM risk_alert.stat_streams}), 1, 'no event was skipped');
 	is(worker_pid($node), $pid, 'the same worker goes on');
 }

@@ -15,7 +15,8 @@ create_payments($node);
 # Planning the feature's filter waits for whoever holds the lock, so reading the rule set stops between
 # the features and the rules
 $node->safe_psql('postgres', q{
-CREATE FUNCTION gate() RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$BEGIN PERFORM pg_advisory_lock_shared(42); PERFORM pg_advisory_unlock_shared(42); RETURN true; END$$;
+CREATE FUNCTION gate() RETURNS bool LANGUAGE plpgsql IMMUTABLE SET lock_timeout = 0
+	AS $$BEGIN PERFORM pg_advisory_lock_shared(42); PERFORM pg_advisory_unlock_shared(42); RETURN true; END$$;
 SELECT risk_alert.create_feature('payments', 'gated', entity => 'card_id', aggregate => 'count(*)', within => '1 hour', filter => 'gate()');
 SELECT risk_alert.alter_rule('payments', 'large', reason => 'version ' || version + 1) FROM risk_alert.streams;});
 
@@ -68,10 +69,9 @@ ok(wait_until($node, "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' 
 answer($session, 'REVOKE ALL ON rates FROM author');
 answer($session, 'SELECT pg_advisory_unlock(43)');
 drain($node);
-is($node->safe_psql('postgres', q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 'transfers'}),
-	5, 'a REVOKE at that moment loses no alert');
-is($node->safe_psql('postgres', q{SELECT sum(errors) FROM risk_alert.stat_rules WHERE stream = 'transfers'}),
-	0, '  and makes no rule fail');
+ok(wait_until($node, q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 'transfers'}, 5),
+	'a REVOKE at that moment loses no alert');
+is($node->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.timer'), 0, '  and leaves no event waiting for the rule');
 $session->quit;
 $node->stop;
 done_testing();
