@@ -488,9 +488,8 @@ choose_step(Row *row, Step last)
 }
 
 /*
- * Return the step that follows a failure.  Salvaging cannot tell whether a row fits beside concurrent
- * ones, but another rule's failure must not make a limit refuse it.  So that is left to the check of
- * the stored row, which gets a second attempt that leaves out locked tables.
+ * Return the step that follows a failure.  Limits are deferred to the AFTER trigger, which retries
+ * without waiting for locked tables, so that another rule's failure does not make them refuse the row.
  */
 static Step
 choose_after_failure(RaScreen *screen)

@@ -20,6 +20,7 @@
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
+#include "features/eval/budget.h"
 #include "screen/stalls.h"
 
 /* What a backend is screening; one cache line each, since it is written for every row */
@@ -61,9 +62,13 @@ const RaShmemArea ra_stalls_shmem = {
 void
 ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg)
 {
+	ErrorContextCallback notice = {error_context_stack, ra_notice_lock_timeout};
+
 	if (entries == NULL)
 	{
+		error_context_stack = &notice;
 		step(arg);
+		error_context_stack = notice.previous;
 		return;
 	}
 	if (mine == NULL)
@@ -76,6 +81,7 @@ ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg)
 	mine->stream_id = stream_id;
 	PG_TRY();
 	{
+		error_context_stack = &notice;
 		step(arg);
 	}
 	PG_FINALLY();

@@ -11,7 +11,10 @@
 
 extern const RaShmemArea ra_stalls_shmem;
 
-/* Run a step in the screening of a row, and let other sessions see how long it is taking */
+/*
+ * Run a step in the screening of a row, and let other sessions see how long it is taking.  A lock
+ * timeout fails its rule or feature, even if a function catches it.
+ */
 extern void ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg);
 
 /* Is any session of the server screening a row right now? */

@@ -156,7 +156,7 @@ try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
 	{
 		HOLD_INTERRUPTS();
 		MemoryContextSwitchTo(caller);
-		/* of these check_setup() tells, or they are over soon */
+		/* check_setup() reports a missing privilege, and a lock is transient */
 		if (geterrcode() != ERRCODE_INSUFFICIENT_PRIVILEGE &&
 			geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE)
 			EmitErrorReport();

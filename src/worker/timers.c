@@ -94,7 +94,7 @@ typedef struct Stage
 	char	   *first_id;		/* ... or, at that time, a lower event_id; NULL if unknown */
 
 	/* for timers that are owed to a rule */
-	int			failing;		/* so many of the first ones have failed, and are passed over */
+	int			failing;		/* number of leading timers to skip because they have failed */
 	bool		works;			/* the latest attempt has succeeded ... */
 	TimestampTz retry_at;		/* ... or else when the next one is due; 0: now */
 } Stage;

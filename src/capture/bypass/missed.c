@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "access/relation.h"
 #include "access/transam.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
@@ -20,6 +21,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/pgstat_internal.h"
+#include "utils/rel.h"
 #include "utils/snapmgr.h"
 
 #include "base/citus.h"
@@ -140,6 +142,19 @@ ra_missed_xact(XactEvent event)
 	}
 }
 
+/* Does a trigger of the table call a function in this schema? */
+static bool
+has_trigger_in(Oid table, Oid schema)
+{
+	Relation	rel = relation_open(table, AccessShareLock);
+	bool		found = false;
+
+	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+		found |= get_func_namespace(rel->trigdesc->triggers[i].tgfoid) == schema;
+	relation_close(rel, AccessShareLock);
+	return found;
+}
+
 /* Add what the server has counted for watched tables and their partitions */
 static void
 add_statistics(void)
@@ -163,11 +178,12 @@ add_statistics(void)
 			continue;
 
 		/* a lock on our configuration must not hold up the commits of all other tables */
-		if (!may_look)
-			may_look = (balances != NIL || ra_extension_concerned()) &&
-				ConditionalLockRelationOid(ra_extension_relid("stream"), AccessShareLock);
-		if (!may_look)
+		if (!may_look && balances == NIL && !ra_extension_concerned())
 			return;
+		if (!may_look)
+			may_look = ConditionalLockRelationOid(ra_extension_relid("stream"), AccessShareLock);
+		if (!may_look && !has_trigger_in(table, ours))
+			continue;
 		stream_id = ra_capture_stream(table, &screened);
 		if (stream_id == 0)
 			continue;

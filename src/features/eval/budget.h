@@ -85,8 +85,8 @@ extern void ra_loading_begin(void);
 extern bool ra_loading_end(void);
 
 /*
- * An error context callback for callers that set a short lock timeout of their own.  A function may
- * catch that with WHEN OTHERS, so ra_evaluation_end() raises it again.
+ * An error context callback that notes a lock timeout during an evaluation.  A function may catch
+ * that with WHEN OTHERS, so ra_evaluation_end() raises it again.
  */
 extern void ra_notice_lock_timeout(void *unused);
 

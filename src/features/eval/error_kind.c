@@ -38,8 +38,8 @@ ra_error_kind(const ErrorData *error)
 	 */
 	if (error->internalquery == NULL &&
 		(code == ERRCODE_INTERNAL_ERROR || code == ERRCODE_SYNTAX_ERROR ||
-		 code == ERRCODE_FEATURE_NOT_SUPPORTED || code == ERRCODE_UNDEFINED_OBJECT ||
-		 code == ERRCODE_INVALID_NAME || code == ERRCODE_NAME_TOO_LONG))
+		 code == ERRCODE_FEATURE_NOT_SUPPORTED || code == ERRCODE_INVALID_NAME ||
+		 code == ERRCODE_NAME_TOO_LONG))
 		return RA_ERROR_UNCLEAR;
 	return RA_ERROR_NOT_NOW;
 }

@@ -48,7 +48,7 @@ static bool strict = false;
 static char postponed[3 * NAMEDATALEN];
 
 static RaFailure classify_failure(RaExpression *culprit, ErrorData *error);
-static RaErrorKind settle_unclear(RaExpression *culprit, int errcode);
+static RaErrorKind settle_unclear(RaExpression *culprit);
 static bool must_rethrow(const RaExpression *culprit, const RaFailure *failure);
 
 void
@@ -196,7 +196,7 @@ classify_failure(RaExpression *culprit, ErrorData *error)
 	else if (postponed[0] != '\0')
 		kind = RA_ERROR_NOT_NOW;	/* an inner trial has rethrown it */
 	else if (kind == RA_ERROR_UNCLEAR)
-		kind = settle_unclear(culprit, error->sqlerrcode);
+		kind = settle_unclear(culprit);
 
 	ra_values_incomplete |= kind == RA_ERROR_NOT_NOW && culprit != NULL && culprit->is_feature &&
 		!ra_budget_in_worker();
@@ -206,16 +206,12 @@ classify_failure(RaExpression *culprit, ErrorData *error)
 
 /* Decide what an unclear error counts as.  It stays unclear if the worker should repeat its batch. */
 static RaErrorKind
-settle_unclear(RaExpression *culprit, int errcode)
+settle_unclear(RaExpression *culprit)
 {
 	TimestampTz before;
 
 	if (!ra_budget_in_worker() || culprit == NULL)
 		return RA_ERROR_OF_DATA;
-
-	/* the object may come back, and a rule can wait for that without holding up others */
-	if (errcode == ERRCODE_UNDEFINED_OBJECT && !culprit->is_feature)
-		return RA_ERROR_NOT_NOW;
 	before = culprit->unclear_at;
 	culprit->unclear_at = GetCurrentTimestamp();
 	return TimestampDifferenceExceeds(before, culprit->unclear_at, RECURS_WITHIN_MS) ?

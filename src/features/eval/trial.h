@@ -53,14 +53,14 @@ pg_noreturn extern void ra_trial_abandon(const RaTrial *trial);
 extern RaFailure ra_trial_caught(const RaTrial *trial);
 
 /*
- * The same for a detail of an alert, which is raised anyway.  An error that may last is not rethrown,
- * since it would hold up the alert.  Returns the SQLSTATE.
+ * Like ra_trial_caught(), for a detail of an alert that is raised anyway.  Rethrows only lock timeouts
+ * and interruptions, since an error that lasts would hold up the alert.  Returns the SQLSTATE.
  */
 extern int	ra_trial_omit(const RaTrial *trial);
 
 /*
- * The same for optional work, such as making a copy of a table, which is not repeated even if
- * evaluation is strict.  Returns the error's message.
+ * Like ra_trial_caught(), for optional work such as making a copy of a table.  Rethrows only an
+ * interruption of a user's statement.  Returns the error's message.
  */
 extern char *ra_trial_dismiss(const RaTrial *trial);
 
@@ -81,11 +81,11 @@ extern void ra_evaluate_strictly(void (*step) (void *arg), void *arg);
  */
 extern const char *ra_postponed_expression(void);
 
-/* Forget that when a transaction ends */
+/* Clear the postponed expression at the end of a transaction */
 extern void ra_trial_xact(XactEvent event);
 
 /*
- * Set outside the worker when a feature fails with RA_ERROR_NOT_NOW, and reset before each row.  The
+ * Set if a feature's RA_ERROR_NOT_NOW is not rethrown, and reset before each row.  The
  * values that were computed for the row may then be incomplete, and must not be relied on.
  */
 extern bool ra_values_incomplete;

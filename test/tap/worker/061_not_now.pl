@@ -57,6 +57,10 @@ stream('caught', q{
 CREATE FUNCTION careless(int) RETURNS bool STABLE LANGUAGE plpgsql AS
 	'BEGIN RETURN public.is_blocked($1); EXCEPTION WHEN OTHERS THEN RETURN false; END';
 SELECT risk_alert.create_rule('caught', 'blocked', 'public.careless(shop)')});
+stream('guessed', q{
+CREATE FUNCTION rate_or_0(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS
+	'BEGIN RETURN public.rate($1); EXCEPTION WHEN OTHERS THEN RETURN 0; END';
+SELECT risk_alert.create_limit('guessed', 'daily', 'card', 'amount * public.rate_or_0(shop)', '1 day', 1000)});
 stream('apart', q{SELECT risk_alert.create_rule('apart', 'late', 'true', wait => '2 s')});
 
 # REINDEX locks only the index against readers
@@ -79,6 +83,8 @@ stream('apart', q{SELECT risk_alert.create_rule('apart', 'late', 'true', wait =>
 		qr/ERROR:  55P03/, 'rescan(), which compares customers with sanctions lists, fails instead of finding nothing');
 	like(answer($session, 'ROLLBACK; BEGIN; SET LOCAL lock_timeout = 1; UPDATE limited SET card = 1 WHERE id = 0'), qr/RA001/,
 		'an UPDATE whose amount cannot be computed does not pass a limit');
+	like(answer($session, 'ROLLBACK; BEGIN; SET LOCAL lock_timeout = 1; INSERT INTO guessed (id, amount) VALUES (1, 5000)'),
+		qr/RA001/, '  nor does a payment whose function catches the lock timeout');
 	answer($session, 'ROLLBACK');
 	$dba->query_safe('COMMIT');
 
@@ -117,6 +123,36 @@ SELECT risk_alert.drain();
 CREATE TABLE later ()});
 is((wait_for { alerts('in_turn', 'any') } 'an alert'), 2,
 	'an event that keeps failing does not hold up those behind it');
+
+stream('renamed', q{
+CREATE TEXT SEARCH CONFIGURATION words (COPY = simple);
+CREATE FUNCTION weight(text) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN length(to_tsvector($1::regconfig, 'x')); END$$;
+ALTER TABLE renamed ALTER note SET DEFAULT 'public.words';
+SELECT risk_alert.create_limit('renamed', 'daily', 'card', 'amount * public.weight(note)', '1 day', 1000)});
+{
+	sql("INSERT INTO renamed (id) VALUES ($_); SELECT risk_alert.drain()") foreach 1 .. 3;
+	my $worker = stop_worker($node);
+	sql('INSERT INTO renamed (id, amount) VALUES (4, 900); ALTER TEXT SEARCH CONFIGURATION words RENAME TO terms');
+	kill('CONT', $worker);
+	$node->wait_for_log(qr/"public.words" does not exist/);
+	is(sql(q{SELECT risk_alert.drain('1 s')}), 'f', 'events wait for an object that a feature lacks');
+	sql('ALTER TEXT SEARCH CONFIGURATION terms RENAME TO words; SELECT risk_alert.drain()');
+	like(answer($session, 'INSERT INTO renamed (id, amount) VALUES (5, 98)'), qr/RA001/, '  and then count for the limit');
+}
+
+{
+	my $loader = session($node);
+
+	$loader->query_safe('SET session_replication_role = replica; BEGIN; INSERT INTO apart (id) VALUES (99)');
+	$dba->query_safe('BEGIN; SET LOCAL client_min_messages = error; LOCK risk_alert.stream');
+	begin($loader, 'COMMIT');
+	wait_until($node, q{SELECT count(*) FROM pg_stat_activity WHERE query ~ '^COMMIT' AND wait_event = 'relation'}, 1);
+	$dba->query_safe('COMMIT');
+	outcome($loader);
+	$loader->quit;
+	drain($node);
+	like(sql(cause('apart', 'missed_rows')), qr/without being scored/, 'a lock on our configuration hides no row that skips the triggers');
+}
 
 # A payer's values must not hold up a stream, whatever their SQLSTATE
 stream('poisoned', q{
