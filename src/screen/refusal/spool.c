@@ -75,8 +75,11 @@ ra_spool_read(const char *path)
 	StringInfo	data = palloc(sizeof(StringInfoData));
 	RaFileResult result = ra_file_read(path, is_old_refusal, data, NULL);
 
+	/* ra_attempt() would rethrow an I/O error, and so hold up the other files */
 	if (result == RA_FILE_UNREADABLE)
-		ereport(ERROR, (errcode(ERRCODE_IO_ERROR), errmsg("could not read file \"%s\"", path)));
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("could not read file \"%s\"", path)));
 	return result == RA_FILE_OK ? data : NULL;
 }
 

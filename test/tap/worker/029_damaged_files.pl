@@ -61,7 +61,7 @@ sub deliver
 	$node->stop;
 	write_file($path =~ s/\d+$/$number++/er, $_) foreach @contents;
 	start_again($node);
-	wait_for { count_files('*[0-9]') == 0 } 'each file is stored or set aside';
+	wait_for { !grep { -r } glob "$spool/*[0-9]" } 'each file is stored or set aside';
 	return;
 }
 
@@ -79,8 +79,12 @@ is(ask("SELECT stream, state $cause"), 'pay|degraded', '  and so does protection
 ask(ask("SELECT remedy $cause") =~ s/.*or: //r);
 is(ask("SELECT count(*) $cause"), 0, '  until the remedy is applied');
 
+my $unreadable = $path =~ s/\d+$/0/r;
+write_file($unreadable, $new);
+chmod 0, $unreadable;
 deliver('', $old);
-is(ask($recorded), '1|1', 'a file of 0.5 raises its alert, also behind a damaged one');
+is(ask($recorded), '1|1', 'a file of 0.5 raises its alert, also behind a damaged and an unreadable one');
+ok(-e $unreadable, '  which is kept');
 is(ask("SELECT count(*) $cause"), 1, 'further damage is reported again');
 unlink glob "$spool/*";
 is(ask("SELECT count(*) $cause"), 0, '  until the files are removed');
