@@ -232,6 +232,7 @@ ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTab
 		.cxt = CurrentMemoryContext, .subxact = GetCurrentSubTransactionId(),
 		.patience = &statement.patience, .rows = &rows,
 		.slot = stored, .replaced = stored, .overwritten = old,
+		.would_mark = old == NULL && given.on_deny == RA_DENY_MARK,
 		.no_wait = ra_after_row_is_limited(stream_id), .question.limits = RA_LIMITS_ONLY
 	};
 	decide(&row);

@@ -63,6 +63,7 @@ typedef struct RaScreen
 	bool		locking;		/* it is waiting for the locks of its entities */
 	bool		no_wait;		/* the rules must not wait for a table */
 	bool		checked_later;	/* after a failure: limits are checked again once it is stored */
+	bool		would_mark;		/* a denial comes too late to mark the new row, and refuses it */
 	bool		unguarded;		/* concurrent rows may have been missed */
 	bool		scored;			/* "score" is valid, but may be partial */
 	RaDecision	decision;

@@ -184,6 +184,7 @@ log_refusal(void *arg)
 		.row = &screen->row,
 		.score = screen->scored ? &screen->score : NULL,
 		.read = screen->answer.read,
+		.alerts = screen->would_mark,
 		.error = screen->failure
 	});
 }

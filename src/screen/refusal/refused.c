@@ -308,7 +308,7 @@ draft_alert(const Description *description, const Note *note)
 	RaAlertDraft *draft;
 
 	for (int i = 0; score != NULL && score->lead >= 0 && i < score->nfired; i++)
-		wanted |= refusal->rs->rules[score->fired[i]].alert_on_refusal;
+		wanted |= refusal->alerts || refusal->rs->rules[score->fired[i]].alert_on_refusal;
 	if (!wanted)
 		return NULL;
 	denied = *score;

@@ -26,6 +26,7 @@ typedef struct RaRefusal
 	RaRow	   *row;			/* valid only if rs is set */
 	const struct RaScore *score;	/* NULL if the row could not be scored */
 	bool		read;			/* some of its windows were not in the cache */
+	bool		alerts;			/* raise an alert even without alert_on_refusal */
 	const char *error;			/* why scoring or a rule failed, or NULL */
 } RaRefusal;
 

@@ -133,5 +133,15 @@ $node->safe_psql('postgres', q{COMMIT PREPARED 'payment'});
 like(outcome($payer), qr/over the limit/, '  and its own card waits for it');
 $payer->quit;
 
+# A new session cannot tell in time that the row exceeds the limit, so it is refused instead of marked
+$node->safe_psql('postgres', q{ALTER TABLE pay ADD decision text; SELECT risk_alert.create_rule('pay', 'shop', 'ref.risky', 5);
+	SELECT risk_alert.alter_screen('pay', decision_column => 'decision', on_deny => 'mark', timeout => '1 s')});
+($other, $dba) = map { session($node) } 1 .. 2;
+$dba->query_safe('BEGIN; LOCK shops');
+answer($other, 'BEGIN; ' . pay(8, 600));
+like(($node->psql('postgres', pay(8, 600)))[2], qr/is refused/, 'a limit refuses a row that it is too late to mark');
+$_->quit foreach $other, $dba;
+ok(wait_until($node, 'SELECT count(alert_id) FROM risk_alert.refused_events', 1), '  and raises its alert');
+
 $node->stop;
 done_testing();
