@@ -9,7 +9,7 @@ use Session;
 use StopPoint;
 use Test::More;
 
-my $node = new_node('not_now', conf => "max_prepared_transactions = 5\nrisk_alert.rule_timeout = 0");
+my $node = new_node('not_now', conf => "max_prepared_transactions = 5\nrisk_alert.rule_timeout = 0\nrisk_alert.warm_cache = off");
 my ($session, $dba) = map { session($node) } 1 .. 2;
 
 sub sql { my ($sql) = @_; return $session->query_safe($sql) }
@@ -138,6 +138,7 @@ SELECT risk_alert.create_limit('renamed', 'daily', 'card', 'amount * public.weig
 	is(sql(q{SELECT risk_alert.drain('1 s')}), 'f', 'events wait for an object that a feature lacks');
 	sql('ALTER TEXT SEARCH CONFIGURATION terms RENAME TO words; SELECT risk_alert.drain()');
 	like(answer($session, 'INSERT INTO renamed (id, amount) VALUES (5, 98)'), qr/RA001/, '  and then count for the limit');
+	is(answer($session, 'INSERT INTO renamed (id, amount) VALUES (5, 97)'), '', '  once');
 }
 
 {
