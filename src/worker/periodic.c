@@ -123,9 +123,22 @@ void
 ra_deadlines_tick(void)
 {
 	static TimestampTz next = 0;
+	pid_t		pid;
+	char		sql[256];
 
-	if (is_due(&next, DEADLINES_MS) &&
-		run_job("SELECT EXISTS (SELECT FROM risk_alert.review WHERE due_at <= now())", NULL))
+	if (!is_due(&next, DEADLINES_MS))
+		return;
+
+	/* a trigger that hangs may have locked a row that payments need */
+	if (ra_slow_deadlines_run(&pid))
+	{
+		snprintf(sql, sizeof(sql),
+				 "SELECT count(pg_terminate_backend(%1$d)) > 0 FROM pg_locks"
+				 " WHERE waitstart < now() - interval '0.5 s' AND %1$d = ANY (pg_blocking_pids(pid))",
+				 (int) pid);
+		(void) run_job(sql, NULL);
+	}
+	if (run_job("SELECT EXISTS (SELECT FROM risk_alert.review WHERE due_at <= now())", NULL))
 	{
 		(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review"
 					   " WHERE due_at <= now() AND unfinished = 0)", ra_deadlines_start);

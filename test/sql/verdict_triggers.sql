@@ -40,6 +40,9 @@ ALTER TABLE vt_pay ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 CREATE POLICY own ON balances USING (tenant = current_setting('app.tenant', true));
 CREATE POLICY own ON vt_pay USING (tenant = current_setting('app.tenant', true));
 
+-- claim: check_setup() warns that a trigger may not find its rows
+SELECT description, detail FROM check_setup() WHERE name = 'row_security' AND level = 'warning' AND detail ~ 'balances';
+
 -- claim: forced policies hold in triggers and afterwards, without the caller's tenant, and do not hide the payment
 SET ROLE regress_vt_app;
 SET app.tenant = a;

@@ -289,9 +289,17 @@ BEGIN
             RAISE object_not_in_prerequisite_state USING MESSAGE = n.obstacle;
         ELSIF n.score >= s.deny_at OR EXISTS (
             SELECT FROM risk_alert.rule t WHERE t.stream_id = s.stream_id AND t.name = ANY (n.rules) AND t.decision = 'deny') THEN
-            RETURN 'the rules deny it';
+            RETURN format('the rules deny it (%s)', array_to_string(n.rules, ', '));
         END IF;
     END LOOP;
+    SELECT f.name INTO n FROM risk_alert.reference f JOIN risk_alert.known_table k USING (stream_id, relation)
+     WHERE f.stream_id = s.stream_id AND k.had_rows AND NOT risk_alert_internal._has_rows(f.relation)
+       AND risk_alert_internal._reference_matters(f)
+       AND NOT EXISTS (SELECT FROM risk_alert.accepted_cause a
+                        WHERE (a.stream_id, a.name, a.object) = (s.stream_id, 'missing_rows', f.name::text));
+    IF FOUND THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = format('the table of reference "%s" has become empty', n.name);
+    END IF;
     RETURN CASE WHEN risk_alert_internal._new_sanctions_hit(s, r, COALESCE(risk_alert_internal._shown_hits(r), '{}')) IS NOT NULL
                 THEN 'it has a hit on a list' END;
 END

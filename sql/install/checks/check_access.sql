@@ -84,6 +84,17 @@ DECLARE
     visible text := 'Features count all rows. Members of risk_alert_admin and risk_alert_analyst '
                     'see them, and the reasons and features of alerts.';
 BEGIN
+    -- which tables a trigger writes is unknown, so all of the owner's count; 16 is UPDATE
+    RETURN QUERY
+        SELECT 'row_security', 'warning', s.name, 'policies may hide rows from the triggers that a verdict fires',
+               format('Table %s has forced row-level security, and these triggers do not see the caller''s settings.', min(c.relname)),
+               'Have the triggers set what the policies need from the row, with set_config().'
+          FROM risk_alert.stream_option o, pg_class t JOIN pg_roles r ON r.oid = t.relowner JOIN pg_class c USING (relowner)
+         WHERE o.stream_id = s.stream_id AND o.review_within IS NOT NULL AND t.oid = s.relation
+           AND NOT (r.rolsuper OR r.rolbypassrls) AND c.relrowsecurity AND c.relforcerowsecurity AND c.oid <> t.oid
+           AND (SELECT bool_and(p.prosrc !~* 'set_config|set local') FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid
+                 WHERE g.tgrelid = t.oid AND g.tgtype & 16 <> 0 AND NOT g.tgisinternal AND p.probin IS NULL)
+        HAVING count(*) > 0;
     IF NOT (SELECT c.relrowsecurity FROM pg_catalog.pg_class c WHERE c.oid = s.relation) THEN
         RETURN;
     END IF;

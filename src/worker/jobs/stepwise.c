@@ -9,7 +9,7 @@
  *
  * A trigger can hang, catch a cancellation, or end its process.  So an attempt to end a review is
  * recorded in a transaction before it, and the process is terminated when the attempt's time is up.
- * Such a review is then left to a second process, which allows it more time.
+ * Such a review is then left to a second process, which allows it more time unless it blocks others.
  */
 #include "postgres.h"
 
@@ -27,6 +27,8 @@
 #include "worker/jobs/stepwise.h"
 
 #define SLOW_DEADLINES "risk_alert slow review deadlines"
+
+static BackgroundWorkerHandle *slow_handle = NULL;
 
 static bool expire_review(bool slow, TimeoutId timer);
 static void terminate_self(void);
@@ -61,9 +63,13 @@ ra_deadlines_start(void)
 void
 ra_slow_deadlines_start(void)
 {
-	static BackgroundWorkerHandle *handle = NULL;
+	(void) ra_start_once(SLOW_DEADLINES, "ra_deadlines_main", &slow_handle);
+}
 
-	(void) ra_start_once(SLOW_DEADLINES, "ra_deadlines_main", &handle);
+bool
+ra_slow_deadlines_run(pid_t *pid)
+{
+	return slow_handle != NULL && GetBackgroundWorkerPid(slow_handle, pid) == BGWH_STARTED;
 }
 
 void

@@ -16,6 +16,9 @@ extern void ra_deadlines_start(void);
 /* Likewise for the process that repeats the attempts that did not finish */
 extern void ra_slow_deadlines_start(void);
 
+/* Is that process running?  If so, set *pid. */
+extern bool ra_slow_deadlines_run(pid_t *pid);
+
 extern PGDLLEXPORT void ra_customers_main(Datum main_arg);
 extern PGDLLEXPORT void ra_deadlines_main(Datum main_arg);
 

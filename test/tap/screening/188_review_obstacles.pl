@@ -119,6 +119,16 @@ let_expire();
 ok(wait_until($node, decisions(7), 'deny'), '  which then denies the payment');
 ask(q{SELECT risk_alert.drop_rule('pay', 'late')});
 
+ask('INSERT INTO pay VALUES (8); SELECT risk_alert.drain()');
+wait_until($node, q{SELECT had_rows FROM risk_alert.known_table WHERE relation = 'shops'::regclass});
+ask('DELETE FROM shops');
+let_expire();
+ok(is_reported('event "8": .* has become empty'), 'a deadline waits for a referenced table that is being reloaded');
+ask('INSERT INTO shops VALUES (1, true), (2, false)');
+let_expire();
+ok(wait_until($node, decisions(8), 'deny'), '  and goes by its new rows');
+ask('UPDATE shops SET blocked = false');
+
 # ---- triggers that fail ----
 
 $holder->query_safe('BEGIN; LOCK seen');
@@ -135,8 +145,16 @@ is(ask(q{SET ROLE risk_alert_monitor; SELECT cause ~ 'no funds' FROM risk_alert.
 ask(q{SELECT risk_alert.deny_event('pay', id::text) FROM generate_series(10, 13) id});
 ok(is_reported('takes too long.*event "14"'), '  it reports the one that hangs');
 $holder->query_safe('COMMIT');
-ask('DELETE FROM outage');
-ok(wait_until($node, decisions(14), 'approve approve'), '  which is repeated until it ends');
+
+# the attempt would have 64 seconds
+my $slow = q{SELECT count(*) FROM pg_stat_activity WHERE backend_type ~ 'slow review'};
+wait_until($node, $slow, 0);
+ask(q{UPDATE risk_alert.review SET unfinished = 3, due_at = now() WHERE event_key = '14'});
+wait_until($node, "$slow AND wait_event = 'PgSleep'", 1);
+is(answer($holder, q{BEGIN; SET LOCAL lock_timeout = '40 s'; LOCK outage; DELETE FROM outage; COMMIT}), '',
+	'  which gives way to a session that it blocks');
+let_expire();
+ok(wait_until($node, decisions(14), 'approve approve'), '  and is repeated until it ends');
 
 # ---- an approval that has to wait ----
 
