@@ -40,8 +40,10 @@ ORACLES = {
         SELECT id, kind, card, rules, at::text FROM {{schema}}.pay t JOIN {_alerts('pay')} a USING (id)
         WHERE t.decision = 'approve' AND kind <> 'probe' AND NOT declined
           AND (kind <> 'held' OR rules <> ARRAY['held'])""",
-    'only committed payments have alerts': f"""
-        SELECT id FROM {_alerts('pay')} a EXCEPT SELECT id FROM {{schema}}.pay EXCEPT TABLE {{schema}}.gone""",
+    'only committed or refused payments have alerts': f"""
+        SELECT id FROM {_alerts('pay')} a
+        WHERE (alert_id, event_key) NOT IN (SELECT alert_id, event_key FROM risk_alert.refused_events WHERE alert_id > 0)
+        EXCEPT SELECT id FROM {{schema}}.pay EXCEPT TABLE {{schema}}.gone""",
     'a review has one verdict': """
         SELECT id, t.decision, r.state, v.n FROM {schema}.pay t
         LEFT JOIN (SELECT substring(event_key FROM '\\d+')::bigint AS id, state
