@@ -177,6 +177,9 @@ init_area(void *memory, LWLockPadded *locks)
 
 		pg_atomic_init_u32(&slot->serial, 0);
 		pg_atomic_init_u64(&slot->followed, 0);
+		pg_atomic_init_u64(&slot->noted_elsewhere, 0);
+		pg_atomic_init_u64(&slot->version, 0);
+		pg_atomic_init_u64(&slot->skips, 0);
 		pg_atomic_init_u64(&slot->horizon, 0);
 		pg_atomic_init_u64(&slot->entities, 0);
 		pg_atomic_init_u64(&slot->wide, 0);

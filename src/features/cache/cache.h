@@ -51,6 +51,14 @@ extern uint64 ra_cache_noted_elsewhere(RaInstance instance);
 extern void ra_cache_end_instance(RaInstance instance);
 
 /*
+ * Record the version of the rule set for which the worker maintains an instance.  If it has skipped
+ * versions, noted_elsewhere is the latest transaction that may have used one of them, and otherwise 0.
+ * ra_cache_confirmed() returns the version, and how often versions were skipped.
+ */
+extern void ra_cache_confirm(RaInstance instance, int64 version, uint64 noted_elsewhere);
+extern int64 ra_cache_confirmed(RaInstance instance, uint64 *skips);
+
+/*
  * The owner of shared entities keeps their windows in instances with a stamp, which is never 0; see
  * scale/owner.c.  ra_cache_end_owned() ends those of a stream.
  */

@@ -25,7 +25,9 @@ typedef struct InstanceSlot
 	uint64		layout_hash;
 	pg_atomic_uint32 serial;	/* 0: free */
 	pg_atomic_uint64 followed;	/* see ra_cache_followed() */
-	uint64		noted_elsewhere;	/* see ra_cache_begin_instance() */
+	pg_atomic_uint64 noted_elsewhere;	/* see ra_cache_begin_instance() */
+	pg_atomic_uint64 version;	/* see ra_cache_confirm() */
+	pg_atomic_uint64 skips;
 	uint64		stamp;			/* see ra_cache_stamp() */
 
 	/* Keeps the read-mostly fields above and the counters below in different cache lines */

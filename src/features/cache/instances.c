@@ -7,8 +7,8 @@
  * makes all old windows unreachable, and they are freed.
  *
  * Locking. instance_lock protects the assignment of slots to instances; serial and the counters are
- * atomics. stream_id and noted_elsewhere are written under the lock, before the serial, and do not
- * change while the instance lives.  So a process that has found the instance may read them without
+ * atomics. stream_id is written under the lock, before the serial, and does not
+ * change while the instance lives.  So a process that has found the instance may read it without
  * the lock.  If the instance ends meanwhile, the process may read the values of the slot's next
  * instance.  That is harmless, since no window is found under the old serial.  A write could harm
  * the next instance, so it needs the lock: see ra_cache_follow().
@@ -66,7 +66,8 @@ ra_cache_begin_instance(uint64 layout_hash, int32 stream_id, const char *label,
 		slot->layout_hash = layout_hash;
 		strlcpy(slot->label, label, sizeof(slot->label));
 		pg_atomic_write_u64(&slot->followed, 0);
-		slot->noted_elsewhere = noted_elsewhere;
+		pg_atomic_write_u64(&slot->noted_elsewhere, noted_elsewhere);
+		pg_atomic_write_u64(&slot->version, 0);
 		slot->stamp = 0;
 		pg_atomic_write_u64(&slot->horizon, 0);
 		pg_atomic_write_u64(&slot->hits, 0);
@@ -95,7 +96,35 @@ ra_cache_noted_elsewhere(RaInstance instance)
 {
 	CacheShared *shared = ra_cache_shared;
 
-	return ra_cache_instance_live(instance) ? shared->instances[instance.slot].noted_elsewhere : 0;
+	return ra_cache_instance_live(instance) ?
+		pg_atomic_read_u64(&shared->instances[instance.slot].noted_elsewhere) : 0;
+}
+
+void
+ra_cache_confirm(RaInstance instance, int64 version, uint64 noted_elsewhere)
+{
+	InstanceSlot *slot;
+
+	if (!ra_cache_instance_live(instance))
+		return;
+	slot = &ra_cache_shared->instances[instance.slot];
+	if (noted_elsewhere != 0)
+	{
+		pg_atomic_write_u64(&slot->noted_elsewhere, noted_elsewhere);
+		pg_atomic_fetch_add_u64(&slot->skips, 1);	/* also orders the two writes */
+	}
+	pg_atomic_write_u64(&slot->version, version);
+}
+
+int64
+ra_cache_confirmed(RaInstance instance, uint64 *skips)
+{
+	InstanceSlot *slot = &ra_cache_shared->instances[instance.slot];
+	int64		version = (int64) pg_atomic_read_u64(&slot->version);
+
+	pg_read_barrier();
+	*skips = pg_atomic_read_u64(&slot->skips);
+	return version;
 }
 
 void

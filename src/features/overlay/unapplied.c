@@ -670,6 +670,8 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 			recent->unknown |= change->incomplete && state != CHANGE_OPEN && state != CHANGE_ABORTED;
 			if (state == CHANGE_OPEN && !change->reserved)
 				note_open(recent, change);
+			else if (state != CHANGE_ABORTED && !change->reserved && !change->touch)
+				recent->outdated_from = Min(recent->outdated_from, change->time);
 			continue;
 		}
 		values = change_values(entity, change);
@@ -941,19 +943,21 @@ change_is_of(const Change *change, const RaEntity *entity, RaEntityHash hash)
 /*
  * The first reader of an instance requests a drain() ticket.  When the worker has reached that
  * ticket, everything committed before the request is in the windows, and everything later is
- * recorded here.  After a change is lost, a new ticket is needed.
+ * recorded here.  After a change is lost, a new ticket is needed.  The same goes for a version of
+ * the rule set that the worker has skipped, since rows may then have been recorded for other features.
  */
 bool
-ra_recent_suffices(RaInstance instance)
+ra_recent_suffices(RaInstance instance, int64 version)
 {
 	pg_atomic_uint64 *followed = ra_cache_followed(instance);
 	RaDatabase *db = ra_my_database();
 	uint64		losses;
 	uint64		state;
 
-	if (recent_shared == NULL || followed == NULL || db == NULL)
+	if (recent_shared == NULL || followed == NULL || db == NULL ||
+		version > ra_cache_confirmed(instance, &losses) + 1)
 		return false;
-	losses = pg_atomic_read_u64(&recent_shared->losses) << TICKET_BITS;
+	losses = (losses + pg_atomic_read_u64(&recent_shared->losses)) << TICKET_BITS;
 	state = pg_atomic_read_u64(followed);
 	if (state != 0 && (state & ~TICKET_MASK) == losses)
 	{

@@ -111,9 +111,9 @@ extern uint64 ra_recent_others(const RaEntity *entity, RaEntityHash hash);
 /*
  * Do the instance's windows plus the recorded changes cover everything that is committed?  They do
  * not until the worker has applied the changes that were lost or made before recording began.  This
- * function asks the worker to report when it has.
+ * function asks the worker to report when it has.  "version" is that of the caller's rule set.
  */
-extern bool ra_recent_suffices(RaInstance instance);
+extern bool ra_recent_suffices(RaInstance instance, int64 version);
 
 /* The transaction that has written a row */
 typedef struct RaWriter

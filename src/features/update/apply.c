@@ -107,6 +107,7 @@ ra_apply_instances(RaFeed *feed)
 		if (instances[i].serial == 0)
 			instances[i] = ra_cache_begin_instance(hashes[i], feed->stream_id,
 												   ra_instance_label(&fs->entities[i]), latest);
+		ra_cache_confirm(instances[i], fs->version, fs->version > feed->version + 1 ? latest : 0);
 	}
 	if (feed->instances)
 	{
@@ -188,6 +189,7 @@ ra_apply_renew(RaFeed *feed, int entity)
 	feed->instances[entity] = ra_cache_begin_instance(feed->layout_hashes[entity], feed->stream_id,
 													  ra_instance_label(&feed->fs->entities[entity]),
 													  noted_elsewhere);
+	ra_cache_confirm(feed->instances[entity], feed->version, 0);
 }
 
 /* Return the entity's columns, and which of its rows the windows hold */

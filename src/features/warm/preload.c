@@ -88,7 +88,7 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 	for (int n = 0; n < feed->nentities; n++)
 	{
 		if (ra_entity_has_windows(&feed->fs->entities[n]) && !feed->fs->entities[n].apart)
-			(void) ra_recent_suffices(feed->instances[n]);
+			(void) ra_recent_suffices(feed->instances[n], feed->version);
 	}
 	foreach(lc, find_large_windows(feed, sample,
 								   2 * ((double) newer->time - (double) older->time + 1)))

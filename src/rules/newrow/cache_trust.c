@@ -78,7 +78,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 	for (int i = 0; i < fs->nentities; i++)
 	{
 		if (fs->entities[i].counts == RA_COUNTS_REFUSED || fs->entities[i].source != NULL ||
-			(recorded && ra_recent_suffices(instances[i])))
+			(recorded && ra_recent_suffices(instances[i], fs->version)))
 			trusted[i] = instances[i];
 		any_uncached |= trusted[i].serial == 0;
 	}
@@ -175,7 +175,8 @@ collect(const RaFeatureSet *fs, RaNewRow *new, int64 time, int lookup, RaEntityI
 	recent->others_outdate = by_others;
 
 	/* a transaction may have lost changes and committed since line 3 was checked */
-	if (instance.serial != 0 && entity->counts != RA_COUNTS_REFUSED && !ra_recent_suffices(instance))
+	if (instance.serial != 0 && entity->counts != RA_COUNTS_REFUSED &&
+		!ra_recent_suffices(instance, fs->version))
 		recent->unknown = recent->others_outdate = true;
 	if (new->question->replaced != NULL && new->question->replaced->timed &&
 		entity->counts != RA_COUNTS_REFUSED)

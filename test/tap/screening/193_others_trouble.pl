@@ -84,6 +84,21 @@ has_room(3, 1000, '  and does not concern other cards');
 has_room(4, 700, '  while its own card counts it');
 $other->query_safe('COMMIT');
 
+# The worker never sees a version of the rules under which a payment was recorded
+foreach my $case (
+	[ 11, q{create_feature('pay', 'most', 'card', 'max(shop)', '1 day'), risk_alert.create_rule('pay', 'brief', 'most < 0')},
+		q{drop_rule('pay', 'brief'), risk_alert.drop_feature('pay', 'most')} ],
+	[ 12, q{alter_limit('pay', 'daily', status => 'shadow')}, q{alter_limit('pay', 'daily', status => 'active')} ])
+{
+	my ($card, $change, $revert) = @$case;
+
+	answer($payer, pay($card, 10) . '; SELECT risk_alert.drain()') foreach 1 .. 3;
+	my $worker = stop_worker($node);
+	$node->safe_psql('postgres', "SELECT risk_alert.$change; " . pay($card, 900) . "; SELECT risk_alert.$revert");
+	has_room($card, 70, "a payment counts after $revert");
+	kill('CONT', $worker);
+}
+
 # A fail-open screen times out on a table that only another rule reads
 $dba->query_safe(q{SELECT risk_alert.alter_screen('pay', timeout => '1 s', on_failure => 'open'),
 	risk_alert.create_rule('pay', 'shop', 'ref.risky', 5); ANALYZE shops});
