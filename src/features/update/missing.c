@@ -16,6 +16,7 @@
 #include "utils/memutils.h"
 
 #include "base/guc.h"
+#include "base/stop_point.h"
 #include "features/define/placement.h"
 #include "features/update/missing.h"
 #include "features/update/summary.h"
@@ -254,6 +255,7 @@ read_some(RaFeed *feed, int entity, int n, RaRebuild *rebuilds)
 	RaDatabase *db = ra_my_database();
 
 	pg_atomic_write_u32(&db->rebuilding, 1);
+	ra_stop_point("rebuilding");
 	n = ra_rebuild_some(feed->fs, entity, n, rebuilds, PG_INT64_MAX, feed->snapshot, feed->skip,
 						own_room() / 4);
 	pg_atomic_write_u32(&db->rebuilding, 0);

@@ -61,7 +61,7 @@ for my $provider (qw(redis zookeeper))
 	is($out, 't|t', "$provider: what was had before is kept");
 	ask($one, 'SELECT risk_alert.advisory_unlock_all()');
 	ok(wait_until($a, 'SELECT count(*) FROM risk_alert_internal._lock_entries()', 0), "$provider: all places are free again");
-	is($b->safe_psql('postgres', q{SELECT risk_alert.try_advisory_lock('full 2') IS NOT NULL}), 't', "$provider: for everybody");
+	ok(wait_until($b, q{SELECT risk_alert.try_advisory_lock('full 2') IS NOT NULL}), "$provider: for everybody");
 
 	is((sql($b, q{SELECT risk_alert.advisory_lock('free', '0') IS NOT NULL}))[0], 't',
 		"$provider: a timeout of 0 gets what is free, though the service has to be asked");

@@ -8,6 +8,7 @@ use warnings FATAL => 'all';
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use StopPoint;
 use Test::More;
 
 my $node = new_node('statistics', conf => "risk_alert.rule_timeout = 0\n");
@@ -152,13 +153,18 @@ EXIT WHEN (SELECT state FROM risk_alert.stat_workers WHERE database = 'postgres'
 	ok(wait_until($node, $state, 'running'), 'and it runs');
 
 	# While windows are read from the table, that is what the state says
+	my $stop = StopPoint->new($node, 'rebuilding');
+	$node->safe_psql('postgres', q{INSERT INTO payments VALUES (7000, 7000, 1, '2026-01-06Z')});
+	$stop->await;
+	is($node->safe_psql('postgres', $state), 'rebuilding', 'stat_workers: the worker reads windows from the table');
+	$stop->release;
+	drain($node);
+
 	my $worker = stop_worker($node);
 	$node->safe_psql('postgres', q{INSERT INTO payments VALUES (7001, 7001, 1, '2026-01-06Z')});
 	my $locker = $node->background_psql('postgres');
 	$locker->query_safe('BEGIN; REINDEX INDEX payments_card_id_created_at_idx');
 	kill('CONT', $worker);
-	ok(wait_until($node, $state, 'rebuilding'), 'stat_workers: the worker reads windows from the table');
-	# for a moment only: others need the worker, too
 	ok(wait_until($node, 'SELECT queued, state FROM risk_alert.stat_streams', '1|table locked'), 'stat_streams: the event waits for the index');
 	like($node->safe_psql('postgres', q{SELECT description, detail FROM risk_alert.check_setup() WHERE name = 'table_lock'}),
 		qr/^events wait for a lock on the table\|.* Process \d+ is in the way: user \S+, application "[^"]*", idle in transaction\.$/, 'check_setup: for whom');
