@@ -51,7 +51,9 @@ ok(wait_until($node, $states, 'pay protecting', 'schema_only'), '  watching the 
 $node->safe_psql('postgres', dump_with('--clean', '--table=pay'));
 is($node->safe_psql('postgres', $states), 'pay off', 'a table that is restored alone is not protected');
 $node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
-ok(wait_until($node, $states, 'pay protecting'), '  the remedy ends that');
+like($node->safe_psql('postgres', $remedy), qr/rescan/, '  after the remedy, its rows are still to be scored');
+$node->safe_psql('postgres', $node->safe_psql('postgres', $remedy));
+ok(wait_until($node, $states, 'pay protecting'), '  a rescan ends that');
 is($node->safe_psql('postgres', $pay), 3, '  and keeps the limit');
 
 my $definitions = q{SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgfoid = 'risk_alert.screen'::regproc ORDER BY 1};
