@@ -252,7 +252,7 @@ load_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
 				 errmsg("the stream has been dropped or changed meanwhile")));
 	for (const RaProblem *problem = rs->problems; problem < rs->problems + rs->nproblems; problem++)
 	{
-		if (strcmp(problem->kind, "rule") == 0)
+		if (strcmp(problem->kind, "rule") == 0 || strcmp(problem->kind, "former condition of rule") == 0)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("rule \"%s\" cannot be used", problem->name),
@@ -290,6 +290,7 @@ choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
 			continue;
 		rule->status = "active";
 		rule->suspended &= !named;
+		rule->former_suspended &= !named;
 		if (reviews)
 			rule->wait = (Interval) {0};
 		chosen = lappend(chosen, rule);

@@ -180,7 +180,7 @@ describe_obstacle(const RaRuleSet *rs, const RaScore *score)
 	/* these can also be behind an error of the data, such as a division by a count of zero */
 	if (ra_missing_nodes(&rs->fs) != NULL)
 		return psprintf("no answer came from %s", ra_missing_nodes(&rs->fs));
-	return ra_values_incomplete ? "a feature cannot be computed now" : NULL;
+	return ra_values_incomplete || score->lacking != NULL ? "a feature cannot be computed now" : NULL;
 }
 
 /* List the functions of RaStableCalls as a text, each once */

@@ -489,8 +489,8 @@ choose_step(Row *row, Step last)
 }
 
 /*
- * Return the step that follows a failure.  Limits are deferred to the AFTER trigger, which retries
- * without waiting for locked tables, so that another rule's failure does not make them refuse the row.
+ * Return the step that follows a failure.  Limits are left to the AFTER trigger, so that another
+ * rule's failure does not make them refuse the row.  That trigger retries once without waiting for locks.
  */
 static Step
 choose_after_failure(RaScreen *screen)

@@ -14,7 +14,9 @@
 #include "rules/load/models.h"
 #include "rules/newrow/raised.h"
 #include "rules/score/guard.h"
+#include "rules/score/unknown.h"
 #include "worker/owed.h"
+#include "worker/timers.h"
 
 /* What a rule has counted before an event is scored again */
 typedef struct Counters
@@ -25,7 +27,7 @@ typedef struct Counters
 	uint64		errors_in_row;
 } Counters;
 
-/* During a rollout a rule has two entries.  Return the one that failed to load, so that timers wait. */
+/* During a rollout a rule has two entries.  If the former one failed to load, return it, so that timers wait. */
 const RaRule *
 ra_owed_rule(const RaRuleSet *rs, int64 waited)
 {
@@ -41,26 +43,30 @@ Bitmapset *
 ra_owed_rules(const RaRuleSet *rs, const RaScore *score)
 {
 	Bitmapset  *owed = bms_copy(score->owed);
-	bool		lacks_nodes = ra_missing_nodes(&rs->fs) != NULL;
+	const Bitmapset *lacking = ra_missing_nodes(&rs->fs) != NULL ? ra_remote_lookups(&rs->fs) : NULL;
 
-	for (int r = 0; r < rs->nrules && (lacks_nodes || rs->model_failed); r++)
+	for (int r = 0; r < rs->nrules && (lacking != NULL || rs->model_failed); r++)
 	{
 		const RaRule *rule = &rs->rules[r];
-		bool		missed = false;
+		bool		missed = bms_overlap(rule->lookups, lacking);
 
-		for (int l = -1; lacks_nodes && (l = bms_next_member(rule->lookups, l)) >= 0;)
-		{
-			const RaEntity *entity = &rs->fs.entities[rs->fs.lookups[l].entity];
-
-			missed |= entity->shared || !ra_entity_has_windows(entity);
-		}
 		for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
 			missed |= rs->models[m].failures[rs->model_place].kind == RA_ERROR_NOT_NOW;
 		if (missed && rule->status == RA_RULE_ACTIVE && rule->wait == score->wait)
 			owed = bms_add_member(owed, r);
 	}
+
+	/* a rule that has fired in the event's favour may have done so only for lack of rows */
 	for (int i = 0; i < score->nfired; i++)
-		owed = bms_del_member(owed, score->fired[i]);
+	{
+		if (ra_rule_accuses(&rs->rules[score->fired[i]]) && rs->rules[score->fired[i]].graded == NULL)
+			owed = bms_del_member(owed, score->fired[i]);
+	}
+	for (int r = -1; (r = bms_next_member(owed, r)) >= 0;)
+	{
+		if (rs->rules[r].idle)
+			owed = bms_del_member(owed, r);
+	}
 	return owed;
 }
 
@@ -77,15 +83,19 @@ ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWa
 	for (const RaRule *it = rs->rules; it < rs->rules + rs->nrules; it++)
 		before[it - rs->rules] = (Counters) {it->evaluated, it->fired, it->errors, it->errors_in_row};
 
-	/* the other rules add their points, but a stored row has met its limits */
+	/* the other rules add their points, but limits are not evaluated again */
 	ra_guard_begin(rs);
-	ra_idle_limits(rs, true);
+	ra_idle_limits(rs, !rule->is_limit);
 	ra_score_waited(rs, row, rule->wait, how, score);
-	ra_idle_limits(rs, false);
 	ra_guard_settle(rs);
 	owed = ra_owed_rules(rs, score);
 	for (int r = -1; (r = bms_next_member(owed, r)) >= 0;)
 		evaluated &= rs->rules[r].expr.id != rule->expr.id;
+
+	/* the alert may also need the points of a rule that has failed this time */
+	if (evaluated)
+		ra_timers_owe(rs, row, score);
+	ra_idle_limits(rs, false);
 
 	/* the statistics have this event already, except for this rule's result */
 	for (int r = 0; r < rs->nrules; r++)
@@ -98,10 +108,10 @@ ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWa
 		rs->rules[r].errors_in_row = before[r].errors_in_row;
 	}
 
-	/* as after an UPDATE, the result may replace that of the row's earlier alert */
+	/* draft it as an UPDATE, so that it revises the row's existing alert */
 	for (int i = 0; i < score->nfired; i++)
 		fires |= ra_score_fired(rs, score, i)->expr.id == rule->expr.id;
-	if (fires && ra_is_alert(score->decision) && score->lead >= 0)
+	if ((fires || (evaluated && !ra_rule_accuses(rule))) && ra_is_alert(score->decision) && score->lead >= 0)
 		ra_scoring_draft(stream, &(RaBatchEvent) {.op = RA_OP_UPDATE, .row = *row}, score);
 	return evaluated;
 }

@@ -20,8 +20,8 @@ extern const RaRule *ra_owed_rule(const RaRuleSet *rs, int64 waited);
 extern Bitmapset *ra_owed_rules(const RaRuleSet *rs, const RaScore *score);
 
 /*
- * Score a row that the rule has missed, and draft its alert if the rule fires.  Returns false if
- * the rule still cannot be evaluated.  Call in a trial.
+ * Score a row that the rule has missed, and draft its alert if the rule's result calls for one.
+ * Returns false if the rule still cannot be evaluated.  Call in a trial.
  */
 extern bool ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row,
 						  const RaWaited *how, RaScore *score);

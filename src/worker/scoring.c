@@ -370,9 +370,9 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	ra_idle_limits(rs, event->verdict != NULL && !event->verdict->denied &&
 				   !event->verdict->confirms && !event->verdict->raised);
 	ra_score_predicted(rs, score);
+	ra_timers_owe(rs, &event->row, score);
 	ra_idle_limits(rs, false);
 	note_scored(stream, event, score);
-	ra_timers_owe(rs, &event->row, score);
 	if (event->verdict != NULL && event->verdict->raised && score->decision != RA_DENY &&
 		!(rs->has_reviews && score->decision == RA_REVIEW))
 		return;

@@ -263,9 +263,6 @@ ra_timers_owe(const RaRuleSet *rs, const RaRow *row, const RaScore *score)
 
 	for (int r = -1; (r = bms_next_member(owed, r)) >= 0;)
 	{
-		/* a limit that cannot be evaluated has refused the rows that it concerns */
-		if (rs->rules[r].is_limit)
-			continue;
 		if (unstored == NIL || ((RaRows *) llast(unstored))->n == PORTION)
 		{
 			unstored = lappend(unstored, palloc(sizeof(RaRows)));
@@ -759,7 +756,7 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 	RaTrial		trial;
 
 	written_in = ra_batch_number;
-	/* after the last timer, begin again with the first that has failed */
+	/* if no timer is left beyond the failed ones, retry those from the start */
 	stage->works = due->numvals > 0;
 	if (!stage->works)
 		stage->failing = 0;

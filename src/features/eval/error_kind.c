@@ -27,6 +27,10 @@ ra_error_kind(const ErrorData *error)
 	if (ra_is_caused_by_values(code) || is_raised_in(error, "ra_models_require"))
 		return RA_ERROR_OF_DATA;
 
+	/* PL/Python and PL/Perl have one code for bad values and for a service that is down */
+	if (ERRCODE_TO_CATEGORY(code) == ERRCODE_EXTERNAL_ROUTINE_EXCEPTION)
+		return RA_ERROR_UNCLEAR;
+
 	/* RAISE can have any SQLSTATE, but may also pass on a lock timeout that it has caught */
 	if (is_raised_in(error, "exec_stmt_raise") && !ra_is_interruption(code) &&
 		code != ERRCODE_LOCK_NOT_AVAILABLE)
@@ -54,7 +58,6 @@ ra_is_caused_by_values(int errcode)
 		case ERRCODE_DATA_EXCEPTION:
 		case ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION:
 		case ERRCODE_SQL_ROUTINE_EXCEPTION:
-		case ERRCODE_EXTERNAL_ROUTINE_EXCEPTION:
 		case ERRCODE_EXTERNAL_ROUTINE_INVOCATION_EXCEPTION:
 		case ERRCODE_PROGRAM_LIMIT_EXCEEDED:
 		case ERRCODE_PLPGSQL_ERROR:

@@ -48,7 +48,7 @@ static bool strict = false;
 static char postponed[3 * NAMEDATALEN];
 
 static RaFailure classify_failure(RaExpression *culprit, ErrorData *error);
-static RaErrorKind settle_unclear(RaExpression *culprit);
+static RaErrorKind settle_unclear(RaExpression *culprit, int errcode);
 static bool must_rethrow(const RaExpression *culprit, const RaFailure *failure);
 
 void
@@ -196,7 +196,7 @@ classify_failure(RaExpression *culprit, ErrorData *error)
 	else if (postponed[0] != '\0')
 		kind = RA_ERROR_NOT_NOW;	/* an inner trial has rethrown it */
 	else if (kind == RA_ERROR_UNCLEAR)
-		kind = settle_unclear(culprit);
+		kind = settle_unclear(culprit, error->sqlerrcode);
 
 	ra_values_incomplete |= kind == RA_ERROR_NOT_NOW && culprit != NULL && culprit->is_feature &&
 		!ra_budget_in_worker();
@@ -204,12 +204,19 @@ classify_failure(RaExpression *culprit, ErrorData *error)
 	pstrdup(error->message != NULL ? error->message : "unknown error"), kind};
 }
 
-/* Decide what an unclear error counts as.  It stays unclear if the worker should repeat its batch. */
+/*
+ * Decide what an unclear error counts as.  In the worker, the first one stays unclear and repeats
+ * the batch.  One that recurs counts as an error of the data, as does any outside the worker.
+ */
 static RaErrorKind
-settle_unclear(RaExpression *culprit)
+settle_unclear(RaExpression *culprit, int errcode)
 {
 	TimestampTz before;
 
+	/* a rule's function may call a service, and the rule can wait without holding up the stream */
+	if (culprit != NULL && !culprit->is_feature &&
+		ERRCODE_TO_CATEGORY(errcode) == ERRCODE_EXTERNAL_ROUTINE_EXCEPTION)
+		return RA_ERROR_NOT_NOW;
 	if (!ra_budget_in_worker() || culprit == NULL)
 		return RA_ERROR_OF_DATA;
 	before = culprit->unclear_at;

@@ -308,7 +308,12 @@ spoils_feature(const RaFeatureSet *fs, int f, const Failure *failure)
 void
 ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score)
 {
-	const RaFeatureSet *fs = &rs->fs;
+	note_lacking(rs, score, ra_remote_lookups(&rs->fs), true);
+}
+
+Bitmapset *
+ra_remote_lookups(const RaFeatureSet *fs)
+{
 	Bitmapset  *lookups = NULL;
 
 	/* on Citus, the shard of a local entity may be on another node too */
@@ -320,7 +325,7 @@ ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score)
 			(fs->placement != NULL && fs->placement->shard_missing))
 			lookups = bms_add_member(lookups, l);
 	}
-	note_lacking(rs, score, lookups, true);
+	return lookups;
 }
 
 void

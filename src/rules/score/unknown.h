@@ -26,6 +26,9 @@ extern void ra_failures_end(void);
 extern bool ra_rule_depends_on(const RaRuleSet *rs, const RaRule *rule, const RaExpression *expr);
 extern bool ra_feature_depends_on(const RaFeatureSet *fs, int feature, const RaExpression *expr);
 
+/* Return the lookups whose windows are incomplete if another node does not answer */
+extern Bitmapset *ra_remote_lookups(const RaFeatureSet *fs);
+
 /* Make the rules unknown whose windows may lack rows of other nodes, or of concurrent payments */
 extern void ra_note_missing_nodes(const RaRuleSet *rs, RaScore *score);
 extern void ra_note_missing_payments(const RaRuleSet *rs, RaScore *score, bool limits_too);

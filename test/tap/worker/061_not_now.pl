@@ -115,6 +115,33 @@ foreach my $case (
 is(sql(q{SELECT fired, (SELECT count(*) FROM risk_alert.timer) FROM risk_alert.stat_rules WHERE rule = 'large'}), '3|0',
 	'the other rule has counted each event once, and nothing is left to do');
 
+# Two rules that raise an alert only together fail in turn
+stream('together', q{
+CREATE TABLE outages (service text);
+CREATE FUNCTION service(text) RETURNS bool STABLE LANGUAGE plpgsql AS $$
+BEGIN
+	IF EXISTS (SELECT FROM public.outages WHERE service = $1) THEN RAISE external_routine_exception; END IF;
+	RETURN true;
+END $$;
+SELECT risk_alert.create_rule('together', s, format('public.service(%L || note)', s), 30) FROM unnest('{a,b}'::text[]) s;
+INSERT INTO outages VALUES ('a');
+INSERT INTO together (id, note) VALUES (1, '')});
+is(alerts('together', 'a'), '', 'an exception of a procedural language leaves a rule for later');
+sql(q{UPDATE outages SET service = 'b'});
+wait_until($node, q{SELECT risk_alert.drain() AND fired = 1 FROM risk_alert.stat_rules WHERE (stream, rule) = ('together', 'a')});
+sql('DELETE FROM outages');
+is((wait_for { alerts('together', 'a') } 'an alert'), 1, '  and so does one while another rule catches up');
+
+stream('unscreened', q{SET ROLE author;
+SELECT risk_alert.create_limit('unscreened', 'daily', 'card', 'amount', '1 day', 'public.rate(shop)'::text, status => 'shadow');
+RESET ROLE;
+SELECT risk_alert.alter_rule('unscreened', 'daily', status => 'active');
+REVOKE SELECT ON shops FROM author;
+INSERT INTO unscreened (id, amount) VALUES (1, 2);
+SELECT risk_alert.drain();
+GRANT SELECT ON shops TO author});
+is(alerts('unscreened', 'daily'), 1, 'a limit catches up on a row that no screen has checked');
+
 stream('in_turn', q{
 CREATE FUNCTION has_table(text) RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1::regclass IS NOT NULL; END';
 SELECT risk_alert.create_rule('in_turn', 'any', 'public.has_table(note)');
