@@ -108,6 +108,7 @@ PG_FUNCTION_INFO_V1(ra_ingest);
 PG_FUNCTION_INFO_V1(ra_update_event);
 PG_FUNCTION_INFO_V1(ra_stored_decision);
 PG_FUNCTION_INFO_V1(ra_write_verdict);
+PG_FUNCTION_INFO_V1(ra_canonical_key);
 
 /* The UPDATE that is writing a verdict */
 typedef struct Writing
@@ -335,7 +336,7 @@ ra_stored_decision(PG_FUNCTION_ARGS)
 
 /*
  * _write_verdict(stream, event_key, decision): lock a row, and give it the decision if it is marked
- * for review or not at all.  Returns the decision that it has then, or the given one if the row is
+ * for review or not at all.  Returns the decision that it has then, or NULL if the row is
  * gone.  Any value of the application's other than approve, such as "cancelled", counts as deny.
  * With the decision "review", the row is only locked.
  */
@@ -371,12 +372,36 @@ ra_write_verdict(PG_FUNCTION_ARGS)
 		else
 			writes = !ra_names_decision(decision, RA_REVIEW);
 	}
+	else
+		decision = NULL;
 	SPI_finish();
 	ra_unbecome(&caller);
 	if (writes)
 		ra_in_owner_session(target.rel, update_decision, &(Verdict) {&target, key, decision});
 	table_close(target.rel, NoLock);
+	if (decision == NULL)
+		PG_RETURN_NULL();
 	PG_RETURN_TEXT_P(cstring_to_text(decision));
+}
+
+/* _canonical_key(stream, event_key) */
+Datum
+ra_canonical_key(PG_FUNCTION_ARGS)
+{
+	Target		target = open_target(fcinfo);
+	List	   *key = key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1)));
+	Datum	   *values = palloc(list_length(key) * sizeof(Datum));
+	bool	   *nulls = palloc(list_length(key) * sizeof(bool));
+	char	   *text;
+
+	for (int k = 0; k < list_length(key); k++)
+	{
+		values[k] = ((RaEventField *) list_nth(key, k))->value;
+		nulls[k] = ((RaEventField *) list_nth(key, k))->isnull;
+	}
+	text = format_key(key_desc(&target), values, nulls);
+	table_close(target.rel, NoLock);
+	PG_RETURN_TEXT_P(cstring_to_text(text));
 }
 
 /* Select the columns from STORED_RESULT on; false if no row has this key */

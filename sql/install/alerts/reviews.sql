@@ -186,7 +186,7 @@ COMMENT ON FUNCTION risk_alert_internal._review_has_state(int, text, text) IS 'i
 CREATE FUNCTION risk_alert_internal._write_verdict(stream text, event_key text, decision text) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_write_verdict';
 COMMENT ON FUNCTION risk_alert_internal._write_verdict(text, text, text) IS
-    'internal: writes a decision to a row that is marked for review, and returns the one that it has then';
+    'internal: writes a decision to a row that is marked for review, and returns the one that it has then; NULL without a row';
 
 -- The verdict needs an alert's history.  If the worker has not written the alert yet, it will revise this one.
 CREATE FUNCTION risk_alert_internal._alert_of_review(s risk_alert.stream, r risk_alert.review) RETURNS bigint
@@ -300,6 +300,13 @@ BEGIN
     IF FOUND THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('the table of reference "%s" has become empty', n.name);
     END IF;
+    SELECT p.description INTO n
+      FROM (SELECT * FROM risk_alert_internal._list_problems() UNION ALL SELECT * FROM risk_alert_internal._referenced_problems()) p
+     WHERE p.stream_id = s.stream_id AND p.name IN ('empty_list', 'table_name')
+       AND NOT EXISTS (SELECT FROM risk_alert.accepted_cause a WHERE (a.stream_id, a.name, a.object) = (p.stream_id, p.name, p.object));
+    IF FOUND THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = n.description;
+    END IF;
     RETURN CASE WHEN risk_alert_internal._new_sanctions_hit(s, r, COALESCE(risk_alert_internal._shown_hits(r), '{}')) IS NOT NULL
                 THEN 'it has a hit on a list' END;
 END
@@ -328,6 +335,7 @@ DECLARE
     r risk_alert.review;
     seen int;
     written text;
+    is_gone bool;
     hit name;
     of_alert bigint;
 BEGIN
@@ -335,6 +343,8 @@ BEGIN
     IF r.state = 'waiting' THEN
         seen := r.revision;
         written := risk_alert_internal._write_verdict(s.name, key, wanted);
+        is_gone := written IS NULL;
+        written := COALESCE(written, wanted);
         SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id) FOR UPDATE;
     END IF;
     IF r.state IS NULL THEN
@@ -380,7 +390,7 @@ BEGIN
         RETURNING change_id, changed_at INTO STRICT r.change_id, r.decided_at;
     UPDATE risk_alert.review t
        SET (state, due_at, decided_by, decided_at, change_id) = (states ->> written, NULL, analyst, r.decided_at, r.change_id),
-           (unfinished, obstacle, error) = (0, NULL, NULL)
+           (unfinished, obstacle, error) = (0, CASE WHEN is_gone THEN 'The row is gone' END, NULL)
      WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
     IF analyst IS NOT NULL THEN
         PERFORM risk_alert_internal._confirm_events(ARRAY[of_alert], written = 'deny', key);
@@ -430,10 +440,11 @@ DECLARE
     r risk_alert.review;
     s risk_alert.stream;
     objection text;
+    written text;
     trouble text := 'A row cannot be locked';
     is_brief bool;
 BEGIN
-    PERFORM risk_alert_internal._write_verdict(m.name, t.event_key, 'review')
+    SELECT risk_alert_internal._write_verdict(m.name, t.event_key, 'review') INTO written
        FROM risk_alert.review t JOIN risk_alert.stream m USING (stream_id) WHERE (t.stream_id, t.event_id) = (of_stream, id);
 
     -- a verdict since the claim has reset the counter
@@ -441,15 +452,16 @@ BEGIN
     SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = of_stream;
     IF (r.state, r.on_timeout) = ('waiting', 'approve') THEN
         trouble := 'The rules cannot be evaluated';
-        objection := risk_alert_internal._objection(s, r);
+        objection := CASE WHEN written IS NULL THEN 'its row is gone' ELSE risk_alert_internal._objection(s, r) END;
     END IF;
     trouble := 'The verdict cannot be written';
     IF r.state = 'waiting' THEN
         PERFORM risk_alert_internal._end_review(s, r.event_key, CASE WHEN objection IS NULL THEN r.on_timeout ELSE 'deny' END,
                                                 concat_ws(', and ', 'the deadline has passed', objection), NULL);
     ELSIF r.state IS NOT NULL THEN
-        PERFORM risk_alert_internal._write_verdict(s.name, r.event_key, CASE r.state WHEN 'denied' THEN 'deny' ELSE 'approve' END);
-        UPDATE risk_alert.review t SET (due_at, unfinished, obstacle, error) = (NULL, 0, NULL, NULL)
+        written := risk_alert_internal._write_verdict(s.name, r.event_key, CASE r.state WHEN 'denied' THEN 'deny' ELSE 'approve' END);
+        UPDATE risk_alert.review t
+           SET (due_at, unfinished, obstacle, error) = (NULL, 0, CASE WHEN written IS NULL THEN 'The row is gone' END, NULL)
          WHERE (t.stream_id, t.event_id) = (of_stream, id);
     END IF;
 EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
@@ -471,6 +483,10 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._expire_review(int, text) IS
     'internal: ends a review that _claim_review() has chosen, or records why that fails';
 
+CREATE FUNCTION risk_alert_internal._canonical_key(stream text, event_key text) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_canonical_key';
+COMMENT ON FUNCTION risk_alert_internal._canonical_key(text, text) IS 'internal: a key as alerts and reviews spell it';
+
 CREATE FUNCTION risk_alert_internal._decide_review(stream_name text, key text, decision text, remark text, ticket bigint)
     RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -482,6 +498,15 @@ BEGIN
     PERFORM risk_alert_internal._not_null('stream,event_key,decision', stream_name, key,
                                           CASE WHEN decision IN ('approve', 'deny') THEN decision END);
     PERFORM risk_alert_internal._check_length('note', remark);
+
+    -- a time in the key may be written in the caller's zone
+    IF NOT EXISTS (SELECT FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = (stream_name, key)) THEN
+        BEGIN
+            key := risk_alert_internal._canonical_key(stream_name, key);
+        EXCEPTION WHEN data_exception OR undefined_object THEN
+            NULL;       -- _end_review() reports that no such payment waits
+        END;
+    END IF;
     RETURN risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark,
                                            pg_get_userbyid(caller));
 END

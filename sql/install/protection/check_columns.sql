@@ -28,19 +28,34 @@ BEGIN
                                ('aggregate', source, risk_alert_internal._aggregate(f.function, f.value)),
                                ('filter', source, f.filter), ('since', source, f.since)) e (argument, of_stream, expression)
          WHERE CASE WHEN strpos(e.expression, containing) > 0 THEN risk_alert_internal._rules_read(f.stream_id, f.name) END
+           AND (f.stream_id, f.name::text) NOT IN (SELECT l.stream_id, l.name FROM risk_alert_internal._limits l)
+         UNION ALL
+        SELECT s.stream_id, 'limit', l.name, e.argument, s.stream_id, e.expression
+          FROM risk_alert.limits l JOIN risk_alert.stream s ON s.name = l.stream,
+               LATERAL (VALUES ('entity', l.entity), ('amount', l.amount), ('maximum', l.maximum), ('filter', l.filter),
+                               ('since', l.since)) e (argument, expression)
+         WHERE l.status = 'active' AND strpos(e.expression, containing) > 0
+         UNION ALL
+        -- limits read the screen's decision, and follow it to another column
+        SELECT s.stream_id, 'screen', s.name, o.key, s.stream_id, o.value
+          FROM risk_alert.stream s, jsonb_each_text(risk_alert_internal._screen_options(s)) o
+         WHERE o.key IN ('decision_column', 'result_column') AND o.value = containing
          UNION ALL
         SELECT r.stream_id, 'rule', r.name, e.argument, r.stream_id, e.expression
           FROM risk_alert.rule r, LATERAL (VALUES ('condition', r.condition), (NULL, r.former_condition)) e (argument, expression)
          WHERE r.status = 'active' AND strpos(e.expression, containing) > 0
+           AND r.rule_id NOT IN (SELECT l.rule_id FROM risk_alert_internal._limits l)
          UNION ALL
         SELECT m.stream_id, 'model', quote_ident(m.name), NULL, m.stream_id, input
           FROM risk_alert.model m, unnest(m.inputs) input
          WHERE CASE WHEN m.status = 'active' AND strpos(input, containing) > 0
                     THEN risk_alert_internal._rules_read(m.stream_id, m.name) END
          UNION ALL
-        SELECT s.stream_id, 'stream', s.name, NULL, s.stream_id, 'event.' || containing
-          FROM risk_alert.stream s, unnest(s.key || s.event_time) c
-         WHERE quote_ident(c) = containing;
+        SELECT s.stream_id, 'stream', s.name, e.argument, s.stream_id, e.expression
+          FROM risk_alert.stream s,
+               LATERAL (VALUES ('key', risk_alert_internal._column_list(s.key)),
+                               ('event_time', quote_ident(s.event_time))) e (argument, expression)
+         WHERE strpos(e.expression, containing) > 0;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._needed_expressions(text) IS
@@ -99,7 +114,8 @@ BEGIN
                    CASE WHEN risk_alert_internal._sees_values(s.relation, reader)
                              AND risk_alert_internal._sees_values(owner.relation, reader)
                         THEN concat_ws(' -- ',
-                                 string_agg(format('SELECT risk_alert.alter_%s(%L, %L, ', u.kind, s.name, u.name)
+                                 string_agg(format(CASE WHEN u.kind IN ('stream', 'screen') THEN 'SELECT risk_alert.alter_%s(%L, '
+                                                        ELSE 'SELECT risk_alert.alter_%s(%L, %L, ' END, u.kind, s.name, u.name)
                                             || u.arguments || ')', '; ' ORDER BY u.kind, u.name),
                                  'Define again with the new column: '
                                  || string_agg(u.kind || ' ' || u.name, ', ' ORDER BY u.kind, u.name) FILTER (WHERE u.by_hand),

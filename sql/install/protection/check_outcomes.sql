@@ -31,6 +31,12 @@ BEGIN
                             WHERE r.stream_id = of_stream AND r.status = 'active' AND r.created_at < ended);
     END IF;
 
+    -- the rows may be those of a partition that was detached while they got their verdicts
+    UPDATE risk_alert.review r SET (due_at, obstacle) = (clock_timestamp(), NULL)
+     WHERE r.ctid = ANY (ARRAY(SELECT t.ctid FROM risk_alert.review t
+                                WHERE t.stream_id = of_stream AND t.obstacle = 'The row is gone' AND t.due_at IS NULL
+                                  FOR UPDATE SKIP LOCKED));
+
     -- if somebody has resolved the alert about earlier rows, these need a new one
     UPDATE risk_alert.lapse l SET reported = NULL
      WHERE (l.stream_id, l.name) = (of_stream, 'missed_rows') AND l.reported IS NOT NULL

@@ -89,7 +89,8 @@ BEGIN
                    format('Table %s.', risk_alert_internal._qualified(used.relation)),
                    format('%s If this is intended: %s',
                           CASE WHEN t.has_rows AND t.was_empty
-                               THEN 'Review these events, and empty and load the table in one transaction next time.'
+                               THEN format('Score these events again with risk_alert.rescan(%L), and empty and load the table in one '
+                                           'transaction next time.', t.stream)
                                ELSE 'Add the missing rows or values, or correct the match with risk_alert.alter_reference().' END,
                           risk_alert_internal._accept_call(t.stream, 'missing_rows', used.name))
              WHERE risk_alert_internal._reference_matters(used);

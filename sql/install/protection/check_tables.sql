@@ -93,13 +93,19 @@ DECLARE
         to_regclass(successor),
         COALESCE(risk_alert_internal._screen_templates(s.relation),
                  (SELECT min(k.screen) FROM risk_alert.known_table k WHERE k.stream_id = s.stream_id)));
+
+    -- the key of a table that has become partitioned includes the partitioning columns
+    key CONSTANT name[] := (SELECT risk_alert_internal._index_columns(i.indexrelid) FROM pg_index i
+                             WHERE i.indrelid = to_regclass(successor) AND i.indisunique AND i.indpred IS NULL
+                               AND risk_alert_internal._index_columns(i.indexrelid) @> s.key
+                             ORDER BY i.indnkeyatts, i.indexrelid LIMIT 1);
 BEGIN
     RETURN format(
         'DO %L -- this discards the stream''s reviews, snoozes, alarms, running waits, cluster scope and history of versions',
         format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
                'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
                'EXECUTE rules; %5$sEND', s.name, successor, quote_ident(s.event_time),
-               risk_alert_internal._column_list(s.key), screens || '; '));
+               risk_alert_internal._column_list(CASE WHEN s.key @> key IS FALSE THEN key ELSE s.key END), screens || '; '));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._watch_again(risk_alert.stream, text) IS

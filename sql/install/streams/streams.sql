@@ -880,13 +880,44 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._change_rescore(risk_alert.stream, text) IS
     'internal: sets the columns whose UPDATE has a row scored again';
 
+-- Within a change of a stream.  Neither column is part of a definition, so the change cannot be proposed or published.
+CREATE FUNCTION risk_alert_internal._change_identity(s risk_alert.stream, time_column text, key_columns text, caller regrole)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._check_length('event_time', time_column);
+    PERFORM risk_alert_internal._check_length('key', key_columns);
+    PERFORM risk_alert_internal._lock_for_screen(s, caller);
+    IF risk_alert_internal._is_spread(s) THEN
+        RAISE feature_not_supported USING
+            MESSAGE = format('the key and the event time of stream "%s" cannot be changed', s.name),
+            DETAIL = 'Its features count the rows of all nodes, which must agree on both.',
+            HINT = 'Export its rules, unwatch it on every node, and watch it again.';
+    ELSIF risk_alert_internal._approval_required() AND NOT (SELECT u.rolsuper FROM pg_roles u WHERE u.oid = caller) THEN
+        RAISE insufficient_privilege USING
+            MESSAGE = format('only a superuser can change the key or the event time of stream "%s"', s.name),
+            DETAIL = 'The setting risk_alert.require_approval is on, and such a change cannot be proposed.';
+    END IF;
+    time_column := COALESCE(time_column, quote_ident(s.event_time));
+    key_columns := COALESCE(key_columns, risk_alert_internal._column_list(s.key));
+    UPDATE risk_alert.stream t
+       SET key = risk_alert_internal._check_key(s.relation, key_columns, time_column, NULL),
+           event_time = risk_alert_internal._check_event_time(s.relation, time_column, key_columns, NULL)
+     WHERE t.stream_id = s.stream_id;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._change_identity(risk_alert.stream, text, text, regrole) IS
+    'internal: gives a stream another column as its event time, or others as its key';
+
 -- Without settings to change it makes no version, but puts right what a
 -- restored dump or a new partition lacks.
 CREATE FUNCTION risk_alert_internal._alter_stream(stream_name text, review int, deny int, fold_within interval,
                                                   rescored text, scope text, distributed_by text, entity text,
                                                   amount text, label text, label_delay interval, review_within interval,
-                                                  on_review_timeout text, set_later text, payload text, search_path text,
-                                                  ticket bigint)
+                                                  on_review_timeout text, set_later text, payload text, time_column text,
+                                                  key_columns text, search_path text, ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -896,7 +927,7 @@ DECLARE
     s risk_alert.stream;
 BEGIN
     IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay,
-                    review_within, on_review_timeout, set_later, payload) = 0 THEN
+                    review_within, on_review_timeout, set_later, payload, time_column, key_columns) = 0 THEN
         s := risk_alert_internal._lock_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
@@ -919,6 +950,10 @@ BEGIN
            deny_at = COALESCE(deny, deny_at),
            suppress = COALESCE(fold_within, suppress)
      WHERE stream_id = s.stream_id;
+    IF num_nonnulls(time_column, key_columns) > 0 THEN
+        PERFORM risk_alert_internal._change_identity(s, time_column, key_columns, caller);
+        s := risk_alert_internal._find_stream(s.name);
+    END IF;
     IF rescored IS NOT NULL THEN
         PERFORM risk_alert_internal._change_rescore(s, rescored);
     END IF;
@@ -938,7 +973,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
-    text, text, text, interval, interval, text, text, text, text, bigint) IS 'internal: see alter_stream()';
+    text, text, text, interval, interval, text, text, text, text, text, text, bigint) IS 'internal: see alter_stream()';
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
                                         suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
@@ -946,20 +981,22 @@ CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL,
                                         entity text DEFAULT NULL, amount text DEFAULT NULL, label text DEFAULT NULL,
                                         label_delay interval DEFAULT NULL, review_within interval DEFAULT NULL,
                                         on_review_timeout text DEFAULT NULL, set_later text DEFAULT NULL,
-                                        payload text DEFAULT NULL) RETURNS void
+                                        payload text DEFAULT NULL, event_time text DEFAULT NULL, key text DEFAULT NULL)
+    RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, scope, distributed_by,
                                              entity, amount, label, label_delay, review_within, on_review_timeout,
-                                             set_later, payload, pg_catalog.current_setting('search_path'),
+                                             set_later, payload, event_time, key, pg_catalog.current_setting('search_path'),
                                              risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                            text, text, text) IS
+                                            text, text, text, text, text) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
     'whose UPDATE has a row scored again; an empty list switches that off. The other arguments are as in '
     'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0. '
     'With `review_within`, a row that the screen marks for review waits that long for a verdict, and then gets '
     '`on_review_timeout`: deny (the default) or approve. A length of 0 switches that off. `set_later` names the '
     'columns that get their values after a row was scored, which backtests then hide from the row itself. `payload` '
-    'names a jsonb column that takes the whole of an event in JSON; an empty text switches that off';
+    'names a jsonb column that takes the whole of an event in JSON; an empty text switches that off. A new '
+    '`event_time` or `key` must have the values of the former one in the rows so far';
 REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                               text, text, text) FROM PUBLIC;
+                                               text, text, text, text, text) FROM PUBLIC;

@@ -188,6 +188,7 @@ ra_rename_command(RaCommand *command)
 	{
 		RaRetypedStream *stream = lfirst(lc);
 
+		ra_check_retyped_key(stream->stream_id, &stream->old);
 		retype(stream->stream_id, &stream->old, GetUserId());
 	}
 }

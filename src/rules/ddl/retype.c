@@ -14,14 +14,20 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
+#include "executor/spi.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "parser/parse_coerce.h"
 #include "parser/parse_type.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "base/extension.h"
+#include "features/eval/identity.h"
 #include "rules/ddl/retype.h"
+#include "rules/load/config.h"
 
 typedef struct Retyping
 {
@@ -247,4 +253,39 @@ is_number(Oid type)
 		return false;
 	get_type_category_preferred(type, &category, &preferred);
 	return category == TYPCATEGORY_NUMERIC;
+}
+
+void
+ra_check_retyped_key(int32 stream_id, const RaOldTypes *old)
+{
+	RaStreamRow *stream = ra_read_stream(stream_id, NULL);
+	bool		respelled = false;
+	bool		waits;
+	RaIdentity	caller;
+	ListCell   *lc;
+
+	foreach(lc, stream != NULL ? stream->key : NIL)
+	{
+		AttrNumber	attno = get_attnum(stream->relid, lfirst(lc));
+
+		respelled |= attno > 0 && attno <= old->natts &&
+			TypeCategory(old->types[attno - 1]) != TypeCategory(get_atttype(stream->relid, attno));
+	}
+	if (!respelled || !OidIsValid(ra_extension_relid("review")))
+		return;
+	ra_become(BOOTSTRAP_SUPERUSERID, &caller);
+	SPI_connect();
+	waits = SPI_execute(psprintf("SELECT FROM risk_alert.review WHERE stream_id OPERATOR(pg_catalog.=) %d"
+								 " AND state OPERATOR(pg_catalog.=) 'waiting'", stream_id),
+						false, 1) == SPI_OK_SELECT && SPI_processed > 0;
+	SPI_finish();
+	ra_unbecome(&caller);
+	if (waits)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_IN_USE),
+				 errmsg("cannot change the type of the key of stream \"%s\" while payments wait for a verdict",
+						stream->name),
+				 errdetail("Their reviews know them by the key as it is written now."),
+				 errhint("SELECT * FROM risk_alert.reviews WHERE stream = %s AND state = 'waiting' "
+						 "-- decide these first", quote_literal_cstr(stream->name))));
 }

@@ -32,4 +32,7 @@ extern Node *ra_expr_parse_retyped(const RaNames *names, const char *text, RaExp
  */
 extern const char *ra_value_retyped(const RaNames *names, const char *text, const RaOldTypes *old);
 
+/* Refuse a key's change to another kind of type while reviews wait, which would lose their rows */
+extern void ra_check_retyped_key(int32 stream_id, const RaOldTypes *old);
+
 #endif							/* RA_RETYPE_H */
