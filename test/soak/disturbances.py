@@ -146,11 +146,12 @@ def build_backlog(admin):
 
 
 def reload_often(admin):
-    """Change a table that only the worker reads in quick succession, to hit the moments between its steps"""
-    for _ in range(40):
+    """Change referenced tables in quick succession, to hit the moments between the worker's steps"""
+    for _ in range(10):
         admin.do('TRUNCATE {schema}.ratings; INSERT INTO {schema}.ratings SELECT generate_series(0, 99), false')
-        for _ in range(5):
-            admin.do('GRANT SELECT ON {schema}.ratings TO reader')
+        for _ in range(40):     # a held stream is tried again only after 20 ms, and GRANT must commit just then
+            admin.do('LOCK ONLY plain.shops, ONLY part.shops IN SHARE UPDATE EXCLUSIVE MODE; '
+                     'GRANT SELECT ON plain.shops, part.shops TO reader')
             time.sleep(admin.dice.random() / 100)
 
 
