@@ -37,5 +37,8 @@ $locks$;
 -- Its parsed body uses the row type, which forbids new columns with defaults.  It is created again below.
 DROP FUNCTION risk_alert_internal._rules_deny(risk_alert.review);
 ALTER TABLE risk_alert.review ADD COLUMN revision int NOT NULL DEFAULT 0, ADD COLUMN unfinished int NOT NULL DEFAULT 0,
-    ADD COLUMN obstacle text, ADD COLUMN error text;
+    ADD COLUMN obstacle text, ADD COLUMN error text, ADD COLUMN wait bigint NOT NULL DEFAULT 0, ADD COLUMN terms bytea,
+    ADD COLUMN in_force_until timestamptz, ADD COLUMN parties bytea;
+ALTER TABLE risk_alert.stream_option ADD COLUMN amount_sql text, ADD COLUMN parties text, ADD COLUMN party_kinds text[],
+    ADD COLUMN draft text, ADD COLUMN paid text, ADD COLUMN void text, ADD COLUMN forced text;
 ALTER TABLE risk_alert.queue_lane ADD COLUMN waiting_since timestamptz, ADD COLUMN reason text, ADD COLUMN reason_plain text;

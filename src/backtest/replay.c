@@ -53,6 +53,7 @@
 #include "rules/list/list.h"
 #include "rules/list/list_at.h"
 #include "rules/score/guard.h"
+#include "rules/score/lifecycle.h"
 #include "rules/score/waited.h"
 
 /* Progress is reported once for this many rows */
@@ -443,6 +444,11 @@ evaluate_rules(Replay *replay)
 	RaRuleSet  *rs = replay->history->rs;
 	uint64		candidates;
 
+	if (ra_is_draft(rs, NULL))
+	{
+		ra_score_among(rs, 0, &replay->score);
+		return;
+	}
 	if ((replay->sieved == NIL && rs->nrules + rs->nmodels > 0) || ra_guard_is_blind(rs))
 	{
 		ra_deferred_store_all(replay->deferred);

@@ -124,7 +124,7 @@ use_stream_label(RaBacktest *test)
 	ra_become(BOOTSTRAP_SUPERUSERID, &identity);
 	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
 	SPI_connect();
-	if (SPI_execute_with_args("SELECT label, label_delay, quote_ident(amount)"
+	if (SPI_execute_with_args("SELECT label, label_delay, COALESCE(amount_sql, quote_ident(amount))"
 							  " FROM risk_alert.stream_option WHERE stream_id = $1",
 							  1, (Oid[]) {INT4OID}, (Datum[]) {Int32GetDatum(fs->stream_id)},
 							  NULL, true, 0) != SPI_OK_SELECT)

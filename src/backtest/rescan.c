@@ -242,7 +242,8 @@ load_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
 		.models = ra_read_models(stream_id, NULL, false),
 		.rules = choose_rules(present, names, reviews),
 		.entity = options.entity,
-		.amount = options.amount
+		.amount = options.amount,
+		.amount_sql = options.amount_sql
 	};
 	RaRuleSet  *rs = ra_ruleset_load_version(stream_id, CurrentMemoryContext, &version);
 

@@ -14,7 +14,8 @@ typedef enum RaVerdictAlert
 	RA_VERDICT_RAISED,
 	RA_VERDICT_FOLDED,			/* deduplicated into an open alert */
 	RA_VERDICT_SNOOZED,			/* its rules are snoozed for the entity */
-	RA_VERDICT_DEFERRED			/* the worker is to write it */
+	RA_VERDICT_DEFERRED,		/* the worker is to write it */
+	RA_VERDICT_APPROVED			/* an earlier attempt has had the alert, and was approved */
 } RaVerdictAlert;
 
 typedef struct RaVerdict

@@ -5,7 +5,7 @@
  * The capture trigger reports each change here after it has happened.  The change is recorded in
  * shared memory, so that the next row to be scored counts it (features/overlay/unapplied.c).  A
  * change that cannot be recorded makes screens read the table for a while (overlay/outdated.c).
- * Only retry.c, the check of limits (limits.c) and that of reviews (review.c) raise an error here.
+ * Only retry.c, and the checks of limits, payments and reviews, raise an error here.
  *
  * If the screen's decision calls for an alert, the alert is written here, in the same transaction,
  * and the row's event in the queue carries a verdict that says so.  Where writing it could fail
@@ -48,6 +48,7 @@
 #include "screen/deadline.h"
 #include "screen/limits.h"
 #include "screen/mark.h"
+#include "screen/payment.h"
 #include "screen/refusal/review.h"
 #include "screen/row.h"
 #include "screen/screen.h"
@@ -177,6 +178,8 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	const Trigger *trigger;
 	bool		raised;
 	bool		raises_number;
+	RaTransition found;
+	const RaTransition *transition = NULL;
 	RaVerdict	verdict;
 
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
@@ -187,12 +190,18 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		return NULL;
 
 	old = op == RA_OP_UPDATE ? row : ra_moved_take(rel);
-	if (ra_capture_has_limits(RelationGetRelid(rel)))
+	if (ra_has_lifecycle(stream_id))
+	{
+		found = ra_payment_stored(stream_id, rel, old, op == RA_OP_UPDATE ? new_row : row);
+		transition = &found;
+	}
+	if (ra_capture_has_limits(RelationGetRelid(rel)) &&
+		(transition == NULL || (transition->to >= RA_OPEN && !transition->forced)))
 		check_limits(&change, op, old);
 	if (decided != NULL)
 	{
 		verdict = judge_insert(&change, decided);
-		ra_review_stored(stream_id, rel, old, row, false, &verdict);
+		ra_review_stored(stream_id, rel, old, row, false, transition, &verdict);
 		return ra_verdict_pack(&verdict, verdict_len);
 	}
 
@@ -202,7 +211,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	raises_number = raised && (change.raises_number || !change.measured);
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	verdict = judge_update(&change, raised);
-	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, &verdict);
+	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, transition, &verdict);
 	return pack_if_needed(&verdict, verdict_len);
 }
 
@@ -597,7 +606,9 @@ judge_insert(const Change *change, const RaDecided *decided)
 	static bool writing = false;
 	Alert		alert = {decided->draft};
 
-	if (decided->draft != NULL)
+	if (decided->approved)
+		alert.verdict.alert = RA_VERDICT_APPROVED;
+	else if (decided->draft != NULL)
 		alert.verdict.alert = ra_alert_snoozed(decided->draft) ? RA_VERDICT_SNOOZED :
 			RA_VERDICT_DEFERRED;
 
@@ -681,7 +692,9 @@ judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSl
 	Change		change = {stream_id, rel, {row}};
 	RaVerdict	verdict = judge_update(&change, false);
 
-	ra_review_stored(stream_id, rel, old, row, false, &verdict);
+	/* the columns that decide a payment's state are captured, so the state is the same */
+	ra_review_stored(stream_id, rel, old, row, false,
+					 ra_has_lifecycle(stream_id) ? &(RaTransition) {.action = RA_STAY} : NULL, &verdict);
 	return pack_if_needed(&verdict, verdict_len);
 }
 

@@ -349,12 +349,16 @@ ra_screen_conclude(RaScreen *screen)
 	Assert(is_valid_decision(screen));
 }
 
-/* Must a row without a score be denied?  An update passes here, and is checked once it is stored. */
+/*
+ * Must a row without a score be denied?  An update passes here, and is checked once it is stored.
+ * So does a row without a time that the filters of all limits leave out.
+ */
 static bool
 misses_limits(const RaScreen *screen)
 {
 	return screen->has_limits &&
-		(screen->replaced == NULL || screen->question.limits == RA_LIMITS_ONLY);
+		(screen->replaced == NULL || screen->question.limits == RA_LIMITS_ONLY) &&
+		!(screen->readable && !screen->row.timed && !ra_limits_apply(screen));
 }
 
 void
@@ -533,6 +537,7 @@ ra_screen_decided(RaScreen *screen)
 	decided->fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row);
 	decided->reserved = screen->answer.shared.reserved;
 	decided->denied = screen->decision == RA_DENY;
+	decided->approved = screen->approved;
 	decided->basis = NULL;
 
 	/* all changes of the rules in one transaction get the same version */
@@ -581,7 +586,7 @@ rules_alert(const RaScore *score)
 static bool
 needs_alert(const RaScreen *screen)
 {
-	return rules_alert(&screen->score) ||
+	return (rules_alert(&screen->score) && !screen->approved) ||
 		(screen->decision == RA_REVIEW && ra_screen_owes_alert(screen));
 }
 

@@ -100,18 +100,40 @@ ra_limits_postpone(const RaScreen *screen)
 	return any;
 }
 
+bool
+ra_limits_apply(const RaScreen *screen)
+{
+	RaRuleSet  *rs = screen->rs;
+
+	ra_row_store(&rs->fs, &screen->row);
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit && (rule->idle || ra_gate_is_open(rs, rule)))
+			return true;
+	}
+	return false;
+}
+
+const char *
+ra_limits_refusing(const RaScreen *screen)
+{
+	const RaRule *unchecked = screen->scored ? ra_unknown_limit(screen->rs, &screen->score) : NULL;
+
+	for (int i = 0; screen->scored && i < screen->score.nfired; i++)
+	{
+		if (ra_score_fired(screen->rs, &screen->score, i)->is_limit)
+			return ra_score_fired(screen->rs, &screen->score, i)->expr.name;
+	}
+	return unchecked != NULL ? unchecked->expr.name : NULL;
+}
+
 /* Marking the row would free the room of a payment that has been made */
 void
 ra_limits_keep_stored(RaScreen *screen, const Trigger *trigger)
 {
-	bool		by_limit;
-
-	if (screen->decision != RA_DENY || screen->options.on_deny != RA_DENY_MARK)
-		return;
-	by_limit = !screen->scored || ra_unknown_limit(screen->rs, &screen->score) != NULL;
-	for (int i = 0; !by_limit && i < screen->score.nfired; i++)
-		by_limit = ra_score_fired(screen->rs, &screen->score, i)->is_limit;
-	if (by_limit && !ra_is_marked(screen->rel, trigger, screen->replaced, RA_DENY))
+	if (screen->decision == RA_DENY && screen->options.on_deny == RA_DENY_MARK &&
+		(!screen->scored || ra_limits_refusing(screen) != NULL) &&
+		!ra_is_marked(screen->rel, trigger, screen->replaced, RA_DENY))
 		screen->options.on_deny = RA_DENY_ERROR;
 }
 

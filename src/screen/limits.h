@@ -15,6 +15,12 @@ extern void ra_limits_strengthen(RaScreen *screen);
 /* Should the limits that have fired be checked again after the triggers that follow the screen? */
 extern bool ra_limits_postpone(const RaScreen *screen);
 
+/* May a limit concern the row, judging by its own columns?  The screen must have read it. */
+extern bool ra_limits_apply(const RaScreen *screen);
+
+/* Return the name of a limit that denies the row, or that could not be checked for it; or NULL */
+extern const char *ra_limits_refusing(const RaScreen *screen);
+
 /* Refuse an update that a limit denies, instead of marking a row that was not denied before */
 extern void ra_limits_keep_stored(RaScreen *screen, const Trigger *trigger);
 

@@ -12,6 +12,7 @@
 
 #include "features/eval/identity.h"
 #include "screen/decide.h"
+#include "screen/limits.h"
 #include "screen/mark.h"
 #include "screen/result.h"
 
@@ -61,10 +62,26 @@ ra_result_record(RaScreen *screen)
 		appendStringInfoString(&json, ", \"skipped\": ");
 		escape_json(&json, skipped);
 	}
+	if (screen->decision == RA_DENY && ra_limits_refusing(screen) != NULL)
+	{
+		appendStringInfoString(&json, ", \"limit\": ");
+		escape_json(&json, ra_limits_refusing(screen));
+	}
 	appendStringInfoChar(&json, '}');
 	screen->result = json.data;
 	if (is_awaited(screen))
 		ra_awaited_result->result = MemoryContextStrdup(ra_awaited_result->cxt, json.data);
+}
+
+void
+ra_result_record_refusal(RaScreen *screen, const char *key)
+{
+	if (!is_awaited(screen))
+		return;
+	ra_result_record(screen);
+	ra_awaited_result->refused = true;
+	ra_awaited_result->refused_key = key != NULL ? MemoryContextStrdup(ra_awaited_result->cxt, key) : NULL;
+	ra_awaited_result->repeated = screen->review_key != NULL;
 }
 
 char *

@@ -15,6 +15,9 @@ typedef struct RaAwaitedResult
 	int32		stream_id;
 	MemoryContext cxt;
 	char	   *result;			/* out: allocated in cxt */
+	bool		refused;		/* the screen has raised an error for the row ... */
+	char	   *refused_key;	/* ... which has this key, or NULL */
+	bool		repeated;		/* the review of an earlier attempt has stopped that row */
 } RaAwaitedResult;
 
 extern RaAwaitedResult *ra_awaited_result;
@@ -27,5 +30,8 @@ extern void ra_result_record(RaScreen *screen);
 
 /* Return a result with only the decision and score, for filters that read these */
 extern char *ra_result_assumed(const RaScreen *screen);
+
+/* Give decide() the result of a row that is about to be refused or held.  "key" may be NULL. */
+extern void ra_result_record_refusal(RaScreen *screen, const char *key);
 
 #endif							/* RA_SCREEN_RESULT_H */

@@ -76,6 +76,7 @@ typedef struct RaDecided
 	uint64		fingerprint;	/* of the row that was scored */
 	bool		reserved;		/* see RaVerdict */
 	bool		denied;			/* likewise */
+	bool		approved;		/* see RaScreen */
 	const struct RaBasis *basis;	/* likewise */
 	int			nfired;
 	int32		fired[FLEXIBLE_ARRAY_MEMBER];	/* rules, by rule_id */

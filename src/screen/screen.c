@@ -6,7 +6,8 @@
  * it can also skip the row or fail the statement.  A row goes through three phases:
  *
  * 1. classify() finds out what kind of row it is.  An INSERT trigger also fires for rows that are
- *	  already stored, and these keep their decision (stored/).
+ *	  already stored, and these keep their decision (stored/).  In a stream with a life cycle, the
+ *	  change of the row's state says whether it is judged (payment.c).
  * 2. decide() scores it.  That is a loop over the steps of decide.c, and choose_step() is the only
  *	  place that has a row scored again.  An ordinary payment takes one step.
  * 3. carry_out() refuses the row (outcome.c), or fills in its columns (mark.c).  The alert is
@@ -51,6 +52,7 @@
 #include "screen/decide.h"
 #include "screen/limits.h"
 #include "screen/mark.h"
+#include "screen/payment.h"
 #include "screen/refusal/outcome.h"
 #include "screen/refusal/review.h"
 #include "screen/reserve.h"
@@ -120,6 +122,7 @@ typedef struct Row
 
 PG_FUNCTION_INFO_V1(ra_screen);
 
+static void check_stored(RaScreen *screen, const Trigger *trigger);
 static RowKind classify(Row *row);
 static bool keeps_reviewed(Row *row, RaDecision decision);
 static bool changes_no_input(RaScreen *screen, const TriggerData *call);
@@ -164,6 +167,8 @@ ra_screen(PG_FUNCTION_ARGS)
 	row.kind = classify(&row);
 	if (row.kind == ROW_NEW || row.kind == ROW_CHANGED)
 		decide(&row);
+	if ((row.kind == ROW_NEW || row.kind == ROW_CHANGED) && row.screen.has_lifecycle)
+		ra_payment_conclude(&row.screen, call->tg_trigger);
 
 	/* only a verdict releases a payment that waits for one */
 	if (row.kind == ROW_CHANGED && row.screen.decision < RA_REVIEW &&
@@ -171,12 +176,14 @@ ra_screen(PG_FUNCTION_ARGS)
 		row.kind = ROW_SETTLED;
 
 	/* recording an outcome does not make an approved payment wait again */
-	if (row.kind == ROW_CHANGED && row.screen.decision == RA_REVIEW && records_outcome(&row) &&
-		keeps_reviewed(&row, RA_APPROVE))
+	if (row.kind == ROW_CHANGED && row.screen.decision == RA_REVIEW && !row.screen.has_lifecycle &&
+		records_outcome(&row) && keeps_reviewed(&row, RA_APPROVE))
 		row.kind = ROW_SETTLED;
 	result = carry_out(&row);
 	if (result != NULL && row.screen.has_limits && needs_no_check(&row))
 		ra_limits_pass(&row.screen, result);
+	if (result != NULL && (row.kind == ROW_NEW || row.kind == ROW_CHANGED || row.kind == ROW_RETURNING))
+		ra_payment_pass(&row.screen);
 
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
@@ -209,41 +216,62 @@ ra_screen_trigger(Relation rel)
 	return NULL;
 }
 
-/*
- * The row is scored like an update that replaces it by itself.  Of the trigger's options, only
- * those for concurrency and time apply.
- */
 void
 ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 				 TupleTableSlot *stored)
 {
+	check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true, .slot = stored,
+							  .overwritten = old, .question.limits = RA_LIMITS_ONLY}, trigger);
+}
+
+void
+ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *stored,
+					   const RaTransition *transition)
+{
+	check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .slot = stored, .has_lifecycle = true,
+							  .transition = *transition, .question.limits = RA_LIMITS_LATER}, trigger);
+}
+
+/*
+ * Score a stored row like an update that replaces it by itself, and raise an error unless it
+ * passes.  The trigger's columns and its option on_deny do not apply.
+ */
+static void
+check_stored(RaScreen *stored, const Trigger *trigger)
+{
 	RaScreening statement = {0};
 	RaStatementRows rows = {0};
-	Row			row = {.statement = &statement, .kind = ROW_CHANGED, .locks = ra_screen_locks()};
+	Row			row = {*stored, &statement, .kind = ROW_CHANGED, .locks = ra_screen_locks()};
 	RaScreen   *screen = &row.screen;
 	RaScreenOptions given;
 
-	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &given);
+	ra_screen_options(screen->rel, trigger->tgnargs, trigger->tgargs, &given);
 	statement.patience = ra_screening_patience(&given);
-	*screen = (RaScreen) {
-		.options = {.on_deny = RA_DENY_ERROR, .concurrency = given.concurrency,
-					.entities = given.entities, .timeout = given.timeout},
-		.stream_id = stream_id, .rel = rel, .has_limits = true,
-		.cxt = CurrentMemoryContext, .subxact = GetCurrentSubTransactionId(),
-		.patience = &statement.patience, .rows = &rows,
-		.slot = stored, .replaced = stored, .overwritten = old,
-		.would_mark = old == NULL && given.on_deny == RA_DENY_MARK,
-		.no_wait = ra_after_row_is_limited(stream_id), .question.limits = RA_LIMITS_ONLY
+	screen->options = (RaScreenOptions) {
+		.on_deny = RA_DENY_ERROR, .concurrency = given.concurrency, .entities = given.entities,
+		.timeout = given.timeout, .on_failure = screen->has_limits ? 0 : given.on_failure
 	};
+	screen->cxt = CurrentMemoryContext;
+	screen->subxact = GetCurrentSubTransactionId();
+	screen->patience = &statement.patience;
+	screen->rows = &rows;
+	screen->replaced = screen->slot;
+	screen->would_mark = screen->overwritten == NULL && given.on_deny == RA_DENY_MARK;
+	screen->no_wait = ra_after_row_is_limited(screen->stream_id);
 	decide(&row);
+	if (screen->has_lifecycle)
+		ra_payment_conclude(screen, trigger);
 
 	/* the limits may have been dropped since the statement began */
-	if (screen->rs == NULL || screen->rs->has_limits)
+	if (screen->rs == NULL || screen->rs->has_limits || screen->has_lifecycle)
 	{
 		ra_screen_report_failure(screen, &statement.told_unguarded);
+		if (screen->held)
+			ra_screen_hold(screen);
 		if (ra_screen_refuses(screen))
 			ra_screen_refuse(screen);
-		if (ra_screen_is_complete(screen) && screen->options.concurrency == RA_CONCURRENCY_PENDING)
+		if (screen->has_limits && ra_screen_is_complete(screen) &&
+			screen->options.concurrency == RA_CONCURRENCY_PENDING)
 			ra_reserve(&screen->rs->fs, &screen->row, &screen->answer, true, false);
 	}
 	ra_screen_unlock(row.locks);
@@ -274,6 +302,8 @@ classify(Row *row)
 			return ROW_SETTLED;
 		if (ra_upsert_is_screened(screen, statement, call))
 			return ROW_SETTLED;
+		if (ra_has_lifecycle(screen->stream_id))
+			return ra_payment_prepare(screen, call->tg_trigger) ? ROW_CHANGED : ROW_SETTLED;
 		if (ra_statement_is_upsert(statement->target) && ra_upsert_is_unchanged(screen, call))
 			return ROW_RETRY;
 		if (screen->options.updates && !ra_statement_is_upsert(statement->target) &&
@@ -288,6 +318,8 @@ classify(Row *row)
 		return ROW_SETTLED;
 	if ((row->original = find_original(screen, call)) != NULL)
 		return ROW_RETURNING;
+	if (ra_has_lifecycle(screen->stream_id) && !ra_payment_prepare(screen, call->tg_trigger))
+		return ROW_SETTLED;
 	row->retry.target = statement->target;
 	if (ra_retry_is_expected(&row->retry))
 		row->duplicate = ra_upsert_find_duplicate(screen, statement, &row->retry);
@@ -480,6 +512,8 @@ choose_step(Row *row, Step last)
 		if (row->duplicate != RA_RETRY_NONE)
 			row->kind = ROW_DUPLICATE;
 	}
+	else if (screen->has_lifecycle)
+		return STEP_DONE;		/* the transition has shown that it is no retry */
 	else if (screen->decision != RA_APPROVE && screen->answer.adds_nothing && !screen->unguarded)
 		return STEP_COMPARE;
 	else if (screen->decision == RA_APPROVE && screen->rs == NULL &&
@@ -664,6 +698,8 @@ start_over(Row *row)
 	fresh.replaced = row->screen.replaced;
 	fresh.sources = row->screen.sources;
 	fresh.takes_deleted = row->screen.takes_deleted;
+	fresh.has_lifecycle = row->screen.has_lifecycle;
+	fresh.transition = row->screen.transition;
 	row->screen = fresh;
 	row->reloads = row->node_waits = 0;
 	row->awaited_statements = false;
@@ -750,8 +786,10 @@ apply_decision(Row *row)
 		ra_screen_time(screen->stream_id, row->start);
 		ra_screen_count(screen->stream_id, RA_SCREEN_APPROVED + screen->decision);
 	}
-	if (screen->has_limits && screen->replaced != NULL)
+	if (screen->has_limits && screen->replaced != NULL && screen->transition.action != RA_RELEASE)
 		ra_limits_keep_stored(screen, row->call->tg_trigger);
+	if (screen->held)
+		ra_screen_hold(screen);
 	if (ra_screen_refuses(screen))
 	{
 		ra_screen_refuse(screen);

@@ -11,6 +11,8 @@
 #include "utils/reltrigger.h"
 #include "utils/relcache.h"
 
+#include "rules/score/lifecycle.h"
+
 /*
  * Return the trigger that screens the table's new rows in this session, or NULL.  It is a copy in
  * the current memory context, since any lock or catalog lookup can free rel->trigdesc.
@@ -23,5 +25,9 @@ extern const Trigger *ra_screen_trigger(Relation rel);
  */
 extern void ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger,
 							 TupleTableSlot *old, TupleTableSlot *stored);
+
+/* Raise an error unless the other rules approve a payment that was stored without being judged */
+extern void ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger,
+								   TupleTableSlot *stored, const RaTransition *transition);
 
 #endif							/* RA_SCREEN_H */

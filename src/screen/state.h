@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "rules/newrow/session_windows.h"
+#include "rules/score/lifecycle.h"
 #include "screen/entities.h"
 #include "screen/options.h"
 #include "screen/row.h"
@@ -41,6 +42,8 @@ typedef struct RaScreen
 	bool		takes_deleted;	/* it may have the key of one of those rows */
 	bool		likely_duplicate;	/* ON CONFLICT applies, unless a later trigger changes it */
 	bool		baseline;		/* it is a stored row, scored for comparison with its update */
+	bool		has_lifecycle;	/* its stream has one, so "transition" is set */
+	RaTransition transition;
 
 	/* the result */
 	RaRuleSet  *rs;
@@ -67,6 +70,9 @@ typedef struct RaScreen
 	bool		unguarded;		/* concurrent rows may have been missed */
 	bool		scored;			/* "score" is valid, but may be partial */
 	RaDecision	decision;
+	bool		approved;		/* it passes because an earlier attempt was approved */
+	bool		held;			/* it needs a review, and cannot wait in its row */
+	char	   *review_key;		/* the key of the earlier attempt whose review decides, or NULL */
 	char	   *reasons;
 	char	   *result;			/* as JSON, once the decision is final; see result.c */
 } RaScreen;

@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "commands/trigger.h"
@@ -44,6 +45,7 @@
 #include "rules/load/config.h"
 #include "runtime/warm_start.h"
 #include "screen/mark.h"
+#include "screen/refusal/refused.h"
 #include "screen/result.h"
 #include "screen/store.h"
 
@@ -60,7 +62,7 @@
 enum
 {
 	OUT_KEY, OUT_DECISION, OUT_SCORE, OUT_REASONS, OUT_VERSION, OUT_DUPLICATE, OUT_SKIPPED,
-	OUT_COLUMNS
+	OUT_LIMIT, OUT_COLUMNS
 };
 
 /* What its statements return before the key's columns */
@@ -83,7 +85,9 @@ typedef struct Target
 	RaScreenOptions screen;		/* of the last screen for INSERT that records its decision */
 	bool		screened;		/* the table has a screen of any kind */
 	bool		locks;			/* a screen for INSERT locks entities until the commit */
-	bool		refuses;		/* a screen for INSERT skips denied rows or raises an error */
+	bool		refuses;		/* a screen for INSERT skips denied rows or raises an error ... */
+	bool		skips;			/* ... and it is the former */
+	bool		has_lifecycle;	/* so a payment may be refused or held whatever the screen's options */
 } Target;
 
 /* A statement that is being built */
@@ -119,6 +123,8 @@ typedef struct Writing
 
 static Writing writing;
 
+static bool insert_event(const Target *target, const Statement *insert, RaAwaitedResult *awaited);
+static void read_result(Datum json, char **texts);
 static bool select_answer(const Target *target, List *key, const char *locking);
 static char *stored_decision(void);
 static void update_decision(void *arg);
@@ -176,7 +182,6 @@ ra_decide_event(PG_FUNCTION_ARGS)
 {
 	Target		target = open_target(fcinfo);
 	RaAwaitedResult awaited = {target.stream_id, CurrentMemoryContext};
-	RaAwaitedResult *outer = ra_awaited_result;
 	List	   *fields;
 	Statement	insert;
 	TupleDesc	desc;
@@ -193,20 +198,17 @@ ra_decide_event(PG_FUNCTION_ARGS)
 	SPI_connect();
 	for (int attempt = 0; attempt < ATTEMPTS && answer == NULL; attempt++)
 	{
-		volatile bool inserted = false;
+		bool		inserted = insert_event(&target, &insert, &awaited);
 
-		awaited.result = NULL;
-		ra_awaited_result = &awaited;
-		PG_TRY();
+		if (awaited.refused)
 		{
-			inserted = run(&target, &insert) > 0;
+			char	   *texts[OUT_COLUMNS] = {[OUT_KEY] = awaited.refused_key,
+											  [OUT_DUPLICATE] = awaited.repeated ? "true" : "false"};
+
+			read_result(DirectFunctionCall1(jsonb_in, CStringGetDatum(awaited.result)), texts);
+			answer = SPI_copytuple(BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc), texts));
 		}
-		PG_FINALLY();
-		{
-			ra_awaited_result = outer;
-		}
-		PG_END_TRY();
-		if (inserted || find_stored(&target, fields))
+		else if (inserted || find_stored(&target, fields))
 			answer = SPI_copytuple(make_answer(&target, desc, inserted ? awaited.result : NULL,
 											   !inserted));
 	}
@@ -219,6 +221,53 @@ ra_decide_event(PG_FUNCTION_ARGS)
 						   "see.")));
 	table_close(target.rel, NoLock);
 	PG_RETURN_DATUM(HeapTupleGetDatum(answer));
+}
+
+/*
+ * Run the INSERT of decide(), and return whether it has stored a row.  In a stream with a life
+ * cycle, a payment that is refused or held is an answer too, and not an error.
+ */
+static bool
+insert_event(const Target *target, const Statement *insert, RaAwaitedResult *awaited)
+{
+	RaAwaitedResult *outer = ra_awaited_result;
+	MemoryContext cxt = CurrentMemoryContext;
+	ResourceOwner owner = CurrentResourceOwner;
+	ErrorData  *volatile error = NULL;
+	volatile bool inserted = false;
+
+	awaited->result = NULL;
+	awaited->refused = false;
+	if (target->has_lifecycle)
+		BeginInternalSubTransaction(NULL);
+	MemoryContextSwitchTo(cxt);
+	ra_awaited_result = awaited;
+	PG_TRY();
+	{
+		inserted = run(target, insert) > 0;
+	}
+	PG_CATCH();
+	{
+		ra_awaited_result = outer;
+		if (!target->has_lifecycle)
+			PG_RE_THROW();
+		MemoryContextSwitchTo(cxt);
+		error = CopyErrorData();
+		FlushErrorState();
+	}
+	PG_END_TRY();
+	ra_awaited_result = outer;
+	if (error != NULL)
+		RollbackAndReleaseCurrentSubTransaction();
+	else if (target->has_lifecycle)
+		ReleaseCurrentSubTransaction();
+	MemoryContextSwitchTo(cxt);
+	CurrentResourceOwner = owner;
+	awaited->refused &= error != NULL &&
+		(error->sqlerrcode == RA_ERRCODE_REFUSED || error->sqlerrcode == RA_ERRCODE_HELD);
+	if (error != NULL && !awaited->refused)
+		ReThrowError(error);
+	return inserted;
 }
 
 /* ingest(stream, events): the number of rows stored */
@@ -527,6 +576,7 @@ open_target(FunctionCallInfo fcinfo)
 {
 	Target		target = {0};
 	RaStreamRow *stream;
+	RaOptionsRow options;
 	ListCell   *lc;
 
 	ra_refuse_null(fcinfo, 0, "stream");
@@ -557,7 +607,9 @@ open_target(FunctionCallInfo fcinfo)
 					 errhint("SELECT * FROM risk_alert.check_setup()")));
 	}
 	target.time = get_attnum(stream->relid, stream->event_time);
-	target.payload = ra_read_options(target.stream_id, NULL).payload;
+	options = ra_read_options(target.stream_id, NULL);
+	target.payload = options.payload;
+	target.has_lifecycle = options.has_lifecycle;
 	find_screens(&target, false);
 	return target;
 }
@@ -590,18 +642,24 @@ find_screens(Target *target, bool disabled_too)
 			continue;
 		target->locks |= options.concurrency == RA_CONCURRENCY_SERIAL;
 		target->refuses |= options.on_deny != RA_DENY_MARK;
+		target->skips |= options.on_deny == RA_DENY_SKIP;
 		if (options.decision_attno != 0 || options.result_attno != 0)
 			target->screen = options;
 	}
 }
 
-/* A retry can get the first answer only if every row is stored, with its decision */
+/*
+ * A retry can get the first answer only if every row is stored, with its decision.  With a life
+ * cycle, a row that is not stored is judged again, or meets its review.
+ */
 static void
 require_marking_screen(const Target *target)
 {
 	bool		has_column = get_attnum(RelationGetRelid(target->rel), "risk") != 0;
 
 	if (!target->refuses && (target->screen.decision_attno != 0 || target->screen.result_attno != 0))
+		return;
+	if (target->has_lifecycle && target->refuses && !target->skips)
 		return;
 
 	/* the hint has no SQL to replace a screen, since applications may rely on its refusals */
@@ -731,7 +789,8 @@ insert_statement(const Target *target, List *fields)
 {
 	Statement	insert = {.args = target->payload != NULL ? list_make1(linitial(fields)) : fields};
 	List	   *key = key_of(target, fields);
-	bool		timed = target->time <= 0 || column(target, target->time)->atthasdef;
+	bool		timed = target->time <= 0 || column(target, target->time)->atthasdef ||
+		(target->has_lifecycle && target->screened);
 	ListCell   *lc;
 
 	foreach(lc, fields)
@@ -953,20 +1012,14 @@ make_answer(const Target *target, TupleDesc desc, const char *result, bool dupli
 	if (isnull && result != NULL)
 		json = DirectFunctionCall1(jsonb_in, CStringGetDatum(result));
 	if (!isnull || result != NULL)
-	{
-		texts[OUT_DECISION] = result_field(json, "decision");
-		texts[OUT_SCORE] = result_field(json, "score");
-		texts[OUT_REASONS] = result_field(json, "reasons");
-		texts[OUT_VERSION] = result_field(json, "version");
-		texts[OUT_SKIPPED] = result_field(json, "skipped");
-	}
+		read_result(json, texts);
 	texts[OUT_KEY] = key_text(target);
 
 	/* a screen that fails open leaves its decision column NULL; any other NULL is no approval */
 	if (texts[OUT_DECISION] == NULL && target->screen.result_attno == 0 &&
 		target->screen.on_failure == 0)
 		texts[OUT_DECISION] = "approve";
-	if (texts[OUT_DECISION] == NULL)
+	if (texts[OUT_DECISION] == NULL && !target->has_lifecycle)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("no screen has decided the event with the key %s", texts[OUT_KEY]),
@@ -975,6 +1028,18 @@ make_answer(const Target *target, TupleDesc desc, const char *result, bool dupli
 				 duplicate ? errhint("Ask for the decision before you make the payment.") :
 				 errhint("SELECT * FROM risk_alert.protection")));
 	return BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc), texts);
+}
+
+/* Fill in the columns of decide() that a screen's result has */
+static void
+read_result(Datum json, char **texts)
+{
+	texts[OUT_DECISION] = result_field(json, "decision");
+	texts[OUT_SCORE] = result_field(json, "score");
+	texts[OUT_REASONS] = result_field(json, "reasons");
+	texts[OUT_VERSION] = result_field(json, "version");
+	texts[OUT_SKIPPED] = result_field(json, "skipped");
+	texts[OUT_LIMIT] = result_field(json, "limit");
 }
 
 /* Return a field of a screen's result as text, or NULL */

@@ -157,6 +157,9 @@ extern bool ra_events_new_row(const RaQueueEvent *queued, RaRow *row);
 /* The latest event taken is an INSERT of a row that another event has left as it is now */
 extern void ra_events_replace(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot);
 
+/* Leave a stream's drafts unscored, and score the updates that release a payment or change its terms */
+extern void ra_events_follow_lifecycle(RaStream *stream);
+
 /* Of a stream's events: which are scored, and with which values */
 extern void ra_events_settle(RaStream *stream);
 

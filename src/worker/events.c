@@ -21,6 +21,7 @@
 #include "features/overlay/outdated.h"
 #include "features/overlay/reference_changes.h"
 #include "features/update/summary.h"
+#include "rules/score/lifecycle.h"
 #include "worker/batch.h"
 #include "worker/outcomes.h"
 #include "worker/stats/inputs.h"
@@ -268,6 +269,35 @@ differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, const RaRow *
 			return true;
 	}
 	return false;
+}
+
+void
+ra_events_follow_lifecycle(RaStream *stream)
+{
+	const RaRuleSet *rs = stream->rs;
+	RaFeed	   *feed = &stream->feed;
+
+	for (RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
+	{
+		RaTransition transition;
+
+		if (!event->usable || event->refused || event->op == RA_OP_DELETE)
+			continue;
+		transition = ra_transition(rs, event->op == RA_OP_UPDATE ? &event->old : NULL, &event->row);
+		event->released = event->op == RA_OP_UPDATE && transition.action == RA_RELEASE;
+		if (transition.to == RA_DRAFT ||
+			(transition.to == RA_VOID && (transition.from == RA_DRAFT || !event->row.timed)))
+			event->score = event->arrived = event->rescores = false;
+		else if (event->released || transition.new_terms)
+		{
+			/* if no screen has judged the row, every decision raises an alert, as for a new row */
+			if (event->verdict != NULL && event->verdict->raised)
+				event->verdict = NULL;
+			event->score = true;
+			if (event->verdict != NULL)
+				event->verdict->rescore = true;
+		}
+	}
 }
 
 /*

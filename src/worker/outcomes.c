@@ -10,7 +10,8 @@
  *	  (rules/newrow/raised.c), or if it arrives after a later payment that did not count it.  Each
  *	  such row raises an ordinary alert.  Several in a minute are also a cause.
  * 3. Does a rule that approves take nearly all rows, and so override the others?
- * 4. Does a limit leave out most of its rows as refunds, since their amounts have the wrong sign?
+ * 4. Does a limit count the rows?  Its filter may match none, their amounts may have the wrong sign,
+ *	  or they may begin to count only after their window has passed.
  *
  * stats/inputs.c checks that the rules still get their inputs.
  */
@@ -47,7 +48,7 @@ static bool fires_later(RaStream *stream, const RaBatchEvent *event, int rule,
 						RaFeatureResult *results);
 static void keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
 						  RaFeatureResult *results);
-static void count_for_limit(const RaRuleSet *rs, const RaRule *rule);
+static RaLimitRow classify_row(const RaRuleSet *rs, const RaRule *rule);
 static bool is_approved_by_rule(const RaRuleSet *rs, const RaBatchEvent *event,
 								const RaScore *score);
 
@@ -56,6 +57,14 @@ static inline bool
 is_allow_rule(const RaRule *rule)
 {
 	return rule->decides && rule->decision == RA_APPROVE && rule->priority > 0;
+}
+
+/* Is the rule an active limit that can be evaluated? */
+static inline bool
+is_watched_limit(const RaRule *rule)
+{
+	return rule->limit.adds != NULL && rule->limit.feature != NULL && rule->status == RA_RULE_ACTIVE &&
+		!rule->suspended;
 }
 
 void
@@ -87,6 +96,10 @@ ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *r
 
 	if (event->verdict->denied)
 		return;
+
+	/* the payments that have come since did not count the row */
+	if (event->relinked)
+		event->overtaken_at = Max(event->row.time, GetCurrentTimestamp());
 	for (int r = 0; r < rs->nrules; r++)
 	{
 		if (reaches_later(rs, &rs->rules[r], event) && fires_later(stream, event, r, results))
@@ -104,7 +117,7 @@ reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event
 	const RaFeatureSet *fs = &rs->fs;
 	bool		reaches = false;
 
-	if (!ra_rule_denies(rs, rule) || rule->is_limit || rule->models != NULL || rule->changing)
+	if (!ra_rule_denies(rs, rule) || rule->is_limit != event->relinked || rule->models != NULL || rule->changing)
 		return false;
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 	{
@@ -190,37 +203,58 @@ ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *sc
 
 	counts->scored++;
 	counts->passed += score != NULL && score->decision == RA_DENY && event->verdict != NULL &&
-		!event->verdict->denied && !event->verdict->confirms;
+		!event->verdict->denied && !event->verdict->confirms && !event->relinked;
 	counts->weight++;
 	counts->approved += is_approved_by_rule(rs, event, score);
 
-	if (!rs->has_limits || !event->arrived)
-		return;
-	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	for (const RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->limit.adds != NULL && rule->status == RA_RULE_ACTIVE && !rule->suspended)
-			count_for_limit(rs, rule);
+		if ((event->arrived || event->released) && is_watched_limit(rule))
+			ra_inputs_count_for_limit(&rs->fs, rule->expr.id, classify_row(rs, rule));
 	}
 }
 
-/* If the stored event passes a limit's filter, count the sign of its amount */
-static void
-count_for_limit(const RaRuleSet *rs, const RaRule *rule)
+void
+ra_outcomes_count_update(RaStream *stream, const RaBatchEvent *event)
+{
+	RaRuleSet  *rs = stream->rs;
+	RaFeatureSet *fs = &rs->fs;
+
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		const RaValue *measures;
+
+		if (!is_watched_limit(rule) || !event->usable || !event->row.timed || event->released)
+			continue;
+		measures = event->measures[fs->lookups[rule->limit.feature->lookup].entity];
+		if (measures == NULL || !ra_value_counts(&measures[rule->limit.feature->measure]))
+			continue;
+		ResetExprContext(fs->econtext);
+		ra_row_store(fs, &event->old);
+		if (classify_row(rs, rule) == RA_ROW_FILTERED)
+			ra_inputs_count_for_limit(fs, rule->expr.id,
+									  event->row.time <= ra_feature_lower(rule->limit.feature, event->came) ?
+									  RA_ROW_LATE : RA_ROW_COUNTED);
+	}
+}
+
+/* Return what a limit makes of the stored row */
+static RaLimitRow
+classify_row(const RaRuleSet *rs, const RaRule *rule)
 {
 	MemoryContext cxt = CurrentMemoryContext;
+	volatile RaLimitRow result = RA_ROW_EMPTY;
 
 	PG_TRY();
 	{
 		RaIdentity	caller;
 		bool		isnull;
-		int			sign = 0;
 
 		ra_become_to_evaluate(rule->owner, &rs->nature, &caller);
-		if (ra_condition_holds(rs, rule->limit.filter, &isnull))
-			sign = ra_condition_holds(rs, rule->limit.adds, &isnull) ? 1 :
-				ra_condition_holds(rs, rule->limit.refunds, &isnull) ? -1 : 0;
+		result = !ra_condition_holds(rs, rule->limit.filter, &isnull) ? RA_ROW_FILTERED :
+			ra_condition_holds(rs, rule->limit.adds, &isnull) ? RA_ROW_COUNTED :
+			ra_condition_holds(rs, rule->limit.refunds, &isnull) ? RA_ROW_REFUND : RA_ROW_EMPTY;
 		ra_unbecome(&caller);
-		ra_inputs_count_amount(&rs->fs, rule->expr.id, sign);
 	}
 	PG_CATCH();
 	{
@@ -230,6 +264,7 @@ count_for_limit(const RaRuleSet *rs, const RaRule *rule)
 		ra_trial_failed(&failure, cxt);
 	}
 	PG_END_TRY();
+	return result;
 }
 
 /* Has an allow rule fired for the event, in the worker or else in the screen? */

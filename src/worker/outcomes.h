@@ -26,4 +26,7 @@ extern void ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const
 extern void ra_outcomes_begin(RaStream *stream);
 extern void ra_outcomes_end(RaStream *stream);
 
+/* Count an UPDATE that lets a row pass the filter of a limit.  Call in a trial. */
+extern void ra_outcomes_count_update(RaStream *stream, const RaBatchEvent *event);
+
 #endif							/* RA_WORKER_OUTCOMES_H */

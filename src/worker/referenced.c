@@ -8,7 +8,8 @@
  * today's rate only today's payments.
  *
  * All windows that use the reference are invalidated instead if those rows are too many, cannot be
- * found through an index, or may now belong to another entity.
+ * found through an index, or may now belong to another entity.  In the last case, as when an order
+ * gets its customer after the payment, recent rows are also checked against the limits again.
  */
 #include "postgres.h"
 
@@ -18,11 +19,14 @@
 #include "utils/lsyscache.h"
 
 #include "base/guc.h"
+#include "capture/verdict.h"
 #include "features/load/table_rows.h"
 #include "features/overlay/reference_changes.h"
 #include "features/reference/query.h"
 #include "features/reference/table_index.h"
 #include "features/update/apply.h"
+#include "rules/newrow/raised.h"
+#include "rules/score/lifecycle.h"
 #include "worker/referenced.h"
 
 /*
@@ -38,15 +42,16 @@ static RaSkipEvent skip_later;
 static bool misses_removal(RaFeed *feed, const RaReference *reference, uint64 next);
 static bool is_removal(const RaFeatureSet *fs, const RaReference *reference,
 					   const RaBatchEvent *event);
-static bool mend_reference(RaFeed *feed, const RaReference *reference, Snapshot snapshot,
-						   RaSkipEvent skip);
+static bool mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference,
+						   Snapshot snapshot, RaSkipEvent skip);
+static bool is_limited(const RaRuleSet *rs, const RaReference *reference, const RaRow *row);
 static void note_new_rows(const RaFeed *feed, RaSkipEvent skip);
 static RaSkipVerdict skip_new_row(int32 stream_id, uint64 key, TransactionId xmin);
 static bool has_key_index(const RaFeatureSet *fs, const RaReference *reference);
 
 
 void
-ra_referenced_mend(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
+ra_referenced_mend(const RaRuleSet *rs, RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 {
 	const RaFeatureSet *fs = feed->fs;
 	uint32		invalid = 0;
@@ -57,8 +62,9 @@ ra_referenced_mend(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 
 		if (reference->in_windows == NULL)
 			continue;
-		if ((reference->in_entity && misses_removal(feed, reference, ra_as_of(snapshot).next)) ||
-			!mend_reference(feed, reference, snapshot, skip))
+		if (reference->in_entity && misses_removal(feed, reference, ra_as_of(snapshot).next))
+			invalid |= 1U << i;
+		if (!mend_reference(rs, feed, reference, snapshot, skip))
 			invalid |= 1U << i;
 	}
 	if (invalid != 0)
@@ -120,7 +126,8 @@ is_removal(const RaFeatureSet *fs, const RaReference *reference, const RaBatchEv
  * use the reference must be invalidated instead.
  */
 static bool
-mend_reference(RaFeed *feed, const RaReference *reference, Snapshot snapshot, RaSkipEvent skip)
+mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, Snapshot snapshot,
+			   RaSkipEvent skip)
 {
 	RaFeatureSet *fs = feed->fs;
 	const RaReference *first = ra_reference_first(fs, reference);
@@ -163,20 +170,42 @@ mend_reference(RaFeed *feed, const RaReference *reference, Snapshot snapshot, Ra
 	if (level >= 0)
 		AtEOXact_GUC(false, level);
 
-	/* the former entity of a row cannot be computed any more */
-	if (too_many || (reference->in_entity && rows != NIL))
-		return false;
 	foreach(lc, rows)
 	{
-		RaBatchEvent *event = ra_feed_add(feed);
+		const RaRow *row = lfirst(lc);
+		RaBatchEvent *event;
+
+		if (reference->in_entity && !is_limited(rs, reference, row))
+			continue;
+		event = ra_feed_add(feed);
 
 		/* the windows may or may not hold this row already; see overtaken.c */
 		event->xid = ra_as_of(snapshot).next - 1;
 		event->usable = event->again = true;
 		event->op = RA_OP_UPDATE;
-		event->old = event->row = *(RaRow *) lfirst(lc);
+		event->old = event->row = *row;
+		event->score = event->relinked = reference->in_entity;
+		if (!event->relinked)
+			continue;
+		event->verdict = palloc(sizeof(RaVerdict));
+		*event->verdict = (RaVerdict) {.rescore = true, .raised = true};
 	}
-	return true;
+
+	/* the former entity of a row cannot be computed any more */
+	return !too_many && !(reference->in_entity && rows != NIL);
+}
+
+/* Is the row in the present window of an active limit whose entity depends on the reference? */
+static bool
+is_limited(const RaRuleSet *rs, const RaReference *reference, const RaRow *row)
+{
+	for (const RaRule *rule = rs->rules; row->timed && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->status == RA_RULE_ACTIVE && ra_limit_is_joined(rs, rule, 1U << (reference - rs->fs.references)) &&
+			!ra_has_left_window(rule, row->time))
+			return true;
+	}
+	return false;
 }
 
 /* Prepare skip_new_row().  "skip" identifies the rows of later batches, and may be NULL. */

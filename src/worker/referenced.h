@@ -8,8 +8,9 @@
 #include "postgres.h"
 
 #include "features/update/feed.h"
+#include "rules/load/ruleset.h"
 
 /* Add events to the batch that compute again what feed->reference_changes may have changed */
-extern void ra_referenced_mend(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
+extern void ra_referenced_mend(const RaRuleSet *rs, RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
 
 #endif							/* RA_WORKER_REFERENCED_H */

@@ -34,6 +34,7 @@
 #include "rules/load/models.h"
 #include "rules/newrow/raised.h"
 #include "rules/score/guard.h"
+#include "rules/score/lifecycle.h"
 #include "worker/batch.h"
 #include "worker/outcomes.h"
 #include "worker/referenced.h"
@@ -125,11 +126,13 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_guard_begin(rs);
 	ra_waking_publish(stream->stream_id, rs->fs.version, find_quiet_events(rs));
 
+	if (rs->lifecycle.declared)
+		ra_events_follow_lifecycle(stream);
 	ra_inputs_count_nulls(rs, &stream->feed);
 	ra_outcomes_begin(stream);
 	ra_events_settle(stream);
 	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
-	ra_referenced_mend(&stream->feed, snapshot, skip);
+	ra_referenced_mend(rs, &stream->feed, snapshot, skip);
 	ra_scoring_identify(stream);
 	ra_verdicts_begin(&verdicts, stream);
 	ra_apply(&stream->feed, snapshot, skip);
@@ -146,6 +149,8 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_batch_look_ahead(&stream->feed, results, event_cxt);
 	for (e = 0; e < stream->feed.nevents; e++)
 	{
+		if (rs->has_limits && stream->feed.events[e].op == RA_OP_UPDATE)
+			ra_outcomes_count_update(stream, &stream->feed.events[e]);
 		if (!stream->feed.events[e].score)
 			continue;
 		CHECK_FOR_INTERRUPTS();
@@ -153,7 +158,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 			ra_apply_prefetch(&stream->feed, e);
 		if (group.n == 0)
 			MemoryContextReset(event_cxt);
-		if (stream->feed.events[e].overtaken)
+		if (stream->feed.events[e].overtaken || stream->feed.events[e].relinked)
 			look_later(stream, &stream->feed.events[e], results);
 		if (keep_verdict(stream, &verdicts, &stream->feed.events[e], results, &score) ||
 			!add_event(stream, &group, &stream->feed.events[e], results))
@@ -194,7 +199,7 @@ find_quiet_events(const RaRuleSet *rs)
 	for (int i = 0; i < rs->nrules; i++)
 		any_active |= rs->rules[i].status == RA_RULE_ACTIVE;
 	return RA_QUIET_SCREENED | (any_active ? 0 : RA_QUIET_INSERTS) |
-		(any_active && rs->rescored != NIL ? 0 : RA_QUIET_CHANGES);
+		(any_active && (rs->rescored != NIL || rs->lifecycle.declared) ? 0 : RA_QUIET_CHANGES);
 }
 
 static int
@@ -246,6 +251,7 @@ take_screened_alerts(RaStream *stream)
 		switch (verdict->alert)
 		{
 			case RA_VERDICT_NONE:
+			case RA_VERDICT_APPROVED:
 				break;
 			case RA_VERDICT_RAISED:
 				stream->batch.alerts++;
@@ -369,12 +375,19 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	/* the row has met its limits when it was stored; by now, a maximum may have been lowered */
 	ra_idle_limits(rs, event->verdict != NULL && !event->verdict->denied &&
 				   !event->verdict->confirms && !event->verdict->raised);
+
+	/* but a reference may have found its entity only since */
+	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
+		rule->idle = event->relinked ? !rule->is_limit : rule->idle && !ra_limit_is_joined(rs, rule, PG_UINT32_MAX);
 	ra_score_predicted(rs, score);
 	ra_timers_owe(rs, &event->row, score);
 	ra_idle_limits(rs, false);
 	note_scored(stream, event, score);
 	if (event->verdict != NULL && event->verdict->raised && score->decision != RA_DENY &&
 		!(rs->has_reviews && score->decision == RA_REVIEW))
+		return;
+	if (event->verdict != NULL && event->verdict->alert == RA_VERDICT_APPROVED &&
+		score->decision != RA_DENY)
 		return;
 	if (event->verdict != NULL && !event->verdict->rescore)
 		may_be_higher = compare_with_screen(rs, event->verdict, score);
@@ -540,6 +553,10 @@ ra_scoring_identify(RaStream *stream)
 		if (event->op == RA_OP_UPDATE && !event->score && !event->gone && !event->again &&
 			!stream->feed.settled && !stream->feed.forget)
 			changed = ra_changed_columns(&rs->fs, &event->old, &event->row);
+
+		/* a later change in this batch may have made the row a draft again */
+		if (event->score && ra_is_draft(rs, &event->row))
+			event->score = false;
 		if (!event->row.timed && event->score)
 		{
 			event->score = false;

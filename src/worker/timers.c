@@ -216,7 +216,7 @@ ra_timers_set(RaStream *stream)
 	{
 		const RaBatchEvent *event = &stream->feed.events[e];
 
-		if (stream->rs->nstages == 0 || !ra_has_arrived(event))
+		if (stream->rs->nstages == 0 || !(ra_has_arrived(event) || (event->released && event->row.timed)))
 			continue;
 		add_timer(&added, fs, &event->row, 0);
 		note_due(fs->stream_id, due_at(event->row.time, stream->rs->stages[0]));

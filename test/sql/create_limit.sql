@@ -122,29 +122,14 @@ INSERT INTO cl_mark VALUES (10, 2, -5000, 1), (11, 2, 5900, 1) RETURNING id, dec
 SELECT alter_screen('cl_mark', decision_column => '', on_deny => 'error') IS NOT NULL;
 INSERT INTO cl_mark VALUES (12, 2, 1, 1);
 
--- claim: a limit on amounts that are mostly negative is reported, and both remedies end that
+-- claim: a limit on amounts that are mostly negative is warned of, and both remedies end that
 CALL make('cl_ledger');
 INSERT INTO cl_ledger SELECT i, i, CASE WHEN i % 10 = 0 THEN 2000 ELSE -i END FROM generate_series(1, 200) i;
-ANALYZE cl_ledger;
-CREATE VIEW sign_findings AS SELECT object, description FROM check_setup() WHERE name = 'limit' AND object LIKE 'cl_ledger%';
 SELECT create_limit('cl_ledger', 'daily', 'card', 'amount', '1 day', 1000);
-TABLE sign_findings;
--- the statistics tell about the rows, so a monitor gets the finding only if it may read the table
-CREATE ROLE ra_limit_monitor IN ROLE risk_alert_monitor;
-GRANT USAGE ON SCHEMA limited TO ra_limit_monitor;
-SET ROLE ra_limit_monitor;
-SELECT count(*) FROM check_setup() WHERE name = 'limit' AND object = 'cl_ledger.daily';
-RESET ROLE;
-GRANT SELECT ON cl_ledger TO ra_limit_monitor;
-SET ROLE ra_limit_monitor;
-SELECT count(*) FROM check_setup() WHERE name = 'limit' AND object = 'cl_ledger.daily';
-RESET ROLE;
-SELECT remediation FROM check_setup() WHERE object = 'cl_ledger.daily' AND name = 'limit' \gexec
-TABLE sign_findings;
+SELECT risk_alert.alter_limit('cl_ledger', 'daily', amount => '-(amount)');
 INSERT INTO cl_ledger VALUES (201, 201, -1001);
 SELECT alter_limit('cl_ledger', 'daily', amount => 'amount', filter => 'amount > 0');
 SELECT create_limit('cl_ledger', 'turnover', 'card', 'abs(amount)', '1 day', 5000);
-TABLE sign_findings;
 
 -- claim: a limit counts rows without an amount, and its maximum can read a reference
 CALL make('cl_count');
@@ -279,4 +264,4 @@ DELETE FROM risk_alert.alert WHERE stream LIKE 'cl\_%';
 DELETE FROM risk_alert.refused_event WHERE stream LIKE 'cl\_%';
 SET client_min_messages = warning;
 DROP SCHEMA limited CASCADE;
-DROP ROLE ra_limit_admin, ra_limit_analyst, ra_limit_monitor;
+DROP ROLE ra_limit_admin, ra_limit_analyst;

@@ -22,7 +22,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('exempt: configuration and its history', 'feature: value filter since entity_sql lookup_sql;
         reference: match order_by;
         model: inputs; model_file: content names; proposal: change base definition screens;
-        dropped_screen: screens; stream_option: label; rule: condition former_condition reason entity_sql;
+        dropped_screen: screens; stream_option: label amount_sql parties party_kinds draft paid void forced;
+        rule: condition former_condition reason entity_sql;
         rule_set: definition; audit_entry: kind object action detail'),
     ('exempt: published sanctions lists', 'sanctioned_names: list entry name main_name kind birth_dates countries
         programmes identifiers identifier_keys; sanctions_cause: entry name; sanctions_list: list last_entries;
@@ -50,7 +51,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         rule: severity status decision; alert_event: decision; cluster_stream: scope;
         accepted_cause: name; lapse: name state level reported; api_key: hash;
         clearance: version; snooze: pairs; case_file: outcome; case_change: action;
-        review: state on_timeout; stream_option: on_review_timeout; confirmed_event: key_digest'),
+        review: state on_timeout parties terms; stream_option: on_review_timeout; confirmed_event: key_digest'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;

@@ -84,9 +84,9 @@ SELECT seq_tup_read + idx_tup_fetch < 20000 AS few_were_read, (SELECT sum(score)
 COMMIT;
 
 -- claim: a session that has stored many rows gives their memory back
-SELECT sum(total_bytes) AS before FROM pg_backend_memory_contexts \gset
+SELECT sum(used_bytes) AS before FROM pg_backend_memory_contexts \gset
 INSERT INTO sb_grown SELECT i, i FROM generate_series(10001, 30000) i;
-SELECT sum(total_bytes) - :before < 1000000 AS given_back FROM pg_backend_memory_contexts;
+SELECT sum(used_bytes) - :before < 1000000 AS given_back FROM pg_backend_memory_contexts;
 SELECT risk_alert.unwatch('sb_grown');
 DROP TABLE sb_grown;
 DROP FUNCTION sb_analyze;

@@ -24,17 +24,22 @@ CREATE TABLE risk_alert.review (
     unfinished    int NOT NULL DEFAULT 0,
     obstacle      text,
     error         text,
+    wait          bigint NOT NULL DEFAULT 0,
+    terms         bytea,
+    in_force_until timestamptz,
+    parties       bytea,
     PRIMARY KEY (stream_id, event_id)
 );
 CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
 CREATE INDEX review_waiting ON risk_alert.review (deadline) WHERE state = 'waiting';
 CREATE INDEX review_key ON risk_alert.review USING hash (event_key);
+CREATE INDEX review_terms ON risk_alert.review (terms) WHERE terms IS NOT NULL;
 COMMENT ON TABLE risk_alert.review IS 'payments that wait or have waited for a verdict; see view reviews';
 COMMENT ON COLUMN risk_alert.review.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.review.event_id IS 'the key in a form that fits an index, as in table alert_event';
 COMMENT ON COLUMN risk_alert.review.event_key IS 'key of the payment';
 COMMENT ON COLUMN risk_alert.review.event_time IS 'its event time when the review began';
-COMMENT ON COLUMN risk_alert.review.state IS 'waiting, approved or denied';
+COMMENT ON COLUMN risk_alert.review.state IS 'waiting, approved or denied; voided if the payment became void or a draft while it waited';
 COMMENT ON COLUMN risk_alert.review.waiting_since IS 'when the payment was marked for review';
 COMMENT ON COLUMN risk_alert.review.deadline IS 'when `on_timeout` applies';
 COMMENT ON COLUMN risk_alert.review.on_timeout IS 'approve or deny';
@@ -46,6 +51,11 @@ COMMENT ON COLUMN risk_alert.review.revision IS 'how often a change of the payme
 COMMENT ON COLUMN risk_alert.review.unfinished IS 'attempts at the deadline that have not returned, including a running one';
 COMMENT ON COLUMN risk_alert.review.obstacle IS 'why the latest attempt has failed';
 COMMENT ON COLUMN risk_alert.review.error IS 'the message of its error, which may quote values';
+COMMENT ON COLUMN risk_alert.review.wait IS 'as in table alert_event: negative if the payment could not wait in its row, else 0';
+COMMENT ON COLUMN risk_alert.review.terms IS 'of such a payment, a digest by which its retry is known; NULL once that has passed';
+COMMENT ON COLUMN risk_alert.review.in_force_until IS 'until when the review decides about a retry';
+COMMENT ON COLUMN risk_alert.review.parties IS 'a digest of the parties when the review began, if one is a column of a reference';
+COMMENT ON INDEX risk_alert.review_terms IS 'finds the review of a retry';
 COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';
 COMMENT ON INDEX risk_alert.review_waiting IS 'finds the waiting payments';
 COMMENT ON INDEX risk_alert.review_key IS 'finds the review of a payment';
@@ -53,17 +63,17 @@ SELECT pg_catalog.pg_extension_config_dump('risk_alert.review', '');
 
 CREATE VIEW risk_alert.reviews AS
     SELECT s.name AS stream, r.event_key, e.alert_id, r.state, r.deadline, r.decided_by, r.decided_at, c.note,
-           r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount
+           r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount, r.wait < 0 AS refused
       FROM risk_alert.review r
       JOIN risk_alert.stream s USING (stream_id)
       LEFT JOIN risk_alert.alert_event e
-        ON (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, 0)
+        ON (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
       LEFT JOIN risk_alert.alert_change c USING (change_id);
 COMMENT ON VIEW risk_alert.reviews IS 'the payments that wait for a verdict or have got one, one row for each';
 COMMENT ON COLUMN risk_alert.reviews.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.reviews.event_key IS 'key of the payment';
 COMMENT ON COLUMN risk_alert.reviews.alert_id IS 'the alert that has the payment; NULL until the worker has written it';
-COMMENT ON COLUMN risk_alert.reviews.state IS 'waiting, approved or denied';
+COMMENT ON COLUMN risk_alert.reviews.state IS 'waiting, approved or denied; voided if the payment became void or a draft while it waited';
 COMMENT ON COLUMN risk_alert.reviews.deadline IS 'when `on_timeout` applies';
 COMMENT ON COLUMN risk_alert.reviews.decided_by IS 'the analyst; NULL while it waits, or if the deadline has decided';
 COMMENT ON COLUMN risk_alert.reviews.decided_at IS 'when the verdict was given';
@@ -74,6 +84,50 @@ COMMENT ON COLUMN risk_alert.reviews.event_time IS 'its event time';
 COMMENT ON COLUMN risk_alert.reviews.score IS 'its score';
 COMMENT ON COLUMN risk_alert.reviews.rules IS 'the rules that fired for it';
 COMMENT ON COLUMN risk_alert.reviews.event_amount IS 'its amount, if the stream has one';
+COMMENT ON COLUMN risk_alert.reviews.refused IS 'true if the payment could not wait in its row, so that the application must repeat it';
+
+CREATE FUNCTION risk_alert_internal._check_holds(s risk_alert.stream, OUT description text, OUT detail text, OUT remedy text)
+    RETURNS SETOF record
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    marks record;
+    o risk_alert.stream_option;
+BEGIN
+    SELECT * INTO marks FROM risk_alert_internal._denial_marks(s);
+    SELECT * INTO o FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id;
+    IF o.review_within IS NULL THEN
+        RETURN;
+    ELSIF risk_alert_internal._has_lifecycle(s.stream_id) AND marks.columns IS NULL THEN
+        RETURN QUERY VALUES (format('no payment of stream "%s" waits for a verdict yet', s.name), 'That takes a screen.',
+                             format('SELECT risk_alert.add_screen(%L, on_deny => ''error'')', s.name));
+    ELSIF NOT risk_alert_internal._has_lifecycle(s.stream_id) AND marks.decision IS NULL THEN
+        RETURN QUERY VALUES (format('no payment of stream "%s" waits for a verdict yet', s.name),
+                             'That takes a screen with a decision_column or a result_column, or a life cycle.',
+                             'Give it one with risk_alert.add_screen(), risk_alert.alter_screen() or risk_alert.set_lifecycle().');
+    ELSIF o.paid IS NULL AND marks.decision IS NOT NULL THEN
+        RETURN QUERY VALUES (format('the reviews of stream "%s" hold no money by themselves', s.name),
+                             'Nothing says which rows are paid, so the application can pay one that waits or is denied.',
+                             'Pass that condition as paid to risk_alert.set_lifecycle(). If every row is paid at once, it is ''true''.');
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_holds(risk_alert.stream) IS 'internal: why the reviews of a stream hold no money, if so';
+
+CREATE FUNCTION risk_alert_internal._warn_of_holds(s risk_alert.stream) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    finding record;
+BEGIN
+    FOR finding IN SELECT * FROM risk_alert_internal._check_holds(s) LOOP
+        RAISE WARNING USING MESSAGE = finding.description, DETAIL = finding.detail, HINT = finding.remedy;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_holds(risk_alert.stream) IS 'internal: warns if the reviews of a stream hold no money';
 
 -- Within a change of a stream.  NULL keeps an option, and a length of 0 switches reviews off.
 CREATE FUNCTION risk_alert_internal._change_reviews(s risk_alert.stream, within interval, on_timeout text) RETURNS void
@@ -100,10 +154,8 @@ BEGIN
     END IF;
     o.on_review_timeout := CASE WHEN o.review_within IS NOT NULL THEN COALESCE(on_timeout, o.on_review_timeout, 'deny') END;
     PERFORM risk_alert_internal._store_options(o);
-    IF within > '0' AND (risk_alert_internal._denial_marks(s)).decision IS NULL THEN
-        RAISE WARNING 'no payment of stream "%" waits for a verdict yet', s.name
-            USING DETAIL = 'That takes a screen with a decision_column or a result_column.',
-                  HINT = 'Give it one with risk_alert.add_screen() or risk_alert.alter_screen().';
+    IF within > '0' THEN
+        PERFORM risk_alert_internal._warn_of_holds(s);
     END IF;
 END
 $$;
@@ -126,6 +178,7 @@ BEGIN
                 CASE WHEN unscored_change THEN 'deny' ELSE by_default END, moment + within)
         ON CONFLICT (stream_id, event_id) DO UPDATE
            SET (event_time, state, revision, decided_by, decided_at, change_id) = (at, 'waiting', t.revision + 1, NULL, NULL, NULL),
+               (wait, terms, in_force_until, parties) = (0, NULL, NULL, NULL),
                (waiting_since, deadline, due_at, unfinished, obstacle, error) = (
                    SELECT k.waiting_since, k.deadline, k.due_at, k.unfinished, k.obstacle, k.error
                      FROM unnest(ARRAY[CASE t.state WHEN 'waiting' THEN t ELSE excluded END]) k),
@@ -170,12 +223,49 @@ CREATE FUNCTION risk_alert_internal._repeat_verdict(of_stream int, key text) RET
 AS $$
 BEGIN
     UPDATE risk_alert.review r SET due_at = clock_timestamp()
-     WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND r.state <> 'waiting';
+     WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND r.state IN ('approved', 'denied');
     RETURN FOUND;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._repeat_verdict(int, text) IS
     'internal: has the verdict of a payment written to its row again; false if it has none';
+
+CREATE FUNCTION risk_alert_internal._void_review(of_stream int, key text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    UPDATE risk_alert.review r SET (state, due_at, decided_at, unfinished, obstacle, error) = ('voided', NULL, clock_timestamp(), 0, NULL, NULL)
+     WHERE (r.stream_id, r.event_id, r.state) = (of_stream, risk_alert_internal._event_id(key), 'waiting');
+    RETURN FOUND;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._void_review(int, text) IS 'internal: ends the review of a payment that will not be made';
+
+-- The review exists.  As in _begin_review(), ON CONFLICT finds it without a predicate lock.
+CREATE FUNCTION risk_alert_internal._note_parties(of_stream int, key text, digest bytea) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    INSERT INTO risk_alert.review VALUES (of_stream, risk_alert_internal._event_id(key), key, now(), 'voided', now(), now(), 'deny')
+        ON CONFLICT (stream_id, event_id) DO UPDATE SET parties = digest;
+    RETURN FOUND;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._note_parties(int, text, bytea) IS 'internal: records the parties of a review that has just begun';
+
+CREATE FUNCTION risk_alert_internal._has_other_parties(of_stream int, key text, digest bytea) RETURNS bool
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN EXISTS (SELECT FROM risk_alert.review r
+                    WHERE (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key)) AND r.parties <> digest);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._has_other_parties(int, text, bytea) IS
+    'internal: whether a payment had other parties when its review began';
 
 CREATE FUNCTION risk_alert_internal._review_has_state(of_stream int, key text, wanted text) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -198,10 +288,10 @@ DECLARE
 BEGIN
     LOOP
         SELECT e.alert_id INTO id FROM risk_alert.alert_event e
-         WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, 0);
+         WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait);
         EXIT WHEN FOUND;
-        INSERT INTO risk_alert.alert_event (stream_id, event_key, alert_id, event_time, score, rules, decision)
-            VALUES (r.stream_id, r.event_key, nextval('risk_alert.alert_alert_id_seq'), r.event_time, 0, '{}', 'review')
+        INSERT INTO risk_alert.alert_event (stream_id, event_key, alert_id, event_time, score, rules, decision, wait)
+            VALUES (r.stream_id, r.event_key, nextval('risk_alert.alert_alert_id_seq'), r.event_time, 0, '{}', 'review', r.wait)
             ON CONFLICT DO NOTHING RETURNING alert_id INTO id;
         INSERT INTO risk_alert.alert (alert_id, stream_id, stream, event_key, lead_rule, event_time, last_event_time, score,
                                       decision, severity, rules, reasons, features, rule_set_version)
@@ -273,8 +363,10 @@ BEGIN
                 WHEN bool_or(e.pairs <> '{}' AND a.outcome IS DISTINCT FROM 'false_positive') THEN 'it has a hit on a list'
                 WHEN bool_or(e.decision = 'deny') THEN 'the rules deny it' END INTO objection
       FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
-     WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time) AND e.wait >= 0;
-    IF objection IS NOT NULL THEN
+     WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time) AND (e.wait >= 0 OR e.wait = r.wait);
+
+    -- the retry of a payment that was not stored meets all rules again
+    IF objection IS NOT NULL OR r.wait < 0 THEN
         RETURN objection;
     END IF;
 
@@ -342,7 +434,7 @@ BEGIN
     SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
     IF r.state = 'waiting' THEN
         seen := r.revision;
-        written := risk_alert_internal._write_verdict(s.name, key, wanted);
+        written := CASE WHEN r.wait < 0 THEN wanted ELSE risk_alert_internal._write_verdict(s.name, key, wanted) END;
         is_gone := written IS NULL;
         written := COALESCE(written, wanted);
         SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id) FOR UPDATE;
@@ -360,7 +452,8 @@ BEGIN
     ELSIF r.state <> 'waiting' THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('event "%s" of stream "%s" has been %s already', left(key, 100), s.name, r.state),
-            DETAIL = COALESCE('That was decided by "' || r.decided_by || '".', 'Its deadline has passed.');
+            DETAIL = COALESCE('That was decided by "' || r.decided_by || '".',
+                              CASE r.state WHEN 'voided' THEN 'It will not be paid.' ELSE 'Its deadline has passed.' END);
     ELSIF written <> wanted AND analyst IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('the row of event "%s" is no longer marked for review', left(key, 100)),
@@ -369,7 +462,7 @@ BEGIN
     ELSIF written = 'approve' AND analyst IS NOT NULL AND r.revision <> seen THEN
         RAISE serialization_failure USING
             MESSAGE = format('event "%s" has just been changed', left(key, 100)), HINT = 'Look at it again before you approve it.';
-    ELSIF written = 'approve' AND analyst IS NOT NULL THEN
+    ELSIF written = 'approve' AND analyst IS NOT NULL AND r.wait = 0 THEN
         hit := risk_alert_internal._new_sanctions_hit(s, r, risk_alert_internal._shown_hits(r));
         IF hit IS NOT NULL THEN
             RAISE object_not_in_prerequisite_state USING
@@ -390,7 +483,8 @@ BEGIN
         RETURNING change_id, changed_at INTO STRICT r.change_id, r.decided_at;
     UPDATE risk_alert.review t
        SET (state, due_at, decided_by, decided_at, change_id) = (states ->> written, NULL, analyst, r.decided_at, r.change_id),
-           (unfinished, obstacle, error) = (0, CASE WHEN is_gone THEN 'The row is gone' END, NULL)
+           (unfinished, obstacle, error) = (0, CASE WHEN is_gone THEN 'The row is gone' END, NULL),
+           in_force_until = CASE WHEN t.wait < 0 THEN r.decided_at + (t.deadline - t.waiting_since) END
      WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
     IF analyst IS NOT NULL THEN
         PERFORM risk_alert_internal._confirm_events(ARRAY[of_alert], written = 'deny', key);
@@ -444,7 +538,7 @@ DECLARE
     trouble text := 'A row cannot be locked';
     is_brief bool;
 BEGIN
-    SELECT risk_alert_internal._write_verdict(m.name, t.event_key, 'review') INTO written
+    SELECT CASE WHEN t.wait < 0 THEN 'review' ELSE risk_alert_internal._write_verdict(m.name, t.event_key, 'review') END INTO written
        FROM risk_alert.review t JOIN risk_alert.stream m USING (stream_id) WHERE (t.stream_id, t.event_id) = (of_stream, id);
 
     -- a verdict since the claim has reset the counter
@@ -591,22 +685,35 @@ CREATE FUNCTION risk_alert_internal._event_outcome(stream text, key text) RETURN
 AS $$
     SELECT jsonb_build_object('alert_id', a.alert_id::text, 'outcome', a.outcome, 'review', (
                SELECT jsonb_build_object('state', r.state, 'deadline', r.deadline, 'decided_at', r.decided_at,
-                                         'timed_out', r.state <> 'waiting' AND r.decided_by IS NULL)
+                                         'timed_out', r.state IN ('approved', 'denied') AND r.decided_by IS NULL)
                  FROM risk_alert.review r WHERE (r.stream_id, r.event_id) = (s.stream_id, id)))
       FROM risk_alert.stream s
      CROSS JOIN risk_alert_internal._event_id($2) id
       LEFT JOIN LATERAL (SELECT t.* FROM risk_alert.alert_event e JOIN risk_alert.alert t USING (alert_id)
-                          WHERE (e.stream_id, e.event_id) = (s.stream_id, id) AND e.wait >= 0 AND t.decision <> 'approve'
+                          WHERE (e.stream_id, e.event_id) = (s.stream_id, id) AND t.decision <> 'approve'
+                            AND (e.wait >= 0 OR e.wait = (SELECT r.wait FROM risk_alert.review r WHERE (r.stream_id, r.event_id) = (s.stream_id, id)))
                           ORDER BY e.event_time DESC, e.wait LIMIT 1) a ON true
      WHERE s.name = $1
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_outcome(text, text) IS 'internal: the review and the alert of an event';
 
+CREATE FUNCTION risk_alert_internal._held_status(stream text, key text) RETURNS jsonb
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT jsonb_build_object('event_key', r.event_key, 'score', r.score, 'reasons', NULL,
+                              'decision', CASE r.state WHEN 'approved' THEN 'approve' WHEN 'denied' THEN 'deny' ELSE 'review' END)
+           || risk_alert_internal._event_outcome(r.stream, r.event_key)
+      FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = ($1, $2) AND r.refused
+$$;
+COMMENT ON FUNCTION risk_alert_internal._held_status(text, text) IS 'internal: event_status() of a payment that has a review, but no row';
+
 CREATE FUNCTION risk_alert.event_status(stream text, event_key text) RETURNS jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN (SELECT pg_catalog.to_jsonb(d.*) OPERATOR(pg_catalog.||) risk_alert_internal._event_outcome(stream, d.event_key)
-              FROM risk_alert_internal._stored_decision(stream, event_status.event_key) d);
+    RETURN COALESCE((SELECT pg_catalog.to_jsonb(d.*) OPERATOR(pg_catalog.||) risk_alert_internal._event_outcome(stream, d.event_key)
+                       FROM risk_alert_internal._stored_decision(stream, event_status.event_key) d),
+                    risk_alert_internal._held_status(stream, event_key));
 COMMENT ON FUNCTION risk_alert.event_status(text, text) IS
     'returns a stored event''s present decision, score and reasons, its review, and its alert with the outcome, as JSON. '
-    'Returns NULL if the caller can see no such row';
+    'Returns NULL if the caller can see no such row, unless the payment was held before it could be stored';
 REVOKE ALL ON FUNCTION risk_alert.event_status(text, text) FROM PUBLIC;

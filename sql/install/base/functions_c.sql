@@ -186,6 +186,12 @@ CREATE FUNCTION risk_alert_internal._check_label(stream_id int, label text, sear
 COMMENT ON FUNCTION risk_alert_internal._check_label(int, text, text, oid) IS
     'internal: checks a stream''s label and returns it as it is stored';
 
+CREATE FUNCTION risk_alert_internal._check_option(stream_id int, expression text, search_path text, caller oid, what text)
+    RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_option';
+COMMENT ON FUNCTION risk_alert_internal._check_option(int, text, text, oid, text) IS
+    'internal: checks the amount, a party or a state of a stream, and returns it as it is stored';
+
 CREATE FUNCTION risk_alert_internal._check_reason(stream_id int, reason text, owner oid,
                                                   search_path text DEFAULT 'pg_catalog') RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_reason';

@@ -448,6 +448,15 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_definition(risk_alert.feature) IS 'internal: a feature as definitions have it';
 
+-- The columns are stored as a list, so that a rename reaches them like any expression.
+CREATE FUNCTION risk_alert_internal._parties(list text, kinds text[]) RETURNS jsonb
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT jsonb_object_agg(btrim(p.parts[1]), kinds[p.n]) FROM regexp_matches(list, '(?:"[^"]*"|[^,"])+', 'g') WITH ORDINALITY p (parts, n)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._parties(text, text[]) IS 'internal: the parties of a stream, as alter_stream() takes them';
+
 CREATE FUNCTION risk_alert_internal._definition(of_stream int) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -499,7 +508,10 @@ AS $$
                       WHERE c.stream_id = s.stream_id AND c.scope IS NOT NULL
                         AND risk_alert_internal._citus_kind(s.relation) IS NULL), '{}')
         || COALESCE((SELECT pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(
-                                'entity', risk_alert_internal._column_list(o.entity), 'amount', pg_catalog.quote_ident(o.amount),
+                                'entity', risk_alert_internal._column_list(o.entity),
+                                'amount', COALESCE(o.amount_sql, pg_catalog.quote_ident(o.amount)),
+                                'parties', risk_alert_internal._parties(o.parties, o.party_kinds),
+                                'draft', o.draft, 'paid', o.paid, 'void', o.void, 'forced', o.forced,
                                 'label', o.label, 'label_delay', o.label_delay::text,
                                 'review_within', o.review_within::text, 'on_review_timeout', o.on_review_timeout))
                        FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id), '{}')

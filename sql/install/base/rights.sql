@@ -19,15 +19,16 @@ DECLARE
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()
-                _proposal_conflict() _event_id() _expression_terms()'],
+                _proposal_conflict() _event_id() _parties() _expression_terms()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'risk_alert_internal'],
 
     -- configure
     ['risk_alert_admin',
-     'watch() unwatch() alter_stream() _watch() _unwatch() _alter_stream()
+     'watch() unwatch() alter_stream() _watch() _unwatch() _alter_stream() set_lifecycle() _set_lifecycle()
       screen() add_screen() alter_screen() drop_screen() _add_screen() _alter_screen() _drop_screen()
       create_limit() alter_limit() drop_limit() _change_limit() _drop_limit()
+      _enforce_limit() _try_limit() _trial_query() _query_within()
       create_reference() drop_reference() _create_reference() _drop_reference()
       alter_reference() _alter_reference()
       create_feature() alter_feature() drop_feature()
@@ -84,7 +85,7 @@ DECLARE
     ['risk_alert_admin risk_alert_scorer', 'decide() ingest() update_event()'],
 
     -- score; conditions call in_list() and the like with the rights of their owner
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess() limit_left()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess() limit_left() limit_status()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'limits check_limits() _limit_queries()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() backtest() backtest_events() rule_impact() explain_event()
       explain_name_score() name_score_version() match_names()
@@ -168,7 +169,7 @@ DECLARE
       linked_entities() _linked_entities() _link_columns() _column_text() _link_query() _link_events() _link_step()
       _marked_events()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer',
-     'event_status() _stored_decision() _event_outcome()'],
+     'event_status() _stored_decision() _event_outcome() _held_status()'],
     ['pg_database_owner', 'review confirmed_event audit_entry audit_entry_entry_id_seq'],
 
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts

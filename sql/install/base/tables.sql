@@ -81,7 +81,14 @@ CREATE TABLE risk_alert.stream_option (
     on_review_timeout text,
     set_later   name[],
     late_in_packs name[],
-    payload     name
+    payload     name,
+    amount_sql  text,
+    parties     text,
+    party_kinds text[],
+    draft       text,
+    paid        text,
+    void        text,
+    forced      text
 );
 COMMENT ON TABLE risk_alert.stream_option IS 'the optional settings of streams that have any; see view streams';
 COMMENT ON COLUMN risk_alert.stream_option.stream_id IS 'the stream';
@@ -94,6 +101,13 @@ COMMENT ON COLUMN risk_alert.stream_option.on_review_timeout IS 'approve or deny
 COMMENT ON COLUMN risk_alert.stream_option.set_later IS 'columns that get their values after a row was scored';
 COMMENT ON COLUMN risk_alert.stream_option.late_in_packs IS 'columns that an installed pack expects an UPDATE to set';
 COMMENT ON COLUMN risk_alert.stream_option.payload IS 'column that takes the whole of an event in JSON';
+COMMENT ON COLUMN risk_alert.stream_option.amount_sql IS 'canonical expression of the amount, if that is no column';
+COMMENT ON COLUMN risk_alert.stream_option.parties IS 'canonical list of the columns that say who takes part in a payment';
+COMMENT ON COLUMN risk_alert.stream_option.party_kinds IS 'the kind of each of these';
+COMMENT ON COLUMN risk_alert.stream_option.draft IS 'canonical condition; see set_lifecycle()';
+COMMENT ON COLUMN risk_alert.stream_option.paid IS 'canonical condition; see set_lifecycle()';
+COMMENT ON COLUMN risk_alert.stream_option.void IS 'canonical condition; see set_lifecycle()';
+COMMENT ON COLUMN risk_alert.stream_option.forced IS 'canonical condition; see set_lifecycle()';
 
 -- Which columns a captured event carries; queue rows name their layout
 CREATE TABLE risk_alert.capture_layout (
@@ -898,7 +912,7 @@ BEGIN
         WHEN 'alert DELETE' THEN
             WITH events AS (DELETE FROM risk_alert.alert_event e USING gone g WHERE e.alert_id = g.alert_id RETURNING e.*)
             DELETE FROM risk_alert.review r USING events e
-             WHERE (r.stream_id, r.event_id, r.event_time, 0) = (e.stream_id, e.event_id, e.event_time, e.wait)
+             WHERE (r.stream_id, r.event_id, r.event_time, r.wait) = (e.stream_id, e.event_id, e.event_time, e.wait)
                AND r.state <> 'waiting';
             DELETE FROM risk_alert.alert_change c USING gone g WHERE c.alert_id = g.alert_id;
             counted := risk_alert_internal._counted_through();

@@ -74,7 +74,13 @@ CREATE VIEW risk_alert.streams AS
            o.on_review_timeout,
            o.set_later,
            o.late_in_packs,
-           o.payload
+           o.payload,
+           CASE WHEN reader.sees THEN o.amount_sql END AS amount_sql,
+           risk_alert_internal._parties(o.parties, o.party_kinds) AS parties,
+           CASE WHEN reader.sees THEN o.draft END AS draft,
+           CASE WHEN reader.sees THEN o.paid END AS paid,
+           CASE WHEN reader.sees THEN o.void END AS void,
+           CASE WHEN reader.sees THEN o.forced END AS forced
       FROM risk_alert.stream s
       LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
       LEFT JOIN risk_alert.cluster_stream c ON c.stream_id = s.stream_id
@@ -107,6 +113,12 @@ COMMENT ON COLUMN risk_alert.streams.distributed_by IS 'column that decides whic
 COMMENT ON COLUMN risk_alert.streams.owners IS 'nodes that keep the windows of shared entities; NULL for all';
 COMMENT ON COLUMN risk_alert.streams.entity IS 'columns that an alert is about if its lead rule has no entity';
 COMMENT ON COLUMN risk_alert.streams.amount IS 'column with the money that an event is about';
+COMMENT ON COLUMN risk_alert.streams.amount_sql IS 'the amount, if it is an expression; NULL for monitoring roles';
+COMMENT ON COLUMN risk_alert.streams.parties IS 'the columns that say who takes part in a payment, each with its kind';
+COMMENT ON COLUMN risk_alert.streams.draft IS 'condition that is true for a draft, see set_lifecycle(); NULL for monitoring roles';
+COMMENT ON COLUMN risk_alert.streams.paid IS 'likewise for a payment whose money leaves or has left';
+COMMENT ON COLUMN risk_alert.streams.void IS 'likewise for a payment that will not be made';
+COMMENT ON COLUMN risk_alert.streams.forced IS 'likewise for a row that reports what has happened already';
 COMMENT ON COLUMN risk_alert.streams.label IS
     'condition that is true for a fraud, which backtests and reports use by default; NULL for monitoring roles';
 COMMENT ON COLUMN risk_alert.streams.label_delay IS 'how long after an event its label is known';

@@ -97,26 +97,14 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_screens(risk_alert.stream) IS
     'internal: findings about triggers that screen a stream';
 
--- A limit skips negative amounts as refunds.  Warn if its amount is a column that is mostly negative, according to the
--- planner's statistics, unless the limit's filter reads that column.
-CREATE FUNCTION risk_alert_internal._check_limit_signs(s risk_alert.stream) RETURNS SETOF risk_alert_internal._finding
-    LANGUAGE sql STABLE PARALLEL SAFE
+CREATE FUNCTION risk_alert_internal._check_limit_indexes(s risk_alert.stream) RETURNS SETOF risk_alert_internal._finding
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT DISTINCT 'limit', 'warning', format('%s.%s', s.name, l.name), 'a limit leaves out most rows',
-           format('Column %s is mostly negative, and negative amounts count as refunds.', l.amount),
-           format('SELECT risk_alert.alter_limit(%L, %L, amount => %L) -- if it limits money out; otherwise add %s > 0 to its filter',
-                  s.name, l.name, '-' || l.amount, l.amount)
-      FROM risk_alert.limits l
-      JOIN pg_attribute a ON a.attrelid = s.relation AND quote_ident(a.attname) = l.amount
-      JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace,
-           LATERAL (SELECT * FROM pg_stats x
-                     WHERE x.schemaname = n.nspname AND x.tablename = c.relname AND x.attname = a.attname OFFSET 0) t,
-           LATERAL (SELECT COALESCE(sum(share), 0), COALESCE(sum(share) FILTER (WHERE value LIKE '-%'), 0)
-                      FROM unnest(t.most_common_vals::text::text[], t.most_common_freqs) v (value, share)) common (share, negative),
-           LATERAL (SELECT COALESCE(avg((value LIKE '-%')::int), 0) FROM unnest(t.histogram_bounds::text::text[]) value) rest (negative)
-     WHERE l.stream = s.name AND l.status = 'active' AND l.amount <> ALL (risk_alert_internal._expression_names(l.filter))
-       AND common.negative + (1 - t.null_frac - common.share) * rest.negative > 0.5
+    SELECT 'index', 'warning', format('%s.%s', s.name, l.name), 'a limit lacks an index on a referenced table',
+           'A payment whose entity is not in memory reads the whole table.', i.statement
+      FROM risk_alert_internal._limits l, risk_alert_internal._limit_indexes(l.stream_id, l.name) i
+     WHERE l.stream_id = s.stream_id AND l.status = 'active' AND i.relation <> s.relation
 $$;
-COMMENT ON FUNCTION risk_alert_internal._check_limit_signs(risk_alert.stream) IS
-    'internal: findings about limits on amounts that are mostly negative';
+COMMENT ON FUNCTION risk_alert_internal._check_limit_indexes(risk_alert.stream) IS
+    'internal: findings about limits whose entities cannot be found quickly in referenced tables';

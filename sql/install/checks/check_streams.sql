@@ -38,7 +38,8 @@ BEGIN
             RETURN QUERY SELECT * FROM risk_alert_internal._check_row_security(s);
             RETURN QUERY SELECT * FROM risk_alert_internal._check_capture(s);
             RETURN QUERY SELECT * FROM risk_alert_internal._check_screens(s);
-            RETURN QUERY SELECT * FROM risk_alert_internal._check_limit_signs(s) WHERE sees_values;
+            RETURN QUERY SELECT * FROM risk_alert_internal._check_limit_indexes(s) WHERE sees_values;
+            RETURN QUERY SELECT 'reviews', 'warning', s.name, h.* FROM risk_alert_internal._check_holds(s) h;
             RETURN QUERY SELECT * FROM risk_alert_internal._check_event_order(s);
             RETURN QUERY
                 SELECT f.name, f.level, f.object, f.description,

@@ -116,7 +116,8 @@ BEGIN
     streams := risk_alert_internal._judged_streams();
     PERFORM risk_alert_internal._note_tables(streams);
     DELETE FROM risk_alert.input_stat t
-     WHERE t.reference_id <> 0 AND NOT EXISTS (SELECT FROM risk_alert.reference r WHERE r.reference_id = t.reference_id);
+     WHERE (t.reference_id > 0 AND NOT EXISTS (SELECT FROM risk_alert.reference r WHERE r.reference_id = t.reference_id))
+        OR (t.reference_id < 0 AND NOT EXISTS (SELECT FROM risk_alert.rule r WHERE r.rule_id = t.attnum));
     present := ARRAY(
         SELECT DISTINCT ON (p.stream_id, p.name, p.object)
                ROW(p.stream_id, p.name, COALESCE(p.object, ''), p.state, p.level, p.description, p.detail,

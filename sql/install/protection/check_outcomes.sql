@@ -127,15 +127,6 @@ BEGIN
                       risk_alert_internal._accept_call(c.name, 'override', NULL))
           FROM counted c WHERE c.attnum = -5 AND c.missing_at > clock_timestamp() - interval '1 hour'
          UNION ALL
-        -- see AMOUNTS_OF_LIMIT in src/worker/stats/inputs.c
-        SELECT c.stream_id, 'negative_amounts', r.name::text, 'degraded', 'warning', 'a limit takes most payments for refunds',
-               'Their amounts are negative, so it never refuses them.',
-               format('SELECT amount, filter FROM risk_alert.limits WHERE (stream, name) = (%L, %L) -- then have alter_limit() '
-                      'negate the amount; or, if this is intended: %s', c.name, r.name,
-                      risk_alert_internal._accept_call(c.name, 'negative_amounts', r.name))
-          FROM counted c JOIN risk_alert.rule r ON (r.stream_id, r.rule_id) = (c.stream_id, -100 - c.attnum)
-         WHERE r.status = 'active' AND c.missing_at > clock_timestamp() - interval '1 day'
-         UNION ALL
         SELECT s.stream_id, 'overdue_reviews', NULL, 'degraded', 'error', 'payments still wait after their deadline',
                COALESCE(r.obstacle, 'A row is locked, or no background process is free')
                || CASE WHEN risk_alert_internal._sees_values(s.relation, reader)
@@ -160,5 +151,4 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._outcome_problems(name) IS
-    'internal: rows that were not scored or not denied, rules that override all others, limits on mostly negative amounts, '
-    'and inputs that have turned NULL';
+    'internal: rows that were not scored or not denied, rules that override all others, and inputs that have turned NULL';

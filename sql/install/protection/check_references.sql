@@ -99,6 +99,25 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._row_problems() IS 'internal: references that lack rows';
 
+-- That is so for a table of exceptions, as in COALESCE(raised.maximum, 1000).  A default of false is that of a block list.
+CREATE FUNCTION risk_alert_internal._has_defaults(r risk_alert.reference) RETURNS bool
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    prefix CONSTANT text := quote_ident(r.name) || '.';
+BEGIN
+    RETURN COALESCE((
+        SELECT bool_and((w.tokens[i - 1] LIKE 'COALESCE(%' AND w.tokens[i - 1] NOT LIKE '% false)') IS TRUE)
+          FROM risk_alert_internal._needed_expressions(prefix) e, risk_alert_internal._expression_tokens(e.expression) w (tokens),
+               generate_subscripts(w.tokens, 1) i
+         WHERE e.of_stream = r.stream_id AND (e.kind, e.name) <> ('reference', quote_ident(r.name))
+           AND starts_with(w.tokens[i], prefix)), false);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._has_defaults(risk_alert.reference) IS
+    'internal: do active rules give a default to every column of the reference that they read?';
+
 -- A wrong match looks like a block list without hits, and only a person can tell them apart.  Name screening is exempt,
 -- since it rarely finds a row, and so is a table that has always been empty.  The text has a hash of the match, so that
 -- accepting it covers no other match, and monitoring roles see no literals.
@@ -118,7 +137,7 @@ BEGIN
                          AND i.definition = hashtextextended(r.match, r.relation::oid::bigint)
                          AND risk_alert_internal._table_exists(r.relation) AND r.relation <> 'risk_alert.sanctioned_names'::regclass
                          AND NOT risk_alert_internal._calls(r.match, 'name_score', 'name_score_in_text', 'part_of_hit')
-                    THEN risk_alert_internal._reference_matters(r) END;
+                    THEN risk_alert_internal._reference_matters(r) AND NOT risk_alert_internal._has_defaults(r) END;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unmatched_problems() IS 'internal: references in use that have never found a row';

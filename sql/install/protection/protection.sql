@@ -31,6 +31,7 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._column_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._unusable_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._no_rule_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._limit_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._suspended_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._failure_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._stall_problems();
@@ -176,8 +177,9 @@ DECLARE
     acceptable CONSTANT text[] :=
         '{column_name,damaged_refusal,empty_list,empty_sanctions,feed_dropped,feed_filter,feed_gap,feed_label,feed_partition,feed_rows,'
         'feed_screen,feed_time,feed_unchecked,'
-        'hidden_challenge,hidden_sanctions,inheritance,large_reads,local_time,lost_key,missed_rows,missing_rows,'
-        'negative_amounts,null_input,override,partial_sanctions,rules,skipped,subscription,table_name,unmatched,unread_challenge,valid_from,wait}';
+        'hidden_challenge,hidden_sanctions,inheritance,large_reads,late_rows,local_time,lost_key,missed_rows,missing_rows,'
+        'negative_amounts,null_input,override,partial_sanctions,rules,skipped,subscription,table_name,uncounted,'
+        'unmatched,unread_challenge,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

@@ -265,7 +265,8 @@ DECLARE
     align text := 'ldrrrrrr';
     found jsonb := '{}';
     has_label bool := risk_alert_internal._has_label(stream, label);
-    has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _report_rules.stream AND s.amount IS NOT NULL);
+    has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _report_rules.stream
+                                  AND num_nonnulls(s.amount, s.amount_sql) > 0);
 BEGIN
     IF has_amount THEN
         header := header || '{Amount confirmed}'::text[];

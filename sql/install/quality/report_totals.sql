@@ -28,7 +28,8 @@ CREATE FUNCTION risk_alert_internal._period_figures(stream text, from_time times
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _period_figures.stream AND s.amount IS NOT NULL);
+    has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _period_figures.stream
+                                  AND num_nonnulls(s.amount, s.amount_sql) > 0);
     figures text[];
 BEGIN
     SELECT ARRAY[risk_alert_internal._html_number(COALESCE(sum(d.alerts), 0)::bigint),

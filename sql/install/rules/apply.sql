@@ -83,6 +83,12 @@ BEGIN
                     THEN COALESCE(wanted ->> 'label', '') END,
                COALESCE(wanted ->> 'label_delay', '0')::interval, 'pg_catalog, pg_temp', caller)
      WHERE (here || wanted) ?| '{entity,amount,label,label_delay}';
+    IF wanted -> 'parties' IS DISTINCT FROM here -> 'parties' THEN
+        PERFORM risk_alert_internal._change_parties(s, COALESCE(NULLIF(wanted -> 'parties', 'null'), '{}'), caller);
+    END IF;
+    IF EXISTS (SELECT FROM unnest('{draft,paid,void,forced}'::text[]) k WHERE wanted ->> k IS DISTINCT FROM here ->> k) THEN
+        PERFORM risk_alert_internal._change_lifecycle(s, wanted, 'pg_catalog, pg_temp', caller);
+    END IF;
     IF (wanted -> 'review_within', wanted -> 'on_review_timeout')
        IS DISTINCT FROM (here -> 'review_within', here -> 'on_review_timeout') THEN
         PERFORM risk_alert_internal._change_reviews(s, COALESCE(wanted ->> 'review_within', '0')::interval,
@@ -305,7 +311,7 @@ BEGIN
         what := format('rule "%s"', problem.name);
         RAISE USING ERRCODE = problem.code, MESSAGE = problem.message, HINT = problem.hint;
     END LOOP;
-    what := 'the entity, amount or label';
+    what := 'an option';
     PERFORM risk_alert_internal._apply_options(s, here, wanted, caller);
     what := NULL;
 

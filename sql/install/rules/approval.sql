@@ -74,12 +74,17 @@ AS $$
     ), referring (reference, expression) AS (
         SELECT NULL, expression FROM used
         UNION ALL
+        SELECT NULL, concat(definition ->> 'amount', replace(definition ->> 'parties', '\"', '"'))
+         WHERE definition ?| '{draft,paid,void,forced}'
+        UNION ALL
         SELECT NULL, e.value FROM features, jsonb_each_text(f) e
         UNION ALL
         SELECT r ->> 'name', concat(r ->> 'match', ' ', r ->> 'order_by') FROM jsonb_array_elements(definition -> 'references') r
     )
     SELECT (definition - '{features,models,rules,references,table,stream,audit_share,amount,label,label_delay}'::text[])
            || jsonb_build_object(
+               -- with a life cycle, it decides when a payment is judged again
+               'amount', CASE WHEN definition ?| '{draft,paid,void,forced}' THEN definition -> 'amount' END,
                'references', (SELECT jsonb_agg(r ORDER BY r ->> 'name') FROM jsonb_array_elements(definition -> 'references') r
                                WHERE EXISTS (SELECT FROM referring
                                               WHERE reference IS DISTINCT FROM r ->> 'name'

@@ -41,7 +41,7 @@ BEGIN
             SELECT 'stream', '', jsonb_build_object(
                        'review_at', s.review_at, 'deny_at', s.deny_at, 'suppress', ltrim(s.suppress::text, '@ '),
                        'rescore', risk_alert_internal._column_list(r.columns),
-                       'entity', risk_alert_internal._column_list(o.entity), 'amount', quote_ident(o.amount),
+                       'entity', risk_alert_internal._column_list(o.entity), 'amount', COALESCE(o.amount_sql, quote_ident(o.amount)),
                        'label', o.label, 'label_delay', ltrim(o.label_delay::text, '@ '),
                        'review_within', ltrim(o.review_within::text, '@ '), 'on_review_timeout', o.on_review_timeout)
               FROM (SELECT s.stream_id) t

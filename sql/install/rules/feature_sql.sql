@@ -117,6 +117,7 @@ DECLARE
     own text := array_to_string(ARRAY(SELECT format('%I', k.name) FROM unnest(s.key) k (name)), ', ');
     event text := array_to_string(ARRAY(SELECT format('event.%I', k.name) FROM unnest(s.key) k (name)), ', ');
 BEGIN
+    f := risk_alert_internal._without_drafts(f);
     RETURN format('%I > %s AND %1$I <= %3$s', s.event_time, bounds.since, bounds.until)
         || CASE WHEN f.since IS NOT NULL AND risk_alert_internal._calendar_length(f.since) IS NULL
                 THEN format(E'\n           AND ((%4$s) = (%5$s) OR (%7$s) > ALL ('

@@ -84,9 +84,9 @@ AS $$
         c.arguments[2],
         risk_alert_internal._qualified(s.relation), f.entity[1],
         replace(account.equals, 'OPERATOR(pg_catalog.=)', '='), split_part(f.function, '_', 2),
-        CASE WHEN f.filter IS NOT NULL
-             THEN E'\n     AND ' || risk_alert_internal._with_references(s, '"row"', f.filter, NULL) END)
-      FROM risk_alert_internal._window_bounds(s, f) b,
+        CASE WHEN counted.filter IS NOT NULL
+             THEN E'\n     AND ' || risk_alert_internal._with_references(s, '"row"', counted.filter, NULL) END)
+      FROM risk_alert_internal._without_drafts(f) counted, risk_alert_internal._window_bounds(s, f) b,
            risk_alert_internal._expression_terms(f.value) c,
            pg_attribute e,
            regexp_match(risk_alert_internal._equals(e.atttypid), '^(.*) CAST[(][$]1 AS (.*)[)]$') m (parts),
@@ -113,6 +113,7 @@ DECLARE
     same text := 'true';
     rows text;
 BEGIN
+    f := risk_alert_internal._without_drafts(f);
     IF starts_with(f.function, 'hops_') THEN
         RETURN risk_alert_internal._hops_feature(s, f);
     END IF;

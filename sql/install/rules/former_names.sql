@@ -175,7 +175,8 @@ BEGIN
               FROM unnest('{references,features,models,rules}'::text[]) kind,
                    jsonb_array_elements(v.definition -> kind) WITH ORDINALITY e (o, n)
              GROUP BY kind) k;
-    RETURN risk_alert_internal._translate_attributes(v.definition, '{entity,amount,label,rescore,distributed_by}', plain, labels)
+    RETURN risk_alert_internal._translate_attributes(v.definition, '{entity,amount,label,rescore,distributed_by,draft,paid,void,forced}',
+                                                     plain, labels)
            || COALESCE(result, '{}');
 END
 $$;

@@ -140,6 +140,8 @@ DECLARE
     amount CONSTANT text := '(' || f.value || ')';
     used text := format('COALESCE(%I, 0)', f.name);
     inputs text[];
+    complete text;
+    state CONSTANT record := risk_alert_internal._state_conditions(s.stream_id);
 BEGIN
     IF f.function NOT IN ('sum', 'count') OR maximum IS NULL THEN
         RAISE syntax_error USING MESSAGE = 'amount and maximum must each be one expression';
@@ -154,22 +156,27 @@ BEGIN
         own_filter := '(' || own_filter || ') IS NOT FALSE';
     END IF;
     f.filter := NULLIF(concat_ws(' AND ', CASE WHEN NOT risk_alert_internal._chooses_refunds(f.filter, f.value) THEN amount || ' > 0' END,
-                                 '(' || decision || ') IS DISTINCT FROM ''deny''', '(' || own_filter || ')'), '');
+                                 'NOT ' || state.takes_no_room,
+                                 '((' || decision || ') IS DISTINCT FROM ''deny''' || COALESCE(' OR ' || state.has_left, '') || ')',
+                                 '(' || own_filter || ')'), '');
     f := risk_alert_internal._checked_feature(s, risk_alert_internal._portable_feature(risk_alert_internal._feature_definition(f)),
                                               'pg_catalog, pg_temp', caller);
     feature := risk_alert_internal._feature_definition(f);
 
     -- A stored row that was denied takes no room, but backtests must still show that the limit fires for it.
     IF decision IS NOT NULL THEN
-        used := format('%s + CASE WHEN (%s) = ''deny'' THEN %s ELSE 0 END', used, decision, COALESCE(amount, '1'));
+        used := format('%s + CASE WHEN (%s) = ''deny''%s THEN %s ELSE 0 END', used, decision, ' AND NOT ' || state.has_left,
+                       COALESCE(amount, '1'));
     END IF;
     inputs := array_remove(CASE WHEN f.entity_sql IS NULL THEN ARRAY(SELECT quote_ident(c) FROM unnest(f.entity) c)
                                 ELSE ARRAY[f.entity_sql] END || f.value, NULL);
+    complete := COALESCE('ROW(' || array_to_string(NULLIF(inputs, '{}'), ', ') || ') IS NOT NULL', 'true');
     rule := jsonb_build_object(
         'name', f.name, 'status', given -> 'status', 'decision', 'deny', 'priority', 2147483647,
         'condition', format('risk_alert.over_limit(used => (%s)::numeric, maximum => %s, filter => %s, adds => %s, complete => %s)',
-                            used, maximum, COALESCE(own_filter, 'true'), COALESCE(amount || ' > 0', 'true'),
-                            COALESCE('ROW(' || array_to_string(NULLIF(inputs, '{}'), ', ') || ') IS NOT NULL', 'true')),
+                            COALESCE('CASE WHEN ' || state.takes_no_room || ' THEN 0 ELSE ' || used || ' END', used),
+                            maximum, COALESCE(own_filter, 'true'), COALESCE(amount || ' > 0', 'true'),
+                            concat(state.takes_no_room || ' OR ', complete)),
         'reason', format('{CASE %s WHEN (%s) IS NULL THEN ''the maximum is null'' '
                          'ELSE concat(%s, '' is over the limit of '', %2$s) END}',
                          (SELECT string_agg(format('WHEN NOT ROW(%s) IS NOT NULL THEN %L', i, i || ' is null'), ' ')
@@ -256,6 +263,48 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._renew_limits(risk_alert.stream, regrole) IS
     'internal: adapts the limits of a stream to its screen';
 
+CREATE FUNCTION risk_alert_internal._entity_indexes(stream_id int, feature name) RETURNS TABLE (relation regclass, columns text)
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE ROWS 3 AS 'MODULE_PATHNAME', 'ra_entity_indexes';
+COMMENT ON FUNCTION risk_alert_internal._entity_indexes(int, name) IS
+    'internal: the indexes that a computed entity lacks; a row of NULLs if none could help';
+
+CREATE FUNCTION risk_alert_internal._limit_indexes(of_stream int, limit_name text) RETURNS TABLE (relation regclass, statement text)
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT i.relation, left(risk_alert_internal._create_index(i.relation, '{a}', false), -length('a)')) || i.columns || ')'
+      FROM risk_alert.feature f, risk_alert_internal._entity_indexes(f.stream_id, f.name) i
+     WHERE (f.stream_id, f.name::text) = (of_stream, limit_name) AND f.entity_sql IS NOT NULL
+$$;
+COMMENT ON FUNCTION risk_alert_internal._limit_indexes(int, text) IS 'internal: the statements that create those indexes for a limit';
+
+CREATE FUNCTION risk_alert_internal._check_limit_entity(s risk_alert.stream, limit_name text, is_new bool) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    missing record;
+BEGIN
+    FOR missing IN SELECT * FROM risk_alert_internal._limit_indexes(s.stream_id, limit_name) LOOP
+        IF missing.relation IS NULL AND is_new THEN
+            RAISE feature_not_supported USING
+                MESSAGE = format('no index could find the rows of an entity of limit "%s"', limit_name),
+                DETAIL = 'Each payment would read those of all entities. A part of the entity must read only one table, which '
+                         'equal columns link to the payment, and must call no function of yours that an index lacks.',
+                HINT = 'Store the entity in a column, or give the limit a further part, such as the account.';
+        ELSIF missing.relation IS NOT NULL THEN
+            RAISE WARNING 'table % has no index for limit "%"', risk_alert_internal._qualified(missing.relation), limit_name
+                USING DETAIL = 'A payment whose entity is not in memory reads the whole table.', HINT = missing.statement;
+        END IF;
+    END LOOP;
+    IF NOT FOUND THEN
+        PERFORM risk_alert_internal._warn_of_index(s, limit_name::name);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_limit_entity(risk_alert.stream, text, bool) IS
+    'internal: names the indexes that a limit lacks, and refuses a new entity that none could find';
+
 CREATE FUNCTION risk_alert_internal._change_limit(
         is_new bool, stream_name text, limit_name text, entity_columns text, amount text, window_length interval, maximum text,
         since_text text, filter_text text, new_status text, search_path text, ticket bigint)
@@ -271,7 +320,6 @@ DECLARE
         'filter', filter_text, 'status', new_status,
         'within', risk_alert_internal._interval_text(COALESCE(window_length, risk_alert_internal._calendar_length(since_text)))));
     s risk_alert.stream;
-    finding record;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,name', stream_name, limit_name);
     PERFORM risk_alert_internal._check_length(a.key, a.value) FROM jsonb_each_text(given) a;
@@ -296,19 +344,13 @@ BEGIN
     END IF;
 
     PERFORM risk_alert_internal._put_limit(s, given, search_path, caller);
-    IF given ->> 'status' = 'active' AND (risk_alert_internal._denial_marks(s)).columns IS NULL THEN
-        PERFORM risk_alert_internal._lock_for_screen(s, caller);
-        PERFORM risk_alert_internal._put_screen(s, '{"on_deny": "error", "concurrency": "pending"}', caller);
-        IF EXISTS (SELECT FROM risk_alert.rule r
-                    WHERE r.stream_id = s.stream_id AND r.status = 'active' AND r.name <> limit_name) THEN
-            RAISE NOTICE 'stream "%" has a screen now', s.name
-                USING DETAIL = 'It also refuses the rows that the other active rules deny.';
-        END IF;
+    PERFORM risk_alert_internal._check_limit_entity(s, limit_name, entity_columns IS NOT NULL);
+    IF risk_alert_internal._chooses_refunds(l.filter, l.amount) AND l.filter !~ '> *[(]?0' FROM risk_alert.limits l
+        WHERE (l.stream, l.name) = (s.name, limit_name) THEN
+        RAISE WARNING 'negative amounts make room under limit "%"', limit_name
+            USING DETAIL = 'A refund frees room in its own window, even if its payment is older. So may the reversal of a hold.',
+                  HINT = 'Leave the amount out of the filter, unless that is intended.';
     END IF;
-    PERFORM risk_alert_internal._warn_of_index(s, limit_name::name);
-    FOR finding IN SELECT * FROM risk_alert_internal._check_limit_signs(s) f WHERE f.object = s.name || '.' || limit_name LOOP
-        RAISE WARNING 'limit "%" leaves out most rows', limit_name USING DETAIL = finding.detail, HINT = finding.remediation;
-    END LOOP;
     IF EXISTS (SELECT FROM pg_attribute a JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (a.attrelid, a.attnum)
                 WHERE (a.attrelid, a.attname, a.atttypid) = (s.relation, s.event_time, 'timestamp'::regtype)
                   AND risk_alert_internal._first_name(pg_get_expr(d.adbin, d.adrelid))
@@ -323,6 +365,37 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._change_limit(bool, text, text, text, text, interval, text, text, text, text, text, bigint) IS
     'internal: see create_limit() and alter_limit()';
 
+-- This locks the table, so it comes after the limit has been tried.  "counted" rows have passed the filter in that trial.
+CREATE FUNCTION risk_alert_internal._enforce_limit(stream_name text, limit_name text, counted bigint, left_out bigint, ticket bigint)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
+AS $$
+DECLARE
+    caller CONSTANT regrole := risk_alert_internal._caller(ticket);
+    s CONSTANT risk_alert.stream := risk_alert_internal._lock_stream(stream_name);
+    l risk_alert_internal._limits;
+BEGIN
+    SELECT * INTO l FROM risk_alert_internal._limits t WHERE (t.stream_id, t.name) = (s.stream_id, limit_name);
+
+    -- so that protection does not take a filter that rarely matches for one that never does; see _limit_problems()
+    INSERT INTO risk_alert.input_stat SELECT s.stream_id, -1, l.rule_id, counted, left_out, 0, now() WHERE counted > 0
+        ON CONFLICT DO NOTHING;
+    IF l.status = 'active' AND (risk_alert_internal._denial_marks(s)).columns IS NULL THEN
+        PERFORM risk_alert_internal._lock_for_screen(s, caller);
+        PERFORM risk_alert_internal._put_screen(s, '{"on_deny": "error", "concurrency": "pending"}', caller);
+        IF EXISTS (SELECT FROM risk_alert.rule r
+                    WHERE r.stream_id = s.stream_id AND r.status = 'active' AND r.name <> limit_name) THEN
+            RAISE NOTICE 'stream "%" has a screen now', s.name
+                USING DETAIL = 'It also refuses the rows that the other active rules deny.';
+        END IF;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._enforce_limit(text, text, bigint, bigint, bigint) IS
+    'internal: gives the stream of an active limit a screen, unless it has one';
+
 -- A function with a polymorphic argument needs its body as a string.  It must see the caller's search_path.
 CREATE FUNCTION risk_alert.create_limit(stream text, name text, entity text, amount text DEFAULT NULL, within interval DEFAULT NULL,
                                         maximum anycompatible DEFAULT NULL::text, since text DEFAULT NULL,
@@ -331,13 +404,15 @@ CREATE FUNCTION risk_alert.create_limit(stream text, name text, entity text, amo
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
 AS $$
     SELECT risk_alert_internal._change_limit(true, stream, name, entity, amount, within, maximum::pg_catalog.text, since, filter,
-                                             status, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket())
+                                             status, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+    SELECT risk_alert_internal._enforce_limit($1, $2, t.passing, t.filtered, risk_alert_internal._ticket())
+      FROM risk_alert_internal._try_limit($1, $2) t
 $$;
 COMMENT ON FUNCTION risk_alert.create_limit(text, text, text, text, interval, anycompatible, text, text, text) IS
     'creates a limit: the sum of `amount` over each `entity`''s rows of a window must not exceed `maximum`, which is a '
     'number or the text of an expression. Without `amount`, rows are counted. `within`, `since` and `filter` are as in '
     'create_feature(), and `status` as in create_rule(). If the stream has no screen, it gets one that refuses with an '
-    'error. See doc/limits.md';
+    'error. A notice says what the limit makes of the latest rows. See doc/limits.md';
 REVOKE ALL ON FUNCTION risk_alert.create_limit(text, text, text, text, interval, anycompatible, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_limit(stream text, name text, entity text DEFAULT NULL, amount text DEFAULT NULL,
@@ -347,7 +422,8 @@ CREATE FUNCTION risk_alert.alter_limit(stream text, name text, entity text DEFAU
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
 AS $$
     SELECT risk_alert_internal._change_limit(false, stream, name, entity, amount, within, maximum::pg_catalog.text, since, filter,
-                                             status, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket())
+                                             status, pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+    SELECT risk_alert_internal._enforce_limit($1, $2, NULL, NULL, risk_alert_internal._ticket())
 $$;
 COMMENT ON FUNCTION risk_alert.alter_limit(text, text, text, text, interval, anycompatible, text, text, text) IS
     'changes a limit. The arguments are those of create_limit(); omitted ones keep their values. An empty `amount`, '
@@ -385,9 +461,17 @@ COMMENT ON FUNCTION risk_alert.drop_limit(text, text) IS
     'drops a limit. The screen stays, and so does the limit''s feature if another rule uses it';
 REVOKE ALL ON FUNCTION risk_alert.drop_limit(text, text) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert.limit_status(stream text, name text, entity jsonb,
+                                        OUT maximum numeric, OUT used numeric, OUT "left" numeric, OUT frees_at timestamptz)
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_limit_status';
+COMMENT ON FUNCTION risk_alert.limit_status(text, text, jsonb) IS
+    'returns an entity''s maximum under a limit, what its present window has used, what it can still spend, and when more '
+    'room becomes free. `left` also counts payments that are dated later. `entity` has the columns that the limit''s '
+    'entity and maximum read, as in ''{"card_id": 7}'', or the parts of the entity, as in ''{"account.owner": 7}''';
+REVOKE ALL ON FUNCTION risk_alert.limit_status(text, text, jsonb) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert.limit_left(stream text, name text, entity jsonb) RETURNS numeric
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_limit_left';
 COMMENT ON FUNCTION risk_alert.limit_left(text, text, jsonb) IS
-    'returns how much an entity can still spend under a limit, or how many more rows it may have. `entity` has the '
-    'columns that the limit''s entity and maximum read, as in ''{"card_id": 7}''';
+    'returns how much an entity can still spend under a limit, or how many more rows it may have: `left` of limit_status()';
 REVOKE ALL ON FUNCTION risk_alert.limit_left(text, text, jsonb) FROM PUBLIC;

@@ -116,6 +116,9 @@ BEGIN
             SELECT 'the stream''s label', o.stream_id FROM risk_alert.stream_option o
              WHERE o.stream_id = s.stream_id AND risk_alert_internal._mentions_reference(r.name, o.label)
             UNION ALL
+            SELECT 'the stream''s amount or parties', o.stream_id FROM risk_alert.stream_option o
+             WHERE o.stream_id = s.stream_id AND risk_alert_internal._mentions_reference(r.name, o.amount_sql, o.parties)
+            UNION ALL
             SELECT format('model "%s"', m.name), m.stream_id FROM risk_alert.model m
              WHERE m.stream_id = s.stream_id AND m.status <> 'retired'
                AND risk_alert_internal._mentions_reference(r.name, VARIADIC m.inputs)

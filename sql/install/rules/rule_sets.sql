@@ -45,7 +45,9 @@ AS $$
         || jsonb_strip_nulls(jsonb_build_object('entity', definition -> 'entity', 'amount', definition -> 'amount',
                                                 'label', definition -> 'label', 'label_delay', definition -> 'label_delay',
                                                 'review_within', definition -> 'review_within',
-                                                'on_review_timeout', definition -> 'on_review_timeout'))
+                                                'on_review_timeout', definition -> 'on_review_timeout', 'parties', definition -> 'parties',
+                                                'draft', definition -> 'draft', 'paid', definition -> 'paid',
+                                                'void', definition -> 'void', 'forced', definition -> 'forced'))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._portable(jsonb) IS
     'internal: a stream''s thresholds, features and rules without owners, for other databases';
@@ -216,7 +218,8 @@ BEGIN
         '{"review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
           "features": "ARRAY", "rules": "ARRAY", "models": "array", "files": "array", "references": "array",
           "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string",
-          "review_within": "string", "on_review_timeout": "string"}');
+          "review_within": "string", "on_review_timeout": "string", "parties": "object",
+          "draft": "string", "paid": "string", "void": "string", "forced": "string"}');
     FOR x IN SELECT e FROM jsonb_array_elements(NULLIF(rules -> 'references', 'null')) e LOOP
         PERFORM risk_alert_internal._check_attributes('reference', x,
             '{"name": "STRING", "table": "STRING", "match": "STRING", "order_by": "string", "valid_from": "string"}');
@@ -290,7 +293,8 @@ BEGIN
         'model', ARRAY(SELECT format('%s@%s', e ->> 'name', e ->> attribute)
                          FROM jsonb_array_elements(rules -> 'models') e), 32)
        FROM unnest('{version,status}'::text[]) attribute;
-    RETURN (here - '{models,references,rescore,entity,amount,label,label_delay,review_within,on_review_timeout}'::text[]) || rules
+    RETURN (here - '{models,references,rescore,entity,amount,label,label_delay,review_within,on_review_timeout}'::text[]
+                 - '{parties,draft,paid,void,forced}'::text[]) || rules
            || jsonb_build_object('features', to_jsonb(features), 'rules', to_jsonb(conditions));
 EXCEPTION WHEN OTHERS THEN
     IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN

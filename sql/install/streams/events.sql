@@ -2,12 +2,13 @@
 
 CREATE FUNCTION risk_alert.decide(stream text, event jsonb,
         OUT event_key text, OUT decision text, OUT score int, OUT reasons jsonb, OUT version bigint, OUT duplicate bool,
-        OUT skipped text)
+        OUT skipped text, OUT limit_name text)
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_decide_event';
 COMMENT ON FUNCTION risk_alert.decide(text, jsonb) IS
     'stores an event, given as a JSON object, and returns the decision of the stream''s screen with its reasons and the '
     'version of the rules. A retry with the same key gets the first answer, and `duplicate` is then true. '
-    '`skipped` says what could not be evaluated, so that `on_failure` may have decided. See doc/api.md';
+    '`skipped` says what could not be evaluated, so that `on_failure` may have decided. `limit_name` is the limit that '
+    'has denied the event, if any. See doc/api.md';
 REVOKE ALL ON FUNCTION risk_alert.decide(text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.ingest(stream text, events jsonb) RETURNS bigint

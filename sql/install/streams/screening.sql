@@ -199,7 +199,7 @@ BEGIN
         || ('on_failure=' || NULLIF(given ->> 'on_failure', 'open'))
         || ('skipped_column=' || (parse_ident(given ->> 'skipped_column'))[1])
         || ('result_column=' || (parse_ident(given ->> 'result_column'))[1])
-        || ('updates=' || NULLIF(given ->> 'updates', 'false')), NULL));
+        || CASE WHEN given ->> 'updates' = 'true' OR risk_alert_internal._has_lifecycle(s.stream_id) THEN 'updates=true' END, NULL));
     PERFORM risk_alert_internal._renew_limits(s, caller);
     RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c
              WHERE (c.on_table, c.trigger) = (s.relation, 'risk_alert_screen'));
@@ -207,6 +207,33 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._put_screen(risk_alert.stream, jsonb, regrole) IS
     'internal: creates a screen with these options, and returns its definition';
+
+-- The screen overwrites its decision column, which must not be the application's own status.  A default such as "pending"
+-- only says that no screen has seen the row.
+CREATE FUNCTION risk_alert_internal._check_decision_column(s risk_alert.stream, decision_column text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    c record;
+BEGIN
+    SELECT a.attname, substring(pg_get_expr(d.adbin, d.adrelid), '^''([^'']*)''') AS by_default INTO c
+      FROM pg_attribute a LEFT JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (a.attrelid, a.attnum)
+     WHERE a.attrelid = s.relation AND a.attnum > 0 AND a.attname = (parse_ident(NULLIF(decision_column, '')))[1];
+    IF FOUND AND risk_alert_internal._query_as_owner(s.relation, format(
+        'SELECT count(*) FILTER (WHERE w NOT IN (''approve'', ''challenge'', ''review'', ''deny'')) * 2 > count(*) '
+        'FROM (SELECT btrim(%I::text) FROM %s LIMIT 10000) t (w) WHERE w NOT IN ('''', %L)',
+        c.attname, risk_alert_internal._qualified(s.relation), COALESCE(c.by_default, '')))::bool THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = format('column "%s" has other values than decisions', c.attname),
+            DETAIL = 'The screen would replace them with approve, review or deny.',
+            HINT = format('ALTER TABLE %s ADD %I text -- and name that column. Say what the status means with risk_alert.set_lifecycle().',
+                          risk_alert_internal._qualified(s.relation), risk_alert_internal._free_column(s.relation, 'risk_decision'));
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_decision_column(risk_alert.stream, text) IS
+    'internal: refuses a column for the decision if it is full of other words';
 
 -- Takes the lock of CREATE TRIGGER early, so that the table cannot change after it is checked.
 CREATE FUNCTION risk_alert_internal._lock_for_screen(s risk_alert.stream, caller regrole) RETURNS void
@@ -254,6 +281,7 @@ BEGIN
                                ('result_column', result_column), ('updates', NULLIF(updates, false)::text)) a (name, value)
                  WHERE a.value IS NOT NULL));
     END IF;
+    PERFORM risk_alert_internal._check_decision_column(s, decision_column);
     RETURN risk_alert_internal._put_screen(s, jsonb_build_object(
         'score_column', score_column, 'decision_column', decision_column, 'on_deny', on_deny, 'concurrency', concurrency,
         'timeout', time_limit, 'on_failure', on_failure, 'entities', entities::text, 'skipped_column', skipped_column,
@@ -316,6 +344,7 @@ BEGIN
             DETAIL = format('Replacing it would lose what add_screen() cannot express. It is: %s', options ->> 'trigger'),
             HINT = 'Call drop_screen() and add_screen() in one transaction.';
     END IF;
+    PERFORM risk_alert_internal._check_decision_column(s, NULLIF(decision_column, options ->> 'decision_column'));
     options := options || jsonb_strip_nulls(jsonb_build_object(
         'score_column', score_column, 'decision_column', decision_column, 'on_deny', on_deny, 'concurrency', concurrency,
         'timeout', CASE WHEN time_limit = '0' THEN '' ELSE time_limit::text END, 'on_failure', on_failure,

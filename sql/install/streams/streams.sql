@@ -549,9 +549,9 @@ DECLARE
 BEGIN
     IF cardinality(columns) <> 1 THEN
         RAISE invalid_parameter_value USING
-            MESSAGE = 'amount must be one column',
+            MESSAGE = 'amount must be one column or an expression',
             DETAIL = format('It is "%s".', amount),
-            HINT = 'Store a sum or a converted amount in a generated column, and name that column.';
+            HINT = 'Name one column, or write an expression such as amount + fee.';
     ELSIF type <> ALL ('{smallint,integer,bigint,numeric,real,double precision}'::regtype[]) THEN
         RAISE datatype_mismatch USING
             MESSAGE = format('column "%s" of table %s cannot be the amount', columns[1], fullname),
@@ -573,7 +573,8 @@ CREATE FUNCTION risk_alert_internal._store_options(o risk_alert.stream_option) R
     SET search_path = pg_catalog, pg_temp
 AS $$
     INSERT INTO risk_alert.stream_option
-    SELECT o.* WHERE num_nonnulls(o.entity, o.amount, o.label, o.review_within, o.set_later, o.late_in_packs, o.payload) > 0
+    SELECT o.* WHERE num_nonnulls(o.entity, o.amount, o.label, o.review_within, o.set_later, o.late_in_packs, o.payload,
+                                  o.amount_sql, o.parties, o.draft, o.paid, o.void, o.forced) > 0
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_options(risk_alert.stream_option) IS
     'internal: inserts the options of a stream, if it has any';
@@ -604,8 +605,14 @@ BEGIN
     END IF;
     IF btrim(amount) = '' THEN
         o.amount := NULL;
+        o.amount_sql := NULL;
+    ELSIF regexp_replace(amount, '"[^"]*"', '', 'g') ~ '[-+*/(.:]|[[:<:]]CASE[[:space:]]'
+          AND NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = s.relation AND a.attname = amount) THEN
+        o.amount := NULL;
+        o.amount_sql := risk_alert_internal._check_option(s.stream_id, amount, search_path, caller, 'amount');
     ELSIF amount IS NOT NULL THEN
         o.amount := risk_alert_internal._check_amount(s.relation, amount, caller);
+        o.amount_sql := NULL;
     END IF;
     IF btrim(label) = '' THEN
         o.label := NULL;
@@ -790,8 +797,8 @@ COMMENT ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, t
     'time column. `key` defaults to the primary key, and `name` to the table''s name. `review_at` and `deny_at` are '
     'the score thresholds, and `suppress` is the deduplication period of alerts. With `scope` cluster, features '
     'count the rows of all nodes; `distributed_by` then names a column by which the application chooses the node. '
-    '`entity` names the columns that an alert is about if its lead rule has no entity, and `amount` the column with '
-    'an event''s money. `label` is a condition that is true for a fraud, and `label_delay` says how long after the '
+    '`entity` names the columns that an alert is about if its lead rule has no entity, and `amount` the column or '
+    'expression with an event''s money. `label` is a condition that is true for a fraud, and `label_delay` says how long after the '
     'event that is known; backtests and reports use them by default. See doc/features.md and doc/scale.md';
 REVOKE ALL ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text, text, text, text, text, text, interval) FROM PUBLIC;
 
@@ -917,7 +924,7 @@ CREATE FUNCTION risk_alert_internal._alter_stream(stream_name text, review int, 
                                                   rescored text, scope text, distributed_by text, entity text,
                                                   amount text, label text, label_delay interval, review_within interval,
                                                   on_review_timeout text, set_later text, payload text, time_column text,
-                                                  key_columns text, search_path text, ticket bigint)
+                                                  key_columns text, parties jsonb, search_path text, ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -927,7 +934,7 @@ DECLARE
     s risk_alert.stream;
 BEGIN
     IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay,
-                    review_within, on_review_timeout, set_later, payload, time_column, key_columns) = 0 THEN
+                    review_within, on_review_timeout, set_later, payload, time_column, key_columns, parties) = 0 THEN
         s := risk_alert_internal._lock_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
@@ -953,6 +960,7 @@ BEGIN
     IF num_nonnulls(time_column, key_columns) > 0 THEN
         PERFORM risk_alert_internal._change_identity(s, time_column, key_columns, caller);
         s := risk_alert_internal._find_stream(s.name);
+        PERFORM risk_alert_internal._check_release_time(s, o) FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id;
     END IF;
     IF rescored IS NOT NULL THEN
         PERFORM risk_alert_internal._change_rescore(s, rescored);
@@ -961,6 +969,9 @@ BEGIN
     PERFORM risk_alert_internal._change_options(s, entity, amount, label, label_delay, search_path, caller);
     IF num_nonnulls(review_within, on_review_timeout) > 0 THEN
         PERFORM risk_alert_internal._change_reviews(s, review_within, on_review_timeout);
+    END IF;
+    IF parties IS NOT NULL THEN
+        PERFORM risk_alert_internal._change_parties(s, parties, caller);
     END IF;
     IF set_later IS NOT NULL THEN
         PERFORM risk_alert_internal._change_set_later(s, set_later);
@@ -973,7 +984,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
-    text, text, text, interval, interval, text, text, text, text, text, text, bigint) IS 'internal: see alter_stream()';
+    text, text, text, interval, interval, text, text, text, text, text, jsonb, text, bigint) IS 'internal: see alter_stream()';
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
                                         suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
@@ -981,15 +992,16 @@ CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL,
                                         entity text DEFAULT NULL, amount text DEFAULT NULL, label text DEFAULT NULL,
                                         label_delay interval DEFAULT NULL, review_within interval DEFAULT NULL,
                                         on_review_timeout text DEFAULT NULL, set_later text DEFAULT NULL,
-                                        payload text DEFAULT NULL, event_time text DEFAULT NULL, key text DEFAULT NULL)
+                                        payload text DEFAULT NULL, event_time text DEFAULT NULL, key text DEFAULT NULL,
+                                        parties jsonb DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, scope, distributed_by,
                                              entity, amount, label, label_delay, review_within, on_review_timeout,
-                                             set_later, payload, event_time, key, pg_catalog.current_setting('search_path'),
+                                             set_later, payload, event_time, key, parties, pg_catalog.current_setting('search_path'),
                                              risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                            text, text, text, text, text) IS
+                                            text, text, text, text, text, jsonb) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
     'whose UPDATE has a row scored again; an empty list switches that off. The other arguments are as in '
     'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0. '
@@ -997,6 +1009,7 @@ COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text
     '`on_review_timeout`: deny (the default) or approve. A length of 0 switches that off. `set_later` names the '
     'columns that get their values after a row was scored, which backtests then hide from the row itself. `payload` '
     'names a jsonb column that takes the whole of an event in JSON; an empty text switches that off. A new '
-    '`event_time` or `key` must have the values of the former one in the rows so far';
+    '`event_time` or `key` must have the values of the former one in the rows so far. `parties` maps the columns that say '
+    'who takes part in a payment, also those of references, to kinds, as in ''{"payer": "account", "payee": "account"}''';
 REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                               text, text, text, text, text) FROM PUBLIC;
+                                               text, text, text, text, text, jsonb) FROM PUBLIC;

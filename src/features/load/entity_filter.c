@@ -5,10 +5,11 @@
  * The table is read as its owner, who must not run an expression that somebody else has written.
  * So the query only narrows the rows down, and the entity of each one is then computed as for an
  * event.  Three kinds of parts narrow the query: a plain column, an expression that an index of the
- * table has, and a column of a reference that is matched by a key or a chain of keys.
+ * table has, and those that can be traced back through a reference (reference/trace.c).
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -16,6 +17,7 @@
 #include "features/define/computed.h"
 #include "features/load/entity_filter.h"
 #include "features/reference/query.h"
+#include "features/reference/trace.h"
 #include "features/table/equality.h"
 
 typedef struct Wanted
@@ -24,8 +26,8 @@ typedef struct Wanted
 	int			index;
 } Wanted;
 
-static void narrow(RaEntityFilter *filter, RaFeatureSet *fs, const RaColumns *columns, int i,
-				   Datum values, Snapshot snapshot);
+static void narrow_by_reference(RaEntityFilter *filter, RaFeatureSet *fs, const RaColumns *columns,
+								const Datum *arrays, Snapshot snapshot);
 static void add_condition(RaEntityFilter *filter, const char *operand, const char *operator,
 						  Datum array);
 
@@ -35,7 +37,8 @@ ra_entity_filter(RaFeatureSet *fs, const RaEntity *entity, int n, const RaRebuil
 				 Snapshot snapshot, int nargs)
 {
 	const RaColumns *columns = &entity->columns;
-	RaEntityFilter *filter = palloc(sizeof(RaEntityFilter));
+	RaEntityFilter *filter = palloc0(sizeof(RaEntityFilter));
+	Datum	   *arrays = palloc(Max(columns->n, 1) * sizeof(Datum));
 	HASHCTL		ctl = {.keysize = sizeof(RaEntityHash), .entrysize = sizeof(Wanted),
 	.hcxt = CurrentMemoryContext};
 
@@ -45,13 +48,19 @@ ra_entity_filter(RaFeatureSet *fs, const RaEntity *entity, int n, const RaRebuil
 	filter->args = palloc((nargs + columns->n) * sizeof(Datum));
 	for (int i = 0; i < columns->n; i++)
 	{
+		const RaComputed *computed = ra_computed(fs, columns->attnos[i]);
 		ArrayBuildState *values = initArrayResult(columns->types[i], CurrentMemoryContext, false);
 
 		for (int k = 0; k < n; k++)
 			(void) accumArrayResult(values, rebuilds[k].values[i], false, columns->types[i],
 									CurrentMemoryContext);
-		narrow(filter, fs, columns, i, makeArrayResult(values, CurrentMemoryContext), snapshot);
+		arrays[i] = makeArrayResult(values, CurrentMemoryContext);
+		if (computed == NULL || computed->index_sql != NULL)
+			add_condition(filter, computed != NULL ? computed->index_sql :
+						  quote_qualified_identifier("t", columns->names[i]),
+						  ra_equality_operator(columns->types[i]), arrays[i]);
 	}
+	narrow_by_reference(filter, fs, columns, arrays, snapshot);
 
 	filter->wanted = hash_create("risk_alert wanted entities", n, &ctl,
 								 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
@@ -64,36 +73,38 @@ ra_entity_filter(RaFeatureSet *fs, const RaEntity *entity, int n, const RaRebuil
 	return filter;
 }
 
-/* Add a condition, if there is one, for the rows whose i-th part has one of an array of values */
+/* Add a condition on the column by which a reference leads to the entities, if there is one */
 static void
-narrow(RaEntityFilter *filter, RaFeatureSet *fs, const RaColumns *columns, int i, Datum values,
-	   Snapshot snapshot)
+narrow_by_reference(RaEntityFilter *filter, RaFeatureSet *fs, const RaColumns *columns, const Datum *arrays,
+					Snapshot snapshot)
 {
-	const RaComputed *computed = ra_computed(fs, columns->attnos[i]);
-	const RaReference *reference;
+	const RaTrace *trace = ra_choose_trace(fs, columns, false);
 	const RaReference *first;
-	int			paramid;
 
-	if (computed == NULL || computed->index_sql != NULL)
+	if (trace == NULL || ra_own_part_leads(fs, columns, linitial_int(trace->parts)))
+		return;
+	first = ra_reference_first(fs, trace->reference);
+	filter->link = first->shape.event_attno;
+	filter->link_values = ra_trace_keys(fs, trace, arrays, snapshot);
+	add_condition(filter, quote_qualified_identifier("t", get_attname(fs->relid, filter->link, false)),
+				  ra_operator_text(first->shape.event_operator), filter->link_values);
+}
+
+bool
+ra_own_part_leads(const RaFeatureSet *fs, const RaColumns *columns, int before)
+{
+	Relation	rel = table_open(fs->relid, AccessShareLock);
+	bool		found = false;
+
+	for (int i = 0; i < before && !found; i++)
 	{
-		add_condition(filter, computed != NULL ? computed->index_sql :
-					  quote_qualified_identifier("t", columns->names[i]),
-					  ra_equality_operator(columns->types[i]), values);
-		return;
+		const RaComputed *computed = ra_computed(fs, columns->attnos[i]);
+
+		found = computed != NULL ? computed->index_sql != NULL :
+			ra_entity_has_index(rel, 1, &columns->attnos[i], 0);
 	}
-	if (!ra_is_reference_param(computed->parsed))
-		return;
-	paramid = ((Param *) computed->parsed)->paramid;
-	reference = &fs->references[ra_paramid_reference(paramid)];
-	first = ra_reference_first(fs, reference);
-	if (first == NULL)
-		return;
-	values = ra_reference_keys(reference, ra_paramid_attno(paramid), values, snapshot);
-	add_condition(filter,
-				  quote_qualified_identifier("t",
-											 get_attname(fs->relid, first->shape.event_attno, false)),
-				  ra_operator_text(first->shape.event_operator),
-				  ra_reference_first_keys(fs, reference, values, snapshot));
+	table_close(rel, NoLock);
+	return found;
 }
 
 static void

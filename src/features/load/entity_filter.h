@@ -20,6 +20,8 @@ typedef struct RaEntityFilter
 	Oid		   *types;
 	Datum	   *args;
 
+	AttrNumber	link;			/* the column by which a reference leads to them, or 0 ... */
+	Datum		link_values;	/* ... and an array of its values that may */
 	HTAB	   *wanted;			/* the entities, by hash */
 } RaEntityFilter;
 
@@ -30,5 +32,8 @@ extern RaEntityFilter *ra_entity_filter(RaFeatureSet *fs, const RaEntity *entity
 /* Return the index of the row's entity among the n, or -1 if it is another one */
 extern int	ra_entity_filter_find(const RaEntityFilter *filter, const RaFeatureSet *fs,
 								  const RaEntity *entity, const RaRow *row);
+
+/* Does an index of the stream's table find the rows by a part of the entity that comes before this one? */
+extern bool ra_own_part_leads(const RaFeatureSet *fs, const RaColumns *columns, int before);
 
 #endif							/* RA_ENTITY_FILTER_H */

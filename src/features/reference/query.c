@@ -40,6 +40,7 @@
 #include "features/reference/query.h"
 #include "features/reference/shared_index.h"
 #include "features/reference/table_index.h"
+#include "features/reference/trace.h"
 #include "features/table/equality.h"
 #include "features/table/large_reads.h"
 #include "features/table/rewritten.h"
@@ -615,26 +616,37 @@ ra_reference_select(const RaReference *reference, const char *columns, const cha
 }
 
 Datum
-ra_reference_keys(const RaReference *reference, AttrNumber attno, Datum values, Snapshot snapshot)
+ra_reference_keys(const RaReference *reference, List *exprs, const Datum *arrays, Snapshot snapshot)
 {
 	Form_pg_attribute key = TupleDescAttr(reference->desc, reference->shape.key_attno - 1);
-	Form_pg_attribute att = TupleDescAttr(reference->desc, attno - 1);
 	ArrayBuildState *keys = initArrayResult(getBaseType(key->atttypid), CurrentMemoryContext, false);
-	ParamListInfo params = makeParamList(1);
-	Oid			type = getBaseType(att->atttypid);
+	int			n = list_length(exprs);
+	ParamListInfo params = makeParamList(n);
+	Oid		   *types = palloc(n * sizeof(Oid));
 	int			level = ra_settings_enter();
-	char	   *sql = psprintf("SELECT %s FROM %s WHERE %s %s ANY ($1)",
-							   quote_identifier(NameStr(key->attname)), table_sql(reference),
-							   quote_identifier(NameStr(att->attname)), ra_equality_operator(type));
+	char	   *sql = psprintf("SELECT %s FROM %s WHERE true", quote_identifier(NameStr(key->attname)),
+							   table_sql(reference));
 	RaIdentity	caller;
+	ListCell   *lc;
 
-	type = get_array_type(type);
-	params->params[0] = (ParamExternData) {values, false, PARAM_FLAG_CONST, type};
+	for (int i = 0; i < n; i++)
+	{
+		Oid			type = getBaseType(exprType(list_nth(exprs, i)));
+
+		types[i] = get_array_type(type);
+		params->params[i] = (ParamExternData) {arrays[i], false, PARAM_FLAG_CONST, types[i]};
+		sql = psprintf("%s AND (%s) %s ANY ($%d)", sql, ra_reference_sql(reference, list_nth(exprs, i), true),
+					   ra_equality_operator(type), i + 1);
+	}
+
+	/* no other row can match, and an index may have only these */
+	foreach(lc, reference->row_conditions)
+		sql = psprintf("%s AND (%s)", sql, ra_reference_sql(reference, lfirst(lc), true));
 	PushActiveSnapshot(ra_snapshot_for_table(reference->relid, snapshot));
 	SPI_connect();
 	ra_owner_become(reference->owner, &caller);
 	ra_check_read("reference ", reference->name, 0,
-				  run(prepare(sql, 1, &type, 0), SORTED, params, take_key, keys));
+				  run(prepare(sql, n, types, 0), SORTED, params, take_key, keys));
 	ra_unbecome(&caller);
 	SPI_finish();
 	PopActiveSnapshot();
@@ -659,7 +671,8 @@ ra_reference_first_keys(const RaFeatureSet *fs, const RaReference *reference, Da
 	while ((paramid = reference->shape.earlier_paramid) != 0)
 	{
 		reference = &fs->references[ra_paramid_reference(paramid)];
-		keys = ra_reference_keys(reference, ra_paramid_attno(paramid), keys, snapshot);
+		keys = ra_reference_keys(reference, list_make1(ra_reference_var(reference, ra_paramid_attno(paramid))),
+								 &keys, snapshot);
 	}
 	return keys;
 }

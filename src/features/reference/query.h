@@ -60,10 +60,10 @@ extern void ra_reference_select(const RaReference *reference, const char *column
 extern Snapshot ra_reference_scan(RaReference *reference, RaReferenceReceiver receive, void *arg);
 
 /*
- * Return an array of the keys (RaShape.key_attno) of the rows with one of these values.  The table
- * is read as the reference's owner.
+ * Return an array of the keys (RaShape.key_attno) of the rows in which each expression has one of
+ * the values of its array.  The table is read as the reference's owner.
  */
-extern Datum ra_reference_keys(const RaReference *reference, AttrNumber attno, Datum values,
+extern Datum ra_reference_keys(const RaReference *reference, List *exprs, const Datum *arrays,
 							   Snapshot snapshot);
 
 /*

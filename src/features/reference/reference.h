@@ -82,6 +82,7 @@ typedef struct RaReference
 	List	   *inputs;			/* Vars and other references' Params in match and order */
 	Bitmapset  *deciding;		/* its own columns that decide which row it is */
 	char	   *where_sql;		/* match, and the condition on valid_from */
+	List	   *row_conditions; /* its conjuncts that read only the table, as for a partial index */
 	char	   *order_sql;		/* items of ORDER BY, with the primary key last */
 	char	   *rank_sql;		/* the same in a form that sorts faster, for reading all rows */
 	ExprState  *match;			/* where_sql for the row that is being tested */

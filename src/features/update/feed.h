@@ -22,6 +22,8 @@ typedef struct RaBatchEvent
 	bool		score;			/* to be scored */
 	RaVerdict  *verdict;		/* the result of screen(), or NULL */
 	bool		usable;			/* "row" is valid */
+	bool		relinked;		/* a referenced row has changed, and may give the row another entity */
+	bool		released;		/* UPDATE of a draft or void row that makes it a payment */
 	bool		arrived;		/* INSERT of a new row; sets its place among rows of equal time */
 	bool		gone;			/* its row is deleted later in the batch, or is corrected by
 								 * worker/overtaken.c */

@@ -1,6 +1,6 @@
 /*
  * options.c
- *	  Checks the entity that a stream or rule names, and a stream's label, before they are stored.
+ *	  Checks the entity that a stream or rule names, and a stream's expressions, before they are stored.
  *
  * As in checks.c, these functions are called by SECURITY DEFINER functions, and are told who the
  * caller is.
@@ -19,6 +19,11 @@
 
 PG_FUNCTION_INFO_V1(ra_check_entity);
 PG_FUNCTION_INFO_V1(ra_check_label);
+PG_FUNCTION_INFO_V1(ra_check_option);
+
+static Datum check_trusted(FunctionCallInfo fcinfo, RaExprKind kind);
+static void check_state(Node *condition, const char *source);
+static void check_party(Node *list, const char *source);
 
 
 /*
@@ -64,12 +69,29 @@ ra_check_entity(PG_FUNCTION_ARGS)
 /*
  * risk_alert_internal._check_label(stream_id int, label text, search_path text, caller oid): the
  * canonical text
- *
- * Other roles will run the label with their own privileges.  So whoever the caller is, it may call
- * only code that superusers own.
  */
 Datum
 ra_check_label(PG_FUNCTION_ARGS)
+{
+	return check_trusted(fcinfo, RA_EXPR_LABEL);
+}
+
+/* risk_alert_internal._check_option(), with a further argument: amount, party or state */
+Datum
+ra_check_option(PG_FUNCTION_ARGS)
+{
+	const char *what = text_to_cstring(PG_GETARG_TEXT_PP(4));
+
+	return check_trusted(fcinfo, strcmp(what, "amount") == 0 ? RA_EXPR_AMOUNT :
+						 strcmp(what, "party") == 0 ? RA_EXPR_ENTITY : RA_EXPR_FILTER);
+}
+
+/*
+ * Other roles will run the expression with their own privileges.  So whoever the caller is, it may
+ * call only code that superusers own.
+ */
+static Datum
+check_trusted(FunctionCallInfo fcinfo, RaExprKind kind)
 {
 	char	   *source = text_to_cstring(PG_GETARG_TEXT_PP(1));
 	Oid			caller = PG_GETARG_OID(3);
@@ -82,10 +104,15 @@ ra_check_label(PG_FUNCTION_ARGS)
 	ra_trust_label = true;
 	PG_TRY();
 	{
-		Node	   *label = ra_expr_parse(&check.names, source, RA_EXPR_LABEL, caller);
+		Node	   *expr = ra_expr_parse(&check.names, source, kind, caller);
 
-		ra_check_executable(label, source);
-		canonical = ra_expr_canonical(&check.names, label, RA_EXPR_LABEL, caller);
+		if (kind == RA_EXPR_ENTITY)
+			check_party(expr, source);
+		else
+			ra_check_executable(expr, source);
+		if (kind == RA_EXPR_FILTER)
+			check_state(expr, source);
+		canonical = ra_expr_canonical(&check.names, expr, kind, caller);
 	}
 	PG_FINALLY();
 	{
@@ -95,4 +122,31 @@ ra_check_label(PG_FUNCTION_ARGS)
 	PG_END_TRY();
 	ra_check_end(&check);
 	PG_RETURN_TEXT_P(cstring_to_text(canonical));
+}
+
+/* Refuse a condition whose value can change without an UPDATE, which no trigger would see */
+static void
+check_state(Node *condition, const char *source)
+{
+	if (ra_reference_params(condition, NIL) != NIL)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("the state of a payment must depend only on its own row"),
+				 errdetail("The condition \"%s\" reads a reference.", source),
+				 errhint("Watch the table that has the status.")));
+}
+
+/* Refuse a party that is not one column */
+static void
+check_party(Node *list, const char *source)
+{
+	Node	   *party = (Node *) linitial_node(TargetEntry, (List *) list)->expr;
+
+	if (list_length((List *) list) != 1 || !(IsA(party, Var) || ra_is_reference_param(party)))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("a party must be a column of the table or of a reference"),
+				 errdetail("It is \"%s\".", source),
+				 errhint("Store the expression in a generated column, and name that column.")));
+	ra_check_entity_type(source, exprType(party));
 }

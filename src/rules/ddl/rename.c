@@ -687,6 +687,13 @@ add_options(RaRenameStream *stream)
 		add_columns(stream, "stream_option", "late_in_packs", id, true, options.late_in_packs);
 	add_text(stream, "stream_option", "label", id, BOOTSTRAP_SUPERUSERID, options.label, false,
 			 RA_EXPR_LABEL, NULL);
+	add_text(stream, "stream_option", "amount_sql", id, BOOTSTRAP_SUPERUSERID, options.amount_sql,
+			 false, RA_EXPR_AMOUNT, NULL);
+	add_text(stream, "stream_option", "parties", id, BOOTSTRAP_SUPERUSERID, options.parties, false,
+			 RA_EXPR_ENTITY, NULL);
+	for (int i = 0; i < RA_LIFE_CONDITIONS; i++)
+		add_text(stream, "stream_option", ra_life_conditions[i], id, BOOTSTRAP_SUPERUSERID,
+				 options.lifecycle[i], false, RA_EXPR_FILTER, NULL);
 }
 
 /* Each reference's texts are parsed without the references that follow it */

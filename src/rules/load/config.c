@@ -79,7 +79,8 @@ enum
 {
 	OPTION_STREAM_ID = 1, OPTION_ENTITY, OPTION_AMOUNT, OPTION_LABEL, OPTION_LABEL_DELAY,
 	OPTION_REVIEW_WITHIN, OPTION_ON_REVIEW_TIMEOUT, OPTION_SET_LATER, OPTION_LATE_IN_PACKS,
-	OPTION_PAYLOAD, OPTION_COLUMNS = OPTION_PAYLOAD
+	OPTION_PAYLOAD, OPTION_AMOUNT_SQL, OPTION_PARTIES, OPTION_PARTY_KINDS, OPTION_LIFECYCLE,
+	OPTION_COLUMNS = OPTION_LIFECYCLE + RA_LIFE_CONDITIONS - 1
 };
 
 enum
@@ -428,6 +429,13 @@ read_options_row(const Datum *values, const bool *nulls)
 	row->set_later = nulls[OPTION_SET_LATER - 1] ? NIL : names_value(values, OPTION_SET_LATER);
 	row->late_in_packs = nulls[OPTION_LATE_IN_PACKS - 1] ? NIL :
 		names_value(values, OPTION_LATE_IN_PACKS);
+	row->amount_sql = text_value(values, nulls, OPTION_AMOUNT_SQL);
+	row->parties = text_value(values, nulls, OPTION_PARTIES);
+	for (int i = 0; i < RA_LIFE_CONDITIONS; i++)
+	{
+		row->lifecycle[i] = text_value(values, nulls, OPTION_LIFECYCLE + i);
+		row->has_lifecycle |= row->lifecycle[i] != NULL;
+	}
 	row->on_review_timeout = text_value(values, nulls, OPTION_ON_REVIEW_TIMEOUT);
 	if (row->on_review_timeout != NULL)
 		row->review_within = *DatumGetIntervalP(values[OPTION_REVIEW_WITHIN - 1]);

@@ -37,6 +37,15 @@ typedef struct RaScopeRow
 	List	   *members;		/* likewise */
 } RaScopeRow;
 
+/* The conditions of a life cycle, in the order of their columns in table stream_option */
+typedef enum RaLifeCondition
+{
+	RA_IF_DRAFT, RA_IF_PAID, RA_IF_VOID, RA_IF_FORCED, RA_LIFE_CONDITIONS
+} RaLifeCondition;
+
+/* Their names, which are also those of the columns */
+extern const char *const ra_life_conditions[RA_LIFE_CONDITIONS];
+
 /* A row of table stream_option.  Each field may be NIL or NULL. */
 typedef struct RaOptionsRow
 {
@@ -48,6 +57,10 @@ typedef struct RaOptionsRow
 	List	   *set_later;		/* names of columns */
 	List	   *late_in_packs;
 	char	   *payload;		/* name of a column */
+	char	   *amount_sql;		/* the amount, if it is not a column */
+	char	   *parties;		/* list of columns, also of references */
+	bool		has_lifecycle;	/* one of the following is set */
+	char	   *lifecycle[RA_LIFE_CONDITIONS];
 } RaOptionsRow;
 
 typedef struct RaReferenceDefinition

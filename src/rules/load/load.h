@@ -39,6 +39,7 @@ typedef struct RaVersion
 	List	   *entity;			/* names of the stream's entity columns, or NIL */
 	const struct RaLoader *reader;	/* loads the stream that has this one as a source; or NULL */
 	char	   *amount;			/* the column of alerts' amounts, or NULL */
+	char	   *amount_sql;		/* or their expression */
 } RaVersion;
 
 /* ra_ruleset_load() of that version */

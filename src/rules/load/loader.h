@@ -88,8 +88,23 @@ extern void ra_add_lookups(const RaRuleSet *rs, const ExprState *expr, Bitmapset
 extern void ra_load_models(RaLoader *loader, List *rows);
 extern void ra_link_models(RaRuleSet *rs);
 
-/* Load the stream's options, after the references.  "version" is NULL for the present one. */
-extern void ra_load_options(RaLoader *loader, const RaVersion *version);
+/* Set loader->options, before anything is loaded.  "version" is NULL for the present one. */
+extern void ra_choose_options(RaLoader *loader, const RaVersion *version);
+
+/* Load the stream's options, after the references */
+extern void ra_load_options(RaLoader *loader);
+
+/*
+ * Load an option that is an expression or a list of them, and return their numbers as in RaColumns.
+ * If it cannot be loaded, it becomes a problem of the rule set, and the result is NIL.
+ */
+extern List *ra_load_option(RaLoader *loader, const char *name, const char *text, RaExprKind kind);
+
+/* Return a feature whose conditions also leave out the stream's drafts */
+extern RaFeatureRow *ra_without_drafts(const RaLoader *loader, RaFeatureRow *row);
+
+/* Set rs->lifecycle, after the rules are loaded */
+extern void ra_load_lifecycle(RaLoader *loader);
 
 /*
  * Return the member of rs->entities for a list of column names, or raise an error if they cannot be

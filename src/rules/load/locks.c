@@ -70,6 +70,7 @@ ra_referenced_lock(int32 stream_id, const RaFeatureSet *fs)
 bool
 ra_referenced_lock_screened(int32 stream_id)
 {
+	RaOptionsRow options;
 	RaVersion	config = {
 		.references = ra_read_references(stream_id, NULL),
 		.features = ra_read_features(stream_id, NULL),
@@ -78,7 +79,8 @@ ra_referenced_lock_screened(int32 stream_id)
 	};
 	ListCell   *lc;
 
-	ra_mark_screened(&config);
+	options = ra_read_options(stream_id, NULL);
+	ra_mark_screened(&config, &options);
 	ra_keep_screened(&config);
 	foreach(lc, config.references)
 	{

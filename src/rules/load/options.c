@@ -8,25 +8,56 @@
 #include "postgres.h"
 
 #include "catalog/pg_authid.h"
+#include "catalog/pg_type.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "features/eval/identity.h"
+#include "rules/check/entity.h"
 #include "rules/load/loader.h"
 
+/* The argument and the result of load_expressions() */
+typedef struct Option
+{
+	RaLoader   *loader;
+	const char *name;
+	const char *text;
+	RaExprKind	kind;
+	List	   *attnos;
+} Option;
+
+static void load_expressions(void *arg);
 static void load_entity(void *arg);
 static void load_amount(RaLoader *loader, const char *name);
 static void load_label(void *arg);
 
 
+/* Every version has the present life cycle, which describes the table rather than the rules */
 void
-ra_load_options(RaLoader *loader, const RaVersion *version)
+ra_choose_options(RaLoader *loader, const RaVersion *version)
 {
-	if (version != NULL)
-		loader->options = (RaOptionsRow) {.entity = version->entity, .amount = version->amount};
-	else
-		loader->options = ra_read_options(loader->stream->stream_id, loader->snapshot);
+	RaOptionsRow present = ra_read_options(loader->stream->stream_id, loader->snapshot);
 
+	loader->options = present;
+	if (version == NULL)
+		return;
+	loader->options = (RaOptionsRow) {
+		.entity = version->entity, .amount = version->amount, .amount_sql = version->amount_sql,
+		.has_lifecycle = present.has_lifecycle && version->reader == NULL
+	};
+	memcpy(loader->options.lifecycle, present.lifecycle, sizeof(present.lifecycle));
+}
+
+void
+ra_load_options(RaLoader *loader)
+{
+	List	   *amount = ra_load_option(loader, "amount", loader->options.amount_sql, RA_EXPR_AMOUNT);
+
+	if (amount != NIL)
+	{
+		loader->rs->amount = (AttrNumber) linitial_int(amount);
+		loader->rs->amount_type = NUMERICOID;
+	}
 	if (loader->options.payload != NULL)
 		namestrcpy(&loader->rs->fs.payload, loader->options.payload);
 	if (loader->options.entity != NIL)
@@ -35,6 +66,44 @@ ra_load_options(RaLoader *loader, const RaVersion *version)
 		load_amount(loader, loader->options.amount);
 	if (loader->options.label != NULL && loader->uses != NULL)
 		(void) ra_attempt(BOOTSTRAP_SUPERUSERID, load_label, loader);
+}
+
+/* Like a label, such an option has no owner, and uses only trusted code */
+List *
+ra_load_option(RaLoader *loader, const char *name, const char *text, RaExprKind kind)
+{
+	Option		option = {loader, name, text, kind};
+	char	   *error;
+
+	if (text == NULL)
+		return NIL;
+	error = ra_load_object(loader, BOOTSTRAP_SUPERUSERID, false, load_expressions, &option);
+	if (error == NULL)
+		return option.attnos;
+	ra_add_problem(loader->rs, "option", name, error, ra_attempt_errcode(), ra_attempt_hint());
+	return NIL;
+}
+
+/* The step of ra_load_option() */
+static void
+load_expressions(void *arg)
+{
+	Option	   *option = arg;
+	RaLoader   *loader = option->loader;
+	List	   *parts = option->kind == RA_EXPR_ENTITY ?
+		ra_entity_stored(&loader->names, NIL, option->text, BOOTSTRAP_SUPERUSERID) :
+		list_make1(ra_expr_parse(&loader->names, option->text, option->kind, BOOTSTRAP_SUPERUSERID));
+	AttrNumber *attnos = ra_load_parts_of(loader, &(RaExpression) {true, 0, pstrdup(option->name)},
+										  BOOTSTRAP_SUPERUSERID, parts);
+
+	option->attnos = NIL;
+	for (int i = 0; i < list_length(parts); i++)
+		option->attnos = lappend_int(option->attnos, attnos[i]);
+	loader->captured = ra_expr_columns((Node *) parts, loader->captured);
+	if (loader->uses == NULL)
+		return;
+	loader->uses->columns = ra_expr_columns((Node *) parts, loader->uses->columns);
+	loader->uses->exprs = list_concat(loader->uses->exprs, parts);
 }
 
 const RaColumns *

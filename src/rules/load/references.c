@@ -16,6 +16,7 @@
 #include "commands/trigger.h"
 #include "common/hashfn.h"
 #include "executor/executor.h"
+#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "parser/parse_collate.h"
@@ -36,6 +37,7 @@
 #include "features/reference/entries.h"
 #include "features/reference/probe.h"
 #include "features/reference/uses.h"
+#include "features/reference/trace.h"
 #include "features/table/storage.h"
 #include "rules/load/loader.h"
 #include "rules/parse/references.h"
@@ -53,6 +55,7 @@ typedef struct Draft
 } Draft;
 
 static void load_reference(void *arg);
+static void keep_row_conditions(Draft *draft, Node *match);
 static Oid	choose_reader(const Draft *draft, const RaReference *reference, Node *exprs);
 static bool may_read_table(Oid relid, Oid role);
 static char *order_sql(Draft *draft, RaReference *reference, bool as_row);
@@ -147,6 +150,7 @@ load_reference(void *arg)
 	reference->owner = choose_reader(draft, reference, (Node *) list_make2(match, order));
 	ra_become(ra_stored_role(&loader->stored), &caller);
 	compile_match(draft, match);
+	keep_row_conditions(draft, match);
 	reference->compares_names = ra_contains_name_score((Node *) list_make2(match, order));
 	compile_names(draft, match);
 	ra_reference_find_names(fs, reference);
@@ -397,6 +401,25 @@ candidate_mutator(Node *node, const int *index)
 		return (Node *) param;
 	}
 	return node != NULL ? expression_tree_mutator(node, candidate_mutator, (void *) index) : NULL;
+}
+
+/* Set RaReference.row_conditions */
+static void
+keep_row_conditions(Draft *draft, Node *match)
+{
+	RaFeatureSet *fs = &draft->loader->rs->fs;
+	List	   *conditions = NIL;
+	MemoryContext caller;
+	ListCell   *lc;
+
+	foreach(lc, make_ands_implicit(canonicalize_qual((Expr *) eval_const_expressions(NULL, copyObject(match)), false)))
+	{
+		if (reads_only(lfirst(lc), draft->index) && !contain_mutable_functions(lfirst(lc)))
+			conditions = lappend(conditions, ra_over_table(lfirst(lc)));
+	}
+	caller = MemoryContextSwitchTo(fs->cxt);
+	fs->references[draft->index].row_conditions = copyObject(conditions);
+	MemoryContextSwitchTo(caller);
 }
 
 /* Does the tree read nothing but columns of this reference? */

@@ -181,18 +181,20 @@ ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, Ra
 
 		(void) ra_load_storage(rs, rs->fs.relid);
 		ra_load_placement(&loader);
+		ra_choose_options(&loader, version);
 		choose_objects(&loader, &config);
 		ra_load_references(&loader, config.references);
 		load_features(&loader, config.features);
 		ra_describe_shared(&loader, list_length(config.features), config.references);
 		ra_load_models(&loader, config.models);
 		make_values_slot(rs);
-		ra_load_options(&loader, version);
+		ra_load_options(&loader);
 		loader.rs->has_reviews = loader.options.on_review_timeout != NULL;
 		load_rules(&loader, config.rules);
 		ra_link_models(rs);
 		ra_find_active(&loader);
 		ra_link_limits(rs);
+		ra_load_lifecycle(&loader);
 		finish_entities(&loader);
 		if (version == NULL)
 			load_rescored(&loader, ra_read_rescored_columns(stream_id, loader.snapshot));
@@ -260,7 +262,7 @@ choose_objects(RaLoader *loader, RaVersion *config)
 	loader->separate = ra_find_screens(loader->names.rel, rs) && loader->uses == NULL;
 	if (config->reader != NULL)
 		loader->separate = config->reader->separate;
-	ra_mark_screened(config);
+	ra_mark_screened(config, &loader->options);
 
 	/* screens and other nodes must make the same choice, and know only the screened features */
 	if (loader->uses == NULL && config->reader == NULL)
@@ -517,7 +519,7 @@ load_features(RaLoader *loader, List *rows)
 			if (pass != loading_pass(row))
 				continue;
 			draft->loader = loader;
-			draft->row = row;
+			draft->row = ra_without_drafts(loader, row);
 			name->error = draft->error = ra_load_object(loader, row->owner, true, load_feature, draft);
 			draft->errcode = ra_attempt_errcode();
 			draft->hint = ra_attempt_hint();

@@ -21,6 +21,7 @@
 #include "utils/timestamp.h"
 
 #include "features/define/featureset.h"
+#include "rules/load/config.h"
 
 typedef enum RaRuleStatus
 {
@@ -144,6 +145,22 @@ typedef struct RaRule
 	int			last_errcode;	/* its code */
 } RaRule;
 
+/*
+ * What the states of a stream's rows mean; see rules/score/lifecycle.c.  Its numbers are those of
+ * columns or expressions, as in RaColumns.
+ */
+typedef struct RaLifecycle
+{
+	bool		declared;		/* the stream has a life cycle; otherwise the rest is empty */
+	AttrNumber	conditions[RA_LIFE_CONDITIONS]; /* 0: not given; -1: could not be loaded */
+	List	   *amounts;		/* the stream's amount, or else the numbers that active rules read */
+	List	   *parties;		/* the stream's parties, or else the entities of active rules */
+	bool		joins_parties;	/* a party is a column of a reference */
+	bool		generates_keys; /* a key column has a default, so a retry may have another key */
+	Bitmapset  *term_columns;	/* that the amounts and parties read */
+	Bitmapset  *columns;		/* these, and those that the conditions read */
+} RaLifecycle;
+
 /* How much of a stream's configuration a rule set has */
 typedef enum RaRuleSetKind
 {
@@ -186,8 +203,9 @@ typedef struct RaRuleSet
 	double		audit_share;	/* of passed events, to be reviewed; 0: none */
 	const RaColumns *entity;	/* of alerts whose lead rule has none; or NULL */
 	List	   *entities;		/* the distinct RaColumns that alerts can be about */
-	AttrNumber	amount;			/* column with an event's amount, or 0 ... */
+	AttrNumber	amount;			/* column or expression with an event's amount, or 0 ... */
 	Oid			amount_type;	/* ... and its base type */
+	RaLifecycle lifecycle;
 
 	int			nrules;			/* shadow and active ones, by id */
 	RaRule	   *rules;

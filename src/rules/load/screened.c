@@ -38,13 +38,15 @@ static void mark_reference(RaVersion *config, RaReferenceDefinition *reference);
 static bool has_option(HeapTuple trigger, TupleDesc desc, const char *option);
 
 void
-ra_mark_screened(RaVersion *config)
+ra_mark_screened(RaVersion *config, const RaOptionsRow *options)
 {
 	MemoryContext tokens = AllocSetContextCreate(CurrentMemoryContext, "risk_alert tokens",
 												 ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(tokens);
 	ListCell   *lc;
 
+	mark_texts(config, options->amount_sql, NULL);
+	mark_texts(config, options->has_lifecycle ? options->parties : NULL, NULL);
 	foreach(lc, config->features)
 	{
 		if (((RaFeatureRow *) lfirst(lc))->screened)

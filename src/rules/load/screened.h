@@ -20,7 +20,7 @@ ra_rule_row_is_screened(const RaRuleRow *rule)
  * Set "screened" in the rows of the models, features and references that screens need.  Features
  * that have the flag already count as needed.
  */
-extern void ra_mark_screened(RaVersion *config);
+extern void ra_mark_screened(RaVersion *config, const RaOptionsRow *options);
 
 /* After ra_mark_screened(), remove all rows that screens do not need */
 extern void ra_keep_screened(RaVersion *config);

@@ -5,7 +5,8 @@
  * A limit judges an update only if it adds to a window: it raises the amount, makes the row pass
  * the filter, or moves a row that counts to another entity or time.  So a payment can always be
  * lowered or voided, even if its window stays above the maximum.  A limit to which the update
- * adds nothing is "idle" for the row, and is not evaluated.
+ * adds nothing is "idle" for the row, and is not evaluated.  So is one whose window the row has
+ * left, if the row only gets another entity, as the payments of a reissued card do.
  *
  * An ordinary rule is not enforced for updates, but the worker raises an alert if it now denies the
  * row, or would hold it for a verdict (worker/outcomes.c).  That is tried if the update changes a
@@ -14,6 +15,9 @@
  */
 #include "postgres.h"
 
+#include "utils/timestamp.h"
+
+#include "features/compute/look.h"
 #include "features/eval/trial.h"
 #include "rules/newrow/raised.h"
 
@@ -82,6 +86,7 @@ adds_to_feature(const RaFeatureSet *fs, const RaFeature *feature, bool strict,
 	/* a row that loses its entity, as with ON DELETE SET NULL, enters no other window */
 	if (old->row->timed == new->row->timed && keeps_time(old->row->time, new->row->time) &&
 		(!new->ids[e].present ||
+		 (strict && new->row->time <= ra_feature_lower(feature, GetCurrentTimestamp())) ||
 		 (old->ids[e].present && ra_same_entity(old->ids[e].hash, new->ids[e].hash))))
 		before = &old->measures[e][feature->measure];
 
@@ -138,6 +143,15 @@ ra_idle_limits(RaRuleSet *rs, bool idle)
 {
 	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
 		rule->idle = idle && rule->is_limit && rule->status == RA_RULE_ACTIVE;
+}
+
+bool
+ra_limit_is_joined(const RaRuleSet *rs, const RaRule *rule, uint32 references)
+{
+	const RaFeature *feature = rule->is_limit ? rule->limit.feature : NULL;
+	const RaEntity *entity = feature != NULL ? &rs->fs.entities[rs->fs.lookups[feature->lookup].entity] : NULL;
+
+	return entity != NULL && entity->columns.computed && (entity->references & references) != 0;
 }
 
 void

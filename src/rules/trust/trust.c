@@ -159,7 +159,7 @@ subject(void)
 {
 	if (ra_trust_alert_text)
 		return "a rule's entity or reason";
-	return ra_trust_label ? "a stream's label" : "a superuser's rule or feature";
+	return ra_trust_label ? "a stream's label or other option" : "a superuser's rule or feature";
 }
 
 /* Add the common hint to an ereport() */

@@ -1,6 +1,6 @@
 /*
  * outcome.c
- *	  Tells the client of a screened row that could not be scored or is refused.
+ *	  Tells the client of a screened row that could not be scored, is refused or is held.
  */
 #include "postgres.h"
 
@@ -20,10 +20,13 @@
 #include "rules/score/unknown.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
+#include "screen/limits.h"
 #include "screen/mark.h"
 #include "screen/refusal/outcome.h"
 #include "screen/refusal/refused.h"
+#include "screen/result.h"
 #include "screen/screen.h"
+#include "screen/store.h"
 #include "screen/stored/deleted.h"
 
 #define CHECK_SETUP "SELECT * FROM risk_alert.check_setup()"
@@ -32,6 +35,8 @@ static const char *table_name(const RaScreen *screen);
 static const char *find_remedy(const RaScreen *screen);
 static void count_failure(RaScreen *screen);
 static bool may_lose_row(const RaScreen *screen);
+static char *key_of(const RaScreen *screen);
+pg_noreturn static void raise_held(int32 stream_id, const char *table, const char *key, const char *then);
 static void log_refusal(void *arg);
 static void describe_reasons(void *arg);
 static void write_reasons(void *arg);
@@ -149,13 +154,18 @@ ra_screen_refuse(RaScreen *screen)
 {
 	bool		skip = screen->options.on_deny == RA_DENY_SKIP && !may_lose_row(screen);
 	const char *remedy = find_remedy(screen);
+	const char *limit = ra_limits_refusing(screen);
 
 	Assert(ra_screen_refuses(screen));
 	ra_screen_describe(screen, log_refusal, screen);
 	ra_screen_count(screen->stream_id, skip ? RA_SCREEN_SKIPPED : RA_SCREEN_REFUSED);
 	if (skip)
 		return;
-	if (!screen->scored)
+	if (ra_awaited_result != NULL)
+		ra_result_record_refusal(screen, key_of(screen));
+	if (screen->review_key != NULL)
+		screen->reasons = psprintf("A review has denied event \"%s\".", screen->review_key);
+	else if (!screen->scored)
 		screen->reasons = "It could not be scored.";
 	else if (ra_attempt(GetUserId(), describe_reasons, screen) != NULL)
 		screen->reasons = psprintf("Score %d.", screen->score.score);
@@ -163,12 +173,66 @@ ra_screen_refuse(RaScreen *screen)
 			(errcode(RA_ERRCODE_REFUSED),
 			 errmsg("a row of table \"%s\" is refused", table_name(screen)),
 			 errdetail("%s", screen->reasons),
+			 limit != NULL ? err_generic_string(PG_DIAG_CONSTRAINT_NAME, limit) : 0,
 			 screen->options.on_deny != RA_DENY_SKIP ?
 			 (screen->scored ? 0 : errhint("%s", remedy)) :
 			 screen->cascade ? errhint("Skipping its update would break a foreign key.") :
 			 errhint("Skipping it could lose a row that this transaction has removed. To move "
 					 "rows, use UPDATE, or DELETE them and insert them unchanged, before any new "
 					 "rows. Purge or truncate in a separate transaction.")));
+}
+
+void
+ra_screen_hold(RaScreen *screen)
+{
+	char	   *key = key_of(screen);
+
+	ra_screen_describe(screen, log_refusal, screen);
+	ra_screen_count(screen->stream_id, RA_SCREEN_REFUSED);
+	ra_result_record_refusal(screen, key);
+	raise_held(screen->stream_id, table_name(screen), key, "Repeat the statement once it is approved");
+}
+
+void
+ra_refuse_payout(int32 stream_id, Relation rel, TupleTableSlot *row, RaDecision decision)
+{
+	const char *table = get_rel_name(ra_root_table(RelationGetRelid(rel)));
+	const char *key = ra_stored_key(ra_read_stream(stream_id, NULL), row);
+
+	if (decision == RA_REVIEW)
+		raise_held(stream_id, table, key, "It can be paid once it is approved");
+	ereport(ERROR,
+			(errcode(RA_ERRCODE_REFUSED),
+			 errmsg("a row of table \"%s\" is refused", table),
+			 errdetail("Event \"%s\" has been denied, and cannot be paid.", key),
+			 errhint("Make it void, and insert a new payment.")));
+}
+
+/* Return the key under which the row is reviewed or refused; NULL if the row could not be read */
+static char *
+key_of(const RaScreen *screen)
+{
+	int			level;
+	char	   *key;
+
+	if (screen->review_key != NULL || !screen->readable)
+		return screen->review_key;
+	level = ra_settings_enter();
+	key = ra_key_text(&screen->rs->fs, &screen->row);
+	ra_settings_leave(level);
+	return key;
+}
+
+/* Applications take the key from the detail, so its form must not change */
+static void
+raise_held(int32 stream_id, const char *table, const char *key, const char *then)
+{
+	ereport(ERROR,
+			(errcode(RA_ERRCODE_HELD),
+			 errmsg("a row of table \"%s\" waits for a verdict", table),
+			 errdetail("Event: %s", key),
+			 errhint("SELECT risk_alert.event_status(%s, %s) -- %s.",
+					 quote_literal_cstr(ra_read_stream(stream_id, NULL)->name), quote_literal_cstr(key), then)));
 }
 
 /* Add the row to the log of refused rows */
@@ -185,6 +249,8 @@ log_refusal(void *arg)
 		.score = screen->scored ? &screen->score : NULL,
 		.read = screen->answer.read,
 		.alerts = screen->would_mark,
+		.held = screen->held && screen->review_key == NULL,
+		.repeated = screen->review_key != NULL,
 		.error = screen->failure
 	});
 }

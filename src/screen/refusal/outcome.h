@@ -1,12 +1,13 @@
 /*
  * outcome.h
- *	  Tells the client of a screened row that could not be scored or is refused.
+ *	  Tells the client of a screened row that could not be scored, is refused or is held.
  */
 #ifndef RA_SCREEN_OUTCOME_H
 #define RA_SCREEN_OUTCOME_H
 
 #include "postgres.h"
 
+#include "base/compat.h"
 #include "screen/state.h"
 
 /*
@@ -17,5 +18,12 @@ extern void ra_screen_report_failure(RaScreen *screen, bool *told_once);
 
 /* Record the refusal; then raise an error, or return if the row is to be skipped */
 extern void ra_screen_refuse(RaScreen *screen);
+
+/* Have a review opened for a row that is held, unless it has one, and raise an error */
+pg_noreturn extern void ra_screen_hold(RaScreen *screen);
+
+/* Raise the error for a stored row with the decision review or deny that would become paid */
+pg_noreturn extern void ra_refuse_payout(int32 stream_id, Relation rel, TupleTableSlot *row,
+										 RaDecision decision);
 
 #endif							/* RA_SCREEN_OUTCOME_H */

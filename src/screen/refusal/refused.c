@@ -5,7 +5,8 @@
  * The transaction that tried to store the row usually rolls back, which would undo anything it
  * wrote to a table.  So the session leaves a note in shared memory, and a worker of its database
  * inserts that in a transaction of its own.  Pending notes are lost in a crash.  So a refusal that
- * raises an alert goes to a file instead (spool.c), as a note followed by the packed alert.
+ * raises an alert goes to a file instead (spool.c), as a note followed by the packed alert.  That
+ * of a held payment has its terms between the two (held.c).
  *
  * The memory is divided into fixed-size blocks, and a note takes as many as it needs.  Each worker
  * has a list of notes, oldest first.  A list may grow only as long as it is no larger than the free
@@ -43,9 +44,11 @@
 #include "capture/history/commit_order.h"
 #include "features/define/json.h"
 #include "features/eval/identity.h"
+#include "rules/score/lifecycle.h"
 #include "rules/score/score.h"
 #include "runtime/shmem.h"
 #include "screen/counters.h"
+#include "screen/refusal/held.h"
 #include "screen/refusal/refused.h"
 #include "screen/refusal/spool.h"
 
@@ -111,6 +114,7 @@ typedef struct Note
 {
 	uint32		size;			/* including the varlena values */
 	bool		read;			/* see RaRefusal */
+	bool		held;			/* likewise; this byte is zero in the files of 0.5 */
 	int			text_max;		/* see RaRefusedEvent */
 	bool		isnull[FIELDS];
 	Datum		values[FIELDS]; /* for a varlena, its offset in the note */
@@ -123,6 +127,7 @@ typedef struct Description
 	bool		plain;			/* without values of the row */
 	Note	   *note;
 	RaAlertDraft *draft;		/* its alert, or NULL */
+	Datum		terms;			/* of a held payment */
 } Description;
 
 /* A file that the worker is writing to the tables */
@@ -260,6 +265,7 @@ describe(void *arg)
 
 	note->size = MAXALIGN(sizeof(Note));
 	note->read = refusal->read;
+	note->held = refusal->held;
 	memset(note->isnull, true, sizeof(note->isnull));
 	put(note, STREAM_ID, Int32GetDatum(refusal->stream_id));
 	put(note, REFUSED_AT, TimestampTzGetDatum(GetCurrentTimestamp()));
@@ -291,19 +297,21 @@ describe(void *arg)
 	/* a text longer than NOTE_MAX makes the row too large, so put() omits it */
 	if (event != NULL && ra_clipped_columns(&rs->fs, event, note->text_max) != NULL)
 		put(note, WHOLE, JsonbPGetDatum(ra_row_json(&rs->fs, refusal->row, NOTE_MAX)));
-	description->draft = draft_alert(description, note);
+	if (refusal->held)
+		description->terms = ra_terms_digest(rs, refusal->row, true);
+	description->draft = refusal->repeated ? NULL : draft_alert(description, note);
 	ra_settings_leave(level);
 	description->note = note;
 }
 
-/* Return the alert of a refusal for which a rule with alert_on_refusal has fired, or NULL */
+/* Return the alert of a held payment, or of a refusal for which a rule with alert_on_refusal has fired */
 static RaAlertDraft *
 draft_alert(const Description *description, const Note *note)
 {
 	const RaRefusal *refusal = description->refusal;
 	const RaScore *score = refusal->score;
-	bool		wanted = false;
-	RaScore		denied;
+	bool		wanted = refusal->held;
+	RaScore		stopped;
 	RaRow		row;
 	RaAlertDraft *draft;
 
@@ -311,14 +319,19 @@ draft_alert(const Description *description, const Note *note)
 		wanted |= refusal->alerts || refusal->rs->rules[score->fired[i]].alert_on_refusal;
 	if (!wanted)
 		return NULL;
-	denied = *score;
-	denied.decision = RA_DENY;
 	row = *refusal->row;
 	if (!row.timed)
 		row.time = DatumGetTimestampTz(note->values[REFUSED_AT]);
-	draft = ra_alert_draft(CurrentMemoryContext, refusal->rs, NULL, &row, &denied,
+	if (score == NULL || score->lead < 0)
+		return ra_alert_unscored(ra_read_stream(refusal->stream_id, NULL),
+								 ra_key_text(&refusal->rs->fs, &row), row.time,
+								 refusal->error != NULL ? "on_failure" : "review_at",
+								 refusal->error != NULL ? "the row could not be scored" : "every row is reviewed");
+	stopped = *score;
+	stopped.decision = refusal->held ? RA_REVIEW : RA_DENY;
+	draft = ra_alert_draft(CurrentMemoryContext, refusal->rs, NULL, &row, &stopped,
 						   description->plain);
-	return ra_alert_snoozed(draft) ? NULL : draft;
+	return ra_alert_snoozed(draft) && !refusal->held ? NULL : draft;
 }
 
 /* Write a refusal that has an alert to a file.  Returns false for any other refusal. */
@@ -335,6 +348,8 @@ keep_in_file(RaDatabase *db, const Description *description)
 	alert = ra_alert_pack(description->draft, &len);
 	initStringInfo(&data);
 	appendBinaryStringInfo(&data, (const char *) description->note, (int) description->note->size);
+	if (description->note->held)
+		appendBinaryStringInfo(&data, VARDATA(DatumGetPointer(description->terms)), RA_TERMS_SIZE);
 	appendBinaryStringInfo(&data, alert, (int) len);
 	if (!ra_spool_write(stream_id, &data))
 		ereport(ERROR,
@@ -758,6 +773,7 @@ raise_alert(void *arg)
 	StringInfo	data = ra_spool_read(spooled->path);
 	Note	   *note;
 	RaAlertDraft *draft;
+	Size		alert_at;
 
 	spooled->damaged = data == NULL;
 	if (data == NULL)
@@ -773,10 +789,13 @@ raise_alert(void *arg)
 	if (SPI_processed > 0)
 		return;
 	ra_alert_begin();
-	draft = ra_alert_unpack(data->data + note->size, data->len - note->size, &counters);
+	alert_at = note->size + (note->held ? RA_TERMS_SIZE : 0);
+	draft = ra_alert_unpack(data->data + alert_at, data->len - alert_at, &counters);
 	ra_alert_of_refusal(draft, note->isnull[EVENT] ? (Datum) 0 :
 						PointerGetDatum(data->data + note->values[EVENT]));
-	ra_alert_add(draft);
+	if (!note->held ||
+		ra_held_open_review(draft, data->data + note->size, DatumGetTimestampTz(note->values[REFUSED_AT])))
+		ra_alert_add(draft);
 	(void) ra_alert_write(true);
 	spooled->note = note;
 }

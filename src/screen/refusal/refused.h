@@ -16,6 +16,9 @@
 /* The SQLSTATE by which applications recognize a refused row */
 #define RA_ERRCODE_REFUSED MAKE_SQLSTATE('R', 'A', '0', '0', '1')
 
+/* The SQLSTATE of a payment that cannot be paid before it has a verdict */
+#define RA_ERRCODE_HELD MAKE_SQLSTATE('R', 'A', '0', '0', '3')
+
 struct RaScore;
 
 typedef struct RaRefusal
@@ -27,6 +30,8 @@ typedef struct RaRefusal
 	const struct RaScore *score;	/* NULL if the row could not be scored */
 	bool		read;			/* some of its windows were not in the cache */
 	bool		alerts;			/* raise an alert even without alert_on_refusal */
+	bool		held;			/* open a review of the row; rs must be set */
+	bool		repeated;		/* an earlier attempt has a review, so raise no alert */
 	const char *error;			/* why scoring or a rule failed, or NULL */
 } RaRefusal;
 

@@ -29,6 +29,7 @@
 #include "base/kept_plan.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
+#include "rules/api/assess.h"
 #include "screen/mark.h"
 #include "screen/refusal/review.h"
 #include "screen/screen.h"
@@ -43,6 +44,10 @@ static FullTransactionId expecting = {0};
 static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
 static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
 						 TimestampTz time, bool is_update, bool unscored_change);
+static bool follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+							  TupleTableSlot *row, const RaTransition *transition, RaVerdict *screened);
+static void note_parties(int32 stream_id, Relation rel, TupleTableSlot *row, const char *key);
+static Datum parties_digest(const RaRuleSet *rs, const RaRow *row);
 static bool guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 						 TupleTableSlot *row, bool raises_number);
 static bool lifts_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
@@ -59,7 +64,6 @@ static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
 static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row,
 						   bool raises_number);
-static bool run_as_owner(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
 
 bool
 ra_has_reviews(int32 stream_id)
@@ -84,7 +88,7 @@ ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTabl
 
 void
 ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row,
-				 bool raises_number, RaVerdict *screened)
+				 bool raises_number, const RaTransition *transition, RaVerdict *screened)
 {
 	bool		expected = FullTransactionIdEquals(expecting, GetTopFullTransactionId());
 	const Trigger *trigger;
@@ -100,7 +104,13 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	/* besides the screen, an UPDATE can set the mark, or change a row that has it */
 	if ((!expected && old == NULL) || (trigger = ra_screen_trigger(rel)) == NULL)
 		return;
-	if (old != NULL && !ra_is_writing_verdict(stream_id))
+	if (transition != NULL)
+	{
+		if (ra_is_writing_verdict(stream_id) ||
+			!follow_transition(stream_id, rel, trigger, old, row, transition, screened))
+			return;
+	}
+	else if (old != NULL && !ra_is_writing_verdict(stream_id))
 	{
 		if (!ra_is_marked(rel, trigger, old, RA_APPROVE))
 		{
@@ -119,7 +129,8 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	key = ra_stored_key(stream, row);
 	time = event_time(stream, row);
 	options = ra_read_options(stream_id, NULL);
-	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW);
+	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW) &&
+		(transition == NULL || transition->action != RA_RELEASE);
 	waits = options.on_review_timeout != NULL ||
 		(old != NULL && has_review(stream_id, row, "waiting"));
 
@@ -129,7 +140,8 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	{
 		bool		by_screen = expected && !was_marked;
 
-		unscored_change = old != NULL && changes_amount(&options, old, row, raises_number);
+		unscored_change = transition != NULL ? transition->new_terms && was_marked :
+			old != NULL && changes_amount(&options, old, row, raises_number);
 		if (!by_screen && !unscored_change &&
 			((was_marked && !has_moved) || repeat_verdict(stream_id, key)))
 			return;
@@ -145,6 +157,82 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	if (waits)
 		screened->renews = begin_review(stream_id, &options, key, time, old != NULL,
 										unscored_change);
+	if (waits && transition != NULL)
+		note_parties(stream_id, rel, row, key);
+}
+
+/*
+ * Let a review follow the change of a row in a stream with a life cycle.  Returns true if the row may
+ * need a new review or alert.  The screen has kept the row's decision, so the review needs no guard.
+ */
+static bool
+follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+				  TupleTableSlot *row, const RaTransition *transition, RaVerdict *screened)
+{
+	static SPIPlanPtr plan = NULL;
+	const char *mark = old != NULL ? ra_stored_mark(rel, trigger, old) : NULL;
+	const RaStreamRow *stream;
+	bool		has_moved = false;
+
+	if (mark != NULL && !ra_names_decision(mark, RA_APPROVE) && may_have_review(stream_id) &&
+		(stream = ra_read_stream(stream_id, NULL)) != NULL)
+	{
+		char	   *key = ra_stored_key(stream, row);
+
+		has_moved = move_review(stream_id, ra_stored_key(stream, old), key);
+		if (transition->action == RA_END && ra_names_decision(mark, RA_REVIEW))
+			(void) ra_review_call(&plan, "SELECT risk_alert_internal._void_review($1, $2)", 2,
+								  (Oid[]) {INT4OID, TEXTOID},
+								  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
+		else if (ra_is_marked(rel, trigger, row, RA_APPROVE))
+			refuse_if_stopped(stream_id, rel, row);	/* a later trigger has changed the decision */
+	}
+	if (mark != NULL && transition->forced && transition->to == RA_PAID && transition->from != RA_PAID &&
+		(ra_names_decision(mark, RA_DENY) || ra_names_decision(mark, RA_REVIEW)))
+		renew_alert(stream_id, row, "forced", "the payment was made although it had been stopped", screened);
+	return ra_is_judged(transition) || (has_moved && transition->to >= RA_OPEN);
+}
+
+/* Record which parties the analyst will see, if they can change without an UPDATE of the row */
+static void
+note_parties(int32 stream_id, Relation rel, TupleTableSlot *row, const char *key)
+{
+	static SPIPlanPtr plan = NULL;
+	const RaRuleSet *rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS);
+	RaRow		values;
+
+	if (rs == NULL || !rs->lifecycle.joins_parties)
+		return;
+	ra_screen_row(rel, rs, row, true, &values);
+	(void) ra_review_call(&plan, "SELECT risk_alert_internal._note_parties($1, $2, $3)", 3,
+						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID},
+						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key),
+									 parties_digest(rs, &values)});
+}
+
+bool
+ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTableSlot *row)
+{
+	static SPIPlanPtr plan = NULL;
+	int32		stream_id = rs->fs.stream_id;
+
+	return may_have_review(stream_id) &&
+		ra_review_call(&plan, "SELECT risk_alert_internal._has_other_parties($1, $2, $3)", 3,
+					   (Oid[]) {INT4OID, TEXTOID, BYTEAOID},
+					   (Datum[]) {Int32GetDatum(stream_id),
+								  CStringGetTextDatum(ra_stored_key(ra_read_stream(stream_id, NULL), row)),
+								  parties_digest(rs, values)});
+}
+
+/* Return the digest of a row's parties, under the settings of scoring */
+static Datum
+parties_digest(const RaRuleSet *rs, const RaRow *row)
+{
+	int			level = ra_ruleset_settings(rs);
+	Datum		digest = ra_terms_digest(rs, row, false);
+
+	ra_settings_leave(level);
+	return digest;
 }
 
 /*
@@ -225,7 +313,7 @@ move_review(int32 stream_id, const char *former_key, const char *key)
 	static SPIPlanPtr plan = NULL;
 
 	return strcmp(former_key, key) != 0 &&
-		run_as_owner(&plan, "SELECT risk_alert_internal._move_review($1, $2, $3)", 3,
+		ra_review_call(&plan, "SELECT risk_alert_internal._move_review($1, $2, $3)", 3,
 					 (Oid[]) {INT4OID, TEXTOID, TEXTOID},
 					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(former_key),
 								CStringGetTextDatum(key)});
@@ -303,7 +391,7 @@ has_review(int32 stream_id, TupleTableSlot *row, const char *state)
 
 	if (!may_have_review(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return false;
-	return run_as_owner(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
+	return ra_review_call(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
 						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
 						(Datum[]) {Int32GetDatum(stream_id),
 								   CStringGetTextDatum(ra_stored_key(stream, row)),
@@ -317,7 +405,7 @@ repeat_verdict(int32 stream_id, const char *key)
 	static SPIPlanPtr plan = NULL;
 
 	return may_have_review(stream_id) &&
-		run_as_owner(&plan, "SELECT risk_alert_internal._repeat_verdict($1, $2)", 2,
+		ra_review_call(&plan, "SELECT risk_alert_internal._repeat_verdict($1, $2)", 2,
 					 (Oid[]) {INT4OID, TEXTOID},
 					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
 }
@@ -376,14 +464,13 @@ begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, Time
 							CStringGetTextDatum(on_timeout),
 							BoolGetDatum(is_update), BoolGetDatum(unscored_change)};
 
-	return run_as_owner(&plan,
+	return ra_review_call(&plan,
 						"SELECT risk_alert_internal._begin_review($1, $2, $3, $4, $5, $6, $7)",
 						lengthof(types), types, values);
 }
 
-/* Run a query for one boolean as the extension's owner.  An error fails the payment. */
-static bool
-run_as_owner(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values)
+bool
+ra_review_call(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values)
 {
 	RaIdentity	caller;
 	bool		isnull;

@@ -7,11 +7,12 @@
 
 #include "postgres.h"
 
+#include "executor/spi.h"
 #include "executor/tuptable.h"
 #include "utils/relcache.h"
 
 #include "capture/verdict.h"
-#include "rules/load/ruleset.h"
+#include "rules/score/lifecycle.h"
 
 /* Do the stream's rows wait for a verdict if they are marked for review? */
 extern bool ra_has_reviews(int32 stream_id);
@@ -26,9 +27,17 @@ extern bool ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigge
 /*
  * If a stored row is marked for review, start its review, and add an alert to the screen's result
  * if that has none.  "old" is the row before an UPDATE, or NULL.  "raises_number" says that the
- * UPDATE changes a numeric column that a holding or denying rule reads.
+ * UPDATE changes a numeric column that a holding or denying rule reads.  "transition" is NULL unless
+ * the stream has a life cycle.
  */
 extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
-							 TupleTableSlot *row, bool raises_number, RaVerdict *screened);
+							 TupleTableSlot *row, bool raises_number, const RaTransition *transition,
+							 RaVerdict *screened);
+
+/* Has a stored row had a review when it had other parties than those of "values"? */
+extern bool ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTableSlot *row);
+
+/* Run a query for one boolean as the extension's owner, with a kept plan.  An error fails the payment. */
+extern bool ra_review_call(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
 
 #endif							/* RA_SCREEN_REVIEW_H */

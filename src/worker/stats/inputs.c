@@ -39,6 +39,10 @@
 #define LOCAL_TIME (-3)
 #define AMOUNTS_OF_LIMIT(rule_id) (-100 - (rule_id))
 
+/* Values of InputKey.reference_id whose attnum is a limit's rule_id; see _limit_problems() */
+#define FILTER_OF_LIMIT (-1)	/* a hit is a row that passes, and missing_at the latest of them */
+#define LATE_FOR_LIMIT (-2)
+
 /*
  * A limit is reported if more than two thirds of its amounts are negative, once it has seen
  * MIN_AMOUNTS of them.  The counts decay over about REMEMBERED_AMOUNTS rows, which is long enough
@@ -245,7 +249,9 @@ ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed)
 		{
 			bool		changed = input->changed;
 
-			if (event->op != RA_OP_INSERT || !event->usable || event->refused)
+			/* a draft may rightly lack any value */
+			if ((event->op != RA_OP_INSERT && !event->released) || !event->usable || event->refused ||
+				(rs->lifecycle.declared && !event->score))
 				continue;
 			count_outcome(input, !event->row.nulls[i]);
 			input->total++;
@@ -258,18 +264,23 @@ ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed)
 }
 
 void
-ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, int sign)
+ra_inputs_count_for_limit(const RaFeatureSet *fs, int32 rule_id, RaLimitRow row)
 {
+	Input	   *filter = find_input(fs->stream_id, FILTER_OF_LIMIT, rule_id);
 	Input	   *input = find_input(fs->stream_id, 0, AMOUNTS_OF_LIMIT(rule_id));
 	const double decay = 1 - 1 / REMEMBERED_AMOUNTS;
 
+	count_outcome(filter, row != RA_ROW_FILTERED);
+	filter->missed_again |= row != RA_ROW_FILTERED;
+	if (row == RA_ROW_LATE)
+		note_outcome(find_input(fs->stream_id, LATE_FOR_LIMIT, rule_id), true);
 	if (input->version != fs->version)
 		input->amounts = input->positive = 0;
 	input->version = fs->version;
-	if (sign != 0)
+	if (row == RA_ROW_COUNTED || row == RA_ROW_REFUND)
 	{
 		input->amounts = input->amounts * decay + 1;
-		input->positive = input->positive * decay + (sign > 0);
+		input->positive = input->positive * decay + (row == RA_ROW_COUNTED);
 	}
 	note_outcome(input,
 				 rint(input->amounts) >= MIN_AMOUNTS && input->positive < input->amounts / 3);

@@ -37,8 +37,18 @@ extern void ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *even
 /* Count the NULLs of the batch's new rows, in each column that active rules read */
 extern void ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed);
 
-/* Count the sign of a new row's amount for a limit; 0 also if the limit does not apply to it */
-extern void ra_inputs_count_amount(const RaFeatureSet *fs, int32 rule_id, int sign);
+/* What a limit makes of a row */
+typedef enum RaLimitRow
+{
+	RA_ROW_COUNTED,
+	RA_ROW_FILTERED,			/* the filter leaves it out */
+	RA_ROW_REFUND,				/* its amount is negative ... */
+	RA_ROW_EMPTY,				/* ... or zero */
+	RA_ROW_LATE					/* it has begun to count after its window had passed */
+} RaLimitRow;
+
+/* Count a row towards the share that a limit counts */
+extern void ra_inputs_count_for_limit(const RaFeatureSet *fs, int32 rule_id, RaLimitRow row);
 
 /* What worker/outcomes.c records under these values of input_stat.attnum */
 typedef enum RaOutcome

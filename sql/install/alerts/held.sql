@@ -1,0 +1,48 @@
+-- Reviews of payments that cannot wait in their rows.  See src/screen/refusal/held.c.
+
+-- Called by the worker.  A review that still waits is never replaced, so an analyst approves the terms that the alert shows.
+CREATE FUNCTION risk_alert_internal._review_refused(of_stream int, held_key text, at timestamptz, event bigint, digest bytea,
+                                                    refused_at timestamptz) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET lock_timeout = '20ms'
+AS $$
+BEGIN
+    IF EXISTS (SELECT FROM risk_alert.review r WHERE r.terms = digest AND r.stream_id = of_stream AND r.in_force_until >= refused_at) THEN
+        RETURN false;
+    END IF;
+    INSERT INTO risk_alert.review AS t (stream_id, event_id, event_key, event_time, state, waiting_since, deadline, on_timeout, due_at,
+                                        wait, terms, in_force_until)
+        SELECT s.stream_id, risk_alert_internal._event_id(held_key), held_key, at, 'waiting', now(), d.deadline, COALESCE(o.on_review_timeout, 'deny'),
+               d.deadline, event, digest, 'infinity'
+          FROM risk_alert.stream s LEFT JOIN risk_alert.stream_option o USING (stream_id),
+               LATERAL (SELECT now() + COALESCE(o.review_within, '0')) d (deadline)
+         WHERE s.stream_id = of_stream
+        ON CONFLICT (stream_id, event_id) DO UPDATE
+           SET (event_time, state, waiting_since, deadline, on_timeout, due_at, wait, terms, in_force_until) =
+               (at, 'waiting', now(), excluded.deadline, excluded.on_timeout, excluded.due_at, event, digest, 'infinity'),
+               (revision, decided_by, decided_at, change_id, unfinished, obstacle, error, parties) =
+               (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL, NULL)
+         WHERE t.state <> 'waiting';
+    RETURN FOUND;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz) IS
+    'internal: opens the review of a payment that was held before it could be stored; false if it has one';
+
+-- Of two concurrent retries, the second waits for the first, and finds the approval used.  "hits" are the rules that have
+-- found the payment on a list: the approval covers only those that the analyst has seen.
+CREATE FUNCTION risk_alert_internal._use_approval(of_stream int, key text, digest bytea, hits text[]) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    UPDATE risk_alert.review r SET terms = NULL
+     WHERE (r.stream_id, r.event_id, r.state, r.terms) = (of_stream, risk_alert_internal._event_id(key), 'approved', digest)
+       AND hits <@ (SELECT e.rules FROM risk_alert.alert_event e
+                     WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait));
+    RETURN FOUND;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._use_approval(int, text, bytea, text[]) IS
+    'internal: lets the retry of an approved payment pass, once';

@@ -1,0 +1,101 @@
+-- create_limit() tries a new limit on the latest rows, and says what it makes of them.  The queries run with the caller's
+-- privileges, who has just written their expressions.
+
+CREATE FUNCTION risk_alert_internal._query_within(query text, ms int) RETURNS jsonb
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_within';
+COMMENT ON FUNCTION risk_alert_internal._query_within(text, int) IS 'internal: the jsonb value of a query; NULL if it fails or takes longer';
+
+-- A column whose name suggests a currency is looked at, unless the limit reads it.
+CREATE FUNCTION risk_alert_internal._trial_query(stream_name text, limit_name text) RETURNS text
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s CONSTANT risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    l risk_alert.limits;
+    currency text;
+    read text;
+BEGIN
+    SELECT * INTO l FROM risk_alert.limits t WHERE (t.stream, t.name) = (stream_name, limit_name);
+    read := concat_ws(' ', l.entity, l.amount, l.filter, l.maximum);
+    SELECT concat(quote_ident(t.name) || '.', quote_ident(a.attname)) INTO currency
+      FROM (SELECT NULL::name, s.relation
+             UNION ALL
+            SELECT r.name, r.relation FROM risk_alert.reference r
+             WHERE r.stream_id = s.stream_id AND risk_alert_internal._mentions_reference(r.name, l.entity)) t (name, relation)
+      JOIN pg_attribute a ON a.attrelid = t.relation AND a.attnum > 0 AND NOT a.attisdropped
+     WHERE a.attname ~* 'currency|^(ccy|asset)$' AND l.amount IS NOT NULL AND read !~* 'currency|ccy|asset'
+       AND l.amount !~ '[a-z_"][.][a-z_"]'      -- a reference may convert it
+     ORDER BY t.name NULLS FIRST, length(a.attname) LIMIT 1;
+
+    -- a reference that another role has written may call its functions, which must not run with the caller's privileges
+    IF EXISTS (SELECT FROM risk_alert.reference r, risk_alert_internal._expression_terms(concat_ws(', ', r.match, r.order_by)) t
+                WHERE r.stream_id = s.stream_id AND t.kind IN ('call', 'cast', 'operator') AND t.qualifier <> 'risk_alert') THEN
+        RETURN NULL;
+    END IF;
+    RETURN format(
+        'SELECT jsonb_build_object(''rows'', count(*), ''since'', min(event.%1$I)::timestamptz, '
+        '  ''filtered'', count(*) FILTER (WHERE l.passes IS NOT TRUE), ''negative'', count(*) FILTER (WHERE l.passes AND l.amount < 0), '
+        '  ''counted'', count(*) FILTER (WHERE l.counts), ''column'', %4$L, '
+        '  ''currencies'', array_agg(DISTINCT l.currency) FILTER (WHERE l.counts AND l.currency IS NOT NULL)) '
+        'FROM (SELECT * FROM %2$s WHERE %1$I < ''infinity'' ORDER BY %1$I DESC LIMIT 1000) AS event, LATERAL %3$s AS l',
+        s.event_time, risk_alert_internal._qualified(s.relation),
+        risk_alert_internal._with_references(
+            s, 'event', format('%s AS passes, %s AS amount, %s AS counts, (%s)::text AS currency', COALESCE(l.filter, 'true'),
+                               COALESCE(l.amount, '1'), COALESCE(f.filter, 'true'), COALESCE(currency, 'NULL')), NULL), currency)
+      FROM risk_alert.feature f WHERE (f.stream_id, f.name::text) = (s.stream_id, limit_name);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._trial_query(text, text) IS 'internal: a query that counts what a limit makes of the latest rows';
+
+CREATE FUNCTION risk_alert_internal._try_limit(stream text, limit_name text, OUT passing bigint, OUT filtered bigint)
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET timezone = 'UTC'
+    SET datestyle = 'ISO, MDY'
+    SET intervalstyle = postgres
+    SET standard_conforming_strings = on
+    SET jit = off
+AS $$
+DECLARE
+    found_rows CONSTANT jsonb := risk_alert_internal._query_within(risk_alert_internal._trial_query(stream, limit_name), 800);
+    l risk_alert.limits;
+    t record;
+    refused jsonb;
+BEGIN
+    SELECT * INTO l FROM risk_alert.limits v WHERE (v.stream, v.name) = (_try_limit.stream, limit_name);
+    SELECT * INTO t FROM jsonb_to_record(COALESCE(found_rows, '{}'))
+        x (rows bigint, since timestamptz, filtered bigint, negative bigint, counted bigint, "column" text, currencies text[]);
+    IF t.rows IS NULL THEN
+        RAISE NOTICE 'limit "%" could not be tried on the latest rows', limit_name
+            USING DETAIL = 'That takes SELECT on its tables, and on a large one an index on the event time.',
+                  HINT = format('SELECT * FROM risk_alert.backtest(%L, now() - interval ''1 day'')', stream);
+    END IF;
+    IF (t.rows > 0) IS NOT TRUE THEN
+        RETURN;
+    END IF;
+    passing := t.rows - t.filtered;
+    filtered := t.filtered;
+    refused := risk_alert_internal._query_within(format(
+        'SELECT to_jsonb(b.fired) FROM risk_alert.backtest(%L, %L) b WHERE b.rule = %L', stream, t.since, limit_name), 1000);
+    RAISE NOTICE 'limit "%" counts % of the latest % rows, and leaves out %', limit_name, t.counted, t.rows, t.rows - t.counted
+        USING DETAIL = COALESCE('It would have refused ' || (refused #>> '{}') || '.', 'A backtest can tell how many it would have refused.');
+    IF passing = 0 THEN
+        RAISE WARNING 'the filter of limit "%" matches none of these rows', limit_name
+            USING HINT = 'Correct it with risk_alert.alter_limit().';
+    ELSIF t.negative > t.counted THEN
+        RAISE WARNING 'limit "%" leaves out most rows', limit_name
+            USING DETAIL = 'Their amounts are negative, and count as refunds.',
+                  HINT = format('SELECT risk_alert.alter_limit(%L, %L, amount => %L) -- if it limits money out; otherwise '
+                                'leave them out by its filter', stream, limit_name, '-(' || l.amount || ')');
+    END IF;
+    IF cardinality(t.currencies) > 1 THEN
+        RAISE WARNING 'limit "%" adds up several currencies', limit_name
+            USING DETAIL = format('Column %s has %s.', t."column", left(array_to_string(t.currencies, ', '), 100)),
+                  HINT = format('SELECT risk_alert.alter_limit(%L, %L, entity => %L) -- or convert the amount', stream, limit_name,
+                                concat_ws(', ', NULLIF(l.entity, ''), t."column"));
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._try_limit(text, text) IS
+    'internal: reports what a limit makes of the latest rows, and returns how many pass its filter and how many do not';

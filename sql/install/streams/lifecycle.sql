@@ -1,0 +1,180 @@
+-- A stream's life cycle and parties.  src/rules/score/lifecycle.c says what they mean, and src/screen/payment.c enforces it.
+
+-- Conditions for queries, which read the options as ra_payment_state() does.  Each is NULL if it holds for no row.
+CREATE FUNCTION risk_alert_internal._state_conditions(of_stream int, OUT is_draft text, OUT takes_no_room text, OUT has_left text)
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT '(' || c.draft || c.unpaid || ')',
+           '((' || NULLIF(concat_ws(' OR ', '(' || o.void || ') IS TRUE', c.draft), '') || ')' || c.unpaid || ')',
+           '(' || NULLIF(concat_ws(' OR ', '(' || o.paid || ') IS NOT FALSE', '(' || o.forced || ') IS TRUE'), '') || ')'
+      FROM (SELECT) one_row LEFT JOIN risk_alert.stream_option o ON o.stream_id = of_stream,
+           LATERAL (SELECT '(' || o.draft || ') IS TRUE' || COALESCE(' AND (' || o.forced || ') IS NOT TRUE', ''),
+                           COALESCE(' AND (' || o.paid || ') IS FALSE', '')) c (draft, unpaid)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._state_conditions(int) IS
+    'internal: SQL for drafts, for drafts and void rows, and for rows that keep their room although they are denied';
+
+CREATE FUNCTION risk_alert_internal._without_drafts(f risk_alert.feature) RETURNS risk_alert.feature
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    is_event CONSTANT text := 'NOT ' || (risk_alert_internal._state_conditions(COALESCE(f.source_id, f.stream_id))).is_draft;
+BEGIN
+    IF is_event IS NOT NULL THEN
+        f.filter := concat(is_event, ' AND (' || f.filter || ')');
+        f.since := CASE WHEN risk_alert_internal._calendar_length(f.since) IS NULL THEN is_event || ' AND (' || f.since || ')' ELSE f.since END;
+    END IF;
+    RETURN f;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._without_drafts(risk_alert.feature) IS 'internal: a feature as it is computed, without drafts';
+
+CREATE FUNCTION risk_alert_internal._has_lifecycle(of_stream int) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN EXISTS (SELECT FROM risk_alert.stream_option o
+                    WHERE o.stream_id = of_stream AND pg_catalog.num_nonnulls(o.draft, o.paid, o.void, o.forced) > 0);
+COMMENT ON FUNCTION risk_alert_internal._has_lifecycle(int) IS 'internal: has set_lifecycle() given the stream a life cycle?';
+
+-- A draft gets its event time when it is released.  A column that has a value from the start says something else.
+CREATE FUNCTION risk_alert_internal._check_release_time(s risk_alert.stream, o risk_alert.stream_option) RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    fullname CONSTANT text := risk_alert_internal._qualified(s.relation);
+    added CONSTANT name := risk_alert_internal._free_column(s.relation, 'released_at');
+    a pg_attribute;
+BEGIN
+    SELECT * INTO a FROM pg_attribute t WHERE (t.attrelid, t.attname) = (s.relation, s.event_time);
+    IF o.draft IS NOT NULL AND (a.attnotnull OR a.atthasdef OR a.attname ~* 'creat|insert') THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('column "%s" cannot say when a draft is released', s.event_time),
+            DETAIL = 'It has a value from the start, so old drafts would count in old windows. '
+                     'Use a column that may be NULL and has no default; the screen fills it in.',
+            HINT = format('DO %L -- or leave out draft, so that these rows take room from the start', concat(
+                format('BEGIN ALTER TABLE %s ADD %I %s; ', fullname, added, format_type(a.atttypid, a.atttypmod)),
+                (SELECT string_agg(DISTINCT format('CREATE INDEX ON %s (%s, %I); ', fullname, risk_alert_internal._column_list(f.entity), added), '')
+                   FROM risk_alert.feature f
+                  WHERE COALESCE(f.source_id, f.stream_id) = s.stream_id AND f.entity_sql IS NULL AND f.entity <> '{}'),
+                format('UPDATE %s SET %I = %I WHERE (%s) IS NOT TRUE; ', fullname, added, s.event_time, o.draft),
+                format('PERFORM risk_alert.alter_stream(%L, event_time => %L); ', s.name, quote_ident(added)),
+                format('PERFORM risk_alert.set_lifecycle(%L, %L, %L, %L, %L); END', s.name, o.draft, o.paid, o.void, o.forced)));
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_release_time(risk_alert.stream, risk_alert.stream_option) IS
+    'internal: refuses drafts if the event time cannot be the moment of release';
+
+-- States change by UPDATE.  Screening updates too needs no approval, since it only makes the screen stricter.
+CREATE FUNCTION risk_alert_internal._screen_updates(s risk_alert.stream, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    options CONSTANT jsonb := risk_alert_internal._screen_options(s);
+    arguments CONSTANT text[] := ARRAY(SELECT jsonb_array_elements_text(risk_alert_internal._screen_list(s) -> 0 -> 'arguments'));
+BEGIN
+    IF options ? 'trigger' THEN
+        RAISE feature_not_supported USING
+            MESSAGE = format('the screen of stream "%s" was made or altered by hand', s.name),
+            DETAIL = format('A life cycle needs a screen that sees every INSERT and UPDATE. It is: %s', options ->> 'trigger'),
+            HINT = 'Call drop_screen() and add_screen() in one transaction.';
+    ELSIF options IS NOT NULL AND options ->> 'updates' IS DISTINCT FROM 'true' THEN
+        PERFORM risk_alert_internal._check_access(s.relation, caller, true);
+        EXECUTE format('LOCK TABLE %s IN ACCESS EXCLUSIVE MODE', risk_alert_internal._qualified(s.relation));
+        PERFORM risk_alert_internal._drop_screens(s.relation);
+        PERFORM risk_alert_internal._create_screen(s, arguments || 'updates=true'::text);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._screen_updates(risk_alert.stream, regrole) IS
+    'internal: has the screen of a stream, if it has one, fire for updates too';
+
+-- Within a change of a stream.  "given" has the arguments of set_lifecycle() by name.
+CREATE FUNCTION risk_alert_internal._change_lifecycle(s risk_alert.stream, given jsonb, search_path text, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    o risk_alert.stream_option;
+    checked jsonb;
+BEGIN
+    PERFORM risk_alert_internal._check_access(s.relation, caller, false);
+    PERFORM risk_alert_internal._check_length(k, given ->> k) FROM unnest('{draft,paid,void,forced}'::text[]) k;
+    SELECT jsonb_object_agg(k, CASE WHEN btrim(given ->> k) <> ''
+                                    THEN risk_alert_internal._check_option(s.stream_id, given ->> k, search_path, caller, 'state') END)
+      INTO checked FROM unnest('{draft,paid,void,forced}'::text[]) k;
+    DELETE FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id RETURNING t.* INTO o;
+    o.stream_id := s.stream_id;
+    o := jsonb_populate_record(o, checked);
+    PERFORM risk_alert_internal._check_release_time(s, o);
+    PERFORM risk_alert_internal._store_options(o);
+    IF risk_alert_internal._has_lifecycle(s.stream_id) THEN
+        PERFORM risk_alert_internal._screen_updates(s, caller);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._change_lifecycle(risk_alert.stream, jsonb, text, regrole) IS
+    'internal: replaces the conditions of a stream''s life cycle';
+
+CREATE FUNCTION risk_alert_internal._change_parties(s risk_alert.stream, parties jsonb, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    o risk_alert.stream_option;
+BEGIN
+    IF (jsonb_typeof(parties) = 'object' AND NOT parties @? 'strict $.* ? (@.type() != "string" || @ == "")') IS NOT TRUE
+       OR octet_length(parties::text) > 2000 THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'parties must be a JSON object of at most 2000 bytes that maps columns to kinds',
+            DETAIL = format('It is %s.', left(parties::text, 100)),
+            HINT = 'Write it as in {"payer": "account", "payee": "account", "device": "device"}.';
+    END IF;
+    PERFORM risk_alert_internal._check_access(s.relation, caller, false);
+    DELETE FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id RETURNING t.* INTO o;
+    o.stream_id := s.stream_id;
+    SELECT string_agg(p.name, ', ' ORDER BY p.name), array_agg(p.kind ORDER BY p.name) INTO o.parties, o.party_kinds
+      FROM (SELECT risk_alert_internal._check_option(s.stream_id, e.key, 'pg_catalog', caller, 'party') COLLATE "C", min(e.value)
+              FROM jsonb_each_text(parties) e GROUP BY 1) p (name, kind);
+    PERFORM risk_alert_internal._store_options(o);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._change_parties(risk_alert.stream, jsonb, regrole) IS
+    'internal: replaces the parties of a stream, within a change of it';
+
+CREATE FUNCTION risk_alert_internal._set_lifecycle(stream_name text, given jsonb, search_path text, ticket bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
+AS $$
+DECLARE
+    caller CONSTANT regrole := risk_alert_internal._caller(ticket);
+    s CONSTANT risk_alert.stream := risk_alert_internal._begin_change(stream_name, caller);
+    limit_name text;
+BEGIN
+    PERFORM risk_alert_internal._check_table_exists(s);
+    PERFORM risk_alert_internal._change_lifecycle(s, given, search_path, caller);
+    FOR limit_name IN SELECT l.name FROM risk_alert_internal._limits l WHERE l.stream_id = s.stream_id ORDER BY l.name LOOP
+        PERFORM risk_alert_internal._put_limit(s, risk_alert_internal._find_limit(s, limit_name), 'pg_catalog, pg_temp', caller);
+    END LOOP;
+    PERFORM risk_alert_internal._end_change(s.stream_id);
+    PERFORM risk_alert_internal._warn_of_holds(s);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._set_lifecycle(text, jsonb, text, bigint) IS 'internal: see set_lifecycle()';
+
+CREATE FUNCTION risk_alert.set_lifecycle(stream text, draft text DEFAULT NULL, paid text DEFAULT NULL, void text DEFAULT NULL,
+                                         forced text DEFAULT NULL) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._set_lifecycle(
+        stream, pg_catalog.jsonb_build_object('draft', draft, 'paid', paid, 'void', void, 'forced', forced),
+        pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.set_lifecycle(text, text, text, text, text) IS
+    'says what the states of a stream''s rows mean. Each argument is a condition on the row: `draft` is true while nothing '
+    'is promised, `paid` once the money leaves, `void` if it never will, and `forced` for a row that reports what has '
+    'happened already. Any other row is open. A call replaces all four, so one without conditions removes the life cycle. '
+    'See doc/your-schema.md';
+REVOKE ALL ON FUNCTION risk_alert.set_lifecycle(text, text, text, text, text) FROM PUBLIC;

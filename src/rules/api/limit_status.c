@@ -1,0 +1,404 @@
+/*
+ * limit_status.c
+ *	  limit_status() and limit_left(): how much an entity can still spend under a limit.
+ *
+ * The entity's rows are read from the table, since the cached window may lack the payment that the
+ * caller has just made.  A payment must also fit into the windows of the rows that are dated later,
+ * so what is left is the least room in any window that it would be part of.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/xact.h"
+#include "catalog/pg_type.h"
+#include "executor/tuptable.h"
+#include "funcapi.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/datum.h"
+#include "utils/fmgrprotos.h"
+#include "utils/lsyscache.h"
+#include "utils/numeric.h"
+#include "utils/snapmgr.h"
+#include "utils/timestamp.h"
+
+#include "features/compute/look.h"
+#include "features/define/computed.h"
+#include "features/define/effect.h"
+#include "features/define/placement.h"
+#include "features/eval/identity.h"
+#include "features/load/entity_filter.h"
+#include "features/load/table_rows.h"
+#include "rules/api/assess.h"
+#include "rules/api/event.h"
+#include "rules/load/condition.h"
+#include "rules/newrow/session_windows.h"
+
+/* The columns of limit_status() */
+enum
+{
+	OUT_MAXIMUM, OUT_USED, OUT_LEFT, OUT_FREES_AT, OUT_COLUMNS
+};
+
+/* A row that counts */
+typedef struct Counted
+{
+	int64		time;
+	Datum		total;			/* numeric: the sum up to and including it */
+} Counted;
+
+/* The arguments and the result of compute_status() */
+typedef struct Inquiry
+{
+	RaRuleSet  *rs;
+	const RaRule *rule;
+	const RaColumns *entity;
+	RaRow		row;
+	Datum	   *values;			/* of the entity's parts; NULL if it has none */
+	bool		is_direct;		/* the caller has given these, and not the row's columns */
+	List	   *counted;		/* by time, from the start of the present window on */
+	Datum		result[OUT_COLUMNS];
+	bool		nulls[OUT_COLUMNS];
+} Inquiry;
+
+PG_FUNCTION_INFO_V1(ra_limit_left);
+PG_FUNCTION_INFO_V1(ra_limit_status);
+
+static Inquiry inquire(FunctionCallInfo fcinfo);
+static const RaRule *find_limit(const RaRuleSet *rs, const char *name);
+static bool read_parts(Inquiry *inquiry, Jsonb *event);
+static char *find_part(const Inquiry *inquiry, Jsonb *event, int part);
+static void compute_status(RaReading *reading, void *arg);
+static void link_row(Inquiry *inquiry, Snapshot snapshot);
+static void read_counted(Inquiry *inquiry, Snapshot snapshot, MemoryContext cxt);
+static int	count_until(const Inquiry *inquiry, int64 time);
+static Datum used_at(const Inquiry *inquiry, int64 time);
+static Datum left_at(const Inquiry *inquiry, int64 time);
+static int64 leaving_time(const RaFeature *feature, int64 time);
+static Datum to_numeric(Datum value, Oid type);
+
+/* risk_alert.limit_left(stream text, name text, entity jsonb) */
+Datum
+ra_limit_left(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_DATUM(inquire(fcinfo).result[OUT_LEFT]);
+}
+
+/* risk_alert.limit_status(), with the same arguments */
+Datum
+ra_limit_status(PG_FUNCTION_ARGS)
+{
+	Inquiry		inquiry = inquire(fcinfo);
+	const RaFeature *feature = inquiry.rule->limit.feature;
+	TupleDesc	desc;
+	ListCell   *lc;
+
+	/* room becomes free when a row leaves the window, unless the window is still full then */
+	inquiry.nulls[OUT_FREES_AT] = true;
+	foreach(lc, inquiry.counted)
+	{
+		int64		time = leaving_time(feature, ((Counted *) lfirst(lc))->time);
+
+		CHECK_FOR_INTERRUPTS();
+		if (DatumGetBool(DirectFunctionCall2(numeric_le, left_at(&inquiry, time), inquiry.result[OUT_LEFT])))
+			continue;
+		inquiry.result[OUT_FREES_AT] = TimestampTzGetDatum(time);
+		inquiry.nulls[OUT_FREES_AT] = false;
+		break;
+	}
+	(void) get_call_result_type(fcinfo, NULL, &desc);
+	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), inquiry.result, inquiry.nulls)));
+}
+
+/* Compute all but frees_at, or raise an error */
+static Inquiry
+inquire(FunctionCallInfo fcinfo)
+{
+	char	   *stream = text_to_cstring(PG_GETARG_TEXT_PP(0));
+	char	   *name = text_to_cstring(PG_GETARG_TEXT_PP(1));
+	Jsonb	   *event = PG_GETARG_JSONB_P(2);
+	Inquiry		inquiry = {ra_assess_ruleset_locked(ra_assess_stream(stream, event), RA_COMPLETE,
+													stream)};
+	RaFeatureSet *fs = &inquiry.rs->fs;
+	const RaEntity *entity;
+	int			sqlstate;
+	char	   *failure;
+
+	inquiry.rule = find_limit(inquiry.rs, name);
+	entity = &fs->entities[fs->lookups[inquiry.rule->limit.feature->lookup].entity];
+	inquiry.entity = &entity->columns;
+	ra_event_row(fs, event, &inquiry.row);
+	inquiry.is_direct = entity->references != 0 && read_parts(&inquiry, event);
+	failure = ra_assess_step(inquiry.rs, compute_status, &inquiry, &sqlstate);
+	if (failure == NULL && ra_missing_nodes(fs) != NULL)
+	{
+		failure = psprintf("No answer came from %s.", ra_missing_nodes(fs));
+		sqlstate = ERRCODE_CONNECTION_FAILURE;
+	}
+	if (failure != NULL)
+		ereport(ERROR,
+				(errcode(sqlstate),
+				 errmsg("could not compute what is left of limit \"%s\"", name),
+				 errdetail("%s", failure),
+				 errhint("SELECT * FROM risk_alert.check_setup()")));
+	if (inquiry.values == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
+				 errmsg("the entity of limit \"%s\" is missing or null", name),
+				 errdetail("The limit is for each %s.", entity->label),
+				 errhint("Pass its columns as the fields of a JSON object.")));
+	inquiry.result[OUT_USED] = used_at(&inquiry, inquiry.row.time);
+	inquiry.result[OUT_LEFT] = left_at(&inquiry, inquiry.row.time);
+	return inquiry;
+}
+
+/* Return the active or shadow limit of this name, or raise an error if it cannot be evaluated */
+static const RaRule *
+find_limit(const RaRuleSet *rs, const char *name)
+{
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (!rule->is_limit || strcmp(rule->expr.name, name) != 0)
+			continue;
+		if (rule->condition == NULL || rule->limit.feature == NULL)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("limit \"%s\" cannot be evaluated", name),
+					 errhint("SELECT * FROM risk_alert.check_setup()")));
+		return rule;
+	}
+	ereport(ERROR,
+			(errcode(ERRCODE_UNDEFINED_OBJECT),
+			 errmsg("stream \"%s\" has no active or shadow limit \"%s\"", rs->fs.name, name),
+			 errhint("SELECT name, status FROM risk_alert.limits WHERE stream = %s",
+					 quote_literal_cstr(rs->fs.name))));
+}
+
+/* Set inquiry->values if the object has a field for each part of the entity */
+static bool
+read_parts(Inquiry *inquiry, Jsonb *event)
+{
+	const RaColumns *entity = inquiry->entity;
+	Datum	   *values = palloc(Max(entity->n, 1) * sizeof(Datum));
+
+	for (int i = 0; i < entity->n; i++)
+	{
+		char	   *text = find_part(inquiry, event, i);
+		Oid			input;
+		Oid			parameter;
+
+		if (text == NULL)
+			return false;
+		getTypeInputInfo(entity->types[i], &input, &parameter);
+		values[i] = OidInputFunctionCall(input, text, parameter, -1);
+	}
+	inquiry->values = values;
+	return entity->computed;
+}
+
+/* Return the field that is named like a part, such as a.owner, or like its column unless the table has that */
+static char *
+find_part(const Inquiry *inquiry, Jsonb *event, int part)
+{
+	const char *name = inquiry->entity->names[part];
+	const char *column = strchr(name, '.');
+	bool		isnull;
+	Datum		value = jsonb_get_element(event, &(Datum) {CStringGetTextDatum(name)}, 1, &isnull, true);
+
+	if (isnull && column != NULL && get_attnum(inquiry->rs->fs.relid, column + 1) == InvalidAttrNumber)
+		value = jsonb_get_element(event, &(Datum) {CStringGetTextDatum(column + 1)}, 1, &isnull, true);
+	return isnull ? NULL : TextDatumGetCString(value);
+}
+
+/* The step of inquire(): find the maximum and the rows that count */
+static void
+compute_status(RaReading *reading, void *arg)
+{
+	Inquiry    *inquiry = arg;
+	RaFeatureSet *fs = &inquiry->rs->fs;
+	RaRow	   *row = &inquiry->row;
+	RaIdentity	caller;
+	Datum		maximum;
+
+	reading->snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(), reading->owner);
+	ra_reading_try(reading);
+	ra_row_identify(fs, row);
+
+	/* the default is the start of the transaction, and rows may have come since */
+	if (row->time == GetCurrentTransactionStartTimestamp())
+		row->time = GetCurrentTimestamp();
+	if (!inquiry->is_direct || !row->timed)
+		inquiry->values = row->timed ? ra_lookup_values(fs, inquiry->entity, row) : NULL;
+	if (inquiry->values == NULL)
+		return;
+	ra_placement_begin(fs, RA_FOR_ANY_ROW);
+	if (inquiry->is_direct && inquiry->rule->limit.maximum_columns != NULL)
+		link_row(inquiry, reading->snapshot);
+	ra_row_store(fs, row);
+	ra_become(inquiry->rule->owner, &caller);
+	maximum = ra_condition_value(inquiry->rs, inquiry->rule->limit.maximum, &inquiry->nulls[OUT_MAXIMUM]);
+	ra_unbecome(&caller);
+	if (!inquiry->nulls[OUT_MAXIMUM])
+		inquiry->result[OUT_MAXIMUM] = datumCopy(maximum, false, -1);
+	read_counted(inquiry, reading->snapshot, CurrentMemoryContext);
+}
+
+/* The maximum may read the entity's references, so give the row a value that leads to them */
+static void
+link_row(Inquiry *inquiry, Snapshot snapshot)
+{
+	RaFeatureSet *fs = &inquiry->rs->fs;
+	const RaEntity *entity = &fs->entities[fs->lookups[inquiry->rule->limit.feature->lookup].entity];
+	const RaEntityFilter *filter = ra_entity_filter(fs, entity, 1, &(RaRebuild) {inquiry->values}, snapshot, 0);
+	ArrayType  *keys = filter->link != 0 ? DatumGetArrayTypeP(filter->link_values) : NULL;
+	ArrayIterator each;
+	int			i;
+
+	if (keys == NULL || !bms_is_member(filter->link, inquiry->rule->limit.maximum_columns))
+		return;
+	i = ra_captured_index(fs, filter->link);
+	each = array_create_iterator(keys, 0, NULL);
+	while (ARR_ELEMTYPE(keys) == getBaseType(get_atttype(fs->relid, filter->link)) &&
+		   array_iterate(each, &inquiry->row.values[i], &inquiry->row.nulls[i]))
+	{
+		if (ra_entity_filter_find(filter, fs, entity, &inquiry->row) == 0)
+			return;
+	}
+	ereport(ERROR,
+			(errcode(ERRCODE_NO_DATA_FOUND),
+			 errmsg("its maximum depends on column \"%s\", and no value of that leads to this entity",
+					get_attname(fs->relid, filter->link, false))));
+}
+
+/* Set inquiry->counted, in this memory context */
+static void
+read_counted(Inquiry *inquiry, Snapshot snapshot, MemoryContext cxt)
+{
+	RaFeatureSet *fs = &inquiry->rs->fs;
+	const RaFeature *feature = inquiry->rule->limit.feature;
+	int			e = fs->lookups[feature->lookup].entity;
+	RaMeasure  *measure = ra_feature_measure(fs, feature);
+	RaRebuild	wanted = {inquiry->values, ra_feature_lower(feature, inquiry->row.time)};
+	Datum		total = NumericGetDatum(int64_to_numeric(0));
+	RaTableRows *rows = ra_table_rows_open(fs, e, 1, &wanted, PG_INT64_MAX - 1, snapshot);
+	const RaRow *row;
+	int			number;
+
+	while ((row = ra_table_rows_next(rows, &number)) != NULL)
+	{
+		MemoryContext reader;
+		Counted    *counted;
+		Datum		value;
+		bool		isnull;
+
+		ResetExprContext(fs->econtext);
+		ra_row_store(fs, row);
+
+		/* a restart that is still to come is ignored, which can only understate the room */
+		if (feature->since >= 0 && row->time <= inquiry->row.time &&
+			ra_measure_evaluate(fs, &fs->entities[e].measures[feature->since], &value, &isnull))
+		{
+			inquiry->counted = NIL;
+			total = NumericGetDatum(int64_to_numeric(0));
+			continue;
+		}
+		if (!row->timed || !ra_measure_evaluate(fs, measure, &value, &isnull))
+			continue;
+		value = feature->written == RA_AGG_SUM ? to_numeric(value, measure->type) :
+			NumericGetDatum(int64_to_numeric(1));
+		reader = MemoryContextSwitchTo(cxt);
+		total = DirectFunctionCall2(numeric_add, total, value);
+		counted = palloc(sizeof(Counted));
+		*counted = (Counted) {row->time, total};
+		inquiry->counted = lappend(inquiry->counted, counted);
+		MemoryContextSwitchTo(reader);
+	}
+	ra_table_rows_close(rows);
+}
+
+/* Return how many of the counted rows have a time up to this one */
+static int
+count_until(const Inquiry *inquiry, int64 time)
+{
+	int			low = 0;
+	int			high = list_length(inquiry->counted);
+
+	while (low < high)
+	{
+		int			middle = low + (high - low) / 2;
+
+		if (((Counted *) list_nth(inquiry->counted, middle))->time <= time)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* Return the sum of the window that ends at this time */
+static Datum
+used_at(const Inquiry *inquiry, int64 time)
+{
+	int			ends[] = {count_until(inquiry, time),
+	count_until(inquiry, ra_feature_lower(inquiry->rule->limit.feature, time))};
+	Datum		totals[2];
+
+	for (int i = 0; i < 2; i++)
+		totals[i] = ends[i] > 0 ? ((Counted *) list_nth(inquiry->counted, ends[i] - 1))->total :
+			NumericGetDatum(int64_to_numeric(0));
+	return DirectFunctionCall2(numeric_sub, totals[0], totals[1]);
+}
+
+/* Return the largest payment that fits at this time.  That is none if the maximum is NULL. */
+static Datum
+left_at(const Inquiry *inquiry, int64 time)
+{
+	Datum		zero = NumericGetDatum(int64_to_numeric(0));
+	Datum		used = used_at(inquiry, time);
+
+	if (inquiry->nulls[OUT_MAXIMUM])
+		return zero;
+	for (int i = count_until(inquiry, time); i < list_length(inquiry->counted); i++)
+	{
+		int64		later = ((Counted *) list_nth(inquiry->counted, i))->time;
+
+		if (ra_feature_lower(inquiry->rule->limit.feature, later) >= time)
+			break;
+		used = DirectFunctionCall2(numeric_larger, used, used_at(inquiry, later));
+	}
+	return DirectFunctionCall2(numeric_larger, DirectFunctionCall2(numeric_sub, inquiry->result[OUT_MAXIMUM], used),
+							   zero);
+}
+
+/* Return the first moment whose window lacks a row of this time.  Bisection also covers calendar windows. */
+static int64
+leaving_time(const RaFeature *feature, int64 time)
+{
+	int64		low = time;
+	int64		high = Min(time + feature->span + (feature->span_months * 31 + 2) * USECS_PER_DAY, END_TIMESTAMP - 1);
+
+	while (low < high)
+	{
+		int64		middle = low + (high - low) / 2;
+
+		if (ra_feature_lower(feature, middle) < time)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* Convert a number of any type to numeric */
+static Datum
+to_numeric(Datum value, Oid type)
+{
+	Oid			output;
+	bool		varlena;
+
+	if (type == NUMERICOID)
+		return value;
+	getTypeOutputInfo(type, &output, &varlena);
+	return DirectFunctionCall3(numeric_in, CStringGetDatum(OidOutputFunctionCall(output, value)),
+							   ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1));
+}

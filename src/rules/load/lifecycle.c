@@ -1,0 +1,142 @@
+/*
+ * lifecycle.c
+ *	  Loads a stream's life cycle: the conditions that give a row's state, and a payment's terms.
+ *
+ * rules/score/lifecycle.c says what follows from them.
+ */
+#include "postgres.h"
+
+#include "parser/parse_coerce.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+#include "features/define/calendar.h"
+#include "features/define/computed.h"
+#include "rules/load/loader.h"
+
+const char *const ra_life_conditions[RA_LIFE_CONDITIONS] = {"draft", "paid", "void", "forced"};
+
+static List *default_parties(const RaRuleSet *rs);
+static List *default_amounts(const RaRuleSet *rs, const List *parties);
+static Bitmapset *add_columns(const RaFeatureSet *fs, Bitmapset *columns, const List *attnos);
+static char *unless_draft(const char *condition, const char *draft);
+
+
+RaFeatureRow *
+ra_without_drafts(const RaLoader *loader, RaFeatureRow *row)
+{
+	const char *draft = loader->options.lifecycle[RA_IF_DRAFT];
+	const char *paid = loader->options.lifecycle[RA_IF_PAID];
+	const char *forced = loader->options.lifecycle[RA_IF_FORCED];
+	RaFeatureRow *copy;
+
+	/* a source's features are loaded with the source's own options */
+	if (draft == NULL || row->source_id != 0)
+		return row;
+
+	/* as in ra_payment_state() and _state_conditions() */
+	draft = psprintf("(%s) AND NOT (%s) AND (%s) IS NOT TRUE", draft, paid != NULL ? paid : "false",
+					 forced != NULL ? forced : "false");
+	copy = memcpy(palloc(sizeof(RaFeatureRow)), row, sizeof(RaFeatureRow));
+	copy->filter = unless_draft(row->filter, draft);
+	if (row->since != NULL && ra_calendar_zone(row->since) == NULL)
+		copy->since = unless_draft(row->since, draft);
+	return copy;
+}
+
+/* Return a condition that is also false for drafts.  "condition" may be NULL. */
+static char *
+unless_draft(const char *condition, const char *draft)
+{
+	return condition == NULL ? psprintf("(%s) IS NOT TRUE", draft) :
+		psprintf("(%s) IS NOT TRUE AND (%s)", draft, condition);
+}
+
+void
+ra_load_lifecycle(RaLoader *loader)
+{
+	RaRuleSet  *rs = loader->rs;
+	RaLifecycle *life = &rs->lifecycle;
+	TupleDesc	desc = RelationGetDescr(loader->names.rel);
+	List	   *conditions = NIL;
+	List	   *parties = NIL;
+	MemoryContext caller;
+	ListCell   *lc;
+
+	/* without a life cycle, the parties are loaded only to protect their columns */
+	if (loader->options.has_lifecycle || loader->uses != NULL)
+		parties = ra_load_option(loader, "parties", loader->options.parties, RA_EXPR_ENTITY);
+	if (!loader->options.has_lifecycle)
+		return;
+	life->declared = true;
+	for (int i = 0; i < RA_LIFE_CONDITIONS; i++)
+	{
+		const char *text = loader->options.lifecycle[i];
+		List	   *loaded = ra_load_option(loader, ra_life_conditions[i], text, RA_EXPR_FILTER);
+
+		life->conditions[i] = (AttrNumber) (loaded != NIL ? linitial_int(loaded) : text != NULL ? -1 : 0);
+		conditions = list_concat(conditions, loaded);
+	}
+
+	caller = MemoryContextSwitchTo(rs->fs.cxt);
+	life->parties = parties != NIL ? list_copy(parties) : default_parties(rs);
+	life->amounts = rs->amount != 0 ? list_make1_int(rs->amount) : default_amounts(rs, life->parties);
+	life->term_columns = add_columns(&rs->fs, add_columns(&rs->fs, NULL, life->amounts), life->parties);
+	life->columns = add_columns(&rs->fs, bms_copy(life->term_columns), conditions);
+	MemoryContextSwitchTo(caller);
+
+	foreach(lc, parties)
+		life->joins_parties |= lfirst_int(lc) >= RA_FIRST_COMPUTED;
+	for (int k = 0; k < rs->fs.key.n; k++)
+	{
+		Form_pg_attribute att = TupleDescAttr(desc, rs->fs.key.attnos[k] - 1);
+
+		life->generates_keys |= (att->atthasdef && !att->attgenerated) || att->attidentity;
+	}
+}
+
+/* Return the stream's entity, or else the columns that the entities of the active rules read */
+static List *
+default_parties(const RaRuleSet *rs)
+{
+	Bitmapset  *columns = rs->entity != NULL ? ra_columns_read(&rs->fs, rs->entity, NULL) : NULL;
+	List	   *parties = NIL;
+
+	for (const RaRule *rule = rs->rules; rs->entity == NULL && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (ra_rule_is_screened(rule) && rule->entity != NULL)
+			columns = ra_columns_read(&rs->fs, rule->entity, columns);
+	}
+	columns = bms_del_member(columns, rs->fs.time_attno);
+	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0;)
+		parties = lappend_int(parties, attno);
+	return parties;
+}
+
+/* Return the numeric columns that active rules read, except the key and the parties */
+static List *
+default_amounts(const RaRuleSet *rs, const List *parties)
+{
+	List	   *amounts = NIL;
+
+	for (int attno = -1; (attno = bms_next_member(rs->active_columns, attno)) >= 0;)
+	{
+		if (TypeCategory(get_atttype(rs->fs.relid, (AttrNumber) attno)) == TYPCATEGORY_NUMERIC)
+			amounts = lappend_int(amounts, attno);
+	}
+	for (int k = 0; k < rs->fs.key.n; k++)
+		amounts = list_delete_int(amounts, rs->fs.key.attnos[k]);
+	return list_difference_int(amounts, parties);
+}
+
+/* Add the table's columns that these columns or expressions read */
+static Bitmapset *
+add_columns(const RaFeatureSet *fs, Bitmapset *columns, const List *attnos)
+{
+	ListCell   *lc;
+
+	foreach(lc, attnos)
+		columns = ra_columns_read(fs, &(RaColumns) {.n = 1, .attnos = &(AttrNumber) {lfirst_int(lc)}},
+								  columns);
+	return columns;
+}

@@ -1,0 +1,242 @@
+/*
+ * lifecycle.c
+ *	  The state of a payment, and what a change of its row means.
+ *
+ * set_lifecycle() gives a stream conditions that say which rows are drafts, paid, void or forced.
+ * This file has the one function that turns them into a state, and the one table of transitions.
+ * screen/payment.c enforces them, and worker/events.c scores a draft when it is released.
+ * sql/install/streams/lifecycle.sql has the same reading of the conditions in SQL.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "nodes/nodeFuncs.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/numeric.h"
+#include "utils/timestamp.h"
+
+#include "features/compute/look.h"
+#include "features/define/computed.h"
+#include "features/eval/identity.h"
+#include "rules/score/lifecycle.h"
+
+/* A paid row is history after this time, and once it has left the windows of all limits */
+#define HISTORY_AFTER USECS_PER_DAY
+
+/* By old and new state.  An unclear state counts as paid in the new row, and as open in the old. */
+static const RaAction actions[RA_PAID + 1][RA_PAID + 1] = {
+	/*			  absent	 draft		void	   open		   unclear	   paid */
+	[RA_ABSENT] = {RA_IGNORE, RA_IGNORE, RA_IGNORE, RA_RELEASE, RA_RELEASE, RA_RELEASE},
+	[RA_DRAFT] = {RA_IGNORE, RA_IGNORE, RA_IGNORE, RA_RELEASE, RA_RELEASE, RA_RELEASE},
+	[RA_VOID] = {RA_IGNORE, RA_IGNORE, RA_IGNORE, RA_RELEASE, RA_RELEASE, RA_RELEASE},
+	[RA_OPEN] = {RA_END, RA_END, RA_END, RA_STAY, RA_PAY, RA_PAY},
+	[RA_UNCLEAR] = {RA_END, RA_END, RA_END, RA_STAY, RA_STAY, RA_PAY},
+	[RA_PAID] = {RA_END, RA_END, RA_END, RA_STAY, RA_STAY, RA_STAY}
+};
+
+static bool is_true(const RaRuleSet *rs, const RaRow *row, RaLifeCondition which, bool *isnull);
+static bool has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid);
+static bool reads_any(const RaFeatureSet *fs, AttrNumber attno, const Bitmapset *columns);
+static bool amount_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, AttrNumber attno);
+static bool is_history(const RaRuleSet *rs, const RaRow *row);
+static char *value_text(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno);
+static void append_value(StringInfo buf, const RaFeatureSet *fs, const RaRow *row, AttrNumber attno);
+static Oid	type_of(const RaFeatureSet *fs, AttrNumber attno);
+
+
+/* If several conditions are true, or one is NULL or fails, the stricter state applies */
+RaPaymentState
+ra_payment_state(const RaRuleSet *rs, const RaRow *row, bool *forced)
+{
+	bool		isnull;
+
+	*forced = is_true(rs, row, RA_IF_FORCED, &isnull);
+	if (is_true(rs, row, RA_IF_PAID, &isnull))
+		return RA_PAID;
+	if (isnull)
+		return RA_UNCLEAR;
+	if (!*forced && is_true(rs, row, RA_IF_DRAFT, &isnull))
+		return RA_DRAFT;
+	return is_true(rs, row, RA_IF_VOID, &isnull) ? RA_VOID : RA_OPEN;
+}
+
+/* Evaluate a condition.  One that the stream does not have is false. */
+static bool
+is_true(const RaRuleSet *rs, const RaRow *row, RaLifeCondition which, bool *isnull)
+{
+	AttrNumber	attno = rs->lifecycle.conditions[which];
+
+	*isnull = attno < 0;
+	return attno > 0 && DatumGetBool(ra_row_value(&rs->fs, row, attno, isnull)) && !*isnull;
+}
+
+bool
+ra_is_draft(const RaRuleSet *rs, const RaRow *row)
+{
+	bool		forced;
+
+	return rs->lifecycle.conditions[RA_IF_DRAFT] > 0 && ra_payment_state(rs, row, &forced) == RA_DRAFT;
+}
+
+RaTransition
+ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
+{
+	RaTransition it = {RA_ABSENT};
+	bool		was_forced = false;
+
+	if (old != NULL)
+		it.from = ra_payment_state(rs, old, &was_forced);
+	it.to = ra_payment_state(rs, new, &it.forced);
+	it.action = actions[it.from][it.to];
+
+	/* an open row that is no longer forced has never been judged */
+	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY))
+		it.new_terms = (was_forced && !it.forced && it.from != RA_PAID) ||
+			has_new_terms(rs, old, new, it.from == RA_PAID);
+	return it;
+}
+
+/* Does the amount rise, or a party change?  A paid row may lose a party, and history may get another. */
+static bool
+has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	const Bitmapset *changed = ra_changed_columns(fs, old, new);
+	ListCell   *lc;
+
+	if (!bms_overlap(changed, rs->lifecycle.term_columns))
+		return false;
+	foreach(lc, rs->lifecycle.amounts)
+	{
+		if (reads_any(fs, lfirst_int(lc), changed) && amount_rises(fs, old, new, lfirst_int(lc)))
+			return true;
+	}
+	foreach(lc, is_paid && is_history(rs, new) ? NIL : rs->lifecycle.parties)
+	{
+		const char *before;
+		const char *after;
+
+		if (!reads_any(fs, lfirst_int(lc), changed))
+			continue;
+		before = value_text(fs, old, lfirst_int(lc));
+		after = value_text(fs, new, lfirst_int(lc));
+		if (after == NULL ? !is_paid : before == NULL || strcmp(before, after) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* Is this one of the columns, or an expression that reads one? */
+static bool
+reads_any(const RaFeatureSet *fs, AttrNumber attno, const Bitmapset *columns)
+{
+	const RaComputed *computed = ra_computed(fs, attno);
+
+	return computed != NULL ? bms_overlap(computed->columns, columns) : bms_is_member(attno, columns);
+}
+
+/* Does the amount move away from zero, or is that unknown?  Money out may be negative. */
+static bool
+amount_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, AttrNumber attno)
+{
+	const char *texts[] = {value_text(fs, old, attno), value_text(fs, new, attno)};
+	Datum		amounts[2];
+	int			direction;
+
+	for (int i = 0; i < 2; i++)
+	{
+		if (texts[i] == NULL || type_of(fs, attno) == MONEYOID)
+			return true;
+		amounts[i] = DirectFunctionCall3(numeric_in, CStringGetDatum(texts[i]),
+										 ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1));
+	}
+	direction = DatumGetInt32(DirectFunctionCall2(numeric_cmp, amounts[1], amounts[0]));
+	return texts[1][0] == '-' ? direction < 0 : direction > 0 && strcmp(texts[1], "0") != 0;
+}
+
+/* Is the row older than HISTORY_AFTER, and than the windows of all limits? */
+static bool
+is_history(const RaRuleSet *rs, const RaRow *row)
+{
+	bool		isnull;
+	Datum		value = ra_row_value(&rs->fs, row, rs->fs.time_attno, &isnull);
+	int64		time;
+
+	if (isnull || !ra_time_value(&rs->fs, value, &time) || time > GetCurrentTimestamp() - HISTORY_AFTER)
+		return false;
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit && ra_rule_is_screened(rule) && !ra_has_left_window(rule, time))
+			return false;
+	}
+	return true;
+}
+
+bool
+ra_has_left_window(const RaRule *limit, int64 time)
+{
+	return limit->limit.feature != NULL &&
+		time <= ra_feature_lower(limit->limit.feature, GetCurrentTimestamp());
+}
+
+Datum
+ra_terms_digest(const RaRuleSet *rs, const RaRow *row, bool whole)
+{
+	const RaLifecycle *life = &rs->lifecycle;
+	StringInfoData buf;
+	ListCell   *lc;
+
+	initStringInfo(&buf);
+	foreach(lc, whole ? list_concat_copy(life->parties, life->amounts) : life->parties)
+		append_value(&buf, &rs->fs, row, lfirst_int(lc));
+
+	/* without parties, only the key tells two customers' payments apart */
+	for (int k = 0; whole && k < rs->fs.key.n && (!life->generates_keys || life->parties == NIL); k++)
+		append_value(&buf, &rs->fs, row, rs->fs.key.attnos[k]);
+	return DirectFunctionCall1(sha256_bytea, PointerGetDatum(cstring_to_text_with_len(buf.data, buf.len)));
+}
+
+/* Append a value so that it cannot be confused with its neighbours */
+static void
+append_value(StringInfo buf, const RaFeatureSet *fs, const RaRow *row, AttrNumber attno)
+{
+	const char *text = value_text(fs, row, attno);
+
+	appendStringInfo(buf, "%d:%s", text != NULL ? (int) strlen(text) : -1, text != NULL ? text : "");
+}
+
+/* Return a value as text, or NULL.  It depends neither on settings nor on the scale of a number. */
+static char *
+value_text(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno)
+{
+	Oid			type = type_of(fs, attno);
+	bool		isnull;
+	Datum		value = ra_row_value(fs, row, attno, &isnull);
+	bool		is_plain = type == INT4OID || type == INT8OID || type == TEXTOID ||
+		type == VARCHAROID || type == UUIDOID;
+	Oid			output;
+	bool		varlena;
+	char	   *text;
+	int			level;
+
+	if (isnull)
+		return NULL;
+	if (type == NUMERICOID)
+		return numeric_normalize(DatumGetNumeric(value));
+	level = is_plain ? -1 : ra_settings_enter();
+	getTypeOutputInfo(type, &output, &varlena);
+	text = OidOutputFunctionCall(output, value);
+	ra_settings_leave(level);
+	return text;
+}
+
+/* Return the base type of a column or expression */
+static Oid
+type_of(const RaFeatureSet *fs, AttrNumber attno)
+{
+	const RaComputed *computed = ra_computed(fs, attno);
+
+	return getBaseType(computed != NULL ? exprType(computed->parsed) :
+					   TupleDescAttr(fs->row->tts_tupleDescriptor, attno - 1)->atttypid);
+}

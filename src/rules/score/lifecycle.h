@@ -1,0 +1,74 @@
+/*
+ * lifecycle.h
+ *	  The state of a payment, and what a change of its row means.
+ */
+#ifndef RA_LIFECYCLE_H
+#define RA_LIFECYCLE_H
+
+#include "postgres.h"
+
+#include "features/define/feature.h"
+#include "rules/load/ruleset.h"
+
+/* From RA_OPEN on, a payment takes room under limits */
+typedef enum RaPaymentState
+{
+	RA_ABSENT,					/* before the row is inserted */
+	RA_DRAFT,
+	RA_VOID,
+	RA_OPEN,
+	RA_UNCLEAR,					/* the condition "paid" is NULL */
+	RA_PAID
+} RaPaymentState;
+
+typedef enum RaAction
+{
+	RA_IGNORE,					/* the row is no payment, and was none */
+	RA_RELEASE,					/* it becomes one, and is judged */
+	RA_STAY,					/* it keeps its decision */
+	RA_PAY,						/* it keeps its decision, which must allow it to be paid */
+	RA_END						/* it stops being one, and so does its review */
+} RaAction;
+
+typedef struct RaTransition
+{
+	RaPaymentState from;
+	RaPaymentState to;
+	RaAction	action;
+	bool		forced;			/* the new row reports what has happened already */
+	bool		new_terms;		/* RA_STAY, RA_PAY: the amount rises, or a party changes */
+} RaTransition;
+
+/* Must the rules decide about the new row? */
+static inline bool
+ra_is_judged(const RaTransition *transition)
+{
+	return !transition->forced && (transition->action == RA_RELEASE || transition->new_terms);
+}
+
+/* Has the money left, or may it have? */
+static inline bool
+ra_may_be_paid(RaPaymentState state)
+{
+	return state >= RA_UNCLEAR;
+}
+
+/* Return the state of a row, or of the stored row if "row" is NULL */
+extern RaPaymentState ra_payment_state(const RaRuleSet *rs, const RaRow *row, bool *forced);
+
+/* Is the row a draft?  This may also be asked of a stream without a life cycle. */
+extern bool ra_is_draft(const RaRuleSet *rs, const RaRow *row);
+
+/* Classify the change from "old", which is NULL for an INSERT, to "new" */
+extern RaTransition ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
+
+/* Is a row of this time too old for a limit's present window? */
+extern bool ra_has_left_window(const RaRule *limit, int64 time);
+
+/*
+ * Return a digest of the row's parties, as a bytea.  With "whole", it also has the amount, and the
+ * key unless a retry may have another one.  Digests are stored, so their form must not change.
+ */
+extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, bool whole);
+
+#endif							/* RA_LIFECYCLE_H */

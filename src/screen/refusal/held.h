@@ -1,0 +1,24 @@
+/*
+ * held.h
+ *	  Reviews of payments that cannot wait in their rows.
+ */
+#ifndef RA_SCREEN_HELD_H
+#define RA_SCREEN_HELD_H
+
+#include "postgres.h"
+
+#include "screen/state.h"
+
+/* Bytes of the terms that a held refusal carries: a digest from ra_terms_digest() */
+#define RA_TERMS_SIZE 32
+
+/* If an earlier attempt with the row's terms has a review, let that decide */
+extern void ra_held_apply_review(RaScreen *screen);
+
+/*
+ * In the worker, open the review of a held refusal whose alert is about to be written.  Returns
+ * false if an earlier attempt has one.
+ */
+extern bool ra_held_open_review(RaAlertDraft *draft, const char *terms, TimestampTz refused_at);
+
+#endif							/* RA_SCREEN_HELD_H */

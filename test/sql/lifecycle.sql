@@ -1,0 +1,191 @@
+-- Life cycles: the table of transitions, holds, and payments that cannot wait in their rows
+\set VERBOSITY terse
+\pset tuples_only on
+\pset format unaligned
+CREATE TABLE pay (id int PRIMARY KEY, card int, payee text, amount numeric, status text, origin text, note text,
+                  decision text, created_at timestamptz NOT NULL DEFAULT now());
+CREATE INDEX ON pay (card, created_at);
+SELECT risk_alert.watch('pay', 'created_at', amount => 'amount', suppress => '0');
+SELECT risk_alert.create_limit('pay', 'daily', 'card', 'amount', '1 day', 1000);
+SELECT risk_alert.create_rule('pay', 'large', 'amount > 500', decision => 'review');
+SELECT risk_alert.create_rule('pay', 'blocked', $$payee = 'thief'$$, 100);
+SELECT risk_alert.create_feature('pay', 'tries', 'card', 'count(*)', '1 day');
+SELECT risk_alert.alter_screen('pay', decision_column => 'decision', on_deny => 'mark');
+
+-- Returns the decisions that a statement leaves, or its SQLSTATE and limit
+CREATE FUNCTION try(statement text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    result text;
+BEGIN
+    EXECUTE format('WITH r AS (%s RETURNING *) SELECT string_agg(COALESCE(to_jsonb(r) ->> ''decision'', ''-''), '' '') FROM r', statement)
+       INTO result;
+    RETURN result;
+EXCEPTION WHEN OTHERS THEN
+    GET STACKED DIAGNOSTICS result = CONSTRAINT_NAME;
+    RETURN concat_ws(' ', SQLSTATE, NULLIF(result, ''), CASE WHEN SQLSTATE NOT LIKE 'RA%' THEN SQLERRM END);
+END $$;
+CREATE FUNCTION put(id int, card int, amount numeric, status text) RETURNS text LANGUAGE sql
+    RETURN try(format('INSERT INTO pay (id, card, payee, amount, status) VALUES (%s, %s, ''shop'', %s, %L)', id, card, amount, status));
+CREATE FUNCTION change(id int, assignments text) RETURNS text LANGUAGE sql
+    RETURN try(format('UPDATE pay SET %s WHERE id = %s', assignments, id));
+CREATE FUNCTION room(card int) RETURNS numeric LANGUAGE sql
+    RETURN risk_alert.limit_left('pay', 'daily', jsonb_build_object('card', card));
+
+-- Reviews without "paid" are warned of
+SELECT risk_alert.alter_stream('pay', review_within => '1 hour', parties => '{"card": "card", "payee": "shop"}');
+SELECT name, level FROM risk_alert.check_setup() WHERE object = 'pay' AND name = 'reviews';
+
+-- A state depends only on the row, and drafts need a time of release.  The hint of that error works.
+SELECT risk_alert.set_lifecycle('pay', paid => $$created_at < now()$$);
+SELECT risk_alert.alter_stream('pay', parties => '{"lower(payee)": "shop"}');
+SELECT risk_alert.alter_stream('pay', parties => '["card"]');
+SELECT put(100, 100, 900, 'draft'), put(101, 100, 50, 'paid');
+DO $$
+DECLARE
+    hint text;
+BEGIN
+    PERFORM risk_alert.set_lifecycle('pay', draft => 'status = ''draft''', paid => 'status IN (''sending'', ''paid'')',
+                                     void => 'status = ''failed''', forced => 'origin = ''network''');
+EXCEPTION WHEN object_not_in_prerequisite_state THEN
+    GET STACKED DIAGNOSTICS hint = PG_EXCEPTION_HINT;
+    RAISE NOTICE '%', SQLERRM;
+    EXECUTE hint;
+END $$;
+SELECT event_time, parties, draft, paid, void, forced FROM risk_alert.streams WHERE stream = 'pay';
+SELECT filter IS NULL, room(100) FROM risk_alert.limits WHERE stream = 'pay';
+SELECT count(*) FROM risk_alert.check_setup() WHERE object = 'pay' AND name = 'reviews';
+
+-- A draft is no event, even if it has a time.  It is judged when it is released, and gets that time.
+INSERT INTO pay (id, card, payee, amount, status, released_at)
+    SELECT n, 1, 'shop', 400, 'draft', CASE WHEN n > 1 THEN now() - n * interval '11 hours' END FROM generate_series(1, 4) n;
+SELECT put(5, 1, 5000, 'draft'), change(5, $$payee = 'thief'$$), change(5, $$status = 'failed'$$), room(1);
+SELECT features ->> 'tries' FROM risk_alert.risk_assess('pay', '{"card": 1, "amount": 1, "status": "new"}');
+SELECT change(n, $$status = 'paid'$$) FROM generate_series(1, 3) n;
+SELECT change(4, $$status = 'new'$$), room(1);
+SELECT id, released_at > now() - interval '1 hour' FROM pay WHERE card = 1 ORDER BY id;
+
+-- A stale copy changes neither the time nor the decision
+SELECT change(1, $$released_at = NULL, decision = NULL$$), change(2, $$released_at = now() - interval '2 days'$$), room(1);
+
+-- A row that waits or is denied cannot become paid, by any statement
+SELECT put(10, 2, 900, 'new'), change(10, $$status = 'paid'$$), change(10, $$decision = 'approve'$$),
+       change(10, $$status = 'paid', decision = 'approve', amount = 1$$), change(10, $$status = NULL$$);
+SELECT try($$INSERT INTO pay (id, card, amount, status) VALUES (10, 2, 1, 'paid')
+             ON CONFLICT (id) DO UPDATE SET status = excluded.status, decision = 'approve'$$);
+MERGE INTO pay USING (VALUES (10)) v (id) ON pay.id = v.id WHEN MATCHED THEN UPDATE SET status = 'paid';
+SELECT change(4, $$status = 'paid'$$), change(4, $$status = 'paid', amount = 1$$), change(4, $$decision = 'approve'$$);
+CREATE FUNCTION pay_noted() RETURNS trigger LANGUAGE plpgsql AS
+    $$BEGIN IF NEW.note = 'pay' THEN NEW.status := 'paid'; END IF; RETURN NEW; END$$;
+CREATE TRIGGER zz_later BEFORE INSERT OR UPDATE ON pay FOR EACH ROW EXECUTE FUNCTION pay_noted();
+SELECT change(10, $$note = 'pay'$$), put(11, 3, 10, 'draft'), change(11, $$note = 'pay', payee = 'thief', released_at = now()$$),
+       change(11, $$note = 'pay', released_at = now()$$);
+DROP TRIGGER zz_later ON pay;
+
+-- Only a verdict changes a waiting row's decision
+SELECT change(10, 'amount = 100'), change(10, $$payee = 'other'$$), change(10, $$payee = 'thief'$$), change(10, 'amount = 900');
+
+-- An approval covers the amount and the parties, and survives everything else
+SELECT risk_alert.approve_event('pay', '10');
+SELECT change(10, $$note = 'x', decision = 'review'$$), change(10, 'amount = 800'), change(10, $$status = 'sending'$$),
+       change(10, $$status = 'paid'$$);
+SELECT put(12, 4, 700, 'new'), risk_alert.approve_event('pay', '12'), change(12, 'amount = 701'), change(12, $$status = 'paid'$$);
+SELECT risk_alert.approve_event('pay', '12'), change(12, $$payee = 'other'$$);
+
+-- Voiding ends a review and frees room.  A void row that comes back is judged again, but a verdict of denial stays.
+SELECT room(4), change(12, $$status = 'failed'$$), room(4);
+SELECT state FROM risk_alert.reviews WHERE event_key = '12';
+SELECT risk_alert.approve_event('pay', '12');
+SELECT change(12, $$status = 'new'$$), risk_alert.deny_event('pay', '12'), room(4);
+SELECT change(12, $$status = 'failed'$$), change(12, $$status = 'paid', amount = 1$$), change(12, $$status = 'new', amount = 1$$);
+
+-- A row that is inserted void takes no room, but features count it
+SELECT put(13, 5, 5000, 'failed'), room(5);
+SELECT risk_alert.drain();
+SELECT features ->> 'tries' FROM risk_alert.risk_assess('pay', '{"card": 5, "amount": 1, "status": "new"}');
+
+-- A forced row is counted and alerted, but never stopped.  A paid row keeps its room, whatever its verdict.
+SELECT try($$INSERT INTO pay (id, card, payee, amount, status, origin) VALUES (14, 6, 'thief', 1200, 'paid', 'network')$$), room(6);
+SELECT put(15, 7, 900, 'new'), change(15, $$status = 'paid', origin = 'network'$$), risk_alert.deny_event('pay', '15'), room(7);
+
+-- A payment that is paid at once fails, and opens a review.  After the approval, the same terms pass once.
+SELECT put(20, 8, 600, 'paid');
+SELECT risk_alert.drain();
+SELECT put(20, 8, 600, 'paid'), risk_alert.drain();
+SELECT event_key, state, refused, rules, event_amount, (SELECT value FROM risk_alert.alert_row(alert_id) WHERE column_name = 'payee')
+  FROM risk_alert.reviews WHERE event_key = '20';
+SELECT risk_alert.event_status('pay', '20') ->> 'decision', risk_alert.approve_event('pay', '20');
+SELECT put(21, 8, 600, 'paid'), put(22, 8, 500, 'paid'), put(20, 8, 600, 'paid'), change(22, $$status = 'failed'$$), put(20, 8, 600.00, 'paid');
+DELETE FROM pay WHERE id = 20;
+SELECT put(20, 8, 600, 'paid'), risk_alert.drain();
+SELECT risk_alert.deny_event('pay', '21'), put(21, 8, 600, 'paid');
+
+-- decide() answers for rows that are not stored
+SELECT event_key, decision, duplicate, limit_name, risk_alert.drain()
+  FROM unnest('{600,600,1001}'::int[]) a,
+       risk_alert.decide('pay', jsonb_build_object('id', 30, 'card', 9, 'payee', 'shop', 'amount', a, 'status', 'paid'));
+SELECT risk_alert.approve_event('pay', '30');
+SELECT decision, duplicate FROM generate_series(1, 2) n,
+       risk_alert.decide('pay', '{"id": 30, "card": 9, "payee": "shop", "amount": 600, "status": "paid"}'::jsonb || jsonb_build_object('card', 9 + 0 * n));
+
+-- Drafts and void rows raise no alert, and neither does the retry of an approved payment
+SELECT risk_alert.drain();
+SELECT event_key, count(*) FROM risk_alert.alert_events WHERE stream = 'pay' GROUP BY 1 ORDER BY event_key::int;
+SELECT name, event_key FROM risk_alert.check_limits('pay');
+SELECT count(*) FROM risk_alert.check_feature('pay', 'tries');
+INSERT INTO pay (id, card, payee, amount, status, released_at) VALUES (40, 40, 'thief', 5000, 'draft', now());
+SET client_min_messages = error;
+SELECT count(*) FROM risk_alert.backtest_events('pay') WHERE event_key = '40' AND decision <> 'approve';
+RESET client_min_messages;
+
+-- The life cycle follows renamed columns, and is part of the exported rules
+ALTER TABLE pay RENAME status TO state;
+ALTER TABLE pay RENAME payee TO shop;
+SELECT risk_alert.export_rules('pay') AS rules \gset
+SELECT risk_alert.set_lifecycle('pay'), risk_alert.alter_stream('pay', parties => '{}');
+SELECT num_nonnulls(parties, draft, paid, void, forced) FROM risk_alert.streams WHERE stream = 'pay';
+\o /dev/null
+:rules
+\o
+SELECT parties, paid, change(4, $$state = 'paid'$$) FROM risk_alert.streams WHERE stream = 'pay';
+ALTER TABLE pay DROP origin;
+
+-- A column of the application's own words is no decision column
+SELECT risk_alert.alter_screen('pay', decision_column => 'state');
+
+-- A ledger has no column for a decision, generates its keys, and has the amount in JSON
+CREATE TABLE accounts (id int PRIMARY KEY, owner int, iban text);
+INSERT INTO accounts SELECT n, n, 'DE' || n FROM generate_series(1, 3) n;
+CREATE TABLE transfers (id serial PRIMARY KEY, payer int, payee int, body jsonb, at timestamptz NOT NULL DEFAULT now());
+SELECT risk_alert.watch('transfers', 'at', amount => $$(body ->> 'units')::numeric$$);
+SELECT risk_alert.add_screen('transfers', on_deny => 'error') IS NOT NULL;
+SELECT risk_alert.create_rule('transfers', 'large', $$(body ->> 'units')::numeric > 500$$, decision => 'review');
+SELECT risk_alert.set_lifecycle('transfers', paid => 'true');
+SELECT risk_alert.alter_stream('transfers', review_within => '1 hour', parties => '{"payer": "account", "payee": "account"}');
+CREATE FUNCTION transfer(payer int, payee int, units int) RETURNS text LANGUAGE sql
+    RETURN try(format('INSERT INTO transfers (payer, payee, body) VALUES (%s, %s, %L)', payer, payee, jsonb_build_object('units', units)));
+SELECT transfer(1, 2, 100), transfer(1, 2, 900), transfer(1, 2, 900), risk_alert.drain();
+SELECT event_key, event_amount, risk_alert.approve_event(stream, event_key) FROM risk_alert.reviews WHERE stream = 'transfers';
+SELECT transfer(1, 3, 900), transfer(1, 2, 901), transfer(1, 2, 900), transfer(1, 2, 900);
+
+-- An approval does not cover another party that a referenced row gives the payment
+CREATE TABLE payouts (id int PRIMARY KEY, account int, amount int, sent bool, decision text, at timestamptz DEFAULT now());
+SELECT risk_alert.watch('payouts', 'at', amount => 'amount');
+SELECT risk_alert.create_reference('payouts', 'a', 'accounts', 'a.id = event.account');
+SELECT risk_alert.create_rule('payouts', 'large', 'amount > 500', decision => 'review');
+SELECT risk_alert.set_lifecycle('payouts', paid => 'sent');
+SELECT risk_alert.add_screen('payouts', decision_column => 'decision') IS NOT NULL;
+SELECT risk_alert.alter_stream('payouts', review_within => '1 hour', parties => '{"a.iban": "iban"}');
+SELECT try('INSERT INTO payouts VALUES (1, 1, 900, false), (2, 2, 900, false)');
+SELECT risk_alert.approve_event('payouts', '1'), risk_alert.approve_event('payouts', '2');
+UPDATE accounts SET iban = 'XX' WHERE id = 2;
+SELECT try('UPDATE payouts SET sent = true WHERE id = 1'), try('UPDATE payouts SET sent = true WHERE id = 2'), risk_alert.drain();
+SELECT risk_alert.approve_event('payouts', '2'), try('UPDATE payouts SET sent = true WHERE id = 2');
+SELECT risk_alert.drop_reference('payouts', 'a');
+
+SET client_min_messages = error;
+SELECT risk_alert.drain();
+SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts}'::text[]) s;
+DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts');
+DROP FUNCTION put, change, room, transfer, try, pay_noted;
+DROP TABLE pay, transfers, payouts, accounts;
