@@ -118,6 +118,7 @@ SELECT json_build_object(
         "event_key": {"type": "string"}, "duplicate": {"type": "boolean"},
         "decision": {"type": "string"},
         "skipped": {"type": ["string", "null"], "description": "what could not be evaluated"},
+        "limit_name": {"type": ["string", "null"], "description": "the limit that has denied the event"},
         "score": {"type": ["integer", "null"]}, "version": {"type": ["integer", "null"]},
         "reasons": {"type": ["array", "null"], "items": {"$ref": "#/components/schemas/Reason"}}}},
     "Assessment": {"type": "object", "required": ["decision", "score", "reasons", "features", "version"],

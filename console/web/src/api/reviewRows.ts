@@ -13,7 +13,7 @@ export interface Payment {
 }
 
 export interface Review extends Payment {
-  state: 'waiting' | 'approved' | 'denied';
+  state: 'waiting' | 'approved' | 'denied' | 'voided';
   /** Null after a verdict means the deadline */
   decided_by: string | null;
 }

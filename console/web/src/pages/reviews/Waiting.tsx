@@ -87,7 +87,7 @@ function Decided({ of: { state, decided_by } }: { of: Review }) {
   return (
     <span className="grow muted">
       <Badge tone={state === 'denied' ? 'bad' : 'good'}>{capitalise(state)}</Badge>{' '}
-      {decided_by ? `by ${decided_by}` : 'at the deadline'}
+      {state === 'voided' ? 'by the application' : decided_by ? `by ${decided_by}` : 'at the deadline'}
     </span>
   );
 }
