@@ -70,15 +70,22 @@ bool
 ra_file_finish(RaFileWriter *writer, bool flush)
 {
 	FILE	   *file = writer->file;
+	char		folder[MAXPGPATH];
 
 	if (file == NULL)
 		return false;
 	FIN_CRC32C(writer->crc);
 	if (fseek(file, 0, SEEK_SET) != 0 || fprintf(file, HEADER, writer->crc) < 0 || ferror(file))
 		return give_up(writer);
+	if (flush && (fflush(file) != 0 || pg_fsync(fileno(file)) != 0))
+		return give_up(writer);
 	writer->file = NULL;
-	if (fclose(file) != 0 || (flush ? durable_rename(writer->temporary, writer->path, LOG) :
-							  rename(writer->temporary, writer->path)) != 0)
+
+	/* durable_rename() opens the file again under its new name, and fails if a reader has removed it by then */
+	strlcpy(folder, writer->path, sizeof(folder));
+	get_parent_directory(folder);
+	if (fclose(file) != 0 || rename(writer->temporary, writer->path) != 0 ||
+		(flush && fsync_fname_ext(folder[0] != '\0' ? folder : ".", true, false, LOG) != 0))
 		return give_up(writer);
 	return true;
 }

@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "replication/logicalworker.h"
 #include "utils/hsearch.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -47,7 +48,8 @@ static void load_rules(void *screen);
 static RaTransition find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old,
 									TupleTableSlot *slot, bool stored, RaRow rows[2]);
 static void set_event_time(RaScreen *screen, RaRow rows[2]);
-static void refuse_late_release(const RaScreen *screen, int64 time);
+static int64 time_within_limits(const RaScreen *screen, int64 time, bool may_change);
+static void store_time(RaScreen *screen, const int64 *time);
 static void keep_decision(RaScreen *screen, const Trigger *trigger);
 static RaDecision find_hold(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row);
 static uint64 hash_payment(const RaRuleSet *rs, const RaRow *row);
@@ -60,6 +62,13 @@ moves_money(const RaTransition *transition)
 {
 	return !transition->forced && ra_may_be_paid(transition->to) &&
 		(transition->action != RA_STAY || transition->new_terms);
+}
+
+/* The strictest reading of a change whose states are not known */
+static inline RaTransition
+unknown_transition(const TupleTableSlot *old)
+{
+	return (RaTransition) {old != NULL ? RA_OPEN : RA_ABSENT, RA_UNCLEAR, RA_PAY, false, true};
 }
 
 bool
@@ -84,7 +93,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 
 	/* without the rules, the state is not known, and the option on_failure applies */
 	if (screen->rs == NULL)
-		*transition = (RaTransition) {old != NULL ? RA_OPEN : RA_ABSENT, RA_UNCLEAR, RA_PAY, false, true};
+		*transition = unknown_transition(old);
 	else
 	{
 		*transition = find_transition(screen->rs, screen->rel, old, screen->slot, false, rows);
@@ -147,14 +156,17 @@ find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old, TupleTab
 static void
 set_event_time(RaScreen *screen, RaRow rows[2])
 {
+	/* the time given to the last new row, which ON CONFLICT DO UPDATE may copy from EXCLUDED */
+	static int64 proposed = DT_NOBEGIN;
 	const RaFeatureSet *fs = &screen->rs->fs;
 	const RaTransition *transition = &screen->transition;
 	bool		has_drafts = screen->rs->lifecycle.conditions[RA_IF_DRAFT] != 0;
+	bool		begins = transition->action == RA_RELEASE ||
+		(transition->from == RA_ABSENT && transition->to == RA_VOID);
 	int64		times[2] = {0};
 	bool		timed[2] = {false};
 	bool		isnull = false;
-	int64		time = GetCurrentTimestamp();
-	int			attno;
+	int64		time;
 
 	for (int i = screen->replaced != NULL ? 0 : 1; i < 2; i++)
 	{
@@ -162,46 +174,68 @@ set_event_time(RaScreen *screen, RaRow rows[2])
 
 		timed[i] = !isnull && ra_time_value(fs, value, &times[i]);
 	}
-	if (transition->action == RA_RELEASE || (transition->from == RA_ABSENT && transition->to == RA_VOID))
+	if (transition->from == RA_DRAFT && transition->to == RA_VOID && !isnull)
 	{
-		if (timed[1] && !has_drafts && transition->from == RA_VOID && !transition->forced)
-			refuse_late_release(screen, times[1]);
-		if (!isnull && !(has_drafts && timed[0] && times[0] == times[1]))
-			return;
-		isnull = false;
+		store_time(screen, NULL);	/* it has never been an event */
+		return;
 	}
-	else if (transition->from == RA_DRAFT && transition->to == RA_VOID && !isnull)
-		isnull = true;			/* it has never been an event */
+
+	if (begins && (isnull || (has_drafts && timed[0] && times[0] == times[1])))
+		time = GetCurrentTimestamp();
 	else if (transition->from >= RA_OPEN && transition->to != RA_DRAFT && timed[0] &&
-			 (isnull || (has_drafts && timed[1] && times[1] < times[0])))
-	{
-		/* the application saves a copy from before the time was filled in */
-		time = times[0];
-		isnull = false;
-	}
+			 (isnull || times[1] == proposed || (has_drafts && times[1] < times[0])))
+		time = times[0];		/* the application saves a copy from before the time was filled in */
+	else if (timed[1])
+		time = times[1];
 	else
 		return;
-	attno = get_attnum(RelationGetRelid(screen->rel), get_attname(fs->relid, fs->time_attno, false));
-	screen->tuple = heap_modify_tuple_by_cols(screen->tuple, RelationGetDescr(screen->rel), 1, &attno,
-											  &(Datum) {ra_time_datum(fs, time)}, &isnull);
-	screen->slot = ra_screen_slot(screen->rel, screen->tuple);
+
+	if (screen->replaced != NULL && !ra_may_be_paid(transition->from) && ra_is_judged(transition))
+		time = time_within_limits(screen, time, has_drafts);
+	if (timed[1] && time == times[1])
+		return;
+	store_time(screen, &time);
+	if (screen->replaced == NULL)
+		proposed = time;
 }
 
-/* A void row that comes back with its old time would take room that no present payment needs */
-static void
-refuse_late_release(const RaScreen *screen, int64 time)
+/*
+ * An unpaid row with new terms, or a void one that comes back, must count against the present
+ * limits.  If it has left a window, return the present time, or refuse the row if its time cannot
+ * be changed.  Within a day that is tolerated, since a limit per minute would refuse most retries.
+ */
+static int64
+time_within_limits(const RaScreen *screen, int64 time, bool may_change)
 {
 	for (const RaRule *rule = screen->rs->rules; rule < screen->rs->rules + screen->rs->nrules; rule++)
 	{
-		if (rule->is_limit && ra_has_left_window(rule, time))
+		if (!rule->is_limit || !ra_has_left_window(rule, time))
+			continue;
+		if (may_change)
+			return GetCurrentTimestamp();
+		if (time <= GetCurrentTimestamp() - USECS_PER_DAY)
 			ereport(ERROR,
 					(errcode(RA_ERRCODE_REFUSED),
 					 errmsg("a row of table \"%s\" is refused", get_rel_name(screen->rs->fs.relid)),
-					 errdetail("It was void, and its event time lies before the window of limit \"%s\".",
-							   rule->expr.name),
+					 errdetail("It %s, and its event time lies before the window of limit \"%s\".",
+							   screen->transition.new_terms ? "has new terms" : "was void", rule->expr.name),
 					 errhint("Set its event time to now() in the same UPDATE, or insert a new payment."),
 					 err_generic_string(PG_DIAG_CONSTRAINT_NAME, rule->expr.name)));
 	}
+	return time;
+}
+
+/* Write the event time, or NULL, into the screened row */
+static void
+store_time(RaScreen *screen, const int64 *time)
+{
+	const RaFeatureSet *fs = &screen->rs->fs;
+	int			attno = get_attnum(RelationGetRelid(screen->rel), get_attname(fs->relid, fs->time_attno, false));
+	Datum		value = time != NULL ? ra_time_datum(fs, *time) : (Datum) 0;
+
+	screen->tuple = heap_modify_tuple_by_cols(screen->tuple, RelationGetDescr(screen->rel), 1, &attno,
+											  &value, &(bool) {time == NULL});
+	screen->slot = ra_screen_slot(screen->rel, screen->tuple);
 }
 
 /* Give a row that is not judged the decision that it had.  A forced payment without one is approved. */
@@ -249,7 +283,7 @@ ra_payment_conclude(RaScreen *screen, const Trigger *trigger)
 		screen->decision = screen->readable ? RA_REVIEW : RA_DENY;
 	}
 
-	/* only a verdict changes the decision of a waiting row */
+	/* fail instead of marking the row if it is paid at once, or waits for a verdict */
 	if (screen->decision == RA_DENY && screen->options.on_deny == RA_DENY_MARK &&
 		(!can_wait || (screen->replaced != NULL &&
 					   ra_review_holds(screen->stream_id, screen->rel, trigger, screen->replaced, RA_REVIEW))))
@@ -313,9 +347,17 @@ ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTable
 	RaDecision	hold;
 	RaRow		rows[2];
 
+	/* a replicated row cannot be refused, and the screen has applied on_failure if the rules are unusable */
+	if (IsLogicalWorker() || (rs != NULL && rs->broken != NULL && !rs->stale))
+		return unknown_transition(old);
+
 	/* rules that have become stale during the statement still fit its table */
 	if (rs == NULL || rs->broken != NULL || !rs->lifecycle.declared || ra_stream_invalidated())
+	{
+		if (ra_screen_trigger(rel) == NULL)
+			return unknown_transition(old);
 		rs = ra_assess_ruleset(stream_id, RA_FOR_SCREENS, RelationGetRelationName(rel));
+	}
 	transition = find_transition(rs, rel, old, row, true, rows);
 	if ((!ra_is_judged(&transition) && !moves_money(&transition)) ||
 		take_judged(hash_payment(rs, &rows[1])) || (trigger = ra_screen_trigger(rel)) == NULL)

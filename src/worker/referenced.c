@@ -17,16 +17,17 @@
 #include "utils/array.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
+#include "utils/timestamp.h"
 
 #include "base/guc.h"
 #include "capture/verdict.h"
+#include "features/compute/look.h"
 #include "features/load/table_rows.h"
 #include "features/overlay/reference_changes.h"
 #include "features/reference/query.h"
 #include "features/reference/table_index.h"
 #include "features/update/apply.h"
 #include "rules/newrow/raised.h"
-#include "rules/score/lifecycle.h"
 #include "worker/referenced.h"
 
 /*
@@ -44,7 +45,7 @@ static bool is_removal(const RaFeatureSet *fs, const RaReference *reference,
 					   const RaBatchEvent *event);
 static bool mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference,
 						   Snapshot snapshot, RaSkipEvent skip);
-static bool is_limited(const RaRuleSet *rs, const RaReference *reference, const RaRow *row);
+static int64 start_of_limits(const RaRuleSet *rs, const RaReference *reference);
 static void note_new_rows(const RaFeed *feed, RaSkipEvent skip);
 static RaSkipVerdict skip_new_row(int32 stream_id, uint64 key, TransactionId xmin);
 static bool has_key_index(const RaFeatureSet *fs, const RaReference *reference);
@@ -135,6 +136,8 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 	ArrayBuildState *keys = NULL;
 	Datum		first_keys = (Datum) 0;
 	int64		from = PG_INT64_MAX;
+	int64		limited_from = reference->in_entity ? start_of_limits(rs, reference) : PG_INT64_MAX;
+	bool		is_partial = false;
 	bool		too_many;
 	int			level = -1;
 	List	   *rows;
@@ -154,8 +157,15 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 	}
 	if (from == PG_INT64_MAX)
 		return true;
+
+	/* without an index, only the rows of limits are read, since they must be checked */
 	if (from == PG_INT64_MIN && !(by_key && has_key_index(fs, first)))
-		return false;
+	{
+		if (limited_from == PG_INT64_MAX)
+			return false;
+		from = limited_from;
+		is_partial = true;
+	}
 
 	note_new_rows(feed, skip);
 	if (by_key)
@@ -175,7 +185,7 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 		const RaRow *row = lfirst(lc);
 		RaBatchEvent *event;
 
-		if (reference->in_entity && !is_limited(rs, reference, row))
+		if (reference->in_entity && !(row->timed && row->time >= limited_from))
 			continue;
 		event = ra_feed_add(feed);
 
@@ -192,20 +202,21 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 	}
 
 	/* the former entity of a row cannot be computed any more */
-	return !too_many && !(reference->in_entity && rows != NIL);
+	return !too_many && !is_partial && !(reference->in_entity && rows != NIL);
 }
 
-/* Is the row in the present window of an active limit whose entity depends on the reference? */
-static bool
-is_limited(const RaRuleSet *rs, const RaReference *reference, const RaRow *row)
+/* Return the earliest time in the present window of an active limit whose entity depends on the reference */
+static int64
+start_of_limits(const RaRuleSet *rs, const RaReference *reference)
 {
-	for (const RaRule *rule = rs->rules; row->timed && rule < rs->rules + rs->nrules; rule++)
+	int64		start = PG_INT64_MAX;
+
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->status == RA_RULE_ACTIVE && ra_limit_is_joined(rs, rule, 1U << (reference - rs->fs.references)) &&
-			!ra_has_left_window(rule, row->time))
-			return true;
+		if (rule->status == RA_RULE_ACTIVE && ra_limit_is_joined(rs, rule, 1U << (reference - rs->fs.references)))
+			start = Min(start, ra_feature_lower(rule->limit.feature, GetCurrentTimestamp()) + 1);
 	}
-	return false;
+	return start;
 }
 
 /* Prepare skip_new_row().  "skip" identifies the rows of later batches, and may be NULL. */

@@ -67,6 +67,14 @@ SELECT id, released_at > now() - interval '1 hour' FROM pay WHERE card = 1 ORDER
 -- A stale copy changes neither the time nor the decision
 SELECT change(1, $$released_at = NULL, decision = NULL$$), change(2, $$released_at = now() - interval '2 days'$$), room(1);
 
+-- Neither does an upsert that copies the time of the proposed row.  An old unpaid row with new terms counts today.
+INSERT INTO pay (id, card, payee, amount, status, released_at)
+    SELECT 50 + n, 50, 'shop', 100, 'new', now() - n * interval '2 days' FROM generate_series(1, 4) n;
+INSERT INTO pay (id, card, payee, amount, status) VALUES (54, 50, 'shop', 100, 'paid')
+    ON CONFLICT (id) DO UPDATE SET (status, released_at) = (excluded.status, excluded.released_at);
+SELECT room(50);
+SELECT change(n, $$amount = 400, status = 'paid'$$) FROM generate_series(51, 53) n;
+
 -- A row that waits or is denied cannot become paid, by any statement
 SELECT put(10, 2, 900, 'new'), change(10, $$status = 'paid'$$), change(10, $$decision = 'approve'$$),
        change(10, $$status = 'paid', decision = 'approve', amount = 1$$), change(10, $$status = NULL$$);
@@ -97,6 +105,9 @@ SELECT state FROM risk_alert.reviews WHERE event_key = '12';
 SELECT risk_alert.approve_event('pay', '12');
 SELECT change(12, $$status = 'new'$$), risk_alert.deny_event('pay', '12'), room(4);
 SELECT change(12, $$status = 'failed'$$), change(12, $$status = 'paid', amount = 1$$), change(12, $$status = 'new', amount = 1$$);
+
+-- A paid row that becomes a draft again raises an alert
+SELECT put(16, 16, 100, 'paid'), change(16, $$status = 'draft'$$);
 
 -- A row that is inserted void takes no room, but features count it
 SELECT put(13, 5, 5000, 'failed'), room(5);
@@ -179,6 +190,7 @@ SELECT try('INSERT INTO payouts VALUES (1, 1, 900, false), (2, 2, 900, false)');
 SELECT risk_alert.approve_event('payouts', '1'), risk_alert.approve_event('payouts', '2');
 UPDATE accounts SET iban = 'XX' WHERE id = 2;
 SELECT try('UPDATE payouts SET sent = true WHERE id = 1'), try('UPDATE payouts SET sent = true WHERE id = 2'), risk_alert.drain();
+SELECT try('UPDATE payouts SET sent = true WHERE id = 2');
 SELECT risk_alert.approve_event('payouts', '2'), try('UPDATE payouts SET sent = true WHERE id = 2');
 SELECT risk_alert.drop_reference('payouts', 'a');
 

@@ -1,6 +1,7 @@
 -- Reviews of payments that cannot wait in their rows.  See src/screen/refusal/held.c.
 
 -- Called by the worker.  A review that still waits is never replaced, so an analyst approves the terms that the alert shows.
+-- An attempt with the same key and other terms then only raises an alert.
 CREATE FUNCTION risk_alert_internal._review_refused(of_stream int, held_key text, at timestamptz, event bigint, digest bytea,
                                                     refused_at timestamptz) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
@@ -8,6 +9,9 @@ CREATE FUNCTION risk_alert_internal._review_refused(of_stream int, held_key text
     SET lock_timeout = '20ms'
 AS $$
 BEGIN
+    -- an attempt that is held after an approval has a hit on a list that the analyst has not seen
+    UPDATE risk_alert.review r SET terms = NULL
+     WHERE (r.terms, r.stream_id, r.state) = (digest, of_stream, 'approved') AND r.decided_at < refused_at;
     IF EXISTS (SELECT FROM risk_alert.review r WHERE r.terms = digest AND r.stream_id = of_stream AND r.in_force_until >= refused_at) THEN
         RETURN false;
     END IF;
@@ -21,14 +25,13 @@ BEGIN
         ON CONFLICT (stream_id, event_id) DO UPDATE
            SET (event_time, state, waiting_since, deadline, on_timeout, due_at, wait, terms, in_force_until) =
                (at, 'waiting', now(), excluded.deadline, excluded.on_timeout, excluded.due_at, event, digest, 'infinity'),
-               (revision, decided_by, decided_at, change_id, unfinished, obstacle, error, parties) =
-               (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL, NULL)
+               (revision, decided_by, decided_at, change_id, unfinished, obstacle, error) = (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL)
          WHERE t.state <> 'waiting';
-    RETURN FOUND;
+    RETURN true;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz) IS
-    'internal: opens the review of a payment that was held before it could be stored; false if it has one';
+    'internal: opens the review of a payment that was held before it could be stored; false if these terms have one';
 
 -- Of two concurrent retries, the second waits for the first, and finds the approval used.  "hits" are the rules that have
 -- found the payment on a list: the approval covers only those that the analyst has seen.

@@ -223,7 +223,8 @@ CREATE FUNCTION risk_alert_internal._repeat_verdict(of_stream int, key text) RET
 AS $$
 BEGIN
     UPDATE risk_alert.review r SET due_at = clock_timestamp()
-     WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND r.state IN ('approved', 'denied');
+     WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND r.state IN ('approved', 'denied')
+       AND r.wait = 0;
     RETURN FOUND;
 END
 $$;
@@ -236,7 +237,7 @@ CREATE FUNCTION risk_alert_internal._void_review(of_stream int, key text) RETURN
 AS $$
 BEGIN
     UPDATE risk_alert.review r SET (state, due_at, decided_at, unfinished, obstacle, error) = ('voided', NULL, clock_timestamp(), 0, NULL, NULL)
-     WHERE (r.stream_id, r.event_id, r.state) = (of_stream, risk_alert_internal._event_id(key), 'waiting');
+     WHERE (r.stream_id, r.event_id, r.state, r.wait) = (of_stream, risk_alert_internal._event_id(key), 'waiting', 0);
     RETURN FOUND;
 END
 $$;
@@ -270,8 +271,9 @@ COMMENT ON FUNCTION risk_alert_internal._has_other_parties(int, text, bytea) IS
 CREATE FUNCTION risk_alert_internal._review_has_state(of_stream int, key text, wanted text) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     RETURN EXISTS (SELECT FROM risk_alert.review r
-                    WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND r.state = wanted);
-COMMENT ON FUNCTION risk_alert_internal._review_has_state(int, text, text) IS 'internal: whether a payment has a review in this state';
+                    WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND r.state = wanted
+                      AND r.wait = 0);      -- that of a refused attempt is about other values
+COMMENT ON FUNCTION risk_alert_internal._review_has_state(int, text, text) IS 'internal: whether a stored row has a review in this state';
 
 CREATE FUNCTION risk_alert_internal._write_verdict(stream text, event_key text, decision text) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_write_verdict';

@@ -8,20 +8,21 @@ CREATE FUNCTION risk_alert_internal._limit_problems() RETURNS SETOF risk_alert_i
 AS $$
 BEGIN
     RETURN QUERY
-        SELECT s.stream_id, c.name, r.name::text, 'degraded', 'warning', c.description, c.detail,
+        SELECT s.stream_id, c.name, c.object::text, c.state, 'warning', c.description, c.detail,
                format('SELECT amount, filter FROM risk_alert.limits WHERE (stream, name) = (%L, %L) -- then %s; '
                       'or, if this is intended: %s', s.name, r.name, c.remedy, risk_alert_internal._accept_call(s.name, c.name, r.name))
           FROM risk_alert.input_stat t JOIN risk_alert.stream s USING (stream_id)
           JOIN risk_alert.rule r ON r.stream_id = s.stream_id AND r.status = 'active'
                                 AND r.rule_id = CASE WHEN t.reference_id < 0 THEN t.attnum WHEN t.reference_id = 0 THEN -100 - t.attnum END
-          JOIN (VALUES (0, 'negative_amounts', 'a limit takes most payments for refunds',
+          JOIN LATERAL
+               (VALUES (0, 'negative_amounts', r.name, 'degraded', 'a limit takes most payments for refunds',
                         'Their amounts are negative, so it never refuses them.', 'have alter_limit() negate the amount'),
-                       (-1, 'uncounted', 'a limit counts no rows', 'Its filter leaves out all of them, so it never refuses one.',
-                        'correct the filter with alter_limit()'),
-                       (-2, 'late_rows', 'rows begin to count for a limit after their window has passed',
+                       (-1, 'uncounted', r.name, 'degraded', 'a limit counts no rows',
+                        'Its filter leaves out all of them, so it never refuses one.', 'correct the filter with alter_limit()'),
+                       (-2, 'late_rows', r.name, 'degraded', 'rows begin to count for a limit after their window has passed',
                         'An UPDATE lets them pass its filter, as when old drafts are sent. They take no room from present payments.',
                         'say what the states mean with set_lifecycle(), and remove the filter')
-               ) c (reference_id, name, description, detail, remedy) USING (reference_id)
+               ) c (reference_id, name, object, state, description, detail, remedy) ON c.reference_id = t.reference_id
          WHERE CASE WHEN t.reference_id = -1
                     THEN t.misses_in_row >= 100
                          AND (t.hits = 0 OR (t.missing_at < clock_timestamp() - interval '1 hour'

@@ -345,7 +345,7 @@ BEGIN
 
     PERFORM risk_alert_internal._put_limit(s, given, search_path, caller);
     PERFORM risk_alert_internal._check_limit_entity(s, limit_name, entity_columns IS NOT NULL);
-    IF risk_alert_internal._chooses_refunds(l.filter, l.amount) AND l.filter !~ '> *[(]?0' FROM risk_alert.limits l
+    IF risk_alert_internal._chooses_refunds(l.filter, l.amount) AND l.filter !~ '[^<]>=? *[(]?0' FROM risk_alert.limits l
         WHERE (l.stream, l.name) = (s.name, limit_name) THEN
         RAISE WARNING 'negative amounts make room under limit "%"', limit_name
             USING DETAIL = 'A refund frees room in its own window, even if its payment is older. So may the reversal of a hold.',

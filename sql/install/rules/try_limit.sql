@@ -5,7 +5,7 @@ CREATE FUNCTION risk_alert_internal._query_within(query text, ms int) RETURNS js
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_within';
 COMMENT ON FUNCTION risk_alert_internal._query_within(text, int) IS 'internal: the jsonb value of a query; NULL if it fails or takes longer';
 
--- A column whose name suggests a currency is looked at, unless the limit reads it.
+-- The query also collects the values of a currency column that the limit ignores.
 CREATE FUNCTION risk_alert_internal._trial_query(stream_name text, limit_name text) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp

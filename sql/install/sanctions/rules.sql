@@ -150,7 +150,8 @@ CREATE FUNCTION risk_alert_internal._holds_payments(stream text) RETURNS bool
 AS $$
     SELECT EXISTS (SELECT FROM risk_alert.stream s JOIN risk_alert.stream_option o USING (stream_id)
                     WHERE s.name = stream AND o.review_within IS NOT NULL
-                      AND (risk_alert_internal._denial_marks(s)).decision IS NOT NULL)
+                      AND ((risk_alert_internal._denial_marks(s)).decision IS NOT NULL
+                           OR (risk_alert_internal._has_lifecycle(s.stream_id) AND (risk_alert_internal._denial_marks(s)).columns IS NOT NULL)))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._holds_payments(text) IS 'internal: do a stream''s payments wait for a verdict?';
 

@@ -633,7 +633,8 @@ ra_reference_keys(const RaReference *reference, List *exprs, const Datum *arrays
 	{
 		Oid			type = getBaseType(exprType(list_nth(exprs, i)));
 
-		types[i] = get_array_type(type);
+		/* along a chain, the keys may be of a related type (shape.c) */
+		types[i] = get_array_type(ARR_ELEMTYPE(DatumGetArrayTypeP(arrays[i])));
 		params->params[i] = (ParamExternData) {arrays[i], false, PARAM_FLAG_CONST, types[i]};
 		sql = psprintf("%s AND (%s) %s ANY ($%d)", sql, ra_reference_sql(reference, list_nth(exprs, i), true),
 					   ra_equality_operator(type), i + 1);

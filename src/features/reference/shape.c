@@ -14,6 +14,7 @@
 
 #include <math.h>
 
+#include "access/transam.h"
 #include "catalog/pg_collation.h"
 #include "catalog/pg_type.h"
 #include "common/hashfn.h"
@@ -48,6 +49,7 @@ PG_FUNCTION_INFO_V1(ra_reference_span);
 
 static bool read_part(Node *node, int index, Part *part);
 static void add_key(RaShape *shape, const Part *part, TupleDesc desc);
+static bool are_interchangeable(Oid a, Oid b);
 static bool collations_agree(Oid a, Oid b);
 static void find_span(RaShape *shape, const List *parts);
 static RaSpanKind containment(const Part *part);
@@ -187,9 +189,18 @@ add_key(RaShape *shape, const Part *part, TupleDesc desc)
 		return;
 	if (IsA(event, Var))
 		shape->event_attno = ((Var *) event)->varattno;
-	else if (ra_is_reference_param(event) && getBaseType(exprType(event)) == type &&
-			 part->opno == lookup_type_cache(type, TYPECACHE_EQ_OPR)->eq_opr)
+	else if (ra_is_reference_param(event) &&
+			 (getBaseType(exprType(event)) == type ? part->opno == lookup_type_cache(type, TYPECACHE_EQ_OPR)->eq_opr :
+			  are_interchangeable(getBaseType(exprType(event)), type) && part->opno < FirstNormalObjectId))
 		shape->earlier_paramid = ((Param *) event)->paramid;
+}
+
+/* Are these two types of text, or of integers?  Schemas often mix them in keys. */
+static bool
+are_interchangeable(Oid a, Oid b)
+{
+	return ((a == TEXTOID || a == VARCHAROID) && (b == TEXTOID || b == VARCHAROID)) ||
+		((a == INT2OID || a == INT4OID || a == INT8OID) && (b == INT2OID || b == INT4OID || b == INT8OID));
 }
 
 /* Are the same values equal under both? */

@@ -14,6 +14,7 @@
 
 #include "access/genam.h"
 #include "access/table.h"
+#include "access/transam.h"
 #include "catalog/pg_am.h"
 #include "catalog/pg_statistic.h"
 #include "nodes/makefuncs.h"
@@ -29,6 +30,8 @@
 #include "features/reference/trace.h"
 
 static Node *over_table(Node *node, void *unused);
+static bool calls_user_function(Node *node, void *unused);
+static bool is_user_function(Oid function, void *unused);
 static int	sole_reference(const RaFeatureSet *fs, Node *expr);
 static double count_distinct(Oid relid, Node *expr);
 static bool index_serves(Relation index, const RaReference *reference, List *exprs);
@@ -37,7 +40,28 @@ static bool index_serves(Relation index, const RaReference *reference, List *exp
 Node *
 ra_over_table(Node *expr)
 {
-	return (Node *) expression_planner((Expr *) over_table(expr, NULL));
+	Node	   *converted = over_table(expr, NULL);
+
+	/* planning evaluates constant calls as the current user, who must not run another role's function */
+	if (!calls_user_function(converted, NULL))
+		return (Node *) expression_planner((Expr *) converted);
+	fix_opfuncids(converted);
+	return converted;
+}
+
+/* A tree walker: is there a call of a function that is not built in? */
+static bool
+calls_user_function(Node *node, void *unused)
+{
+	return node != NULL && (check_functions_in_node(node, is_user_function, NULL) ||
+							expression_tree_walker(node, calls_user_function, NULL));
+}
+
+/* The callback of check_functions_in_node() */
+static bool
+is_user_function(Oid function, void *unused)
+{
+	return function >= FirstNormalObjectId;
 }
 
 /* The mutator of ra_over_table() */

@@ -17,7 +17,9 @@
 const char *const ra_life_conditions[RA_LIFE_CONDITIONS] = {"draft", "paid", "void", "forced"};
 
 static List *default_parties(const RaRuleSet *rs);
+static List *checked_columns(const RaRuleSet *rs);
 static List *default_amounts(const RaRuleSet *rs, const List *parties);
+static List *column_list(const RaRuleSet *rs, const Bitmapset *columns);
 static Bitmapset *add_columns(const RaFeatureSet *fs, Bitmapset *columns, const List *attnos);
 static char *unless_draft(const char *condition, const char *draft);
 
@@ -80,6 +82,7 @@ ra_load_lifecycle(RaLoader *loader)
 
 	caller = MemoryContextSwitchTo(rs->fs.cxt);
 	life->parties = parties != NIL ? list_copy(parties) : default_parties(rs);
+	life->parties = list_concat_unique_int(life->parties, checked_columns(rs));
 	life->amounts = rs->amount != 0 ? list_make1_int(rs->amount) : default_amounts(rs, life->parties);
 	life->term_columns = add_columns(&rs->fs, add_columns(&rs->fs, NULL, life->amounts), life->parties);
 	life->columns = add_columns(&rs->fs, bms_copy(life->term_columns), conditions);
@@ -100,17 +103,45 @@ static List *
 default_parties(const RaRuleSet *rs)
 {
 	Bitmapset  *columns = rs->entity != NULL ? ra_columns_read(&rs->fs, rs->entity, NULL) : NULL;
-	List	   *parties = NIL;
 
 	for (const RaRule *rule = rs->rules; rs->entity == NULL && rule < rs->rules + rs->nrules; rule++)
 	{
 		if (ra_rule_is_screened(rule) && rule->entity != NULL)
 			columns = ra_columns_read(&rs->fs, rule->entity, columns);
 	}
-	columns = bms_del_member(columns, rs->fs.time_attno);
+	return column_list(rs, columns);
+}
+
+/* Return the columns that are always parties: the entities of limits, and what is checked against lists of names */
+static List *
+checked_columns(const RaRuleSet *rs)
+{
+	Bitmapset  *columns = NULL;
+
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (!ra_rule_is_screened(rule))
+			continue;
+		if (rule->is_limit && rule->entity != NULL)
+			columns = ra_columns_read(&rs->fs, rule->entity, columns);
+		for (int r = 0; r < rs->fs.nreferences; r++)
+		{
+			if ((rule->hit_references & (1U << r)) != 0)
+				columns = ra_columns_behind(&rs->fs, (Node *) rs->fs.references[r].inputs, columns);
+		}
+	}
+	return column_list(rs, columns);
+}
+
+/* Return the columns as a list, without the event time */
+static List *
+column_list(const RaRuleSet *rs, const Bitmapset *columns)
+{
+	List	   *attnos = NIL;
+
 	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0;)
-		parties = lappend_int(parties, attno);
-	return parties;
+		attnos = attno != rs->fs.time_attno ? lappend_int(attnos, attno) : attnos;
+	return attnos;
 }
 
 /* Return the numeric columns that active rules read, except the key and the parties */

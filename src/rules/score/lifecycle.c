@@ -97,7 +97,7 @@ ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 	return it;
 }
 
-/* Does the amount rise, or a party change?  A paid row may lose a party, and history may get another. */
+/* Does the amount rise, or a party change?  A paid row may lose a party, or change it once is_history(). */
 static bool
 has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid)
 {

@@ -190,7 +190,9 @@ ra_screen_hold(RaScreen *screen)
 	ra_screen_describe(screen, log_refusal, screen);
 	ra_screen_count(screen->stream_id, RA_SCREEN_REFUSED);
 	ra_result_record_refusal(screen, key);
-	raise_held(screen->stream_id, table_name(screen), key, "Repeat the statement once it is approved");
+	raise_held(screen->stream_id, table_name(screen), key,
+			   screen->rs->lifecycle.generates_keys ? "Repeat the statement once it is approved" :
+			   "Repeat the statement with the same key once it is approved");
 }
 
 void

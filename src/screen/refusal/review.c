@@ -190,6 +190,8 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 	if (mark != NULL && transition->forced && transition->to == RA_PAID && transition->from != RA_PAID &&
 		(ra_names_decision(mark, RA_DENY) || ra_names_decision(mark, RA_REVIEW)))
 		renew_alert(stream_id, row, "forced", "the payment was made although it had been stopped", screened);
+	if (transition->from == RA_PAID && transition->to == RA_DRAFT)
+		renew_alert(stream_id, old, "draft", "a paid row has become a draft again, which frees its room", screened);
 	return ra_is_judged(transition) || (has_moved && transition->to >= RA_OPEN);
 }
 
