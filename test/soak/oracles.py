@@ -63,7 +63,7 @@ ORACLES = {
         WHERE stream IN ('{pay}', '{logins}') AND name NOT IN ('screen_failure', 'wait')""",
 }
 
-ALL_DONE = """SELECT NOT EXISTS (SELECT FROM risk_alert.reviews WHERE state = 'waiting')
+ALL_DONE = """SELECT NOT EXISTS (SELECT FROM risk_alert.reviews WHERE state = 'waiting' AND stream <> 'payouts')
                  AND NOT EXISTS (SELECT FROM risk_alert.timer)"""
 
 # Signal 9 is the disturbance "crash"

@@ -16,13 +16,14 @@ import traceback
 import psycopg2
 
 import bank
+import lifecycle
 import oracles
 from actors import CLIENTS, Analyst, Client, Visitor
 from disturbances import DISTURBANCES, Administrator, Schedule
 from report import Promise, Report
 from server import PATIENCE, Server, Session
 
-ACTORS = {Client: CLIENTS, Visitor: 1, Analyst: 2, Administrator: 2}
+ACTORS = {Client: CLIENTS, Visitor: 1, Analyst: 2, lifecycle.Walker: 3, Administrator: 2}
 ROUND_SECONDS = 30      # after each round all actors stop, and the oracles are asked
 
 
@@ -98,6 +99,7 @@ def play_round(run, number, seconds):
                 FROM pg_stat_activity WHERE state <> 'idle'"""))
         else:
             oracles.check_tables(run, sql)
+            lifecycle.check_tables(run, sql)
 
 
 def play(run):
@@ -107,11 +109,12 @@ def play(run):
         sql('CREATE EXTENSION risk_alert; CREATE ROLE reader')
         for each in run.banks:
             each.create(sql, seconds)
+        sql(lifecycle.SETUP)
     for number, start in enumerate(range(0, seconds, ROUND_SECONDS)):
         play_round(run, number, min(ROUND_SECONDS, seconds - start))
         if run.report.failed():
             return
-    for what in ['payments with a known answer', 'logins'] + ['disturbances'] * bool(run.options.disturbances):
+    for what in ['payments with a known answer', 'logins', 'transitions'] + ['disturbances'] * bool(run.options.disturbances):
         if not run.report.counts[what]:
             run.report.fail(Promise.PROGRESS, f'there were no {what}')
 

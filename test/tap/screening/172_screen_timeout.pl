@@ -67,6 +67,7 @@ is($node->safe_psql('postgres', 'INSERT INTO payments VALUES (11, 1), (12, 99) R
 
 # The worker makes up for what was left out
 $node->safe_psql('postgres', q{DROP TRIGGER z_look ON payments;
+UPDATE payments SET decision = NULL;
 SELECT risk_alert.alter_rule('payments', 'hangs', 'hangs(card) OR card = 99', points => 100);
 SELECT risk_alert.drop_screen('payments');
 SELECT risk_alert.add_screen('payments', decision_column => 'decision', timeout => '1s')});

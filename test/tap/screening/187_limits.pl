@@ -59,7 +59,7 @@ sub random_row
 	my ($id) = @_;
 
 	return ($id, 1 + int rand 2, int(rand 450) - 50, rand() < 0.2 ? int rand 400 : 0,
-		sprintf('2026-01-01 00:%02d:%02d+00', $id / 30, rand 60));
+		sprintf('2126-01-01 00:%02d:%02d+00', $id / 30, rand 60));
 }
 
 sub as_values
@@ -135,7 +135,7 @@ DECLARE
     n int := nextval('ids');
 BEGIN
     IF choice < 3 THEN
-        INSERT INTO raced VALUES (n, of_card, more, choice / 2 * 100, timestamptz '2026-01-01' + n * interval '3 s');
+        INSERT INTO raced VALUES (n, of_card, more, choice / 2 * 100, timestamptz '2126-01-01' + n * interval '3 s');
     ELSE
         UPDATE raced SET amount = amount + more WHERE id = n - choice;
     END IF;

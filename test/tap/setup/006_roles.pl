@@ -29,7 +29,7 @@ my %helpers = (
 		  _reopen_case _decide_review), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
-	public => [ qw(_check_setup _citus_kind _distribution_column _event_id _expression_terms
+	public => [ qw(_check_setup _citus_kind _distribution_column _event_id _parties _expression_terms
 		  _proposal_conflict _queued _resolve_as_alert _resolve_as_global _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker

@@ -55,10 +55,11 @@ is($node->safe_psql('bank', q{SELECT rules, features FROM risk_alert.alerts WHER
 	'{large,velocity}|{"card_n": 6, "card_sum": 13003.00, "last_merchant": "c"}', '  and what comes then is scored with the restored rows as history');
 
 # Dumps of later versions, which also have a screen, refused rows and models.  Versions before 0.4 did not ask
-# for the index, customers are compared after each restore, and the *.make.sql cause the other findings on purpose.
+# for the index, 0.5 had no life cycles, customers are compared after each restore, and the *.make.sql cause the other
+# findings on purpose.
 my $intended = q{('index', 'transfers.fx'), ('customers', 'clients.sanctions'),
 	('delivery', 'desk'), ('empty_list', 'refunds.risky_shops'), ('feed', 'copies.public.copies'), ('rules', 'copies'),
-	('feed', 'bookings.public.bookings'), ('feed_label', 'bookings.phone')};
+	('feed', 'bookings.public.bookings'), ('feed_label', 'bookings.phone'), ('reviews', 'payouts'), ('reviews', 'remittances')};
 foreach my $version (released_versions('0.2'))
 {
 	$node->safe_psql('postgres', 'CREATE DATABASE bank2');

@@ -26,7 +26,7 @@ sub output_of
 	return join('', run_command([ $program, $option, $code =~ s{http://127.0.0.1:8721}{$api->url}er ]));
 }
 
-is(output_of('sh', '-c', $blocks{sh}[1]), $blocks{json}[0] =~ s/\n//r, 'curl');
+is(output_of('sh', '-c', $blocks{sh}[1]), $blocks{json}[0] =~ s/\n//gr, 'curl');
 is(output_of('/usr/bin/python3', '-c', $blocks{python}[0]), 'deny', 'Python');
 is(output_of('node', '-e', $blocks{js}[0]), 'approve', 'JavaScript');
 

@@ -127,6 +127,18 @@ is(pay($shop, id => 'first', card => 0, amount => 600)->{decision}, $verdicts{fi
 my $alert = $shop->get('/v1/streams/payments/events/first')->{alert_id};
 is(with_key($api, $key{desk})->get("/v1/alerts/$alert")->{reviews}[0]{state}, $verdicts{first}, '  and its alert');
 
+# In a stream with a life cycle, a payment that is paid at once is answered, although it is not stored
+sql(q{SELECT risk_alert.set_lifecycle('payments', paid => 'true'), risk_alert.alter_stream('payments', review_within => '1 hour')});
+my %transfer = (id => 'held', card => -1, amount => 600);
+is(pay($shop, %transfer)->{decision} . sql(q{SELECT count(*) FROM payments WHERE id = 'held'}), 'review0',
+	'a payment that cannot wait in its row is held');
+drain($node);
+is($shop->get('/v1/streams/payments/events/held')->{review}{state}, 'waiting', '  and has a review');
+sql(q{SELECT risk_alert.approve_event('payments', 'held')});
+is(pay($shop, %transfer)->{decision} . sql(q{SELECT count(*) FROM payments WHERE id = 'held'}), 'approve1',
+	'  and is stored after the approval');
+is(pay($shop, id => 'over', card => -1, amount => 1401)->{limit_name}, 'daily', 'a refusal names its limit');
+
 $sender->stop;
 $api->stop;
 done_testing();
