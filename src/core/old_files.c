@@ -25,6 +25,7 @@ typedef struct OldNote
 {
 	uint32_t	size;
 	uint8_t		read;
+	uint8_t		held;			/* padding in 0.5, and so zero */
 	int32_t		text_max;
 	uint8_t		isnull[NOTE_FIELDS];
 	uint64_t	values[NOTE_FIELDS];
@@ -149,7 +150,7 @@ ra_is_old_refusal(const char *data, size_t len, RaTextCheck is_text)
 			 !take(&value, NULL, note.values[i]) || !take_value(&value, NOTE_TYPES[i], &size)))
 			return false;
 	}
-	if (note.read > 1 || note.isnull[STREAM_ID] || note.isnull[REFUSED_AT] || note.isnull[STREAM] ||
+	if (note.read > 1 || note.held != 0 || note.isnull[STREAM_ID] || note.isnull[REFUSED_AT] || note.isnull[STREAM] ||
 		!is_time((int64_t) note.values[REFUSED_AT]) || !is_time((int64_t) note.values[EVENT_TIME]) ||
 		!is_time(alert.time) || alert.stream_id != note.values[STREAM_ID] ||
 		alert.decision != 2 || alert.severity > 3)
