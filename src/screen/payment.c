@@ -115,9 +115,11 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	if (hold != RA_APPROVE && moves_money(transition))
 		ra_refuse_payout(screen->stream_id, screen->rel, old, hold);
 
-	/* a referenced row may have given the payment another party since its review began */
-	if (transition->action == RA_PAY && !transition->new_terms && screen->rs->lifecycle.joins_parties)
-		transition->new_terms = ra_review_has_other_parties(screen->rs, &rows[1], old);
+	/* a referenced row may have changed the terms, and only a review records what they were */
+	if (transition->action == RA_PAY && !transition->new_terms && screen->rs->lifecycle.joins_terms)
+		transition->new_terms = ra_review_has_other_parties(screen->rs, &rows[1], old) ||
+			(screen->rs->lifecycle.joins_amount &&
+			 !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_APPROVE));
 	if (ra_is_judged(transition) &&
 		!(hold == RA_DENY && ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_DENY)))
 		return true;

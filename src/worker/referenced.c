@@ -136,7 +136,7 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 	ArrayBuildState *keys = NULL;
 	Datum		first_keys = (Datum) 0;
 	int64		from = PG_INT64_MAX;
-	int64		limited_from = reference->in_entity ? start_of_limits(rs, reference) : PG_INT64_MAX;
+	int64		limited_from = start_of_limits(rs, reference);
 	bool		is_partial = false;
 	bool		too_many;
 	int			level = -1;
@@ -183,9 +183,10 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 	foreach(lc, rows)
 	{
 		const RaRow *row = lfirst(lc);
+		bool		is_limited = row->timed && row->time >= limited_from;
 		RaBatchEvent *event;
 
-		if (reference->in_entity && !(row->timed && row->time >= limited_from))
+		if (reference->in_entity && !is_limited)
 			continue;
 		event = ra_feed_add(feed);
 
@@ -194,7 +195,7 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 		event->usable = event->again = true;
 		event->op = RA_OP_UPDATE;
 		event->old = event->row = *row;
-		event->score = event->relinked = reference->in_entity;
+		event->score = event->relinked = is_limited;
 		if (!event->relinked)
 			continue;
 		event->verdict = palloc(sizeof(RaVerdict));
@@ -205,7 +206,7 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 	return !too_many && !is_partial && !(reference->in_entity && rows != NIL);
 }
 
-/* Return the earliest time in the present window of an active limit whose entity depends on the reference */
+/* Return the earliest time in the present window of an active limit whose entity or amount is in the reference */
 static int64
 start_of_limits(const RaRuleSet *rs, const RaReference *reference)
 {

@@ -194,10 +194,26 @@ SELECT try('UPDATE payouts SET sent = true WHERE id = 2');
 SELECT risk_alert.approve_event('payouts', '2'), try('UPDATE payouts SET sent = true WHERE id = 2');
 SELECT risk_alert.drop_reference('payouts', 'a');
 
+-- An amount that a referenced row raises is judged when the payment becomes paid, and alerted if it exceeds a limit
+CREATE TABLE quotes (id int PRIMARY KEY, total int);
+INSERT INTO quotes VALUES (11, 100), (12, 600), (13, 100), (14, 600);
+SELECT risk_alert.create_reference('payouts', 'q', 'quotes', 'q.id = event.id'), risk_alert.alter_rule('payouts', 'large', 'q.total > 500');
+CREATE INDEX ON payouts (account, at);
+SET client_min_messages = warning;
+SELECT risk_alert.alter_stream('payouts', amount => 'q.total'),
+       risk_alert.create_limit('payouts', 'daily', 'account', 'q.total', '1 day', 2000, filter => 'id > 10');
+RESET client_min_messages;
+SELECT try('INSERT INTO payouts (id, account, sent) SELECT id, 3, false FROM quotes ORDER BY id'), risk_alert.drain();
+SELECT risk_alert.approve_event('payouts', '12'), risk_alert.approve_event('payouts', '14');
+UPDATE quotes SET total = total + 450 WHERE id <= 12;
+SELECT try(format('UPDATE payouts SET sent = true WHERE id = %s', id)) FROM generate_series(11, 14) id;
+SELECT risk_alert.drain();
+SELECT count(*) > 0 FROM risk_alert.alert_events WHERE stream = 'payouts' AND 'daily' = ANY (rules);
+
 SET client_min_messages = error;
 SELECT risk_alert.drain();
 SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts}'::text[]) s;
 DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts');
 DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts');
 DROP FUNCTION put, change, room, transfer, try, pay_noted;
-DROP TABLE pay, transfers, payouts, accounts;
+DROP TABLE pay, transfers, payouts, accounts, quotes;

@@ -88,8 +88,10 @@ ra_load_lifecycle(RaLoader *loader)
 	life->columns = add_columns(&rs->fs, bms_copy(life->term_columns), conditions);
 	MemoryContextSwitchTo(caller);
 
+	life->joins_terms = life->joins_amount = rs->amount >= RA_FIRST_COMPUTED &&
+		ra_sole_references(ra_computed(&rs->fs, rs->amount)->parsed) != 0;
 	foreach(lc, parties)
-		life->joins_parties |= lfirst_int(lc) >= RA_FIRST_COMPUTED;
+		life->joins_terms |= lfirst_int(lc) >= RA_FIRST_COMPUTED;
 	for (int k = 0; k < rs->fs.key.n; k++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, rs->fs.key.attnos[k] - 1);

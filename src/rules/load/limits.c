@@ -69,6 +69,8 @@ ra_link_limits(RaRuleSet *rs)
 			else if (measure->value != NULL)
 				rule->limit.amount_columns = ra_columns_behind(fs, (Node *) measure->value->expr,
 															   NULL);
+			if (measure->value != NULL)
+				rule->limit.amount_references = ra_sole_references((Node *) measure->value->expr);
 		}
 		if (ra_rule_is_screened(rule))
 		{

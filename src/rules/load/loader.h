@@ -167,6 +167,12 @@ extern void ra_load_hit_entities(RaRuleSet *rs);
 /* Add the table's columns that a parsed expression reads, also through references */
 extern Bitmapset *ra_columns_behind(const RaFeatureSet *fs, Node *expr, Bitmapset *attnos);
 
+/*
+ * Return the references that an expression reads, or 0 if it also reads the event.  That tells an
+ * amount in another table, such as an order's total, from one that is only converted by a rate.
+ */
+extern uint32 ra_sole_references(Node *expr);
+
 /* Compile the expressions of an entity or lookup, and return the numbers of all its parts */
 extern AttrNumber *ra_load_parts(RaLoader *loader, const RaFeatureRow *row, List *parts);
 

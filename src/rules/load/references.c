@@ -693,6 +693,17 @@ ra_load_hit_entities(RaRuleSet *rs)
 	MemoryContextSwitchTo(old);
 }
 
+uint32
+ra_sole_references(Node *expr)
+{
+	uint32		references = 0;
+	ListCell   *lc;
+
+	foreach(lc, contain_var_clause(expr) ? NIL : ra_reference_params(expr, NIL))
+		references |= 1U << ra_paramid_reference(lfirst_node(Param, lc)->paramid);
+	return references;
+}
+
 Bitmapset *
 ra_columns_behind(const RaFeatureSet *fs, Node *expr, Bitmapset *attnos)
 {

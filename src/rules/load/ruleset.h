@@ -64,6 +64,7 @@ typedef struct RaLimit
 {
 	const RaFeature *feature;	/* its sum or count; NULL if that cannot be loaded */
 	Bitmapset  *amount_columns; /* that the summed value reads */
+	uint32		amount_references;	/* see ra_sole_references() */
 	ExprState  *maximum;
 	Bitmapset  *maximum_columns;
 	ExprState  *filter;			/* does it apply to the row? */
@@ -155,7 +156,8 @@ typedef struct RaLifecycle
 	AttrNumber	conditions[RA_LIFE_CONDITIONS]; /* 0: not given; -1: could not be loaded */
 	List	   *amounts;		/* the stream's amount, or else the numbers that active rules read */
 	List	   *parties;		/* the stream's parties, or else the entities of active rules */
-	bool		joins_parties;	/* a party is a column of a reference */
+	bool		joins_amount;	/* the amount is in a referenced table */
+	bool		joins_terms;	/* so is that, or a party */
 	bool		generates_keys; /* a key column has a default, so a retry may have another key */
 	Bitmapset  *term_columns;	/* that the amounts and parties read */
 	Bitmapset  *columns;		/* these, and those that the conditions read */

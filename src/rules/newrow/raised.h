@@ -29,7 +29,7 @@ extern void ra_idle_select(RaRuleSet *rs, const RaRow *row, const RaNewRow *new)
 /* Make all active limits idle, or none */
 extern void ra_idle_limits(RaRuleSet *rs, bool idle);
 
-/* Is the rule a limit whose entity is computed, and whose windows depend on one of these references? */
+/* Is the rule a limit whose entity or whole amount is in one of these references? */
 extern bool ra_limit_is_joined(const RaRuleSet *rs, const RaRule *rule, uint32 references);
 
 #endif							/* RA_RAISED_H */

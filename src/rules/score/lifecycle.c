@@ -188,7 +188,7 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, bool whole)
 	ListCell   *lc;
 
 	initStringInfo(&buf);
-	foreach(lc, whole ? list_concat_copy(life->parties, life->amounts) : life->parties)
+	foreach(lc, whole || life->joins_amount ? list_concat_copy(life->parties, life->amounts) : life->parties)
 		append_value(&buf, &rs->fs, row, lfirst_int(lc));
 
 	/* without parties, only the key tells two customers' payments apart */

@@ -66,8 +66,9 @@ extern RaTransition ra_transition(const RaRuleSet *rs, const RaRow *old, const R
 extern bool ra_has_left_window(const RaRule *limit, int64 time);
 
 /*
- * Return a digest of the row's parties, as a bytea.  With "whole", it also has the amount, and the
- * key unless a retry may have another one.  Digests are stored, so their form must not change.
+ * Return a digest of the row's parties, and of an amount in a referenced table, as a bytea.  With
+ * "whole", it has any amount, and the key unless a retry may have another one.  Digests are stored,
+ * so their form must not change.
  */
 extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, bool whole);
 

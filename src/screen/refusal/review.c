@@ -203,7 +203,7 @@ note_parties(int32 stream_id, Relation rel, TupleTableSlot *row, const char *key
 	const RaRuleSet *rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS);
 	RaRow		values;
 
-	if (rs == NULL || !rs->lifecycle.joins_parties)
+	if (rs == NULL || !rs->lifecycle.joins_terms)
 		return;
 	ra_screen_row(rel, rs, row, true, &values);
 	(void) ra_review_call(&plan, "SELECT risk_alert_internal._note_parties($1, $2, $3)", 3,
