@@ -84,7 +84,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 {
 	RaTransition *transition = &screen->transition;
 	TupleTableSlot *old = screen->replaced;
-	RaDecision	hold;
+	RaDecision	hold = RA_APPROVE;
 	RaRow		rows[2];
 
 	screen->has_lifecycle = true;
@@ -100,14 +100,13 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 		set_event_time(screen, rows);
 	}
 
-	if (old == NULL || transition->forced || transition->to < RA_OPEN)
-		hold = RA_APPROVE;
-	else if (transition->action == RA_RELEASE)
-		hold = ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_DENY) ? RA_DENY : RA_APPROVE;
-	else if (transition->action == RA_PAY || transition->new_terms)
-		hold = find_hold(screen->stream_id, screen->rel, trigger, old);
-	else
-		hold = RA_APPROVE;
+	if (old != NULL && !transition->forced && transition->to >= RA_OPEN)
+	{
+		if (transition->action == RA_RELEASE)
+			hold = ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_DENY) ? RA_DENY : RA_APPROVE;
+		else if (transition->action == RA_PAY || transition->new_terms)
+			hold = find_hold(screen->stream_id, screen->rel, trigger, old);
+	}
 
 	/* a row that was marked before reviews were switched on has none, and gets one by being judged */
 	if (hold == RA_REVIEW && !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_REVIEW))

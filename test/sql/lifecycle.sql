@@ -160,6 +160,32 @@ SELECT num_nonnulls(parties, draft, paid, void, forced) FROM risk_alert.streams 
 SELECT parties, paid, change(4, $$state = 'paid'$$) FROM risk_alert.streams WHERE stream = 'pay';
 ALTER TABLE pay DROP origin;
 
+-- Where approval is required, an administrator cannot lift a hold by changing the life cycle or the parties
+CREATE ROLE regress_life_admin IN ROLE risk_alert_admin;
+GRANT ALL ON pay TO regress_life_admin;
+SET risk_alert.require_approval = on;
+SET SESSION AUTHORIZATION regress_life_admin;
+SELECT risk_alert.set_lifecycle('pay', paid => 'false');
+SELECT risk_alert.alter_stream('pay', parties => '{}');
+RESET SESSION AUTHORIZATION;
+RESET risk_alert.require_approval;
+DROP OWNED BY regress_life_admin;
+DROP ROLE regress_life_admin;
+
+-- The features of a pack leave out drafts, like any other
+CREATE TABLE packed (id int PRIMARY KEY, card int, amount int, status text, at timestamptz);
+CREATE INDEX ON packed (card, at);
+SET client_min_messages = error;
+SELECT risk_alert.watch('packed', 'at'), risk_alert.set_lifecycle('packed', draft => $$status = 'draft'$$);
+SELECT count(*) > 0 FROM risk_alert.install_pack('packed', 'card_payments', '{"card": "card", "amount": "amount"}');
+INSERT INTO packed SELECT n, 1, 20, CASE WHEN n > 2 THEN 'draft' END, now() FROM generate_series(1, 50) n;
+SELECT risk_alert.drain();
+SELECT max(f.value::numeric) FROM risk_alert.risk_assess('packed', '{"card": 1, "amount": 20}') a, jsonb_each_text(a.features) f
+  JOIN risk_alert.features d ON (d.stream, d.feature, d.aggregate) = ('packed', f.key, 'count(*)');
+SELECT risk_alert.unwatch('packed');
+DROP TABLE packed;
+RESET client_min_messages;
+
 -- A column of the application's own words is no decision column
 SELECT risk_alert.alter_screen('pay', decision_column => 'state');
 

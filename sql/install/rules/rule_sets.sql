@@ -218,8 +218,8 @@ BEGIN
         '{"review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
           "features": "ARRAY", "rules": "ARRAY", "models": "array", "files": "array", "references": "array",
           "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string",
-          "review_within": "string", "on_review_timeout": "string", "parties": "object",
-          "draft": "string", "paid": "string", "void": "string", "forced": "string"}');
+          "review_within": "string", "on_review_timeout": "string", "parties": "object", "draft": "string", "paid": "string",
+          "void": "string", "forced": "string"}');
     FOR x IN SELECT e FROM jsonb_array_elements(NULLIF(rules -> 'references', 'null')) e LOOP
         PERFORM risk_alert_internal._check_attributes('reference', x,
             '{"name": "STRING", "table": "STRING", "match": "STRING", "order_by": "string", "valid_from": "string"}');
@@ -258,8 +258,7 @@ BEGIN
         features := array_append(features, x);
         what := NULL;
     END LOOP;
-    PERFORM risk_alert_internal._check_names(
-        'feature', ARRAY(SELECT e ->> 'name' FROM unnest(features) e), 1000);
+    PERFORM risk_alert_internal._check_names('feature', ARRAY(SELECT e ->> 'name' FROM unnest(features) e), 1000);
 
     FOR x IN SELECT e FROM jsonb_array_elements(rules -> 'rules') e LOOP
         PERFORM risk_alert_internal._check_attributes('rule', x,
