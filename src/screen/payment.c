@@ -95,10 +95,12 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	if (screen->rs == NULL)
 		*transition = unknown_transition(old);
 	else
-	{
 		*transition = find_transition(screen->rs, screen->rel, old, screen->slot, false, rows);
+
+	/* the source has committed a replicated row, so refusing it would only stop the subscription */
+	transition->forced |= IsLogicalWorker();
+	if (screen->rs != NULL)
 		set_event_time(screen, rows);
-	}
 
 	if (old != NULL && !transition->forced && transition->to >= RA_OPEN)
 	{

@@ -101,7 +101,7 @@ is(join(' ', map { attempt(transfer(5, 900, 'Ann'), $west, 'restored') } 1, 2), 
 
 sql('CREATE DATABASE source', $west);
 $west->safe_psql('source', "$table; CREATE PUBLICATION transfers FOR TABLE transfers");
-sql(qq{ALTER TABLE transfers ENABLE ALWAYS TRIGGER risk_alert_capture;
+sql(qq{ALTER TABLE transfers ENABLE ALWAYS TRIGGER risk_alert_capture, ENABLE ALWAYS TRIGGER risk_alert_screen;
 CREATE SUBSCRIPTION transfers CONNECTION '@{[ $west->connstr ]} dbname=source' PUBLICATION transfers WITH (copy_data = false)});
 $west->safe_psql('source', transfer(6, 9000, 'Ann'));
 ok(wait_until($east, q{SELECT rules @> '{daily,large}' FROM alert_events e JOIN transfers t ON t.id::text = e.event_key WHERE payer = 6}),
