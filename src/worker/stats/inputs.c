@@ -24,7 +24,7 @@
 #include "utils/timestamp.h"
 
 #include "base/kept_plan.h"
-#include "features/reference/reference.h"
+#include "features/reference/query.h"
 #include "rules/score/basis.h"
 #include "worker/lane.h"
 #include "worker/protection/has_rows.h"
@@ -158,10 +158,13 @@ count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatch
 			 const bool *nulls)
 {
 	Input	   *input = find_input(fs->stream_id, reference->id, WHOLE_ROW);
+	const RaReference *first = ra_reference_first(fs, reference);
 
 	if (reference->time_attno != 0 && ra_versions_replaced(&input->versions, reference))
 		ra_inputs_note_replaced(fs->stream_id, reference->id);
-	if (event->score)
+
+	/* an event without a key, such as a guest's payment, rightly has no row */
+	if (event->score && (nulls != NULL || first == NULL || !fs->row->tts_isnull[first->shape.event_attno - 1]))
 		count_outcome(input, nulls != NULL);
 	note_presence(input, nulls != NULL, fs, reference, event);
 	if (nulls != NULL)

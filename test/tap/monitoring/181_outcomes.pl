@@ -133,6 +133,21 @@ is(causes('allowed'), 'override', '  approving all is a cause');
 
 # ---- does a limit take payments for refunds? ----
 
+# No row has a parent, and only a few cards have a raised maximum
+create_stream('shares');
+ask(q{ALTER TABLE shares ADD parent int; CREATE TABLE raised (id int PRIMARY KEY, maximum int); INSERT INTO raised VALUES (-1, 5000);
+SELECT risk_alert.create_reference('shares', 'p', 'raised', 'p.id = event.parent');
+SELECT risk_alert.create_reference('shares', 'r', 'raised', 'r.id = event.card');
+SELECT risk_alert.create_limit('shares', 'sent', 'card', 'amount', '1 day', 'COALESCE(r.maximum, 1000)'::text,
+	filter => $$note = 'sent' AND p.id IS NULL$$);
+SELECT risk_alert.create_limit('shares', 'typo', 'card', 'amount', '1 day', 1000, filter => $$note = 'SENT'$$);
+INSERT INTO shares (card, amount, note) SELECT i, 1, 'sent' FROM generate_series(1, 200) i;
+INSERT INTO shares (card, amount, note, at) VALUES (1, 900, 'draft', now() - interval '3 days')});
+is(causes('shares'), 'uncounted:typo', 'a filter that matches nothing is a cause, but no reference that rows rightly lack');
+ask(q{UPDATE shares SET note = 'sent' WHERE note = 'draft'});
+is(causes('shares'), 'late_rows:sent uncounted:typo', '  and so is a row that begins to count after its window');
+ask(q{SELECT risk_alert.unwatch('shares')});
+
 # Seven in ten amounts of the ledger are money out, and negative
 my $ledger = 'SELECT i, CASE WHEN i % 10 < 7 THEN -5 ELSE 5 END FROM generate_series(1, 120) i';
 create_stream('signs');
