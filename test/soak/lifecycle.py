@@ -87,9 +87,10 @@ def predict(old, new, room):
         return HELD if old.waits else REFUSED
     if old.has_denial or (old.is_payment and new.amount <= old.amount and new.payee == old.payee):
         return old.decision
-    if new.amount > room or new.payee == 'thief':
+    exceeds = new.amount > max(room, old.room)      # a row keeps the room that it has, also beside a forced one
+    if exceeds or new.payee == 'thief':
         # an UPDATE cannot take the decision from a waiting row, nor the room from one that has it
-        return REFUSED if pays or old.waits or (old.room and new.amount > room) else 'deny'
+        return REFUSED if pays or old.waits or (old.room and exceeds) else 'deny'
     if new.amount > LARGE or old.waits:
         return HELD if pays else 'review'
     return 'approve'
