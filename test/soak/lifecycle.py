@@ -133,6 +133,8 @@ class Walker(Actor):
             new = dataclasses.replace(new, amount=self.dice.choice([100, 400, 600, 900, max(room, 1), max(room, 0) + 1]))
         if self.chance(0.15):
             new = dataclasses.replace(new, payee=self.dice.choice(['shop', 'other', 'thief']))
+        if old.room and new.payee == 'thief':       # if a limit denied it too, it could be either marked or refused
+            new = dataclasses.replace(new, amount=old.amount)
         if old.status is None and new.state == 'paid' and self.chance(0.2):
             new = dataclasses.replace(new, forced=True)
         want = predict(old, new, room)
