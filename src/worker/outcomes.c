@@ -21,6 +21,7 @@
 
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "executor/executor.h"
 #include "utils/datum.h"
 #include "utils/timestamp.h"
 
