@@ -20,8 +20,8 @@
 #include <math.h>
 
 #include "catalog/pg_type.h"
-#include "executor/spi.h"
 #include "executor/executor.h"
+#include "executor/spi.h"
 #include "utils/datum.h"
 #include "utils/timestamp.h"
 
