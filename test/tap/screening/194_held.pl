@@ -45,12 +45,29 @@ SELECT publish_cluster('transfers')});
 is(attempt(transfer(1, 900, 'Ann'), $west), 'RA003', 'a published life cycle holds a payment on another node');
 is(approve_all($west) . attempt(transfer(1, 900, 'Ann'), $west), 'tstored', '  until it is approved');
 
+# A stream over several nodes has one limit for all, and each node holds its own attempts
+sql($table =~ s/transfers/spread/gr, $_) foreach @nodes;
+sql(q{SELECT watch('spread', 'at', amount => 'amount', scope => 'cluster');
+SELECT set_lifecycle('spread', paid => 'true');
+SELECT create_limit('spread', 'daily', 'payer', 'amount', '1 day', 1000);
+SELECT create_rule('spread', 'large', 'amount > 500', decision => 'review');
+SELECT alter_stream('spread', review_within => '1 hour');
+SELECT publish_cluster('spread')});
+settle($_) foreach @nodes;
+my ($large, $small) = map { transfer(1, $_, 'Ann') =~ s/transfers/spread/r } 900, 101;
+is(attempt($large, $west), 'RA003', 'a stream over several nodes holds a payment');
+is(approve_all($west) . attempt($large, $west), 'tstored', '  until it is approved');
+is(attempt($small), 'RA001', '  and then counts it on the other node');
+
 stop_worker($east);
 is(attempt(transfer(2, 900, 'Ann')), 'RA003', 'a payment is held while the worker is away');
 $east->stop('immediate');
 $east->start;
 wait_until($east, q{SELECT count(*) FROM reviews WHERE state = 'waiting' AND refused}, 1);
 is(approve_all(), 't', '  and has its review after a crash');
+
+is(attempt(q{SELECT ingest('transfers', jsonb_build_array(jsonb_build_object('id', gen_random_uuid(), 'payer', 9, 'amount', 5001)))}),
+	'RA001', 'ingest() fails for a payment that is refused');
 
 my ($first, $second) = map { session($east) } 1, 2;
 answer($first, 'BEGIN; ' . transfer(2, 900, 'Ann') . '; ROLLBACK');
