@@ -204,6 +204,24 @@ SELECT transfer(1, 2, 100), transfer(1, 2, 900), transfer(1, 2, 900), risk_alert
 SELECT event_key, event_amount, risk_alert.approve_event(stream, event_key) FROM risk_alert.reviews WHERE stream = 'transfers';
 SELECT transfer(1, 3, 900), transfer(1, 2, 901), transfer(1, 2, 900), transfer(1, 2, 900);
 
+-- An application that makes a new key for each attempt can never use an approval.  That is reported, and the remedy works.
+CREATE TABLE captures (id text PRIMARY KEY, card int, amount int, at timestamptz DEFAULT now());
+SELECT risk_alert.watch('captures', 'at', entity => 'card', amount => 'amount'), risk_alert.set_lifecycle('captures', paid => 'true'),
+       risk_alert.create_rule('captures', 'large', 'amount > 500', decision => 'review'),
+       risk_alert.add_screen('captures', on_deny => 'error') IS NOT NULL, risk_alert.alter_stream('captures', review_within => '1 hour');
+CREATE FUNCTION capture(n int) RETURNS text LANGUAGE sql RETURN try(format('INSERT INTO captures VALUES (%s, 1, 900)', n));
+CREATE VIEW unused AS SELECT description FROM risk_alert.check_setup() WHERE (name, object) = ('reviews', 'captures');
+SELECT capture(1), capture(2), capture(3), risk_alert.drain();
+SELECT risk_alert.approve_event('captures', n::text) FROM generate_series(1, 3) n;
+TABLE unused;
+ALTER TABLE captures ALTER id SET DEFAULT gen_random_uuid();
+SELECT risk_alert.set_lifecycle('captures', paid => 'true');
+SELECT capture(4), risk_alert.drain();
+SELECT risk_alert.approve_event('captures', '4');
+SELECT capture(5);
+SELECT count(*) FROM unused;
+DROP VIEW unused;
+
 -- An approval does not cover another party that a referenced row gives the payment
 CREATE TABLE payouts (id int PRIMARY KEY, account int, amount int, sent bool, decision text, at timestamptz DEFAULT now());
 SELECT risk_alert.watch('payouts', 'at', amount => 'amount');
@@ -238,8 +256,8 @@ SELECT count(*) > 0 FROM risk_alert.alert_events WHERE stream = 'payouts' AND 'd
 
 SET client_min_messages = error;
 SELECT risk_alert.drain();
-SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts}'::text[]) s;
-DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts');
-DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts');
-DROP FUNCTION put, change, room, transfer, try, pay_noted;
-DROP TABLE pay, transfers, payouts, accounts, quotes;
+SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures}'::text[]) s;
+DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures');
+DROP FUNCTION capture, put, change, room, transfer, try, pay_noted;
+DROP TABLE pay, transfers, payouts, accounts, quotes, captures;

@@ -110,10 +110,15 @@ BEGIN
         RETURN QUERY VALUES (format('the reviews of stream "%s" hold no money by themselves', s.name),
                              'Nothing says which rows are paid, so the application can pay one that waits or is denied.',
                              'Pass that condition as paid to risk_alert.set_lifecycle(). If every row is paid at once, it is ''true''.');
+    ELSIF (SELECT count(*) >= 3 AND count(r.terms) = count(*) FROM risk_alert.review r     -- a retry that passes clears the terms
+            WHERE r.stream_id = s.stream_id AND r.wait < 0 AND r.state = 'approved') THEN
+        RETURN QUERY VALUES (format('no approved payment of stream "%s" has been repeated', s.name),
+                             'A payment that failed with RA003 is made only if the application repeats it with the same key and terms.',
+                             'If each attempt gets a new key, give the key column a default, and call risk_alert.set_lifecycle() again.');
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._check_holds(risk_alert.stream) IS 'internal: why the reviews of a stream hold no money, if so';
+COMMENT ON FUNCTION risk_alert_internal._check_holds(risk_alert.stream) IS 'internal: why the reviews of a stream hold no money, or release none';
 
 CREATE FUNCTION risk_alert_internal._warn_of_holds(s risk_alert.stream) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
