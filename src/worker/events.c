@@ -172,7 +172,8 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	if (queued->op == RA_OP_REFERENCE)
 	{
 		if (queued->len == 0)
-			stream->feed.inputs_changed = true;
+			stream->feed.changed_inputs = lappend_oid(stream->feed.changed_inputs,
+													  (TransactionId) queued->xid);
 		else
 			take_reference_change(stream, queued);
 		return;

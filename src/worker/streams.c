@@ -193,6 +193,7 @@ ra_batch_forget_events(void)
 		stream->feed.events = NULL;
 		stream->feed.nevents = stream->feed.nalloc = 0;
 		stream->feed.settled = stream->feed.forget = stream->feed.inputs_changed = false;
+		stream->feed.changed_inputs = NIL;
 		stream->feed.forgotten = 0;
 		stream->feed.reference_changes = NIL;
 		memset(&stream->batch, 0, sizeof(stream->batch));

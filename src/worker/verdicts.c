@@ -18,6 +18,7 @@
 #include "postgres.h"
 
 #include "executor/executor.h"
+#include "utils/builtins.h"
 
 #include "rules/score/basis.h"
 #include "rules/score/guard.h"
@@ -26,6 +27,7 @@
 
 static bool *prepare_shadow_rules(RaVerdicts *verdicts);
 static bool may_stand(RaRuleSet *rs, const RaBatchEvent *event);
+static bool has_changed_inputs(const RaFeed *feed, const RaBatchEvent *event);
 static bool is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event);
 static bool has_fired(const RaVerdict *verdict, const RaRule *rule);
 static void want_features(const RaFeatureSet *fs, RaBatchEvent *event, const bool *for_shadow);
@@ -41,11 +43,12 @@ ra_verdicts_begin(RaVerdicts *verdicts, RaStream *stream)
 	*verdicts = (RaVerdicts) {rs};
 	if (stream->feed.inputs_changed)
 		return;
+	list_sort(stream->feed.changed_inputs, list_oid_cmp);
 	for (int e = 0; e < stream->feed.nevents; e++)
 	{
 		RaBatchEvent *event = &stream->feed.events[e];
 
-		if (!may_stand(rs, event))
+		if (!may_stand(rs, event) || has_changed_inputs(&stream->feed, event))
 			continue;
 		if (for_shadow == NULL)
 			for_shadow = prepare_shadow_rules(verdicts);
@@ -96,6 +99,17 @@ may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 	if (verdict->alert != RA_VERDICT_NONE)
 		return !rs->screens_less && !verdict->rescore;
 	return !verdict->rescore || is_harmless_change(rs, event);
+}
+
+/* Does the event's transaction break condition 4?  feed->changed_inputs must be sorted. */
+static bool
+has_changed_inputs(const RaFeed *feed, const RaBatchEvent *event)
+{
+	ListCell	xid = {.oid_value = (TransactionId) event->xid};
+
+	return feed->changed_inputs != NIL &&
+		bsearch(&xid, list_head(feed->changed_inputs), list_length(feed->changed_inputs),
+				sizeof(ListCell), oid_cmp) != NULL;
 }
 
 /*

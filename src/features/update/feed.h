@@ -99,7 +99,8 @@ typedef struct RaFeed
 								 * transaction's net effect or the table's state, or they may be
 								 * repeated although the batch commits */
 	bool		forget;			/* the windows must be invalidated */
-	bool		inputs_changed; /* no verdict stands; see capture/later_changes.c */
+	bool		inputs_changed; /* no verdict stands (capture/later_changes.c) ... */
+	List	   *changed_inputs; /* ... or none of these transactions, as OIDs */
 	int			forgotten;		/* events before this one are covered by rebuilding */
 	List	   *reference_changes;	/* RaReferenceChanges among the batch's events */
 

@@ -147,6 +147,12 @@ sql(payment('plain', 36, 10) . "; UPDATE plain SET declined = false WHERE id = $
 kill('CONT', $worker);
 is(calls('active'), 1, '  also if its outcome is set before the worker comes to it');
 
+$worker = stop_worker($node);
+sql(join(';', map { payment('plain', $_, 10) } 38, 39) . '; BEGIN;' . payment('plain', 40, 10)
+	  . "; SELECT pg_sleep_until(clock_timestamp() + '60 ms'); COMMIT");
+kill('CONT', $worker);
+is(calls('active'), 4, 'a late COMMIT has only its own payment scored again');
+
 sql(q{SELECT risk_alert.create_rule('plain', 'trial', 'NOT logged(''shadow'', amount)', 1, status => 'shadow')});
 settle($node);
 calls($_) foreach qw(active shadow);
