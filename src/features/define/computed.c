@@ -47,7 +47,7 @@ evaluate_safely(RaFeatureSet *fs, RaComputed *computed, bool *isnull)
 	volatile Datum value = (Datum) 0;
 	RaTrial		trial;
 
-	if (!computed->may_fail)
+	if (!computed->nature.may_fail)
 		return evaluate(fs, computed, isnull);
 	ra_trial_begin(&trial);
 	PG_TRY();
@@ -81,7 +81,7 @@ evaluate(RaFeatureSet *fs, RaComputed *computed, bool *isnull)
 	Datum		value;
 
 	ra_evaluation_begin(&computed->expr);
-	ra_become_to_evaluate(computed->owner, &fs->nature, &caller);
+	ra_become_to_evaluate(computed->owner, &computed->nature, &caller);
 	value = ExecEvalExpr(computed->state, fs->econtext, isnull);
 	ra_unbecome(&caller);
 	ra_evaluation_end();

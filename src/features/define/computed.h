@@ -23,7 +23,7 @@ typedef struct RaComputed
 	Oid			owner;			/* role that it runs as */
 	int16		typlen;
 	bool		typbyval;
-	bool		may_fail;
+	RaNature	nature;
 	Bitmapset  *columns;		/* those that it reads, also through references */
 	char	   *label;			/* its name in alerts */
 	char	   *identity;		/* changes if windows that it selects become invalid */

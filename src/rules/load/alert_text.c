@@ -97,6 +97,8 @@ load_reason_part(void *arg)
 	note_uses(loading, expr);
 	getTypeOutputInfo(exprType(expr), &output, &varlena);
 	fmgr_info_cxt(output, &part->output, loader->rs->fs.cxt);
+
+	/* reasons are always written under fixed settings, so a payment that passes need not fix them */
 	part->computed = ra_compile_computed(loader, &loading->rule->expr, loading->owner, expr);
 }
 

@@ -61,6 +61,7 @@ find_computed(RaLoader *loader, const RaExpression *user, Oid owner, Node *part)
 				 errmsg("the entities of a stream have too many expressions")));
 
 	computed = ra_compile_computed(loader, user, owner, part);
+	fs->nature.by_settings |= computed->nature.by_settings;
 	initStringInfo(&identity);
 	appendStringInfo(&identity, "owner %u %s", owner,
 					 ra_expr_print(&loader->names, part, RA_EXPR_ENTITY));
@@ -88,14 +89,13 @@ ra_compile_computed(RaLoader *loader, const RaExpression *user, Oid owner, Node 
 	MemoryContext old = MemoryContextSwitchTo(fs->cxt);
 	RaComputed *computed = palloc0(sizeof(RaComputed));
 
-	fs->nature.by_settings |= nature.by_settings;
 	computed->expr = (RaExpression) {user->is_feature, user->id, pstrdup(user->name)};
 	computed->parsed = copyObject(expr);
 	computed->state = state;
 	computed->author = owner;
 	computed->owner = ra_stored_role(&loader->stored);
 	get_typlenbyval(exprType(expr), &computed->typlen, &computed->typbyval);
-	computed->may_fail = nature.may_fail;
+	computed->nature = nature;
 	computed->columns = ra_columns_behind(fs, expr, NULL);
 	MemoryContextSwitchTo(old);
 	return computed;
