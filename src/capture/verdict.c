@@ -17,7 +17,8 @@
 #define VERDICT_DENIED 0x80
 #define VERDICT_RAISED 0x40
 #define VERDICT_RENEWS 0x20
-#define FORMAT_FLAGS (VERDICT_DENIED | VERDICT_RAISED | VERDICT_RENEWS)
+#define VERDICT_BY_WINDOW 0x10	/* the basis has the present format, and not that of 0.5 */
+#define FORMAT_FLAGS 0xF0
 
 /* Flags in VerdictHead.alert */
 #define VERDICT_RESCORE 0x80
@@ -39,7 +40,7 @@ char *
 ra_verdict_pack(const RaVerdict *verdict, Size *len)
 {
 	VerdictHead head = {
-		.format = VERDICT_FORMAT | (verdict->denied ? VERDICT_DENIED : 0) |
+		.format = VERDICT_FORMAT | VERDICT_BY_WINDOW | (verdict->denied ? VERDICT_DENIED : 0) |
 		(verdict->raised ? VERDICT_RAISED : 0) | (verdict->renews ? VERDICT_RENEWS : 0),
 		.alert = (uint8) verdict->alert | (verdict->rescore ? VERDICT_RESCORE : 0) |
 		(verdict->reserved ? VERDICT_RESERVED : 0) | (verdict->confirms ? VERDICT_CONFIRMS : 0) |
@@ -114,7 +115,8 @@ ra_verdict_unpack(const char *data, Size len)
 	verdict->confirms = (head.alert & VERDICT_CONFIRMS) != 0;
 	verdict->reserved = (head.alert & VERDICT_RESERVED) != 0;
 	verdict->rescore = (head.alert & VERDICT_RESCORE) != 0;
-	verdict->basis = basis > 0 ? memcpy(palloc(basis), data + fixed, basis) : NULL;
+	verdict->basis = basis > 0 && (head.format & VERDICT_BY_WINDOW) != 0 ?
+		memcpy(palloc(basis), data + fixed, basis) : NULL;
 	verdict->draft = data + fixed + basis;
 	verdict->draft_len = len - fixed - basis;
 	verdict->nfired = head.nfired;

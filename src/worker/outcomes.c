@@ -179,7 +179,8 @@ keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
 	{
 		if (pass == 1)
 		{
-			event->wanted = event->unread = NULL;
+			event->wanted = NULL;
+			event->reads = NULL;
 			event->features = NULL;
 			ra_row_store(fs, &event->row);
 			ra_batch_features(&stream->feed, event, results);

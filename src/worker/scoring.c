@@ -30,6 +30,7 @@
 #include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
+#include "features/update/overlap.h"
 #include "features/update/summary.h"
 #include "rules/load/models.h"
 #include "rules/newrow/raised.h"
@@ -134,6 +135,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
 	ra_referenced_mend(rs, &stream->feed, snapshot, skip);
 	ra_scoring_identify(stream);
+	ra_overlap_note(&stream->feed, snapshot);
 	ra_verdicts_begin(&verdicts, stream);
 	ra_apply(&stream->feed, snapshot, skip);
 	if (rs->nstages > 0 || ra_timers_exist(stream->stream_id))
@@ -311,7 +313,8 @@ keep_verdict(RaStream *stream, RaVerdicts *verdicts, RaBatchEvent *event, RaFeat
 	if (stands)
 		note_scored(stream, event, NULL);
 	MemoryContextSwitchTo(old);
-	event->wanted = event->unread = NULL;
+	event->wanted = NULL;
+	event->reads = NULL;
 	event->features = NULL;
 	return stands;
 }

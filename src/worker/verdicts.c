@@ -8,7 +8,9 @@
  * 1. The rules are of the same version.
  * 2. The row is as it was screened, or differs only in columns that cannot make a rule fire.  That
  *	  is the usual case of an outcome that an UPDATE sets a moment later.
- * 3. The features that the screen has used still have the same values (rules/score/basis.h).
+ * 3. The features that the screen has used still have the same values (rules/score/basis.h).  They
+ *	  are computed only from the windows that another row may have changed meanwhile
+ *	  (features/update/overlap.c), so most payments make the worker read no window.
  * 4. The transaction has not gone on to change a list, source or reference, or stayed open for so
  *	  long that others may have (capture/later_changes.c).
  *
@@ -20,6 +22,7 @@
 #include "executor/executor.h"
 #include "utils/builtins.h"
 
+#include "features/update/overlap.h"
 #include "rules/score/basis.h"
 #include "rules/score/guard.h"
 #include "worker/stats/inputs.h"
@@ -30,7 +33,7 @@ static bool may_stand(RaRuleSet *rs, const RaBatchEvent *event);
 static bool has_changed_inputs(const RaFeed *feed, const RaBatchEvent *event);
 static bool is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event);
 static bool has_fired(const RaVerdict *verdict, const RaRule *rule);
-static void want_features(const RaFeatureSet *fs, RaBatchEvent *event, const bool *for_shadow);
+static void want_features(const RaFeed *feed, RaBatchEvent *event, const bool *for_shadow);
 static RaRule *find_rule(const RaRuleSet *rs, int32 rule_id);
 
 
@@ -56,7 +59,7 @@ ra_verdicts_begin(RaVerdicts *verdicts, RaStream *stream)
 		/* predictions are made for all rules at once */
 		if (verdicts->shadow != NULL && rs->nmodels > 0)
 			return;
-		want_features(&rs->fs, event, for_shadow);
+		want_features(&stream->feed, event, for_shadow);
 	}
 }
 
@@ -159,24 +162,45 @@ has_fired(const RaVerdict *verdict, const RaRule *rule)
 	return false;
 }
 
-/* Set the event's wanted features, and the entities that have none of them */
+/* Choose the features that the worker computes for an event whose verdict may stand */
 static void
-want_features(const RaFeatureSet *fs, RaBatchEvent *event, const bool *for_shadow)
+want_features(const RaFeed *feed, RaBatchEvent *event, const bool *for_shadow)
 {
-	bool	   *wanted = palloc(fs->nfeatures + fs->nentities);
-	bool	   *unread = memset(wanted + fs->nfeatures, true, fs->nentities);
+	const RaFeatureSet *fs = feed->fs;
+	const RaBasis *basis = event->verdict->basis;
+	const bool *used = ra_basis_used(fs, basis);
+	bool	   *wanted = palloc0(fs->nfeatures + fs->nlookups + fs->nentities);
+	bool	   *compared = wanted + fs->nfeatures;
+	char	   *reads = (char *) (compared + fs->nlookups);
+	bool		same_row =
+		basis->own == ra_basis_own(fs, used, event->ids, event->lookups, event->measures);
 
-	memcpy(wanted, for_shadow, fs->nfeatures);
-	ra_basis_features(fs, event->verdict->basis, wanted);
-	for (int f = 0; f < fs->nfeatures; f++)
+	for (int l = 0; l < fs->nlookups; l++)
 	{
-		if (!wanted[f])
-			continue;
-		wanted[fs->features[f].answer] = true;
-		unread[fs->lookups[fs->features[f].lookup].entity] = false;
+		const RaLookup *lookup = &fs->lookups[l];
+		bool		any_used = false;
+
+		/* a feature over the last rows can read more of the event than its measures */
+		for (const int *f = lookup->features; f < lookup->features + lookup->nfeatures; f++)
+		{
+			any_used |= used[*f];
+			compared[l] |= used[*f] && (!same_row || fs->features[*f].last != NULL);
+		}
+		if (any_used && !compared[l])
+			compared[l] = ra_overlaps(feed, event, l, basis->xmin, basis->xmax);
+		if (any_used && reads[lookup->entity] == RA_NOBODY_READS)
+			reads[lookup->entity] = RA_SCREEN_HAS_READ;
+		for (const int *f = lookup->features; f < lookup->features + lookup->nfeatures; f++)
+		{
+			if (!for_shadow[*f] && !(used[*f] && compared[l]))
+				continue;
+			wanted[*f] = wanted[fs->features[*f].answer] = true;
+			reads[lookup->entity] = RA_WORKER_READS;
+		}
 	}
 	event->wanted = wanted;
-	event->unread = unread;
+	event->compared = compared;
+	event->reads = reads;
 }
 
 bool
@@ -186,7 +210,7 @@ ra_verdicts_accept(RaVerdicts *verdicts, const RaBatchEvent *event, RaScore *sco
 	const RaVerdict *verdict = event->verdict;
 	RaRule	   *rule;
 
-	if (!ra_basis_matches(&rs->fs, verdict->basis))
+	if (!ra_basis_matches(&rs->fs, verdict->basis, event->compared))
 		return false;
 	if (verdicts->shadow != NULL)
 	{

@@ -564,6 +564,14 @@ ra_cache_drop(RaInstance instance, RaEntityHash hash)
 		ra_cache_free(self);
 }
 
+/* The free space is read without the zones' locks, as a hint */
+bool
+ra_cache_has_room(void)
+{
+	return cache != NULL &&
+		cache->main.heap->free + cache->mixed.heap->free > 2 * cache->size / SPARE_SHARE;
+}
+
 Size
 ra_cache_max_window(void)
 {

@@ -166,6 +166,9 @@ ra_cache_has(RaInstance instance, RaEntityHash hash)
 /* Return the part of the cache, from 0 to 1, that the windows of all live instances take */
 extern double ra_cache_fullness(void);
 
+/* Is so much of the cache free that further windows evict none? */
+extern bool ra_cache_has_room(void);
+
 /* Windows larger than this are not cached (bytes) */
 extern Size ra_cache_max_window(void);
 

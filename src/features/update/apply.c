@@ -9,7 +9,8 @@
  * 2. An UPDATE is put behind the others as well, but did not arrive.  If there are any, the rows
  *    that did are put behind them once more.
  * 3. Windows that scored events need, and that the cache lacks or does not hold far enough back,
- *    were noted on the way.  They are read from the table (missing.c).
+ *    were noted on the way.  They are read from the table (missing.c).  So are some that only
+ *    screens need; see should_load().
  *
  * Afterwards each window is what the table holds as of the batch's snapshot, in order of arrival,
  * whether it came from the cache or not.
@@ -45,7 +46,8 @@ typedef enum Purpose
 {
 	CHANGED,
 	SCORED,						/* the event reads the window that it goes into */
-	UNREAD,						/* it would, but no rule has needed that */
+	SCREENED,					/* only its screen has read it */
+	UNREAD,						/* no rule has needed it */
 	REORDERED					/* it is there already */
 } Purpose;
 
@@ -54,6 +56,9 @@ static const char *describe_rows(const RaEntity *entity);
 static void begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
 static bool is_update(const RaBatchEvent *event);
 static bool may_fit_again(const RaEntity *entity, const RaWindow *window, int64 time);
+static Purpose purpose_of(const RaBatchEvent *event, int entity);
+static bool should_load(const RaFeed *feed, int entity, RaEntityHash hash, Purpose purpose);
+static bool was_missed_before(RaInstance instance, RaEntityHash hash);
 static bool is_frequent(RaEntityHash hash);
 static void note_foreign(RaFeed *feed, RaBatchEvent *event);
 static void apply_in_order(RaFeed *feed, int n);
@@ -256,6 +261,7 @@ begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 	feed->snapshot = snapshot;
 	feed->skip = skip;
 	feed->oldest_scored = PG_INT64_MAX;
+	feed->has_room = ra_cache_has_room();
 	feed->any_update = false;
 	feed->nlate = 0;
 	feed->by_time = NULL;
@@ -294,6 +300,39 @@ static bool
 may_fit_again(const RaEntity *entity, const RaWindow *window, int64 time)
 {
 	return ra_kept_from(entity, time) >= window->complete_from;
+}
+
+/* Return why a scored event needs its window of an entity */
+static Purpose
+purpose_of(const RaBatchEvent *event, int entity)
+{
+	if (ra_reads_entity(event, entity))
+		return SCORED;
+	return event->reads[entity] == RA_SCREEN_HAS_READ ? SCREENED : UNREAD;
+}
+
+/*
+ * Decide whether to load a missing window.  When the cache is full, most entities are evicted before
+ * they pay again, so one that the worker does not need itself has to be missed twice.
+ */
+static bool
+should_load(const RaFeed *feed, int entity, RaEntityHash hash, Purpose purpose)
+{
+	if (purpose == SCREENED)
+		return feed->has_room || was_missed_before(feed->instances[entity], hash);
+	return purpose == SCORED || (purpose == UNREAD && is_frequent(hash));
+}
+
+/* Remember a miss, for about as long as the default cache would keep the window */
+static bool
+was_missed_before(RaInstance instance, RaEntityHash hash)
+{
+	static uint16 tags[1 << 17];
+	uint16	   *tag = &tags[(hash.h[0] + instance.serial) % lengthof(tags)];
+	uint16		before = *tag;
+
+	*tag = (uint16) hash.h[1] | 1;
+	return *tag == before;
 }
 
 /*
@@ -347,7 +386,7 @@ note_foreign(RaFeed *feed, RaBatchEvent *event)
 			present = ra_past_from(window) <= ra_needed_from(&fs->entities[lookup->entity],
 															 event->row.time);
 		ra_cache_unlock(feed->instances[lookup->entity], id.hash);
-		if (!present && (ra_reads_entity(event, lookup->entity) || is_frequent(id.hash)))
+		if (!present && should_load(feed, lookup->entity, id.hash, purpose_of(event, lookup->entity)))
 			ra_missing_note(feed, lookup->entity, id.hash, &lookup->columns, &event->row,
 							event->row.time);
 	}
@@ -436,7 +475,7 @@ apply_event(RaFeed *feed, int n, const RaBatchEvent *event)
 		apply_remove(feed, n, event->ids[n], &event->row);
 	else
 		apply_add(feed, n, event, !event->score || !feed->fs->entities[n].read_own ? CHANGED :
-				  ra_reads_entity(event, n) ? SCORED : UNREAD);
+				  purpose_of(event, n));
 }
 
 /* A new row, as it is by now, goes behind all others of its time so far */
@@ -516,7 +555,7 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 			if (window && event.values == NULL)
 				window->complete_from = Max(window->complete_from, event.time);
 			ra_cache_unlock(instance, hash);
-			if (incomplete && (purpose == SCORED || (purpose == UNREAD && is_frequent(hash))))
+			if (incomplete && should_load(feed, n, hash, purpose))
 				note_incomplete(feed, n, added, false, newest);
 			return;
 		}
@@ -541,7 +580,7 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 			   entity->spec.earliest > 0 || ra_window_find(window, event.time, event.key) >= 0);
 		ra_cache_unlock(instance, hash);
 
-		if (incomplete && purpose == SCORED)
+		if (incomplete && (purpose == SCORED || purpose == SCREENED))
 			note_incomplete(feed, n, added, folded, newest);
 		feed->nlate += moved.behind > 0 && added->score;
 		ra_late_note(feed, n, hash, moved);

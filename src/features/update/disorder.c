@@ -5,7 +5,7 @@
  * An event does not see events with later times, and scores are not revised.  So if two events of
  * an entity arrive in the wrong order, neither may count the other.  check_setup() reports that.
  *
- * The worker remembers the latest event of recently active entities in a small table that is
+ * The worker remembers the latest event of recently active entities in a table that is
  * indexed by the entity's hash.  For other entities it asks the cached window.  If there is none,
  * the event is not counted: the numbers are a lower bound, and serve only as a diagnosis.
  *
@@ -18,7 +18,8 @@
 
 #include "features/update/disorder.h"
 
-#define SLOTS 4096
+/* A window that only screens read may not be cached, so the table must last for a while */
+#define SLOTS 131072
 
 /* The event with the latest time among those of an entity that have arrived */
 typedef struct Latest

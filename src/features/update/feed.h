@@ -15,6 +15,12 @@
 #include "features/load/latest.h"
 #include "features/load/rebuild.h"
 
+/* Who reads an event's window of an entity, if the event's verdict may stand */
+typedef enum RaReads
+{
+	RA_NOBODY_READS, RA_SCREEN_HAS_READ, RA_WORKER_READS
+} RaReads;
+
 /* A captured event, unpacked */
 typedef struct RaBatchEvent
 {
@@ -43,7 +49,8 @@ typedef struct RaBatchEvent
 	RaEntityId *lookups;		/* the entities that "row" looks up, by lookup */
 	RaValue   **measures;		/* values of "row", by entity; NULL if too large */
 	const bool *wanted;			/* by feature: NULL, or those that confirm its verdict ... */
-	const bool *unread;			/* ... and by entity: it has none of them */
+	const bool *compared;		/* ... by lookup: its values are compared with the screen's */
+	const char *reads;			/* ... and by entity: an RaReads */
 	Datum	   *features;		/* if computed in advance: values, then null flags */
 	struct RaKnownFeatures *shared; /* its features over shared entities, or NULL */
 } RaBatchEvent;
@@ -52,7 +59,7 @@ typedef struct RaBatchEvent
 static inline bool
 ra_reads_entity(const RaBatchEvent *event, int entity)
 {
-	return event->score && (event->unread == NULL || !event->unread[entity]);
+	return event->score && (event->reads == NULL || event->reads[entity] == RA_WORKER_READS);
 }
 
 /* Is this a screened row that the screen could not score, or that has changed since? */
@@ -61,6 +68,13 @@ ra_needs_rescoring(const RaBatchEvent *event)
 {
 	return event->verdict != NULL && event->verdict->rescore;
 }
+
+/* Two upper bounds for when some changes were committed; see overlap.c */
+typedef struct RaChanges
+{
+	uint64		before_xid;		/* their transactions have lower IDs than this */
+	uint64		worker_xmax;	/* they were visible to a snapshot with at most this xmax */
+} RaChanges;
 
 /* How far warm.c has come */
 typedef struct RaWarming
@@ -87,6 +101,11 @@ typedef struct RaFeed
 	RaWarming	warming;
 	int64		newest;			/* latest time of a scored event so far; see disorder.c */
 
+	/* for overlap.c */
+	bool		has_verdicts;	/* some event has had a verdict */
+	uint64		noted_instances;	/* sum of the serials for which changes are noted */
+	RaChanges	unnoted;		/* the changes that may concern any window */
+
 	/* Transactions before these may have been visible to a batch that processed ... */
 	uint64		removals_seen_until;	/* ... the removal of a row */
 	uint64		references_seen_until;	/* ... a change of an entity's reference */
@@ -110,6 +129,7 @@ typedef struct RaFeed
 	RaSkipEvent skip;			/* identifies visible rows that belong to a later batch */
 	uint64		told;			/* all events ever applied to the windows have lower xids */
 	int64		oldest_scored;	/* nothing that an event of this time needs may expire */
+	bool		has_room;		/* see ra_cache_has_room() */
 	bool		any_update;		/* new rows must be moved behind updated ones again */
 	int			nlate;			/* events that are far from the end of their windows */
 	RaBatchEvent **by_time;		/* see ra_feed_by_time(); NULL: not sorted yet */

@@ -108,8 +108,8 @@ ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, 
 	/* without a basis the worker scores the row again, and caches the source's window as it does */
 	if (new->question->replaced == NULL && !fetcher->may_vary &&
 		ra_large_source_reads == source_reads)
-		new->answer->basis = ra_basis_make(rs, fetcher->fetched.used, fetcher->fetched.timed,
-										   since);
+		new->answer->basis = ra_basis_make(rs, look, fetcher->fetched.used,
+										   fetcher->fetched.timed, since);
 
 	if (score->decision != RA_APPROVE || score->nfailed > 0 || new->question->all_features ||
 		new->answer->open_missing)

@@ -2,19 +2,20 @@
  * basis.c
  *	  What a screen has read to decide a row, so that the worker need not score the row again.
  *
- * The screen passes on which features its score depends on, and a hash of their values.  The worker
- * computes these features from its windows, which by then have the concurrent payments too.  If the
- * hash is the same, so is the score (worker/verdicts.c).  Features of sources are left out, like
- * references: other tables count as they were when the row was screened.
+ * The screen passes on which features its score depends on, and for each of their windows a hash of
+ * their values.  If another row may have changed a window unseen, the worker computes its features
+ * again.  If the hashes are the same, so is the score (worker/verdicts.c).  Features of sources are
+ * left out, like references: other tables count as they were when the row was screened.
  *
  * The screen's rule set has only a part of the stream's features, in the same order
- * (rules/load/screened.c).
+ * (rules/load/screened.c).  So both sides number the windows in the order of their first features.
  */
 #include "postgres.h"
 
 #include "common/hashfn.h"
 #include "lib/stringinfo.h"
 #include "utils/datum.h"
+#include "utils/snapmgr.h"
 
 #include "base/compat.h"
 #include "features/cache/cache.h"
@@ -23,8 +24,9 @@
 
 static void note_reference(StringInfo basis, const RaReference *reference);
 static void add_note(StringInfo basis, RaBasisKind kind, int32 id, int32 value);
-static uint64 compute_digest(const RaFeatureSet *fs, const RaBasis *basis);
-static int	next_feature(const RaFeatureSet *fs, const RaBasis *basis, int f, int *place);
+static bool is_first_used(const RaFeatureSet *fs, const bool *used, int f);
+static uint32 digest_values(const RaFeatureSet *fs, const bool *used, int lookup);
+static uint64 digest_measure(const RaEntity *entity, const RaValue *values, int m, uint64 digest);
 
 static inline const RaEntity *
 entity_of(const RaFeatureSet *fs, int f)
@@ -32,15 +34,26 @@ entity_of(const RaFeatureSet *fs, int f)
 	return &fs->entities[fs->lookups[fs->features[f].lookup].entity];
 }
 
+static inline const uint32 *
+digests_of(const RaBasis *basis)
+{
+	return (const uint32 *) (basis->notes + basis->nnotes);
+}
+
 
 RaBasis *
-ra_basis_make(RaRuleSet *rs, const bool *used, bool timed, uint64 since)
+ra_basis_make(RaRuleSet *rs, const RaWindowAccess *look, const bool *used, bool timed, uint64 since)
 {
 	const RaFeatureSet *fs = &rs->fs;
 	RaBasis		head = {.version = fs->version};
+	bool	   *compared = palloc(fs->nfeatures);
 	StringInfoData data;
-	RaBasis	   *basis;
 
+	for (int f = 0; f < fs->nfeatures; f++)
+		compared[f] = used[f] && entity_of(fs, f)->source == NULL;
+	head.xmin = GetActiveSnapshot()->xmin;
+	head.xmax = GetActiveSnapshot()->xmax;
+	head.own = ra_basis_own(fs, compared, look->ids, look->lookups, look->measures);
 	initStringInfo(&data);
 	appendBinaryStringInfo(&data, (const char *) &head, offsetof(RaBasis, notes));
 	for (int r = 0; r < fs->nreferences; r++)
@@ -61,15 +74,22 @@ ra_basis_make(RaRuleSet *rs, const bool *used, bool timed, uint64 since)
 	}
 	for (int f = 0; f < fs->nfeatures; f++)
 	{
+		uint32		digest;
+
+		if (!is_first_used(fs, compared, f))
+			continue;
+		digest = digest_values(fs, compared, fs->features[f].lookup);
+		appendBinaryStringInfo(&data, (const char *) &digest, sizeof(digest));
+		((RaBasis *) data.data)->nwindows++;
+	}
+	for (int f = 0; f < fs->nfeatures; f++)
+	{
 		if (f % 8 == 0)
 			appendStringInfoChar(&data, 0);
-		if (used[f] && entity_of(fs, f)->source == NULL)
-			((uint8 *) data.data)[data.len - 1] |= 1 << (f % 8);
+		((uint8 *) data.data)[data.len - 1] |= compared[f] << (f % 8);
 	}
-	basis = (RaBasis *) data.data;
-	basis->size = data.len;
-	basis->digest = compute_digest(fs, basis);
-	return basis;
+	((RaBasis *) data.data)->size = data.len;
+	return (RaBasis *) data.data;
 }
 
 /* Append the notes about a reference's latest lookup */
@@ -86,7 +106,7 @@ note_reference(StringInfo basis, const RaReference *reference)
 	}
 }
 
-/* Append a note to an RaBasis that has no bitmap yet */
+/* Append a note to an RaBasis that has nothing after its notes yet */
 static void
 add_note(StringInfo basis, RaBasisKind kind, int32 id, int32 value)
 {
@@ -96,32 +116,69 @@ add_note(StringInfo basis, RaBasisKind kind, int32 id, int32 value)
 	((RaBasis *) basis->data)->nnotes++;
 }
 
-void
-ra_basis_features(const RaFeatureSet *fs, const RaBasis *basis, bool *wanted)
+bool *
+ra_basis_used(const RaFeatureSet *fs, const RaBasis *basis)
 {
-	for (int f = -1, place = 0; (f = next_feature(fs, basis, f, &place)) >= 0;)
-		wanted[f] = true;
+	const uint8 *bits = (const uint8 *) (digests_of(basis) + basis->nwindows);
+	int			nbits = 8 * (int) ((const uint8 *) basis + basis->size - bits);
+	bool	   *used = palloc0(fs->nfeatures);
+
+	for (int f = 0, bit = 0; f < fs->nfeatures && bit < nbits; f++)
+	{
+		if (!fs->features[f].screened)
+			continue;
+		used[f] = (bits[bit / 8] >> (bit % 8) & 1) != 0;
+		bit++;
+	}
+	return used;
 }
 
 bool
-ra_basis_matches(const RaFeatureSet *fs, const RaBasis *basis)
+ra_basis_matches(const RaFeatureSet *fs, const RaBasis *basis, const bool *compared)
 {
-	return compute_digest(fs, basis) == basis->digest;
+	const bool *used = ra_basis_used(fs, basis);
+	int			n = 0;
+
+	for (int f = 0; f < fs->nfeatures; f++)
+	{
+		if (!is_first_used(fs, used, f))
+			continue;
+		if (n == basis->nwindows ||
+			(compared[fs->features[f].lookup] &&
+			 digests_of(basis)[n] != digest_values(fs, used, fs->features[f].lookup)))
+			return false;
+		n++;
+	}
+	return true;
 }
 
-/* Hash the IDs and the stored values of the features that the screen has used */
-static uint64
-compute_digest(const RaFeatureSet *fs, const RaBasis *basis)
+/* Is this the first feature of its lookup that is used? */
+static bool
+is_first_used(const RaFeatureSet *fs, const bool *used, int f)
+{
+	const int  *first = fs->lookups[fs->features[f].lookup].features;
+
+	while (used[f] && !used[*first])
+		first++;
+	return used[f] && *first == f;
+}
+
+/* Hash the IDs and the stored values of a lookup's used features */
+static uint32
+digest_values(const RaFeatureSet *fs, const bool *used, int lookup)
 {
 	uint64		digest = ra_cache_seed(0);
 
-	for (int f = -1, place = 0; (f = next_feature(fs, basis, f, &place)) >= 0;)
+	for (int i = 0; i < fs->lookups[lookup].nfeatures; i++)
 	{
+		int			f = fs->lookups[lookup].features[i];
 		const RaFeature *feature = &fs->features[f];
 		Datum		value = fs->values->tts_values[f];
 		const void *bytes = &value;
 		Size		size = sizeof(Datum);
 
+		if (!used[f])
+			continue;
 		digest = hash_combine64(digest, feature->feature_id);
 		if (fs->values->tts_isnull[f])
 			continue;
@@ -139,25 +196,43 @@ compute_digest(const RaFeatureSet *fs, const RaBasis *basis)
 		}
 		digest = hash_bytes_extended(bytes, (int) size, digest);
 	}
+	return (uint32) digest;
+}
+
+uint64
+ra_basis_own(const RaFeatureSet *fs, const bool *used, const RaEntityId *ids,
+			 const RaEntityId *lookups, RaValue *const *measures)
+{
+	uint64		digest = 0;
+
+	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
+	{
+		int			e = fs->lookups[feature->lookup].entity;
+		const RaEntity *entity = &fs->entities[e];
+
+		if (!used[feature - fs->features] || !lookups[feature->lookup].present)
+			continue;
+		digest = hash_combine64(digest, lookups[feature->lookup].hash.h[0]);
+		digest = hash_combine64(digest, ids[e].present ? ids[e].hash.h[0] : 0);
+		if (measures[e] == NULL || !ra_entity_has_windows(entity))
+			continue;
+		digest = digest_measure(entity, measures[e], feature->measure, digest);
+		if (feature->since >= 0)
+			digest = digest_measure(entity, measures[e], feature->since, digest);
+		if (feature->function == RA_AGG_LAG)
+			digest = digest_measure(entity, measures[e], feature->which, digest);
+	}
 	return digest;
 }
 
-/* Return the first feature after f that is in the digest, or -1.  *place counts the screen's. */
-static int
-next_feature(const RaFeatureSet *fs, const RaBasis *basis, int f, int *place)
+/* Add what a row has for one of an entity's measures to a hash */
+static uint64
+digest_measure(const RaEntity *entity, const RaValue *values, int m, uint64 digest)
 {
-	const uint8 *bits = (const uint8 *) (basis->notes + basis->nnotes);
-	int			nbits = 8 * (int) ((const uint8 *) basis + basis->size - bits);
+	const RaValue *value = &values[m];
 
-	while (++f < fs->nfeatures && *place < nbits)
-	{
-		int			bit = *place;
-
-		if (!fs->features[f].screened)
-			continue;
-		(*place)++;
-		if ((bits[bit / 8] >> (bit % 8) & 1) != 0)
-			return f;
-	}
-	return -1;
+	digest = hash_combine64(digest, value->state << 16 | value->dscale << 8 | (uint8) value->scale);
+	if (entity->spec.measures[m].kind == RA_MEASURE_BYTES && value->state != RA_VALUE_NONE)
+		return hash_bytes_extended(value->v.p, (int) value->len, digest);
+	return hash_combine64(digest, value->v.h);
 }

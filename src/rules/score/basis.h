@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "features/compute/access.h"
 #include "rules/load/ruleset.h"
 
 typedef enum RaBasisKind
@@ -33,9 +34,15 @@ typedef struct RaBasis
 	uint32		size;			/* of all this */
 	int32		nnotes;
 	int64		version;		/* of the rule set */
-	uint64		digest;			/* of the values of the features that were used */
+	uint64		own;			/* see ra_basis_own() */
+	TransactionId xmin;			/* of a snapshot from before the screen read anything */
+	TransactionId xmax;
+	int32		nwindows;
 
-	/* these are followed by a bit for each of the screen's features: is it in the digest? */
+	/*
+	 * These are followed by a uint32 for each window, which is a hash of its used features' values,
+	 * and by a bit for each of the screen's features, which says whether it was used.
+	 */
 	RaBasisNote	notes[FLEXIBLE_ARRAY_MEMBER];
 } RaBasis;
 
@@ -44,12 +51,23 @@ typedef struct RaBasis
  * has, by feature, those on which the score depends, and "timed" says that the rules were timed.
  * The references' lookups after row_serial "since" were for this row.
  */
-extern RaBasis *ra_basis_make(RaRuleSet *rs, const bool *used, bool timed, uint64 since);
+extern RaBasis *ra_basis_make(RaRuleSet *rs, const RaWindowAccess *look, const bool *used,
+							  bool timed, uint64 since);
 
-/* In the worker: set wanted[f] for the features of its own rule set that are in the digest */
-extern void ra_basis_features(const RaFeatureSet *fs, const RaBasis *basis, bool *wanted);
+/* In the worker: return, by feature of its own rule set, whether the screen has used it */
+extern bool *ra_basis_used(const RaFeatureSet *fs, const RaBasis *basis);
 
-/* Do these features, as stored in fs->values, have the values that the screen saw? */
-extern bool ra_basis_matches(const RaFeatureSet *fs, const RaBasis *basis);
+/*
+ * Hash what a row itself brings to the used features: which windows it reads, and what it adds to
+ * them.  The last three arguments are as in RaWindowAccess.
+ */
+extern uint64 ra_basis_own(const RaFeatureSet *fs, const bool *used, const RaEntityId *ids,
+						   const RaEntityId *lookups, RaValue *const *measures);
+
+/*
+ * Do the used features, as stored in fs->values, have the values that the screen saw?  "compared"
+ * selects the lookups to check.
+ */
+extern bool ra_basis_matches(const RaFeatureSet *fs, const RaBasis *basis, const bool *compared);
 
 #endif							/* RA_BASIS_H */
