@@ -8,11 +8,15 @@
  * order wins.  If that order is valid_from alone and the index has it, the scan ends after the
  * latest version.
  *
+ * If no range lies inside another (shared_index.c), a B-tree on the lower bounds is several times
+ * faster than GiST.  The scan steps back from the value until a range ends before it.
+ *
  * A query (query.c) does the rest: it applies row-level security and column privileges, reports
  * missing privileges, compares names, and chooses among rows that tie by their primary key.
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
@@ -37,9 +41,12 @@
 #include "base/citus.h"
 #include "base/compat.h"
 #include "base/extension.h"
+#include "features/define/columns.h"
 #include "features/eval/identity.h"
+#include "features/reference/marks.h"
 #include "features/reference/probe.h"
 #include "features/reference/query.h"
+#include "features/reference/shared_index.h"
 #include "features/reference/table_index.h"
 #include "features/table/index_scan.h"
 #include "features/table/large_reads.h"
@@ -60,6 +67,9 @@ typedef struct RaProbe
 	List	   *values;			/* ... and the ExprState of each one's value */
 	List	   *orders;
 	RaScanPlan *plan;			/* NULL until needed, since rules add columns while they load */
+	RaScanCondition *lower;		/* if a B-tree may serve two bounds: the lower one's condition ... */
+	int			lower_place;	/* ... its place among the conditions ... */
+	RaScanPlan *backward;		/* ... and that scan, like "plan" */
 	bool		too_wide;		/* a scan has exceeded MAX_ROWS */
 	MemoryContext cxt;			/* holds the latest scan and its result */
 } RaProbe;
@@ -70,8 +80,10 @@ static RaScanCondition *add_condition(RaProbe *probe, Expr *operand, Oid opno, O
 									  RaScanNeed need, ExprState *value);
 static bool may_read_directly(const RaReference *reference);
 static bool search(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow **row);
+static RaIndexScan *begin_backward(RaReference *reference, const Datum *values);
+static bool ends_too_early(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow *row);
 static Datum list_prefixes(const RaShape *shape, Datum value);
-static bool choose_row(RaFeatureSet *fs, RaReference *reference, RaIndexScan *scan,
+static bool choose_row(RaFeatureSet *fs, RaReference *reference, RaIndexScan *scan, bool backward,
 					   const RaReferenceRow **best);
 static int	compare_rows(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow *a,
 						 const RaReferenceRow *b);
@@ -91,10 +103,19 @@ ra_probe_prepare(RaReference *reference)
 		const RaShapePart *part = lfirst(lc);
 		Oid			opno = part->row_first || !OidIsValid(part->opno) ? part->opno :
 			get_commutator(part->opno);
+		RaScanCondition *condition;
 
-		if (OidIsValid(opno))
-			(void) add_condition(probe, part->row, opno, part->collation, need_for(shape, part),
-								 ExecInitExpr(part->event, NULL));
+		if (!OidIsValid(opno))
+			continue;
+		condition = add_condition(probe, part->row, opno, part->collation, need_for(shape, part),
+								  ExecInitExpr(part->event, NULL));
+		if (shape->high != NULL && shape->nkeys == 0 && part->row == shape->low->expr &&
+			part->event == shape->value->expr && IsA(condition->operand, Var))
+		{
+			probe->lower = memcpy(palloc(sizeof(*condition)), condition, sizeof(*condition));
+			probe->lower->need = RA_SCAN_REQUIRED;
+			probe->lower_place = list_length(probe->conditions) - 1;
+		}
 	}
 	if (shape->high != NULL)
 		(void) add_condition(probe, make_span(shape->low->expr, shape->high->expr),
@@ -174,7 +195,36 @@ void
 ra_probe_forget(RaReference *reference)
 {
 	if (reference->probe != NULL)
-		reference->probe->plan = NULL;
+		reference->probe->plan = reference->probe->backward = NULL;
+}
+
+/* Return the column of RaProbe.lower */
+static inline AttrNumber
+lower_column(const RaProbe *probe)
+{
+	return ((const Var *) probe->lower->operand)->varattno;
+}
+
+/* Is the match one that a B-tree can serve, on a table without partitions whose changes we see? */
+static bool
+has_plain_bounds(const RaReference *reference)
+{
+	return reference->probe != NULL && reference->probe->lower != NULL && reference->followed &&
+		list_length(reference->relids) == 1;
+}
+
+bool
+ra_probe_can_step_back(const RaReference *reference)
+{
+	Relation	rel;
+	bool		found;
+
+	if (!has_plain_bounds(reference) || ra_reference_pages(reference) <= RA_SMALL_TABLE_PAGES)
+		return false;
+	rel = table_open(reference->relid, AccessShareLock);
+	found = ra_entity_has_index(rel, 0, NULL, lower_column(reference->probe));
+	table_close(rel, NoLock);
+	return found;
 }
 
 bool
@@ -192,6 +242,9 @@ ra_probe_find(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow **r
 	if (probe->plan == NULL)
 		probe->plan = ra_scan_plan(reference->relid, probe->conditions, reference->columns,
 								   reference->shape.latest_first ? reference->time_attno : 0, true);
+	if (probe->backward == NULL && has_plain_bounds(reference))
+		probe->backward = ra_scan_plan(reference->relid, list_make1(probe->lower),
+									   reference->columns, lower_column(probe), true);
 	MemoryContextReset(probe->cxt);
 	MemoryContextSwitchTo(probe->cxt);
 	level = reference->no_settings ? -1 : ra_settings_enter();
@@ -220,6 +273,7 @@ search(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow **row)
 	Datum	   *values = palloc(list_length(probe->values) * sizeof(Datum));
 	int64		pages;
 	RaIndexScan *scan;
+	bool		backward;
 	bool		found;
 
 	*row = NULL;
@@ -237,15 +291,49 @@ search(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow **row)
 	}
 
 	ra_reference_push_snapshot(reference);
-	scan = ra_scan_begin(probe->plan, ra_table_storage(reference->relid), values,
-						 GetActiveSnapshot(), RA_NO_VERSIONS);
+	scan = begin_backward(reference, values);
+	backward = scan != NULL;
+	if (!backward)
+		scan = ra_scan_begin(probe->plan, ra_table_storage(reference->relid), values,
+							 GetActiveSnapshot(), RA_NO_VERSIONS);
 	pages = ra_pages_accessed();
-	found = scan != NULL && choose_row(fs, reference, scan, row);
+	found = scan != NULL && choose_row(fs, reference, scan, backward, row);
 	ra_check_read("reference ", reference->name, 0, ra_pages_accessed() - pages);
 	if (scan != NULL)
 		ra_scan_end(scan);
 	PopActiveSnapshot();
 	return found;
+}
+
+/* Begin a scan of a B-tree back from the value, or return NULL if ranges may be nested */
+static RaIndexScan *
+begin_backward(RaReference *reference, const Datum *values)
+{
+	RaProbe    *probe = reference->probe;
+	RaIndexScan *scan;
+
+	if (probe->backward == NULL || !ra_shared_index_is_flat(reference) ||
+		ra_reference_unreported(reference))
+		return NULL;
+	scan = ra_scan_begin(probe->backward, ra_table_storage(reference->relid),
+						 &values[probe->lower_place], GetActiveSnapshot(), RA_NO_VERSIONS);
+	if (scan == NULL || ra_scan_is_ordered(scan))
+		return scan;
+	ra_scan_end(scan);
+	return NULL;
+}
+
+/* Does the row's range end before the event's value? */
+static bool
+ends_too_early(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow *row)
+{
+	uint64		value;
+	uint64		low;
+	uint64		high;
+
+	reference->candidate = row;
+	return ra_shape_value(&reference->shape, fs->econtext, &value) &&
+		ra_shape_span(&reference->shape, fs->econtext, &low, &high) && high < value;
 }
 
 /* Return an array of all prefixes of a text, or all networks of an address; 0 if too many */
@@ -270,9 +358,10 @@ list_prefixes(const RaShape *shape, Datum value)
 
 /* Set *best to the first matching row in the reference's order.  False if a query has to choose. */
 static bool
-choose_row(RaFeatureSet *fs, RaReference *reference, RaIndexScan *scan, const RaReferenceRow **best)
+choose_row(RaFeatureSet *fs, RaReference *reference, RaIndexScan *scan, bool backward,
+		   const RaReferenceRow **best)
 {
-	bool		latest_first = reference->shape.latest_first && ra_scan_is_ordered(scan);
+	bool		latest_first = !backward && reference->shape.latest_first && ra_scan_is_ordered(scan);
 	bool		tied = false;
 	const RaScannedRow *next;
 
@@ -284,9 +373,11 @@ choose_row(RaFeatureSet *fs, RaReference *reference, RaIndexScan *scan, const Ra
 
 		if (n == MAX_ROWS)
 		{
-			reference->probe->too_wide = true;
+			reference->probe->too_wide = !backward;
 			return false;
 		}
+		if (backward && ends_too_early(fs, reference, row))
+			break;
 		if (*best != NULL && latest_first && compare_versions(reference, row, *best) > 0)
 			break;
 		if (ra_reference_matches(fs, reference, row))

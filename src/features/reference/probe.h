@@ -25,4 +25,7 @@ extern void ra_probe_forget(RaReference *reference);
  */
 extern bool ra_probe_find(RaFeatureSet *fs, RaReference *reference, const RaReferenceRow **row);
 
+/* Would a B-tree of the table serve the match, if its ranges were known not to be nested? */
+extern bool ra_probe_can_step_back(const RaReference *reference);
+
 #endif							/* RA_REFERENCE_PROBE_H */

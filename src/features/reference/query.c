@@ -37,6 +37,7 @@
 #include "features/define/owner.h"
 #include "features/eval/budget.h"
 #include "features/reference/marks.h"
+#include "features/reference/probe.h"
 #include "features/reference/query.h"
 #include "features/reference/shared_index.h"
 #include "features/reference/table_index.h"
@@ -365,6 +366,8 @@ examine(void *arg)
 	if (examining->build && wants_row_index(reference, reference->query->form) &&
 		!ra_shared_index_request(examining->fs, reference) && !RecoveryInProgress())
 		examining->result = RA_INDEX_FAILED;
+	if (examining->build && ra_probe_can_step_back(reference))
+		ra_shared_index_check(examining->fs, reference);
 }
 
 /* Set reference->query and its form, unless that is done.  The caller is connected to SPI. */

@@ -265,6 +265,20 @@ add_candidate(Building *building, const RaSpan *version)
 	ra_name_index_add(index->names, &name);
 }
 
+bool
+ra_row_index_is_flat(const RaRowIndex *index)
+{
+	const RaSpan *entries = index->spans.entries;
+
+	for (int i = 1; i < index->spans.n; i++)
+	{
+		if (entries[i].low == entries[i - 1].low ? entries[i].high != entries[i - 1].high :
+			entries[i].high < entries[i - 1].high)
+			return false;
+	}
+	return index->names == NULL && index->nunreadable == 0;
+}
+
 Size
 ra_row_index_store(const RaRowIndex *index, char *to)
 {

@@ -37,6 +37,9 @@ extern bool ra_row_index_seek(RaFeatureSet *fs, RaReference *reference, RaSought
 extern RaRowIndex *ra_row_index_build(RaFeatureSet *fs, RaReference *reference,
 									  const RaRowIndex *base);
 
+/* For a match without keys: does no range lie inside another, so that their ends are sorted too? */
+extern bool ra_row_index_is_flat(const RaRowIndex *index);
+
 /* Copy an index into one piece of memory, unless "to" is NULL, and return the size of that */
 extern Size ra_row_index_store(const RaRowIndex *index, char *to);
 

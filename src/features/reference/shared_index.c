@@ -18,6 +18,10 @@
  * new index, while others can use the old one.  The builder also reads uncommitted rows, so a
  * transaction that loads names waits for it before committing, and payments need not.
  *
+ * A builder also notes whether ranges are nested, since a B-tree can find those that are not
+ * (probe.c).  That is known for as long as the log is empty.  If nothing else is wanted of the index,
+ * it is not kept.
+ *
  * One lock protects all slots.  Nothing is allocated, attached or freed while it is held.
  */
 #include "postgres.h"
@@ -64,6 +68,7 @@
 #define PAUSE_FACTOR 10			/* the pause is also this multiple of the builder's time */
 #define COMMIT_BUILDS 5			/* most builders that a commit waits for */
 #define UNUSED_MS 300000
+#define NESTED_MS 600000		/* nested ranges may be deleted rows, so they are checked again */
 
 /* The parts of an index, each in its own segment */
 enum
@@ -89,6 +94,8 @@ typedef struct State
 	bool		by_name;
 	bool		several;		/* more than one reference has used it */
 	TimestampTz used_at;
+	bool		searched;		/* lookups need the index itself */
+	bool		flat;			/* ra_row_index_is_flat() of the latest one */
 
 	dsm_handle	handles[PARTS]; /* DSM_HANDLE_INVALID for a part that is not there */
 	uint64		indexed;		/* it has the rows before this position of the log */
@@ -139,7 +146,7 @@ static State *my_slot = NULL;	/* in a builder */
 
 static bool await_index(const RaFeatureSet *fs, const RaReference *reference, View *view);
 static uint64 index_key(const RaReference *reference);
-static bool look(const RaFeatureSet *fs, const RaReference *reference, View *view);
+static bool look(const RaFeatureSet *fs, const RaReference *reference, bool searched, View *view);
 static void drop_invisible(View *view);
 static bool is_usable(const View *view);
 static bool start_builder(View *view, bool usable);
@@ -214,7 +221,7 @@ ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, const RaSought 
 static bool
 await_index(const RaFeatureSet *fs, const RaReference *reference, View *view)
 {
-	for (uint32 first = 0; look(fs, reference, view);)
+	for (uint32 first = 0; look(fs, reference, true, view);)
 	{
 		bool		usable = is_usable(view);
 
@@ -241,10 +248,42 @@ ra_shared_index_request(const RaFeatureSet *fs, const RaReference *reference)
 {
 	View	   *view = palloc(sizeof(View));
 
-	if (!look(fs, reference, view))
+	if (!look(fs, reference, true, view))
 		return false;
 	(void) start_builder(view, is_usable(view));
 	return !view->state.failed && !is_overdue(&view->state);
+}
+
+void
+ra_shared_index_check(const RaFeatureSet *fs, const RaReference *reference)
+{
+	View	   *view = palloc(sizeof(View));
+	const State *state = &view->state;
+
+	if (look(fs, reference, false, view) && GetCurrentTimestamp() >= state->pause_until &&
+		(state->logged != state->indexed ||
+		 (!state->flat && (state->fruitless || TimestampDifferenceExceeds(state->pause_until,
+																		 state->used_at,
+																		 NESTED_MS)))))
+		(void) start_builder(view, false);
+}
+
+bool
+ra_shared_index_is_flat(const RaReference *reference)
+{
+	uint64		key = index_key(reference);
+	bool		flat = false;
+
+	if (shared == NULL)
+		return false;
+	LWLockAcquire(shared->lock, LW_SHARED);
+	for (const State *slot = shared->slots; slot < shared->slots + SLOTS; slot++)
+	{
+		if (slot->relid == reference->relid && slot->dboid == MyDatabaseId && slot->key == key)
+			flat = slot->flat && slot->logged == slot->indexed;
+	}
+	LWLockRelease(shared->lock);
+	return flat;
 }
 
 /*
@@ -269,7 +308,7 @@ index_key(const RaReference *reference)
 
 /* Find the reference's slot or take a free one, and copy it.  Returns false if there is none. */
 static bool
-look(const RaFeatureSet *fs, const RaReference *reference, View *view)
+look(const RaFeatureSet *fs, const RaReference *reference, bool searched, View *view)
 {
 	uint64		key = index_key(reference);
 	TimestampTz now = GetCurrentTimestamp();
@@ -312,6 +351,7 @@ look(const RaFeatureSet *fs, const RaReference *reference, View *view)
 			state->started_at = 0;
 		}
 		state->used_at = now;
+		state->searched |= searched;
 		view->slot = (int) (state - shared->slots);
 		view->state = *state;
 		view->n = (int) Min(state->logged - state->indexed, LOG_SIZE);
@@ -651,7 +691,8 @@ ra_shared_index_build(RaFeatureSet *fs)
 	int			slot = (int) (my_slot - shared->slots);
 	RaRowIndex *index = NULL;
 	int			part;
-	dsm_segment *segment;
+	dsm_segment *segment = NULL;
+	bool		flat;
 	State		former;
 
 	/* the request may come from an earlier version of the rule set, or from an uncommitted one */
@@ -671,25 +712,31 @@ ra_shared_index_build(RaFeatureSet *fs)
 		index = ra_row_index_build(fs, reference, NULL);
 	ra_unbecome(&caller);
 	my_slot->too_large = index == NULL;
-	if (index == NULL)
+	if (index == NULL && my_slot->searched)
 		ereport(ERROR,
 				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 				 errmsg("the index of reference \"%s\" does not fit in memory", reference->name),
 				 errhint("Increase \"risk_alert.reference_memory\".")));
-	segment = dsm_create(ra_row_index_store(index, NULL), 0);
-	(void) ra_row_index_store(index, dsm_segment_address(segment));
-	ra_stop_point("index_built");
-	dsm_pin_segment(segment);
+	flat = index != NULL && ra_row_index_is_flat(index);
+	if (index != NULL && my_slot->searched)
+	{
+		segment = dsm_create(ra_row_index_store(index, NULL), 0);
+		(void) ra_row_index_store(index, dsm_segment_address(segment));
+		ra_stop_point("index_built");
+		dsm_pin_segment(segment);
+	}
 
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
 	former = *my_slot;
 	my_slot->handles[SUPPLEMENT] = DSM_HANDLE_INVALID;
-	my_slot->handles[part] = dsm_segment_handle(segment);
+	my_slot->handles[part] = segment != NULL ? dsm_segment_handle(segment) : DSM_HANDLE_INVALID;
+	my_slot->flat = flat;
 	my_slot->indexed = my_slot->began;
 	my_slot->quick_next = my_slot->by_name && part == MAIN;
 	my_slot->fruitless = my_slot->failed = false;
 	LWLockRelease(shared->lock);
-	dsm_detach(segment);
+	if (segment != NULL)
+		dsm_detach(segment);
 	for (; part < PARTS; part++)
 		unpin(former.handles[part]);
 }

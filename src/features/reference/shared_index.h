@@ -26,6 +26,13 @@ extern bool ra_shared_index_search(RaFeatureSet *fs, RaReference *reference, con
 /* Have the index built if necessary, without waiting.  Returns false if the last attempt failed. */
 extern bool ra_shared_index_request(const RaFeatureSet *fs, const RaReference *reference);
 
+/*
+ * ra_shared_index_check() has a builder find out whether the table is flat (row_index.h), unless
+ * that is known.  ra_shared_index_is_flat() returns whether it is, for all snapshots taken so far.
+ */
+extern void ra_shared_index_check(const RaFeatureSet *fs, const RaReference *reference);
+extern bool ra_shared_index_is_flat(const RaReference *reference);
+
 /* Free the indexes that nobody has searched or requested for some minutes */
 extern void ra_shared_indexes_expire(void);
 

@@ -74,8 +74,9 @@ extern RaScanCondition *ra_scan_condition(Node *operand, Oid opno, Oid collation
 
 /*
  * Describe the scans that a caller is going to make, in the current memory context, in which the
- * arguments must be too.  Unless "order" is 0, it is one of the columns, is a date or a timestamp,
- * and has a condition; rows should then come in its order.  Some condition must not be optional.
+ * arguments must be too.  Unless "order" is 0, it is one of the columns, and has a condition;
+ * rows should then come in its order.  For a table with partitions it must be a date or a timestamp.
+ * Some condition must not be optional.
  */
 extern RaScanPlan *ra_scan_plan(Oid root, List *conditions, const Bitmapset *columns,
 								AttrNumber order, bool descending);
