@@ -80,6 +80,7 @@ typedef struct Change
 	RaEntityId *ids[2];			/* by entity */
 	RaValue   **measures[2];
 	bool		measured;		/* the rest is valid */
+	bool		as_scored;		/* see take_recorded() */
 	bool		raises_limit;	/* an UPDATE may exceed a limit ... */
 	bool		raises_rule;	/* ... or make another rule deny or hold the row */
 	bool		raises_number;	/* ... and changes a number that such a rule reads */
@@ -107,6 +108,7 @@ static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlo
 static void check_limits(const Change *change, char op, TupleTableSlot *old);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
+static RaDecided *take_recorded(Change *change);
 static void announce_unscreened(Change *change);
 static void announce(void *arg);
 static void skip_recording(int32 stream_id, const Change *deleted);
@@ -270,6 +272,8 @@ record_rows(Change *change, char op, void **decided)
 		skip_recording(change->stream_id, change);
 		return false;
 	}
+	if (op == RA_OP_INSERT && (*decided = take_recorded(change)) != NULL)
+		return true;
 	if (op == RA_OP_FORGET || !measure(change))
 	{
 		/* other transactions go on counting the row as the screen has seen it */
@@ -309,6 +313,28 @@ record_rows(Change *change, char op, void **decided)
 	if (op != RA_OP_DELETE && !proposed && *decided == NULL)
 		announce_unscreened(change);
 	return proposed;
+}
+
+/*
+ * If the screen has recorded the inserted row already, return its decision.  Only the row of the
+ * change is then filled in, and not its entities and measures.
+ */
+static RaDecided *
+take_recorded(Change *change)
+{
+	RaRuleSet  *rs = ra_assess_ruleset_ready(change->stream_id);
+	RaDecided  *decided = rs != NULL ? ra_proposed_next(&rs->fs, &change->rows[0]) : NULL;
+
+	if (decided == NULL || rs->stale || ra_screen_computes(change->rel))
+		return NULL;
+	ra_screen_row(change->rel, rs, change->slots[0], true, &change->rows[0]);
+	if (ra_screen_fingerprint(&rs->fs, &change->rows[0]) != decided->fingerprint)
+		return NULL;
+	ra_proposed_take_next();
+	(void) must_be_first(change->slots[0], false);
+	change->rs = rs;
+	change->measured = change->as_scored = true;
+	return decided;
 }
 
 /*
@@ -628,7 +654,7 @@ judge_insert(const Change *change, const RaDecided *decided)
 	}
 	if (alert.verdict.alert == RA_VERDICT_DEFERRED)
 		alert.verdict.draft = ra_alert_pack(decided->draft, &alert.verdict.draft_len);
-	alert.verdict.rescore =
+	alert.verdict.rescore = !change->as_scored &&
 		decided->fingerprint != ra_screen_fingerprint(&change->rs->fs, &change->rows[0]);
 	alert.verdict.basis = alert.verdict.rescore ? NULL : decided->basis;
 	alert.verdict.reserved = decided->reserved;

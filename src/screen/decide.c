@@ -20,6 +20,7 @@
 #include "capture/later_changes.h"
 #include "features/define/placement.h"
 #include "features/eval/identity.h"
+#include "features/overlay/outdated.h"
 #include "features/overlay/statement_rows.h"
 #include "features/reference/marks.h"
 #include "features/reference/reference.h"
@@ -97,6 +98,7 @@ void
 ra_screen_score(RaScreen *screen)
 {
 	screen->answer = (RaAnswer) {0};
+	screen->stamp = ra_outdated_stamp(screen->stream_id);
 	ra_values_incomplete = false;
 	screen->assumed_decision = RA_APPROVE;
 	screen->assumed_score = 0;

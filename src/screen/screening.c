@@ -12,8 +12,11 @@
 #include "base/extension.h"
 #include "capture/bypass/restoring.h"
 #include "capture/capture.h"
+#include "features/define/placement.h"
+#include "features/eval/trial.h"
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
+#include "features/reference/reference.h"
 #include "screen/decide.h"
 #include "screen/mark.h"
 #include "screen/screening.h"
@@ -22,6 +25,7 @@
 
 static void statement_ended(void *arg);
 static bool is_capture_deferred(Relation rel);
+static bool is_certain(const RaScreening *statement, const RaScreen *screen);
 static Bitmapset *unsettled_columns(const RaScreen *screen);
 
 RaScreening *
@@ -151,10 +155,38 @@ ra_screening_guard(RaScreening *statement)
 void
 ra_screening_propose(RaScreening *statement, RaScreen *screen)
 {
+	RaMeasured	scored = {&screen->row, screen->answer.ids, screen->answer.measures, screen->stamp};
+	bool		certain = is_certain(statement, screen);
+	RaDecided  *decided = ra_screen_decided(screen);
+
 	if (statement->later_triggers && statement->unsettled == NULL)
 		statement->unsettled = unsettled_columns(screen);
-	ra_proposed_add(&screen->rs->fs, &screen->row, screen->answer.ids, ra_screen_decided(screen),
+	ra_proposed_add(&screen->rs->fs, &scored, certain && decided != NULL, decided,
 					statement->unsettled, screen->cxt, &screen->rows->found);
+}
+
+/* Is a new row going to be stored, and to count in its windows, just as it was scored? */
+static bool
+is_certain(const RaScreening *statement, const RaScreen *screen)
+{
+	const RaFeatureSet *fs = &screen->rs->fs;
+	const ModifyTableState *node = statement->target.node;
+
+	if (statement->later_triggers || !screen->question.noted || ra_values_incomplete ||
+		screen->rs->stale || ra_has_shared(fs) || ra_screen_computes(screen->rel) ||
+		(node != NULL && ((const ModifyTable *) node->ps.plan)->onConflictAction != ONCONFLICT_NONE))
+		return false;
+
+	/* the statement's other triggers may yet store the row that gives it an entity */
+	for (int r = 0; r < fs->nreferences; r++)
+	{
+		if (fs->references[r].in_entity)
+			return false;
+	}
+
+	/* we have yet to fill in its decision */
+	return screen->question.later_too ? screen->question.marked == NULL :
+		!ra_screen_reads(screen->rel, fs, ra_marked_columns(screen));
 }
 
 /* The root table's key and time, which a later trigger may set, and the columns that we fill in */

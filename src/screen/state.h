@@ -55,6 +55,7 @@ typedef struct RaScreen
 	bool		identified;		/* UPDATE: row.key is set */
 	RaDecision	assumed_decision;	/* the result that marked_row has */
 	int			assumed_score;
+	uint32		stamp;			/* ra_outdated_stamp() before the row was measured */
 	RaQuestion	question;
 	RaAnswer	answer;
 	RaScreenEntities entities;

@@ -3,9 +3,12 @@
  *	  Rows that a running statement has scored, until their AFTER trigger fires.
  *
  * AFTER triggers report a statement's rows only when it ends, but each row must be scored with the
- * rows before it.  So when a window is needed that such a row belongs to, the row is looked up in
- * the table by its key: another trigger may have changed or skipped it, and so may ON CONFLICT.  A
- * row that is found is recorded in unapplied.c as if the statement had ended.
+ * rows before it.  Most rows are certain to be stored as they were scored, unless the statement
+ * fails.  The screen records these in unapplied.c at once, so they are measured only once.
+ *
+ * Another trigger may change or skip a row, and so may ON CONFLICT.  When a window is needed that
+ * such a row belongs to, the row is looked up in the table by its key.  If it is found, it is
+ * recorded as if the statement had ended.
  */
 #include "postgres.h"
 
@@ -37,6 +40,7 @@ typedef struct Proposed
 {
 	int32		stream_id;		/* 0: it has been stored */
 	bool		noted;			/* unapplied.c knows that it is stored */
+	bool		certain;		/* see ra_proposed_add() */
 	int64		time;
 	uint64		key;
 	void	   *tag;			/* the caller's */
@@ -75,10 +79,14 @@ static bool is_latest(int i);
 static bool look_up(RaFeatureSet *fs, Proposed *one);
 
 void
-ra_proposed_add(const RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids, void *tag,
+ra_proposed_add(const RaFeatureSet *fs, const RaMeasured *scored, bool certain, void *tag,
 				const Bitmapset *unsettled, MemoryContext cxt, uint64 *found)
 {
-	for (int i = 0; i < fs->nentities; i++)
+	const RaRow *row = scored->row;
+	const RaEntityId *ids = scored->ids;
+
+	certain &= nproposed < MAX_PROPOSED;
+	for (int i = 0; i < fs->nentities && !certain; i++)
 	{
 		uint32		bit = entity_bit(&fs->entities[i], ids[i].hash);
 
@@ -99,11 +107,12 @@ ra_proposed_add(const RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
 		make_room();
 	proposed[nproposed] = (Proposed) {
 		.stream_id = fs->stream_id,
+		.certain = certain,
 		.time = row->time,
 		.key = row->key,
 		.tag = tag,
 		.fs = fs,
-		.row = copy_key(fs, row, fs, cxt),
+		.row = certain ? NULL : copy_key(fs, row, fs, cxt),
 		.writer = ra_writer_self(),
 		.cxt = cxt,
 		.found = found,
@@ -115,6 +124,10 @@ ra_proposed_add(const RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
 		.next = *chain_of(row->key)
 	};
 	*chain_of(row->key) = nproposed++;
+	if (!certain)
+		return;
+	ra_recent_note(fs, NULL, scored, false, &proposed[nproposed - 1].writer);
+	++*found;
 }
 
 static uint64
@@ -281,11 +294,36 @@ ra_proposed_stored(const RaFeatureSet *fs, const RaRow *row, void **tag, bool *n
 	return true;
 }
 
-/* A statement stores its rows in the order in which they were scored */
+/* Return the next row of the innermost statement, which stores them in the order of their scoring */
+static inline int
+next_expected(void)
+{
+	return nproposed > 0 ? proposed[proposed[nproposed - 1].first].expected : 0;
+}
+
+void *
+ra_proposed_next(const RaFeatureSet *fs, RaRow *row)
+{
+	const Proposed *one = next_expected() < nproposed ? &proposed[next_expected()] : NULL;
+
+	if (one == NULL || !one->certain || one->fs != fs || one->stream_id == 0)
+		return NULL;
+	row->timed = true;
+	row->time = one->time;
+	row->key = one->key;
+	return one->tag;
+}
+
+void
+ra_proposed_take_next(void)
+{
+	(void) take(&proposed[next_expected()]);
+}
+
 void *
 ra_proposed_changed(const RaFeatureSet *fs, const RaRow *row)
 {
-	int			expected = nproposed > 0 ? proposed[proposed[nproposed - 1].first].expected : 0;
+	int			expected = next_expected();
 
 	for (int i = expected; i < Min(nproposed, expected + MAX_SKIPPED + 1); i++)
 	{

@@ -11,15 +11,17 @@
 
 #include "access/xact.h"
 
-#include "features/define/feature.h"
+#include "features/overlay/unapplied.h"
 
 /*
- * Register a scored row that the current statement is about to insert.  ids has an element per
- * entity, ra_proposed_stored() returns tag, and cxt is the statement's memory context.  *found is
- * incremented when the row is found in the table.  If a later trigger fires, "unsettled" has the
+ * Register a scored row that the current statement is about to insert.  "certain" says that it is
+ * going to be stored as it is, unless the statement fails; it is then recorded in unapplied.c.
+ *
+ * ra_proposed_stored() returns tag, and cxt is the statement's memory context.  *found is
+ * incremented when the row is known to be in the table.  If a later trigger fires, "unsettled" has the
  * columns of the root table in which the stored row may differ, and must last as long as cxt.
  */
-extern void ra_proposed_add(const RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
+extern void ra_proposed_add(const RaFeatureSet *fs, const RaMeasured *scored, bool certain,
 							void *tag, const Bitmapset *unsettled, MemoryContext cxt,
 							uint64 *found);
 
@@ -35,6 +37,14 @@ extern void ra_proposed_settle(int n);
  * tells whether it is already recorded in unapplied.c.
  */
 extern bool ra_proposed_stored(const RaFeatureSet *fs, const RaRow *row, void **tag, bool *noted);
+
+/*
+ * A shortcut for certain rows.  If the next row that should be reported is one, ra_proposed_next()
+ * returns its tag, and sets the time and key of *row.  Otherwise it returns NULL.  If the stored row
+ * is that one, ra_proposed_take_next() takes the place of ra_proposed_stored().
+ */
+extern void *ra_proposed_next(const RaFeatureSet *fs, RaRow *row);
+extern void ra_proposed_take_next(void);
 
 /*
  * If ra_proposed_stored() has not found a row, a later trigger may have changed its key or time.
