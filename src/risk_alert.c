@@ -82,6 +82,7 @@ int			ra_debug_fold_events = 0;
 int			ra_catch_up_timeout = 300;
 char	   *ra_cluster_name = "risk_alert";
 int			ra_commit_order_retention = 90 * 24 * 60;
+static int	commit_order_size = 1024;	/* read by _prune_commit_order() */
 int			ra_commit_register = RA_REGISTER_LOCAL;
 int			ra_commit_timeout = 30000;
 char	   *ra_coordination_password_file = "";
@@ -313,6 +314,15 @@ define_settings(void)
 							&ra_commit_order_retention,
 							90 * 24 * 60, -1, 100 * 366 * 24 * 60,
 							PGC_SIGHUP, GUC_UNIT_MIN,
+							NULL, NULL, NULL);
+
+	DefineCustomIntVariable("risk_alert.commit_order_size",
+							"Sets how much of the order of concurrent commits is kept.",
+							"Beyond this size, the oldest records are deleted before "
+							"risk_alert.commit_order_retention is over, unless that is -1.",
+							&commit_order_size,
+							1024, 1, INT_MAX,
+							PGC_SIGHUP, GUC_UNIT_MB,
 							NULL, NULL, NULL);
 
 	DefineCustomEnumVariable("risk_alert.commit_register",

@@ -508,7 +508,8 @@ report_order(RaDoubts *doubts)
 				(errmsg("the order of arrival is no longer known for rows of concurrent "
 						"transactions"),
 				 errdetail("They count as having arrived in the order of their transaction IDs."),
-				 errhint("risk_alert.commit_order_retention sets how long the order is kept.")));
+				 errhint("risk_alert.commit_order_retention and risk_alert.commit_order_size set how "
+						 "long the order is kept.")));
 	if (doubts->overlapping != NULL)
 		ereport(WARNING,
 				(errmsg("the order of arrival is not known for rows of overlapping transactions"),

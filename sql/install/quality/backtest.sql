@@ -184,6 +184,10 @@ DECLARE
     portion CONSTANT int := 2000;
     forever CONSTANT xid8 := '18446744073709551615';
     minutes CONSTANT int := (SELECT setting FROM pg_settings WHERE name = 'risk_alert.commit_order_retention');
+    -- A record takes 120 bytes with its index entry.  The statistics lack this process's latest deletions.
+    excess CONSTANT bigint := pg_stat_get_live_tuples('risk_alert.commit_order'::regclass)
+                              - pg_stat_get_xact_tuples_deleted('risk_alert.commit_order'::regclass)
+                              - pg_size_bytes(current_setting('risk_alert.commit_order_size')) / 120;
     expired int := 0;
     upto xid8;
 BEGIN
@@ -192,9 +196,10 @@ BEGIN
         upto := CASE WHEN minutes <> 0 THEN pg_current_xact_id() END;
     ELSIF minutes >= 0 THEN
         SELECT count(*), max(c.last_xid) INTO expired, upto
-          FROM (SELECT *, bool_and(ended = 0 OR minutes = 0 OR started_at < now() - make_interval(mins => minutes))
-                              OVER (ORDER BY last_xid) AS all_expired
-                  FROM (SELECT * FROM risk_alert.commit_order ORDER BY last_xid LIMIT portion + 1) oldest) c
+          FROM (SELECT *, bool_and(ended = 0 OR minutes = 0 OR n <= excess
+                                   OR started_at < now() - make_interval(mins => minutes)) OVER (ORDER BY n) AS all_expired
+                  FROM (SELECT *, row_number() OVER (ORDER BY last_xid) AS n
+                          FROM risk_alert.commit_order ORDER BY last_xid LIMIT portion + 1) oldest) c
          WHERE c.all_expired AND c.ended <> 0;
         IF minutes = 0 AND expired < portion THEN
             upto := forever;

@@ -220,6 +220,14 @@ $day--;
 is((outcome())[2], $lost, '  and a backtest of earlier ones warns');
 $day++;
 
+# 1 MB is 8,738 records.  A new retention makes the worker look at once.
+sql(q{INSERT INTO risk_alert.commit_order SELECT n::text::xid8, n::text::xid8, 1, 1, 1, 1, true, false, now()
+	    FROM generate_series(1, 20000) i, LATERAL (SELECT 3 + i % 2 AS n) s;
+	ANALYZE risk_alert.commit_order; ALTER SYSTEM SET risk_alert.commit_order_size = '1MB'});
+retain('3d');
+wait_until($node, "SELECT ($records) <= 8738");
+reproduces('1 2', 'beyond their size the oldest records are deleted, and the latest keep their order');
+
 retain('0');
 wait_until($node, "SELECT ($records) = 0");
 pay_with_savepoints();
