@@ -11,12 +11,10 @@
  */
 #include "postgres.h"
 
-#include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "base/citus.h"
 #include "features/update/summary.h"
 #include "features/update/summary_table.h"
 #include "features/warm/preload.h"
@@ -122,8 +120,8 @@ ra_resume_next(void)
 }
 
 /*
- * Have the streams with large tables preloaded if they have a screen.  The others get a turn too,
- * which loads their rule sets: adding a screen then changes the configuration's generation.
+ * Have the streams with a screen preloaded.  Others with large tables get a turn too, which
+ * loads their rule sets: adding a screen then changes the configuration's generation.
  */
 static void
 note_large_streams(void)
@@ -133,16 +131,12 @@ note_large_streams(void)
 
 	ra_ruleset_listen();
 	SPI_connect();
-
-	/* a partitioned or distributed table has no rows of its own */
-	if (SPI_execute_with_args("SELECT s.stream_id, screened"
-							  " FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation,"
-							  " LATERAL (SELECT EXISTS (SELECT FROM pg_trigger t"
-							  " WHERE t.tgrelid = c.oid"
-							  " AND t.tgfoid = 'risk_alert.screen()'::regprocedure)) x (screened)"
-							  " WHERE c.reltuples > 10000 OR (screened AND (c.relkind = 'p' OR $1))",
-							  1, (Oid[]) {BOOLOID}, (Datum[]) {BoolGetDatum(ra_citus_installed())},
-							  NULL, true, 0) != SPI_OK_SELECT)
+	if (SPI_execute("SELECT s.stream_id, screened"
+					" FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation,"
+					" LATERAL (SELECT EXISTS (SELECT FROM pg_trigger t"
+					" WHERE t.tgrelid = c.oid"
+					" AND t.tgfoid = 'risk_alert.screen()'::regprocedure)) x (screened)"
+					" WHERE c.reltuples > 10000 OR screened", true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not find the streams with large tables");
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{

@@ -94,6 +94,9 @@ static uint32 chain_acquire(RaInstance instance, RaEntityHash hash, LWLockMode m
 static void partition_double(uint32 partition);
 static CacheEntry *entry_find(uint32 chain, RaInstance instance, RaEntityHash hash,
 							  RaOffset *self, RaOffset *prev);
+static bool remove_entry(RaInstance instance, RaEntityHash hash);
+static int64 latest_time(const RaWindow *window, bool wide);
+static void entry_evict(uint32 chain, CacheEntry *entry, RaOffset self, RaOffset prev);
 static void entry_unlink(uint32 chain, CacheEntry *entry, RaOffset self, RaOffset prev);
 static RaOffset entry_make(RaInstance instance, RaEntityHash hash, Size window_size, bool wide);
 static void entry_link(RaInstance instance, RaOffset made);
@@ -180,6 +183,8 @@ init_area(void *memory, LWLockPadded *locks)
 		pg_atomic_init_u64(&slot->noted_elsewhere, 0);
 		pg_atomic_init_u64(&slot->version, 0);
 		pg_atomic_init_u64(&slot->skips, 0);
+		pg_atomic_init_u64(&slot->uncached, PG_INT64_MAX);
+		pg_atomic_init_u32(&slot->counted, false);
 		pg_atomic_init_u64(&slot->horizon, 0);
 		pg_atomic_init_u64(&slot->entities, 0);
 		pg_atomic_init_u64(&slot->wide, 0);
@@ -362,7 +367,8 @@ ra_cache_replace(RaInstance instance, RaEntityHash hash, const RaWindow *window,
 	made = entry_make(instance, hash, window->size, wide);
 	if (made == 0)
 	{
-		ra_cache_drop(instance, hash);
+		ra_cache_note_uncached(instance, latest_time(window, wide));
+		remove_entry(instance, hash);
 		return false;
 	}
 	memcpy(ENTRY_WINDOW(entry_at(made)), window, window->size);
@@ -439,8 +445,6 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 			  const RaEvent *event, int64 horizon, int64 forget, const RaFolding *folding)
 {
 	uint32		chain;
-	RaOffset	self,
-				prev;
 	CacheEntry *entry;
 	RaWindow   *window;
 	RaGrowth	growth;
@@ -459,6 +463,7 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	if (entry == NULL)
 	{
 		LWLockRelease(chain_lock(chain));
+		ra_cache_note_uncached(instance, event->time);
 		return false;
 	}
 	window = ENTRY_WINDOW(entry);
@@ -492,16 +497,9 @@ ra_cache_grow(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 		}
 	}
 
-	chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
-	entry = entry_find(chain, instance, hash, &self, &prev);
-	if (entry)
-	{
-		entry_unlink(chain, entry, self, prev);
+	ra_cache_note_uncached(instance, event->time);
+	if (remove_entry(instance, hash))
 		pg_atomic_fetch_add_u64(&cache->instances[instance.slot].evictions, 1);
-	}
-	LWLockRelease(chain_lock(chain));
-	if (entry)
-		ra_cache_free(self);
 	return false;
 }
 
@@ -544,8 +542,17 @@ ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	return window != NULL;
 }
 
+/* The window may be wrong, so it does not tell when the entity's latest row was */
 void
 ra_cache_drop(RaInstance instance, RaEntityHash hash)
+{
+	ra_cache_note_uncached(instance, PG_INT64_MAX);
+	(void) remove_entry(instance, hash);
+}
+
+/* Remove an entity's window.  Returns false if there is none. */
+static bool
+remove_entry(RaInstance instance, RaEntityHash hash)
 {
 	uint32		chain;
 	RaOffset	self,
@@ -554,14 +561,25 @@ ra_cache_drop(RaInstance instance, RaEntityHash hash)
 
 	Assert(ra_cache_may_write(instance));
 	if (instance.serial == 0)
-		return;
+		return false;
 	chain = chain_acquire(instance, hash, LW_EXCLUSIVE);
 	entry = entry_find(chain, instance, hash, &self, &prev);
 	if (entry)
-		entry_unlink(chain, entry, self, prev);
+		entry_evict(chain, entry, self, prev);
 	LWLockRelease(chain_lock(chain));
 	if (entry)
 		ra_cache_free(self);
+	return entry != NULL;
+}
+
+/* Return a time that no row of a window's entity is later than */
+static int64
+latest_time(const RaWindow *window, bool wide)
+{
+	if (wide)
+		return PG_INT64_MAX;
+	return window->count == 0 ? window->complete_from :
+		Max(window->complete_from, ra_window_time(window, window->count - 1));
 }
 
 /* The free space is read without the zones' locks, as a hint */
@@ -702,6 +720,15 @@ entry_find(uint32 chain, RaInstance instance, RaEntityHash hash, RaOffset *self,
 		p = entry->next;
 	}
 	return NULL;
+}
+
+/* Like entry_unlink(), for a window that no other replaces */
+static void
+entry_evict(uint32 chain, CacheEntry *entry, RaOffset self, RaOffset prev)
+{
+	ra_slot_note_uncached(&cache->instances[entry->slot],
+						  latest_time(ENTRY_WINDOW(entry), entry->wide));
+	entry_unlink(chain, entry, self, prev);
 }
 
 /* Caller holds the chain's lock exclusively and frees self afterwards */
@@ -867,7 +894,7 @@ sweep_entry(Zone *zone, CacheEntry *entry, bool may_evict, bool may_slide)
 		ra_heap_skip(zone->heap);
 	else if (may_evict && should_evict(zone, entry))
 	{
-		entry_unlink(chain, entry, self, prev);
+		entry_evict(chain, entry, self, prev);
 		ra_heap_free(zone->heap, entry);
 	}
 	else

@@ -163,6 +163,24 @@ ra_cache_has(RaInstance instance, RaEntityHash hash)
 	return has;
 }
 
+/*
+ * An instance can know the latest time of all rows whose entities have no window.  Such an entity
+ * then has no later row, so a new card's first payment need not read the table.
+ *
+ * The worker calls ra_cache_begin_census(), and notes the times of the table's rows that have no
+ * window, up to ra_cache_end_census().  From the beginning on, it also notes those of the events that
+ * it puts into no window.  The cache itself notes the windows that it loses.
+ */
+extern void ra_cache_begin_census(RaInstance instance);
+extern void ra_cache_note_uncached(RaInstance instance, int64 time);
+extern void ra_cache_end_census(RaInstance instance);
+
+/* Return that time, or PG_INT64_MAX if it is not known */
+extern int64 ra_cache_latest_uncached(RaInstance instance);
+
+/* The same, but PG_INT64_MAX also if the entity has a window */
+extern int64 ra_cache_empty_since(RaInstance instance, RaEntityHash hash);
+
 /* Return the part of the cache, from 0 to 1, that the windows of all live instances take */
 extern double ra_cache_fullness(void);
 

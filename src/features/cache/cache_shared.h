@@ -29,6 +29,8 @@ typedef struct InstanceSlot
 	pg_atomic_uint64 version;	/* see ra_cache_confirm() */
 	pg_atomic_uint64 skips;
 	uint64		stamp;			/* see ra_cache_stamp() */
+	pg_atomic_uint64 uncached;	/* see ra_cache_note_uncached(); an int64 */
+	pg_atomic_uint32 counted;	/* that covers the rows from before the instance too */
 
 	/* Keeps the read-mostly fields above and the counters below in different cache lines */
 	char		label[NAMEDATALEN * 2];
@@ -89,6 +91,9 @@ typedef struct CacheShared
 
 /* NULL: the library was not preloaded */
 extern CacheShared *ra_cache_shared;
+
+/* The part of ra_cache_note_uncached() that needs no live instance, and may run under any lock */
+extern void ra_slot_note_uncached(InstanceSlot *slot, int64 time);
 
 /* Free the windows of instances that have ended */
 extern void ra_cache_reclaim(void);

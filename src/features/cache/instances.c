@@ -69,6 +69,8 @@ ra_cache_begin_instance(uint64 layout_hash, int32 stream_id, const char *label,
 		pg_atomic_write_u64(&slot->noted_elsewhere, noted_elsewhere);
 		pg_atomic_write_u64(&slot->version, 0);
 		slot->stamp = 0;
+		pg_atomic_write_u32(&slot->counted, false);
+		pg_atomic_write_u64(&slot->uncached, PG_INT64_MAX);
 		pg_atomic_write_u64(&slot->horizon, 0);
 		pg_atomic_write_u64(&slot->hits, 0);
 		pg_atomic_write_u64(&slot->rebuilds, 0);
@@ -251,6 +253,73 @@ ra_cache_instance_live(RaInstance instance)
 
 	return instance.serial != 0 &&
 		pg_atomic_read_u32(&shared->instances[instance.slot].serial) == instance.serial;
+}
+
+void
+ra_cache_begin_census(RaInstance instance)
+{
+	Assert(ra_cache_may_write(instance));
+	if (!ra_cache_instance_live(instance))
+		return;
+	(void) pg_atomic_exchange_u32(&ra_cache_shared->instances[instance.slot].counted, false);
+	(void) pg_atomic_exchange_u64(&ra_cache_shared->instances[instance.slot].uncached,
+								  (uint64) PG_INT64_MIN);
+}
+
+void
+ra_cache_note_uncached(RaInstance instance, int64 time)
+{
+	if (ra_cache_instance_live(instance))
+		ra_slot_note_uncached(&ra_cache_shared->instances[instance.slot], time);
+}
+
+void
+ra_slot_note_uncached(InstanceSlot *slot, int64 time)
+{
+	uint64		before = pg_atomic_read_u64(&slot->uncached);
+
+	while ((int64) before < time &&
+		   !pg_atomic_compare_exchange_u64(&slot->uncached, &before, (uint64) time))
+		;
+}
+
+void
+ra_cache_end_census(RaInstance instance)
+{
+	Assert(ra_cache_may_write(instance));
+	if (ra_cache_instance_live(instance))
+		(void) pg_atomic_exchange_u32(&ra_cache_shared->instances[instance.slot].counted, true);
+}
+
+int64
+ra_cache_latest_uncached(RaInstance instance)
+{
+	InstanceSlot *slot;
+	int64		latest;
+
+	if (instance.serial == 0)
+		return PG_INT64_MAX;
+	slot = &ra_cache_shared->instances[instance.slot];
+	if (!pg_atomic_read_u32(&slot->counted))
+		return PG_INT64_MAX;
+	pg_read_barrier();
+	latest = (int64) pg_atomic_read_u64(&slot->uncached);
+
+	/* last, since the slot may have passed to another instance */
+	pg_read_barrier();
+	return ra_cache_instance_live(instance) ? latest : PG_INT64_MAX;
+}
+
+/* A window is noted before it is unlinked, so the time must be read after looking for the window */
+int64
+ra_cache_empty_since(RaInstance instance, RaEntityHash hash)
+{
+	bool		wide;
+	int64		since = ra_cache_lock(instance, hash, RA_CACHE_PEEK, &wide) != NULL ? PG_INT64_MAX :
+		ra_cache_latest_uncached(instance);
+
+	ra_cache_unlock(instance, hash);
+	return since;
 }
 
 void

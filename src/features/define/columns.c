@@ -246,8 +246,14 @@ serves_columns(Relation rel, HeapTuple index, int n, const AttrNumber *attnos,
 bool
 ra_entity_has_index(Relation rel, int n, const AttrNumber *attnos, AttrNumber time_attno)
 {
+	return OidIsValid(ra_find_entity_index(rel, n, attnos, time_attno));
+}
+
+Oid
+ra_find_entity_index(Relation rel, int n, const AttrNumber *attnos, AttrNumber time_attno)
+{
 	List	   *indexes = RelationGetIndexList(rel);
-	bool		found = false;
+	Oid			found = InvalidOid;
 	ListCell   *lc;
 
 	foreach(lc, indexes)
@@ -256,9 +262,10 @@ ra_entity_has_index(Relation rel, int n, const AttrNumber *attnos, AttrNumber ti
 
 		if (!HeapTupleIsValid(tuple))
 			continue;
-		found = serves_columns(rel, tuple, n, attnos, time_attno) && is_valid_btree(lfirst_oid(lc));
+		if (serves_columns(rel, tuple, n, attnos, time_attno) && is_valid_btree(lfirst_oid(lc)))
+			found = lfirst_oid(lc);
 		ReleaseSysCache(tuple);
-		if (found)
+		if (OidIsValid(found))
 			break;
 	}
 	list_free(indexes);

@@ -63,4 +63,8 @@ extern void ra_check_lookup(Relation rel, int n, const AttrNumber *entity,
 extern bool ra_entity_has_index(Relation rel, int n, const AttrNumber *attnos,
 								AttrNumber time_attno);
 
+/* Return the first such index, or InvalidOid */
+extern Oid	ra_find_entity_index(Relation rel, int n, const AttrNumber *attnos,
+								 AttrNumber time_attno);
+
 #endif							/* RA_COLUMNS_H */

@@ -10,7 +10,8 @@
  *    that did are put behind them once more.
  * 3. Windows that scored events need, and that the cache lacks or does not hold far enough back,
  *    were noted on the way.  They are read from the table (missing.c).  So are some that only
- *    screens need; see should_load().
+ *    screens need; see should_load().  The window of an entity that is known to be new is not read,
+ *    but begun in step 1 (ra_cache_latest_uncached()).
  *
  * Afterwards each window is what the table holds as of the batch's snapshot, in order of arrival,
  * whether it came from the cache or not.
@@ -68,6 +69,9 @@ static void apply_event(RaFeed *feed, int n, const RaBatchEvent *event);
 static void apply_arrival(RaFeed *feed, RaBatchEvent *event);
 static void apply_remove(RaFeed *feed, int n, RaEntityId id, const RaRow *row);
 static void apply_add(RaFeed *feed, int n, const RaBatchEvent *event, Purpose purpose);
+static bool begin_window(RaFeed *feed, int n, RaEntityHash hash, const RaEvent *event,
+						 Purpose purpose);
+static void note_uncached(RaFeed *feed, int n);
 static void note_incomplete(RaFeed *feed, int n, const RaBatchEvent *event, bool folded,
 							int64 newest);
 static void make_wide(RaFeed *feed, int n, RaEntityHash hash, int64 time);
@@ -245,6 +249,11 @@ ra_apply(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 	for (int e = 0; e < feed->nevents && feed->any_update; e++)
 		apply_arrival(feed, &feed->events[e]);
 	ra_missing_read(feed);
+	for (int n = 0; n < feed->nentities; n++)
+	{
+		if (feed->unsure[n])
+			note_uncached(feed, n);
+	}
 }
 
 void
@@ -262,6 +271,7 @@ begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 	feed->skip = skip;
 	feed->oldest_scored = PG_INT64_MAX;
 	feed->has_room = ra_cache_has_room();
+	feed->unsure = palloc0(feed->nentities);
 	feed->any_update = false;
 	feed->nlate = 0;
 	feed->by_time = NULL;
@@ -535,7 +545,10 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 		return;
 	collected = event.values != NULL && ra_late_collects(feed, n, hash);
 	if (collected)
+	{
 		ra_late_collect(feed, n, hash, &event);
+		feed->unsure[n] = true;
+	}
 
 	for (int attempt = 0; attempt < 2; attempt++)
 	{
@@ -555,6 +568,8 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 			if (window && event.values == NULL)
 				window->complete_from = Max(window->complete_from, event.time);
 			ra_cache_unlock(instance, hash);
+			if (window == NULL && begin_window(feed, n, hash, &event, purpose))
+				return;
 			if (incomplete && should_load(feed, n, hash, purpose))
 				note_incomplete(feed, n, added, false, newest);
 			return;
@@ -593,6 +608,49 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 		if (folded)
 			ra_summary_consider(feed, n, hash, 0);
 	}
+}
+
+/*
+ * Make a window of just this event, if the entity is known to have no other row that it would need.
+ * Returns false if the event is in no window.
+ */
+static bool
+begin_window(RaFeed *feed, int n, RaEntityHash hash, const RaEvent *event, Purpose purpose)
+{
+	const RaEntity *entity = &feed->fs->entities[n];
+	int64		since = feed->unsure[n] ? PG_INT64_MAX : ra_cache_latest_uncached(feed->instances[n]);
+	RaWindow   *window = NULL;
+	bool		cached;
+
+	if (event->time <= since && since != PG_INT64_MAX)
+		return false;
+	if (since <= ra_needed_from(entity, event->time) && event->values != NULL &&
+		(purpose == SCORED || purpose == SCREENED || feed->has_room))
+		window = ra_window_append(ra_window_empty(&entity->spec,
+												  Max(since, ra_kept_from(entity, event->time))),
+								  &entity->spec, event);
+	cached = window != NULL && ra_cache_put(feed->instances[n], hash, window, false);
+	if (window != NULL)
+		pfree(window);
+	feed->unsure[n] |= !cached;
+	return cached;
+}
+
+/* Tell an instance of the batch's events that have ended up in no window */
+static void
+note_uncached(RaFeed *feed, int n)
+{
+	int64		latest = PG_INT64_MIN;
+
+	for (int e = feed->nevents - 1; e >= 0; e--)
+	{
+		const RaBatchEvent *event = &feed->events[e];
+
+		if (event->usable && event->row.timed && event->row.time > latest &&
+			event->ids[n].present && !ra_cache_has(feed->instances[n], event->ids[n].hash))
+			latest = event->row.time;
+	}
+	ra_cache_note_uncached(feed->instances[n], latest);
 }
 
 /* The window that a scored event is in isn't there, or doesn't go far enough back */

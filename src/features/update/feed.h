@@ -76,12 +76,24 @@ typedef struct RaChanges
 	uint64		worker_xmax;	/* they were visible to a snapshot with at most this xmax */
 } RaChanges;
 
+/* How far census.c has come */
+typedef struct RaCensus
+{
+	int			entity;			/* the earlier ones are done */
+	Oid			table;			/* so are the partitions before this; InvalidOid: not begun */
+	Oid			index;			/* the one that is being read */
+	uint64		pages;			/* of the entity's indexes so far */
+	char	   *resume;			/* serialized value of the index's first column; NULL: its start */
+} RaCensus;
+
 /* How far warm.c has come */
 typedef struct RaWarming
 {
 	uint64		instances;		/* sum of the serials of the instances that it loads */
 	RaLatestPosition position;
 	int			old_rows;		/* consecutive rows that were in no window */
+	bool		loaded;			/* it has gone on to the census */
+	RaCensus	census;
 	bool		done;
 } RaWarming;
 
@@ -130,6 +142,7 @@ typedef struct RaFeed
 	uint64		told;			/* all events ever applied to the windows have lower xids */
 	int64		oldest_scored;	/* nothing that an event of this time needs may expire */
 	bool		has_room;		/* see ra_cache_has_room() */
+	bool	   *unsure;			/* by entity: an event may be in no window, and not yet noted so */
 	bool		any_update;		/* new rows must be moved behind updated ones again */
 	int			nlate;			/* events that are far from the end of their windows */
 	RaBatchEvent **by_time;		/* see ra_feed_by_time(); NULL: not sorted yet */

@@ -13,6 +13,7 @@
  */
 #include "postgres.h"
 
+#include "utils/datum.h"
 #include "utils/memutils.h"
 
 #include "base/guc.h"
@@ -55,6 +56,7 @@ typedef struct RaMissing
 	Noted		noted[FLEXIBLE_ARRAY_MEMBER];	/* by entity */
 } RaMissing;
 
+static RaRebuild *note_window(RaFeed *feed, int entity, RaEntityHash hash, int64 time);
 static Window *find_window(RaFeed *feed, int entity, RaEntityHash hash, bool create);
 static void read_noted(RaFeed *feed, int entity);
 static void sort_by_shard(const RaFeatureSet *fs, int entity, Noted *noted, int n);
@@ -77,6 +79,29 @@ void
 ra_missing_note(RaFeed *feed, int entity, RaEntityHash hash, const RaColumns *columns,
 				const RaRow *row, int64 time)
 {
+	RaRebuild  *rebuild = note_window(feed, entity, hash, time);
+
+	if (rebuild->values == NULL)
+		rebuild->values = ra_entity_values(feed->fs, columns, row);
+}
+
+void
+ra_missing_note_values(RaFeed *feed, int entity, RaEntityHash hash, const Datum *values, int64 time)
+{
+	const RaColumns *columns = &feed->fs->entities[entity].columns;
+	RaRebuild  *rebuild = note_window(feed, entity, hash, time);
+
+	if (rebuild->values != NULL)
+		return;
+	rebuild->values = palloc(columns->n * sizeof(Datum));
+	for (int i = 0; i < columns->n; i++)
+		rebuild->values[i] = datumCopy(values[i], columns->typbyvals[i], columns->typlens[i]);
+}
+
+/* Return how a window is to be read for an event of this time.  A new one lacks its "values". */
+static RaRebuild *
+note_window(RaFeed *feed, int entity, RaEntityHash hash, int64 time)
+{
 	Window	   *window = find_window(feed, entity, hash, true);
 	Noted	   *noted = &feed->missing->noted[entity];
 	int64		lower = ra_kept_from(&feed->fs->entities[entity], time);
@@ -86,7 +111,7 @@ ra_missing_note(RaFeed *feed, int entity, RaEntityHash hash, const RaColumns *co
 		RaRebuild  *rebuild = &noted->rebuilds[window->noted - 1];
 
 		rebuild->lower = Min(rebuild->lower, lower);
-		return;
+		return rebuild;
 	}
 	if (noted->n == noted->room)
 	{
@@ -94,10 +119,10 @@ ra_missing_note(RaFeed *feed, int entity, RaEntityHash hash, const RaColumns *co
 		noted->rebuilds = noted->n == 0 ? palloc(noted->room * sizeof(RaRebuild))
 			: repalloc_huge(noted->rebuilds, noted->room * sizeof(RaRebuild));
 	}
-	noted->rebuilds[noted->n++] = (RaRebuild) {.values = ra_entity_values(feed->fs, columns, row),
-		.lower = lower, .fold = true};
+	noted->rebuilds[noted->n++] = (RaRebuild) {.lower = lower, .fold = true};
 	noted->windows = lappend(noted->windows, window);
 	window->noted = noted->n;
+	return &noted->rebuilds[noted->n - 1];
 }
 
 void
@@ -289,6 +314,8 @@ adopt_window(RaFeed *feed, Window *window, RaRebuild *rebuild, bool cache)
 		pfree(rebuild->window);
 		return;
 	}
+	if (cache && rebuild->distant)
+		ra_cache_note_uncached(feed->instances[entity], PG_INT64_MAX);
 
 	make_room(missing);
 	if (window->window == NULL)

@@ -32,4 +32,8 @@ extern void ra_missing_replace(RaFeed *feed, int entity, RaEntityHash hash, cons
 /* Were windows read that fit neither into the cache nor into the batch's private memory? */
 extern bool ra_missing_crowded(const RaFeed *feed);
 
+/* Like ra_missing_note(), given the values of the entity's columns */
+extern void ra_missing_note_values(RaFeed *feed, int entity, RaEntityHash hash, const Datum *values,
+								   int64 time);
+
 #endif							/* RA_MISSING_H */

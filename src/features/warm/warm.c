@@ -6,6 +6,7 @@
  * The worker reads the table backwards, a block at a time, and loads the windows that these rows
  * are still in.  It stops when the rows get too old, or when the cache is two thirds full, so that
  * no window that a payment has used is evicted.  It starts over when the stream's instances change.
+ * If all windows have fitted, census.c finds those that this has missed.
  */
 #include "postgres.h"
 
@@ -17,12 +18,14 @@
 #include "base/guc.h"
 #include "features/load/latest.h"
 #include "features/update/missing.h"
+#include "features/warm/census.h"
 #include "features/warm/preload.h"
 #include "features/warm/warm.h"
 
 /* The rest of a table or partition is skipped after this many consecutive old rows */
 #define OLD_ROWS 5000
 
+static void report_end(const RaFeed *feed, bool full);
 static bool note_windows(RaFeed *feed, const RaRow *row, int64 now);
 
 
@@ -46,6 +49,13 @@ ra_warm(RaFeed *feed, TimestampTz until)
 
 	/* an error fails the batch too, so it must end the loading instead of being repeated */
 	warming->done = true;
+	if (warming->loaded)
+	{
+		warming->done = !ra_census(feed, &warming->census, until);
+		if (warming->done)
+			report_end(feed, false);
+		return !warming->done;
+	}
 	latest = ra_latest_begin(feed->fs, feed->snapshot);
 	ra_latest_seek(latest, &warming->position);
 	do
@@ -65,13 +75,20 @@ ra_warm(RaFeed *feed, TimestampTz until)
 		}
 	} while (!done && !MyLatch->is_set && GetCurrentTimestamp() < until);
 	ra_latest_end(latest);
-	warming->done = done;
-	if (done)
-		ereport(LOG,
-				errmsg("finished loading the windows of stream \"%s\"", feed->fs->name),
-				full ? errdetail("They take as much of risk_alert.feature_memory as may be loaded "
-								 "in advance.") : 0);
-	return !done;
+	warming->loaded = done;
+	warming->done = full;
+	if (full)
+		report_end(feed, true);
+	return !full;
+}
+
+static void
+report_end(const RaFeed *feed, bool full)
+{
+	ereport(LOG,
+			errmsg("finished loading the windows of stream \"%s\"", feed->fs->name),
+			full ? errdetail("They take as much of risk_alert.feature_memory as may be loaded in "
+							 "advance.") : 0);
 }
 
 /* Note the missing windows that the row is still in.  Returns false if it is too old for all. */

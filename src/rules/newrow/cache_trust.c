@@ -21,8 +21,9 @@
  *
  * (*) Windows of refused rows and of sources skip this line: this table does not affect them.
  *
- * A window that is not in the cache, or does not reach back far enough, is always read from the
- * table (LOOK_CACHE_MISS in features/compute/look.c).
+ * A window that is not in the cache, or does not reach back far enough, is read from the table
+ * (LOOK_CACHE_MISS in features/compute/look.c), unless the cache knows that it is empty
+ * (features/warm/census.c).
  */
 #include "postgres.h"
 

@@ -30,6 +30,7 @@
 #include "features/eval/identity.h"
 #include "features/overlay/open_rows.h"
 #include "features/overlay/outdated.h"
+#include "features/overlay/replay.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
 #include "rules/newrow/cache_trust.h"
@@ -80,6 +81,7 @@ static int64 event_time(const RaFeatureSet *fs, TimestampTz time, pg_tz *zone);
 static Snapshot latest_snapshot(const RaWindowAccess *look);
 static RaWindow *load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							 int64 needed);
+static RaWindow *begin_window(const RaWindowAccess *look, int lookup, int64 needed);
 static RaRebuild start_from_cache(const RaWindowAccess *look, int lookup, int64 needed);
 static RaWindow *read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upper);
 static RaWindow *load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack,
@@ -599,6 +601,8 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 		return kept;
 	if (making->wide != NULL && making->wide[lookup])
 		return NULL;
+	if (recent != NULL && !recent->unknown && (window = begin_window(look, lookup, needed)) != NULL)
+		return window;
 
 	/* cover a wider range, since the next row may have an earlier or later time */
 	if (keep)
@@ -623,6 +627,26 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	/* it also serves the later times at which this row is scored */
 	if (making->trust.kept != NULL)
 		making->trust.kept[lookup] = window;
+	return window;
+}
+
+/*
+ * If the cache knows that an entity has no rows from "needed" on, return a window of only its
+ * unapplied changes.  Otherwise return NULL.
+ */
+static RaWindow *
+begin_window(const RaWindowAccess *look, int lookup, int64 needed)
+{
+	RaFeatureSet *fs = ((const Making *) look->arg)->fs;
+	int			e = fs->lookups[lookup].entity;
+	RaWindow   *window;
+
+	if (ra_cache_empty_since(look->instances[e], look->lookups[lookup].hash) > needed)
+		return NULL;
+	window = ra_overlay_replay(ra_window_empty(&fs->entities[e].spec, needed), &fs->entities[e],
+							   &look->recent[lookup], look->row->time);
+	if (window != NULL)
+		(void) ra_remove_own_row(fs, look, lookup, window);
 	return window;
 }
 

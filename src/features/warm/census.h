@@ -1,0 +1,17 @@
+/*
+ * census.h
+ *	  Makes sure that every entity with recent rows has a window, so that a missing one is empty.
+ */
+#ifndef RA_CENSUS_H
+#define RA_CENSUS_H
+
+#include "postgres.h"
+
+#include "datatype/timestamp.h"
+
+#include "features/update/feed.h"
+
+/* Go on with a stream's census until about this time.  Returns true if there is more to do. */
+extern bool ra_census(RaFeed *feed, RaCensus *census, TimestampTz until);
+
+#endif							/* RA_CENSUS_H */
