@@ -592,6 +592,7 @@ measure_rows(Change *change)
 	/* the owners of shared entities need all values of a row */
 	for (int s = 0; s < 2 && change->slots[s] != NULL; s++)
 		ra_measure_affected(&rs->fs, &change->rows[s], ra_has_shared(&rs->fs) ? NULL : changed,
+							s == 1 && !ra_has_shared(&rs->fs) ? change->measures[0] : NULL,
 							&change->ids[s], &change->measures[s]);
 
 	for (const RaRule *rule = rs->rules; changed != NULL && rule < rs->rules + rs->nrules; rule++)

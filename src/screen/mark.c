@@ -136,13 +136,17 @@ ra_stored_mark(Relation rel, const Trigger *trigger, TupleTableSlot *row)
 {
 	RaScreen	screen = {.rel = rel, .slot = row};
 	Datum		path = CStringGetTextDatum("decision");
+	int			attno;
 	Datum		value;
 	bool		isnull;
 
+	/* every UPDATE asks this several times, so the other options are read only if necessary */
+	if (trigger->tgnargs >= 2 &&
+		(attno = SPI_fnumber(RelationGetDescr(rel), trigger->tgargs[1])) > 0)
+		return column_text(&screen, attno);
 	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &screen.options);
-	if (screen.options.decision_attno != InvalidAttrNumber ||
-		screen.options.result_attno == InvalidAttrNumber)
-		return column_text(&screen, screen.options.decision_attno);
+	if (screen.options.result_attno == InvalidAttrNumber)
+		return NULL;
 	value = slot_getattr(row, screen.options.result_attno, &isnull);
 	if (!isnull)
 		value = jsonb_get_element(DatumGetJsonbP(value), &path, 1, &isnull, true);

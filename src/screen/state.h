@@ -74,6 +74,7 @@ typedef struct RaScreen
 	bool		approved;		/* it passes because an earlier attempt was approved */
 	bool		held;			/* it needs a review, and cannot wait in its row */
 	char	   *review_key;		/* the key of the earlier attempt whose review decides, or NULL */
+	Jsonb	   *logged_reasons; /* see ra_refused_note() */
 	char	   *reasons;
 	char	   *result;			/* as JSON, once the decision is final; see result.c */
 } RaScreen;

@@ -788,10 +788,13 @@ CREATE TABLE risk_alert.refused_event (
     hits        jsonb                -- as in table alert
 );
 CREATE INDEX refused_event_refused_at ON risk_alert.refused_event (refused_at);
+-- Without a pending list, each further refusal of a card would write the card's whole entry to the WAL again.
+-- Screens search the second index, so its list is short.
 CREATE INDEX refused_event_entity ON risk_alert.refused_event
-    USING gin (entity risk_alert_internal._text_hash) WITH (fastupdate = off);
+    USING gin (entity risk_alert_internal._text_hash) WITH (fastupdate = on, gin_pending_list_limit = 512);
 CREATE INDEX refused_event_keys ON risk_alert.refused_event
-    USING gin (risk_alert_internal._refused_keys(stream_id, refused_at, event)) WITH (fastupdate = off);
+    USING gin (risk_alert_internal._refused_keys(stream_id, refused_at, event))
+    WITH (fastupdate = on, gin_pending_list_limit = 64);
 COMMENT ON TABLE risk_alert.refused_event IS
     'rows that a trigger with screen() has refused; see view refused_events';
 COMMENT ON INDEX risk_alert.refused_event_refused_at IS 'finds the latest ones';

@@ -28,6 +28,8 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 
+static inline bool measure_row(RaFeatureSet *fs, RaEntity *entity, RaValue *values,
+							   const RaValue *other, const Bitmapset *changed);
 static void check_summand(RaFeatureSet *fs, RaMeasure *measure, const RaValue *value);
 static bool measure_evaluate(RaFeatureSet *fs, RaMeasure *measure, Datum *value, bool *isnull);
 static Datum pack_columns(const RaFeatureSet *fs, const Bitmapset *columns);
@@ -254,6 +256,17 @@ ra_own_id(const RaFeatureSet *fs, const RaEntity *entity, const RaRow *row, bool
 bool
 ra_measure_row(RaFeatureSet *fs, RaEntity *entity, RaValue *values)
 {
+	return measure_row(fs, entity, values, NULL, NULL);
+}
+
+/*
+ * Do the work of ra_measure_row().  Unless "other" is NULL, it has the values of another version of
+ * the row, which differs in the "changed" columns.  The result is then meaningless.
+ */
+static inline bool
+measure_row(RaFeatureSet *fs, RaEntity *entity, RaValue *values, const RaValue *other,
+			const Bitmapset *changed)
+{
 	bool		fits = true;
 	int			n = entity->spec.nmeasures;
 
@@ -274,6 +287,11 @@ ra_measure_row(RaFeatureSet *fs, RaEntity *entity, RaValue *values)
 		values[m].v.h = 0;
 		if (unlikely(entity->left_out & (UINT64CONST(1) << m)))
 			continue;
+		if (other != NULL && !measure->is_packed && !bms_overlap(measure->columns, changed))
+		{
+			values[m] = other[m];
+			continue;
+		}
 		if (measure->attno > 0 && measure->filter == NULL)
 		{
 			value = fs->row->tts_values[measure->attno - 1];
@@ -337,12 +355,12 @@ ra_measure_entities(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids, RaValu
 void
 ra_measure_entities_wide(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids, RaValue ***measures)
 {
-	ra_measure_affected(fs, row, NULL, ids, measures);
+	ra_measure_affected(fs, row, NULL, NULL, ids, measures);
 }
 
 void
-ra_measure_affected(RaFeatureSet *fs, const RaRow *row, const Bitmapset *changed, RaEntityId **ids,
-					RaValue ***measures)
+ra_measure_affected(RaFeatureSet *fs, const RaRow *row, const Bitmapset *changed,
+					RaValue *const *other, RaEntityId **ids, RaValue ***measures)
 {
 	*ids = palloc0(Max(fs->nentities, 1) * sizeof(RaEntityId));
 	*measures = (RaValue **) palloc0(Max(fs->nentities, 1) * sizeof(RaValue *));
@@ -356,7 +374,7 @@ ra_measure_affected(RaFeatureSet *fs, const RaRow *row, const Bitmapset *changed
 			continue;
 		(*ids)[i] = ra_own_id(fs, entity, row, false);
 		(*measures)[i] = palloc(Max(entity->spec.nmeasures, 1) * sizeof(RaValue));
-		(void) ra_measure_row(fs, entity, (*measures)[i]);
+		(void) measure_row(fs, entity, (*measures)[i], other != NULL ? other[i] : NULL, changed);
 	}
 }
 

@@ -122,9 +122,12 @@ extern void ra_measure_entities(RaFeatureSet *fs, const RaRow *row, RaEntityId *
 extern void ra_measure_entities_wide(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids,
 									 RaValue ***measures);
 
-/* The same, but entities that an update of these columns does not affect are not present */
+/*
+ * The same, but entities that an update of these columns does not affect are not present.  "other"
+ * is NULL, or the result for the row's other version, whose unaffected values are then copied.
+ */
 extern void ra_measure_affected(RaFeatureSet *fs, const RaRow *row, const Bitmapset *changed,
-								RaEntityId **ids, RaValue ***measures);
+								RaValue *const *other, RaEntityId **ids, RaValue ***measures);
 
 /*
  * Filter and value of one measure of the stored row, with its owner's rights; false: it does

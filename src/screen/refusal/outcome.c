@@ -167,6 +167,8 @@ ra_screen_refuse(RaScreen *screen)
 		screen->reasons = psprintf("A review has denied event \"%s\".", screen->review_key);
 	else if (!screen->scored)
 		screen->reasons = "It could not be scored.";
+	else if (screen->logged_reasons != NULL)
+		write_reasons(screen);
 	else if (ra_attempt(GetUserId(), describe_reasons, screen) != NULL)
 		screen->reasons = psprintf("Score %d.", screen->score.score);
 	ereport(ERROR,
@@ -243,7 +245,7 @@ log_refusal(void *arg)
 {
 	RaScreen   *screen = arg;
 
-	ra_refused_note(&(RaRefusal) {
+	screen->logged_reasons = ra_refused_note(&(RaRefusal) {
 		.stream_id = screen->stream_id,
 		.table = RelationGetRelationName(screen->rel),
 		.rs = screen->row.values != NULL ? screen->rs : NULL,
@@ -292,12 +294,17 @@ write_reasons(void *arg)
 {
 	RaScreen   *screen = arg;
 	const RaScore *score = &screen->score;
-	int			level = ra_settings_enter_scoring();
-	Datum		reasons = JsonbPGetDatum(ra_score_reasons(screen->rs, score, false));
+	Datum		reasons = JsonbPGetDatum(screen->logged_reasons);
 	const RaRule *unchecked = ra_unknown_limit(screen->rs, score);
 	StringInfoData lines;
 
-	ra_settings_leave(level);
+	if (screen->logged_reasons == NULL)
+	{
+		int			level = ra_settings_enter_scoring();
+
+		reasons = JsonbPGetDatum(ra_score_reasons(screen->rs, score, false));
+		ra_settings_leave(level);
+	}
 	initStringInfo(&lines);
 	appendStringInfo(&lines, "Score %d.", score->score);
 	for (int i = 0; i < score->nfired; i++)

@@ -23,6 +23,7 @@
 
 #include <unistd.h>
 
+#include "access/htup_details.h"
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
@@ -32,8 +33,10 @@
 #include "storage/lwlock.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/jsonb.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
@@ -187,6 +190,7 @@ blocks_of(const Note *note)
 	return (note->size + BLOCK_ROOM - 1) / BLOCK_ROOM;
 }
 
+static bool changes_windows(const RaRefusal *refusal);
 static void describe(void *arg);
 static RaAlertDraft *draft_alert(const Description *description, const Note *note);
 static bool keep_in_file(RaDatabase *db, const Description *description);
@@ -203,7 +207,8 @@ static void reclaim(void);
 static int	take_block(void);
 static void remove_blocks(NoteList *list, int n);
 static char *copy_notes(const NoteList *list, int nblocks);
-static int64 insert_note(Note *note);
+static int64 *insert_notes(const List *pending);
+static Datum column_array(const List *pending, Column column);
 static void copy_for_hook(const Note *note, int64 id, MemoryContext cxt, RaRefusedEvent *refused);
 static void keep_for_counting(const Note *note);
 static SPIPlanPtr prepare_insert(int ncolumns);
@@ -229,28 +234,40 @@ const RaShmemArea ra_refused_shmem = {
  * The session's side
  */
 
-void
+Jsonb *
 ra_refused_note(const RaRefusal *refusal)
 {
 	RaDatabase *db = ra_my_database();
 	Description description = {.refusal = refusal};
+	bool		described = notes != NULL && ra_attempt(GetUserId(), describe, &description) == NULL;
 
-	if (notes != NULL)
+	/* an output function may have failed; then try without the row's values */
+	description.plain = !described;
+	if (!described && notes != NULL)
+		described = ra_attempt(GetUserId(), describe, &description) == NULL;
+
+	if (!described ||
+		!(keep_in_file(db, &description) || (db != NULL && keep(db, description.note))))
+		ra_screen_count(refusal->stream_id, RA_SCREEN_UNRECORDED);
+	else if (description.draft != NULL || changes_windows(refusal))
+		ra_wake_workers_of(RA_STREAM_BIT(refusal->stream_id));
+	else
+		ra_wake_workers_later(RA_STREAM_BIT(refusal->stream_id));
+	if (!described || description.plain || description.note->isnull[REASONS])
+		return NULL;
+	return (Jsonb *) ((char *) description.note + description.note->values[REASONS]);
+}
+
+/* Does the next attempt depend on the worker, to count this one or to find its windows cached? */
+static bool
+changes_windows(const RaRefusal *refusal)
+{
+	for (int e = 0; refusal->rs != NULL && e < refusal->rs->fs.nentities; e++)
 	{
-		bool		described = ra_attempt(GetUserId(), describe, &description) == NULL;
-
-		/* an output function may have failed; then try without the row's values */
-		description.plain = !described;
-		if (described || ra_attempt(GetUserId(), describe, &description) == NULL)
-		{
-			if (keep_in_file(db, &description) || (db != NULL && keep(db, description.note)))
-			{
-				ra_wake_workers_of(RA_STREAM_BIT(refusal->stream_id));
-				return;
-			}
-		}
+		if (refusal->rs->fs.entities[e].counts != RA_COUNTS_STORED)
+			return true;
 	}
-	ra_screen_count(refusal->stream_id, RA_SCREEN_UNRECORDED);
+	return refusal->read;
 }
 
 static void
@@ -260,7 +277,7 @@ describe(void *arg)
 	const RaRefusal *refusal = description->refusal;
 	RaRuleSet  *rs = refusal->rs;
 	int			level = ra_settings_enter_scoring();
-	Note	   *note = palloc0(NOTE_MAX);
+	Note	   *note = memset(palloc(NOTE_MAX), 0, MAXALIGN(sizeof(Note)));
 	Jsonb	   *event = NULL;
 
 	note->size = MAXALIGN(sizeof(Note));
@@ -425,6 +442,7 @@ put(Note *note, Column column, Datum value)
 		if (size > NOTE_MAX - note->size)
 			return;
 		memcpy((char *) note + note->size, DatumGetPointer(value), size);
+		memset((char *) note + note->size + size, 0, MAXALIGN(size) - size);
 		value = note->size;
 		note->size += MAXALIGN(size);
 	}
@@ -464,7 +482,8 @@ keep(RaDatabase *db, Note *note)
 	{
 		int			b = take_block();
 
-		memcpy(notes->blocks[b].room, (char *) note + i * BLOCK_ROOM, BLOCK_ROOM);
+		memcpy(notes->blocks[b].room, (char *) note + i * BLOCK_ROOM,
+			   Min(BLOCK_ROOM, note->size - i * BLOCK_ROOM));
 		append(list, b);
 	}
 	if (fits)
@@ -614,6 +633,7 @@ ra_refused_write(void)
 	int			nblocks;
 	List	   *pending;
 	List	   *paths = NIL;
+	int64	   *ids;
 	bool		more_files;
 	ListCell   *lc;
 
@@ -674,22 +694,18 @@ ra_refused_write(void)
 	for (int b = 0; b < nblocks; b += blocks_of(llast(pending)))
 		pending = lappend(pending, copy + b * BLOCK_ROOM);
 	written = MemoryContextAlloc(written_cxt, (list_length(pending) + 1) * sizeof(RaRefusedEvent));
+	foreach(lc, tries == 1 ? pending : NIL)
+		keep_for_counting(lfirst(lc));
+	ids = tries <= MAX_TRIES && pending != NIL ? insert_notes(pending) : NULL;
 	foreach(lc, pending)
 	{
-		Note	   *note = lfirst(lc);
+		const Note *note = lfirst(lc);
+		int64		id = ids != NULL ? ids[foreach_current_index(lc)] : 0;
 
-		if (tries == 1)
-			keep_for_counting(note);
-		if (tries <= MAX_TRIES)
-		{
-			int64		id = insert_note(note);
-
-			if (id != 0 && !note->isnull[EVENT] && !note->isnull[EVENT_TIME])
-				copy_for_hook(note, id, written_cxt, &written[nwritten++]);
-		}
-		else
-			ra_screen_count(DatumGetInt32(note->values[STREAM_ID]),
-							RA_SCREEN_UNRECORDED);
+		if (ids == NULL)
+			ra_screen_count(DatumGetInt32(note->values[STREAM_ID]), RA_SCREEN_UNRECORDED);
+		else if (id != 0 && !note->isnull[EVENT] && !note->isnull[EVENT_TIME])
+			copy_for_hook(note, id, written_cxt, &written[nwritten++]);
 	}
 	MemoryContextSwitchTo(written_cxt);
 	paths = list_copy(paths);
@@ -822,30 +838,81 @@ copy_notes(const NoteList *list, int nblocks)
 	return copy;
 }
 
-/* Insert a note into refused_event and return its ID, or 0 if a trigger skipped the row */
-static int64
-insert_note(Note *note)
+/* Return a note's value of a column that is not NULL */
+static inline Datum
+value_of(const Note *note, Column column)
+{
+	return column < FIRST_TEXT ? note->values[column] :
+		PointerGetDatum((const char *) note + note->values[column]);
+}
+
+/*
+ * Insert notes into refused_event, and return their IDs; 0 if a trigger has skipped the row.  It is
+ * one statement, since preparing the table's indexes costs more than a row does.
+ */
+static int64 *
+insert_notes(const List *pending)
 {
 	static SPIPlanPtr plans[2];
-	SPIPlanPtr *plan = &plans[note->isnull[HITS]];
-	char		nulls[COLUMNS + 1] = "";
-	int64		id = 0;
-	bool		isnull;
+	int64	   *ids = palloc0(list_length(pending) * sizeof(int64));
+	Datum		arrays[COLUMNS];
+	int			ncolumns = HITS;
+	uint64		row = 0;
+	ListCell   *lc;
 
-	if (*plan == NULL)
-		*plan = prepare_insert(note->isnull[HITS] ? HITS : COLUMNS);
-	for (int c = 0; c < COLUMNS; c++)
-	{
-		nulls[c] = note->isnull[c] ? 'n' : ' ';
-		if (c >= FIRST_TEXT && !note->isnull[c])
-			note->values[c] = PointerGetDatum((char *) note + note->values[c]);
-	}
-	if (SPI_execute_plan(*plan, note->values, nulls, false, 0) != SPI_OK_INSERT_RETURNING)
+	foreach(lc, pending)
+		ncolumns = ((const Note *) lfirst(lc))->isnull[HITS] ? ncolumns : COLUMNS;
+	if (plans[ncolumns - HITS] == NULL)
+		plans[ncolumns - HITS] = prepare_insert(ncolumns);
+	for (int c = 0; c < ncolumns; c++)
+		arrays[c] = column_array(pending, c);
+	if (SPI_execute_plan(plans[ncolumns - HITS], arrays, NULL, false, 0) != SPI_OK_INSERT_RETURNING)
 		elog(ERROR, "could not write what was refused");
-	if (SPI_processed > 0)
-		id = DatumGetInt64(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	foreach(lc, pending)
+	{
+		Datum		values[2];
+		bool		nulls[2];
+
+		if (row == SPI_processed)
+			break;
+		heap_deform_tuple(SPI_tuptable->vals[row], SPI_tuptable->tupdesc, values, nulls);
+		if (SPI_processed < (uint64) list_length(pending) &&
+			values[1] != ((const Note *) lfirst(lc))->values[REFUSED_AT])
+			continue;
+		ids[foreach_current_index(lc)] = DatumGetInt64(values[0]);
+		row++;
+	}
 	SPI_freetuptable(SPI_tuptable);
-	return id;
+	return ids;
+}
+
+/* Return the type in which a column is passed.  There are no arrays of arrays. */
+static inline Oid
+passed_type(Column column)
+{
+	return column == RULES ? TEXTOID : columns[column].type;
+}
+
+/* Return an array of the notes' values of a column */
+static Datum
+column_array(const List *pending, Column column)
+{
+	ArrayBuildState *array = initArrayResult(passed_type(column), CurrentMemoryContext, false);
+	FmgrInfo	output;
+	ListCell   *lc;
+
+	fmgr_info(F_ARRAY_OUT, &output);
+	foreach(lc, pending)
+	{
+		const Note *note = lfirst(lc);
+		Datum		value = note->isnull[column] ? (Datum) 0 : value_of(note, column);
+
+		if (column == RULES && !note->isnull[column])
+			value = CStringGetTextDatum(OutputFunctionCall(&output, value));
+		(void) accumArrayResult(array, value, note->isnull[column], passed_type(column),
+								CurrentMemoryContext);
+	}
+	return makeArrayResult(array, CurrentMemoryContext);
 }
 
 /* Copy what ra_refused_written_hook needs, since the note is freed with the transaction */
@@ -856,11 +923,10 @@ copy_for_hook(const Note *note, int64 id, MemoryContext cxt, RaRefusedEvent *ref
 
 	refused->stream_id = DatumGetInt32(note->values[STREAM_ID]);
 	refused->refused_id = id;
-	refused->event = DatumGetJsonbPCopy(note->values[EVENT]);
+	refused->event = DatumGetJsonbPCopy(value_of(note, EVENT));
 	refused->read = note->read;
 	refused->text_max = note->text_max;
-	refused->whole = note->isnull[WHOLE] ? NULL :
-		DatumGetJsonbPCopy(PointerGetDatum((const char *) note + note->values[WHOLE]));
+	refused->whole = note->isnull[WHOLE] ? NULL : DatumGetJsonbPCopy(value_of(note, WHOLE));
 	MemoryContextSwitchTo(old);
 }
 
@@ -917,13 +983,14 @@ prepare_insert(int ncolumns)
 	initStringInfo(&params);
 	for (int c = 0; c < ncolumns; c++)
 	{
-		types[c] = columns[c].type;
+		types[c] = get_array_type(passed_type(c));
 		appendStringInfo(&names, "%s%s", c > 0 ? ", " : "", columns[c].name);
-		appendStringInfo(&params, "%s$%d", c > 0 ? ", " : "", c + 1);
+		appendStringInfo(&params, "%spg_catalog.unnest($%d)%s", c > 0 ? ", " : "", c + 1,
+						 c == RULES ? "::pg_catalog.text[]" : "");
 	}
-	plan = SPI_prepare(psprintf("INSERT INTO risk_alert.refused_event (%s) VALUES (%s)"
-								" RETURNING refused_id", names.data, params.data), ncolumns,
-					   types);
+	plan = SPI_prepare_cursor(psprintf("INSERT INTO risk_alert.refused_event (%s) SELECT %s"
+									   " RETURNING refused_id, refused_at", names.data, params.data),
+							  ncolumns, types, CURSOR_OPT_GENERIC_PLAN);
 	if (plan == NULL)
 		elog(ERROR, "could not prepare a statement: %s", SPI_result_code_string(SPI_result));
 	SPI_keepplan(plan);

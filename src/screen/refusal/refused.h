@@ -9,6 +9,8 @@
 
 #include "base/shmem_area.h"
 #include "features/define/feature.h"
+#include "utils/jsonb.h"
+
 #include "features/load/refused_rows.h"
 #include "rules/load/ruleset.h"
 #include "runtime/shmem.h"
@@ -37,8 +39,11 @@ typedef struct RaRefusal
 
 extern const RaShmemArea ra_refused_shmem;
 
-/* Hand a refusal to the worker.  It is recorded even if the transaction rolls back. */
-extern void ra_refused_note(const RaRefusal *refusal);
+/*
+ * Hand a refusal to the worker.  It is recorded even if the transaction rolls back.  Returns the
+ * result of ra_score_reasons(), or NULL if that is not at hand.
+ */
+extern Jsonb *ra_refused_note(const RaRefusal *refusal);
 
 /*
  * Redistribute pending refusals after streams were reassigned to workers; no worker may be running
