@@ -339,20 +339,34 @@ ra_cache_prefetch_entry(RaInstance instance, RaEntityHash hash)
 		__builtin_prefetch((char *) ra_cache_address(p) + at);
 }
 
+void
+ra_cache_note_miss(RaInstance instance, RaEntityHash hash, bool read)
+{
+	InstanceSlot *slot;
+
+	if (instance.serial == 0)
+		return;
+	slot = &cache->instances[instance.slot];
+	pg_atomic_fetch_add_u64(&slot->rebuilds, read);
+	addHyperLogLog(&(hyperLogLogState) {.registerWidth = SEEN_BITS, .hashesArr = slot->seen},
+				   murmurhash32((uint32) hash.h[1]));
+}
+
 bool
 ra_cache_put(RaInstance instance, RaEntityHash hash, const RaWindow *window, bool wide)
 {
-	if (instance.serial != 0)
-	{
-		InstanceSlot *slot = &cache->instances[instance.slot];
-		hyperLogLogState seen = {.registerWidth = SEEN_BITS, .hashesArr = slot->seen};
-
-		pg_atomic_fetch_add_u64(&slot->rebuilds, 1);
-		addHyperLogLog(&seen, murmurhash32((uint32) hash.h[1]));
-		if (!wide)
-			pg_atomic_write_u64(&slot->horizon, (uint64) ra_past_from(window));
-	}
+	ra_cache_note_miss(instance, hash, true);
+	if (instance.serial != 0 && !wide)
+		pg_atomic_write_u64(&cache->instances[instance.slot].horizon, (uint64) ra_past_from(window));
 	return ra_cache_replace(instance, hash, window, wide);
+}
+
+bool
+ra_cache_put_new(RaInstance instance, RaEntityHash hash, const RaWindow *window)
+{
+	ra_cache_note_miss(instance, hash, false);
+	pg_atomic_write_u64(&cache->instances[instance.slot].horizon, (uint64) window->complete_from);
+	return ra_cache_replace(instance, hash, window, false);
 }
 
 bool

@@ -129,7 +129,13 @@ extern void ra_cache_prefetch_entry(RaInstance instance, RaEntityHash hash);
  */
 extern bool ra_cache_put(RaInstance instance, RaEntityHash hash, const RaWindow *window, bool wide);
 
-/* The same for one that was not read from the table */
+/* The same for the first window of a new entity, in a live instance */
+extern bool ra_cache_put_new(RaInstance instance, RaEntityHash hash, const RaWindow *window);
+
+/* Count an entity that was not in the cache, for advice on its size; "read": the table was read */
+extern void ra_cache_note_miss(RaInstance instance, RaEntityHash hash, bool read);
+
+/* Like ra_cache_put(), for a window that was not read from the table */
 extern bool ra_cache_replace(RaInstance instance, RaEntityHash hash, const RaWindow *window,
 							 bool wide);
 

@@ -328,9 +328,12 @@ purpose_of(const RaBatchEvent *event, int entity)
 static bool
 should_load(const RaFeed *feed, int entity, RaEntityHash hash, Purpose purpose)
 {
-	if (purpose == SCREENED)
-		return feed->has_room || was_missed_before(feed->instances[entity], hash);
-	return purpose == SCORED || (purpose == UNREAD && is_frequent(hash));
+	if (purpose != SCREENED)
+		return purpose == SCORED || (purpose == UNREAD && is_frequent(hash));
+	if (feed->has_room || was_missed_before(feed->instances[entity], hash))
+		return true;
+	ra_cache_note_miss(feed->instances[entity], hash, true);
+	return false;
 }
 
 /* Remember a miss, for about as long as the default cache would keep the window */
@@ -629,7 +632,7 @@ begin_window(RaFeed *feed, int n, RaEntityHash hash, const RaEvent *event, Purpo
 		window = ra_window_append(ra_window_empty(&entity->spec,
 												  Max(since, ra_kept_from(entity, event->time))),
 								  &entity->spec, event);
-	cached = window != NULL && ra_cache_put(feed->instances[n], hash, window, false);
+	cached = window != NULL && ra_cache_put_new(feed->instances[n], hash, window);
 	if (window != NULL)
 		pfree(window);
 	feed->unsure[n] |= !cached;
