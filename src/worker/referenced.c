@@ -27,6 +27,7 @@
 #include "features/reference/query.h"
 #include "features/reference/table_index.h"
 #include "features/update/apply.h"
+#include "features/update/overlap.h"
 #include "rules/newrow/raised.h"
 #include "worker/referenced.h"
 
@@ -63,6 +64,10 @@ ra_referenced_mend(const RaRuleSet *rs, RaFeed *feed, Snapshot snapshot, RaSkipE
 
 		if (reference->in_windows == NULL)
 			continue;
+
+		/* the rows that this batch inserts get no events below, but their values change too */
+		if (feed->reference_changes != NIL)
+			ra_overlap_note_all(feed, snapshot);
 		if (reference->in_entity && misses_removal(feed, reference, ra_as_of(snapshot).next))
 			invalid |= 1U << i;
 		if (!mend_reference(rs, feed, reference, snapshot, skip))

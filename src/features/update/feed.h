@@ -48,9 +48,9 @@ typedef struct RaBatchEvent
 	RaEntityId *old_ids;		/* the same for "old" */
 	RaEntityId *lookups;		/* the entities that "row" looks up, by lookup */
 	RaValue   **measures;		/* values of "row", by entity; NULL if too large */
-	const bool *wanted;			/* by feature: NULL, or those that confirm its verdict ... */
-	const bool *compared;		/* ... by lookup: its values are compared with the screen's */
-	const char *reads;			/* ... and by entity: an RaReads */
+	const bool *wanted;			/* by feature: NULL, or those that confirm its verdict */
+	const bool *compared;		/* with "wanted", by lookup: is it compared with the screen's? */
+	const char *reads;			/* with "wanted", by entity: an RaReads */
 	Datum	   *features;		/* if computed in advance: values, then null flags */
 	struct RaKnownFeatures *shared; /* its features over shared entities, or NULL */
 } RaBatchEvent;
@@ -89,12 +89,14 @@ typedef struct RaCensus
 /* How far warm.c has come */
 typedef struct RaWarming
 {
-	uint64		instances;		/* sum of the serials of the instances that it loads */
+	uint64		instances;		/* ra_feed_generation() of what it loads */
 	RaLatestPosition position;
 	int			old_rows;		/* consecutive rows that were in no window */
 	bool		loaded;			/* it has gone on to the census */
 	RaCensus	census;
 	bool		done;
+	bool		repeated;		/* see ra_warm_again() */
+	TimestampTz ended_at;		/* if "done"; DT_NOEND after an error */
 } RaWarming;
 
 /* The windows that this process maintains for a stream, and the events to apply to them */
@@ -115,7 +117,7 @@ typedef struct RaFeed
 
 	/* for overlap.c */
 	bool		has_verdicts;	/* some event has had a verdict */
-	uint64		noted_instances;	/* sum of the serials for which changes are noted */
+	uint64		noted_instances;	/* ra_feed_generation() of the noted changes */
 	RaChanges	unnoted;		/* the changes that may concern any window */
 
 	/* Transactions before these may have been visible to a batch that processed ... */
@@ -152,6 +154,17 @@ typedef struct RaFeed
 	struct RaSourceWindows *sources;	/* NULL if no feature has a source */
 	struct RaPeers *peers;		/* peers.c; NULL until needed */
 } RaFeed;
+
+/* Return a number that changes whenever one of the feed's instances is replaced */
+static inline uint64
+ra_feed_generation(const RaFeed *feed)
+{
+	uint64		sum = 0;
+
+	for (int n = 0; n < feed->nentities; n++)
+		sum += feed->instances[n].serial;
+	return sum;
+}
 
 /* Identifies one of a stream's windows; used as a hash key */
 typedef struct RaWindowKey

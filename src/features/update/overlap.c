@@ -26,7 +26,7 @@ typedef struct Window
 	uint64		hash;			/* key: of the entity and its instance */
 	uint64		row;			/* key of the row that has changed it last */
 	RaChanges	all;
-	RaChanges	earlier;		/* those before that row's INSERT and its UPDATEs in that batch */
+	RaChanges	earlier;		/* the changes before that row's own events */
 	char		status;			/* for simplehash.h */
 } Window;
 
@@ -64,19 +64,24 @@ hash_window(const RaFeed *feed, int entity, RaEntityId id)
 
 
 void
+ra_overlap_note_all(RaFeed *feed, Snapshot snapshot)
+{
+	uint64		xmax = ra_as_of(snapshot).next;
+
+	feed->unnoted = (RaChanges) {xmax, xmax};
+}
+
+void
 ra_overlap_note(RaFeed *feed, Snapshot snapshot)
 {
 	uint64		xmax = ra_as_of(snapshot).next;
-	uint64		instances = 0;
-
-	for (int n = 0; n < feed->nentities; n++)
-		instances += feed->instances[n].serial;
+	uint64		instances = ra_feed_generation(feed);
 
 	/* new instances stand for a restart of the worker, and for changes that had no events */
-	if (instances != feed->noted_instances || feed->reference_changes != NIL)
-		feed->unnoted = (RaChanges) {xmax, xmax};
+	if (instances != feed->noted_instances)
+		ra_overlap_note_all(feed, snapshot);
 
-	/* a stream without a screen needs none of this; its next batch finds "other instances" */
+	/* without verdicts, noted_instances stays unset, so the first one finds all windows changed */
 	for (int e = 0; e < feed->nevents && !feed->has_verdicts; e++)
 		feed->has_verdicts = feed->events[e].verdict != NULL;
 	if (!feed->has_verdicts)

@@ -9,6 +9,9 @@
 
 #include "features/update/feed.h"
 
+/* Remember that this batch may change any window */
+extern void ra_overlap_note_all(RaFeed *feed, Snapshot snapshot);
+
 /* Remember which windows the batch's events change.  Call once their entities are identified. */
 extern void ra_overlap_note(RaFeed *feed, Snapshot snapshot);
 

@@ -116,9 +116,10 @@ is(sql(q{CREATE FUNCTION passes(card text) RETURNS bool LANGUAGE plpgsql AS $$
 	SELECT count(*) FILTER (WHERE passes('many' || i % 8 + 1 || '-' || i)) FROM generate_series(1, 2000, 7) i}),
 	0, '  and their cards stay at the limit');
 
-# Those rows have taken memory until the worker had them, which small batches fill again
+# Those rows have taken memory until the worker had them, which small batches fill again.
+# Each card pays twice, so that it is loaded however full the cache is.
 sql(join(';', map { "INSERT INTO plain (card, amount) SELECT 'more$_-' || i, 1 FROM generate_series(1, 100) i;
-	SELECT risk_alert.drain('1 min')" } 1 .. 60));
+	SELECT risk_alert.drain('1 min')" } map { ($_, $_) } 1 .. 50));
 my $is_read = sub { drain($node); scans(pay('plain', 'first', 1), pay('plain', $_[0], 1), 'plain_card') > 0 };
 sql(pay('plain', 'twice', 1));
 ok($is_read->('twice'), 'a full cache does not take a card at its first payment');
@@ -173,6 +174,25 @@ sql(pay('marked', 'moved', 600) . ';' . pay('marked', 'from', 600) . "; UPDATE m
 kill('CONT', $worker);
 is(alerted('raised') . alerted('moved'), '11', 'and a payment whose own amount or card has changed');
 $_->quit foreach $other, $long;
+
+sql(q{CREATE TABLE rates (currency text PRIMARY KEY, usd int);
+INSERT INTO rates VALUES ('EUR', 1), ('USD', 1);
+CREATE TABLE priced (id serial PRIMARY KEY, card text, currency text, amount int, at timestamptz DEFAULT now(), score int);
+CREATE INDEX ON priced (card, at);
+CREATE INDEX ON priced (currency);
+SELECT risk_alert.watch('priced', 'at', suppress => '0');
+SELECT risk_alert.create_reference('priced', 'fx', 'rates', 'fx.currency = event.currency');
+SELECT risk_alert.create_feature('priced', 'spent', 'card', 'sum(amount * fx.usd)', '1 day');
+SELECT risk_alert.create_rule('priced', 'much', 'spent > 1000', 60);
+SELECT risk_alert.add_screen('priced', 'score')});
+my $priced = 'INSERT INTO priced (card, currency, amount) VALUES';
+sql("$priced ('first', 'USD', 1); SELECT risk_alert.drain('1 min')") foreach 1 .. 3;
+$worker = stop_worker($node);
+sql("$priced ('rate', 'EUR', 400); $priced ('rate', 'USD', 400); UPDATE rates SET usd = 2 WHERE currency = 'EUR'");
+kill('CONT', $worker);
+drain($node);
+is(sql(q{SELECT count(*) FROM risk_alert.alerts WHERE stream = 'priced'}),
+	1, 'and a payment whose window has changed with a reference');
 
 
 # Ranges that are not nested are found in a B-tree.  Those from 100 to 200 overlap their neighbours.
