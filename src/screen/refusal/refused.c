@@ -190,7 +190,7 @@ blocks_of(const Note *note)
 	return (note->size + BLOCK_ROOM - 1) / BLOCK_ROOM;
 }
 
-static bool changes_windows(const RaRefusal *refusal);
+static bool retry_needs_worker(const RaRefusal *refusal);
 static void describe(void *arg);
 static RaAlertDraft *draft_alert(const Description *description, const Note *note);
 static bool keep_in_file(RaDatabase *db, const Description *description);
@@ -200,7 +200,7 @@ static void put(Note *note, Column column, Datum value);
 static void put_text(Note *note, Column column, const char *text);
 static void put_score(Note *note, const RaRefusal *refusal, bool plain);
 static void put_fired(Note *note, const RaRuleSet *rs, const RaScore *score);
-static bool keep(RaDatabase *db, Note *note);
+static bool keep(RaDatabase *db, Note *note, bool *is_long);
 static NoteList *find_list(const RaDatabase *db, int share);
 static void append(NoteList *list, int b);
 static void reclaim(void);
@@ -239,6 +239,7 @@ ra_refused_note(const RaRefusal *refusal)
 {
 	RaDatabase *db = ra_my_database();
 	Description description = {.refusal = refusal};
+	bool		is_long = false;
 	bool		described = notes != NULL && ra_attempt(GetUserId(), describe, &description) == NULL;
 
 	/* an output function may have failed; then try without the row's values */
@@ -247,9 +248,9 @@ ra_refused_note(const RaRefusal *refusal)
 		described = ra_attempt(GetUserId(), describe, &description) == NULL;
 
 	if (!described ||
-		!(keep_in_file(db, &description) || (db != NULL && keep(db, description.note))))
+		!(keep_in_file(db, &description) || (db != NULL && keep(db, description.note, &is_long))))
 		ra_screen_count(refusal->stream_id, RA_SCREEN_UNRECORDED);
-	else if (description.draft != NULL || changes_windows(refusal))
+	else if (description.draft != NULL || is_long || retry_needs_worker(refusal))
 		ra_wake_workers_of(RA_STREAM_BIT(refusal->stream_id));
 	else
 		ra_wake_workers_later(RA_STREAM_BIT(refusal->stream_id));
@@ -260,7 +261,7 @@ ra_refused_note(const RaRefusal *refusal)
 
 /* Does the next attempt depend on the worker, to count this one or to find its windows cached? */
 static bool
-changes_windows(const RaRefusal *refusal)
+retry_needs_worker(const RaRefusal *refusal)
 {
 	for (int e = 0; refusal->rs != NULL && e < refusal->rs->fs.nentities; e++)
 	{
@@ -457,9 +458,9 @@ put_text(Note *note, Column column, const char *text)
 		put(note, column, CStringGetTextDatum(text));
 }
 
-/* Append the note to its worker's list; false if there is no room */
+/* Append the note to its worker's list; false if there is no room.  A long list must not wait. */
 static bool
-keep(RaDatabase *db, Note *note)
+keep(RaDatabase *db, Note *note, bool *is_long)
 {
 	int			needed;
 	NoteList   *list;
@@ -474,6 +475,7 @@ keep(RaDatabase *db, Note *note)
 		note->size = note->values[WHOLE];
 		note->isnull[WHOLE] = true;
 	}
+	*is_long = list->nblocks > WHOLE_BLOCKS / 4;
 	needed = blocks_of(note);
 	if (list->nblocks + needed > notes->nfree)
 		reclaim();
@@ -877,7 +879,7 @@ insert_notes(const List *pending)
 			break;
 		heap_deform_tuple(SPI_tuptable->vals[row], SPI_tuptable->tupdesc, values, nulls);
 		if (SPI_processed < (uint64) list_length(pending) &&
-			values[1] != ((const Note *) lfirst(lc))->values[REFUSED_AT])
+			DatumGetTimestampTz(values[1]) != DatumGetTimestampTz(value_of(lfirst(lc), REFUSED_AT)))
 			continue;
 		ids[foreach_current_index(lc)] = DatumGetInt64(values[0]);
 		row++;

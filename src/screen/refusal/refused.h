@@ -7,10 +7,10 @@
 
 #include "postgres.h"
 
-#include "base/shmem_area.h"
-#include "features/define/feature.h"
 #include "utils/jsonb.h"
 
+#include "base/shmem_area.h"
+#include "features/define/feature.h"
 #include "features/load/refused_rows.h"
 #include "rules/load/ruleset.h"
 #include "runtime/shmem.h"
