@@ -184,7 +184,7 @@ is_certain(const RaScreening *statement, const RaScreen *screen)
 			return false;
 	}
 
-	/* we have yet to fill in its decision */
+	/* a row is not final if the rules read a column that the screen fills in */
 	return screen->question.later_too ? screen->question.marked == NULL :
 		!ra_screen_reads(screen->rel, fs, ra_marked_columns(screen));
 }

@@ -176,6 +176,7 @@ extern void ra_resume_init(MemoryContext cxt);
 
 /* The stream has such work (features/update/summary.h); has any? */
 extern void ra_resume_note(int32 stream_id);
+extern void ra_resume_note_cold(int32 stream_id);	/* it has work for ra_warm() */
 extern bool ra_resume_waiting(void);
 
 /* Is such work due that payments depend on? */

@@ -51,7 +51,7 @@ static TimestampTz next_turn;
 static uint64 known_generation; /* of the configuration whose large streams were noted */
 static uint32 known_syncs;		/* RaDatabase.syncs at that time */
 
-static void note_large_streams(void);
+static void note_streams(void);
 
 
 void
@@ -70,6 +70,16 @@ ra_resume_note(int32 stream_id)
 	MemoryContext old = MemoryContextSwitchTo(resume_cxt);
 
 	untended = list_append_unique_int(untended, stream_id);
+	MemoryContextSwitchTo(old);
+}
+
+void
+ra_resume_note_cold(int32 stream_id)
+{
+	MemoryContext old = MemoryContextSwitchTo(resume_cxt);
+
+	cold = list_append_unique_int(cold, stream_id);
+	ra_resume_note(stream_id);
 	MemoryContextSwitchTo(old);
 }
 
@@ -103,7 +113,7 @@ ra_resume_next(void)
 	}
 	if (known_generation != ra_config_generation ||
 		known_syncs != pg_atomic_read_u32(&ra_my_database()->syncs))
-		note_large_streams();
+		note_streams();
 	ra_warm_start_report(ra_my_share, any_large, unloaded == NIL);
 	if (untended == NIL)
 		return 0;
@@ -124,7 +134,7 @@ ra_resume_next(void)
  * loads their rule sets: adding a screen then changes the configuration's generation.
  */
 static void
-note_large_streams(void)
+note_streams(void)
 {
 	uint64		generation = ra_config_generation;
 	uint32		syncs = pg_atomic_read_u32(&ra_my_database()->syncs);
@@ -137,7 +147,7 @@ note_large_streams(void)
 					" WHERE t.tgrelid = c.oid"
 					" AND t.tgfoid = 'risk_alert.screen()'::regprocedure)) x (screened)"
 					" WHERE c.reltuples > 10000 OR screened", true, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not find the streams with large tables");
+		elog(ERROR, "could not find the streams to load");
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
 		HeapTuple	row = SPI_tuptable->vals[i];
@@ -153,8 +163,8 @@ note_large_streams(void)
 			continue;
 		caller = MemoryContextSwitchTo(resume_cxt);
 		unloaded = list_append_unique_int(unloaded, stream_id);
-		cold = list_append_unique_int(cold, stream_id);
 		MemoryContextSwitchTo(caller);
+		ra_resume_note_cold(stream_id);
 		next_turn = 0;
 	}
 	SPI_finish();

@@ -32,6 +32,7 @@
 #include "features/eval/trial.h"
 #include "features/update/overlap.h"
 #include "features/update/summary.h"
+#include "features/warm/warm.h"
 #include "rules/load/models.h"
 #include "rules/newrow/raised.h"
 #include "rules/score/guard.h"
@@ -184,6 +185,8 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_summaries_store(&stream->feed);
 	if (ra_summaries_untended(&stream->feed))
 		ra_resume_note(stream->stream_id);
+	if (ra_warm_again(&stream->feed))
+		ra_resume_note_cold(stream->stream_id);
 	return alerts + write_alerts();
 }
 

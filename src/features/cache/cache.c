@@ -184,7 +184,7 @@ init_area(void *memory, LWLockPadded *locks)
 		pg_atomic_init_u64(&slot->version, 0);
 		pg_atomic_init_u64(&slot->skips, 0);
 		pg_atomic_init_u64(&slot->uncached, PG_INT64_MAX);
-		pg_atomic_init_u32(&slot->counted, false);
+		pg_atomic_init_u32(&slot->counted, 0);
 		pg_atomic_init_u64(&slot->horizon, 0);
 		pg_atomic_init_u64(&slot->entities, 0);
 		pg_atomic_init_u64(&slot->wide, 0);
@@ -556,7 +556,7 @@ ra_cache_learn(RaInstance instance, RaEntityHash hash, const RaWindowSpec *spec,
 	return window != NULL;
 }
 
-/* The window may be wrong, so it does not tell when the entity's latest row was */
+/* Remove a window that may be wrong.  It does not tell when the entity's latest row was. */
 void
 ra_cache_drop(RaInstance instance, RaEntityHash hash)
 {

@@ -30,7 +30,7 @@ typedef struct InstanceSlot
 	pg_atomic_uint64 skips;
 	uint64		stamp;			/* see ra_cache_stamp() */
 	pg_atomic_uint64 uncached;	/* see ra_cache_note_uncached(); an int64 */
-	pg_atomic_uint32 counted;	/* that covers the rows from before the instance too */
+	pg_atomic_uint32 counted;	/* odd: a census is complete, and "uncached" is valid */
 
 	/* Keeps the read-mostly fields above and the counters below in different cache lines */
 	char		label[NAMEDATALEN * 2];

@@ -69,7 +69,7 @@ ra_cache_begin_instance(uint64 layout_hash, int32 stream_id, const char *label,
 		pg_atomic_write_u64(&slot->noted_elsewhere, noted_elsewhere);
 		pg_atomic_write_u64(&slot->version, 0);
 		slot->stamp = 0;
-		pg_atomic_write_u32(&slot->counted, false);
+		pg_atomic_write_u32(&slot->counted, 0);
 		pg_atomic_write_u64(&slot->uncached, PG_INT64_MAX);
 		pg_atomic_write_u64(&slot->horizon, 0);
 		pg_atomic_write_u64(&slot->hits, 0);
@@ -261,7 +261,8 @@ ra_cache_begin_census(RaInstance instance)
 	Assert(ra_cache_may_write(instance));
 	if (!ra_cache_instance_live(instance))
 		return;
-	(void) pg_atomic_exchange_u32(&ra_cache_shared->instances[instance.slot].counted, false);
+	if (pg_atomic_read_u32(&ra_cache_shared->instances[instance.slot].counted) % 2 == 1)
+		(void) pg_atomic_fetch_add_u32(&ra_cache_shared->instances[instance.slot].counted, 1);
 	(void) pg_atomic_exchange_u64(&ra_cache_shared->instances[instance.slot].uncached,
 								  (uint64) PG_INT64_MIN);
 }
@@ -288,26 +289,29 @@ ra_cache_end_census(RaInstance instance)
 {
 	Assert(ra_cache_may_write(instance));
 	if (ra_cache_instance_live(instance))
-		(void) pg_atomic_exchange_u32(&ra_cache_shared->instances[instance.slot].counted, true);
+		(void) pg_atomic_fetch_or_u32(&ra_cache_shared->instances[instance.slot].counted, 1);
 }
 
 int64
 ra_cache_latest_uncached(RaInstance instance)
 {
 	InstanceSlot *slot;
+	uint32		counted;
 	int64		latest;
 
 	if (instance.serial == 0)
 		return PG_INT64_MAX;
 	slot = &ra_cache_shared->instances[instance.slot];
-	if (!pg_atomic_read_u32(&slot->counted))
+	counted = pg_atomic_read_u32(&slot->counted);
+	if (counted % 2 == 0)
 		return PG_INT64_MAX;
 	pg_read_barrier();
 	latest = (int64) pg_atomic_read_u64(&slot->uncached);
 
-	/* last, since the slot may have passed to another instance */
+	/* meanwhile, another census may have begun, or the slot may have passed to another instance */
 	pg_read_barrier();
-	return ra_cache_instance_live(instance) ? latest : PG_INT64_MAX;
+	return pg_atomic_read_u32(&slot->counted) == counted && ra_cache_instance_live(instance) ?
+		latest : PG_INT64_MAX;
 }
 
 /* A window is noted before it is unlinked, so the time must be read after looking for the window */

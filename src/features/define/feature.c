@@ -261,7 +261,7 @@ ra_measure_row(RaFeatureSet *fs, RaEntity *entity, RaValue *values)
 
 /*
  * Do the work of ra_measure_row().  Unless "other" is NULL, it has the values of another version of
- * the row, which differs in the "changed" columns.  The result is then meaningless.
+ * the row, which differs in the "changed" columns.  The return value is then meaningless.
  */
 static inline bool
 measure_row(RaFeatureSet *fs, RaEntity *entity, RaValue *values, const RaValue *other,

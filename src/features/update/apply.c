@@ -69,8 +69,8 @@ static void apply_event(RaFeed *feed, int n, const RaBatchEvent *event);
 static void apply_arrival(RaFeed *feed, RaBatchEvent *event);
 static void apply_remove(RaFeed *feed, int n, RaEntityId id, const RaRow *row);
 static void apply_add(RaFeed *feed, int n, const RaBatchEvent *event, Purpose purpose);
-static bool begin_window(RaFeed *feed, int n, RaEntityHash hash, const RaEvent *event,
-						 Purpose purpose);
+static bool start_empty_window(RaFeed *feed, int n, RaEntityHash hash, const RaEvent *event,
+							   Purpose purpose);
 static void note_uncached(RaFeed *feed, int n);
 static void note_incomplete(RaFeed *feed, int n, const RaBatchEvent *event, bool folded,
 							int64 newest);
@@ -571,7 +571,7 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 			if (window && event.values == NULL)
 				window->complete_from = Max(window->complete_from, event.time);
 			ra_cache_unlock(instance, hash);
-			if (window == NULL && begin_window(feed, n, hash, &event, purpose))
+			if (window == NULL && start_empty_window(feed, n, hash, &event, purpose))
 				return;
 			if (incomplete && should_load(feed, n, hash, purpose))
 				note_incomplete(feed, n, added, false, newest);
@@ -618,7 +618,7 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
  * Returns false if the event is in no window.
  */
 static bool
-begin_window(RaFeed *feed, int n, RaEntityHash hash, const RaEvent *event, Purpose purpose)
+start_empty_window(RaFeed *feed, int n, RaEntityHash hash, const RaEvent *event, Purpose purpose)
 {
 	const RaEntity *entity = &feed->fs->entities[n];
 	int64		since = feed->unsure[n] ? PG_INT64_MAX : ra_cache_latest_uncached(feed->instances[n]);

@@ -37,7 +37,7 @@
 #define INDEX_FACTOR 8
 
 /* A step reads this many entries, or up to the end of a value of the index's first column ... */
-#define STEP_ENTRIES 2000
+#define STEP_ENTRIES 500
 
 /* ... but no more than this */
 #define MOST_ENTRIES 1000000
@@ -57,17 +57,29 @@ static void set_resume(RaCensus *census, Relation index, const Datum *value);
 
 
 bool
+ra_census_applies(const RaFeed *feed, int entity)
+{
+	return ra_can_preload(feed, entity) && feed->fs->entities[entity].counts == RA_COUNTS_STORED &&
+		!ra_is_spread(feed->fs);
+}
+
+void
+ra_census_reset(RaCensus *census)
+{
+	set_resume(census, NULL, NULL);
+	*census = (RaCensus) {0};
+}
+
+bool
 ra_census(RaFeed *feed, RaCensus *census, TimestampTz until)
 {
 	for (int step = 0; census->entity < feed->nentities &&
 		 (step == 0 || GetCurrentTimestamp() < until); step++)
 	{
-		const RaEntity *entity = &feed->fs->entities[census->entity];
 		RaInstance	instance = feed->instances[census->entity];
 		Progress	progress = GIVEN_UP;
 
-		if (ra_can_preload(feed, census->entity) && entity->counts == RA_COUNTS_STORED &&
-			!ra_is_spread(feed->fs) && ra_cache_has_room())
+		if (ra_census_applies(feed, census->entity) && ra_cache_has_room())
 		{
 			if (!OidIsValid(census->table))
 				ra_cache_begin_census(instance);

@@ -11,6 +11,12 @@
 
 #include "features/update/feed.h"
 
+/* Can this entity have a census at all? */
+extern bool ra_census_applies(const RaFeed *feed, int entity);
+
+/* Make the census begin anew */
+extern void ra_census_reset(RaCensus *census);
+
 /* Go on with a stream's census until about this time.  Returns true if there is more to do. */
 extern bool ra_census(RaFeed *feed, RaCensus *census, TimestampTz until);
 

@@ -10,6 +10,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "miscadmin.h"
 #include "storage/latch.h"
 #include "utils/memutils.h"
@@ -25,7 +26,10 @@
 /* The rest of a table or partition is skipped after this many consecutive old rows */
 #define OLD_ROWS 5000
 
-static void report_end(const RaFeed *feed, bool full);
+/* A census that has failed or has lost its result is repeated after this time */
+#define AGAIN_MS (10 * 60 * 1000)
+
+static void finish(RaFeed *feed, bool full);
 static bool note_windows(RaFeed *feed, const RaRow *row, int64 now);
 
 
@@ -34,26 +38,27 @@ ra_warm(RaFeed *feed, TimestampTz until)
 {
 	RaWarming  *warming = &feed->warming;
 	TimestampTz now = GetCurrentTimestamp();
-	uint64		instances = 0;
 	RaLatestRows *latest;
 	RaRow		row;
 	bool		full;
 	bool		done;
 
-	for (int n = 0; n < feed->nentities; n++)
-		instances += feed->instances[n].serial;
-	if (warming->instances != instances)
-		*warming = (RaWarming) {instances};
+	if (warming->instances != ra_feed_generation(feed))
+	{
+		ra_census_reset(&warming->census);
+		*warming = (RaWarming) {ra_feed_generation(feed)};
+	}
 	if (warming->done || !ra_warm_cache)
 		return false;
 
 	/* an error fails the batch too, so it must end the loading instead of being repeated */
 	warming->done = true;
+	warming->ended_at = DT_NOEND;
 	if (warming->loaded)
 	{
 		warming->done = !ra_census(feed, &warming->census, until);
 		if (warming->done)
-			report_end(feed, false);
+			finish(feed, false);
 		return !warming->done;
 	}
 	latest = ra_latest_begin(feed->fs, feed->snapshot);
@@ -78,14 +83,38 @@ ra_warm(RaFeed *feed, TimestampTz until)
 	warming->loaded = done;
 	warming->done = full;
 	if (full)
-		report_end(feed, true);
+		finish(feed, true);
 	return !full;
 }
 
-static void
-report_end(const RaFeed *feed, bool full)
+bool
+ra_warm_again(RaFeed *feed)
 {
-	ereport(LOG,
+	RaWarming  *warming = &feed->warming;
+	TimestampTz now = GetCurrentTransactionStartTimestamp();
+	bool		is_lost = false;
+
+	if (!warming->done || !TimestampDifferenceExceeds(warming->ended_at, now, AGAIN_MS) ||
+		!ra_cache_has_room())
+		return false;
+	warming->ended_at = now;
+	for (int n = 0; n < feed->nentities; n++)
+		is_lost |= ra_census_applies(feed, n) &&
+			ra_cache_latest_uncached(feed->instances[n]) == PG_INT64_MAX;
+	if (is_lost)
+	{
+		ra_census_reset(&warming->census);
+		warming->done = false;
+		warming->repeated = true;
+	}
+	return is_lost;
+}
+
+static void
+finish(RaFeed *feed, bool full)
+{
+	feed->warming.ended_at = GetCurrentTimestamp();
+	ereport(feed->warming.repeated ? DEBUG1 : LOG,
 			errmsg("finished loading the windows of stream \"%s\"", feed->fs->name),
 			full ? errdetail("They take as much of risk_alert.feature_memory as may be loaded in "
 							 "advance.") : 0);

@@ -15,4 +15,7 @@
  */
 extern bool ra_warm(RaFeed *feed, TimestampTz until);
 
+/* Call after a batch.  Returns true if ra_warm() has ended earlier, and now has more to do. */
+extern bool ra_warm_again(RaFeed *feed);
+
 #endif							/* RA_WARM_H */

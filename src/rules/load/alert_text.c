@@ -98,7 +98,7 @@ load_reason_part(void *arg)
 	getTypeOutputInfo(exprType(expr), &output, &varlena);
 	fmgr_info_cxt(output, &part->output, loader->rs->fs.cxt);
 
-	/* reasons are always written under fixed settings, so a payment that passes need not fix them */
+	/* the rule's needs for settings stay as they are, since reasons get their own when written */
 	part->computed = ra_compile_computed(loader, &loading->rule->expr, loading->owner, expr);
 }
 

@@ -200,6 +200,10 @@ is(payments(150, sub {
 }), '', 'workers end and begin');
 drain($node);
 
+# The last worker may have begun after those payments, with an empty cache
+payments(10);
+drain($node);
+payments(10);
 my $hits = $node->safe_psql('postgres', q{SELECT sum(hits) FROM risk_alert.stat_features WHERE stream = 'payments'});
 cmp_ok($hits, '>', 0, 'windows were read from memory');
 is($node->safe_psql('postgres', q{
