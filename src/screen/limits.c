@@ -34,6 +34,7 @@ typedef struct Passed
 	MemoryContext cxt;			/* the statement's, in which this lives */
 	MemoryContextCallback ended;
 	uint64		latest;			/* or 0 */
+	int32		exposed_stream; /* its stream, if other triggers run before it is stored; or 0 */
 	HTAB	   *earlier;		/* or NULL */
 	dlist_node	node;
 } Passed;
@@ -42,6 +43,7 @@ static dlist_head statements = DLIST_STATIC_INIT(statements);
 
 static Passed *find_passed(MemoryContext cxt);
 static void forget_passed(void *arg);
+static bool take_passed(Passed *passed, uint64 hash);
 
 /* Return the number of the entity whose windows a limit reads */
 static inline int
@@ -183,6 +185,7 @@ ra_limits_pass(const RaScreen *screen, HeapTuple tuple)
 		(void) hash_search(passed->earlier, &passed->latest, HASH_ENTER, NULL);
 	}
 	passed->latest = ra_screen_fingerprint_of(&rs->fs, &row, rs->limit_columns);
+	passed->exposed_stream = screen->partial && screen->decision != RA_DENY ? screen->stream_id : 0;
 }
 
 /* Return the passed rows of the statement that has this memory; create them if necessary */
@@ -216,19 +219,30 @@ bool
 ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row)
 {
 	uint64		hash = ra_screen_fingerprint_of(&rs->fs, row, rs->limit_columns);
+	bool		found = false;
 	dlist_iter	iter;
 
 	dlist_foreach(iter, &statements)
 	{
 		Passed	   *passed = dlist_container(Passed, node, iter.cur);
 
-		if (hash == passed->latest)
+		if (!found && take_passed(passed, hash))
+			found = true;
+		else if (passed->exposed_stream == rs->fs.stream_id)
 		{
+			/* a trigger of that row may have stored this one, and neither has counted the other */
 			passed->latest = 0;
-			return true;
 		}
-		if (passed->earlier != NULL && hash_search(passed->earlier, &hash, HASH_REMOVE, NULL))
-			return true;
 	}
-	return false;
+	return found;
+}
+
+/* Remove a hash from a statement's passed rows; false if it is not among them */
+static bool
+take_passed(Passed *passed, uint64 hash)
+{
+	if (hash != passed->latest)
+		return passed->earlier != NULL && hash_search(passed->earlier, &hash, HASH_REMOVE, NULL);
+	passed->latest = 0;
+	return true;
 }
