@@ -7,8 +7,9 @@
  * these counts are compared with the calls of the trigger.  If rows are missing, the stream's
  * windows are invalidated, and the worker records the gap for view protection (worker/outcomes.c).
  *
- * Nothing is compared while a stream is being restored, in logical replication or with Citus, where
- * rows arrive without triggers by design, nor if track_counts is off.
+ * Rows that a subscription writes without the trigger are history, and no gap.  They only invalidate
+ * the windows of a screened stream.  Nothing is compared while a stream is being restored or with
+ * Citus, where rows arrive without triggers by design, nor if track_counts is off.
  */
 #include "postgres.h"
 
@@ -135,7 +136,7 @@ ra_missed_xact(XactEvent event)
 		balances = NIL;
 		expects_conflicts = false;
 	}
-	else if (TransactionIdIsValid(GetTopTransactionIdIfAny()) && !IsLogicalWorker())
+	else if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 	{
 		add_statistics();
 		report_differences();
@@ -185,7 +186,7 @@ add_statistics(void)
 		if (!may_look && !has_trigger_in(table, ours))
 			continue;
 		stream_id = ra_capture_stream(table, &screened);
-		if (stream_id == 0)
+		if (stream_id == 0 || (IsLogicalWorker() && !screened))
 			continue;
 		balance = find_balance(stream_id);
 		balance->table = table;
@@ -216,7 +217,7 @@ report_differences(void)
 			ra_citus_installed() || ra_restores_stream(balance->stream_id, balance->table))
 			continue;
 		PushActiveSnapshot(GetTransactionSnapshot());
-		if (unscored > 0)
+		if (unscored > 0 && !IsLogicalWorker())
 			ra_missed_report(ra_root_table(balance->table), Max(balance->inserted - lost, 1));
 		else
 			ra_capture_truncate(ra_root_table(balance->table));

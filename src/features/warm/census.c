@@ -19,6 +19,7 @@
 #include "access/table.h"
 #include "catalog/pg_inherits.h"
 #include "miscadmin.h"
+#include "pgstat.h"
 #include "storage/lmgr.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
@@ -26,6 +27,7 @@
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
+#include "base/citus.h"
 #include "base/compat.h"
 #include "base/guc.h"
 #include "features/define/placement.h"
@@ -56,11 +58,12 @@ static void count_entry(RaFeed *feed, int n, Relation index, const AttrNumber *a
 static void set_resume(RaCensus *census, Relation index, const Datum *value);
 
 
+/* Rows that bypass the capture trigger would falsify it, so bypass/missed.c must be able to tell */
 bool
 ra_census_applies(const RaFeed *feed, int entity)
 {
 	return ra_can_preload(feed, entity) && feed->fs->entities[entity].counts == RA_COUNTS_STORED &&
-		!ra_is_spread(feed->fs);
+		!ra_is_spread(feed->fs) && pgstat_track_counts && !ra_citus_installed();
 }
 
 void

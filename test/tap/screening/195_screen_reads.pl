@@ -10,6 +10,8 @@ use Session;
 use Test::More;
 
 my $node = new_node('reads', conf => q{autovacuum = off
+wal_level = logical
+max_wal_senders = 4
 risk_alert.feature_memory = '2MB'
 risk_alert.window_check_interval = 0});
 
@@ -104,6 +106,30 @@ is(scans(pay('plain', 'first', 1), $rows, qw(plain_pkey plain_card)), '0|0', 'a 
 is(state_of("$rows, generate_series(1, 2)"), 'RA001', '  but counts them');
 is(state_of("INSERT INTO plain SELECT 1, 'dup', 600, at FROM plain WHERE id = 1 UNION ALL SELECT 0, 'dup', 600, now()
 	ON CONFLICT DO NOTHING"), '00000', '  unless ON CONFLICT has skipped them');
+
+sql(q{CREATE FUNCTION add_fee() RETURNS trigger LANGUAGE plpgsql AS $$
+	BEGIN INSERT INTO plain (card, amount) VALUES (NEW.card, 100); RETURN NEW; END $$;
+CREATE TRIGGER z_fee BEFORE INSERT ON plain FOR EACH ROW WHEN (NEW.amount > 100) EXECUTE FUNCTION add_fee()});
+is(state_of(pay('plain', 'fee', 901)), 'RA001', 'a payment counts the fee that a later trigger inserts');
+is(state_of(pay('plain', 'fee', 401) . ", ('fee', 400)"), 'RA001', '  also among several rows');
+is(state_of(pay('plain', 'fee', 400) . ", ('fee', 400)"), '00000', '  and passes if both fit');
+sql('DROP TRIGGER z_fee ON plain');
+
+# A subscription's rows pass no trigger
+sql("CREATE DATABASE origin");
+$node->safe_psql('origin', qq{CREATE TABLE plain ($columns);
+INSERT INTO plain VALUES (-1, 'copied', 600), (-2, 'other', 1);
+CREATE PUBLICATION plain FOR TABLE plain});
+$node->safe_psql('origin', "SELECT pg_create_logical_replication_slot('plain', 'pgoutput')");
+sql("CREATE SUBSCRIPTION plain CONNECTION '" . $node->connstr('origin') =~ s/'//gr . "' PUBLICATION plain WITH (create_slot = false)");
+wait_until($node, 'SELECT count(*) = 2 FROM plain WHERE id < 0');
+is(state_of(pay('plain', 'copied', 401)), 'RA001', 'rows that a subscription has copied count');
+state_of(pay('plain', 'copied', 1));
+drain($node);
+$node->safe_psql('origin', "INSERT INTO plain VALUES (-3, 'copied', 300)");
+wait_until($node, 'SELECT count(*) = 3 FROM plain WHERE id < 0');
+is(state_of(pay('plain', 'copied', 100)), 'RA001', '  and so do later ones');
+sql('DROP SUBSCRIPTION plain');
 
 
 # More cards than the cache holds
