@@ -44,8 +44,14 @@
 #define APPROVED_SHARE 0.95
 #define APPROVED_HALF_LIFE (4.0 * USECS_PER_HOUR)
 
-static bool reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event);
-static bool fires_later(RaStream *stream, const RaBatchEvent *event, int rule,
+/* A rule is tried again as of this many later events at most */
+#define MAX_LATER 17
+
+static int	find_later_times(const RaFeed *feed, const RaRule *rule, const RaBatchEvent *event,
+							 int64 *times);
+static bool reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event,
+						  int64 time);
+static bool fires_later(RaStream *stream, const RaBatchEvent *event, int r, int64 time,
 						RaFeatureResult *results);
 static void keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
 						  RaFeatureResult *results);
@@ -94,6 +100,7 @@ void
 ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
 {
 	RaRuleSet  *rs = stream->rs;
+	int64		times[MAX_LATER];
 
 	if (event->verdict->denied)
 		return;
@@ -103,17 +110,58 @@ ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *r
 		event->overtaken_at = Max(event->row.time, GetCurrentTimestamp());
 	for (int r = 0; r < rs->nrules; r++)
 	{
-		if (reaches_later(rs, &rs->rules[r], event) && fires_later(stream, event, r, results))
+		const RaRule *rule = &rs->rules[r];
+
+		if (!reaches_later(rs, rule, event, event->row.time))
+			continue;
+		for (int i = find_later_times(&stream->feed, rule, event, times); --i >= 0;)
 		{
-			keep_features(stream, event, rs->rules[r].features, results);
-			return;
+			if (reaches_later(rs, rule, event, times[i]) &&
+				fires_later(stream, event, r, times[i], results))
+			{
+				keep_features(stream, event, rule->features, results);
+				return;
+			}
 		}
 	}
 }
 
-/* Is this a denying rule on sums and counts, one of which has the event's row at the later time? */
+/*
+ * Find the times as of which a rule is tried again, and return their number.  The last is that of
+ * the latest event.  If the screen may have missed a payment, the row's next events come before it.
+ */
+static int
+find_later_times(const RaFeed *feed, const RaRule *rule, const RaBatchEvent *event, int64 *times)
+{
+	Bitmapset  *lookups = NULL;
+	int			n = 0;
+
+	for (int f = -1; !event->relinked && (f = bms_next_member(rule->features, f)) >= 0;)
+		lookups = bms_add_member(lookups, feed->fs->features[f].lookup);
+	for (int l = -1; (l = bms_next_member(lookups, l)) >= 0;)
+	{
+		RaInstance	instance = feed->instances[feed->fs->lookups[l].entity];
+		int			end = n + (MAX_LATER - 1) / bms_num_members(lookups);
+		int64		time = event->row.time;
+		const RaWindow *window;
+		bool		wide;
+
+		if (!event->lookups[l].present || (event->wanted != NULL && !event->compared[l]))
+			continue;
+		window = ra_cache_lock(instance, event->lookups[l].hash, RA_CACHE_PEEK, &wide);
+		for (uint32 i; window != NULL && n < end &&
+			 (i = ra_window_bound(window, time)) < window->count &&
+			 (time = ra_window_time(window, i)) < event->overtaken_at;)
+			times[n++] = time;
+		ra_cache_unlock(instance, event->lookups[l].hash);
+	}
+	times[n++] = event->overtaken_at;
+	return n;
+}
+
+/* Is this a denying rule on sums and counts, one of which has the event's row at this time? */
 static bool
-reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event)
+reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time)
 {
 	const RaFeatureSet *fs = &rs->fs;
 	bool		reaches = false;
@@ -130,14 +178,15 @@ reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event
 			return false;
 		effect = ra_effect(&fs->entities[e], event->measures[e], NULL);
 		reaches |= (effect.changed & ~effect.lowered & RA_MEASURE_BIT(feature->measure)) != 0 &&
-			feature->since < 0 && ra_feature_lower(feature, event->overtaken_at) < event->row.time;
+			feature->since < 0 && ra_feature_lower(feature, time) < event->row.time;
 	}
 	return reaches;
 }
 
-/* Compute a rule's features as of the event that has overtaken this one, and evaluate the rule */
+/* Compute a rule's features as of an event that has overtaken this one, and evaluate the rule */
 static bool
-fires_later(RaStream *stream, const RaBatchEvent *event, int r, RaFeatureResult *results)
+fires_later(RaStream *stream, const RaBatchEvent *event, int r, int64 time,
+			RaFeatureResult *results)
 {
 	RaRuleSet  *rs = stream->rs;
 	RaRule	   *rule = &rs->rules[r];
@@ -151,7 +200,7 @@ fires_later(RaStream *stream, const RaBatchEvent *event, int r, RaFeatureResult 
 		wanted[f] = wanted[rs->fs.features[f].answer] = true;
 
 	/* the observer belongs to no window, and sees the row at its own time like any other */
-	observer.row.time = event->overtaken_at;
+	observer.row.time = time;
 	observer.ids = palloc0(rs->fs.nentities * sizeof(RaEntityId));
 	observer.rescores = true;
 	observer.wanted = wanted;

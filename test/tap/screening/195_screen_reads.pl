@@ -199,6 +199,17 @@ sql(pay('marked', 'raised', 10) . "; UPDATE marked SET amount = 2000 WHERE card 
 sql(pay('marked', 'moved', 600) . ';' . pay('marked', 'from', 600) . "; UPDATE marked SET card = 'moved' WHERE card = 'from'");
 kill('CONT', $worker);
 is(alerted('raised') . alerted('moved'), '11', 'and a payment whose own amount or card has changed');
+
+sql(q{SELECT risk_alert.create_rule('marked', 'far_too_much', 'spent > 5000', 80);
+SELECT risk_alert.alter_rule('marked', 'much', condition => 'false')});
+drain($node);
+my $dated = q{INSERT INTO marked (card, amount, at) VALUES ('ahead', %d, now() + interval '%d hours')};
+sql(sprintf($dated, 1, 40));
+answer($other, 'BEGIN;' . sprintf($dated, 3000, 0));
+sql(sprintf($dated, 3000, 1) . ';' . sprintf($dated, -3000, 2));
+drain($node);
+answer($other, 'COMMIT');
+is(alerted('ahead'), 1, 'a refund, or a row that is dated ahead, does not hide what two payments exceed');
 $_->quit foreach $other, $long;
 
 sql(q{CREATE TABLE rates (currency text PRIMARY KEY, usd int);
