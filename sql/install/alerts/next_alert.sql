@@ -5,9 +5,10 @@
 -- nobody waits.  An alert that was taken since the query began is read again when it is locked, and
 -- then its assignee is seen.
 --
--- Overdue alerts come first, those of the worst severity before others, and of these the one that was due
--- first.  The order of the others is that of view open_alerts and of the index alert_worst.  An alert whose assignee was
--- dropped belongs to nobody.  Another node gets no alert whose id has no range, since the id means another alert there.
+-- Alerts with a waiting payment come first, by its deadline, since a missed one cannot be made up for.  Overdue alerts
+-- are next, those of the worst severity before others, and of these the one that was due first.  The order of the
+-- others is that of view open_alerts and of the index alert_worst.  An alert whose assignee was dropped belongs to
+-- nobody.  Another node gets no alert whose id has no range, since the id means another alert there.
 CREATE FUNCTION risk_alert_internal._next_alert(stream_name text, ticket bigint)
     RETURNS SETOF risk_alert.alerts
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 1
@@ -20,10 +21,21 @@ DECLARE
     worst risk_alert.alert;
     deadline risk_alert.alert_deadline;
 BEGIN
+    SELECT a.* INTO worst
+      FROM risk_alert.reviews r JOIN risk_alert.alert a USING (alert_id)
+     WHERE r.state = 'waiting' AND a.status <> 'resolved'
+       AND (a.assignee IS NULL
+            OR NOT EXISTS (SELECT FROM pg_catalog.pg_roles o WHERE o.oid = a.assignee))
+       AND (stream_name IS NULL OR a.stream = stream_name)
+       AND (NOT forwarded OR risk_alert_internal._range_of(a.alert_id) >= 0)
+     ORDER BY r.deadline
+     LIMIT 1
+       FOR NO KEY UPDATE OF a SKIP LOCKED;
     FOR deadline IN
         SELECT * FROM risk_alert.alert_deadline d
          ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], d.severity)
     LOOP
+        EXIT WHEN worst.alert_id IS NOT NULL;
         SELECT * INTO worst
           FROM risk_alert.alert a
          WHERE a.status <> 'resolved' AND a.severity = deadline.severity
@@ -35,25 +47,22 @@ BEGIN
          ORDER BY a.raised_at
          LIMIT 1
            FOR NO KEY UPDATE SKIP LOCKED;
-        IF FOUND THEN
-            PERFORM risk_alert_internal._give_alert(worst, analyst, caller);
-            RETURN QUERY SELECT * FROM risk_alert.alerts v WHERE v.alert_id = worst.alert_id;
-            RETURN;
-        END IF;
     END LOOP;
-    SELECT * INTO worst
-      FROM risk_alert.alert a
-     WHERE a.status <> 'resolved'
-       AND (a.assignee IS NULL
-            OR NOT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.oid = a.assignee))
-       AND (stream_name IS NULL OR a.stream = stream_name)
-       AND (NOT forwarded OR risk_alert_internal._range_of(a.alert_id) >= 0)
-     ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], a.severity),
-              a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END DESC,
-              a.magnitude DESC, a.raised_at, a.alert_id
-     LIMIT 1
-       FOR NO KEY UPDATE SKIP LOCKED;
-    IF FOUND THEN
+    IF worst.alert_id IS NULL THEN
+        SELECT * INTO worst
+          FROM risk_alert.alert a
+         WHERE a.status <> 'resolved'
+           AND (a.assignee IS NULL
+                OR NOT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.oid = a.assignee))
+           AND (stream_name IS NULL OR a.stream = stream_name)
+           AND (NOT forwarded OR risk_alert_internal._range_of(a.alert_id) >= 0)
+         ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], a.severity),
+                  a.score + CASE a.decision WHEN 'deny' THEN 200 WHEN 'review' THEN 0 ELSE -200 END DESC,
+                  a.magnitude DESC, a.raised_at, a.alert_id
+         LIMIT 1
+           FOR NO KEY UPDATE SKIP LOCKED;
+    END IF;
+    IF worst.alert_id IS NOT NULL THEN
         PERFORM risk_alert_internal._give_alert(worst, analyst, caller);
         RETURN QUERY SELECT * FROM risk_alert.alerts v WHERE v.alert_id = worst.alert_id;
     ELSIF stream_name IS NOT NULL THEN
@@ -78,6 +87,8 @@ AS $$
            AND (NOT for_other_node OR risk_alert_internal._range_of(a.alert_id) >= 0)
     )
     SELECT COALESCE(
+        (SELECT ARRAY[-1, extract(epoch FROM r.deadline)] FROM risk_alert.reviews r JOIN waiting USING (alert_id)
+          WHERE r.state = 'waiting' ORDER BY r.deadline LIMIT 1),
         (SELECT min(ARRAY[0, o.level, extract(epoch FROM o.raised_at)])
            FROM risk_alert.alert_deadline d,
                 LATERAL (SELECT * FROM waiting w WHERE w.severity = d.severity AND w.raised_at < now() - d.within
@@ -196,7 +207,7 @@ CREATE FUNCTION risk_alert.next_alert(stream text DEFAULT NULL, cluster bool DEF
     LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 1
     RETURN risk_alert_internal._next_item(stream, cluster);
 COMMENT ON FUNCTION risk_alert.next_alert(text, bool) IS
-    'assigns an unassigned alert to the caller and returns it: an overdue one first, otherwise the worst; returns no '
-    'row if there is none. It considers all nodes if `cluster` is true, only this one if false, and by default all '
-    'but those defined with CREATE SERVER';
+    'assigns an unassigned alert to the caller and returns it: first that of the waiting payment with the earliest '
+    'deadline, then an overdue one, otherwise the worst; returns no row if there is none. It considers all nodes if '
+    '`cluster` is true, only this one if false, and by default all but those defined with CREATE SERVER';
 REVOKE ALL ON FUNCTION risk_alert.next_alert(text, bool) FROM PUBLIC;
