@@ -67,7 +67,9 @@ INSERT INTO rv_main VALUES (4, 3, 200);
 BEGIN;
 SELECT deny_event('rv_main', '4');
 ROLLBACK;
+SET client_min_messages = error;
 SELECT snooze(alert_id, now() + interval '1 day', 'known') IS NOT NULL FROM reviews WHERE stream = 'rv_main' AND event_key = '4';
+RESET client_min_messages;
 INSERT INTO rv_main VALUES (5, 3, 200);
 SELECT event_key, state, alert_id IS NOT NULL FROM reviews WHERE stream = 'rv_main' AND state = 'waiting' ORDER BY 1;
 

@@ -98,6 +98,13 @@ BEGIN
     ELSIF NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.stream_id = a.stream_id) THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = pg_catalog.format('stream "%s" of alert %s is no longer watched', a.stream, a.alert_id);
+    ELSIF EXISTS (SELECT FROM risk_alert.alert_event e JOIN risk_alert.review r USING (stream_id, event_id, event_time, wait)
+                    JOIN risk_alert.stream_option o USING (stream_id)
+                   WHERE e.alert_id = a.alert_id AND o.review_within IS NOT NULL) THEN
+        RAISE WARNING 'alert % is not snoozed', a.alert_id
+            USING DETAIL = 'Its rules make payments wait for a verdict, and a snooze would not keep the next one from waiting.',
+                  HINT = format('Exempt the entity in the condition of rule "%s", for example with in_list().', a.lead_rule);
+        RETURN;
     END IF;
 
     -- Delete snoozes that have ended, but only once in a transaction: a second scan would pass all
