@@ -35,6 +35,16 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_state(regclass) IS 'internal: describes the screens of a table, for the audit log';
 
+-- A subtransaction has a later ID than its transaction, and a visible row is uncommitted only if it is our own.
+CREATE FUNCTION risk_alert_internal._is_own(xmin xid) RETURNS bool
+    LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN ahead < 2 ^ 31 THEN pg_xact_status((own + ahead)::text::xid8) = 'in progress' ELSE false END
+      FROM CAST(pg_current_xact_id()::text AS bigint) own, int8and($1::text::bigint - own, 4294967295) ahead
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_own(xid) IS 'internal: has the current transaction written a recent, visible row?';
+
 -- Called by src/screen/audit.c.  A screen that one statement drops and adds again is one line.
 CREATE FUNCTION risk_alert_internal._audit_screen(of_stream int, relation regclass, before text, actor oid) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -49,7 +59,7 @@ BEGIN
     END IF;
     DELETE FROM risk_alert.audit_entry e
      WHERE before = '' AND (e.kind, e.object, e.action) = ('screen', stream_name, 'dropped')
-       AND e.changed_at >= statement_timestamp() AND e.xmin = pg_current_xact_id()::xid;
+       AND e.changed_at >= statement_timestamp() AND risk_alert_internal._is_own(e.xmin);
     INSERT INTO risk_alert.audit_entry (changed_by, kind, object, action, detail)
         VALUES (pg_get_userbyid(actor), 'screen', stream_name,
                 CASE WHEN after = '' THEN 'dropped' WHEN before = '' AND NOT FOUND THEN 'added'
@@ -62,6 +72,9 @@ COMMENT ON FUNCTION risk_alert_internal._audit_screen(int, regclass, text, oid) 
 
 CREATE INDEX alert_change_audit ON risk_alert.alert_change (changed_by, changed_at, change_id) WHERE changed_by IS NOT NULL;
 COMMENT ON INDEX risk_alert.alert_change_audit IS 'pages through the audit log';
+CREATE INDEX alert_change_missed ON risk_alert.alert_change (changed_at)
+    WHERE changed_by IS NULL AND action IN ('approved', 'denied');
+COMMENT ON INDEX risk_alert.alert_change_missed IS 'finds the verdicts that deadlines have given';
 CREATE INDEX case_change_audit ON risk_alert.case_change (changed_by, changed_at, change_id);
 COMMENT ON INDEX risk_alert.case_change_audit IS 'pages through the audit log';
 CREATE INDEX list_entry_audit ON risk_alert.list_entry (added_by, added_at, list_id);
@@ -182,6 +195,11 @@ BEGIN
         ), line (at, role, kind) AS (
             SELECT k.at, k.role, k.kind, c.alert_id::text, c.action, COALESCE(c.outcome, c.assignee::text, 'event ' || c.event_key), c.note
               FROM latest k JOIN risk_alert.alert_change c ON c.change_id = k.id WHERE k.kind = 'alert'
+            UNION ALL
+            (SELECT c.changed_at, NULL, 'alert', c.alert_id::text, c.action, 'event ' || c.event_key, c.note
+               FROM risk_alert.alert_change c
+              WHERE c.changed_by IS NULL AND c.action IN ('approved', 'denied') AND c.changed_at < before AND of_role IS NULL
+              ORDER BY c.changed_at DESC FETCH FIRST (max_rows) ROWS WITH TIES)
             UNION ALL
             SELECT k.at, k.role, k.kind, c.case_id::text, c.action, c.detail, c.note
               FROM latest k JOIN risk_alert.case_change c ON c.change_id = k.id WHERE k.kind = 'case'

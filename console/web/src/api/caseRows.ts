@@ -45,5 +45,10 @@ export interface CaseRows {
   close_case: unknown;
   lift_hold: unknown;
   reopen_case: unknown;
-  audit_log: CaseChange & { kind: string; object: string; node: string | null };
+  audit_log: Omit<CaseChange, 'changed_by'> & {
+    changed_by: string | null;
+    kind: string;
+    object: string;
+    node: string | null;
+  };
 }

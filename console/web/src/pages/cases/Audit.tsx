@@ -104,7 +104,7 @@ export function AuditPage() {
               }
               columns={[
                 { title: 'Time', cell: (line) => <Time at={line.changed_at} seconds /> },
-                { title: 'Who', cell: (line) => line.changed_by },
+                { title: 'Who', cell: (line) => line.changed_by ?? 'the deadline' },
                 cluster && { title: 'Node', cell: (line) => line.node },
                 { title: 'Subject', cell: (line) => <Subject line={line} /> },
                 {
