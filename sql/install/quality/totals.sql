@@ -95,9 +95,12 @@ AS $$
                     WHERE (e.stream_id, e.event_id, e.event_time)
                           = (s.stream_id, risk_alert_internal._event_id(f.event_key), f.event_time)
                       AND a.decision <> 'approve' OFFSET 0)
+       AND NOT EXISTS (SELECT FROM risk_alert.review r
+                        WHERE (r.stream_id, r.event_id) = (s.stream_id, risk_alert_internal._event_id(f.event_key))
+                          AND r.state = 'approved' OFFSET 0)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alerted(text, jsonb) IS
-    'internal: those of the events that are part of an alert on this node';
+    'internal: those of the events that are part of an alert on this node, and were not approved in a review';
 
 CREATE FUNCTION risk_alert_internal._daily_frauds(stream text, from_time timestamptz, to_time timestamptz, label text,
                                                   amount text, caller_path text)
@@ -154,7 +157,7 @@ BEGIN ATOMIC
 END;
 COMMENT ON FUNCTION risk_alert.daily_frauds(text, timestamptz, timestamptz, text, text) IS
     'returns, by the day of the event time, the events, the frauds by the label, those of them that are part of an '
-    'alert, and the amounts caught and missed; `label` and `amount` default to the stream''s';
+    'alert and were not approved, and the amounts caught and missed; `label` and `amount` default to the stream''s';
 REVOKE ALL ON FUNCTION risk_alert.daily_frauds(text, timestamptz, timestamptz, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._resolutions(of_stream text, from_time timestamptz, to_time timestamptz)
