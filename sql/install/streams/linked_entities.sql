@@ -33,14 +33,18 @@ BEGIN
             SELECT (risk_alert_internal._entity_column(s.stream, btrim(n))).column_name, g.place::text
               FROM string_to_table(via, ',') WITH ORDINALITY g (names, place), string_to_table(g.names, '=') n
             UNION ALL
-            SELECT a.attname, regexp_replace(lower(COALESCE(
-                       (SELECT min(p.entity::text) FROM paired p WHERE p.lookup = a.attname AND p.entity <> p.lookup), a.attname)),
-                       roles, '')
-              FROM pg_attribute a JOIN pg_type t ON t.oid = risk_alert_internal._column_base_type(relation, a.attname)
+            SELECT a.attname, COALESCE('party ' || (s.parties ->> quote_ident(o.name)), regexp_replace(lower(o.name), roles, ''))
+              FROM pg_attribute a JOIN pg_type t ON t.oid = risk_alert_internal._column_base_type(relation, a.attname),
+                   jsonb_exists(COALESCE(s.parties, '{}'), quote_ident(a.attname)) is_party,
+                   LATERAL (SELECT COALESCE(     -- the column whose entities it holds
+                       CASE WHEN is_party THEN a.attname::text END,
+                       (SELECT min(p.entity::text) FROM paired p WHERE p.lookup = a.attname AND p.entity <> p.lookup),
+                       CASE WHEN a.attname::text ~* 'counter_?part' THEN s.entity[1] END, a.attname)) o (name)
              WHERE via IS NULL AND a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped AND s.key <> ARRAY[a.attname]
-               AND (t.typcategory IN ('S', 'I') OR t.typname IN ('int4', 'int8', 'uuid')) AND a.attname::text !~* describing
+               AND (is_party OR (t.typcategory IN ('S', 'I') OR t.typname IN ('int4', 'int8', 'uuid')) AND a.attname::text !~* describing)
                AND has_column_privilege(relation, a.attnum, 'SELECT')
-               AND (a.attname::text ~* linking OR regexp_replace(lower(a.attname), roles, '') = regexp_replace(lower(start), roles, '')
+               AND (is_party OR a.attname::text ~* linking
+                    OR regexp_replace(lower(a.attname), roles, '') = regexp_replace(lower(start), roles, '')
                     OR a.attname = ANY (s.entity)
                     OR EXISTS (SELECT FROM paired p WHERE a.attname IN (p.entity, p.lookup))
                     OR EXISTS (SELECT FROM pg_index i WHERE (i.indrelid, i.indkey[0]) = (relation, a.attnum) AND NOT i.indisunique))
