@@ -65,7 +65,7 @@ COMMIT;
 
 -- claim: an event that is scored again counts once, with its new amount, also if it moves to a new alert
 SELECT risk_alert.alter_stream('so', rescore => 'amount'), risk_alert.create_rule('so', 'huge', 'amount > 5000', 10),
-       risk_alert.create_rule('so', 'vast', 'amount > 9000', 30);
+       risk_alert.create_rule('so', 'vast', 'amount > 9000', 30, alert_on_refusal => false);
 INSERT INTO so (id, card, amount) VALUES (20, 20, 2000), (21, 20, 2000);
 SELECT risk_alert.drain();
 UPDATE so SET amount = 6000 WHERE id = 21;

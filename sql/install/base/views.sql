@@ -617,7 +617,7 @@ CREATE VIEW risk_alert.refused_events AS
                       COALESCE(pg_catalog.jsonb_hash_extended(r.event, 0) | (1::bigint << 63), -1)))
            AS alert_id
       FROM risk_alert.refused_event r;
-COMMENT ON COLUMN risk_alert.refused_events.alert_id IS 'its alert, if a rule with `alert_on_refusal` has fired';
+COMMENT ON COLUMN risk_alert.refused_events.alert_id IS 'its alert, if it has raised one';
 COMMENT ON VIEW risk_alert.refused_events IS
     'rows that screening has refused with an error or skipped; each attempt is a separate row';
 COMMENT ON COLUMN risk_alert.refused_events.refused_id IS 'identifier of the attempt';

@@ -1115,6 +1115,7 @@ load_rule(void *arg)
 			(loader->stored.needs_role && contain_mutable_functions(condition));
 		draft->rule.alert_on_refusal = row->alerts_by_default ?
 			ra_reads_sanctions(&rs->fs, condition) : row->alert_on_refusal;
+		draft->rule.refuses_quietly = !row->alerts_by_default && !row->alert_on_refusal;
 		draft->rule.shown_names = ra_readable_names(&rs->fs, by_name, draft->reason_owner);
 
 		/* analysts must still see the names after the rule's owner has left */

@@ -94,6 +94,7 @@ typedef struct RaRule
 	int			priority;
 	bool		at_least;		/* it overrides no stricter decision */
 	bool		alert_on_refusal;
+	bool		refuses_quietly;	/* alert_on_refusal was set to false */
 	bool		is_limit;
 	RaLimit		limit;
 	bool		idle;			/* a screen leaves it out for the row at hand; see raised.c */

@@ -192,6 +192,7 @@ blocks_of(const Note *note)
 
 static bool retry_needs_worker(const RaRefusal *refusal);
 static void describe(void *arg);
+static bool is_refused_by_sum(const RaRuleSet *rs, const RaScore *score);
 static RaAlertDraft *draft_alert(const Description *description, const Note *note);
 static bool keep_in_file(RaDatabase *db, const Description *description);
 static List *raise_spooled(RaDatabase *db, List **paths);
@@ -322,13 +323,28 @@ describe(void *arg)
 	description->note = note;
 }
 
-/* Return the alert of a held payment, or of a refusal for which a rule with alert_on_refusal has fired */
+/* Is a row refused only because points add up, and has none of its rules ruled out an alert? */
+static bool
+is_refused_by_sum(const RaRuleSet *rs, const RaScore *score)
+{
+	for (int i = 0; i < score->nfired; i++)
+	{
+		const RaRule *rule = &rs->rules[score->fired[i]];
+
+		if (ra_rule_denies(rs, rule) || rule->refuses_quietly)
+			return false;
+	}
+	return score->decision == RA_DENY;
+}
+
+/* Return the alert of a refusal, if the row is held, is refused by a sum, or a rule asks for one */
 static RaAlertDraft *
 draft_alert(const Description *description, const Note *note)
 {
 	const RaRefusal *refusal = description->refusal;
 	const RaScore *score = refusal->score;
-	bool		wanted = refusal->held;
+	bool		wanted = refusal->held ||
+		(score != NULL && score->lead >= 0 && is_refused_by_sum(refusal->rs, score));
 	RaScore		stopped;
 	RaRow		row;
 	RaAlertDraft *draft;
