@@ -19,7 +19,8 @@ SELECT risk_alert.create_feature('payments', 'refunded_30d', 'merchant', 'sum(am
                                  source => 'refunds');
 
 SELECT risk_alert.install_pack('payments', 'card_payments', backtest => '0');
-SELECT risk_alert.alter_rule(stream, rule, status => 'active') FROM risk_alert.rules;
+SELECT risk_alert.alter_rule(stream, rule, status => 'active', points => 10 * array_position('{low,medium,high}', severity))
+  FROM risk_alert.rules;
 
 SELECT risk_alert.create_rule('payments', name, condition, points => 5, decision => decision)
   FROM (VALUES ('daily_limit', 'spent_24h > holder.daily_limit', 'deny'),
