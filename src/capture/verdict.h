@@ -15,7 +15,8 @@ typedef enum RaVerdictAlert
 	RA_VERDICT_FOLDED,			/* deduplicated into an open alert */
 	RA_VERDICT_SNOOZED,			/* its rules are snoozed for the entity */
 	RA_VERDICT_DEFERRED,		/* the worker is to write it */
-	RA_VERDICT_APPROVED			/* an earlier attempt has had the alert, and was approved */
+	RA_VERDICT_APPROVED,		/* an earlier attempt has had the alert, and was approved */
+	RA_VERDICT_PASSED			/* an earlier attempt was refused, and has been given a pass */
 } RaVerdictAlert;
 
 typedef struct RaVerdict

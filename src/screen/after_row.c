@@ -633,8 +633,8 @@ judge_insert(const Change *change, const RaDecided *decided)
 	static bool writing = false;
 	Alert		alert = {decided->draft};
 
-	if (decided->approved)
-		alert.verdict.alert = RA_VERDICT_APPROVED;
+	if (decided->excuse != RA_VERDICT_NONE)
+		alert.verdict.alert = decided->excuse;
 	else if (decided->draft != NULL)
 		alert.verdict.alert = ra_alert_snoozed(decided->draft) ? RA_VERDICT_SNOOZED :
 			RA_VERDICT_DEFERRED;

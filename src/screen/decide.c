@@ -539,7 +539,7 @@ ra_screen_decided(RaScreen *screen)
 	decided->fingerprint = ra_screen_fingerprint(&screen->rs->fs, &screen->row);
 	decided->reserved = screen->answer.shared.reserved;
 	decided->denied = screen->decision == RA_DENY;
-	decided->approved = screen->approved;
+	decided->excuse = screen->excuse;
 	decided->basis = NULL;
 
 	/* all changes of the rules in one transaction get the same version */
@@ -588,7 +588,7 @@ rules_alert(const RaScore *score)
 static bool
 needs_alert(const RaScreen *screen)
 {
-	return (rules_alert(&screen->score) && !screen->approved) ||
+	return (rules_alert(&screen->score) && screen->excuse == RA_VERDICT_NONE) ||
 		(screen->decision == RA_REVIEW && ra_screen_owes_alert(screen));
 }
 

@@ -121,6 +121,16 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 		transition->new_terms = ra_review_has_other_parties(screen->rs, &rows[1], old) ||
 			(screen->rs->lifecycle.joins_amount &&
 			 !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_APPROVE));
+
+	/* a block also stops the payout of a row that was approved before it */
+	if (transition->action == RA_PAY && !transition->new_terms && !transition->forced &&
+		screen->rs->lifecycle.blockable != NIL)
+	{
+		int			level = ra_ruleset_settings(screen->rs);
+
+		transition->new_terms = ra_has_blocked_party(screen->rs, &rows[1]);
+		ra_settings_leave(level);
+	}
 	if (ra_is_judged(transition) &&
 		!(hold == RA_DENY && ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_DENY)))
 		return true;

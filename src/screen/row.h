@@ -12,6 +12,7 @@
 #include "utils/relcache.h"
 
 #include "alerts/alert.h"
+#include "capture/verdict.h"
 #include "features/define/feature.h"
 #include "rules/load/ruleset.h"
 
@@ -76,7 +77,7 @@ typedef struct RaDecided
 	uint64		fingerprint;	/* of the row that was scored */
 	bool		reserved;		/* see RaVerdict */
 	bool		denied;			/* likewise */
-	bool		approved;		/* see RaScreen */
+	RaVerdictAlert excuse;		/* see RaScreen */
 	const struct RaBasis *basis;	/* likewise */
 	int			nfired;
 	int32		fired[FLEXIBLE_ARRAY_MEMBER];	/* rules, by rule_id */

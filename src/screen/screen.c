@@ -54,6 +54,7 @@
 #include "screen/mark.h"
 #include "screen/payment.h"
 #include "screen/refusal/outcome.h"
+#include "screen/refusal/passes.h"
 #include "screen/refusal/review.h"
 #include "screen/reserve.h"
 #include "screen/result.h"
@@ -169,6 +170,8 @@ ra_screen(PG_FUNCTION_ARGS)
 		decide(&row);
 	if ((row.kind == ROW_NEW || row.kind == ROW_CHANGED) && row.screen.has_lifecycle)
 		ra_payment_conclude(&row.screen, call->tg_trigger);
+	if (row.kind == ROW_NEW || (row.kind == ROW_CHANGED && row.screen.has_lifecycle))
+		ra_apply_pass(&row.screen);
 
 	/* only a verdict releases a payment that waits for one */
 	if (row.kind == ROW_CHANGED && row.screen.decision < RA_REVIEW &&

@@ -71,7 +71,7 @@ typedef struct RaScreen
 	bool		unguarded;		/* concurrent rows may have been missed */
 	bool		scored;			/* "score" is valid, but may be partial */
 	RaDecision	decision;
-	bool		approved;		/* it passes because an earlier attempt was approved */
+	RaVerdictAlert excuse;		/* RA_VERDICT_APPROVED or _PASSED if it passes despite its score */
 	bool		held;			/* it needs a review, and cannot wait in its row */
 	char	   *review_key;		/* the key of the earlier attempt whose review decides, or NULL */
 	Jsonb	   *logged_reasons; /* see ra_refused_note() */

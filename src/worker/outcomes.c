@@ -254,7 +254,8 @@ ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *sc
 
 	counts->scored++;
 	counts->passed += score != NULL && score->decision == RA_DENY && event->verdict != NULL &&
-		!event->verdict->denied && !event->verdict->confirms && !event->relinked;
+		!event->verdict->denied && !event->verdict->confirms && !event->relinked &&
+		event->verdict->alert != RA_VERDICT_PASSED;
 	counts->weight++;
 	counts->approved += is_approved_by_rule(rs, event, score);
 

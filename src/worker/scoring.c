@@ -35,6 +35,7 @@
 #include "features/warm/warm.h"
 #include "rules/load/models.h"
 #include "rules/newrow/raised.h"
+#include "rules/score/decision.h"
 #include "rules/score/guard.h"
 #include "rules/score/lifecycle.h"
 #include "worker/batch.h"
@@ -257,6 +258,7 @@ take_screened_alerts(RaStream *stream)
 		{
 			case RA_VERDICT_NONE:
 			case RA_VERDICT_APPROVED:
+			case RA_VERDICT_PASSED:
 				break;
 			case RA_VERDICT_RAISED:
 				stream->batch.alerts++;
@@ -394,6 +396,8 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 		return;
 	if (event->verdict != NULL && event->verdict->alert == RA_VERDICT_APPROVED &&
 		score->decision != RA_DENY)
+		return;
+	if (event->verdict != NULL && event->verdict->alert == RA_VERDICT_PASSED && !ra_is_binding(rs, score))
 		return;
 	if (event->verdict != NULL && !event->verdict->rescore)
 		may_be_higher = compare_with_screen(rs, event->verdict, score);

@@ -71,8 +71,106 @@ SELECT string_agg(entity || '=' || value, ' ' ORDER BY step) FROM linked_entitie
 SELECT FROM alter_stream('dk_moves', parties => '{"giver": "account", "taker": "account"}');
 SELECT string_agg(entity || '=' || value, ' ' ORDER BY step) FROM linked_entities('dk_moves', 'giver', 'a');
 
+-- claim: the evidence of an alert has the accounts that payments link to its own
+INSERT INTO dk_moves (giver, taker, amount) VALUES ('ring-1', 'ring-2', 1), ('ring-2', 'ring-3', 1), ('ring-3', 'ring-4', 1), ('ring-4', 'ring-1', 600);
+SELECT drain();
+BEGIN;
+SELECT ARRAY(SELECT DISTINCT (regexp_matches(e, 'ring-.', 'g'))[1] ORDER BY 1)
+  FROM alerts a, open_case(ARRAY[a.alert_id]) c, case_evidence(c) e WHERE a.entity = 'giver=ring-4';
+ROLLBACK;
+
+CREATE ROLE dk_ann LOGIN IN ROLE risk_alert_analyst;
+CREATE ROLE dk_bob LOGIN IN ROLE risk_alert_analyst;
+CREATE TABLE dk_pay (id int PRIMARY KEY, card int, amount numeric, currency text DEFAULT 'EUR', chargeback bool NOT NULL DEFAULT false,
+                     decision text, at timestamptz NOT NULL DEFAULT clock_timestamp());
+GRANT USAGE ON SCHEMA desk TO dk_ann, dk_bob;
+GRANT SELECT ON dk_pay TO dk_ann, dk_bob;
 SET client_min_messages = error;
-SELECT FROM unnest('{dk_cards,dk_wires,dk_moves}'::text[]) s, unwatch(s);
+SELECT FROM watch('dk_pay', 'at', name => 'dk_pay', entity => 'card', amount => 'amount', label => 'chargeback') s,
+       create_rule(s, 'large', 'amount > 500', decision => 'review', points => 0) r,
+       create_rule(s, 'huge', 'amount > 5000', decision => 'deny', points => 0) h,
+       add_screen(s, decision_column => 'decision') a, alter_stream(s, review_within => '1 hour') w;
+RESET client_min_messages;
+INSERT INTO dk_pay (id, card, amount) VALUES (1, 1, 600);
+INSERT INTO dk_pay (id, card, amount) VALUES (2, 2, 700);
+INSERT INTO dk_pay (id, card, amount) VALUES (3, 3, 800);
+INSERT INTO dk_pay (id, card, amount) VALUES (4, 3, 900);
+SELECT drain();
+
+-- claim: two analysts get different payments, and a skipped one goes to the other analyst but does not come back
+SET SESSION AUTHORIZATION dk_ann;
+SELECT event_key, claimed_by FROM next_review('dk_pay');
+SET SESSION AUTHORIZATION dk_bob;
+SELECT event_key FROM next_review('dk_pay');
+SELECT claim_review('dk_pay', '1');
+SELECT settle_review('dk_pay', '1', 'approve');
+SELECT skip_review('dk_pay', '2');
+SELECT event_key FROM next_review('dk_pay');
+SET SESSION AUTHORIZATION dk_ann;
+SELECT settle_review('dk_pay', '1', 'approve');
+SELECT event_key FROM next_review('dk_pay');
+
+-- claim: a verdict resolves the alert once nothing else in it waits
+SELECT settle_review('dk_pay', '2', 'deny'), settle_review('dk_pay', '2', 'deny');
+SET SESSION AUTHORIZATION dk_bob;
+SELECT settle_review('dk_pay', '3', 'approve');
+SELECT entity, status, outcome FROM alerts WHERE stream = 'dk_pay' ORDER BY 1;
+SELECT settle_review('dk_pay', '4', 'deny');
+SELECT outcome FROM alerts WHERE (stream, entity) = ('dk_pay', 'card=3');
+SELECT analyst, approved, denied FROM analyst_activity('dk_pay') ORDER BY 1;
+
+-- claim: a claim lapses, and the payment of a party that was blocked meanwhile cannot be approved
+RESET SESSION AUTHORIZATION;
+INSERT INTO dk_pay (id, card, amount) VALUES (5, 5, 550);
+SELECT drain();
+UPDATE review SET claimed_by = 'dk_ann', claimed_at = now() - interval '16 minutes' WHERE event_key = '5';
+SET SESSION AUTHORIZATION dk_bob;
+SELECT event_key FROM next_review('dk_pay');
+BEGIN;
+SELECT block_party('card', 5, note => 'stolen') WHERE set_config('client_min_messages', 'error', true) <> '';
+SELECT settle_review('dk_pay', '5', 'approve');
+ROLLBACK;
+RESET SESSION AUTHORIZATION;
+
+-- claim: figures are summed from the fates, and currencies stay apart.  Lost are 600 and USD 40, stopped 700 + 900 + 9000.
+-- Cards 5 and 8 are the honest customers.
+UPDATE review SET deadline = now(), due_at = now() WHERE event_key = '5';
+INSERT INTO dk_pay (id, card, amount, currency) VALUES (6, 6, 40, 'USD'), (7, 7, 9000, 'EUR'), (8, 8, 6000, 'EUR'), (9, 8, 6000, 'EUR'), (10, 9, 10, 'EUR');
+UPDATE dk_pay SET chargeback = true WHERE id IN (1, 6, 7);
+DO $$ BEGIN
+    FOR i IN 1 .. 600 LOOP
+        EXIT WHEN (SELECT state FROM reviews WHERE (stream, event_key) = ('dk_pay', '5')) <> 'waiting';
+        PERFORM pg_sleep(0.1);
+    END LOOP;
+END $$;
+SET SESSION AUTHORIZATION dk_ann;
+SELECT event_key, fate, is_fraud, reviewed_by, timed_out FROM payment_fates('dk_pay') ORDER BY event_time;
+\x on
+SELECT * FROM figures('dk_pay');
+\x off
+SELECT count(*), sum(payments) FILTER (WHERE day IS NOT NULL) FROM figures('dk_pay', '2000-01-01', '2000-02-01', by_day => true);
+SELECT substring(r, 'Money lost</td><td class="r">(.*?)</td>'), r LIKE '%dk_bob</td><td class="r">1</td><td class="r">1<%' FROM report('dk_pay') r;
+
+-- claim: under approval an action waits for a second person, and a note does not
+RESET SESSION AUTHORIZATION;
+SELECT current_database() AS db \gset
+ALTER DATABASE :"db" SET risk_alert.require_approval = on;
+SET SESSION AUTHORIZATION dk_ann;
+SET client_min_messages = error;
+SELECT block_party('card', 20, note => 'stolen'), trust_party('card', 21, note => 'known'), add_party_note('card', 20, 'called');
+SELECT is_blocked('card', 20);
+SELECT approve_action(action_id) FROM party_actions WHERE action = 'block';
+SET SESSION AUTHORIZATION dk_bob;
+SELECT approve_action(action_id), approve_action(action_id) FROM party_actions WHERE action = 'block';
+SELECT reject_action(action_id) FROM party_actions WHERE action = 'trust';
+SELECT is_blocked('card', 20), is_trusted('card', 21);
+SELECT action, state, decided_by FROM party_actions ORDER BY made_at;
+RESET SESSION AUTHORIZATION;
+ALTER DATABASE :"db" RESET risk_alert.require_approval;
+
+SELECT FROM unnest('{dk_cards,dk_wires,dk_moves,dk_pay}'::text[]) s, unwatch(s);
+DELETE FROM party_action;
 DELETE FROM alert WHERE stream LIKE 'dk\_%';
 DELETE FROM refused_event WHERE stream = 'dk_moves';
 DROP SCHEMA desk CASCADE;
+DROP ROLE dk_ann, dk_bob;

@@ -11,7 +11,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('cleaned', 'alert: event_key entity reasons features hits pairs; alert_change: note event_key;
         clearance: name entity event_key reason withdrawn_for list entry listed_name;
         alert_event: event_key event_id pairs; failed_evaluation: event_key event_id message;
-        case_file: title entity external_id; case_change: note;
+        case_file: title entity external_id; case_change: note; case_subject: value; party_action: parts terms note;
         global_lost: note; list_change: value; list_entry: value note; list_past: value note;
         proposal: note reason; refused_event: event_key entity reasons features event error hits;
         rule: suspended_for; rule_stat: last_error; snooze: entity reason; stream_stat: last_skip;
@@ -36,7 +36,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('exempt: errors that are kept only while work waits', 'queue_lane: reason; review: obstacle error'),
     ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;
         alert: stream lead_rule rules first_rules; alert_count: stream rule; alert_event: rules;
-        case_file: stream; case_alert: node; case_change: detail;
+        case_file: stream; case_alert: node; case_change: detail; case_subject: name; party_action: action stream subject;
         erasure: stream; list: name; list_epoch: name; list_past: list added_by removed_by;
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;
         rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name;

@@ -160,6 +160,19 @@ COMMENT ON FUNCTION risk_alert.assign(bigint, text) IS
     'assigns an alert to a member of risk_alert_analyst for investigation';
 REVOKE ALL ON FUNCTION risk_alert.assign(bigint, text) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert_internal._release_alert(a risk_alert.alert, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    UPDATE risk_alert.alert SET status = 'open', assignee = NULL WHERE alert_id = a.alert_id;
+    INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, old_status, new_status)
+        VALUES (a.alert_id, pg_catalog.pg_get_userbyid(caller), 'unassigned', a.status, 'open');
+    PERFORM risk_alert_internal._announce_change(ARRAY[a.alert_id], 'unassigned', caller);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._release_alert(risk_alert.alert, regrole) IS 'internal: takes a locked alert from its assignee';
+
 CREATE FUNCTION risk_alert_internal._unassign(wanted bigint, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -174,10 +187,7 @@ BEGIN
             MESSAGE = pg_catalog.format('alert %s is assigned to nobody', a.alert_id),
             DETAIL = pg_catalog.format('Its status is %s.', a.status);
     END IF;
-    UPDATE risk_alert.alert SET status = 'open', assignee = NULL WHERE alert_id = a.alert_id;
-    INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, old_status, new_status)
-        VALUES (a.alert_id, pg_catalog.pg_get_userbyid(caller), 'unassigned', a.status, 'open');
-    PERFORM risk_alert_internal._announce_change(ARRAY[a.alert_id], 'unassigned', caller);
+    PERFORM risk_alert_internal._release_alert(a, caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unassign(bigint, bigint) IS 'internal: see unassign()';

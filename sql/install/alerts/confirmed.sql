@@ -1,7 +1,7 @@
 -- The events that analysts have confirmed as fraud, for features and labels.  src/features/compute/confirmed.c reads them.
 --
--- Resolving an alert judges all its events, and a review judges one.  A withdrawn confirmation is kept for
--- backtests.  The rows hold no values, so they can outlive their alerts.
+-- Resolving an alert judges all its events, and a review or report_fraud() judges one.  A withdrawn confirmation is kept
+-- for backtests.  The rows hold no values, so they can outlive their alerts.
 
 -- C code depends on the order of the columns.
 CREATE TABLE risk_alert.confirmed_event (
@@ -42,14 +42,14 @@ BEGIN
     WITH judged AS (
         SELECT DISTINCT e.stream_id, e.event_time, risk_alert_internal._key_digest(e.event_key) AS key_digest,
                COALESCE(CASE WHEN only_key IS NULL AND (is_fraud IS NULL OR a.events > 1) AND r.decided_by IS NOT NULL
-                             THEN r.state = 'denied' END, is_fraud, false) AS confirmed
+                             THEN r.state = 'denied' END, is_fraud, false) AS confirmed, e.event_key
           FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
           LEFT JOIN risk_alert.review r ON (r.stream_id, r.event_id, r.event_time) = (e.stream_id, e.event_id, e.event_time)
          WHERE e.alert_id = ANY (alert_ids) AND e.wait >= 0 AND (e.event_key = only_key) IS NOT FALSE
     ), withdrawn AS (
         UPDATE risk_alert.confirmed_event c SET withdrawn_at = moment FROM judged j
          WHERE (c.stream_id, c.event_time, c.key_digest) = (j.stream_id, j.event_time, j.key_digest)
-           AND c.withdrawn_at IS NULL AND NOT j.confirmed
+           AND c.withdrawn_at IS NULL AND NOT j.confirmed AND NOT risk_alert_internal._is_reported(j.stream_id, j.event_key)
     )
     INSERT INTO risk_alert.confirmed_event
         SELECT j.stream_id, j.event_time, j.key_digest, moment FROM judged j

@@ -28,6 +28,10 @@ CREATE TABLE risk_alert.review (
     terms         bytea,
     in_force_until timestamptz,
     parties       bytea,
+    claimed_by    name,
+    claimed_at    timestamptz,
+    skipped_by    name[],
+    skipped_at    timestamptz,
     PRIMARY KEY (stream_id, event_id)
 );
 CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
@@ -55,6 +59,10 @@ COMMENT ON COLUMN risk_alert.review.wait IS 'as in table alert_event: negative i
 COMMENT ON COLUMN risk_alert.review.terms IS 'of such a payment, a digest by which its retry is known; NULL once that has passed';
 COMMENT ON COLUMN risk_alert.review.in_force_until IS 'until when the review decides about a retry';
 COMMENT ON COLUMN risk_alert.review.parties IS 'a digest of the parties when the review began, if one is a column of a reference';
+COMMENT ON COLUMN risk_alert.review.claimed_by IS 'the analyst who took it last';
+COMMENT ON COLUMN risk_alert.review.claimed_at IS 'when that was';
+COMMENT ON COLUMN risk_alert.review.skipped_by IS 'the analysts who have skipped it';
+COMMENT ON COLUMN risk_alert.review.skipped_at IS 'when the last of them did';
 COMMENT ON INDEX risk_alert.review_terms IS 'finds the review of a retry';
 COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';
 COMMENT ON INDEX risk_alert.review_waiting IS 'finds the waiting payments';
@@ -63,7 +71,8 @@ SELECT pg_catalog.pg_extension_config_dump('risk_alert.review', '');
 
 CREATE VIEW risk_alert.reviews AS
     SELECT s.name AS stream, r.event_key, e.alert_id, r.state, r.deadline, r.decided_by, r.decided_at, c.note,
-           r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount, r.wait < 0 AS refused
+           r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount, r.wait < 0 AS refused,
+           CASE WHEN r.state = 'waiting' AND r.claimed_at > pg_catalog.now() - interval '15 minutes' THEN r.claimed_by END AS claimed_by
       FROM risk_alert.review r
       JOIN risk_alert.stream s USING (stream_id)
       LEFT JOIN risk_alert.alert_event e
@@ -85,6 +94,7 @@ COMMENT ON COLUMN risk_alert.reviews.score IS 'its score';
 COMMENT ON COLUMN risk_alert.reviews.rules IS 'the rules that fired for it';
 COMMENT ON COLUMN risk_alert.reviews.event_amount IS 'its amount, if the stream has one';
 COMMENT ON COLUMN risk_alert.reviews.refused IS 'true if the payment could not wait in its row, so that the application must repeat it';
+COMMENT ON COLUMN risk_alert.reviews.claimed_by IS 'the analyst who is working on it, or NULL';
 
 CREATE FUNCTION risk_alert_internal._check_holds(s risk_alert.stream, OUT description text, OUT detail text, OUT remedy text)
     RETURNS SETOF record
@@ -476,6 +486,11 @@ BEGIN
                 MESSAGE = format('event "%s" cannot be approved, since rule "%s" has a sanctions hit for it by now', left(key, 100), hit),
                 DETAIL = 'A list or the row has changed while the payment waited.',
                 HINT = 'Deny it, or clear the hit first. If no alert shows the hit, an administrator raises one with risk_alert.rescan().';
+        ELSIF EXISTS (SELECT FROM risk_alert.party_action a WHERE a.action = 'block')
+              AND 'blocked_party' = ANY ((risk_alert_internal._score_again(s.name, key, s.version, clock_timestamp(), 0)).rules) THEN
+            RAISE object_not_in_prerequisite_state USING
+                MESSAGE = format('event "%s" cannot be approved, since one of its parties is blocked', left(key, 100)),
+                HINT = 'Deny it, or end the block with risk_alert.unblock_party().';
         ELSIF risk_alert_internal._rules_deny(r) THEN
             RAISE WARNING 'you have approved event "%", which the rules deny by now', left(key, 100)
                 USING DETAIL = 'It was scored again after it was marked for review, for example because it was updated.';
@@ -615,7 +630,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._decide_review(text, text, text, text, bigint) IS
     'internal: approve_event() and deny_event() on the payment''s node';
 
-CREATE FUNCTION risk_alert_internal._give_verdict(stream_name text, key text, decision text, remark text) RETURNS bool
+CREATE FUNCTION risk_alert_internal._node_of_review(stream_name text, key text) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -633,7 +648,17 @@ BEGIN
             MESSAGE = format('several nodes have an event "%s"', left(key, 100)),
             DETAIL = format('They are: %s.', array_to_string(nodes, ', ')), HINT = 'Give the verdict on the payment''s node.';
     END IF;
-    RETURN risk_alert_internal._call_on(COALESCE(nodes[1], risk_alert_internal._this_node()), '_decide_review',
+    RETURN COALESCE(nodes[1], risk_alert_internal._this_node());
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._node_of_review(text, text) IS 'internal: the node that has the review of a payment, or else this one';
+
+CREATE FUNCTION risk_alert_internal._give_verdict(stream_name text, key text, decision text, remark text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN risk_alert_internal._call_on(risk_alert_internal._node_of_review(stream_name, key), '_decide_review',
                                         stream_name, key, decision, remark);
 END
 $$;

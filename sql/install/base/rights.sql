@@ -103,7 +103,8 @@ DECLARE
       alerts_since() alerts_cursor() snoozes deadlines
       report() _html() _html_number() _html_share() _html_span() _html_bars() _html_table() _html_row()
       _report_figures() _report_delay() _report_times() _report_scores() _report_rules() _report_entities() _report_changes()
-      _report_change() _report_periods() _report_sample() _period_figures() _has_label() _html_amount()
+      _report_change() _report_periods() _report_sample() _period_figures() _has_label() _html_amount() _html_money()
+      _report_payments() _report_analysts()
       rule_firings daily_alerts() daily_frauds() analyst_activity() _daily_alerts() _daily_frauds() _list_frauds()
       _alerted() _resolutions() list_grants may_change_list() _not_null()
       cluster_alerts cluster_rule_sets _cluster_alerts() _cluster_rule_sets()'],
@@ -163,7 +164,8 @@ DECLARE
       _resolve_alerts() _reopen() _lock_alerts() _refuse_grown() unchanged_alerts() _in_open_cases()'],
 
     -- reviews and what they teach
-    ['risk_alert_analyst', 'approve_event() deny_event() _give_verdict() _decide_review()'],
+    ['risk_alert_analyst', 'approve_event() deny_event() _give_verdict() _decide_review() _node_of_review()
+      next_review() claim_review() skip_review() settle_review() _next_review() _hold_review() _settle_review()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'reviews confirmed() _refuse_refused()
       linked_entities() _linked_entities() _link_columns() _column_text() _link_query() _link_events() _link_step()
@@ -171,6 +173,20 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer',
      'event_status() _stored_decision() _event_outcome() _held_status()'],
     ['pg_database_owner', 'review confirmed_event audit_entry audit_entry_entry_id_seq'],
+
+    -- parties, and the actions about them
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'is_blocked() is_trusted() overridden_maximum()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader',
+     'party_actions party_columns() _party_columns() _party_value() _usual_spelling() _as_type() _limit_entity() _action_key()
+      search() party_payments() party_limits() _search_all() _equality_links() _values_leading_to() _name_condition() _events_of()
+      _party_values() _with_fates() _party_payments() _limit_parts_of() _party_limits()
+      payment_fates() figures() _payment_fates() _fate_query() _fate_groups() _sum_fates() _run_query() _judged_events()
+      _refused_payments() _key_digest()'],
+    ['risk_alert_admin risk_alert_analyst',
+     'block_party() unblock_party() trust_party() add_party_note() override_limit() approve_action() reject_action()
+      _act_on_party() _take_action() _record_action() _nodes_of_action() _decide_action() _decide_everywhere()'],
+    ['risk_alert_analyst', 'pass_once() _give_pass() _pass_terms() report_fraud() _report_fraud()'],
+    ['pg_database_owner', 'party_action'],
 
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'hits clearances _readable_members() _entry_is_unchanged() _name_key()'],
@@ -182,14 +198,16 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'cases legal_holds case_list() case_details() alert_cases() case_evidence() audit_log()
       _home_of_case() _stored_case() _case_members() _read_case() _case_page() _cases_with()
-      _case_evidence() _alert_evidence() _evidence_events() _evidence_row() _evidence_table() _audit_page() _audit_kinds()
+      _case_evidence() _alert_evidence() _evidence_events() _evidence_row() _evidence_table() _evidence_ring()
+      _evidence_subject() _audit_page() _audit_kinds()
       _check_page_size() _check_length() _first_id()'],
     ['risk_alert_analyst',
      'open_case() add_to_case() remove_from_case() alter_case() add_case_note() close_case() reopen_case()
       _open_case() _add_to_case() _remove_from_case() _alter_case() _add_case_note() _close_case() _reopen_case()
-      _call_on() _locate_alerts() _close_case_alerts() _refuse_closed() _refuse_changed_case() _own_roles()'],
+      _call_on() _locate_alerts() _close_case_alerts() _refuse_closed() _refuse_changed_case() _own_roles()
+      _checked_subjects() _change_subjects()'],
     ['risk_alert_admin', 'lift_hold() _lift_hold() _call_on()'],
-    ['pg_database_owner', 'case_file case_file_case_id_seq case_alert case_change case_change_change_id_seq legal_hold'],
+    ['pg_database_owner', 'case_file case_file_case_id_seq case_alert case_subject case_change case_change_change_id_seq legal_hold'],
 
     -- deliver alerts
     ['risk_alert_delivery',

@@ -909,6 +909,7 @@ BEGIN
             DELETE FROM risk_alert.gap t USING gone g WHERE t.stream_id = g.stream_id;
             DELETE FROM risk_alert.review r USING gone g WHERE r.stream_id = g.stream_id;
             DELETE FROM risk_alert.confirmed_event c USING gone g WHERE c.stream_id = g.stream_id;
+            PERFORM risk_alert_internal._end_overrides(g.name, NULL, session_user) FROM gone g;
         WHEN 'list DELETE' THEN
             DELETE FROM risk_alert.list_entry e USING gone g WHERE e.list_id = g.list_id;
             DELETE FROM risk_alert.list_deletion d USING gone g WHERE d.list_id = g.list_id;

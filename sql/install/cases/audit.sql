@@ -160,6 +160,15 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._audit_version(int, bigint) IS
     'internal: names the rules, features and settings in which a version differs from the one before';
 
+CREATE FUNCTION risk_alert_internal._action_object(a risk_alert.party_action) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format(CASE WHEN a.stream IS NULL THEN '%2$s %3$s' WHEN a.action = 'limit' THEN '%3$s under %2$s of %1$s'
+                       ELSE 'event %3$s of %1$s' END, a.stream, a.subject COLLATE "default", array_to_string(a.parts, ', '))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._action_object(risk_alert.party_action) IS 'internal: names the party or payment of an action';
+
 -- The caller gets the kinds whose views it may read.  The kinds without an index above are few, and are read whole.
 CREATE FUNCTION risk_alert_internal._audit_page(kinds text[], of_role text, before timestamptz, max_rows int,
                                                 ticket bigint)
@@ -228,6 +237,17 @@ BEGIN
                    LATERAL (VALUES (c.cleared_at, c.cleared_by, 'cleared', c.reason), (c.approved_at, c.approved_by, 'approved', NULL),
                                    (c.withdrawn_at, c.withdrawn_by, 'withdrawn', c.withdrawn_for)) s (at, role, action, note)
             UNION ALL
+            (SELECT a.made_at, a.made_by::text, 'party', risk_alert_internal._action_object(a), a.action COLLATE "default",
+                    NULLIF(concat_ws(', ', 'maximum ' || a.maximum, 'until ' || date_trunc('second', a.until),
+                                     CASE WHEN a.began_at IS NULL OR a.decided_at IS NOT NULL THEN 'subject to approval' END), ''), a.note
+               FROM risk_alert.party_action a WHERE a.made_at < before AND (a.made_by = of_role) IS NOT FALSE
+              ORDER BY a.made_at DESC FETCH FIRST (max_rows) ROWS WITH TIES)
+            UNION ALL
+            (SELECT a.decided_at, a.decided_by::text, 'party', risk_alert_internal._action_object(a),
+                    CASE WHEN a.began_at IS NULL THEN 'rejected' ELSE 'approved' END, a.action COLLATE "default", NULL
+               FROM risk_alert.party_action a WHERE a.decided_at < before AND (a.decided_by = of_role) IS NOT FALSE
+              ORDER BY a.decided_at DESC FETCH FIRST (max_rows) ROWS WITH TIES)
+            UNION ALL
             SELECT s.at, s.role::text, 'key', a.name, s.action, 'for role ' || a.role, NULL
               FROM risk_alert.api_keys a, LATERAL (VALUES (a.created_at, a.created_by, 'created'),
                                                           (a.revoked_at, a.revoked_by, 'revoked')) s (at, role, action)
@@ -246,7 +266,7 @@ CREATE FUNCTION risk_alert_internal._audit_kinds()
 AS $$
     VALUES ('alert', 'alert_history'), ('case', 'cases'), ('list', 'list_history'), ('rules', 'rule_set_history'),
            ('proposal', 'proposals'), ('key', 'api_keys'), ('erasure', 'erasures'), ('screen', 'rule_set_history'),
-           ('clearance', 'clearances'), ('sanctions', 'sanctions_lists')
+           ('clearance', 'clearances'), ('sanctions', 'sanctions_lists'), ('party', 'party_actions')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._audit_kinds() IS
     'internal: the subjects of the audit log, and the views whose privileges apply to them';
@@ -265,7 +285,7 @@ BEGIN
     PERFORM risk_alert_internal._check_page_size(max_rows), risk_alert_internal._check_length('name', of_role);
     IF kinds = '{}' THEN
         RAISE invalid_parameter_value USING MESSAGE = 'kind is not known', DETAIL = format('It is "%s".', left(of_kind, 100)),
-            HINT = 'Kinds are: alert, case, list, rules, proposal, key, erasure, screen, clearance, sanctions.';
+            HINT = 'Kinds are: alert, case, list, rules, proposal, key, erasure, screen, clearance, sanctions, party.';
     END IF;
     RETURN QUERY SELECT * FROM (
         SELECT l.*, NULLIF(g.node, '')
@@ -279,5 +299,5 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert.audit_log(text, text, timestamptz, int) IS
     'returns a page of who did what on all nodes, latest first. The kinds are alert, case, list, rules, proposal, key, '
-    'erasure, screen, clearance and sanctions. Pass the last row''s `changed_at` as `before` for the next page';
+    'erasure, screen, clearance, sanctions and party. Pass the last row''s `changed_at` as `before` for the next page';
 REVOKE ALL ON FUNCTION risk_alert.audit_log(text, text, timestamptz, int) FROM PUBLIC;

@@ -113,7 +113,7 @@ time { white-space: nowrap }
 <body>
 <h1>Case %1$s: %2$s</h1>
 <p>The case is %3$s. Exported from database %4$s by %5$s at %6$s. All times are UTC.</p>
-<p>Refused attempts and events outside these alerts are not included.</p>
+<p>It has the events of its alerts, and the payments and parties that were added to it. Rows and links are as they are now.</p>
 $html$, wanted, risk_alert_internal._html(c ->> 'title'),
                CASE WHEN (c -> 'held')::bool THEN 'closed, and <strong>under a legal hold</strong>'
                     WHEN c ->> 'outcome' IS NULL THEN 'still open' ELSE 'closed' END,
@@ -126,6 +126,12 @@ $html$, wanted, risk_alert_internal._html(c ->> 'title'),
         (SELECT '<p>Alerts that no longer exist: ' || string_agg(m, ', ') || E'.</p>\n'
            FROM jsonb_array_elements_text(c -> 'missing') m),
         risk_alert_internal._evidence_table('History', c -> 'history', '{changed_at,changed_by,action,detail,note}'),
+        (SELECT E'<h2>Parties and payments</h2>\n' || string_agg(p.part, '') FROM (
+             SELECT risk_alert_internal._evidence_subject(jsonb_array_elements(c -> 'subjects'), caller_path)
+             UNION ALL
+             SELECT risk_alert_internal._evidence_ring(a.stream, a.entity, caller_path)
+               FROM (SELECT DISTINCT * FROM jsonb_to_recordset(c -> 'alerts') a (stream text, entity text)
+                      WHERE a.entity IS NOT NULL ORDER BY 1, 2 LIMIT 10) a) p (part)),
         sections, E'</body>\n</html>\n');
 END
 $$;
@@ -135,6 +141,6 @@ CREATE FUNCTION risk_alert.case_evidence(case_id bigint) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._case_evidence(case_id, pg_catalog.current_setting('search_path'));
 COMMENT ON FUNCTION risk_alert.case_evidence(bigint) IS
-    'returns a case with its history, and its alerts with their reasons, hits, events and rows, as one printable HTML '
-    'file';
+    'returns a case with its history, its parties and payments, the ring around them, and its alerts with their '
+    'reasons, hits, events and rows, as one printable HTML file';
 REVOKE ALL ON FUNCTION risk_alert.case_evidence(bigint) FROM PUBLIC;

@@ -78,6 +78,7 @@ BEGIN
                 HINT = 'Use DELETE, which skips the rows that are held.';
         ELSIF TG_TABLE_NAME = 'case_file' THEN
             DELETE FROM risk_alert.case_alert;
+            DELETE FROM risk_alert.case_subject;
             DELETE FROM risk_alert.case_change;
         END IF;
     ELSIF TG_TABLE_NAME = 'alert' THEN
@@ -91,6 +92,7 @@ BEGIN
         RETURN NULL;
     ELSE
         DELETE FROM risk_alert.case_alert m WHERE m.case_id = OLD.case_id;
+        DELETE FROM risk_alert.case_subject s WHERE s.case_id = OLD.case_id;
         DELETE FROM risk_alert.case_change h WHERE h.case_id = OLD.case_id;
     END IF;
     RETURN OLD;

@@ -7,6 +7,9 @@ AS $$
     SELECT to_jsonb(v) || jsonb_build_object(
                'case_id', case_id::text, 'stream', c.stream, 'open_since', c.open_since,
                'listed', ARRAY(SELECT m FROM risk_alert.case_alert m WHERE m.case_id = wanted),
+               'subjects', ARRAY(SELECT CASE WHEN s.is_party THEN jsonb_build_object('kind', s.name, 'value', s.value)
+                                             ELSE jsonb_build_object('stream', s.name, 'event_key', s.value) END
+                                   FROM risk_alert.case_subject s WHERE s.case_id = wanted ORDER BY NOT s.is_party, s.name, s.value),
                'history', ARRAY(SELECT to_jsonb(h) - '{case_id,change_id}'::text[] FROM risk_alert.case_change h
                                  WHERE h.case_id = wanted ORDER BY h.change_id))
       FROM risk_alert.cases v JOIN risk_alert.case_file c USING (case_id) WHERE case_id = wanted
@@ -94,8 +97,8 @@ CREATE FUNCTION risk_alert.case_details(case_id bigint) RETURNS jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._read_case(case_id, false);
 COMMENT ON FUNCTION risk_alert.case_details(bigint) IS
-    'returns a case of any node as JSON, with its `alerts`, the ids of `missing` ones, its `history`, and a '
-    '`fingerprint` for close_case(); ids and amounts are strings';
+    'returns a case of any node as JSON, with its `alerts`, the ids of `missing` ones, its `subjects`, its '
+    '`history`, and a `fingerprint` for close_case(); ids and amounts are strings';
 REVOKE ALL ON FUNCTION risk_alert.case_details(bigint) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_page_size(max_rows int) RETURNS void

@@ -141,16 +141,22 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_case_alerts(bigint, jsonb, regrole) IS
     'internal: adds alerts to a case, which is locked, and records that';
 
-CREATE FUNCTION risk_alert.add_to_case(case_id bigint, alert_ids bigint[]) RETURNS void
+CREATE FUNCTION risk_alert.add_to_case(case_id bigint, alert_ids bigint[] DEFAULT NULL, subjects jsonb DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT risk_alert_internal._call_on(risk_alert_internal._home_of_case(case_id), '_add_to_case', case_id::text,
                                         risk_alert_internal._locate_alerts(alert_ids)::text)
+     WHERE subjects IS NULL OR cardinality(alert_ids) > 0;
+    SELECT risk_alert_internal._call_on(risk_alert_internal._home_of_case(case_id), '_change_subjects', case_id::text,
+                                        risk_alert_internal._checked_subjects(subjects)::text, 'false')
+     WHERE subjects IS NOT NULL;
+    SELECT NULL
 $$;
-COMMENT ON FUNCTION risk_alert.add_to_case(bigint, bigint[]) IS
-    'adds alerts of any stream, entity or node to an open case';
-REVOKE ALL ON FUNCTION risk_alert.add_to_case(bigint, bigint[]) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert.add_to_case(bigint, bigint[], jsonb) IS
+    'adds alerts of any stream, entity or node to an open case. `subjects` are parties and payments, as in '
+    '''[{"kind": "card", "value": "7"}, {"stream": "payments", "event_key": "42"}]''';
+REVOKE ALL ON FUNCTION risk_alert.add_to_case(bigint, bigint[], jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._open_case(alerts jsonb, given_title text, ticket bigint) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -158,14 +164,14 @@ CREATE FUNCTION risk_alert_internal._open_case(alerts jsonb, given_title text, t
 AS $$
 DECLARE
     caller CONSTANT regrole := risk_alert_internal._caller(ticket);
-    a CONSTANT risk_alert.alerts := risk_alert_internal._shown_alert((alerts #>> '{0,alert_id}')::bigint);
+    a CONSTANT risk_alert.alerts := CASE WHEN alerts <> '[]' THEN risk_alert_internal._shown_alert((alerts #>> '{0,alert_id}')::bigint) END;
     title CONSTANT text := risk_alert_internal._case_text('title', COALESCE(given_title, left(a.entity, 200), a.lead_rule), 200);
     id bigint;
 BEGIN
     SELECT s.last_value - s.last_value % risk_alert_internal._first_id(true) + nextval('risk_alert.case_file_case_id_seq')
       INTO id FROM risk_alert.alert_alert_id_seq s;
     INSERT INTO risk_alert.case_file (case_id, title, first_alert, stream, entity, assignee)
-        VALUES (id, title, a.alert_id, a.stream, a.entity, caller);
+        VALUES (id, title, COALESCE(a.alert_id, 0), COALESCE(a.stream, ''), a.entity, caller);
     PERFORM risk_alert_internal._log_case(id, caller, 'opened', NULL, title);
     PERFORM risk_alert_internal._add_case_alerts(id, alerts, caller);
     RETURN id;
@@ -173,17 +179,25 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._open_case(jsonb, text, bigint) IS 'internal: see open_case()';
 
-CREATE FUNCTION risk_alert.open_case(alert_ids bigint[], title text DEFAULT NULL) RETURNS bigint
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+CREATE FUNCTION risk_alert.open_case(alert_ids bigint[] DEFAULT NULL, title text DEFAULT NULL, subjects jsonb DEFAULT NULL) RETURNS bigint
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT risk_alert_internal._call_on(a #>> '{0,node}', '_open_case', a::text, title)::bigint
-      FROM risk_alert_internal._locate_alerts(alert_ids) a
+DECLARE
+    checked CONSTANT jsonb := risk_alert_internal._checked_subjects(subjects);
+    alerts CONSTANT jsonb := CASE WHEN checked = '[]' OR cardinality(alert_ids) > 0 THEN risk_alert_internal._locate_alerts(alert_ids) ELSE '[]' END;
+    home CONSTANT text := COALESCE(alerts #>> '{0,node}', risk_alert_internal._this_node());
+    id CONSTANT bigint := risk_alert_internal._call_on(home, '_open_case', alerts::text, COALESCE(
+        title, CASE WHEN alerts = '[]' THEN left((checked #>> '{0,name}') || '=' || (checked #>> '{0,value}'), 200) END));
+BEGIN
+    PERFORM risk_alert_internal._call_on(home, '_change_subjects', id::text, checked::text, 'false') WHERE checked <> '[]';
+    RETURN id;
+END
 $$;
-COMMENT ON FUNCTION risk_alert.open_case(bigint[], text) IS
-    'opens a case with these alerts, assigns it to the caller, and returns its id. Unresolved and new alerts of the '
-    'first alert''s entity join it';
-REVOKE ALL ON FUNCTION risk_alert.open_case(bigint[], text) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert.open_case(bigint[], text, jsonb) IS
+    'opens a case with these alerts and `subjects`, as in add_to_case(), assigns it to the caller, and returns its id. '
+    'Unresolved and new alerts of the first alert''s entity join it';
+REVOKE ALL ON FUNCTION risk_alert.open_case(bigint[], text, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._remove_from_case(wanted bigint, alert bigint, ticket bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -196,13 +210,22 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._remove_from_case(bigint, bigint, bigint) IS 'internal: see remove_from_case()';
 
-CREATE FUNCTION risk_alert.remove_from_case(case_id bigint, alert_id bigint) RETURNS void
+CREATE FUNCTION risk_alert.remove_from_case(case_id bigint, alert_id bigint DEFAULT NULL, subjects jsonb DEFAULT NULL) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     c CONSTANT jsonb := risk_alert_internal._read_case(case_id, false);
 BEGIN
+    IF subjects IS NOT NULL THEN
+        PERFORM risk_alert_internal._call_on(c ->> 'node', '_change_subjects', case_id::text, to_jsonb(ARRAY(
+            SELECT jsonb_build_object('is_party', s ? 'kind', 'name', COALESCE(s ->> 'kind', s ->> 'stream'),
+                                      'value', COALESCE(s ->> 'value', s ->> 'event_key'))
+              FROM jsonb_path_query(subjects, '$[*]') s))::text, 'true');
+        IF alert_id IS NULL THEN
+            RETURN;
+        END IF;
+    END IF;
     PERFORM risk_alert_internal._not_null('alert_id', alert_id::text);
     IF NOT (jsonb_path_query_array(c, '$.alerts.alert_id') || (c -> 'missing')) ? alert_id::text THEN
         RAISE undefined_object USING MESSAGE = format('alert %s is not in case %s', alert_id, case_id),
@@ -211,9 +234,9 @@ BEGIN
     PERFORM risk_alert_internal._call_on(c ->> 'node', '_remove_from_case', case_id::text, alert_id::text);
 END
 $$;
-COMMENT ON FUNCTION risk_alert.remove_from_case(bigint, bigint) IS
-    'takes an alert out of an open case; it does not join again by itself';
-REVOKE ALL ON FUNCTION risk_alert.remove_from_case(bigint, bigint) FROM PUBLIC;
+COMMENT ON FUNCTION risk_alert.remove_from_case(bigint, bigint, jsonb) IS
+    'takes an alert or `subjects` out of an open case; the alert does not join again by itself';
+REVOKE ALL ON FUNCTION risk_alert.remove_from_case(bigint, bigint, jsonb) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._alter_case(wanted bigint, new_title text, new_assignee text, new_id text,
                                                 ticket bigint) RETURNS void

@@ -451,6 +451,8 @@ td.r, .d { white-space: nowrap }
 $css$
         || format(E'<h1>Alerts of %s</h1>\n<p>%s</p>\n', risk_alert_internal._html(stream), period)
         || risk_alert_internal._report_figures(stream, from_time, to_time)
+        || risk_alert_internal._report_payments(stream, from_time, to_time)
+        || risk_alert_internal._report_analysts(stream, from_time, to_time)
         || risk_alert_internal._report_periods(stream, from_time, to_time, label)
         || risk_alert_internal._report_times(stream, from_time, to_time)
         || risk_alert_internal._report_scores(stream, from_time, to_time)
@@ -462,6 +464,6 @@ $css$
 END
 $$;
 COMMENT ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text, interval) IS
-    'returns a self-contained HTML page about a stream''s alerts in a period; with a label, also about the frauds and '
-    'the money caught and missed, and the rules'' recall. `label` and `label_delay` are as in backtest()';
+    'returns a self-contained HTML page about a stream''s payments and alerts in a period, with its figures(); with a '
+    'label, also about the frauds that had an alert, and the rules'' recall. `label` and `label_delay` are as in backtest()';
 REVOKE ALL ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text, interval) FROM PUBLIC;

@@ -40,9 +40,7 @@ BEGIN
     IF risk_alert_internal._has_label(stream, label) THEN
         SELECT figures || ARRAY[risk_alert_internal._html_number(COALESCE(sum(d.frauds), 0)::bigint),
                                 risk_alert_internal._html_number(COALESCE(sum(d.caught), 0)::bigint),
-                                risk_alert_internal._html_number(COALESCE(sum(d.frauds - d.caught), 0)::bigint),
-                                CASE WHEN has_amount THEN risk_alert_internal._html_amount(COALESCE(sum(d.amount_caught), 0)) END,
-                                CASE WHEN has_amount THEN risk_alert_internal._html_amount(COALESCE(sum(d.amount_missed), 0)) END]
+                                risk_alert_internal._html_number(COALESCE(sum(d.frauds - d.caught), 0)::bigint)]
           INTO figures FROM risk_alert.daily_frauds(stream, from_time, to_time, label) d;
     END IF;
     RETURN figures;
@@ -50,6 +48,56 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._period_figures(text, timestamptz, timestamptz, text) IS
     'internal: alerts, frauds and money of a period, for report()';
+
+CREATE FUNCTION risk_alert_internal._html_money(amounts jsonb, stream text) RETURNS text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT string_agg(concat_ws(' ', risk_alert_internal._html_amount(a.value::numeric), risk_alert_internal._html(NULLIF(a.key, stream))),
+                      '<br>' ORDER BY a.key) FROM jsonb_each(amounts) a
+$$;
+COMMENT ON FUNCTION risk_alert_internal._html_money(jsonb, text) IS 'internal: amounts by currency, one in each line';
+
+-- The figures that the console's Overview has, under the same names
+CREATE FUNCTION risk_alert_internal._report_payments(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+    SET client_min_messages = error
+AS $$
+BEGIN
+    RETURN (SELECT E'<h2>Payments</h2>\n' || risk_alert_internal._html_table('{Figure,This period}', 'lr', ARRAY(
+                SELECT risk_alert_internal._html_row('lr', v.name, v.shown) FROM (VALUES
+                    ('Money lost', risk_alert_internal._html_money(f.money_lost, stream)),
+                    ('Money stopped', risk_alert_internal._html_money(f.money_stopped, stream)),
+                    ('Honest customers stopped', risk_alert_internal._html_number(f.honest_customers_stopped)),
+                    ('Decline rate', risk_alert_internal._html_share(f.decline_rate, 2)),
+                    ('Fraud rate', risk_alert_internal._html_share(f.fraud_rate, 2)),
+                    ('Payments', risk_alert_internal._html_number(f.payments)), ('Paid', risk_alert_internal._html_number(f.paid)),
+                    ('Refused by the rules', risk_alert_internal._html_number(f.refused)),
+                    ('Denied by a person', risk_alert_internal._html_number(f.denied)),
+                    ('Denied at the deadline', risk_alert_internal._html_number(f.expired)),
+                    ('Missed deadlines', risk_alert_internal._html_number(f.missed_deadlines))) v (name, shown)
+                 WHERE v.shown IS NOT NULL))
+              FROM risk_alert.figures(stream, from_time, to_time) f);
+EXCEPTION WHEN insufficient_privilege OR undefined_object OR undefined_table OR object_not_in_prerequisite_state THEN
+    RETURN format(E'<p>The figures of payments are left out: %s.</p>\n', risk_alert_internal._html(SQLERRM));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._report_payments(text, timestamptz, timestamptz) IS 'internal: figures(), for report()';
+
+CREATE FUNCTION risk_alert_internal._report_analysts(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(E'<h2>Verdicts</h2>\n' || risk_alert_internal._html_table('{Analyst,Approved,Denied}', 'lrr', array_agg(v.line ORDER BY v.name)), '')
+      FROM (SELECT r.decided_by, risk_alert_internal._html_row('lrr', risk_alert_internal._html(r.decided_by),
+                       risk_alert_internal._html_number(count(*) FILTER (WHERE r.state = 'approved')),
+                       risk_alert_internal._html_number(count(*) FILTER (WHERE r.state = 'denied')))
+              FROM risk_alert.reviews r WHERE r.stream = $1 AND r.decided_by IS NOT NULL AND r.decided_at >= from_time AND r.decided_at < to_time
+             GROUP BY 1) v (name, line)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._report_analysts(text, timestamptz, timestamptz) IS 'internal: each analyst''s verdicts, for report()';
 
 CREATE FUNCTION risk_alert_internal._report_periods(stream text, from_time timestamptz, to_time timestamptz, label text)
     RETURNS text
@@ -64,8 +112,7 @@ BEGIN
     RETURN E'<h2>Against the period before</h2>\n' || risk_alert_internal._html_table(
         '{Figure,This period,The period before}', 'lrr', ARRAY(
             SELECT risk_alert_internal._html_row('lrr', f.name, f.this, f.before)
-              FROM unnest('{Alerts,True positives,Precision,Amount confirmed,Frauds by the label,Frauds caught,Frauds missed,'
-                          'Amount caught,Amount missed}'::text[],
+              FROM unnest('{Alerts,True positives,Precision,Amount confirmed,Frauds by the label,Frauds caught,Frauds missed}'::text[],
                           risk_alert_internal._period_figures(stream, from_time, to_time, label),
                           risk_alert_internal._period_figures(stream, before, from_time, label)) f (name, this, before)
              WHERE f.this IS NOT NULL));

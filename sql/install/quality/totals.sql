@@ -11,6 +11,7 @@ COMMENT ON COLUMN risk_alert.rule_firings.hour IS 'start of the hour in which th
 COMMENT ON COLUMN risk_alert.rule_firings.fired IS 'number of events for which the rule fired';
 
 -- An alert that is resolved has kept its deadline if that happened in time.  An unresolved one is late once it is due.
+-- So is any alert with a payment that its own deadline has decided.
 CREATE FUNCTION risk_alert_internal._daily_alerts(of_stream text, from_time timestamptz, to_time timestamptz, zone text)
     RETURNS TABLE (day date, alerts bigint, unresolved bigint, true_positives bigint, false_positives bigint,
                    amount_confirmed numeric, on_time bigint, late bigint)
@@ -36,13 +37,17 @@ BEGIN
                                       AND f.wait < e.wait AND b.outcome = 'true_positive' AND b.decision <> 'approve'))
                         ) FILTER (WHERE a.outcome = 'true_positive'),
                         CASE WHEN count(a.amount) > 0 THEN 0 END),
-               count(*) FILTER (WHERE a.outcome IS NOT NULL AND c.resolved_at - a.raised_at <= d.within),
-               count(*) FILTER (WHERE CASE WHEN a.outcome IS NULL THEN now() ELSE c.resolved_at END - a.raised_at > d.within)
+               count(*) FILTER (WHERE a.outcome IS NOT NULL AND c.resolved_at - a.raised_at <= d.within AND m.alert_id IS NULL),
+               count(*) FILTER (WHERE CASE WHEN a.outcome IS NULL THEN now() ELSE c.resolved_at END - a.raised_at > d.within
+                                      OR m.alert_id IS NOT NULL)
           FROM risk_alert.alert a
           LEFT JOIN risk_alert.alert_deadline d USING (severity)
           LEFT JOIN (SELECT h.alert_id, max(h.changed_at) AS resolved_at FROM risk_alert.alert_change h
                       WHERE h.action = 'resolved' AND h.changed_at >= COALESCE(from_time, '-infinity')
                       GROUP BY h.alert_id) c USING (alert_id)
+          LEFT JOIN (SELECT DISTINCT h.alert_id FROM risk_alert.alert_change h
+                      WHERE h.changed_by IS NULL AND h.action IN ('approved', 'denied')
+                        AND h.changed_at >= COALESCE(from_time, '-infinity')) m USING (alert_id)
          WHERE (of_stream IS NULL OR a.stream = of_stream) AND a.event_key IS NOT NULL AND a.decision <> 'approve'
            AND a.raised_at >= COALESCE(from_time, '-infinity') AND a.raised_at < COALESCE(to_time, 'infinity')
          GROUP BY 1;
@@ -177,6 +182,12 @@ BEGIN
           JOIN risk_alert.alert a USING (alert_id)
          WHERE a.status = 'resolved' AND (of_stream IS NULL OR a.stream = of_stream) AND c.changed_by IS NOT NULL
            AND c.changed_at < COALESCE(to_time, 'infinity')
+         GROUP BY 1, 2
+        UNION ALL
+        SELECT r.decided_by, r.state, array_agg(date_part('epoch', r.decided_at - r.waiting_since))
+          FROM risk_alert.review r JOIN risk_alert.stream s USING (stream_id)
+         WHERE (of_stream IS NULL OR s.name = of_stream) AND r.decided_by IS NOT NULL
+           AND r.decided_at >= COALESCE(from_time, '-infinity') AND r.decided_at < COALESCE(to_time, 'infinity')
          GROUP BY 1, 2;
 END
 $$;
@@ -184,13 +195,15 @@ COMMENT ON FUNCTION risk_alert_internal._resolutions(text, timestamptz, timestam
     'internal: this node''s part of analyst_activity()';
 
 CREATE FUNCTION risk_alert.analyst_activity(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
-    RETURNS TABLE (analyst name, resolved bigint, true_positives bigint, false_positives bigint, median_time interval)
+    RETURNS TABLE (analyst name, resolved bigint, true_positives bigint, false_positives bigint, median_time interval,
+                   approved bigint, denied bigint)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT t.analyst, count(*), count(*) FILTER (WHERE t.outcome = 'true_positive'),
+    SELECT t.analyst, count(*) FILTER (WHERE NOT is_verdict), count(*) FILTER (WHERE t.outcome = 'true_positive'),
            count(*) FILTER (WHERE t.outcome = 'false_positive'),
-           make_interval(secs => percentile_cont(0.5) WITHIN GROUP (ORDER BY s.seconds))
+           make_interval(secs => percentile_cont(0.5) WITHIN GROUP (ORDER BY s.seconds) FILTER (WHERE NOT is_verdict)),
+           count(*) FILTER (WHERE t.outcome = 'approved'), count(*) FILTER (WHERE t.outcome = 'denied')
       FROM (SELECT * FROM risk_alert_internal._resolutions(stream, from_time, to_time)
             UNION ALL
             SELECT r.*
@@ -199,10 +212,10 @@ AS $$
                        to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}'),
                        'alerts of node "%s" are missing') n,
                    jsonb_to_record(n.result) r (analyst name, outcome text, seconds float8[])) t,
-           unnest(t.seconds) s (seconds)
-     GROUP BY t.analyst ORDER BY count(*) DESC, t.analyst
+           LATERAL (SELECT t.outcome IN ('approved', 'denied')) v (is_verdict), unnest(t.seconds) s (seconds)
+     GROUP BY t.analyst ORDER BY 2 DESC, t.analyst
 $$;
 COMMENT ON FUNCTION risk_alert.analyst_activity(text, timestamptz, timestamptz) IS
-    'returns for each analyst the alerts of all nodes that were resolved in a period, and the median time from alert to '
-    'outcome; a NULL `stream` means all streams';
+    'returns for each analyst the alerts of all nodes that were resolved in a period, the median time from alert to '
+    'outcome, and the waiting payments that were approved and denied; a NULL `stream` means all streams';
 REVOKE ALL ON FUNCTION risk_alert.analyst_activity(text, timestamptz, timestamptz) FROM PUBLIC;

@@ -260,6 +260,12 @@ BEGIN
        AND NOT EXISTS (SELECT FROM jsonb_array_elements(wanted -> 'rules') x
                        WHERE x ->> 'name' = u.name);
 
+    PERFORM risk_alert_internal._end_overrides(s.name, ARRAY(
+        SELECT x ->> 'name' FROM jsonb_array_elements(here -> 'features') x
+         WHERE NOT wanted @> jsonb_build_object('rules', jsonb_build_array(jsonb_build_object('name', x -> 'name')))
+            OR x -> 'entity' IS DISTINCT FROM jsonb_path_query_first(wanted, '$.features[*] ? (@.name == $name).entity', x)),
+        pg_get_userbyid(caller));
+
     features_changed := risk_alert_internal._apply_references(s, wanted -> 'references', caller);
 
     features_changed := risk_alert_internal._remove_changed(s, here, wanted, former) OR features_changed;

@@ -13,6 +13,7 @@ DECLARE
     l risk_alert_internal._limits;
     f risk_alert.feature;
     author text;
+    maximum text;
 BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
     IF risk_alert_internal._citus_kind(s.relation) IS NULL THEN
@@ -21,6 +22,11 @@ BEGIN
     FOR l IN SELECT * FROM risk_alert_internal._limits t WHERE t.stream_id = s.stream_id AND t.status = 'active' ORDER BY t.name LOOP
         f := risk_alert_internal._find_feature(s, quote_ident(l.name));
         name := l.name;
+        maximum := COALESCE((SELECT format('COALESCE(risk_alert.overridden_maximum(%L, %L, %I::timestamptz, %s), %s)',
+                                           s.name, l.name, s.event_time, v.entity, l.maximum)
+                               FROM risk_alert.limits v WHERE (v.stream, v.name) = (s.name, l.name) AND v.entity <> '' AND EXISTS (
+                                   SELECT FROM risk_alert.party_action a WHERE (a.action, a.subject, a.stream) = ('limit', l.name, s.name))),
+                            l.maximum);
         query := format(
             E'SELECT (%s)::text, event.%I::timestamptz, w.used, l.maximum\n  FROM %s AS event,\n       LATERAL %s AS l,\n'
             '       LATERAL (SELECT COALESCE(%s, 0)::numeric OFFSET 0) AS w (used)\n'
@@ -29,7 +35,7 @@ BEGIN
             key, s.event_time, risk_alert_internal._qualified(s.relation),
             risk_alert_internal._with_references(
                 s, 'event', format('(%s) AND (%s) IS NOT FALSE AND (%s) IS NOT FALSE AS applies, %s AS complete, (%s)::numeric AS maximum',
-                                   l.filter, COALESCE(f.filter, 'true'), l.adds, l.complete, l.maximum), NULL),
+                                   l.filter, COALESCE(f.filter, 'true'), l.adds, l.complete, maximum), NULL),
             CASE WHEN risk_alert_internal._is_joined(f) THEN risk_alert_internal._joined_feature(s, f, 'event')
                  ELSE format('(SELECT %s FROM %s WHERE %s AND %s)', risk_alert_internal._feature_value(s, f),
                              risk_alert_internal._qualified(s.relation), risk_alert_internal._entity_conditions(f),
@@ -40,7 +46,7 @@ BEGIN
          WHERE d.classid = 'pg_proc'::regclass AND d.objid = 'risk_alert_internal._rules_run_as_this_role(int)'::regprocedure
            AND d.objsubid = s.stream_id AND NOT pg_has_role(d.refobjid, caller, 'MEMBER')
            AND EXISTS (SELECT FROM risk_alert_internal._expression_terms(query) t
-                        WHERE t.kind IN ('call', 'cast', 'operator') AND t.qualifier IS NOT NULL)
+                        WHERE t.kind IN ('call', 'cast', 'operator') AND t.qualifier <> 'risk_alert')
          LIMIT 1;
         IF FOUND THEN
             RAISE insufficient_privilege USING

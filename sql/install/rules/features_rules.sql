@@ -860,6 +860,7 @@ BEGIN
     s := risk_alert_internal._begin_change(stream_name, caller);
     r := risk_alert_internal._find_rule(s, rule_name);
     DELETE FROM risk_alert.rule u WHERE u.rule_id = r.rule_id;
+    PERFORM risk_alert_internal._end_overrides(s.name, ARRAY[r.name], pg_get_userbyid(caller));
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
 END
 $$;

@@ -132,8 +132,7 @@ DECLARE
         'name', quote_ident(given ->> 'name'), 'entity', given -> 'entity', 'within', given -> 'within', 'since', given -> 'since');
     f risk_alert.feature := risk_alert_internal._checked_feature(s, options || jsonb_build_object(
         'aggregate', COALESCE('sum(' || (given ->> 'amount') || E'\n)', 'count(*)'), 'filter', given -> 'filter'), search_path, caller);
-    maximum CONSTANT text := (risk_alert_internal._checked_feature(s, options || jsonb_build_object(
-        'aggregate', 'max((' || (given ->> 'maximum') || E'\n)::numeric)'), search_path, caller)).value;
+    maximum text;
     mark_columns CONSTANT text[] := (risk_alert_internal._denial_marks(s)).columns;
     decision text := (risk_alert_internal._denial_marks(s)).decision;
     own_filter text := f.filter;
@@ -143,6 +142,14 @@ DECLARE
     complete text;
     state CONSTANT record := risk_alert_internal._state_conditions(s.stream_id);
 BEGIN
+    BEGIN
+        maximum := (risk_alert_internal._checked_feature(s, options || jsonb_build_object(
+            'aggregate', 'max((' || (given ->> 'maximum') || E'\n)::numeric)'), search_path, caller)).value;
+    EXCEPTION WHEN invalid_object_definition THEN
+        RAISE invalid_object_definition USING MESSAGE = replace(SQLERRM, 'an aggregated value', 'a maximum'),
+            DETAIL = 'A maximum may depend only on the row and its references.',
+            HINT = 'Give one customer another maximum with risk_alert.override_limit().';
+    END;
     IF f.function NOT IN ('sum', 'count') OR maximum IS NULL THEN
         RAISE syntax_error USING MESSAGE = 'amount and maximum must each be one expression';
     END IF;

@@ -268,6 +268,7 @@ DECLARE
     of_hits record;
     snoozes bigint;
     listed record;
+    party record;
     mentioned record;
     counts bigint[];
     kept_sets bigint;
@@ -315,6 +316,7 @@ BEGIN
      WHERE t.stream_id = (who.stream).stream_id AND entity_column = ANY ((who.stream).key)
        AND t.key[array_position((who.stream).key, entity_column)] = ANY (who.spellings);
     listed := risk_alert_internal._forget_entries(who, lists);
+    party := risk_alert_internal._forget_party(who, keys);
     kept_sets := risk_alert_internal._drop_kept(ARRAY(
         SELECT k.kept_id FROM risk_alert.kept_set k WHERE (who.stream).stream_id = ANY (k.streams)));
 
@@ -330,18 +332,19 @@ BEGIN
                                    'keys of their events', 'snoozes', 'entries of lists', 'earlier entries of lists',
                                    'errors'], counts);
     RETURN QUERY SELECT 'sets of kept features', kept_sets WHERE kept_sets > 0;
+    RETURN QUERY SELECT 'actions and places in cases', party.removed WHERE party.removed > 0;
     RETURN QUERY SELECT 'clearances', of_hits.clearances WHERE of_hits.clearances > 0;
     RETURN QUERY SELECT 'cases made anonymous', cardinality(cases.erased)::bigint WHERE cases.erased IS NOT NULL;
     kept := kept || ARRAY(SELECT risk_alert_internal._report_holds(who, alerts.touched || about, cases.holds || of_hits.holds));
     RETURN QUERY
         SELECT 'kept: ' || k, 0::bigint
-          FROM unnest(ARRAY(SELECT risk_alert_internal._leftovers(who)) || kept || listed.kept || mentioned.kept) k;
+          FROM unnest(ARRAY(SELECT risk_alert_internal._leftovers(who)) || kept || listed.kept || party.kept || mentioned.kept) k;
 
     -- Windows have the person's events, those of other entities too.  This also has the queue emptied.
     PERFORM risk_alert_internal._forget_windows((who.stream).relation);
     INSERT INTO risk_alert.erasure (stream, entity_column, erased_by, removed)
         VALUES ((who.stream).name, entity_column, pg_get_userbyid(caller),
-                (SELECT sum(c) FROM unnest(counts) c) + of_hits.clearances + COALESCE(cardinality(cases.erased), 0));
+                (SELECT sum(c) FROM unnest(counts) c) + of_hits.clearances + party.removed + COALESCE(cardinality(cases.erased), 0));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._forget(text, name, text[], text[], timestamptz[], text[],

@@ -68,6 +68,7 @@ AS $$
            ('snooze', 'reasons of snoozes', '{reason}', 'snooze_id', 'entity, reason', 't.entity', NULL,
             't.stream_id = ANY (($1).ids)'),
            ('clearance', 'reasons of clearances', '{reason,withdrawn_for}', NULL, NULL, 't.entity', NULL, 'true'),
+           ('party_action', 'reasons of actions about parties', '{note}', NULL, NULL, NULL, NULL, 'true'),
            -- before list_entry, whose trigger adds rows to it
            ('list_past', 'notes on earlier list entries', '{note}', NULL, NULL, NULL, 't.value', 'true'),
            ('list_entry', 'notes on list entries', '{note}', NULL, NULL, NULL, 't.value', 'true'),

@@ -125,6 +125,7 @@ CREATE FUNCTION risk_alert_internal._change_parties(s risk_alert.stream, parties
 AS $$
 DECLARE
     o risk_alert.stream_option;
+    before jsonb;
 BEGIN
     IF (jsonb_typeof(parties) = 'object' AND NOT parties @? 'strict $.* ? (@.type() != "string" || @ == "")') IS NOT TRUE
        OR octet_length(parties::text) > 2000 THEN
@@ -136,10 +137,12 @@ BEGIN
     PERFORM risk_alert_internal._check_access(s.relation, caller, false);
     DELETE FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id RETURNING t.* INTO o;
     o.stream_id := s.stream_id;
+    before := risk_alert_internal._parties(o.parties, o.party_kinds);
     SELECT string_agg(p.name, ', ' ORDER BY p.name), array_agg(p.kind ORDER BY p.name) INTO o.parties, o.party_kinds
       FROM (SELECT risk_alert_internal._check_option(s.stream_id, e.key, 'pg_catalog', caller, 'party') COLLATE "C", min(e.value)
               FROM jsonb_each_text(parties) e GROUP BY 1) p (name, kind);
     PERFORM risk_alert_internal._store_options(o);
+    PERFORM risk_alert_internal._keep_blocks(s, before);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_parties(risk_alert.stream, jsonb, regrole) IS

@@ -34,6 +34,7 @@
 #include "rules/api/event.h"
 #include "rules/load/condition.h"
 #include "rules/newrow/session_windows.h"
+#include "rules/party/actions.h"
 
 /* The columns of limit_status() */
 enum
@@ -70,6 +71,7 @@ static const RaRule *find_limit(const RaRuleSet *rs, const char *name);
 static bool read_parts(Inquiry *inquiry, Jsonb *event);
 static char *find_part(const Inquiry *inquiry, Jsonb *event, int part);
 static void compute_status(RaReading *reading, void *arg);
+static Datum find_override(const Inquiry *inquiry);
 static void link_row(Inquiry *inquiry, Snapshot snapshot);
 static void read_counted(Inquiry *inquiry, Snapshot snapshot, MemoryContext cxt);
 static int	count_until(const Inquiry *inquiry, int64 time);
@@ -220,6 +222,7 @@ compute_status(RaReading *reading, void *arg)
 	RaRow	   *row = &inquiry->row;
 	RaIdentity	caller;
 	Datum		maximum;
+	Datum		override;
 
 	reading->snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(), reading->owner);
 	ra_reading_try(reading);
@@ -239,9 +242,26 @@ compute_status(RaReading *reading, void *arg)
 	ra_become(inquiry->rule->owner, &caller);
 	maximum = ra_condition_value(inquiry->rs, inquiry->rule->limit.maximum, &inquiry->nulls[OUT_MAXIMUM]);
 	ra_unbecome(&caller);
+	if ((override = find_override(inquiry)) != (Datum) 0)
+	{
+		maximum = override;
+		inquiry->nulls[OUT_MAXIMUM] = false;
+	}
 	if (!inquiry->nulls[OUT_MAXIMUM])
 		inquiry->result[OUT_MAXIMUM] = datumCopy(maximum, false, -1);
 	read_counted(inquiry, reading->snapshot, CurrentMemoryContext);
+}
+
+/* Return the maximum that override_limit() has given the entity, or 0 */
+static Datum
+find_override(const Inquiry *inquiry)
+{
+	const RaColumns *entity = inquiry->entity;
+	RaPartyValue *parts = palloc(Max(entity->n, 1) * sizeof(RaPartyValue));
+
+	for (int i = 0; i < entity->n; i++)
+		parts[i] = (RaPartyValue) {inquiry->values[i], getBaseType(entity->types[i]), entity->collations[i]};
+	return ra_limit_override(inquiry->rs->fs.name, inquiry->rule->expr.name, entity->n, parts);
 }
 
 /* The maximum may read the entity's references, so give the row a value that leads to them */

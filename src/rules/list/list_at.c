@@ -118,6 +118,12 @@ ra_lists_forget_past(void)
 		MemoryContextDelete(cxt);
 }
 
+TimestampTz
+ra_lists_time(void)
+{
+	return is_set ? at : GetCurrentTimestamp();
+}
+
 bool
 ra_lists_are_past(void)
 {

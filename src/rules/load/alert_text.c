@@ -14,6 +14,7 @@
 #include "features/define/computed.h"
 #include "features/eval/identity.h"
 #include "rules/check/entity.h"
+#include "rules/load/limits.h"
 #include "rules/load/loader.h"
 
 /* What a step of ra_load_object() loads */
@@ -94,6 +95,7 @@ load_reason_part(void *arg)
 	Oid			output;
 	bool		varlena;
 
+	ra_override_in_reason(loader, loading->rule, expr, loading->owner);
 	note_uses(loading, expr);
 	getTypeOutputInfo(exprType(expr), &output, &varlena);
 	fmgr_info_cxt(output, &part->output, loader->rs->fs.cxt);

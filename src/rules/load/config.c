@@ -117,6 +117,11 @@ enum
 	ALARM_COLUMNS = ALARM_COLUMN_NAME
 };
 
+enum
+{
+	RENAMED_STREAM = 1, RENAMED_FORMER, RENAMED_COLUMN, RENAMED_COLUMNS = RENAMED_COLUMN
+};
+
 /* Before a row's columns, "values" has the transaction that has written it */
 #define ROW_XMIN (-1)
 
@@ -126,6 +131,7 @@ static List *read_rows(const char *table, Snapshot snapshot, int nkeys, ScanKey 
 static void *read_stream_row(const Datum *values, const bool *nulls);
 static void *read_share(const Datum *values, const bool *nulls);
 static void *read_rescored(const Datum *values, const bool *nulls);
+static void *read_former_name(const Datum *values, const bool *nulls);
 static void *read_options_row(const Datum *values, const bool *nulls);
 static void *read_scope_row(const Datum *values, const bool *nulls);
 static void *read_reference_row(const Datum *values, const bool *nulls);
@@ -190,6 +196,18 @@ ra_read_options(int32 stream_id, Snapshot snapshot)
 	ScanKeyInit(&key, OPTION_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	rows = read_rows("stream_option", snapshot, 1, &key, OPTION_COLUMNS, read_options_row);
 	return rows == NIL ? (RaOptionsRow) {0} : *(RaOptionsRow *) linitial(rows);
+}
+
+List *
+ra_read_former_names(const char *stream, const char *column, Snapshot snapshot)
+{
+	ScanKeyData keys[2];
+	NameData	name;
+
+	namestrcpy(&name, column);
+	ScanKeyInit(&keys[0], RENAMED_STREAM, BTEqualStrategyNumber, F_TEXTEQ, CStringGetTextDatum(stream));
+	ScanKeyInit(&keys[1], RENAMED_COLUMN, BTEqualStrategyNumber, F_NAMEEQ, NameGetDatum(&name));
+	return read_rows("renamed_column", snapshot, 2, keys, RENAMED_COLUMNS, read_former_name);
 }
 
 List *
@@ -379,6 +397,27 @@ names_value(const Datum *values, int column)
 	return names;
 }
 
+/* Return a column of type text[] as a list of strings */
+static List *
+texts_value(const Datum *values, int column)
+{
+	Datum	   *elements;
+	int			n;
+	List	   *texts = NIL;
+
+	deconstruct_array(DatumGetArrayTypeP(values[column - 1]), TEXTOID, -1, false, TYPALIGN_INT,
+					  &elements, NULL, &n);
+	for (int i = 0; i < n; i++)
+		texts = lappend(texts, TextDatumGetCString(elements[i]));
+	return texts;
+}
+
+static void *
+read_former_name(const Datum *values, const bool *nulls)
+{
+	return name_value(values, RENAMED_FORMER);
+}
+
 static void *
 read_stream_row(const Datum *values, const bool *nulls)
 {
@@ -431,6 +470,7 @@ read_options_row(const Datum *values, const bool *nulls)
 		names_value(values, OPTION_LATE_IN_PACKS);
 	row->amount_sql = text_value(values, nulls, OPTION_AMOUNT_SQL);
 	row->parties = text_value(values, nulls, OPTION_PARTIES);
+	row->party_kinds = nulls[OPTION_PARTY_KINDS - 1] ? NIL : texts_value(values, OPTION_PARTY_KINDS);
 	for (int i = 0; i < RA_LIFE_CONDITIONS; i++)
 	{
 		row->lifecycle[i] = text_value(values, nulls, OPTION_LIFECYCLE + i);

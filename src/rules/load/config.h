@@ -59,6 +59,7 @@ typedef struct RaOptionsRow
 	char	   *payload;		/* name of a column */
 	char	   *amount_sql;		/* the amount, if it is not a column */
 	char	   *parties;		/* list of columns, also of references */
+	List	   *party_kinds;	/* one for each of these */
 	bool		has_lifecycle;	/* one of the following is set */
 	char	   *lifecycle[RA_LIFE_CONDITIONS];
 } RaOptionsRow;
@@ -165,6 +166,9 @@ extern List *ra_read_rescored_columns(int32 stream_id, Snapshot snapshot);
 
 /* The stream's options; all are unset if it has no row */
 extern RaOptionsRow ra_read_options(int32 stream_id, Snapshot snapshot);
+
+/* The names that a column of the stream's table has had */
+extern List *ra_read_former_names(const char *stream, const char *column, Snapshot snapshot);
 
 /* The names in a list of columns as a definition has it; NIL for NULL */
 extern List *ra_split_columns(const char *list);

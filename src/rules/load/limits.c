@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "catalog/namespace.h"
+#include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 
@@ -25,9 +26,10 @@ static Node *reverse(Node *adds);
 static const RaFeature *find_feature(const RaFeatureSet *fs, const char *name);
 
 void
-ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition)
+ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition, Oid owner)
 {
 	Node	   *maximum;
+	Node	   *named;
 	MemoryContext caller;
 
 	if (!IsA(condition, FuncExpr) || list_length(((FuncExpr *) condition)->args) <= ARG_ADDS)
@@ -45,6 +47,21 @@ ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition)
 	caller = MemoryContextSwitchTo(loader->rs->fs.cxt);
 	rule->limit.maximum_columns = ra_columns_behind(&loader->rs->fs, maximum, NULL);
 	MemoryContextSwitchTo(caller);
+
+	named = list_nth(((FuncExpr *) condition)->args, ARG_MAXIMUM);
+	if (IsA(named, NamedArgExpr))
+		((NamedArgExpr *) named)->arg = (Expr *) ra_override_maximum(loader, rule, maximum, owner);
+}
+
+/* _limit_parts() ends the reason with concat(used, ' is over the limit of ', maximum) */
+void
+ra_override_in_reason(RaLoader *loader, const RaRule *rule, Node *reason, Oid owner)
+{
+	Node	   *last = IsA(reason, CaseExpr) ? (Node *) ((CaseExpr *) reason)->defresult : reason;
+	List	   *parts = IsA(last, FuncExpr) ? ((FuncExpr *) last)->args : NIL;
+
+	if (rule->is_limit && list_length(parts) == 3 && exprType(lthird(parts)) == NUMERICOID)
+		lthird(parts) = ra_override_maximum(loader, rule, lthird(parts), owner);
 }
 
 void

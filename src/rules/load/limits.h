@@ -9,8 +9,11 @@
 
 #include "rules/load/loader.h"
 
-/* Compile the parts of a limit whose parsed condition is given */
-extern void ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition);
+/* Compile the parts of a limit, and then make its parsed condition obey overrides */
+extern void ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition, Oid owner);
+
+/* If the rule is a limit, make the parsed expression of its reason show the overridden maximum */
+extern void ra_override_in_reason(RaLoader *loader, const RaRule *rule, Node *reason, Oid owner);
 
 /* Link the limits with their features, after ra_find_active() */
 extern void ra_link_limits(RaRuleSet *rs);

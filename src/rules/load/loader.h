@@ -35,6 +35,8 @@ typedef struct RaLoader
 	Bitmapset  *captured;
 	bool		separate;		/* features that screens do not need get windows of their own */
 	List	  **measure_keys;	/* per entity: text that identifies each measure */
+	List	   *blocked;		/* the columns that a block may concern; see parties.c */
+	List	   *overridden;		/* names of the limits that have had an override, as Strings */
 } RaLoader;
 
 /*
@@ -99,6 +101,16 @@ extern void ra_load_options(RaLoader *loader);
  * If it cannot be loaded, it becomes a problem of the rule set, and the result is NIL.
  */
 extern List *ra_load_option(RaLoader *loader, const char *name, const char *text, RaExprKind kind);
+
+/*
+ * ra_add_party_rules() adds the built-in rules for blocks and trust to "config", before anything is
+ * loaded.  ra_link_party_rules() runs after the life cycle is loaded.
+ */
+extern void ra_add_party_rules(RaLoader *loader, RaVersion *config);
+extern void ra_link_party_rules(RaLoader *loader);
+
+/* Return an expression for a limit's maximum that obeys the overrides of single entities */
+extern Node *ra_override_maximum(RaLoader *loader, const RaRule *limit, Node *maximum, Oid owner);
 
 /* Return a feature whose conditions also leave out the stream's drafts */
 extern RaFeatureRow *ra_without_drafts(const RaLoader *loader, RaFeatureRow *row);

@@ -182,6 +182,7 @@ ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, Ra
 		(void) ra_load_storage(rs, rs->fs.relid);
 		ra_load_placement(&loader);
 		ra_choose_options(&loader, version);
+		ra_add_party_rules(&loader, &config);
 		choose_objects(&loader, &config);
 		ra_load_references(&loader, config.references);
 		load_features(&loader, config.features);
@@ -195,6 +196,7 @@ ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, Ra
 		ra_find_active(&loader);
 		ra_link_limits(rs);
 		ra_load_lifecycle(&loader);
+		ra_link_party_rules(&loader);
 		finish_entities(&loader);
 		if (version == NULL)
 			load_rescored(&loader, ra_read_rescored_columns(stream_id, loader.snapshot));
@@ -1115,16 +1117,17 @@ load_rule(void *arg)
 			(loader->stored.needs_role && contain_mutable_functions(condition));
 		draft->rule.alert_on_refusal = row->alerts_by_default ?
 			ra_reads_sanctions(&rs->fs, condition) : row->alert_on_refusal;
+		draft->rule.is_binding = by_name != 0 || ra_reads_sanctions(&rs->fs, condition);
 		draft->rule.refuses_quietly = !row->alerts_by_default && !row->alert_on_refusal;
 		draft->rule.shown_names = ra_readable_names(&rs->fs, by_name, draft->reason_owner);
 
 		/* analysts must still see the names after the rule's owner has left */
 		ra_load_hits(rs, &draft->rule, by_name,
 					 draft->rule.owner == row->owner ? draft->reason_owner : BOOTSTRAP_SUPERUSERID);
+		if (draft->rule.is_limit)
+			ra_load_limit(loader, &draft->rule, condition, row->owner);
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
 		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);
-		if (draft->rule.is_limit)
-			ra_load_limit(loader, &draft->rule, condition);
 		old = MemoryContextSwitchTo(rs->fs.cxt);
 		draft->rule.columns = bms_copy(read);
 		draft->rule.features = ra_features_used(rs, draft->rule.condition);

@@ -97,6 +97,8 @@ typedef struct RaRule
 	bool		refuses_quietly;	/* alert_on_refusal was set to false */
 	bool		is_limit;
 	RaLimit		limit;
+	bool		is_binding;		/* a limit, block or check of names: no trust or pass lifts it */
+	bool		trusts;			/* it is the built-in rule trusted_party */
 	bool		idle;			/* a screen leaves it out for the row at hand; see raised.c */
 	int64		wait;			/* microseconds from the event until it is evaluated */
 	RaSeverity	severity;
@@ -162,6 +164,8 @@ typedef struct RaLifecycle
 	bool		generates_keys; /* a key column has a default, so a retry may have another key */
 	Bitmapset  *term_columns;	/* that the amounts and parties read */
 	Bitmapset  *columns;		/* these, and those that the conditions read */
+	List	   *blockable;		/* the parties of kinds that have had a block ... */
+	List	   *blockable_kinds;	/* ... and these kinds */
 } RaLifecycle;
 
 /* How much of a stream's configuration a rule set has */
@@ -213,7 +217,7 @@ typedef struct RaRuleSet
 	int			nrules;			/* shadow and active ones, by id */
 	RaRule	   *rules;
 	RaNature	nature;			/* of their conditions */
-	bool		reads_lists;	/* one of them calls in_list() */
+	bool		reads_lists;	/* one of them calls in_list(), or reads actions about parties */
 	int			nwaits;
 	int64	   *waits;			/* those of rules that wait, ascending and distinct */
 	int			nstages;
@@ -225,6 +229,7 @@ typedef struct RaRuleSet
 	RaDecision	on_failure;		/* the strictest option among the table's screens */
 	bool		pending;		/* one of them has concurrency=pending, or may be given it */
 	bool		has_reviews;	/* rows that are marked for review wait for a verdict */
+	bool		has_passes;		/* pass_once() has been used for the stream */
 	bool		has_limits;		/* an active rule is a limit ... */
 	Bitmapset  *limit_columns;	/* ... and these read such columns, with the key and the time */
 	bool		active_only;	/* for the present event, other rules are not evaluated */

@@ -1082,8 +1082,9 @@ is_for_rules(Oid funcid, RaExprKind kind)
 	static const char *const names[] = {
 		"at_least", "bic_country", "birth_date_agrees", "country_agrees", "country_code",
 		"distance_km", "iban_country", "identifier_forms", "identifier_key", "in_list",
-		"name_grade", "name_is_comparable", "name_score", "name_score_in_text", "over_limit",
-		"part_of_hit", "rescan_on_load", "speed_kmh"
+		"is_blocked", "is_trusted", "name_grade", "name_is_comparable", "name_score",
+		"name_score_in_text", "over_limit", "overridden_maximum", "part_of_hit",
+		"rescan_on_load", "speed_kmh"
 	};
 	const char *name = get_func_name(funcid);
 

@@ -4,7 +4,8 @@
  *
  * The candidates are the decisions of the rules that fired, and that of the score with priority 0.
  * The highest priority wins, and among equal priorities the strictest decision.  A rule with
- * at_least() in its condition then replaces the result only if it is at least as strict.
+ * at_least() in its condition then replaces the result only if it is at least as strict.  Last, a
+ * trusted party is spared a review, unless a binding rule has fired.
  */
 #include "postgres.h"
 
@@ -18,6 +19,7 @@ choose(const RaRuleSet *rs, const RaScore *score, int from, int *winner)
 		score->score >= rs->review_at ? RA_REVIEW : RA_APPROVE;
 	int			priority = 0;
 	bool		has_at_least = false;
+	int			trust = -1;
 
 	*winner = -1;
 
@@ -27,6 +29,7 @@ choose(const RaRuleSet *rs, const RaScore *score, int from, int *winner)
 		const RaRule *rule = &rs->rules[score->fired[i]];
 
 		has_at_least |= rule->at_least;
+		trust = rule->trusts ? i : trust;
 		if (rule->decides && !rule->at_least &&
 			(rule->priority > priority || (rule->priority == priority && rule->decision >= decision)))
 		{
@@ -46,7 +49,23 @@ choose(const RaRuleSet *rs, const RaScore *score, int from, int *winner)
 			*winner = i;
 		}
 	}
+	if (trust >= 0 && decision == RA_REVIEW && !ra_is_binding(rs, score))
+	{
+		decision = RA_APPROVE;
+		*winner = trust;
+	}
 	return decision;
+}
+
+bool
+ra_is_binding(const RaRuleSet *rs, const RaScore *score)
+{
+	for (int i = 0; i < score->nfired; i++)
+	{
+		if (rs->rules[score->fired[i]].is_binding && ra_rule_accuses(&rs->rules[score->fired[i]]))
+			return true;
+	}
+	return false;
 }
 
 void

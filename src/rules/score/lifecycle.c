@@ -19,6 +19,7 @@
 #include "features/compute/look.h"
 #include "features/define/computed.h"
 #include "features/eval/identity.h"
+#include "rules/party/actions.h"
 #include "rules/score/lifecycle.h"
 
 /* A paid row is history after this time, and once it has left the windows of all limits */
@@ -195,6 +196,27 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, bool whole)
 	for (int k = 0; whole && k < rs->fs.key.n && (!life->generates_keys || life->parties == NIL); k++)
 		append_value(&buf, &rs->fs, row, rs->fs.key.attnos[k]);
 	return DirectFunctionCall1(sha256_bytea, PointerGetDatum(cstring_to_text_with_len(buf.data, buf.len)));
+}
+
+bool
+ra_has_blocked_party(const RaRuleSet *rs, const RaRow *row)
+{
+	bool		blocked = false;
+	ListCell   *party;
+	ListCell   *kind;
+
+	forboth(party, rs->lifecycle.blockable, kind, rs->lifecycle.blockable_kinds)
+	{
+		AttrNumber	attno = (AttrNumber) lfirst_int(party);
+		const RaComputed *computed = ra_computed(&rs->fs, attno);
+		bool		isnull;
+		RaPartyValue value = {ra_row_value(&rs->fs, row, attno, &isnull), type_of(&rs->fs, attno),
+			computed != NULL ? exprCollation(computed->parsed) :
+		TupleDescAttr(rs->fs.row->tts_tupleDescriptor, attno - 1)->attcollation};
+
+		blocked = blocked || (!isnull && ra_party_is_blocked(lfirst(kind), &value));
+	}
+	return blocked;
 }
 
 /* Append a value so that it cannot be confused with its neighbours */

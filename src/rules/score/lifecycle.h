@@ -72,4 +72,7 @@ extern bool ra_has_left_window(const RaRule *limit, int64 time);
  */
 extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, bool whole);
 
+/* Is one of the row's parties blocked? */
+extern bool ra_has_blocked_party(const RaRuleSet *rs, const RaRow *row);
+
 #endif							/* RA_LIFECYCLE_H */

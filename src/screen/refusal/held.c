@@ -50,8 +50,11 @@ ra_held_apply_review(RaScreen *screen)
 		return;
 	if (strcmp(state, "approved") == 0)
 	{
-		screen->approved = use_approval(screen, key, terms) && screen->decision == RA_REVIEW;
-		screen->decision = screen->approved ? RA_APPROVE : screen->decision;
+		if (use_approval(screen, key, terms) && screen->decision == RA_REVIEW)
+		{
+			screen->excuse = RA_VERDICT_APPROVED;
+			screen->decision = RA_APPROVE;
+		}
 		return;
 	}
 	screen->review_key = key;

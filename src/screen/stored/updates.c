@@ -54,7 +54,7 @@ ra_updates_remember(const RaFeatureSet *fs, const RaRow *row, const RaDecided *d
 		update.scored = true;
 		update.denied = decided->denied;
 		update.fingerprint = decided->fingerprint;
-		update.alert = decided->approved ? RA_VERDICT_APPROVED : RA_VERDICT_NONE;
+		update.alert = decided->excuse;
 	}
 	if (decided != NULL && decided->draft != NULL && ra_alert_snoozed(decided->draft))
 		update.alert = RA_VERDICT_SNOOZED;

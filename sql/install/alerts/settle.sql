@@ -1,0 +1,206 @@
+-- The work on waiting payments: taking one, skipping it, and settling it with one decision.
+--
+-- A claim is recorded in the payment's review, and lapses after a quarter of an hour, so that a payment does not miss
+-- its deadline because an analyst has left.  The payment's alert is assigned too, which keeps next_alert() away from it.
+
+CREATE FUNCTION risk_alert_internal._review_holder(r risk_alert.review) RETURNS name
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(CASE WHEN r.claimed_at > now() - interval '15 minutes' THEN r.claimed_by END, (
+        SELECT o.rolname FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id) JOIN pg_roles o ON o.oid = a.assignee
+         WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
+           AND a.status <> 'resolved' AND o.rolcanlogin
+           AND EXISTS (SELECT FROM risk_alert.alert_change c
+                        WHERE c.alert_id = a.alert_id AND c.changed_by IS NOT NULL AND c.changed_at > now() - interval '15 minutes')))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._review_holder(risk_alert.review) IS
+    'internal: who has claimed a waiting payment, or has worked on its alert, within a quarter of an hour';
+
+-- The review is locked.  Its alert follows it if it is free, or came with a claim that has lapsed.
+CREATE FUNCTION risk_alert_internal._take_review(r risk_alert.review, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    UPDATE risk_alert.review t SET (claimed_by, claimed_at) = (pg_get_userbyid(caller), clock_timestamp())
+     WHERE (t.stream_id, t.event_id) = (r.stream_id, r.event_id);
+    PERFORM risk_alert_internal._give_alert(f.a, caller, caller) FROM (
+        SELECT a FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
+         WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait) AND a.status <> 'resolved'
+           AND (a.assignee IS NULL OR a.assignee::oid <> caller AND pg_get_userbyid(a.assignee) = r.claimed_by)
+           FOR NO KEY UPDATE OF a SKIP LOCKED) f;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._take_review(risk_alert.review, regrole) IS 'internal: gives a waiting payment to the caller';
+
+CREATE FUNCTION risk_alert_internal._next_review(stream_name text, ticket bigint) RETURNS SETOF risk_alert.reviews
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 1
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+DECLARE
+    caller CONSTANT regrole := risk_alert_internal._caller(ticket);
+    me CONSTANT name := pg_get_userbyid(caller);
+    of_stream CONSTANT int := (SELECT (risk_alert_internal._find_stream(stream_name)).stream_id WHERE stream_name IS NOT NULL);
+    r risk_alert.review;
+BEGIN
+    -- a review that was claimed since the query began is read again when it is locked
+    SELECT * INTO r FROM risk_alert.review t
+     WHERE t.state = 'waiting' AND (t.stream_id = of_stream) IS NOT FALSE
+       AND (me = ANY (t.skipped_by) AND t.skipped_at > now() - interval '10 minutes') IS NOT TRUE
+       AND (risk_alert_internal._review_holder(t) = me) IS NOT FALSE
+     ORDER BY t.deadline LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED;
+    IF FOUND THEN
+        PERFORM risk_alert_internal._take_review(r, caller);
+        RETURN QUERY SELECT v.* FROM risk_alert.reviews v JOIN risk_alert.stream s ON s.name = v.stream
+                      WHERE (s.stream_id, v.event_key) = (r.stream_id, r.event_key);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._next_review(text, bigint) IS 'internal: see next_review()';
+
+CREATE FUNCTION risk_alert.next_review(stream text DEFAULT NULL) RETURNS SETOF risk_alert.reviews
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 1
+    RETURN risk_alert_internal._next_review(stream, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.next_review(text) IS
+    'claims and returns this node''s waiting payment with the earliest deadline, among those that nobody else has '
+    'claimed and the caller has not just skipped; returns no row if there is none';
+REVOKE ALL ON FUNCTION risk_alert.next_review(text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert_internal._hold_review(stream_name text, key text, skips bool, ticket bigint) RETURNS name
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    caller CONSTANT regrole := risk_alert_internal._caller(ticket);
+    me CONSTANT name := pg_get_userbyid(caller);
+    of_stream CONSTANT int := (risk_alert_internal._find_stream(stream_name)).stream_id;
+    r risk_alert.review;
+    holder name;
+BEGIN
+    SELECT * INTO r FROM risk_alert.review t
+     WHERE (t.stream_id, t.event_id, t.state) = (of_stream, risk_alert_internal._event_id(key), 'waiting') FOR NO KEY UPDATE;
+    IF NOT FOUND THEN
+        RETURN NULL;
+    END IF;
+    holder := risk_alert_internal._review_holder(r);
+    IF skips THEN
+        UPDATE risk_alert.review t
+           SET (skipped_by, skipped_at, claimed_by) = (array_remove(t.skipped_by, me) || me, clock_timestamp(), NULLIF(t.claimed_by, me))
+         WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
+        PERFORM risk_alert_internal._release_alert(a, caller) FROM risk_alert.reviews v JOIN risk_alert.alert a USING (alert_id)
+          WHERE (v.stream, v.event_key) = (stream_name, key) AND a.assignee::oid = caller AND a.status <> 'resolved' FOR NO KEY UPDATE OF a;
+    ELSIF (holder = me) IS NOT FALSE THEN
+        PERFORM risk_alert_internal._take_review(r, caller);
+    END IF;
+    RETURN COALESCE(holder, me);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._hold_review(text, text, bool, bigint) IS 'internal: see claim_review() and skip_review()';
+
+CREATE FUNCTION risk_alert.claim_review(stream text, event_key text) RETURNS text
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._call_on(risk_alert_internal._node_of_review(stream, event_key), '_hold_review', stream, event_key, 'false')
+           OPERATOR(pg_catalog.#>>) '{}';
+COMMENT ON FUNCTION risk_alert.claim_review(text, text) IS
+    'claims a waiting payment for a quarter of an hour, unless somebody else has it. Returns the analyst who has it now, '
+    'or NULL if it does not wait';
+REVOKE ALL ON FUNCTION risk_alert.claim_review(text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.skip_review(stream text, event_key text) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+BEGIN ATOMIC
+    SELECT risk_alert_internal._call_on(risk_alert_internal._node_of_review(stream, event_key), '_hold_review', stream, event_key, 'true');
+END;
+COMMENT ON FUNCTION risk_alert.skip_review(text, text) IS
+    'leaves a waiting payment to others; next_review() does not offer it to the caller for ten minutes';
+REVOKE ALL ON FUNCTION risk_alert.skip_review(text, text) FROM PUBLIC;
+
+-- The alert stays open while another of its payments waits, or has a hit on a list that no analyst has judged.
+CREATE FUNCTION risk_alert_internal._resolve_settled(wanted bigint, remark text, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    -- of two analysts who settle its last payments, the second sees the verdict of the first
+    PERFORM FROM risk_alert.alert a WHERE a.alert_id = wanted AND a.status <> 'resolved' FOR NO KEY UPDATE;
+    IF FOUND THEN
+        PERFORM risk_alert_internal._close_alerts(ARRAY[wanted], CASE WHEN v.is_fraud THEN 'true_positive' ELSE 'false_positive' END,
+                                                  remark, caller)
+           FROM (SELECT bool_or(r.state = 'denied' AND r.decided_by IS NOT NULL) AS is_fraud,
+                        bool_or(r.state = 'waiting' OR (e.pairs <> '{}' AND r.decided_by IS NULL)) AS is_open
+                   FROM risk_alert.alert_event e LEFT JOIN risk_alert.review r USING (stream_id, event_id, event_time, wait)
+                  WHERE e.alert_id = wanted) v
+          WHERE v.is_open IS NOT TRUE;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._resolve_settled(bigint, text, regrole) IS 'internal: resolves an alert by the verdicts on its payments';
+
+-- Returns whether the verdict is new, and the alert with the numbers of the hits that the caller is to clear.
+CREATE FUNCTION risk_alert_internal._settle_review(stream_name text, key text, decision text, remark text, take_over bool, ticket bigint,
+                                                   OUT changed bool, OUT alert_id bigint, OUT hits int[])
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+DECLARE
+    caller CONSTANT regrole := risk_alert_internal._caller(ticket);
+    of_stream CONSTANT int := (risk_alert_internal._find_stream(stream_name)).stream_id;
+    holder CONSTANT name := (SELECT risk_alert_internal._review_holder(r) FROM risk_alert.review r
+                              WHERE (r.stream_id, r.event_id, r.state) = (of_stream, risk_alert_internal._event_id(key), 'waiting'));
+    own_pairs text[];
+BEGIN
+    PERFORM risk_alert_internal._not_null('event_key,decision', key, decision), risk_alert_internal._check_length('note', remark);
+    IF decision NOT IN ('approve', 'deny') THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'decision must be approve or deny', DETAIL = format('It is "%s".', left(decision, 100));
+    ELSIF holder <> pg_get_userbyid(caller) AND take_over IS NOT TRUE THEN
+        RAISE object_in_use USING MESSAGE = format('"%s" is working on event "%s"', holder, left(key, 100)),
+            HINT = format('SELECT risk_alert.settle_review(%L, %L, %L, take_over => true)', stream_name, key, decision);
+    END IF;
+    changed := risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark, pg_get_userbyid(caller));
+    SELECT e.alert_id, e.pairs INTO alert_id, own_pairs
+      FROM risk_alert.review r JOIN risk_alert.alert_event e USING (stream_id, event_id, event_time, wait)
+     WHERE (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key));
+    IF changed AND decision = 'approve' AND own_pairs <> '{}' THEN
+        IF (remark ~ '[^[:space:]]') IS NOT TRUE THEN
+            RAISE invalid_parameter_value USING MESSAGE = format('approving event "%s" needs a note', left(key, 100)),
+                DETAIL = 'It has a hit on a list, which the approval clears.',
+                HINT = format('SELECT risk_alert.settle_review(%L, %L, ''approve'', ''what you have checked'')', stream_name, key);
+        END IF;
+
+        -- The alert has the hits of all its payments, so they are cleared once the others are approved too.  An embargo is
+        -- lifted only by hand, and a hit without an entity would be cleared for everybody.
+        hits := ARRAY(
+            SELECT h.n FROM risk_alert.alert a, jsonb_array_elements(a.hits) WITH ORDINALITY h (line, n)
+             WHERE a.alert_id = _settle_review.alert_id AND num_nonnulls(h.line ->> 'version', h.line ->> 'entity') = 2
+               AND h.line ->> 'entry' IS DISTINCT FROM 'embargo' AND NOT EXISTS (
+                   SELECT FROM risk_alert.alert_event e LEFT JOIN risk_alert.review r USING (stream_id, event_id, event_time, wait)
+                    WHERE e.alert_id = a.alert_id AND e.pairs <> '{}' AND (r.state = 'approved' AND r.decided_by IS NOT NULL) IS NOT TRUE
+                      AND (r.state = 'denied' OR NOT e.pairs <@ own_pairs)));
+    END IF;
+    PERFORM risk_alert_internal._resolve_settled(alert_id, remark, caller) WHERE changed;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._settle_review(text, text, text, text, bool, bigint) IS 'internal: settle_review() on the payment''s node';
+
+CREATE FUNCTION risk_alert.settle_review(stream text, event_key text, decision text, note text DEFAULT NULL, take_over bool DEFAULT false)
+    RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    settled CONSTANT jsonb := risk_alert_internal._call_on(risk_alert_internal._node_of_review(stream, event_key), '_settle_review',
+                                                           stream, event_key, decision, note, take_over::text);
+BEGIN
+    PERFORM risk_alert.clear_hits((settled -> 'alert_id')::bigint, note, hit::int)
+       FROM jsonb_array_elements(NULLIF(settled -> 'hits', 'null')) hit;
+    RETURN (settled -> 'changed')::bool;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.settle_review(text, text, text, text, bool) IS
+    'approves or denies a waiting payment, and resolves its alert unless something else in it waits. An approval also '
+    'clears the payment''s sanctions hits, and then needs a `note`. Returns false if the payment has that verdict '
+    'already. See doc/reviews.md';
+REVOKE ALL ON FUNCTION risk_alert.settle_review(text, text, text, text, bool) FROM PUBLIC;

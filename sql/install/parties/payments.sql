@@ -1,0 +1,169 @@
+-- Actions about one payment: a pass for its retry, and the report of a fraud.  Both stay on the payment's node.
+
+-- Returns the values that the retry of a refused or denied row must have: all that the stream's rules read, except times.
+-- The key is among them only if no party tells this customer's payment from another's.
+CREATE FUNCTION risk_alert_internal._pass_terms(stream_name text, event jsonb, rules text[]) RETURNS jsonb
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s CONSTANT risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    state CONSTANT text[] := (SELECT risk_alert_internal._expression_names(concat_ws(', ', o.draft, o.paid, o.void, o.forced))
+                                FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id AND num_nonnulls(o.draft, o.paid, o.void, o.forced) > 0);
+    marks CONSTANT text[] := ARRAY(
+        SELECT regexp_replace(g.argument, '^\w+_column=', '') FROM risk_alert_internal._screens(s.relation) t,
+               unnest(risk_alert_internal._trigger_arguments(t.on_table, t.trigger)) g (argument));
+    binding record;
+    terms jsonb;
+BEGIN
+    SELECT n AS name, r.condition ^@ 'risk_alert.over_limit(' AS is_limit INTO binding
+      FROM unnest(rules) n LEFT JOIN risk_alert.rule r ON (r.stream_id, r.name) = (s.stream_id, n)
+     WHERE n = 'blocked_party' OR r.condition ^@ 'risk_alert.over_limit(' OR EXISTS (
+               SELECT FROM risk_alert.reference f
+                WHERE f.stream_id = s.stream_id AND risk_alert_internal._is_sanctions_table(f.relation)
+                  AND risk_alert_internal._mentions_reference(f.name, r.condition));
+    IF FOUND THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = format('no pass lifts rule "%s"', binding.name),
+            HINT = CASE WHEN binding.is_limit THEN 'Raise the customer''s limit with risk_alert.override_limit().'
+                        WHEN NOT binding.is_limit THEN 'Clear the hit with risk_alert.clear_hits().'
+                        ELSE 'End the block with risk_alert.unblock_party().' END;
+    END IF;
+    SELECT COALESCE(jsonb_object_agg(a.attname, event -> a.attname::text), '{}') INTO terms
+      FROM risk_alert.capture_layout l JOIN pg_attribute a ON a.attrelid = s.relation AND a.attnum = ANY (l.attnums)
+     WHERE l.layout_id = s.layout_id AND a.attname <> ALL (s.key) AND a.attname <> ALL (marks)
+       AND (quote_ident(a.attname) = ANY (state)) IS NOT TRUE
+       AND risk_alert_internal._column_base_type(s.relation, a.attname) <> ALL ('{timestamptz,timestamp,date}'::regtype[]::oid[]);
+    IF NOT EXISTS (SELECT FROM risk_alert_internal._party_columns(NULL) c
+                    WHERE c.stream = s.name AND (c.reference IS NOT NULL OR terms -> c.attname::text <> 'null')) THEN
+        terms := terms || (SELECT jsonb_object_agg(k, event -> k::text) FROM unnest(s.key) k);
+    END IF;
+    IF NOT event @> terms THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = 'some values of the refused payment are not known',
+            DETAIL = 'The rules read other columns by now, or you may not read them.',
+            HINT = 'Let the customer try again, and give the pass to that attempt.';
+    END IF;
+    RETURN terms;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._pass_terms(text, jsonb, text[]) IS 'internal: what a pass for a refused row covers';
+
+CREATE FUNCTION risk_alert_internal._give_pass(stream text, e risk_alert_internal._event_row, key text, until timestamptz, note text)
+    RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+DECLARE
+    review CONSTANT text := (SELECT r.state FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = (_give_pass.stream, e.event_key));
+    wanted jsonb;
+    earlier text;
+BEGIN
+    PERFORM risk_alert_internal._not_null('event_key,until', key, until::text);
+    IF review = 'waiting' THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = format('event "%s" waits for a verdict', left(key, 100)),
+            HINT = format('SELECT risk_alert.settle_review(%L, %L, ''approve'')', stream, key);
+    ELSIF (e.decision = 'deny' OR review = 'denied') IS NOT TRUE OR e.event IS NULL THEN
+        RAISE undefined_object USING MESSAGE = format('stream "%s" has no refused event "%s"', stream, left(key, 100)),
+            HINT = format('SELECT * FROM risk_alert.find_events(%L, decision => ''deny'')', stream);
+    END IF;
+    wanted := risk_alert_internal._pass_terms(stream, e.event, e.rules);
+
+    -- a second click must not let a second payment pass
+    SELECT a.state INTO earlier FROM risk_alert.party_actions a
+     WHERE (a.action, a.stream, a.terms) = ('pass', _give_pass.stream, wanted) AND a.state IN ('active', 'pending');
+    RETURN COALESCE(earlier, risk_alert_internal._take_action('pass', stream, stream, ARRAY[e.event_key], until, note, terms => wanted));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._give_pass(text, risk_alert_internal._event_row, text, timestamptz, text) IS
+    'internal: see pass_once()';
+
+CREATE FUNCTION risk_alert.pass_once(stream text, event_key text, until timestamptz DEFAULT now() + interval '1 day',
+                                     note text DEFAULT NULL) RETURNS text
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._give_pass(stream, (SELECT e FROM risk_alert.find_events(stream, event_key => event_key, max_rows => 1) e),
+                                          event_key, until, note);
+COMMENT ON FUNCTION risk_alert.pass_once(text, text, timestamptz, text) IS
+    'lets a refused or denied payment pass once if it is tried again before `until`, also under another key. Limits, '
+    'blocks and sanctions hits still apply. `note` is required. Returns active, or pending if it needs approval';
+REVOKE ALL ON FUNCTION risk_alert.pass_once(text, text, timestamptz, text) FROM PUBLIC;
+
+-- Called by src/screen/refusal/passes.c.  Of two concurrent retries, the second skips the locked pass and is refused.
+CREATE FUNCTION risk_alert_internal._use_pass(stream_name text, event jsonb) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    UPDATE risk_alert.party_action t SET used_at = clock_timestamp()
+     WHERE t.action_id = (SELECT a.action_id FROM risk_alert.party_action a
+                           WHERE (a.action, a.subject) = ('pass', stream_name) AND a.until > statement_timestamp()
+                             AND a.began_at IS NOT NULL AND a.used_at IS NULL AND event || a.terms = event
+                           ORDER BY a.until LIMIT 1 FOR UPDATE SKIP LOCKED);
+    RETURN FOUND;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._use_pass(text, jsonb) IS 'internal: uses up a pass that covers a row; false if there is none';
+
+CREATE FUNCTION risk_alert_internal._is_reported(of_stream int, key text) RETURNS bool
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert.stream s, risk_alert.party_actions a
+                    WHERE s.stream_id = of_stream AND a.key = risk_alert_internal._action_key(s.name, ARRAY[$2])
+                      AND (a.action, a.stream, a.value, a.state) = ('fraud', s.name, $2, 'active'))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_reported(int, text) IS 'internal: whether report_fraud() stands for an event';
+
+CREATE FUNCTION risk_alert_internal._report_fraud(stream_name text, given_key text, key text, at timestamptz, remark text, withdraw bool,
+                                                  ticket bigint) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+DECLARE
+    s CONSTANT risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    digest CONSTANT bytea := risk_alert_internal._key_digest(key);
+BEGIN
+    PERFORM risk_alert_internal._not_null('event_key,withdraw', given_key, withdraw::text);
+    IF key IS NULL OR at IS NULL THEN
+        RAISE undefined_object USING MESSAGE = format('stream "%s" has no stored event "%s"', s.name, left(given_key, 100)),
+            DETAIL = 'A refused payment has cost nothing, and cannot be reported.',
+            HINT = format('SELECT * FROM risk_alert.search(%L)', left(given_key, 100));
+    END IF;
+    PERFORM pg_advisory_xact_lock(risk_alert_internal._action_key(s.name, ARRAY[key]));
+    IF risk_alert_internal._is_reported(s.stream_id, key) <> withdraw THEN
+        RETURN false;
+    END IF;
+    PERFORM risk_alert_internal._record_action(jsonb_build_object(
+        'action_id', gen_random_uuid(), 'action', CASE WHEN withdraw THEN 'no fraud' ELSE 'fraud' END, 'stream', s.name,
+        'subject', s.name, 'parts', ARRAY[key], 'note', remark), false, ticket);
+    IF withdraw THEN
+        -- an analyst's verdict on it stays
+        UPDATE risk_alert.confirmed_event c SET withdrawn_at = clock_timestamp()
+         WHERE (c.stream_id, c.event_time, c.key_digest) = (s.stream_id, at, digest) AND c.withdrawn_at IS NULL
+           AND NOT EXISTS (SELECT FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
+                            WHERE (e.stream_id, e.event_id, a.outcome) = (s.stream_id, risk_alert_internal._event_id(key), 'true_positive'))
+           AND NOT EXISTS (SELECT FROM risk_alert.reviews r
+                            WHERE (r.stream, r.event_key, r.state) = (s.name, key, 'denied') AND r.decided_by IS NOT NULL);
+    ELSE
+        INSERT INTO risk_alert.confirmed_event SELECT s.stream_id, at, digest, clock_timestamp()
+         WHERE NOT EXISTS (SELECT FROM risk_alert.confirmed_event c
+                            WHERE (c.stream_id, c.event_time, c.key_digest) = (s.stream_id, at, digest) AND c.withdrawn_at IS NULL);
+    END IF;
+    RETURN true;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._report_fraud(text, text, text, timestamptz, text, bool, bigint) IS 'internal: see report_fraud()';
+
+CREATE FUNCTION risk_alert.report_fraud(stream text, event_key text, note text, withdraw bool DEFAULT false) RETURNS bool
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+BEGIN ATOMIC
+    SELECT risk_alert_internal._report_fraud(stream, report_fraud.event_key, e.event_key, e.event_time, note, withdraw,
+                                             risk_alert_internal._ticket())
+      FROM (SELECT) one_row
+      LEFT JOIN risk_alert.find_events(stream, event_key => report_fraud.event_key, max_rows => 1000) e
+        ON e.source OPERATOR(pg_catalog.=) 'stored' LIMIT 1;
+END;
+COMMENT ON FUNCTION risk_alert.report_fraud(text, text, text, bool) IS
+    'records that a stored event was a fraud, whether or not it had an alert; with `withdraw`, takes that back. It then '
+    'counts as confirmed in labels, features and figures. Returns false if that changes nothing';
+REVOKE ALL ON FUNCTION risk_alert.report_fraud(text, text, text, bool) FROM PUBLIC;
