@@ -6,7 +6,8 @@ WHERE change <> ''
 ORDER BY status <> 'open', proposal_id DESC LIMIT 200;
 
 -- route: read open_proposals()
-SELECT count(*) AS proposals FROM risk_alert.proposals WHERE status = 'open';
+SELECT (SELECT count(*) FROM risk_alert.proposals WHERE status = 'open')
+       + (SELECT count(*) FROM risk_alert.party_actions WHERE state = 'pending') AS proposals;
 
 -- route: read proposal(proposal_id)
 SELECT *, CASE WHEN isfinite(from_time) THEN from_time::date END AS first_day,

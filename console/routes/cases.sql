@@ -16,14 +16,14 @@ WHERE c.outcome IS NULL ORDER BY 1;
 -- route: slow case_evidence(case_id)
 SELECT risk_alert.case_evidence($1) AS html;
 
--- route: write open_case(alert_ids, title)
-SELECT risk_alert.open_case(ARRAY(SELECT jsonb_array_elements_text($1)::bigint), $2) AS case_id;
+-- route: write open_case(alert_ids, title, subjects)
+SELECT risk_alert.open_case(ARRAY(SELECT jsonb_array_elements_text($1)::bigint), $2, subjects => $3) AS case_id;
 
--- route: write add_to_case(case_id, alert_ids)
-SELECT risk_alert.add_to_case($1, ARRAY(SELECT jsonb_array_elements_text($2)::bigint));
+-- route: write add_to_case(case_id, alert_ids, subjects)
+SELECT risk_alert.add_to_case($1, ARRAY(SELECT jsonb_array_elements_text($2)::bigint), subjects => $3);
 
--- route: write remove_from_case(case_id, alert_id)
-SELECT risk_alert.remove_from_case($1, $2);
+-- route: write remove_from_case(case_id, alert_id, subjects)
+SELECT risk_alert.remove_from_case($1, $2, subjects => $3);
 
 -- route: write alter_case(case_id, title, assignee, external_id)
 SELECT risk_alert.alter_case($1, title => $2, assignee => $3, external_id => $4);

@@ -22,9 +22,6 @@ WHERE s.stream = $1::text AND f.stream = $1::text AND f.lookup = ARRAY[$2::text:
   AND NOT starts_with(f.aggregate, 'hops(')
 ORDER BY f.feature;
 
--- route: read entity_streams(stream, entity_column)
-SELECT * FROM risk_alert.entity_streams($1, $2);
-
 -- route: read entity_references(stream, entity_column, value)
 SELECT * FROM risk_alert.entity_references($1, $2, $3);
 

@@ -33,6 +33,10 @@ SELECT * FROM risk_alert.configuration($1);
 SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.configure(%L, %L, propose => %L, note => %L)',
                                        $1::text, $2::jsonb, $3::bool, $4::text)) AS proposal_id;
 
+-- route: slow try_limit(stream, changes)
+SELECT risk_alert.configure($1, $2)
+/* This creates a shadow limit.  To only try it, as the console did, run it between BEGIN and ROLLBACK. */;
+
 -- route: read missing_indexes(stream)
 SELECT DISTINCT remediation FROM risk_alert.check_setup()
 WHERE name = 'index' AND level = 'warning' AND starts_with(object, $1::text || '.') AND remediation IS NOT NULL

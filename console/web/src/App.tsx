@@ -11,12 +11,13 @@ import { ApprovalsPage } from './pages/Approvals';
 import { AuditPage } from './pages/cases/Audit';
 import { CasePage } from './pages/cases/Case';
 import { CasesPage } from './pages/cases/Cases';
-import { EntityPage } from './pages/Entity';
 import { EventPage } from './pages/events/Event';
 import { EventsPage } from './pages/events/Events';
 import { ListsPage } from './pages/lists/Lists';
 import { Gate, Login } from './pages/Login';
 import { OverviewPage } from './pages/Overview';
+import { PartyPage } from './pages/party/Party';
+import { SearchPage } from './pages/party/Search';
 import { QueuePage } from './pages/queue/Queue';
 import { SnoozesPage } from './pages/queue/Snoozes';
 import { RulesPage } from './pages/rules/Rules';
@@ -53,7 +54,9 @@ function pageFor(path: string): ReactNode {
     case '/':
       return <QueuePage />;
     case '/entity':
-      return <EntityPage />;
+      return <PartyPage />;
+    case '/search':
+      return <SearchPage />;
     case '/events':
       return <EventsPage />;
     case '/events/one':

@@ -18,12 +18,13 @@ DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     analyst regrole := risk_alert_internal._find_analyst(pg_catalog.pg_get_userbyid(caller));
     forwarded bool := risk_alert_internal._is_forwarded();
+    skipped bigint[] := risk_alert_internal._skipped_alerts(pg_catalog.pg_get_userbyid(caller));
     worst risk_alert.alert;
     deadline risk_alert.alert_deadline;
 BEGIN
     SELECT a.* INTO worst
       FROM risk_alert.reviews r JOIN risk_alert.alert a USING (alert_id)
-     WHERE r.state = 'waiting' AND a.status <> 'resolved'
+     WHERE r.state = 'waiting' AND a.status <> 'resolved' AND a.alert_id <> ALL (skipped)
        AND (a.assignee IS NULL
             OR NOT EXISTS (SELECT FROM pg_catalog.pg_roles o WHERE o.oid = a.assignee))
        AND (stream_name IS NULL OR a.stream = stream_name)
@@ -38,7 +39,7 @@ BEGIN
         EXIT WHEN worst.alert_id IS NOT NULL;
         SELECT * INTO worst
           FROM risk_alert.alert a
-         WHERE a.status <> 'resolved' AND a.severity = deadline.severity
+         WHERE a.status <> 'resolved' AND a.severity = deadline.severity AND a.alert_id <> ALL (skipped)
            AND a.raised_at < pg_catalog.now() - deadline.within
            AND (a.assignee IS NULL
                 OR NOT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.oid = a.assignee))
@@ -51,7 +52,7 @@ BEGIN
     IF worst.alert_id IS NULL THEN
         SELECT * INTO worst
           FROM risk_alert.alert a
-         WHERE a.status <> 'resolved'
+         WHERE a.status <> 'resolved' AND a.alert_id <> ALL (skipped)
            AND (a.assignee IS NULL
                 OR NOT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.oid = a.assignee))
            AND (stream_name IS NULL OR a.stream = stream_name)

@@ -17,6 +17,21 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._review_holder(risk_alert.review) IS
     'internal: who has claimed a waiting payment, or has worked on its alert, within a quarter of an hour';
 
+CREATE FUNCTION risk_alert_internal._has_skipped(analyst name, r risk_alert.review) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$ SELECT (analyst = ANY (r.skipped_by) AND r.skipped_at > now() - interval '10 minutes') IS TRUE $$;
+COMMENT ON FUNCTION risk_alert_internal._has_skipped(name, risk_alert.review) IS 'internal: whether an analyst has just skipped a payment';
+
+CREATE FUNCTION risk_alert_internal._skipped_alerts(analyst name) RETURNS bigint[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT ARRAY(SELECT e.alert_id FROM risk_alert.review r JOIN risk_alert.alert_event e USING (stream_id, event_id, event_time, wait)
+                  WHERE r.state = 'waiting' AND r.skipped_at IS NOT NULL AND risk_alert_internal._has_skipped(analyst, r))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._skipped_alerts(name) IS 'internal: the alerts of the payments that an analyst has just skipped';
+
 -- The review is locked.  Its alert follows it if it is free, or came with a claim that has lapsed.
 CREATE FUNCTION risk_alert_internal._take_review(r risk_alert.review, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -48,7 +63,7 @@ BEGIN
     -- a review that was claimed since the query began is read again when it is locked
     SELECT * INTO r FROM risk_alert.review t
      WHERE t.state = 'waiting' AND (t.stream_id = of_stream) IS NOT FALSE
-       AND (me = ANY (t.skipped_by) AND t.skipped_at > now() - interval '10 minutes') IS NOT TRUE
+       AND NOT risk_alert_internal._has_skipped(me, t)
        AND (risk_alert_internal._review_holder(t) = me) IS NOT FALSE
      ORDER BY t.deadline LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED;
     IF FOUND THEN
@@ -114,7 +129,7 @@ BEGIN ATOMIC
     SELECT risk_alert_internal._call_on(risk_alert_internal._node_of_review(stream, event_key), '_hold_review', stream, event_key, 'true');
 END;
 COMMENT ON FUNCTION risk_alert.skip_review(text, text) IS
-    'leaves a waiting payment to others; next_review() does not offer it to the caller for ten minutes';
+    'leaves a waiting payment to others; next_review() and next_alert() do not offer it to the caller for ten minutes';
 REVOKE ALL ON FUNCTION risk_alert.skip_review(text, text) FROM PUBLIC;
 
 -- The alert stays open while another of its payments waits, or has a hit on a list that no analyst has judged.

@@ -37,13 +37,13 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = 'maximum must be a number of at least 0', DETAIL = format('It is %s.', maximum);
     END IF;
     SELECT array_agg(CASE WHEN e.value IS NOT NULL THEN risk_alert_internal._usual_spelling(e.part, e.value, ARRAY[e.type]) END ORDER BY e.n),
-           jsonb_object_agg(e.part, '...') INTO parts, example
+           jsonb_object_agg(e.part, 'its value') INTO parts, example
       FROM (SELECT p.*, CASE WHEN jsonb_typeof(entity) IN ('string', 'number') AND count(*) OVER () = 1 THEN entity #>> '{}'
                              ELSE COALESCE(entity ->> p.part, entity ->> substring(p.part, '^\w+[.](\w+)$')) END AS value
               FROM risk_alert_internal._limit_entity(stream, name) WITH ORDINALITY p (part, type, n)) e;
     IF parts IS NULL THEN
         RAISE feature_not_supported USING MESSAGE = format('limit "%s" is for all rows together', name),
-            HINT = format('SELECT risk_alert.alter_limit(%L, %L, maximum => %s)', stream, name, maximum);
+            HINT = 'An administrator can change the maximum of the limit itself.';
     ELSIF array_position(parts, NULL) IS NOT NULL THEN
         RAISE null_value_not_allowed USING MESSAGE = format('the entity of limit "%s" is missing or null', name),
             HINT = format('Pass it as in %L.', example);

@@ -21,7 +21,7 @@ BEGIN
                        WHERE action = 'block' AND NOT c.is_screened ORDER BY 1 LOOP
         RAISE WARNING 'in stream "%", the block only raises alerts', unscreened
             USING DETAIL = 'The stream has no screen that could stop a payment.',
-                  HINT = format('SELECT risk_alert.add_screen(%L, on_deny => ''error'')', unscreened);
+                  HINT = 'An administrator can add one; see doc/screening.md.';
     END LOOP;
     RETURN state;
 END

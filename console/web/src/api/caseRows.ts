@@ -1,5 +1,6 @@
 // The rows of the routes in console/routes/cases.sql.
 
+import type { Party } from './partyRows';
 import type { AlertSummary, Num, Outcome } from './rows';
 
 export interface Case {
@@ -22,7 +23,10 @@ export interface CaseChange {
   note: string | null;
 }
 
+export type CaseSubject = Party | { stream: string; event_key: string };
+
 export interface CaseDetails extends Case {
+  subjects: CaseSubject[];
   alerts: (AlertSummary & { stream: string; node: string; events: Num })[];
   missing: Num[];
   history: CaseChange[];

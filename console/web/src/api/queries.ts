@@ -59,8 +59,19 @@ export const ALERT_ROUTES: Route[] = [
   'entity_events',
   'entity_snoozes',
   'linked_entities',
+  'party_payments',
+  'payment_fate',
   'refused_event',
   'snoozes',
+];
+export const PARTY_ROUTES: Route[] = [
+  'party_payments',
+  'party_limits',
+  'party_actions',
+  'payment_actions',
+  'payment_fate',
+  'pending_actions',
+  'open_proposals',
 ];
 export const RULE_ROUTES: Route[] = [
   'streams',

@@ -1,6 +1,6 @@
-// The rows of the routes about waiting payments, stopped money and linked entities.
+// The rows of the routes about waiting payments and linked entities.
 
-import type { Day, Num } from './rows';
+import type { Num } from './rows';
 
 export type Verdict = 'approve' | 'deny';
 
@@ -33,13 +33,12 @@ export interface LinkedEntity {
   has_more: boolean;
 }
 
-export type Stopped = Day & Record<'refused' | 'unpriced' | 'amount_refused' | 'denied' | 'amount_denied', Num>;
-
 export interface ReviewRows {
-  waiting_payments: Payment & { alert_id: Num | null; entity: string | null; waiting: Num };
-  approve_event: { decided: boolean };
-  deny_event: { decided: boolean };
+  waiting_payments: Payment & { alert_id: Num | null; entity: string | null; claimed_by: string | null; waiting: Num };
+  next_review: Pick<Payment, 'stream' | 'event_key'> & { alert_id: Num | null };
+  claim_review: { holder: string | null };
+  skip_review: unknown;
+  settle_review: { decided: boolean };
   linked_entities: LinkedEntity;
-  stopped: Stopped;
-  backlog: Record<'open' | 'over_hour' | 'over_day' | 'oldest' | 'waiting' | 'amount_waiting', Num | null>;
+  backlog: Record<'open' | 'over_hour' | 'over_day' | 'oldest' | 'waiting', Num | null>;
 }

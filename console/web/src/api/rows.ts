@@ -2,6 +2,7 @@
 
 import type { CaseRows } from './caseRows';
 import type { EventRows } from './eventRows';
+import type { PartyRows } from './partyRows';
 import type { Review, ReviewRows } from './reviewRows';
 import type { SanctionsRows } from './sanctionsRows';
 import type { SetupRows } from './setupRows';
@@ -36,6 +37,8 @@ export interface Stream {
   label: string | null;
   label_delay: string | null;
   entity_columns: string[];
+  /** The kinds of party that it declares, by column */
+  parties: Partial<Record<string, string>>;
   readable: boolean;
   /** Is its event time a date? */
   dated: boolean;
@@ -341,26 +344,14 @@ export interface Entry {
   added_at: string;
 }
 
-export interface Day {
-  current: boolean;
+export interface AlertDay {
   day: string | null;
-}
-
-export interface AlertDay extends Day {
-  alerts: Num;
-  unresolved: Num;
-  true_positives: Num;
-  false_positives: Num;
-  amount_confirmed: Num | null;
+  alerts: Num | null;
+  unresolved: Num | null;
+  true_positives: Num | null;
+  false_positives: Num | null;
   on_time: Num | null;
   late: Num | null;
-}
-
-export interface FraudDay extends Day {
-  frauds: Num;
-  caught: Num;
-  amount_caught: Num | null;
-  amount_missed: Num | null;
 }
 
 export interface Finding {
@@ -374,7 +365,7 @@ export interface Finding {
 }
 
 /** The row type of each route; `unknown` for calls whose result is not used. */
-export interface Rows extends CaseRows, EventRows, ReviewRows, SanctionsRows, SetupRows {
+export interface Rows extends CaseRows, EventRows, PartyRows, ReviewRows, SanctionsRows, SetupRows {
   rights: Rights;
   cluster: { cluster: boolean };
   streams: Stream;
@@ -408,7 +399,6 @@ export interface Rows extends CaseRows, EventRows, ReviewRows, SanctionsRows, Se
   entity_events: EntityEvent;
   entity_alerts: AlertSummary;
   entity_features: Pick<Feature, 'feature' | 'aggregate' | 'within' | 'include_current'> & { value: string | null };
-  entity_streams: { other_stream: string; other_column: string };
   entity_references: { reference: string; table_name: string; referenced_row: Record<string, Json> };
   entity_lists: Entry;
   entity_snoozes: Snooze;
@@ -465,13 +455,14 @@ export interface Rows extends CaseRows, EventRows, ReviewRows, SanctionsRows, Se
   revoke_list: unknown;
 
   daily_alerts: AlertDay;
-  daily_frauds: FraudDay;
   analyst_activity: {
     analyst: string;
     resolved: Num;
     true_positives: Num;
     false_positives: Num;
     median_time: string | null;
+    approved: Num;
+    denied: Num;
   };
   missed_estimate: { resolved: Num; missed: Num; share: Num | null; at_least: Num | null; at_most: Num | null };
 

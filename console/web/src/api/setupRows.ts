@@ -27,6 +27,7 @@ export interface SetupRows {
   table_columns: TableColumn;
   watch: { stream: string };
   configuration: Configured;
+  try_limit: unknown;
   configure: { proposal_id: Num | null };
   missing_indexes: { remediation: string };
   accept_cause: unknown;

@@ -26,6 +26,11 @@ function formatter(options: Intl.NumberFormatOptions): (value: Figure) => string
 export const count = formatter({ maximumFractionDigits: 0 });
 export const decimal = formatter({ minimumFractionDigits: 1, maximumFractionDigits: 1 });
 export const hundredths = formatter({ minimumFractionDigits: 2, maximumFractionDigits: 2 });
+export const rounded = formatter({
+  maximumFractionDigits: 2,
+  maximumSignificantDigits: 3,
+  roundingPriority: 'morePrecision',
+});
 export const compact = formatter({ notation: 'compact' });
 export const percent = formatter({ style: 'percent', minimumFractionDigits: 1, maximumFractionDigits: 1 });
 export const smallPercent = formatter({ style: 'percent', maximumSignificantDigits: 2 });
@@ -43,6 +48,10 @@ export function amountText(value: Figure): string {
 
   return whole ? `${count(whole)}.${fraction.padEnd(2, '0')}` : String(value ?? NONE);
 }
+
+/** Reads "1,000" as 1000.  Any other text is returned as it is, so that the database refuses "1,5". */
+export const withoutSeparators = (text: string) =>
+  /^\s*-?[1-9]\d{0,2}(,\d{3})+(\.\d+)?\s*$/.test(text) ? text.replaceAll(',', '') : text;
 
 /** Shortens the long fraction of an average; any other text is returned as it is. */
 export function shorten(text: string): string {

@@ -10,11 +10,13 @@ import { Button, Field } from '../ui/controls';
 import { FormDialog, openDialog } from '../ui/Dialog';
 import { Diff } from '../ui/Diff';
 import { Icon } from '../ui/Icon';
+import { Menu } from '../ui/Menu';
 import { Callout, Denied, Empty } from '../ui/messages';
 import { Panel, Rows, Running, SlowRows } from '../ui/Panel';
-import { Code, ShowSql } from '../ui/Sql';
+import { Code } from '../ui/Sql';
 import { perform } from '../ui/toast';
 import { Ago, Status, Time } from '../ui/values';
+import { PendingActions } from './party/actions';
 import { Examples, Figures, PeriodFields, proposedPeriod, usePeriod } from './workbench/Backtest';
 
 const POLL = { poll: 15_000 };
@@ -232,10 +234,11 @@ export function ApprovalsPage({ id }: { id?: string }) {
         <header className="plain">
           <div className="row">
             <h1 className="grow">Approvals</h1>
-            <ShowSql of={[proposals]} />
+            <Menu sql={[proposals]} />
           </div>
         </header>
         <div className="scroll">
+          <PendingActions />
           <Rows of={proposals}>
             {(rows) =>
               rows.length === 0 ? (

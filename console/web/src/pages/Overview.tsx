@@ -1,100 +1,146 @@
-// Frauds, money and the team's work in a period, against the period before.
+// What has become of the payments of a period, and the team's work, against the period before.
 
 import type { Params } from '../api/client';
+import type { Fate, Figures } from '../api/partyRows';
 import { useRoute, useSlowRoute } from '../api/queries';
-import type { Stopped } from '../api/reviewRows';
-import type { AlertDay, Day, FraudDay, Num, Stream } from '../api/rows';
-import { cannotRead } from '../api/viewer';
+import type { AlertDay, Num, Stream } from '../api/rows';
+import { useViewer } from '../api/viewer';
 import {
   addDays,
   count,
   daysUntil,
-  dayText,
   decimal,
   intervalSpan,
   intervalText,
   money,
   NONE,
   percent,
-  plural,
   ratio,
   smallPercent,
 } from '../lib/format';
-import { Link, url } from '../lib/router';
-import { DayChart } from '../ui/Chart';
-import { Button } from '../ui/controls';
-import { Denied, Empty } from '../ui/messages';
-import { DaysSelect, Page, StreamSelect, useDays, WithStream } from '../ui/Page';
-import { Panel, Rows, Running, SlowRows } from '../ui/Panel';
+import { setParams, useParams } from '../lib/router';
+import { type Colour, DayChart } from '../ui/Chart';
+import { Button, Select } from '../ui/controls';
+import { Page, useDays, WithStream } from '../ui/Page';
+import { OptionalPanel, Panel, Rows, Running, SlowRows } from '../ui/Panel';
 import { Table } from '../ui/Table';
 import { Delta } from '../ui/values';
+import { FATES } from './events/values';
 import { NoScreen } from './setup/refusals';
+import { PeriodFields, usePeriodUntil } from './workbench/Backtest';
+
+const POLL = { poll: 60_000 };
+
+/** A longer period has its figures, but no charts. */
+const MAX_CHART_DAYS = 400;
+
+type Value = Num | number | null;
 
 interface Measure<Row> {
   name: string;
-  of: (total: Row) => Num | number | null;
-  format: (value: Num | number | null) => string;
+  of: (total: Row) => Value;
+  format: (value: Value) => string;
   better?: 'more' | 'less';
+  meaning?: string;
 }
 
-const share = (part: Num | null, rest: Num | null) => ratio(part, Number(part) + Number(rest));
-const points = (difference: number) => `${decimal(100 * difference)} pt`;
+const share = (part: Value, rest: Value) => ratio(part, Number(part) + Number(rest));
 
-const FRAUD_MEASURES: Measure<FraudDay>[] = [
-  { name: 'Money caught', of: (total) => total.amount_caught, format: money },
-  { name: 'Money missed', of: (total) => total.amount_missed, format: money, better: 'less' },
-  { name: 'Frauds caught', of: (total) => total.caught, format: count },
-  { name: 'Frauds missed', of: (total) => Number(total.frauds) - Number(total.caught), format: count, better: 'less' },
-  { name: 'Recall', of: (total) => ratio(total.caught, total.frauds), format: percent, better: 'more' },
+/** Amounts are never added across currencies, so each has its own figures. */
+function moneyMeasures(totals: (Figures | undefined)[]): Measure<Figures>[] {
+  const units = [...new Set(totals.flatMap((total) => Object.keys(total?.money_paid ?? {})))].sort();
+  const named = (name: string, unit: string) =>
+    units.length > 1 || /^[A-Z]{3}$/.test(unit) ? `${name}, ${unit}` : name;
+
+  return units.flatMap((unit): Measure<Figures>[] => [
+    {
+      name: named('Money lost', unit),
+      meaning: 'Frauds that were paid',
+      of: (t) => t.money_lost[unit] ?? 0,
+      format: money,
+      better: 'less',
+    },
+    {
+      name: named('Money stopped', unit),
+      meaning: 'Frauds that were refused or denied',
+      of: (t) => t.money_stopped[unit] ?? 0,
+      format: money,
+    },
+  ]);
+}
+
+const FRAUD_MEASURES: Measure<Figures>[] = [
+  {
+    name: 'Honest customers stopped',
+    meaning: 'Customers with a refused or denied payment that is no known fraud',
+    of: (t) => t.honest_customers_stopped,
+    format: count,
+    better: 'less',
+  },
+  {
+    name: 'Decline rate',
+    meaning: 'The share of payments that were refused or denied',
+    of: (t) => t.decline_rate,
+    format: smallPercent,
+  },
+  {
+    name: 'Fraud rate',
+    meaning: 'The share of frauds among the paid payments',
+    of: (t) => t.fraud_rate,
+    format: smallPercent,
+    better: 'less',
+  },
+];
+
+const STOPPED: [Fate & keyof Figures, Colour][] = [
+  ['refused', 'chart-main'],
+  ['denied', 'chart-good'],
+  ['expired', 'chart-warn'],
+];
+
+const FATE_MEASURES: Measure<Figures>[] = [
+  { name: 'Payments', of: (t) => t.payments, format: count },
+  ...(['paid', 'refused', 'denied', 'expired'] as const).map((fate) => ({
+    name: FATES[fate][0],
+    of: (t: Figures) => t[fate],
+    format: count,
+  })),
+  {
+    name: 'Deadlines missed',
+    meaning: 'Waiting payments that nobody decided in time',
+    of: (t) => t.missed_deadlines,
+    format: count,
+    better: 'less',
+  },
 ];
 
 const ALERT_MEASURES: Measure<AlertDay>[] = [
-  { name: 'Alerts', of: (total) => total.alerts, format: count },
-  { name: 'Unresolved', of: (total) => total.unresolved, format: count },
-  { name: 'Money confirmed', of: (total) => total.amount_confirmed, format: money },
-  {
-    name: 'Precision',
-    of: (total) => share(total.true_positives, total.false_positives),
-    format: percent,
-    better: 'more',
-  },
-  { name: 'Deadlines kept', of: (total) => share(total.on_time, total.late), format: percent, better: 'more' },
+  { name: 'Alerts', of: (t) => t.alerts ?? 0, format: count },
+  { name: 'Unresolved', of: (t) => t.unresolved ?? 0, format: count },
+  { name: 'Precision', of: (t) => share(t.true_positives, t.false_positives), format: percent, better: 'more' },
+  { name: 'Resolved in time', of: (t) => share(t.on_time, t.late), format: percent, better: 'more' },
 ];
 
-const STOPPED_MONEY: Measure<Stopped>[] = [
-  { name: 'Money refused', of: (total) => total.amount_refused, format: money },
-  { name: 'Money denied in review', of: (total) => total.amount_denied, format: money },
-];
-
-const STOPPED_COUNTS: Measure<Stopped>[] = [
-  { name: 'Attempts refused', of: (total) => total.refused, format: count },
-  { name: 'Denied in review', of: (total) => total.denied, format: count },
-];
-
-function Totals<Row extends Day>({ rows, measures }: { rows: Row[]; measures: Measure<Row>[] }) {
-  const [now, before] = [true, false].map((current) => rows.find((row) => row.day === null && row.current === current));
-
+function Totals<Row>({ now, before, measures }: { now?: Row; before?: Row; measures: Measure<Row>[] }) {
   return (
     <dl className="totals">
-      {measures.map(({ name, of, format, better }) => {
+      {measures.map(({ name, of, format, better, meaning }) => {
         const [value, earlier] = [now ? of(now) : null, before ? of(before) : null];
+        const isShare = format === percent || format === smallPercent;
+        const points = (difference: number) => `${(format === percent ? decimal : money)(100 * difference)} pt`;
 
         return (
           <div key={name}>
-            <dt>{name}</dt>
+            <dt title={meaning}>{name}</dt>
             <dd>
               <strong>{format(value)}</strong>
             </dd>
-            <dd className="small">
-              {earlier === null ? (
-                <span className="muted">nothing to compare</span>
-              ) : (
-                <>
-                  <Delta from={earlier} to={value} format={format === percent ? points : format} better={better} />
-                  <span className="muted"> from {format(earlier)}</span>
-                </>
-              )}
-            </dd>
+            {earlier !== null && (
+              <dd className="small">
+                <Delta from={earlier} to={value} format={isShare ? points : format} better={better} />
+                <span className="muted"> from {format(earlier)}</span>
+              </dd>
+            )}
           </div>
         );
       })}
@@ -102,37 +148,103 @@ function Totals<Row extends Day>({ rows, measures }: { rows: Row[]; measures: Me
   );
 }
 
-function StoppedPanel({ stream, periods }: { stream: Stream; periods: Params }) {
-  const stopped = useRoute('stopped', periods, { poll: 60_000 });
-  const unpriced = Number(stopped.data?.rows.find((row) => row.current)?.unpriced);
+interface PeriodProps {
+  now: Params;
+  before: Params;
+  /** The days of the charts */
+  days: string[];
+  marks: { day: string; text: string }[];
+}
+
+function byDay<Row extends { day: string | null }>(days: string[], rows: Row[], of: (row: Row) => Value): number[] {
+  const values = new Map(rows.map((row) => [row.day, Number(of(row))]));
+
+  return days.map((day) => values.get(day) ?? 0);
+}
+
+function Payments({ stream, now, before, days, marks }: PeriodProps & { stream?: Stream }) {
+  const figures = useSlowRoute('figures', { ...now, by_day: true });
+  const earlier = useSlowRoute('figures', { ...before, by_day: false });
+  const [first] = earlier.query.isPlaceholderData ? [] : (earlier.query.data?.rows ?? []);
+  const compared = first?.payments === '0' ? undefined : first;
 
   return (
-    <Panel title="Stopped" note="each attempt counts, also a repeated one" sql={[stopped]}>
-      <NoScreen stream={stream} />
-      <Rows of={stopped}>
-        {(rows) =>
-          (stream.screen !== null || rows.some((row) => Number(row.refused) + Number(row.denied) > 0)) && (
-            <Totals rows={rows} measures={[...(stream.amount ? STOPPED_MONEY : []), ...STOPPED_COUNTS]} />
-          )
-        }
-      </Rows>
-      {stream.amount && unpriced > 0 && (
-        <p className="muted small inset">
-          The money leaves out {plural(unpriced, 'attempt')} without a recorded amount.
-        </p>
-      )}
-      {stream.screen === 'marks' && (
-        <p className="muted small inset">
-          This screen stores a denied payment, and leaves it to the application to stop it. Such payments are not
-          counted here.
-        </p>
-      )}
+    <Panel
+      title="Payments"
+      note={marks.length > 0 && 'dashed lines are changes of the rules'}
+      sql={[figures.query, earlier.query]}
+      tools={<Running of={[figures, earlier]} />}
+    >
+      {stream && <NoScreen stream={stream} />}
+      <SlowRows of={figures}>
+        {([total, ...rows]) => (
+          <>
+            <Totals now={total} before={compared} measures={[...moneyMeasures([total, compared]), ...FRAUD_MEASURES]} />
+            <Totals now={total} before={compared} measures={FATE_MEASURES} />
+            {stream?.label_delay && (
+              <p className="muted small inset">
+                Frauds are known after {intervalText(stream.label_delay)}, so the latest ones are missing here.
+              </p>
+            )}
+            {days.length > 0 && (
+              <DayChart
+                label="Stopped payments and paid frauds by day"
+                days={days}
+                marks={marks}
+                series={[
+                  ...STOPPED.map(([fate, colour]) => ({
+                    name: FATES[fate][0],
+                    colour,
+                    values: byDay(days, rows, (row) => row[fate]),
+                  })),
+                  {
+                    name: 'Frauds that were paid',
+                    colour: 'chart-bad',
+                    values: byDay(days, rows, (row) => row.frauds_paid),
+                  },
+                ]}
+              />
+            )}
+          </>
+        )}
+      </SlowRows>
     </Panel>
   );
 }
 
-function Backlog({ stream }: { stream: Stream }) {
-  const backlog = useRoute('backlog', { stream: stream.stream }, { poll: 60_000 });
+function Alerts({ now, before, days, marks }: PeriodProps) {
+  const alerts = useRoute('daily_alerts', now, POLL);
+  const [earlier] = useRoute('daily_alerts', before).data?.rows ?? [];
+  const undecided = (row: AlertDay) => Number(row.alerts) - Number(row.true_positives) - Number(row.false_positives);
+
+  return (
+    <Panel title="Alerts" note="by the analysts' outcomes" sql={[alerts]}>
+      <Rows of={alerts}>
+        {([total, ...rows]) => (
+          <>
+            <Totals now={total} before={earlier?.alerts ? earlier : undefined} measures={ALERT_MEASURES} />
+            {days.length > 0 && rows.length > 0 && (
+              <DayChart
+                label="Alerts by day"
+                days={days}
+                marks={marks}
+                height={180}
+                series={[
+                  { name: 'Fraud', colour: 'chart-bad', values: byDay(days, rows, (row) => row.true_positives) },
+                  { name: 'Genuine', colour: 'chart-good', values: byDay(days, rows, (row) => row.false_positives) },
+                  { name: 'Open or inconclusive', colour: 'chart-plain', values: byDay(days, rows, undecided) },
+                ]}
+              />
+            )}
+          </>
+        )}
+      </Rows>
+    </Panel>
+  );
+}
+
+function Backlog({ stream }: { stream?: Stream }) {
+  const backlog = useRoute('backlog', { stream: stream?.stream }, POLL);
 
   return (
     <Panel title="Backlog" note="now" sql={[backlog]}>
@@ -141,13 +253,13 @@ function Backlog({ stream }: { stream: Stream }) {
           row && (
             <dl className="totals">
               {[
-                ['Open alerts', count(row.open), `${count(row.over_hour)} older than an hour`],
+                ['Waiting payments', count(row.waiting)],
+                ['Open alerts', count(row.open ?? 0), `${count(row.over_hour ?? 0)} older than an hour`],
                 [
                   'Oldest alert',
                   Number(row.open) ? intervalSpan(row.oldest) : NONE,
-                  `${count(row.over_day)} older than a day`,
+                  `${count(row.over_day ?? 0)} older than a day`,
                 ],
-                ['Waiting payments', count(row.waiting), row.amount_waiting && `${money(row.amount_waiting)} in all`],
               ].map(([name, value, more]) => (
                 <div key={name}>
                   <dt>{name}</dt>
@@ -165,171 +277,90 @@ function Backlog({ stream }: { stream: Stream }) {
   );
 }
 
-function Overview({ stream }: { stream: Stream }) {
-  const days = daysUntil(stream.today, useDays());
-  const first = addDays(stream.today, 1 - days.length);
-  const period = { stream: stream.stream, from_time: first, to_time: addDays(stream.today, 1) };
-  const both = {
-    stream: stream.stream,
-    before: addDays(first, -days.length),
-    first_day: first,
-    to_time: period.to_time,
-  };
-  const denied = cannotRead(stream);
-  const alerts = useRoute('daily_alerts', both, { poll: 60_000 });
-  const frauds = useSlowRoute('daily_frauds', denied || !stream.label ? null : both, stream.version);
-  const analysts = useRoute('analyst_activity', period, { poll: 60_000 });
+function AuditSample({ period }: { period: Params }) {
   const audit = useRoute('missed_estimate', period);
-  const versions = useRoute('versions', { stream: stream.stream });
+  const [row] = audit.data?.rows ?? [];
+
+  return (
+    row?.share != null && (
+      <Panel title="Audit sample" sql={[audit]}>
+        <p className="inset">
+          <strong>{smallPercent(row.share)}</strong> of approved events were frauds: {count(row.missed)} among{' '}
+          {count(row.resolved)} reviewed. With 95% confidence, the share is between {smallPercent(row.at_least)} and{' '}
+          {smallPercent(row.at_most)}.
+        </p>
+      </Panel>
+    )
+  );
+}
+
+/** Without a `stream`, it is about all of them. */
+function Overview({ stream, today }: { stream?: Stream; today: string }) {
+  const { streams } = useViewer();
+  const period = usePeriodUntil(today, useDays());
+  const now = { stream: stream?.stream, ...period.params };
+  const before = { ...now, from_time: addDays(period.first, -period.days), to_time: period.first };
+  const days = period.days > MAX_CHART_DAYS ? [] : daysUntil(period.last, period.days);
+  const analysts = useRoute('analyst_activity', now, POLL);
+  const versions = useRoute('versions', stream ? { stream: stream.stream } : null);
 
   // The latest version of each day
   const marks = days
     .flatMap((day) => versions.data?.rows.filter((row) => row.day === day).slice(0, 1) ?? [])
     .map(({ day, version }) => ({ day, text: `v${version}` }));
 
-  function byDay<Row extends Day>(rows: Row[], of: (row: Row) => Num | number | null): number[] {
-    return days.map((day) => rows.filter((row) => row.day === day).map((row) => Number(of(row)))[0] ?? 0);
-  }
-
   return (
     <Page
       title="Overview"
-      about={`${stream.stream} · ${dayText(first)} to ${dayText(stream.today)}, against the ${days.length} days before`}
+      about={`${stream?.stream ?? 'All streams'} · ${period.first} to ${period.last}, against the ${period.days} days before`}
       tools={
         <>
-          <StreamSelect value={stream.stream} />
-          <DaysSelect />
+          {streams.length > 1 && (
+            <Select
+              aria-label="Stream"
+              value={stream?.stream ?? ''}
+              options={[['', 'All streams'], ...streams.map((other) => other.stream)]}
+              onChange={(name) => setParams({ stream: name })}
+            />
+          )}
+          <PeriodFields period={period} of="period" />
           <Button onPress={() => print()}>Print</Button>
         </>
       }
     >
-      <div className="columns figures-first">
-        <StoppedPanel stream={stream} periods={both} />
+      <Payments {...{ stream, now, before, days, marks }} />
+      <div className="columns">
         <Backlog stream={stream} />
-      </div>
-      <Panel
-        title="Fraud caught and missed"
-        sql={[frauds.query]}
-        tools={<Running of={[frauds]} />}
-        note={`by the label${marks.length > 0 ? '; dashed lines are changes of the rules' : ''}`}
-      >
-        {denied ? (
-          <Denied reason={denied} />
-        ) : !stream.label ? (
-          <Empty>
-            To see this, give the stream a fraud label in its{' '}
-            <Link to={url('/rules', { stream: stream.stream, tab: 'settings' })}>settings</Link>.
-          </Empty>
-        ) : (
-          <SlowRows of={frauds}>
-            {(rows) => (
-              <>
-                <Totals rows={rows} measures={FRAUD_MEASURES} />
-                {stream.label_delay && (
-                  <p className="muted small inset">
-                    Frauds are known after {intervalText(stream.label_delay)}, so the latest ones are missing here.
-                  </p>
-                )}
-                <DayChart
-                  label="Fraud caught and missed by day"
-                  days={days}
-                  marks={marks}
-                  series={
-                    stream.amount
-                      ? [
-                          {
-                            name: 'Money caught',
-                            colour: 'chart-main',
-                            values: byDay(rows, (row) => row.amount_caught),
-                          },
-                          {
-                            name: 'Money missed',
-                            colour: 'chart-warn',
-                            values: byDay(rows, (row) => row.amount_missed),
-                          },
-                        ]
-                      : [
-                          { name: 'Caught', colour: 'chart-main', values: byDay(rows, (row) => row.caught) },
-                          {
-                            name: 'Missed',
-                            colour: 'chart-warn',
-                            values: byDay(rows, (row) => Number(row.frauds) - Number(row.caught)),
-                          },
-                        ]
-                  }
-                />
-              </>
-            )}
-          </SlowRows>
-        )}
-      </Panel>
-      <Panel title="Alerts" note="by the analysts' outcomes" sql={[alerts]}>
-        <Rows of={alerts}>
+        <OptionalPanel title="Work by analyst" of={analysts}>
           {(rows) => (
-            <>
-              <Totals rows={rows} measures={ALERT_MEASURES} />
-              <DayChart
-                label="Alerts by day"
-                days={days}
-                marks={marks}
-                height={180}
-                series={[
-                  { name: 'Fraud', colour: 'chart-bad', values: byDay(rows, (row) => row.true_positives) },
-                  { name: 'Genuine', colour: 'chart-good', values: byDay(rows, (row) => row.false_positives) },
-                  {
-                    name: 'Open or inconclusive',
-                    colour: 'chart-plain',
-                    values: byDay(
-                      rows,
-                      (row) => Number(row.alerts) - Number(row.true_positives) - Number(row.false_positives),
-                    ),
-                  },
-                ]}
-              />
-            </>
+            <Table
+              label="Analysts"
+              rows={rows}
+              columns={[
+                { title: 'Analyst', kind: 'wide', cell: (row) => <strong>{row.analyst}</strong> },
+                { title: 'Approved', kind: 'number', cell: (row) => count(row.approved) },
+                { title: 'Denied', kind: 'number', cell: (row) => count(row.denied) },
+                { title: 'Alerts resolved', kind: 'number', cell: (row) => count(row.resolved) },
+                { title: 'As fraud', minor: true, kind: 'number', cell: (row) => count(row.true_positives) },
+                { title: 'Median time', minor: true, kind: 'number', cell: (row) => intervalSpan(row.median_time) },
+              ]}
+            />
           )}
-        </Rows>
-      </Panel>
-      <div className="columns with-side">
-        <Panel title="Work by analyst" sql={[analysts]}>
-          <Rows of={analysts} empty="Nobody has resolved an alert in this period.">
-            {(rows) => (
-              <Table
-                label="Analysts"
-                rows={rows}
-                columns={[
-                  { title: 'Analyst', kind: 'wide', cell: (row) => <strong>{row.analyst}</strong> },
-                  { title: 'Resolved', kind: 'number', cell: (row) => count(row.resolved) },
-                  { title: 'Fraud', kind: 'number', cell: (row) => count(row.true_positives) },
-                  { title: 'Genuine', minor: true, kind: 'number', cell: (row) => count(row.false_positives) },
-                  { title: 'Median time', kind: 'number', cell: (row) => intervalSpan(row.median_time) },
-                ]}
-              />
-            )}
-          </Rows>
-        </Panel>
-        <Panel title="Audit sample" sql={[audit]}>
-          <Rows of={audit}>
-            {([row]) =>
-              row?.share == null ? (
-                <Empty>
-                  No sampled event is resolved. <code>set_audit_sample()</code> sends approved events to review.
-                </Empty>
-              ) : (
-                <p className="inset">
-                  <strong>{smallPercent(row.share)}</strong> of approved events were frauds: {count(row.missed)} among{' '}
-                  {count(row.resolved)} reviewed. With 95% confidence, the share is between {smallPercent(row.at_least)}{' '}
-                  and {smallPercent(row.at_most)}.
-                </p>
-              )
-            }
-          </Rows>
-        </Panel>
+        </OptionalPanel>
       </div>
+      <Alerts {...{ now, before, days, marks }} />
+      {stream && <AuditSample period={now} />}
     </Page>
   );
 }
 
 export function OverviewPage() {
-  return <WithStream title="Overview">{(stream) => <Overview key={stream.stream} stream={stream} />}</WithStream>;
+  const isAll = !useParams().stream;
+  const { streams } = useViewer();
+
+  return (
+    <WithStream title="Overview">
+      {(stream) => <Overview stream={isAll && streams.length > 1 ? undefined : stream} today={stream.today} />}
+    </WithStream>
+  );
 }

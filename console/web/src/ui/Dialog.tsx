@@ -34,6 +34,9 @@ export function Dialog({ title, wide, children }: { title: string; wide?: boolea
   );
 }
 
+/** What `onSubmit` returns if the dialog is not done yet */
+export const STAY_OPEN = Symbol();
+
 interface FormProps {
   title: string;
   submit: string;
@@ -52,8 +55,10 @@ export function FormDialog({ title, submit, danger, onSubmit, children }: FormPr
 
     setBusy(true);
     try {
-      await onSubmit((name) => (data.get(name) as string | null) || null, data);
-      if (shown.get() === self) closeDialog();
+      const result = await onSubmit((name) => (data.get(name) as string | null) || null, data);
+
+      if (result === STAY_OPEN) setError(null);
+      else if (shown.get() === self) closeDialog();
     } catch (failure) {
       setError(failure);
     }

@@ -8,8 +8,8 @@ import { toast, toastError } from './toast';
 
 export function ExportButton({ title, onPress }: { title: string; onPress: () => Promise<void> | void }) {
   return (
-    <Button look="quiet" className="export" title={title} onPress={() => onPress()?.catch(toastError)}>
-      CSV
+    <Button look="quiet" title={title} onPress={() => onPress()?.catch(toastError)}>
+      Export as CSV
     </Button>
   );
 }

@@ -3,17 +3,17 @@
 import { createContext, type ReactNode, useId, useState } from 'react';
 import type { Query, SlowQuery } from '../api/queries';
 import { Button } from './controls';
+import { Menu, type Source } from './Menu';
 import { Empty, Failure, Loading, Notices } from './messages';
-import { ShowSql } from './Sql';
 
-/** The place in a panel's header where its tables put their export buttons */
+/** The place in a panel's menu where its tables put their export buttons */
 export const ExportPlace = createContext<HTMLElement | null>(null);
 
 interface PanelProps {
   title: string;
   note?: ReactNode;
   tools?: ReactNode;
-  sql?: Parameters<typeof ShowSql>[0]['of'];
+  sql?: Source[];
   className?: string;
   children: ReactNode;
 }
@@ -28,8 +28,7 @@ export function Panel({ title, note, tools, sql, className = '', children }: Pan
         <h2 id={id}>{title}</h2>
         <span className="note">{note}</span>
         {tools}
-        <span ref={setPlace} className="exports" />
-        {sql && <ShowSql of={sql} />}
+        <Menu ref={setPlace} sql={sql} />
       </header>
       <ExportPlace value={place}>{children}</ExportPlace>
     </section>
@@ -51,6 +50,20 @@ export function Rows<Row>({ of, empty, children }: RowsProps<Row> & { of: Query<
       {of.data && (empty && of.data.rows.length === 0 ? <Empty>{empty}</Empty> : children(of.data.rows))}
       {of.isPending && <Loading />}
     </>
+  );
+}
+
+/** A panel for a query that is shown only if there are rows, or something to report. */
+export function OptionalPanel<Row>({
+  of,
+  children,
+  ...panel
+}: Omit<PanelProps, 'children' | 'sql'> & Pick<RowsProps<Row>, 'children'> & { of: Query<Row> }) {
+  if (!of.error && !of.data?.rows.length && !of.data?.notices.length) return null;
+  return (
+    <Panel sql={[of]} {...panel}>
+      <Rows of={of}>{(rows) => rows.length > 0 && children(rows)}</Rows>
+    </Panel>
   );
 }
 

@@ -88,22 +88,3 @@ function SqlDialog({ statements }: { statements: string[] }) {
 export function showSql(statements: (string | undefined)[]): void {
   openDialog(<SqlDialog statements={statements.filter((statement) => statement !== undefined)} />);
 }
-
-interface Source {
-  data?: { sql: string };
-  error?: { sql?: string } | null;
-}
-
-export function ShowSql({ of }: { of: Source[] }) {
-  return (
-    <button
-      type="button"
-      className="show-sql"
-      aria-label="Show SQL"
-      title="Show SQL"
-      onClick={() => showSql(of.map((query) => query.error?.sql ?? query.data?.sql))}
-    >
-      SQL
-    </button>
-  );
-}

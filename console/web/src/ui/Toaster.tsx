@@ -51,7 +51,7 @@ export function Toaster() {
             )}
             <Button look="quiet" icon="close" aria-label="Dismiss" onPress={() => currentToast.set(null)} />
           </div>
-          <Notices notices={message.notices ?? []} />
+          <Notices notices={message.notices ?? []} unfolded />
         </div>
       )}
     </div>

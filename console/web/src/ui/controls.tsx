@@ -85,13 +85,11 @@ export function Select({ options, onChange, ...rest }: SelectProps) {
   );
 }
 
-/** A search field that reports its text after a pause in typing.  The key / focuses it. */
+/** A search field that reports its text after a pause in typing. */
 export function Search({ label, value, onChange }: { label: string; value: string; onChange: (text: string) => void }) {
-  const input = useRef<HTMLInputElement>(null);
   const latest = useLatest(onChange);
   const [typed, setTyped] = useState<string | null>(null);
 
-  useHotkey('/', () => input.current?.select());
   useEffect(() => {
     if (typed === null) return;
 
@@ -107,7 +105,6 @@ export function Search({ label, value, onChange }: { label: string; value: strin
     <div className="search">
       <Icon name="search" />
       <input
-        ref={input}
         type="search"
         aria-label={label}
         placeholder={label}

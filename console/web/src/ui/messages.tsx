@@ -23,12 +23,31 @@ export function NoticeText({ notice }: { notice: Notice }) {
   );
 }
 
-export function Notices({ notices }: { notices: Notice[] }) {
-  return [...new Map(notices.map((notice) => [JSON.stringify(notice), notice]))].map(([key, notice]) => (
-    <Callout key={key} tone={notice.severity === 'WARNING' ? 'warning' : 'info'}>
-      <NoticeText notice={notice} />
+/** Several notices are folded into one line. */
+export function Notices({ notices, unfolded }: { notices: Notice[]; unfolded?: boolean }) {
+  const distinct = [...new Map(notices.map((notice) => [JSON.stringify(notice), notice]))];
+  const toneOf = (some: Notice[]) => (some.some(({ severity }) => severity === 'WARNING') ? 'warning' : 'info');
+  const lead = notices.find(({ severity }) => severity === 'WARNING') ?? notices[0];
+
+  if (unfolded || distinct.length < 2) {
+    return distinct.map(([key, notice]) => (
+      <Callout key={key} tone={toneOf([notice])}>
+        <NoticeText notice={notice} />
+      </Callout>
+    ));
+  }
+  return (
+    <Callout tone={toneOf(notices)}>
+      <details>
+        <summary>
+          {lead?.message}, and {distinct.length - 1} more
+        </summary>
+        {distinct.map(([key, notice]) => (
+          <NoticeText key={key} notice={notice} />
+        ))}
+      </details>
     </Callout>
-  ));
+  );
 }
 
 export function Failure({ error, retry }: { error: unknown; retry?: () => unknown }) {

@@ -36,6 +36,7 @@ export function toastError(error: unknown): void {
 /** Some hints suggest a function for which the console has buttons. */
 const HINTS = [
   ['risk_alert.deny_event(', 'Decide it at the top of the queue.'],
+  ['approve_action()', 'A colleague finds it under Rules, Approvals.'],
   ['risk_alert.clear_hits(', 'Clear them in the alert, under Hits.'],
   ['risk_alert.withdraw_clearance(clearance_id', 'Withdraw the clearances in the alert, under Hits.'],
 ] as const;

@@ -11,7 +11,7 @@ import { Rows } from '../../ui/Panel';
 import { perform, toastError } from '../../ui/toast';
 import { AddToCase } from '../cases/OfAlert';
 import { AddToList, DURATIONS } from '../lists/dialogs';
-import { askAboutWaiting, WaitingWarning } from '../reviews/verdict';
+import { Decision, useOpenPayment, waitingOf } from '../reviews/verdict';
 import type { Note } from './note';
 import { type Resolution, resolveOne } from './resolve';
 import { hasRefusal, type Subject } from './subjects';
@@ -78,7 +78,6 @@ function Snooze({
         Its rules raise no alerts for this entity for a while, except about other listed names. Scores and refusals are
         not affected.
       </p>
-      {!alert.outcome && <WaitingWarning alerts={[alert.alert_id]} />}
       <Field label="Reason">
         <input name="note" required={alert.outcome !== null} />
       </Field>
@@ -89,6 +88,12 @@ function Snooze({
   );
 }
 
+function hasHits({ hits = [], event_list }: Alert, key: string): boolean {
+  const rules = event_list?.find((event) => event.event_key === key)?.rules;
+
+  return hits.some((hit) => rules?.includes(hit.rule) ?? true);
+}
+
 interface Props extends Pick<Resolution, 'events' | 'onResolved' | 'onUndone'> {
   alert: Alert;
   /** The columns of its event, for lists */
@@ -97,20 +102,24 @@ interface Props extends Pick<Resolution, 'events' | 'onResolved' | 'onUndone'> {
   note: Note;
   /** True while alerts are selected in the queue.  The keys that resolve then belong to the selection. */
   hasSelection?: boolean;
+  /** Opens the next waiting payment */
+  onNext?: () => Promise<unknown>;
 }
 
-export function Actions({ alert, events, values, note, hasSelection, onResolved, onUndone }: Props) {
+export function Actions({ alert, events, values, note, hasSelection, onResolved, onUndone, onNext }: Props) {
+  const payment = useOpenPayment(alert);
   const viewer = useViewer();
   const stream = useStream(alert.stream);
   const denied = cannotWork(viewer);
   const { alert_id, lead_rule } = alert;
+  // A snooze would not keep the entity's next payment from being held.
+  const canSnooze = alert.entity !== null && !alert.reviews?.length;
   const text = note.text.trim() || null;
   const resolution = { alert, events, user: viewer.user, onResolved, onUndone };
   const resolveAs = (outcome: Outcome) => ({
     hotkey: hasSelection ? undefined : OUTCOME_KEYS[outcome],
     denied,
-    onPress: () =>
-      askAboutWaiting(alert, outcome, () => resolveOne({ ...resolution, outcome, note: text })).catch(toastError),
+    onPress: () => resolveOne({ ...resolution, outcome, note: text }).catch(toastError),
   });
   const reopen = () =>
     perform('reopen', { alert_id, note: text }, ALERT_ROUTES, () => `Alert ${alert_id} is open again.`).then(
@@ -120,7 +129,18 @@ export function Actions({ alert, events, values, note, hasSelection, onResolved,
 
   return (
     <div className="row wrap actions">
-      {alert.outcome ? (
+      {waitingOf(alert).length > 0 ? (
+        payment && (
+          <Decision
+            key={payment.event_key}
+            payment={payment}
+            note={text}
+            hasHits={hasHits(alert, payment.event_key)}
+            onDecided={note.sent}
+            onNext={onNext}
+          />
+        )
+      ) : alert.outcome ? (
         <Button denied={denied} onPress={reopen}>
           Reopen
         </Button>
@@ -135,29 +155,31 @@ export function Actions({ alert, events, values, note, hasSelection, onResolved,
           <Button {...resolveAs('inconclusive')}>Inconclusive</Button>
         </>
       )}
-      <Button
-        hotkey="s"
-        denied={denied ?? (alert.entity ? undefined : 'Only an alert with an entity can be snoozed.')}
-        onPress={() =>
-          openDialog(
-            <Snooze
-              alert={alert}
-              resolve={(reason, snooze) =>
-                resolveOne({
-                  ...resolution,
-                  outcome: 'false_positive',
-                  note: [reason, text].filter(Boolean).join('\n') || null,
-                  snooze,
-                })
-              }
-            />,
-          )
-        }
-      >
-        Snooze
-      </Button>
+      {canSnooze && (
+        <Button
+          hotkey="s"
+          denied={denied}
+          onPress={() =>
+            openDialog(
+              <Snooze
+                alert={alert}
+                resolve={(reason, snooze) =>
+                  resolveOne({
+                    ...resolution,
+                    outcome: 'false_positive',
+                    note: [reason, text].filter(Boolean).join('\n') || null,
+                    snooze,
+                  })
+                }
+              />,
+            )
+          }
+        >
+          Snooze
+        </Button>
+      )}
       <span className="grow" />
-      {!alert.outcome && (
+      {!alert.outcome && !payment && (
         <Button hotkey="a" denied={denied} onPress={() => openDialog(<Assign alert={alert} />)}>
           Assign
         </Button>

@@ -26,7 +26,10 @@ import { Why } from './Why';
 
 const CHART_EVENTS = 200;
 
-type FromQueue = Pick<Resolution, 'onResolved' | 'onUndone'> & { hasSelection?: boolean };
+type FromQueue = Pick<Resolution, 'onResolved' | 'onUndone'> & {
+  hasSelection?: boolean;
+  onNext?: () => Promise<unknown>;
+};
 
 function Heading({ alert, subjects, links }: { alert: Alert; subjects: Subject[]; links?: string }) {
   const { cluster, user } = useViewer();
@@ -203,21 +206,24 @@ function SameItem({ others }: { others: Query<RouteRows['alert_item']> }) {
 
 function Related({ alert, entity }: { alert: Alert; entity: string }) {
   const related = useRoute('related_alerts', { stream: alert.stream, search: entity });
+  const others = related.data?.rows.filter((row) => row.alert_id !== alert.alert_id) ?? [];
 
+  if (others.length === 0 && !related.error) return null;
   return (
     <Panel title="Other alerts of this entity" sql={[related]}>
-      <Rows of={related}>
-        {(rows) => {
-          const others = rows.filter((row) => row.alert_id !== alert.alert_id);
-
-          return others.length > 0 ? <AlertTable alerts={others} /> : <Empty>This is its only alert.</Empty>;
-        }}
-      </Rows>
+      <Rows of={related}>{() => <AlertTable alerts={others} />}</Rows>
     </Panel>
   );
 }
 
-function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert: Alert; source: Query } & FromQueue) {
+function Details({
+  alert,
+  source,
+  hasSelection,
+  onResolved,
+  onUndone,
+  onNext,
+}: { alert: Alert; source: Query } & FromQueue) {
   const { cluster } = useViewer();
   const stream = useStream(alert.stream);
   const row = useRoute('alert_row', alert.event_key && stream?.readable ? shownEvent(alert) : null);
@@ -240,6 +246,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
           note={note}
           hasSelection={hasSelection}
           onUndone={onUndone}
+          onNext={onNext}
           onResolved={() => {
             note.sent();
             onResolved?.();
@@ -247,7 +254,7 @@ function Details({ alert, source, hasSelection, onResolved, onUndone }: { alert:
         />
       </header>
       <div className="body">
-        <ReviewsOfAlert alert={alert} source={source} links={links} />
+        <ReviewsOfAlert alert={alert} source={source} />
         {hasRefusal(alert) ? (
           <Callout tone="info">
             <strong>The screen has refused {events.every((event) => event.refused) ? 'this' : 'some of this'}.</strong>{' '}

@@ -98,7 +98,7 @@ export function HistoryPanel<C extends Entry>({ changes, describe, source, note,
   useHotkey('c', () => input.current?.focus());
   return (
     <Panel title="History" sql={[source]}>
-      <ol className="history">
+      <ol className="history" hidden={changes.length === 0}>
         {changes.map((change, index) => (
           <li key={index}>
             <p className="line">

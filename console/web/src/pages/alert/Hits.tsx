@@ -5,6 +5,7 @@ import type { Hit, Json } from '../../api/rows';
 import { capitalise, count, jsonText, NONE } from '../../lib/format';
 import { Callout } from '../../ui/messages';
 import { Panel } from '../../ui/Panel';
+import { waitingOf } from '../reviews/verdict';
 import { ClearanceState, ClearanceText, ClearButton, type Holder, WithdrawButton } from './clearing';
 
 /** Above this number, each hit is a line that can be opened. */
@@ -105,7 +106,13 @@ export function Hits({ alert, hits, source }: { alert: Holder; hits: Hit[]; sour
   return (
     <Panel
       title="Hits"
-      note={alert.refused_id ? 'a clearance applies to later attempts' : 'resolving the alert does not clear them'}
+      note={
+        alert.refused_id
+          ? 'a clearance applies to later attempts'
+          : waitingOf(alert).length > 0
+            ? 'approving the payment clears them'
+            : 'resolving the alert does not clear them'
+      }
       sql={[source]}
     >
       {hits.length > 1 && (

@@ -83,16 +83,25 @@ function Reading({ part }: { part: Part }) {
   );
 }
 
+/** Does the part only keep the rest from failing, or from applying to refunds and empty values? */
+const isGuard = ({ holds, condition }: Part) =>
+  holds === true && /^\(*[\w."]+ (IS NOT NULL|(>|<>) \(?0\)?(::[a-z ]+)?)\)*$/.test(condition);
+
+/** Limits, blocks and trust are rules of our own making.  Their reasons say all, and their conditions are not shown. */
+export const isBuiltIn = (condition: string) => /risk_alert\.(over_limit|is_blocked|is_trusted)\(/.test(condition);
+
 /** Shows the parts of one rule's condition.  A condition without AND or OR is its own only part. */
 export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
-  const leaves = parts.filter(
+  const all = parts.filter(
     ({ part }) => parts.length === 1 || (part !== '' && !parts.some((other) => other.part?.startsWith(`${part}.`))),
   );
+  const leaves = all.every(isGuard) ? all : all.filter((part) => !isGuard(part));
   const whole = parts.find((part) => part.part === '');
 
   // The list reads as "all of these", so any other structure is shown too.
-  const isNested = parts.length > 1 && /\b(OR|NOT)\b/.test(whole?.condition ?? '');
+  const isNested = parts.length > 1 && /\b(OR|NOT)\b/.test(whole?.condition.replaceAll('IS NOT NULL', '') ?? '');
 
+  if (whole && !whole.error && isBuiltIn(whole.condition)) return null;
   return (
     <>
       {isNested && whole && (
@@ -132,7 +141,12 @@ export function Why({ alert }: { alert: Alert }) {
   const reasons = alert.reasons ?? [];
   const partsOf = (rule: string) => parts.filter((part) => part.rule === rule);
   const others = [...new Set(parts.map((part) => part.rule))].filter((rule) => !reasons.some((r) => r.rule === rule));
-  const tunable = (rule: string) => !cannotRead(stream) && partsOf(rule).length > 0;
+  const isOwn = (rule: string) => partsOf(rule).length > 0 && !partsOf(rule).some((part) => isBuiltIn(part.condition));
+  const tunable = (rule: string) => !cannotRead(stream) && isOwn(rule);
+  const rules = useRoute('rules', stream ? { stream: stream.stream } : null);
+  const decides = (name: string) =>
+    name === 'blocked_party' || rules.data?.rows.some(({ rule, decision }) => rule === name && decision);
+  const isByPoints = !rules.isLoading && alert.event_key !== null && !reasons.some(({ rule }) => decides(rule));
 
   return (
     <Panel
@@ -140,7 +154,7 @@ export function Why({ alert }: { alert: Alert }) {
       sql={[explanation]}
       note={alert.rule_set_version && `rules of version ${alert.rule_set_version}`}
     >
-      {alert.event_key && <ScoreBar alert={alert} />}
+      {isByPoints && <ScoreBar alert={alert} />}
       {alert.events !== '1' && parts.length > 0 && (
         <p className="muted small inset">
           Of its {count(alert.events)} events, this is the one with the highest score.
@@ -157,24 +171,24 @@ export function Why({ alert }: { alert: Alert }) {
               rule
             )}
             {rollout && <Badge>{rollout}% rollout</Badge>}
-            {points && (alert.event_key || points !== '0') && (
+            {isByPoints && points && (
               <span className="end">
                 {Number(points) > 0 && '+'}
                 {points}
               </span>
             )}
           </h3>
-          {text !== rule && <p className="muted">{text}</p>}
+          {text !== rule && <p>{text}</p>}
           <Parts stream={alert.stream} parts={partsOf(rule)} />
         </div>
       ))}
       {explanation.isEnabled && (
         <Rows of={explanation}>
           {() =>
-            others.length > 0 && (
+            others.some(isOwn) && (
               <details>
-                <summary>Other rules ({others.length})</summary>
-                {others.map((rule) => (
+                <summary>Other rules ({others.filter(isOwn).length})</summary>
+                {others.filter(isOwn).map((rule) => (
                   <div key={rule} className="fired">
                     <h3>
                       {tunable(rule) ? (

@@ -8,7 +8,6 @@ import { Button, Field, Select } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { perform, toast, write } from '../../ui/toast';
 import { Badge, Time } from '../../ui/values';
-import { paymentText, waitingOf } from '../reviews/verdict';
 
 /** The alert, or the refused row in its place */
 export type Holder = Partial<Alert> & { refused_id?: string };
@@ -47,24 +46,6 @@ function resultText(states: string[]): string {
   return states.length === 1 ? 'The hit is cleared.' : 'All hits are cleared.';
 }
 
-/** A box for each waiting payment.  It names the rules that have fired besides those of the hits. */
-function ApproveBoxes({ alert }: { alert: Holder }) {
-  return waitingOf(alert).map((payment) => {
-    const rules = alert.event_list?.find((event) => event.event_key === payment.event_key)?.rules ?? [];
-    const others = rules.filter((rule) => !alert.hits?.some((hit) => hit.rule === rule));
-
-    return (
-      <label key={payment.event_key} className="row">
-        <input type="checkbox" name="approve" value={payment.event_key} />
-        <span>
-          Also approve {paymentText(payment)}. That cannot be undone.{' '}
-          {others.length > 0 && <strong>Other rules have fired too: {others.join(', ')}.</strong>}
-        </span>
-      </label>
-    );
-  });
-}
-
 interface ClearProps {
   alert: Holder;
   all: Hit[];
@@ -88,31 +69,29 @@ function Clear({ alert, all, only }: ClearProps) {
       ? [own, everybody]
       : [everybody];
 
-  async function clear(reason: string | null, any_entity: string | null, payments: string[]) {
-    const { alert_id, refused_id, stream } = alert;
-    const result = await write('clear_hits', { alert_id, refused_id, reason, hit: only?.hit, any_entity });
+  async function clear(reason: string | null, any_entity: string | null) {
+    const { alert_id, refused_id } = alert;
+    const { rows, notices, sql } = await write('clear_hits', {
+      alert_id,
+      refused_id,
+      reason,
+      hit: only?.hit,
+      any_entity,
+    });
     const leavesEmbargo = !only && hits.some((hit) => hit.entry === 'embargo');
-    const texts = [leavesEmbargo ? 'The embargo still applies.' : resultText(result.rows.map((row) => row.state))];
 
-    for (const event_key of payments) {
-      const { notices, sql } = await write('approve_event', { stream, event_key, note: reason });
-
-      texts.push(`Payment ${event_key} is approved.`);
-      result.notices.push(...notices);
-      result.sql = `${result.sql.replace(/;?\s*$/, ';')}\n${sql}`;
-    }
-    toast({ message: texts.join(' '), notices: result.notices, sql: result.sql });
+    toast({
+      message: leavesEmbargo ? 'The embargo still applies.' : resultText(rows.map((row) => row.state)),
+      notices,
+      sql,
+    });
   }
 
   return (
     <FormDialog
       title={approves ? `Approve the clearance${only ? '' : 's'}` : only ? 'Clear this hit' : 'Clear all hits'}
       submit={approves ? 'Approve' : 'Clear'}
-      onSubmit={(field, data) =>
-        clear(field('reason'), field('any_entity'), data.getAll('approve') as string[]).finally(() =>
-          refresh(ALERT_ROUTES),
-        )
-      }
+      onSubmit={(field) => clear(field('reason'), field('any_entity')).finally(() => refresh(ALERT_ROUTES))}
     >
       <p>
         <strong>{[...new Set(hits.map((hit) => hit.name))].join(', ')}</strong> will no longer match{' '}
@@ -126,7 +105,6 @@ function Clear({ alert, all, only }: ClearProps) {
       <Field label="For">
         <Select name="any_entity" options={options} />
       </Field>
-      {all.every((hit) => hits.includes(hit) || hit.clearance?.state === 'active') && <ApproveBoxes alert={alert} />}
     </FormDialog>
   );
 }

@@ -20,6 +20,7 @@ type Line = RouteRows['audit_log'];
 
 const KINDS: Record<string, { label: string; noun: string; to?: (object: string) => string }> = {
   alert: { label: 'Alerts and verdicts', noun: 'Alert', to: alertUrl },
+  party: { label: 'Parties and payments', noun: '' },
   case: { label: 'Cases', noun: 'Case', to: caseUrl },
   list: { label: 'Lists', noun: 'List', to: (list) => url('/lists', { list }) },
   rules: { label: 'Rules and limits', noun: 'Rules of', to: (stream) => url('/rules', { stream, tab: 'versions' }) },
@@ -34,7 +35,7 @@ const KINDS: Record<string, { label: string; noun: string; to?: (object: string)
 function Subject({ line: { kind, object, node } }: { line: Line }) {
   const isLinkable = useIsLinkable();
   const { noun = kind, to } = KINDS[kind] ?? {};
-  const text = `${noun} ${object}`;
+  const text = `${noun} ${object}`.trim();
 
   return to && isLinkable(kind === 'alert' || kind === 'case' ? object : '', node) ? (
     <Link to={to(object)}>{text}</Link>
@@ -67,7 +68,7 @@ export function AuditPage() {
   return (
     <Page
       title="Audit log"
-      about={`Who did what to alerts, payments, cases, screens, lists${admin ? ', rules and API keys' : ' and rules'}.`}
+      about={`Who did what to alerts, payments, parties, cases, screens, lists${admin ? ', rules and API keys' : ' and rules'}.`}
       tools={
         <>
           <Search label="Exact name of a role" value={role ?? ''} onChange={filter('role')} />

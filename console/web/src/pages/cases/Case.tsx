@@ -1,6 +1,6 @@
-// One case, with its alerts and its history.
+// One case, with its parties, payments, alerts and its history.
 
-import type { CaseChange, CaseDetails } from '../../api/caseRows';
+import type { CaseChange, CaseDetails, CaseSubject } from '../../api/caseRows';
 import { callSlow } from '../../api/client';
 import { resolvedIds, useOutcomeNames } from '../../api/outcomes';
 import { type Query, useRoute } from '../../api/queries';
@@ -17,8 +17,10 @@ import { perform, toast, toastError, write } from '../../ui/toast';
 import { AlertState, Severity, Time } from '../../ui/values';
 import { HistoryPanel } from '../alert/History';
 import { useNote } from '../alert/note';
+import { eventUrl } from '../events/values';
+import { partyUrl } from '../party/kinds';
 import { CloseCase, EditCase, LiftHold, RemoveAlert } from './dialogs';
-import { CASE_OUTCOMES, CASE_ROUTES, CaseState, useIsLinkable } from './parts';
+import { CASE_OUTCOMES, CASE_ROUTES, CaseState, subjectText, useIsLinkable } from './parts';
 
 function describe({ action, detail }: CaseChange): string {
   if (action === 'closed') return `closed it as ${CASE_OUTCOMES[detail ?? '']?.toLowerCase()}`;
@@ -62,6 +64,37 @@ function Actions({ shown }: { shown: CaseDetails }) {
         </Button>
       )}
     </>
+  );
+}
+
+function Subjects({ shown: { case_id, subjects, outcome }, source }: { shown: CaseDetails; source: Query }) {
+  const { analyst, streams } = useViewer();
+  const remove = (subject: CaseSubject) =>
+    perform(
+      'remove_from_case',
+      { case_id, subjects: [subject] },
+      CASE_ROUTES,
+      () => `Removed ${subjectText(subject)}.`,
+    ).catch(toastError);
+
+  return (
+    <Panel title="Parties and payments" sql={[source]}>
+      <ul className="row wrap inset">
+        {subjects.map((subject) => {
+          const text = subjectText(subject);
+          const to = 'kind' in subject ? partyUrl(streams, subject) : eventUrl(subject.stream, subject);
+
+          return (
+            <li key={JSON.stringify(subject)} className="row">
+              {to ? <Link to={to}>{text}</Link> : text}
+              {analyst && !outcome && (
+                <Button look="quiet" icon="close" aria-label={`Remove ${text}`} onPress={() => remove(subject)} />
+              )}
+            </li>
+          );
+        })}
+      </ul>
+    </Panel>
   );
 }
 
@@ -137,7 +170,8 @@ export function CasePage({ id }: { id: string }) {
                   {shown.external_id && <span>external id {shown.external_id}</span>}
                 </p>
               </div>
-              <Alerts shown={shown} source={query} />
+              {shown.subjects.length > 0 && <Subjects shown={shown} source={query} />}
+              {shown.alerts.length + shown.missing.length > 0 && <Alerts shown={shown} source={query} />}
               <HistoryPanel
                 changes={shown.history}
                 describe={describe}

@@ -22,7 +22,7 @@ export function CasesPage() {
   return (
     <Page
       title="Cases"
-      about="To open a case, click “Add to a case” on an alert."
+      about="To open a case, click “Add to a case” on an alert, a party or a payment."
       tools={
         <Search
           label="Id, title or entity"

@@ -1,7 +1,7 @@
 // What an alert's page shows of cases.
 
 import { useState } from 'react';
-import type { Case } from '../../api/caseRows';
+import type { Case, CaseSubject } from '../../api/caseRows';
 import { useRoute } from '../../api/queries';
 import type { Alert } from '../../api/rows';
 import { capitalise, entityText, plural } from '../../lib/format';
@@ -9,35 +9,33 @@ import { Link, navigate } from '../../lib/router';
 import { Field, Select } from '../../ui/controls';
 import { FormDialog } from '../../ui/Dialog';
 import { Notices } from '../../ui/messages';
-import { Panel, Rows } from '../../ui/Panel';
+import { OptionalPanel } from '../../ui/Panel';
 import { perform } from '../../ui/toast';
-import { CASE_ROUTES, CaseState, caseUrl, PAGE_ROWS } from './parts';
+import { CASE_ROUTES, CaseState, caseUrl, PAGE_ROWS, subjectText } from './parts';
 
 export function CasesOfAlert({ alert: { alert_id } }: { alert: Alert }) {
   const cases = useRoute('alert_cases', { alert_id }, { poll: 15_000 });
 
-  if (!cases.error && !cases.data?.rows.length && !cases.data?.notices.length) return null;
   return (
-    <Panel title="Cases" sql={[cases]}>
-      <Rows of={cases}>
-        {(rows) =>
-          rows.map((row) => (
-            <p key={row.case_id} className="row wrap inset">
-              <Link className="grow" to={caseUrl(row.case_id)}>
-                Case {row.case_id}: {row.title}
-              </Link>
-              <span className="muted">{row.assignee}</span>
-              <CaseState of={row} />
-            </p>
-          ))
-        }
-      </Rows>
-    </Panel>
+    <OptionalPanel title="Cases" of={cases}>
+      {(rows) =>
+        rows.map((row) => (
+          <p key={row.case_id} className="row wrap inset">
+            <Link className="grow" to={caseUrl(row.case_id)}>
+              Case {row.case_id}: {row.title}
+            </Link>
+            <span className="muted">{row.assignee}</span>
+            <CaseState of={row} />
+          </p>
+        ))
+      }
+    </OptionalPanel>
   );
 }
 
 interface AddProps {
-  alerts: string[];
+  alerts?: string[];
+  subjects?: CaseSubject[];
   /** That of the first alert */
   entity?: string | null;
   /** Suggested for a new case */
@@ -45,9 +43,18 @@ interface AddProps {
   onAdded?: () => void;
 }
 
-export function AddToCase({ alerts: alert_ids, entity, title: suggested, onAdded }: AddProps) {
-  const isOne = alert_ids.length === 1;
-  const what = isOne ? `alert ${alert_ids[0]}` : plural(alert_ids.length, 'alert');
+export function AddToCase({ alerts: alert_ids = [], subjects = [], entity, title: suggested, onAdded }: AddProps) {
+  const isOne = alert_ids.length + subjects.length === 1;
+  const what = isOne
+    ? subjects[0]
+      ? subjectText(subjects[0])
+      : `alert ${alert_ids[0]}`
+    : [
+        subjects.length > 0 && `${subjects.length} ${subjects.length === 1 ? 'party' : 'parties'}`,
+        alert_ids.length > 0 && plural(alert_ids.length, 'alert'),
+      ]
+        .filter(Boolean)
+        .join(' and ');
   const [search, setSearch] = useState('');
   const [chosen, setChosen] = useState<Case>();
   const found = useRoute('cases', { state: 'open', search, max_rows: PAGE_ROWS }, { keep: true }).data;
@@ -58,7 +65,7 @@ export function AddToCase({ alerts: alert_ids, entity, title: suggested, onAdded
   async function open(title: string | null) {
     const opened = await perform(
       'open_case',
-      { alert_ids, title },
+      { alert_ids, subjects, title },
       CASE_ROUTES,
       (row) => `Case ${row?.case_id} is open.`,
     );
@@ -69,7 +76,7 @@ export function AddToCase({ alerts: alert_ids, entity, title: suggested, onAdded
   const add = ({ case_id }: Case) =>
     perform(
       'add_to_case',
-      { case_id, alert_ids },
+      { case_id, alert_ids, subjects },
       CASE_ROUTES,
       () => `${capitalise(what)} ${isOne ? 'is' : 'are'} in case ${case_id}.`,
     );

@@ -1,6 +1,6 @@
 // What the pages of cases and the audit log share.
 
-import type { Case } from '../../api/caseRows';
+import type { Case, CaseSubject } from '../../api/caseRows';
 import { ALERT_ROUTES } from '../../api/queries';
 import type { Route } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
@@ -20,6 +20,9 @@ export const CASE_ROUTES: Route[] = [
 export const CASE_OUTCOMES: Record<string, string> = { ...OUTCOMES, reported: 'Reported' };
 
 export const caseUrl = (id: string) => `/cases/${id}`;
+
+export const subjectText = (subject: CaseSubject) =>
+  'kind' in subject ? `${subject.kind} ${subject.value}` : `payment ${subject.event_key}`;
 
 /** An id below 10^12 is older than the cluster, and means something else on each node. */
 export function useIsLinkable(): (id: string, node: string | null) => boolean {

@@ -4,18 +4,23 @@ import { type ReactNode, useState } from 'react';
 import type { FoundEvent, Refusal } from '../../api/eventRows';
 import { type Query, useRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
-import { jsonText } from '../../lib/format';
+import { cannotWork, useViewer } from '../../api/viewer';
+import { jsonText, shorten } from '../../lib/format';
 import { alertUrl, Link, url, useParams } from '../../lib/router';
 import { Button } from '../../ui/controls';
+import { openDialog } from '../../ui/Dialog';
 import { Callout, Empty } from '../../ui/messages';
 import { Page, WithStream } from '../../ui/Page';
 import { Panel, Rows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Badge, Time } from '../../ui/values';
 import { Hits } from '../alert/Hits';
-import { Parts } from '../alert/Why';
+import { isBuiltIn, Parts } from '../alert/Why';
+import { AddToCase } from '../cases/OfAlert';
+import { describeAction } from '../party/actions';
+import { PassOnce, ReportFraud } from '../party/dialogs';
 import { NoScreen } from '../setup/refusals';
-import { Decision, Values } from './values';
+import { Decision, FateBadge, Values } from './values';
 
 const ORIGINS = {
   screen: 'The screen wrote this decision into the row.',
@@ -40,14 +45,17 @@ function Reasons({
 }) {
   const version = event.rule_set_version;
   const rules = useRoute('rules_of_version', version ? { stream, version } : null);
-  const thresholds = rules.data?.rows[0];
+  const ruleOf = (name: string) => rules.data?.rows.find((other) => other.name === name);
+  const isByPoints =
+    !rules.isLoading && !event.rules?.some((name) => name === 'blocked_party' || ruleOf(name)?.decision);
+  const thresholds = isByPoints && rules.data?.rows[0];
   const values = 'features' in event ? Object.entries({ ...event.event, ...event.features }) : [];
 
   return (
     <Panel title="Decision" note={version && `rules of version ${version}`} sql={[source, rules]}>
       <div className="inset stack">
         <p>
-          <Decision of={event} /> {event.score !== null && <strong>Score {event.score}</strong>}
+          <Decision of={event} /> {isByPoints && event.score !== null && <strong>Score {event.score}</strong>}
           {thresholds && ` (review from ${thresholds.review_at}, deny from ${thresholds.deny_at})`}
         </p>
         <p className="muted">{children}</p>
@@ -55,8 +63,9 @@ function Reasons({
       </div>
       {event.rules?.map((name) => {
         const reason = event.reasons?.find((other) => other.rule === name);
-        const rule = reason && rules.data?.rows.find((other) => other.name === name);
-        const read = values.filter(([key]) => rule && namesIn(rule.condition).includes(key));
+        const rule = reason && ruleOf(name);
+        const condition = rule && !isBuiltIn(rule.condition) && rule.condition;
+        const read = values.filter(([key]) => condition && namesIn(condition).includes(key));
 
         return (
           <div key={name} className="fired">
@@ -68,13 +77,13 @@ function Reasons({
                 </Badge>
               )}
               <span className="end">
-                {reason ? `${reason.points ?? 0} points` : <small className="muted">in its alert</small>}
+                {reason ? isByPoints && `${reason.points ?? 0} points` : <small className="muted">in its alert</small>}
               </span>
             </h3>
-            {reason?.text !== name && <p className="muted">{reason?.text}</p>}
-            {rule && <Condition stream={stream} text={rule.condition} />}
+            {reason?.text !== name && <p>{reason?.text}</p>}
+            {condition && <Condition stream={stream} text={condition} />}
             {read.length > 0 && (
-              <p className="muted">{read.map(([key, value]) => `${key} was ${jsonText(value)}`).join(', ')}</p>
+              <p className="muted">{read.map(([key, value]) => `${key} was ${shorten(jsonText(value))}`).join(', ')}</p>
             )}
             {rule?.former_condition && (
               <p className="muted">
@@ -88,6 +97,58 @@ function Reasons({
   );
 }
 
+/** What has become of a payment, and what an analyst can do about it */
+function Fate({ stream, event }: { stream: Stream; event: FoundEvent | Refusal }) {
+  const denied = cannotWork(useViewer());
+  const payment = { stream: stream.stream, event_key: event.event_key ?? '' };
+  const [fate] = useRoute('payment_fate', stream.readable && event.event_key ? payment : null).data?.rows ?? [];
+  const actions = useRoute('payment_actions', payment).data?.rows ?? [];
+  const isReported = actions.some(({ action, state }) => action === 'fraud' && state === 'active');
+  const isStopped = fate ? ['refused', 'denied', 'expired'].includes(fate.fate ?? '') : event.source === 'refused';
+
+  if (event.event_key === null) return null;
+  return (
+    <>
+      <div className="row wrap">
+        <p className="grow">
+          {fate && (
+            <>
+              {event.source === 'refused' && fate.refused_id !== event.refused_id && 'A later attempt: '}
+              <FateBadge of={fate} />
+            </>
+          )}
+        </p>
+        {fate?.fate === 'waiting' && (
+          <Link className="button primary" to={url('/', { of: stream.stream, payment: event.event_key })}>
+            Decide it
+          </Link>
+        )}
+        {isStopped && (
+          <Button denied={denied} onPress={() => openDialog(<PassOnce payment={payment} />)}>
+            Let a retry pass
+          </Button>
+        )}
+        {event.source === 'stored' && (isReported || !fate?.is_fraud) && (
+          <Button denied={denied} onPress={() => openDialog(<ReportFraud payment={payment} withdraw={isReported} />)}>
+            {isReported ? 'Withdraw the report' : 'Report fraud'}
+          </Button>
+        )}
+        <Button
+          denied={denied}
+          onPress={() => openDialog(<AddToCase subjects={[payment]} title={`Payment ${event.event_key}`} />)}
+        >
+          Add to a case
+        </Button>
+      </div>
+      {actions.map((action) => (
+        <Callout key={action.action_id} tone="info">
+          <strong>{action.made_by}</strong>, <Time at={action.made_at} />: {describeAction(action)}. “{action.note}”
+        </Callout>
+      ))}
+    </>
+  );
+}
+
 function Refused({ stream, id }: { stream: Stream; id: string }) {
   const query = useRoute('refused_event', { stream: stream.stream, refused_id: id });
 
@@ -96,6 +157,7 @@ function Refused({ stream, id }: { stream: Stream; id: string }) {
       {([event]) =>
         event && (
           <>
+            <Fate stream={stream} event={event} />
             {event.hits && <Hits alert={{ refused_id: id }} hits={event.hits} source={query} />}
             <div className="columns">
               <Reasons stream={stream.stream} event={event} source={query}>
@@ -152,24 +214,29 @@ function PresentRules({ stream, eventKey }: { stream: string; eventKey: string }
 function Stored({ stream, eventKey }: { stream: Stream; eventKey: string }) {
   const query = useRoute('find_events', { stream: stream.stream, event_key: eventKey, max_rows: 1000 });
   const event = query.data?.rows.find((row) => row.source === 'stored');
+  const refusal = query.data?.rows.find((row) => row.refused_id)?.refused_id;
 
+  if (!event && refusal) return <Refused stream={stream} id={refusal} />;
   return (
     <Rows of={query}>
       {() =>
         event ? (
-          <div className="columns">
-            <div className="stack">
-              {event.decision === 'deny' && event.recorded_by === 'alert' && <NoScreen stream={stream} />}
-              <Reasons stream={stream.stream} event={event} source={query}>
-                {ORIGINS[event.recorded_by ?? 'none']}{' '}
-                {event.alert_id && <Link to={alertUrl(event.alert_id)}>Alert {event.alert_id}</Link>}
-              </Reasons>
-              <PresentRules stream={stream.stream} eventKey={eventKey} />
+          <>
+            <Fate stream={stream} event={event} />
+            <div className="columns">
+              <div className="stack">
+                {event.decision === 'deny' && event.recorded_by === 'alert' && <NoScreen stream={stream} />}
+                <Reasons stream={stream.stream} event={event} source={query}>
+                  {ORIGINS[event.recorded_by ?? 'none']}{' '}
+                  {event.alert_id && <Link to={alertUrl(event.alert_id)}>Alert {event.alert_id}</Link>}
+                </Reasons>
+                <PresentRules stream={stream.stream} eventKey={eventKey} />
+              </div>
+              <Panel title="Event" note="as it is now">
+                <Values of={event.event} stream={stream} />
+              </Panel>
             </div>
-            <Panel title="Event" note="as it is now">
-              <Values of={event.event} stream={stream} />
-            </Panel>
-          </div>
+          </>
         ) : (
           <Empty>This server has no such row that you may see.</Empty>
         )
@@ -182,11 +249,11 @@ export function EventPage() {
   const { key = '', refused } = useParams();
 
   return (
-    <WithStream title="Event">
+    <WithStream title="Payment">
       {(stream) => (
         <Page
-          title={refused ? 'Refused event' : `Event ${key}`}
-          about={<Link to={url('/events', { stream: stream.stream })}>All events of {stream.stream}</Link>}
+          title={refused ? 'Refused payment' : `Payment ${key}`}
+          about={<Link to={url('/events', { stream: stream.stream })}>All payments of {stream.stream}</Link>}
         >
           {refused ? <Refused stream={stream} id={refused} /> : <Stored key={key} stream={stream} eventKey={key} />}
         </Page>

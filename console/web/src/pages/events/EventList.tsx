@@ -1,7 +1,7 @@
 // A panel with the events that match some filters.
 
 import { useInfiniteQuery } from '@tanstack/react-query';
-import { type ReactNode, useEffect, useState } from 'react';
+import { useEffect, useState } from 'react';
 import { call } from '../../api/client';
 import type { FoundEvent } from '../../api/eventRows';
 import { isUnsearched, nextCursor, readAll } from '../../api/pages';
@@ -16,7 +16,7 @@ import { Empty, Failure, Loading, Notices } from '../../ui/messages';
 import { Panel } from '../../ui/Panel';
 import { type Column, Table } from '../../ui/Table';
 import { EventTime } from '../../ui/values';
-import { Decision, eventUrl, Value } from './values';
+import { Decision, eventUrl, reasonsText, Value } from './values';
 
 const EXPORTED = [
   'event_time',
@@ -61,7 +61,7 @@ function columnsOf(stream: Stream, searched: string | undefined): Column<FoundEv
     { title: 'Event', minor: true, cell: (row) => <span className="value">{row.event_key ?? NONE}</span> },
     { title: 'Decision', cell: (row) => <Decision of={row} /> },
     { title: 'Score', kind: 'number', minor: true, cell: (row) => row.score ?? NONE },
-    { title: 'Why', kind: 'wide', cell: (row) => [...(row.rules ?? []), row.error].filter(Boolean).join(', ') },
+    { title: 'Why', kind: 'wide', cell: (row) => [reasonsText(row), row.error].filter(Boolean).join('; ') },
     ...[...entities.slice(0, searched ? 1 : 3), ...(stream.amount ? [stream.amount] : [])].map(
       (name): Column<FoundEvent> => ({
         title: name,
@@ -78,7 +78,6 @@ interface Props {
   stream: Stream;
   filters: Partial<Record<string, string>>;
   pageSize: number;
-  tools?: ReactNode;
   /** Show nothing unless there may be events */
   optional?: boolean;
   /** Show only time, rules and amount */
@@ -86,7 +85,7 @@ interface Props {
 }
 
 /** Each request searches a bounded number of events.  Only the button goes on until a page is full. */
-export function EventList({ title, stream, filters, pageSize, tools, optional, brief }: Props) {
+export function EventList({ title, stream, filters, pageSize, optional, brief }: Props) {
   const { cluster } = useViewer();
   const params = { ...filters, stream: stream.stream };
   const [wanted, setWanted] = useState(0);
@@ -111,13 +110,7 @@ export function EventList({ title, stream, filters, pageSize, tools, optional, b
 
   if (optional && !error && !pages.some((page) => page.rows.length + page.notices.length > 0)) return null;
   return (
-    <Panel
-      title={title}
-      className="stacked"
-      note={cluster && 'on this node only'}
-      tools={tools}
-      sql={[{ data: pages[0], error }]}
-    >
+    <Panel title={title} className="stacked" note={cluster && 'on this node only'} sql={[{ data: pages[0], error }]}>
       {error && <Failure error={error} retry={query.refetch} />}
       <Notices notices={pages.flatMap((page) => page.notices)} />
       {query.isPending && <Loading />}

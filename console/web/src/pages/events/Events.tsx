@@ -35,8 +35,8 @@ function Events({ stream }: { stream: Stream }) {
 
   return (
     <Page
-      title="Events"
-      about="With the decisions that were recorded. Click a time to see why."
+      title="Payments"
+      about="The stored and refused events of a stream, with their decisions. Click a time to see why."
       tools={
         <>
           <StreamSelect value={stream.stream} />
@@ -57,11 +57,7 @@ function Events({ stream }: { stream: Stream }) {
             <TextFilter label="Value" name="value" />
           </>
         )}
-        <TextFilter
-          label="Event key"
-          name="key"
-          placeholder={stream.key.length > 1 ? `(${stream.key.join(',')})` : stream.key[0]}
-        />
+        {key && <TextFilter label="Event key" name="key" />}
         <Field label="Decision">
           <Select value={decision ?? ''} options={DECISIONS} onChange={(name) => setParams({ decision: name })} />
         </Field>
@@ -87,5 +83,5 @@ function Events({ stream }: { stream: Stream }) {
 }
 
 export function EventsPage() {
-  return <WithStream title="Events">{(stream) => <Events stream={stream} />}</WithStream>;
+  return <WithStream title="Payments">{(stream) => <Events stream={stream} />}</WithStream>;
 }

@@ -1,13 +1,37 @@
 // An event's values and its decision.
 
 import type { FoundEvent } from '../../api/eventRows';
+import type { Fate, PartyPayment } from '../../api/partyRows';
 import type { Json, Stream } from '../../api/rows';
-import { amountText, capitalise, jsonText, NONE } from '../../lib/format';
+import { amountText, capitalise, jsonText, NONE, shorten } from '../../lib/format';
 import { entityUrl, Link, url } from '../../lib/router';
-import { Badge } from '../../ui/values';
+import { Badge, type Tone } from '../../ui/values';
 
 export const eventUrl = (stream: string, event: { event_key: string | null; refused_id?: string | null }) =>
   url('/events/one', event.refused_id ? { stream, refused: event.refused_id } : { stream, key: event.event_key });
+
+export const FATES: Record<Fate, [name: string, tone: Tone]> = {
+  paid: ['Paid', 'good'],
+  open: ['Not paid yet', 'plain'],
+  draft: ['Draft', 'plain'],
+  void: ['Void', 'plain'],
+  waiting: ['Waiting', 'warn'],
+  refused: ['Refused', 'bad'],
+  denied: ['Denied by a person', 'bad'],
+  expired: ['Denied at the deadline', 'bad'],
+};
+
+export function FateBadge({ of: { fate, is_fraud } }: { of: Pick<PartyPayment, 'fate' | 'is_fraud'> }) {
+  return (
+    <>
+      {fate && <Badge tone={FATES[fate][1]}>{FATES[fate][0]}</Badge>} {is_fraud && <Badge tone="bad">Fraud</Badge>}
+    </>
+  );
+}
+
+/** The reasons of the rules that have fired, or else their names */
+export const reasonsText = ({ rules, reasons }: Pick<FoundEvent, 'rules' | 'reasons'>) =>
+  (rules ?? []).map((rule) => reasons?.find((reason) => reason.rule === rule)?.text ?? rule).join('; ');
 
 export function Decision({ of }: { of: Partial<FoundEvent> }) {
   if (of.source === 'refused') return <Badge tone="bad">Refused</Badge>;
@@ -48,7 +72,13 @@ export function Values({ of, stream }: { of: Record<string, Json> | null; stream
         .map(([name, value]) => (
           <div key={name}>
             <dt>{name}</dt>
-            <dd>{stream?.entity_columns.includes(name) ? <Value {...{ stream, name, value }} /> : jsonText(value)}</dd>
+            <dd>
+              {stream?.entity_columns.includes(name) ? (
+                <Value {...{ stream, name, value }} />
+              ) : (
+                shorten(jsonText(value))
+              )}
+            </dd>
           </div>
         ))}
     </dl>

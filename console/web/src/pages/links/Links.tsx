@@ -14,6 +14,7 @@ import { Panel, Rows } from '../../ui/Panel';
 import { Table } from '../../ui/Table';
 import { Badge } from '../../ui/values';
 import { AddToCase } from '../cases/OfAlert';
+import { kindOf } from '../party/kinds';
 import { graphOf, subgraph, withoutDeadEnds } from './graph';
 import { Picture } from './Picture';
 
@@ -48,12 +49,13 @@ function Found({ stream, column, value, rows, source }: Props & { rows: LinkedEn
   const alerts = [...new Set(graph.nodes.flatMap((node) => node.alert_ids))];
   const weight = (node: LinkedEntity) =>
     4 * Number(ring?.includes(node) ?? 0) + 2 * Math.sign(Number(node.frauds)) + Math.sign(Number(node.alerts));
+  const parties = graph.nodes
+    .filter((node) => !node.is_hub)
+    .map((node) => ({ kind: kindOf(stream, node.entity), value: node.value }));
   const noCase =
-    alerts.length === 0
-      ? 'A case needs an alert, and these entities have none.'
-      : alerts.length > MAX_CASE_ALERTS
-        ? `A case has at most ${count(MAX_CASE_ALERTS)} alerts. Choose a shorter period.`
-        : undefined;
+    alerts.length > MAX_CASE_ALERTS
+      ? `A case has at most ${count(MAX_CASE_ALERTS)} alerts. Choose a shorter period.`
+      : undefined;
 
   return (
     <div className="columns with-side links">
@@ -93,7 +95,9 @@ function Found({ stream, column, value, rows, source }: Props & { rows: LinkedEn
           <Button
             look="primary"
             denied={cannotWork(viewer) ?? noCase}
-            onPress={() => openDialog(<AddToCase alerts={alerts} title={`Linked to ${column} ${value}`} />)}
+            onPress={() =>
+              openDialog(<AddToCase alerts={alerts} subjects={parties} title={`Linked to ${column} ${value}`} />)
+            }
           >
             Open a case
           </Button>

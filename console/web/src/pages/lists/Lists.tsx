@@ -11,7 +11,7 @@ import { openDialog } from '../../ui/Dialog';
 import { Icon } from '../../ui/Icon';
 import { Empty } from '../../ui/messages';
 import { Panel, Rows } from '../../ui/Panel';
-import { ShowSql } from '../../ui/Sql';
+import { Menu } from '../../ui/Menu';
 import { Table } from '../../ui/Table';
 import { perform, toastError } from '../../ui/toast';
 import { Badge, Status, Time } from '../../ui/values';
@@ -256,7 +256,7 @@ export function ListsPage() {
             <Button icon="plus" denied={cannotConfigure(viewer)} onPress={() => openDialog(<CreateList />)}>
               New list
             </Button>
-            <ShowSql of={[lists]} />
+            <Menu sql={[lists]} />
           </div>
         </header>
         <div className="scroll">

@@ -7,17 +7,16 @@ import type { Outcome, Rows } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
 import { capitalise, compact, count, OUTCOME_KEYS, plural, SEVERITIES } from '../../lib/format';
 import { useFirstChoice, useHotkey, useLatest } from '../../lib/hooks';
-import { changedUrl, entityUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
-import { Button, type Option, Search, Select, Tabs } from '../../ui/controls';
+import { changedUrl, Link, setParams, useParams, useTitle } from '../../lib/router';
+import { Button, type Option, Select, Tabs } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
 import { Icon } from '../../ui/Icon';
 import { Callout, Empty, Failure, Loading, Notices } from '../../ui/messages';
-import { ShowSql } from '../../ui/Sql';
 import { toast, toastError, write } from '../../ui/toast';
 import { AlertView } from '../alert/Alert';
 import { confirmResolveMany } from '../alert/resolve';
 import { AddToCase } from '../cases/OfAlert';
-import { WaitingInQueue } from '../reviews/Waiting';
+import { BarePayment, paymentParams, WaitingInQueue } from '../reviews/Waiting';
 import { Checkbox, groupByEntity, QueueRows, type Selection } from './QueueRows';
 import { QueueTools } from './QueueTools';
 import { FILTERS, type Filters, useQueue } from './useQueue';
@@ -36,7 +35,7 @@ const POLL_MS = { cluster: 5_000, single: 30_000 };
 /** The bound of each index scan, so that a long queue costs no more than a short one */
 const MAX_SCAN = '2000';
 
-const MAX_WAITING = 50;
+const MAX_WAITING = 200;
 
 type Counts = Rows['queue_counts'][] | undefined;
 
@@ -104,27 +103,9 @@ function Facet({
   );
 }
 
-/** Leads from a search to the entities with that value, which need not have an alert. */
-function EntityLinks({ stream: name, value }: { stream?: string; value: string }) {
-  const { streams } = useViewer();
-  const stream = streams.find((other) => !name || other.stream === name);
-
-  if (!stream?.entity_columns.length || value.includes('=')) return null;
-  return (
-    <nav className="chips lookup" aria-label="Entities">
-      <span className="muted">Open as</span>
-      {stream.entity_columns.map((column) => (
-        <Link key={column} to={entityUrl(stream.stream, column, value)}>
-          {column}
-        </Link>
-      ))}
-    </nav>
-  );
-}
-
 export function QueuePage() {
   const viewer = useViewer();
-  const { alert: current, group, ...params } = useParams();
+  const { alert, payment, of, group, ...params } = useParams();
   const queueName = QUEUES.has(params.queue ?? '') ? (params.queue ?? '') : 'open';
   const chosen: Filters = {
     ...Object.fromEntries(FILTERS.map((name) => [name, params[name] || undefined])),
@@ -147,12 +128,21 @@ export function QueuePage() {
     'rules',
     queueName === 'resolved' ? { stream: filters.stream ?? viewer.streams[0]?.stream } : null,
   );
-  const waiting = useRoute(
-    'waiting_payments',
-    queueName === 'resolved' ? null : { stream: filters.stream, max_rows: MAX_WAITING },
-    { poll: Math.min(poll, 10_000) },
+  const isWhole = queueName === 'open' && FILTERS.every((name) => name === 'stream' || !filters[name]);
+  const waiting = useRoute('waiting_payments', isWhole ? { stream: filters.stream, max_rows: MAX_WAITING } : null, {
+    poll: Math.min(poll, 10_000),
+  });
+  const payments = waiting.data?.rows ?? [];
+  const openPayment = payments.find((row) =>
+    alert
+      ? row.alert_id === alert && row.event_key === (payment ?? row.event_key)
+      : row.stream === of && row.event_key === payment,
   );
-  const groups = group ? groupByEntity(queue.rows) : queue.rows.map((row) => [row]);
+  const current = alert ?? openPayment?.alert_id ?? undefined;
+
+  // A waiting payment stands for its alert.
+  const alerts = queue.rows.filter((row) => !payments.some(({ alert_id }) => alert_id === row.alert_id));
+  const groups = group ? groupByEntity(alerts) : alerts.map((row) => [row]);
   const rows = groups.flat();
 
   const [checked, setChecked] = useState(new Set<string>());
@@ -184,16 +174,35 @@ export function QueuePage() {
   const neighbour = (step: 1 | -1) =>
     rows[at >= 0 ? at + step : !current ? 0 : Math.min(rows.length - 1, Math.max(0, place.current + Math.min(step, 0)))]
       ?.alert_id;
-  const open = (id: string | undefined) => setParams({ alert: id, payment: null }, true);
-  const latest = useLatest({ current, neighbour });
+  const open = (id: string | undefined) => setParams({ alert: id, payment: null, of: null }, true);
+  const latest = useLatest({ current, payment, neighbour, first: rows[0]?.alert_id });
 
   function move(step: 1 | -1) {
     if (step > 0 && at >= rows.length - 5 && queue.hasMore) queue.showMore();
     open(neighbour(step) ?? current);
   }
 
+  /** Claims and opens the most urgent waiting payment, unless the analyst goes elsewhere meanwhile. */
+  async function takePayment(): Promise<boolean> {
+    const address = location.href;
+    const [taken] = (await write('next_review', { stream: filters.stream })).rows;
+
+    if (taken && location.href === address) setParams(paymentParams(taken), true);
+    return taken !== undefined;
+  }
+
+  /** Moves on from a payment that is decided or skipped. */
+  async function nextPayment() {
+    const isHere = () =>
+      location.pathname === '/' && latest.current.current === current && latest.current.payment === payment;
+
+    if (isHere() && !(await takePayment()) && isHere()) open(latest.current.first);
+  }
+
   async function takeNext() {
     try {
+      if (await takePayment()) return void refresh(QUEUE_ROUTES);
+
       const {
         rows: [taken],
         notices,
@@ -203,7 +212,7 @@ export function QueuePage() {
       toast({ message: taken ? `Alert ${taken.alert_id} is yours.` : 'No unassigned alert is left.', notices, sql });
       if (taken) {
         queue.admit([taken.alert_id]);
-        setParams({ alert: taken.alert_id, payment: null });
+        setParams({ alert: taken.alert_id, payment: null, of: null });
       }
       void refresh(QUEUE_ROUTES);
     } catch (error) {
@@ -218,14 +227,17 @@ export function QueuePage() {
     if (now.current === from && location.pathname === '/') open(now.neighbour(1) ?? now.neighbour(-1) ?? from);
   }
 
-  const isWhole = queueName === 'open' && FILTERS.every((name) => name === 'stream' || !filters[name]);
-  const mostUrgent = isWhole ? waiting.data?.rows.find((row) => row.alert_id) : undefined;
-
   useTitle('Queue');
+
+  const takesPayment = viewer.analyst && payments.length > 0;
+
   useFirstChoice(
-    current,
-    isWhole && waiting.isPending ? undefined : (mostUrgent?.alert_id ?? rows[0]?.alert_id),
-    (alert) => setParams({ alert, payment: mostUrgent?.event_key }, true),
+    current ?? payment,
+    waiting.isLoading ? undefined : takesPayment ? 'payment' : rows[0]?.alert_id,
+    (id) => {
+      if (takesPayment) nextPayment().catch(toastError);
+      else open(id);
+    },
   );
   useHotkey('j', () => move(1), true);
   useHotkey('k', () => move(-1), true);
@@ -237,16 +249,11 @@ export function QueuePage() {
   const facet = { filters, counts: counts.data?.rows };
 
   return (
-    <div className={current ? 'split chosen' : 'split'}>
+    <div className={(current ?? payment) ? 'split chosen' : 'split'}>
       <section className="master" aria-label="Queue">
         <header>
           <div className="row">
-            <h1>Queue</h1>
-            <Search
-              label="Alert, event or entity"
-              value={params.search ?? ''}
-              onChange={(search) => setParams({ search }, true)}
-            />
+            <h1 className="grow">Queue</h1>
             <Button look="primary" hotkey="n" denied={cannotWork(viewer)} onPress={takeNext}>
               Take next
             </Button>
@@ -290,12 +297,12 @@ export function QueuePage() {
                 aria-pressed={Boolean(group)}
                 onPress={() => setParams({ group: group ? null : 'entity' })}
               />
-              <ShowSql of={[queue.sql, counts, waiting]} />
             </>
           )}
         </div>
         <QueueTools
           filters={filters}
+          sql={[queue.sql, counts, waiting]}
           forSelection={
             selected.length > 0 && (
               <Button
@@ -316,7 +323,7 @@ export function QueuePage() {
           }
         />
         <div className="scroll">
-          <WaitingInQueue of={waiting} />
+          <WaitingInQueue of={waiting} current={openPayment} />
           {queue.held > 0 && (
             <div className="arrivals">
               <Button look="primary" icon="up" onPress={queue.release}>
@@ -335,12 +342,11 @@ export function QueuePage() {
               </button>
             </Callout>
           )}
-          {filters.search && <EntityLinks stream={filters.stream} value={filters.search} />}
           {queue.query.isPending && <Loading />}
           {rows.length > 0 && <QueueRows groups={groups} current={current} selection={selection} />}
           {queue.query.isSuccess &&
             !queue.isCutShort &&
-            rows.length === 0 &&
+            rows.length + payments.length === 0 &&
             (filtered ? (
               <Empty icon="search" title="No alert matches">
                 A search finds whole values, such as an alert id or a card number, in this tab.{' '}
@@ -360,8 +366,8 @@ export function QueuePage() {
         </div>
       </section>
       <div key={current} className="detail">
-        {current && (
-          <Link className="back" to={changedUrl({ alert: null, payment: null })}>
+        {(current ?? payment) && (
+          <Link className="back" to={changedUrl(paymentParams(undefined))}>
             <Icon name="back" />
             Queue
           </Link>
@@ -371,11 +377,14 @@ export function QueuePage() {
             id={current}
             hasSelection={selected.length > 0}
             onResolved={() => advance(current)}
+            onNext={nextPayment}
             onUndone={() => {
               queue.admit([current]);
               if (location.pathname === '/') open(current);
             }}
           />
+        ) : openPayment ? (
+          <BarePayment key={payment} payment={openPayment} onNext={nextPayment} />
         ) : (
           <Empty icon="search" title="No alert is chosen">
             {viewer.analyst && (

@@ -63,7 +63,7 @@ function Row({
   return (
     <li ref={item} className={current ? 'item current' : 'item'} data-alert={row.alert_id}>
       <Checkbox label={`Select alert ${row.alert_id}`} rows={[row]} selection={selection} />
-      <Link to={changedUrl({ alert: row.alert_id, payment: null })} aria-current={current || undefined}>
+      <Link to={changedUrl({ alert: row.alert_id, payment: null, of: null })} aria-current={current || undefined}>
         <span className="line">
           <strong className="clip">{row.entity ? entityText(row.entity) : (row.lead_rule ?? row.stream)}</strong>
           <Severity is={row.severity} />

@@ -12,6 +12,7 @@ import { Button, Field, Select } from '../../ui/controls';
 import { openDialog } from '../../ui/Dialog';
 import { exportAll, ExportButton } from '../../ui/Export';
 import { TextFilter, TimeFilter } from '../../ui/filters';
+import { Menu, type Source } from '../../ui/Menu';
 import { toast, toastError } from '../../ui/toast';
 import { AllMatches } from './AllMatches';
 import type { Filters } from './useQueue';
@@ -28,6 +29,7 @@ function MoreFilters({ assignee }: { assignee: string }) {
           onChange={(assigned_to) => setParams({ assigned_to })}
         />
       </Field>
+      <TextFilter label="Alert, event or entity" name="search" />
       <TextFilter label="Text" name="containing" placeholder="In entity, reason or note" />
       <TimeFilter label="Raised from" name="since" />
       <TimeFilter label="Raised before" name="until" />
@@ -36,9 +38,19 @@ function MoreFilters({ assignee }: { assignee: string }) {
 }
 
 /** `forSelection` takes the place of the link to the snoozes. */
-export function QueueTools({ filters, forSelection }: { filters: Filters; forSelection: ReactNode }) {
+export function QueueTools({
+  filters,
+  sql,
+  forSelection,
+}: {
+  filters: Filters;
+  sql: Source[];
+  forSelection: ReactNode;
+}) {
   const viewer = useViewer();
-  const active = [filters.assigned_to, filters.containing, filters.since, filters.until].filter(Boolean).length;
+  const active = [filters.assigned_to, filters.search, filters.containing, filters.since, filters.until].filter(
+    Boolean,
+  ).length;
   const [expanded, setExpanded] = useState(active > 0);
   const shown = useLatest(JSON.stringify(filters));
   const readMatches = () => readAll('queue', { ...filters, max_scan: null });
@@ -94,7 +106,9 @@ export function QueueTools({ filters, forSelection }: { filters: Filters; forSel
             Snoozes
           </Link>
         )}
-        <ExportButton title="Export all matching alerts" onPress={exportAlerts} />
+        <Menu sql={sql}>
+          <ExportButton title="Export all matching alerts" onPress={exportAlerts} />
+        </Menu>
       </div>
       {expanded && <MoreFilters assignee={filters.assigned_to ?? ''} />}
     </>

@@ -4,61 +4,59 @@ import { useEffect, useState } from 'react';
 import { type Query, refresh } from '../../api/queries';
 import type { Review } from '../../api/reviewRows';
 import type { Alert, Rows as RouteRows } from '../../api/rows';
+import { useViewer } from '../../api/viewer';
 import { amountText, capitalise, count, entityText } from '../../lib/format';
-import { useHotkey } from '../../lib/hooks';
-import { changedUrl, Link, setParams, useParams } from '../../lib/router';
+import { changedUrl, Link } from '../../lib/router';
 import { Button } from '../../ui/controls';
 import { Failure, Notices } from '../../ui/messages';
 import { Panel } from '../../ui/Panel';
 import { Badge } from '../../ui/values';
 import { eventUrl } from '../events/values';
-import { Deadline, VerdictButtons, waitingOf } from './verdict';
+import { Deadline, Decision, useOpenPayment } from './verdict';
 
 /** How many payments are listed at first */
-const FEW = 4;
+const FEW = 8;
 
-type Waiting = RouteRows['waiting_payments'];
+export type Waiting = RouteRows['waiting_payments'];
+
+/** The values that a payment has in the queue's URL */
+export const paymentParams = (row: RouteRows['next_review'] | undefined) => ({
+  alert: row?.alert_id,
+  payment: row?.event_key,
+  of: row?.stream,
+});
 
 function WaitingRow({ row, current }: { row: Waiting; current: boolean }) {
-  const { alert_id: alert, event_key: payment } = row;
+  const { user } = useViewer();
 
-  // Until the worker has written the alert, the payment is decided here.
   return (
     <li className={current ? 'payment item current' : 'payment item'}>
-      <Link to={alert ? changedUrl({ alert, payment }) : eventUrl(row.stream, row)} aria-current={current || undefined}>
+      <Link to={changedUrl(paymentParams(row))} aria-current={current || undefined}>
         <span className="line">
           <strong className="clip">{row.entity ? entityText(row.entity) : row.stream}</strong>
+          {row.claimed_by && row.claimed_by !== user && <Badge tone="accent">{row.claimed_by}</Badge>}
           <strong className="end">{row.amount && amountText(row.amount)}</strong>
         </span>
         <span className="line muted">
-          <span className="clip grow">Payment {payment}</span>
+          <span className="clip grow">Payment {row.event_key}</span>
           <Deadline of={row} />
         </span>
       </Link>
-      {!alert && <VerdictButtons payment={row} />}
     </li>
   );
 }
 
-export function WaitingInQueue({ of }: { of: Query<Waiting> }) {
-  const { alert, payment } = useParams();
+export function WaitingInQueue({ of, current }: { of: Query<Waiting>; current?: Waiting }) {
   const [expanded, setExpanded] = useState(false);
   const rows = of.data?.rows ?? [];
   const total = Number(rows[0]?.waiting ?? 0);
-  const ofAlert = rows.filter((row) => row.alert_id === alert);
-  const current = ofAlert.find((row) => row.event_key === payment) ?? ofAlert[0];
-  const shown = expanded ? rows : rows.slice(0, FEW);
+  const ofAlert = rows.filter((row) => row.alert_id === current?.alert_id).length;
+  const shown = rows.filter((row, at) => expanded || at < FEW || row === current);
 
   // No notification says that a payment has joined the alert in view.
   useEffect(() => {
-    if (ofAlert.length > 0) void refresh(['alert']);
-  }, [ofAlert.length]);
-  useHotkey('w', () => {
-    const openable = rows.filter((row) => row.alert_id);
-    const next = openable[openable.findIndex((row) => row === current) + 1] ?? openable[0];
-
-    if (next) setParams({ alert: next.alert_id, payment: next.event_key }, true);
-  });
+    if (ofAlert > 0) void refresh(['alert']);
+  }, [ofAlert]);
 
   if (of.error) return <Failure error={of.error} retry={of.refetch} />;
   if (total === 0) return null;
@@ -92,13 +90,26 @@ function Decided({ of: { state, decided_by } }: { of: Review }) {
   );
 }
 
-/** The keys decide the payment that was chosen in the queue, or else the most urgent one. */
-export function ReviewsOfAlert({ alert, source, links }: { alert: Alert; source: Query; links?: string }) {
-  const { payment } = useParams();
+/** A payment whose alert the worker has not written yet */
+export function BarePayment({ payment, onNext }: { payment: Waiting; onNext: () => Promise<unknown> }) {
+  return (
+    <article className="record" aria-label={`Payment ${payment.event_key}`}>
+      <header>
+        <h2>
+          <Link to={eventUrl(payment.stream, payment)}>Payment {payment.event_key}</Link>{' '}
+          {payment.amount && amountText(payment.amount)}
+        </h2>
+        <Deadline of={payment} />
+        <Decision payment={payment} onNext={onNext} />
+      </header>
+    </article>
+  );
+}
+
+export function ReviewsOfAlert({ alert, source }: { alert: Alert; source: Query }) {
   const [expanded, setExpanded] = useState(false);
   const reviews = alert.reviews ?? [];
-  const waiting = waitingOf(alert);
-  const current = waiting.find(({ event_key }) => event_key === payment) ?? waiting[0];
+  const current = useOpenPayment(alert);
   const shown = reviews.filter((review, at) => expanded || at < FEW || review === current);
 
   if (reviews.length === 0) return null;
@@ -106,8 +117,6 @@ export function ReviewsOfAlert({ alert, source, links }: { alert: Alert; source:
     <Panel
       title={current ? 'Waiting for your verdict' : 'Verdicts'}
       className={current ? 'reviews urgent' : 'reviews'}
-      note={current && 'resolving the alert decides no payment'}
-      tools={current && links && <Link to={links}>See who is linked</Link>}
       sql={[source]}
     >
       <ul>
@@ -120,7 +129,11 @@ export function ReviewsOfAlert({ alert, source, links }: { alert: Alert; source:
                 <span className="grow">
                   <Deadline of={review} />
                 </span>
-                <VerdictButtons payment={review} hasKeys={review === current} hasHits={Boolean(alert.hits?.length)} />
+                {review !== current && (
+                  <Link className="button" to={changedUrl({ payment: review.event_key, of: review.stream })}>
+                    Open
+                  </Link>
+                )}
               </>
             ) : (
               <Decided of={review} />

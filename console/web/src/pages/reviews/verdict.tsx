@@ -1,30 +1,43 @@
-// Approving and denying waiting payments.  A verdict cannot be undone, so a dialog first names the payment.
+// One decision on a waiting payment: opening it claims it, and one key settles it.
 
-import { ALERT_ROUTES, refresh, useRoute } from '../../api/queries';
+import { useEffect, useState } from 'react';
+import { ApiError, call } from '../../api/client';
+import { ALERT_ROUTES, QUEUE_ROUTES, refresh, useRoute } from '../../api/queries';
 import type { Payment, Verdict } from '../../api/reviewRows';
-import type { Alert, Outcome } from '../../api/rows';
+import type { Alert } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
-import { amountText, capitalise, outcomesOf, plural, span, timeText } from '../../lib/format';
+import { amountText, capitalise, plural, span, timeText } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
+import { useParams } from '../../lib/router';
 import { Button, Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
-import { Callout } from '../../ui/messages';
-import { perform, write } from '../../ui/toast';
+import { Callout, NoticeText } from '../../ui/messages';
+import { toast, toastError, write } from '../../ui/toast';
+import { Badge } from '../../ui/values';
 import { NoteField } from '../alert/note';
 
 const PAST = { approve: 'approved', deny: 'denied' };
 const KEYS = { approve: 'y', deny: 'd' };
-const EFFECTS = {
-  approve: 'The application is told that it may pay.',
-  deny: 'The application is told not to pay, and the payment counts as a confirmed fraud.',
-};
-const HIT_EFFECTS = { ...EFFECTS, deny: 'The application is told not to pay.' };
-const VERDICT_OF: Partial<Record<Outcome, Verdict>> = { true_positive: 'deny', false_positive: 'approve' };
+
+/** object_in_use: a colleague has claimed the payment */
+const CLAIMED = '55006';
+
+/** The payment that this tab has claimed last */
+let claimed: Pick<Payment, 'stream' | 'event_key'> | undefined;
 
 export const waitingOf = (alert: Pick<Alert, 'reviews'>) =>
   alert.reviews?.filter(({ state }) => state === 'waiting') ?? [];
 
-export const paymentText = ({ event_key, amount }: Payment) =>
+/** Returns the payment that the keys decide: the one in the URL, or else the alert's most urgent one. */
+export function useOpenPayment(alert: Alert): Payment | undefined {
+  const { payment } = useParams();
+  const waiting = waitingOf(alert);
+
+  // Once a chosen payment is decided, no other takes its place unasked.
+  return payment ? waiting.find(({ event_key }) => event_key === payment) : waiting[0];
+}
+
+const paymentText = ({ event_key, amount }: Payment) =>
   `payment ${event_key}${amount ? ` of ${amountText(amount)}` : ''}`;
 
 /** The time that is left, and what happens then */
@@ -38,111 +51,147 @@ export function Deadline({ of: { deadline, on_timeout } }: { of: Payment }) {
   );
 }
 
-function Decide({ payment, verdict, hasHits }: { payment: Payment; verdict: Verdict; hasHits?: boolean }) {
-  const { stream, event_key } = payment;
-  const decide = (note: string | null) =>
-    perform(`${verdict}_event`, { stream, event_key, note }, ALERT_ROUTES, (row) =>
-      row?.decided ? `Payment ${event_key} is ${PAST[verdict]}.` : `Payment ${event_key} was ${PAST[verdict]} already.`,
-    );
+/** Claims a payment while it is in view, and returns who has it.  The one that was open before counts as skipped. */
+function useClaim({ stream, event_key }: Payment): string | null {
+  const { analyst } = useViewer();
+  const [holder, setHolder] = useState<string | null>(null);
 
-  return (
-    <FormDialog
-      title={`${capitalise(verdict)} ${paymentText(payment)}`}
-      submit={capitalise(verdict)}
-      danger={verdict === 'deny'}
-      onSubmit={(field) => decide(field('note'))}
-    >
-      <p className="muted">{(hasHits ? HIT_EFFECTS : EFFECTS)[verdict]} This cannot be undone.</p>
-      <Field label="Note" hint="Optional. Enter confirms.">
-        <NoteField name="note" />
-      </Field>
-    </FormDialog>
-  );
+  useEffect(() => {
+    const former = claimed;
+
+    async function claim() {
+      claimed = { stream, event_key };
+      if (former && JSON.stringify(former) !== JSON.stringify(claimed)) await call('skip_review', former);
+      setHolder((await call('claim_review', { stream, event_key })).rows[0]?.holder ?? null);
+    }
+
+    if (analyst) claim().catch(toastError);
+  }, [analyst, stream, event_key]);
+  return holder;
 }
 
-export function VerdictButtons({
-  payment,
-  hasKeys,
-  hasHits,
-}: {
+interface Props {
   payment: Payment;
-  hasKeys?: boolean;
+  /** What is typed in the note field; the verdict takes it along */
+  note?: string | null;
+  /** Has it a hit on a list?  Then an approval needs a note. */
   hasHits?: boolean;
-}) {
-  const denied = cannotWork(useViewer());
+  onDecided?: () => void;
+  /** Opens the next payment */
+  onNext?: () => Promise<unknown>;
+}
 
+export function Decision({ payment, note = null, hasHits, onDecided, onNext }: Props) {
+  const viewer = useViewer();
+  const denied = cannotWork(viewer);
+  const holder = useClaim(payment);
+  const { stream, event_key } = payment;
+
+  async function settle(decision: Verdict, text: string | null, take_over = false) {
+    try {
+      const { rows, notices, sql } = await write('settle_review', {
+        stream,
+        event_key,
+        decision,
+        note: text,
+        take_over,
+      });
+
+      claimed = undefined;
+      toast({
+        message: `${capitalise(paymentText(payment))} is ${PAST[decision]}${rows[0]?.decided ? '' : ' already'}.`,
+        notices,
+        sql,
+      });
+      onDecided?.();
+      await onNext?.();
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.report.sqlstate !== CLAIMED) throw error;
+      openDialog(
+        <FormDialog
+          key="take over"
+          title="Take over?"
+          submit={`Take over and ${decision}`}
+          onSubmit={() => settle(decision, text, true)}
+        >
+          <Callout tone="warning">
+            <NoticeText notice={{ ...error.report, hint: null }} />
+          </Callout>
+        </FormDialog>,
+      );
+    } finally {
+      await refresh(ALERT_ROUTES);
+    }
+  }
+
+  function askForNote() {
+    openDialog(
+      <FormDialog
+        title={`Approve ${paymentText(payment)}`}
+        submit="Approve"
+        onSubmit={(field) => settle('approve', field('note'))}
+      >
+        <Field label="Reason" hint="What shows that this is somebody else? The approval clears the payment’s hits.">
+          <NoteField name="note" required />
+        </Field>
+      </FormDialog>,
+    );
+  }
+
+  async function skip() {
+    await write('skip_review', { stream, event_key });
+    claimed = undefined;
+    await onNext?.();
+    await refresh(QUEUE_ROUTES);
+  }
+
+  // The second half of a double click would decide the next payment.
   return (
-    <span className="row">
+    <span
+      className="row wrap"
+      role="group"
+      aria-label={capitalise(paymentText(payment))}
+      onClickCapture={(event) => event.detail > 1 && event.stopPropagation()}
+    >
       {(['approve', 'deny'] as const).map((verdict) => (
         <Button
           key={verdict}
           look={verdict === 'deny' ? 'danger' : 'good'}
-          aria-description={paymentText(payment)}
-          hotkey={hasKeys ? KEYS[verdict] : undefined}
+          hotkey={KEYS[verdict]}
           denied={denied}
-          onPress={() => openDialog(<Decide payment={payment} verdict={verdict} hasHits={hasHits} />)}
+          onPress={() =>
+            verdict === 'approve' && hasHits && !note ? askForNote() : settle(verdict, note).catch(toastError)
+          }
         >
           {capitalise(verdict)}
         </Button>
       ))}
+      {onNext && (
+        <Button hotkey="s" denied={denied} onPress={() => skip().catch(toastError)}>
+          Skip
+        </Button>
+      )}
+      {holder && holder !== viewer.user && <Badge tone="warn">{holder} is working on it</Badge>}
     </span>
-  );
-}
-
-/** `first` is the payment with the earliest deadline. */
-function StillWaiting({ first, total }: { first: Payment; total: number }) {
-  return (
-    <Callout tone="warning">
-      <p>
-        <strong>{total === 1 ? 'A payment still waits.' : `${plural(total, 'payment')} still wait.`}</strong> Resolving
-        an alert neither approves nor denies a payment.
-      </p>
-      <p>
-        {total === 1 ? 'It' : 'The first'} is {paymentText(first)}: <Deadline of={first} />.
-      </p>
-    </Callout>
   );
 }
 
 /** For dialogs that resolve these alerts */
 export function WaitingWarning({ alerts }: { alerts: string[] }) {
   const first = useRoute('waiting_payments', { alert_ids: alerts, max_rows: 1 }).data?.rows[0];
+  const isOne = first?.waiting === '1';
 
-  return first && <StillWaiting first={first} total={Number(first.waiting)} />;
-}
-
-/** Resolves at once if no payment waits.  Otherwise it asks, and offers the verdict that fits the outcome. */
-export async function askAboutWaiting(alert: Alert, outcome: Outcome, resolve: () => Promise<void>) {
-  const payments = waitingOf(alert);
-  const [first] = payments;
-  const verdict = VERDICT_OF[outcome];
-
-  async function decideAll(chosen: Verdict) {
-    try {
-      for (const { stream, event_key } of payments) await write(`${chosen}_event`, { stream, event_key });
-    } catch (error) {
-      void refresh(ALERT_ROUTES);
-      throw error;
-    }
-  }
-
-  if (!first) return resolve();
-  openDialog(
-    <FormDialog
-      title={`Resolve alert ${alert.alert_id} as ${outcomesOf(alert)[outcome].toLowerCase()}`}
-      submit="Resolve"
-      onSubmit={async (field) => {
-        if (verdict && field('decide')) await decideAll(verdict);
-        await resolve();
-      }}
-    >
-      <StillWaiting first={first} total={payments.length} />
-      {verdict && (
-        <label className="row">
-          <input type="checkbox" name="decide" />
-          Also {verdict} {payments.length === 1 ? 'it' : `these ${payments.length}`} now. That cannot be undone.
-        </label>
-      )}
-    </FormDialog>,
+  return (
+    first && (
+      <Callout tone="warning">
+        <p>
+          <strong>{isOne ? 'A payment still waits.' : `${plural(first.waiting, 'payment')} still wait.`}</strong>{' '}
+          Resolving an alert neither approves nor denies a payment.
+        </p>
+        <p>
+          {isOne ? 'It' : 'The first'} is {paymentText(first)}: <Deadline of={first} />.
+        </p>
+      </Callout>
+    )
   );
 }

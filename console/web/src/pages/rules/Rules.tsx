@@ -9,7 +9,7 @@ import { DayChart } from '../../ui/Chart';
 import { Button, Tabs } from '../../ui/controls';
 import { Callout } from '../../ui/messages';
 import { DaysSelect, Page, StreamSelect, useDays, WithStream } from '../../ui/Page';
-import { Panel, Rows, Running, SlowRows } from '../../ui/Panel';
+import { OptionalPanel, Panel, Rows, Running, SlowRows } from '../../ui/Panel';
 import { Code, Condition } from '../../ui/Sql';
 import { Table } from '../../ui/Table';
 import { perform, toastError } from '../../ui/toast';
@@ -136,6 +136,7 @@ function RuleList({ stream }: { stream: Stream }) {
                   cell: (rule) => (
                     <div className="rule">
                       <RuleName stream={stream.stream} rule={rule} />
+                      {rule.reason && !isLimit(rule) && <p>{rule.reason.replace(/\{[^{}]+\}/g, '…')}</p>}
                       {isLimit(rule) ? (
                         <p className="muted">The rule of this limit</p>
                       ) : (
@@ -155,7 +156,7 @@ function RuleList({ stream }: { stream: Stream }) {
                 { title: 'Alerts', minor: true, kind: 'number', cell: (rule) => count(qualityOf(rule)?.alerts) },
                 { title: 'Precision', kind: 'number', cell: (rule) => percent(qualityOf(rule)?.precision) },
                 stream.amount !== null && {
-                  title: 'Money caught',
+                  title: 'Amount confirmed',
                   minor: true,
                   kind: 'number',
                   cell: (rule) => money(qualityOf(rule)?.amount_caught),
@@ -217,41 +218,32 @@ function RuleList({ stream }: { stream: Stream }) {
           </Panel>
         </div>
       )}
-      <Panel title="Alarms" sql={[alarms]}>
-        <Rows
-          of={alarms}
-          empty={
-            <>
-              None is set. <code>set_rule_alarm()</code> tells you when a rule stops firing.
-            </>
-          }
-        >
-          {(rows) => (
-            <Table
-              label="Alarms"
-              rows={rows}
-              columns={[
-                { title: 'Raises an alert if', kind: 'wide', cell: describeAlarm },
-                {
-                  title: 'State',
-                  cell: ({ breached_at }) =>
-                    breached_at ? (
-                      <Badge tone="bad">
-                        Breached <Time at={breached_at} />
-                      </Badge>
-                    ) : (
-                      <Status is="ok" />
-                    ),
-                },
-                {
-                  title: 'Latest alert',
-                  cell: ({ alert_id }) => alert_id && <Link to={alertUrl(alert_id)}>{alert_id}</Link>,
-                },
-              ]}
-            />
-          )}
-        </Rows>
-      </Panel>
+      <OptionalPanel title="Alarms" of={alarms}>
+        {(rows) => (
+          <Table
+            label="Alarms"
+            rows={rows}
+            columns={[
+              { title: 'Raises an alert if', kind: 'wide', cell: describeAlarm },
+              {
+                title: 'State',
+                cell: ({ breached_at }) =>
+                  breached_at ? (
+                    <Badge tone="bad">
+                      Breached <Time at={breached_at} />
+                    </Badge>
+                  ) : (
+                    <Status is="ok" />
+                  ),
+              },
+              {
+                title: 'Latest alert',
+                cell: ({ alert_id }) => alert_id && <Link to={alertUrl(alert_id)}>{alert_id}</Link>,
+              },
+            ]}
+          />
+        )}
+      </OptionalPanel>
     </>
   );
 }

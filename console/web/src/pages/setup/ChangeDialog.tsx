@@ -1,13 +1,14 @@
 // A dialog whose changes are applied or proposed.  The database decides which of them need approval.
 
 import { type ReactNode, useState } from 'react';
-import { ApiError } from '../../api/client';
+import { ApiError, callSlow, type Notice } from '../../api/client';
 import { RULE_ROUTES } from '../../api/queries';
 import type { Kind, Options } from '../../api/setupRows';
 import { useViewer } from '../../api/viewer';
 import { navigate } from '../../lib/router';
 import { Field } from '../../ui/controls';
-import { FormDialog } from '../../ui/Dialog';
+import { FormDialog, STAY_OPEN } from '../../ui/Dialog';
+import { Notices } from '../../ui/messages';
 import { perform } from '../../ui/toast';
 
 export interface Change {
@@ -76,8 +77,25 @@ export function ChangeDialog({ stream, title, submit, changes, problem, done, ne
   const mustPropose = !admin || (approval && changes.some(takesEffect));
   const propose = canPropose && (wanted || mustPropose);
 
+  // A new limit is tried before it goes live.  A proposal has a backtest instead.
+  const [trial, setTrial] = useState<{ of: string; notices: Notice[] }>();
+  const isTried = trial?.of === JSON.stringify(changes);
+  const mustTry = !propose && !isTried && changes.some((c) => c.kind === 'limit' && !c.expect && takesEffect(c));
+
+  async function tryLimit() {
+    const shadows = changes.map((change) => ({ ...change, set: { ...change.set, status: 'shadow' } }));
+    const { notices } = await callSlow('try_limit', { stream, changes: shadows }, new AbortController().signal);
+
+    setTrial({
+      of: JSON.stringify(changes),
+      notices: notices.length > 0 ? notices : [{ message: 'The table has no rows to try it on.' }],
+    });
+    return STAY_OPEN;
+  }
+
   async function send(note: string | null) {
     if (problem) throw new ApiError(0, { message: problem });
+    if (mustTry) return tryLimit();
     try {
       const made = await perform('configure', { stream, changes, propose, note }, RULE_ROUTES, (row) =>
         propose ? `Proposal ${row?.proposal_id} waits for approval.` : done,
@@ -98,11 +116,12 @@ export function ChangeDialog({ stream, title, submit, changes, problem, done, ne
   return (
     <FormDialog
       title={title}
-      submit={propose ? 'Propose' : submit}
+      submit={propose ? 'Propose' : mustTry ? 'Try it' : submit}
       danger={drops}
       onSubmit={(field) => send(field('note'))}
     >
       {children}
+      {isTried && <Notices notices={trial.notices} unfolded />}
       {canPropose && <ApprovalFields propose={propose} forced={mustPropose} onChange={setWanted} />}
     </FormDialog>
   );

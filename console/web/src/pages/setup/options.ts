@@ -1,7 +1,7 @@
 // The fields of the forms.  Each key is an argument of the SQL function that creates or alters the object.
 
 import type { Kind, Options, TableColumn } from '../../api/setupRows';
-import { capitalise, SEVERITIES } from '../../lib/format';
+import { capitalise, SEVERITIES, withoutSeparators } from '../../lib/format';
 import type { Option } from '../../ui/controls';
 
 export interface Known {
@@ -257,7 +257,9 @@ export const isInterval = (field: OptionField) => field.suggest === lengths || f
 export function changedOptions(saved: Options, edits: Options): Options {
   return Object.fromEntries(
     Object.entries(edits).flatMap(([key, value = '']) =>
-      value.trim() === (saved[key] ?? '').trim() ? [] : [[key, value.trim()]],
+      value.trim() === (saved[key] ?? '').trim()
+        ? []
+        : [[key, (key === 'maximum' ? withoutSeparators(value) : value).trim()]],
     ),
   );
 }

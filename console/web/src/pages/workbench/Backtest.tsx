@@ -30,10 +30,12 @@ export interface Period {
 }
 
 /** Returns the period of the URL.  By default it is the latest 30 days whose frauds are known. */
-export function usePeriod(stream: Stream): Period {
+export const usePeriod = (stream: Stream) => usePeriodUntil(stream.labelled_until, 30);
+
+export function usePeriodUntil(end: string, days: number): Period {
   const { from = '', to = '' } = useParams();
-  const last = isDay(to) ? to : stream.labelled_until;
-  const first = isDay(from) && from <= last ? from : addDays(last, -29);
+  const last = isDay(to) ? to : end;
+  const first = isDay(from) && from <= last ? from : addDays(last, 1 - days);
 
   return { first, last, days: daysBetween(first, last), params: { from_time: first, to_time: addDays(last, 1) } };
 }
@@ -48,7 +50,7 @@ export function proposedPeriod(proposal: Proposal, stream: Stream): Period | und
   return { first, last, days: first ? Math.max(daysBetween(first, last), 0) : 0, params: { from_time, to_time } };
 }
 
-export function PeriodFields({ period }: { period: Period }) {
+export function PeriodFields({ period, of = 'backtest' }: { period: Period; of?: string }) {
   const field = (name: 'from' | 'to', label: string, day: string) => (
     <input
       type="date"
@@ -66,9 +68,9 @@ export function PeriodFields({ period }: { period: Period }) {
 
   return (
     <span className="row period">
-      {field('from', 'First day of the backtest', period.first)}
+      {field('from', `First day of the ${of}`, period.first)}
       <span className="muted">to</span>
-      {field('to', 'Last day of the backtest', period.last)}
+      {field('to', `Last day of the ${of}`, period.last)}
     </span>
   );
 }
@@ -105,8 +107,8 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
       of: (row) => (unlabelled(present) || unlabelled(changed) ? unlabelled(row) : null),
       format: count,
     },
-    { name: 'Frauds caught', of: (row) => row.frauds, format: count, better: 'more' },
-    { name: 'Money caught', of: (row) => row.fraud_amount, format: money, better: 'more' },
+    { name: 'Frauds flagged', of: (row) => row.frauds, format: count, better: 'more' },
+    { name: 'Amount of these frauds', of: (row) => row.fraud_amount, format: money, better: 'more' },
     {
       name: 'Precision',
       of: (row) => ratio(row.frauds, Number(row.frauds) + Number(row.legitimate)),
@@ -148,8 +150,8 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
       </p>
       {stream.label === null && (
         <Callout tone="info">
-          To see frauds caught and missed, give the stream a label: <code>alter_stream(…, label =&gt; 'is_fraud')</code>
-          .
+          To see frauds flagged and missed, give the stream a label:{' '}
+          <code>alter_stream(…, label =&gt; 'is_fraud')</code>.
         </Callout>
       )}
     </>

@@ -3,6 +3,7 @@
 import { useEffect, useState } from 'react';
 import type { Word } from '../../api/rows';
 import { tokenize } from '../../lib/condition';
+import { withoutSeparators } from '../../lib/format';
 import { Button, Field, Select } from '../../ui/controls';
 import { meaningOf } from './draft';
 
@@ -74,7 +75,12 @@ export function Builder({ words, condition, onChange, onUnadded }: Props) {
   const comparison = offered.find((other) => other.label === label) ?? (offered[0] as Comparison);
   const { takes } = comparison;
   const lists = words.filter((word) => word.kind === 'list').map((word) => word.name);
-  const values = takes === 'nothing' ? [] : (takes === 'values' ? typed.split(',') : [typed]).map((v) => v.trim());
+  const values =
+    takes === 'nothing'
+      ? []
+      : (takes === 'values' ? typed.split(',') : [kind === 'number' ? withoutSeparators(typed) : typed]).map((v) =>
+          v.trim(),
+        );
   const isNumeric = kind === 'number' && takes !== 'list';
   const field = (isNumeric ? 'Number' : 'Text') + (takes === 'values' ? 's, with commas' : '');
 
