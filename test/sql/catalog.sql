@@ -47,7 +47,7 @@ SELECT a.attrelid::regclass AS relation, a.attname
 SELECT oid::regprocedure FROM func WHERE pronamespace = 'risk_alert'::regnamespace AND proname LIKE '@_%' ESCAPE '@';
 
 -- claim: functions resolve names when they are created, or under a search_path of their own; C has its own ways
--- (the two exceptions are polymorphic, and qualify every name)
+-- (the exceptions are polymorphic, and qualify every name)
 SELECT oid::regprocedure FROM func
  WHERE lanname <> 'c' AND prosqlbody IS NULL
    AND (proconfig IS NULL OR NOT proconfig @> ARRAY['search_path=pg_catalog, pg_temp']);

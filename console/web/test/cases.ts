@@ -3,14 +3,13 @@
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import { alertToExportedCase, exportCase } from './case-steps';
-import { button, eventually, literal, logIn, panel, run, sql, submitDialog } from './harness';
+import { button, eventually, goTo, literal, logIn, panel, run, sql, submitDialog } from './harness';
 import { checkAccessibility, checkBothLooks } from './looks';
 
 const MARKUP = `<img src=x class=injected onerror=alert(1)>"'&amp; Zoë`;
 
 let ann: Page;
 
-const section = (page: Page, name: string) => page.getByLabel('Sections').getByRole('link', { name });
 const lines = (page: Page, name: string) => panel(page, name).locator('tbody tr');
 
 await run({
@@ -83,11 +82,11 @@ await run({
   },
 
   'cases are listed by state, and searched': async () => {
-    await section(ann, 'Cases').click();
+    await goTo(ann, 'Cases');
     await ann.getByRole('link', { name: 'Closed' }).click();
     await eventually(() => lines(ann, 'Cases').count(), 2);
     await checkBothLooks(ann);
-    await ann.getByRole('searchbox').fill('t-1');
+    await ann.getByRole('main').getByRole('searchbox').fill('t-1');
     await eventually(() => lines(ann, 'Cases').getByRole('link').allInnerTexts(), [MARKUP]);
   },
 
@@ -97,14 +96,14 @@ await run({
     await button(ada, 'Lift hold').click();
     await submitDialog(ada, 'Lift hold', { Reason: 'withdrawn' });
     await ada.context().close();
-    await section(ann, 'Audit').click();
+    await goTo(ann, 'Overview', 'Audit');
     assert.match(await lines(ann, 'Changes').first().innerText(), /ada\s+Case 1\s+Lifted hold.*withdrawn/s);
     await checkBothLooks(ann);
   },
 
   'the audit log is filtered and paged': async () => {
     sql("SELECT risk_alert.add_note(9, 'note ' || n) FROM generate_series(1, 52) n", 'guest');
-    await ann.getByRole('searchbox').fill('guest');
+    await ann.getByRole('main').getByRole('searchbox').fill('guest');
     await ann.waitForURL(/role=guest/);
     await ann.getByRole('link', { name: 'Older' }).click();
     await eventually(() => lines(ann, 'Changes').getByText('“note').allInnerTexts(), ['“note 2”', '“note 1”']);

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import type { Page } from 'playwright-core';
 import { alertToExportedCase } from './case-steps';
-import { button, literal, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+import { button, goTo, literal, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
 
 let ann: Page;
 let id: string;
@@ -67,7 +67,7 @@ await run({
   },
 
   'the system page lists the nodes': async () => {
-    await ann.getByRole('link', { name: 'System' }).click();
+    await goTo(ann, 'Overview', 'System');
     await panel(ann, 'Nodes').getByText('west').waitFor();
     await panel(ann, 'Streams').getByText('west').first().waitFor();
     await panel(ann, 'Health').locator('.finding').first().waitFor({ state: 'attached' });

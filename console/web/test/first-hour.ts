@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import type { Page } from 'playwright-core';
 import { alertToExportedCase } from './case-steps';
-import { button, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+import { button, chooseInMenu, goTo, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
 import { checkBothLooks } from './looks';
 
 let ada: Page;
@@ -98,9 +98,12 @@ await run({
 
   'the export of the audit log has both users, on all its pages': async () => {
     sql("SELECT risk_alert.add_case_note(1, '=' || n) FROM generate_series(1, 1100) n", 'ann');
-    await ann.getByRole('link', { name: 'Audit', exact: true }).click();
+    await goTo(ann, 'Overview', 'Audit');
 
-    const [file] = await Promise.all([ann.waitForEvent('download'), button(panel(ann, 'Changes'), 'CSV').click()]);
+    const [file] = await Promise.all([
+      ann.waitForEvent('download'),
+      chooseInMenu(panel(ann, 'Changes'), 'Export as CSV'),
+    ]);
     const text = await readFile(await file.path(), 'utf8');
 
     assert.equal(text.match(/"'=\d+"/g)?.length, 1100);

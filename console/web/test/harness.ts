@@ -92,6 +92,18 @@ export const button = (within: Page | Locator, name: string) => within.getByRole
 export const panel = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
 export const shownAlert = (page: Page, id: string) => page.getByRole('article', { name: `Alert ${id}`, exact: true });
 
+/** Clicks an entry in the menu of a panel. */
+export async function chooseInMenu(within: Locator, entry: 'Show SQL' | 'Export as CSV'): Promise<void> {
+  await button(within, 'SQL and CSV').click();
+  await button(within, entry).click();
+}
+
+/** Opens a section of the top bar, and then one of its pages. */
+export async function goTo(page: Page, section: string, name?: string): Promise<void> {
+  await page.getByLabel('Sections').getByRole('link', { name: section }).click();
+  if (name) await page.getByLabel(`Pages of ${section}`).getByRole('link', { name }).click();
+}
+
 /** Fills in the open dialog, submits it, and waits until it is gone. */
 export async function submitDialog(page: Page, submit: string, fields: Record<string, string> = {}): Promise<void> {
   const dialog = page.getByRole('dialog');

@@ -196,7 +196,7 @@ await run({
 
   'west of Greenwich, a date stays its day, a time has seconds and its zone, and an amount all digits': async () => {
     const devtools = await ann.context().newCDPSession(ann);
-    const cells = () => panel(ann, 'Timeline').locator('td').allInnerTexts();
+    const cells = () => panel(ann, 'Payments').locator('td').allInnerTexts();
 
     await devtools.send('Emulation.setTimezoneOverride', { timezoneId: 'America/Los_Angeles' });
     sql(`CREATE TABLE bookings (id int PRIMARY KEY, account int, amount numeric, day date);
@@ -205,7 +205,7 @@ await run({
          SELECT risk_alert.watch('bookings', 'day', entity => 'account', amount => 'amount');
          INSERT INTO payments (card_id, shop, amount, paid_at) VALUES (70, 's', -0.123456789012345678901, '2020-03-01 00:00:07Z')`);
     await ann.goto('/entity?stream=bookings&column=account&value=1');
-    await eventually(cells, ['1 Mar 2020', '1', '1,234.567', '']);
+    await eventually(cells, ['1 Mar 2020', 'bookings', '', '1,234.567', 'Paid', '']);
     await ann.goto('/entity?stream=payments&column=card_id&value=70');
     await ann.getByRole('cell', { name: '-0.123456789012345678901' }).waitFor();
     assert.match((await cells())[0] ?? '', /^29 Feb 2020, 16:00:07 (GMT-8|PST)$/);
@@ -216,8 +216,8 @@ await run({
     assert.throws(() => sql("INSERT INTO payments (card_id, shop, amount) VALUES (71, 'shop 1', 8765)"));
     await eventually(() => sql('SELECT count(*) FROM risk_alert.refused_events'), '1');
     await ann.goto('/entity?stream=payments&column=card_id&value=71');
-    await panel(ann, 'Refused')
-      .getByRole('row', { name: /huge.*8,765\.00/ })
+    await panel(ann, 'Payments')
+      .getByRole('row', { name: /8,765\.00 Refused/ })
       .waitFor();
   },
 

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import {
   button,
+  chooseInMenu,
   eventually,
   holdRequest,
   logIn,
@@ -142,11 +143,13 @@ await run({
 
   'filters and search are in the URL, and Show SQL gives the same rows in psql': async () => {
     await ann.getByLabel('Severity').selectOption('medium');
-    await ann.getByRole('searchbox').fill('12');
+    await button(ann, 'More filters').click();
+    await ann.getByLabel('Alert, event or entity').fill('12');
+    await ann.keyboard.press('Enter');
     await eventually(() => new URL(ann.url()).searchParams.get('search'), '12');
     await ann.reload();
     await eventually(() => listed(ann), ['12']);
-    await button(panel(ann, 'Queue'), 'Show SQL').click();
+    await chooseInMenu(panel(ann, 'Queue'), 'Show SQL');
     assert.match(sql(await ann.getByRole('dialog').locator('pre').innerText(), 'ann'), /^\|12\|payments\|medium\|/);
     await ann.keyboard.press('Escape');
   },

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, eventually, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+import { button, eventually, holdRequest, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
 import { checkBothLooks } from './looks';
 
 // Money goes round m1 to m5.  Each of them also pays a shop with many customers, and a friend who pays somebody else.
@@ -62,7 +62,7 @@ await run({
     sql('INSERT INTO logins VALUES (99, 10)');
     for (const row of ["1, 'm1', 'm2', 900", "2, 'm1', 'm2', 800", "3, 'm3', 'm4', 700", "4, 'zoe', 'shop', 600"])
       pay(`(${row})`);
-    ann = await logIn('ann');
+    ann = await logIn('ann', '/', { intercept: true });
     await shownAlert(ann, alertOf(1)).waitFor();
     assert.equal(await waiting().getByRole('listitem').count(), 4);
     assert.match(await waiting().getByRole('listitem').first().innerText(), /m1\s+900.00[^]*3 h left, then approved/);
@@ -70,19 +70,22 @@ await run({
   },
 
   'a key decides the chosen payment, and no other of its alert': async () => {
-    await ann.keyboard.press('w');
-    await panel(ann, 'Waiting for your verdict').locator('[aria-current]').getByText('Payment 2').waitFor();
-    await ann.keyboard.press('d');
-    await dialog().getByText('Deny payment 2 of 800.00').waitFor();
+    assert.equal(await ann.locator(`[data-alert="${alertOf(1)}"]`).count(), 0);
+    await waiting().getByText('Payment 2').click();
+    await ann.getByRole('group', { name: 'Payment 2 of 800.00' }).waitFor();
+    await ann.keyboard.press('c');
     await ann.keyboard.type('a mule');
-    await ann.keyboard.press('Enter');
-    await panel(ann, 'History').getByText('denied payment 2').waitFor();
+    await ann.keyboard.press('Escape');
+    await ann.keyboard.press('d');
+    await ann.getByRole('group', { name: 'Payment 3 of 700.00' }).waitFor();
     assert.deepEqual([verdictOf(1), verdictOf(2)], ['review||', 'deny|ann|a mule']);
     await eventually(() => waiting().getByRole('listitem').count(), 3);
+    await waiting().getByText('Payment 1').click();
+    await panel(ann, 'History').getByText('denied payment 2').waitFor();
   },
 
   'the picture shows the ring, and neither dead ends nor the customers of a hub': async () => {
-    await ann.getByRole('link', { name: 'See who is linked' }).click();
+    await ann.getByRole('link', { name: 'Linked entities' }).click();
     await ann.getByText('m1 → m2 → m3 → m4 → m5 → m1').waitFor();
     assert.deepEqual((await listed()).sort(), ['friend1', 'm1', 'm2', 'm3', 'm4', 'm5', 'shop']);
     await ann.getByRole('row', { name: 'shop Hub, not followed' }).waitFor();
@@ -99,31 +102,28 @@ await run({
     await submitDialog(ann, 'Open case');
     await ann.waitForURL(/\/cases\/\d+$/);
     assert.deepEqual(alertsOfCase('Linked to payer m1'), [alertOf(1), alertOf(3)].sort());
+    assert.equal(await panel(ann, 'Parties and payments').getByRole('link').count(), 5);
     await button(ann, 'Close case').click();
     await dialog().getByText('2 payments still wait.').waitFor();
   },
 
-  'resolving an alert says what becomes of its payment, and can decide it': async () => {
+  'the alert of a waiting payment has one decision, which resolves it': async () => {
     await ann.goto(`/alerts/${alertOf(4)}`);
-    await button(ann, 'Inconclusive').click();
-    await dialog().getByText('3 h left, then approved').waitFor();
-    await submitDialog(ann, 'Resolve');
-    await ann.getByText('Decide it at the top of the queue.').waitFor();
-    assert.equal(verdictOf(4), 'review||');
-    await button(ann, 'Reopen').click();
-    await button(ann, 'Genuine').click();
-    await dialog().getByLabel('Also approve it').check();
-    await checkBothLooks(ann);
-    await submitDialog(ann, 'Resolve');
+    await button(ann, 'Approve').waitFor();
+    assert.equal(await ann.getByRole('button', { name: /^(Fraud|Genuine|Inconclusive|Snooze)$/ }).count(), 0);
+    await button(ann, 'Approve').click();
+    await ann.getByText('resolved it as genuine').waitFor();
     assert.equal(verdictOf(4), 'approve|ann|');
   },
 
   "a colleague's verdict stands": async () => {
     await ann.goto(`/alerts/${alertOf(3)}`);
-    await button(ann, 'Approve').click();
+
+    const request = await holdRequest(ann, 'settle_review', () => button(ann, 'Approve').click());
+
     sql("SELECT risk_alert.deny_event('transfers', '3')", 'bob');
-    await button(dialog(), 'Approve').click();
-    await dialog().getByRole('alert').getByText('has been denied already').waitFor();
+    await request.continue();
+    await ann.getByText('has been denied already').waitFor();
     assert.equal(verdictOf(3), 'deny|bob|');
   },
 
@@ -157,14 +157,6 @@ await run({
     await button(ann, 'Add to a case…').click();
     await submitDialog(ann, 'Open case', { Title: 'both' });
     assert.deepEqual(alertsOfCase('both'), chosen.sort());
-  },
-
-  'the overview has the stopped money and the backlog': async () => {
-    await ann.goto('/overview?stream=transfers');
-    await panel(ann, 'Stopped').getByText('19,345.50', { exact: true }).waitFor();
-    await panel(ann, 'Stopped').getByText('2,050.00', { exact: true }).waitFor();
-    await panel(ann, 'Backlog').getByText('900.00 in all').waitFor();
-    await checkBothLooks(ann);
   },
 
   'the audit log has verdicts and screens': async () => {

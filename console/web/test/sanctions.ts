@@ -44,7 +44,7 @@ const tab = (page: Page, name: string) =>
   page.getByRole('navigation', { name: 'Sanctions' }).getByRole('link', { name }).click();
 const isDenied = async (within: Parameters<typeof button>[0], name: string) =>
   (await button(within, name).first().getAttribute('aria-disabled')) === 'true';
-const search = (name: string) => ann.getByRole('searchbox').fill(name);
+const search = (name: string) => ann.getByRole('main').getByRole('searchbox').fill(name);
 
 await run({
   'without a list, the search says so': async () => {
@@ -114,17 +114,16 @@ await run({
     await button(ada, 'Dismiss').click();
   },
 
-  'one dialog clears all hits of a common name, and approves the payment': async () => {
+  'one approval clears all hits of a common name, and resolves the alert': async () => {
     assert.equal(pay('transfers', 1, 7, 'Maria Garcia', 900), 'review');
     await ann.goto(`/alerts/${alertOf(1)}`);
     await panel(ann, 'Hits').getByText('matches at least 50 listed entries').waitFor();
     await panel(ann, 'Hits').locator('summary').first().click();
     await checkBothLooks(ann);
-    await button(ann, 'Clear all hits').click();
-    await ann.getByText('50 entries and 5 further names').waitFor();
-    await ann.getByLabel(/Also approve payment 1 of 900.00.*fired too: large/).check();
+    await ann.keyboard.press('y');
+    await ann.getByRole('dialog', { name: 'Approve payment 1 of 900.00' }).waitFor();
     await checkBothLooks(ann);
-    await submitDialog(ann, 'Clear', { Reason: `born in 1999 ${TAG}` });
+    await submitDialog(ann, 'Approve', { Reason: `born in 1999 ${TAG}` });
     await panel(ann, 'History').getByText('cleared 51 hits').waitFor();
     assert.equal(states('transfers'), 'active|51');
     assert.equal(sql('SELECT decision FROM transfers'), 'approve');
@@ -132,7 +131,6 @@ await run({
   },
 
   'an alert with hits is a true hit or not a hit, wherever it is shown': async () => {
-    await button(ann, 'Not a hit').click();
     await panel(ann, 'History').getByText('resolved it as not a hit').waitFor();
     assert.equal(pay('transfers', 3, 8, 'Timur Ilyich Veldanov'), 'deny');
     await ann.goto('/');
@@ -147,7 +145,14 @@ await run({
         .getByText(/true hit/i)
         .first()
         .waitFor();
-      await eventually(() => ann.getByText(/^(Resolved as )?(fraud|genuine)$/i).count(), 0);
+      await eventually(
+        () =>
+          ann
+            .getByText(/^(Resolved as )?(fraud|genuine)$/i)
+            .and(ann.locator(':not([data-title=Fate] *)'))
+            .count(),
+        0,
+      );
     }
   },
 
@@ -167,7 +172,7 @@ await run({
 
   'an administrator withdraws one clearance, and an analyst all the others': async () => {
     await tab(ada, 'Clearances');
-    await ada.getByRole('searchbox').fill('further names');
+    await ada.getByRole('main').getByRole('searchbox').fill('further names');
     await eventually(() => button(ada, 'Withdraw').count(), 1);
     await button(ada, 'Withdraw').click();
     await submitDialog(ada, 'Withdraw', { Reason: 'not checked' });

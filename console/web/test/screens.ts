@@ -5,6 +5,7 @@ import type { Page } from 'playwright-core';
 import {
   button,
   eventually,
+  goTo,
   literal,
   logIn,
   open,
@@ -55,6 +56,7 @@ const SCREENS = {
   entity: `/entity?${query({ stream: 'payments', column: 'shop', value: MARKUP })}`,
   events: '/events?value=77&since=2020-01-01',
   event: '/events/one?key=977',
+  search: `/search?${query({ words: MARKUP })}`,
   snoozes: '/snoozes',
   alert: `/alerts/${ALERT}`,
   rules: '/rules',
@@ -214,7 +216,7 @@ await run({
       const ada = await logIn('ada', '/alerts/1');
 
       assert.deepEqual([await isDenied(ada, 'Fraud'), await isDenied(ada, 'Tune this rule')], [true, false]);
-      await ada.getByRole('link', { name: 'Lists' }).click();
+      await goTo(ada, 'Rules', 'Lists');
       await button(ada, 'New list').click();
       await submitDialog(ada, 'Create', { Name: 'trusted' });
       await ada.getByRole('link', { name: 'Access' }).click();
@@ -223,7 +225,7 @@ await run({
       assert.equal(sql("SELECT role FROM risk_alert.list_grants WHERE list = 'trusted'"), 'bob');
       await button(ada, 'Revoke').click();
       await eventually(() => sql("SELECT count(*) FROM risk_alert.list_grants WHERE list = 'trusted'"), '0');
-      await ada.getByRole('link', { name: 'System' }).click();
+      await goTo(ada, 'Overview', 'System');
       await button(ada, 'Retry').click();
       await eventually(() => sql('SELECT state FROM risk_alert.stat_deliveries'), 'ok');
       await ada.context().close();

@@ -231,4 +231,27 @@ await run({
     assert.equal(left(), '100');
     assert.throws(() => sql('INSERT INTO tickets VALUES (2, 1, 200)'), /800 is over the limit of 700/);
   },
+
+  'a new limit shows what it would have refused before it goes live': async () => {
+    const stored = () => sql("SELECT maximum, status FROM risk_alert.limits WHERE name = 'weekly'");
+
+    sql('ALTER SYSTEM RESET risk_alert.require_approval; SELECT pg_reload_conf()');
+    await eventually(() => sql('SHOW risk_alert.require_approval'), 'off');
+    sql("INSERT INTO tickets SELECT n, 2, 600, now() - n * interval '25 hours' FROM generate_series(3, 6) n");
+    await ada.reload();
+    await button(ada, 'Add a limit').click();
+    for (const [label, value] of Object.entries({
+      Name: 'weekly',
+      'For each': 'card',
+      Amount: 'price',
+      Within: '7 days',
+      Maximum: '1,500',
+    }))
+      await ada.getByRole('dialog').getByLabel(label).fill(value);
+    await button(ada, 'Try it').click();
+    await ada.getByText('It would have refused 2.').waitFor();
+    assert.equal(stored(), '');
+    await submitDialog(ada, 'Save');
+    assert.equal(stored(), '1500|active');
+  },
 });

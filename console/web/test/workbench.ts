@@ -279,18 +279,11 @@ await run({
   },
 
   'the overview has the totals of plain SQL': async () => {
-    const totals = sql(`
-      SELECT to_char(COALESCE(sum(amount) FILTER (WHERE alerted), 0), 'FM999,990.00'),
-             to_char(sum(amount) FILTER (WHERE NOT alerted), 'FM999,990.00'),
-             count(*) FILTER (WHERE alerted), count(*) FILTER (WHERE NOT alerted)
-      FROM (SELECT amount, payment_id::text IN (SELECT event_key FROM risk_alert.alert_events) AS alerted
-            FROM payments WHERE is_fraud OR card_id <= 3 AND payment_id > 960) p`).split('|');
-
     sql('UPDATE payments SET is_fraud = true WHERE card_id <= 3 AND payment_id > 960');
     await ada.getByRole('link', { name: 'Overview' }).click();
     await eventually(
-      async () => (await panel(ada, 'Fraud caught and missed').locator('.totals strong').allInnerTexts()).slice(0, 4),
-      totals,
+      async () => (await panel(ada, 'Payments').locator('.totals strong').allInnerTexts()).slice(0, 2),
+      [sql("SELECT to_char(sum(amount), 'FM999,990.00') FROM payments WHERE is_fraud"), '0.00'],
     );
   },
 

@@ -22,7 +22,7 @@ my %sample = (
 	alert_id => 3, alert_ids => [2], assignee => 'analyst', before => $last_week, cluster => 'false',
 	columns => { card => 'card_id' }, pack => 'card_payments',
 	condition => 'amount > 900', conditions => [ 'amount > 900', 'amount > 1500' ], days => 7, duration => '1 day',
-	case_id => 1, exact => 'false', state => 'open',
+	by_day => 'true', case_id => 1, event_key => '2', exact => 'false', kind => 'card_id', state => 'open', words => '4',
 	entity => 'card_id=4', entity_column => 'card_id', event_time => "$yesterday 00:01Z",
 	fields => { condition => 'amount > 1500', points => 70 }, file => 'NwoxMQo=', first_day => $yesterday,
 	from_time => $last_week, from_version => 3, is_new => 'false', list => 'blocked', max_rows => 50,
@@ -35,9 +35,10 @@ my %sample = (
 my %special = (
 	accept_cause => { name => 'unmatched' },
 	add_to_case => { alert_ids => [5] },
-	approve_event => { stream => 'orders', event_key => '1' },
+	approve_action => { action_id => '00000000-0000-0000-0000-000000000000' },
 	audit_log => { before => undef },
 	cases => { before => undef },
+	claim_review => { stream => 'orders' },
 	clear_hits => { any_entity => 'false' },
 	clearances => { before => undef, state => undef },
 	close_case => { outcome => 'reported', take_over => 'true' },
@@ -45,27 +46,36 @@ my %special = (
 	create_list => { list => 'trusted' },
 	create_rule => {
 		rule => 'new_rule', entity => 'card_id', severity => 'low', status => 'shadow', rollout => 100, priority => 0 },
-	deny_event => { stream => 'orders', event_key => '2' },
 	explain_stored => { event_key => '4' },
 	keep_features => { to_time => "$yesterday 12:00Z" },
 	linked_entities => { within => '30 days', max_entities => 100 },
 	open_case => { alert_ids => [3] },
+	override_limit => { stream => 'orders', name => 'few', entity => { id => 1 }, maximum => 5 },
+	party_actions => { limits => [] },
 	propose_version => { version => 6 },
 	reject => { proposal_id => 2 },
+	reject_action => { action_id => '00000000-0000-0000-0000-000000000000' },
 	reopen => { alert_id => 1 },
+	report_fraud => { withdraw => 'false' },
 	rescan => { to_time => $yesterday },
 	resolve => { alert_id => 1, if_events => 100 },
 	resolve_alerts => { if_events => [100] },
 	retry_deliveries => { destination => 'hook' },
 	search_sanctions => { name => 'Ann' },
 	set_up_sanctions => { stream => 'orders', upgrade => 'false', fields => { party => 'decision' }, propose => 'false' },
+	settle_review => { stream => 'orders', decision => 'deny' },
+	skip_review => { stream => 'orders', event_key => '3' },
 	table_columns => { table_name => 'public.payments' },
+	trust_party => { value => '44' },
+	try_limit => { changes => [ { kind => 'limit', name => 'daily',
+		set => { entity => 'card_id', within => '1 day', maximum => '3', status => 'shadow' } } ] },
 	waiting_payments => { stream => undef, alert_ids => undef },
 	watch => { table_name => 'visits', event_time => 'at', entity => undef },
 	withdraw_clearances => { clearances => [ { name => 'Ann' } ] });
 
 # Routes that fail for all roles here, because they need more than one server and its data
-my %refused = (accept_cause => '42704', clear_hits => '42704', publish_rules => '55000', retry_deliveries => '42704');
+my %refused = (publish_rules => '55000',
+	map { $_ => '42704' } qw(accept_cause approve_action clear_hits pass_once reject_action retry_deliveries));
 
 my $node = console_node('main');
 
@@ -92,6 +102,7 @@ CREATE TABLE orders (id int PRIMARY KEY, decision text, at timestamptz DEFAULT n
 SELECT risk_alert.watch('orders', 'at'), risk_alert.create_rule('orders', 'each', 'id > 0', decision => 'review');
 SELECT risk_alert.add_screen('orders', decision_column => 'decision');
 SELECT risk_alert.alter_stream('orders', review_within => '1 day');
+SELECT risk_alert.create_limit('orders', 'few', 'id', within => '1 day', maximum => 9);
 GRANT SELECT, TRIGGER ON orders TO admin;
 INSERT INTO orders VALUES (1), (2), (3);
 SELECT risk_alert.drain();
