@@ -227,6 +227,10 @@ await run({
     await checkBothLooks(ada);
     await button(ada, 'Change limit daily').click();
     await submitDialog(ada, 'Propose', { Maximum: '700', Why: 'stricter' });
+    await eventually(
+      () => panel(ada, 'Change').locator('.diff').textContent(),
+      'limit dailymaximumBefore: 1000After: 700',
+    );
     approve();
     assert.equal(left(), '100');
     assert.throws(() => sql('INSERT INTO tickets VALUES (2, 1, 200)'), /800 is over the limit of 700/);
@@ -238,7 +242,7 @@ await run({
     sql('ALTER SYSTEM RESET risk_alert.require_approval; SELECT pg_reload_conf()');
     await eventually(() => sql('SHOW risk_alert.require_approval'), 'off');
     sql("INSERT INTO tickets SELECT n, 2, 600, now() - n * interval '25 hours' FROM generate_series(3, 6) n");
-    await ada.reload();
+    await ada.goto('/rules?stream=tickets');
     await button(ada, 'Add a limit').click();
     for (const [label, value] of Object.entries({
       Name: 'weekly',

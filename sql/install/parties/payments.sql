@@ -1,6 +1,6 @@
 -- Actions about one payment: a pass for its retry, and the report of a fraud.  Both stay on the payment's node.
 
--- Returns the values that the retry of a refused or denied row must have: all that the stream's rules read, except times.
+-- Returns the values that the retry of a refused or denied row must have: its currency, and all that the rules read but times.
 -- The key is among them only if no party tells this customer's payment from another's.
 CREATE FUNCTION risk_alert_internal._pass_terms(stream_name text, event jsonb, rules text[]) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -29,7 +29,8 @@ BEGIN
                         ELSE 'End the block with risk_alert.unblock_party().' END;
     END IF;
     SELECT COALESCE(jsonb_object_agg(a.attname, event -> a.attname::text), '{}') INTO terms
-      FROM risk_alert.capture_layout l JOIN pg_attribute a ON a.attrelid = s.relation AND a.attnum = ANY (l.attnums)
+      FROM risk_alert.capture_layout l JOIN pg_attribute a ON a.attrelid = s.relation
+       AND (a.attnum = ANY (l.attnums) OR a.attname = risk_alert_internal._currency_column(s, NULL) AND event ? a.attname::text)
      WHERE l.layout_id = s.layout_id AND a.attname <> ALL (s.key) AND a.attname <> ALL (marks)
        AND (quote_ident(a.attname) = ANY (state)) IS NOT TRUE
        AND risk_alert_internal._column_base_type(s.relation, a.attname) <> ALL ('{timestamptz,timestamp,date}'::regtype[]::oid[]);

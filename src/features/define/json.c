@@ -14,6 +14,7 @@
 #include "utils/datetime.h"
 #include "utils/fmgrprotos.h"
 #include "utils/json.h"
+#include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
 #include "utils/numeric.h"
 
@@ -160,6 +161,56 @@ ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max)
 		ra_json_value(&json, row->values[i], getBaseType(type), output, max);
 	}
 	return JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL));
+}
+
+static bool
+is_currency(const char *name)
+{
+	static const char *const names[] = {"ccy", "ccy_id", "ccy_code", "asset", "asset_id", "asset_code"};
+
+	for (size_t i = 0; i < lengthof(names); i++)
+	{
+		if (pg_strcasecmp(name, names[i]) == 0)
+			return true;
+	}
+	for (; *name != '\0'; name++)
+	{
+		if (pg_strncasecmp(name, "currency", strlen("currency")) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* _currency_column() chooses the same column in SQL */
+Jsonb *
+ra_with_currency(Jsonb *event, TupleTableSlot *slot)
+{
+	Form_pg_attribute found = NULL;
+	JsonbParseState *json = NULL;
+	Datum		value;
+	Oid			output;
+	bool		is_varlena;
+	bool		isnull;
+
+	for (int i = 0; slot != NULL && i < slot->tts_tupleDescriptor->natts; i++)
+	{
+		Form_pg_attribute column = TupleDescAttr(slot->tts_tupleDescriptor, i);
+
+		if (is_currency(NameStr(column->attname)) &&
+			(found == NULL || strlen(NameStr(column->attname)) < strlen(NameStr(found->attname))))
+			found = column;
+	}
+	if (found == NULL || found->attgenerated)
+		return event;
+	value = slot_getattr(slot, found->attnum, &isnull);
+	if (isnull)
+		return event;
+	getTypeOutputInfo(found->atttypid, &output, &is_varlena);
+	ra_jsonb_push(&json, WJB_BEGIN_OBJECT, NULL);
+	ra_json_string(&json, WJB_KEY, NameStr(found->attname));
+	ra_json_value(&json, value, getBaseType(found->atttypid), output, NAMEDATALEN);
+	value = JsonbPGetDatum(JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL)));
+	return DatumGetJsonbP(DirectFunctionCall2(jsonb_concat, value, JsonbPGetDatum(event)));
 }
 
 Bitmapset *

@@ -26,6 +26,9 @@ extern void ra_json_null(JsonbParseState **json);
 /* Return {"column": value, ...} for the captured columns, with strings clipped to max bytes */
 extern Jsonb *ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max);
 
+/* Add the row's currency to such an object, if the table has a column for it.  The slot may be NULL. */
+extern Jsonb *ra_with_currency(Jsonb *event, TupleTableSlot *slot);
+
 /* Return the captured columns that such an object lacks, or has only in clipped form */
 extern Bitmapset *ra_clipped_columns(const RaFeatureSet *fs, Jsonb *json, int max);
 

@@ -249,7 +249,7 @@ log_refusal(void *arg)
 		.stream_id = screen->stream_id,
 		.table = RelationGetRelationName(screen->rel),
 		.rs = screen->row.values != NULL ? screen->rs : NULL,
-		.row = &screen->row,
+		.row = &screen->row, .slot = screen->slot,
 		.score = screen->scored ? &screen->score : NULL,
 		.read = screen->answer.read,
 		.alerts = screen->would_mark,

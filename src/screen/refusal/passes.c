@@ -33,7 +33,7 @@ ra_apply_pass(RaScreen *screen)
 	if (screen->held && screen->review_key != NULL)
 		return;
 	level = ra_settings_enter();
-	event = ra_row_json(&screen->rs->fs, &screen->row, RA_REFUSED_TEXT_MAX);
+	event = ra_with_currency(ra_row_json(&screen->rs->fs, &screen->row, RA_REFUSED_TEXT_MAX), screen->slot);
 	ra_settings_leave(level);
 	if (!ra_review_call(&plan, "SELECT risk_alert_internal._use_pass($1, $2)", 2, (Oid[]) {TEXTOID, JSONBOID},
 						(Datum[]) {CStringGetTextDatum(screen->rs->fs.name), JsonbPGetDatum(event)}))

@@ -304,7 +304,7 @@ describe(void *arg)
 		/* features need the row's values, so shorten long texts until the row fits */
 		for (int max = RA_REFUSED_TEXT_MAX; max > 0 && note->isnull[EVENT]; max /= 10)
 		{
-			event = ra_row_json(&rs->fs, refusal->row, max);
+			event = ra_with_currency(ra_row_json(&rs->fs, refusal->row, max), refusal->slot);
 			note->text_max = max;
 			put(note, EVENT, JsonbPGetDatum(event));
 		}
@@ -315,7 +315,7 @@ describe(void *arg)
 
 	/* a text longer than NOTE_MAX makes the row too large, so put() omits it */
 	if (event != NULL && ra_clipped_columns(&rs->fs, event, note->text_max) != NULL)
-		put(note, WHOLE, JsonbPGetDatum(ra_row_json(&rs->fs, refusal->row, NOTE_MAX)));
+		put(note, WHOLE, JsonbPGetDatum(ra_with_currency(ra_row_json(&rs->fs, refusal->row, NOTE_MAX), refusal->slot)));
 	if (refusal->held)
 		description->terms = ra_terms_digest(rs, refusal->row, true);
 	description->draft = refusal->repeated ? NULL : draft_alert(description, note);

@@ -29,6 +29,7 @@ typedef struct RaRefusal
 	const char *table;			/* name of the row's table */
 	RaRuleSet  *rs;				/* NULL if the rules could not be loaded */
 	RaRow	   *row;			/* valid only if rs is set */
+	TupleTableSlot *slot;		/* the same row with all its columns, or NULL */
 	const struct RaScore *score;	/* NULL if the row could not be scored */
 	bool		read;			/* some of its windows were not in the cache */
 	bool		alerts;			/* raise an alert even without alert_on_refusal */

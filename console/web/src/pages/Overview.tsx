@@ -4,7 +4,7 @@ import type { Params } from '../api/client';
 import type { Fate, Figures } from '../api/partyRows';
 import { useRoute, useSlowRoute } from '../api/queries';
 import type { AlertDay, Num, Stream } from '../api/rows';
-import { useViewer } from '../api/viewer';
+import { cannotRead, useViewer } from '../api/viewer';
 import {
   addDays,
   count,
@@ -21,6 +21,7 @@ import {
 import { setParams, useParams } from '../lib/router';
 import { type Colour, DayChart } from '../ui/Chart';
 import { Button, Select } from '../ui/controls';
+import { Denied } from '../ui/messages';
 import { Page, useDays, WithStream } from '../ui/Page';
 import { OptionalPanel, Panel, Rows, Running, SlowRows } from '../ui/Panel';
 import { Table } from '../ui/Table';
@@ -163,11 +164,18 @@ function byDay<Row extends { day: string | null }>(days: string[], rows: Row[], 
 }
 
 function Payments({ stream, now, before, days, marks }: PeriodProps & { stream?: Stream }) {
-  const figures = useSlowRoute('figures', { ...now, by_day: true });
-  const earlier = useSlowRoute('figures', { ...before, by_day: false });
+  const denied = stream && cannotRead(stream);
+  const figures = useSlowRoute('figures', denied ? null : { ...now, by_day: true });
+  const earlier = useSlowRoute('figures', denied ? null : { ...before, by_day: false });
   const [first] = earlier.query.isPlaceholderData ? [] : (earlier.query.data?.rows ?? []);
   const compared = first?.payments === '0' ? undefined : first;
 
+  if (denied)
+    return (
+      <Panel title="Payments">
+        <Denied reason={denied} />
+      </Panel>
+    );
   return (
     <Panel
       title="Payments"

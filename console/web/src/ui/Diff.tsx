@@ -37,11 +37,28 @@ function Changed({ before, after }: { before: string | null; after: string | nul
   );
 }
 
+/** The rule of a limit is of our own making, so only its maximum is shown.  Its feature has the other options. */
+function withPlainLimits(rows: Difference[]): Difference[] {
+  const maximumOf = (text: string | null) =>
+    /^risk_alert\.over_limit\(.*?maximum => (?:\(([^()]*)\)::numeric|(.*)), filter => /s
+      .exec(text ?? '')
+      ?.slice(1)
+      .join('') ?? null;
+  const isCondition = (row: Difference) => row.attribute === 'condition' && maximumOf(row.old ?? row.new) !== null;
+  const limits = rows.filter((row) => isCondition(row) && maximumOf(row.old) !== maximumOf(row.new));
+
+  return rows.flatMap((row) => {
+    if (!limits.some(({ kind, name }) => kind === row.kind && name === row.name)) return row;
+    if (row.attribute !== 'condition') return row.attribute === 'status' ? { ...row, kind: 'limit' } : [];
+    return { ...row, kind: 'limit', attribute: 'maximum', old: maximumOf(row.old), new: maximumOf(row.new) };
+  });
+}
+
 export function Diff({ stream, rows }: { stream: string; rows: Difference[] }) {
   const readable = useReadable(stream);
   const objects = new Map<string, Difference[]>();
 
-  for (const row of rows) {
+  for (const row of withPlainLimits(rows)) {
     const key = JSON.stringify([row.kind, row.name]);
 
     objects.set(key, [...(objects.get(key) ?? []), row]);
