@@ -6,6 +6,9 @@ SELECT * FROM risk_alert.packs ORDER BY pack;
 -- route: read pack_columns(pack)
 SELECT * FROM risk_alert.pack_columns WHERE pack = $1;
 
+-- route: read pack_rules()
+SELECT * FROM risk_alert.pack_rules;
+
 -- route: slow backtest_pack(stream, pack, columns)
 SELECT * FROM risk_alert.install_pack($1, $2, $3)
 /* This installs the pack.  To only try it, as the console did, run it between BEGIN and ROLLBACK. */;

@@ -2,7 +2,7 @@
 
 -- Those of all nodes, by deadline.  `waiting` also counts the payments beyond `max_rows`.
 -- route: read waiting_payments(stream, alert_ids, max_rows)
-SELECT w.stream, w.event_key, w.alert_id, w.deadline, w.on_timeout, w.event_amount AS amount, w.entity, w.claimed_by,
+SELECT w.stream, w.event_key, w.alert_id, w.deadline, w.on_timeout, w.event_amount AS amount, w.entity, w.claimed_by, w.revision,
        sum(w.total) FILTER (WHERE w.place = 1) OVER () AS waiting
 FROM risk_alert.on_all_nodes(format(
          $$SELECT r.*, (SELECT a.entity FROM risk_alert.alerts a WHERE a.alert_id = r.alert_id)
@@ -13,7 +13,8 @@ FROM risk_alert.on_all_nodes(format(
                  ORDER BY place LIMIT %3$L) r$$,
          $1::text, CASE WHEN $2::jsonb IS NOT NULL THEN ARRAY(SELECT jsonb_array_elements_text($2)::bigint) END, $3::int)),
      jsonb_to_record(result) w (stream text, event_key text, alert_id bigint, deadline timestamptz, on_timeout text,
-                                event_amount numeric, entity text, claimed_by text, total bigint, place bigint)
+                                event_amount numeric, entity text, claimed_by text, revision int,
+                                total bigint, place bigint)
 ORDER BY w.deadline, w.event_key LIMIT $3::int;
 
 -- route: write next_review(stream)
@@ -25,5 +26,5 @@ SELECT risk_alert.claim_review($1, $2) AS holder;
 -- route: write skip_review(stream, event_key)
 SELECT risk_alert.skip_review($1, $2);
 
--- route: write settle_review(stream, event_key, decision, note, take_over)
-SELECT risk_alert.settle_review($1, $2, $3, note => $4, take_over => $5) AS decided;
+-- route: write settle_review(stream, event_key, decision, note, take_over, if_revision)
+SELECT risk_alert.settle_review($1, $2, $3, note => $4, take_over => $5, if_revision => $6) AS decided;

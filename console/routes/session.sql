@@ -12,13 +12,13 @@ SELECT EXISTS (SELECT FROM risk_alert.nodes WHERE host IS NOT NULL AND NOT self)
 
 -- route: read streams()
 SELECT s.stream, s.table_name, s.key, s.event_time, s.review_at, s.deny_at, s.version, s.epoch, s.modified, s.rules,
-       s.entity, s.amount, s.label, s.label_delay, p.parties,
+       s.entity, s.amount, s.label, s.label_delay, p.parties, s.currency,
        ARRAY(SELECT unnest(s.entity)
              UNION SELECT jsonb_object_keys(p.parties)::name
              UNION SELECT unnest(r.entity) FROM risk_alert.rules r WHERE r.stream = s.stream
              UNION SELECT unnest(f.lookup) FROM risk_alert.features f
                     WHERE f.stream = s.stream AND f.entity_sql IS NULL AND f.lookup_sql IS NULL
-             ORDER BY 1) AS entity_columns,
+             EXCEPT SELECT s.currency ORDER BY 1) AS entity_columns,
        EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
                 WHERE format('%I.%I', n.nspname, c.relname) = s.table_name
                   AND has_any_column_privilege(c.oid, 'SELECT')) AS readable,

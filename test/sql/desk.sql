@@ -168,6 +168,19 @@ SELECT approve_action(action_id), approve_action(action_id) FROM party_actions W
 SELECT reject_action(action_id) FROM party_actions WHERE action = 'trust';
 SELECT is_blocked('card', 20), is_trusted('card', 21);
 SELECT action, state, decided_by FROM party_actions ORDER BY made_at;
+
+-- claim: an old request to unblock does not lift a newer block
+SELECT unblock_party('card', 20, 'found');
+RESET SESSION AUTHORIZATION;
+SELECT block_party('card', 20, note => 'stolen again');
+SET SESSION AUTHORIZATION dk_ann;
+SELECT approve_action(action_id) FROM party_actions WHERE action = 'unblock';
+
+-- claim: a block does not reveal a column that the analyst may not read
+RESET SESSION AUTHORIZATION;
+REVOKE SELECT ON dk_pay FROM dk_ann;
+SET SESSION AUTHORIZATION dk_ann;
+SELECT block_party('chargeback', true, note => 'x');
 RESET SESSION AUTHORIZATION;
 ALTER DATABASE :"db" RESET risk_alert.require_approval;
 

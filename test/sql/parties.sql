@@ -75,6 +75,13 @@ SELECT trust_party('card', 10, note => 'x');
 SELECT unblock_party('card', 10, 'found again');
 SELECT pay(10, 1);
 
+-- claim: when a short block or override expires, the earlier one applies again
+SELECT block_party('card', 19, note => 'for good'), block_party('card', 19, now() + '1 hour', 'short'),
+       override_limit('pt_cards', 'daily', '20', 10, note => 'for good'), override_limit('pt_cards', 'daily', '20', 50, now() + '1 hour', 'short');
+UPDATE party_action SET until = clock_timestamp() WHERE note = 'short';
+SELECT pay(19, 1), pay(20, 11);
+SELECT note, state FROM party_actions WHERE value = '19' ORDER BY made_at;
+
 -- claim: among thousands of blocks, exactly the blocked parties are found
 SET client_min_messages = error;
 SELECT count(block_party('shop', 'Shop ' || n, note => 'a list of the police')) FROM generate_series(2, 1200, 2) n;
@@ -129,7 +136,7 @@ SELECT report_fraud('pt_cards', :'refused', 'x');
 -- claim: a case holds parties and payments, also without an alert, and its evidence has their payments
 SELECT open_case(subjects => '[{"kind": "card", "value": "14"}]') AS case_id \gset
 SELECT add_to_case(:case_id, subjects => jsonb_build_object('stream', 'pt_cards', 'event_key', :'paid'));
-SELECT c ->> 'title', c -> 'subjects', case_evidence(:case_id) ~ 'casino.*1200' FROM case_details(:case_id) c;
+SELECT c ->> 'title', c -> 'subjects', case_evidence(:case_id) ~ 'card 14.*1200' FROM case_details(:case_id) c;
 SELECT remove_from_case(:case_id, subjects => '{"kind": "card", "value": "14"}');
 SELECT jsonb_array_length(case_details(:case_id) -> 'subjects');
 DELETE FROM case_file WHERE case_id = :case_id;
@@ -174,7 +181,62 @@ SELECT drain();
 SELECT event_key, fate FROM party_payments('customer', 'ann@example.org');
 SELECT alter_stream('pt_wires', parties => '{}');
 
-SELECT FROM unnest('{pt_cards,pt_refunds,pt_wires}'::text[]) s, unwatch(s);
+-- claim: a block through a join does not keep a report from being made
+SELECT count(*) FROM daily_frauds('pt_wires', label => 'amount > 9999') WHERE frauds > 0;
+
+-- A ledger: each transfer is paid at once, and its currency and owners are in the accounts of a tenant
+CREATE TABLE pt_books (tenant int DEFAULT 1, id int, owner text, owner_name text, currency text, PRIMARY KEY (tenant, id));
+INSERT INTO pt_books (id, owner, owner_name, currency)
+VALUES (1, 'o1', 'Kim Park', 'EUR'), (2, 'o2', 'Lee Min', 'EUR'), (3, 'o3', 'Noa Levi', 'JPY');
+CREATE TABLE pt_moves (id serial PRIMARY KEY, ref text UNIQUE, tenant int DEFAULT 1, from_book int, to_book int, amount numeric, decision text,
+                       at timestamptz NOT NULL DEFAULT clock_timestamp());
+CREATE INDEX ON pt_moves (from_book, at);
+CREATE INDEX ON pt_books (owner);
+SELECT FROM watch('pt_moves', 'at', name => 'pt_moves', amount => 'amount') s,
+       create_reference(s, 'payer', 'pt_books', 'payer.tenant = event.tenant AND payer.id = event.from_book') r,
+       create_reference(s, 'payee', 'pt_books', 'payee.tenant = event.tenant AND payee.id = event.to_book') q,
+       add_screen(s, decision_column => 'decision') a,
+       alter_stream(s, parties => '{"from_book": "book", "to_book": "book"}', review_within => '1 hour') p,
+       set_lifecycle(s, paid => 'true') l, create_limit(s, 'weekly', 'payer.owner', 'amount', '7 days', 5000) m,
+       create_rule(s, 'large', 'amount > 500', decision => 'review') u;
+INSERT INTO pt_moves (ref, from_book, to_book, amount) VALUES ('tr_a', 1, 2, 150), ('tr_b', 3, 1, 400);
+
+-- claim: trust spares the payer, and not the strangers who pay it
+SELECT trust_party('book', 2, note => 'x');
+INSERT INTO pt_moves (from_book, to_book, amount) VALUES (2, 1, 900) RETURNING decision;
+\set VERBOSITY sqlstate
+INSERT INTO pt_moves (from_book, to_book, amount) VALUES (1, 2, 900);
+SELECT drain();
+INSERT INTO pt_moves (from_book, to_book, amount) VALUES (1, 2, 900);
+\set VERBOSITY default
+SELECT drain();
+
+-- claim: the retries of a held transfer are one payment, and currencies stay apart.  EUR 150 + 900 and JPY 400 are paid.
+SELECT payments, waiting, refused, money_paid FROM figures('pt_moves');
+SELECT settle_review(stream, event_key, 'approve') FROM reviews WHERE stream = 'pt_moves';
+INSERT INTO pt_moves (from_book, to_book, amount) VALUES (1, 2, 900) RETURNING decision;
+SELECT payments, waiting, refused, money_paid FROM figures('pt_moves');
+
+-- claim: a party has its own limit and not that of its payers; the search follows a join on two columns, and finds a public id
+SELECT entity, used FROM party_limits('book', '1');
+SELECT DISTINCT kind, value FROM search('noa');
+SELECT found, value FROM search('tr_b');
+
+-- claim: an approval does not cover another currency
+CREATE TABLE pt_payouts (id int PRIMARY KEY, payee text, amount numeric, currency text, status text DEFAULT 'open', decision text,
+                         at timestamptz NOT NULL DEFAULT clock_timestamp());
+SELECT FROM watch('pt_payouts', 'at', name => 'pt_payouts', entity => 'payee', amount => 'amount') s, add_screen(s, decision_column => 'decision') a,
+       set_lifecycle(s, paid => $$status = 'paid'$$) l, alter_stream(s, review_within => '1 hour') p,
+       create_rule(s, 'large', 'amount > 500', decision => 'review') u;
+INSERT INTO pt_payouts VALUES (1, 'p', 90000, 'JPY');
+SELECT settle_review('pt_payouts', '1', 'approve', if_revision => 0);
+UPDATE pt_payouts SET currency = 'EUR' RETURNING decision;
+
+-- claim: a verdict on what the analyst has seen is refused once the payment has changed
+SELECT settle_review('pt_payouts', '1', 'approve', if_revision => 0);
+SELECT state, revision FROM reviews WHERE stream = 'pt_payouts';
+
+SELECT FROM unnest('{pt_cards,pt_refunds,pt_wires,pt_moves,pt_payouts}'::text[]) s, unwatch(s);
 DELETE FROM alert WHERE stream LIKE 'pt\_%';
 DELETE FROM refused_event WHERE stream LIKE 'pt\_%';
 DELETE FROM party_action;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, eventually, goTo, logIn, panel, run, sql, submitDialog } from './harness';
+import { button, eventually, goTo, holdRequest, logIn, panel, run, sql, submitDialog } from './harness';
 import { checkBothLooks } from './looks';
 
 const SETUP = `
@@ -29,7 +29,11 @@ const pay = (id: number, amount: number, shop = 'grocer') =>
 const hold = (first: number, last: number) =>
   sql(`INSERT INTO charges (id, card, amount, shop) SELECT n, n, n, 'jeweller' FROM generate_series(${first}, ${last}) n;
        SELECT risk_alert.drain('3 minutes')`);
-const opened = (page: Page, key: number) => page.getByRole('group', { name: `Payment ${key} of` }).waitFor();
+const opened = (page: Page, key: number) =>
+  page
+    .getByRole('group', { name: `Payment ${key} of` })
+    .getByRole('button', { name: 'Deny', disabled: false })
+    .waitFor();
 const refusals = (expected: number) =>
   eventually(() => sql('SELECT count(*) FROM risk_alert.refused_events'), `${expected}`);
 
@@ -43,7 +47,7 @@ await run({
   '20 waiting payments take 20 keys': async () => {
     sql(SETUP);
     for (let key = 1; key <= 20; key++) hold(key, key);
-    ann = await logIn('ann');
+    ann = await logIn('ann', '/', { intercept: true });
     for (let key = 1; key <= 20; key++) {
       await opened(ann, key);
       await ann.keyboard.press(key % 4 ? 'y' : 'd');
@@ -75,6 +79,7 @@ await run({
   "a colleague's payment is decided only after a question": async () => {
     await panel(ann, 'Waiting payments').getByText('Payment 21').click();
     await ann.getByText('bob is working on it').waitFor();
+    await opened(ann, 21);
     await ann.keyboard.press('d');
     await submitDialog(ann, 'Take over and deny');
     assert.equal(sql("SELECT state, decided_by FROM risk_alert.reviews WHERE event_key = '21'"), 'denied|ann');
@@ -173,5 +178,19 @@ await run({
       .getByRole('row', { name: /^ann 15 6 21 6/ })
       .waitFor();
     await checkBothLooks(ann);
+  },
+
+  'a payment that changes while it is in view is not approved': async () => {
+    sql("SELECT risk_alert.alter_stream('charges', review_within => '4 hours')");
+    hold(25, 25);
+    await ann.goto('/');
+    await opened(ann, 25);
+
+    const request = await holdRequest(ann, 'settle_review', () => ann.keyboard.press('y'));
+
+    sql('UPDATE charges SET amount = 950 WHERE id = 25');
+    await request.continue();
+    await ann.getByText('has changed since it was shown').waitFor();
+    assert.equal(sql('SELECT decision FROM charges WHERE id = 25'), 'review');
   },
 });

@@ -76,6 +76,8 @@ await run({
     await ann.keyboard.press('c');
     await ann.keyboard.type('a mule');
     await ann.keyboard.press('Escape');
+    await panel(ann, 'Payment 2').getByText('800').waitFor();
+    await ann.getByRole('button', { name: 'Deny', disabled: false }).waitFor();
     await ann.keyboard.press('d');
     await ann.getByRole('group', { name: 'Payment 3 of 700.00' }).waitFor();
     assert.deepEqual([verdictOf(1), verdictOf(2)], ['review||', 'deny|ann|a mule']);

@@ -120,7 +120,7 @@ await run({
     await panel(ann, 'Hits').getByText('matches at least 50 listed entries').waitFor();
     await panel(ann, 'Hits').locator('summary').first().click();
     await checkBothLooks(ann);
-    await ann.keyboard.press('y');
+    await button(ann, 'Approve').click();
     await ann.getByRole('dialog', { name: 'Approve payment 1 of 900.00' }).waitFor();
     await checkBothLooks(ann);
     await submitDialog(ann, 'Approve', { Reason: `born in 1999 ${TAG}` });

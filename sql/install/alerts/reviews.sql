@@ -72,7 +72,8 @@ SELECT pg_catalog.pg_extension_config_dump('risk_alert.review', '');
 CREATE VIEW risk_alert.reviews AS
     SELECT s.name AS stream, r.event_key, e.alert_id, r.state, r.deadline, r.decided_by, r.decided_at, c.note,
            r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount, r.wait < 0 AS refused,
-           CASE WHEN r.state = 'waiting' AND r.claimed_at > pg_catalog.now() - interval '15 minutes' THEN r.claimed_by END AS claimed_by
+           CASE WHEN r.state = 'waiting' AND r.claimed_at > pg_catalog.now() - interval '15 minutes' THEN r.claimed_by END AS claimed_by,
+           r.revision
       FROM risk_alert.review r
       JOIN risk_alert.stream s USING (stream_id)
       LEFT JOIN risk_alert.alert_event e
@@ -94,6 +95,7 @@ COMMENT ON COLUMN risk_alert.reviews.score IS 'its score';
 COMMENT ON COLUMN risk_alert.reviews.rules IS 'the rules that fired for it';
 COMMENT ON COLUMN risk_alert.reviews.event_amount IS 'its amount, if the stream has one';
 COMMENT ON COLUMN risk_alert.reviews.refused IS 'true if the payment could not wait in its row, so that the application must repeat it';
+COMMENT ON COLUMN risk_alert.reviews.revision IS 'grows when the payment gets another amount or party; for settle_review()';
 COMMENT ON COLUMN risk_alert.reviews.claimed_by IS 'the analyst who is working on it, or NULL';
 
 CREATE FUNCTION risk_alert_internal._check_holds(s risk_alert.stream, OUT description text, OUT detail text, OUT remedy text)

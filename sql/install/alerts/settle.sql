@@ -32,7 +32,7 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._skipped_alerts(name) IS 'internal: the alerts of the payments that an analyst has just skipped';
 
--- The review is locked.  Its alert follows it if it is free, or came with a claim that has lapsed.
+-- The caller has locked the review.  This also assigns its alert, if that is unassigned or belongs to the previous claimant.
 CREATE FUNCTION risk_alert_internal._take_review(r risk_alert.review, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -154,8 +154,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_settled(bigint, text, regrole) IS 'internal: resolves an alert by the verdicts on its payments';
 
 -- Returns whether the verdict is new, and the alert with the numbers of the hits that the caller is to clear.
-CREATE FUNCTION risk_alert_internal._settle_review(stream_name text, key text, decision text, remark text, take_over bool, ticket bigint,
-                                                   OUT changed bool, OUT alert_id bigint, OUT hits int[])
+CREATE FUNCTION risk_alert_internal._settle_review(stream_name text, key text, decision text, remark text, take_over bool, seen int,
+                                                   ticket bigint, OUT changed bool, OUT alert_id bigint, OUT hits int[])
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET jit = off
@@ -175,6 +175,13 @@ BEGIN
             HINT = format('SELECT risk_alert.settle_review(%L, %L, %L, take_over => true)', stream_name, key, decision);
     END IF;
     changed := risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark, pg_get_userbyid(caller));
+
+    -- The review is locked by now.  Checking it earlier would lock it before the payment's row, unlike an UPDATE.
+    IF changed AND EXISTS (SELECT FROM risk_alert.review r
+                            WHERE (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key)) AND r.revision <> seen) THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = format('event "%s" has changed since it was shown', left(key, 100)),
+            DETAIL = 'It has another amount or party now. Nothing was decided.', HINT = 'Look at it again.';
+    END IF;
     SELECT e.alert_id, e.pairs INTO alert_id, own_pairs
       FROM risk_alert.review r JOIN risk_alert.alert_event e USING (stream_id, event_id, event_time, wait)
      WHERE (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key));
@@ -198,24 +205,24 @@ BEGIN
     PERFORM risk_alert_internal._resolve_settled(alert_id, remark, caller) WHERE changed;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._settle_review(text, text, text, text, bool, bigint) IS 'internal: settle_review() on the payment''s node';
+COMMENT ON FUNCTION risk_alert_internal._settle_review(text, text, text, text, bool, int, bigint) IS 'internal: settle_review() on the payment''s node';
 
-CREATE FUNCTION risk_alert.settle_review(stream text, event_key text, decision text, note text DEFAULT NULL, take_over bool DEFAULT false)
-    RETURNS bool
+CREATE FUNCTION risk_alert.settle_review(stream text, event_key text, decision text, note text DEFAULT NULL, take_over bool DEFAULT false,
+                                         if_revision int DEFAULT NULL) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     settled CONSTANT jsonb := risk_alert_internal._call_on(risk_alert_internal._node_of_review(stream, event_key), '_settle_review',
-                                                           stream, event_key, decision, note, take_over::text);
+                                                           stream, event_key, decision, note, take_over::text, if_revision::text);
 BEGIN
     PERFORM risk_alert.clear_hits((settled -> 'alert_id')::bigint, note, hit::int)
        FROM jsonb_array_elements(NULLIF(settled -> 'hits', 'null')) hit;
     RETURN (settled -> 'changed')::bool;
 END
 $$;
-COMMENT ON FUNCTION risk_alert.settle_review(text, text, text, text, bool) IS
+COMMENT ON FUNCTION risk_alert.settle_review(text, text, text, text, bool, int) IS
     'approves or denies a waiting payment, and resolves its alert unless something else in it waits. An approval also '
     'clears the payment''s sanctions hits, and then needs a `note`. Returns false if the payment has that verdict '
-    'already. See doc/reviews.md';
-REVOKE ALL ON FUNCTION risk_alert.settle_review(text, text, text, text, bool) FROM PUBLIC;
+    'already. With `if_revision` from view reviews, it fails if the payment has changed since. See doc/reviews.md';
+REVOKE ALL ON FUNCTION risk_alert.settle_review(text, text, text, text, bool, int) FROM PUBLIC;

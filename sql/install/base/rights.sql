@@ -19,7 +19,7 @@ DECLARE
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()
-                _proposal_conflict() _event_id() _parties() _expression_terms()'],
+                _proposal_conflict() _event_id() _parties() _expression_terms() _currency_of()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'risk_alert_internal'],
 
@@ -67,7 +67,7 @@ DECLARE
 
     -- rule packs
     ['risk_alert_admin', 'install_pack() _install_pack() _add_pack() _add_pack_on_trial() _try_pack() _alert_volume()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'packs pack_columns _available_packs()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'packs pack_columns pack_rules _available_packs()'],
 
     -- Analysts propose changes, withdraw their own proposals, and change lists that were granted to them
     ['risk_alert_admin risk_alert_analyst',
@@ -179,6 +179,7 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'party_actions party_columns() _party_columns() _party_value() _usual_spelling() _as_type() _limit_entity() _action_key()
       search() party_payments() party_limits() _search_all() _equality_links() _values_leading_to() _name_condition() _events_of()
+      _unique_columns()
       _party_values() _with_fates() _party_payments() _limit_parts_of() _party_limits()
       payment_fates() figures() _payment_fates() _fate_query() _fate_groups() _sum_fates() _run_query() _judged_events()
       _refused_payments() _key_digest()'],
@@ -241,7 +242,7 @@ DECLARE
       _check_node_access()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_locker', 'is_leader()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
-     'nodes stat_nodes _members() _node_status() _option() cluster_health _ask_nodes()'],
+     'nodes stat_nodes _members() _node_status() _option() cluster_health _ask_nodes() _shared_actions()'],
 
     -- run global transactions, and finish them.  COMMIT may tell an application to ask for the outcome.
     ['risk_alert_admin risk_alert_transactor', 'global_execute() global_execute_all()'],

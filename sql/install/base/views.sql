@@ -45,6 +45,18 @@ COMMENT ON VIEW risk_alert_internal._captures IS 'internal: why rows of a table 
 
 -- Configuration
 
+-- src/features/define/currency.c chooses the same column.
+CREATE FUNCTION risk_alert_internal._currency_of(relation regclass) RETURNS name
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT a.attname FROM pg_attribute a
+     WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped AND a.attname ~* 'currency|^(ccy|asset)(_id|_code)?$'
+       AND a.atttypid <> ALL ('{numeric,float8,float4}'::regtype[]::oid[])
+     ORDER BY octet_length(a.attname), a.attnum LIMIT 1
+$$;
+COMMENT ON FUNCTION risk_alert_internal._currency_of(regclass) IS 'internal: the column of a table that holds the currency, or NULL';
+
 CREATE VIEW risk_alert.streams AS
     SELECT s.name AS stream,
            COALESCE(risk_alert_internal._qualified(s.relation), s.relation::oid::text) AS table_name,
@@ -80,7 +92,8 @@ CREATE VIEW risk_alert.streams AS
            CASE WHEN reader.sees THEN o.draft END AS draft,
            CASE WHEN reader.sees THEN o.paid END AS paid,
            CASE WHEN reader.sees THEN o.void END AS void,
-           CASE WHEN reader.sees THEN o.forced END AS forced
+           CASE WHEN reader.sees THEN o.forced END AS forced,
+           risk_alert_internal._currency_of(s.relation) AS currency
       FROM risk_alert.stream s
       LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
       LEFT JOIN risk_alert.cluster_stream c ON c.stream_id = s.stream_id
@@ -118,6 +131,7 @@ COMMENT ON COLUMN risk_alert.streams.parties IS 'the columns that say who takes 
 COMMENT ON COLUMN risk_alert.streams.draft IS 'condition that is true for a draft, see set_lifecycle(); NULL for monitoring roles';
 COMMENT ON COLUMN risk_alert.streams.paid IS 'likewise for a payment whose money leaves or has left';
 COMMENT ON COLUMN risk_alert.streams.void IS 'likewise for a payment that will not be made';
+COMMENT ON COLUMN risk_alert.streams.currency IS 'the column that is taken for the currency, by its name; or NULL';
 COMMENT ON COLUMN risk_alert.streams.forced IS 'likewise for a row that reports what has happened already';
 COMMENT ON COLUMN risk_alert.streams.label IS
     'condition that is true for a fraud, which backtests and reports use by default; NULL for monitoring roles';

@@ -49,6 +49,12 @@ BEGIN
         END IF;
         PERFORM risk_alert_internal._log_case(wanted, caller, CASE WHEN removes THEN 'removed ' ELSE 'added ' END
                                               || CASE WHEN s.is_party THEN 'party' ELSE 'payment' END, s.name, s.value) WHERE FOUND;
+
+        -- a case that began with a party gets that party's alerts
+        UPDATE risk_alert.case_file f SET entity = c.attname || '=' || s.value
+          FROM risk_alert_internal._party_columns(s.name) c JOIN risk_alert.streams v USING (stream)
+         WHERE s.is_party AND NOT removes AND (f.case_id, f.first_alert) = (wanted, 0) AND f.entity IS NULL
+           AND c.reference IS NULL AND c.attname = ANY (COALESCE(v.entity, ARRAY[c.attname]));
     END LOOP;
     IF (SELECT count(*) FROM risk_alert.case_subject t WHERE t.case_id = wanted) > 200 THEN
         RAISE program_limit_exceeded USING MESSAGE = 'a case has at most 200 parties and payments', HINT = 'Open another case.';
@@ -105,8 +111,15 @@ BEGIN
         SELECT jsonb_agg(p) INTO payments FROM risk_alert_internal._with_fates(subject ->> 'stream', ARRAY(
             SELECT risk_alert_internal._events_of(subject ->> 'stream', NULL, NULL, subject ->> 'event_key', NULL, 10, caller_path)), caller_path) p;
     END IF;
+
+    -- the file is handed on, so it has the parties of these rows, and not their other columns
+    WITH party AS MATERIALIZED (SELECT * FROM risk_alert_internal._party_columns(NULL))
+    SELECT jsonb_agg(p.value || jsonb_build_object('parties', (
+               SELECT string_agg(DISTINCT c.attname || ' ' || (p.value #>> ARRAY['event', c.attname::text]), ', ')
+                 FROM party c WHERE c.stream = p.value ->> 'stream' AND c.reference IS NULL)) ORDER BY p.n)
+      INTO payments FROM jsonb_array_elements(payments) WITH ORDINALITY p (value, n);
     RETURN COALESCE(risk_alert_internal._evidence_table(title || CASE WHEN subject ? 'kind' THEN ': the latest payments, up to 100' ELSE '' END,
-                                                        payments, '{stream,event_key,event_time,amount,currency,fate,is_fraud,event}'),
+                                                        payments, '{stream,event_key,event_time,amount,currency,fate,is_fraud,parties}'),
                     format(E'<p>%s: no payment is stored on this node.</p>\n', risk_alert_internal._html(title)));
 EXCEPTION WHEN undefined_object OR insufficient_privilege OR data_exception THEN
     RETURN format(E'<p>%s is not included: %s.</p>\n', risk_alert_internal._html(title), risk_alert_internal._html(SQLERRM));

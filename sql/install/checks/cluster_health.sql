@@ -85,6 +85,11 @@ SELECT pg_catalog.jsonb_build_object(
 SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
               WHERE pg_catalog.age(pg_catalog.now(), d.sender_seen_at) OPERATOR(pg_catalog.<) '2 minutes')$question$) a
          WHERE a.answer IS NOT NULL
+    ), action_answer AS MATERIALIZED (
+        SELECT a.node, a.answer::jsonb AS actions
+          FROM risk_alert_internal._ask_nodes((SELECT array_agg(w.node) FROM answer w WHERE EXISTS (SELECT FROM epoch e WHERE e.scope = 'cluster')),
+                                              'SELECT risk_alert_internal._shared_actions()') a
+         WHERE a.answer IS NOT NULL
     ), finding (node, part, number, name, level, object, description, detail, remediation) AS (
         -- who does not answer
         SELECT a.node, 1, 1, 'connection', CASE WHEN a.denied IS NULL THEN 'error' ELSE 'warning' END, a.node,
@@ -218,6 +223,12 @@ SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
                       ORDER BY o.list, o.epoch DESC, o.modified, o.node) n
           LEFT JOIN list l ON l.node = a.node AND l.list = n.list
          WHERE l.list IS NULL OR l.epoch < n.epoch OR CASE WHEN l.modified THEN NOT l.shared ELSE l.checksum <> n.checksum END
+         UNION ALL
+        -- blocks, trust and overrides that have missed a node, or were rolled back on one
+        SELECT a.node, 3, 6, 'party_actions'::text, 'error'::text, a.node, 'the node has other blocks, trust or overrides'::text,
+               format('It has %s in force, and this server %s.', a.actions -> 'count', h.actions -> 'count'),
+               'SELECT * FROM risk_alert.party_actions WHERE state = ''active'' -- compare the nodes, and repeat the call that is right'::text
+          FROM action_answer a, action_answer h JOIN own o ON o.name = h.node WHERE a.actions <> h.actions
          UNION ALL
         -- destinations that get the alerts of some nodes only
         SELECT a.node, 3, 5, 'unserved'::text,

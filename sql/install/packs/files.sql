@@ -134,6 +134,16 @@ COMMENT ON COLUMN risk_alert.packs.description IS 'what it detects';
 COMMENT ON COLUMN risk_alert.packs.rules IS 'number of its rules';
 COMMENT ON COLUMN risk_alert.packs.prefix IS 'what the names of its rules and features begin with, by default';
 
+CREATE VIEW risk_alert.pack_rules AS
+    SELECT p.pack, pg_catalog.concat(p.content ->> 'prefix', r.name) AS rule, r.description, r.condition
+      FROM risk_alert_internal._available_packs() p,
+           pg_catalog.jsonb_to_recordset(p.content -> 'rules') r (name text, description text, condition text);
+COMMENT ON VIEW risk_alert.pack_rules IS 'the rules of each pack';
+COMMENT ON COLUMN risk_alert.pack_rules.pack IS 'name of the pack';
+COMMENT ON COLUMN risk_alert.pack_rules.rule IS 'name of the rule, with the pack''s default prefix';
+COMMENT ON COLUMN risk_alert.pack_rules.description IS 'what it detects';
+COMMENT ON COLUMN risk_alert.pack_rules.condition IS 'its condition, with the pack''s names for columns and features';
+
 CREATE VIEW risk_alert.pack_columns AS
     SELECT p.pack,
            c.name AS column_name,

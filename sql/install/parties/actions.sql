@@ -1,7 +1,7 @@
 -- What analysts do about one party or payment: blocks, trust, overrides of limits, passes, reports of fraud, and notes.
 --
--- A row is never replaced.  Of the rows about one party, or one entity of a limit, the one that began last applies until
--- it expires, so backtests know what held when.  An action that needs approval begins when a second person gives it.
+-- A row is never replaced.  Of the rows about one party, or one entity of a limit, the latest one that has not
+-- expired applies, so backtests know what held when.  An action that needs approval begins when a second person gives it.
 -- src/rules/party/actions.c reads the table.  Other nodes get copies under the same id, and apply their own rule of approval.
 
 CREATE FUNCTION risk_alert_internal._action_key(subject text, parts text[]) RETURNS bigint
@@ -66,11 +66,12 @@ CREATE VIEW risk_alert.party_actions AS
            pg_catalog.array_to_string(a.parts, ', ') AS value, a.maximum, a.until,
            CASE WHEN a.began_at IS NULL AND a.decided_at IS NOT NULL THEN 'rejected'
                 WHEN a.used_at IS NOT NULL THEN 'used'
+                WHEN a.until <= pg_catalog.statement_timestamp() THEN 'expired'
                 WHEN a.action NOT IN ('note', 'pass') AND EXISTS (
                     SELECT FROM risk_alert.party_action b
                      WHERE (b.key, b.subject, b.parts) = (a.key, a.subject, a.parts) AND b.stream IS NOT DISTINCT FROM a.stream
-                       AND b.action NOT IN ('note', 'pass') AND b.began_at > a.began_at) THEN 'replaced'
-                WHEN a.until <= pg_catalog.statement_timestamp() THEN 'expired'
+                       AND b.action NOT IN ('note', 'pass') AND b.began_at > a.began_at
+                       AND (b.until <= pg_catalog.statement_timestamp()) IS NOT TRUE) THEN 'replaced'
                 WHEN a.began_at IS NULL THEN 'pending' ELSE 'active' END AS state,
            a.note, a.made_by, a.made_at, a.decided_by, a.began_at, a.terms, a.parts, a.key
       FROM risk_alert.party_action a;
@@ -82,7 +83,7 @@ COMMENT ON COLUMN risk_alert.party_actions.name IS 'the party''s kind, or the li
 COMMENT ON COLUMN risk_alert.party_actions.value IS 'the party, the limit''s entity, or the payment''s key';
 COMMENT ON COLUMN risk_alert.party_actions.maximum IS 'the entity''s own maximum; NULL if it gets the usual one back';
 COMMENT ON COLUMN risk_alert.party_actions.until IS 'when it expires, or NULL';
-COMMENT ON COLUMN risk_alert.party_actions.state IS 'pending, rejected, active, replaced by a later action, expired, or used';
+COMMENT ON COLUMN risk_alert.party_actions.state IS 'pending, rejected, active, replaced while a later action applies, expired, or used';
 COMMENT ON COLUMN risk_alert.party_actions.note IS 'the reason';
 COMMENT ON COLUMN risk_alert.party_actions.made_by IS 'who asked for it';
 COMMENT ON COLUMN risk_alert.party_actions.made_at IS 'when that was';
@@ -108,7 +109,7 @@ COMMENT ON FUNCTION risk_alert.overridden_maximum(text, text, timestamptz, "any"
     'returns the maximum that override_limit() had given an entity at a time, or NULL. A null `at` means now';
 REVOKE ALL ON FUNCTION risk_alert.overridden_maximum(text, text, timestamptz, "any") FROM PUBLIC;
 
--- Trust must not lift a block by accident
+-- Neither trust nor an old request to unblock may lift a block by accident
 CREATE FUNCTION risk_alert_internal._check_action(a risk_alert.party_action) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -117,8 +118,13 @@ BEGIN
     IF a.until <= clock_timestamp() THEN
         RAISE invalid_parameter_value USING MESSAGE = 'the action would have expired already',
             DETAIL = format('"until" is %s.', a.until), HINT = 'Give a later time, as in until => now() + interval ''1 day''.';
-    ELSIF a.action = 'trust' AND risk_alert.is_blocked(a.subject, a.parts[1]) THEN
-        RAISE object_not_in_prerequisite_state USING MESSAGE = format('%s %s is blocked', a.subject, a.parts[1]),
+    ELSIF a.action IN ('trust', 'unblock') AND EXISTS (
+        SELECT FROM risk_alert.party_actions b
+         WHERE (b.key, b.action, b.state) = (risk_alert_internal._action_key(a.subject, a.parts), 'block', 'active')
+           AND (a.action = 'trust' OR b.began_at > a.made_at)) THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format(CASE a.action WHEN 'trust' THEN '%s %s is blocked' ELSE '%s %s was blocked after this request' END,
+                             a.subject, a.parts[1]),
             HINT = format('SELECT risk_alert.unblock_party(%L, %L, ''why'')', a.subject, a.parts[1]);
     END IF;
 END
@@ -142,6 +148,15 @@ BEGIN
     IF (a.note ~ '[^[:space:]]') IS NOT TRUE THEN
         RAISE invalid_parameter_value USING MESSAGE = 'the action needs a note',
             HINT = 'Give the reason, as in note => ''the customer has called''.';
+    END IF;
+
+    -- from now on, alerts and refused rows show this column to everybody who may read those
+    IF is_first AND a.stream IS NULL AND a.subject NOT IN (SELECT c.kind FROM risk_alert_internal._party_columns(NULL) c) AND EXISTS (
+        SELECT FROM risk_alert_internal._party_columns(a.subject) c JOIN risk_alert.stream s ON s.name = c.stream
+         WHERE NOT has_column_privilege(caller, s.relation, c.attname, 'SELECT')) THEN
+        RAISE insufficient_privilege USING MESSAGE = format('permission denied for column %I', a.subject),
+            DETAIL = 'No stream has it as a party or entity yet, so this needs SELECT on it in each stream.',
+            HINT = 'Ask an administrator to name it in the stream''s parties.';
     END IF;
     INSERT INTO risk_alert.party_action (action_id, action, stream, subject, parts, maximum, began_at, until, terms, note, made_by)
         VALUES (a.action_id, a.action, a.stream, a.subject, a.parts, a.maximum, CASE WHEN NOT waits THEN clock_timestamp() END,
@@ -170,6 +185,18 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._nodes_of_action(text, text, text) IS 'internal: the other nodes that need a copy of an action';
 
+CREATE FUNCTION risk_alert_internal._shared_actions() RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+    WITH shared AS (SELECT s.stream FROM risk_alert.streams s WHERE s.scope = 'cluster')
+    SELECT jsonb_build_object('count', count(*), 'checksum', sum(hashtextextended(a.action_id::text, 0))) FROM risk_alert.party_actions a
+     WHERE a.state = 'active' AND (a.action = 'limit' AND a.maximum IS NOT NULL AND a.stream IN (TABLE shared)
+            OR a.action IN ('block', 'trust') AND a.name IN (SELECT c.kind FROM risk_alert_internal._party_columns(NULL) c JOIN shared USING (stream)))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._shared_actions() IS 'internal: a summary of the actions that must be in force on all nodes';
+
 CREATE FUNCTION risk_alert_internal._take_action(action text, stream text, subject text, parts text[], until timestamptz, note text,
                                                  maximum numeric DEFAULT NULL, terms jsonb DEFAULT NULL) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -183,7 +210,7 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._act_on_nodes(
         risk_alert_internal._nodes_of_action(action, stream, subject), '_record_action', ARRAY[given::text, (state = 'pending')::text],
-        'the action does not apply on node "%s"', 'Repeat the call once that node answers.');
+        'the action does not apply on node "%s"', 'Repeat the call once that is mended. Until then, cluster_health reports it.');
     IF state = 'pending' THEN
         RAISE NOTICE 'the action takes effect once another analyst or administrator approves it'
             USING HINT = 'SELECT * FROM risk_alert.party_actions WHERE state = ''pending'' -- then call approve_action()';

@@ -24,6 +24,7 @@ AS $$
                  UNION
                 SELECT f.stream_id, unnest(f.lookup) FROM risk_alert.feature f WHERE f.lookup_sql IS NULL) e (stream_id, name)
          WHERE of_kind IS NULL
+           AND e.name IS DISTINCT FROM (SELECT risk_alert_internal._currency_of(s.relation) FROM risk_alert.stream s WHERE s.stream_id = e.stream_id)
            AND (e.stream_id, e.name) NOT IN (SELECT d.stream_id, d.attname FROM declared d WHERE d.reference IS NULL)
          UNION
         SELECT a.subject FROM risk_alert.party_action a WHERE of_kind IS NULL AND a.action IN ('block', 'trust')
@@ -85,6 +86,9 @@ BEGIN
     IF spelling IS NULL THEN
         RAISE invalid_text_representation USING MESSAGE = format('"%s" is not a value of %s', left(value, 100), what),
             DETAIL = format('That has type %s.', types[1]);
+    ELSIF 'inet'::regtype = ALL (types) AND spelling ~ '/' THEN
+        RAISE feature_not_supported USING MESSAGE = format('"%s" is a network, not one party', spelling),
+            HINT = 'Put networks on a list; see doc/lists.md.';
     END IF;
     RETURN spelling;
 END

@@ -67,7 +67,7 @@ DECLARE
     ended risk_alert.party_actions[] := ARRAY(
         SELECT a FROM risk_alert.party_actions a
          WHERE (a.action, a.stream) = ('limit', stream_name) AND (a.name = ANY (limit_names)) IS NOT FALSE
-           AND (a.state = 'pending' OR a.state = 'active' AND a.maximum IS NOT NULL));
+           AND (a.state = 'pending' OR a.state = 'active' AND num_nonnulls(a.maximum, a.until) > 0));
 BEGIN
     IF ended = '{}' THEN
         RETURN;

@@ -30,7 +30,7 @@ BEGIN
     END IF;
     SELECT COALESCE(jsonb_object_agg(a.attname, event -> a.attname::text), '{}') INTO terms
       FROM risk_alert.capture_layout l JOIN pg_attribute a ON a.attrelid = s.relation
-       AND (a.attnum = ANY (l.attnums) OR a.attname = risk_alert_internal._currency_column(s, NULL) AND event ? a.attname::text)
+       AND (a.attnum = ANY (l.attnums) OR a.attname = risk_alert_internal._currency_of(s.relation) AND event ? a.attname::text)
      WHERE l.layout_id = s.layout_id AND a.attname <> ALL (s.key) AND a.attname <> ALL (marks)
        AND (quote_ident(a.attname) = ANY (state)) IS NOT TRUE
        AND risk_alert_internal._column_base_type(s.relation, a.attname) <> ALL ('{timestamptz,timestamp,date}'::regtype[]::oid[]);

@@ -2,18 +2,21 @@
 --
 -- Users' tables are read with the caller's privileges, and a large one only through an index.
 
--- A match may call its author's functions, so it is not executed.  Only an equality of two columns is followed.
+-- A match may call its author's functions, so it is not executed.  Only equalities of two columns are followed.  Of several
+-- that are joined by AND, as with a tenant's id, this takes the one on the stream's entity, or else the first.
 CREATE FUNCTION risk_alert_internal._equality_links(stream_name text)
     RETURNS TABLE (reference name, relation regclass, own_column name, parent name, parent_column name)
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 3
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT r.name, r.relation, p.own[2]::name, NULLIF(p.other[1], 'event')::name, p.other[2]::name
-      FROM risk_alert.stream s JOIN risk_alert.reference r USING (stream_id),
-           regexp_match(array_to_string(risk_alert_internal._expression_tokens(r.match), ' '),
-                        '^((?:"[^"]+"|\w+)[.](?:"[^"]+"|\w+)) = ((?:"[^"]+"|\w+)[.](?:"[^"]+"|\w+))$') side,
+    SELECT DISTINCT ON (r.name) r.name, r.relation, p.own[2]::name, NULLIF(p.other[1], 'event')::name, p.other[2]::name
+      FROM risk_alert.stream s JOIN risk_alert.reference r USING (stream_id) LEFT JOIN risk_alert.stream_option o USING (stream_id),
+           regexp_split_to_array(array_to_string(risk_alert_internal._expression_tokens(r.match), ' '), ' and ', 'i') terms,
+           unnest(terms) WITH ORDINALITY t (term, n),
+           regexp_match(t.term, '^((?:"[^"]+"|\w+)[.](?:"[^"]+"|\w+)) = ((?:"[^"]+"|\w+)[.](?:"[^"]+"|\w+))$') side,
            LATERAL (VALUES (parse_ident(side[1]), parse_ident(side[2])), (parse_ident(side[2]), parse_ident(side[1]))) p (own, other)
-     WHERE s.name = stream_name AND p.own[1] = r.name AND p.other[1] <> r.name
+     WHERE s.name = stream_name AND p.own[1] = r.name AND p.other[1] <> r.name AND r.match !~* '\mor\M'
+     ORDER BY r.name, p.other[2] = o.entity[1] DESC NULLS LAST, p.other[2] ~* 'tenant|merchant|org|currency', t.n
 $$;
 COMMENT ON FUNCTION risk_alert_internal._equality_links(text) IS
     'internal: the references that one column links to the event, or to a parent reference';
@@ -104,6 +107,16 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._events_of(text, name, text, text, timestamptz, int, text) IS
     'internal: find_events() by a value or a key; no rows if the column''s type cannot read that';
 
+CREATE FUNCTION risk_alert_internal._unique_columns(stream_name text) RETURNS SETOF name
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 1
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT DISTINCT a.attname FROM risk_alert.stream s JOIN pg_index i ON i.indrelid = s.relation AND i.indisunique AND i.indpred IS NULL
+      JOIN pg_attribute a ON (a.attrelid, a.attnum) = (s.relation, i.indkey[0]) JOIN pg_type t ON t.oid = a.atttypid
+     WHERE s.name = stream_name AND s.key <> ARRAY[a.attname] AND (t.typcategory = 'S' OR t.typname = 'uuid')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._unique_columns(text) IS 'internal: the text and uuid columns that begin a unique index, except the key';
+
 CREATE FUNCTION risk_alert_internal._search_all(words text, caller_path text)
     RETURNS TABLE (found text, stream text, kind text, column_name name, value text, name text, event_time timestamptz)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 5
@@ -137,6 +150,12 @@ BEGIN
             SELECT 'payment', s.stream, NULL, NULL::name, e.event_key, NULL, e.event_time
               FROM risk_alert.streams s, risk_alert_internal._events_of(s.stream, NULL, NULL, words, NULL, 1, caller_path) e
              WHERE cardinality(s.key) = 1 OR words LIKE '(%)'
+            UNION
+            -- a payment's public id is often another column than its key
+            SELECT 'payment', s.stream, NULL, NULL, e.event_key, NULL, e.event_time
+              FROM risk_alert.streams s, risk_alert_internal._unique_columns(s.stream) u,
+                   risk_alert_internal._events_of(s.stream, u, words, NULL, NULL, 1, caller_path) e
+             WHERE (s.stream, u) NOT IN (SELECT c.stream, c.attname FROM party c)
             UNION ALL
             (SELECT DISTINCT ON (k.name, h.value) 'party', h.stream, k.name, h.attname, h.value, h.label, e.event_time
                FROM hit h LEFT JOIN party c ON (c.stream, c.attname) = (h.stream, h.attname) AND c.reference IS NULL
@@ -260,10 +279,11 @@ BEGIN
                 SELECT l.*, c.parent_column, c.n + 1 FROM chain c JOIN risk_alert_internal._equality_links(stream) l ON l.reference = c.parent)
             SELECT * FROM chain ORDER BY n DESC
         LOOP
-            value := (SELECT r ->> 'value' FROM risk_alert_internal._run_query(format(
-                'SELECT %s AS value FROM %s t WHERE %s LIMIT 1', risk_alert_internal._column_text(link.relation, link.wanted), link.relation,
+            value := (SELECT min(r ->> 'value') FROM risk_alert_internal._run_query(format(
+                'SELECT DISTINCT %s AS value FROM %s t WHERE %s LIMIT 2', risk_alert_internal._column_text(link.relation, link.wanted), link.relation,
                 risk_alert_internal._equals_text(link.relation, link.own_column, quote_nullable(
-                    CASE WHEN link.parent IS NULL THEN event ->> link.parent_column::text ELSE value END))), caller_path) r);
+                    CASE WHEN link.parent IS NULL THEN event ->> link.parent_column::text ELSE value END))), caller_path) r
+                 HAVING count(*) = 1);       -- a part of a match can find several rows
         END LOOP;
         parts := parts || jsonb_build_object(part, value);
     END LOOP;
@@ -295,8 +315,13 @@ BEGIN
                        LATERAL (SELECT COALESCE(e.event, '{}') - s.event_time::text || jsonb_build_object(v.column_name, v.value)) r (event),
                        LATERAL (SELECT array_agg(r.event ->> n) FROM unnest(risk_alert_internal._expression_names(m.entity)) n) p (parts)
                  WHERE m.entity <> '' AND (quote_ident(v.column_name) = ANY (risk_alert_internal._expression_names(m.entity))
-                       OR m.entity ~ '[.]' AND v.column_name IN (SELECT k.parent_column FROM risk_alert_internal._equality_links(v.stream) k
-                                                                  WHERE k.parent IS NULL))
+                       OR m.entity ~ '[.]' AND v.column_name IN (
+                           WITH RECURSIVE link AS MATERIALIZED (SELECT * FROM risk_alert_internal._equality_links(v.stream)), chain AS (
+                               SELECT k.* FROM link k WHERE k.reference::text IN (
+                                   SELECT split_part(unnest(risk_alert_internal._expression_names(m.entity)), '.', 1))
+                                UNION
+                               SELECT k.* FROM chain c JOIN link k ON k.reference = c.parent)
+                           SELECT c.parent_column FROM chain c WHERE c.parent IS NULL))
                  ORDER BY m.stream, m.name, v.value, p.parts, e.event_time DESC) t,
                risk_alert_internal._limit_parts_of(t.stream, t.name, t.event, caller_path) x (entity)
          ORDER BY t.stream, t.name, x.entity, t.event_time DESC

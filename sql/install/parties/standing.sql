@@ -8,6 +8,7 @@ AS $$
 DECLARE
     party CONSTANT text := risk_alert_internal._party_value(kind, value);
     unscreened text;
+    other text;
     state text;
 BEGIN
     IF action = 'unblock' AND NOT EXISTS (
@@ -22,6 +23,11 @@ BEGIN
         RAISE WARNING 'in stream "%", the block only raises alerts', unscreened
             USING DETAIL = 'The stream has no screen that could stop a payment.',
                   HINT = 'An administrator can add one; see doc/screening.md.';
+    END LOOP;
+    FOR other IN SELECT DISTINCT risk_alert_internal._as_type(party, c.type) FROM risk_alert_internal._party_columns(_act_on_party.kind) c
+                   JOIN pg_type t ON t.oid = c.type WHERE t.typcategory <> 'S' AND risk_alert_internal._as_type(party, c.type) <> party LOOP
+        RAISE WARNING 'some streams spell % % as %, and are not covered', kind, party, other
+            USING HINT = 'Repeat the call with that spelling.';
     END LOOP;
     RETURN state;
 END
@@ -77,6 +83,11 @@ BEGIN
             HINT = format('SELECT risk_alert.unblock_party(name, value, ''why'') FROM risk_alert.party_actions '
                           'WHERE (action, name, state) = (''block'', %L, ''active'')', lost.value);
     END IF;
+    FOR lost IN SELECT p.* FROM jsonb_each_text(before) p
+                 WHERE (s.name, p.key) NOT IN (SELECT c.stream, c.column_name FROM risk_alert_internal._party_columns(p.value) c)
+                   AND EXISTS (SELECT FROM risk_alert.party_actions a WHERE (a.action, a.name, a.state) = ('block', p.value, 'active')) LOOP
+        RAISE WARNING 'the blocks of kind "%" no longer apply to column %', lost.value, lost.key;
+    END LOOP;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._keep_blocks(risk_alert.stream, jsonb) IS 'internal: refuses to drop a kind of party that has blocks';

@@ -16,17 +16,30 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._run_query(text, text) IS 'internal: the rows of a query on users'' tables';
 
--- An amount that is an expression is taken to be converted, unless it reads neither a reference nor that column.
-CREATE FUNCTION risk_alert_internal._currency_column(s risk_alert.stream, amount_sql text) RETURNS name
+-- The currency is that of the table, or else of its first reference that has one.  Returns NULL if the amount is converted,
+-- which it is taken to be if it reads a currency, or a reference that is matched by one.
+CREATE FUNCTION risk_alert_internal._currency_sql(s risk_alert.stream, amount_sql text) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT a.attname FROM pg_attribute a
-     WHERE a.attrelid = s.relation AND a.attnum > 0 AND NOT a.attisdropped AND a.attname ~* 'currency|^(ccy|asset)(_id|_code)?$'
-       AND (amount_sql ~* 'currency|ccy|asset|[a-z_"][.][a-z_"]') IS NOT TRUE
-     ORDER BY length(a.attname), a.attnum LIMIT 1
+    SELECT COALESCE(quote_ident(risk_alert_internal._currency_of(s.relation)), (
+               SELECT format('%I.%I', r.name, c) FROM risk_alert.reference r, risk_alert_internal._currency_of(r.relation) c
+                WHERE r.stream_id = s.stream_id AND c IS NOT NULL AND NOT risk_alert_internal._mentions_reference(r.name, COALESCE(amount_sql, ''))
+                ORDER BY r.reference_id LIMIT 1))
+     WHERE concat(amount_sql, (SELECT string_agg(r.match, ' ') FROM risk_alert.reference r WHERE r.stream_id = s.stream_id
+                                  AND risk_alert_internal._mentions_reference(r.name, COALESCE(amount_sql, '')))) !~* 'currency|ccy|asset'
 $$;
-COMMENT ON FUNCTION risk_alert_internal._currency_column(risk_alert.stream, text) IS 'internal: the column with the currency of the amount, or NULL';
+COMMENT ON FUNCTION risk_alert_internal._currency_sql(risk_alert.stream, text) IS 'internal: the column with the currency of the amount, as SQL';
+
+-- Without an entity, the customer is one of the stream's parties, preferably the one that pays.
+CREATE FUNCTION risk_alert_internal._customer_columns(o risk_alert.stream_option) RETURNS name[]
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(o.entity, (SELECT path::name[] FROM jsonb_object_keys(risk_alert_internal._parties(o.parties, o.party_kinds)) k, parse_ident(k) path
+                                WHERE cardinality(path) = 1 ORDER BY k ~* 'payer|sender|debt|debit|from|source' DESC, k LIMIT 1))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._customer_columns(risk_alert.stream_option) IS 'internal: the columns that identify a payment''s customer';
 
 -- A review is known by its key, a confirmed fraud by its time and digest, and a denial for a block by its key and time.
 CREATE FUNCTION risk_alert_internal._judged_events(of_stream int, from_time timestamptz, to_time timestamptz, keys text[])
@@ -57,7 +70,8 @@ CREATE TYPE risk_alert_internal._fate AS (
     is_blocked bool, reviewed_by name, timed_out bool, refused_id bigint);
 COMMENT ON TYPE risk_alert_internal._fate IS 'internal: a row of payment_fates()';
 
--- The attempts with one key are one payment.  One that was held and then approved counts when it is repeated.
+-- The attempts with one key are one payment, and so are a held payment and its retries under other keys.  One that was held
+-- and then approved counts when it is repeated.
 CREATE FUNCTION risk_alert_internal._refused_payments(of_stream int, from_time timestamptz, to_time timestamptz, keys text[])
     RETURNS SETOF risk_alert_internal._fate
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -67,16 +81,18 @@ AS $$
 BEGIN
     RETURN QUERY
         SELECT DISTINCT ON (f.event_key, CASE WHEN f.event_key IS NULL THEN f.refused_id END)
-               f.event_key, t.at, COALESCE((SELECT string_agg(f.event ->> c::text, ', ') FROM unnest(o.entity) c), f.entity),
+               f.event_key, t.at, COALESCE((SELECT string_agg(f.event ->> c::text, ', ') FROM unnest(customer) c), f.entity),
                COALESCE(e.amount, CASE WHEN f.event ->> o.amount::text ~ '^-?[0-9.]+$' THEN (f.event ->> o.amount::text)::numeric END),
-               CASE WHEN currency IS NOT NULL THEN COALESCE(f.event ->> currency::text, 'unknown') END,
+               CASE WHEN currency IS NOT NULL THEN COALESCE(f.event ->> (parse_ident(currency))[1], 'unknown') END,
                CASE WHEN r.state = 'waiting' THEN 'waiting' WHEN r.state = 'approved' THEN 'approved'
+                    WHEN r.state IS NULL AND count(r.state) OVER (PARTITION BY f.rules, f.event - (s.key || s.event_time)::text[]) > 0
+                    THEN 'repeated'
                     WHEN r.decided_by IS NOT NULL THEN 'denied' WHEN r.state = 'denied' THEN 'expired' ELSE 'refused' END,
                COALESCE(r.state = 'denied' AND r.decided_by IS NOT NULL, false) AND (a.events > 1 OR a.outcome IS DISTINCT FROM 'false_positive')
                    OR (a.outcome = 'true_positive' AND r.state IS DISTINCT FROM 'approved') IS TRUE,
                ('blocked_party' = ANY (f.rules)) IS TRUE, r.decided_by, (r.state <> 'waiting' AND r.decided_by IS NULL) IS TRUE, f.refused_id
           FROM risk_alert.stream s LEFT JOIN risk_alert.stream_option o USING (stream_id)
-         CROSS JOIN risk_alert_internal._currency_column(s, o.amount_sql) currency
+         CROSS JOIN risk_alert_internal._currency_sql(s, o.amount_sql) currency CROSS JOIN risk_alert_internal._customer_columns(o) customer
           JOIN risk_alert.refused_event f ON f.stream = s.name
          CROSS JOIN LATERAL (SELECT COALESCE(f.event_time, f.refused_at), risk_alert_internal._event_id(f.event_key)) t (at, id)
           LEFT JOIN risk_alert.review r ON (r.stream_id, r.event_id) = (of_stream, t.id) AND r.wait < 0
@@ -112,7 +128,7 @@ BEGIN
     items := format(
         '(%s)::numeric AS amount, (%s)::text AS currency, (%s)::text AS decision, (%s) IS TRUE AS is_labelled, %s AS is_draft, '
         '%s AS is_void, (%s) IS TRUE OR (%s) IS TRUE AS is_paid, %L::text AS otherwise',
-        COALESCE(o.amount_sql, quote_ident(o.amount), 'NULL'), COALESCE(quote_ident(risk_alert_internal._currency_column(s, o.amount_sql)), 'NULL'),
+        COALESCE(o.amount_sql, quote_ident(o.amount), 'NULL'), COALESCE(risk_alert_internal._currency_sql(s, o.amount_sql), 'NULL'),
         COALESCE((risk_alert_internal._denial_marks(s)).decision, 'NULL'), replace(COALESCE(o.label, 'false'), 'risk_alert.confirmed()', 'false'),
         COALESCE(state.is_draft, 'false'), COALESCE(state.takes_no_room, 'false'), COALESCE(o.paid, 'false'), COALESCE(o.forced, 'false'),
         CASE WHEN o.paid IS NULL THEN 'paid' ELSE 'open' END);
@@ -133,7 +149,7 @@ BEGIN
              ELSE format('risk_alert_internal._fixed_text(ROW(%s))', (SELECT string_agg(format('t.%I', k), ', ') FROM unnest(s.key) k)) END,
         format(CASE risk_alert_internal._column_base_type(s.relation, s.event_time) WHEN 'timestamptz'::regtype
                     THEN 't.%I::timestamptz' ELSE 'timezone(''UTC'', t.%I::timestamp)' END, s.event_time),
-        COALESCE((SELECT string_agg(format('t.%I', c), ', ') FROM unnest(o.entity) c), 'NULL'), items);
+        COALESCE((SELECT string_agg(format('t.%I', c), ', ') FROM unnest(risk_alert_internal._customer_columns(o)) c), 'NULL'), items);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fate_columns(risk_alert.stream) IS 'internal: the select list of _fate_query() on the table';
@@ -176,7 +192,7 @@ BEGIN
           LEFT JOIN judged b ON b.state = 'blocked' AND (b.event_time, b.event_key) = (p.event_time, p.event_key)
          WHERE NOT p.is_draft
         UNION ALL
-        SELECT * FROM refused f WHERE f.fate <> 'approved' AND NOT EXISTS (SELECT FROM %3$s t WHERE %4$s OFFSET 0)$q$,
+        SELECT * FROM refused f WHERE f.fate NOT IN ('approved', 'repeated') AND NOT EXISTS (SELECT FROM %3$s t WHERE %4$s OFFSET 0)$q$,
         format('%s, %s, %s, %L', s.stream_id, since, before, keys), stored, risk_alert_internal._qualified(s.relation),
         CASE WHEN risk_alert_internal._citus_kind(s.relation) IS NULL THEN risk_alert_internal._row_by_key(s, 'f.event_key') ELSE 'false' END);
 END
@@ -215,7 +231,7 @@ CREATE TYPE risk_alert_internal._figures AS (
     fraud_rate numeric, money_paid jsonb, money_lost jsonb, money_stopped jsonb);
 COMMENT ON TYPE risk_alert_internal._figures IS 'internal: a row of figures()';
 
--- Payments that are alike are one row.  Only a stopped one keeps its customer, or else its key.
+-- Groups payments by day, currency and fate.  Stopped ones are also grouped by customer, to count the distinct customers.
 CREATE FUNCTION risk_alert_internal._fate_groups(of_stream text, from_time timestamptz, to_time timestamptz, caller_path text)
     RETURNS SETOF jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

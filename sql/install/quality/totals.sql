@@ -37,17 +37,18 @@ BEGIN
                                       AND f.wait < e.wait AND b.outcome = 'true_positive' AND b.decision <> 'approve'))
                         ) FILTER (WHERE a.outcome = 'true_positive'),
                         CASE WHEN count(a.amount) > 0 THEN 0 END),
-               count(*) FILTER (WHERE a.outcome IS NOT NULL AND c.resolved_at - a.raised_at <= d.within AND m.alert_id IS NULL),
+               count(*) FILTER (WHERE a.outcome IS NOT NULL AND m.missed IS NOT TRUE
+                                  AND COALESCE(c.resolved_at - a.raised_at <= d.within, m.alert_id IS NOT NULL)),
                count(*) FILTER (WHERE CASE WHEN a.outcome IS NULL THEN now() ELSE c.resolved_at END - a.raised_at > d.within
-                                      OR m.alert_id IS NOT NULL)
+                                      OR m.missed)
           FROM risk_alert.alert a
           LEFT JOIN risk_alert.alert_deadline d USING (severity)
           LEFT JOIN (SELECT h.alert_id, max(h.changed_at) AS resolved_at FROM risk_alert.alert_change h
                       WHERE h.action = 'resolved' AND h.changed_at >= COALESCE(from_time, '-infinity')
                       GROUP BY h.alert_id) c USING (alert_id)
-          LEFT JOIN (SELECT DISTINCT h.alert_id FROM risk_alert.alert_change h
-                      WHERE h.changed_by IS NULL AND h.action IN ('approved', 'denied')
-                        AND h.changed_at >= COALESCE(from_time, '-infinity')) m USING (alert_id)
+          LEFT JOIN (SELECT h.alert_id, bool_or(h.changed_by IS NULL) AS missed FROM risk_alert.alert_change h
+                      WHERE h.action IN ('approved', 'denied') AND h.changed_at >= COALESCE(from_time, '-infinity')
+                      GROUP BY h.alert_id) m USING (alert_id)
          WHERE (of_stream IS NULL OR a.stream = of_stream) AND a.event_key IS NOT NULL AND a.decision <> 'approve'
            AND a.raised_at >= COALESCE(from_time, '-infinity') AND a.raised_at < COALESCE(to_time, 'infinity')
          GROUP BY 1;

@@ -634,6 +634,9 @@ BEGIN
                                  stream_name, rule_name, condition_text, rule_severity, rule_status,
                                  rule_rollout::text);
     PERFORM risk_alert_internal._check_new_name('rule', rule_name);
+    IF rule_name IN ('blocked_party', 'trusted_party') THEN
+        RAISE WARNING 'rule "%" has the name of a built-in rule', rule_name USING HINT = 'Choose another name, or figures take it for that one.';
+    END IF;
     PERFORM risk_alert_internal._check_length('condition', condition_text);
     PERFORM risk_alert_internal._check_length('reason', reason_text);
     s := risk_alert_internal._begin_change(stream_name, caller);

@@ -14,11 +14,11 @@
 #include "utils/datetime.h"
 #include "utils/fmgrprotos.h"
 #include "utils/json.h"
-#include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
 #include "utils/numeric.h"
 
 #include "base/compat.h"
+#include "features/define/currency.h"
 #include "features/define/json.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
@@ -163,43 +163,16 @@ ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max)
 	return JsonbValueToJsonb(ra_jsonb_push(&json, WJB_END_OBJECT, NULL));
 }
 
-static bool
-is_currency(const char *name)
-{
-	static const char *const names[] = {"ccy", "ccy_id", "ccy_code", "asset", "asset_id", "asset_code"};
-
-	for (size_t i = 0; i < lengthof(names); i++)
-	{
-		if (pg_strcasecmp(name, names[i]) == 0)
-			return true;
-	}
-	for (; *name != '\0'; name++)
-	{
-		if (pg_strncasecmp(name, "currency", strlen("currency")) == 0)
-			return true;
-	}
-	return false;
-}
-
-/* _currency_column() chooses the same column in SQL */
 Jsonb *
 ra_with_currency(Jsonb *event, TupleTableSlot *slot)
 {
-	Form_pg_attribute found = NULL;
+	Form_pg_attribute found = slot != NULL ? ra_currency_column(slot->tts_tupleDescriptor) : NULL;
 	JsonbParseState *json = NULL;
 	Datum		value;
 	Oid			output;
 	bool		is_varlena;
 	bool		isnull;
 
-	for (int i = 0; slot != NULL && i < slot->tts_tupleDescriptor->natts; i++)
-	{
-		Form_pg_attribute column = TupleDescAttr(slot->tts_tupleDescriptor, i);
-
-		if (is_currency(NameStr(column->attname)) &&
-			(found == NULL || strlen(NameStr(column->attname)) < strlen(NameStr(found->attname))))
-			found = column;
-	}
 	if (found == NULL || found->attgenerated)
 		return event;
 	value = slot_getattr(slot, found->attnum, &isnull);

@@ -8,11 +8,13 @@
 
 #include "catalog/pg_type.h"
 #include "parser/parse_coerce.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "features/define/calendar.h"
 #include "features/define/computed.h"
+#include "features/define/currency.h"
 #include "rules/load/loader.h"
 
 const char *const ra_life_conditions[RA_LIFE_CONDITIONS] = {"draft", "paid", "void", "forced"};
@@ -61,8 +63,11 @@ ra_load_lifecycle(RaLoader *loader)
 	RaRuleSet  *rs = loader->rs;
 	RaLifecycle *life = &rs->lifecycle;
 	TupleDesc	desc = RelationGetDescr(loader->names.rel);
+	Form_pg_attribute currency_column = ra_currency_column(desc);
 	List	   *conditions = NIL;
 	List	   *parties = NIL;
+	List	   *currency = NIL;
+	bool		has_parties;
 	MemoryContext caller;
 	ListCell   *lc;
 
@@ -80,10 +85,15 @@ ra_load_lifecycle(RaLoader *loader)
 		life->conditions[i] = (AttrNumber) (loaded != NIL ? linitial_int(loaded) : text != NULL ? -1 : 0);
 		conditions = list_concat(conditions, loaded);
 	}
+	if (currency_column != NULL && !currency_column->attgenerated)
+		currency = ra_load_option(loader, "currency", quote_identifier(NameStr(currency_column->attname)),
+								  RA_EXPR_ENTITY);
 
 	caller = MemoryContextSwitchTo(rs->fs.cxt);
 	life->parties = parties != NIL ? list_copy(parties) : default_parties(rs);
 	life->parties = list_concat_unique_int(life->parties, checked_columns(rs));
+	has_parties = life->parties != NIL;
+	life->parties = list_concat_unique_int(life->parties, currency);
 	life->amounts = rs->amount != 0 ? list_make1_int(rs->amount) : default_amounts(rs, life->parties);
 	life->term_columns = add_columns(&rs->fs, add_columns(&rs->fs, NULL, life->amounts), life->parties);
 	life->columns = add_columns(&rs->fs, bms_copy(life->term_columns), conditions);
@@ -93,7 +103,9 @@ ra_load_lifecycle(RaLoader *loader)
 		ra_sole_references(ra_computed(&rs->fs, rs->amount)->parsed) != 0;
 	foreach(lc, parties)
 		life->joins_terms |= lfirst_int(lc) >= RA_FIRST_COMPUTED;
-	for (int k = 0; k < rs->fs.key.n; k++)
+
+	/* without parties, only the key tells two customers' payments apart */
+	for (int k = 0; has_parties && k < rs->fs.key.n; k++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, rs->fs.key.attnos[k] - 1);
 

@@ -13,11 +13,13 @@
 #include "postgres.h"
 
 #include "catalog/pg_authid.h"
+#include "catalog/pg_collation.h"
 #include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
 #include "utils/rel.h"
+#include "utils/varlena.h"
 
 #include "rules/load/loader.h"
 #include "rules/party/actions.h"
@@ -33,7 +35,10 @@ typedef struct Party
 	char	   *column;			/* as SQL; it may be of a reference */
 } Party;
 
-static List *find_parties(const RaLoader *loader, const char *action);
+static List *find_parties(const RaLoader *loader, const RaVersion *config, const char *action);
+static bool is_readable(const char *column, const RaVersion *config);
+static List *without_receivers(const List *parties);
+static bool receives(const Party *party);
 static List *split_parties(const char *list);
 static RaRuleRow *make_rule(const List *parties, const char *standing);
 static char *entity_text(const RaLoader *loader, const char *feature);
@@ -50,8 +55,8 @@ ra_add_party_rules(RaLoader *loader, RaVersion *config)
 	loader->overridden = loader->uses == NULL ? ra_action_subjects("limit", loader->snapshot) : NIL;
 	loader->rs->has_passes = list_member(ra_action_subjects("pass", loader->snapshot),
 										 makeString(loader->stream->name));
-	loader->blocked = find_parties(loader, "block");
-	trusted = find_parties(loader, "trust");
+	loader->blocked = find_parties(loader, config, "block");
+	trusted = without_receivers(find_parties(loader, config, "trust"));
 
 	/* the check of a change needs only their columns, so that events carry them */
 	if (loader->uses != NULL)
@@ -79,7 +84,7 @@ ra_add_party_rules(RaLoader *loader, RaVersion *config)
 
 /* Return the stream's Parties of the kinds that this action was ever taken for */
 static List *
-find_parties(const RaLoader *loader, const char *action)
+find_parties(const RaLoader *loader, const RaVersion *config, const char *action)
 {
 	List	   *kinds = ra_action_subjects(action, loader->snapshot);
 	TupleDesc	desc = RelationGetDescr(loader->names.rel);
@@ -109,7 +114,8 @@ find_parties(const RaLoader *loader, const char *action)
 	forboth(column, declared, kind, options.party_kinds)
 	{
 		Party	   *party = palloc(sizeof(Party));
-		bool		is_wanted = list_member(kinds, makeString(lfirst(kind)));
+		bool		is_wanted = list_member(kinds, makeString(lfirst(kind))) &&
+			is_readable(strVal(lfirst(column)), config);
 
 		*party = (Party) {lfirst(kind), strVal(lfirst(column))};
 		for (int i = 0; i < list_length(parties); i++)
@@ -119,6 +125,54 @@ find_parties(const RaLoader *loader, const char *action)
 			parties = lappend(parties, party);
 	}
 	return parties;
+}
+
+/* Is the column one of the table, or of a reference that this version of the rules has? */
+static bool
+is_readable(const char *column, const RaVersion *config)
+{
+	List	   *names;
+	ListCell   *lc;
+
+	if (!SplitIdentifierString(pstrdup(column), '.', &names) || list_length(names) < 2)
+		return true;
+	foreach(lc, config->references)
+	{
+		if (strcmp(((RaReferenceDefinition *) lfirst(lc))->name, linitial(names)) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Where a kind is on both sides of a payment, trust in the payee must not spare the strangers who pay it */
+static List *
+without_receivers(const List *parties)
+{
+	List	   *kept = NIL;
+	ListCell   *lc;
+	ListCell   *other;
+
+	foreach(lc, parties)
+	{
+		Party	   *party = lfirst(lc);
+		bool		has_payer = false;
+
+		foreach(other, parties)
+			has_payer |= strcmp(((Party *) lfirst(other))->kind, party->kind) == 0 && !receives(lfirst(other));
+		if (!has_payer || !receives(party))
+			kept = lappend(kept, party);
+	}
+	return kept;
+}
+
+/* Does the name of the column say that it receives the money? */
+static bool
+receives(const Party *party)
+{
+	const char *names = "payee|receiver|recipient|credit|target|dest|bene|counter|(^|[^a-z])(to|dst)($|[^a-z])";
+
+	return DatumGetBool(DirectFunctionCall2Coll(texticregexeq, C_COLLATION_OID, CStringGetTextDatum(party->column),
+												CStringGetTextDatum(names)));
 }
 
 /* Split a canonical list of columns, which may be NULL, at the commas outside of quotes */
@@ -139,7 +193,10 @@ split_parties(const char *list)
 	return columns;
 }
 
-/* Return a rule without effect that fires if one of the parties is "blocked" or "trusted" */
+/*
+ * Return a rule with no points and no decision, which fires if a party is "blocked" or "trusted".  One
+ * blocked party is enough, but the columns of one kind must all be trusted.
+ */
 static RaRuleRow *
 make_rule(const List *parties, const char *standing)
 {
@@ -151,9 +208,19 @@ make_rule(const List *parties, const char *standing)
 	foreach(lc, parties)
 	{
 		const Party *party = lfirst(lc);
+		const char *joint = condition.len > 0 ? " OR " : "";
+		ListCell   *other;
 
-		appendStringInfo(&condition, "%srisk_alert.is_%s(%s::text, %s)", condition.len > 0 ? " OR " : "",
-						 standing, quote_literal_cstr(party->kind), party->column);
+		foreach(other, parties)
+		{
+			const Party *term = lfirst(other);
+
+			if (term != party && (strcmp(standing, "blocked") == 0 || strcmp(term->kind, party->kind) != 0))
+				continue;
+			appendStringInfo(&condition, "%srisk_alert.is_%s(%s::text, %s)", joint, standing,
+							 quote_literal_cstr(term->kind), term->column);
+			joint = " AND ";
+		}
 	}
 	*rule = (RaRuleRow) {
 		.name = psprintf("%s_party", standing), .condition = condition.data, .severity = "low",

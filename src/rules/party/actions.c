@@ -206,7 +206,7 @@ find_action(const Question *question)
 	return may_have((int64) key) ? read_action(question, (int64) key) : (Answer) {""};
 }
 
-/* The same from the rows with this key */
+/* Return the action that applies, which is the latest one that has not expired, from the rows with this key */
 static Answer
 read_action(const Question *question, int64 key)
 {
@@ -236,11 +236,10 @@ read_action(const Question *question, int64 key)
 		began = nulls[ACTION_BEGAN_AT - 1] ? DT_NOEND : DatumGetTimestampTz(values[ACTION_BEGAN_AT - 1]);
 		if (began == DT_NOEND || began > at || began <= latest || !is_about(question, values, nulls))
 			continue;
-		latest = began;
-		answer = (Answer) {""};
 		if (!nulls[ACTION_UNTIL - 1] && DatumGetTimestampTz(values[ACTION_UNTIL - 1]) <= at)
 			continue;
-		answer.action = TextDatumGetCString(values[ACTION_NAME - 1]);
+		latest = began;
+		answer = (Answer) {TextDatumGetCString(values[ACTION_NAME - 1])};
 		if (!nulls[ACTION_MAXIMUM - 1])
 			answer.maximum = PointerGetDatum(PG_DETOAST_DATUM_COPY(values[ACTION_MAXIMUM - 1]));
 	}

@@ -192,8 +192,7 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, bool whole)
 	foreach(lc, whole || life->joins_amount ? list_concat_copy(life->parties, life->amounts) : life->parties)
 		append_value(&buf, &rs->fs, row, lfirst_int(lc));
 
-	/* without parties, only the key tells two customers' payments apart */
-	for (int k = 0; whole && k < rs->fs.key.n && (!life->generates_keys || life->parties == NIL); k++)
+	for (int k = 0; whole && k < rs->fs.key.n && !life->generates_keys; k++)
 		append_value(&buf, &rs->fs, row, rs->fs.key.attnos[k]);
 	return DirectFunctionCall1(sha256_bytea, PointerGetDatum(cstring_to_text_with_len(buf.data, buf.len)));
 }

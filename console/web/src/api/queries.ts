@@ -61,6 +61,7 @@ export const ALERT_ROUTES: Route[] = [
   'linked_entities',
   'party_payments',
   'payment_fate',
+  'alert_row',
   'refused_event',
   'snoozes',
 ];

@@ -10,10 +10,13 @@ export interface Payment {
   amount: Num | null;
   deadline: string;
   on_timeout: Verdict;
+  revision: Num;
 }
 
 export interface Review extends Payment {
   state: 'waiting' | 'approved' | 'denied' | 'voided';
+  score: Num | null;
+  rules: string[] | null;
   /** Null after a verdict means the deadline */
   decided_by: string | null;
 }

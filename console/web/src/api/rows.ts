@@ -37,6 +37,7 @@ export interface Stream {
   label: string | null;
   label_delay: string | null;
   entity_columns: string[];
+  currency: string | null;
   /** The kinds of party that it declares, by column */
   parties: Partial<Record<string, string>>;
   readable: boolean;
@@ -427,6 +428,7 @@ export interface Rows extends CaseRows, EventRows, PartyRows, ReviewRows, Sancti
 
   packs: { pack: string; description: string | null; rules: Num };
   pack_columns: PackColumn;
+  pack_rules: { rule: string; description: string | null; condition: string };
   backtest_pack: PackRule;
   install_pack: PackRule;
 

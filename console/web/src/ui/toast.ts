@@ -29,13 +29,14 @@ export function toast(message: Toast): void {
 }
 
 export function toastError(error: unknown): void {
-  if (error instanceof ApiError) toast({ ...error.report, failed: true, sql: error.sql });
+  if (error instanceof ApiError) toast({ ...withConsoleHint(error.report), failed: true, sql: error.sql });
   else toast({ message: String(error), failed: true });
 }
 
 /** Some hints suggest a function for which the console has buttons. */
 const HINTS = [
   ['risk_alert.deny_event(', 'Decide it at the top of the queue.'],
+  ['risk_alert.unblock_party(', 'Deny it, or unblock the party on its page.'],
   ['approve_action()', 'A colleague finds it under Rules, Approvals.'],
   ['risk_alert.clear_hits(', 'Clear them in the alert, under Hits.'],
   ['risk_alert.withdraw_clearance(clearance_id', 'Withdraw the clearances in the alert, under Hits.'],

@@ -104,9 +104,11 @@ interface Props extends Pick<Resolution, 'events' | 'onResolved' | 'onUndone'> {
   hasSelection?: boolean;
   /** Opens the next waiting payment */
   onNext?: () => Promise<unknown>;
+  /** True until the payment's row is in view */
+  isLoading: boolean;
 }
 
-export function Actions({ alert, events, values, note, hasSelection, onResolved, onUndone, onNext }: Props) {
+export function Actions({ alert, events, values, note, hasSelection, onResolved, onUndone, onNext, isLoading }: Props) {
   const payment = useOpenPayment(alert);
   const viewer = useViewer();
   const stream = useStream(alert.stream);
@@ -132,7 +134,8 @@ export function Actions({ alert, events, values, note, hasSelection, onResolved,
       {waitingOf(alert).length > 0 ? (
         payment && (
           <Decision
-            key={payment.event_key}
+            key={`${payment.revision} ${payment.event_key}`}
+            isLoading={isLoading}
             payment={payment}
             note={text}
             hasHits={hasHits(alert, payment.event_key)}

@@ -13,6 +13,8 @@ import { Table } from '../../ui/Table';
 import { AlertState, Badge, Due, EventTime, Severity, Time } from '../../ui/values';
 import { CasesOfAlert } from '../cases/OfAlert';
 import { EventList } from '../events/EventList';
+import { Values } from '../events/values';
+import { useOpenPayment, waitingOf } from '../reviews/verdict';
 import { ReviewsOfAlert } from '../reviews/Waiting';
 import { NoScreen } from '../setup/refusals';
 import { Actions } from './Actions';
@@ -31,7 +33,15 @@ type FromQueue = Pick<Resolution, 'onResolved' | 'onUndone'> & {
   onNext?: () => Promise<unknown>;
 };
 
-function Heading({ alert, subjects, links }: { alert: Alert; subjects: Subject[]; links?: string }) {
+interface HeadingProps {
+  alert: Alert;
+  subjects: Subject[];
+  links?: string;
+  /** What the amount is of, if that is a waiting payment */
+  payment?: { key: string; amount: string | null | undefined; currency: string | null | undefined };
+}
+
+function Heading({ alert, subjects, links, payment }: HeadingProps) {
   const { cluster, user } = useViewer();
   const own = subjects.find(({ column, value }) => alert.entity === `${column}=${value}`);
   const title = alert.entity ? entityText(alert.entity) : (alert.lead_rule ?? alert.stream);
@@ -65,10 +75,12 @@ function Heading({ alert, subjects, links }: { alert: Alert; subjects: Subject[]
           {links && <Link to={links}>Linked entities</Link>}
         </p>
       </div>
-      {alert.amount && (
+      {(payment ?? alert).amount && (
         <p className="amount">
-          <strong>{amountText(alert.amount)}</strong>
-          <span>{plural(alert.events, 'event')}</span>
+          <strong>
+            {amountText((payment ?? alert).amount)} {payment?.currency}
+          </strong>
+          <span>{payment ? `Payment ${payment.key}` : plural(alert.events, 'event')}</span>
         </p>
       )}
     </div>
@@ -227,6 +239,18 @@ function Details({
   const { cluster } = useViewer();
   const stream = useStream(alert.stream);
   const row = useRoute('alert_row', alert.event_key && stream?.readable ? shownEvent(alert) : null);
+
+  // The page shows the payment that the keys decide, which need not be the alert's event with the highest score.
+  const payment = useOpenPayment(alert);
+  const isOther = payment !== undefined && payment.event_key !== alert.event_key;
+  const other = useRoute(
+    'find_events',
+    isOther ? { stream: alert.stream, event_key: payment.event_key, max_rows: 1, revision: payment.revision } : null,
+  );
+  const [found] = other.data?.rows ?? [];
+  const valueOf = (name: string | null | undefined) =>
+    (isOther ? found?.event?.[name ?? ''] : row.data?.rows.find((cell) => cell.column_name === name)?.value) as
+      string | null | undefined;
   const subjects = subjectsOf(alert, stream, row.data?.rows);
   const cells = row.data?.rows.flatMap(({ column_name: column, value }) => (value === null ? [] : [{ column, value }]));
   const events = alert.event_list ?? [];
@@ -238,7 +262,18 @@ function Details({
   return (
     <article className="record" aria-label={`Alert ${alert.alert_id}`}>
       <header>
-        <Heading alert={alert} subjects={subjects} links={links} />
+        <Heading
+          alert={alert}
+          subjects={subjects}
+          links={links}
+          payment={
+            payment && {
+              key: payment.event_key,
+              amount: valueOf(stream?.amount) ?? payment.amount,
+              currency: valueOf(stream?.currency),
+            }
+          }
+        />
         <Actions
           alert={alert}
           events={[alert, ...(others.data?.rows ?? [])].reduce((sum, part) => sum + Number(part.events), 0)}
@@ -247,6 +282,7 @@ function Details({
           hasSelection={hasSelection}
           onUndone={onUndone}
           onNext={onNext}
+          isLoading={row.isLoading || other.isLoading}
           onResolved={() => {
             note.sent();
             onResolved?.();
@@ -268,11 +304,32 @@ function Details({
         {alert.hits && alert.hits.length > 0 && <Hits alert={alert} hits={alert.hits} source={source} />}
         <div className="columns">
           <div className="stack">
-            <Why alert={alert} />
+            <Why
+              isOther={isOther}
+              alert={
+                isOther
+                  ? {
+                      ...alert,
+                      event_key: payment.event_key,
+                      score: payment.score ?? '0',
+                      reasons: found?.reasons ?? payment.rules?.map((rule) => ({ rule })) ?? null,
+                    }
+                  : alert
+              }
+            />
             <SameItem others={others} />
             <History alert={alert} source={source} note={note} />
           </div>
           <div className="stack">
+            {isOther ? (
+              <Panel title={`Payment ${payment.event_key}`} sql={[other]}>
+                <Rows of={other} empty="This server has no such row that you may see.">
+                  {() => <Values of={found?.event ?? null} stream={stream} />}
+                </Rows>
+              </Panel>
+            ) : (
+              alert.event_key && <EventRow alert={alert} stream={stream} row={row} />
+            )}
             {stream?.readable && subjects.length > 0 && <Activity alert={alert} stream={stream} subjects={subjects} />}
             {stream?.readable && subjects[0] && (
               <EventList
@@ -284,7 +341,6 @@ function Details({
                 brief
               />
             )}
-            {alert.event_key && <EventRow alert={alert} stream={stream} row={row} />}
             {events.length > 1 && (
               <Panel
                 title="Events in this alert"
@@ -320,7 +376,15 @@ function Details({
 }
 
 export function AlertView({ id, ...fromQueue }: { id: string } & FromQueue) {
-  const query = useRoute('alert', { alert_id: id }, { poll: useViewer().cluster ? 5_000 : undefined });
+  const { cluster } = useViewer();
+  const known = useRoute('alert', { alert_id: id }).data?.rows[0]?.alert;
+
+  // No notification says that another node's alert, or a waiting payment, has changed.
+  const query = useRoute(
+    'alert',
+    { alert_id: id },
+    { poll: cluster || waitingOf(known ?? {}).length > 0 ? 5_000 : undefined },
+  );
 
   return (
     <Rows of={query}>

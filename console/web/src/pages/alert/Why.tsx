@@ -9,6 +9,7 @@ import { Icon } from '../../ui/Icon';
 import { Panel, Rows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Badge } from '../../ui/values';
+import { useDescriptions } from '../rules/descriptions';
 import { tuneUrl } from './Actions';
 import { hasRefusal, shownEvent } from './subjects';
 
@@ -131,11 +132,15 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
   );
 }
 
-export function Why({ alert }: { alert: Alert }) {
+/** With `isOther`, the alert's event and reasons are those of a waiting payment, not of its highest score. */
+export function Why({ alert, isOther }: { alert: Alert; isOther?: boolean }) {
   const stream = useStream(alert.stream);
+  const describe = useDescriptions();
   const explanation = useRoute(
-    'explain_alert',
-    alert.event_key && stream && !hasRefusal(alert) ? shownEvent(alert) : null,
+    isOther ? 'explain_stored' : 'explain_alert',
+    !alert.event_key || !stream || hasRefusal(alert) || (isOther && !stream.readable)
+      ? null
+      : { ...shownEvent(alert), ...(isOther && { stream: alert.stream, event_key: alert.event_key }) },
   );
   const parts = explanation.data?.rows ?? [];
   const reasons = alert.reasons ?? [];
@@ -144,6 +149,7 @@ export function Why({ alert }: { alert: Alert }) {
   const isOwn = (rule: string) => partsOf(rule).length > 0 && !partsOf(rule).some((part) => isBuiltIn(part.condition));
   const tunable = (rule: string) => !cannotRead(stream) && isOwn(rule);
   const rules = useRoute('rules', stream ? { stream: stream.stream } : null);
+  const descriptionOf = (name: string) => describe(rules.data?.rows.find(({ rule }) => rule === name));
   const decides = (name: string) =>
     name === 'blocked_party' || rules.data?.rows.some(({ rule, decision }) => rule === name && decision);
   const isByPoints = !rules.isLoading && alert.event_key !== null && !reasons.some(({ rule }) => decides(rule));
@@ -155,7 +161,7 @@ export function Why({ alert }: { alert: Alert }) {
       note={alert.rule_set_version && `rules of version ${alert.rule_set_version}`}
     >
       {isByPoints && <ScoreBar alert={alert} />}
-      {alert.events !== '1' && parts.length > 0 && (
+      {Number(alert.events) > 1 && !isOther && parts.length > 0 && (
         <p className="muted small inset">
           Of its {count(alert.events)} events, this is the one with the highest score.
         </p>
@@ -179,7 +185,14 @@ export function Why({ alert }: { alert: Alert }) {
             )}
           </h3>
           {text !== rule && <p>{text}</p>}
-          <Parts stream={alert.stream} parts={partsOf(rule)} />
+          {descriptionOf(rule) ? (
+            <details className="conditions">
+              <summary>{descriptionOf(rule)}</summary>
+              <Parts stream={alert.stream} parts={partsOf(rule)} />
+            </details>
+          ) : (
+            <Parts stream={alert.stream} parts={partsOf(rule)} />
+          )}
         </div>
       ))}
       {explanation.isEnabled && (

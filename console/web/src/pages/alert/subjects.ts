@@ -28,10 +28,14 @@ export function subjectsOf(alert: Alert, stream: Stream | undefined, row: Cell[]
 }
 
 /**
- * Returns the parameters of the routes about an alert's event with the highest score.  They ignore `score`, but it
- * makes the page read them again after an escalation.
+ * Returns the parameters of the routes about an alert's event with the highest score.  They ignore the others, which
+ * make the page read them again after an escalation, or a change of a waiting payment.
  */
-export const shownEvent = ({ alert_id, score }: Alert) => ({ alert_id, score });
+export const shownEvent = ({ alert_id, score, reviews }: Alert) => ({
+  alert_id,
+  score,
+  reviews: reviews?.map(({ state, revision }) => state + revision),
+});
 
 /** A refused row is not in the table, so rules cannot be evaluated for it again. */
 export const hasRefusal = (alert: Alert) => alert.event_list?.some((event) => event.refused) ?? false;

@@ -104,13 +104,17 @@ function Fate({ stream, event }: { stream: Stream; event: FoundEvent | Refusal }
   const [fate] = useRoute('payment_fate', stream.readable && event.event_key ? payment : null).data?.rows ?? [];
   const actions = useRoute('payment_actions', payment).data?.rows ?? [];
   const isReported = actions.some(({ action, state }) => action === 'fraud' && state === 'active');
+  const rules = useRoute('rules', { stream: stream.stream }).data?.rows;
+  const isBound = event.rules?.some(
+    (name) => name === 'blocked_party' || isBuiltIn(rules?.find(({ rule }) => rule === name)?.condition ?? ''),
+  );
   const isStopped = fate ? ['refused', 'denied', 'expired'].includes(fate.fate ?? '') : event.source === 'refused';
 
   if (event.event_key === null) return null;
   return (
     <>
       <div className="row wrap">
-        <p className="grow">
+        <p className="fate">
           {fate && (
             <>
               {event.source === 'refused' && fate.refused_id !== event.refused_id && 'A later attempt: '}
@@ -123,7 +127,7 @@ function Fate({ stream, event }: { stream: Stream; event: FoundEvent | Refusal }
             Decide it
           </Link>
         )}
-        {isStopped && (
+        {isStopped && !isBound && (
           <Button denied={denied} onPress={() => openDialog(<PassOnce payment={payment} />)}>
             Let a retry pass
           </Button>
@@ -253,7 +257,7 @@ export function EventPage() {
       {(stream) => (
         <Page
           title={refused ? 'Refused payment' : `Payment ${key}`}
-          about={<Link to={url('/events', { stream: stream.stream })}>All payments of {stream.stream}</Link>}
+          about={<Link to={url('/events', { stream: stream.stream })}>Stream {stream.stream}</Link>}
         >
           {refused ? <Refused stream={stream} id={refused} /> : <Stored key={key} stream={stream} eventKey={key} />}
         </Page>

@@ -13,8 +13,8 @@ import { EventTime } from '../../ui/values';
 import { eventUrl, FateBadge, reasonsText, Value } from '../events/values';
 import { kindOf } from './kinds';
 
-const PAGE = 20;
-const MAX_ROWS = 500;
+const PAGE = 10;
+const MAX_ROWS = 250;
 
 /** The first other party of a payment, such as its shop or payee */
 function OtherSide({ payment: { stream: name, event }, party }: { payment: PartyPayment; party: Party }) {

@@ -11,7 +11,10 @@ import { FormDialog, openDialog } from '../../ui/Dialog';
 import { perform } from '../../ui/toast';
 
 const DURATIONS = ['1 hour', '1 day', '7 days', '30 days', '1 year'];
-const OR_FOR_GOOD: Option[] = [...DURATIONS, ['', 'Good']];
+const OR_FOR_GOOD: Option[] = [...DURATIONS, ['', 'No expiry']];
+
+/** In much of the world, 1.000 means a thousand, so that form is not accepted. */
+const NUMBER = String.raw`(?![1-9]\d{0,2}\.\d{3}$)(\d+|\d{1,3}(,\d{3})+)(\.\d+)?`;
 
 interface Props {
   title: string;
@@ -42,7 +45,7 @@ function ActionDialog({ title, submit, route, params, done, duration, children }
         <input name="note" required />
       </Field>
       {duration !== undefined && (
-        <Field label="For">
+        <Field label="Lasts">
           <Select
             name="duration"
             defaultValue={duration}
@@ -67,7 +70,7 @@ export function OverrideLimit({ limit: { stream, name, entity, maximum, overridd
       params={(field) => {
         const typed = field('maximum');
 
-        return { stream, name, entity, maximum: typed && withoutSeparators(typed) };
+        return { stream, name, entity, ...(typed ? { maximum: withoutSeparators(typed) } : { duration: null }) };
       }}
       done="The limit is changed."
       duration="1 day"
@@ -76,7 +79,13 @@ export function OverrideLimit({ limit: { stream, name, entity, maximum, overridd
         label="Maximum"
         hint={`It is ${rounded(maximum)} now.${overridden ? ' Leave it empty for the usual one.' : ''}`}
       >
-        <input name="maximum" inputMode="decimal" required={!overridden} />
+        <input
+          name="maximum"
+          inputMode="decimal"
+          pattern={NUMBER}
+          title="A number such as 1500, 1,500 or 1500.50"
+          required={!overridden}
+        />
       </Field>
     </ActionDialog>
   );

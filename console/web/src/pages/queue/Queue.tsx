@@ -384,7 +384,7 @@ export function QueuePage() {
             }}
           />
         ) : openPayment ? (
-          <BarePayment key={payment} payment={openPayment} onNext={nextPayment} />
+          <BarePayment key={`${openPayment.revision} ${payment}`} payment={openPayment} onNext={nextPayment} />
         ) : (
           <Empty icon="search" title="No alert is chosen">
             {viewer.analyst && (

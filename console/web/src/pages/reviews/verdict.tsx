@@ -3,12 +3,12 @@
 import { useEffect, useState } from 'react';
 import { ApiError, call } from '../../api/client';
 import { ALERT_ROUTES, QUEUE_ROUTES, refresh, useRoute } from '../../api/queries';
-import type { Payment, Verdict } from '../../api/reviewRows';
+import type { Payment, Review, Verdict } from '../../api/reviewRows';
 import type { Alert } from '../../api/rows';
 import { cannotWork, useViewer } from '../../api/viewer';
 import { amountText, capitalise, plural, span, timeText } from '../../lib/format';
 import { useNow } from '../../lib/hooks';
-import { useParams } from '../../lib/router';
+import { setParams, useParams } from '../../lib/router';
 import { Button, Field } from '../../ui/controls';
 import { FormDialog, openDialog } from '../../ui/Dialog';
 import { Callout, NoticeText } from '../../ui/messages';
@@ -22,6 +22,9 @@ const KEYS = { approve: 'y', deny: 'd' };
 /** object_in_use: a colleague has claimed the payment */
 const CLAIMED = '55006';
 
+/** A payment must be in view this long before it can be decided, or a key that is pressed twice would decide two. */
+const LOOK_MS = 800;
+
 /** The payment that this tab has claimed last */
 let claimed: Pick<Payment, 'stream' | 'event_key'> | undefined;
 
@@ -29,12 +32,17 @@ export const waitingOf = (alert: Pick<Alert, 'reviews'>) =>
   alert.reviews?.filter(({ state }) => state === 'waiting') ?? [];
 
 /** Returns the payment that the keys decide: the one in the URL, or else the alert's most urgent one. */
-export function useOpenPayment(alert: Alert): Payment | undefined {
+export function useOpenPayment(alert: Alert): Review | undefined {
   const { payment } = useParams();
   const waiting = waitingOf(alert);
 
-  // Once a chosen payment is decided, no other takes its place unasked.
-  return payment ? waiting.find(({ event_key }) => event_key === payment) : waiting[0];
+  const first = payment ? undefined : waiting[0]?.event_key;
+
+  // The choice goes into the URL, so that no other payment takes its place once it is decided.
+  useEffect(() => {
+    if (first) setParams({ payment: first }, true);
+  }, [first]);
+  return waiting.find(({ event_key }) => event_key === (payment ?? first));
 }
 
 const paymentText = ({ event_key, amount }: Payment) =>
@@ -76,16 +84,24 @@ interface Props {
   note?: string | null;
   /** Has it a hit on a list?  Then an approval needs a note. */
   hasHits?: boolean;
+  isLoading?: boolean;
   onDecided?: () => void;
   /** Opens the next payment */
   onNext?: () => Promise<unknown>;
 }
 
-export function Decision({ payment, note = null, hasHits, onDecided, onNext }: Props) {
+export function Decision({ payment, note = null, hasHits, isLoading, onDecided, onNext }: Props) {
   const viewer = useViewer();
   const denied = cannotWork(viewer);
   const holder = useClaim(payment);
-  const { stream, event_key } = payment;
+  const { stream, event_key, revision } = payment;
+  const [isSeen, setSeen] = useState(false);
+
+  useEffect(() => {
+    const timer = isLoading ? undefined : setTimeout(() => setSeen(true), LOOK_MS);
+
+    return () => clearTimeout(timer);
+  }, [isLoading]);
 
   async function settle(decision: Verdict, text: string | null, take_over = false) {
     try {
@@ -95,6 +111,7 @@ export function Decision({ payment, note = null, hasHits, onDecided, onNext }: P
         decision,
         note: text,
         take_over,
+        if_revision: revision,
       });
 
       claimed = undefined;
@@ -145,19 +162,14 @@ export function Decision({ payment, note = null, hasHits, onDecided, onNext }: P
     await refresh(QUEUE_ROUTES);
   }
 
-  // The second half of a double click would decide the next payment.
   return (
-    <span
-      className="row wrap"
-      role="group"
-      aria-label={capitalise(paymentText(payment))}
-      onClickCapture={(event) => event.detail > 1 && event.stopPropagation()}
-    >
+    <span className="row wrap" role="group" aria-label={capitalise(paymentText(payment))}>
       {(['approve', 'deny'] as const).map((verdict) => (
         <Button
           key={verdict}
           look={verdict === 'deny' ? 'danger' : 'good'}
           hotkey={KEYS[verdict]}
+          disabled={!isSeen}
           denied={denied}
           onPress={() =>
             verdict === 'approve' && hasHits && !note ? askForNote() : settle(verdict, note).catch(toastError)

@@ -20,6 +20,7 @@ import { ChangeOrDrop, EditButton } from '../setup/Edit';
 import { MissingIndexes } from '../setup/notices';
 import { NoScreen } from '../setup/refusals';
 import { Settings } from '../setup/Settings';
+import { useDescriptions } from './descriptions';
 import { Limits } from './Limits';
 import { Packs } from './Packs';
 import { Versions } from './Versions';
@@ -84,6 +85,7 @@ function RuleList({ stream }: { stream: Stream }) {
   const firings = useRoute('rule_firings', params);
   const alarms = useRoute('alarms', { stream: stream.stream });
   const overlap = useSlowRoute('rule_overlap', params);
+  const describe = useDescriptions();
   const chosen = useParams().rule ?? rules.data?.rows[0]?.rule;
   const qualityOf = ({ rule }: Rule) => quality.data?.rows.find((row) => row.rule === rule);
   const fired = new Map(firings.data?.rows.map((row) => [`${row.day} ${row.rule}`, Number(row.fired)]));
@@ -136,7 +138,7 @@ function RuleList({ stream }: { stream: Stream }) {
                   cell: (rule) => (
                     <div className="rule">
                       <RuleName stream={stream.stream} rule={rule} />
-                      {rule.reason && !isLimit(rule) && <p>{rule.reason.replace(/\{[^{}]+\}/g, '…')}</p>}
+                      {describe(rule) && <p>{describe(rule)}</p>}
                       {isLimit(rule) ? (
                         <p className="muted">The rule of this limit</p>
                       ) : (

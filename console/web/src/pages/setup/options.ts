@@ -180,7 +180,7 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
     {
       key: 'entity',
       label: 'For each',
-      hint: 'Each value of this column has its own limit, such as each card',
+      hint: 'Each value has its own limit, such as each card. A row without one is denied',
       required: true,
       suggest: columns(),
     },
