@@ -142,7 +142,10 @@ SELECT decision, duplicate FROM generate_series(1, 2) n,
 SELECT risk_alert.drain();
 SELECT event_key, count(*) FROM risk_alert.alert_events WHERE stream = 'pay' GROUP BY 1 ORDER BY event_key::int;
 SELECT name, event_key FROM risk_alert.check_limits('pay');
+-- Its notice counts the windows in memory, which depends on how the worker's batches fall
+SET client_min_messages = warning;
 SELECT count(*) FROM risk_alert.check_feature('pay', 'tries');
+RESET client_min_messages;
 INSERT INTO pay (id, card, payee, amount, status, released_at) VALUES (40, 40, 'thief', 5000, 'draft', now());
 SET client_min_messages = error;
 SELECT count(*) FROM risk_alert.backtest_events('pay') WHERE event_key = '40' AND decision <> 'approve';

@@ -51,8 +51,12 @@ sub _compare_function
 	my ($old, $new) = @_;
 	my @added = @{ $new->{arguments} }[ @{ $old->{arguments} } .. $#{ $new->{arguments} } ];
 
+	# An argument may get a default
+	my @kept = map { +{%$_} } @{ $new->{arguments} };
+	delete $kept[$_]{default} foreach grep { $_ < @kept && !defined $old->{arguments}[$_]{default} } 0 .. $#{ $old->{arguments} };
+
 	return (
-		_compare_lists('argument', $old->{arguments}, $new->{arguments}),
+		_compare_lists('argument', $old->{arguments}, \@kept),
 		(map { "new argument @{[ $_->{name} // $_->{type} ]} has no default" } grep { !defined $_->{default} } @added),
 		_compare_values('result', $old->{returns}, $new->{returns}),
 		_compare_lists('result column', $old->{columns}, $new->{columns}));

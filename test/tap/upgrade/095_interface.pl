@@ -47,6 +47,7 @@ my %before = map { $_ => described($sample{$_}) } keys %sample;
 foreach my $case (
 	[ 'function', q{'x')}, q{'x', e int DEFAULT 1)}, qr/^$/ ],
 	[ 'function', 'd text', 'd text, e int', qr/^$/ ],
+	[ 'function', 'a int', 'a int DEFAULT 1', qr/^$/ ],
 	[ 'function', 'a int', 'e int', qr/argument 1 was/ ],
 	[ 'function', 'a int', 'a bigint', qr/argument 1 was/ ],
 	[ 'function', q{'x'}, q{'y'}, qr/argument 2 was/ ],
