@@ -153,6 +153,7 @@ SELECT * FROM figures('dk_pay');
 \x off
 SELECT count(*), sum(payments) FILTER (WHERE day IS NOT NULL) FROM figures('dk_pay', '2000-01-01', '2000-02-01', by_day => true);
 SELECT substring(r, 'Money lost</td><td class="r">(.*?)</td>'), r LIKE '%dk_bob</td><td class="r">1</td><td class="r">1<%' FROM report('dk_pay') r;
+SELECT report(NULL) ~ 'Payments of all streams.*Money lost.*EUR.*dk_bob';
 
 -- claim: under approval an action waits for a second person, and a note does not
 RESET SESSION AUTHORIZATION;

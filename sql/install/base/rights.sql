@@ -102,7 +102,7 @@ DECLARE
       rule_quality() _rule_quality() rule_overlap() missed_estimate()
       alerts_since() alerts_cursor() snoozes deadlines
       report() _html() _html_number() _html_share() _html_span() _html_bars() _html_table() _html_row()
-      _report_figures() _report_delay() _report_times() _report_scores() _report_rules() _report_entities() _report_changes()
+      _report_page() _report_figures() _report_delay() _report_times() _report_scores() _report_rules() _report_entities() _report_changes()
       _report_change() _report_periods() _report_sample() _period_figures() _has_label() _html_amount() _html_money()
       _report_payments() _report_analysts()
       rule_firings daily_alerts() daily_frauds() analyst_activity() _daily_alerts() _daily_frauds() _list_frauds()

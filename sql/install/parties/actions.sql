@@ -69,7 +69,7 @@ CREATE VIEW risk_alert.party_actions AS
                 WHEN a.until <= pg_catalog.statement_timestamp() THEN 'expired'
                 WHEN a.action NOT IN ('note', 'pass') AND EXISTS (
                     SELECT FROM risk_alert.party_action b
-                     WHERE (b.key, b.subject, b.parts) = (a.key, a.subject, a.parts) AND b.stream IS NOT DISTINCT FROM a.stream
+                     WHERE b.key = a.key AND b.subject = a.subject AND b.parts = a.parts AND b.stream IS NOT DISTINCT FROM a.stream
                        AND b.action NOT IN ('note', 'pass') AND b.began_at > a.began_at
                        AND (b.until <= pg_catalog.statement_timestamp()) IS NOT TRUE) THEN 'replaced'
                 WHEN a.began_at IS NULL THEN 'pending' ELSE 'active' END AS state,

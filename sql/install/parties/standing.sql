@@ -37,7 +37,8 @@ COMMENT ON FUNCTION risk_alert_internal._act_on_party(text, text, text, timestam
 
 CREATE FUNCTION risk_alert.block_party(kind text, value anycompatible, until timestamptz DEFAULT NULL, note text DEFAULT NULL) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-AS $$ SELECT risk_alert_internal._act_on_party('block', kind, value::pg_catalog.text, until, note) $$;
+    SET search_path = pg_catalog, pg_temp
+AS $$ SELECT risk_alert_internal._act_on_party('block', kind, value::text, until, note) $$;
 COMMENT ON FUNCTION risk_alert.block_party(text, anycompatible, timestamptz, text) IS
     'denies the payments of a party in all streams, until a time or for good. `note` is required. Returns active, or '
     'pending if it needs approval. See doc/parties.md';
@@ -45,7 +46,8 @@ REVOKE ALL ON FUNCTION risk_alert.block_party(text, anycompatible, timestamptz, 
 
 CREATE FUNCTION risk_alert.trust_party(kind text, value anycompatible, until timestamptz DEFAULT NULL, note text DEFAULT NULL) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-AS $$ SELECT risk_alert_internal._act_on_party('trust', kind, value::pg_catalog.text, until, note) $$;
+    SET search_path = pg_catalog, pg_temp
+AS $$ SELECT risk_alert_internal._act_on_party('trust', kind, value::text, until, note) $$;
 COMMENT ON FUNCTION risk_alert.trust_party(text, anycompatible, timestamptz, text) IS
     'spares the payments of a party the reviews of ordinary rules. Denials, limits and sanctions hits still apply. The '
     'arguments and the result are as in block_party()';
@@ -53,14 +55,16 @@ REVOKE ALL ON FUNCTION risk_alert.trust_party(text, anycompatible, timestamptz, 
 
 CREATE FUNCTION risk_alert.unblock_party(kind text, value anycompatible, note text DEFAULT NULL) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-AS $$ SELECT risk_alert_internal._act_on_party('unblock', kind, value::pg_catalog.text, NULL, note) $$;
+    SET search_path = pg_catalog, pg_temp
+AS $$ SELECT risk_alert_internal._act_on_party('unblock', kind, value::text, NULL, note) $$;
 COMMENT ON FUNCTION risk_alert.unblock_party(text, anycompatible, text) IS
     'ends the block of a party, or the trust in it. The arguments and the result are as in block_party()';
 REVOKE ALL ON FUNCTION risk_alert.unblock_party(text, anycompatible, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.add_party_note(kind text, value anycompatible, note text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-AS $$ SELECT risk_alert_internal._act_on_party('note', kind, value::pg_catalog.text, NULL, note) $$;
+    SET search_path = pg_catalog, pg_temp
+AS $$ SELECT risk_alert_internal._act_on_party('note', kind, value::text, NULL, note) $$;
 COMMENT ON FUNCTION risk_alert.add_party_note(text, anycompatible, text) IS 'adds a note about a party to view party_actions';
 REVOKE ALL ON FUNCTION risk_alert.add_party_note(text, anycompatible, text) FROM PUBLIC;
 

@@ -252,7 +252,7 @@ BEGIN
                 SELECT f.event_time::date AS day, COALESCE(f.currency, %1$L) AS unit, f.fate, f.is_fraud, f.timed_out,
                        CASE WHEN f.fate IN ('refused', 'denied', 'expired') AND NOT (f.is_fraud OR f.is_blocked)
                             THEN COALESCE(%2$L || f.customer, %1$L || ' ' || COALESCE(f.event_key, f.refused_id::text)) END AS honest,
-                       count(*) AS payments, sum(f.amount) AS amount
+                       count(*) AS payments, sum(f.amount) FILTER (WHERE abs(f.amount) < 'Infinity') AS amount
                   FROM (%3$s) f GROUP BY 1, 2, 3, 4, 5, 6$q$,
                 s.stream, COALESCE(s.parties ->> quote_ident(s.entity[1]), s.entity[1], s.stream) || '=',
                 risk_alert_internal._fate_query(s.stream, from_time, to_time, NULL)), caller_path);

@@ -266,7 +266,7 @@ DECLARE
     found jsonb := '{}';
     has_label bool := risk_alert_internal._has_label(stream, label);
     has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _report_rules.stream
-                                  AND num_nonnulls(s.amount, s.amount_sql) > 0);
+                                  AND num_nonnulls(s.amount, s.amount_sql) > 0 AND s.currency IS NULL);
 BEGIN
     IF has_amount THEN
         header := header || '{Amount confirmed}'::text[];
@@ -382,35 +382,14 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._report_changes(text, timestamptz, timestamptz) IS
     'internal: the latest changes of the rule set, for report()';
 
-CREATE FUNCTION risk_alert.report(stream text, from_time timestamptz DEFAULT now() - interval '7 days',
-                                  to_time timestamptz DEFAULT now(), label text DEFAULT NULL,
-                                  label_delay interval DEFAULT NULL) RETURNS text
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+CREATE FUNCTION risk_alert_internal._report_page(title text, period text, body text) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    period text;
 BEGIN
-    IF NOT EXISTS (SELECT FROM risk_alert.alerts a WHERE a.stream = report.stream) THEN
-        PERFORM risk_alert_internal._rule_quality(stream, 'infinity', NULL);    -- fails if there is no such stream
-    END IF;
-    IF from_time IS NULL OR to_time IS NULL OR NOT isfinite(from_time) OR NOT isfinite(to_time) OR from_time >= to_time THEN
-        RAISE invalid_parameter_value USING
-            MESSAGE = 'a report needs a period that begins before it ends',
-            DETAIL = format('from_time is %s, to_time is %s.', COALESCE(from_time::text, 'null'), COALESCE(to_time::text, 'null')),
-            HINT = format('SELECT risk_alert.report(%L, from_time => now() - interval ''7 days'', to_time => now())', stream);
-    END IF;
-    period := format('%s to %s', to_char(from_time, 'FMDD Month YYYY HH24:MI'), to_char(to_time, 'FMDD Month YYYY HH24:MI'));
-    period := format('%s (%s)', regexp_replace(period, ' +', ' ', 'g'), risk_alert_internal._html(current_setting('TimeZone')));
-    PERFORM risk_alert_internal._warn_one_node('report', stream,
-        ARRAY[to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}', label]
-        || CASE WHEN label_delay IS NOT NULL THEN ARRAY[label_delay::text] END);
-    IF risk_alert_internal._spans_nodes(stream) THEN
-        period := format('%s, node %s only', period, risk_alert_internal._html(risk_alert_internal._this_node()));
-    END IF;
     RETURN format(E'<!DOCTYPE html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n'
-                  '<meta name="viewport" content="width=device-width">\n<title>Alerts of %s</title>\n',
-                  risk_alert_internal._html(stream))
+                  '<meta name="viewport" content="width=device-width">\n<title>%s</title>\n',
+                  risk_alert_internal._html(title))
         || $css$<style>
 :root { color-scheme: light dark; --ink: #1b2330; --dim: #5d6879; --line: #d5dae2; --card: #f4f6f9;
   --critical: #a5123a; --high: #e0602a; --medium: #e9ac24; --low: #8fa5c0; --score: #3c70b4 }
@@ -449,8 +428,44 @@ td.r, .d { white-space: nowrap }
 </head>
 <body>
 $css$
-        || format(E'<h1>Alerts of %s</h1>\n<p>%s</p>\n', risk_alert_internal._html(stream), period)
-        || risk_alert_internal._report_figures(stream, from_time, to_time)
+        || format(E'<h1>%s</h1>\n<p>%s</p>\n%s</body>\n</html>\n', risk_alert_internal._html(title), period, body);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._report_page(text, text, text) IS 'internal: the frame of report(); the period and the body are HTML';
+
+CREATE FUNCTION risk_alert.report(stream text, from_time timestamptz DEFAULT now() - interval '7 days',
+                                  to_time timestamptz DEFAULT now(), label text DEFAULT NULL,
+                                  label_delay interval DEFAULT NULL) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    period text;
+BEGIN
+    IF stream IS NOT NULL AND NOT EXISTS (SELECT FROM risk_alert.alerts a WHERE a.stream = report.stream) THEN
+        PERFORM risk_alert_internal._rule_quality(stream, 'infinity', NULL);    -- fails if there is no such stream
+    END IF;
+    IF from_time IS NULL OR to_time IS NULL OR NOT isfinite(from_time) OR NOT isfinite(to_time) OR from_time >= to_time THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = 'a report needs a period that begins before it ends',
+            DETAIL = format('from_time is %s, to_time is %s.', COALESCE(from_time::text, 'null'), COALESCE(to_time::text, 'null')),
+            HINT = format('SELECT risk_alert.report(%L, from_time => now() - interval ''7 days'', to_time => now())', stream);
+    END IF;
+    period := format('%s to %s', to_char(from_time, 'FMDD Month YYYY HH24:MI'), to_char(to_time, 'FMDD Month YYYY HH24:MI'));
+    period := format('%s (%s)', regexp_replace(period, ' +', ' ', 'g'), risk_alert_internal._html(current_setting('TimeZone')));
+    PERFORM risk_alert_internal._warn_one_node('report', s.name,
+        ARRAY[to_jsonb(from_time) #>> '{}', to_jsonb(to_time) #>> '{}', label]
+        || CASE WHEN label_delay IS NOT NULL THEN ARRAY[label_delay::text] END)
+       FROM (SELECT v.stream FROM risk_alert.streams v WHERE (v.stream = report.stream) IS NOT FALSE) s (name);
+    IF EXISTS (SELECT FROM risk_alert.streams v WHERE (v.stream = report.stream) IS NOT FALSE AND risk_alert_internal._spans_nodes(v.stream)) THEN
+        period := format('%s, node %s only', period, risk_alert_internal._html(risk_alert_internal._this_node()));
+    END IF;
+    IF stream IS NULL THEN
+        RETURN risk_alert_internal._report_page('Payments of all streams', period,
+            risk_alert_internal._report_payments(NULL, from_time, to_time) || risk_alert_internal._report_analysts(NULL, from_time, to_time));
+    END IF;
+    RETURN risk_alert_internal._report_page('Alerts of ' || stream, period,
+        risk_alert_internal._report_figures(stream, from_time, to_time)
         || risk_alert_internal._report_payments(stream, from_time, to_time)
         || risk_alert_internal._report_analysts(stream, from_time, to_time)
         || risk_alert_internal._report_periods(stream, from_time, to_time, label)
@@ -459,11 +474,11 @@ $css$
         || risk_alert_internal._report_rules(stream, from_time, to_time, label, label_delay)
         || risk_alert_internal._report_sample(stream, from_time, to_time)
         || risk_alert_internal._report_entities(stream, from_time, to_time)
-        || risk_alert_internal._report_changes(stream, from_time, to_time)
-        || E'</body>\n</html>\n';
+        || risk_alert_internal._report_changes(stream, from_time, to_time));
 END
 $$;
 COMMENT ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text, interval) IS
     'returns a self-contained HTML page about a stream''s payments and alerts in a period, with its figures(); with a '
-    'label, also about the frauds that had an alert, and the rules'' recall. `label` and `label_delay` are as in backtest()';
+    'label, also about the frauds that had an alert, and the rules'' recall. `label` and `label_delay` are as in backtest(). '
+    'With a null `stream`, it has the figures and verdicts of all streams together';
 REVOKE ALL ON FUNCTION risk_alert.report(text, timestamptz, timestamptz, text, interval) FROM PUBLIC;

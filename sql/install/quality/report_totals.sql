@@ -29,7 +29,7 @@ CREATE FUNCTION risk_alert_internal._period_figures(stream text, from_time times
 AS $$
 DECLARE
     has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _period_figures.stream
-                                  AND num_nonnulls(s.amount, s.amount_sql) > 0);
+                                  AND num_nonnulls(s.amount, s.amount_sql) > 0 AND s.currency IS NULL);
     figures text[];
 BEGIN
     SELECT ARRAY[risk_alert_internal._html_number(COALESCE(sum(d.alerts), 0)::bigint),
@@ -74,10 +74,10 @@ BEGIN
                     ('Decline rate', risk_alert_internal._html_share(f.decline_rate, 2)),
                     ('Fraud rate', risk_alert_internal._html_share(f.fraud_rate, 2)),
                     ('Payments', risk_alert_internal._html_number(f.payments)), ('Paid', risk_alert_internal._html_number(f.paid)),
-                    ('Refused by the rules', risk_alert_internal._html_number(f.refused)),
+                    ('Refused', risk_alert_internal._html_number(f.refused)),
                     ('Denied by a person', risk_alert_internal._html_number(f.denied)),
                     ('Denied at the deadline', risk_alert_internal._html_number(f.expired)),
-                    ('Missed deadlines', risk_alert_internal._html_number(f.missed_deadlines))) v (name, shown)
+                    ('Deadlines missed', risk_alert_internal._html_number(f.missed_deadlines))) v (name, shown)
                  WHERE v.shown IS NOT NULL))
               FROM risk_alert.figures(stream, from_time, to_time) f);
 EXCEPTION WHEN insufficient_privilege OR undefined_object OR undefined_table OR object_not_in_prerequisite_state THEN
@@ -94,7 +94,8 @@ AS $$
       FROM (SELECT r.decided_by, risk_alert_internal._html_row('lrr', risk_alert_internal._html(r.decided_by),
                        risk_alert_internal._html_number(count(*) FILTER (WHERE r.state = 'approved')),
                        risk_alert_internal._html_number(count(*) FILTER (WHERE r.state = 'denied')))
-              FROM risk_alert.reviews r WHERE r.stream = $1 AND r.decided_by IS NOT NULL AND r.decided_at >= from_time AND r.decided_at < to_time
+              FROM risk_alert.reviews r WHERE (r.stream = $1) IS NOT FALSE AND r.decided_by IS NOT NULL
+               AND r.decided_at >= from_time AND r.decided_at < to_time
              GROUP BY 1) v (name, line)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_analysts(text, timestamptz, timestamptz) IS 'internal: each analyst''s verdicts, for report()';

@@ -155,7 +155,7 @@ run(q{INSERT INTO logins SELECT n, 'max@example.com', 500, now() - n * interval 
 	SELECT drain('2 min')});
 like(as('ann', q{SELECT close_case(3, 'inconclusive'); SELECT count(*) FROM open_alerts}), qr/^1\D.*case 3 is full/m,
 	'a full case says so, and leaves further alerts in the queue');
-like(evidence(3), qr/Refused attempts .* not included.*The case is full/s, '  and its evidence says what it lacks');
+like(evidence(3), qr/It has the events of its alerts.*The case is full/s, '  and its evidence says what it lacks');
 
 pay('i', 'sue@example.com', 0);
 my $last = ann('SELECT open_case(ARRAY[max(alert_id)]) FROM alerts');

@@ -74,7 +74,7 @@ drain($origin);
 	my @failed;
 	foreach my $table (split /\n/, $origin->safe_psql('postgres', "SELECT oid::regclass FROM pg_class WHERE $ours"))
 	{
-		my $column = $origin->safe_psql('postgres', "SELECT quote_ident(attname) FROM pg_attribute WHERE attrelid = '$table'::regclass AND attnum = 1");
+		my $column = $origin->safe_psql('postgres', "SELECT quote_ident(attname) FROM pg_attribute WHERE attrelid = '$table'::regclass AND attnum > 0 AND attgenerated = '' ORDER BY attnum LIMIT 1");
 		my ($rc) = $origin->psql('postgres', "UPDATE $table SET $column = $column WHERE false; DELETE FROM $table WHERE false", on_error_stop => 1);
 		push @failed, $table if $rc != 0;
 	}

@@ -13,7 +13,8 @@ use Test::More;
 
 # A role may call a helper if something that the table gives it calls that with the caller's rights.
 # These are the others:
-my @backtest = qw(_aggregate_parts _feature_check _proposed_rule_set);	# check_feature() and backtests call them
+my @backtest = qw(_aggregate_parts _feature_check _proposed_rule_set
+  _judged_events _refused_payments _key_digest _shared_actions);	# the queries of backtests, figures() and checks call them
 my %helpers = (
 	# Recovery, the Paxos register, nodes that catch up (src/cluster/), src/scale/ and run_once() call them on
 	# other nodes, as a member of that role.
@@ -26,11 +27,13 @@ my %helpers = (
 	# Functions of the alert queue call these on other nodes, as the same user.
 	risk_alert_analyst => [ qw(_claim_alert _clear_hits _withdraw_copy _changed_rule_set
 		  _open_case _add_to_case _remove_from_case _alter_case _add_case_note _close_case _close_case_alerts
-		  _reopen_case _decide_review), @backtest ],
+		  _reopen_case _decide_review _change_subjects _hold_review _settle_review), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],
+	# cluster_health calls it on each node
+	risk_alert_monitor => ['_shared_actions'],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
 	public => [ qw(_check_setup _citus_kind _distribution_column _event_id _parties _expression_terms
-		  _proposal_conflict _queued _resolve_as_alert _resolve_as_global _sees_values _ticket) ]);
+		  _currency_of _proposal_conflict _queued _resolve_as_alert _resolve_as_global _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
   risk_alert_scorer risk_alert_transactor risk_alert_reader risk_alert_delivery);

@@ -102,11 +102,10 @@ is(as($node_a, 'rita', q{SELECT amount_caught FROM risk_alert.rule_quality('pay'
 
 my $page = as($node_a, 'rita', q{SELECT risk_alert.report('pay', '2026-03-16Z', '2026-03-20Z')});
 my @missed = split /\|/, as($node_a, 'rita', "SELECT
-	to_char(sum(amount) FILTER (WHERE at >= '2026-03-16Z'), 'FM999,999.00'),
-	to_char(sum(amount) FILTER (WHERE at < '2026-03-16Z' AND at >= '2026-03-12Z'), 'FM999,999.00')
+	count(*) FILTER (WHERE at >= '2026-03-16Z'), count(*) FILTER (WHERE at < '2026-03-16Z' AND at >= '2026-03-12Z')
 	FROM ($payments) p WHERE fraud AND amount <= 700");
-like($page, qr{Amount missed</td><td class="r">\Q$missed[0]\E</td><td class="r">\Q$missed[1]\E<},
-	'the report has the money missed in the period and in the one before');
+like($page, qr{Frauds missed</td><td class="r">\Q$missed[0]\E</td><td class="r">\Q$missed[1]\E<},
+	'the report has the frauds missed in the period and in the one before');
 
 as($node_a, 'postgres', q{
 CREATE TABLE odd (id int PRIMARY KEY, card int, amount numeric, fraud bool, at timestamptz DEFAULT now());

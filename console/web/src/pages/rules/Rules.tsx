@@ -157,12 +157,13 @@ function RuleList({ stream }: { stream: Stream }) {
                 { title: 'Fired', minor: true, kind: 'number', cell: (rule) => count(qualityOf(rule)?.fired) },
                 { title: 'Alerts', minor: true, kind: 'number', cell: (rule) => count(qualityOf(rule)?.alerts) },
                 { title: 'Precision', kind: 'number', cell: (rule) => percent(qualityOf(rule)?.precision) },
-                stream.amount !== null && {
-                  title: 'Amount confirmed',
-                  minor: true,
-                  kind: 'number',
-                  cell: (rule) => money(qualityOf(rule)?.amount_caught),
-                },
+                stream.amount !== null &&
+                  stream.currency === null && {
+                    title: 'Amount confirmed',
+                    minor: true,
+                    kind: 'number',
+                    cell: (rule) => money(qualityOf(rule)?.amount_caught),
+                  },
                 {
                   title: 'Action',
                   kind: 'action',

@@ -108,7 +108,12 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
       format: count,
     },
     { name: 'Frauds flagged', of: (row) => row.frauds, format: count, better: 'more' },
-    { name: 'Amount of these frauds', of: (row) => row.fraud_amount, format: money, better: 'more' },
+    {
+      name: 'Amount of these frauds',
+      of: (row) => (stream.currency ? null : row.fraud_amount),
+      format: money,
+      better: 'more',
+    },
     {
       name: 'Precision',
       of: (row) => ratio(row.frauds, Number(row.frauds) + Number(row.legitimate)),
@@ -143,8 +148,8 @@ export function Figures({ rows, stream, period }: { rows: Comparison[]; stream: 
         {plural(all.events, 'event')}
         {period.days > 0 && ` in ${plural(period.days, 'day')}`}
         {all.frauds !== null && `, with ${plural(all.frauds, 'fraud')}`}
-        {all.fraud_amount !== null && ` worth ${money(all.fraud_amount)}`}. Events are counted before they are folded
-        into alerts.
+        {all.fraud_amount !== null && !stream.currency && ` worth ${money(all.fraud_amount)}`}. Events are counted
+        before they are folded into alerts.
         {unlabelled(all) > 0 && ` Precision and recall leave out ${plural(unlabelled(all), 'event')} without a label.`}
         {stream.label_delay && ` Frauds are known after ${intervalText(stream.label_delay)}.`}
       </p>
