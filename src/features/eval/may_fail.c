@@ -258,6 +258,10 @@ is_safe_divisor(Node *node)
 static bool
 depends_on_settings(Oid function, void *context)
 {
+	/* those about parties fix the settings themselves, for the types that need it */
+	static const char *const independent[] = {
+		"ra_distance_km", "ra_speed_kmh", "ra_is_blocked", "ra_is_trusted", "ra_overridden_maximum"
+	};
 	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	Form_pg_proc proc = (Form_pg_proc) GETSTRUCT(tuple);
 	bool		depends = function >= FirstNormalObjectId ||
@@ -272,7 +276,9 @@ depends_on_settings(Oid function, void *context)
 																 Anum_pg_proc_prosrc,
 																 &isnull));
 
-		depends = strcmp(symbol, "ra_distance_km") != 0 && strcmp(symbol, "ra_speed_kmh") != 0;
+		depends = true;
+		for (size_t i = 0; i < lengthof(independent); i++)
+			depends &= strcmp(symbol, independent[i]) != 0;
 	}
 	ReleaseSysCache(tuple);
 	return depends;

@@ -55,6 +55,10 @@ my %values = (
 	'regtype' => [ q{'integer'}, 0, '4294967295' ],
 	'risk_alert_internal._event_search' => [ map { "jsonb_populate_record(NULL::risk_alert_internal._event_search, '$_')" }
 		'{"stream": "payments", "max_rows": 1}', '{}', '{"stream": "payments", "max_scan": 2147483647}' ],
+	'regtype[]' => [ q{'{integer}'}, q{'{}'}, q{array_fill('integer'::regtype, ARRAY[100000])} ],
+	'risk_alert_internal._event_row' => [ map { "jsonb_populate_record(NULL::risk_alert_internal._event_row, '$_')" }
+		'{"event_key": "1", "decision": "deny", "event": {}}', '{}', '{"decision": "deny", "event": [1]}' ],
+	'risk_alert_internal._event_row[]' => [ q{'{}'}, q{'{}'}, q{'{NULL}'} ],
 	'risk_alert_internal._finding[]' => [ q{'{"(index,warning,payments,x,x,CREATE INDEX ON x)"}'}, q{'{}'},
 		q{array_fill('(key,ok,payments,x,x,x)'::risk_alert_internal._finding, ARRAY[10000])} ],
 	'risk_alert_internal._item_alert[]' => [ q{'{}'}, q{'{}'}, q{'{NULL}'} ],
