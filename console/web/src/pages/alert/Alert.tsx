@@ -69,7 +69,7 @@ function Heading({ alert, subjects, links, payment }: HeadingProps) {
               <span>
                 {!alert.assignee ? 'unassigned' : `assigned to ${alert.assignee === user ? 'you' : alert.assignee}`}
               </span>
-              {alert.due_at && <Due at={alert.due_at} />}
+              {alert.due_at && !payment && <Due at={alert.due_at} />}
             </>
           )}
           {links && <Link to={links}>Linked entities</Link>}
