@@ -34,6 +34,7 @@
 #include "cluster/net/known_names.h"
 #include "cluster/node/catchup.h"
 #include "cluster/node/nodestat.h"
+#include "cluster/node/stale_rules.h"
 #include "cluster/recovery/recovery.h"
 #include "cluster/twophase/globalstate.h"
 #include "features/cache/cache.h"
@@ -80,6 +81,7 @@ int			ra_batch_size = 10000;
 bool		ra_debug_backtest_by_row = false;
 int			ra_debug_fold_events = 0;
 int			ra_catch_up_timeout = 300;
+int			ra_stale_rules_grace = 60;
 char	   *ra_cluster_name = "risk_alert";
 int			ra_commit_order_retention = 90 * 24 * 60;
 static int	commit_order_size = 1024;	/* read by _prune_commit_order() */
@@ -149,9 +151,14 @@ static const RaWorkerDuties screen_duties = {
 	.next = &shadow_duties
 };
 
+static const RaWorkerDuties census_duties = {
+	.tick = ra_owner_census_tick,
+	.next = &screen_duties
+};
+
 static const RaWorkerDuties citus_duties = {
 	.tick = ra_citus_tick,
-	.next = &screen_duties
+	.next = &census_duties
 };
 
 static const RaWorkerDuties cluster_duties = {
@@ -184,6 +191,7 @@ _PG_init(void)
 	ra_send_changes_hook = ra_exchange_release;
 	ra_reserve_prepared_hook = ra_reserve_prepared;
 	ra_owner_hooks = &ra_consult_hooks;
+	ra_stale_period_hook = ra_stale_period;
 	if (!process_shared_preload_libraries_in_progress)
 		return;
 
@@ -658,6 +666,16 @@ define_settings(void)
 							&ra_session_timeout,
 							10000, 100, 3600000,
 							PGC_SIGHUP, GUC_UNIT_MS,
+							NULL, NULL, NULL);
+
+	DefineCustomIntVariable("risk_alert.stale_rules_grace",
+							"Sets how long screens go on deciding while this node may lack "
+							"published rules or lists.",
+							"After this time, each screen's option on_failure applies to all rows. "
+							"-1 never applies it.",
+							&ra_stale_rules_grace,
+							60, -1, INT_MAX / 1000,
+							PGC_SIGHUP, GUC_UNIT_S,
 							NULL, NULL, NULL);
 
 	DefineCustomIntVariable("risk_alert.startup_wait",

@@ -20,6 +20,7 @@ extern bool ra_backtest_by_time;
 extern int	ra_backtest_memory;	/* kB for each process of a backtest */
 extern bool ra_backtest_present_lists;
 extern int	ra_catch_up_timeout;	/* s, 0: no limit */
+extern int	ra_stale_rules_grace;	/* s, -1: no limit */
 extern int	ra_commit_order_retention;	/* minutes; 0: no records, -1: forever */
 extern int	ra_commit_register;	/* RaRegisterKind */
 extern int	ra_commit_timeout;	/* ms */

@@ -19,6 +19,7 @@
  *   does not.
  * - The publication check, the customer check, review deadlines and the index builder
  *   (worker/jobs/) do what a worker must not wait for.
+ * - The owner census (scale/owner_census.c) loads this node's share of the shared entities.
  */
 #ifndef RA_PROCESS_H
 #define RA_PROCESS_H

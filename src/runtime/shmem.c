@@ -39,10 +39,12 @@
 #include "base/extension.h"
 #include "base/readers.h"
 #include "runtime/shmem.h"
+#include "runtime/stale.h"
 
 #define STATUS_COLUMNS 11
 
 RaShared   *ra_shared = NULL;
+RaStalePeriod (*ra_stale_period_hook) (void) = NULL;
 int			ra_my_share = 0;
 
 PG_FUNCTION_INFO_V1(ra_require_preload_fn);
@@ -98,6 +100,9 @@ init_area(void *memory, LWLockPadded *locks)
 		pg_atomic_init_u64(&db->caught_up, 0);
 		pg_atomic_init_u64(&db->members_asked, 0);
 		pg_atomic_init_u64(&db->catching_up, 0);
+		pg_atomic_init_u64(&db->complete_in, 0);
+		pg_atomic_init_u64(&db->stale_since, 0);
+		pg_atomic_init_u64(&db->stale_until, 0);
 		pg_atomic_init_u32(&db->rebuilding, 0);
 		pg_atomic_init_u32(&db->prepared_noted, 0);
 		pg_atomic_init_u32(&db->misfit, 0);
@@ -195,6 +200,9 @@ ra_slot_make(Oid dboid)
 	pg_atomic_write_u64(&db->caught_up, 0);
 	pg_atomic_write_u64(&db->members_asked, 0);
 	pg_atomic_write_u64(&db->catching_up, 0);
+	pg_atomic_write_u64(&db->complete_in, 0);
+	pg_atomic_write_u64(&db->stale_since, 0);
+	pg_atomic_write_u64(&db->stale_until, 0);
 	pg_atomic_write_u32(&db->prepared_noted, 0);
 	pg_atomic_write_u64(&db->batches, 0);
 	pg_atomic_write_u64(&db->events, 0);

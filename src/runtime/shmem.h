@@ -102,6 +102,9 @@ typedef struct RaDatabase
 	pg_atomic_uint64 caught_up; /* the session in which publications were caught up with, see catchup.c */
 	pg_atomic_uint64 members_asked; /* a hash of who was a member when they were asked last */
 	pg_atomic_uint64 catching_up;	/* TimestampTz since which events wait for that, 0: they don't */
+	pg_atomic_uint64 complete_in;	/* the session in which no publication is lacking, or 0 */
+	pg_atomic_uint64 stale_since;	/* these two are an RaStalePeriod */
+	pg_atomic_uint64 stale_until;
 	pg_atomic_uint32 rebuilding;	/* 1: the worker reads windows from a table */
 	pg_atomic_uint32 syncs;		/* how often owners have discarded their windows for this node */
 	pg_atomic_uint32 prepared_noted;	/* RaPreparedNoted */

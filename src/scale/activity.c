@@ -10,7 +10,9 @@
  * slots, and the lower of them is its bound.  A collision only causes an unnecessary query.
  *
  * For the rows that the owner has not been sent, each origin reports a bound when it gets in sync.
- * So the shortcut begins to work one window length after that.
+ * So the shortcut begins to work one window length after that.  While a node is down, it is the
+ * only way to decide about a new entity.  For that case, a census (owner_census.c) notes the stored
+ * rows too.
  */
 #include "postgres.h"
 
@@ -40,6 +42,12 @@ struct RaActivity
 	bool		allocated;		/* that has been tried, and has succeeded unless nslots is 0 */
 	uint32		nslots;
 	dsa_pointer slots;
+
+	uint64		syncs;			/* counts the resets and the origins that have got in sync */
+	int64		counted;		/* the slots cover all rows after this time */
+	TimestampTz census_due;		/* 0 if nobody wants one, DT_NOEND once it is over */
+	RaInstance	loaded;			/* has windows from the latest census, unless its serial is 0 */
+	uint64		features;		/* see ra_activity_reset() */
 };
 
 /* The argument and result of read_bound() */
@@ -70,13 +78,20 @@ ra_activity(int32 stream_id, bool apart)
 }
 
 void
-ra_activity_reset(RaActivity *activity)
+ra_activity_reset(RaActivity *activity, uint64 features)
 {
 	RaActivity	before = *activity;
 
-	*activity = (RaActivity) {PG_INT64_MAX, PG_INT64_MIN};
+	*activity = (RaActivity) {PG_INT64_MAX, PG_INT64_MIN, .syncs = before.syncs + 1, .counted = PG_INT64_MAX,
+	.features = features};
 	if (before.nslots > 0)
 		dsa_free(ra_area(), before.slots);
+}
+
+uint64
+ra_activity_features(const RaActivity *activity)
+{
+	return activity->features;
 }
 
 int64
@@ -113,6 +128,9 @@ void
 ra_activity_set_reported(RaActivity *activity, int64 time)
 {
 	activity->reported = time;
+	activity->syncs++;
+	activity->counted = PG_INT64_MAX;
+	activity->census_due = 0;
 }
 
 /* Allocate the array, but never try again after a failure */
@@ -145,11 +163,63 @@ ra_activity_note(RaActivity *activity, RaWindowId window, int64 time)
 }
 
 int64
-ra_activity_latest(const RaActivity *activity, RaWindowId window)
+ra_activity_latest(const RaActivity *activity, RaWindowId window, bool by_census)
 {
+	int64		unnoted = Max(activity->reported, activity->unlisted);
 	uint32		seconds = activity->nslots == 0 ? 0 :
 		Min(*slot_of(activity, window, 0), *slot_of(activity, window, 1));
 
+	if (by_census)
+		unnoted = Min(unnoted, activity->counted);
 	return seconds == PG_UINT32_MAX ? PG_INT64_MAX :
-		Max(Max(activity->reported, activity->unlisted), FIRST_TIME + seconds * USECS_PER_SEC);
+		Max(unnoted, FIRST_TIME + seconds * USECS_PER_SEC);
+}
+
+void
+ra_activity_want_census(RaActivity *activity)
+{
+	if (activity->census_due == 0 && ra_warm_cache)
+		activity->census_due = GetCurrentTimestamp();
+}
+
+bool
+ra_activity_census_is_due(const RaActivity *activity)
+{
+	TimestampTz due = *(const volatile TimestampTz *) &activity->census_due;
+	RaInstance	loaded = activity->loaded;
+
+	/* a worker that starts, for example, discards all windows */
+	if (due == DT_NOEND)
+		return loaded.serial != 0 && !ra_cache_instance_live(loaded);
+	return due != 0 && due <= GetCurrentTimestamp();
+}
+
+void
+ra_activity_put_off_census(RaActivity *activity, int ms)
+{
+	activity->loaded.serial = 0;
+	activity->census_due = ms < 0 ? DT_NOEND : TimestampTzPlusMilliseconds(GetCurrentTimestamp(), ms);
+}
+
+bool
+ra_activity_begin_census(RaActivity *activity, RaCensusMark *mark)
+{
+	if (!activity->allocated)
+		allocate_slots(activity);
+	*mark = (RaCensusMark) {activity->syncs, activity->reported};
+	return activity->nslots > 0;
+}
+
+bool
+ra_activity_census_holds(const RaActivity *activity, RaCensusMark mark)
+{
+	return activity->syncs == mark.syncs;
+}
+
+void
+ra_activity_end_census(RaActivity *activity, int64 after, RaInstance loaded)
+{
+	activity->loaded = loaded;
+	activity->counted = after;
+	activity->census_due = DT_NOEND;
 }

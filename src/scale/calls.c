@@ -108,6 +108,12 @@ ra_node_outage(const char *node, char **reason)
 }
 
 bool
+ra_node_disowns(const char *node)
+{
+	return *(volatile bool *) &ra_node_state(node)->disowns;
+}
+
+bool
 ra_just_recovered(void)
 {
 	RaInbox    *inbox = ra_inbox();

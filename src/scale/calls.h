@@ -87,6 +87,9 @@ ra_node_is_down(const char *node)
 	return ra_node_outage(node, NULL) != 0;
 }
 
+/* Is the node known to have no foreign server for this one, as after remove_node()? */
+extern bool ra_node_disowns(const char *node);
+
 /*
  * Has this node just been hanging, or just seen another one come back?  Then others may have taken
  * it for down, and may not have told it yet that it has missed changes.

@@ -61,6 +61,7 @@ typedef struct Consultation
 static const RaKnownFeatures *consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new,
 									  const RaCacheTrust *trust);
 static List *reserve(Consultation *consultation, const RaWindowAccess *look);
+static void note_separation(RaFeatureSet *fs);
 static List *reserving_requests(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
 								const RaReservation *reservation);
 static RaRequest *make_question(Consultation *consultation, const RaWindowAccess *look,
@@ -126,9 +127,42 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 		if (consultation->lookups[l].request != NULL)
 			take_answer(consultation, l);
 	}
+	if (questions != NIL && ra_shard_count(fs) == 0)
+		note_separation(fs);
 	new->answer->shared.reserved = consultation->inquiry.reservation != 0 &&
 		ra_missing_nodes(fs) == NULL;
 	return &consultation->known;
+}
+
+/*
+ * Note the other nodes as missing if they have removed this one, or may have done so because it is
+ * cut off from at least half of all nodes.  They then own its entities, so its own windows prove
+ * nothing.  Of two nodes, each goes on with its share.
+ */
+static void
+note_separation(RaFeatureSet *fs)
+{
+	List	   *peers = ra_routing(fs, false)->peers;
+	List	   *missing = fs->placement->removed ? list_copy(fs->placement->members) : NIL;
+	bool		removed = fs->placement->removed;
+	ListCell   *lc;
+
+	foreach(lc, peers)
+	{
+		const RaPeer *peer = lfirst(lc);
+		bool		disowns = !peer->self && ra_node_disowns(peer->name);
+
+		removed |= disowns;
+		if (disowns || ra_node_is_down(peer->name))
+			missing = lappend(missing, peer->name);
+	}
+	if (!removed && (list_length(peers) <= 2 || 2 * list_length(missing) < list_length(peers)))
+		return;
+	foreach(lc, missing)
+	{
+		if (strcmp(lfirst(lc), ra_node_name) != 0)
+			ra_note_missing_node(fs, lfirst(lc));
+	}
 }
 
 /* Register the row's reservation, and return the requests that make it at the owners */

@@ -129,8 +129,8 @@ make_calls(Gathering *gathering, int lock_timeout)
 	{
 		const RaPeer *peer = lfirst(lc);
 
-		if (!peer->self && (query->shard == RA_ANY_SHARD ||
-							fs->placement->citus->shards[query->shard].group == peer->group))
+		if ((!peer->self || query->own_too) &&
+			(query->shard == RA_ANY_SHARD || fs->placement->citus->shards[query->shard].group == peer->group))
 			gathering->calls = lappend(gathering->calls,
 									   ra_call(peer->name, channel, gathering->sql,
 											   lcons(ra_query_sql(fs, query, peer->group),

@@ -115,6 +115,23 @@ ra_ledger_in_sync(const RaLedger *ledger, int origin, uint64 ticket)
 		(ticket == 0 || origin_of(ledger, origin)->ticket == ticket);
 }
 
+bool
+ra_ledger_all_in_sync(const RaLedger *ledger)
+{
+	for (int origin = 0; origin < ledger->origins.n; origin++)
+	{
+		if (!origin_of(ledger, origin)->in_sync)
+			return false;
+	}
+	return true;
+}
+
+bool
+ra_ledger_has_state(const RaLedger *ledger, uint64 state)
+{
+	return ledger->state == state;
+}
+
 uint64
 ra_ledger_offer(RaLedger *ledger, int origin)
 {

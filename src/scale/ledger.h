@@ -30,6 +30,10 @@ extern bool ra_ledger_adopt(RaLedger *ledger, uint64 state, int norigins);
 /* Is the origin in sync?  Unless "ticket" is 0, it must be so under that ticket. */
 extern bool ra_ledger_in_sync(const RaLedger *ledger, int origin, uint64 ticket);
 
+/* Are all origins in sync?  And is the ledger of this ra_shared_state()? */
+extern bool ra_ledger_all_in_sync(const RaLedger *ledger);
+extern bool ra_ledger_has_state(const RaLedger *ledger, uint64 state);
+
 /* Declare an origin out of sync, and return the ticket with which it can get in sync again */
 extern uint64 ra_ledger_offer(RaLedger *ledger, int origin);
 

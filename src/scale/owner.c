@@ -49,7 +49,7 @@ typedef struct Loading
 } Loading;
 
 static void set_lock(const RaOwned *owned, bool locked);
-static RaInstance writable_instance(RaOwned *owned, int entity);
+static RaInstance writable_instance(RaOwned *owned, int entity, bool partial);
 static RaEvent measure_request(RaOwned *owned, const RaRequest *request);
 static bool is_worth_changing(const RaRequestGroup *group, RaInstance instance);
 static bool change_event(const RaEntity *entity, const RaRequestGroup *group, RaInstance instance,
@@ -110,6 +110,18 @@ set_lock(const RaOwned *owned, bool locked)
 }
 
 void
+ra_owned_begin(RaOwned *owned)
+{
+	const RaFeatureSet *fs = owned->fs;
+
+	owned->ledger = ra_ledger(fs->stream_id, owned->routing->apart);
+	owned->activity = ra_activity(fs->stream_id, owned->routing->apart);
+	owned->whole = palloc0(fs->nentities * sizeof(RaInstance));
+	owned->partial = palloc0(fs->nentities * sizeof(RaInstance));
+	ra_owned_lock(owned);
+}
+
+void
 ra_owned_lock(RaOwned *owned)
 {
 	const RaFeatureSet *fs = owned->fs;
@@ -167,12 +179,11 @@ ra_owned_discard(const RaOwned *owned)
 	ra_cache_end_stamped(owned->fs->stream_id, APART_BIT, stamp_of(owned));
 }
 
-/* Return the instance for windows of an entity that are read now, beginning it if necessary */
+/* Return the instance for whole or partial windows of an entity, beginning it if necessary */
 static RaInstance
-writable_instance(RaOwned *owned, int entity)
+writable_instance(RaOwned *owned, int entity, bool partial)
 {
 	const RaEntity *it = &owned->fs->entities[entity];
-	bool		partial = owned->outage != 0;
 	RaInstance *instance = partial ? &owned->partial[entity] : &owned->whole[entity];
 
 	if (instance->serial == 0)
@@ -225,6 +236,12 @@ ra_owned_reserve(RaOwned *owned, List *groups, bool inherited)
 }
 
 void
+ra_owned_note(RaOwned *owned, const RaRequestGroup *group)
+{
+	ra_activity_note(owned->activity, id_of(owned, group), group->last);
+}
+
+void
 ra_owned_change(RaOwned *owned, List *groups)
 {
 	ListCell   *lc;
@@ -239,7 +256,7 @@ ra_owned_change(RaOwned *owned, List *groups)
 		is_worth_changing(group, instances[1])};
 		bool		logged = ra_ledger_touch(owned->ledger, id_of(owned, group));
 
-		ra_activity_note(owned->activity, id_of(owned, group), group->last);
+		ra_owned_note(owned, group);
 		for (int r = 0; r < list_length(group->requests) && (cached[0] || cached[1] || logged); r++)
 		{
 			const RaRequest *request = list_nth(group->requests, r);
@@ -361,21 +378,29 @@ ra_owned_window(RaOwned *owned, const RaRequestGroup *group)
 		window.status = RA_REQUEST_UNABLE;
 	else if (found == ABSENT)
 		window.status = ra_ledger_need(owned->ledger, window.id);
-	if (window.status == RA_REQUEST_LOAD && owned->outage == 0 && cache_if_empty(owned, group))
+	if (window.status == RA_REQUEST_LOAD && cache_if_empty(owned, group))
+	{
+		window.source.instances = owned->whole;
 		window.status = RA_REQUEST_DONE;
+	}
 	return window;
 }
 
-/* Cache an empty window for a group, if its entity is known to have no rows in that time */
+/*
+ * Cache an empty window for a group, if its entity is known to have no rows in that time.  That
+ * holds during an outage too, but a substitute knows nothing of the entity's past.
+ */
 static bool
 cache_if_empty(RaOwned *owned, const RaRequestGroup *group)
 {
 	int			e = entity_of(owned, group);
 	const RaEntity *entity = &owned->fs->entities[e];
-	int64		latest = ra_activity_latest(owned->activity, id_of(owned, group));
+	int64		latest = ra_activity_latest(owned->activity, id_of(owned, group), owned->outage != 0);
 
 	return latest <= ra_needed_from(entity, group->first) &&
-		ra_cache_put(writable_instance(owned, e), group->hash,
+		!((RaRequest *) linitial(group->requests))->substitute &&
+		(owned->outage == 0 || ra_ledger_all_in_sync(owned->ledger)) &&
+		ra_cache_put(writable_instance(owned, e, false), group->hash,
 					 ra_window_empty(&entity->spec,
 									 Max(latest, ra_kept_from(entity, group->first))), false);
 }
@@ -478,7 +503,7 @@ cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *res
 	if (status == RA_REQUEST_DONE && result->unread)
 		ra_ledger_note_large(owned->ledger, id_of(owned, group));
 	else if (status == RA_REQUEST_DONE &&
-			 !ra_cache_put(writable_instance(owned, e), group->hash,
+			 !ra_cache_put(writable_instance(owned, e, owned->outage != 0), group->hash,
 						   too_large ? ra_window_empty(&fs->entities[e].spec, group->last) :
 						   *window,
 						   result->wide || too_large))
@@ -526,5 +551,5 @@ make_partial(RaOwned *owned, const RaRequestGroup *group)
 
 	ra_cache_drop(owned->whole[e], group->hash);
 	if (copy != NULL)
-		(void) ra_cache_replace(writable_instance(owned, e), group->hash, copy, false);
+		(void) ra_cache_replace(writable_instance(owned, e, true), group->hash, copy, false);
 }

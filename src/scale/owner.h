@@ -43,6 +43,9 @@ typedef struct RaOwnedWindow
 	RaRequestStatus status;		/* RA_REQUEST_DONE, until the window turns out to lack something */
 } RaOwnedWindow;
 
+/* Fill in the rest of a state that has "fs" and "routing", and take the lock */
+extern void ra_owned_begin(RaOwned *owned);
+
 extern void ra_owned_lock(RaOwned *owned);
 extern void ra_owned_unlock(RaOwned *owned);
 
@@ -51,6 +54,9 @@ extern void ra_owned_end(RaOwned *owned);
 
 /* Discard the windows of the routing's group */
 extern void ra_owned_discard(const RaOwned *owned);
+
+/* Record that a group's entity has rows, without changing its window */
+extern void ra_owned_note(RaOwned *owned, const RaRequestGroup *group);
 
 /* Apply lists of RaRequestGroups: changes, to the windows that are cached; and reservations */
 extern void ra_owned_change(RaOwned *owned, List *groups);

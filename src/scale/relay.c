@@ -12,6 +12,9 @@
  * that owes an answer stays open for risk_alert.node_timeout, since the node may only be slow.
  * If the node comes back on a new connection, the other ones are replaced too: they may lead to a
  * frozen primary whose standby has taken over.
+ *
+ * A probe also asks whether the node still has a foreign server for this one.  That is how a node
+ * learns that it was removed from the cluster while it was cut off.
  */
 #include "postgres.h"
 
@@ -29,6 +32,8 @@
 #include "base/stop_point.h"
 #include "cluster/net/connect.h"
 #include "cluster/net/greeting.h"
+#include "cluster/node/catchup.h"
+#include "cluster/node/nodestat.h"
 #include "cluster/node/try.h"
 #include "scale/relay.h"
 
@@ -42,6 +47,10 @@
 /* A node that nobody has used for this long is left alone.  Without nodes, the process exits. */
 #define UNUSED_MS 600000
 
+/* Returns no row if the other node has removed node $1.  A node that has left has no server for itself. */
+#define HAS_SERVER(name) "EXISTS (SELECT FROM pg_catalog.pg_foreign_server WHERE srvname OPERATOR(pg_catalog.=) " name ")"
+#define PROBE "SELECT WHERE " HAS_SERVER("$1") " OR NOT " HAS_SERVER("pg_catalog.current_setting('risk_alert.node_name', true)")
+
 /* A channel's connection to a node */
 typedef struct Link
 {
@@ -51,6 +60,7 @@ typedef struct Link
 	RaGreeting	greeting;		/* the first statement; its "sql" is NULL once that has run */
 	PGconn	   *pg;				/* NULL unless it is connected */
 	bool		outdated;		/* a foreign server or user mapping has changed */
+	bool		probing;		/* the running statement is PROBE */
 	bool		writing;		/* the socket has not taken the whole statement yet */
 	TimestampTz busy_since;		/* when connecting or the statement began, or 0 */
 	dlist_head	waiting;		/* RaRelayed calls that are not sent yet ... */
@@ -64,6 +74,7 @@ typedef struct Peer
 	RaNodeState *state;
 	TimestampTz wanted_at;		/* when "wanted" was last cleared; 0 if the node is left alone */
 	TimestampTz heard_at;		/* when the quick channel last answered or failed */
+	TimestampTz probed_at;		/* when the latest probe was sent */
 	int			pause;			/* milliseconds until the next attempt, while it is down */
 	Link		links[RA_CHANNELS];
 } Peer;
@@ -294,8 +305,12 @@ set_down(Peer *node, const char *reason)
 
 	if (reason == NULL && !is_down(node))
 		return;
+	ra_nodestat_reached(node->name, reason == NULL);
 	if (reason == NULL)
+	{
 		ereport(LOG, (errmsg("node \"%s\" answers again", node->name)));
+		ra_catch_up_again();	/* it may have blocked a party meanwhile */
+	}
 	else if (!is_down(node))
 		ereport(LOG,
 				(errcode(ERRCODE_CONNECTION_FAILURE),
@@ -375,7 +390,7 @@ finish_connecting(void *arg)
 	link->pg = ra_connect_finish(&link->connecting, link->node->name);
 }
 
-/* Send the first waiting query, or several messages.  The quick channel is probed without any. */
+/* Send the first waiting query, or several messages.  The quick channel may be probed instead. */
 static void
 send_calls(Link *link)
 {
@@ -383,6 +398,15 @@ send_calls(Link *link)
 	StringInfoData sql;
 	int			n = 0;
 
+	link->probing = link->channel == RA_CHANNEL_QUICK &&
+		(dlist_is_empty(&link->waiting) ||
+		 TimestampDifferenceExceeds(link->node->probed_at, now, 2 * RA_DOWN_MS));
+	if (link->probing)
+	{
+		link->node->probed_at = now;
+		send_statement(link, PROBE, 1, (const char *[]) {ra_node_name});
+		return;
+	}
 	if (!dlist_is_empty(&link->waiting))
 		ra_stop_point("relay_sending");
 	initStringInfo(&sql);
@@ -414,8 +438,8 @@ send_calls(Link *link)
 		send_statement(link, query, call->nparams, params);
 		return;
 	}
-	appendStringInfoString(&sql, n > 0 ? ")" : "SELECT");
-	if (n > 0 || link->channel == RA_CHANNEL_QUICK)
+	appendStringInfoChar(&sql, ')');
+	if (n > 0)
 		send_statement(link, sql.data, n, messages);
 }
 
@@ -534,6 +558,8 @@ end_statement(Link *link)
 				  ra_error_reason(why.message, why.detail) : ra_pack_failure(result)->data);
 		return;
 	}
+	if (link->probing && !failed)
+		link->node->state->disowns = PQntuples(result) == 0;
 	if (!dlist_is_empty(&link->sent))
 		ra_stop_point("relay_answered");
 	for (int row = 0; !failed && !dlist_is_empty(&link->sent); row++)
@@ -617,7 +643,7 @@ close_link(Link *link, const char *reason)
 	}
 	link->pg = NULL;
 	link->result = NULL;
-	link->outdated = link->writing = false;
+	link->outdated = link->writing = link->probing = false;
 	set_busy(link, 0);
 	fail_calls(&link->sent, ra_pack_error(ERRCODE_CONNECTION_FAILURE, reason));
 }
@@ -674,7 +700,7 @@ server_changed(int cacheid, uint32 hash)
 	{
 		Peer	   *node = lfirst(lc);
 
-		node->heard_at = 0;
+		node->heard_at = node->probed_at = 0;
 		for (int c = 0; c < RA_CHANNELS; c++)
 			node->links[c].outdated = node->links[c].pg != NULL;
 	}

@@ -19,6 +19,7 @@ typedef struct RaNodeState
 {
 	bool		wanted;			/* somebody has used the node since the relay last looked */
 	uint32		changes;		/* how often it went down or came back; odd while it is down */
+	bool		disowns;		/* at the latest probe, it had no foreign server for this node */
 	char		reason[256];	/* why it is down */
 	TimestampTz busy_since[RA_CHANNELS];	/* since when it owes an answer, or 0 */
 } RaNodeState;

@@ -389,8 +389,12 @@ ra_peer_position(const RaRouting *routing, const char *node)
 uint64
 ra_shared_state(const RaFeatureSet *fs, const RaRouting *routing)
 {
-	uint64		state = hash_combine64(routing->signature, fs->placement->stamp);
+	return ra_hash_shared_features(fs, routing, hash_combine64(routing->signature, fs->placement->stamp));
+}
 
+uint64
+ra_hash_shared_features(const RaFeatureSet *fs, const RaRouting *routing, uint64 state)
+{
 	for (const RaFeature *feature = fs->features; feature < fs->features + fs->nfeatures; feature++)
 	{
 		const RaEntity *entity = &fs->entities[fs->lookups[feature->lookup].entity];

@@ -80,4 +80,7 @@ extern Oid	ra_node_salt(const RaFeatureSet *fs, const char *node);
  */
 extern uint64 ra_shared_state(const RaFeatureSet *fs, const RaRouting *routing);
 
+/* Combine a hash with the part of that which depends on the features, and not on the nodes */
+extern uint64 ra_hash_shared_features(const RaFeatureSet *fs, const RaRouting *routing, uint64 state);
+
 #endif							/* RA_ROUTING_H */

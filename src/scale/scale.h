@@ -38,6 +38,10 @@ extern void ra_reservations_subxact(SubXactEvent event, SubTransactionId subid);
 /* exchange.c: a handler of commands */
 extern void ra_exchange_command(RaCommand *command);
 
+/* owner_census.c: a duty of the worker, and the process that it starts */
+extern void ra_owner_census_tick(void);
+extern PGDLLEXPORT void ra_owner_census_main(Datum main_arg);
+
 /* citus_sync.c: a duty of the worker, and handlers of commands and of transactions */
 extern void ra_citus_tick(void);
 extern void ra_citus_command(RaCommand *command);

@@ -43,6 +43,7 @@ typedef struct Serving
 	RaMessage	message;
 	const char *sender;
 	uint64		ticket;
+	bool		has_limits;		/* the stream does */
 	bool		in_doubt;		/* origins that seem to be in sync may not be */
 	RaOwned		owned;
 	StringInfo	reply;
@@ -168,6 +169,7 @@ agree(Serving *serving)
 	uint64		signature = (uint64) ra_message_number(&serving->message);
 	int32		stream_id = ra_stream_by_name(name);
 	RaOwned    *owned = &serving->owned;
+	RaRuleSet  *rs;
 	RaFeatureSet *fs;
 
 	serving->sender = ra_message_text(&serving->message);
@@ -178,7 +180,9 @@ agree(Serving *serving)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg(stream_id == 0 ? "it has no stream \"%s\"" :
 						"it is a standby, or the table of stream \"%s\" is locked", name)));
-	fs = owned->fs = &ra_assess_ruleset(stream_id, ra_group_ruleset(apart), name)->fs;
+	rs = ra_assess_ruleset(stream_id, ra_group_ruleset(apart), name);
+	fs = owned->fs = &rs->fs;
+	serving->has_limits = rs->has_limits && !apart;
 	if (GetUserId() != ra_owner_of(fs->relid) &&
 		(pg_class_aclcheck(fs->relid, GetUserId(), ACL_SELECT) != ACLCHECK_OK ||
 		 check_enable_rls(fs->relid, InvalidOid, true) == RLS_ENABLED))
@@ -269,15 +273,11 @@ serve_as_owner(void *arg)
 	RaFeatureSet *fs = owned->fs;
 	uint64		state = ra_shared_state(fs, owned->routing);
 
-	owned->ledger = ra_ledger(fs->stream_id, owned->routing->apart);
-	owned->activity = ra_activity(fs->stream_id, owned->routing->apart);
-	owned->whole = palloc0(fs->nentities * sizeof(RaInstance));
-	owned->partial = palloc0(fs->nentities * sizeof(RaInstance));
-	ra_owned_lock(owned);
+	ra_owned_begin(owned);
 	if (ra_ledger_adopt(owned->ledger, state, list_length(owned->routing->peers)))
 	{
 		ra_owned_discard(owned);
-		ra_activity_reset(owned->activity);
+		ra_activity_reset(owned->activity, ra_hash_shared_features(fs, owned->routing, 1));
 	}
 	if (serving->message.kind == RA_MESSAGE_QUESTIONS)
 	{
@@ -338,6 +338,8 @@ take_sync(Serving *serving)
 					 true);
 	ra_activity_set_reported(owned->activity,
 							 ra_ledger_synced(owned->ledger, owned->origin, latest));
+	if (serving->has_limits && ra_ledger_all_in_sync(owned->ledger))
+		ra_activity_want_census(owned->activity);
 }
 
 /* Take the reservations among the requests, and answer the questions */
@@ -364,6 +366,7 @@ answer_questions(Serving *serving)
 		require_trigger_privilege(fs);
 		ra_message_require(serving->ticket != 0);
 		ra_exchange_note_reserving();
+		ra_activity_want_census(owned->activity);
 		ra_owned_reserve(owned, ra_requests_by_window(fs, reservations), false);
 	}
 	ra_owned_load(owned, groups);

@@ -1,23 +1,28 @@
 /*
  * troubles.c
- *	  Tells the view protection what this node knows of a stream's other nodes.
+ *	  Tells SQL what this node knows of a stream's other nodes.
  *
- * The check waits for no node.  It runs every second, and so keeps the relay watching them.
+ * The check of view protection waits for no node.  It runs every second, and so keeps the relay watching them.
  */
 #include "postgres.h"
 
 #include "access/xlog.h"
 #include "funcapi.h"
+#include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/tuplestore.h"
 
 #include "cluster/lock/locktable.h"
+#include "rules/load/ruleset.h"
 #include "runtime/shmem.h"
+#include "scale/activity.h"
 #include "scale/calls.h"
 #include "scale/exchange.h"
 #include "scale/origin.h"
+#include "scale/routing.h"
 
 PG_FUNCTION_INFO_V1(ra_node_troubles);
+PG_FUNCTION_INFO_V1(ra_node_needed_for_change);
 
 /* Add a row to the function's result; node and reason may be NULL */
 static void
@@ -31,7 +36,7 @@ add_trouble(FunctionCallInfo fcinfo, const char *kind, const char *node, const c
 						 (bool[]) {false, node == NULL, reason == NULL});
 }
 
-/* _node_troubles(stream_id): the kinds are down, owner and process */
+/* _node_troubles(stream_id): the kinds are down, disowns, owner and process */
 Datum
 ra_node_troubles(PG_FUNCTION_ARGS)
 {
@@ -62,10 +67,39 @@ ra_node_troubles(PG_FUNCTION_ARGS)
 	{
 		char	   *reason;
 
+		if (strcmp(lfirst(lc), ra_node_name) != 0 && ra_node_disowns(lfirst(lc)))
+			add_trouble(fcinfo, "disowns", lfirst(lc), NULL);
 		if (ra_node_outage(lfirst(lc), &reason) != 0)
 			add_trouble(fcinfo, "down", lfirst(lc), reason);
 		else if ((reason = ra_origin_refusal(origin, lfirst(lc), RA_DOWN_MS)) != NULL)
 			add_trouble(fcinfo, "owner", lfirst(lc), reason);
 	}
 	PG_RETURN_NULL();
+}
+
+/*
+ * _node_needed_for_change(stream_id): if this transaction has changed the shared features of a
+ * stream with limits, return a node that is down.  Owners would discard their windows, and could
+ * not load any without that node.  A node that catches up has no choice.
+ */
+Datum
+ra_node_needed_for_change(PG_FUNCTION_ARGS)
+{
+	int32		stream_id = PG_GETARG_INT32(0);
+	uint64		features;
+	const char *down = NULL;
+	RaRuleSet  *rs;
+	ListCell   *lc;
+
+	if (ra_my_database() == NULL || ra_cluster->passive || IsBackgroundWorker ||
+		(features = ra_activity_features(ra_activity(stream_id, false))) == 0)
+		PG_RETURN_NULL();
+	foreach(lc, ra_origin_peers(ra_origin(stream_id, false)))
+		down = ra_node_is_down(lfirst(lc)) ? lfirst(lc) : down;
+	rs = down != NULL ? ra_ruleset_get(stream_id, RA_FOR_SCREENS) : NULL;
+	if (rs == NULL || rs->broken != NULL || !rs->has_limits || !ra_has_shared(&rs->fs) ||
+		rs->fs.placement->groups[false].columns == NULL ||
+		ra_hash_shared_features(&rs->fs, ra_routing(&rs->fs, false), 1) == features)
+		PG_RETURN_NULL();
+	PG_RETURN_TEXT_P(cstring_to_text(down));
 }

@@ -26,6 +26,7 @@
 #include "features/reference/reference.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
+#include "rules/load/published.h"
 #include "rules/newrow/owners.h"
 #include "rules/newrow/raised.h"
 #include "rules/newrow/salvage.h"
@@ -344,6 +345,9 @@ ra_screen_conclude(RaScreen *screen)
 		screen->decision = ra_decision_or(screen->rs, &screen->score, on_failure);
 	else
 		screen->decision = misses_limits(screen) ? RA_DENY : on_failure;
+	screen->overdue = screen->scored && screen->decision < on_failure && ra_rules_are_overdue(screen->rs);
+	if (screen->overdue)
+		screen->decision = on_failure;
 
 	/* a row without a complete score has a failure to report, and no other row has one yet */
 	Assert(ra_screen_is_complete(screen) == (screen->failure == NULL));
@@ -673,7 +677,7 @@ is_valid_score(const RaRuleSet *rs, const RaScore *score)
 
 /*
  * Is the decision that of the score, or that of on_failure?  The latter applies to a row without a
- * score, and can make the decision stricter if a rule is unknown.
+ * score, and can make the decision stricter if a rule is unknown or may be outdated.
  */
 static bool
 is_valid_decision(const RaScreen *screen)
@@ -687,6 +691,6 @@ is_valid_decision(const RaScreen *screen)
 		return screen->decision == RA_DENY;
 	return screen->decision == screen->score.decision ||
 		(screen->decision == on_failure && on_failure > screen->score.decision &&
-		 !bms_is_empty(screen->score.unknown));
+		 (screen->overdue || !bms_is_empty(screen->score.unknown)));
 }
 #endif

@@ -222,6 +222,8 @@ ra_screen_skipped(const RaScreen *screen)
 		appendStringInfoString(&text, "(waiting)");
 	else if (screen->answer.missing_nodes != NULL)
 		appendStringInfoString(&text, "(nodes)");
+	else if (screen->overdue)
+		appendStringInfoString(&text, "(stale)");
 	foreach(lc, ra_rule_names(screen->rs, bms_difference(score->unknown, score->lacking)))
 	{
 		const char *name = lfirst(lc);

@@ -69,6 +69,7 @@ typedef struct RaScreen
 	bool		checked_later;	/* after a failure: limits are checked again once it is stored */
 	bool		would_mark;		/* a denial comes too late to mark the new row, and refuses it */
 	bool		unguarded;		/* concurrent rows may have been missed */
+	bool		overdue;		/* on_failure has decided, since the rules may be outdated */
 	bool		scored;			/* "score" is valid, but may be partial */
 	RaDecision	decision;
 	RaVerdictAlert excuse;		/* RA_VERDICT_APPROVED or _PASSED if it passes despite its score */

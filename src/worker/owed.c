@@ -7,8 +7,13 @@
  * count as "did not fire".  So each such event gets a timer for that rule (timers.c), and is scored
  * again, as of its own time, once the rule works.  The timers are deleted if the rule is no longer
  * active.
+ *
+ * While a node may lack rules or lists that were published without it, each event gets a timer for
+ * all rules.  Once the node has caught up, the event is scored again if anything has arrived.
  */
 #include "postgres.h"
+
+#include "executor/spi.h"
 
 #include "features/define/placement.h"
 #include "rules/load/models.h"
@@ -26,6 +31,24 @@ typedef struct Counters
 	uint64		errors;
 	uint64		errors_in_row;
 } Counters;
+
+int64
+ra_publication_count(int32 stream_id, Snapshot snapshot)
+{
+	char	   *sql = psprintf("SELECT (1 + COALESCE(sum(epoch), 0))::int8 FROM (SELECT epoch FROM risk_alert.list_epoch"
+							   " UNION ALL SELECT count(began_at) FROM risk_alert.party_action WHERE action IN ('block', 'limit')"
+							   " UNION ALL SELECT epoch FROM risk_alert.stream WHERE stream_id = %d) p", stream_id);
+	int64		count;
+	bool		isnull;
+
+	SPI_connect();
+	if (SPI_execute_snapshot(SPI_prepare(sql, 0, NULL), NULL, NULL, snapshot, InvalidSnapshot, true, false,
+							 1) != SPI_OK_SELECT)
+		elog(ERROR, "could not count the publications of stream %d", stream_id);
+	count = DatumGetInt64(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	SPI_finish();
+	return count;
+}
 
 /* During a rollout a rule has two entries.  If the former one failed to load, return it, so that timers wait. */
 const RaRule *
@@ -78,17 +101,17 @@ ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWa
 	Counters   *before = palloc(rs->nrules * sizeof(Counters));
 	const Bitmapset *owed;
 	bool		evaluated = true;
-	bool		fires = false;
+	bool		fires = rule == NULL;
 
 	for (const RaRule *it = rs->rules; it < rs->rules + rs->nrules; it++)
 		before[it - rs->rules] = (Counters) {it->evaluated, it->fired, it->errors, it->errors_in_row};
 
 	/* the other rules add their points, but limits are not evaluated again */
 	ra_guard_begin(rs);
-	ra_idle_limits(rs, !rule->is_limit);
-	ra_score_waited(rs, row, rule->wait, how, score);
+	ra_idle_limits(rs, rule != NULL && !rule->is_limit);
+	ra_score_waited(rs, row, rule != NULL ? rule->wait : 0, how, score);
 	ra_guard_settle(rs);
-	owed = ra_owed_rules(rs, score);
+	owed = rule != NULL ? ra_owed_rules(rs, score) : NULL;
 	for (int r = -1; (r = bms_next_member(owed, r)) >= 0;)
 		evaluated &= rs->rules[r].expr.id != rule->expr.id;
 
@@ -100,7 +123,7 @@ ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWa
 	/* the statistics have this event already, except for this rule's result */
 	for (int r = 0; r < rs->nrules; r++)
 	{
-		if (evaluated && rs->rules[r].expr.id == rule->expr.id)
+		if (evaluated && rule != NULL && rs->rules[r].expr.id == rule->expr.id)
 			continue;
 		rs->rules[r].evaluated = before[r].evaluated;
 		rs->rules[r].fired = before[r].fired;
@@ -109,8 +132,8 @@ ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWa
 	}
 
 	/* draft it as an UPDATE, so that it revises the row's existing alert */
-	for (int i = 0; i < score->nfired; i++)
-		fires |= ra_score_fired(rs, score, i)->expr.id == rule->expr.id;
+	for (int i = 0; i < score->nfired && !fires; i++)
+		fires = ra_score_fired(rs, score, i)->expr.id == rule->expr.id;
 	if ((fires || (evaluated && !ra_rule_accuses(rule))) && ra_is_alert(score->decision) && score->lead >= 0)
 		ra_scoring_draft(stream, &(RaBatchEvent) {.op = RA_OP_UPDATE, .row = *row}, score);
 	return evaluated;

@@ -142,6 +142,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_apply(&stream->feed, snapshot, skip);
 	if (rs->nstages > 0 || ra_timers_exist(stream->stream_id))
 		ra_timers_set(stream);
+	ra_timers_owe_stale(stream, snapshot);
 	alerts += take_screened_alerts(stream);
 	ra_batch_compute_shared(&stream->feed);
 	ra_batch_read_sources(&stream->feed);

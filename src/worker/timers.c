@@ -26,6 +26,7 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "utils/array.h"
@@ -39,6 +40,7 @@
 #include "features/eval/trial.h"
 #include "features/load/table_rows.h"
 #include "rules/ddl/restore.h"
+#include "rules/load/published.h"
 #include "rules/score/waited.h"
 #include "worker/owed.h"
 #include "worker/share.h"
@@ -58,6 +60,9 @@
 
 /* Pause before a rule is tried again for an event that it has missed */
 #define OWED_RETRY_MS 5000
+
+/* Pause between two looks at whether this node has caught up with publications */
+#define STALE_RETRY_MS 1000
 
 /* When timers are due, stages that were listed longer ago than this are read again */
 #define RELIST_MS 60000
@@ -282,6 +287,38 @@ ra_timers_store_owed(void)
 	SPI_connect();
 	for (; unstored != NIL; unstored = list_delete_last(unstored))
 		insert_timers(llast(unstored));
+	SPI_finish();
+}
+
+void
+ra_timers_owe_stale(RaStream *stream, Snapshot snapshot)
+{
+	RaStalePeriod period = ra_stale_period_hook();
+	bool		all = period.ended >= GetCurrentTransactionStartTimestamp();
+	int64		count = 0;
+	RaRows		added = {0};
+
+	for (int e = 0; e < stream->feed.nevents && period.began != 0; e++)
+	{
+		const RaBatchEvent *event = &stream->feed.events[e];
+
+		/* afterwards, this concerns what screens decided until then: there may have been earlier periods */
+		if (!event->score || !(all || (event->verdict != NULL && event->came <= period.ended)))
+			continue;
+		if (added.n == 0)
+		{
+			if (!ra_takes_publications(stream->rs))
+				return;
+			count = all ? ra_publication_count(stream->stream_id, snapshot) : 0;
+			begin_timers(&added, stream->feed.nevents);
+		}
+		add_timer(&added, &stream->rs->fs, &event->row, RA_OWED_ALL + count);
+	}
+	if (added.n == 0)
+		return;
+	note_due(stream->stream_id, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), RETRY_MS));
+	SPI_connect();
+	insert_timers(&added);
 	SPI_finish();
 }
 
@@ -564,6 +601,10 @@ stage_due(const RaRuleSet *rs, const Stage *stage)
 
 	if (stage->first == DT_NOEND || (owed != NULL && (owed->error != NULL || owed->suspended)))
 		return DT_NOEND;
+
+	/* a transaction that began before the node caught up may have the old rules */
+	if (stage->waited >= RA_OWED_ALL && ra_stale_period_hook().ended >= GetCurrentTransactionStartTimestamp())
+		return TimestampTzPlusMilliseconds(GetCurrentTimestamp(), STALE_RETRY_MS);
 	if (stage->retry_at != 0)
 		return stage->retry_at;
 	return stage->waited >= 0 && wait > 0 ? due_at(stage->first, wait) : DT_NOBEGIN;
@@ -752,6 +793,8 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 	MemoryContext caller = CurrentMemoryContext;
 	MemoryContext row_cxt = AllocSetContextCreate(caller, "risk_alert timer", ALLOCSET_DEFAULT_SIZES);
 	const RaRule *owed = ra_owed_rule(rs, waited);
+	bool		outdated = waited >= RA_OWED_ALL &&
+		waited - RA_OWED_ALL != ra_publication_count(stream->stream_id, snapshot);
 	RaRows		again;
 	RaTrial		trial;
 
@@ -765,7 +808,7 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 	ra_failure_stream(stream);
 	ra_alert_begin();
 	ra_trial_begin(&trial);
-	for (uint64 i = 0; (wait > 0 || owed != NULL) && i < due->numvals; i++)
+	for (uint64 i = 0; (wait > 0 || owed != NULL || outdated) && i < due->numvals; i++)
 	{
 		bool		isnull;
 		bool		is_due;
@@ -782,6 +825,12 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 			stream->batch.skipped += owed != NULL;
 			if (owed != NULL)
 				ra_note_skip(stream, "a row was deleted before a rule could be evaluated for it", NULL);
+			continue;
+		}
+		if (outdated)
+		{
+			(void) ra_owed_score(stream, NULL, &row, &how, &score);
+			ra_timers_owe(rs, &row, &score);
 			continue;
 		}
 		if (owed != NULL)

@@ -22,6 +22,9 @@ extern void ra_timers_set(RaStream *stream);
 extern void ra_timers_owe(const RaRuleSet *rs, const RaRow *row, const RaScore *score);
 extern void ra_timers_store_owed(void);
 
+/* Store timers for the events to be scored, if this node may lack a publication for them (owed.c) */
+extern void ra_timers_owe_stale(RaStream *stream, Snapshot snapshot);
+
 /* Does the worker know of timers of the stream? */
 extern bool ra_timers_exist(int32 stream_id);
 

@@ -76,7 +76,7 @@ BEGIN
                                     FROM risk_alert.alert_history h WHERE h.alert_id = a.alert_id)),
         'reviews', to_jsonb(ARRAY(
             SELECT (to_jsonb(r) - 'event_amount') || jsonb_build_object('alert_id', r.alert_id::text, 'amount', r.event_amount::text)
-              FROM risk_alert.reviews r WHERE r.alert_id = a.alert_id ORDER BY r.state <> 'waiting', r.deadline LIMIT 100)),
+              FROM risk_alert_internal._own_reviews r WHERE r.alert_id = a.alert_id ORDER BY r.state <> 'waiting', r.deadline LIMIT 100)),
         'event_list', to_jsonb(ARRAY(
             SELECT (to_jsonb(e) - 'event_amount')
                    || jsonb_build_object('alert_id', e.alert_id::text, 'amount', e.event_amount::text)

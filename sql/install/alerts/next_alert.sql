@@ -23,7 +23,7 @@ DECLARE
     deadline risk_alert.alert_deadline;
 BEGIN
     SELECT a.* INTO worst
-      FROM risk_alert.reviews r JOIN risk_alert.alert a USING (alert_id)
+      FROM risk_alert_internal._own_reviews r JOIN risk_alert.alert a USING (alert_id)
      WHERE r.state = 'waiting' AND a.status <> 'resolved' AND a.alert_id <> ALL (skipped)
        AND (a.assignee IS NULL
             OR NOT EXISTS (SELECT FROM pg_catalog.pg_roles o WHERE o.oid = a.assignee))
@@ -88,7 +88,7 @@ AS $$
            AND (NOT for_other_node OR risk_alert_internal._range_of(a.alert_id) >= 0)
     )
     SELECT COALESCE(
-        (SELECT ARRAY[-1, extract(epoch FROM r.deadline)] FROM risk_alert.reviews r JOIN waiting USING (alert_id)
+        (SELECT ARRAY[-1, extract(epoch FROM r.deadline)] FROM risk_alert_internal._own_reviews r JOIN waiting USING (alert_id)
           WHERE r.state = 'waiting' ORDER BY r.deadline LIMIT 1),
         (SELECT min(ARRAY[0, o.level, extract(epoch FROM o.raised_at)])
            FROM risk_alert.alert_deadline d,

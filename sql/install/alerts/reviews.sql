@@ -69,7 +69,7 @@ COMMENT ON INDEX risk_alert.review_waiting IS 'finds the waiting payments';
 COMMENT ON INDEX risk_alert.review_key IS 'finds the review of a payment';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.review', '');
 
-CREATE VIEW risk_alert.reviews AS
+CREATE VIEW risk_alert_internal._own_reviews AS
     SELECT s.name AS stream, r.event_key, e.alert_id, r.state, r.deadline, r.decided_by, r.decided_at, c.note,
            r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount, r.wait < 0 AS refused,
            CASE WHEN r.state = 'waiting' AND r.claimed_at > pg_catalog.now() - interval '15 minutes' THEN r.claimed_by END AS claimed_by,
@@ -79,7 +79,33 @@ CREATE VIEW risk_alert.reviews AS
       LEFT JOIN risk_alert.alert_event e
         ON (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
       LEFT JOIN risk_alert.alert_change c USING (change_id);
-COMMENT ON VIEW risk_alert.reviews IS 'the payments that wait for a verdict or have got one, one row for each';
+COMMENT ON VIEW risk_alert_internal._own_reviews IS 'internal: this node''s part of view reviews';
+
+-- Applications of Citus know only the coordinator.  A query from another node gets only this node's rows, so that
+-- on_all_nodes() returns each review once.  Roles that were granted only the view may call no other internal function.
+CREATE FUNCTION risk_alert_internal._reviews_of_workers() RETURNS SETOF risk_alert_internal._own_reviews
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 1
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_extension e WHERE e.extname = 'citus') THEN
+        RETURN;
+    ELSIF NOT EXISTS (SELECT FROM unnest('{risk_alert_admin,risk_alert_analyst,risk_alert_reader}'::name[]) r WHERE pg_has_role(r, 'USAGE')) THEN
+        RAISE WARNING 'view "reviews" shows you only the reviews of this node' USING HINT = format('GRANT risk_alert_reader TO %I', current_user);
+    ELSIF risk_alert_internal._is_coordinator() THEN
+        RETURN QUERY
+            SELECT r.* FROM risk_alert_internal._gather(risk_alert_internal._other_nodes(NULL), 'SELECT * FROM risk_alert.reviews',
+                                                        'reviews of node "%s" are missing') g,
+                            jsonb_populate_record(NULL::risk_alert_internal._own_reviews, g.result) r;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._reviews_of_workers() IS 'internal: on the coordinator of Citus, the reviews of the other nodes';
+
+CREATE VIEW risk_alert.reviews AS
+    SELECT * FROM risk_alert_internal._own_reviews UNION ALL SELECT * FROM risk_alert_internal._reviews_of_workers();
+COMMENT ON VIEW risk_alert.reviews IS
+    'the payments that wait for a verdict or have got one, one row for each; on the coordinator of Citus, those of all nodes';
 COMMENT ON COLUMN risk_alert.reviews.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.reviews.event_key IS 'key of the payment';
 COMMENT ON COLUMN risk_alert.reviews.alert_id IS 'the alert that has the payment; NULL until the worker has written it';
@@ -618,7 +644,7 @@ BEGIN
     PERFORM risk_alert_internal._check_length('note', remark);
 
     -- a time in the key may be written in the caller's zone
-    IF NOT EXISTS (SELECT FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = (stream_name, key)) THEN
+    IF NOT EXISTS (SELECT FROM risk_alert_internal._own_reviews r WHERE (r.stream, r.event_key) = (stream_name, key)) THEN
         BEGIN
             key := risk_alert_internal._canonical_key(stream_name, key);
         EXCEPTION WHEN data_exception OR undefined_object THEN
@@ -639,7 +665,7 @@ AS $$
 DECLARE
     nodes text[];
 BEGIN
-    IF NOT EXISTS (SELECT FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = (stream_name, key)) THEN
+    IF NOT EXISTS (SELECT FROM risk_alert_internal._own_reviews r WHERE (r.stream, r.event_key) = (stream_name, key)) THEN
         nodes := ARRAY(SELECT g.node FROM risk_alert_internal._gather(
             risk_alert_internal._readable_nodes(NULL),
             format('SELECT 1 FROM risk_alert.reviews WHERE (stream, event_key) = (%L, %L)', stream_name, key),
@@ -693,7 +719,7 @@ BEGIN
     IF NOT EXISTS (SELECT FROM risk_alert.review r WHERE r.state = 'waiting') THEN
         RETURN;
     END IF;
-    SELECT r.*, count(*) OVER () AS payments INTO waiting FROM risk_alert.reviews r
+    SELECT r.*, count(*) OVER () AS payments INTO waiting FROM risk_alert_internal._own_reviews r
      WHERE r.alert_id = ANY (alert_ids) AND r.state = 'waiting' ORDER BY r.deadline LIMIT 1;
     IF FOUND THEN
         RAISE WARNING '% for a verdict', CASE waiting.payments WHEN 1 THEN 'a payment still waits'
@@ -738,15 +764,51 @@ AS $$
     SELECT jsonb_build_object('event_key', r.event_key, 'score', r.score, 'reasons', NULL,
                               'decision', CASE r.state WHEN 'approved' THEN 'approve' WHEN 'denied' THEN 'deny' ELSE 'review' END)
            || risk_alert_internal._event_outcome(r.stream, r.event_key)
-      FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = ($1, $2) AND r.refused
+      FROM risk_alert_internal._own_reviews r WHERE (r.stream, r.event_key) = ($1, $2) AND r.refused
 $$;
 COMMENT ON FUNCTION risk_alert_internal._held_status(text, text) IS 'internal: event_status() of a payment that has a review, but no row';
 
+-- "stored" is what the row says, if the caller sees it here.  On Citus that is any row, but its review and alert are on the
+-- node of its shard.  On plain nodes, a key that is unknown here may be another node's.  As in scoring, the nodes are
+-- asked as the extension's owner, so their rows are read only for a caller who may read all rows here.
+CREATE FUNCTION risk_alert_internal._status_on_nodes(stream text, key text, stored jsonb, ticket bigint) RETURNS jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    status CONSTANT jsonb := COALESCE(stored || risk_alert_internal._event_outcome(stream, stored ->> 'event_key'),
+                                      risk_alert_internal._held_status(stream, key));
+    caller CONSTANT oid := risk_alert_internal._caller(ticket);
+BEGIN
+    IF NOT risk_alert_internal._spans_nodes(stream) OR risk_alert_internal._serves_node() OR status -> 'review' <> 'null'
+       OR (status IS NOT NULL AND NOT risk_alert_internal._is_distributed(stream)) THEN
+        RETURN status;
+    END IF;
+    RETURN COALESCE((
+        SELECT COALESCE(stored, '{}') || (g.result -> 'status')
+          FROM risk_alert_internal._gather(
+                   risk_alert_internal._other_nodes(true),
+                   CASE WHEN stored IS NOT NULL
+                        THEN format('SELECT risk_alert_internal._event_outcome(%L, %L) AS status', stream, stored ->> 'event_key')
+                        WHEN risk_alert_internal._is_distributed(stream) OR NOT EXISTS (
+                            SELECT FROM pg_class c, pg_roles r
+                             WHERE (c.oid, r.oid) = (risk_alert_internal._table_of(stream), caller) AND has_table_privilege(r.oid, c.oid, 'SELECT')
+                               AND (NOT c.relrowsecurity OR r.rolsuper OR r.rolbypassrls
+                                    OR (pg_has_role(r.oid, c.relowner, 'USAGE') AND NOT c.relforcerowsecurity)))
+                        THEN format('SELECT risk_alert_internal._held_status(%L, %L) AS status', stream, key)
+                        ELSE format('SELECT risk_alert.event_status(%L, %L) AS status', stream, key) END,
+                   'the status of the event may lack what node "%s" knows') g
+         WHERE g.result -> 'status' <> 'null' AND (stored IS NULL OR jsonb_strip_nulls(g.result -> 'status') <> '{}')
+         ORDER BY g.result #> '{status,review}' = 'null', g.node LIMIT 1), status);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._status_on_nodes(text, text, jsonb, bigint) IS 'internal: see event_status()';
+
 CREATE FUNCTION risk_alert.event_status(stream text, event_key text) RETURNS jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN COALESCE((SELECT pg_catalog.to_jsonb(d.*) OPERATOR(pg_catalog.||) risk_alert_internal._event_outcome(stream, d.event_key)
-                       FROM risk_alert_internal._stored_decision(stream, event_status.event_key) d),
-                    risk_alert_internal._held_status(stream, event_key));
+    RETURN risk_alert_internal._status_on_nodes(stream, event_key, (
+        SELECT pg_catalog.to_jsonb(d.*) FROM risk_alert_internal._stored_decision(stream, event_status.event_key) d
+         WHERE d.event_key IS NOT NULL), risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.event_status(text, text) IS
     'returns a stored event''s present decision, score and reasons, its review, and its alert with the outcome, as JSON. '
     'Returns NULL if the caller can see no such row, unless the payment was held before it could be stored';

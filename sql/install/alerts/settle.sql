@@ -68,18 +68,51 @@ BEGIN
      ORDER BY t.deadline LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED;
     IF FOUND THEN
         PERFORM risk_alert_internal._take_review(r, caller);
-        RETURN QUERY SELECT v.* FROM risk_alert.reviews v JOIN risk_alert.stream s ON s.name = v.stream
+        RETURN QUERY SELECT v.* FROM risk_alert_internal._own_reviews v JOIN risk_alert.stream s ON s.name = v.stream
                       WHERE (s.stream_id, v.event_key) = (r.stream_id, r.event_key);
     END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._next_review(text, bigint) IS 'internal: see next_review()';
 
+CREATE FUNCTION risk_alert_internal._next_deadline(stream_name text, analyst name) RETURNS timestamptz
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+    SELECT t.deadline FROM risk_alert.review t
+     WHERE t.state = 'waiting' AND (stream_name IS NULL OR t.stream_id = (SELECT s.stream_id FROM risk_alert.stream s WHERE s.name = stream_name))
+       AND NOT risk_alert_internal._has_skipped(analyst, t) AND (risk_alert_internal._review_holder(t) = analyst) IS NOT FALSE
+     ORDER BY t.deadline LIMIT 1
+$$;
+COMMENT ON FUNCTION risk_alert_internal._next_deadline(text, name) IS 'internal: the deadline of the payment that _next_review() would take';
+
 CREATE FUNCTION risk_alert.next_review(stream text DEFAULT NULL) RETURNS SETOF risk_alert.reviews
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 1
-    RETURN risk_alert_internal._next_review(stream, risk_alert_internal._ticket());
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 1
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    own CONSTANT text := risk_alert_internal._this_node();
+    others CONSTANT text[] := CASE WHEN NOT risk_alert_internal._serves_node() THEN risk_alert_internal._readable_nodes(NULL) END;
+    node text;
+BEGIN
+    FOR node IN
+        SELECT g.node FROM risk_alert_internal._gather(own || others, format(
+            'SELECT risk_alert_internal._next_deadline(%L, %L) AS deadline', stream, current_user), 'reviews of node "%s" are missing') g
+         WHERE g.node = own OR g.result -> 'deadline' <> 'null' ORDER BY (g.result ->> 'deadline')::timestamptz
+    LOOP
+        IF node = own THEN
+            RETURN QUERY SELECT * FROM risk_alert_internal._next_review(stream, risk_alert_internal._ticket());
+        ELSE
+            RETURN QUERY SELECT r.* FROM risk_alert_internal._call_as_analyst(node, '_next_review', ARRAY[stream]) a,
+                                         jsonb_populate_record(NULL::risk_alert.reviews, a) r;
+        END IF;
+        EXIT WHEN FOUND;
+    END LOOP;
+END
+$$;
 COMMENT ON FUNCTION risk_alert.next_review(text) IS
-    'claims and returns this node''s waiting payment with the earliest deadline, among those that nobody else has '
+    'claims and returns the waiting payment with the earliest deadline on any node, among those that nobody else has '
     'claimed and the caller has not just skipped; returns no row if there is none';
 REVOKE ALL ON FUNCTION risk_alert.next_review(text) FROM PUBLIC;
 
@@ -104,7 +137,7 @@ BEGIN
         UPDATE risk_alert.review t
            SET (skipped_by, skipped_at, claimed_by) = (array_remove(t.skipped_by, me) || me, clock_timestamp(), NULLIF(t.claimed_by, me))
          WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
-        PERFORM risk_alert_internal._release_alert(a, caller) FROM risk_alert.reviews v JOIN risk_alert.alert a USING (alert_id)
+        PERFORM risk_alert_internal._release_alert(a, caller) FROM risk_alert_internal._own_reviews v JOIN risk_alert.alert a USING (alert_id)
           WHERE (v.stream, v.event_key) = (stream_name, key) AND a.assignee::oid = caller AND a.status <> 'resolved' FOR NO KEY UPDATE OF a;
     ELSIF (holder = me) IS NOT FALSE THEN
         PERFORM risk_alert_internal._take_review(r, caller);

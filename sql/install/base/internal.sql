@@ -558,6 +558,8 @@ CREATE FUNCTION risk_alert_internal._complete_rule_set() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    needed text;
 BEGIN
     UPDATE risk_alert.rule_set r
        SET definition = COALESCE(risk_alert_internal._definition(r.stream_id), '{"unwatched": true}')
@@ -566,6 +568,14 @@ BEGIN
         PERFORM risk_alert_internal._check_approval(NEW.stream_id, NEW.version);
     END IF;
     PERFORM risk_alert_internal._refresh_put_off(NEW.stream_id);
+    needed := (SELECT risk_alert_internal._node_needed_for_change(s.stream_id) FROM risk_alert.stream s
+                WHERE s.stream_id = NEW.stream_id AND risk_alert_internal._is_spread(s));
+    IF needed IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('cannot change the shared features that stream "%s" uses while node "%s" is down', NEW.stream, needed),
+            DETAIL = 'Their windows would have to be loaded from all nodes again. Until then, shared limits would refuse all payments.',
+            HINT = 'Wait until the node is back, or remove it. Thresholds, maximums and lists can be changed meanwhile.';
+    END IF;
     IF TG_OP = 'INSERT' AND EXISTS (SELECT FROM risk_alert.stream s
                                      WHERE s.stream_id = NEW.stream_id AND s.version = NEW.version
                                        AND s.epoch_version IS DISTINCT FROM s.version

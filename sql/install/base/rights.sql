@@ -19,7 +19,7 @@ DECLARE
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()
-                _proposal_conflict() _event_id() _parties() _expression_terms() _currency_of()'],
+                _proposal_conflict() _event_id() _parties() _expression_terms() _currency_of() _reviews_of_workers()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'risk_alert_internal'],
 
@@ -86,7 +86,7 @@ DECLARE
 
     -- score; conditions call in_list() and the like with the rights of their owner
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess() limit_left() limit_status()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'limits check_limits() _limit_queries()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'limits check_limits() _limit_queries() _copy_for_limits()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() backtest() backtest_events() rule_impact() explain_event()
       explain_name_score() name_score_version() match_names()
       rule_variants() training_data() backtest_proposal() _proposed_rule_set()
@@ -123,7 +123,9 @@ DECLARE
       _recheck() _require_recheckable() _recheck_features() _recheck_cause()
       _entity_events() _entity_alert_ids() _fixed_input() _fixed_output()
       _column_base_type() _equals_text() _compares_time()
-      _spans_nodes() _is_forwarded() _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
+      _spans_nodes() _is_forwarded() _serves_node() _is_distributed()
+      _is_coordinator() _table_of() _nodes_to_read() _on_plain_nodes() _node_of_row() _from_citus_nodes()
+      _warn_one_node() _rows_of_other_nodes() _entity_events_of_nodes()'],
 
     -- the queue, and one alert in detail
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
@@ -136,7 +138,7 @@ DECLARE
 
     -- events with their decisions, and where else an entity occurs
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
-     'find_events() _find_events() _stored_events() _stored_query() _refused_events() _alerted_keys() _stream_number()
+     'find_events() _find_events() _stored_events() _stored_on_citus() _stored_query() _refused_events() _alerted_keys() _stream_number()
       _recorded_decision() _screen_columns() _readable_columns() _lacks_index() _require_index() _index_statement()
       entity_streams() entity_references() _entity_references() _expression_tokens()'],
 
@@ -165,13 +167,13 @@ DECLARE
 
     -- reviews and what they teach
     ['risk_alert_analyst', 'approve_event() deny_event() _give_verdict() _decide_review() _node_of_review()
-      next_review() claim_review() skip_review() settle_review() _next_review() _hold_review() _settle_review()'],
+      next_review() claim_review() skip_review() settle_review() _next_review() _next_deadline() _hold_review() _settle_review()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
-     'reviews confirmed() _refuse_refused()
+     'reviews _own_reviews confirmed() _refuse_refused()
       linked_entities() _linked_entities() _link_columns() _column_text() _link_query() _link_events() _link_step()
-      _marked_events()'],
+      _marked_events() _link_events_on_nodes() _marked_on_nodes()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer',
-     'event_status() _stored_decision() _event_outcome() _held_status()'],
+     'event_status() _stored_decision() _event_outcome() _held_status() _status_on_nodes()'],
     ['pg_database_owner', 'review confirmed_event audit_entry audit_entry_entry_id_seq'],
 
     -- parties, and the actions about them
@@ -182,7 +184,7 @@ DECLARE
       _unique_columns()
       _party_values() _with_fates() _party_payments() _limit_parts_of() _party_limits()
       payment_fates() figures() _payment_fates() _fate_query() _fate_groups() _sum_fates() _run_query() _judged_events()
-      _refused_payments() _key_digest()'],
+      _judged_anywhere() _refused_anywhere() _fate_groups_elsewhere() _refused_payments() _key_digest()'],
     ['risk_alert_admin risk_alert_analyst',
      'block_party() unblock_party() trust_party() add_party_note() override_limit() approve_action() reject_action()
       _act_on_party() _take_action() _record_action() _nodes_of_action() _decide_action() _decide_everywhere()'],
@@ -268,7 +270,7 @@ DECLARE
      'publish_cluster() pull_cluster() _publish_nodes() _publish_check() _publish_run()
       _publish_lock_all() _publish_lock() _publish_state() _current_rule_set() _published_rule_set()
       _publish_apply() _publish_apply_as() _list_contents() _list_lock() _list_state()
-      _note_list_epoch() _list_apply() _publish_list() _publications() _published()
+      _note_list_epoch() _list_apply() _publish_list() _publications() _actions_to_copy() _published()
       _adopt_rule_set() _set_list_as() _adopt_list()
       _equal_entries() publish_list() _share_list() _freeze_list() _is_unpublished() _list_status() _status_on()
       _losing_nodes() _warn_of_losses()

@@ -180,9 +180,11 @@ BEGIN
                                               c.remediation)::risk_alert_internal._finding FROM checked c)) WITH ORDINALITY t)
         SELECT f.name, f.level, f.object, f.description, f.detail, f.remediation
           FROM finding f
-         WHERE f.name NOT IN ('worker', 'rule', 'rules', 'columns', 'table_owner', 'skipped')
+         WHERE f.name NOT IN ('worker', 'rule', 'rules', 'columns', 'table_owner', 'skipped', 'unpublished', 'unpublished_list')
             OR NOT EXISTS (SELECT FROM finding o
-                            WHERE o.name = f.name AND (o.object = f.object OR f.name = 'worker')
+                            WHERE o.name = f.name
+                               AND (o.object = f.object OR f.name = 'worker'
+                                    OR (f.name = 'unpublished_list' AND pg_catalog.split_part(f.object, '.', -1) = o.object))
                               AND CASE WHEN f.part = protection THEN o.part <> protection AND o.level IN ('error', 'warning')
                                        ELSE o.part = protection AND f.level IN ('info', 'ok') END)
          ORDER BY pg_catalog.array_position('{error,warning,info,ok}'::text[], f.level),

@@ -325,6 +325,25 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_unknown_losses(text, text) IS
     'internal: warns of a node that leaves and cannot be asked';
 
+CREATE FUNCTION risk_alert_internal._warn_of_limits(node text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s record;
+BEGIN
+    FOR s IN SELECT v.stream, string_agg(format('"%s"', l.name), ', ' ORDER BY l.name) AS names
+               FROM risk_alert.streams v JOIN risk_alert.limits l USING (stream)
+              WHERE v.scope = 'cluster' AND l.status = 'active' GROUP BY 1 ORDER BY 1
+    LOOP
+        RAISE WARNING 'limits of stream "%" lose the rows of node "%": %', s.stream, node, s.names USING
+            DETAIL = 'Whatever was paid on that node can be spent again, until it has left the limit''s window.',
+            HINT = 'Stop that node, and copy its recent rows to the nodes that remain.';
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._warn_of_limits(text) IS 'internal: names the limits that no longer count a node''s rows';
+
 CREATE FUNCTION risk_alert.remove_node(name text, force bool DEFAULT false) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -349,7 +368,13 @@ BEGIN
         PERFORM risk_alert_internal._warn_of_removal(name);
     ELSE
         PERFORM risk_alert_internal._warn_of_unknown_losses(name, 'the node does not answer');
+        IF 2 * (SELECT count(*) FROM jsonb_object_keys(states)) < cardinality(nodes) OR cardinality(nodes) = 2 THEN
+            RAISE WARNING 'the nodes that do not answer may go on as a cluster of their own' USING
+                DETAIL = 'The nodes that answer are no majority. If the others are only cut off, both sides can spend a shared limit.',
+                HINT = 'Make sure that those nodes are stopped.';
+        END IF;
     END IF;
+    PERFORM risk_alert_internal._warn_of_limits(name);
     PERFORM risk_alert_internal._node_step(n, step, jsonb_build_array(name))
        FROM jsonb_object_keys(states - own) n;
 

@@ -115,7 +115,14 @@ AS $$
 DECLARE
     leaving bool := node = current_setting('risk_alert.node_name');
     server text;
+    id int;
 BEGIN
+    -- from now on, this node would hold shared limits to its own rows only
+    FOR id IN UPDATE risk_alert.cluster_stream c SET removed = true, members = risk_alert_internal._added_nodes()
+               WHERE leaving AND c.scope = 'cluster' AND cardinality(risk_alert_internal._added_nodes()) > 1 RETURNING c.stream_id
+    LOOP
+        PERFORM risk_alert_internal._invalidate_stream(id);
+    END LOOP;
     FOREACH server IN ARRAY risk_alert_internal._added_nodes() LOOP
         IF leaving OR server = node THEN
             EXECUTE format('DROP SERVER %I CASCADE', server);

@@ -95,6 +95,7 @@ DECLARE
     nodes text[] := risk_alert_internal._publish_nodes();
     has_written bool := pg_current_xact_id_if_assigned() IS NOT NULL;
     node text;
+    absent text;
 BEGIN
     FOREACH node IN ARRAY nodes LOOP
         IF has_written AND node <> current_setting('risk_alert.node_name') THEN
@@ -112,6 +113,13 @@ BEGIN
         RAISE NOTICE 'server "%" is left out, since it is not a node here', node
             USING HINT = 'Add it with the function add_node, or stop it.';
     END LOOP;
+    absent := (SELECT string_agg(n.name, ', ' ORDER BY n.name) FROM risk_alert.nodes n WHERE n.added AND n.name <> ALL (nodes));
+    IF absent IS NOT NULL AND absent IS DISTINCT FROM current_setting('risk_alert_asked.left_out', true) THEN
+        PERFORM set_config('risk_alert_asked.left_out', absent, true);      -- one warning for the stream and its lists
+        RAISE WARNING 'the publication leaves out nodes that are not members at present: %', absent USING
+            DETAIL = 'If they still take payments, they use their old rules and lists until they have caught up.',
+            HINT = 'SELECT * FROM risk_alert.cluster_health';
+    END IF;
     RETURN nodes;
 END
 $$;
@@ -645,6 +653,7 @@ BEGIN
     END IF;
     LOCK TABLE risk_alert.list_epoch IN SHARE MODE;
     RETURN jsonb_build_object(
+        'actions', risk_alert_internal._shared_actions(),
         'streams', COALESCE((SELECT jsonb_object_agg(s.name, s.epoch) FROM risk_alert.stream s WHERE s.epoch IS NOT NULL), '{}'),
         'lists', COALESCE((SELECT jsonb_object_agg(l.name, jsonb_build_object('epoch', l.epoch, 'dropped', l.dropped))
                              FROM risk_alert.list_epoch l WHERE l.epoch > 0), '{}'));
@@ -682,6 +691,9 @@ BEGIN
                  WHERE (a.value -> 'streams' ->> s.name)::bigint > s.epoch
                  ORDER BY s.name, (a.value -> 'streams' ->> s.name)::bigint DESC, a.key) c
         ORDER BY 6, 1, 2;
+    RETURN QUERY
+        SELECT 'actions', a.key, a.key, publisher, 0::bigint, false FROM jsonb_each(answers) a, risk_alert_internal._shared_actions() own
+         WHERE a.value -> 'actions' <> own;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._behind(jsonb) IS 'internal: what other nodes have published and this one has not';

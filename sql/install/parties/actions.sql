@@ -197,6 +197,46 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_actions() IS 'internal: a summary of the actions that must be in force on all nodes';
 
+-- Includes the actions that have replaced others, such as an unblock, and those that have expired lately: rows that are scored
+-- again need them.
+CREATE FUNCTION risk_alert_internal._actions_to_copy() RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET jit = off
+AS $$
+    WITH shared AS (SELECT s.stream FROM risk_alert.streams s WHERE s.scope = 'cluster')
+    SELECT COALESCE(jsonb_agg(to_jsonb(a) - 'key'), '[]') FROM risk_alert.party_action a
+     WHERE a.began_at IS NOT NULL AND (a.until < now() - interval '1 day') IS NOT TRUE
+       AND (a.action = 'limit' AND a.stream IN (TABLE shared)
+            OR a.action IN ('block', 'trust', 'unblock')
+               AND a.subject IN (SELECT c.kind FROM risk_alert_internal._party_columns(NULL) c JOIN shared USING (stream)))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._actions_to_copy() IS 'internal: the actions that a node which catches up must have';
+
+-- An action that needed no approval on the other node waits for one if this node requires that.
+CREATE FUNCTION risk_alert_internal._adopt_actions(actions jsonb) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET citus.enable_unsafe_triggers = on
+AS $$
+BEGIN
+    INSERT INTO risk_alert.party_action AS t (action_id, action, stream, subject, parts, maximum, began_at, until, note, made_at, made_by,
+                                              made_login, decided_at, decided_by)
+        SELECT a.action_id, a.action, a.stream, a.subject, a.parts, a.maximum,
+               CASE WHEN a.decided_by IS NOT NULL OR NOT risk_alert_internal._approval_required()
+                         OR a.made_by IN (SELECT r.rolname FROM pg_roles r WHERE r.rolsuper) THEN a.began_at END,
+               a.until, a.note, a.made_at, a.made_by, a.made_login, a.decided_at, a.decided_by
+          FROM jsonb_populate_recordset(NULL::risk_alert.party_action, actions) a
+        ON CONFLICT (action_id) DO UPDATE SET (began_at, decided_at, decided_by) = (excluded.began_at, excluded.decided_at, excluded.decided_by)
+         WHERE t.began_at IS NULL AND t.decided_at IS NULL AND excluded.decided_at IS NOT NULL;
+    IF FOUND THEN
+        PERFORM risk_alert_internal._refresh_stream(s.stream_id) FROM risk_alert.stream s WHERE risk_alert_internal._is_spread(s)
+          ORDER BY s.stream_id;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._adopt_actions(jsonb) IS 'internal: stores the actions of another node that this one lacks';
+
 CREATE FUNCTION risk_alert_internal._take_action(action text, stream text, subject text, parts text[], until timestamptz, note text,
                                                  maximum numeric DEFAULT NULL, terms jsonb DEFAULT NULL) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -210,7 +250,7 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._act_on_nodes(
         risk_alert_internal._nodes_of_action(action, stream, subject), '_record_action', ARRAY[given::text, (state = 'pending')::text],
-        'the action does not apply on node "%s"', 'Repeat the call once that is mended. Until then, cluster_health reports it.');
+        'the action does not apply on node "%s"', 'With a coordination service, the node copies it when it is back. Otherwise repeat the call. cluster_health reports a difference.');
     IF state = 'pending' THEN
         RAISE NOTICE 'the action takes effect once another analyst or administrator approves it'
             USING HINT = 'SELECT * FROM risk_alert.party_actions WHERE state = ''pending'' -- then call approve_action()';

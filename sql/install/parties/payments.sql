@@ -55,12 +55,15 @@ CREATE FUNCTION risk_alert_internal._give_pass(stream text, e risk_alert_interna
     SET jit = off
 AS $$
 DECLARE
-    review CONSTANT text := (SELECT r.state FROM risk_alert.reviews r WHERE (r.stream, r.event_key) = (_give_pass.stream, e.event_key));
+    review CONSTANT text := (SELECT r.state FROM risk_alert_internal._own_reviews r WHERE (r.stream, r.event_key) = (_give_pass.stream, e.event_key));
     wanted jsonb;
     earlier text;
+    node CONSTANT text := risk_alert_internal._node_of_row(stream, e.event_key, e.event);
 BEGIN
     PERFORM risk_alert_internal._not_null('event_key,until', key, until::text);
-    IF review = 'waiting' THEN
+    IF node IS NOT NULL THEN
+        RETURN risk_alert_internal._call_on(node, 'pass_once', stream, key, to_jsonb(until) #>> '{}', note) #>> '{}';
+    ELSIF review = 'waiting' THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('event "%s" waits for a verdict', left(key, 100)),
             HINT = format('SELECT risk_alert.settle_review(%L, %L, ''approve'')', stream, key);
     ELSIF (e.decision = 'deny' OR review = 'denied') IS NOT TRUE OR e.event IS NULL THEN
@@ -143,7 +146,7 @@ BEGIN
          WHERE (c.stream_id, c.event_time, c.key_digest) = (s.stream_id, at, digest) AND c.withdrawn_at IS NULL
            AND NOT EXISTS (SELECT FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
                             WHERE (e.stream_id, e.event_id, a.outcome) = (s.stream_id, risk_alert_internal._event_id(key), 'true_positive'))
-           AND NOT EXISTS (SELECT FROM risk_alert.reviews r
+           AND NOT EXISTS (SELECT FROM risk_alert_internal._own_reviews r
                             WHERE (r.stream, r.event_key, r.state) = (s.name, key, 'denied') AND r.decided_by IS NOT NULL);
     ELSE
         INSERT INTO risk_alert.confirmed_event SELECT s.stream_id, at, digest, clock_timestamp()
@@ -158,11 +161,13 @@ COMMENT ON FUNCTION risk_alert_internal._report_fraud(text, text, text, timestam
 CREATE FUNCTION risk_alert.report_fraud(stream text, event_key text, note text, withdraw bool DEFAULT false) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
 BEGIN ATOMIC
-    SELECT risk_alert_internal._report_fraud(stream, report_fraud.event_key, e.event_key, e.event_time, note, withdraw,
-                                             risk_alert_internal._ticket())
+    SELECT CASE WHEN node IS NULL
+                THEN risk_alert_internal._report_fraud(stream, report_fraud.event_key, e.event_key, e.event_time, note, withdraw,
+                                                       risk_alert_internal._ticket())
+                ELSE risk_alert_internal._call_on(node, 'report_fraud', stream, e.event_key, note, withdraw::text)::bool END
       FROM (SELECT) one_row
       LEFT JOIN risk_alert.find_events(stream, event_key => report_fraud.event_key, max_rows => 1000) e
-        ON e.source OPERATOR(pg_catalog.=) 'stored' LIMIT 1;
+        ON e.source OPERATOR(pg_catalog.=) 'stored', risk_alert_internal._node_of_row(stream, e.event_key, e.event) node LIMIT 1;
 END;
 COMMENT ON FUNCTION risk_alert.report_fraud(text, text, text, bool) IS
     'records that a stored event was a fraud, whether or not it had an alert; with `withdraw`, takes that back. It then '

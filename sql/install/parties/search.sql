@@ -169,14 +169,23 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._search_all(text, text) IS 'internal: see search()';
 
+CREATE TYPE risk_alert_internal._found AS (found text, stream text, kind text, column_name name, value text, name text, event_time timestamptz);
+COMMENT ON TYPE risk_alert_internal._found IS 'internal: a row of search()';
+
 CREATE FUNCTION risk_alert.search(words text)
     RETURNS TABLE (found text, stream text, kind text, column_name name, value text, name text, event_time timestamptz)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 5
 BEGIN ATOMIC
-    SELECT * FROM risk_alert_internal._search_all(pg_catalog.btrim(words), pg_catalog.current_setting('search_path'));
+    SELECT * FROM (
+        SELECT DISTINCT ON (f.found, CASE f.found WHEN 'party' THEN f.kind ELSE f.stream END, f.value) f.*
+          FROM risk_alert_internal._on_plain_nodes(
+                   pg_catalog.format('SELECT * FROM risk_alert_internal._search_all(%L, %L)', pg_catalog.btrim(words),
+                                     pg_catalog.current_setting('search_path')), NULL::risk_alert_internal._found) f
+         ORDER BY f.found, CASE f.found WHEN 'party' THEN f.kind ELSE f.stream END, f.value, f.event_time DESC NULLS LAST) u
+     ORDER BY 1, 7 DESC NULLS LAST, 2, 3, 5 LIMIT 50;
 END;
 COMMENT ON FUNCTION risk_alert.search(text) IS
-    'returns up to 50 payments and parties of this node''s streams: the payments with this key, also refused ones, and '
+    'returns up to 50 payments and parties of all streams: the payments with this key, also refused ones, and '
     'the parties with this value, or with this name in a referenced table. `event_time` is that of the latest payment';
 REVOKE ALL ON FUNCTION risk_alert.search(text) FROM PUBLIC;
 
@@ -252,10 +261,14 @@ CREATE FUNCTION risk_alert.party_payments(kind text, value text, before timestam
     RETURNS SETOF risk_alert_internal._payment
     LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 50
 BEGIN ATOMIC
-    SELECT * FROM risk_alert_internal._party_payments(kind, value, before, max_rows, pg_catalog.current_setting('search_path'));
+    SELECT * FROM risk_alert_internal._on_plain_nodes(
+               pg_catalog.format('SELECT * FROM risk_alert_internal._party_payments(%L, %L, %L, %L, %L)', kind, value,
+                                 pg_catalog.to_json(before) OPERATOR(pg_catalog.#>>) '{}', max_rows, pg_catalog.current_setting('search_path')),
+               NULL::risk_alert_internal._payment) p
+     ORDER BY p.event_time DESC, p.stream, p.refused_id, p.event_key DESC LIMIT max_rows;
 END;
 COMMENT ON FUNCTION risk_alert.party_payments(text, text, timestamptz, int) IS
-    'returns the latest payments of a party in all streams of this node, also refused ones, with their fates and reasons';
+    'returns the latest payments of a party in all streams, also refused ones, with their fates and reasons';
 REVOKE ALL ON FUNCTION risk_alert.party_payments(text, text, timestamptz, int) FROM PUBLIC;
 
 -- Returns the values of a limit's entity and maximum for a row, under the names that limit_status() takes

@@ -16,6 +16,14 @@ BEGIN
         SELECT string_agg(f.name, ', ' ORDER BY f.name) INTO features FROM risk_alert_internal._shared_features(s) f;
         CONTINUE WHEN features IS NULL;
         RETURN QUERY
+            SELECT s.stream_id, 'removed_node', NULL, 'degraded', 'error', 'this node has been removed from the cluster',
+                   format('These features lack the rows of the others, and their limits refuse all payments: %s.', features),
+                   format('SELECT risk_alert.alter_stream(%L, scope => ''node'') -- if it is to work by itself; '
+                          'otherwise stop it, or add it again and publish', s.name)
+             WHERE EXISTS (SELECT FROM risk_alert.cluster_stream c WHERE c.stream_id = s.stream_id AND c.removed)
+                OR risk_alert_internal._citus_kind(s.relation) IS NULL
+                   AND EXISTS (SELECT FROM risk_alert_internal._node_troubles(s.stream_id) t WHERE t.kind = 'disowns');
+        RETURN QUERY
             SELECT s.stream_id, 'node', t.node, 'degraded', 'error',
                    CASE t.kind WHEN 'down' THEN 'a node does not answer'
                                WHEN 'owner' THEN 'a node does not serve as an owner of shared entities'
@@ -28,7 +36,7 @@ BEGIN
                                WHEN 'owner' THEN format('SELECT risk_alert.publish_cluster(%L) -- if the nodes differ; '
                                                         'see also view cluster_health', s.name)
                                ELSE 'Increase max_worker_processes by two, and restart the server.' END
-              FROM risk_alert_internal._node_troubles(s.stream_id) t;
+              FROM risk_alert_internal._node_troubles(s.stream_id) t WHERE t.kind <> 'disowns';
         RETURN QUERY
             SELECT s.stream_id, 'new_node', v.srvname::text, 'degraded', 'warning',
                    'a node was added after the stream was published',

@@ -115,7 +115,8 @@ BEGIN
          UNION ALL
         -- the numbers -4 and -5 are RA_OUTCOME_PASSED and RA_OUTCOME_APPROVED in src/worker/stats/inputs.h
         SELECT c.stream_id, 'passed', NULL, 'degraded', 'warning', 'rows are stored that the rules deny',
-               'A later trigger or an UPDATE changes them, or concurrent rows do not see each other. Each has an alert.',
+               'A later trigger or an UPDATE changes them, concurrent rows do not see each other, or the rules were stale. '
+               'Each has an alert.',
                'Make the rule a limit with risk_alert.create_limit(). Or have the trigger fire before the screen, '
                'or call risk_alert.alter_screen() with updates => true or concurrency => ''pending''.'
           FROM counted c WHERE c.attnum = -4 AND c.missing_at > clock_timestamp() - interval '1 minute'

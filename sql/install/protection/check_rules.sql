@@ -169,22 +169,28 @@ BEGIN
           FROM risk_alert_internal._screening_now() n
          WHERE n.since < clock_timestamp() - interval '2 seconds';
 
-    -- The timeout does not cover what follows a decision, such as writing to the queue.  Read pg_locks only if a session
-    -- waits for a table, since reading it briefly blocks all sessions.
-    IF EXISTS (SELECT FROM pg_stat_get_activity(NULL) a WHERE a.wait_event = 'relation') THEN
+    -- The timeout covers neither the wait for the watched table, nor what follows a decision.  Read pg_locks only if a
+    -- session may have waited that long, since reading it briefly blocks all sessions.
+    IF EXISTS (SELECT FROM pg_stat_get_activity(NULL) a
+                WHERE a.wait_event_type = 'Lock' AND (a.query_start < clock_timestamp() - interval '2 seconds') IS NOT FALSE) THEN
         RETURN QUERY
-            WITH locks AS MATERIALIZED (
-                SELECT l.* FROM pg_locks l JOIN pg_database d ON d.oid = l.database
-                 WHERE d.datname = current_database() AND l.locktype = 'relation')
-            SELECT DISTINCT s.stream_id, 'stall', 'lock', 'degraded', 'warning', 'rows wait for a table of risk_alert',
-                   'A transaction that writes to the watched table has waited for more than 2 seconds.',
-                   'SELECT pid, relation::regclass, pg_blocking_pids(pid) FROM pg_locks WHERE NOT granted '
-                   '-- then end what blocks them'
+            WITH locks AS MATERIALIZED (SELECT * FROM pg_locks)
+            SELECT DISTINCT s.stream_id, 'stall', 'lock', 'degraded', 'warning', 'rows wait behind a lock',
+                   'A transaction has waited for more than 2 seconds. It writes to the watched table, or waits for a table or a row '
+                   'to which a foreign key of that refers.',
+                   'SELECT pid, locktype, relation::regclass, pg_blocking_pids(pid) FROM pg_locks WHERE NOT granted '
+                   '-- then end what blocks them; 0 stands for a prepared transaction'
               FROM locks awaited
-              JOIN locks held ON held.pid = awaited.pid AND held.mode = 'RowExclusiveLock'
-              JOIN risk_alert.stream s ON s.relation IN (held.relation, pg_partition_root(held.relation))
+              JOIN locks l ON l.pid = awaited.pid
+              JOIN pg_database d ON d.oid = l.database AND d.datname = current_database()
+              JOIN risk_alert.stream s
+                ON (l.locktype, l.mode) = ('relation', 'RowExclusiveLock') AND s.relation IN (l.relation, pg_partition_root(l.relation))
+
+                -- ledgers lock the accounts before they insert a transfer; whoever waits for a row has or wants its tuple lock
+                OR (l.locktype = 'tuple' OR NOT l.granted) AND EXISTS (
+                       SELECT FROM pg_constraint k WHERE (k.conrelid, k.confrelid) = (s.relation, l.relation))
              WHERE awaited.waitstart < clock_timestamp() - interval '2 seconds'
-               AND (SELECT c.relnamespace FROM pg_class c WHERE c.oid = awaited.relation) = 'risk_alert'::regnamespace;
+               AND awaited.pid NOT IN (SELECT a.pid FROM pg_stat_get_activity(NULL) a WHERE a.backend_type ^@ 'risk_alert');
     END IF;
 
     RETURN QUERY

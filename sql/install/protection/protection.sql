@@ -25,7 +25,9 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._inheritance_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._feed_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._worker_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._stale_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._node_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._unpublished_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._held_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._referenced_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._column_problems(reader);
@@ -179,7 +181,7 @@ DECLARE
         'feed_screen,feed_time,feed_unchecked,'
         'hidden_challenge,hidden_sanctions,inheritance,large_reads,late_rows,local_time,lost_key,missed_rows,missing_rows,'
         'negative_amounts,null_input,override,partial_sanctions,rules,skipped,subscription,table_name,uncounted,'
-        'unmatched,unread_challenge,valid_from,wait}';
+        'unmatched,unpublished,unpublished_list,unread_challenge,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN

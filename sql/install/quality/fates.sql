@@ -41,13 +41,18 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._customer_columns(risk_alert.stream_option) IS 'internal: the columns that identify a payment''s customer';
 
+CREATE TYPE risk_alert_internal._judged_event AS (event_key text, event_time timestamptz, digest bytea, state text, decided_by name);
+COMMENT ON TYPE risk_alert_internal._judged_event IS 'internal: a row of _judged_events()';
+
 -- A review is known by its key, a confirmed fraud by its time and digest, and a denial for a block by its key and time.
-CREATE FUNCTION risk_alert_internal._judged_events(of_stream int, from_time timestamptz, to_time timestamptz, keys text[])
-    RETURNS TABLE (event_key text, event_time timestamptz, digest bytea, state text, decided_by name)
+CREATE FUNCTION risk_alert_internal._judged_events(stream_name text, from_time timestamptz, to_time timestamptz, keys text[])
+    RETURNS SETOF risk_alert_internal._judged_event
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET plan_cache_mode = force_custom_plan
 AS $$
+DECLARE
+    of_stream CONSTANT int := (risk_alert_internal._find_stream(stream_name)).stream_id;
 BEGIN
     RETURN QUERY
         SELECT r.event_key, NULL::timestamptz, NULL::bytea, r.state, r.decided_by FROM risk_alert.review r
@@ -62,7 +67,7 @@ BEGIN
            AND 'blocked_party' = ANY (e.rules);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._judged_events(int, timestamptz, timestamptz, text[]) IS
+COMMENT ON FUNCTION risk_alert_internal._judged_events(text, timestamptz, timestamptz, text[]) IS
     'internal: the reviews, confirmed frauds and blocks of stored events';
 
 CREATE TYPE risk_alert_internal._fate AS (
@@ -72,12 +77,14 @@ COMMENT ON TYPE risk_alert_internal._fate IS 'internal: a row of payment_fates()
 
 -- The attempts with one key are one payment, and so are a held payment and its retries under other keys.  One that was held
 -- and then approved counts when it is repeated.
-CREATE FUNCTION risk_alert_internal._refused_payments(of_stream int, from_time timestamptz, to_time timestamptz, keys text[])
+CREATE FUNCTION risk_alert_internal._refused_payments(stream_name text, from_time timestamptz, to_time timestamptz, keys text[])
     RETURNS SETOF risk_alert_internal._fate
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET plan_cache_mode = force_custom_plan
 AS $$
+DECLARE
+    of_stream CONSTANT int := (risk_alert_internal._find_stream(stream_name)).stream_id;
 BEGIN
     RETURN QUERY
         SELECT DISTINCT ON (f.event_key, CASE WHEN f.event_key IS NULL THEN f.refused_id END)
@@ -103,7 +110,7 @@ BEGIN
          ORDER BY f.event_key, CASE WHEN f.event_key IS NULL THEN f.refused_id END, f.refused_id DESC, e.wait;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._refused_payments(int, timestamptz, timestamptz, text[]) IS
+COMMENT ON FUNCTION risk_alert_internal._refused_payments(text, timestamptz, timestamptz, text[]) IS
     'internal: the fates of the payments that were not stored';
 
 CREATE FUNCTION risk_alert_internal._row_by_key(s risk_alert.stream, key text) RETURNS text
@@ -154,6 +161,34 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fate_columns(risk_alert.stream) IS 'internal: the select list of _fate_query() on the table';
 
+CREATE FUNCTION risk_alert_internal._judged_anywhere(stream text, from_time timestamptz, to_time timestamptz, keys text[])
+    RETURNS SETOF risk_alert_internal._judged_event
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET datestyle = 'ISO'
+AS $$
+    SELECT * FROM risk_alert_internal._judged_events($1, $2, $3, $4)
+    UNION ALL
+    SELECT * FROM risk_alert_internal._from_citus_nodes(
+        $1, format('SELECT * FROM risk_alert_internal._judged_events(%L, %L, %L, %L)', $1, $2, $3, $4), NULL::risk_alert_internal._judged_event)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._judged_anywhere(text, timestamptz, timestamptz, text[]) IS
+    'internal: _judged_events() of all nodes whose rows the table shows here';
+
+CREATE FUNCTION risk_alert_internal._refused_anywhere(stream text, from_time timestamptz, to_time timestamptz, keys text[])
+    RETURNS SETOF risk_alert_internal._fate
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET datestyle = 'ISO'
+AS $$
+    SELECT * FROM risk_alert_internal._refused_payments($1, $2, $3, $4)
+    UNION ALL
+    SELECT * FROM risk_alert_internal._from_citus_nodes(
+        $1, format('SELECT * FROM risk_alert_internal._refused_payments(%L, %L, %L, %L)', $1, $2, $3, $4), NULL::risk_alert_internal._fate)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refused_anywhere(text, timestamptz, timestamptz, text[]) IS
+    'internal: _refused_payments() of all nodes whose rows the table shows here';
+
 -- The query returns rows of type _fate.  A refused attempt is left out if its key was stored later.
 CREATE FUNCTION risk_alert_internal._fate_query(stream_name text, from_time timestamptz, to_time timestamptz, keys text[]) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
@@ -177,8 +212,8 @@ BEGIN
             (SELECT string_agg(risk_alert_internal._row_by_key(s, quote_nullable(k)), ' OR ') FROM unnest(keys) k), 'false'));
     END IF;
     RETURN format($q$
-        WITH judged AS MATERIALIZED (SELECT * FROM risk_alert_internal._judged_events(%1$s)),
-             refused AS MATERIALIZED (SELECT * FROM risk_alert_internal._refused_payments(%1$s))
+        WITH judged AS MATERIALIZED (SELECT * FROM risk_alert_internal._judged_anywhere(%1$s)),
+             refused AS MATERIALIZED (SELECT * FROM risk_alert_internal._refused_anywhere(%1$s))
         SELECT p.event_key, p.event_time, p.customer, p.amount, p.currency,
                CASE WHEN p.is_paid THEN 'paid' WHEN r.state = 'waiting' THEN 'waiting'
                     WHEN r.state = 'denied' THEN CASE WHEN r.decided_by IS NULL THEN 'expired' ELSE 'denied' END
@@ -192,8 +227,8 @@ BEGIN
           LEFT JOIN judged b ON b.state = 'blocked' AND (b.event_time, b.event_key) = (p.event_time, p.event_key)
          WHERE NOT p.is_draft
         UNION ALL
-        SELECT * FROM refused f WHERE f.fate NOT IN ('approved', 'repeated') AND NOT EXISTS (SELECT FROM %3$s t WHERE %4$s OFFSET 0)$q$,
-        format('%s, %s, %s, %L', s.stream_id, since, before, keys), stored, risk_alert_internal._qualified(s.relation),
+        SELECT * FROM refused f WHERE f.fate NOT IN ('approved', 'repeated') AND NOT EXISTS (SELECT 1 FROM %3$s t WHERE %4$s OFFSET 0)$q$,
+        format('%L, %s, %s, %L', s.name, since, before, keys), stored, risk_alert_internal._qualified(s.relation),
         CASE WHEN risk_alert_internal._citus_kind(s.relation) IS NULL THEN risk_alert_internal._row_by_key(s, 'f.event_key') ELSE 'false' END);
 END
 $$;
@@ -216,11 +251,12 @@ CREATE FUNCTION risk_alert.payment_fates(stream text, from_time timestamptz DEFA
     RETURNS SETOF risk_alert_internal._fate
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
 BEGIN ATOMIC
-    SELECT risk_alert_internal._warn_one_node('payment_fates', stream, NULL, 'Call it on every node.');
+    SELECT risk_alert_internal._warn_one_node('payment_fates', stream, NULL, 'Call it on every node.')
+     WHERE NOT risk_alert_internal._is_distributed(stream);
     SELECT * FROM risk_alert_internal._payment_fates(stream, from_time, to_time, event_keys, pg_catalog.current_setting('search_path'));
 END;
 COMMENT ON FUNCTION risk_alert.payment_fates(text, timestamptz, timestamptz, text[]) IS
-    'returns this node''s stored and refused payments of a period, or those with `event_keys`. The `fate` is paid, open, '
+    'returns the stored and refused payments of a period, or those with `event_keys`. The `fate` is paid, open, '
     'void, waiting, refused by the rules, denied by a person, or expired at its deadline. `is_fraud` is true by the '
     'stream''s label or by an analyst''s word. See doc/exact/desk.md';
 REVOKE ALL ON FUNCTION risk_alert.payment_fates(text, timestamptz, timestamptz, text[]) FROM PUBLIC;
@@ -230,6 +266,34 @@ CREATE TYPE risk_alert_internal._figures AS (
     frauds_paid bigint, frauds_stopped bigint, honest_customers_stopped bigint, missed_deadlines bigint, decline_rate numeric,
     fraud_rate numeric, money_paid jsonb, money_lost jsonb, money_stopped jsonb);
 COMMENT ON TYPE risk_alert_internal._figures IS 'internal: a row of figures()';
+
+-- Days are those of this session's time zone.  A long period takes long, so there is no time limit.
+CREATE FUNCTION risk_alert_internal._fate_groups_elsewhere(stream text, from_time timestamptz, to_time timestamptz, caller_path text)
+    RETURNS SETOF jsonb
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET datestyle = 'ISO'
+AS $$
+DECLARE
+    nodes CONSTANT text[] := risk_alert_internal._nodes_to_read(stream);
+    node text;
+BEGIN
+    PERFORM risk_alert_internal._warn_one_node('figures', stream, NULL, 'Call it on every node.') WHERE nodes = '{}';
+    FOREACH node IN ARRAY nodes LOOP
+        BEGIN
+            RETURN QUERY SELECT * FROM risk_alert.on_node(node,
+                'SELECT g FROM pg_catalog.set_config(''timezone'', $1, true) z,'
+                ' risk_alert_internal._fate_groups(CASE WHEN z IS NOT NULL THEN $2 END, $3, $4, $5) g',
+                ARRAY[current_setting('timezone'), stream, from_time::text, to_time::text, caller_path]) n (g jsonb);
+        EXCEPTION WHEN connection_exception OR insufficient_privilege OR undefined_object THEN
+            RAISE WARNING 'the figures of stream "%" lack node "%": %', stream, node, SQLERRM
+                USING HINT = format('SELECT * FROM risk_alert.check_node(%L)', node);
+        END;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._fate_groups_elsewhere(text, timestamptz, timestamptz, text) IS
+    'internal: _fate_groups() of a stream''s other plain nodes';
 
 -- Groups payments by day, currency and fate.  Stopped ones are also grouped by customer, to count the distinct customers.
 CREATE FUNCTION risk_alert_internal._fate_groups(of_stream text, from_time timestamptz, to_time timestamptz, caller_path text)
@@ -246,7 +310,9 @@ BEGIN
         -- events without an amount, such as logins, are no payments beside those of other streams
         CONTINUE WHEN of_stream IS NULL AND num_nonnulls(s.amount, s.amount_sql) = 0
                       AND EXISTS (SELECT FROM risk_alert.streams v WHERE num_nonnulls(v.amount, v.amount_sql) > 0);
-        PERFORM risk_alert_internal._warn_one_node('figures', s.stream, NULL, 'Call it on every node.');
+        IF NOT risk_alert_internal._is_distributed(s.stream) THEN
+            RETURN QUERY SELECT * FROM risk_alert_internal._fate_groups_elsewhere(s.stream, from_time, to_time, caller_path);
+        END IF;
         BEGIN
             RETURN QUERY SELECT * FROM risk_alert_internal._run_query(format($q$
                 SELECT f.event_time::date AS day, COALESCE(f.currency, %1$L) AS unit, f.fate, f.is_fraud, f.timed_out,

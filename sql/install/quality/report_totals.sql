@@ -94,7 +94,7 @@ AS $$
       FROM (SELECT r.decided_by, risk_alert_internal._html_row('lrr', risk_alert_internal._html(r.decided_by),
                        risk_alert_internal._html_number(count(*) FILTER (WHERE r.state = 'approved')),
                        risk_alert_internal._html_number(count(*) FILTER (WHERE r.state = 'denied')))
-              FROM risk_alert.reviews r WHERE (r.stream = $1) IS NOT FALSE AND r.decided_by IS NOT NULL
+              FROM risk_alert_internal._own_reviews r WHERE (r.stream = $1) IS NOT FALSE AND r.decided_by IS NOT NULL
                AND r.decided_at >= from_time AND r.decided_at < to_time
              GROUP BY 1) v (name, line)
 $$;

@@ -2,7 +2,7 @@
 
 -- The queries run with the caller's privileges.  So they must not call code that the author of a limit could have written,
 -- unless the caller has no privilege that the author lacks.  Stored texts qualify every name outside pg_catalog.
-CREATE FUNCTION risk_alert_internal._limit_queries(stream_name text, ticket bigint) RETURNS TABLE (name text, query text)
+CREATE FUNCTION risk_alert_internal._limit_queries(stream_name text, copy regclass, ticket bigint) RETURNS TABLE (name text, query text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -16,9 +16,7 @@ DECLARE
     maximum text;
 BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
-    IF risk_alert_internal._citus_kind(s.relation) IS NULL THEN
-        PERFORM risk_alert_internal._warn_one_node('check_limits', s.name, NULL, 'Call it on every node.');
-    END IF;
+    s.relation := COALESCE(copy, s.relation);
     FOR l IN SELECT * FROM risk_alert_internal._limits t WHERE t.stream_id = s.stream_id AND t.status = 'active' ORDER BY t.name LOOP
         f := risk_alert_internal._find_feature(s, quote_ident(l.name));
         name := l.name;
@@ -58,8 +56,62 @@ BEGIN
     END LOOP;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._limit_queries(text, bigint) IS
-    'internal: for each active limit, a query for the rows that exceed it between the times $1 and $2';
+COMMENT ON FUNCTION risk_alert_internal._limit_queries(text, regclass, bigint) IS
+    'internal: for each active limit, a query for the rows that exceed it between the times $1 and $2; it reads `copy` if that is given';
+
+-- Citus cannot plan those queries, and plain nodes cannot join each other's rows.  So the rows of the period and of the
+-- windows before it are copied into a temporary table.  It has the table's name, which stored texts may use.
+CREATE FUNCTION risk_alert_internal._copy_for_limits(stream_name text, from_time timestamptz, to_time timestamptz) RETURNS regclass
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s CONSTANT risk_alert.streams := (SELECT v FROM risk_alert.streams v WHERE v.stream = stream_name);
+    relation CONSTANT regclass := s.table_name;
+    copy CONSTANT text := (SELECT format('pg_temp.%I', c.relname) FROM pg_class c WHERE c.oid = relation);
+    -- the margins cover the calendar and time zones
+    query CONSTANT text := (
+        SELECT format('SELECT * FROM %s t WHERE t.%I >= %L AND t.%2$I < %4$L', s.table_name, s.event_time,
+                      COALESCE(from_time - max(f.within + COALESCE(f.delay, '0')) - interval '5 days', '-infinity'),
+                      COALESCE(to_time + interval '1 day', 'infinity'))
+          FROM risk_alert.limits l JOIN risk_alert.features f ON (f.stream, f.feature) = (l.stream, l.name) WHERE l.stream = s.stream);
+    node text;
+    indexed text;
+BEGIN
+    -- domains are left out, since their constraints may call the functions of the table's owner
+    EXECUTE format('CREATE TABLE %s AS SELECT %s FROM (%s) t', copy, (
+        SELECT string_agg(format('t.%I::%s', a.attname, format_type(risk_alert_internal._column_base_type(relation, a.attname), -1)), ', ')
+          FROM pg_attribute a WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped), query);
+    FOREACH node IN ARRAY CASE WHEN risk_alert_internal._is_distributed(s.stream) THEN '{}' ELSE risk_alert_internal._other_nodes(true) END LOOP
+        IF (SELECT n.hidden FROM risk_alert.on_node(node, 'SELECT pg_catalog.row_security_active($1::text)', ARRAY[s.table_name]) n (hidden bool)) THEN
+            RAISE insufficient_privilege USING MESSAGE = format('row-level security restricts you on node "%s"', node);
+        END IF;
+        EXECUTE format('INSERT INTO %1$s SELECT r.* FROM risk_alert.on_node($1, $2) n (fields json), json_populate_record(NULL::%1$s, n.fields) r', copy)
+            USING node, format('SELECT pg_catalog.to_json(q.*) FROM (%s) q', query);
+    END LOOP;
+    FOR indexed IN
+        SELECT DISTINCT string_agg(quote_ident(a.attname), ', ' ORDER BY k.n)
+          FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid JOIN pg_am m ON m.oid = c.relam AND m.amname = 'btree',
+               unnest(i.indkey) WITH ORDINALITY k (attnum, n) JOIN pg_attribute a ON (a.attrelid, a.attnum) = (relation, k.attnum)
+         WHERE i.indrelid = relation AND k.n <= i.indnkeyatts GROUP BY i.indexrelid
+    LOOP
+        EXECUTE format('CREATE INDEX ON %s (%s)', copy, indexed);
+    END LOOP;
+    EXECUTE format('ANALYZE %s', copy);
+    RETURN copy;
+EXCEPTION WHEN insufficient_privilege OR undefined_object OR read_only_sql_transaction OR duplicate_table THEN
+    IF risk_alert_internal._is_distributed(s.stream) THEN
+        RAISE USING ERRCODE = SQLSTATE, MESSAGE = format('cannot check the limits of distributed table %s: %s', s.table_name, SQLERRM),
+            DETAIL = 'Its rows have to be copied into a temporary table.',
+            HINT = 'Call it in a transaction that may write, as a role that may read all rows and create temporary tables.';
+    END IF;
+    PERFORM risk_alert_internal._warn_one_node('check_limits', s.stream, NULL,
+                                               format('The rows of the other nodes could not be copied: %s.', SQLERRM));
+    RETURN NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._copy_for_limits(text, timestamptz, timestamptz) IS
+    'internal: a temporary table with the rows of all nodes that check_limits() needs';
 
 CREATE FUNCTION risk_alert.check_limits(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
     RETURNS TABLE (name text, event_key text, event_time timestamptz, used numeric, maximum numeric)
@@ -73,16 +125,21 @@ CREATE FUNCTION risk_alert.check_limits(stream text, from_time timestamptz DEFAU
     SET jit = off
 AS $$
 DECLARE
+    copy CONSTANT regclass := CASE WHEN risk_alert_internal._spans_nodes(stream) OR risk_alert_internal._is_distributed(stream)
+                                   THEN risk_alert_internal._copy_for_limits(stream, from_time, to_time) END;
     l record;
 BEGIN
-    FOR l IN SELECT * FROM risk_alert_internal._limit_queries(stream, risk_alert_internal._ticket()) LOOP
+    FOR l IN SELECT * FROM risk_alert_internal._limit_queries(stream, copy, risk_alert_internal._ticket()) LOOP
         RETURN QUERY EXECUTE format('SELECT %L::text, q.* FROM (%s) q', l.name, l.query)
             USING COALESCE(from_time, '-infinity'), COALESCE(to_time, 'infinity');
     END LOOP;
+    IF copy IS NOT NULL THEN
+        EXECUTE format('DROP TABLE %s', copy);
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.check_limits(text, timestamptz, timestamptz) IS
-    'returns the stored rows that an active limit would deny, computed from the table by plain SQL with the caller''s '
+    'returns the stored rows of all nodes that an active limit would deny, computed from the table by plain SQL with the caller''s '
     'privileges. `from_time` and `to_time` restrict the event times. No row means that all limits hold';
 REVOKE ALL ON FUNCTION risk_alert.check_limits(text, timestamptz, timestamptz) FROM PUBLIC;
 

@@ -13,6 +13,118 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._spans_nodes(text) IS
     'internal: does a call for this stream concern other nodes? A forwarded call does not';
 
+CREATE FUNCTION risk_alert_internal._is_distributed(stream text) RETURNS bool
+    LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN risk_alert_internal._citus_kind(risk_alert_internal._table_of(stream)) IS NOT DISTINCT FROM 'distributed';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_distributed(text) IS 'internal: does Citus distribute the table of this stream?';
+
+CREATE FUNCTION risk_alert_internal._table_of(stream text) RETURNS regclass
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$ SELECT s.relation FROM risk_alert.stream s WHERE s.name = stream $$;
+COMMENT ON FUNCTION risk_alert_internal._table_of(text) IS 'internal: the table of a stream, or NULL';
+
+-- src/cluster/net/greeting.c makes the setting.
+CREATE FUNCTION risk_alert_internal._serves_node() RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN COALESCE(pg_catalog.current_setting('risk_alert_asked.node', true), '') <> '';
+COMMENT ON FUNCTION risk_alert_internal._serves_node() IS 'internal: is this session a connection from another node?';
+
+CREATE FUNCTION risk_alert_internal._is_coordinator() RETURNS bool
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN EXISTS (SELECT FROM pg_foreign_server s
+                    WHERE s.srvname = current_setting('risk_alert.node_name', true) AND 'citus_group=0' = ANY (s.srvoptions))
+       AND NOT risk_alert_internal._is_forwarded() AND NOT risk_alert_internal._serves_node();
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_coordinator() IS
+    'internal: is this the coordinator of Citus, and does the caller expect it to answer for all nodes?';
+
+-- Other nodes are not asked under row-level security: a policy may depend on settings that only this session has.
+CREATE FUNCTION risk_alert_internal._nodes_to_read(stream text) RETURNS text[]
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN CASE WHEN risk_alert_internal._spans_nodes(stream) AND NOT risk_alert_internal._serves_node()
+                     AND NOT row_security_active(risk_alert_internal._table_of(stream))
+                THEN risk_alert_internal._readable_nodes(NULL) ELSE '{}' END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._nodes_to_read(text) IS 'internal: the other nodes whose part of a stream the caller can be shown';
+
+-- The query covers all streams, and has a column "stream".  It counts as forwarded on this node, so that it does not warn
+-- of the other nodes.  Without any to ask, it runs as it is.
+CREATE FUNCTION risk_alert_internal._on_plain_nodes(query text, result anyelement) RETURNS SETOF anyelement
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 50
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    streams CONSTANT text[] := ARRAY(SELECT s.stream FROM risk_alert.streams s
+                                      WHERE s.scope = 'cluster' AND NOT risk_alert_internal._is_distributed(s.stream));
+    asked_by CONSTANT text := current_setting('risk_alert_asked.by', true);
+    nodes CONSTANT text[] := (SELECT risk_alert_internal._nodes_to_read(s) FROM unnest(streams) s ORDER BY 1 LIMIT 1);
+BEGIN
+    PERFORM set_config('risk_alert_asked.by', 'analyst', true) WHERE nodes <> '{}';
+    RETURN QUERY EXECUTE query;
+    IF nodes <> '{}' THEN
+        PERFORM set_config('risk_alert_asked.by', COALESCE(asked_by, ''), true);
+        RETURN QUERY SELECT r.* FROM risk_alert_internal._gather(nodes, format('SELECT * FROM (%s) q WHERE q.stream = ANY (%L)', query, streams),
+                                                                 'node "%s" is left out') g, jsonb_populate_record($2, g.result) r;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._on_plain_nodes(text, anyelement) IS
+    'internal: the rows of a query here, and for streams with the scope cluster on the other nodes, with the type of `result`';
+
+-- "event" has the row's columns, as far as the caller may read them.
+CREATE FUNCTION risk_alert_internal._node_of_row(stream_name text, event_key text, event jsonb) RETURNS text
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s CONSTANT risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    column_name name;
+    node text;
+BEGIN
+    IF event_key IS NULL OR NOT risk_alert_internal._is_distributed(s.name) OR risk_alert_internal._is_forwarded() THEN
+        RETURN NULL;
+    END IF;
+    column_name := risk_alert_internal._distribution_column(s.relation);
+    EXECUTE format('SELECT v.srvname FROM pg_dist_placement p JOIN pg_foreign_server v ON ''citus_group='' || p.groupid = ANY (v.srvoptions)'
+                   ' WHERE p.shardid = get_shard_id_for_distribution_column($1, risk_alert_internal._fixed_input($2, NULL::%s))',
+                   format_type(COALESCE(risk_alert_internal._column_base_type(s.relation, column_name), 'text'::regtype), -1))
+       INTO node USING s.relation, COALESCE((risk_alert_internal._key_values(event_key, cardinality(s.key)))[array_position(s.key, column_name)],
+                                            event ->> column_name);
+    RETURN NULLIF(node, current_setting('risk_alert.node_name'));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._node_of_row(text, text, jsonb) IS
+    'internal: on Citus, the other node that has the shard of a row; otherwise NULL';
+
+-- Any node of Citus sees all rows of a table, but our own tables only have what concerns its shards.
+CREATE FUNCTION risk_alert_internal._from_citus_nodes(stream text, query text, result anyelement) RETURNS SETOF anyelement
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 10
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF risk_alert_internal._is_distributed(stream) THEN
+        RETURN QUERY SELECT r.* FROM risk_alert_internal._gather(risk_alert_internal._other_nodes(NULL), query, 'node "%s" does not answer', true) g,
+                                     jsonb_populate_record($3, g.result) r;
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._from_citus_nodes(text, text, anyelement) IS
+    'internal: for a distributed table, the rows of a query on the other nodes, with the type of `result`';
+
 -- "arguments" are those after the stream.  Unless a hint is given, it is a query that repeats the call on every node.
 CREATE FUNCTION risk_alert_internal._warn_one_node(action text, stream text, arguments text[], hint text DEFAULT NULL)
     RETURNS void

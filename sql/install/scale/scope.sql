@@ -168,7 +168,8 @@ BEGIN
     END IF;
     INSERT INTO risk_alert.cluster_stream AS c (stream_id, scope, distributed_by)
         VALUES (s.stream_id, new_scope, column_name)
-        ON CONFLICT (stream_id) DO UPDATE SET scope = excluded.scope, distributed_by = excluded.distributed_by
+        ON CONFLICT (stream_id) DO UPDATE SET scope = excluded.scope, distributed_by = excluded.distributed_by,
+                                              removed = CASE WHEN excluded.scope = 'cluster' THEN c.removed END
         WHERE (c.scope, c.distributed_by) IS DISTINCT FROM (excluded.scope, excluded.distributed_by);
 END
 $$;

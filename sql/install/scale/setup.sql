@@ -127,9 +127,9 @@ DECLARE
     id int := (risk_alert_internal._find_stream(stream_name)).stream_id;
     nodes name[] := ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.added ORDER BY n.name COLLATE "C");
 BEGIN
-    IF nodes IS DISTINCT FROM (SELECT c.members FROM risk_alert.cluster_stream c WHERE c.stream_id = id) THEN
+    IF nodes IS DISTINCT FROM (SELECT c.members FROM risk_alert.cluster_stream c WHERE c.stream_id = id AND c.removed IS NULL) THEN
         INSERT INTO risk_alert.cluster_stream (stream_id, members) VALUES (id, nodes)
-            ON CONFLICT (stream_id) DO UPDATE SET members = excluded.members;
+            ON CONFLICT (stream_id) DO UPDATE SET members = excluded.members, removed = NULL;
         PERFORM risk_alert_internal._invalidate_stream(id);
     END IF;
 END

@@ -7,7 +7,8 @@ CREATE TABLE risk_alert.cluster_stream (
     distributed_by  name,
     owners          name[],
     capture_trigger oid,
-    members         name[]
+    members         name[],
+    removed         bool
 );
 COMMENT ON TABLE risk_alert.cluster_stream IS 'settings of streams over several nodes; see view streams';
 COMMENT ON COLUMN risk_alert.cluster_stream.stream_id IS 'the stream';
@@ -17,6 +18,7 @@ COMMENT ON COLUMN risk_alert.cluster_stream.owners IS 'nodes that keep the windo
 COMMENT ON COLUMN risk_alert.cluster_stream.capture_trigger IS
     'on a worker node of Citus, the trigger for which the stream was fetched';
 COMMENT ON COLUMN risk_alert.cluster_stream.members IS 'plain nodes that had the stream at its last publication; NULL for all';
+COMMENT ON COLUMN risk_alert.cluster_stream.removed IS 'true if remove_node() has separated this node from them since';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.cluster_stream', '');
 
 CREATE FUNCTION risk_alert_internal._citus_kind(relation regclass) RETURNS text
@@ -41,3 +43,8 @@ CREATE FUNCTION risk_alert_internal._node_troubles(stream_id int, OUT kind text,
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_node_troubles';
 COMMENT ON FUNCTION risk_alert_internal._node_troubles(int) IS
     'internal: the nodes of a stream that are down or do not serve as owners, as far as this node knows';
+
+CREATE FUNCTION risk_alert_internal._node_needed_for_change(stream_id int) RETURNS text
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_node_needed_for_change';
+COMMENT ON FUNCTION risk_alert_internal._node_needed_for_change(int) IS
+    'internal: a node that is down, if the owners would need it after this transaction''s change of shared features';

@@ -310,6 +310,25 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._refused_events(risk_alert_internal._event_search, jsonb) IS
     'internal: the refused rows of find_events()';
 
+CREATE FUNCTION risk_alert_internal._stored_on_citus(q risk_alert_internal._event_search, s risk_alert.streams, caller_path text)
+    RETURNS SETOF risk_alert_internal._event_row
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET datestyle = 'ISO'
+AS $$
+    WITH page AS MATERIALIZED (SELECT * FROM risk_alert_internal._stored_events(q, s, caller_path))
+    SELECT jsonb_populate_record(p, COALESCE(jsonb_strip_nulls(to_jsonb(a)), '{}') - '{source,error}'::text[])
+      FROM (SELECT ROW(page.*)::risk_alert_internal._event_row FROM page) r (p)
+      LEFT JOIN (SELECT DISTINCT ON (event_key, event_time) * FROM risk_alert_internal._from_citus_nodes(q.stream, format(
+                     'SELECT r.* FROM pg_catalog.jsonb_to_recordset(%L) e (event_key text, event_time timestamptz, decision text, score int),'
+                     ' risk_alert_internal._recorded_decision(risk_alert_internal._stream_number(%L), e.event_key, e.event_time, e.decision,'
+                     ' e.score, NULL, NULL) r WHERE r.alert_id IS NOT NULL',
+                     (SELECT jsonb_agg(e) FROM (SELECT event_key, event_time, decision, score FROM page) e), q.stream),
+                     NULL::risk_alert_internal._event_row)) a ON (a.event_key, a.event_time) = ((p).event_key, (p).event_time)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._stored_on_citus(risk_alert_internal._event_search, risk_alert.streams, text) IS
+    'internal: _stored_events(), completed with what the alerts of the other nodes have recorded';
+
 -- A cursor is a time, followed by " r" and a refused row's id, by " s" and a key, or by nothing.
 CREATE FUNCTION risk_alert_internal._find_events(q risk_alert_internal._event_search, after text, caller_path text)
     RETURNS SETOF risk_alert_internal._event_row
@@ -322,6 +341,7 @@ DECLARE
     c CONSTANT record := risk_alert_internal._entity_column(q.stream, COALESCE(q.column_name, s.event_time));
     place CONSTANT text[] := regexp_match(after, '^([0-9][-+:.T0-9]+(?: BC)?|-infinity)(?: r([0-9]{1,18})| s(.*))?$');
     with_stored bool := q.decision IS DISTINCT FROM 'refused';
+    for_citus CONSTANT bool := risk_alert_internal._is_coordinator() AND risk_alert_internal._is_distributed(q.stream);
     as_json jsonb;
     e risk_alert_internal._event_row;
 BEGIN
@@ -350,12 +370,19 @@ BEGIN
             DETAIL = format('The others need SELECT on table %s.', s.table_name);
         with_stored := false;
     END IF;
-    PERFORM risk_alert_internal._warn_one_node('find_events', q.stream, NULL, 'Search on each node.');
+    PERFORM risk_alert_internal._warn_one_node('find_events', q.stream, NULL, 'Search on each node.')
+      WHERE NOT for_citus OR num_nonnulls(q.rule, q.decision) > 0;
     FOR e IN
-        SELECT * FROM (SELECT * FROM risk_alert_internal._stored_events(q, s, caller_path) WHERE with_stored
+        SELECT * FROM (SELECT * FROM risk_alert_internal._stored_events(q, s, caller_path) WHERE with_stored AND NOT for_citus
+                       UNION ALL
+                       SELECT * FROM risk_alert_internal._stored_on_citus(q, s, caller_path) WHERE with_stored AND for_citus
                        UNION ALL
                        SELECT * FROM risk_alert_internal._refused_events(q, as_json)
-                        WHERE q.decision IS NULL OR q.decision IN ('deny', 'refused')) u
+                        WHERE q.decision IS NULL OR q.decision IN ('deny', 'refused')
+                       UNION ALL
+                       SELECT * FROM risk_alert_internal._from_citus_nodes(
+                           q.stream, format('SELECT * FROM risk_alert_internal._refused_events(%L, %L)', q, as_json), NULL::risk_alert_internal._event_row)
+                        WHERE (q.decision IS NULL OR q.decision IN ('deny', 'refused')) AND for_citus) u
          ORDER BY u.event_time DESC, u.source, u.refused_id DESC, u.event_key COLLATE "C" DESC LIMIT q.max_rows
     LOOP
         e.cursor := (to_jsonb(e.event_time) #>> '{}') || COALESCE(' r' || e.refused_id, ' s' || e.event_key, '');

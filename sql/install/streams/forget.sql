@@ -47,7 +47,7 @@ DECLARE
                                        FROM risk_alert.alert a WHERE a.alert_id = ANY (ids));
     waiting record;
 BEGIN
-    SELECT r.stream, r.event_key INTO waiting FROM risk_alert.reviews r WHERE r.alert_id = ANY (ids) AND r.state = 'waiting';
+    SELECT r.stream, r.event_key INTO waiting FROM risk_alert_internal._own_reviews r WHERE r.alert_id = ANY (ids) AND r.state = 'waiting';
     IF FOUND THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = 'a payment of it waits for a verdict', DETAIL = 'Without its data nobody could decide it.',

@@ -82,14 +82,18 @@ COMMENT ON FUNCTION risk_alert_internal._column_text(regclass, name) IS
     'internal: SQL for a column of t as alerts show it; NULL if that is empty';
 
 -- In the query, $1 and $2 have the entities' kinds and values, $3 and $4 the period, and $5 the most events to read.
+-- Citus cannot plan the lateral join, so its query reads only the first entity.
 CREATE FUNCTION risk_alert_internal._link_query(s risk_alert.streams, columns jsonb) RETURNS text
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT string_agg(format(
-               'SELECT f.n, t.* FROM (SELECT * FROM ROWS FROM (pg_catalog.unnest($1), pg_catalog.unnest($2))'
-               ' WITH ORDINALITY u (kind, value, n) WHERE u.kind OPERATOR(pg_catalog.=) %L OFFSET 0) f,'
-               ' LATERAL (SELECT %s, %s, %s::numeric, ARRAY[%s] FROM %s t WHERE %s AND %s AND %s LIMIT $5) t', c.kind,
+               CASE WHEN on_citus
+                    THEN '(SELECT 1::bigint, %2$s, %3$s, %4$s::numeric, ARRAY[%5$s] FROM %6$s t'
+                         ' WHERE ($1)[1] OPERATOR(pg_catalog.=) %1$L AND %7$s AND %8$s AND %9$s LIMIT $5)'
+                    ELSE 'SELECT f.n, t.* FROM (SELECT * FROM ROWS FROM (pg_catalog.unnest($1), pg_catalog.unnest($2))'
+                         ' WITH ORDINALITY u (kind, value, n) WHERE u.kind OPERATOR(pg_catalog.=) %L OFFSET 0) f,'
+                         ' LATERAL (SELECT %s, %s, %s::numeric, ARRAY[%s] FROM %s t WHERE %s AND %s AND %s LIMIT $5) t' END, c.kind,
                CASE cardinality(s.key) WHEN 1 THEN risk_alert_internal._column_text(relation, s.key[1])
                     ELSE format('risk_alert_internal._fixed_text(ROW(%s))',
                                 (SELECT string_agg(format('t.%I', k), ', ') FROM unnest(s.key) k)) END,
@@ -97,10 +101,12 @@ AS $$
                            THEN 't.%I::timestamptz' ELSE 'pg_catalog.timezone(''UTC'', t.%I::timestamp)' END, s.event_time),
                CASE WHEN has_column_privilege(relation, s.amount, 'SELECT') THEN format('t.%I', s.amount) ELSE 'NULL' END,
                (SELECT string_agg(risk_alert_internal._column_text(relation, o ->> 'name'), ', ') FROM jsonb_array_elements(columns) o),
-               relation, risk_alert_internal._equals_text(relation, c.name, 'f.value'),
+               relation, risk_alert_internal._equals_text(relation, c.name, CASE WHEN on_citus
+                   THEN format('CASE WHEN ($1)[1] OPERATOR(pg_catalog.=) %L THEN ($2)[1] END', c.kind) ELSE 'f.value' END),
                risk_alert_internal._compares_time(relation, s.event_time, '>=', '$3'),
                risk_alert_internal._compares_time(relation, s.event_time, '<=', '$4')), ' UNION ALL ')
-      FROM CAST(s.table_name AS regclass) relation, jsonb_to_recordset(columns) c (name name, kind text)
+      FROM CAST(s.table_name AS regclass) relation, risk_alert_internal._is_distributed(s.stream) on_citus,
+           jsonb_to_recordset(columns) c (name name, kind text)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._link_query(risk_alert.streams, jsonb) IS
     'internal: the query that reads the events of some entities';
@@ -119,6 +125,30 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._link_events(text, text[], text[], timestamptz, timestamptz, int, text) IS
     'internal: runs the query of _link_query()';
+
+CREATE FUNCTION risk_alert_internal._link_events_on_nodes(stream text, query text, kinds text[], entity_values text[], from_time timestamptz,
+                                                          to_time timestamptz, most int, caller_path text)
+    RETURNS TABLE (n bigint, event_key text, event_time timestamptz, amount numeric, parts text[])
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET datestyle = 'ISO'
+AS $$
+BEGIN
+    IF risk_alert_internal._is_distributed(stream) THEN
+        RETURN QUERY SELECT u.n, e.event_key, e.event_time, e.amount, e.parts FROM unnest(kinds, entity_values) WITH ORDINALITY u (kind, value, n),
+                            risk_alert_internal._link_events(query, ARRAY[u.kind], ARRAY[u.value], from_time, to_time, most, caller_path) e;
+        RETURN;
+    END IF;
+    RETURN QUERY SELECT * FROM risk_alert_internal._link_events(query, kinds, entity_values, from_time, to_time, most, caller_path);
+    RETURN QUERY
+        SELECT e.* FROM risk_alert_internal._gather(risk_alert_internal._nodes_to_read(stream), format(
+                   'SELECT * FROM risk_alert_internal._link_events(%L, %L, %L, %L, %L, %s, %L)', query, kinds, entity_values, from_time, to_time,
+                   most, caller_path), 'linked_entities() lacks the rows of node "%s"') g,
+               jsonb_to_record(g.result) e (n bigint, event_key text, event_time timestamptz, amount numeric, parts text[]);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._link_events_on_nodes(text, text, text[], text[], timestamptz, timestamptz, int, text) IS
+    'internal: _link_events() on all nodes of a stream';
 
 CREATE FUNCTION risk_alert_internal._marked_events(stream text, keys text[], times timestamptz[])
     RETURNS TABLE (event_key text, event_time timestamptz, alert_id bigint, is_fraud bool)
@@ -140,6 +170,22 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._marked_events(text, text[], timestamptz[]) IS
     'internal: those of the events that have an alert, or are confirmed frauds';
 
+CREATE FUNCTION risk_alert_internal._marked_on_nodes(stream text, keys text[], times timestamptz[])
+    RETURNS TABLE (event_key text, event_time timestamptz, alert_id bigint, is_fraud bool)
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET datestyle = 'ISO'
+AS $$
+    SELECT m.event_key, m.event_time, min(m.alert_id), bool_or(m.is_fraud) FROM (
+        SELECT * FROM risk_alert_internal._marked_events(stream, keys, times)
+        UNION ALL
+        SELECT e.* FROM risk_alert_internal._nodes_to_read(stream) nodes, risk_alert_internal._gather(
+                   nodes, CASE WHEN nodes <> '{}' THEN format('SELECT * FROM risk_alert_internal._marked_events(%L, %L, %L)', stream, keys, times) END,
+                   'linked_entities() lacks the alerts of node "%s"') g,
+               jsonb_to_record(g.result) e (event_key text, event_time timestamptz, alert_id bigint, is_fraud bool)) m GROUP BY 1, 2
+$$;
+COMMENT ON FUNCTION risk_alert_internal._marked_on_nodes(text, text[], timestamptz[]) IS 'internal: _marked_events() on all nodes of a stream';
+
 -- The entities of one step, with all their links.  A hub gets neither links nor counts.
 CREATE FUNCTION risk_alert_internal._link_step(stream text, query text, columns jsonb, kinds text[], entity_values text[],
                                                of_step int, from_time timestamptz, to_time timestamptz, hub_size int,
@@ -151,13 +197,13 @@ CREATE FUNCTION risk_alert_internal._link_step(stream text, query text, columns 
 AS $$
     WITH read AS MATERIALIZED (
         SELECT *, count(*) OVER (PARTITION BY n) AS events
-          FROM risk_alert_internal._link_events(query, kinds, entity_values, from_time, to_time,
-                                                hub_size * CASE of_step WHEN 0 THEN 100 ELSE 4 END + 1, caller_path)
+          FROM risk_alert_internal._link_events_on_nodes(stream, query, kinds, entity_values, from_time, to_time,
+                                                         hub_size * CASE of_step WHEN 0 THEN 100 ELSE 4 END + 1, caller_path)
     ), small AS MATERIALIZED (
         SELECT DISTINCT n, event_key, event_time, amount, parts FROM read WHERE of_step = 0 OR events <= 4 * hub_size
     ), event AS MATERIALIZED (
         SELECT e.*, m.alert_id, m.is_fraud FROM small e
-          LEFT JOIN risk_alert_internal._marked_events(stream, ARRAY(SELECT event_key FROM small), ARRAY(SELECT event_time FROM small)) m
+          LEFT JOIN risk_alert_internal._marked_on_nodes(stream, ARRAY(SELECT event_key FROM small), ARRAY(SELECT event_time FROM small)) m
                USING (event_key, event_time)
     ), link AS (
         SELECT e.n, columns -> (p.place::int - 1) ->> 'kind' AS entity, p.value, columns -> (p.place::int - 1) ->> 'name' AS column_name,
@@ -209,14 +255,21 @@ BEGIN
             MESSAGE = 'steps must be from 0 to 10, max_entities and hub_size from 1 to 1000, and within must be positive';
     END IF;
     PERFORM risk_alert_internal._require_index(stream_name, start_column);
-    PERFORM risk_alert_internal._warn_one_node('linked_entities', stream_name, NULL, 'Search on each node.');
+    IF risk_alert_internal._nodes_to_read(stream_name) = '{}' THEN
+        PERFORM risk_alert_internal._warn_one_node('linked_entities', stream_name, NULL, 'Search on each node.');
+    END IF;
     columns := risk_alert_internal._link_columns(s, start.column_name, via);
     query := risk_alert_internal._link_query(s, columns);
     EXECUTE format('SELECT ARRAY[risk_alert_internal._fixed_text(risk_alert_internal._fixed_input($1, NULL::%s))]',
                    format_type(start.type, -1)) INTO entity_values USING start_value;
     around := COALESCE(around, (
         SELECT max(e.event_time) FROM jsonb_to_recordset(columns) c (name text, kind text),
-               risk_alert_internal._entity_events(stream_name, c.name, start_value, NULL, caller_path, 1, NULL) e
+               LATERAL (SELECT o.event_time FROM risk_alert_internal._entity_events(stream_name, c.name, start_value, NULL, caller_path, 1, NULL) o
+                        UNION ALL
+                        SELECT (g.result ->> 'event_time')::timestamptz FROM risk_alert_internal._gather(
+                            risk_alert_internal._nodes_to_read(stream_name),
+                            format('SELECT event_time FROM risk_alert_internal._entity_events(%L, %L, %L, NULL, %L, 1, NULL)',
+                                   stream_name, c.name, start_value, caller_path), NULL) g) e
          WHERE c.kind = start.column_name));
 
     FOR n IN 0..steps LOOP

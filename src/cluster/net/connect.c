@@ -205,6 +205,17 @@ ra_connect_finish(RaConnecting *c, const char *node)
 	return pg;
 }
 
+bool
+ra_connect_is_unreachable(RaConnecting *c)
+{
+	PGconn	   *pg = c->dial != NULL ? ra_dial_pg(c->dial) : NULL;
+
+	if (c->dial == NULL || c->status == PGRES_POLLING_OK ||
+		(pg != NULL && (PQconnectionUsedPassword(pg) || PQconnectionNeedsPassword(pg))))
+		return false;
+	return c->ended || ra_ms_left(c->start, 1) == 0;
+}
+
 void
 ra_connect_end(RaConnecting *c)
 {

@@ -48,6 +48,9 @@ extern bool ra_connect_poll(RaConnecting *c);
 /* ERROR unless there is a connection that may be used */
 extern PGconn *ra_connect_finish(RaConnecting *c, const char *node);
 
+/* Has the attempt failed or stalled, for another reason than the role's password?  Never throws. */
+extern bool ra_connect_is_unreachable(RaConnecting *c);
+
 /* Gives up what is still under way.  May be called at any time, and never throws. */
 extern void ra_connect_end(RaConnecting *c);
 

@@ -179,7 +179,7 @@ take(const char *node, RaConnPurpose purpose, bool *again)
 		const char *standby = PQparameterStatus(conn->pg, "in_hot_standby");
 
 		if (standby && strcmp(standby, "on") == 0)
-			make_greeting(conn, server);
+			ra_greeting_make(&conn->greeting, server, NULL, purpose != RA_CONN_LOOK);
 	}
 
 	conn->taken = true;
@@ -226,6 +226,7 @@ ra_conn_connected(RaConn *conn)
 		conn->pg = ra_connect_finish(&conn->connecting, conn->node);
 		conn->serial = ra_socket_serial();
 		PQsetNoticeReceiver(conn->pg, notice, conn);
+		ra_nodestat_reached(conn->node, true);
 	}
 	conn->connected = true;
 }
@@ -403,6 +404,8 @@ ra_conn_adopt(RaConn *conn)
 void
 ra_conn_drop(RaConn *conn)
 {
+	if (conn->connected && ra_conn_lost(conn))
+		ra_nodestat_reached(conn->node, false);
 	ra_conn_close(conn);
 }
 
@@ -648,6 +651,8 @@ void
 ra_conn_close(RaConn *conn)
 {
 	dlist_delete(&conn->list);
+	if (!conn->connected && ra_connect_is_unreachable(&conn->connecting))
+		ra_nodestat_reached(conn->node, false);
 	if (conn->busy)
 		ra_nodestat_end(conn->node);
 	PQclear(conn->result);
@@ -765,6 +770,8 @@ statement_ended(RaConn *conn)
 {
 	conn->busy = false;
 	ra_nodestat_end(conn->node);
+	if (conn->result != NULL && !ra_conn_is_failure(conn->result))
+		ra_nodestat_reached(conn->node, true);
 }
 
 /*
@@ -794,6 +801,9 @@ keep_result(RaConn *conn, PGresult *res)
 void
 ra_conn_give_back(RaConn *conn, bool good)
 {
+	/* a node that has not even answered a cancel request counts as unreachable too */
+	if (conn->connected && (ra_conn_lost(conn) || (!good && PQisBusy(conn->pg))))
+		ra_nodestat_reached(conn->node, false);
 	if (conn->busy)
 		statement_ended(conn);
 	PQclear(conn->result);
@@ -828,6 +838,7 @@ close_all(int code, Datum arg)
 		RaConn	   *conn = dlist_container(RaConn, list, iter.cur);
 
 		conn->busy = false;
+		ra_connect_end(&conn->connecting);
 		ra_conn_close(conn);
 	}
 }

@@ -30,6 +30,7 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
+#include "cluster/net/deadlines.h"
 #include "cluster/net/dial.h"
 #include "cluster/net/hosts.h"
 #include "cluster/net/known_names.h"
@@ -121,14 +122,15 @@ ra_dial_start(const char *const *keywords, const char *const *values)
 	dial->status = PGRES_POLLING_READING;
 	while (keywords[n])
 		n++;
-	dial->keywords = palloc0((n + 4) * sizeof(char *));
-	dial->values = palloc0((n + 4) * sizeof(char *));
+	dial->keywords = palloc0((RA_DEADLINE_PARAMETERS + n + 4) * sizeof(char *));
+	dial->values = palloc0((RA_DEADLINE_PARAMETERS + n + 4) * sizeof(char *));
+	ra_deadline_parameters(dial->keywords, dial->values);
+	dial->nparams = RA_DEADLINE_PARAMETERS;
 	for (i = 0; i < n; i++)
 	{
-		dial->keywords[i] = pstrdup(keywords[i]);
-		dial->values[i] = values[i] ? pstrdup(values[i]) : NULL;
+		dial->keywords[dial->nparams] = pstrdup(keywords[i]);
+		dial->values[dial->nparams++] = values[i] ? pstrdup(values[i]) : NULL;
 	}
-	dial->nparams = n;
 
 	dial->epoll = epoll_create1(EPOLL_CLOEXEC);
 	dial->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);

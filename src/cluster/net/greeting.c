@@ -36,6 +36,7 @@
 #include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
+#include "cluster/net/deadlines.h"
 #include "cluster/net/greeting.h"
 #include "cluster/net/options.h"
 
@@ -117,7 +118,13 @@ ra_greeting_make(RaGreeting *greeting, ForeignServer *server, const char *settin
 
 	memset(greeting, 0, sizeof(RaGreeting));
 	initStringInfo(&sql);
-	appendStringInfo(&sql, "SELECT %s", settings);
+	appendStringInfo(&sql, "SELECT pg_catalog.set_config('risk_alert_asked.node', %s, false)",
+					 quote_literal_cstr(ra_node_name[0] ? ra_node_name : NOBODY));
+	if (settings != NULL)
+	{
+		appendStringInfo(&sql, ", %s, ", settings);
+		ra_append_deadlines(&sql, server);
+	}
 	if (check)
 	{
 		greeting->named = name != NULL;

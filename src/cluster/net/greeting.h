@@ -44,7 +44,7 @@ typedef struct RaGreeting
 
 /*
  * Build the greeting.  With "check", it fails on any node but the one that the foreign server's
- * name or options specify.
+ * name or options specify.  "settings" is NULL for a connection that has been greeted before.
  */
 extern void ra_greeting_make(RaGreeting *greeting, ForeignServer *server, const char *settings,
 							 bool check);

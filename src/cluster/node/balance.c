@@ -2,8 +2,9 @@
  * balance.c
  *	  Which node shall serve a request.
  *
- * Only live members are chosen.  Their weights are options of the servers by
- * which this node knows them.
+ * Only members are chosen; while the coordination service is away, the last known ones.  Those
+ * that this server could not reach a moment ago are skipped (nodestat.c), unless no other is left.
+ * Their weights are options of the servers by which this node knows them.
  *
  * random		in proportion to the weights
  * round_robin	in turn, by name; all sessions of this server share the turn.
@@ -41,7 +42,7 @@ typedef struct Candidate
 
 PG_FUNCTION_INFO_V1(ra_pick_node);
 
-static int	live_members(Candidate **candidates);
+static int	list_candidates(Candidate **candidates, bool skipped_too);
 static int	pick_random(const Candidate *candidates, int n);
 static int	pick_least_loaded(const Candidate *candidates, int n);
 static int	pick_by_hash(const Candidate *candidates, int n, text *key);
@@ -61,7 +62,8 @@ ra_pick_node(PG_FUNCTION_ARGS)
 	ra_check_version();
 	ra_refuse_null(fcinfo, 0, "strategy");
 	strategy = text_to_cstring(PG_GETARG_TEXT_PP(0));
-	n = live_members(&candidates);
+	if ((n = list_candidates(&candidates, false)) == 0)
+		n = list_candidates(&candidates, true);
 
 	if (strcmp(strategy, "random") == 0)
 		chosen = pick_random(candidates, n);
@@ -92,11 +94,13 @@ ra_pick_node(PG_FUNCTION_ARGS)
 				 ra_node_name[0] == '\0' ?
 				 errhint("This server is not part of a cluster: set risk_alert.node_name, and restart it.") :
 				 errhint("See view risk_alert.nodes.")));
+	ra_nodestat_chosen(candidates[chosen].name);
 	PG_RETURN_TEXT_P(cstring_to_text(candidates[chosen].name));
 }
 
+/* Return the number of members that may be chosen */
 static int
-live_members(Candidate **candidates)
+list_candidates(Candidate **candidates, bool skipped_too)
 {
 	RaMember   *members;
 	int			n = ra_members(&members, NULL);
@@ -106,7 +110,7 @@ live_members(Candidate **candidates)
 	*candidates = palloc((n + 1) * sizeof(Candidate));
 	for (i = 0; i < n; i++)
 	{
-		if (!members[i].live)
+		if (!skipped_too && ra_nodestat_is_skipped(members[i].name))
 			continue;
 		(*candidates)[live].name = members[i].name;
 		(*candidates)[live].weight = ra_node_weight(members[i].name);

@@ -29,7 +29,7 @@
  * It is done by recovery (recovery.c), which has the time, and with the rights of whoever has put
  * the last publication into use here.  The worker waits no longer than catch_up_timeout:
  * then it goes on with what it has, and says so.  A node that is no member does so anyway: nobody
- * can tell it anything.
+ * can tell it anything.  stale_rules.c tells screens and the worker of both cases.
  */
 #include "postgres.h"
 
@@ -51,17 +51,21 @@
 #include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
+#include "cluster/net/options.h"
 #include "cluster/node/ask.h"
 #include "cluster/node/catchup.h"
+#include "cluster/node/stale_rules.h"
 #include "cluster/twophase/globalstate.h"
 
 #define ASK_TIMEOUT 5000		/* ms */
 #define LOCK_TIMEOUT_SETTING "1s"
+#define CANNOT_ASK "node \"%s\" can't be asked what was published: %s"
 
-/* A stream or list of which another node has a newer epoch */
+/* A stream or list of which another node has a newer epoch, or its actions about parties if they differ */
 typedef struct Behind
 {
 	bool		stream;
+	bool		actions;
 	char	   *name;
 	char	   *node;
 	Oid			role;
@@ -71,6 +75,9 @@ typedef struct Behind
 } Behind;
 
 static uint64 asked = 0;		/* members_hash() before they were asked last */
+static bool asked_enough;		/* the others are too few to have published without them */
+static int	silent_code;		/* if a member has given no answer, the SQLSTATE; otherwise 0 */
+static char silent_message[512];
 
 PG_FUNCTION_INFO_V1(ra_catching_up_fn);
 PG_FUNCTION_INFO_V1(ra_is_member_fn);
@@ -85,6 +92,7 @@ static List *find_behind(const char *answers);
 static void fetch(Behind *behind);
 static void fetch_missing_lists(Behind *behind, const char *definition);
 static void put_into_use(const Behind *behind);
+static void adopt_actions(const Behind *behind);
 static char *ask_for(const char *node, const char *sql, const char *param);
 
 static bool
@@ -149,7 +157,10 @@ ra_catch_up_hold(RaDatabase *db)
 	if (!any)
 	{
 		if (now != 0)
+		{
 			pg_atomic_write_u64(&db->caught_up, now);
+			pg_atomic_write_u64(&db->complete_in, now);
+		}
 		return false;
 	}
 
@@ -217,6 +228,15 @@ ra_catch_up_due(void)
 		(pg_atomic_read_u64(&db->caught_up) != session() || pg_atomic_read_u64(&db->members_asked) != members_hash());
 }
 
+void
+ra_catch_up_again(void)
+{
+	RaDatabase *db = ra_my_database();
+
+	if (db != NULL)
+		pg_atomic_write_u64(&db->members_asked, 0);
+}
+
 /* The others that are members, each in its session */
 static uint64
 members_hash(void)
@@ -252,6 +272,8 @@ ra_catch_up(void)
 	if (now == 0)
 		return 0;
 	asked = members_hash();
+	asked_enough = true;
+	silent_code = 0;
 	/* where nothing was ever published, other nodes' news are none */
 	if (pg_atomic_read_u64(&ra_my_database()->caught_up) == now && !any_publication())
 		return now;
@@ -267,7 +289,12 @@ ra_catch_up(void)
 	(void) set_config_option("lock_timeout", LOCK_TIMEOUT_SETTING, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_LOCAL, true, 0, false);
 	foreach(lc, behind)
-		put_into_use(lfirst(lc));
+	{
+		if (((Behind *) lfirst(lc))->actions)
+			adopt_actions(lfirst(lc));
+		else
+			put_into_use(lfirst(lc));
+	}
 	CommandCounterIncrement();
 
 	if (session() != now)
@@ -287,13 +314,25 @@ ra_catch_up_done(uint64 session)
 
 	if (session == 0 || db == NULL)
 		return;
+	if (asked_enough)
+	{
+		/* record both ends of the period, even if nobody has looked meanwhile */
+		(void) ra_stale_period();
+		pg_atomic_write_u64(&db->complete_in, session);
+		(void) ra_stale_period();
+	}
+	if (silent_code != 0)
+		ereport(ERROR, (errcode(silent_code), errmsg_internal("%s", silent_message)));
 	pg_atomic_write_u64(&db->members_asked, asked);
 	pg_atomic_write_u64(&db->caught_up, session);
 	pg_atomic_write_u64(&db->catching_up, 0);
 	ra_wake_worker();
 }
 
-/* What all other members have, as a JSON object by their names */
+/*
+ * Return what the other members have, as a JSON object by their names.  A member that gives no
+ * answer is left out, and ra_catch_up_done() reports it, so that all are asked again.
+ */
 static char *
 ask_members(void)
 {
@@ -302,6 +341,7 @@ ask_members(void)
 	char		own[64];
 	bool		listed = false;
 	int			n = ra_members(&members, NULL);
+	int			answered = 0;
 	int			i;
 
 	ra_catch_up_run(own, sizeof(own));
@@ -319,24 +359,36 @@ ask_members(void)
 				 errmsg("this node is not yet in the list of members")));
 	for (i = 0; i < n; i++)
 	{
-		char	   *answer;
+		char	   *answer = NULL;
+		char	   *reason;
 
-		if (members[i].self)
+		/* a member without a foreign server has been removed, or is yet to be added */
+		if (members[i].self || ra_node_server(members[i].name, true) == NULL)
 			continue;
-		answer = ask_for(members[i].name,
+		if (!ra_ask_node(members[i].name,
 						 "SELECT risk_alert_internal._publications(pg_catalog.split_part($1, ' ', "
 						 "1), pg_catalog.split_part($1, ' ', 2))",
-						 psprintf("%s %s", ra_node_name, own));
+						 psprintf("%s %s", ra_node_name, own), ASK_TIMEOUT, &answer, 1, &reason))
+		{
+			silent_code = ERRCODE_CONNECTION_FAILURE;
+			snprintf(silent_message, sizeof(silent_message), CANNOT_ASK, members[i].name, reason);
+			continue;
+		}
 		if (answer == NULL)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("node \"%s\" does not yet know this node as a member", members[i].name)));
+		{
+			silent_code = ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE;
+			snprintf(silent_message, sizeof(silent_message), "node \"%s\" does not yet know this node as a member",
+					 members[i].name);
+			continue;
+		}
+		answered++;
 		if (answers.len > 1)
 			appendStringInfoChar(&answers, ',');
 		escape_json(&answers, members[i].name);
 		appendStringInfo(&answers, ":%s", answer);
 	}
 	appendStringInfoChar(&answers, '}');
+	asked_enough = !ra_rest_may_publish(answered);
 	return answers.data;
 }
 
@@ -350,7 +402,7 @@ ask_for(const char *node, const char *sql, const char *param)
 	if (!ra_ask_node(node, sql, param, ASK_TIMEOUT, &answer, 1, &reason))
 		ereport(ERROR,
 				(errcode(ERRCODE_CONNECTION_FAILURE),
-				 errmsg("node \"%s\" can't be asked what was published: %s", node, reason)));
+				 errmsg(CANNOT_ASK, node, reason)));
 	return answer;
 }
 
@@ -378,6 +430,7 @@ find_behind(const char *answers)
 		bool		isnull;
 
 		behind->stream = strcmp(SPI_getvalue(tuple, desc, 1), "stream") == 0;
+		behind->actions = strcmp(SPI_getvalue(tuple, desc, 1), "actions") == 0;
 		behind->name = SPI_getvalue(tuple, desc, 2);
 		behind->node = SPI_getvalue(tuple, desc, 3);
 		behind->role = DatumGetObjectId(SPI_getbinval(tuple, desc, 4, &isnull));
@@ -405,6 +458,8 @@ fetch(Behind *behind)
 					 errmsg("node \"%s\" has no publication of stream \"%s\" any more", behind->node, behind->name)));
 		fetch_missing_lists(behind, definition);
 	}
+	else if (behind->actions)
+		behind->content = ask_for(behind->node, "SELECT risk_alert_internal._actions_to_copy() WHERE $1::pg_catalog.text IS NOT NULL", "");
 	else if (!behind->dropped)
 		behind->content = ask_for(behind->node, "SELECT risk_alert_internal._list_contents($1)",
 								  behind->name);
@@ -490,6 +545,19 @@ put_into_use(const Behind *behind)
 	PopActiveSnapshot();
 	SPI_finish();
 	SetUserIdAndSecContext(userid, sec);
+}
+
+/* Store the blocks, trust and overrides that this node has missed */
+static void
+adopt_actions(const Behind *behind)
+{
+	SPI_connect();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	if (SPI_execute_with_args("SELECT risk_alert_internal._adopt_actions($1::pg_catalog.jsonb)", 1, (Oid[]) {TEXTOID},
+							  (Datum[]) {CStringGetTextDatum(behind->content)}, NULL, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not store the actions of node \"%s\"", behind->node);
+	PopActiveSnapshot();
+	SPI_finish();
 }
 
 /*

@@ -23,7 +23,12 @@ extern bool ra_catch_up_due(void);
  * tell ra_catch_up_done() when it has committed.
  */
 extern uint64 ra_catch_up(void);
+
+/* Record that, in a further transaction.  Raises an error if a member has given no answer. */
 extern void ra_catch_up_done(uint64 session);
+
+/* Have all members asked again; events do not wait for that */
+extern void ra_catch_up_again(void);
 
 /*
  * Names this node's session at the coordination service, for whoever is told it by the

@@ -22,10 +22,15 @@
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
+#include "cluster/net/deadlines.h"
 #include "cluster/node/nodestat.h"
 
 #define MAX_NODES 64
 #define STATUS_COLUMNS 9
+
+/* A node is skipped for this long after a failure, and for this long after the next request to it */
+#define PAUSE_MS 10000
+#define TRIAL_MS (RA_DEADLINE_MS + 2000)
 
 typedef struct NodeStat
 {
@@ -38,6 +43,8 @@ typedef struct NodeStat
 	double		max_ms;
 	double		last_ms;
 	TimestampTz last_at;		/* of the latest beginning or end */
+	bool		failed;			/* it could not be reached, and has not been chosen since */
+	TimestampTz skipped_until;	/* by load balancing */
 } NodeStat;
 
 typedef struct NodeStats
@@ -139,6 +146,59 @@ ra_nodestat_in_flight(const char *node)
 	return in_flight;
 }
 
+void
+ra_nodestat_reached(const char *node, bool reached)
+{
+	NodeStat   *stat;
+
+	if (stats == NULL)
+		return;
+	LWLockAcquire(stats->lock, LW_EXCLUSIVE);
+	stat = reached ? find(node) : find_or_make(node);
+	if (stat)
+	{
+		stat->failed = !reached;
+		stat->skipped_until = reached ? 0 : TimestampTzPlusMilliseconds(GetCurrentTimestamp(), PAUSE_MS);
+	}
+	LWLockRelease(stats->lock);
+}
+
+bool
+ra_nodestat_is_skipped(const char *node)
+{
+	TimestampTz now = GetCurrentTimestamp();
+	TimestampTz until;
+	NodeStat   *stat;
+
+	if (stats == NULL)
+		return false;
+	LWLockAcquire(stats->lock, LW_SHARED);
+	stat = find(node);
+	until = stat ? stat->skipped_until : 0;
+	LWLockRelease(stats->lock);
+
+	/* a longer wait means that the clock was set back */
+	return now < until && until <= TimestampTzPlusMilliseconds(now, TRIAL_MS + PAUSE_MS);
+}
+
+/* The caller may connect by itself and report nothing.  So the node is back unless it fails again. */
+void
+ra_nodestat_chosen(const char *node)
+{
+	NodeStat   *stat;
+
+	if (stats == NULL)
+		return;
+	LWLockAcquire(stats->lock, LW_EXCLUSIVE);
+	stat = find(node);
+	if (stat && stat->failed)
+	{
+		stat->failed = false;
+		stat->skipped_until = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), TRIAL_MS);
+	}
+	LWLockRelease(stats->lock);
+}
+
 uint32
 ra_nodestat_turn(void)
 {
@@ -180,6 +240,7 @@ find_or_make(const char *node)
 	{
 		memset(stat, 0, sizeof(NodeStat));
 		strlcpy(stat->name, node, NAMEDATALEN);
+		stat->last_at = GetCurrentTimestamp();
 	}
 	return stat;
 }

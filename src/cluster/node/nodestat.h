@@ -21,6 +21,15 @@ extern void ra_nodestat_count(const char *node, double ms, bool failed);
 /* Requests under way from this server to the node */
 extern uint32 ra_nodestat_in_flight(const char *node);
 
+/* Record whether a node could be reached just now.  Never throws. */
+extern void ra_nodestat_reached(const char *node, bool reached);
+
+/* Should load balancing leave the node out, because it could not be reached a moment ago? */
+extern bool ra_nodestat_is_skipped(const char *node);
+
+/* Load balancing has chosen the node.  After a failure, it is skipped until this request's result is known. */
+extern void ra_nodestat_chosen(const char *node);
+
 /* A number for each call in the server, to take turns by */
 extern uint32 ra_nodestat_turn(void);
 

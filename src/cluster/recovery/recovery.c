@@ -384,6 +384,12 @@ catch_up_work(void *arg)
 }
 
 static void
+caught_up_work(void *arg)
+{
+	ra_catch_up_done(*(uint64 *) arg);
+}
+
+static void
 done_work(void *arg)
 {
 	ra_decision_rows_done();
@@ -530,7 +536,7 @@ run_round(void)
 		uint64		session = 0;
 
 		run_safely(catch_up_work, &session);
-		ra_catch_up_done(session);
+		run_safely(caught_up_work, &session);
 	}
 	run_safely(compare_work, &round);
 	run_safely(done_work, NULL);

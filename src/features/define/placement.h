@@ -47,6 +47,7 @@ typedef struct RaPlacement
 	AttrNumber	attno;			/* rows with equal values in it are on one node; or 0 */
 	FmgrInfo	hash;			/* on Citus, that column's hash function */
 	List	   *members;		/* names of the plain nodes that have the stream; NIL for all */
+	bool		removed;		/* remove_node() has separated this node from those */
 	List	   *owners;			/* names of the nodes that keep shared windows; NIL for all */
 	uint32		stamp;			/* changes with the scope, even if that is changed back */
 
@@ -75,6 +76,7 @@ typedef struct RaTableQuery
 	Datum	   *args;			/* none is NULL */
 	int			shard;			/* the only one with such rows, or RA_ANY_SHARD */
 	bool		by_index;		/* an index must be used, whatever the planner expects */
+	bool		own_too;		/* this node is asked like the others */
 	bool		complete;		/* a node that does not answer is an error for any purpose */
 
 	/*

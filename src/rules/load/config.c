@@ -91,8 +91,8 @@ enum
 enum
 {
 	SCOPE_STREAM_ID = 1, SCOPE_NAME, SCOPE_DISTRIBUTED_BY, SCOPE_OWNERS, SCOPE_TRIGGER,
-	SCOPE_MEMBERS,
-	SCOPE_COLUMNS = SCOPE_MEMBERS
+	SCOPE_MEMBERS, SCOPE_REMOVED,
+	SCOPE_COLUMNS = SCOPE_REMOVED
 };
 
 enum
@@ -242,6 +242,18 @@ ra_read_scope(int32 stream_id, Snapshot snapshot)
 	ScanKeyInit(&key, SCOPE_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	rows = read_rows("cluster_stream", snapshot, 1, &key, SCOPE_COLUMNS, read_scope_row);
 	return rows == NIL ? NULL : linitial(rows);
+}
+
+static void *
+read_no_column(const Datum *values, const bool *nulls)
+{
+	return NULL;
+}
+
+bool
+ra_has_published_lists(void)
+{
+	return read_rows("list_epoch", NULL, 0, NULL, 0, read_no_column) != NIL;
 }
 
 List *
@@ -435,6 +447,7 @@ read_stream_row(const Datum *values, const bool *nulls)
 	row->layout_id = nulls[STREAM_LAYOUT_ID - 1] ? 0 : DatumGetInt32(values[STREAM_LAYOUT_ID - 1]);
 	row->owner = DatumGetObjectId(values[STREAM_OWNER - 1]);
 	row->epoch = 0;
+	row->was_published = !nulls[STREAM_EPOCH - 1];
 	if (!nulls[STREAM_EPOCH - 1] && !nulls[STREAM_EPOCH_VERSION - 1] &&
 		DatumGetInt64(values[STREAM_EPOCH_VERSION - 1]) == row->version)
 		row->epoch = DatumGetInt64(values[STREAM_EPOCH - 1]);
@@ -494,6 +507,7 @@ read_scope_row(const Datum *values, const bool *nulls)
 		name_value(values, SCOPE_DISTRIBUTED_BY);
 	row->owners = nulls[SCOPE_OWNERS - 1] ? NIL : names_value(values, SCOPE_OWNERS);
 	row->members = nulls[SCOPE_MEMBERS - 1] ? NIL : names_value(values, SCOPE_MEMBERS);
+	row->removed = !nulls[SCOPE_REMOVED - 1] && DatumGetBool(values[SCOPE_REMOVED - 1]);
 	return row;
 }
 

@@ -25,6 +25,7 @@ typedef struct RaStreamRow
 	int32		layout_id;		/* 0: NULL */
 	Oid			owner;
 	int64		epoch;			/* the publication that this version is; 0: none */
+	bool		was_published;	/* this version or an earlier one */
 } RaStreamRow;
 
 /* A row of table cluster_stream */
@@ -35,6 +36,7 @@ typedef struct RaScopeRow
 	char	   *distributed_by; /* name of a column, or NULL */
 	List	   *owners;			/* names of nodes; NIL for all */
 	List	   *members;		/* likewise */
+	bool		removed;		/* this node is no longer one of them */
 } RaScopeRow;
 
 /* The conditions of a life cycle, in the order of their columns in table stream_option */
@@ -197,5 +199,8 @@ extern char *ra_read_model_file(int32 stream_id, const char *digest, Snapshot sn
 
 /* Alarms of its columns */
 extern List *ra_read_null_alarms(int32 stream_id, Snapshot snapshot);
+
+/* Has any list ever been changed on all nodes? */
+extern bool ra_has_published_lists(void);
 
 #endif							/* RA_CONFIG_H */

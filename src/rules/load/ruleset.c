@@ -350,6 +350,7 @@ load_stream(RaLoader *loader)
 	rs->fs.relid = stream->relid;
 	rs->fs.version = stream->version;
 	rs->epoch = stream->epoch;
+	rs->was_published = stream->was_published;
 	rs->review_at = stream->review_at;
 	rs->deny_at = stream->deny_at;
 	rs->suppress = stream->suppress;

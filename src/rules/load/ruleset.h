@@ -204,6 +204,7 @@ typedef struct RaRuleSet
 {
 	RaFeatureSet fs;			/* first: the stream's table and its features */
 	int64		epoch;			/* the publication that it is; 0: none */
+	bool		was_published;	/* this version or an earlier one */
 	int			review_at;
 	int			deny_at;
 	Interval	suppress;

@@ -39,6 +39,7 @@ ra_load_placement(RaLoader *loader)
 		placement->stamp = scope != NULL ? scope->xmin : 0;
 		placement->owners = scope != NULL ? scope->owners : NIL;
 		placement->members = scope != NULL ? scope->members : NIL;
+		placement->removed = scope != NULL && scope->removed;
 		if (citus == NULL && scope->distributed_by != NULL)
 			placement->attno = get_attnum(fs->relid, scope->distributed_by);
 		else if (citus != NULL && (placement->attno = citus->attno) != 0)

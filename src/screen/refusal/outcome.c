@@ -98,6 +98,12 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 		screen->errcode = ERRCODE_CONNECTION_FAILURE;
 		count_failure(screen);
 	}
+	else if (screen->overdue)
+	{
+		screen->failure = pstrdup("this node may lack the latest rules or lists");
+		screen->errcode = ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE;
+		count_failure(screen);
+	}
 
 	/* also beside a failed rule, since the missing rows may be the cause */
 	if (screen->scored && screen->answer.missing_nodes != NULL && !told)
@@ -146,7 +152,7 @@ count_failure(RaScreen *screen)
 {
 	ra_screen_count(screen->stream_id, RA_SCREEN_FAILED);
 	ra_screen_error(screen->stream_id, screen->failure, screen->errcode,
-					!screen->scored || ra_unknown_matters(screen->rs, &screen->score));
+					!screen->scored || screen->overdue || ra_unknown_matters(screen->rs, &screen->score));
 }
 
 void
@@ -331,5 +337,7 @@ write_reasons(void *arg)
 							   "\nIts transaction has too many entities.");
 	if (screen->answer.missing_nodes != NULL)
 		appendStringInfo(&lines, "\nNo answer came from %s.", screen->answer.missing_nodes);
+	if (screen->overdue)
+		appendStringInfoString(&lines, "\nThis node may lack the latest rules or lists.");
 	screen->reasons = lines.data;
 }

@@ -26,7 +26,8 @@ ra_apply_pass(RaScreen *screen)
 	int			level;
 
 	if (screen->decision == RA_APPROVE || !ra_screen_is_complete(screen) || !screen->rs->has_passes ||
-		!bms_is_empty(screen->score.unknown) || ra_is_binding(screen->rs, &screen->score))
+		!bms_is_empty(screen->score.unknown) || screen->overdue ||
+		ra_is_binding(screen->rs, &screen->score))
 		return;
 
 	/* an earlier attempt still waits for its verdict */

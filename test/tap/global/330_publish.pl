@@ -329,10 +329,10 @@ my $waited = q{SELECT epoch, reasons->0->>'text' FROM risk_alert.alerts WHERE ev
 	$node_c->safe_psql('postgres', q{ALTER SYSTEM SET risk_alert.catch_up_timeout = '1s'});
 	$node_c->reload;
 	drain($node_c);
-	is($node_c->safe_psql('postgres', $waited), $epoch - 1 . '|unheard', 'a live node does not answer: after catch_up_timeout events are scored with what there is');
+	is($node_c->safe_psql('postgres', $waited), "$epoch|late", 'a live node does not answer: after catch_up_timeout events are scored with what the others have told');
 	wait_for_logged($node_c, 'events are scored although this node has not caught up', 1);
 	$node_c->safe_psql('postgres', 'ALTER SERVER node_b OPTIONS (SET port \'' . $node_b->port . '\')');
-	ok(wait_until($node_c, q{SELECT epoch FROM risk_alert.streams WHERE stream = 'payments'}, $epoch), 'a live node does not answer: it catches up when it does');
+	ok(wait_until($node_c, 'SELECT behind FROM risk_alert_internal._catching_up()', 'f'), 'a live node does not answer: it catches up when it does');
 }
 
 # Those that have published come back later than a node that was away meanwhile

@@ -203,10 +203,28 @@ forget_alerts();
 my ($locker, $payer) = map { $node->background_psql('postgres') } 1 .. 2;
 $locker->query_safe('BEGIN; LOCK risk_alert.queue_0, risk_alert.queue_1, risk_alert.queue_2');
 $payer->query_until(qr/paying/, "\\echo paying\nINSERT INTO payments VALUES (900, 1, 10, now());\n");
-ok(wait_until($node, "SELECT ($reason) ~ 'rows wait for a table of risk_alert'"), 'a payment that waits for the queue raises an alert');
+ok(wait_until($node, "SELECT ($reason) ~ 'rows wait behind a lock'"), 'a payment that waits for the queue raises an alert');
+$locker->query_safe('COMMIT');
+ok(wait_until($node, "SELECT NOT EXISTS ($reason)"), '  until the lock is released');
+foreach my $lock ('LOCK payments IN SHARE MODE', 'INSERT INTO payments VALUES (901, 1, 10, now())')
+{
+	$locker->query_safe("BEGIN; $lock");
+	$payer->query_until(qr/paying/, "\\echo paying\nBEGIN; INSERT INTO payments VALUES (901, 1, 10, now()); ROLLBACK;\n");
+	ok(wait_until($node, q{SELECT count(*) = 1 FROM risk_alert.protection_causes WHERE (name, object) = ('stall', 'lock')}),
+		"a payment that waits behind \"$lock\" is reported too");
+	$locker->query_safe('ROLLBACK');
+	$payer->query_safe('SELECT 1');
+}
+ask('CREATE TABLE accounts AS SELECT 1 AS id; ALTER TABLE accounts ADD PRIMARY KEY (id); ALTER TABLE payments ADD account int REFERENCES accounts');
+$locker->query_safe('BEGIN; SELECT FROM accounts FOR UPDATE');
+$payer->query_until(qr/sent/, "\\echo sent\nSELECT FROM accounts FOR UPDATE;\n");
+ok(wait_until($node, q{SELECT count(*) = 1 FROM risk_alert.protection_causes WHERE (name, object) = ('stall', 'lock')}),
+	'and so is one that waits for its account before it inserts');
+$locker->query_safe('ROLLBACK');
+ask('DROP TABLE accounts CASCADE; ALTER TABLE payments DROP account');
 $locker->quit;
 $payer->quit;
-ok(wait_until($node, "SELECT NOT EXISTS ($reason)"), '  until the lock is released');
+wait_until($node, "SELECT NOT EXISTS ($reason)");
 forget_alerts();
 
 # ---- no room for any process ----

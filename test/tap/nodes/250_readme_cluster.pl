@@ -31,7 +31,8 @@ is(join(', ', map { "$_: " . scalar @{ $examples{$_} } } sort keys %examples),
 
 my @steps = grep { $_->{section} eq 'First steps' } readme_blocks('doc/cluster.md');
 my ($settings) = map { $_->{kind} eq 'conf' ? $_->{text} : () } @steps;
-my ($access) = map { $_->{text} =~ /^host +app +(.*?) +[\d.\/]+( .*)/ ? "local all $1 $2\n" : () } @steps;
+my ($access) = map { $_->{text} =~ /^hostssl +app +\S+ +[\d.\/]+( .*)/ ? "hostssl all all 127.0.0.1/32 $1\n" : () } @steps;
+my ($certificate) = map { $_->{text} =~ /^(openssl .*\\\n.*)/m ? $1 =~ s/10\.0\.0\.1\b/127.0.0.1/r : () } @steps;
 my ($extension) = grep { $_->{text} =~ /^CREATE EXTENSION/m } @steps;
 my $servers = shift @{ $examples{cluster} };
 
@@ -45,14 +46,16 @@ $settings =~ s/'zk1:\d+.*?'/"'" . $zookeeper->hosts . "'"/e or die 'doc/cluster.
 $settings =~ s/'zk\.pass'/'$password'/ or die 'doc/cluster.md names no password file';
 
 my ($node_a, $node_b, $node_c) = my @nodes =
-  map { new_node($_, conf => "$settings\nrisk_alert.node_name = '$_'\n", extension => 0, start => 0) }
+  map { new_node($_, conf => "$settings\nlisten_addresses = '127.0.0.1'\nrisk_alert.node_name = '$_'\n", extension => 0, start => 0) }
   qw(node_a node_b node_c);
+system_or_bail('sh', '-c', 'cd ' . $node_a->basedir . " && $certificate");
 foreach my $node (@nodes)
 {
-	my ($name, $host, $port) = ($node->name, $node->host, $node->port);
+	my ($name, $host, $port) = ($node->name, '127.0.0.1', $node->port);
 	my $hba = $node->data_dir . '/pg_hba.conf';
 
 	write_file($hba, $access . slurp_file($hba));
+	system_or_bail('install', '-m', '600', (map { $node_a->basedir . "/node.$_" } qw(crt key)), $node->data_dir);
 	$node->start;
 	$servers->{text} =~ s/('$name', ')host=\S+/$1host=$host port=$port/
 	  or die "doc/cluster.md has no server $name";

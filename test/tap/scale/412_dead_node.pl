@@ -62,7 +62,6 @@ await_nodes([ $node_a, $standby ], 'node_c');
 my $known = refused(1);
 note "refused: $known of 300";
 ok($known > 70 && $known < 130, 'a dead node has about a third of the recently active shops refused') or diag($known);
-is(refused(2001), 300, '  and all others');
 
 like(errors($node_a, q{SELECT risk_alert.set_owners('pay', '{node_a,node_b}')}), qr/node_c/, 'set_owners needs all nodes');
 like(errors($node_a, q{SELECT risk_alert.set_owners('pay', '{node_x}')}), qr/"node_x" does not exist/, '  and known ones');
