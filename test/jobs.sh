@@ -12,7 +12,7 @@
 # The jobs that have not started yet, by their numbers
 queue=() queue_alone=()
 # By the number of a job
-job_suite=() job_name=() job_limit=() job_command=() job_began=()
+job_suite=() job_name=() job_limit=() job_command=() job_root=() job_began=()
 # By process id: the number of a job that is running
 declare -A running=()
 # By suite
@@ -20,8 +20,8 @@ declare -A jobs_left=() suite_began=() suite_passed=() suite_failed=() suite_ski
 
 total_passed=0 total_failed=0 total_skipped=0
 
-# add_job [--alone] suite name limit command ...: queue a job, with a time limit in seconds.
-# With --alone it runs after the others, and with no other job beside it.
+# add_job [--alone] [--root] suite name limit command ...: queue a job, with a time limit in seconds.
+# With --alone it runs after the others, and with no other job beside it.  With --root it runs as root.
 add_job() {
 	local n=${#job_suite[@]}
 
@@ -31,6 +31,8 @@ add_job() {
 	else
 		queue+=("$n")
 	fi
+	job_root[n]=
+	[ "$1" != --root ] || { job_root[n]=yes; shift; }
 	job_suite[n]=$1 job_name[n]=$2 job_limit[n]=${TIME_LIMIT:-$3}
 	jobs_left[$1]=$((${jobs_left[$1]:-0} + 1))
 	shift 3
@@ -63,7 +65,7 @@ job_log() {
 }
 
 start_job() {
-	local n=$1 suite=${job_suite[$1]} recorded
+	local n=$1 suite=${job_suite[$1]} recorded as=("${become[@]}")
 
 	job_began[n]=$SECONDS
 	: "${suite_began[$suite]:=$SECONDS}"
@@ -72,7 +74,9 @@ start_job() {
 		return
 	fi
 	mkdir -p "$work/log/$suite"
-	timeout -k 10 "${job_limit[n]}" env -C "$work" "${become[@]}" bash -c "exec ${job_command[n]}" \
+	[ -z "${job_root[n]}" ] || as=()
+	[ -z "${job_root[n]}" ] || [ "$(id -u)" -eq 0 ] || as=(sudo)
+	timeout -k 10 "${job_limit[n]}" env -C "$work" "${as[@]}" bash -c "exec ${job_command[n]}" \
 		>"$(job_log "$n")" 2>&1 </dev/null &
 	running[$!]=$n
 }
