@@ -305,6 +305,7 @@ SELECT role, f.proname AS function, c.proname AS lacks
    -- these are meant to fail for a caller who may not
    AND f.proname NOT IN ('_resolve_as_alert', '_resolve_as_global')
    -- these check first whether the caller may
+   AND f.proname <> '_reviews_of_workers'
    AND (f.proname, c.proname) NOT IN (('_publish_entries', '_publish_list'), ('_try_statements', 'drop_rule'),
                                       ('_try_statements', '_begin_trial'), ('_try_statements', '_end_trial'),
                                       ('_try_statements', '_check_proposed_statements'),
