@@ -153,6 +153,10 @@ DECLARE
     next_text text;
 BEGIN
     PERFORM risk_alert_internal._refuse_standby();
+    IF cursor IS NULL AND risk_alert_internal._is_coordinator() THEN
+        RAISE WARNING 'alerts_since() covers only the coordinator' USING
+            DETAIL = 'Alerts and verdicts of a distributed table arise on the nodes of its shards.', HINT = 'Call it on every node.';
+    END IF;
     IF cursor !~ E'^\\d{1,18}(,\\d{1,18}(\\.[01]\\.\\d{1,18})?)*$' THEN
         RAISE invalid_parameter_value USING
             MESSAGE = 'cursor is not one of alerts_since()',

@@ -477,7 +477,12 @@ DECLARE
     of_alert bigint;
 BEGIN
     SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
-    IF r.state = 'waiting' THEN
+    IF r.state = 'waiting' AND r.wait >= 0 AND risk_alert_internal._node_of_shard(s.name, key, NULL) IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('the shard of event "%s" has moved while it waited for its verdict', left(key, 100)),
+            DETAIL = format('Its review is on node "%s".', current_setting('risk_alert.node_name')),
+            HINT = 'Move the shard back, and give the verdicts before you move it again.';
+    ELSIF r.state = 'waiting' THEN
         seen := r.revision;
         written := CASE WHEN r.wait < 0 THEN wanted ELSE risk_alert_internal._write_verdict(s.name, key, wanted) END;
         is_gone := written IS NULL;

@@ -9,6 +9,12 @@ BEGIN
         RETURN;
     END IF;
     RETURN QUERY
+    SELECT 'citus_deadlines', 'warning', 'citus.node_conninfo', 'the connections of Citus have no deadline',
+           'If a node is cut off from the network, payments and queries that reach it hang for many minutes.',
+           format('ALTER SYSTEM SET citus.node_conninfo = %L; SELECT pg_reload_conf() -- on every node',
+                  c.value || ' keepalives_idle=5 keepalives_interval=1 tcp_user_timeout=10000')
+      FROM current_setting('citus.node_conninfo', true) c (value) WHERE c.value !~ 'tcp_user_timeout';
+    RETURN QUERY
     SELECT 'citus_new_node', 'warning', s.name, 'a new node has not been compared with the others yet',
            'If it is a clone, its alerts are in the queue twice. The worker keeps trying.',
            'SELECT risk_alert_internal._compare_new_citus_nodes() -- as a superuser; an error tells the cause'

@@ -237,6 +237,23 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._adopt_actions(jsonb) IS 'internal: stores the actions of another node that this one lacks';
 
+-- A new node needs them before its first payment.  A worker of Citus that fetches a publication asks the coordinator.
+CREATE FUNCTION risk_alert_internal._copy_publishers_actions() RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._adopt_actions(g.result -> 'actions')
+      FROM risk_alert_internal._gather(
+               ARRAY(SELECT v.srvname::text FROM pg_foreign_server v
+                      WHERE v.srvname <> current_setting('risk_alert.node_name')
+                        AND CASE WHEN risk_alert_internal._serves_node() THEN v.srvname = current_setting('risk_alert_asked.node')
+                                 ELSE 'citus_group=0' = ANY (v.srvoptions) END),
+               format('SELECT risk_alert_internal._actions_to_copy() AS actions WHERE risk_alert_internal._shared_actions() <> %L',
+                      risk_alert_internal._shared_actions()),
+               'the blocks and overrides of node "%s" could not be copied') g
+$$;
+COMMENT ON FUNCTION risk_alert_internal._copy_publishers_actions() IS 'internal: copies the actions of the node from which a publication comes';
+
 CREATE FUNCTION risk_alert_internal._take_action(action text, stream text, subject text, parts text[], until timestamptz, note text,
                                                  maximum numeric DEFAULT NULL, terms jsonb DEFAULT NULL) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

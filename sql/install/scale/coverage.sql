@@ -86,8 +86,8 @@ COMMENT ON FUNCTION risk_alert_internal._on_plain_nodes(text, anyelement) IS
     'internal: the rows of a query here, and for streams with the scope cluster on the other nodes, with the type of `result`';
 
 -- "event" has the row's columns, as far as the caller may read them.
-CREATE FUNCTION risk_alert_internal._node_of_row(stream_name text, event_key text, event jsonb) RETURNS text
-    LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
+CREATE FUNCTION risk_alert_internal._node_of_shard(stream_name text, event_key text, event jsonb) RETURNS text
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
@@ -95,7 +95,7 @@ DECLARE
     column_name name;
     node text;
 BEGIN
-    IF event_key IS NULL OR NOT risk_alert_internal._is_distributed(s.name) OR risk_alert_internal._is_forwarded() THEN
+    IF event_key IS NULL OR NOT risk_alert_internal._is_distributed(s.name) THEN
         RETURN NULL;
     END IF;
     column_name := risk_alert_internal._distribution_column(s.relation);
@@ -107,8 +107,14 @@ BEGIN
     RETURN NULLIF(node, current_setting('risk_alert.node_name'));
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._node_of_row(text, text, jsonb) IS
+COMMENT ON FUNCTION risk_alert_internal._node_of_shard(text, text, jsonb) IS
     'internal: on Citus, the other node that has the shard of a row; otherwise NULL';
+
+CREATE FUNCTION risk_alert_internal._node_of_row(stream_name text, event_key text, event jsonb) RETURNS text
+    LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$ SELECT risk_alert_internal._node_of_shard(stream_name, event_key, event) WHERE NOT risk_alert_internal._is_forwarded() $$;
+COMMENT ON FUNCTION risk_alert_internal._node_of_row(text, text, jsonb) IS 'internal: the node to which a call about a row is forwarded, or NULL';
 
 -- Any node of Citus sees all rows of a table, but our own tables only have what concerns its shards.
 CREATE FUNCTION risk_alert_internal._from_citus_nodes(stream text, query text, result anyelement) RETURNS SETOF anyelement

@@ -344,7 +344,10 @@ BEGIN
             DETAIL = format('Replacing it would lose what add_screen() cannot express. It is: %s', options ->> 'trigger'),
             HINT = 'Call drop_screen() and add_screen() in one transaction.';
     END IF;
-    PERFORM risk_alert_internal._check_decision_column(s, NULLIF(decision_column, options ->> 'decision_column'));
+
+    -- Citus would read the shards through the owner's own connections, whose locks DROP TRIGGER then waits for
+    PERFORM risk_alert_internal._check_decision_column(s, NULLIF(decision_column, options ->> 'decision_column'))
+      WHERE risk_alert_internal._citus_kind(s.relation) IS NULL;
     options := options || jsonb_strip_nulls(jsonb_build_object(
         'score_column', score_column, 'decision_column', decision_column, 'on_deny', on_deny, 'concurrency', concurrency,
         'timeout', CASE WHEN time_limit = '0' THEN '' ELSE time_limit::text END, 'on_failure', on_failure,

@@ -25,4 +25,33 @@ is(run($coordinator, 'SELECT count(*) FROM risk_alert.party_actions WHERE action
 like($ann->(q{BEGIN READ ONLY; SELECT * FROM risk_alert.check_limits('pay')}),
 	qr/cannot check the limits of distributed table.*temporary table/s, 'check_limits() says so if it cannot copy the rows');
 
+
+# ---- a new worker, and a shard that moves there while a payment waits ----
+
+my $new = citus_add($coordinator, citus_node('three'));
+my $move = sub {
+	return run($coordinator, sprintf q{SELECT citus_move_shard_placement(shardid, nodename, nodeport, '127.0.0.1', %d, 'block_writes')
+		FROM pg_dist_shard_placement WHERE shardid = get_shard_id_for_distribution_column('pay', 20)}, $_[0]);
+};
+my $home = run($coordinator, q{SELECT nodeport FROM pg_dist_shard_placement WHERE shardid = get_shard_id_for_distribution_column('pay', 20)});
+my $card = run($coordinator, q{SELECT min(c) FROM generate_series(100, 200) c
+	WHERE get_shard_id_for_distribution_column('pay', c) = get_shard_id_for_distribution_column('pay', 20)});
+my ($former) = grep { $_->port == $home } @nodes;
+
+wait_until($new, q{SELECT count(*) FROM risk_alert.streams WHERE epoch IS NOT NULL}, 1);
+wait_for { $pay->(30, $card, 30, 600) eq '' } 'a payment to be held';
+drain($former);
+$move->($new->port);
+like($pay->(31, 20, 8, 10), qr/RA001.*blocked_party/s, 'a new worker has the blocks');
+ok(wait_until($former, q{SELECT count(*) = 1 FROM risk_alert.protection_causes WHERE name = 'moved_review'}), 'a review that stays behind is reported');
+like($ann->("SELECT risk_alert.approve_event('pay', '($card,30)')"), qr/has moved while it waited.*Move the shard back/s, '  and its verdict says what to do');
+$move->($home);
+is($ann->("SELECT risk_alert.approve_event('pay', '($card,30)')"), 't', '  which works');
+
+is(errors($coordinator, q{CREATE ROLE shop LOGIN; GRANT CREATE ON SCHEMA public TO shop; SET ROLE shop;
+CREATE TABLE orders (id int PRIMARY KEY, amount int, verdict text, at timestamptz); SELECT create_distributed_table('orders', 'id'); RESET ROLE;
+SET client_min_messages = error; SELECT risk_alert.watch('orders', 'at'); SELECT risk_alert.add_screen('orders', on_deny => 'error');
+SELECT risk_alert.alter_screen('orders', decision_column => 'verdict')}), '', "the screen of another role's table gets a decision column");
+like($ann->('SELECT FROM risk_alert.alerts_since()'), qr/covers only the coordinator/, 'alerts_since() says what it covers');
+
 done_testing();

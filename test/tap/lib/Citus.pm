@@ -31,7 +31,7 @@ max_replication_slots = 10
 max_connections = 100
 max_prepared_transactions = 100
 max_worker_processes = 20
-citus.node_conninfo = 'sslmode=disable'
+citus.node_conninfo = 'sslmode=disable tcp_user_timeout=60000'
 citus.local_hostname = '127.0.0.1'
 citus.shard_count = 6
 risk_alert.node_timeout = '60s'
