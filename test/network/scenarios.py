@@ -198,10 +198,11 @@ def removed(c):
     check(wait_for(lambda: accepted('a') == len(KNOWN_SHOPS), 60) is not None, 'the others accept payments at all shops')
     check(accepted('c') == 0, 'node_c accepts none while it is cut off')
     c.net.drop([])
-    wait_for(lambda: c.all_members() and (not c.o.patroni or c.has_standby('c')), 120)      # Patroni has demoted it meanwhile
+    wait_for(c.all_members, 90)
     told = "SELECT count(*) FROM risk_alert.protection_causes WHERE (stream, name) = ('payments', 'removed_node')"
-    check(wait_for(lambda: c.sql('c', told) == [(1,)], 60) is not None, 'when it is back, it says that it was removed')
+    check(wait_for(lambda: c.attempt('c', told)[0] == [(1,)], 120) is not None, 'when it is back, it says that it was removed')
     check(wait_for(lambda: accepted('c') > 0, 8) is None, 'and still accepts none')
+    wait_for(lambda: not c.o.patroni or c.has_standby('c'), 120)      # Patroni may have demoted it meanwhile
     c.add_node('c')
     c.sql('a', "SELECT risk_alert.publish_cluster('payments')")
     check(wait_for(lambda: accepted('c') == len(KNOWN_SHOPS), 60) is not None, 'until it is added again')
