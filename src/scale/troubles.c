@@ -91,7 +91,7 @@ ra_node_needed_for_change(PG_FUNCTION_ARGS)
 	RaRuleSet  *rs;
 	ListCell   *lc;
 
-	if (ra_my_database() == NULL || ra_cluster->passive || IsBackgroundWorker ||
+	if (ra_my_database() == NULL || ra_cluster->passive || MyBackendType == B_BG_WORKER ||
 		(features = ra_activity_features(ra_activity(stream_id, false))) == 0)
 		PG_RETURN_NULL();
 	foreach(lc, ra_origin_peers(ra_origin(stream_id, false)))

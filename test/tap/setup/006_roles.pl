@@ -14,7 +14,8 @@ use Test::More;
 # A role may call a helper if something that the table gives it calls that with the caller's rights.
 # These are the others:
 my @backtest = qw(_aggregate_parts _feature_check _proposed_rule_set
-  _judged_events _refused_payments _key_digest _shared_actions);	# the queries of backtests, figures() and checks call them
+  _judged_anywhere _refused_anywhere _judged_events _refused_payments _key_digest _shared_actions
+  _search_all _node_of_row _event_outcome _held_status);	# the queries of backtests, figures(), searches and checks call them
 my %helpers = (
 	# Recovery, the Paxos register, nodes that catch up (src/cluster/), src/scale/ and run_once() call them on
 	# other nodes, as a member of that role.
@@ -22,18 +23,20 @@ my %helpers = (
 		  _local_outcome _part_committed _parts_with _paxos_accept _paxos_decided _paxos_forget
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
 		  _node_answers _number_nodes _parts_missing _votes_to_commit _lift_hold
-		  _read_rows _serve _deliveries_of _items_of _changed_rule_set _scorable_name _withdraw_copy
+		  _read_rows _serve _actions_to_copy _deliveries_of _items_of _changed_rule_set _scorable_name _withdraw_copy
 		  _try_pack), @backtest ],
 	# Functions of the alert queue call these on other nodes, as the same user.
 	risk_alert_analyst => [ qw(_claim_alert _clear_hits _withdraw_copy _changed_rule_set
 		  _open_case _add_to_case _remove_from_case _alter_case _add_case_note _close_case _close_case_alerts
 		  _reopen_case _decide_review _change_subjects _hold_review _settle_review), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],
+	# event_status() calls them on other nodes
+	risk_alert_scorer => [qw(_event_outcome _held_status)],
 	# cluster_health calls it on each node
 	risk_alert_monitor => ['_shared_actions'],
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
 	public => [ qw(_check_setup _citus_kind _distribution_column _event_id _parties _expression_terms
-		  _currency_of _proposal_conflict _queued _resolve_as_alert _resolve_as_global _sees_values _ticket) ]);
+		  _currency_of _proposal_conflict _queued _resolve_as_alert _resolve_as_global _reviews_of_workers _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
   risk_alert_scorer risk_alert_transactor risk_alert_reader risk_alert_delivery);
@@ -168,7 +171,7 @@ foreach my $role ('public', @groups)
 	{
 		my $o = $object{$oid};
 		next if $needs{$role}{$oid}++ || $o->{definer} eq 't';
-		$looks_up{$role} = 1 if $o->{body} =~ /risk_alert_internal\./;
+		$looks_up{$role} = 1 if $o->{body} =~ /risk_alert_internal\./ && $o->{name} ne '_reviews_of_workers';
 
 		# a view reads others with its owner's rights, but calls their functions with the reader's
 		my @uses = @{ $o->{uses} };
@@ -178,6 +181,9 @@ foreach my $role ('public', @groups)
 
 			# these fail for a caller who lacks the privilege
 			next if $o->{name} =~ /^_resolve_as_/;
+
+			# this one asks other nodes only for members of a role that may
+			next if $o->{name} eq '_reviews_of_workers';
 
 			# these check first whether the caller may
 			next if $role ne 'risk_alert_admin'
