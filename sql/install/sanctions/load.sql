@@ -18,7 +18,8 @@ CREATE FUNCTION risk_alert_internal._sanctions_format(list text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT CASE WHEN list IN ('ofac', 'un', 'eu', 'uk') THEN list WHEN list ~ '^opensanctions(_[a-z0-9_]{1,50})?$' THEN 'opensanctions' END
+    SELECT CASE WHEN list IN ('ofac', 'un', 'eu', 'uk', 'us_csl') THEN list
+                WHEN list ~ '^opensanctions(_[a-z0-9_]{1,50})?$' THEN 'opensanctions' END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._sanctions_format(text) IS 'internal: the format of a list''s files; NULL if no list can have that name';
 
@@ -47,7 +48,7 @@ BEGIN
     IF list IS NOT NULL AND risk_alert_internal._sanctions_format(list) IS NULL THEN
         RAISE invalid_parameter_value USING MESSAGE = format('sanctions list "%s" is not known', list),
             DETAIL = 'The name of a dataset has up to 50 lower-case letters, digits and underscores.',
-            HINT = 'The lists are ofac, un, eu, uk, opensanctions and opensanctions_<dataset>, such as opensanctions_peps.';
+            HINT = 'The lists are ofac, un, eu, uk, us_csl, opensanctions and opensanctions_<dataset>, such as opensanctions_peps.';
     ELSIF current_setting('transaction_isolation') NOT LIKE 'read %' THEN
         RAISE invalid_transaction_state USING MESSAGE = 'this call needs the isolation level READ COMMITTED',
             DETAIL = 'It must see what other transactions commit while it waits for them.',
@@ -143,6 +144,7 @@ BEGIN
                 UNION ALL SELECT * FROM risk_alert_internal._read_un(document) WHERE list = 'un'
                 UNION ALL SELECT * FROM risk_alert_internal._read_eu(document) WHERE list = 'eu'
                 UNION ALL SELECT * FROM risk_alert_internal._read_uk(document) WHERE list = 'uk'
+                UNION ALL SELECT * FROM risk_alert_internal._read_us_csl(files[1]) WHERE list = 'us_csl'
                 UNION ALL SELECT * FROM risk_alert_internal._read_opensanctions(files[1])
                            WHERE risk_alert_internal._sanctions_format(list) = 'opensanctions') e,
                LATERAL (SELECT btrim((array_remove(e.names || e.weak_names, ''))[1])) m (main_name),
@@ -225,16 +227,19 @@ BEGIN
     ELSIF published_at < before.published_at THEN
         PERFORM risk_alert_internal._suspect_load(format('the file is older than the loaded edition of list "%s"', before.list),
             format('It was generated at %s, and that edition at %s.', published_at, before.published_at));
-    ELSIF risk_alert_internal._sanctions_format(before.list) IN ('ofac', 'opensanctions') AND before.last_entries <@ entries THEN
+    ELSIF risk_alert_internal._sanctions_format(before.list) IN ('ofac', 'us_csl', 'opensanctions')
+          AND before.last_entries <@ entries THEN
         PERFORM risk_alert_internal._suspect_load(format('list "%s" is cut short, or is an earlier edition', before.list),
             format('It lacks the entries with which the loaded edition ends: %s.', array_to_string(before.last_entries, ', ')));
+    ELSIF before.list = 'us_csl' THEN
+        PERFORM risk_alert_internal._check_us_csl_sources();
     END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_sanctions_changes(risk_alert.sanctions_list, timestamptz) IS
     'internal: refuses changes that suggest a wrong file';
 
--- A dataset may list parties that must not be stopped, such as politically exposed persons
+-- A dataset may list parties that must not be stopped, such as politically exposed persons or the targets of export controls
 CREATE FUNCTION risk_alert_internal._warn_of_new_dataset(list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -289,13 +294,14 @@ BEGIN
     PERFORM risk_alert_internal._find_sanctions_changes(of_list);
     IF before.entries > 0 AND NOT force THEN
         PERFORM risk_alert_internal._check_sanctions_changes(before, published);
-    ELSIF risk_alert_internal._sanctions_format(of_list) = 'opensanctions' AND NOT force THEN
+    ELSIF risk_alert_internal._sanctions_format(of_list) IN ('us_csl', 'opensanctions') AND NOT force THEN
         RAISE NOTICE 'the first load of list "%" cannot tell whether its file is complete', of_list
             USING DETAIL = format('The format has no end mark. The file has %s entries.',
                                   (SELECT count(*) FROM pg_temp.sanctions_entry)),
-                  HINT = 'Compare that with the number of targets that the publisher states.';
+                  HINT = CASE of_list WHEN 'us_csl' THEN 'Load it from its URL, so that a download that ends early is refused.'
+                                      ELSE 'Compare that with the number of targets that the publisher states.' END;
     END IF;
-    IF starts_with(of_list, 'opensanctions_') AND COALESCE(before.entries, 0) = 0 THEN
+    IF (of_list = 'us_csl' OR starts_with(of_list, 'opensanctions_')) AND COALESCE(before.entries, 0) = 0 THEN
         PERFORM risk_alert_internal._warn_of_new_dataset(of_list);
     END IF;
     SELECT count(*) FILTER (WHERE c.listed_at IS NULL), count(*) FILTER (WHERE num_nulls(c.listed_at, c.main_name) = 0),
@@ -344,7 +350,7 @@ BEGIN ATOMIC
     SELECT * FROM risk_alert_internal._load_sanctions(list, force, risk_alert_internal._ticket());
 END;
 COMMENT ON FUNCTION risk_alert.load_sanctions(text, bool) IS
-    'loads a sanctions list (ofac, un, eu, uk, opensanctions, or a further dataset such as opensanctions_peps) from the '
+    'loads a sanctions list (ofac, un, eu, uk, us_csl, opensanctions, or a further dataset such as opensanctions_peps) from the '
     'files that add_sanctions_file() has passed. Returns how many entries and names it has, and how many names were added, '
     'changed and delisted. `force` accepts files that seem cut short or old, or that delist more than a tenth. See doc/sanctions.md';
 REVOKE ALL ON FUNCTION risk_alert.load_sanctions(text, bool) FROM PUBLIC;

@@ -20,8 +20,8 @@ CREATE TABLE risk_alert.sanctioned_names (
 );
 COMMENT ON TABLE risk_alert.sanctioned_names IS
     'the loaded sanctions lists, with a row for each name of an entry; see load_sanctions()';
-COMMENT ON COLUMN risk_alert.sanctioned_names.list IS 'ofac, un, eu, uk, opensanctions or opensanctions_<dataset>';
-COMMENT ON COLUMN risk_alert.sanctioned_names.entry IS 'the publisher''s number for the listed party';
+COMMENT ON COLUMN risk_alert.sanctioned_names.list IS 'ofac, un, eu, uk, us_csl, opensanctions or opensanctions_<dataset>';
+COMMENT ON COLUMN risk_alert.sanctioned_names.entry IS 'the publisher''s number for the listed party; without one, a digest of its name';
 COMMENT ON COLUMN risk_alert.sanctioned_names.name IS 'one of its names';
 COMMENT ON COLUMN risk_alert.sanctioned_names.listed_at IS 'time of the load that brought the name';
 COMMENT ON COLUMN risk_alert.sanctioned_names.delisted_at IS 'time of the first load without it; NULL while it is listed';
@@ -102,7 +102,7 @@ CREATE VIEW risk_alert.sanctions_lists AS
     SELECT l.list, l.entries, l.names, l.published_at, l.changed_at, l.loaded_at, l.loaded_by, l.stale_after, l.unchanged_after
       FROM risk_alert.sanctions_list l WHERE l.entries > 0;
 COMMENT ON VIEW risk_alert.sanctions_lists IS 'the sanctions lists that are loaded into table sanctioned_names';
-COMMENT ON COLUMN risk_alert.sanctions_lists.list IS 'ofac, un, eu, uk, opensanctions or opensanctions_<dataset>';
+COMMENT ON COLUMN risk_alert.sanctions_lists.list IS 'ofac, un, eu, uk, us_csl, opensanctions or opensanctions_<dataset>';
 COMMENT ON COLUMN risk_alert.sanctions_lists.entries IS 'number of listed parties';
 COMMENT ON COLUMN risk_alert.sanctions_lists.names IS 'number of their names, including weak aliases';
 COMMENT ON COLUMN risk_alert.sanctions_lists.published_at IS 'when the publisher generated the file; NULL if the file does not say';

@@ -1,5 +1,5 @@
-# The UK's list is read as its publisher means it, the EU's aliases of low quality are weak, and several datasets of
-# OpenSanctions are lists of their own.
+# The UK's list and the US Consolidated Screening List are read as their publishers mean them, the EU's aliases of low
+# quality are weak, and several datasets of OpenSanctions are lists of their own.
 
 use strict;
 use warnings FATAL => 'all';
@@ -131,6 +131,65 @@ query(q{SELECT drop_sanctions('opensanctions_peps')});
 like(load('opensanctions_peps', $peps), $warning, 'after drop_sanctions(), a load warns again');
 like(load($_, $peps), qr/22023: .*is not known/, "no list is called $_")
   foreach 'peps', 'opensanctions_', 'opensanctions_PEPs', 'opensanctions-peps', 'opensanctions_' . 'x' x 51;
+
+# ---- the US Consolidated Screening List ----
+
+my $csl = slurp_file('test/tap/fixtures/us_csl.csv');
+my ($csl_header, @records) = split /^/, $csl;
+like(load('us_csl', $csl), qr/WARNING: .*list "us_csl" too.*7\|21\|21\|0\|0$/s,
+	'the US list loads, and warns of the streams that match it without naming it');
+is(names('us_csl') . "\n", <<'END', '... with one entry for each party whose order has not ended, and the names within names');
+VELDANOV, Timur|ARTHUR?|O'QUILL, René|Timur VELDANOV|WELDANOW, Timour
+BOREAS BANK (CYPRUS)
+ZEPHYRINE
+OTTOKAR WENDELGAST
+Notos Institute of Optics (NIOP)|Institute 99 of Notos|NIOP?|Notos Institute of Optics|Notos Optics
+Euros Valve Co. Ltd.; and any successor, sub-unit, or subsidiary thereof|Euros Pumps Co., Ltd.|Euros Trading|Euros Valve Co. Ltd.
+Ri Quill Nam (aka Li Quill-nam) (DPRK individual)|Li Quill-nam|QUILL, Nam|Ri Quill Nam
+END
+is( query(q{SELECT entry, kind, birth_dates, countries, ARRAY(SELECT p FROM unnest(programmes) p WHERE p NOT LIKE '% - %'), identifiers
+	          FROM sanctioned_names WHERE list = 'us_csl' AND name = main_name ORDER BY 1}) . "\n",
+	<<'END', '... and attributes');
+90001|person|{1967-11-05,1968-09,"circa 1969"}|{BY,HK,KG,KZ,RU,TR}|{CYBER2,NS-PLC,PLC,SDGT,SDN}|{"Digital Currency Address - ETH: 0x00112233445566778899aabbccddeeff00112233","National ID No.: K000111","National ID No.: K000111(4)","Passport: D0001234"}
+90002|organisation|{}|{RU}|{NS-MBS,RUSSIA-EO14024}|{"SWIFT/BIC: BONORUMM","Tax ID No.: 7700000001"}
+90003|vessel|{}|{PA}|{IRAN,SDN}|{"Call Sign: 3EZZ9","Vessel Registration Identification: IMO 9123456"}
+DPL-21cb8c885fbd||{}|{US}|{DPL}|{}
+EL-ddb44bcfb34e||{}|{CN,HK}|{EL}|{}
+ISN-0617a3af1318||{}|{}|{INKSNA,ISN}|{}
+ISN-8980e5bf1ceb||{}|{}|{INKSNA,ISN}|{}
+END
+is(load('us_csl', join('', $csl_header, reverse(@records), $csl_header)), '7|21|0|0|0',
+	'the order of the records and a repeated header change nothing');
+is(load('us_csl', $csl =~ s/^[^,]*,//mgr =~ s/SWIFT.BIC, (\w+); Tax ID No., (\d+), RU/$1, SWIFT\/BIC; RU, $2, Tax ID No./r),
+	'7|21|0|0|0', '... nor does the layout of 2019, without _id and with the type after an identifier');
+is( query(q{SELECT array_agg(name) FROM risk_alert_internal._us_csl_names('Nuclear entity: Plants not under Some Agency (SAG)')
+	         WHERE name IS NOT NULL}),
+	'{"Plants not under Some Agency (SAG)","Plants not under Some Agency"}', 'another body\'s acronym is no alias');
+
+foreach (
+	[ qr/22000: .*is empty/, '' ],
+	[ qr/22000: .*has no entries/, $csl_header ],
+	[ qr/22000: .*is cut short/, substr($csl, 0, -2) ],
+	[ qr/22000: .*Record 11 has 28 fields instead of 29/s, substr($csl, 0, -4) ],
+	[ qr/22000: .*is not the Consolidated Screening List.*no column "source"/s, $peps ],
+	[ qr/22000: .*no column "alt_names"/s, $csl =~ s/alt_names/aliases/r ],
+	[ qr/22000: .*Record 5 has "" in the column "name"/s, $csl =~ s/ZEPHYRINE//r ],
+	[ qr/22000: .*"Ship" in the column "type"/s, $csl =~ s/"Vessel"/"Ship"/r ],
+	[ qr/22000: .*"11\/5\/1967" in the column "dates_of_birth"/s, $csl =~ s{1967-11-05}{11/5/1967}r ],
+	[ qr/22000: .*"06\/29\/2156" in the column "end_date"/s, $csl =~ s{2156-06-29}{06/29/2156}r ])
+{
+	like(load('us_csl', $_->[1]), $_->[0], "refused: $_->[0]");
+}
+
+my @entities = map { $records[5] =~ s/Notos.*?"/Works $_"/r } 1 .. 200;
+my @debarred = map { $records[5] =~ s/Entity List.*?"/ITAR Debarred (DTC) - State Department"/r =~ s/Notos.*?"/Dealer $_"/r } 1 .. 10;
+is(load('us_csl', join('', $csl, @debarred, @entities)), '217|231|210|0|0', 'a later edition adds entries');
+like(load('us_csl', join('', $csl, @entities)), qr/55000: .*lacks most of the source list DTC/,
+	'an edition without one of the sources is refused');
+like(load('us_csl', join('', $csl, @debarred, @entities[ 0 .. 196 ])), qr/55000: .*is cut short/,
+	'... and so is one that is cut at a line end');
+is(load('us_csl', join('', $csl =~ s/2156-06-29/2021-06-29/r, @debarred, @entities)), '216|230|0|0|1',
+	'a party is delisted when its order has ended');
 
 $node->stop;
 done_testing();
