@@ -57,6 +57,7 @@ static const char usage[] =
 "  un                   the Security Council's consolidated list, as XML\n"
 "  eu                   the consolidated list of financial sanctions, as XML\n"
 "  uk                   the UK Sanctions List, as XML\n"
+"  us_csl               the US Consolidated Screening List, as consolidated.csv\n"
 "  opensanctions        targets.simple.csv\n"
 "  opensanctions_NAME   that of a further dataset, such as opensanctions_peps\n";
 
@@ -168,7 +169,8 @@ is_list(const char *name)
 		return name[strlen(prefix)] != '\0' &&
 			name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
 	return strcmp(name, "ofac") == 0 || strcmp(name, "un") == 0 || strcmp(name, "eu") == 0 ||
-		strcmp(name, "uk") == 0 || strcmp(name, "opensanctions") == 0;
+		strcmp(name, "uk") == 0 || strcmp(name, "us_csl") == 0 ||
+		strcmp(name, "opensanctions") == 0;
 }
 
 /* Can this text be sent as the value of a header?  libcurl would pass a line end on. */

@@ -117,6 +117,7 @@ like(sanctions('--user-agent', $_, 'un', "$url/agent"), qr/^2 .*must be one line
 my $uk = '<Designations><DateGenerated>02/03/2026</DateGenerated><Designation><UniqueID>RUS9001</UniqueID>'
   . '<Names><Name><Name6>Boreas Line</Name6></Name></Names></Designation></Designations>';
 like(sanctions('uk', write_file("$folder/uk.xml", $uk)), qr/^0 uk: 1 entries with 1 names/, 'the UK\'s list');
+like(sanctions('us_csl', 'test/tap/fixtures/us_csl.csv'), qr/^0 .*us_csl: 7 entries with 21 names/s, 'the US screening list');
 
 SKIP:
 {
