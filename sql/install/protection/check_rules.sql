@@ -190,7 +190,7 @@ BEGIN
                 OR (l.locktype = 'tuple' OR NOT l.granted) AND EXISTS (
                        SELECT FROM pg_constraint k WHERE (k.conrelid, k.confrelid) = (s.relation, l.relation))
              WHERE awaited.waitstart < clock_timestamp() - interval '2 seconds'
-               AND awaited.pid NOT IN (SELECT a.pid FROM pg_stat_get_activity(NULL) a WHERE a.backend_type ^@ 'risk_alert');
+               AND awaited.pid NOT IN (SELECT a.pid FROM pg_stat_get_activity(NULL) a WHERE a.backend_type ~ '^(risk_alert|logical replication)');
     END IF;
 
     RETURN QUERY
