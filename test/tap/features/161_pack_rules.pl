@@ -88,8 +88,8 @@ round_amounts    [2|1]x [<7d|7d]: amount=[5000|4000|5500] payer=[a|b]; : amount=
 round_amounts    3x: amount=7000; : amount=[5000|4000|5000.01]
 fan_in           [4|3]x [<24h|24h]: payer=[#|b] amount=[0.01|0] payee=[z|y]; :
 fan_in           5x: payer=#; : amount=[0.01|0]
-fan_out          [4|3]x [<8h|8h]: payee=[#|y] amount=[0.01|0] payer=[a|b]; :
-fan_out          5x: payee=#; : amount=[0.01|0]
+fan_out          [4|3]x [<4d|4d]: payee=[#|y] amount=[500|499.99] payer=[a|b]; : amount=500
+fan_out          5x: payee=# amount=500; : amount=[500|499.99]
 rapid_transfers  [2|1]x [<5min|5min]: amount=[0.01|0] payer=[a|b]; :
 rapid_transfers  3x: ; : amount=[0.01|0]
 pass_through     [<48h|48h]: payer=b payee=[a|c] amount=[5000.01|5000]; : amount=5000
@@ -202,6 +202,7 @@ failure_elsewhere      2min: ip=[b|a|null] success=t; 1min: success=t; : ip=null
 shared_device          [3|2]x [<24h|24h]: account=[#|b] device=[a|b]; :
 mfa_fatigue            [11|10]x [<5min|5min]: mfa_denied=[t|f] account=[a|b]; : success=[t|f]
 two_countries          [<1h|1h]: country=[FR|DE] success=[t|f] account=[a|b]; : country=DE success=t
+two_countries          : country=FR success=t anonymous_ip=[null|t]; : country=DE success=t
 two_countries          2x: country=# success=t; : success=[t|f]
 new_country            [<90d|90d]: country=[FR|DE|null] success=t; : country=DE; : country=DE success=[t|f]
 new_country            1d: country=DE success=t; [10|9]x: country=FR success=t; : country=DE success=t
@@ -210,6 +211,7 @@ new_device             1d: success=t; [20|19]x: device=b success=t; : success=t
 new_place              [<90d|90d]: lat=0 lon=0 success=[t|f]; : lat=[0.18|0.179] lon=0 success=[t|f]
 new_place              1d: lat=0 lon=0 success=t; [20|19]x: lat=5 lon=0 success=t; : lat=0 lon=0 success=t
 impossible_travel      [1min|1d]: lat=0 lon=0 success=[t|f]; : success=t; : lat=[4.5|4.49] lon=0 success=[t|f]
+impossible_travel      1min: lat=0 lon=0 success=t anonymous_ip=[f|t]; : lat=9 lon=0 success=t
 impossible_travel      [4000s|4900s]: lat=0 lon=0 success=t; : lat=[9|8.99] lon=0 success=t
 anonymous_address      : anonymous_ip=[t|f|null] success=[t|f]
 dormant_account        [90d|<90d]: success=t; : ; : success=[t|f] account_created=[90d|<90d|null]

@@ -82,7 +82,7 @@ my %transfers = (
 	funnel => among('amount < 3000', 'payee', '7d', 'count(DISTINCT payer) >= 3 AND sum(amount) > 10000'),
 	round_amounts => among('amount >= 5000 AND amount = round(amount, -3)', 'payer', '7d', 'count(*) >= 3'),
 	fan_in => over('transfer', 'payee', '24h', 'count(DISTINCT payer) >= 5'),
-	fan_out => over('transfer', 'payer', '8h', 'count(DISTINCT payee) >= 5'),
+	fan_out => 'amount >= 500 AND ' . over('transfer', 'payer', '4d', 'count(DISTINCT payee) >= 5', where => 'amount >= 500'),
 	rapid_transfers => over('transfer', 'payer', '5min', 'count(*) >= 3'),
 	pass_through => "$received > 5000 AND $received * 0.8 <= " . over('transfer', 'payer', '48h', 'sum(amount)'),
 	mirrored => 'amount >= 1000 AND ' . over('done', 'payee=payer', '24h', "$alike = 1", last => 1),
@@ -129,7 +129,7 @@ my %logins = (
 	mfa_fatigue => [ success =>
 		over('logins', 'account', '5min', 'sum(mfa_denied::int) > 10', @before) ],
 	two_countries => [ success =>
-		over('success', 'account', '1h', 'min(country) <> max(country)') ],
+		over('success', 'account', '1h', 'min(country) <> max(country)', where => 'anonymous_ip IS NOT TRUE') ],
 	new_country => [ success => over('success', 'account', '90d', 'every(country <> e.country)',
 		@before, where => 'country IS NOT NULL', last => 10) ],
 	new_device => [ success => over('success', 'account', '90d', 'every(device <> e.device)',
@@ -137,7 +137,8 @@ my %logins = (
 	new_place => [ success =>
 		over('success', 'account', '90d', "every($km > 20)", @placed, last => 20) ],
 	impossible_travel => [ success =>
-		over('success', 'account', '1 year', $too_fast, @placed, last => 1) ],
+		over('success', 'account', '1 year', $too_fast, @before, last => 1,
+			where => 'risk_alert.distance_km(lat, lon, 0, 0) IS NOT NULL AND anonymous_ip IS NOT TRUE') ],
 	anonymous_address => [ success => 'anonymous_ip' ],
 	dormant_account => [ success => "account_created $aged AND " . over('success', 'account', '90d', 'count(*) = 1') ]);
 

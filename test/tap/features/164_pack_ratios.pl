@@ -29,6 +29,7 @@ my @history = (
 	[ 'high_count', 48, 'dispute', '2026-04-25' ],
 	[ 'high_ratio', 68, 'dispute', '2026-04-25' ], [ 'high_ratio', 10_000, 'sale', '2026-04-20 12:00:00.000001' ],
 	[ 'high_ratio', 200, 'sale', '2026-04-20 12:00' ],
+	[ 'far_count', 8, 'dispute', '2026-04-25' ], [ 'far_ratio', 16, 'dispute', '2026-04-25' ], [ 'far_ratio', 600, 'sale', '2026-04-25' ],
 	[ 'surge_count', 18, 'dispute', '2026-05-13 12:00:00.000001' ], [ 'surge_count', 9, 'dispute', '2026-05-13 12:00' ],
 	[ 'surge_ratio', 28, 'dispute', '2026-05-15' ], [ 'surge_ratio', 2000, 'sale', '2026-05-13 12:00:00.000001' ],
 	[ 'surge_ratio', 200, 'sale', '2026-05-13 12:00' ],
@@ -64,6 +65,7 @@ foreach my $case ([ 'excessive', 'small/count' ], [ 'acquirer_excessive', 'tiny/
 	[ 'excessive_cemea', 'cemea_count' ], [ 'excessive_cemea', 'cemea_ratio' ],
 	[ 'near_excessive', 'near_count' ],
 	[ 'high_ratio', 'high_count' ], [ 'high_ratio', 'high_ratio' ],
+	[ 'far_over_ratio', 'far_count' ], [ 'far_over_ratio', 'far_ratio' ],
 	[ 'surge', 'surge_count' ], [ 'surge', 'surge_ratio' ], [ 'surge', 'surge_steady' ])
 {
 	my ($rule, $merchant) = @$case;
