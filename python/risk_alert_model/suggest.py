@@ -6,6 +6,8 @@ from array import array
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from importlib.util import find_spec
+from math import sqrt
+from typing import Any
 
 import numpy as np
 
@@ -19,6 +21,8 @@ MOST_EVENTS = 200_000
 MOST_VALUES = 5_000_000  # events times inputs
 MOST_CODES = 10_000  # different values of an input that are told apart
 LONGEST_TEXT = 100  # that a condition can name
+
+Figures = dict[str, list[Any]]  # as Stream.backtest_conditions() returns them
 
 TITLES = ["rule", "fired", "frauds", "precision", "recall", "alerts/day", "new/day", "new frauds"]
 
@@ -52,11 +56,12 @@ def run(stream: Stream, options: argparse.Namespace) -> None:
     if not conditions:
         raise Refusal("no short condition separates the missed frauds", "Create more features.")
 
-    rules = dict(zip(stream.name_new_rules("suggested_", len(conditions)), conditions))
     print(f"Testing from {test_from} until {end}\n", flush=True)
+    conditions, found = _test(stream, conditions, test_from, end)
+    rules = dict(zip(stream.name_new_rules("suggested_", len(conditions)), conditions))
     for name, condition in rules.items():
         print(f"{name}: {condition}")
-    table = _measure(stream, rules, test_from, end)
+    table = _tabulate(rules, found, (end - test_from) / timedelta(days=1))
     print(f"\n{table}")
     if options.propose:
         note = f"Suggested rules, tested from {test_from} until {end}:\n{table}"
@@ -186,11 +191,40 @@ def _read_sample(
     return inputs, frauds, np.where(frauds, 1, legitimate / max(len(table) - missed, 1))
 
 
-def _measure(stream: Stream, rules: dict[str, str], start: datetime, end: datetime) -> str:
-    """Returns a table of what a backtest finds for each condition, and for all together."""
-    rules = {**rules, "any of them": " OR ".join(f"({x})" for x in rules.values())}
-    found = stream.backtest_conditions(list(rules.values()), start, end)
-    days = (end - start) / timedelta(days=1)
+def _any_of(conditions: Iterable[str]) -> str:
+    return " OR ".join(f"({x})" for x in conditions)
+
+
+def _test(
+    stream: Stream, conditions: list[str], start: datetime, end: datetime
+) -> tuple[list[str], Figures]:
+    """Returns the conditions that hold on the later period, and a backtest of them."""
+    found = stream.backtest_conditions([*conditions, _any_of(conditions), "true"], start, end)
+    kept = [x for x in conditions if _holds(found[x], found["true"], found[_any_of(conditions)])]
+    if not kept:
+        raise Refusal(
+            "each condition that fits the earlier period fails on the later one",
+            "Frauds may have changed.  Create features that describe them, or pass a later --from.",
+        )
+    if len(kept) < len(conditions):
+        print(f"Left out {len(conditions) - len(kept)} of {len(conditions)}, which fail there.\n")
+        found |= stream.backtest_conditions([_any_of(kept)], start, end)
+    return kept, found
+
+
+def _holds(condition: list[Any], all_events: list[Any], together: list[Any]) -> bool:
+    """Tells whether a condition beats chance, and does not lower the F1 of all together."""
+    _, frauds, precision, _, _, new_frauds, _ = condition
+    if not new_frauds:
+        return False
+    by_chance = frauds / precision * all_events[2]
+    half_f1 = together[2] * together[3] / (together[2] + together[3])
+    return bool(frauds >= by_chance + 2 * sqrt(by_chance) and precision >= half_f1)
+
+
+def _tabulate(rules: dict[str, str], found: Figures, days: float) -> str:
+    """Returns a table of what a backtest has found for each condition, and for all together."""
+    rules = {**rules, "any of them": _any_of(rules.values())}
     rows = [[*TITLES, "unlabelled"]]
     for name, condition in rules.items():
         fired, frauds, precision, recall, new, new_frauds, unlabelled = found[condition]

@@ -32,7 +32,7 @@ SELECT n, at, n % 50, amount, big, ab, o, x, 'plain', '{}',
                (ARRAY[true, false, NULL])[1 + floor(3 * random())] AS o,
                CASE WHEN random() > 0.1 THEN random() END AS x
           FROM generate_series(0, 5903) n) made;
-UPDATE "Odd %s" SET score = copy, decision = copy, skipped = copy;
+UPDATE "Odd %s" SET score = copy, decision = (ARRAY['approve', 'deny'])[copy + 1], skipped = copy;
 SELECT risk_alert.watch('"Odd %s"', 'at', name => 'odd', amount => 'amount', label => '"Fraud"',
                         label_delay => '2 days');
 SELECT risk_alert.add_screen('odd', 'score', 'decision', skipped_column => 'skipped');
@@ -143,10 +143,25 @@ class Suggesting(Case):
 
     def test_later_labels_play_no_part_in_choosing(self) -> None:
         before = self.suggest()
-        self.alter("""CASE WHEN at < '2020-01-30Z' THEN "Fraud" ELSE card < 40 END""", "2 days")
+        self.alter(""""Fraud" OR (at >= '2020-01-30Z' AND card < 5)""", "2 days")
         after = self.suggest()
         self.assertEqual(read_conditions(after), read_conditions(before))
         self.assertNotEqual(after.splitlines()[-1], before.splitlines()[-1])
+
+    def test_a_condition_that_fails_on_the_later_period_is_not_printed(self) -> None:
+        self.addCleanup(query, 'ALTER TABLE "Odd %s" DROP ended')
+        query(
+            'ALTER TABLE "Odd %s" ADD ended bool;'
+            """UPDATE "Odd %s" SET ended = at >= '2020-01-30Z' AND "Big %s" > 1e9 + 0.96"""
+        )
+        self.alter('"Fraud" AND NOT ended', "2 days")
+        report = self.suggest()
+        self.assertEqual(read_planted(report), PLANTED[1:])
+        self.assertIn("Left out 1 of 3", report)
+        self.alter("""CASE WHEN at < '2020-01-30Z' THEN "Fraud" ELSE card < 40 END""", "2 days")
+        report = self.suggest(status=1)
+        self.assertIn("fails on the later one", report)
+        self.assertEqual(read_conditions(report), {})
 
     def test_a_rule_cannot_catch_frauds_by_labels_that_were_not_known(self) -> None:
         missed = re.findall(r"\d+ frauds, \d+ missed", self.suggest())
