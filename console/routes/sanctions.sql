@@ -46,7 +46,7 @@ SELECT risk_alert.retry_on_lock(CASE WHEN $4::bool THEN format('SELECT risk_aler
 FROM format('SELECT risk_alert.%s_sanctions_rules(%L%s)', CASE WHEN $2::bool THEN 'upgrade' ELSE 'create' END, $1::text,
             (SELECT string_agg(format(', %s => %L', field, $3::jsonb ->> field), '')
              FROM unnest('{party,birth_date,country,identifier,free_text,customers,name,threshold,decision,status}'::text[]
-                         || '{lists,embargo,iban,bic}') field
+                         || '{lists,embargo,iban,bic,address}') field
              WHERE $3::jsonb ->> field <> '')) change;
 
 -- route: read clearances(state, search, before, max_rows)

@@ -25,7 +25,7 @@ BEGIN
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
                        risk_alert.stream_option, risk_alert.clearance, risk_alert.followed, risk_alert.review,
-                       risk_alert.refused_event, risk_alert.cluster_stream;
+                       risk_alert.refused_event, risk_alert.cluster_stream, risk_alert.sanctioned_names;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -44,6 +44,7 @@ ALTER TABLE risk_alert.review ADD COLUMN revision int NOT NULL DEFAULT 0, ADD CO
 ALTER TABLE risk_alert.stream_option ADD COLUMN amount_sql text, ADD COLUMN parties text, ADD COLUMN party_kinds text[],
     ADD COLUMN draft text, ADD COLUMN paid text, ADD COLUMN void text, ADD COLUMN forced text;
 ALTER TABLE risk_alert.cluster_stream ADD COLUMN removed bool;
+ALTER TABLE risk_alert.sanctioned_names ADD COLUMN rare_words text[];
 ALTER TABLE risk_alert.queue_lane ADD COLUMN waiting_since timestamptz, ADD COLUMN reason text, ADD COLUMN reason_plain text;
 ALTER INDEX risk_alert.refused_event_entity SET (fastupdate = on, gin_pending_list_limit = 512);
 ALTER INDEX risk_alert.refused_event_keys SET (fastupdate = on, gin_pending_list_limit = 64);

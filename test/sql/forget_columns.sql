@@ -25,7 +25,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         dropped_screen: screens; stream_option: label amount_sql parties party_kinds draft paid void forced;
         rule: condition former_condition reason entity_sql;
         rule_set: definition; audit_entry: kind object action detail'),
-    ('exempt: published sanctions lists', 'sanctioned_names: list entry name main_name kind birth_dates countries
+    ('exempt: published sanctions lists', 'sanctioned_names: list entry name main_name kind rare_words birth_dates countries
         programmes identifiers identifier_keys; sanctions_cause: entry name; sanctions_list: list last_entries;
         sanctions_comparison: definition failure triggers'),
     ('exempt: deleted when its legal hold ends', 'legal_hold: event_list'),

@@ -20,6 +20,30 @@ COMMENT ON FUNCTION risk_alert.name_grade(text, text, text) IS
     'that `kind` (person, organisation, vessel or aircraft) or shares no word, and otherwise `possible`';
 REVOKE ALL ON FUNCTION risk_alert.name_grade(text, text, text) FROM PUBLIC;
 
+CREATE FUNCTION risk_alert.name_grade(name text, listed_name text, kind text, field text) RETURNS text
+    LANGUAGE c IMMUTABLE PARALLEL SAFE COST 200 AS 'MODULE_PATHNAME', 'ra_name_grade_text';
+COMMENT ON FUNCTION risk_alert.name_grade(text, text, text, text) IS
+    'grades a hit in a `field` that is a name, an address or a text. It is also `none` if only a street or a few ordinary '
+    'words agree with a listed company or ship';
+REVOKE ALL ON FUNCTION risk_alert.name_grade(text, text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.name_part(field text) RETURNS text
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 20 AS 'MODULE_PATHNAME', 'ra_name_part';
+COMMENT ON FUNCTION risk_alert.name_part(text) IS 'returns a name without the street address that follows it';
+REVOKE ALL ON FUNCTION risk_alert.name_part(text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.address_part(field text) RETURNS text
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 20 AS 'MODULE_PATHNAME', 'ra_address_part';
+COMMENT ON FUNCTION risk_alert.address_part(text) IS 'returns what name_part() leaves out, or NULL';
+REVOKE ALL ON FUNCTION risk_alert.address_part(text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.rare_words(name text, free_text bool DEFAULT false) RETURNS text[]
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_rare_words_text';
+COMMENT ON FUNCTION risk_alert.rare_words(text, bool) IS
+    'returns the words of a company''s name, or of `free_text`, that are neither English nor common names, with variant '
+    'spellings unified';
+REVOKE ALL ON FUNCTION risk_alert.rare_words(text, bool) FROM PUBLIC;
+
 CREATE FUNCTION risk_alert.name_is_comparable(name text, free_text bool DEFAULT false) RETURNS bool
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_name_is_comparable_text';
 COMMENT ON FUNCTION risk_alert.name_is_comparable(text, bool) IS

@@ -75,3 +75,31 @@ CREATE FUNCTION risk_alert.identifier_forms(identifier text) RETURNS text[]
 COMMENT ON FUNCTION risk_alert.identifier_forms(text) IS
     'returns the keys under which an identifier may be listed: its `identifier_key`, and for a branch''s BIC that of the bank';
 REVOKE ALL ON FUNCTION risk_alert.identifier_forms(text) FROM PUBLIC;
+
+-- Finds words of 15 characters or more, numbers after "IMO", and words shaped like a BIC.  Shorter numbers are left out, since
+-- those of invoices would equal some listed passport's.
+CREATE FUNCTION risk_alert.identifiers_in(field text) RETURNS text[]
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    keys text[];
+    word text COLLATE "C";
+BEGIN
+    FOREACH word IN ARRAY regexp_split_to_array(
+        regexp_replace(upper(field COLLATE "C"), E'\\mIMO[ .:#/-]*(?:NO|NR|NUMBER)?[ .:#/-]*', 'IMO', 'g'), '[^A-Z0-9]+')
+    LOOP
+        IF length(word) >= 15 THEN
+            keys := keys || word;
+        ELSIF length(word) = 10 AND starts_with(word, 'IMO') THEN
+            keys := keys || substr(word, 4);
+        ELSIF length(word) IN (8, 11) AND word ~ '^[A-Z]{6}' THEN
+            keys := keys || left(word, 8) || word;
+        END IF;
+    END LOOP;
+    RETURN keys;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.identifiers_in(text) IS
+    'returns the keys of the words of an address or a text that could be a BIC, an IMO number, an account or a crypto address; NULL if none';
+REVOKE ALL ON FUNCTION risk_alert.identifiers_in(text) FROM PUBLIC;

@@ -1,12 +1,9 @@
 -- Codes of countries.  OFAC and the UN write English names, and users have codes of two or three letters.
 
--- In the constant, each code of ISO 3166 follows its spellings, which are reduced as the argument is.
-CREATE FUNCTION risk_alert.country_code(country text) RETURNS text
-    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    spellings CONSTANT text COLLATE "C" :=
+-- Each code of ISO 3166 follows its spellings, which are reduced as the argument of country_code() is.
+CREATE FUNCTION risk_alert_internal._country_spellings() RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN
         ',ad,and,andorra,AD,ae,are,unitedarabemirates,uae,AE,af,afg,afghanistan,AF,ag,atg,antiguabarbuda,AG,ai,aia,anguilla,AI'
         ',al,alb,albania,AL,am,arm,armenia,AM,ao,ago,angola,AO,aq,ata,antarctica,AQ,ar,arg,argentina,AR,as,asm,americansamoa,AS'
         ',at,aut,austria,AT,au,aus,australia,AU,aw,abw,aruba,AW,ax,ala,landislands,AX,az,aze,azerbaijan,AZ'
@@ -62,20 +59,72 @@ DECLARE
         ',vc,vct,stvincentgrenadines,VC,ve,ven,venezuela,venezuelabolivarianrepublic,VE,vg,vgb,britishvirginislands,VG'
         ',vi,vir,usvirginislands,VI,vn,vnm,vietnam,VN,vu,vut,vanuatu,VU,wf,wlf,wallisfutuna,WF,ws,wsm,samoa,WS,xk,xkx,kosovo,XK'
         ',ye,yem,yemen,YE,yt,myt,mayotte,YT,za,zaf,southafrica,ZA,zm,zmb,zambia,ZM,zw,zwe,zimbabwe,ZW';
+COMMENT ON FUNCTION risk_alert_internal._country_spellings() IS 'internal: the names and codes of all countries';
+
+CREATE FUNCTION risk_alert_internal._country_code(country text, spellings text) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
     -- "Korea, North" is North Korea
     words text := regexp_replace(replace(lower(country COLLATE "C"), 'saint ', 'st '), '^([^,]*),(.*)', E'\\2 \\1');
     reduced text := regexp_replace(regexp_replace(words, E'(?!^and$)\\m(the|of|and|region)\\M', '', 'g'), '[^a-z]', '', 'g');
-    place int := strpos(spellings, ',' || reduced || ',');
+    place int := strpos(spellings COLLATE "C", ',' || reduced || ',');
 BEGIN
     IF country ~* '^ *n *[-./] *a[. ]*$' THEN
         RETURN NULL;    -- "not available", not Namibia
     ELSIF place = 0 THEN
-        place := strpos(spellings, ',' || regexp_replace(lower(country COLLATE "C"), '[^a-z]', '', 'g') || ',');
+        place := strpos(spellings COLLATE "C", ',' || regexp_replace(lower(country COLLATE "C"), '[^a-z]', '', 'g') || ',');
     END IF;
-    RETURN substring(substr(spellings, NULLIF(place, 0), 150) FROM '[A-Z]{2}');
+    RETURN substring(substr(spellings COLLATE "C", NULLIF(place, 0), 150) FROM '[A-Z]{2}');
 END
 $$;
+COMMENT ON FUNCTION risk_alert_internal._country_code(text, text) IS 'internal: see country_code()';
+
+-- This body is parsed now, so callers need not be allowed to use the internal schema.
+CREATE FUNCTION risk_alert.country_code(country text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN risk_alert_internal._country_code(country, risk_alert_internal._country_spellings());
 COMMENT ON FUNCTION risk_alert.country_code(text) IS
     'returns the two-letter code of a country that is given by a code of two or three letters or by its English name; '
     'NULL if it is not known';
 REVOKE ALL ON FUNCTION risk_alert.country_code(text) FROM PUBLIC;
+
+-- A name of up to four words counts unless a longer one contains it, as "South Sudan" does "Sudan".  Codes are too short to tell
+-- from words, except in line 3 of a SWIFT field.  A few capitals stand for their countries, since addresses often end with them.
+CREATE FUNCTION risk_alert_internal._countries_in(field text, spellings text) RETURNS text[]
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    known CONSTANT text COLLATE "C" := spellings || ',tehran,teheran,IR,pyongyang,KP,damascus,SY,havana,habana,CU,minsk,BY,moskva,RU'
+                                                    ',caracas,VE,kabul,AF,khartoum,SD,yangon,MM,koreanorth,dprkorea,koreadpr,nkorea'
+                                                    ',koreademocraticpeoplesrepublic,KP,congodemocraticrepublic,CD,';
+    words CONSTANT text[] := regexp_split_to_array(regexp_replace(regexp_replace(lower(field COLLATE "C"), E'people\\Ws\\M', 'peoples', 'g'),
+                                                                  E'\\m(the|of|and)\\M|''s\\M', ' ', 'g'), '[^a-z]+');
+    codes text[] := ARRAY(SELECT m[1] FROM regexp_matches(field COLLATE "C", '(?<![0-9])3/([A-Z]{2})(?![A-Za-z0-9])', 'g') m WHERE strpos(field, '3/') > 0);
+    i int := 1;
+    name text;
+    place int;
+BEGIN
+    WHILE i <= cardinality(words) LOOP
+        FOR n IN REVERSE 3 .. 0 LOOP
+            name := array_to_string(words[i:i + n], '');
+            place := CASE WHEN length(name) >= 4 + 2 * sign(n) THEN strpos(known, ',' || name || ',') END;
+            CONTINUE WHEN (place > 0) IS NOT TRUE;
+            codes := codes || substring(substr(known, place, 150) FROM '[A-Z]{2}');
+            i := i + n;
+            EXIT;
+        END LOOP;
+        i := i + 1;
+    END LOOP;
+    RETURN CASE WHEN cardinality(codes) < 2 THEN codes ELSE ARRAY(SELECT DISTINCT unnest(codes) ORDER BY 1) END;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._countries_in(text, text) IS 'internal: see countries_in()';
+
+CREATE FUNCTION risk_alert.countries_in(field text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN risk_alert_internal._countries_in(field, risk_alert_internal._country_spellings());
+COMMENT ON FUNCTION risk_alert.countries_in(text) IS 'returns the two-letter codes of the countries that an address or a text names in English';
+REVOKE ALL ON FUNCTION risk_alert.countries_in(text) FROM PUBLIC;

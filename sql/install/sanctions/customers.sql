@@ -65,7 +65,7 @@ DECLARE
     comparison CONSTANT record := risk_alert_internal._sanctions_comparison(r.name, r.match);
     by_name CONSTANT bool := comparison.function = 'name_score';
     expression CONSTANT text := CASE WHEN by_name AND comparison.version IN ('2', '3') AND comparison.threshold IS NOT NULL
-                                          OR comparison.function = 'identifier_forms' THEN comparison.operand END;
+                                          OR comparison.function IN ('identifier_forms', 'rare_words') THEN comparison.operand END;
     harmless text[] := ARRAY['(', ')', ',', '||', ''' ''']
         || ARRAY(SELECT 'event.' || quote_ident(a.attname) FROM pg_attribute a
                   WHERE a.attrelid = s.relation AND a.atttypid = ANY ('{text,varchar,bpchar}'::regtype[]));
@@ -87,7 +87,8 @@ BEGIN
         WITH customer AS MATERIALIZED (
             SELECT c.id, c.value COLLATE "C" FROM unnest(stored[1:1], stored[2:2]) c (id, value)
         ), changed AS (
-            SELECT n.name, n.identifier_keys FROM risk_alert.sanctioned_names n
+            SELECT n.name, CASE comparison.function WHEN 'rare_words' THEN n.rare_words ELSE n.identifier_keys END AS keys
+              FROM risk_alert.sanctioned_names n
              WHERE n.delisted_at IS NULL
                AND (n.list, n.entry) IN (SELECT e.list, e.entry FROM risk_alert.sanctioned_names e WHERE e.edition > after_edition)
         ), given AS MATERIALIZED (
@@ -100,8 +101,9 @@ BEGIN
                                           comparison.threshold::float8, comparison.version::int) m
              WHERE by_name
              UNION ALL
-            SELECT g.value FROM given g, unnest(risk_alert.identifier_forms(g.value)) k
-             WHERE NOT by_name AND k IN (SELECT unnest(n.identifier_keys) COLLATE "C" FROM changed n))
+            SELECT g.value FROM given g, unnest(CASE comparison.function WHEN 'rare_words' THEN risk_alert.rare_words(g.value)
+                                                     ELSE risk_alert.identifier_forms(g.value) END) k
+             WHERE NOT by_name AND k IN (SELECT unnest(n.keys) COLLATE "C" FROM changed n))
         SELECT jsonb_build_object('too_long', EXISTS (SELECT FROM given g WHERE NOT g.fits),
                                   'keys', ARRAY(SELECT c.id FROM customer c WHERE c.value IN (TABLE matching))));
 EXCEPTION WHEN OTHERS THEN

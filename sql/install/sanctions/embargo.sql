@@ -43,9 +43,10 @@ DECLARE
     payee CONSTANT text := format('concat_ws('', '', %s, %s)', COALESCE('NULLIF(' || party || ', '''')', 'NULL::text'),
                                   COALESCE('NULLIF(' || operands[1] || ', '''')', 'NULL::text'));
 BEGIN
-    IF num_nonnulls(iban, bic, country) = 0 THEN
+    IF num_nonnulls(iban, bic, country) = 0 AND NOT EXISTS (
+        SELECT FROM risk_alert.stream_references r WHERE r.stream = $1 AND r.reference IN (id || '_text', id || '_address')) THEN
         RAISE invalid_parameter_value USING MESSAGE = 'no column was given for the embargo',
-            HINT = 'Pass at least one of the arguments iban, bic and country.';
+            HINT = 'Pass at least one of the arguments iban, bic, country, address and free_text.';
     ELSIF NOT EXISTS (SELECT FROM risk_alert.list_entries l WHERE l.list = embargo) THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('list "%s" is empty or does not exist', embargo),
             DETAIL = 'An embargo needs a list of two-letter country codes, which you keep yourself.',
@@ -56,6 +57,9 @@ BEGIN
     ELSIF customers AND NOT EXISTS (SELECT FROM risk_alert.sanctions_lists) THEN
         RAISE WARNING 'stored customers are not checked for the embargo until a sanctions list is loaded'
             USING HINT = format('SELECT * FROM risk_alert.rescan(%L, as_of => now()) -- now, and after each change of the list', stream);
+    END IF;
+    IF num_nonnulls(iban, bic, country) = 0 THEN
+        RETURN;
     END IF;
     PERFORM risk_alert_internal._add_cause_reference(stream, id || '_embargo', 'embargo', payee || operands[2:], customers, path);
     RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_embargo', NULL,

@@ -324,6 +324,7 @@ BEGIN
                       WHERE t.list = of_list AND t.delisted_at IS NOT NULL GROUP BY 1, 2) o (of_entry, of_name, times)
                ON (o.of_entry, o.of_name) = (c.of_entry COLLATE "default", c.of_name COLLATE "default")
          WHERE c.listed_at IS NULL;
+    PERFORM risk_alert_internal._find_rare_words(of_list, this_edition) WHERE added + changed + delisted > 0;
 
     SELECT count(DISTINCT t.entry COLLATE "C"), count(*) INTO entries, names
       FROM risk_alert.sanctioned_names t WHERE t.list = of_list AND t.delisted_at IS NULL;

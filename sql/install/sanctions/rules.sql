@@ -89,6 +89,18 @@ CREATE FUNCTION risk_alert_internal._grade_call(party text, reference text) RETU
     RETURN pg_catalog.format('risk_alert.name_grade(%s, %2$I.name, %2$I.kind)', party, reference);
 COMMENT ON FUNCTION risk_alert_internal._grade_call(text, text) IS 'internal: the call that grades a hit of a reference';
 
+CREATE FUNCTION risk_alert_internal._is_hit(operand text, reference text, field text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.format('risk_alert.name_grade(%s, %2$I.name, %2$I.kind, %3$L) <> ''none''', operand, reference, field);
+COMMENT ON FUNCTION risk_alert_internal._is_hit(text, text, text) IS 'internal: the condition that a match in a name or a text is not dismissed';
+
+-- OFAC calls a company's short names weak, such as "NPP Klass".  An acronym alone is too common.
+CREATE FUNCTION risk_alert_internal._strong_alias(party text, reference text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.format('NOT %2$I.weak OR %2$I.kind = ''organisation'' AND %2$I.name LIKE ''%% %%'' '
+                             'AND risk_alert.name_score(%1$s, %2$I.name, 3) >= 0.8', party, reference);
+COMMENT ON FUNCTION risk_alert_internal._strong_alias(text, text) IS 'internal: the condition that a listed name counts by itself';
+
 CREATE FUNCTION risk_alert_internal._certain_hit(party text, reference text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN pg_catalog.format('(NOT %I.weak AND %s = ''certain'')', reference, risk_alert_internal._grade_call(party, reference));
@@ -105,7 +117,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._requires_certain_hit(text) IS 'internal: does a stored condition have the test of _certain_hit()?';
 
 -- Recognizes the comparison with which create_sanctions_rules() begins a match, and returns its parts, or NULLs for any other
--- match.  "function" is name_score, name_score_in_text or identifier_forms, and "operand" is what it gets of the event.
+-- match.  "function" is name_score, name_score_in_text, identifier_forms or rare_words, and "operand" is what it gets of the event.
 CREATE FUNCTION risk_alert_internal._sanctions_comparison(reference name, match text, OUT function text, OUT operand text,
                                                           OUT version text, OUT threshold text)
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -119,8 +131,9 @@ AS $$
        AND CASE WHEN c.name IN ('name_score', 'name_score_in_text')
                 THEN starts_with(match, format('(%s >= ', c.written)) AND c.arguments[2] = format('%I.name', reference)
                      AND '' = ALL (c.parameters)
-                WHEN c.name = 'identifier_forms'
-                THEN starts_with(match, format('(%1$I.identifier_keys && %2$s) AND (%1$I.delisted_at IS NULL)', reference, c.written))
+                WHEN c.name IN ('identifier_forms', 'rare_words') AND cardinality(c.arguments) = 1
+                THEN starts_with(match, format('(%1$I.%3$s && %2$s) AND (%1$I.delisted_at IS NULL)', reference, c.written,
+                                               CASE c.name WHEN 'rare_words' THEN 'rare_words' ELSE 'identifier_keys' END))
            END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._sanctions_comparison(name, text) IS
@@ -159,8 +172,8 @@ CREATE FUNCTION risk_alert_internal._has_screen(stream text) RETURNS bool
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT EXISTS (SELECT FROM risk_alert.streams s JOIN pg_trigger g ON g.tgrelid = s.table_name::regclass
-                    WHERE s.stream = $1 AND g.tgfoid = 'risk_alert.screen()'::regprocedure)
+    SELECT EXISTS (SELECT FROM risk_alert.streams s JOIN pg_trigger g ON g.tgrelid = s.table_name::regclass JOIN pg_proc p ON p.oid = g.tgfoid
+                    WHERE s.stream = $1 AND (p.pronamespace, p.proname) = ('risk_alert'::regnamespace, 'screen'))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._has_screen(text) IS 'internal: does the table of a stream have a screen?';
 
@@ -247,28 +260,29 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_script_rule(text, text, text, bool, bool, text, text, text) IS
     'internal: creates the rule for names or texts that cannot be compared, and returns its name';
 
--- Creates the rules for free text.  "listed" is the condition on the entries, in which @ stands for the reference.
-CREATE FUNCTION risk_alert_internal._add_text_rules(stream text, id text, operand text, threshold float8, listed text,
-                                                    customers bool, status text, entity text, path text) RETURNS SETOF text
+-- Creates the rules for free text or an address
+CREATE FUNCTION risk_alert_internal._add_text_rules(f risk_alert_internal._checked_field) RETURNS SETOF text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    ref CONSTANT text := quote_ident(id);
-    score CONSTANT text := format('risk_alert.name_score_in_text(%s, %s.name)', operand, ref);
+    ref CONSTANT text := quote_ident(f.id);
+    score CONSTANT text := format('risk_alert.name_score_in_text(%s, %s.name)', f.operand, ref);
 BEGIN
     -- many ships are called by a first name, which resembles a word of many texts
-    PERFORM risk_alert_internal._create_reference(stream, ref, 'risk_alert.sanctioned_names',
+    PERFORM risk_alert_internal._create_reference(f.stream, ref, 'risk_alert.sanctioned_names',
         format('%s >= %s AND %s AND NOT %4$s.weak '
-               'AND (%4$s.kind IS DISTINCT FROM ''vessel'' OR %4$s.name LIKE ''%% %%'' OR %1$s = 1)',
-               score, threshold, replace(listed, '@', ref), ref),
-        score || ' DESC', NULL, path, risk_alert_internal._ticket());
-    RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id, ref, NULL, 'review', 'high', 'text mentions %s', status, entity, path);
-    RETURN NEXT risk_alert_internal._add_script_rule(stream, id, operand, true, customers, status, entity, path);
+               'AND (%4$s.kind IS DISTINCT FROM ''vessel'' OR %4$s.name LIKE ''%% %%'' OR %1$s = 1) AND %5$s',
+               score, f.threshold, replace(f.listed, '@', ref), ref, risk_alert_internal._is_hit(f.operand, f.id, f.kind)),
+        score || ' DESC', NULL, f.path, risk_alert_internal._ticket());
+    RETURN NEXT risk_alert_internal._add_sanctions_rule(f.stream, f.id, ref, NULL, 'review', 'high', f.kind || ' mentions %s', f.status,
+                                                        f.entity, f.path);
+    RETURN NEXT risk_alert_internal._add_script_rule(f.stream, f.id, f.operand, true, f.customers, f.status, f.entity, f.path);
+    RETURN QUERY SELECT * FROM risk_alert_internal._add_part_rules(f);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._add_text_rules(text, text, text, float8, text, bool, text, text, text) IS
-    'internal: creates the rules that search free text, and returns their names';
+COMMENT ON FUNCTION risk_alert_internal._add_text_rules(risk_alert_internal._checked_field) IS
+    'internal: creates the rules that search free text or an address, and returns their names';
 
 -- An UPDATE can put a listed name into a row that has passed, or give a cleared name to another entity
 CREATE FUNCTION risk_alert_internal._rescore_checked_columns(stream text) RETURNS void
@@ -314,7 +328,7 @@ COMMENT ON FUNCTION risk_alert_internal._warn_of_screen(text, regclass, bool) IS
 CREATE FUNCTION risk_alert_internal._create_sanctions_rules(stream text, party text, birth_date text, country text, identifier text,
                                                             free_text text, customers bool, id text, threshold float8,
                                                             decision text, status text, lists text, embargo text,
-                                                            iban text, bic text, path text)
+                                                            iban text, bic text, address text, path text)
     RETURNS SETOF text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -346,7 +360,7 @@ BEGIN
     IF embargo IS NULL AND num_nonnulls(iban, bic) > 0 THEN
         RAISE invalid_parameter_value USING MESSAGE = 'iban and bic are checked against a list of countries, but none was given',
             HINT = 'Pass its name as the argument embargo. To look for a BIC on the sanctions lists, pass it as identifier.';
-    ELSIF num_nonnulls(party, identifier, free_text, embargo) = 0
+    ELSIF num_nonnulls(party, identifier, free_text, embargo, address) = 0
           OR (party IS NULL AND (birth_date IS NOT NULL OR (country IS NOT NULL AND embargo IS NULL))) THEN
         RAISE invalid_parameter_value USING MESSAGE = 'no column with a name was given', HINT = 'Pass it as the argument party.';
     ELSIF threshold NOT BETWEEN 0.5 AND 1 THEN
@@ -357,16 +371,16 @@ BEGIN
     SELECT * INTO s FROM risk_alert.streams t WHERE t.stream = _create_sanctions_rules.stream;
     entity := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(COALESCE(s.entity, s.key)) k WHERE customers);
     PERFORM risk_alert_internal._check_operand(s.table_name::regclass, a.parameter, a.argument)
-       FROM unnest('{party,birth_date,country,identifier,free_text,iban,bic}'::text[],
-                   ARRAY[party, birth_date, country, identifier, free_text, iban, bic]) a (parameter, argument);
+       FROM unnest('{party,birth_date,country,identifier,free_text,iban,bic,address}'::text[],
+                   ARRAY[party, birth_date, country, identifier, free_text, iban, bic, address]) a (parameter, argument);
 
     IF party IS NOT NULL THEN
         ref := quote_ident(id);
         score := format('risk_alert.name_score(%s, %s.name, 3)', who, ref);
         PERFORM risk_alert_internal._create_reference(stream, ref, names,
-            format('%s >= %s AND %s AND (NOT %s.weak%s)%s AND %s <> ''none''', score, threshold, replace(listed, '@', ref), ref,
-                   ' OR ' || same_birth, CASE WHEN details <> '' THEN format(detail, details) END,
-                   risk_alert_internal._grade_call(who, id)),
+            format('%s >= %s AND %s AND (%s%s)%s AND %s', score, threshold, replace(listed, '@', ref),
+                   risk_alert_internal._strong_alias(who, id), ' OR ' || same_birth, CASE WHEN details <> '' THEN format(detail, details) END,
+                   risk_alert_internal._is_hit(who, id, 'name')),
             concat('(' || doubt || '), ', risk_alert_internal._certain_hit(who, id), ' DESC, ', score, ' DESC'), NULL, path,
             risk_alert_internal._ticket());
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id, ref, 'NOT (' || doubt || ')', decision, 'critical',
@@ -377,6 +391,8 @@ BEGIN
         END IF;
         RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(stream, id, who, customers, path);
         RETURN NEXT risk_alert_internal._add_script_rule(stream, id, who, false, customers, status, entity, path);
+        RETURN QUERY SELECT * FROM risk_alert_internal._add_part_rules(
+            ROW(stream, id, 'name', who, threshold::text, listed, customers, status, entity, path));
     END IF;
     IF identifier IS NOT NULL THEN
         ref := quote_ident(id || '_identifier');
@@ -390,21 +406,22 @@ BEGIN
         RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_identifier', ref, NULL, decision, 'critical',
                                                             'identifier of %s', status, entity, path);
     END IF;
-    IF free_text IS NOT NULL THEN
-        RETURN QUERY SELECT * FROM risk_alert_internal._add_text_rules(
-            stream, id || '_text', risk_alert_internal._event_operand(free_text) || '::text', threshold, listed, customers, status,
-            entity, path);
-    END IF;
+    RETURN QUERY
+        SELECT t.* FROM (VALUES ('text', free_text), ('address', address)) f (kind, argument),
+                        risk_alert_internal._add_text_rules(ROW(stream, id || '_' || f.kind, f.kind, risk_alert_internal._event_operand(f.argument) || '::text',
+                                                                threshold::text, listed, customers, status, entity, path)) t
+         WHERE f.argument IS NOT NULL;
     IF embargo IS NOT NULL THEN
         RETURN QUERY SELECT * FROM risk_alert_internal._add_embargo_rules(stream, id, embargo, who, iban, bic, country, customers,
                                                                           decision, status, entity, path);
     END IF;
+    RETURN QUERY SELECT * FROM risk_alert_internal._add_country_rules(stream, id, embargo, status);
     PERFORM risk_alert_internal._rescore_checked_columns(stream);
-    PERFORM risk_alert_internal._notice_unless_held(stream) WHERE NOT customers AND num_nonnulls(party, identifier, free_text) > 0;
+    PERFORM risk_alert_internal._notice_unless_held(stream) WHERE NOT customers AND num_nonnulls(party, identifier, free_text, address) > 0;
     PERFORM risk_alert_internal._warn_of_screen(stream, s.table_name::regclass, customers);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._create_sanctions_rules(text, text, text, text, text, text, bool, text, float8, text, text, text, text, text, text, text) IS
+COMMENT ON FUNCTION risk_alert_internal._create_sanctions_rules(text, text, text, text, text, text, bool, text, float8, text, text, text, text, text, text, text, text) IS
     'internal: see create_sanctions_rules()';
 
 CREATE FUNCTION risk_alert.create_sanctions_rules(stream text, party text DEFAULT NULL, birth_date text DEFAULT NULL,
@@ -412,18 +429,20 @@ CREATE FUNCTION risk_alert.create_sanctions_rules(stream text, party text DEFAUL
                                                   customers bool DEFAULT false, name text DEFAULT 'sanctions',
                                                   threshold double precision DEFAULT 0.7, decision text DEFAULT 'deny',
                                                   status text DEFAULT 'active', lists text DEFAULT NULL,
-                                                  embargo text DEFAULT NULL, iban text DEFAULT NULL, bic text DEFAULT NULL)
+                                                  embargo text DEFAULT NULL, iban text DEFAULT NULL, bic text DEFAULT NULL,
+                                                  address text DEFAULT NULL)
     RETURNS text[]
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN ARRAY(SELECT * FROM risk_alert_internal._create_sanctions_rules(stream, party, birth_date, country, identifier, free_text,
-                     customers, name, threshold, decision, status, lists, embargo, iban, bic, pg_catalog.current_setting('search_path')));
-COMMENT ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text, text, text, text, text) IS
+                     customers, name, threshold, decision, status, lists, embargo, iban, bic, address, pg_catalog.current_setting('search_path')));
+COMMENT ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text, text, text, text, text, text) IS
     'creates the references and rules that check a stream against the loaded sanctions lists, and returns the names of the '
     'rules, which begin with `name`. `party` is the column or expression with the name to check. A certain hit gets `decision` '
     '(deny or review), and other hits wait for an analyst if the stream can hold a payment. A `birth_date` or `country` that '
-    'contradicts the entry lowers a hit to review. `identifier` must match exactly, and `free_text` is searched for names. '
+    'contradicts the entry lowers a hit to review. `identifier` must match exactly, and `free_text` and `address` are '
+    'searched for names, identifiers and embargoed countries. '
     '`lists` restricts the check to some lists, separated by commas. `embargo` names your list of country codes, against which '
     '`iban`, `bic` and `country` are checked. With `customers`, stored rows are compared too, now and after each load. See '
     'doc/sanctions.md';
-REVOKE ALL ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text, text, text, text, text)
+REVOKE ALL ON FUNCTION risk_alert.create_sanctions_rules(text, text, text, text, text, text, bool, text, double precision, text, text, text, text, text, text, text)
     FROM PUBLIC;

@@ -16,6 +16,7 @@ CREATE TABLE risk_alert.sanctioned_names (
     identifier_keys text[] NOT NULL DEFAULT '{}',
     edition     bigint NOT NULL DEFAULT 0,
     relisted    int,
+    rare_words  text[],
     PRIMARY KEY (list, entry, name, listed_at)
 );
 COMMENT ON TABLE risk_alert.sanctioned_names IS
@@ -37,6 +38,8 @@ COMMENT ON COLUMN risk_alert.sanctioned_names.identifiers IS
 COMMENT ON COLUMN risk_alert.sanctioned_names.identifier_keys IS 'their values as identifier_key() returns them';
 COMMENT ON COLUMN risk_alert.sanctioned_names.edition IS 'number of the load that last changed the row';
 COMMENT ON COLUMN risk_alert.sanctioned_names.relisted IS 'how often the name was delisted before; NULL if never';
+COMMENT ON COLUMN risk_alert.sanctioned_names.rare_words IS
+    'the one or two words that identify a company by themselves, as rare_words() returns them; otherwise NULL';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.sanctioned_names', '');
 
 -- pg_dump leaves out the triggers of an extension's table, so this one does not come and go with the references
@@ -51,6 +54,8 @@ $$;
 
 CREATE INDEX sanctioned_names_identifiers ON risk_alert.sanctioned_names USING gin (identifier_keys) WITH (fastupdate = off);
 COMMENT ON INDEX risk_alert.sanctioned_names_identifiers IS 'finds the entries that have an identifier';
+CREATE INDEX sanctioned_names_words ON risk_alert.sanctioned_names USING gin (rare_words) WITH (fastupdate = off);
+COMMENT ON INDEX risk_alert.sanctioned_names_words IS 'finds the companies that have a rare word';
 
 -- Rules that compare no names refer to a row of this table.  That gives them hits, so an alert, a snooze or a clearance covers
 -- only one name or account.  A clearance ends if its row changes, so these texts must stay as they are.

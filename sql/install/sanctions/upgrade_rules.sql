@@ -2,35 +2,29 @@
 --
 -- The references and rules are altered in place, so they keep their clearances, their statistics and what users have changed.
 
--- Adds the rule for what a reference cannot compare, and returns its name.  If users have restricted the reference's rule "u"
--- to some rows, the new one would hold the others too, so it begins in shadow.
-CREATE FUNCTION risk_alert_internal._add_missing_script_rule(r risk_alert.stream_references, u risk_alert.rules, operand text,
-                                                             free_text bool) RETURNS SETOF text
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+-- Returns the status for a new rule beside the reference's rule "u".  If users have restricted that to some rows, the new one
+-- would hold the others too, so it begins in shadow.
+CREATE FUNCTION risk_alert_internal._status_beside(r risk_alert.stream_references, u risk_alert.rules, new_rule text) RETURNS text
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     relation CONSTANT regclass := (SELECT s.table_name FROM risk_alert.streams s WHERE s.stream = r.stream);
-    is_restricted CONSTANT bool := EXISTS (
-        SELECT FROM pg_attribute a
-         WHERE a.attrelid = relation AND a.attname <> ALL (risk_alert_internal._event_columns(relation, r.match, r.order_by))
-           AND ARRAY[quote_ident(a.attname), 'event.' || quote_ident(a.attname)]
-               && risk_alert_internal._expression_names(u.condition));
 BEGIN
-    IF EXISTS (SELECT FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference || '_script')) THEN
-        RETURN;
-    ELSIF is_restricted THEN
-        RAISE WARNING 'rule "%_script" is created in shadow, since rule "%" applies only to some rows', u.rule, u.rule
-            USING DETAIL = 'It sends what cannot be compared with the lists to review.',
-                  HINT = 'Add the same restriction with risk_alert.alter_rule(), and make it active.';
+    IF NOT EXISTS (SELECT FROM pg_attribute a
+                    WHERE a.attrelid = relation AND a.attname <> ALL (risk_alert_internal._event_columns(relation, r.match, r.order_by))
+                      AND ARRAY[quote_ident(a.attname), 'event.' || quote_ident(a.attname)]
+                          && risk_alert_internal._expression_names(u.condition)) THEN
+        RETURN u.status;
+    ELSIF NOT EXISTS (SELECT FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, new_rule)) THEN
+        RAISE WARNING 'rule "%" is created in shadow, since rule "%" applies only to some rows', new_rule, u.rule
+            USING DETAIL = 'So are the other new rules of this check.',
+                  HINT = 'Add the same restriction with risk_alert.alter_rule(), and make them active.';
     END IF;
-    RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, operand, free_text,
-                    risk_alert_internal._calls(r.match, 'rescan_on_load'),
-                    CASE WHEN is_restricted THEN 'shadow' ELSE u.status END,
-                    (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k), 'pg_catalog');
+    RETURN 'shadow';
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._add_missing_script_rule(risk_alert.stream_references, risk_alert.rules, text, bool) IS
+COMMENT ON FUNCTION risk_alert_internal._status_beside(risk_alert.stream_references, risk_alert.rules, text) IS
     'internal: see upgrade_sanctions_rules()';
 
 -- Removes what _only_lists() has added to a match.  A restriction of another form is refused, since it would go on excluding
@@ -71,18 +65,33 @@ DECLARE
     order_by text := replace(r.order_by, end_of_old_call, end_of_call);
     comparison CONSTANT record := risk_alert_internal._sanctions_comparison(r.reference, match);
     party CONSTANT text := comparison.operand;
+    customers CONSTANT bool := risk_alert_internal._calls(match, 'rescan_on_load');
     by_name CONSTANT bool := (comparison.function = 'name_score' AND comparison.version = '3') IS TRUE;
     by_text CONSTANT bool := (comparison.function = 'name_score_in_text') IS TRUE;
+    kind CONSTANT text := CASE WHEN by_name THEN 'name' WHEN strpos(match, '.kind, ''address''::text)') > 0 THEN 'address' WHEN by_text THEN 'text' END;
     u risk_alert.rules := (SELECT t FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference));
+    entity CONSTANT text := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k);
 BEGIN
-    IF u.rule IS NULL OR (NOT by_name AND risk_alert_internal._calls(match, 'name_score')) THEN
+    IF risk_alert_internal._is_part_reference(r) THEN
+        PERFORM risk_alert.alter_reference(r.stream, quote_ident(r.reference), match => risk_alert_internal._without_lists(r.reference, match)
+                                                                                        || risk_alert_internal._only_lists(quote_ident(r.reference), lists))
+          WHERE lists IS NOT NULL;
+        RETURN;
+    ELSIF u.rule IS NULL OR (NOT by_name AND risk_alert_internal._calls(match, 'name_score')) THEN
         RAISE WARNING 'reference "%" is left as it is, since it is not as create_sanctions_rules() makes it', r.reference
             USING HINT = 'Change it with risk_alert.alter_reference() if it should use version 3 of name_score(), or other lists.';
         RETURN;
     ELSIF match <> r.match THEN
-        match := format('%s AND %s <> ''none''', match, risk_alert_internal._grade_call(party, r.reference));
         order_by := replace(order_by, call || party || end_of_call || ' DESC',
                             risk_alert_internal._certain_hit(party, r.reference) || ' DESC, ' || call || party || end_of_call || ' DESC');
+    END IF;
+    IF kind IS NOT NULL AND NOT EXISTS (SELECT FROM risk_alert_internal._expression_terms(match) t
+                                         WHERE t.name = 'name_grade' AND cardinality(t.arguments) = 4) THEN
+        IF by_name THEN
+            match := replace(replace(match, format(' AND (%s <> ''none''::text)', risk_alert_internal._grade_call(party, r.reference)), ''),
+                             format('(NOT %I.weak)', r.reference), format('(%s)', risk_alert_internal._strong_alias(party, r.reference)));
+        END IF;
+        match := match || ' AND ' || risk_alert_internal._is_hit(party, r.reference, kind);
     END IF;
     IF lists IS NOT NULL THEN
         match := risk_alert_internal._without_lists(r.reference, match) || risk_alert_internal._only_lists(quote_ident(r.reference), lists);
@@ -91,11 +100,18 @@ BEGIN
         PERFORM risk_alert.alter_reference(r.stream, quote_ident(r.reference), match => match, order_by => order_by);
     END IF;
     IF by_name THEN
-        RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(r.stream, r.reference, party,
-                                       risk_alert_internal._calls(match, 'rescan_on_load'), 'pg_catalog');
+        RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(r.stream, r.reference, party, customers, 'pg_catalog');
     END IF;
-    IF by_name OR by_text THEN
-        RETURN QUERY SELECT * FROM risk_alert_internal._add_missing_script_rule(r, u, party, by_text);
+    IF kind IS NOT NULL AND NOT EXISTS (SELECT FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference || '_script')) THEN
+        RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, party, by_text, customers,
+                        risk_alert_internal._status_beside(r, u, r.reference || '_script'), entity, 'pg_catalog');
+    END IF;
+    IF kind IS NOT NULL AND comparison.threshold IS NOT NULL THEN
+        RETURN QUERY SELECT * FROM risk_alert_internal._add_part_rules(ROW(
+            r.stream, r.reference, kind, party, comparison.threshold,
+            concat('@.delisted_at IS NULL', CASE WHEN customers THEN ' AND risk_alert.rescan_on_load()' END,
+                   risk_alert_internal._only_lists('@', COALESCE(lists, NULLIF(array_to_string(risk_alert_internal._named_lists(r.match), ','), '')))),
+            customers, risk_alert_internal._status_beside(r, u, r.reference || '_dismissed'), entity, 'pg_catalog'));
     END IF;
     FOR u IN SELECT * FROM risk_alert.rules t
               WHERE t.stream = r.stream AND t.rule IN (r.reference, r.reference || '_doubtful') AND (t.decision, t.priority) = ('review', 0)
@@ -116,7 +132,9 @@ DECLARE
     chosen CONSTANT risk_alert.stream_references[] := ARRAY(
         SELECT t FROM risk_alert.stream_references t
          WHERE t.stream = $1 AND t.table_name = 'risk_alert.sanctioned_names'
-           AND ($3 IS NULL OR t.reference IN ($3, $3 || '_identifier', $3 || '_text')) ORDER BY t.reference);
+           AND ($3 IS NULL OR (t.reference ^@ $3 AND substr(t.reference, length($3) + 1)
+                                                     ~ '^(_identifier|(_text|_address)?(_part|_word|_mention|_dismissed)?)$'))
+         ORDER BY t.reference);
     created text[] := '{}';
     r risk_alert.stream_references;
 BEGIN
@@ -132,12 +150,14 @@ BEGIN
     FOREACH r IN ARRAY chosen LOOP
         created := created || ARRAY(SELECT * FROM risk_alert_internal._upgrade_reference(r, lists));
     END LOOP;
+    created := created || ARRAY(SELECT c.* FROM unnest(chosen) t,
+                                              risk_alert_internal._add_country_rules($1, regexp_replace(t.reference, '_text$', ''), NULL, NULL) c);
     PERFORM risk_alert_internal._notice_unless_held(stream);
     RETURN created;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.upgrade_sanctions_rules(text, text, text) IS
-    'moves a stream''s sanctions checks, or only the one called `name`, to version 3 of name_score(). Uncertain hits then wait '
+    'moves a stream''s sanctions checks, or only the one called `name`, to what create_sanctions_rules() makes today. Uncertain hits then wait '
     'for an analyst if the stream can hold a payment, and are otherwise denied. `lists` sets which lists the checks use. '
     'Clearances stay. Returns the names of the new rules. See doc/sanctions.md';
 REVOKE ALL ON FUNCTION risk_alert.upgrade_sanctions_rules(text, text, text) FROM PUBLIC;

@@ -6,7 +6,8 @@
  * which have roles (name_roles.c).  Two names are compared by pairing their words (name_pair.c),
  * from which the score follows (name_score.c).  Version 3 also asks how rare the paired words are
  * (name_evidence.c).  An index finds the names of a list that can reach a score (name_index.c,
- * name_search.c).  doc/exact/names.md describes the result for users.
+ * name_search.c).  Sanctions checks first split off an address (name_address.c), and judge the words
+ * of companies by a dictionary (name_company.c).  doc/exact/names.md describes the result for users.
  *
  * Users rely on the scores of a released version staying the same for ASCII names.  A change of
  * any, also by a new entry in the tables of name_phrases.c or name_spelling.c, needs a new version.
@@ -183,6 +184,18 @@ typedef enum RaNameGrade
 
 /* Judge whether a name of version 3 is that of a listed party */
 extern RaNameGrade ra_name_grade(const RaName *name, const RaName *listed, RaPartyKind kind);
+
+/* The same, but a company or ship with which it only shares ordinary words gets RA_GRADE_NONE */
+extern RaNameGrade ra_company_grade(const RaName *name, const RaName *listed, RaPartyKind kind);
+
+/* Judge the best passage of free text.  It gets RA_GRADE_NONE if it is a street or an everyday phrase. */
+extern RaNameGrade ra_text_grade(const RaName *text, const RaName *listed, RaPartyKind kind, bool is_address);
+
+/* Return the set of words that can identify a company by themselves.  A person's name has none. */
+extern uint64_t ra_rare_words(const RaName *name);
+
+/* Find the bytes of a field that are an address after a name.  Without one, both results are "length". */
+extern void ra_find_address(const char *text, size_t length, size_t *start, size_t *end);
 
 /* Build version 3's table of common words now, instead of at its first use */
 extern void ra_prepare_evidence(void);

@@ -65,7 +65,6 @@ static bool agree_word_for_word(const RaPairing *pairing);
 static double points_of(const RaNameMatch *match, const RaWordPair *pair);
 static bool are_common_names(const RaNameMatch *match, const RaWordPair *pair);
 static bool are_different_names(const RaNameMatch *match, const RaWordPair *pair);
-static bool is_person(const RaName *name, uint64_t words);
 static bool has_same_words(const RaNameMatch *match);
 static bool is_distinctive(const RaNameMatch *match);
 
@@ -134,6 +133,12 @@ frequency_of(const RaName *name, uint64_t words)
 }
 
 bool
+ra_is_common(const RaName *name, int word)
+{
+	return frequency_of(name, ra_word_set(word, 1)) != RARE;
+}
+
+bool
 ra_begins_with_rare_word(const RaName *name)
 {
 	uint64_t	words = ra_ordinary_words(name);
@@ -141,7 +146,7 @@ ra_begins_with_rare_word(const RaName *name)
 
 	return words != first && !name->syllables && ra_count_letters(name, first) >= RARE_FIRST_WORD &&
 		!name->words[ra_first_word(first)].ends_part && frequency_of(name, first) == RARE &&
-		!is_person(name, words);
+		!ra_is_person(name, words);
 }
 
 uint64_t
@@ -164,7 +169,7 @@ ra_find_rare_word(const RaName *name, const RaName *other)
 											 a->length * sizeof(RaLetter)) == 0)
 			found |= rest & -rest;
 	}
-	return found != 0 && !is_person(name, words) ? found : 0;
+	return found != 0 && !ra_is_person(name, words) ? found : 0;
 }
 
 bool
@@ -195,7 +200,7 @@ ra_has_evidence(const RaPairing *pairing)
 
 	/* a person's name must be spelled right to be that of a company */
 	if (is_company[0] != is_company[1] &&
-		is_person(match->names[is_company[0]], pairing->compared[is_company[0]]))
+		ra_is_person(match->names[is_company[0]], pairing->compared[is_company[0]]))
 	{
 		points -= EDIT_PENALTY * edits;
 		edits *= 2;
@@ -319,9 +324,8 @@ are_different_names(const RaNameMatch *match, const RaWordPair *pair)
 	}
 }
 
-/* Are these at least two words, of which one is a common first name or surname? */
-static bool
-is_person(const RaName *name, uint64_t words)
+bool
+ra_is_person(const RaName *name, uint64_t words)
 {
 	words &= ra_ordinary_words(name);
 	for (uint64_t rest = words; rest != 0 && ra_count_words(words) > 1; rest &= rest - 1)
@@ -358,7 +362,7 @@ is_distinctive(const RaNameMatch *match)
 	bool		has_rare = false;
 
 	if (has_others && ra_count_words(ra_ordinary_words(listed)) == 2 &&
-		is_person(listed, ra_all_words(listed)))
+		ra_is_person(listed, ra_all_words(listed)))
 		least = RARE_BESIDE_NAME;
 	for (const RaWordPair *pair = match->pairs; pair < match->pairs + match->npairs; pair++)
 	{

@@ -313,6 +313,15 @@ extern bool ra_begins_with_rare_word(const RaName *name);
 /* Return the words of a name that equal the other's only word, if that is rare */
 extern uint64_t ra_find_rare_word(const RaName *name, const RaName *other);
 
+/* Is a word on the built-in lists of names and everyday words? */
+extern bool ra_is_common(const RaName *name, int word);
+
+/* Are these at least two words, of which one is a common first name or surname? */
+extern bool ra_is_person(const RaName *name, uint64_t words);
+
+/* Are these words of a text the name of a street with a house number?  The set must not be empty. */
+extern bool ra_is_street(const RaName *text, uint64_t words);
+
 /* Do the paired words say enough about who is meant, for version 3? */
 extern bool ra_has_evidence(const RaPairing *pairing);
 

@@ -108,24 +108,59 @@ ra_name_score_in_text(PG_FUNCTION_ARGS)
 	PG_RETURN_FLOAT8(score_arguments(fcinfo, RA_NAME_IN_TEXT));
 }
 
-/* risk_alert.name_grade(name text, listed_name text, kind text) returns text */
+/* Does the first argument have an address, in which the listed name is only a street or a town? */
+static bool
+is_hit_of_address(FunctionCallInfo fcinfo, RaPartyKind party)
+{
+	const char *field = TextDatumGetCString(PG_GETARG_DATUM(0));
+	RaName	   *names;			/* the address, the listed name as it is sought in a text, and the rest of the field */
+	RaNameMatch match;
+	size_t		start;
+	size_t		end;
+
+	ra_find_address(field, strlen(field), &start, &end);
+	if (start == end)
+		return false;
+	names = palloc(3 * sizeof(RaName));
+	(void) ra_name_of_datum(CStringGetTextDatum(pnstrdup(field + start, end - start)), RA_NAME_IN_TEXT, &names[0], true);
+	(void) ra_name_of_datum(PG_GETARG_DATUM(1), ra_listed_method(RA_NAME_IN_TEXT), &names[1], true);
+	(void) ra_name_of_datum(CStringGetTextDatum(psprintf("%.*s%s", (int) start, field, field + end)), RA_NAME_V2, &names[2], true);
+	return ra_name_score(&names[0], &names[1], &match) > 0 && ra_name_score(&names[2], &names[1], &match) == 0 &&
+		ra_text_grade(&names[0], &names[1], party, true) == RA_GRADE_NONE;
+}
+
+/* risk_alert.name_grade(name text, listed_name text, kind text [, field text]) returns text */
 Datum
 ra_name_grade_text(PG_FUNCTION_ARGS)
 {
 	static const char *const grades[] = {"none", "possible", "certain"};
+	const char *field = PG_NARGS() > 3 && !PG_ARGISNULL(3) ? TextDatumGetCString(PG_GETARG_DATUM(3)) : NULL;
+	RaNameMethod method = field == NULL || strcmp(field, "name") == 0 ? RA_NAME_V3 : RA_NAME_IN_TEXT;
 	const char *kind = PG_ARGISNULL(2) ? "" : TextDatumGetCString(PG_GETARG_DATUM(2));
 	RaPartyKind party = strcmp(kind, "person") == 0 ? RA_PARTY_PERSON :
 		strcmp(kind, "organisation") == 0 ? RA_PARTY_ORGANISATION :
 		strcmp(kind, "vessel") == 0 || strcmp(kind, "aircraft") == 0 ? RA_PARTY_CRAFT :
 		RA_PARTY_UNKNOWN;
 	const RaName *name;
+	const RaName *listed;
 	RaNameGrade grade;
 
+	if (method == RA_NAME_IN_TEXT && strcmp(field, "address") != 0 && strcmp(field, "text") != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("field must be name, address or text")));
 	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
 		PG_RETURN_NULL();
-	keep_arguments(fcinfo, RA_NAME_V3);
-	name = read_argument(fcinfo, 0, RA_NAME_V3);
-	grade = ra_name_grade(name, read_argument(fcinfo, 1, RA_NAME_V3), party);
+
+	/* the field can differ from row to row, so there must be room for free text */
+	keep_arguments(fcinfo, PG_NARGS() > 3 ? RA_NAME_IN_TEXT : method);
+	name = read_argument(fcinfo, 0, method);
+	listed = read_argument(fcinfo, 1, ra_listed_method(method));
+	grade = field == NULL ? ra_name_grade(name, listed, party) :
+		method == RA_NAME_V3 ? ra_company_grade(name, listed, party) :
+		ra_text_grade(name, listed, party, strcmp(field, "address") == 0);
+	if (field != NULL && method == RA_NAME_V3 && grade == RA_GRADE_POSSIBLE && is_hit_of_address(fcinfo, party))
+		grade = RA_GRADE_NONE;
 	PG_RETURN_TEXT_P(cstring_to_text(grades[grade]));
 }
 

@@ -225,7 +225,7 @@ records_loading(Relation rel, AttrNumber attno)
 {
 	const char *name = NameStr(TupleDescAttr(RelationGetDescr(rel), attno - 1)->attname);
 
-	return strcmp(name, "listed_at") == 0 || strcmp(name, "edition") == 0 ||
+	return strcmp(name, "listed_at") == 0 || strcmp(name, "edition") == 0 || strcmp(name, "rare_words") == 0 ||
 		(!TupleDescAttr(RelationGetDescr(rel), attno - 1)->attgenerated &&
 		 contain_mutable_functions(build_column_default(rel, attno)));
 }

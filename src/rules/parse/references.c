@@ -8,6 +8,7 @@
 #include "access/relation.h"
 #include "access/transam.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_operator.h"
 #include "catalog/pg_type.h"
 #include "funcapi.h"
 #include "miscadmin.h"
@@ -242,7 +243,7 @@ check_valid_from(const RaNames *names, const char *column, Oid owner)
 	return NameGetDatum(&att->attname);
 }
 
-/* Check a match that compares names.  Warns if neither their index nor an equality narrows it. */
+/* Check a match that compares names.  Warns if neither their index nor an equality or an overlap narrows it. */
 static void
 check_name_match(const RaNames *names, int index, Datum match_text, Oid owner)
 {
@@ -260,7 +261,8 @@ check_name_match(const RaNames *names, int index, Datum match_text, Oid owner)
 	foreach(lc, make_ands_implicit((Expr *) match))
 	{
 		if (IsA(lfirst(lc), OpExpr) && !ra_contains_name_score(lfirst(lc)) &&
-			strcmp(get_opname(lfirst_node(OpExpr, lc)->opno), "=") == 0 &&
+			(strcmp(get_opname(lfirst_node(OpExpr, lc)->opno), "=") == 0 ||
+			 lfirst_node(OpExpr, lc)->opno == OID_ARRAY_OVERLAP_OP) &&
 			contain_var_clause(lfirst(lc)))
 			return;
 	}

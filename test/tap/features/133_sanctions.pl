@@ -65,8 +65,10 @@ settle($node);
 
 is(as_ann(q{SET client_min_messages = warning;
 SELECT create_sanctions_rules('transfers', 'payee', 'born', 'country', 'account', 'purpose')}),
-	'{sanctions,sanctions_doubtful,sanctions_script,sanctions_identifier,sanctions_text,sanctions_text_script}', 'an administrator sets up the rules');
-is(causes(), join("\n", map { "transfers|empty_sanctions|sanctions$_" } '', '_identifier', '_text'), 'no list is loaded yet');
+	'{sanctions,sanctions_doubtful,sanctions_script,sanctions_part,sanctions_word,sanctions_dismissed,sanctions_mention,sanctions_identifier,'
+	  . 'sanctions_text,sanctions_text_script,sanctions_text_word,sanctions_text_dismissed,sanctions_text_mention}', 'an administrator sets up the rules');
+my @references = ('', qw(_identifier _mention _part _text _text_mention _text_word _word));
+is(causes(), join("\n", map { "transfers|empty_sanctions|sanctions$_" } @references), 'no list is loaded yet');
 
 # ---- OFAC ----
 
@@ -246,7 +248,7 @@ is(query(q{SELECT bool_and(birth_date_agrees(d, '{1961-05-17}')) FROM unnest('{1
 	'a date without a day, or from another time zone, contradicts nothing');
 my $rule_causes = q{SELECT name, object FROM protection_causes WHERE name ~ 'sanctions|customers' ORDER BY 1, 2};
 query(q{SELECT create_rule('transfers', 'small', 'id < 0', decision => 'approve', priority => 1001)});
-is(query($rule_causes), join("\n", map { "hidden_sanctions|sanctions$_, small" } '', '_identifier', '_text')
+is(query($rule_causes), join("\n", map { "hidden_sanctions|sanctions$_, small" } @references)
 	  . "\npartial_sanctions|sanctions_script, small\npartial_sanctions|sanctions_text_script, small",
 	'a rule that can override a hit is reported');
 query(q{SELECT drop_rule('transfers', 'small');
@@ -339,9 +341,9 @@ begin($other, 'SET search_path = risk_alert; BEGIN;' . loading('opensanctions', 
 wait_until($node, q{SELECT count(*) FROM pg_locks WHERE relation = 'risk_alert.sanctions_list'::regclass AND NOT granted}, '1');
 answer($loader, 'ROLLBACK TO s; COMMIT');
 like(outcome($other), qr/^2\|2\|0\|0\|0$/m, 'the second of two loads finds the work done');
-is(query("$pending; $reported"), "3\n0", 'the comparison is due, and gets some time');
+is(query("$pending; $reported"), "4\n0", 'the comparison is due, and gets some time');
 query(q{UPDATE sanctions_list SET changed_at = changed_at - interval '15 minutes'});
-is(query($reported), 2, '... before protection reports it');
+is(query($reported), 3, '... before protection reports it');
 answer($writer, 'ROLLBACK');
 wait_until($node, $pending, '0');
 is(query($alerts), 'id=1*1 id=2*1 id=3*1', 'customers are compared with the new names and identifiers only');
@@ -381,7 +383,7 @@ is(raises(q{BEGIN; ALTER TABLE customers DISABLE TRIGGER ALL; INSERT INTO custom
 	ALTER TABLE customers ENABLE TRIGGER ALL; COMMIT; SELECT compare_customers()}),
 	'Sea Star=8', 'it is due by itself after an import with disabled triggers');
 query(q{SET risk_alert.require_approval = off; SELECT alter_stream('customers', rescore => 'at')});
-is(query($rule_causes), join("\n", map { "partial_sanctions|sanctions$_, rescore" } '', '_identifier', '_script'),
+is(query($rule_causes), join("\n", map { "partial_sanctions|sanctions$_, rescore" } '', '_identifier', '_script', '_word'),
 	'customers whose updates are no longer checked are reported');
 
 # The owner leaves
@@ -425,7 +427,7 @@ is(query(q{INSERT INTO transfers (payee) VALUES ('Ivan Petrov'), ('Late Entry') 
 	"deny\napprove", 'the lists are restored');
 query('SELECT compare_customers()', 'restored');
 is(query(q{SELECT count(*) FROM sanctions_comparison WHERE tried_at > } . "'$dumped'", 'restored') . query($alerts, 'restored'),
-	9 . query($alerts), '... and all customers are compared again, which raises nothing twice');
+	13 . query($alerts), '... and all customers are compared again, which raises nothing twice');
 query('BEGIN;' . loading('opensanctions!', "${header}5,Person,Late Entry,,,,\n") . 'COMMIT', 'restored');
 is(query(q{INSERT INTO transfers (payee) VALUES ('Late Entry') RETURNING decision}, 'restored'), 'deny', '... and a load counts');
 

@@ -29,13 +29,24 @@ const FINDS = Object.entries({
   _identifier: 'A listed identifier',
   _text: 'A listed name within the text',
   _text_script: 'A text in a script that cannot be compared',
+  _address_script: 'An address in a script that cannot be compared',
   _script: 'A name that is missing, or in a script that cannot be compared',
+  _part: 'A similar name before an address',
+  _text_word: 'The rare word of a listed company within the text',
+  _word: 'The rare word of a listed company',
+  _dismissed: 'A high score that is no hit',
+  _address: 'A listed name within the address',
+  _country: 'A country under embargo that is mentioned',
+  _mention: 'A listed identifier that is mentioned',
   _embargo: 'A country under embargo',
   _embargo_unknown: 'A country that is not known',
 });
 
+/** Does this reference only look at a part of a field that another one compares? */
+const isPart = (reference: string) => /_(part|word|mention|dismissed)$/.test(reference);
+
 const isMainRule = (check: SanctionsCheck, { rule }: CheckRule) =>
-  check.references.some(({ reference, match }) => reference === rule && match.includes('name_score('));
+  check.references.some(({ reference, match }) => reference === rule && match.includes('name_score(')) && !isPart(rule);
 const isGraded = (rule: CheckRule) => rule.condition.includes('name_grade(');
 const captured = (text: string, pattern: RegExp) => [...new Set([...text.matchAll(pattern)].map(([, part]) => part))];
 
@@ -86,6 +97,11 @@ function upgradeReason(check: SanctionsCheck): string | undefined {
     return 'This check uses the former name score, which stops more ordinary customers.';
   if (check.holds && check.rules.some((rule) => isMainRule(check, rule) && rule.decision === 'deny' && !isGraded(rule)))
     return 'This check denies every hit, although uncertain ones could wait for an analyst.';
+  if (
+    check.rules.some((rule) => isMainRule(check, rule)) &&
+    !check.references.some((r) => r.match.includes('rare_words'))
+  )
+    return 'This check misses companies under their short names, and takes streets for companies.';
 }
 
 const column = (key: string, label: string, hint: string, rare = false) => ({
@@ -108,7 +124,8 @@ const fields = (lists: string[], own: string[]): OptionField[] => [
   column('birth_date', 'Date of birth', 'A hit that it contradicts is only reviewed'),
   column('country', 'Country', 'Likewise, and it is checked for an embargo'),
   column('identifier', 'Identifier', 'A passport, IMO number, BIC or crypto address'),
-  column('free_text', 'Free text', 'It is searched for listed names'),
+  column('free_text', 'Free text', 'It is searched for listed names, identifiers and countries'),
+  column('address', 'Address', 'Likewise'),
   { key: 'lists', label: 'Only these lists', hint: 'Separated by commas; by default all', suggest: () => lists },
   {
     key: 'decision',
@@ -199,9 +216,9 @@ function Check({ check, source }: { check: SanctionsCheck; source: Query }) {
       ) : (
         <>
           <div className="stack inset">
-            {check.references.map(({ reference, match }) => (
-              <Comparison key={reference} match={match} />
-            ))}
+            {check.references.map(
+              ({ reference, match }) => !isPart(reference) && <Comparison key={reference} match={match} />,
+            )}
             {stream.screen && !check.holds && (
               <p className="muted">
                 This stream cannot hold a payment for an analyst. Switch that on in its{' '}
