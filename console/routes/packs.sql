@@ -15,3 +15,6 @@ SELECT * FROM risk_alert.install_pack($1, $2, $3)
 
 -- route: write install_pack(stream, pack, columns)
 SELECT * FROM risk_alert.install_pack($1, $2, $3, backtest => '0');
+
+-- route: slow tune_rules(stream, per_day)
+SELECT * FROM risk_alert.tune_rules($1, per_day => $2);

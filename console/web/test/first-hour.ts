@@ -125,4 +125,30 @@ await run({
     await button(ada, 'Matches are rare').waitFor({ state: 'detached' });
     assert.equal(sql("SELECT accepted_by FROM risk_alert.protection_causes WHERE name = 'unmatched'"), 'ada');
   },
+
+  'a pack that fires on too much is fitted to the alerts that the team can work on': async () => {
+    // A thousand payments a day, in a currency with large amounts
+    sql(`CREATE TABLE yen AS
+         SELECT n AS id, n % 997 AS card, 1000.0 + n * 7919 % 90001 AS amount, now() - n * interval '86.4 seconds' AS at
+         FROM generate_series(1, 10000) n;
+         ALTER TABLE yen ADD PRIMARY KEY (id);
+         CREATE INDEX ON yen (card, at);
+         GRANT SELECT ON yen TO ada;
+         SELECT risk_alert.watch('yen', 'at');
+         SELECT risk_alert.install_pack('yen', 'card_payments', backtest => '0')`);
+    await ada.goto('/setup?stream=yen');
+    await ada.getByRole('link', { name: 'Fit the rules' }).click();
+    await ada.getByLabel('How many alerts a day can you work on?').fill('20');
+    await button(ada, 'Fit the rules').click();
+    await ada.getByText(/The fitted rules fire for .* instead of 1,000/).waitFor();
+    await checkBothLooks(ada);
+    await button(ada, 'Apply').click();
+    await submitDialog(ada, 'Apply');
+    await button(ada, 'Count alerts').waitFor();
+
+    const perDay = sql(`SELECT count(*) / 3 FROM risk_alert.backtest_events('yen', now() - interval '3 days')
+                        WHERE decision = 'review'`);
+
+    assert.ok(Number(perDay) >= 10 && Number(perDay) <= 30, `${perDay} a day`);
+  },
 });

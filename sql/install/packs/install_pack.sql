@@ -79,6 +79,26 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._try_pack(text, text, jsonb, text, text, interval) IS
     'internal: the rules, late columns and period for the backtest of a pack; no row if there is nothing to test';
 
+-- "fired" counts an event once for each rule.  The notice comes at twice the default budget of tune_rules().
+CREATE FUNCTION risk_alert_internal._point_to_tuning(stream_name text, fired numeric, period interval) RETURNS void
+    LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    events bigint;
+BEGIN
+    EXECUTE (SELECT format('SELECT count(*) FROM %2$s, (SELECT max(%1$I) FROM %2$s WHERE %1$I <= now()) risk_alert (latest) '
+                           'WHERE %2$s.%1$I > risk_alert.latest - $1 AND %2$s.%1$I <= now()', s.event_time, s.table_name)
+               FROM risk_alert.streams s WHERE s.stream = stream_name) INTO events USING period;
+    IF events >= 1000 AND fired > 0.02 * events THEN
+        RAISE NOTICE 'the pack''s rules fire % times for 1,000 events', round(1000 * fired / events)
+            USING DETAIL = 'Their thresholds are made for other traffic, or another currency.',
+                  HINT = format('SELECT * FROM risk_alert.tune_rules(%L, per_thousand => 10)', stream_name);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._point_to_tuning(text, numeric, interval) IS 'internal: says if a pack fires on too many events';
+
 CREATE FUNCTION risk_alert_internal._install_pack(stream_name text, pack text, columns jsonb, backtest interval,
                                                   prefix text, search_path text)
     RETURNS TABLE (rule text, description text, status text, missing text[], alerts_per_day numeric,
@@ -89,6 +109,7 @@ AS $$
 DECLARE
     rules jsonb;
     volumes jsonb;
+    fired numeric;
     unknown text;
     n record;
 BEGIN
@@ -108,12 +129,13 @@ BEGIN
     -- Backtest first, since adding the pack locks the stream's rules until the transaction ends
     BEGIN
         SELECT jsonb_agg(jsonb_build_object('rule', v.rule, 'events_per_day', round(v.fired / v.days, 2),
-                                            'alerts_per_day', round(v.alerts / v.days, 2))) INTO volumes
+                                            'alerts_per_day', round(v.alerts / v.days, 2))), sum(v.fired) INTO volumes, fired
           FROM risk_alert_internal._alert_volume(stream_name, pack, columns, prefix, search_path, backtest) v
          WHERE backtest > '0';
     EXCEPTION WHEN configuration_limit_exceeded THEN
         unknown := SQLERRM;
     END;
+    PERFORM risk_alert_internal._point_to_tuning(stream_name, fired, backtest);
     rules := risk_alert_internal._add_pack(stream_name, pack, columns, prefix, search_path,
                                            risk_alert_internal._ticket()) -> 'rules';
 

@@ -56,6 +56,10 @@ my %values = (
 	'risk_alert_internal._event_search' => [ map { "jsonb_populate_record(NULL::risk_alert_internal._event_search, '$_')" }
 		'{"stream": "payments", "max_rows": 1}', '{}', '{"stream": "payments", "max_scan": 2147483647}' ],
 	'regtype[]' => [ q{'{integer}'}, q{'{}'}, q{array_fill('integer'::regtype, ARRAY[100000])} ],
+	(map { my $type = "risk_alert_internal.$_"; ($type => [ ("jsonb_populate_record(NULL::$type, '{\"stream\": \"payments\"}')") x 3 ]) }
+		  qw(_checked_field _tuned_rule)),
+	'risk_alert_internal._tuned_rule[]' => [ q{'{}'}, q{'{}'}, q{'{NULL}'} ],
+	'boolean[]' => [ q{'{t}'}, q{'{}'}, q{'{NULL}'} ],
 	'risk_alert_internal._event_row' => [ map { "jsonb_populate_record(NULL::risk_alert_internal._event_row, '$_')" }
 		'{"event_key": "1", "decision": "deny", "event": {}}', '{}', '{"decision": "deny", "event": [1]}' ],
 	'risk_alert_internal._event_row[]' => [ q{'{}'}, q{'{}'}, q{'{NULL}'} ],

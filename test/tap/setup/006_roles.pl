@@ -188,7 +188,7 @@ foreach my $role ('public', @groups)
 			# these check first whether the caller may
 			next if $role ne 'risk_alert_admin'
 			  && "$o->{name} $object{$used}{name}" =~ /^(?:_publish_entries\ _publish_list
-				|_configure\ (?:drop_rule|_lock_configuration)|_change_statement\ set_deadline
+				|_configure\ (?:drop_rule|_lock_configuration)|_change_statement\ set_deadline|_apply_tuning\ alter_rule
 				|_try_changes\ (?:drop_rule|_propose_changes)
 				|_try_statements\ (?:drop_rule|_begin_trial|_end_trial|_check_proposed_statements))$/x;
 			if ($kind eq 'view' && $o->{kind} eq 'view')

@@ -308,6 +308,20 @@ export interface PackRule {
   events_per_day: Num | null;
 }
 
+/** The row without a rule covers all tuned rules. */
+export interface TunedRule {
+  rule: string | null;
+  old_condition: string | null;
+  new_condition: string | null;
+  old_status: string | null;
+  new_status: string | null;
+  old_per_thousand: Num | null;
+  new_per_thousand: Num | null;
+  new_recall: Num | null;
+  amount_recall: Num | null;
+  note: string | null;
+}
+
 export interface ProposalSummary {
   proposal_id: Num;
   stream: string;
@@ -431,6 +445,7 @@ export interface Rows extends CaseRows, EventRows, PartyRows, ReviewRows, Sancti
   pack_rules: { rule: string; description: string | null; condition: string };
   backtest_pack: PackRule;
   install_pack: PackRule;
+  tune_rules: TunedRule;
 
   proposals: ProposalSummary;
   open_proposals: { proposals: Num };

@@ -6,7 +6,7 @@ import { refresh, RULE_ROUTES, useRoute, useSlowRoute } from '../../api/queries'
 import type { PackColumn, PackRule, Stream, Word } from '../../api/rows';
 import { cannotConfigure, cannotRead, useViewer } from '../../api/viewer';
 import { hundredths, plural } from '../../lib/format';
-import { changedUrl, Link, useParams } from '../../lib/router';
+import { changedUrl, Link, url, useParams } from '../../lib/router';
 import { Button, Select } from '../../ui/controls';
 import { Callout, Notices } from '../../ui/messages';
 import { Panel, Rows, Running, SlowRows } from '../../ui/Panel';
@@ -168,7 +168,10 @@ function Trial({ stream, next, params, attempt, repeat }: TrialProps) {
         tools={<ActivateButton stream={stream} pack={data?.rows ?? installed.rows} next={next} />}
       >
         <Callout tone="good">
-          <p>The new rules run in the shadow, so they raise no alerts until you activate them.</p>
+          <p>
+            The new rules run in the shadow, so they raise no alerts until you activate them.{' '}
+            <Link to={url('/setup', { stream: stream.stream, step: 'fit' })}>Fit them to your traffic</Link> first.
+          </p>
         </Callout>
         <Notices notices={[...installed.notices, ...(data?.notices ?? [])]} />
         <PackRules rules={installed.rows} tested={data?.rows ?? []} />

@@ -5,16 +5,18 @@ import { Link, url, useParams } from '../../lib/router';
 import { Page } from '../../ui/Page';
 import { Packs } from '../rules/Packs';
 import { FirstAlerts } from './FirstAlerts';
+import { Fit } from './Fit';
 import { Watch } from './Watch';
 
 export function SetupPage() {
   const params = useParams();
   const stream = useStream(params.stream);
-  const current = !stream ? 0 : params.step === 'alerts' ? 2 : 1;
+  const current = !stream ? 0 : params.step === 'alerts' ? 3 : params.step === 'fit' ? 2 : 1;
   const alerts = url('/setup', { stream: stream?.stream, step: 'alerts' });
   const steps = [
     ['Choose a table', url('/setup', { table: stream?.table_name })],
     ['Add rules', url('/setup', { stream: stream?.stream })],
+    ['Fit the rules', url('/setup', { stream: stream?.stream, step: 'fit' })],
     ['Get alerts', alerts],
   ] as const;
 
@@ -33,8 +35,10 @@ export function SetupPage() {
       </ol>
       {!stream ? (
         <Watch />
-      ) : current === 2 ? (
+      ) : current === 3 ? (
         <FirstAlerts key={stream.stream} stream={stream} />
+      ) : current === 2 ? (
+        <Fit key={stream.stream} stream={stream} next={alerts} />
       ) : (
         <>
           <p className="muted">

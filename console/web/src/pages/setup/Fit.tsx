@@ -1,0 +1,147 @@
+// The step after a pack: fit the rules' thresholds to the table's history, and to the alerts that the team can work on.
+
+import { useState } from 'react';
+import { call, type Params } from '../../api/client';
+import { useSlowRoute } from '../../api/queries';
+import type { Stream, TunedRule } from '../../api/rows';
+import { cannotPropose, cannotRead, useViewer } from '../../api/viewer';
+import { hundredths, percent, plural } from '../../lib/format';
+import { Link } from '../../lib/router';
+import { Button, Field } from '../../ui/controls';
+import { openDialog } from '../../ui/Dialog';
+import { Panel, Running, SlowRows } from '../../ui/Panel';
+import { Condition } from '../../ui/Sql';
+import { Table } from '../../ui/Table';
+import { toastError } from '../../ui/toast';
+import { Status } from '../../ui/values';
+import { ChangeDialog } from './ChangeDialog';
+
+interface Props {
+  stream: Stream;
+  /** Where to go afterwards */
+  next: string;
+}
+
+const isChanged = (row: TunedRule) => row.old_condition !== row.new_condition || row.old_status !== row.new_status;
+
+/** The dialog expects each rule as it was fitted, so it overwrites no change that a colleague has made since. */
+async function openApplyDialog({ stream: { stream }, next }: Props, changed: TunedRule[]) {
+  const { rows } = await call('configuration', { stream });
+  const activated = changed.filter((row) => row.new_status === 'active').length;
+
+  openDialog(
+    <ChangeDialog
+      stream={stream}
+      title="Apply the fitted rules"
+      submit="Apply"
+      changes={changed.map((row) => ({
+        kind: 'rule',
+        name: row.rule ?? '',
+        expect: {
+          ...rows.find(({ kind, name }) => kind === 'rule' && name === row.rule)?.options,
+          condition: row.old_condition ?? '',
+          status: row.old_status ?? '',
+        },
+        set: { condition: row.new_condition ?? '', status: row.new_status ?? '' },
+      }))}
+      done={`Changed ${plural(changed.length, 'rule')}.`}
+      next={next}
+    >
+      <p>
+        {plural(activated, 'rule')} will raise alerts with the new thresholds.
+        {activated < changed.length && ` ${plural(changed.length - activated, 'active rule')} will go to the shadow.`}
+      </p>
+    </ChangeDialog>,
+  );
+}
+
+function Result({ rows, ...props }: Props & { rows: TunedRule[] }) {
+  const total = rows.find((row) => row.rule === null);
+  const rules = rows.filter((row) => row !== total);
+  const changed = rules.filter(isChanged);
+
+  return (
+    <>
+      <div className="row wrap inset">
+        <p className="grow" role="status">
+          <strong>
+            The fitted rules fire for {hundredths(total?.new_per_thousand)} of 1,000 later rows, instead of{' '}
+            {hundredths(total?.old_per_thousand)}.
+          </strong>{' '}
+          {total?.new_recall && `They catch ${percent(total.new_recall)} of the frauds. `}
+          {total?.amount_recall && `A threshold on the amount alone catches ${percent(total.amount_recall)}.`}
+        </p>
+        <Button
+          look="primary"
+          denied={changed.length === 0 ? 'The rules fit already.' : undefined}
+          onPress={() => openApplyDialog(props, changed).catch(toastError)}
+        >
+          Apply
+        </Button>
+      </div>
+      <Table
+        label="Fitted rules"
+        rows={rules}
+        columns={[
+          {
+            title: 'Rule',
+            kind: 'wide',
+            cell: (row) => (
+              <div className="rule">
+                <span className="row wrap">
+                  <strong>{row.rule}</strong>
+                  <Status is={row.new_status ?? ''} />
+                  <span className="muted">{row.note}</span>
+                </span>
+                <Condition stream={props.stream.stream} text={row.new_condition ?? ''} />
+              </div>
+            ),
+          },
+          { title: 'Of 1,000, before', minor: true, kind: 'number', cell: (row) => hundredths(row.old_per_thousand) },
+          { title: 'Of 1,000, fitted', kind: 'number', cell: (row) => hundredths(row.new_per_thousand) },
+          { title: 'Frauds caught', minor: true, kind: 'number', cell: (row) => percent(row.new_recall) },
+        ]}
+      />
+    </>
+  );
+}
+
+export function Fit({ stream, next }: Props) {
+  const [perDay, setPerDay] = useState('');
+  const [params, setParams] = useState<Params | null>(null);
+  const fit = useSlowRoute('tune_rules', params);
+  const denied =
+    cannotPropose(useViewer()) ?? cannotRead(stream) ?? (Number(perDay) > 0 ? undefined : 'Enter a number first.');
+  const start = () => (params ? fit.run() : setParams({ stream: stream.stream, per_day: perDay }));
+
+  return (
+    <Panel
+      title="Fit the rules"
+      note="to the table's history; nothing changes until you apply the result"
+      sql={[fit.query]}
+      tools={<Running of={[fit]} />}
+    >
+      <form className="row wrap inset inline-form" onSubmit={(event) => event.preventDefault()}>
+        <Field label="How many alerts a day can you work on?">
+          <input
+            inputMode="decimal"
+            value={perDay}
+            onChange={(event) => {
+              setPerDay(event.target.value);
+              setParams(null);
+            }}
+          />
+        </Field>
+        <Button type="submit" look={params ? undefined : 'primary'} denied={denied} onPress={start}>
+          Fit the rules
+        </Button>
+        <Link to={next}>Skip this step</Link>
+      </form>
+      {params && (
+        <SlowRows of={fit} outdated={fit.query.isFetching}>
+          {(rows) => <Result stream={stream} next={next} rows={rows} />}
+        </SlowRows>
+      )}
+    </Panel>
+  );
+}
