@@ -42,6 +42,7 @@ static const char usage[] =
 "  --event-time COLUMN  make it a stream; without this, it is only there to be referenced\n"
 "  --key COLUMNS        the part of its primary key that identifies a row (default all of it)\n"
 "  --reserve TIME       add a screen for decide(), whose rows wait this long for their payment\n"
+"  --write-back COLUMN  write verdicts to this column at the source; holds until you pass another or ''\n"
 "  --without COLUMNS    do not replicate these; holds for later runs, until you pass others or ''\n";
 
 Follow		follow = {.name = "risk_alert"};
@@ -122,6 +123,7 @@ read_options(int argc, char **argv)
 		{"source", required_argument, NULL, 's'},
 		{"table", required_argument, NULL, 't'},
 		{"without", required_argument, NULL, 'w'},
+		{"write-back", required_argument, NULL, 'b'},
 		{NULL, 0, NULL, 0}
 	};
 	FoTable    *table = NULL;
@@ -131,12 +133,12 @@ read_options(int argc, char **argv)
 	follow.tables = text_allocated(calloc(argc, sizeof(FoTable)));
 	while ((option = getopt_long(argc, argv, "h", options, NULL)) != -1)
 	{
-		if (option == 'h' || option == '?' || (strchr("ekrw", option) && table == NULL))
+		if (option == 'h' || option == '?' || (strchr("bekrw", option) && table == NULL))
 			return option == 'h' ? EXIT_SUCCESS : EXIT_MISTAKE;
 		if (option == 't')
 			(table = &follow.tables[follow.ntables++])->given = optarg;
-		else if (table != NULL && option == 'w')
-			table->without = optarg;
+		else if (table != NULL && strchr("bw", option))
+			*(option == 'b' ? &table->write_back : &table->without) = optarg;
 		else if (table != NULL && strchr("ekr", option))
 			*(option == 'e' ? &table->event_time : option == 'k' ? &table->key : &table->reserve) = optarg;
 		else if (strchr("sdn", option))
@@ -146,7 +148,8 @@ read_options(int argc, char **argv)
 	}
 	for (int i = 0; i < follow.ntables; i++)
 	{
-		if (follow.tables[i].reserve != NULL && follow.tables[i].event_time == NULL)
+		if ((follow.tables[i].reserve != NULL || follow.tables[i].write_back != NULL) &&
+			follow.tables[i].event_time == NULL)
 			return EXIT_MISTAKE;
 	}
 

@@ -26,6 +26,7 @@ typedef struct FoTable
 	const char *event_time;		/* NULL: a referenced table, not a stream */
 	const char *key;
 	const char *reserve;
+	const char *write_back;		/* '' ends it; NULL keeps that of an earlier run */
 	const char *without;		/* else fo_find_left_out() takes that of an earlier run */
 
 	/* from fo_check_table(); names are quoted */
@@ -111,6 +112,9 @@ extern void fo_repair_rows(const FoTable *table);
 
 /* constraints.c */
 extern void fo_copy_constraints(const FoTable *table);
+
+/* write_back.c */
+extern void fo_set_write_back(const FoTable *table);
 
 /* slot.c */
 extern void fo_create_slot(void);

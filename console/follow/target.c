@@ -135,6 +135,8 @@ fo_create_table(const FoTable *table)
 		add_reservations(table);
 	if (table->reserve != NULL || fo_exists(follow.target, HAS_TRIGGER, table->name, "confirm"))
 		fo_copy_constraints(table);
+	if (table->write_back != NULL)
+		fo_set_write_back(table);
 }
 
 /* Let our triggers fire for replicated rows again, which ENABLE TRIGGER ALL ends */
@@ -181,6 +183,10 @@ add_reservations(const FoTable *table)
 				  " risk_alert.confirm('risk_reserved_until', 'risk_decision', 'risk_score', 'risk_result', %s)",
 				  name, fo_literal(table->time_name));
 		fo_change(follow.target, "ALTER TABLE %s ENABLE REPLICA TRIGGER risk_alert_confirm", name);
+
+		/* this makes a reserved row no draft */
+		fo_change(follow.target, "SELECT risk_alert.set_lifecycle(stream, draft, paid, void, forced) FROM risk_alert.streams"
+				  " WHERE to_regclass(table_name) = %s::regclass AND draft IS NOT NULL", fo_literal(name));
 	}
 	if (!fo_exists(follow.target, "SELECT FROM pg_attrdef WHERE adrelid = to_regclass($1) AND pg_get_expr(adbin, adrelid)"
 				   " = format('(clock_timestamp() + %L::interval)', $2::interval)", name, table->reserve))

@@ -49,6 +49,7 @@
 #include "screen/limits.h"
 #include "screen/mark.h"
 #include "screen/payment.h"
+#include "screen/refusal/fed_rows.h"
 #include "screen/refusal/review.h"
 #include "screen/row.h"
 #include "screen/screen.h"
@@ -142,6 +143,7 @@ ra_screen_note_init(void)
 	ra_unscreened_hook = ra_cache_unfollow;
 	ra_source_changed_hook = ra_source_changed;
 	ra_source_changing_hook = is_changing;
+	ra_replicated_change_hook = ra_fed_row_changes;
 }
 
 void

@@ -13,13 +13,13 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
-#include "replication/logicalworker.h"
 #include "utils/hsearch.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/timestamp.h"
 
+#include "capture/bypass/replicated.h"
 #include "features/eval/identity.h"
 #include "features/load/table_rows.h"
 #include "rules/api/assess.h"
@@ -98,7 +98,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 		*transition = find_transition(screen->rs, screen->rel, old, screen->slot, false, rows);
 
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */
-	transition->forced |= IsLogicalWorker();
+	transition->forced |= ra_replicated_is_settled();
 	if (screen->rs != NULL)
 		set_event_time(screen, rows);
 
@@ -361,7 +361,7 @@ ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTable
 	RaRow		rows[2];
 
 	/* a replicated row cannot be refused, and the screen has applied on_failure if the rules are unusable */
-	if (IsLogicalWorker() || (rs != NULL && rs->broken != NULL && !rs->stale))
+	if (ra_replicated_is_settled() || (rs != NULL && rs->broken != NULL && !rs->stale))
 		return unknown_transition(old);
 
 	/* rules that have become stale during the statement still fit its table */

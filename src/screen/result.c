@@ -9,8 +9,10 @@
 
 #include "miscadmin.h"
 #include "utils/json.h"
+#include "utils/rls.h"
 
 #include "features/eval/identity.h"
+#include "rules/api/visible.h"
 #include "screen/decide.h"
 #include "screen/limits.h"
 #include "screen/mark.h"
@@ -34,7 +36,7 @@ static inline bool
 is_awaited(const RaScreen *screen)
 {
 	return ra_awaited_result != NULL && ra_awaited_result->stream_id == screen->stream_id &&
-		ra_awaited_result->result == NULL && screen->replaced == NULL;
+		ra_awaited_result->result == NULL && (screen->replaced == NULL || screen->transition.from == RA_DRAFT);
 }
 
 bool
@@ -84,6 +86,19 @@ ra_result_record_refusal(RaScreen *screen, const char *key)
 	ra_awaited_result->repeated = screen->review_key != NULL;
 }
 
+bool
+ra_screen_hides_values(const RaScreen *screen)
+{
+	ListCell   *lc;
+
+	foreach(lc, lappend_oid(ra_joined_tables(&screen->rs->fs), screen->rs->fs.relid))
+	{
+		if (check_enable_rls(lfirst_oid(lc), InvalidOid, true) == RLS_ENABLED)
+			return true;
+	}
+	return false;
+}
+
 char *
 ra_result_assumed(const RaScreen *screen)
 {
@@ -91,7 +106,7 @@ ra_result_assumed(const RaScreen *screen)
 					screen->score.score);
 }
 
-/* Return the reasons as JSON.  They lack their values if one of these cannot be written. */
+/* Return the reasons as JSON.  They lack their values if these are hidden, or one cannot be written. */
 static char *
 reasons_text(const RaScreen *screen)
 {
@@ -99,7 +114,7 @@ reasons_text(const RaScreen *screen)
 
 	if (!screen->scored || screen->score.nfired == 0)
 		return "[]";
-	if (ra_attempt(GetUserId(), describe_reasons, &describing) != NULL)
+	if (ra_screen_hides_values(screen) || ra_attempt(GetUserId(), describe_reasons, &describing) != NULL)
 		describing.reasons = ra_score_reasons(screen->rs, &screen->score, true);
 	return JsonbToCString(NULL, &describing.reasons->root, (int) VARSIZE(describing.reasons));
 }

@@ -28,6 +28,9 @@ extern bool ra_result_is_wanted(const RaScreen *screen);
 /* Set screen->result if it is wanted, once the decision is final */
 extern void ra_result_record(RaScreen *screen);
 
+/* Does row-level security restrict the writer?  Reasons could then show sums of rows that it may not see. */
+extern bool ra_screen_hides_values(const RaScreen *screen);
+
 /* Return a result with only the decision and score, for filters that read these */
 extern char *ra_result_assumed(const RaScreen *screen);
 

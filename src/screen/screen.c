@@ -36,12 +36,13 @@
 
 #include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
+#include "executor/executor.h"
 #include "portability/instr_time.h"
-#include "replication/logicalworker.h"
 #include "utils/inval.h"
 #include "utils/rel.h"
 
 #include "base/citus.h"
+#include "capture/bypass/replicated.h"
 #include "capture/capture.h"
 #include "features/overlay/running.h"
 #include "features/table/large_reads.h"
@@ -145,6 +146,7 @@ static HeapTuple carry_out(Row *row);
 static bool needs_no_check(const Row *row);
 static HeapTuple pass_unscored(Row *row, HeapTuple tuple);
 static HeapTuple apply_decision(Row *row);
+static void check_policies(const Row *row);
 static void hand_over(Row *row);
 
 Datum
@@ -158,7 +160,7 @@ ra_screen(PG_FUNCTION_ARGS)
 	if (row.statement == NULL)
 		ra_await_update();
 	INSTR_TIME_SET_CURRENT(row.start);
-	if (ra_citus_applies_move() && CALLED_AS_TRIGGER(fcinfo))
+	if ((ra_citus_applies_move() || ra_ending_reservations) && CALLED_AS_TRIGGER(fcinfo))
 		return PointerGetDatum(call->tg_newtuple != NULL ? call->tg_newtuple : call->tg_trigtuple);
 	if (row.statement == NULL)
 		row.statement = ra_screening_begin(fcinfo);
@@ -209,7 +211,7 @@ ra_screen_trigger(Relation rel)
 	Oid			function = ra_screen_function();
 
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */
-	for (int i = 0; i < rel->trigdesc->numtriggers && !IsLogicalWorker(); i++)
+	for (int i = 0; i < rel->trigdesc->numtriggers && !ra_replicated_is_settled(); i++)
 	{
 		Trigger    *trigger = &rel->trigdesc->triggers[i];
 
@@ -783,6 +785,8 @@ apply_decision(Row *row)
 	bool		complete = ra_screen_is_complete(screen);
 	HeapTuple	marked;
 
+	if (screen->held || ra_screen_refuses(screen))
+		check_policies(row);
 	ra_screen_report_failure(screen, &statement->told_unguarded);
 	if (row->kind != ROW_DUPLICATE)
 	{
@@ -817,6 +821,20 @@ apply_decision(Row *row)
 	marked = ra_mark_generated(screen, ra_mark(screen));
 	ra_upsert_remember(statement, row->call, marked);
 	return marked;
+}
+
+/*
+ * The server checks row-level security after the triggers, and so never for a row that we refuse.  If
+ * a policy would reject the row, raise that error, so that the attempt is neither answered nor counted.
+ */
+static void
+check_policies(const Row *row)
+{
+	RaStatementTarget target = row->statement->target;
+
+	if (target.table != NULL && target.table->ri_WithCheckOptions != NIL)
+		ExecWithCheckOptions(row->screen.replaced != NULL ? WCO_RLS_UPDATE_CHECK : WCO_RLS_INSERT_CHECK, target.table,
+							 ra_screen_complete(row->screen.rel, ra_mark_as_approved(&row->screen)), target.node->ps.state);
 }
 
 /* Pass the alert of an updated or partly scored row to after_row.c */

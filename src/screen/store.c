@@ -18,6 +18,7 @@
 #include "funcapi.h"
 #include "miscadmin.h"
 #include "optimizer/optimizer.h"
+#include "rewrite/rewriteHandler.h"
 #include "storage/lock.h"
 #include "utils/builtins.h"
 #include "utils/date.h"
@@ -26,6 +27,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/ruleutils.h"
 #include "utils/typcache.h"
 
 #include "base/arguments.h"
@@ -36,10 +38,12 @@
 #include "capture/bypass/replicated.h"
 #include "capture/capture.h"
 #include "capture/stream.h"
+#include "features/define/computed.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
 #include "features/eval/owner_session.h"
 #include "features/table/equality.h"
+#include "rules/api/assess.h"
 #include "rules/api/event.h"
 #include "rules/api/generated.h"
 #include "rules/load/config.h"
@@ -87,6 +91,8 @@ typedef struct Target
 	bool		locks;			/* a screen for INSERT locks entities until the commit */
 	bool		refuses;		/* a screen for INSERT skips denied rows or raises an error ... */
 	bool		skips;			/* ... and it is the former */
+	AttrNumber	reserved;		/* the end of a reservation, or 0 */
+	char	   *draft;			/* the life cycle's condition, or NULL */
 	bool		has_lifecycle;	/* so a payment may be refused or held whatever the screen's options */
 } Target;
 
@@ -124,6 +130,9 @@ typedef struct Writing
 static Writing writing;
 
 static bool insert_event(const Target *target, const Statement *insert, RaAwaitedResult *awaited);
+static bool is_stored_draft(const Target *target, List *fields);
+static bool marks_draft(const Target *target, AttrNumber attno);
+static bool release_draft(const Target *target, List *fields, RaAwaitedResult *awaited);
 static void read_result(Datum json, char **texts);
 static bool select_answer(const Target *target, List *key, const char *locking);
 static char *stored_decision(void);
@@ -200,6 +209,8 @@ ra_decide_event(PG_FUNCTION_ARGS)
 	{
 		bool		inserted = insert_event(&target, &insert, &awaited);
 
+		if (!inserted && !awaited.refused && is_stored_draft(&target, fields))
+			inserted = release_draft(&target, fields, &awaited);
 		if (awaited.refused)
 		{
 			char	   *texts[OUT_COLUMNS] = {[OUT_KEY] = awaited.refused_key,
@@ -268,6 +279,60 @@ insert_event(const Target *target, const Statement *insert, RaAwaitedResult *awa
 	if (error != NULL && !awaited->refused)
 		ReThrowError(error);
 	return inserted;
+}
+
+/* Has the source of a table with reservations stored the event as a draft? */
+static bool
+is_stored_draft(const Target *target, List *fields)
+{
+	Statement	select = {0};
+
+	if (target->reserved == 0 || target->draft == NULL || key_of(target, fields) == NIL)
+		return false;
+	initStringInfo(&select.sql);
+	appendStringInfo(&select.sql, "SELECT FROM %s", target->table);
+	append_key_condition(target, &select, key_of(target, fields));
+	appendStringInfo(&select.sql, " AND (%s)", target->draft);
+	return run(target, &select) > 0;
+}
+
+/*
+ * Does this column only say whether the source has a draft?  A reservation keeps the source's value
+ * there, so that it can become the draft again.
+ */
+static bool
+marks_draft(const Target *target, AttrNumber attno)
+{
+	const RaRuleSet *rs;
+	const RaComputed *draft;
+
+	if (target->reserved == 0 || target->draft == NULL)
+		return false;
+	rs = ra_assess_ruleset(target->stream_id, RA_FOR_SCREENS, target->name);
+	draft = ra_computed(&rs->fs, rs->lifecycle.conditions[RA_IF_DRAFT]);
+	return draft != NULL && bms_is_member(attno, draft->columns) && !bms_is_member(attno, rs->lifecycle.term_columns);
+}
+
+/* Make such a draft a reservation with the event's values, and return whether that has stored a row */
+static bool
+release_draft(const Target *target, List *fields, RaAwaitedResult *awaited)
+{
+	Statement	update = {0};
+	ListCell   *lc;
+
+	initStringInfo(&update.sql);
+	appendStringInfo(&update.sql, "UPDATE %s SET %s = DEFAULT", target->table, quoted(target, target->reserved));
+	foreach(lc, fields)
+	{
+		RaEventField *field = lfirst(lc);
+
+		if (!list_member_int(target->key, field->attno) && !marks_draft(target, field->attno))
+			appendStringInfo(&update.sql, ", %s = $%d", quoted(target, field->attno), add_argument(&update, field));
+	}
+	append_key_condition(target, &update, key_of(target, fields));
+	appendStringInfo(&update.sql, " AND (%s) RETURNING ", target->draft);
+	append_answer(target, &update);
+	return insert_event(target, &update, awaited);
 }
 
 /* ingest(stream, events): the number of rows stored */
@@ -507,6 +572,11 @@ update_decision(void *arg)
 		appendStringInfo(&update.sql,
 						 "%s = COALESCE(%s::pg_catalog.jsonb, '{}') OPERATOR(pg_catalog.||)"
 						 " '{\"decision\": \"%s\", \"reviewed\": true}'", result, result, decision);
+
+	/* the application gets the whole time of a reservation to make the payment */
+	if (target->reserved != 0 && column(target, target->reserved)->atthasdef)
+		appendStringInfo(&update.sql, ", %1$s = CASE WHEN %1$s IS NOT NULL THEN %2$s END", quoted(target, target->reserved),
+						 deparse_expression(build_column_default(target->rel, target->reserved), NIL, false, false));
 	append_key_condition(target, &update, verdict->key);
 	appendStringInfoString(&update.sql, " RETURNING ");
 	append_answer(target, &update);
@@ -610,6 +680,7 @@ open_target(FunctionCallInfo fcinfo)
 	options = ra_read_options(target.stream_id, NULL);
 	target.payload = options.payload;
 	target.has_lifecycle = options.has_lifecycle;
+	target.draft = options.lifecycle[RA_IF_DRAFT];
 	find_screens(&target, false);
 	return target;
 }
@@ -628,8 +699,10 @@ find_screens(Target *target, bool disabled_too)
 		RaScreenOptions options;
 
 		if (trigger->tgnargs > 0 && ra_replicated_is_confirm(trigger->tgfoid))
-			target->marked = bms_add_member(target->marked, Max(0, get_attnum(
-				RelationGetRelid(target->rel), trigger->tgargs[0])));
+		{
+			target->reserved = Max(0, get_attnum(RelationGetRelid(target->rel), trigger->tgargs[0]));
+			target->marked = bms_add_member(target->marked, target->reserved);
+		}
 		if (trigger->tgfoid != ra_screen_function())
 			continue;
 		ra_screen_options(target->rel, trigger->tgnargs, trigger->tgargs, &options);
@@ -965,7 +1038,8 @@ find_stored(const Target *target, List *fields)
 		Datum		stored = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, at++,
 										   &isnull);
 
-		if (isnull != field->isnull || (!isnull && !is_same_value(att, stored, field->value)))
+		if ((isnull != field->isnull || (!isnull && !is_same_value(att, stored, field->value))) &&
+			!marks_draft(target, field->attno))
 			ereport(ERROR,
 					(errcode(ERRCODE_UNIQUE_VIOLATION),
 					 errmsg("stream \"%s\" already has another event with the key %s", target->name,

@@ -102,6 +102,7 @@ ra_feeds_tick(void)
 		!run_job("SELECT risk_alert_internal._note_feeds()", ra_subscriptions_void))
 		return;
 	next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FEEDS_MS);
+	(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review WHERE send_at <= now())", ra_write_back_start);
 
 	/* as often as an idle subscription pings its source */
 	due = is_due(&next_check,

@@ -41,6 +41,7 @@
 #include "utils/timestamp.h"
 
 #include "base/compat.h"
+#include "capture/bypass/replicated.h"
 #include "features/eval/identity.h"
 #include "runtime/shmem.h"
 #include "worker/subscriptions.h"
@@ -292,8 +293,12 @@ ra_subscriptions_void(void)
 		bool		isnull;
 		Datum		owner = SPI_getbinval(deletions->vals[i], deletions->tupdesc, 1, &isnull);
 		char	   *sql = SPI_getvalue(deletions->vals[i], deletions->tupdesc, 2);
-		char	   *failure = ra_attempt(DatumGetObjectId(owner), run_deletion, sql);
+		char	   *failure;
 
+		/* ra_attempt() returns unless the process ends */
+		ra_ending_reservations = true;
+		failure = ra_attempt(DatumGetObjectId(owner), run_deletion, sql);
+		ra_ending_reservations = false;
 		if (failure != NULL && ra_attempt_errcode() != ERRCODE_LOCK_NOT_AVAILABLE)
 			ereport(WARNING,
 					(errcode(ra_attempt_errcode()),
@@ -302,14 +307,14 @@ ra_subscriptions_void(void)
 	}
 }
 
-/* Run a DELETE on a user's table, without holding up events for a lock */
+/* Run a DELETE or UPDATE on a user's table, without holding up events for a lock */
 static void
 run_deletion(void *sql)
 {
 	(void) set_config_option("lock_timeout", "1ms", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
 							 true, 0, false);
 	SPI_connect();
-	if (SPI_execute(sql, false, 0) != SPI_OK_DELETE)
+	if (SPI_execute(sql, false, 0) < 0)
 		elog(ERROR, "could not execute %s", (char *) sql);
 	SPI_finish();
 }

@@ -141,6 +141,16 @@ BEGIN
                     OR (t.state <> 'waiting' AND t.due_at < now() + interval '3 minutes' AND t.obstacle <> 'A row cannot be locked')
                  ORDER BY t.stream_id, t.obstacle IS NULL, t.deadline, t.event_id) r USING (stream_id)
          UNION ALL
+        SELECT s.stream_id, 'write_back', NULL, 'degraded', 'error', 'verdicts do not reach the source',
+               CASE WHEN r.error IS NULL THEN 'No background process is free, or the source is slow.'
+                    WHEN risk_alert_internal._sees_values(s.relation, reader) THEN format('For event "%s", %s.', left(r.event_key, 100), r.error)
+                    ELSE 'An attempt has failed.' END,
+               'Correct that; the verdicts are then written by themselves. A life cycle comes from risk_alert.set_lifecycle().'
+          FROM risk_alert.stream s
+          JOIN (SELECT DISTINCT ON (t.stream_id) t.* FROM risk_alert.review t
+                 WHERE t.send_at IS NOT NULL AND CASE WHEN t.error IS NULL THEN t.send_at ELSE t.decided_at END < now() - interval '15 seconds'
+                 ORDER BY t.stream_id, t.error IS NULL, t.decided_at, t.event_id) r USING (stream_id)
+         UNION ALL
         -- a run of NULLs that has a chance of less than one in a billion; a longer one if NULL has occurred before
         SELECT c.stream_id, 'null_input', a.attname::text, 'degraded', 'warning', 'a column has turned NULL',
                'An active rule reads it, and it used to have values.',

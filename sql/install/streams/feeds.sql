@@ -6,7 +6,8 @@ CREATE TABLE risk_alert.followed (
     left_out    name[],
     differs_in  oid,
     labels      text[],
-    gone_labels text[]
+    gone_labels text[],
+    write_back  name
 );
 COMMENT ON TABLE risk_alert.followed IS 'tables that risk-alert-console follow has subscribed to';
 COMMENT ON COLUMN risk_alert.followed.relation IS 'the table, which may be gone';
@@ -15,6 +16,7 @@ COMMENT ON COLUMN risk_alert.followed.left_out IS 'columns of the source that mu
 COMMENT ON COLUMN risk_alert.followed.differs_in IS 'the subscription whose source has rows that are missing here or differ, or NULL';
 COMMENT ON COLUMN risk_alert.followed.labels IS 'the labels of the enums in its columns at the source';
 COMMENT ON COLUMN risk_alert.followed.gone_labels IS 'those that they no longer have';
+COMMENT ON COLUMN risk_alert.followed.write_back IS 'the column that takes verdicts at the source, or NULL';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.followed', '');
 
 CREATE FUNCTION risk_alert.confirm() RETURNS trigger
@@ -220,33 +222,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fed_until(int) IS
     'internal: the time before which all rows that a stream reads have arrived; infinity if no subscription feeds it';
-
--- A denied row stays, as it does behind any screen that marks: no payment is expected for it.  The condition is repeated
--- because partitions have the same TIDs.  The margin leaves time for a check to find that the payment was not published,
--- even if each other source makes it wait for its timeout.
-CREATE FUNCTION risk_alert_internal._voidings(OUT owner oid, OUT statement text) RETURNS SETOF record
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-    SET jit = off
-AS $$
-DECLARE
-    margin interval := COALESCE(NULLIF(current_setting('wal_receiver_timeout')::interval, '0'), '1 minute')
-                       + interval '10 seconds' * (SELECT GREATEST(count(*) - 1, 0) FROM pg_stat_subscription WHERE relid IS NULL);
-BEGIN
-    RETURN QUERY
-        SELECT c.relowner,
-               format('DELETE FROM %1$s WHERE %2$s AND ctid = ANY (ARRAY('
-                      'SELECT ctid FROM %1$s WHERE %2$s ORDER BY %3$I LIMIT 1000 FOR UPDATE SKIP LOCKED))',
-                      risk_alert_internal._qualified(c.oid),
-                      format('%I < %L AND %I IS DISTINCT FROM %L', a[1],
-                             LEAST(risk_alert_internal._fed_until(s.stream_id), now() - margin), a[2], 'deny'), a[1])
-          FROM risk_alert.stream s JOIN pg_class c ON c.oid = s.relation
-          JOIN pg_trigger g ON g.tgrelid = c.oid AND g.tgfoid = 'risk_alert.confirm()'::regprocedure
-         CROSS JOIN risk_alert_internal._trigger_arguments(c.oid, g.tgname) a
-         WHERE g.tgenabled IN ('R', 'A') AND g.tgnargs >= 2
-           AND s.relation IN (SELECT f.relation FROM risk_alert_internal._feeds() f
-                              EXCEPT SELECT d.relation FROM risk_alert_internal._interrupted_feeds() d);
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._voidings() IS
-    'internal: the statements that delete reservations which no payment has confirmed in time';

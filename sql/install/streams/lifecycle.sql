@@ -48,7 +48,13 @@ DECLARE
     a pg_attribute;
 BEGIN
     SELECT * INTO a FROM pg_attribute t WHERE (t.attrelid, t.attname) = (s.relation, s.event_time);
-    IF o.draft IS NOT NULL AND (a.attnotnull OR a.atthasdef OR a.attname ~* 'creat|insert') THEN
+    IF risk_alert_internal._reservation_columns(s.relation) IS NOT NULL THEN
+        -- decide() gives a reservation the present time, which the source cannot move back
+        IF o.draft IS NOT NULL AND s.event_time = ANY (s.key) THEN
+            RAISE object_not_in_prerequisite_state USING MESSAGE = format('column "%s" cannot say when a draft is released', s.event_time),
+                DETAIL = 'It belongs to the key.', HINT = 'Follow the table with --key and without that column, or leave out draft.';
+        END IF;
+    ELSIF o.draft IS NOT NULL AND (a.attnotnull OR a.atthasdef OR a.attname ~* 'creat|insert') THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('column "%s" cannot say when a draft is released', s.event_time),
             DETAIL = 'It has a value from the start, so old drafts would count in old windows. '
@@ -99,10 +105,16 @@ CREATE FUNCTION risk_alert_internal._change_lifecycle(s risk_alert.stream, given
 AS $$
 DECLARE
     o risk_alert.stream_option;
+    reserved CONSTANT text := quote_ident((risk_alert_internal._reservation_columns(s.relation))[1]);
     checked jsonb;
 BEGIN
     PERFORM risk_alert_internal._check_access(s.relation, caller, false);
     PERFORM risk_alert_internal._check_length(k, given ->> k) FROM unnest('{draft,paid,void,forced}'::text[]) k;
+
+    -- the source may still call a payment a draft for which decide() has reserved room
+    IF btrim(given ->> 'draft') <> '' AND strpos(given ->> 'draft', reserved) = 0 THEN
+        given := given || jsonb_build_object('draft', format(E'(%s\n) AND %s IS NULL', given ->> 'draft', reserved));
+    END IF;
     SELECT jsonb_object_agg(k, CASE WHEN btrim(given ->> k) <> ''
                                     THEN risk_alert_internal._check_option(s.stream_id, given ->> k, search_path, caller, 'state') END)
       INTO checked FROM unnest('{draft,paid,void,forced}'::text[]) k;

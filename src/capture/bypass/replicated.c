@@ -11,6 +11,9 @@
  * times, and keeps its decision and its alert.  The worker scores it again only if the payment
  * differs from what was decided (worker/events.c).
  *
+ * Only the risk server writes decisions.  If the source has columns of the same names, their values do
+ * not come in.  screen/refusal/fed_rows.c says what a change means for the payment.
+ *
  * The source's event time may be an order's or a local one, and must not move the payment out of
  * its windows.  So the time can only advance, and at most to the present; without a zone it stays.
  * A value that the payment leaves NULL stays too.  A replicated UPDATE brings all columns, so
@@ -45,18 +48,34 @@
 #include "base/extension.h"
 #include "base/kept_plan.h"
 #include "capture/bypass/replicated.h"
+#include "features/eval/identity.h"
 
 /* The table in which confirm() is running its UPDATE, if any */
 static Oid	confirming = InvalidOid;
 
+/* Meanwhile, the row that the source has inserted */
+static HeapTuple arriving = NULL;
+
+bool		ra_ending_reservations = false;
+void		(*ra_replicated_change_hook) (RaReplicatedChange *change) = NULL;
+
 PG_FUNCTION_INFO_V1(ra_confirm);
 
 static char *read_followed(Oid root, TimestampTz *since);
+static HeapTuple follow_change(const TriggerData *call);
+static const char *read_claim(const TriggerData *call, HeapTuple row);
+static HeapTuple without_marks(const TriggerData *call);
 static HeapTuple keep_decided(const TriggerData *call);
 static int	find_result(TupleDesc desc, const Trigger *trigger);
 static bool lists_column(Datum result, const char *name);
 static char *write_update(Relation rel, const Trigger *trigger);
 
+
+bool
+ra_replicated_is_settled(void)
+{
+	return IsLogicalWorker() || ra_ending_reservations;
+}
 
 bool
 ra_replicated_is_history(Oid root, TupleTableSlot *row)
@@ -141,7 +160,6 @@ ra_confirm(PG_FUNCTION_ARGS)
 	Oid			outer = confirming;
 	TupleDesc	desc;
 	Datum		row;
-	int			attno;
 	bool		replaced;
 
 	if (!CALLED_AS_TRIGGER(fcinfo) || !TRIGGER_FIRED_BEFORE(call->tg_event) ||
@@ -153,8 +171,7 @@ ra_confirm(PG_FUNCTION_ARGS)
 						"... FOR EACH ROW, with the names of at least two columns")));
 
 	if (TRIGGER_FIRED_BY_UPDATE(call->tg_event))
-		return PointerGetDatum(IsLogicalWorker() && confirming != call->tg_relation->rd_id ?
-							   keep_decided(call) : call->tg_newtuple);
+		return PointerGetDatum(IsLogicalWorker() ? follow_change(call) : call->tg_newtuple);
 
 	/* only a payment confirms, never a retry of decide() */
 	if (!IsLogicalWorker())
@@ -164,6 +181,7 @@ ra_confirm(PG_FUNCTION_ARGS)
 	row = heap_copy_tuple_as_datum(call->tg_trigtuple, desc);
 	SPI_connect();
 	confirming = RelationGetRelid(call->tg_relation);
+	arriving = call->tg_trigtuple;
 	PG_TRY();
 	{
 		if (SPI_execute_plan(ra_plan_of_text(write_update(call->tg_relation, call->tg_trigger), 1,
@@ -178,13 +196,106 @@ ra_confirm(PG_FUNCTION_ARGS)
 	PG_END_TRY();
 	replaced = SPI_processed > 0;
 	SPI_finish();
-	if (replaced)
-		return PointerGetDatum(NULL);
+	return PointerGetDatum(replaced ? NULL : without_marks(call));
+}
 
-	/* the column's default is meant for reservations */
-	attno = SPI_fnumber(desc, call->tg_trigger->tgargs[0]);
-	return PointerGetDatum(heap_modify_tuple_by_cols(call->tg_trigtuple, desc, 1, &attno,
-													 (Datum[]) {0}, (bool[]) {true}));
+/* Is this the type of a named column that holds a time, and no part of a decision? */
+static inline bool
+is_time(TupleDesc desc, int attno)
+{
+	Oid			type = getBaseType(SPI_gettypeid(desc, attno));
+
+	return type == TIMESTAMPTZOID || type == TIMESTAMPOID || type == DATEOID;
+}
+
+/* Return a row with one value of another row, or with NULL if there is none */
+static inline HeapTuple
+with_value(HeapTuple row, TupleDesc desc, int attno, HeapTuple from)
+{
+	bool		isnull = true;
+	Datum		value = from != NULL && attno > 0 ? heap_getattr(from, attno, desc, &isnull) : 0;
+
+	return attno > 0 ? heap_modify_tuple_by_cols(row, desc, 1, &attno, &value, &isnull) : row;
+}
+
+/*
+ * Return a new row that has no reservation.  It has no decision either, except that the application
+ * may say that it has denied the payment.
+ */
+static HeapTuple
+without_marks(const TriggerData *call)
+{
+	TupleDesc	desc = RelationGetDescr(call->tg_relation);
+	HeapTuple	row = call->tg_trigtuple;
+
+	for (int a = 0; a < call->tg_trigger->tgnargs; a++)
+	{
+		int			attno = SPI_fnumber(desc, call->tg_trigger->tgargs[a]);
+
+		if (attno > 0 && !heap_attisnull(row, attno, desc) && (a == 0 || !is_time(desc, attno)) &&
+			(a != 1 || strcmp(SPI_getvalue(row, desc, attno), "deny") != 0))
+			row = with_value(row, desc, attno, NULL);
+	}
+	return row;
+}
+
+/* Return the new row of a replicated UPDATE, or of the one that replaces a reservation */
+static HeapTuple
+follow_change(const TriggerData *call)
+{
+	TupleDesc	desc = RelationGetDescr(call->tg_relation);
+	char	  **named = call->tg_trigger->tgargs;
+	int			reserved = SPI_fnumber(desc, named[0]);
+	int			decision = SPI_fnumber(desc, named[1]);
+	RaReplicatedChange change = {call->tg_relation, call->tg_trigtuple, .arrives = confirming == call->tg_relation->rd_id};
+
+	change.new = with_value(change.arrives ? call->tg_newtuple : keep_decided(call), desc, reserved, NULL);
+	for (int a = 1; a < call->tg_trigger->tgnargs; a++)
+	{
+		int			attno = SPI_fnumber(desc, named[a]);
+
+		if (attno > 0 && !is_time(desc, attno) && (!change.arrives || a == 1))
+			change.new = with_value(change.new, desc, attno, change.old);
+	}
+	if (reserved <= 0 || decision <= 0 || (!ra_version_fits() && ra_extension_is_older()) ||
+		(change.decision = SPI_getvalue(change.old, desc, decision)) == NULL)
+		return change.new;
+	change.claimed = read_claim(call, change.arrives ? arriving : call->tg_newtuple);
+	change.is_reserved = !heap_attisnull(change.old, reserved, desc);
+	ra_replicated_change_hook(&change);
+	for (int a = 2; a < call->tg_trigger->tgnargs && change.has_review; a++)
+	{
+		int			attno = SPI_fnumber(desc, named[a]);
+
+		if (attno > 0 && is_time(desc, attno) &&
+			!bms_is_member(attno - FirstLowInvalidHeapAttributeNumber,
+						   RelationGetIndexAttrBitmap(change.rel, INDEX_ATTR_BITMAP_PRIMARY_KEY)))
+			change.new = with_value(change.new, desc, attno, change.old);
+	}
+	if (change.is_draft)
+		return with_value(change.new, desc, reserved, change.old);
+	return change.counts ? with_value(change.new, desc, decision, NULL) : change.new;
+}
+
+/* Return the value that a row of the source has in the column for verdicts, or else in that for decisions */
+static const char *
+read_claim(const TriggerData *call, HeapTuple row)
+{
+	static SPIPlanPtr plan = NULL;
+	TupleDesc	desc = RelationGetDescr(call->tg_relation);
+	const char *column;
+	RaIdentity	caller;
+	int			attno;
+
+	ra_become(BOOTSTRAP_SUPERUSERID, &caller);
+	SPI_connect();
+	(void) SPI_execute_plan(ra_kept_plan(&plan, "SELECT risk_alert_internal._write_back_column($1)", 1, (Oid[]) {REGCLASSOID}),
+							(Datum[]) {ObjectIdGetDatum(call->tg_relation->rd_id)}, NULL, true, 1);
+	column = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
+	attno = SPI_fnumber(desc, column != NULL ? column : call->tg_trigger->tgargs[1]);
+	SPI_finish();
+	ra_unbecome(&caller);
+	return attno > 0 ? SPI_getvalue(row, desc, attno) : NULL;
 }
 
 /*
@@ -209,12 +320,10 @@ keep_decided(const TriggerData *call)
 	for (int a = 0; a < call->tg_trigger->tgnargs; a++)
 	{
 		int			attno = SPI_fnumber(desc, call->tg_trigger->tgargs[a]);
-		Oid			type;
 
 		if (attno <= 0 || heap_attisnull(call->tg_trigtuple, attno, desc))
 			continue;
-		type = getBaseType(SPI_gettypeid(desc, attno));
-		if (type != TIMESTAMPTZOID && type != TIMESTAMPOID && type != DATEOID)
+		if (!is_time(desc, attno))
 			reserved = true;
 		else if (!bms_is_member(attno - FirstLowInvalidHeapAttributeNumber, key))
 			times = bms_add_member(times, attno);
@@ -269,7 +378,7 @@ lists_column(Datum result, const char *name)
 /*
  * Return the statement that replaces a reservation by the row $1, except for the named columns, of
  * which only a time with a zone can advance.  A NULL replaces nothing, since the source may not
- * have the column.  A denial is erased: the payment was made anyway, and limits must count it.
+ * have the column.  A denial is erased, which follow_change() takes back if the row was not paid.
  */
 static char *
 write_update(Relation rel, const Trigger *trigger)

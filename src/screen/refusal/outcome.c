@@ -304,7 +304,9 @@ write_reasons(void *arg)
 	const RaRule *unchecked = ra_unknown_limit(screen->rs, score);
 	StringInfoData lines;
 
-	if (screen->logged_reasons == NULL)
+	if (ra_screen_hides_values(screen))
+		reasons = JsonbPGetDatum(ra_score_reasons(screen->rs, score, true));
+	else if (screen->logged_reasons == NULL)
 	{
 		int			level = ra_settings_enter_scoring();
 

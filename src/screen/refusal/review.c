@@ -31,6 +31,7 @@
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "screen/mark.h"
+#include "screen/refusal/fed_rows.h"
 #include "screen/refusal/review.h"
 #include "screen/screen.h"
 #include "screen/store.h"
@@ -100,6 +101,12 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	bool		waits;
 	bool		has_moved = false;
 	bool		unscored_change = false;
+	RaFedChange fed = ra_fed_change_take();
+
+	if (fed.reason != NULL)
+		renew_alert(stream_id, row, "source", fed.reason, screened);
+	else if (fed.new_terms)
+		screened->rescore = screened->raised = true;
 
 	/* besides the screen, an UPDATE can set the mark, or change a row that has it */
 	if ((!expected && old == NULL) || (trigger = ra_screen_trigger(rel)) == NULL)

@@ -2,8 +2,8 @@
  * stepwise.c
  *	  Short-lived processes for the jobs that the worker must not wait for.
  *
- * Comparing customers can take minutes, and ending a review runs the triggers of the application's
- * table.  So the worker only notices that such a job is due (periodic.c), and starts a process.
+ * Comparing customers can take minutes, ending a review runs the triggers of the application's table,
+ * and writing a verdict back waits for the source.  So the worker only notices that such a job is due (periodic.c), and starts a process.
  * That calls an SQL function in one transaction after another, until it returns false.  If no
  * process is free, view protection reports the job as overdue.
  *
@@ -28,6 +28,9 @@
 
 #define SLOW_DEADLINES "risk_alert slow review deadlines"
 
+/* For writing one verdict to a source, which itself gives up after 8 seconds */
+#define WRITE_BACK_MS 10000
+
 static BackgroundWorkerHandle *slow_handle = NULL;
 
 static bool expire_review(bool slow, TimeoutId timer);
@@ -49,6 +52,24 @@ ra_customers_main(Datum main_arg)
 	ra_job_start(main_arg);
 	while (run_step("SELECT risk_alert_internal._next_comparison(true)"))
 		CHECK_FOR_INTERRUPTS();
+	proc_exit(0);
+}
+
+void
+ra_write_back_start(void)
+{
+	static BackgroundWorkerHandle *handle = NULL;
+
+	(void) ra_start_once("risk_alert write-back", "ra_write_back_main", &handle);
+}
+
+void
+ra_write_back_main(Datum main_arg)
+{
+	ra_job_start(main_arg);
+	do
+		enable_timeout_after(STATEMENT_TIMEOUT, WRITE_BACK_MS);
+	while (run_step("SELECT risk_alert_internal._write_back_next()"));
 	proc_exit(0);
 }
 

@@ -10,6 +10,9 @@
 /* Start the process that compares stored customers with the sanctions lists, unless it runs */
 extern void ra_customers_start(void);
 
+/* Start the process that writes verdicts to the sources of followed tables, unless it runs */
+extern void ra_write_back_start(void);
+
 /* Start the process that ends reviews at their deadlines, unless it runs */
 extern void ra_deadlines_start(void);
 
@@ -20,6 +23,7 @@ extern void ra_slow_deadlines_start(void);
 extern bool ra_slow_deadlines_run(pid_t *pid);
 
 extern PGDLLEXPORT void ra_customers_main(Datum main_arg);
+extern PGDLLEXPORT void ra_write_back_main(Datum main_arg);
 extern PGDLLEXPORT void ra_deadlines_main(Datum main_arg);
 
 #endif							/* RA_STEPWISE_H */

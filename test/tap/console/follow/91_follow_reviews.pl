@@ -1,0 +1,145 @@
+# On a followed table, reservations last as long as their reviews and follow the life cycle.  Only the risk server decides, and its
+# verdicts reach the source exactly once.
+
+use strict;
+use warnings FATAL => 'all';
+
+use Feed;
+use RiskAlert;
+use Test::More;
+
+my ($source, $risk) = feed_nodes('risk_alert.protection_delay = 1h');
+my @table = ('--table' => 'payments', '--event-time' => 'created_at', '--reserve' => '1 second');
+
+sub at_source { return $source->safe_psql('postgres', "SET ROLE app; $_[0]"); }
+sub sql { return $risk->safe_psql('postgres', "SET client_min_messages = error; $_[0]"); }
+sub run_follow { my (@options) = @_; return join ' ', follow($source, $risk, @options); }
+sub change { at_source($_[0]); return caught_up($source, $risk); }
+sub room { return sql(qq{SELECT risk_alert.limit_left('payments', 'daily', '{"card": $_[0]}')}); }
+sub verdict { return sql("SELECT risk_alert.$_[0]_event('payments', '$_[1]')"); }
+sub reaches_source { return wait_until($source, "SELECT verdict FROM payments WHERE id = '$_[0]'", $_[1]); }
+
+sub decide
+{
+	my ($id, $card, $amount) = @_;
+	return sql(qq{SELECT decision FROM risk_alert.decide('payments', '{"id": "$id", "card": $card, "amount": $amount, "status": "open"}')});
+}
+
+# Asks, and stores the payment with the answer
+sub submit
+{
+	my ($id, $card, $amount) = @_;
+	my $decision = decide($id, $card, $amount);
+
+	change("INSERT INTO payments (id, card, amount, status, verdict) VALUES ('$id', $card, $amount, 'open', '$decision')");
+	return $decision;
+}
+
+# Resolves all alerts, makes a change at the source, and returns the reasons of the alerts that it raises
+sub alerts_of
+{
+	sql(q{SELECT risk_alert.drain(); SELECT risk_alert.resolve(alert_id, 'inconclusive') FROM risk_alert.open_alerts});
+	change($_[0]);
+	return sql(q{SELECT reasons::text FROM risk_alert.alerts WHERE status = 'open'});
+}
+
+# Waits until a new reservation has run out, and with it all earlier ones
+sub let_reservations_end
+{
+	decide('unpaid', 99, 1);
+	return wait_until($risk, q{SELECT count(*) FROM payments WHERE id = 'unpaid'}, '0');
+}
+
+at_source(q{
+CREATE TABLE payments (id text PRIMARY KEY, card int, amount numeric(10, 2), status text, verdict text, risk_decision text, n int,
+                       created_at timestamptz NOT NULL DEFAULT now());
+CREATE TABLE written (id text, verdict text);
+CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO written VALUES (NEW.id, NEW.verdict);
+    RETURN NEW;
+END $$;
+CREATE TRIGGER note AFTER UPDATE OF verdict ON payments FOR EACH ROW WHEN (NEW.verdict <> 'review') EXECUTE FUNCTION note()});
+like(run_follow(@table, '--write-back' => 'absent'), qr/^1 .*hint: ALTER TABLE .* ADD "absent" text/s, 'the column must exist');
+like(run_follow(@table, '--write-back' => 'n'), qr/^1 .*cannot take verdicts/s, '... and take text');
+like(run_follow(@table, '--write-back' => 'verdict'), qr/^0 .*once risk_alert.set_lifecycle/s, 'a life cycle is asked for');
+sql(q{
+CREATE INDEX ON payments (card, created_at);
+SELECT risk_alert.alter_screen('payments', timeout => '1 min');
+SELECT risk_alert.set_lifecycle('payments', draft => $$status = 'cart'$$, paid => $$status = 'paid'$$, void => $$status = 'failed'$$);
+SELECT risk_alert.create_limit('payments', 'daily', entity => 'card', amount => 'amount', within => '1 day', maximum => 1000);
+SELECT risk_alert.create_rule('payments', 'large', 'amount > 500', 0, decision => 'review');
+SELECT risk_alert.alter_stream('payments', review_within => '4 hours')});
+like(run_follow(@table), qr/^0 /, 'another run keeps the column');
+
+# ---- reservations ----
+
+is(decide('held', 1, 900), 'review', 'a large payment waits');
+change(q{INSERT INTO payments (id, card, amount, status) VALUES ('cart', 2, 300, 'cart')});
+is(decide('cart', 2, 400) . decide('ahead', 3, 400), 'approveapprove', 'a draft is decided, also before it arrives');
+change(q{INSERT INTO payments (id, card, amount, status) VALUES ('ahead', 3, 400, 'cart')});
+is(room(2) + room(3), 1200, '... and takes room while it is still a draft at the source');
+is(decide('cart', 2, 400) . decide('ahead', 3, 400), 'approveapprove', '... where a retry gets the same answer');
+let_reservations_end();
+is(decide('second', 1, 450), 'deny', 'the held payment keeps its room beyond the time of a reservation');
+is(room(2) + room(3), 2000, 'the drafts have given theirs back');
+change(q{UPDATE payments SET status = 'paid' WHERE id IN ('cart', 'ahead')});
+is(room(2) + room(3), 1300, '... and count if they are paid after all');
+
+my $end = sql(q{SELECT risk_reserved_until FROM payments WHERE id = 'held'});
+is(sql(qq{BEGIN; SELECT FROM risk_alert.approve_event('payments', 'held');
+          SELECT risk_reserved_until > now() AND now() > '$end' FROM payments WHERE id = 'held'; COMMIT}) =~ s/\n//r,
+	't', 'the verdict begins the reservation anew');
+change(q{INSERT INTO payments (id, card, amount, status, verdict) VALUES ('held', 1, 900, 'open', 'review')});
+ok(reaches_source('held', 'approve'), 'a row that arrives after its verdict gets it');
+change(q{INSERT INTO payments (id, card, amount, status, verdict) VALUES ('second', 1, 450, 'open', 'deny')});
+is(room(1) + 0, 100, 'a refused attempt that the application stores takes no room');
+
+is(submit('given_up', 4, 600), 'review', 'another payment waits');
+change(q{UPDATE payments SET status = 'failed' WHERE id = 'given_up'});
+is(room(4) + 0 . sql(q{SELECT state FROM risk_alert.reviews WHERE event_key = 'given_up'}), '1000voided', 'voiding it ends its review');
+change(q{UPDATE payments SET status = 'open' WHERE id = 'given_up'});
+is(sql(q{SELECT state FROM risk_alert.reviews WHERE event_key = 'given_up'}), 'waiting', '... and it waits again if it returns');
+
+# ---- what the source must not do ----
+
+submit($_, $_, 600) foreach 11 .. 15;
+verdict('deny', 11);
+ok(reaches_source(11, 'deny'), 'a denial reaches the source');
+like(alerts_of(q{UPDATE payments SET verdict = 'approve', risk_decision = 'approve' WHERE id = '11'}), qr/source has approved/, 'overruling it raises an alert');
+is(sql(q{SELECT risk_decision FROM payments WHERE id = '11'}), 'deny', '... and changes no decision');
+like(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = '12'}), qr/although it had been stopped/, 'so does paying a held payment');
+like(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = 'second'}), qr/although it had been stopped|over the limit/, '... or a denied one');
+is(room(1) + 0, 0, '... which then takes room');
+like(alerts_of(q{UPDATE payments SET amount = 950 WHERE id = '13'}), qr/source has changed the payment/, '... or raising the amount of a held one');
+is(alerts_of(q{UPDATE payments SET status = 'paid', n = 1 WHERE id = 'held'}), '', 'paying an approved payment raises none');
+change(q{INSERT INTO payments (id, card, amount, status, risk_decision) VALUES ('forged', 20, 5, 'open', 'approve')});
+is(sql(q{SELECT risk_decision FROM payments WHERE id = 'forged'}), '', 'a row without a reservation brings no decision');
+
+# ---- outages ----
+
+$source->stop;
+verdict('approve', 13);
+ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'write_back'}, '1'), 'protection reports a verdict that is stuck');
+$risk->restart;
+$source->start;
+ok(reaches_source(13, 'approve'), 'it arrives after an outage of both servers');
+
+# The amount rises at the source while the feed is behind, so the analyst approves the earlier one
+sql('ALTER SUBSCRIPTION risk_alert DISABLE');
+wait_until($source, 'SELECT active FROM pg_replication_slots', 'f');
+at_source(q{UPDATE payments SET amount = 990 WHERE id = '14'});
+verdict('approve', $_) foreach 14, 15;
+reaches_source(15, 'approve');
+sql('ALTER SUBSCRIPTION risk_alert ENABLE');
+change(q{UPDATE payments SET n = 2 WHERE id = '14'; UPDATE payments SET verdict = 'review' WHERE id = '15'});
+ok(reaches_source(15, 'approve'), 'saving a stale copy has the verdict written again');
+wait_until($risk, 'SELECT count(send_at) FROM risk_alert.review', '0');
+is(at_source(q{SELECT verdict FROM payments WHERE id = '14'}), 'review', 'an approval of another amount is not written');
+is(sql(q{SELECT count(*) FROM risk_alert.open_alerts WHERE event_key = '14'}), 1, '... and has an alert');
+is(at_source(q{SELECT string_agg(id || ' ' || verdict, ', ' ORDER BY id, verdict DESC) FROM written}),
+	'11 deny, 11 approve, 13 approve, 15 approve, 15 approve, held approve', 'the trigger of the source has seen each verdict once');
+
+$risk->stop;
+$source->stop;
+done_testing();
