@@ -10,6 +10,8 @@
  *    sending would not see the reason if the connection were closed.
  * 3. endpoint.c answers.
  *
+ * A provider's webhook sends no key.  webhook.c authenticates and answers it.
+ *
  * There are no cookies, so another site's page can do nothing here, and Host and Origin are not checked.
  */
 #include <stdatomic.h>
@@ -23,6 +25,7 @@
 #include "api/known_keys.h"
 #include "api/pool.h"
 #include "api/problem.h"
+#include "api/webhook.h"
 #include "commands.h"
 #include "serve/backend.h"
 #include "serve/daemon.h"
@@ -35,7 +38,8 @@
 typedef struct Request
 {
 	const Endpoint *endpoint;
-	const char *key;			/* NULL for the health check */
+	const char *key;			/* NULL for the health check and for webhooks */
+	WebhookRequest hook;
 	size_t		received;		/* bytes of the body, also discarded ones */
 	Text		body;
 	Reply		reply;			/* has a status once the request is refused or answered */
@@ -58,13 +62,15 @@ static const Refusal too_large = {413, "54000", "the body is larger than 1 MB", 
 static atomic_bool stopping;
 static atomic_int running;		/* requests whose replies have not been sent yet */
 
+static void wait_for_stop(sigset_t *signals);
 static void finish_requests(struct MHD_Daemon *daemon);
 static enum MHD_Result handle_request(void *unused, struct MHD_Connection *connection, const char *path,
 									  const char *method, const char *version, const char *upload,
 									  size_t *upload_size, void **state);
 static void complete_request(void *unused, struct MHD_Connection *connection, void **state,
 							 enum MHD_RequestTerminationCode code);
-static const Refusal *admit_request(Request *request, struct MHD_Connection *connection, const char *method);
+static const Refusal *admit_request(Request *request, struct MHD_Connection *connection, const char *path,
+									const char *method);
 static void check_key(Request *request);
 static void answer(Request *request, struct MHD_Connection *connection, const char *path);
 static enum MHD_Result send_reply(Request *request, struct MHD_Connection *connection);
@@ -78,7 +84,6 @@ api_main(int argc, char **argv)
 	struct MHD_Daemon *daemon;
 	sigset_t	stop_signals;
 	Reply		health = {0};
-	int			received;
 
 	log_as_server = true;
 	serve_options.api = true;
@@ -89,11 +94,16 @@ api_main(int argc, char **argv)
 	backend_configure();
 	routes_load();
 	daemon_read_certificate();
+	if (serve_options.webhooks != NULL && !webhook_file_load(serve_options.webhooks))
+		return SERVE_EXIT_USAGE;
 	if (serve_options.check)
 		return 0;
 
 	pool_init();
 	daemon_listen(&stop_signals);
+	if (serve_options.webhooks != NULL)
+		sigaddset(&stop_signals, SIGHUP);
+	pthread_sigmask(SIG_BLOCK, &stop_signals, NULL);
 	daemon = daemon_start(&setup);
 
 	/* This logs what is wrong with the database or the login, which may be mended while we run */
@@ -101,11 +111,22 @@ api_main(int argc, char **argv)
 	reply_free(&health);
 	daemon_announce();
 
-	sigwait(&stop_signals, &received);
+	wait_for_stop(&stop_signals);
 	finish_requests(daemon);
 	MHD_stop_daemon(daemon);
 	pool_close();
 	return 0;
+}
+
+/* Wait for a signal to stop.  With --webhooks, SIGHUP reads that file again. */
+static void
+wait_for_stop(sigset_t *signals)
+{
+	int			received;
+
+	while (sigwait(signals, &received) == 0 && received == SIGHUP && serve_options.webhooks != NULL)
+		log_line("%s", webhook_file_load(serve_options.webhooks) ? "the webhooks are reloaded" :
+				 "the webhooks stay as they were");
 }
 
 /* Refuse new connections and requests, and wait for the running ones, but not for a stalled client */
@@ -137,10 +158,10 @@ handle_request(void *unused, struct MHD_Connection *connection,
 		running++;
 		*state = request = text_allocated(calloc(1, sizeof(Request)));
 		request->endpoint = endpoint_find(path, method);
-		refusal = admit_request(request, connection, method);
+		refusal = admit_request(request, connection, path, method);
 		if (refusal != NULL)
 			problem_reply(&request->reply, refusal, NULL);
-		else if (request->endpoint->body != 0)
+		else if (request->endpoint->body != 0 && request->key != NULL)
 			check_key(request);
 		if (request->reply.status == 0)
 			return MHD_YES;
@@ -185,7 +206,10 @@ answer(Request *request, struct MHD_Connection *connection, const char *path)
 {
 	Reply	   *reply = &request->reply;
 
-	endpoint_call(request->endpoint, connection, path, &request->body, request->key, reply);
+	if (request->hook.webhook != NULL)
+		webhook_answer(&request->hook, &request->body, reply);
+	else
+		endpoint_call(request->endpoint, connection, path, &request->body, request->key, reply);
 	if (reply->status == no_key.status && request->key != NULL)
 		known_keys_note(request->key, false);
 	if (request->endpoint == &protection_check && reply->status == MHD_HTTP_OK &&
@@ -211,7 +235,8 @@ complete_request(void *unused, struct MHD_Connection *connection, void **state,
 
 /* Check the headers, and find the request's key.  Returns why it is refused, or NULL. */
 static const Refusal *
-admit_request(Request *request, struct MHD_Connection *connection, const char *method)
+admit_request(Request *request, struct MHD_Connection *connection,
+			  const char *path, const char *method)	/* NOLINT(bugprone-easily-swappable-parameters) */
 {
 	const char *authorization = get_header(connection, "Authorization");
 	const char *protection = MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "protection");
@@ -229,9 +254,17 @@ admit_request(Request *request, struct MHD_Connection *connection, const char *m
 			return NULL;
 		request->endpoint = &protection_check;
 	}
-	if (authorization == NULL || strncasecmp(authorization, BEARER, strlen(BEARER)) != 0)
+	if (request->endpoint->is_webhook)
+	{
+		const Refusal *refusal = webhook_admit(&request->hook, connection, strrchr(path, '/') + 1);
+
+		if (refusal != NULL)
+			return refusal;
+	}
+	else if (authorization == NULL || strncasecmp(authorization, BEARER, strlen(BEARER)) != 0)
 		return &no_key;
-	request->key = authorization + strlen(BEARER);
+	else
+		request->key = authorization + strlen(BEARER);
 	if (request->endpoint->body != 0 && (!request_is_json(get_header(connection, "Content-Type")) ||
 										 get_header(connection, "Content-Encoding") != NULL))
 		return &not_json;
@@ -253,7 +286,10 @@ send_reply(Request *request, struct MHD_Connection *connection)
 	MHD_add_response_header(response, "Cache-Control", "no-store");
 	MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
 	if (reply->status == no_key.status)
-		MHD_add_response_header(response, "WWW-Authenticate", "Bearer");
+		MHD_add_response_header(response, "WWW-Authenticate",
+								request->hook.webhook != NULL ? "Basic realm=\"webhook\"" : "Bearer");
+	if (request->hook.version[0] != '\0')
+		MHD_add_response_header(response, "Stripe-Version", request->hook.version);
 	if (reply->status == wrong_method.status)
 	{
 		char	   *methods = endpoint_methods(request->endpoint);

@@ -25,6 +25,7 @@ static const Endpoint endpoints[] = {
 	{"POST", "/v1/alerts/*/resolution", "resolve", '{', false, "take_over"},
 	{"POST", "/v1/lists/*/entries", "list_add", '{', false, "cluster"},
 	{"DELETE", "/v1/lists/*/entries/*", "list_remove"},
+	{"POST", "/v1/webhooks/*", "ingest", '{',.is_webhook = true},
 	{"GET", "/v1/openapi.json", "openapi"},
 	{"GET", "/healthz", "health"},
 };

@@ -17,6 +17,7 @@ typedef struct Endpoint
 	char		body;			/* '{' or '[' for JSON of that type, 0 for none */
 	bool		has_events;		/* the body is the last parameter; else each of its fields is one */
 	const char *flag;			/* the field that is a boolean; the others are strings */
+	bool		is_webhook;		/* webhook.c authenticates and answers it */
 } Endpoint;
 
 extern const Endpoint *endpoint_find(const char *path, const char *method);

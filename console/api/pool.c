@@ -35,6 +35,7 @@
 #include "api/problem.h"
 #include "serve/backend.h"
 
+#define BEGIN_UNTIL "SELECT risk_alert.begin_api_request($1), pg_catalog.set_config('statement_timeout', $2, true)"
 #define END_REQUEST "SELECT risk_alert.end_api_request()"
 #define MAX_WARNING_BYTES 8192
 
@@ -66,6 +67,7 @@ typedef struct Call
 	Reply	   *reply;			/* has a status as soon as something has failed */
 	PGconn	   *conn;
 	int64_t		deadline;
+	int64_t		cancel_at;		/* the caller's own deadline, or 0 */
 	Text		warnings;		/* elements of a JSON array */
 	bool		batch;
 	bool		gave_way;
@@ -88,8 +90,7 @@ static PGconn **idle;
 static int	nidle;
 static atomic_bool failing;		/* the log has said that the database is unavailable */
 
-static bool wait_for_turn(bool batch);
-static struct timespec time_after(int64_t ms);
+static bool wait_for_turn(const Call *call);
 static bool wait_until(Quota *quota, struct timespec until);
 static PGconn *take_connection(void);
 static void release_connection(PGconn *conn, bool reusable);
@@ -125,10 +126,16 @@ pool_close(void)
 void
 pool_call(const Route *route, const char *const *values, const char *key, Reply *reply)
 {
-	Call		call = {route, reply,.batch = route == routes_find("ingest")};
+	pool_call_until(route, values, key, reply, 0);
+}
+
+void
+pool_call_until(const Route *route, const char *const *values, const char *key, Reply *reply, int64_t cancel_at)
+{
+	Call		call = {route, reply,.cancel_at = cancel_at,.batch = route == routes_find("ingest")};
 	bool		finished;
 
-	if (!wait_for_turn(call.batch))
+	if (!wait_for_turn(&call))
 	{
 		problem_reply(reply, &busy, NULL);
 		return;
@@ -168,11 +175,13 @@ pool_call(const Route *route, const char *const *values, const char *key, Reply 
 	text_free(&call.warnings);
 }
 
-/* Wait until a connection may be taken.  Returns false after the statement timeout. */
+/* Wait until a connection may be taken.  Returns false after the statement timeout or the caller's deadline. */
 static bool
-wait_for_turn(bool batch)
+wait_for_turn(const Call *call)
 {
-	struct timespec until = time_after(seconds_to_ms(serve_options.statement_timeout));
+	bool		batch = call->batch;
+	struct timespec until = pool_time_after(call->cancel_at != 0 ? call->cancel_at - serve_now_ms() :
+											seconds_to_ms(serve_options.statement_timeout));
 
 	if (batch && !wait_until(&for_batches, until))
 		return false;
@@ -183,14 +192,14 @@ wait_for_turn(bool batch)
 	return false;
 }
 
-/* Return a time for wait_until() */
-static struct timespec
-time_after(int64_t ms)
+/* Return a time for sem_clockwait() with CLOCK_MONOTONIC */
+struct timespec
+pool_time_after(int64_t ms)
 {
 	struct timespec now;
 
 	clock_gettime(CLOCK_MONOTONIC, &now);
-	ms += now.tv_nsec / 1000000;
+	ms = (ms > 0 ? ms : 0) + now.tv_nsec / 1000000;
 	return (struct timespec) {now.tv_sec + ms / 1000, ms % 1000 * 1000000};
 }
 
@@ -260,17 +269,23 @@ send_pipeline(Call *call, const char *const *values, const char *key)
 	const char *begin = route->kind == ROUTE_WRITE ? "SELECT risk_alert.begin_api_request($1)" :
 		"SELECT risk_alert.begin_api_request($1), pg_catalog.set_config('transaction_read_only', 'on', true)";
 	unsigned char digest[SHA256_DIGEST_LENGTH];
+	int64_t		left = call->cancel_at - serve_now_ms();
+	char		timeout[24];
 	bool		sent;
 
 	if (PQstatus(call->conn) != CONNECTION_OK)
 		return false;
+	if (call->cancel_at != 0)
+		begin = BEGIN_UNTIL;
+	snprintf(timeout, sizeof(timeout), "%lld", left > 0 ? (long long) left : 1);
 	if (key == NULL)
 		sent = send_statement(call->conn, END_REQUEST, 0, NULL);
 	else
 	{
 		SHA256((const unsigned char *) key, strlen(key), digest);
-		sent = PQsendQueryParams(call->conn, begin, 1, NULL, (const char *[]) {(const char *) digest},
-								 (int[]) {sizeof(digest)}, (int[]) {1}, 0);
+		sent = PQsendQueryParams(call->conn, begin, call->cancel_at != 0 ? 2 : 1, NULL,
+								 (const char *[]) {(const char *) digest, timeout},
+								 (int[]) {sizeof(digest), 0}, (int[]) {1, 0}, 0);
 	}
 	return sent && send_statement(call->conn, route->statement, route->nparameters, values) &&
 		PQpipelineSync(call->conn) && send_statement(call->conn, END_REQUEST, 0, NULL) && PQpipelineSync(call->conn);
@@ -385,7 +400,7 @@ give_way(Call *call, int check_ms)
 	PGresult   *result = NULL;
 	PGresult   *sync = NULL;
 
-	if ((!needed && !call->batch) || !wait_until(&for_cancelling, time_after(check_ms)))
+	if ((!needed && !call->batch) || !wait_until(&for_cancelling, pool_time_after(check_ms)))
 		return;
 	snprintf(pid, sizeof(pid), "%d", PQbackendPID(call->conn));
 	snprintf(waited, sizeof(waited), "%d ms", (needed ? check_ms : CHECK_MS) / 2);

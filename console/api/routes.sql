@@ -45,6 +45,14 @@ SELECT json_build_object('added', risk_alert.list_add($1, $2, $3, $4, COALESCE($
 -- route: write list_remove(list, value, cluster)
 SELECT json_build_object('removed', risk_alert.list_remove($1, $2, COALESCE($3, false)));
 
+-- For webhook.c: the signature of the only item in Adyen's message, and the text that it signs
+-- route: read adyen_signature(body)
+SELECT json_build_object('signature', i #>> '{additionalData,hmacSignature}', 'message', array_to_string(ARRAY[
+           i ->> 'pspReference', i ->> 'originalReference', i ->> 'merchantAccountCode', i ->> 'merchantReference',
+           i #>> '{amount,value}', i #>> '{amount,currency}', i ->> 'eventCode', i ->> 'success'], ':', ''))
+FROM jsonb_extract_path($1, 'notificationItems') items, jsonb_extract_path(items, '0', 'NotificationRequestItem') i
+WHERE items -> 0 IS NOT NULL AND items -> 1 IS NULL;
+
 -- route: read health(protection)
 SELECT '{"status": "ok"}' WHERE $1::bool IS NOT TRUE;
 

@@ -67,6 +67,7 @@ static const char api_usage[] =
 	"  --tls-cert FILE           certificate chain, in PEM format\n"
 	"  --tls-key FILE            its private key\n"
 	"  --behind-proxy            a reverse proxy provides TLS\n"
+	"  --webhooks FILE           the webhooks of Stripe and Adyen, with their secrets; SIGHUP reloads it\n"
 	"  --pool N                  database connections (default 8)\n"
 	"  --statement-timeout SECS  cancel a request (default 10)\n"
 	"  --check                   check the options and exit, without listening or connecting\n";
@@ -81,6 +82,7 @@ static const struct option api_options[] = {
 	{"statement-timeout", required_argument, NULL, 'T'},
 	{"tls-cert", required_argument, NULL, 'c'},
 	{"tls-key", required_argument, NULL, 'k'},
+	{"webhooks", required_argument, NULL, 'w'},
 	{0}
 };
 
@@ -193,6 +195,9 @@ set_option(int code, const char *name, const char *value)
 			break;
 		case 'u':
 			parse_url(value);
+			break;
+		case 'w':
+			options->webhooks = value;
 			break;
 		case 'x':
 			options->behind_proxy = true;

@@ -24,6 +24,7 @@ typedef struct ServeOptions
 	const char *tls_cert;
 	const char *tls_key;
 	const char *database;
+	const char *webhooks;		/* the API's file of webhooks, or NULL */
 	const char *pages;			/* directories to read instead of the embedded files */
 	const char *routes;
 	int			pool;			/* database connections of the API */

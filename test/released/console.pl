@@ -50,7 +50,7 @@ foreach my $endpoint (find(array('api/endpoint.c', 'endpoints'), qr/\{"(\w+)", "
 print "request serve GET $_->[0]\n" foreach find(source('serve/http.c'), qr/^#define HEALTH "(.*)"$/m);
 
 my %refusals = map { ("@$_" => 1) }
-  find(join('', map { source("api/$_.c") } qw(api endpoint pool problem)), qr/\bRefusal \w+ = \{(\d+), "(\w+)"/);
+  find(join('', map { source("api/$_.c") } qw(api endpoint pool problem webhook)), qr/\bRefusal \w+ = \{(\d+), "(\w+)"/);
 print "refusal $_\n" foreach sort keys %refusals;
 print "sqlstate $_->[0]* $_->[1]\n" foreach find(array('api/problem.c', 'statuses'), qr/\{"(\w*)", (\d+)\}/);
 
