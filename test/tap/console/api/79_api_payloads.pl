@@ -5,7 +5,6 @@ use warnings FATAL => 'all';
 
 use Api;
 use Console;
-use Readme;
 use RiskAlert;
 use Test::More;
 
@@ -25,9 +24,32 @@ sub charge
 
 sub post { my ($path, $body) = @_; return $shop->request('POST', "/v1/streams/charges/$path", $body); }
 
-# ---- the guide's table for Stripe ----
+# ---- a table for Stripe's events ----
 
-sql((readme_blocks('doc/payloads.md'))[0]{text} . '; GRANT SELECT, INSERT (body) ON charges TO shop');
+sql(<<'END');
+CREATE TABLE charges (
+    body   jsonb NOT NULL,
+    id     text GENERATED ALWAYS AS (body ->> 'id') STORED PRIMARY KEY,
+    type   text GENERATED ALWAYS AS (body ->> 'type') STORED,
+    at     timestamptz GENERATED ALWAYS AS (to_timestamp((body ->> 'created')::bigint)) STORED,
+    cents  bigint GENERATED ALWAYS AS ((body #>> '{data,object,amount}')::bigint) STORED,
+    card   text GENERATED ALWAYS AS (body #>> '{data,object,payment_method_details,card,fingerprint}') STORED,
+    risk   jsonb
+);
+CREATE INDEX ON charges (card, at);
+
+SELECT risk_alert.watch('charges', event_time => 'at');
+SELECT risk_alert.alter_stream('charges', payload => 'body');
+SELECT risk_alert.add_screen('charges', result_column => 'risk', concurrency => 'serial');
+SELECT risk_alert.create_feature('charges', 'spent_1d', 'card', 'sum(cents)', '1 day',
+         filter => $$type = 'charge.succeeded'$$);
+SELECT risk_alert.create_rule('charges', 'big_day', 'spent_1d > 100000', points => 60);
+
+SELECT event_key, decision FROM risk_alert.decide('charges', '{
+  "id": "evt_1", "type": "charge.succeeded", "created": 1798761600, "pending_webhooks": 1,
+  "data": {"object": {"id": "ch_1", "amount": 120000, "payment_method_details": {"card": {"fingerprint": "Xq7"}}}}}');
+GRANT SELECT, INSERT (body) ON charges TO shop;
+END
 is("@{ post('decisions', charge('e2', 60000)) }{qw(event_key decision)}", 'e2 approve', 'a payload is decided');
 ok(post('decisions', charge('e2', 60000, pending_webhooks => 2))->{duplicate}, '  and recognized when it is sent again');
 is(post('decisions', charge('e2', 1))->{sqlstate}, '23505', '  unless a generated column differs');
