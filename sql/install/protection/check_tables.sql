@@ -265,7 +265,14 @@ BEGIN
                                 AND (SELECT c.relkind FROM pg_class c WHERE c.oid = s.relation) = 'r' OFFSET 0) i
          CROSS JOIN risk_alert_internal._qualified(i.inhrelid) child
          WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = i.inhrelid)
+           AND NOT risk_alert_internal._is_hypertable(s.relation)
          ORDER BY child;
+    RETURN QUERY
+        SELECT s.stream_id, 'inheritance', risk_alert_internal._qualified(s.relation), 'off', 'error',
+               'the table has become a hypertable of TimescaleDB', 'Its rows are in other tables, which cannot be watched.',
+               'Copy its rows into a table with declarative partitioning, and give that table its name.'
+          FROM risk_alert.stream s
+         WHERE EXISTS (SELECT FROM pg_extension e WHERE e.extname = 'timescaledb') AND risk_alert_internal._is_hypertable(s.relation);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._inheritance_problems() IS 'internal: inheritance children, whose rows fire no trigger';

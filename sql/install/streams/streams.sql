@@ -61,24 +61,34 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._table_of_extension(text, name) IS 'internal: is there such a table, and does it belong to the extension?';
 
--- Extensions that keep the rows of some tables elsewhere, so that a trigger on the table itself never
--- fires.  The catalogs are theirs, and not there without them.
-CREATE FUNCTION risk_alert_internal._held_elsewhere(relation regclass, OUT reason text, OUT hint text) RETURNS record
+CREATE FUNCTION risk_alert_internal._is_hypertable(relation regclass) RETURNS bool
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     found_there bool := false;
 BEGIN
-    SELECT * INTO reason, hint FROM risk_alert_internal._citus_problem(relation);
     IF risk_alert_internal._table_of_extension('_timescaledb_catalog.hypertable', 'timescaledb') THEN
         EXECUTE 'SELECT EXISTS (SELECT FROM _timescaledb_catalog.hypertable h JOIN pg_catalog.pg_class c ON c.relname = h.table_name
                                   JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace AND n.nspname = h.schema_name
                                  WHERE c.oid = $1)' INTO found_there USING relation;
-        IF found_there THEN
-            reason := 'It is a hypertable of TimescaleDB, whose rows are in other tables.';
-            hint := 'Use a table with declarative partitioning.';
-        END IF;
+    END IF;
+    RETURN found_there;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_hypertable(regclass) IS 'internal: is the table a hypertable of TimescaleDB?';
+
+-- Extensions that keep the rows of some tables elsewhere, so that a trigger on the table itself never
+-- fires.  The catalogs are theirs, and not there without them.
+CREATE FUNCTION risk_alert_internal._held_elsewhere(relation regclass, OUT reason text, OUT hint text) RETURNS record
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    SELECT * INTO reason, hint FROM risk_alert_internal._citus_problem(relation);
+    IF risk_alert_internal._is_hypertable(relation) THEN
+        reason := 'It is a hypertable of TimescaleDB, whose rows are in other tables.';
+        hint := 'Use a table with declarative partitioning.';
     END IF;
 END
 $$;
@@ -146,7 +156,7 @@ BEGIN
             MESSAGE = pg_catalog.format('cannot watch partition %s on its own', fullname),
             DETAIL = pg_catalog.format('It is a partition of %s.', risk_alert_internal._qualified(root)),
             HINT = risk_alert_internal._watch_call(root, event_time, key, other_arguments);
-    ELSIF c.relkind = 'r' AND c.relhassubclass
+    ELSIF c.relkind = 'r' AND c.relhassubclass AND NOT risk_alert_internal._is_hypertable(relation)
           AND EXISTS (SELECT FROM pg_catalog.pg_inherits h WHERE h.inhparent = relation) THEN
         RAISE feature_not_supported USING
             MESSAGE = pg_catalog.format('cannot watch %s', fullname),
