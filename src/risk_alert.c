@@ -23,6 +23,7 @@
 #include "backtest/progress.h"
 #include "base/guc.h"
 #include "base/invalidate.h"
+#include "capture/bypass/migrations.h"
 #include "capture/bypass/untriggered.h"
 #include "capture/history/commit_order.h"
 #include "cluster/broker/broker.h"
@@ -797,6 +798,7 @@ static const RaShmemArea *const areas[] = {
 	&ra_recent_shmem, &ra_running_shmem, &ra_source_shmem, &ra_outdated_shmem, &ra_unrecorded_shmem,
 	&ra_model_shmem, &ra_counters_shmem, &ra_stalls_shmem, &ra_refused_shmem,
 	&ra_progress_shmem, &ra_subscriptions_shmem,
+	&ra_migrations_shmem,
 	&ra_locktable_shmem, &ra_decisions_shmem, &ra_nodestat_shmem, &ra_global_shmem,
 	&ra_known_names_shmem, &ra_area_shmem, &ra_exchange_shmem
 };

@@ -2,9 +2,8 @@
  * columns.c
  *	  Keeps the columns of a table on the risk server in step with those at the source.
  *
- * The risk server adds new columns by itself, and marks them with a comment until the next run.
- * Replication matches columns by name.  So a renamed column looks like a new one, and rules would go on
- * reading the old one.  What takes a decision or a long lock is left to the user, with its statement.
+ * The risk server renames columns by itself.  It also adds new ones, and marks them with a comment until
+ * the next run.  A change of type that could alter what rules mean is left to the user, with its statement.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,11 +24,16 @@ static const char too_narrow[] =
 "   AND s NOT IN (t.oid, typelem) AND 'text'::regtype NOT IN (t.oid, typelem) AND typname !~ 'varchar'"
 "   AND NOT EXISTS (SELECT FROM pg_cast WHERE castsource = s AND casttarget IN (t.oid, typelem) AND castcontext = 'i')";
 
+/* Has column $2 of table $1 a narrower type of number than $3?  As in _widen_source_columns(). */
+static const char narrower_number[] =
+"SELECT FROM pg_attribute, CAST('{int2,int4,int8,float4,float8,numeric}' AS regtype[]) w WHERE attrelid = $1::regclass"
+"   AND attname = $2 AND array_position(w, atttypid::regtype) < array_position(w, to_regtype($3))";
+
 static const char *find_type(const FoTable *table, int column);
 static const char *find_collation(const FoTable *table, int column);
 static const char *create_collation(const FoTable *table, int column);
 static void report_type(const FoTable *table, int number, const char *type, const char *collation);
-static void check_gone(const FoTable *table, const int *added, int nadded);
+static void check_gone(const FoTable *table, bool adds);
 
 /* Create the table, or add the columns that it lacks */
 void
@@ -37,11 +41,8 @@ fo_add_columns(const FoTable *table)
 {
 	bool		exists = fo_exists(follow.target, FO_HAS_TABLE, table->name);
 	const char *list = "";
-	int		   *added = calloc(PQntuples(table->columns) + 1, sizeof(int));
-	int			nadded = 0;
+	bool		adds = false;
 
-	if (added == NULL)
-		abort();
 	for (int i = 0; i < PQntuples(table->columns); i++)
 	{
 		const char *name = PQgetvalue(table->columns, i, FO_COLUMN_NAME);
@@ -52,10 +53,14 @@ fo_add_columns(const FoTable *table)
 		bool		is_missing = !exists || !fo_exists(follow.target, HAS_COLUMN, table->name, name);
 		bool		is_new = exists && (is_missing || fo_exists(follow.target, HAS_COLUMN " AND " IS_ADDED, table->name, name));
 
+		adds |= is_missing;
 		if (!exists)
 			list = fo_format("%s%s %s%s, ", list, column, type, collation);
 		else if (is_missing)
 			fo_change(follow.target, "ALTER TABLE %s ADD COLUMN %s %s%s", table->name, column, type, collation);
+		else if (fo_exists(follow.target, narrower_number, table->name, name, type))
+			fo_change(follow.target, "SELECT risk_alert_internal._widen_column(%s, %s, %s)", fo_literal(table->name),
+					  fo_literal(name), fo_literal(type));
 		else if (fo_exists(follow.target, too_narrow, table->name, name, element) ||
 				 (!PQgetisnull(table->columns, i, FO_COLUMN_LOCALE) &&
 				  !fo_exists(follow.target, HAS_COLUMN " AND attcollation IN (SELECT oid FROM pg_collation"
@@ -63,18 +68,14 @@ fo_add_columns(const FoTable *table)
 			report_type(table, i, type, collation);
 		else if (is_new)
 			fo_change(follow.target, "COMMENT ON COLUMN %s.%s IS NULL", table->name, column);
-		if (!is_new)
-			continue;
-		added[nadded++] = i;
-		if (table->subscribed && table->event_time != NULL)
+		if (is_new && table->subscribed && table->event_time != NULL)
 			log_line("warning: new column %s of %s is NULL in earlier events; if a rule needs their values,"
 					 " protection says so", column, table->name);
 	}
 	if (exists)
-		check_gone(table, added, nadded);
+		check_gone(table, adds);
 	else
 		fo_change(follow.target, "CREATE TABLE %s (%sPRIMARY KEY (%s))", table->name, list, table->key_columns);
-	free(added);
 }
 
 /* Return the type of a column or of its elements, and create its extension */
@@ -148,28 +149,18 @@ report_type(const FoTable *table, int number, const char *type, const char *coll
 	/* this run's transaction is rolled back */
 	if (!PQgetisnull(table->columns, number, FO_COLUMN_LOCALE))
 		create = fo_format("%s; ", create_collation(table, number));
-	fo_obstacle(fo_format("column %s of %s has a wider or another type or collation at the source", column, table->name),
+	fo_obstacle(fo_format("column %s of %s has another type or collation at the source", column, table->name),
 				fo_format("BEGIN; %s%sALTER TABLE %s ALTER %s TYPE %s%s USING %s::%s; %sCOMMIT -- on the risk server", create,
 						  PQgetvalue(around, 0, 0), table->name, column, type, collation, column, type,
 						  PQgetvalue(around, 0, 1)));
 }
 
-/* Return the statements that rename a column.  If the new one was added here already, its values are kept. */
-static const char *
-rename_statements(const FoTable *table, const char *column, const char *new_name)
-{
-	const char *added = fo_identifier(new_name);
-	const char *merge = "";
-
-	if (fo_exists(follow.target, HAS_COLUMN " AND xmin <> pg_current_xact_id()::xid", table->name, new_name))
-		merge = fo_format("UPDATE %s SET %s = %s WHERE %s IS NOT NULL; ALTER TABLE %s DROP %s; ", table->name, column,
-						  added, added, table->name, added);
-	return fo_format("BEGIN; %sALTER TABLE %s RENAME %s TO %s; COMMIT", merge, table->name, column, added);
-}
-
-/* Report columns that the source lacks, or that are left out.  A new one may be the same under another name. */
+/*
+ * Report columns that the source lacks, or that are left out.  One that this run adds may have taken over, or be the same
+ * after a rename that came before the first check.
+ */
 static void
-check_gone(const FoTable *table, const int *added, int nadded)
+check_gone(const FoTable *table, bool adds)
 {
 	PGresult   *here = fo_query(follow.target,
 		"SELECT attname, attname = ANY ($2) FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped"
@@ -189,17 +180,12 @@ check_gone(const FoTable *table, const int *added, int nadded)
 					 column, table->name, column);
 		if (fo_exists(follow.source, HAS_COLUMN, table->name, PQgetvalue(here, i, 0)))
 			continue;
-		for (int n = nadded - 1; n >= 0; n--)
-		{
-			const char *name = PQgetvalue(table->columns, added[n], FO_COLUMN_NAME);
-
-			remedy = fo_format("If it was renamed to %s: %s. %s", fo_identifier(name),
-							   rename_statements(table, column, name), remedy);
-		}
-		if (nadded == 0)
-			log_line("warning: %s, so rules read old values or NULL. %s", problem, remedy);
+		if (adds)
+			fo_obstacle(fo_format("%s, but a new column", problem),
+						fo_format("Do one of these on the risk server. If that has taken its place: ALTER TABLE %s RENAME %s"
+								  " TO its name. %s", table->name, column, remedy));
 		else
-			fo_obstacle(fo_format("%s, but a new column", problem), fo_format("Do one of these on the risk server. %s", remedy));
+			log_line("warning: %s, so rules read old values or NULL. %s", problem, remedy);
 	}
 }
 

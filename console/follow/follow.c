@@ -6,6 +6,7 @@
  * doc/managed.md is its manual.  It sets things up and ends; PostgreSQL's replication does the rest.
  *
  * 1. Check both servers (source.c, target.c).  Nothing is changed if there is an obstacle.
+ *	  Then wait for the renames that the feed has yet to reach (migrations.c).
  * 2. Note the source's time.  Copied rows from then on are events (src/capture/bypass/replicated.c).
  * 3. Create the tables and streams, in one transaction.
  * 4. Publish and copy the referenced tables, and then the streams, whose events look them up.
@@ -89,6 +90,7 @@ follow_main(int argc, char **argv)
 	if (follow.obstacles > 0)
 		return EXIT_FAILURE;
 
+	fo_await_renames(source_conninfo);
 	create_tables();
 	if (follow.obstacles > 0)
 		return EXIT_FAILURE;
@@ -98,6 +100,7 @@ follow_main(int argc, char **argv)
 		start_feed(false);
 		start_feed(true);
 		fo_await_changes();
+		fo_check_feed();
 		for (int i = 0; i < follow.ntables; i++)
 			fo_repair_rows(&follow.tables[i]);
 	}

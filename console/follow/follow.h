@@ -43,6 +43,10 @@ typedef struct FoTable
 	bool		local_time;		/* and has a default that is not in UTC */
 	const char *since;			/* a literal, from fo_find_boundaries() */
 
+	/* from fo_identify_table() */
+	const char *here;			/* its name on the risk server, until a rename is applied */
+	const char *replaces;		/* the published table whose place it has taken, or NULL */
+
 	/* from fo_find_table() */
 	bool		subscribed;		/* an earlier run has subscribed to it */
 } FoTable;
@@ -116,6 +120,11 @@ extern void fo_copy_constraints(const FoTable *table);
 /* write_back.c */
 extern void fo_set_write_back(const FoTable *table);
 
+/* migrations.c */
+extern void fo_identify_table(FoTable *table);
+extern void fo_await_renames(const char *conninfo);
+extern void fo_check_feed(void);
+
 /* slot.c */
 extern void fo_create_slot(void);
 extern void fo_let_slot_fail_over(const char *conninfo);
@@ -125,6 +134,7 @@ extern void fo_check_target(void);
 extern void fo_find_left_out(FoTable *table);
 extern void fo_find_table(FoTable *table);
 extern void fo_create_table(const FoTable *table);
+extern void fo_update_connection(const char *conninfo);
 extern void fo_subscribe(const char *conninfo);
 extern void fo_await_copy(void);
 extern void fo_await_changes(void);

@@ -65,9 +65,11 @@ static const char server_problems[] =
 /* What is wrong with table $1, whose key may be $2 and whose event time may be $3 */
 static const char table_problems[] = TABLE_FACTS
 "SELECT format(problem, name), remedy FROM t, LATERAL (VALUES"
-" (relkind NOT IN ('r', 'p') OR relpersistence <> 'p' OR relispartition"
-"  OR relkind = 'r' AND t.oid IN (SELECT inhparent FROM pg_inherits),"
-"  '%s cannot be followed', 'Name a logged table without inheritance, or the root of a partitioned table.'),"
+" (relkind NOT IN ('r', 'p') OR relpersistence <> 'p' OR relispartition,"
+"  '%s cannot be followed', 'Name a logged table, or the root of a partitioned table.'),"
+" (relkind = 'r' AND t.oid IN (SELECT inhparent FROM pg_inherits),"
+"  '%s cannot be followed, since the rows of its child tables are not replicated as its own',"
+"  'Move their rows into it and drop them, or use declarative partitioning. Then run this command again.'),"
 " (NOT pg_has_role(relowner, 'USAGE'), 'only the owner of %s may publish it',"
 "  format('GRANT %s TO %I', relowner::regrole, user)),"
 " (row_security_active(t.oid), 'row-level security would hide rows of %s from the copy',"
@@ -130,6 +132,7 @@ static const char oldest_transaction[] =
 "                                   AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid'))"
 " UNION ALL SELECT NULL, prepared FROM pg_prepared_xacts WHERE database = current_database()) t (began, known)";
 
+static bool refuse_hypertable(const FoTable *table);
 static void check_time_zone(FoTable *table);
 static int	report(const PGresult *problems);
 static const char *join_identifiers(const PGresult *rows, int column);
@@ -206,6 +209,9 @@ fo_check_table(FoTable *table)
 	facts = fo_query(follow.source, "SELECT format('%I.%I', nspname, relname) FROM pg_class c"
 					 " JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = $1", PQgetvalue(facts, 0, 0), NULL);
 	table->name = PQgetvalue(facts, 0, 0);
+	if (refuse_hypertable(table))
+		return;
+	fo_identify_table(table);
 	fo_find_left_out(table);
 	if (report(fo_query(follow.source, table_problems, table->name, key, event_time, table->without, NULL)) > 0)
 		return;
@@ -233,6 +239,19 @@ fo_check_table(FoTable *table)
 				 " New columns arrive only when this command is run again.", table->name);
 	if (PQgetlength(facts, 0, 4) > 0)
 		log_line("warning: generated columns of %s are left out: %s", table->name, PQgetvalue(facts, 0, 4));
+}
+
+/* A hypertable has no children until its first row, so ask TimescaleDB's catalog */
+static bool
+refuse_hypertable(const FoTable *table)
+{
+	if (!fo_exists(follow.source, "SELECT FROM pg_extension WHERE extname = 'timescaledb'") ||
+		!fo_exists(follow.source, "SELECT FROM _timescaledb_catalog.hypertable"
+				   " WHERE format('%I.%I', schema_name, table_name) = $1", table->name))
+		return false;
+	fo_obstacle(fo_format("%s is a hypertable of TimescaleDB, whose rows are in other tables", table->name),
+				"Use a table with declarative partitioning.");
+	return true;
 }
 
 /* An event time without a zone is read as UTC.  If it is not, reservations and payments are hours apart. */
@@ -317,6 +336,11 @@ fo_publish(const FoTable *table)
 		drop = fo_format("ALTER PUBLICATION \"%s\" DROP TABLE ONLY %s; ", follow.name, table->name);
 	else if (table->subscribed)
 		log_line("warning: %s was removed from the publication, and its changes since then are missing", table->name);
+	if (table->replaces != NULL)
+	{
+		log_line("warning: %s leaves the publication, since %s has taken its place", table->replaces, table->name);
+		drop = fo_format("%sALTER PUBLICATION \"%s\" DROP TABLE ONLY %s; ", drop, follow.name, table->replaces);
+	}
 	if (PQntuples(published) > 0 && !PQgetisnull(published, 0, 0))
 	{
 		filter = fo_format(" WHERE (%s)", PQgetvalue(published, 0, 0));

@@ -25,7 +25,6 @@
 #define HAS_TRIGGER \
 "SELECT FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgtype & 1 = 1 AND tgfoid = to_regproc('risk_alert.' || $2)"
 
-static void check_renamed(const FoTable *table);
 static void mend_triggers(const FoTable *table);
 static void add_reservations(const FoTable *table);
 
@@ -58,7 +57,7 @@ fo_find_left_out(FoTable *table)
 	if (table->without == NULL && fo_exists(follow.target, FO_HAS_TABLE, "risk_alert.followed"))
 		table->without = PQgetvalue(fo_query(follow.target,
 			"SELECT string_agg(quote_ident(c), ',') FROM risk_alert.followed, unnest(left_out) c"
-			" WHERE relation = to_regclass($1)", table->name, NULL), 0, 0);
+			" WHERE relation = to_regclass($1)", table->here, NULL), 0, 0);
 	if (table->without == NULL)
 		table->without = "";
 }
@@ -69,8 +68,11 @@ fo_find_table(FoTable *table)
 	table->subscribed = fo_exists(follow.target, "SELECT FROM pg_subscription_rel WHERE srrelid = to_regclass($2)"
 								  " AND srsubid = (" FO_HAS_SUBSCRIPTION ")", follow.name, table->name);
 
-	if (follow.subscribed && !fo_exists(follow.target, FO_HAS_TABLE, table->name))
-		check_renamed(table);
+	/* a second table would get a stream without rules */
+	if (!table->subscribed && fo_exists(follow.target, "SELECT WHERE to_regclass($1) IS DISTINCT FROM to_regclass($2)"
+										" AND to_regclass($1) IS NOT NULL", table->here, table->name))
+		fo_obstacle(fo_format("%s still has the name %s on the risk server", table->name, table->here),
+					"Run this command without --dry-run. If another table has the new name there, rename that one.");
 
 	/* the copy replaces reservations, so decide() can go on */
 	if (!table->subscribed && fo_exists(follow.target, FO_HAS_TABLE, table->name) &&
@@ -79,34 +81,6 @@ fo_find_table(FoTable *table)
 										   "WHERE risk_reserved_until IS NULL" : "")))
 		fo_obstacle(fo_format("%s has rows on the risk server, with which the copy could collide", table->name),
 					fo_format("TRUNCATE %s -- there, after saving what you need", table->name));
-}
-
-/* A table that is published but unknown here was renamed or moved.  A new stream for it would have no rules. */
-static void
-check_renamed(const FoTable *table)
-{
-	PGresult   *new = fo_query(follow.source, "SELECT relname FROM pg_class c JOIN pg_publication_rel ON prrelid = c.oid"
-							   " JOIN pg_publication p ON p.oid = prpubid WHERE c.oid = $1::regclass AND pubname = $2",
-							   table->name, follow.name, NULL);
-	PGresult   *ours = fo_query(follow.target, "SELECT srrelid::regclass, relnamespace::regnamespace, relname"
-								" FROM pg_subscription_rel JOIN pg_class c ON c.oid = srrelid"
-								" WHERE srsubid = (" FO_HAS_SUBSCRIPTION ")", follow.name, NULL);
-
-	for (int i = 0; i < PQntuples(ours) && PQntuples(new) > 0; i++)
-	{
-		const char *old = PQgetvalue(ours, i, 0);
-		const char *name = fo_identifier(PQgetvalue(new, 0, 0));
-		const char *remedy = "";
-
-		if (fo_exists(follow.source, FO_HAS_TABLE, old))
-			continue;
-		if (strcmp(PQgetvalue(ours, i, 2), PQgetvalue(new, 0, 0)) != 0)
-			remedy = fo_format("ALTER TABLE %s RENAME TO %s; ", old, name);
-		fo_obstacle(fo_format("%s is no longer at the source, and may have been renamed to %s", old, table->name),
-					fo_format("BEGIN; %sCREATE SCHEMA IF NOT EXISTS %s; ALTER TABLE %s.%s SET SCHEMA %s; COMMIT"
-							  " -- if so, on the risk server", remedy, table->schema, PQgetvalue(ours, i, 1), name,
-							  table->schema));
-	}
 }
 
 void
@@ -199,6 +173,15 @@ add_reservations(const FoTable *table)
 }
 
 void
+fo_update_connection(const char *conninfo)
+{
+	const char *connection = fo_conninfo(conninfo, true);
+
+	if (!follow.dry_run && !fo_exists(follow.target, FO_HAS_SUBSCRIPTION " AND subconninfo = $2", follow.name, connection))
+		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" CONNECTION %s", follow.name, fo_literal(connection));
+}
+
+void
 fo_subscribe(const char *conninfo)
 {
 	const char *connection = fo_literal(fo_conninfo(conninfo, !follow.dry_run));
@@ -213,9 +196,8 @@ fo_subscribe(const char *conninfo)
 				  " WITH (create_slot = false, enabled = false%s); COMMENT ON SUBSCRIPTION \"%s\" IS %s",
 				  follow.name, connection, follow.name, PQserverVersion(follow.source) >= 170000 &&
 				  PQserverVersion(follow.target) >= 170000 ? ", failover" : "", follow.name, fo_literal(follow.mark));
-	else if (!fo_exists(follow.target, FO_HAS_SUBSCRIPTION " AND subconninfo = $2", follow.name,
-						fo_conninfo(conninfo, true)) && !follow.dry_run)
-		fo_change(follow.target, "ALTER SUBSCRIPTION \"%s\" CONNECTION %s", follow.name, connection);
+	else
+		fo_update_connection(conninfo);
 	if (!follow.subscribed || (follow.unstarted && !fo_exists(follow.source, FO_HAS_SLOT, follow.name)))
 		fo_create_slot();
 	else

@@ -1,6 +1,6 @@
 /*
  * follow.c
- *	  Keeps the column names in the arguments of screen() triggers valid.
+ *	  Keeps the column names in the arguments of screen() and confirm() triggers valid.
  *
  * The trigger's arguments name the columns that it fills in and the columns of entities.  To the
  * server they are plain strings, so the next INSERT would fail after such a column was renamed or
@@ -33,6 +33,7 @@
 #include "base/citus.h"
 #include "base/compat.h"
 #include "base/extension.h"
+#include "capture/bypass/replicated.h"
 #include "screen/follow.h"
 #include "screen/options.h"
 #include "screen/stored/detached.h"
@@ -49,7 +50,7 @@ static RangeVar *table_of_trigger(const Node *stmt);
 static void invalidate_root(const RangeVar *table);
 static void each_trigger(const RangeVar *relation, Change change);
 static void look_at_triggers(Relation triggers, Oid relid, Oid screen, Change *change);
-static bytea *new_arguments(bytea *old, int n, Change *change);
+static bytea *new_arguments(bytea *old, int n, bool all_columns, Change *change);
 static char *new_entity(const char *argument, Change *change);
 static const char *new_column(const char *name, Change *change);
 
@@ -153,13 +154,14 @@ look_at_triggers(Relation triggers, Oid relid, Oid screen, Change *change)
 		int			attno = Anum_pg_trigger_tgargs;
 		bool		isnull;
 		Datum		arguments = heap_getattr(tuple, attno, RelationGetDescr(triggers), &isnull);
+		bool		confirms = change->new_name != NULL && ra_replicated_is_confirm(trigger->tgfoid);
 		HeapTuple	new;
 
-		if (trigger->tgfoid != screen || isnull)
+		if ((trigger->tgfoid != screen && !confirms) || isnull)
 			continue;
 		change->named = false;
 		arguments = PointerGetDatum(new_arguments(DatumGetByteaPP(arguments), trigger->tgnargs,
-												  change));
+												  confirms, change));
 		if (!change->named)
 			continue;
 		if (change->new_name == NULL)
@@ -181,7 +183,7 @@ look_at_triggers(Relation triggers, Oid relid, Oid screen, Change *change)
 
 /* Apply the change to a trigger's arguments, which are n zero-terminated strings */
 static bytea *
-new_arguments(bytea *old, int n, Change *change)
+new_arguments(bytea *old, int n, bool all_columns, Change *change)
 {
 	const char *argument = VARDATA_ANY(old);
 	StringInfoData new;
@@ -190,7 +192,7 @@ new_arguments(bytea *old, int n, Change *change)
 	for (int i = 0; i < n; i++)
 	{
 		const char *text = argument;
-		const char *column = ra_screen_output(i, argument);
+		const char *column = all_columns ? argument : ra_screen_output(i, argument);
 
 		if (column != NULL)
 			text = psprintf("%.*s%s", (int) (column - argument), argument,

@@ -35,6 +35,7 @@
 #include "base/extension.h"
 #include "base/kept_plan.h"
 #include "base/trigger_depth.h"
+#include "capture/bypass/migrations.h"
 #include "capture/bypass/replicated.h"
 #include "capture/capture.h"
 #include "capture/stream.h"
@@ -137,6 +138,7 @@ static void read_result(Datum json, char **texts);
 static bool select_answer(const Target *target, List *key, const char *locking);
 static char *stored_decision(void);
 static void update_decision(void *arg);
+static Target open_target_for(FunctionCallInfo fcinfo, int events);
 static Target open_target(FunctionCallInfo fcinfo);
 static void find_screens(Target *target, bool disabled_too);
 static void require_marking_screen(const Target *target);
@@ -189,7 +191,7 @@ add_argument(Statement *statement, RaEventField *field)
 Datum
 ra_decide_event(PG_FUNCTION_ARGS)
 {
-	Target		target = open_target(fcinfo);
+	Target		target = open_target_for(fcinfo, 1);
 	RaAwaitedResult awaited = {target.stream_id, CurrentMemoryContext};
 	List	   *fields;
 	Statement	insert;
@@ -339,7 +341,7 @@ release_draft(const Target *target, List *fields, RaAwaitedResult *awaited)
 Datum
 ra_ingest(PG_FUNCTION_ARGS)
 {
-	Target		target = open_target(fcinfo);
+	Target		target = open_target_for(fcinfo, 1);
 	Jsonb	   *events;
 	uint32		number = 0;
 	ErrorContextCallback context = {error_context_stack, name_event, &number};
@@ -383,7 +385,7 @@ ra_ingest(PG_FUNCTION_ARGS)
 Datum
 ra_update_event(PG_FUNCTION_ARGS)
 {
-	Target		target = open_target(fcinfo);
+	Target		target = open_target_for(fcinfo, 2);
 	Statement	update = {0};
 	bool		found;
 	ListCell   *lc;
@@ -610,7 +612,7 @@ ra_is_writing_verdict(int32 stream_id)
 Datum
 ra_check_events(PG_FUNCTION_ARGS)
 {
-	Target		target = open_target(fcinfo);
+	Target		target = open_target_for(fcinfo, 1);
 	Jsonb	   *events = PG_GETARG_JSONB_P(1);
 	bool		need_keys = PG_GETARG_BOOL(2);
 	bool		many = JB_ROOT_IS_ARRAY(events) && !JB_ROOT_IS_SCALAR(events);
@@ -638,6 +640,24 @@ ra_check_events(PG_FUNCTION_ARGS)
 	error_context_stack = context.previous;
 	table_close(target.rel, NoLock);
 	PG_RETURN_JSONB_P(events);
+}
+
+/*
+ * Like open_target(), for the events in an argument.  If they do not fit a followed table, its source
+ * may have been migrated.  So wait for a check of that, without the lock that would hinder it.
+ */
+static Target
+open_target_for(FunctionCallInfo fcinfo, int events)
+{
+	Target		target = open_target(fcinfo);
+	Oid			subscription = ra_migrations_subscription(RelationGetRelid(target.rel));
+
+	if (!OidIsValid(subscription) || target.payload != NULL || PG_ARGISNULL(events) ||
+		ra_event_fits(target.rel, PG_GETARG_JSONB_P(events)))
+		return target;
+	table_close(target.rel, AccessShareLock);
+	ra_migrations_await_check(subscription);
+	return open_target(fcinfo);
 }
 
 /* Find the stream that the first argument names, and lock its table */

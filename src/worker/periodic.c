@@ -16,6 +16,7 @@
 #include "utils/timestamp.h"
 
 #include "base/guc.h"
+#include "capture/bypass/migrations.h"
 #include "rules/load/ruleset.h"
 #include "worker/jobs/publications.h"
 #include "worker/jobs/stepwise.h"
@@ -107,7 +108,7 @@ ra_feeds_tick(void)
 	/* as often as an idle subscription pings its source */
 	due = is_due(&next_check,
 				 wal_receiver_timeout > 0 ? wal_receiver_timeout / 2 : PUBLICATIONS_MS);
-	if ((due || ra_subscriptions_lack_columns()) && !ra_publications_start())
+	if ((due || ra_subscriptions_stopped() || ra_migrations_awaited()) && !ra_publications_start())
 		(void) run_job("SELECT risk_alert_internal._note_source(NULL, false)", NULL);
 }
 

@@ -18,9 +18,10 @@
  * Times are those of the source's clock.  Whoever reads _feeds() contributes an observation, and the
  * worker does so every second.  RaShared.lock protects the entries.
  *
- * A subscription stops when the source sends a column that the table lacks.  Its error is kept
- * here for the process that adds the column (publications.c), since the source may have dropped it
- * again by then.  That pause does not count as a failure while the subscription is due to restart.
+ * A subscription stops when the source sends a name that is unknown here, or a number that does not
+ * fit.  Its error is kept for the process that applies migrations (publications.c), since the name
+ * may be gone again by then.  That pause does not count as a failure while the subscription is due
+ * to restart.
  */
 #include "postgres.h"
 
@@ -49,7 +50,7 @@
 /* Beyond this many running subscriptions, the one that was observed least recently is forgotten */
 #define MAX_SUBSCRIPTIONS 256
 
-/* How long new columns may pause a subscription, besides three of its attempts to restart */
+/* How long a migration may pause a subscription, besides three of its attempts to restart */
 #define RESUME_MS 5000
 
 /* A subscription's row of pg_stat_subscription */
@@ -71,7 +72,7 @@ typedef struct Progress
 	TimestampTz complete_at;
 	Observation known;			/* its errors are those until complete_at was set */
 
-	/* the latest error about missing columns */
+	/* the latest error that a migration can have caused */
 	Oid			database;
 	uint32		error_hash;
 	TimestampTz resumes_by;		/* the same error does not extend it */
@@ -85,7 +86,8 @@ PG_FUNCTION_INFO_V1(ra_subscription_progress);
 PG_FUNCTION_INFO_V1(ra_missing_columns);
 PG_FUNCTION_INFO_V1(ra_is_resuming);
 
-static void note_missing_columns(ErrorData *edata);
+static void note_migration_error(ErrorData *edata);
+static bool is_migration_error(const ErrorData *edata);
 static Progress *find_entry(Oid subscription, TimestampTz now, int64 errors);
 static void observe(Progress *entry, const Observation *seen);
 static void run_deletion(void *sql);
@@ -107,15 +109,14 @@ void
 ra_subscriptions_init(void)
 {
 	prev_emit_log = emit_log_hook;
-	emit_log_hook = note_missing_columns;
+	emit_log_hook = note_migration_error;
 }
 
-/* emit_log_hook: keep a subscription's error about missing columns, and wake the worker */
+/* emit_log_hook: keep a subscription's error after a migration, and wake the worker */
 static void
-note_missing_columns(ErrorData *edata)
+note_migration_error(ErrorData *edata)
 {
-	if (edata->elevel == ERROR && IsLogicalWorker() && edata->message_id != NULL &&
-		strstr(edata->message_id, "is missing replicated column") != NULL)
+	if (edata->elevel == ERROR && IsLogicalWorker() && is_migration_error(edata))
 	{
 		TimestampTz now = GetCurrentTimestamp();
 		int			length = (int) strlen(edata->message);
@@ -139,8 +140,20 @@ note_missing_columns(ErrorData *edata)
 		prev_emit_log(edata);
 }
 
+/* Is this how a subscription fails for a new name or a wider number? */
+static bool
+is_migration_error(const ErrorData *edata)
+{
+	const char *id = edata->message_id != NULL ? edata->message_id : "";
+
+	return strstr(id, "is missing replicated column") != NULL ||
+		strstr(id, "target relation \"%s.%s\" does not exist") != NULL ||
+		edata->sqlerrcode == ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE ||
+		edata->sqlerrcode == ERRCODE_INVALID_TEXT_REPRESENTATION;
+}
+
 bool
-ra_subscriptions_lack_columns(void)
+ra_subscriptions_stopped(void)
 {
 	TimestampTz now = GetCurrentTimestamp();
 	bool		found = false;

@@ -13,11 +13,11 @@
 
 extern const RaShmemArea ra_subscriptions_shmem;
 
-/* Install the hook that notices when a subscription stops for a column that a table lacks */
+/* Install the hook that notices when a subscription stops for a migration at its source */
 extern void ra_subscriptions_init(void);
 
 /* Has that happened in this database since the sources were last checked? */
-extern bool ra_subscriptions_lack_columns(void);
+extern bool ra_subscriptions_stopped(void);
 
 /*
  * Return the time before which all that sources have committed for the stream is here: DT_NOEND if

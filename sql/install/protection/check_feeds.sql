@@ -77,7 +77,8 @@ DECLARE
 BEGIN
     RETURN QUERY
         SELECT of_stream, 'feed_rows', fullname, 'degraded', 'error', 'rows of a table are missing or differ from the source',
-               'A migration has changed them in a way that is not replicated, or they were changed or deleted here.',
+               'A migration has changed them in a way that is not replicated, they are in a child table there, or they were '
+               'changed or deleted here.',
                'Run risk-alert-console follow again, which copies them. Or, if this is intended: '
                || risk_alert_internal._accept_call(stream, 'feed_rows', fullname)
           FROM risk_alert.followed f WHERE f.relation = of_table AND f.differs_in = ANY (subids)
@@ -99,7 +100,8 @@ BEGIN
         SELECT DISTINCT of_stream, 'feed_unchecked', fullname, 'degraded', 'warning', 'the source of a table cannot be checked',
                'So rows could be missing unnoticed.',
                'Correct the error that the server log shows after "could not check". The check needs a free one of '
-               'max_worker_processes here, and of max_wal_senders at the source. Or, if this is intended: '
+               'max_worker_processes here, and of max_wal_senders at the source. If row-level security hides rows from the '
+               'subscription''s role there, give it BYPASSRLS. Or, if this is intended: '
                || risk_alert_internal._accept_call(stream, 'feed_unchecked', fullname)
           FROM risk_alert.source_failure x WHERE x.subscription = ANY (subids) AND x.repeated AND problem IS NULL;
 END
@@ -154,8 +156,7 @@ BEGIN
                      'Drop the subscription, empty its tables, and copy them again: see "Beginning again" in '
                      'doc/exact/feeds.md. A new slot alone would leave out the changes in between.'),
                     ('failing', true, 'the subscription that feeds a table fails or cannot connect',
-                     'Look for its error in the server log. If a column or table is missing, as after a rename at the source, run '
-                     'risk-alert-console follow again.'),
+                     'Look for its error in the server log. After a migration at the source, run risk-alert-console follow again.'),
                     ('unpublished', true, 'the source no longer publishes a table',
                      'Add it to the publication again, or run risk-alert-console follow again. Its changes in between '
                      'are missing.'),
@@ -197,8 +198,8 @@ BEGIN
     RETURN QUERY
         SELECT d.stream_id, 'feed_filter', fullname, 'degraded', 'warning', 'the source publishes only a part of a table', d.detail,
                risk_alert_internal._accept_call(s.name, 'feed_filter', fullname)
-               || ' -- if that is meant; otherwise use ALTER PUBLICATION at the source, or stop reading a column that it has '
-                  'dropped. Until then, rules that wait are held, and no reservation is deleted'
+               || ' -- if that is meant; otherwise run risk-alert-console follow again, use ALTER PUBLICATION at the source, or '
+                  'stop reading a column that it has dropped. Until then, rules that wait are held, and no reservation is deleted'
           FROM risk_alert_internal._filtered_feeds() d JOIN risk_alert.stream s USING (stream_id),
                risk_alert_internal._qualified(d.relation) fullname;
 END

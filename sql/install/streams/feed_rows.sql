@@ -48,20 +48,22 @@ CREATE FUNCTION risk_alert_internal._source_parts(subid oid, of_table regclass) 
 AS $$
     SELECT jsonb_array_elements(risk_alert_internal._ask_source(subid, format($query$
                SELECT jsonb_agg(jsonb_build_object('name', oid::regclass::text, 'pages', pages) ORDER BY oid DESC)
-                 FROM (SELECT %1$L::regclass::oid UNION SELECT relid FROM pg_partition_tree(%1$L)) t (oid),
+                 FROM (WITH RECURSIVE t (oid) AS (SELECT %1$L::regclass::oid
+                                                   UNION SELECT inhrelid FROM pg_inherits JOIN t ON inhparent = t.oid) TABLE t) t,
                       div(pg_relation_size(oid), current_setting('block_size')::int) pages
                 WHERE pages > 0$query$, risk_alert_internal._qualified(of_table))))
 $$;
-COMMENT ON FUNCTION risk_alert_internal._source_parts(oid, regclass) IS 'internal: a table or its partitions at the source, unless empty';
+COMMENT ON FUNCTION risk_alert_internal._source_parts(oid, regclass) IS 'internal: a table at the source, its partitions and its children, unless empty';
 
 -- At the start of a page of WAL, the insert position lies after the page's header of 24 or 40 bytes.  A feed only gets to
--- the page's start, so the header is subtracted.
+-- the page's start, so the header is subtracted.  Without row_security, a policy that could hide rows is an error.
 CREATE FUNCTION risk_alert_internal._source_rows(subid oid, part text, pages int[], columns name[], OUT rows jsonb, OUT lsn pg_lsn)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT answer -> 0, (answer ->> 1)::pg_lsn - CASE WHEN (answer ->> 2)::int IN (24, 40) THEN (answer ->> 2)::int ELSE 0 END
       FROM risk_alert_internal._ask_source(subid, format($query$
+               SET row_security = off;
                SELECT jsonb_build_array(rows, lsn, (lsn - '0/0') %% current_setting('wal_block_size')::int)
                  FROM (SELECT COALESCE(jsonb_agg(jsonb_object(%L::text[], ARRAY[concat(t.ctid, t.xmin)%s])), '[]'),
                               pg_current_wal_insert_lsn()
@@ -75,12 +77,12 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._source_rows(oid, text, int[], name[]) IS
     'internal: the rows of some pages at the source, and the end of its WAL';
 
-CREATE FUNCTION risk_alert_internal._await_feed(subid oid, lsn pg_lsn) RETURNS bool
+CREATE FUNCTION risk_alert_internal._await_feed(subid oid, lsn pg_lsn, patience interval) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    until CONSTANT timestamptz := clock_timestamp() + interval '20 seconds';
+    until CONSTANT timestamptz := clock_timestamp() + patience;
     applied pg_lsn;
 BEGIN
     LOOP
@@ -93,7 +95,7 @@ BEGIN
     RETURN applied >= lsn IS TRUE;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._await_feed(oid, pg_lsn) IS 'internal: waits until a feed has got this far; false if it stops or is slow';
+COMMENT ON FUNCTION risk_alert_internal._await_feed(oid, pg_lsn, interval) IS 'internal: waits until a feed has got this far; false if it stops or is slow';
 
 -- Returns those of the rows that are missing here, or differ in one of the columns: each as "r", with its "version" here.
 -- Old events may have been deleted on purpose.  So a missing one counts only if it is of the last day, or at least as recent
@@ -145,7 +147,7 @@ DECLARE
     again jsonb;
 BEGIN
     IF unequal <> '[]' THEN
-        IF NOT risk_alert_internal._await_feed(subid, there.lsn) THEN
+        IF NOT risk_alert_internal._await_feed(subid, there.lsn, '20 seconds') THEN
             RAISE object_not_in_prerequisite_state USING MESSAGE = 'the feed has stopped or is far behind, so rows cannot be compared',
                 HINT = 'Try again when it has caught up.';
         END IF;
@@ -249,7 +251,6 @@ DECLARE
     oldest timestamptz;
     compared name[];
 BEGIN
-    PERFORM risk_alert_internal._check_source(subid);
     IF NOT risk_alert_internal._is_comparable(subid, of_table) THEN
         RETURN;
     ELSIF event_time IS NOT NULL THEN
@@ -266,7 +267,8 @@ BEGIN
         SELECT format('SELECT risk_alert_internal._repair_pages(%s, %s::oid, %L, %s, %s, %L, %L)', subid, of_table::oid, p ->> 'name',
                       page, at_once, compared, oldest)
           FROM risk_alert_internal._source_parts(subid, of_table) p, generate_series(0, (p -> 'pages')::int - 1, at_once) page;
-    RETURN NEXT format('WITH done AS (UPDATE risk_alert.followed SET differs_in = NULL WHERE relation = %s::oid) SELECT 0', of_table::oid);
+    RETURN NEXT format('WITH done AS (UPDATE risk_alert.followed SET differs_in = NULL WHERE relation = %1$s::oid), compared AS '
+                       '(UPDATE risk_alert.source_table SET replaced = false WHERE relation = %1$s::oid) SELECT 0', of_table::oid);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._repair_statements(name, regclass) IS

@@ -37,11 +37,11 @@ COMMENT ON FUNCTION risk_alert_internal._subscription_progress(oid, int, timesta
 CREATE FUNCTION risk_alert_internal._missing_columns(subscription oid) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_missing_columns';
 COMMENT ON FUNCTION risk_alert_internal._missing_columns(oid) IS
-    'internal: returns and forgets the latest error of a subscription about columns that a table lacks';
+    'internal: returns and forgets the latest error of a subscription that a migration at its source can cause';
 
 CREATE FUNCTION risk_alert_internal._is_resuming(subscription oid) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_is_resuming';
-COMMENT ON FUNCTION risk_alert_internal._is_resuming(oid) IS 'internal: has a subscription just stopped for a new column?';
+COMMENT ON FUNCTION risk_alert_internal._is_resuming(oid) IS 'internal: has a subscription just stopped for a migration?';
 
 -- An idle source confirms within wal_receiver_timeout that nothing is missing, so only a longer gap is "behind".
 -- Single partitions that are no longer published are no problem: the source drops old ones.
@@ -206,7 +206,12 @@ BEGIN
     IF EXISTS (SELECT FROM (SELECT i.stream_id FROM risk_alert_internal._interrupted_feeds() i
                              WHERE i.since > now() - interval '1 hour'
                              UNION ALL
-                            SELECT f.stream_id FROM risk_alert_internal._filtered_feeds() f WHERE NOT f.accepted) d
+                            SELECT f.stream_id FROM risk_alert_internal._filtered_feeds() f WHERE NOT f.accepted
+                             UNION ALL
+                            SELECT k.stream_id FROM risk_alert.source_table t JOIN risk_alert.followed f ON f.relation = t.relation
+                              JOIN risk_alert.known_table k ON k.relation = f.relation
+                             WHERE t.replaced AND f.differs_in = t.subscription
+                                OR t.migrating AND t.source_oid <> (t.shape ->> 'oid')::oid) d
                 WHERE d.stream_id = of_stream
                    OR d.stream_id IN (SELECT e.source_id FROM risk_alert.feature e WHERE e.stream_id = of_stream)) THEN
         RETURN '-infinity';

@@ -91,6 +91,9 @@ COMMENT ON FUNCTION risk_alert_internal._filtered_feeds() IS
 
 -- "tables" is a list of VALUES.  The query uses to_jsonb(), since older sources lack some of the columns.
 --
+-- "names" has schemas and names in turn: the former ones of a followed table, and then the present one.  "known" is its OID at
+-- the source.  A table that has taken one of these names replaces it.  So does a published table of which it became a partition.
+--
 -- PostgreSQL does not replicate the rows that a partition has when it is attached.  So the first row of each new partition is
 -- compared with the partition's row in pg_inherits.  It was there before if an earlier transaction wrote it, or an earlier
 -- command of the same one.  ts_stat() only serves to run a query that is built at the source.  Without the privilege to read
@@ -112,7 +115,8 @@ AS $$
                           pg_catalog.to_jsonb(t) j, LATERAL (SELECT pubinsert::int + 2 * pubupdate::int + 4 * pubdelete::int) k (kinds)
                     WHERE pubname = ANY (%2$L) GROUP BY 1, 2 HAVING bool_or(pubinsert)
                ), tables AS (
-                   SELECT t.*, c.oid, CASE WHEN t.is_partition THEN pg_catalog.pg_partition_root(c.oid) END AS root,
+                   SELECT t.*, c.*, CASE WHEN t.is_partition OR c.oid = t.known AND c.relispartition
+                                         THEN pg_catalog.pg_partition_root(c.oid) END AS root,
                           ARRAY(SELECT a.attname FROM pg_catalog.pg_attribute a
                                  WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) AS columns,
                           ARRAY(SELECT p.relid::pg_catalog.oid FROM pg_catalog.pg_partition_tree(c.oid) p
@@ -122,9 +126,18 @@ AS $$
                                          WHERE a.relid <> pg_catalog.pg_partition_root(c.oid)
                                            AND NOT EXISTS (SELECT FROM pg_catalog.pg_inherits h WHERE h.inhrelid = a.relid))
                                  ORDER BY 1) AS partitions
-                     FROM (VALUES %1$s) t (relation, nspname, relname, is_partition, former_columns, former_partitions)
-                     LEFT JOIN pg_catalog.pg_namespace n ON n.nspname = t.nspname::name
-                     LEFT JOIN pg_catalog.pg_class c ON (c.relnamespace, c.relname) = (n.oid, t.relname::name)
+                     FROM (VALUES %1$s) t (relation, names, known, is_partition, former_columns, former_partitions)
+                     LEFT JOIN LATERAL (
+                          SELECT c.oid, n.nspname::pg_catalog.text, c.relname::pg_catalog.text, c.relispartition
+                            FROM (SELECT c.oid, i FROM generate_series(1, cardinality(t.names), 2) i
+                                    JOIN pg_catalog.pg_namespace n ON n.nspname = t.names[i]::name
+                                    JOIN pg_catalog.pg_class c ON (c.relnamespace, c.relname) = (n.oid, t.names[i + 1]::name)
+                                   UNION ALL VALUES (t.known, NULL::int), (pg_catalog.pg_partition_root(t.known), -1)) k (oid, rank)
+                            JOIN pg_catalog.pg_class c ON c.oid = k.oid AND c.relkind IN ('r', 'p')
+                            JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+                           WHERE k.rank IS DISTINCT FROM -1 OR c.oid <> t.known
+                             AND (n.nspname::pg_catalog.text, c.relname::pg_catalog.text) IN (SELECT nspname, relname FROM published)
+                           ORDER BY CASE WHEN c.oid = t.known AND c.relispartition THEN 0 ELSE k.rank END LIMIT 1) c ON true
                ), unpublished_partitions AS (
                    SELECT t.root, array_agg(DISTINCT 'partition ' || p.relid::pg_catalog.text) AS omitted
                      FROM (SELECT DISTINCT root FROM tables) t, pg_catalog.pg_partition_tree(t.root) p
@@ -161,6 +174,13 @@ AS $$
                           ARRAY(SELECT c FROM unnest(seen) c
                                  WHERE u.relname IS NOT NULL AND (c <> ALL (t.columns) OR NOT u.listed ? c)) AS unlisted,
                           seen AS seen_columns, t.partitions,
+                          CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_replay_lsn()
+                               ELSE pg_catalog.pg_current_wal_insert_lsn() END AS lsn,
+                          (SELECT pg_catalog.jsonb_build_object('oid', t.oid, 'name', ARRAY[t.nspname, t.relname], 'columns',
+                                      array_agg(CASE WHEN NOT a.attisdropped THEN a.attname END ORDER BY a.attnum))
+                             FROM pg_catalog.pg_attribute a WHERE a.attrelid = t.oid AND a.attnum > 0 HAVING count(*) > 0) AS shape,
+                          (SELECT ARRAY[n.nspname, c.relname] FROM pg_catalog.pg_class c
+                             JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = t.known) AS known_name,
                           ARRAY(SELECT DISTINCT e.enumlabel FROM pg_catalog.pg_attribute a
                                   JOIN pg_catalog.pg_type y ON y.oid = a.atttypid
                                   JOIN pg_catalog.pg_enum e ON e.enumtypid IN (y.oid, y.typbasetype, y.typelem)
@@ -177,7 +197,7 @@ AS $$
                                                     FROM pg_catalog.pg_partition_ancestors(p.oid) a
                                                     JOIN pg_catalog.pg_inherits h ON h.inhrelid = a.relid
                                                    ORDER BY age(h.xmin) LIMIT 1) i
-                                   WHERE CASE WHEN t.former_partitions IS NULL THEN false
+                                   WHERE CASE WHEN t.former_partitions IS NULL OR t.oid <> t.known THEN false
                                               WHEN NOT has_table_privilege(p.oid, 'SELECT') OR row_security_active(p.oid)
                                                    OR NOT has_schema_privilege(y.typnamespace, 'USAGE')
                                               THEN i.later AND pg_relation_size(p.oid) > 0
@@ -239,84 +259,62 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._record_publication_faults(oid, jsonb) IS
     'internal: stores a source''s answer to _publication_query()';
 
--- "types" has pairs of a column of the source and its type.  A column that a migration has added and dropped again is only in
--- the feed's "error", which quotes the table and then the columns, with the marks of any language.
---
--- Nothing is added while the source lacks a column that a stream reads.  It may have been renamed, and the feed must then
--- wait, since its rows would be scored without the value.
-CREATE FUNCTION risk_alert_internal._add_source_columns(f risk_alert.followed, types jsonb, error text) RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-    SET lock_timeout = '100ms'
-AS $$
-DECLARE
-    marks CONSTANT text := '"\u00ab\u00bb\u201c-\u201e';
-    quoted CONSTANT text[] := ARRAY(SELECT btrim(m[1]) FROM regexp_matches(error, format('[%1$s]([^%1$s]+)[%1$s]', marks), 'g') m);
-    c record;
-BEGIN
-    IF EXISTS (SELECT FROM risk_alert_internal._filtered_feeds() x, unnest(x.omitted) o
-                WHERE x.relation = f.relation AND NOT x.accepted AND o LIKE 'column %') THEN
-        RETURN;
-    END IF;
-    FOR c IN
-        SELECT w.name, COALESCE(
-                   (SELECT format_type(min(t.oid), -1) FROM pg_type t
-                     WHERE t.typname = min(w.type) AND t.typtype IN ('b', 'r', 'm') AND t.typname !~ '^_?reg'
-                       AND (t.typnamespace = 'pg_catalog'::regnamespace OR (t.typtype, t.typelem) = ('b', 0))),
-                   CASE WHEN starts_with(min(w.type), '_') THEN 'text[]' ELSE 'text' END) AS type
-          FROM (SELECT p ->> 0, p ->> 1, n FROM jsonb_array_elements(types) WITH ORDINALITY e (p, n)
-                 UNION ALL
-                SELECT unnest(quoted[2:]), NULL, NULL FROM pg_class r JOIN pg_namespace s ON s.oid = r.relnamespace
-                 WHERE r.oid = f.relation AND quoted[1] = s.nspname || '.' || r.relname) w (name, type, n)
-         WHERE w.name <> ALL (COALESCE(f.left_out, '{}'))
-           AND NOT EXISTS (SELECT FROM pg_attribute a WHERE (a.attrelid, a.attname) = (f.relation, w.name))
-         GROUP BY w.name ORDER BY min(w.n)
-    LOOP
-        EXECUTE format('ALTER TABLE %1$s ADD %2$I %3$s; COMMENT ON COLUMN %1$s.%2$I IS ''added by risk_alert''',
-                       risk_alert_internal._qualified(f.relation), c.name, c.type);
-        RAISE LOG 'added column "%" to table %, since its source has it', c.name, f.relation;
-    END LOOP;
-EXCEPTION WHEN lock_not_available THEN
-    RAISE LOG 'could not lock table % to add the new columns of its source; this is tried again', f.relation;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._add_source_columns(risk_alert.followed, jsonb, text) IS
-    'internal: gives a followed table the columns without which its feed cannot go on';
-
 CREATE FUNCTION risk_alert_internal._is_comparable(subid oid, of_table regclass) RETURNS bool
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT EXISTS (SELECT FROM risk_alert.publication_fault x JOIN pg_constraint k ON (k.conrelid, k.contype) = (x.relation, 'p')
                     WHERE (x.subscription, x.relation) = (subid, of_table) AND x.omitted = '{}' AND NOT x.unpublished
+                      AND NOT EXISTS (SELECT FROM risk_alert.source_table t WHERE t.relation = of_table AND t.migrating)
                       AND NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = k.conrelid AND a.attnum = ANY (k.conkey)
                                          AND (a.attname <> ALL (x.seen_columns) OR a.attname = ANY (x.unlisted))))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_comparable(oid, regclass) IS
     'internal: does the source publish all rows of a table, with its primary key?';
 
--- Returns the followed tables whose rows are to be compared now
+-- Returns the followed tables whose rows are to be compared now.  The feed's error quotes a table and then its missing columns,
+-- with the marks of any language.  The lock keeps two checks from applying their answers in the wrong order.
 CREATE FUNCTION risk_alert_internal._check_source(subid oid) RETURNS SETOF regclass
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
+    SET lock_timeout = 0
 AS $$
 DECLARE
-    error CONSTANT text := risk_alert_internal._missing_columns(subid);
+    marks CONSTANT text := '"\u00ab\u00bb\u201c-\u201e';
+    asked text[];
     faults jsonb;
 BEGIN
+    LOCK TABLE risk_alert.source_table IN EXCLUSIVE MODE;
+    asked := ARRAY(SELECT btrim(m[1]) FROM regexp_matches(risk_alert_internal._missing_columns(subid),
+                                                          format('[%1$s]([^%1$s]+)[%1$s]', marks), 'g') m);
+    DELETE FROM risk_alert.source_table t
+     WHERE (t.subscription, t.relation) NOT IN (SELECT b.srsubid, b.srrelid FROM pg_subscription_rel b
+                                                  JOIN risk_alert.followed f ON f.relation = b.srrelid);
+    DELETE FROM risk_alert.column_alias x
+     WHERE NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = x.relation AND x.attnum IN (0, a.attnum) AND NOT a.attisdropped);
     SELECT risk_alert_internal._ask_source(subid, risk_alert_internal._publication_query(
-               string_agg(format('(%s, %L, %L, %L::bool, %L::name[], %L::oid[])', c.oid, n.nspname, c.relname, c.relispartition,
+               string_agg(format('(%s, %L::text[], %L::oid, %L::bool, %L::name[], %L::oid[])', c.oid,
+                                 t.former_names || risk_alert_internal._name_parts(c.oid), t.source_oid, c.relispartition,
                                  x.seen_columns, x.partitions), ', '), s.subpublications, s.subslotname)) INTO faults
-      FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid
-      JOIN pg_class c ON c.oid = b.srrelid AND c.relkind <> 'S' JOIN pg_namespace n ON n.oid = c.relnamespace
+      FROM pg_subscription s JOIN pg_subscription_rel b ON b.srsubid = s.oid JOIN pg_class c ON c.oid = b.srrelid AND c.relkind <> 'S'
       LEFT JOIN risk_alert.publication_fault x ON (x.subscription, x.relation) = (s.oid, c.oid)
+      LEFT JOIN risk_alert.source_table t ON (t.subscription, t.relation) = (s.oid, c.oid)
      WHERE s.oid = subid GROUP BY s.subpublications, s.subslotname;
+
+    -- a table that a second subscription feeds too has its identity at one source only
+    SELECT jsonb_agg(CASE WHEN f.relation IS NULL OR a -> 'shape' = 'null' OR t.subscription <> subid THEN a
+                          ELSE risk_alert_internal._follow_renames(subid, f.relation, a, asked) END) INTO faults
+      FROM jsonb_array_elements(faults) a
+      LEFT JOIN (risk_alert.followed f JOIN pg_subscription_rel b ON (b.srsubid, b.srrelid) = (subid, f.relation))
+             ON f.relation = (a ->> 'relation')::oid
+      LEFT JOIN risk_alert.source_table t ON t.relation = f.relation;
     PERFORM risk_alert_internal._record_publication_faults(subid, faults);
     UPDATE risk_alert.followed f
        SET labels = a.labels, gone_labels = ARRAY(SELECT unnest(f.labels || f.gone_labels) EXCEPT SELECT unnest(a.labels))
       FROM jsonb_to_recordset(faults) a (relation oid, labels text[])
      WHERE f.relation = a.relation AND a.labels <> '{}' AND a.labels IS DISTINCT FROM f.labels;
-    PERFORM risk_alert_internal._add_source_columns(f, a -> 'types', error)
+    PERFORM risk_alert_internal._add_source_columns(subid, f, a -> 'types', asked),
+            risk_alert_internal._widen_source_columns(f.relation, a -> 'types')
        FROM jsonb_array_elements(faults) a JOIN risk_alert.followed f ON f.relation = (a ->> 'relation')::oid
        JOIN pg_subscription_rel b ON (b.srsubid, b.srrelid) = (subid, f.relation)
       WHERE jsonb_typeof(a -> 'types') = 'array';
@@ -327,7 +325,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_source(oid) IS
-    'internal: asks the source of a subscription for its faults and new columns';
+    'internal: asks the source of a subscription for its faults, and applies its migrations';
 
 -- A NULL subscription stands for all.  Writes nothing if the outcome is the same as before.
 CREATE FUNCTION risk_alert_internal._note_source(of_subscription oid, answered bool) RETURNS bool

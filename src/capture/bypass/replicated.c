@@ -45,8 +45,10 @@
 #include "utils/timestamp.h"
 #include "utils/typcache.h"
 
+#include "base/citus.h"
 #include "base/extension.h"
 #include "base/kept_plan.h"
+#include "capture/bypass/migrations.h"
 #include "capture/bypass/replicated.h"
 #include "features/eval/identity.h"
 
@@ -67,6 +69,7 @@ static const char *read_claim(const TriggerData *call, HeapTuple row);
 static HeapTuple without_marks(const TriggerData *call);
 static HeapTuple keep_decided(const TriggerData *call);
 static int	find_result(TupleDesc desc, const Trigger *trigger);
+static bool lists_any_name(Datum result, Relation rel, int attno);
 static bool lists_column(Datum result, const char *name);
 static char *write_update(Relation rel, const Trigger *trigger);
 
@@ -342,7 +345,7 @@ keep_decided(const TriggerData *call)
 											Min(DatumGetTimestampTz(new), now)));
 		if (bms_is_member(attno, times) ||
 			(!isnull && erased &&
-			 (result == (Datum) 0 || lists_column(result, SPI_fname(desc, attno)))))
+			 (result == (Datum) 0 || lists_any_name(result, call->tg_relation, attno))))
 			kept = heap_modify_tuple_by_cols(kept, desc, 1, &attno, &value, &isnull);
 	}
 	return kept;
@@ -360,6 +363,24 @@ find_result(TupleDesc desc, const Trigger *trigger)
 			return attno;
 	}
 	return 0;
+}
+
+/* Like lists_column(), also under the names that the column had before a rename at the source */
+static bool
+lists_any_name(Datum result, Relation rel, int attno)
+{
+	char	   *name = SPI_fname(RelationGetDescr(rel), attno);
+	Oid			root = ra_root_table(RelationGetRelid(rel));
+	ListCell   *lc;
+
+	foreach(lc, ra_migrations_aliases(root))
+	{
+		const RaAlias *alias = lfirst(lc);
+
+		if (alias->attno == get_attnum(root, name) && lists_column(result, NameStr(alias->name)))
+			return true;
+	}
+	return lists_column(result, name);
 }
 
 /* Has a row's result this column under "kept"?  True if it has no such list. */

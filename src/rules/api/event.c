@@ -11,6 +11,8 @@
  * An event that is going to be stored is read more strictly: every field must have a column, and
  * that column must hold its value without loss.
  *
+ * A column of a followed table also goes by the other names that it has or had at its source.
+ *
  * If the stream has a payload column, the whole event is the value of that column.
  */
 #include "postgres.h"
@@ -38,6 +40,7 @@
 #include "utils/varlena.h"
 
 #include "base/compat.h"
+#include "capture/bypass/migrations.h"
 #include "features/define/json.h"
 #include "features/eval/identity.h"
 #include "rules/api/event.h"
@@ -52,7 +55,7 @@ typedef struct Field
 	JsonbValue	name;
 	JsonbValue	value;
 	char	   *plain;			/* normalized name, see plain_name() */
-	bool		exact;			/* a column has exactly this name */
+	bool		exact;			/* a column has exactly this name, or it is an alias */
 	bool		known;			/* a column has the same normalized name */
 } Field;
 
@@ -70,6 +73,7 @@ typedef struct Names
 	Field	   *fields;
 	int			ncolumns;
 	Column	   *columns;		/* by attribute number - 1 */
+	bool		aliased;		/* a field has got its column by an alias */
 } Names;
 
 static bool is_payload(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc);
@@ -80,6 +84,8 @@ static void name_field(void *name);
 static Jsonb *name_columns(const RaFeatureSet *fs, Jsonb *event);
 static bool has_column_names(Jsonb *event, TupleDesc desc);
 static void read_names(Jsonb *event, TupleDesc desc, Names *names);
+static void apply_aliases(Names *names, Oid relid);
+static bool overflows(const JsonbValue *value, Oid type);
 static char *plain_name(const char *name, int len);
 static bool find_column(const Names *names, Field *field);
 static void warn_of_typos(const Names *names, const RaFeatureSet *fs);
@@ -195,6 +201,53 @@ ra_event_fields(const char *stream, Relation rel, Jsonb *event)
 	return fields;
 }
 
+bool
+ra_event_fits(Relation rel, Jsonb *event)
+{
+	TupleDesc	desc = RelationGetDescr(rel);
+	Names		names = {RelationGetRelationName(rel)};
+	bool		fits = true;
+
+	if (JB_ROOT_IS_SCALAR(event))
+		return true;
+	if (JB_ROOT_IS_ARRAY(event))
+	{
+		for (uint32 i = 0; i < JB_ROOT_COUNT(event) && fits; i++)
+		{
+			Jsonb	   *element = JsonbValueToJsonb(getIthJsonbValueFromContainer(&event->root, i));
+
+			fits = !JB_ROOT_IS_OBJECT(element) || ra_event_fits(rel, element);
+		}
+		return fits;
+	}
+	read_names(event, desc, &names);
+	for (Field *field = names.fields; field < names.fields + names.nfields; field++)
+		fits &= field->exact || find_column(&names, field);
+	for (int i = 0; i < desc->natts && fits; i++)
+		fits = names.columns[i].field == NULL ||
+			!overflows(&names.columns[i].field->value, TupleDescAttr(desc, i)->atttypid);
+	return fits;
+}
+
+/* Is the value a number that is too large for an integer type, or has a fraction? */
+static bool
+overflows(const JsonbValue *value, Oid type)
+{
+	char	   *text;
+	char	   *end;
+	long long	number;
+
+	if ((type != INT2OID && type != INT4OID && type != INT8OID) ||
+		(value->type != jbvNumeric && value->type != jbvString))
+		return false;
+	text = value->type == jbvString ? pnstrdup(value->val.string.val, value->val.string.len) :
+		numeric_normalize(value->val.numeric);
+	errno = 0;
+	number = strtoll(text, &end, 10);
+	return errno == ERANGE || *end == '.' || (type == INT4OID && number != (int32) number) ||
+		(type == INT2OID && number != (int16) number);
+}
+
 Jsonb *
 ra_event_as_payload(const char *column, Oid relid, Jsonb *event)
 {
@@ -297,7 +350,7 @@ name_columns(const RaFeatureSet *fs, Jsonb *event)
 			if (!names.fields[f].exact)
 				renamed |= find_column(&names, &names.fields[f]);
 		warn_of_typos(&names, fs);
-		if (renamed)
+		if (renamed || names.aliased)
 			event = make_event(&names);
 	}
 	ReleaseTupleDesc(desc);
@@ -360,6 +413,49 @@ read_names(Jsonb *event, TupleDesc desc, Names *names)
 				field->exact = true;
 				column->field = field;
 			}
+		}
+	}
+	apply_aliases(names, get_typ_typrelid(desc->tdtypeid));
+}
+
+/*
+ * Pair fields with the columns whose aliases they are.  An alias overrides a column of the same
+ * name, which only stands in for the feed.  The field of a column that has yet to be added is
+ * ignored, since no rule can read that.
+ */
+static void
+apply_aliases(Names *names, Oid relid)
+{
+	ListCell   *lc;
+
+	foreach(lc, ra_migrations_aliases(relid))
+	{
+		const RaAlias *alias = lfirst(lc);
+		const char *name = NameStr(alias->name);
+		char	   *plain = plain_name(name, (int) strlen(name));
+		Column	   *column = alias->attno > 0 && alias->attno <= names->ncolumns ?
+			&names->columns[alias->attno - 1] : NULL;
+
+		/* since the latest check, somebody may have added or dropped the column */
+		if (alias->attno == 0 ? get_attnum(relid, name) != InvalidAttrNumber :
+			column == NULL || column->name == NULL)
+			continue;
+		for (Field *field = names->fields; field < names->fields + names->nfields; field++)
+		{
+			bool		same = strlen(name) == field->name.val.string.len &&
+				memcmp(name, field->name.val.string.val, field->name.val.string.len) == 0;
+
+			if (!same && (field->exact || strcmp(plain, field->plain) != 0))
+				continue;
+			field->known = true;
+			field->exact = column == NULL || column->field == NULL || column->field == field;
+			if (column == NULL || !field->exact)
+				continue;
+			for (int i = 0; i < names->ncolumns; i++)
+				names->columns[i].field = names->columns[i].field == field ? NULL :
+					names->columns[i].field;
+			column->field = field;
+			names->aliased = true;
 		}
 	}
 }

@@ -33,6 +33,9 @@ typedef struct RaEventField
  */
 extern List *ra_event_fields(const char *stream, Relation rel, Jsonb *event);
 
+/* False if an event, or one of an array, needs a column or a wider integer that the table lacks */
+extern bool ra_event_fits(Relation rel, Jsonb *event);
+
 /* Return an object whose only field is the event, named after a stream's payload column */
 extern Jsonb *ra_event_as_payload(const char *column, Oid relid, Jsonb *event);
 

@@ -21,9 +21,11 @@
 #include "utils/datum.h"
 #include "utils/memutils.h"
 #include "utils/timeout.h"
+#include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
 #include "base/compat.h"
+#include "capture/bypass/migrations.h"
 #include "runtime/process.h"
 #include "worker/jobs/publications.h"
 
@@ -81,12 +83,13 @@ static bool
 check_source(const char *subid)
 {
 	List	   *tables = NIL;
-	bool		answered = true;
+	TimestampTz began = GetCurrentTimestamp();
+	bool		answered;
 	ListCell   *lc;
 
-	if (!try_to_run(psprintf("SELECT risk_alert_internal._check_source(%s)::oid", subid), ASK_MS,
-					subid, &tables))
-		return false;
+	answered = try_to_run(psprintf("SELECT risk_alert_internal._check_source(%s)::oid", subid),
+						  ASK_MS, subid, &tables);
+	ra_migrations_checked(atooid(subid), began);
 	foreach(lc, tables)
 	{
 		List	   *ignored;

@@ -149,30 +149,15 @@ pay('web', 3, 1);
 caught_up($source, $risk);
 is(sql(q{SELECT channel FROM payments WHERE id = 'web'}), 'web', '  which is replicated from then on');
 
-# Only a column that a check has seen can be missed
-wait_until($risk, q{SELECT bool_or('amount' = ANY (seen_columns)) FROM risk_alert.publication_fault});
-at_source('ALTER TABLE payments RENAME amount TO total');
-like(run_follow(@tables), qr/^1 .*RENAME "amount" TO "total"/s, 'a renamed column that rules use is not taken for a new one');
-ok(wait_until($risk, $names, 'feed_filter'), '  and is a cause');
-at_source('ALTER TABLE payments RENAME total TO amount');
-ok(wait_until($risk, $names, 'feed_gap'), '  which leaves a gap');
-sql(sql('SELECT remedy FROM risk_alert.protection'));
 at_source(q{ALTER TABLE "The shop"."it's" RENAME "a ""name""" TO label});
-wait_until($risk, q{SELECT count(*) FROM pg_attribute WHERE attrelid = '"The shop"."it''s"'::regclass AND attname = 'label'}, 1);
-my ($rename) = run_follow(@tables) =~ /^1 .*(BEGIN; .*RENAME "a ""name""" TO "label"; COMMIT)/s;
-ok($rename, '  nor is one of a referenced table');
-wait_until($risk, q{SELECT bool_or('a "name"' = ANY (unlisted)) FROM risk_alert.publication_fault});
-ok(wait_until($risk, $names, ''), '  which is no cause, since no rule reads it');
-sql($rename . q{; ALTER TABLE "The shop"."it's" ADD note text;
-	COMMENT ON COLUMN "The shop"."it's".note IS 'local'});
+sql(q{ALTER TABLE "The shop"."it's" ADD note text; COMMENT ON COLUMN "The shop"."it's".note IS 'local'});
 at_source(q{ALTER TABLE "The shop"."it's" ADD frozen bool DEFAULT true; INSERT INTO "The shop"."it's" VALUES (2, 'two', false)});
 is((follow($source, $risk, @tables))[0] . sql(q{SELECT string_agg(label || frozen, ' ' ORDER BY shop) FROM "The shop"."it's"}),
-	'0unotrue twofalse', 'a new column of a referenced table is filled');
+	'0unotrue twofalse', 'a renamed column of a referenced table keeps its values, and a new one is filled');
 
 at_source(q{ALTER PUBLICATION risk_alert SET TABLE payments, "The shop"."it's"; ALTER TABLE payments ALTER card TYPE bigint;
 	ALTER TABLE "The shop"."it's" ALTER shop TYPE bigint});
-sql($_) foreach run_follow(@tables) =~ /hint: (BEGIN.*"int8".*)/g;
-like(run_follow(@tables), qr/^0 /, 'widened columns are refused with the statements that repair them');
+like(run_follow(@tables), qr/^0 /, 'wider columns are followed');
 is(sql(q{SELECT pg_typeof(card), pg_typeof(s.shop) FROM payments, "The shop"."it's" s LIMIT 1}), 'bigint|bigint', '  in both kinds of table');
 
 # ---- triggers that were turned off and on ----

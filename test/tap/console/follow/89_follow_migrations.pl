@@ -111,30 +111,48 @@ is(sql($causes), '', 'rows that are on their way are no cause');
 at_source(q{ALTER TABLE payments RENAME memo TO note; ALTER TABLE payments ADD extra int;
 	INSERT INTO payments (id, amount, note, extra) VALUES (8, 1, 'kept', 1)});
 caught_up($source, $risk);
-sql(run_follow(@tables) =~ /^1 .*renamed to "note": (BEGIN; .*?COMMIT)/s);
-is(sql(q{SELECT string_agg(note, ' ' ORDER BY id) FROM payments}), 'seen kept', 'the remedy for a rename keeps old and new values');
-run_follow(@tables);
+is(sql(q{SELECT string_agg(note, ' ' ORDER BY id) FROM payments}), 'seen kept', 'a renamed column keeps old and new values');
 
-at_source('ALTER TABLE payments RENAME amount TO total; INSERT INTO payments (id, total) VALUES (9, 5000)');
-ok(wait_until($risk, q{SELECT state FROM risk_alert.protection}, 'off'), 'the feed waits if a column that rules read is renamed');
-sql(run_follow(@tables) =~ /^1 .*renamed to "total": (BEGIN; .*?COMMIT)/s);
-ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '9'}, 1), '  so no alert is lost');
-ok(wait_until($risk, $causes, ''), '  and there is no gap');
+at_source(q{BEGIN; INSERT INTO payments (id, amount) VALUES (9, 7); ALTER TABLE payments RENAME amount TO total;
+	INSERT INTO payments (id, total) VALUES (10, 5000); COMMIT});
+ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '10'}, 1),
+	'a transaction that writes under both names of a column does not stop the feed');
+ok(wait_until($risk, $causes, 'feed_rows public.payments'), '  but is a cause');
+like(run_follow(@tables), qr/^0 .*copied 1 rows of payments/s, '  which the command ends');
+is(sql(q{SELECT total, to_jsonb(p) ? 'amount' FROM payments p WHERE id = 9}) . sql($causes), '7|f', '  with one column');
 
-at_source(q{ALTER TABLE payments RENAME at TO created; INSERT INTO payments (id, total) VALUES (10, 5000)});
-wait_until($risk, q{SELECT state FROM risk_alert.protection}, 'off');
-@tables = map { $_ eq 'at' ? 'created' : $_ } @tables;
-sql(run_follow(@tables) =~ /^1 .*renamed to "created": (BEGIN; .*?COMMIT)/s);
-ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '10'}, 1), 'the same for the event time');
-sql(sql(q{SELECT remedy FROM risk_alert.protection_causes WHERE name = 'feed_time'}));
-
-at_source(q{ALTER TABLE shops RENAME TO stores; INSERT INTO stores VALUES (3, 'high'); INSERT INTO payments (id, total, shop) VALUES (11, 1, 3)});
-like(run_follow(@tables), qr/^1 .*shops does not exist at the source.*new name/s, 'a renamed table is missed');
+at_source(q{ALTER TABLE shops RENAME secret TO "top secret"; ALTER TABLE shops RENAME TO stores;
+	INSERT INTO stores VALUES (3, 'high', 'z'); INSERT INTO payments (id, total, shop) VALUES (11, 1, 3)});
+ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '11'}, 1), 'a referenced table can be renamed');
+like(run_follow(@tables), qr/^1 .*shops does not exist at the source.*new name/s, '  and the command asks for its new name');
 $tables[-1] = 'stores';
-sql(run_follow(@tables) =~ /^1 .*may have been renamed.*(BEGIN; .*?COMMIT)/s);
-ok(wait_until($risk, q{SELECT count(*) FROM risk_alert.alert_events WHERE event_key = '11'}, 1), '  and keeps its rules under its new name');
-like(run_follow(@tables), qr/^0 /, '  with which the command works');
+like(run_follow(@tables) . sql('SELECT * FROM stores WHERE id = 3'), qr/^0 .*3\|high$/s, '  and a renamed column stays left out');
+
+sql('CREATE TABLE taken (id int)');
+foreach my $names ([ 'stores RENAME TO taken', 'taken RENAME TO stores' ],
+	[ 'stores SET SCHEMA risk_alert', 'risk_alert.stores SET SCHEMA public' ])
+{
+	at_source("CREATE SCHEMA IF NOT EXISTS risk_alert; ALTER TABLE $names->[0]");
+	ok(wait_until($risk, $causes, 'feed public.stores'), "a name that the table must not get here is a cause: $names->[0]");
+	at_source("ALTER TABLE $names->[1]");
+	ok(wait_until($risk, $causes, 'feed_gap public.stores'), '  until the source takes it back');
+	sql(q{SELECT risk_alert.accept_cause('payments', name, object) FROM risk_alert.protection_causes});
+}
+
+at_source('ALTER TABLE payments ADD cents numeric, DROP total; INSERT INTO payments (id, cents) VALUES (12, 5000)');
+like(refusal('{"id": 13, "cents": 5000}'), qr/no column for field "cents"/, 'a field that may replace a column in use is not ignored');
+like(run_follow(@tables), qr/^1 .*no column "total" at the source, but a new column/s, '  nor does the command add it');
+at_source('ALTER TABLE payments ADD total numeric');
+caught_up($source, $risk);
 sql(q{SELECT risk_alert.accept_cause('payments', name, object) FROM risk_alert.protection_causes WHERE name = 'feed_gap'});
+wait_for { run_follow(@tables); sql($causes) eq '' } 'the columns to be equal again';
+
+sql('CREATE ROLE keeper; ALTER TABLE payments ADD wide int; ALTER TABLE payments OWNER TO keeper');
+my $offset = -s $risk->logfile;
+at_source('ALTER TABLE payments ADD wide bigint');
+$risk->wait_for_log(qr/could not give table .*payments the wider types/, $offset);
+like(run_follow(@tables) . sql('SELECT pg_typeof(wide) FROM payments LIMIT 1'), qr/^0 .*bigint$/s,
+	"another role's table is widened by the command");
 
 at_source(q{ALTER TYPE tier ADD VALUE 'banned'});
 sql(q{SELECT risk_alert.create_rule('payments', 'banned', $$s.tier = 'banned'$$, 60)});
@@ -143,6 +161,11 @@ at_source(q{ALTER TYPE tier RENAME VALUE 'banned' TO 'blocked'});
 ok(wait_until($risk, $causes, 'feed_label banned'), 'a renamed label that a rule names is a cause, even if no row has it');
 sql(q{SELECT risk_alert.alter_rule('payments', 'banned', condition => $$s.tier = 'blocked'$$)});
 is(sql($causes), '', '  until the rule has the new one');
+
+at_source('ALTER TABLE stores ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY');
+ok(wait_until($risk, $causes, 'feed_unchecked public.payments, feed_unchecked public.stores'), 'a policy that hides rows is a cause');
+at_source('RESET ROLE; ALTER ROLE app BYPASSRLS');
+ok(wait_until($risk, $causes, ''), '  which its remedy ends');
 
 at_source('RESET ROLE; ALTER ROLE app NOLOGIN');
 ok(wait_until($risk, $causes, 'feed_unchecked public.payments, feed_unchecked public.stores'), 'a source that cannot be asked is a cause');
