@@ -50,7 +50,7 @@ COMMENT ON FUNCTION risk_alert_internal._name_parts(regclass) IS 'internal: the 
 
 -- The source chooses the name, so it must not lead into a schema of the system or of an extension
 CREATE FUNCTION risk_alert_internal._is_free_name(parts text[]) RETURNS bool
-    LANGUAGE sql STABLE PARALLEL UNSAFE
+    LANGUAGE sql STABLE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT parts[1] !~ '^(pg_|information_schema$|risk_alert$|risk_alert_internal$)'

@@ -321,6 +321,7 @@ BEGIN
     RETURN QUERY
         SELECT f.relation FROM risk_alert.followed f
          WHERE f.differs_in IS DISTINCT FROM subid AND risk_alert_internal._is_comparable(subid, f.relation)
+           AND NOT risk_alert_internal._is_resuming(subid)
            AND f.relation IN (SELECT e.relation FROM risk_alert_internal._feeds() e WHERE e.problem IS NULL);
 END
 $$;

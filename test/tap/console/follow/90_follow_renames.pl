@@ -72,5 +72,7 @@ is(sql(q{SELECT string_agg(name, ' ') FROM risk_alert.protection_causes}), '', '
 is((follow($source, $risk, '--table' => q{billing."it's"}, '--event-time' => 'made'))[0] . sql('SELECT name FROM risk_alert.stream'),
 	'0payments', 'the command takes the new names for the same stream');
 
+unlike(PostgreSQL::Test::Utils::slurp_file($risk->logfile), qr/could not apply a rename(?!.*lock timeout)/, 'only the lock has hindered a rename');
+
 $_->stop foreach $risk, $source;
 done_testing();
