@@ -97,6 +97,7 @@ CREATE FUNCTION risk_alert_internal._rename_followed_column(of_table regclass, o
 AS $$
 BEGIN
     EXECUTE format('ALTER TABLE %s RENAME %I TO %I', risk_alert_internal._qualified(of_table), old_name, new_name);
+    UPDATE risk_alert.followed f SET write_back = new_name WHERE (f.relation, f.write_back) = (of_table, old_name);
     RAISE LOG 'renamed column "%" of table % to "%", as its source has', old_name, of_table, new_name;
 END
 $$;
