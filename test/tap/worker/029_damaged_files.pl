@@ -144,6 +144,11 @@ change_files(sub { '' }, $place);
 like(error_of($lock), qr/grants no locks/, '  nor after a restart');
 is(ask('SHOW risk_alert.passive'), 'on', 'a server that may be a copy stays passive');
 is(ask($findings), "risk_alert.generation|error\nrisk_alert.place|error", 'check_setup() reports both');
+
+# The remedy relies on the clock.  Several restarts in one second have put the generation, which is
+# the part of a token before its last 24 digits, ahead of it.
+$node->poll_query_until('postgres', "SELECT floor(extract(epoch FROM clock_timestamp())) > div($token, 1e24)")
+  or die 'the clock has not passed the generation';
 unlink "$generation.damaged", "$place.damaged";
 $node->restart;
 is(ask("$lock > $token; SHOW risk_alert.passive; $findings"), "t\noff", '  and its remedies work');
