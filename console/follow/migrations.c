@@ -17,7 +17,10 @@
 
 #define IS_MIGRATING "SELECT FROM risk_alert.source_table WHERE migrating AND subscription = (" FO_HAS_SUBSCRIPTION ")"
 
-/* Our table that has name $2, or one of the OIDs $3 at the source, or else had that name; and its OID there */
+/*
+ * Finds our copy of a table of the source, with the OID that its source had.  That is the table with the
+ * name $2.  If there is none, it is one whose source has one of the OIDs $3, or else one that had that name.
+ */
 static const char same_table[] =
 "SELECT relation::regclass, source_oid FROM risk_alert.source_table WHERE subscription = (" FO_HAS_SUBSCRIPTION ")"
 "   AND (relation = to_regclass($2) OR to_regclass($2) IS NULL AND (source_oid = ANY ($3) OR EXISTS ("

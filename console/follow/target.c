@@ -158,7 +158,7 @@ add_reservations(const FoTable *table)
 				  name, fo_literal(table->time_name));
 		fo_change(follow.target, "ALTER TABLE %s ENABLE REPLICA TRIGGER risk_alert_confirm", name);
 
-		/* this makes a reserved row no draft */
+		/* set_lifecycle() extends the condition for drafts, so that a reserved row does not count as one */
 		fo_change(follow.target, "SELECT risk_alert.set_lifecycle(stream, draft, paid, void, forced) FROM risk_alert.streams"
 				  " WHERE to_regclass(table_name) = %s::regclass AND draft IS NOT NULL", fo_literal(name));
 	}

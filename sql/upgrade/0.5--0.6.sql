@@ -40,8 +40,7 @@ DROP FUNCTION risk_alert_internal._rules_deny(risk_alert.review);
 ALTER TABLE risk_alert.review ADD COLUMN revision int NOT NULL DEFAULT 0, ADD COLUMN unfinished int NOT NULL DEFAULT 0,
     ADD COLUMN obstacle text, ADD COLUMN error text, ADD COLUMN wait bigint NOT NULL DEFAULT 0, ADD COLUMN terms bytea,
     ADD COLUMN in_force_until timestamptz, ADD COLUMN parties bytea, ADD COLUMN claimed_by name, ADD COLUMN claimed_at timestamptz,
-    ADD COLUMN skipped_by name[], ADD COLUMN skipped_at timestamptz, ADD COLUMN send_at timestamptz,
-    ADD COLUMN outdated bool NOT NULL DEFAULT false;
+    ADD COLUMN skipped_by name[], ADD COLUMN skipped_at timestamptz, ADD COLUMN send_at timestamptz;
 ALTER TABLE risk_alert.followed ADD COLUMN write_back name;
 ALTER TABLE risk_alert.stream_option ADD COLUMN amount_sql text, ADD COLUMN parties text, ADD COLUMN party_kinds text[],
     ADD COLUMN draft text, ADD COLUMN paid text, ADD COLUMN void text, ADD COLUMN forced text;

@@ -93,7 +93,9 @@ ra_screen_hides_values(const RaScreen *screen)
 
 	foreach(lc, lappend_oid(ra_joined_tables(&screen->rs->fs), screen->rs->fs.relid))
 	{
-		if (check_enable_rls(lfirst_oid(lc), InvalidOid, true) == RLS_ENABLED)
+		/* the caller of a SECURITY DEFINER function sees its errors */
+		if (check_enable_rls(lfirst_oid(lc), InvalidOid, true) == RLS_ENABLED ||
+			(GetOuterUserId() != GetUserId() && check_enable_rls(lfirst_oid(lc), GetOuterUserId(), true) == RLS_ENABLED))
 			return true;
 	}
 	return false;

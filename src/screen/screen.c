@@ -785,7 +785,8 @@ apply_decision(Row *row)
 	bool		complete = ra_screen_is_complete(screen);
 	HeapTuple	marked;
 
-	if (screen->held || ra_screen_refuses(screen))
+	/* a limit can refuse an UPDATE even if the screen only marks */
+	if (screen->held || ra_screen_refuses(screen) || (screen->decision == RA_DENY && screen->replaced != NULL))
 		check_policies(row);
 	ra_screen_report_failure(screen, &statement->told_unguarded);
 	if (row->kind != ROW_DUPLICATE)
@@ -824,17 +825,22 @@ apply_decision(Row *row)
 }
 
 /*
- * The server checks row-level security after the triggers, and so never for a row that we refuse.  If
- * a policy would reject the row, raise that error, so that the attempt is neither answered nor counted.
+ * The server checks row-level security and a view's CHECK OPTION after the triggers, and so never for a
+ * row that we refuse.  If one of them would reject the row, raise that error, so that the attempt is
+ * neither answered nor counted.
  */
 static void
 check_policies(const Row *row)
 {
 	RaStatementTarget target = row->statement->target;
+	TupleTableSlot *slot;
 
-	if (target.table != NULL && target.table->ri_WithCheckOptions != NIL)
-		ExecWithCheckOptions(row->screen.replaced != NULL ? WCO_RLS_UPDATE_CHECK : WCO_RLS_INSERT_CHECK, target.table,
-							 ra_screen_complete(row->screen.rel, ra_mark_as_approved(&row->screen)), target.node->ps.state);
+	if (target.table == NULL || target.table->ri_WithCheckOptions == NIL)
+		return;
+	slot = ra_screen_complete(row->screen.rel, ra_mark_as_approved(&row->screen));
+	ExecWithCheckOptions(row->screen.replaced != NULL ? WCO_RLS_UPDATE_CHECK : WCO_RLS_INSERT_CHECK, target.table, slot,
+						 target.node->ps.state);
+	ExecWithCheckOptions(WCO_VIEW_CHECK, target.table, slot, target.node->ps.state);
 }
 
 /* Pass the alert of an updated or partly scored row to after_row.c */

@@ -27,6 +27,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/timestamp.h"
 #include "utils/ruleutils.h"
 #include "utils/typcache.h"
 
@@ -53,6 +54,9 @@
 #include "screen/refusal/refused.h"
 #include "screen/result.h"
 #include "screen/store.h"
+
+/* For this long, events with the same unknown fields do not wait for another check of the source */
+#define UNFIT_PAUSE_MS 10000
 
 /* How often decide() tries to insert a row whose duplicate it then cannot find */
 #define ATTEMPTS 3
@@ -138,6 +142,7 @@ static void read_result(Datum json, char **texts);
 static bool select_answer(const Target *target, List *key, const char *locking);
 static char *stored_decision(void);
 static void update_decision(void *arg);
+static uint32 hash_field_names(Jsonb *events);
 static Target open_target_for(FunctionCallInfo fcinfo, int events);
 static Target open_target(FunctionCallInfo fcinfo);
 static void find_screens(Target *target, bool disabled_too);
@@ -649,15 +654,44 @@ ra_check_events(PG_FUNCTION_ARGS)
 static Target
 open_target_for(FunctionCallInfo fcinfo, int events)
 {
+	/* the fields for which waiting has not helped lately; a faulty client must not hold up its connection each time */
+	static uint32 unfit_fields = 0;
+	static TimestampTz unfit_at = 0;
 	Target		target = open_target(fcinfo);
 	Oid			subscription = ra_migrations_subscription(RelationGetRelid(target.rel));
+	uint32		fields;
 
 	if (!OidIsValid(subscription) || target.payload != NULL || PG_ARGISNULL(events) ||
 		ra_event_fits(target.rel, PG_GETARG_JSONB_P(events)))
 		return target;
+	fields = hash_field_names(PG_GETARG_JSONB_P(events));
+	if (fields == unfit_fields && !TimestampDifferenceExceeds(unfit_at, GetCurrentTimestamp(), UNFIT_PAUSE_MS))
+		return target;
 	table_close(target.rel, AccessShareLock);
 	ra_migrations_await_check(subscription);
-	return open_target(fcinfo);
+	target = open_target(fcinfo);
+	if (!ra_event_fits(target.rel, PG_GETARG_JSONB_P(events)))
+	{
+		unfit_fields = fields;
+		unfit_at = GetCurrentTimestamp();
+	}
+	return target;
+}
+
+static uint32
+hash_field_names(Jsonb *events)
+{
+	JsonbIterator *it = JsonbIteratorInit(&events->root);
+	JsonbIteratorToken token;
+	JsonbValue	value;
+	uint32		hash = 0;
+
+	while ((token = JsonbIteratorNext(&it, &value, false)) != WJB_DONE)
+	{
+		if (token == WJB_KEY)
+			JsonbHashScalarValue(&value, &hash);
+	}
+	return hash;
 }
 
 /* Find the stream that the first argument names, and lock its table */

@@ -119,8 +119,11 @@ note_migration_error(ErrorData *edata)
 	if (edata->elevel == ERROR && IsLogicalWorker() && is_migration_error(edata))
 	{
 		TimestampTz now = GetCurrentTimestamp();
-		int			length = (int) strlen(edata->message);
-		uint32		hash = hash_bytes((const unsigned char *) edata->message, length);
+		uint32		hash = hash_bytes((const unsigned char *) edata->message, (int) strlen(edata->message));
+
+		/* what the message quotes is taken for names, so it must not be a row's value */
+		const char *message = ERRCODE_TO_CATEGORY(edata->sqlerrcode) == ERRCODE_DATA_EXCEPTION ?
+			"a value does not fit" : edata->message;
 		Progress   *entry;
 
 		LWLockAcquire(ra_shared->lock, LW_EXCLUSIVE);
@@ -131,8 +134,8 @@ note_migration_error(ErrorData *edata)
 											RESUME_MS + 3 * (int64) wal_retrieve_retry_interval);
 		entry->database = MyDatabaseId;
 		entry->error_hash = hash;
-		strlcpy(entry->error, edata->message,
-				pg_mbcliplen(edata->message, length, sizeof(entry->error) - 1) + 1);
+		strlcpy(entry->error, message,
+				pg_mbcliplen(message, (int) strlen(message), sizeof(entry->error) - 1) + 1);
 		LWLockRelease(ra_shared->lock);
 		ra_wake_first_worker();
 	}

@@ -42,7 +42,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         rule_hour: stream rule; rule_set: stream; snooze: stream rules; stream: name;
         renamed_member: object former_name latest_name; accepted_cause: object; known_table: names screen keys;
         lapse: object; api_key: name; clearance: stream reference; publication_fault: omitted;
-        followed: labels gone_labels'),
+        followed: labels gone_labels; source_table: former_names shape'),
     ('exempt: keywords and digests', 'delivery: event severity decision status;
         destination: kind severities events urgent feed_cursor; alarm_state: about; alert: decision severity status outcome;
         alert_change: action old_status new_status outcome old_decision new_decision old_severity

@@ -33,7 +33,6 @@ CREATE TABLE risk_alert.review (
     skipped_by    name[],
     skipped_at    timestamptz,
     send_at       timestamptz,
-    outdated      bool NOT NULL DEFAULT false,
     PRIMARY KEY (stream_id, event_id)
 );
 CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
@@ -67,7 +66,6 @@ COMMENT ON COLUMN risk_alert.review.claimed_at IS 'when that was';
 COMMENT ON COLUMN risk_alert.review.skipped_by IS 'the analysts who have skipped it';
 COMMENT ON COLUMN risk_alert.review.skipped_at IS 'when the last of them did';
 COMMENT ON COLUMN risk_alert.review.send_at IS 'when to write the verdict to the source of a followed table; NULL if there is nothing to write';
-COMMENT ON COLUMN risk_alert.review.outdated IS 'that source has changed the terms after the approval';
 COMMENT ON INDEX risk_alert.review_unsent IS 'finds the verdicts to write to a source';
 COMMENT ON INDEX risk_alert.review_terms IS 'finds the review of a retry';
 COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';
@@ -227,7 +225,8 @@ BEGIN
                 CASE WHEN unscored_change THEN 'deny' ELSE by_default END, moment + within)
         ON CONFLICT (stream_id, event_id) DO UPDATE
            SET (event_time, state, revision, decided_by, decided_at, change_id) = (at, 'waiting', t.revision + 1, NULL, NULL, NULL),
-               (wait, terms, in_force_until, parties, send_at, outdated) = (0, NULL, NULL, NULL, NULL, false),
+               (wait, terms, in_force_until, parties) = (0, NULL, NULL, NULL),
+               send_at = CASE WHEN t.state = 'approved' OR t.send_at IS NOT NULL THEN risk_alert_internal._send_time(of_stream) END,
                (waiting_since, deadline, due_at, unfinished, obstacle, error) = (
                    SELECT k.waiting_since, k.deadline, k.due_at, k.unfinished, k.obstacle, k.error
                      FROM unnest(ARRAY[CASE t.state WHEN 'waiting' THEN t ELSE excluded END]) k),
@@ -546,7 +545,7 @@ BEGIN
        SET (state, due_at, decided_by, decided_at, change_id) = (states ->> written, NULL, analyst, r.decided_at, r.change_id),
            (unfinished, obstacle, error) = (0, CASE WHEN is_gone THEN 'The row is gone' END, NULL),
            in_force_until = CASE WHEN t.wait < 0 THEN r.decided_at + (t.deadline - t.waiting_since) END,
-           send_at = CASE WHEN t.wait = 0 AND risk_alert_internal._write_back_column(s.relation) IS NOT NULL THEN r.decided_at END
+           send_at = CASE WHEN t.wait = 0 THEN risk_alert_internal._send_time(s.stream_id) END
      WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
     IF analyst IS NOT NULL THEN
         PERFORM risk_alert_internal._confirm_events(ARRAY[of_alert], written = 'deny', key);

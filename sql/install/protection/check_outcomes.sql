@@ -148,7 +148,8 @@ BEGIN
                'Correct that; the verdicts are then written by themselves. A life cycle comes from risk_alert.set_lifecycle().'
           FROM risk_alert.stream s
           JOIN (SELECT DISTINCT ON (t.stream_id) t.* FROM risk_alert.review t
-                 WHERE t.send_at IS NOT NULL AND CASE WHEN t.error IS NULL THEN t.send_at ELSE t.decided_at END < now() - interval '15 seconds'
+                 WHERE t.send_at IS NOT NULL AND CASE WHEN t.error IS NULL THEN t.send_at ELSE COALESCE(t.decided_at, t.waiting_since) END
+                       < now() - interval '15 seconds'
                  ORDER BY t.stream_id, t.error IS NULL, t.decided_at, t.event_id) r USING (stream_id)
          UNION ALL
         -- a run of NULLs that has a chance of less than one in a billion; a longer one if NULL has occurred before

@@ -37,7 +37,7 @@ COMMENT ON VIEW risk_alert_internal._customer_references IS
     'internal: the references of active rules whose stored rows are compared after a load, and how far that has got';
 
 -- Planning a query can run functions of the table's indexes, so only its owner may read the customers
-CREATE FUNCTION risk_alert_internal._query_as_owner(relation regclass, query text, writes bool DEFAULT false) RETURNS text
+CREATE FUNCTION risk_alert_internal._query_as_owner(relation regclass, query text, as_feed bool DEFAULT false) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_as_owner';
 COMMENT ON FUNCTION risk_alert_internal._query_as_owner(regclass, text, bool) IS 'internal: the one value of a query that a table''s owner runs';
 

@@ -8,8 +8,18 @@
 --
 -- A row travels as a JSON object of texts.  Its version at the source is under the empty key, which no column can have.
 
--- The columns that both sides have.  "value" is SQL for a column's value in the object s.r.  A row that was reserved keeps its
--- event time, and the values that the source leaves NULL.
+CREATE FUNCTION risk_alert_internal._reservation_columns(of_table regclass) RETURNS text[]
+    LANGUAGE sql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT risk_alert_internal._trigger_arguments(of_table, g.tgname) FROM pg_trigger g
+     WHERE (g.tgrelid, g.tgfoid) = (of_table, 'risk_alert.confirm()'::regprocedure) LIMIT 1
+$$;
+COMMENT ON FUNCTION risk_alert_internal._reservation_columns(regclass) IS
+    'internal: the columns for the end and the decision of a reservation; NULL if the table has no reservations';
+
+-- The columns that both sides have, without those of decisions.  "value" is SQL for a column's value in the object s.r.
+-- A row that was reserved keeps its event time, and the values that the source leaves NULL.
 CREATE FUNCTION risk_alert_internal._fed_columns(subid oid, of_table regclass)
     RETURNS TABLE (name name, value text, equals text, is_number bool, is_key bool, is_time bool, is_used bool)
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -27,19 +37,11 @@ AS $$
       JOIN pg_type t ON t.oid = risk_alert_internal._column_base_type(of_table, a.attname)
       LEFT JOIN pg_constraint k ON (k.conrelid, k.contype) = (of_table, 'p') AND a.attnum = ANY (k.conkey)
      WHERE (x.subscription, x.relation) = (subid, of_table) AND a.attgenerated = ''
-       AND a.attname = ANY (x.seen_columns) AND a.attname <> ALL (x.unlisted) ORDER BY a.attnum
+       AND a.attname = ANY (x.seen_columns) AND a.attname <> ALL (x.unlisted)
+       AND (t.typcategory = 'D' OR a.attname <> ALL (COALESCE(risk_alert_internal._reservation_columns(of_table), '{}')))
+     ORDER BY a.attnum
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fed_columns(oid, regclass) IS 'internal: the columns of a table that its feed fills';
-
-CREATE FUNCTION risk_alert_internal._reservation_columns(of_table regclass) RETURNS text[]
-    LANGUAGE sql STABLE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT risk_alert_internal._trigger_arguments(of_table, g.tgname) FROM pg_trigger g
-     WHERE (g.tgrelid, g.tgfoid) = (of_table, 'risk_alert.confirm()'::regprocedure) LIMIT 1
-$$;
-COMMENT ON FUNCTION risk_alert_internal._reservation_columns(regclass) IS
-    'internal: the columns for the end and the decision of a reservation; NULL if the table has no reservations';
 
 -- Returns objects with "name" and "pages", newest first
 CREATE FUNCTION risk_alert_internal._source_parts(subid oid, of_table regclass) RETURNS SETOF jsonb
@@ -107,11 +109,13 @@ CREATE FUNCTION risk_alert_internal._unequal_rows(subid oid, of_table regclass, 
     SET timezone = 'UTC'
 AS $$
 DECLARE
+    is_draft CONSTANT text := (SELECT (risk_alert_internal._state_conditions(s.stream_id)).is_draft FROM risk_alert.stream s
+                                WHERE s.relation = of_table);
     unequal jsonb;
 BEGIN
     SELECT risk_alert_internal._query_as_owner(of_table, format($query$
                SELECT COALESCE(jsonb_agg(jsonb_build_object('r', r, 'version', version)), '[]')
-                 FROM (SELECT s.r, t.xmin::text AS version, false %1$s %2$s AS differs, %3$s::timestamptz AS at,
+                 FROM (SELECT s.r, t.xmin::text AS version, (false %1$s %2$s) %8$s AS differs, %3$s::timestamptz AS at,
                               min(%3$s::timestamptz) FILTER (WHERE t.xmin IS NOT NULL) OVER () AS oldest
                          FROM jsonb_array_elements(%4$L) s (r) LEFT JOIN %5$s t ON %6$s) c
                 WHERE CASE WHEN version IS NOT NULL THEN differs
@@ -122,7 +126,12 @@ BEGIN
                    FILTER (WHERE c.name = ANY (compared) AND NOT c.is_key AND NOT (c.is_time AND reserved IS NOT NULL)),
                ' OR t.' || quote_ident(min(reserved[1])) || ' IS NOT NULL', COALESCE(min(c.value) FILTER (WHERE c.is_time), 'NULL'),
                rows, risk_alert_internal._qualified(of_table),
-               string_agg(format('t.%I %s', c.name, c.equals), ' AND ') FILTER (WHERE c.is_key), oldest))::jsonb INTO unequal
+               string_agg(format('t.%I %s', c.name, c.equals), ' AND ') FILTER (WHERE c.is_key), oldest,
+               -- a row that is a draft on both sides may have the values of a reservation here
+               CASE WHEN is_draft IS NOT NULL AND min(reserved[1]) IS NOT NULL THEN format(
+                   'AND NOT (SELECT bool_and(%s) FROM (SELECT * FROM jsonb_populate_record(t.*, %2$L) UNION ALL '
+                   'SELECT * FROM jsonb_populate_record(t.*, s.r || %2$L)) versions)',
+                   is_draft, jsonb_build_object(min(reserved[1]), NULL)) END))::jsonb INTO unequal
       FROM risk_alert_internal._fed_columns(subid, of_table) c, risk_alert_internal._reservation_columns(of_table) reserved;
 
     -- Rolling back releases the lock on the table.  The caller may wait for the feed, which may need it for a TRUNCATE.
@@ -215,8 +224,7 @@ BEGIN
            concat_ws(', ',
                string_agg(format(CASE WHEN reserved IS NULL THEN '%I = %s' ELSE '%1$I = COALESCE(%2$s, t.%1$I)' END, c.name, c.value), ', ')
                    FILTER (WHERE NOT c.is_key AND NOT (c.is_time AND reserved IS NOT NULL)),
-               CASE WHEN reserved IS NOT NULL
-                    THEN format('%1$I = NULL, %2$I = NULLIF(t.%2$I, ''deny'')', reserved[1], reserved[2]) END) AS changes
+               quote_ident(reserved[1]) || ' = NULL') AS changes
       INTO sql FROM risk_alert_internal._fed_columns(subid, of_table) c;
     unequal := risk_alert_internal._differences(subid, of_table, part, ARRAY(SELECT generate_series(first, first + count - 1)),
                                                 sql.columns, compared, oldest);
@@ -228,7 +236,7 @@ BEGIN
             SELECT 0$query$, unequal,
             CASE WHEN sql.changes <> '' THEN format('changed AS (UPDATE %s t SET %s FROM s WHERE %s AND t.xmin::text = s.version),',
                                                     risk_alert_internal._qualified(of_table), sql.changes, sql.match) END,
-            risk_alert_internal._qualified(of_table), sql.names, sql.values), writes => true);
+            risk_alert_internal._qualified(of_table), sql.names, sql.values), as_feed => true);
     END IF;
     RETURN jsonb_array_length(unequal);
 END

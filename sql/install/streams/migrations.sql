@@ -104,7 +104,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._rename_followed_column(regclass, name, name) IS 'internal: gives a column its name at the source';
 
 -- Pairs the source's columns, "names" by their numbers there, with ours.  "attnums" is the previous pairing.  A name counts
--- for more than a number, since a migration that puts a new column in the place of an old one means the rules to read it.
+-- for more than a number, since a migration that puts a new column in the place of an old one intends rules to read the new one.
 CREATE FUNCTION risk_alert_internal._pair_columns(of_table regclass, names name[], attnums int2[])
     RETURNS TABLE (source_attnum bigint, source_name name, attnum int2, attname name)
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -151,7 +151,8 @@ BEGIN
                                                    WITH ORDINALITY o (name, n) WHERE o.name = l), l) FROM unnest(f.left_out) l)
          WHERE f.relation = of_table AND same AND t.shape ->> 'oid' = seen ->> 'oid' AND NOT f.left_out <@ names;
         t.shape := seen;
-        -- a feed stops short of a WAL page's header, and the commit record of a migration is longer than that
+        -- The position can lie after the header of a WAL page, of up to 40 bytes, which a feed never reaches.  Going back that far
+        -- stays inside the migration's commit record, which is longer.
         t.shape_lsn := (answer ->> 'lsn')::pg_lsn - 40;
     END IF;
     passed := risk_alert_internal._await_feed(subid, t.shape_lsn, '0');

@@ -1,7 +1,8 @@
 -- Reservations: their end, the reviews of their payments, and writing verdicts back to the source.  See doc/exact/feeds.md.
 --
 -- A verdict is sent when it is given, and again whenever the feed brings a version of the row that lacks it.  The UPDATE at the
--- source changes only a row that lacks it.  So the source changes once, whichever side fails in between.
+-- source changes only a row that lacks it.  So the source changes once, whichever side fails in between.  If an approval ends,
+-- "review" is sent in the same way.
 
 -- A denied row stays, as it does behind any screen that marks: no payment is expected for it.  A held one stays until its verdict,
 -- which begins its time anew.  A reservation for a draft of the source becomes that draft again.
@@ -45,37 +46,53 @@ CREATE FUNCTION risk_alert_internal._write_back_column(of_table regclass) RETURN
     RETURN (SELECT f.write_back FROM risk_alert.followed f WHERE f.relation = COALESCE(pg_catalog.pg_partition_root(of_table), of_table));
 COMMENT ON FUNCTION risk_alert_internal._write_back_column(regclass) IS 'internal: the column of a followed table that takes verdicts at its source';
 
--- "change" says whether the payment ends, returns, changes its terms or stays.  An approval was given for other terms than
--- the new ones, so it is no longer sent.
-CREATE FUNCTION risk_alert_internal._follow_review(of_stream int, key text, change text, lacks_verdict bool) RETURNS bool
+-- "stage" is open or paid, or none for a draft or a void row.  "claimed" is the verdict that the source's row has, and "moved_to"
+-- is the row's new event time, or -infinity.  New terms end an approval: the payment waits again, at once or when it is released.
+CREATE FUNCTION risk_alert_internal._follow_review(of_stream int, key text, stage text, new_terms bool, claimed text,
+                                                   moved_to timestamptz) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    r risk_alert.review;
-    renews bool;
+    r CONSTANT risk_alert.review := (SELECT t FROM risk_alert.review t
+                                      WHERE (t.stream_id, t.event_id, t.wait) = (of_stream, risk_alert_internal._event_id(key), 0));
+    renews CONSTANT bool := stage <> 'none' AND (r.state = 'voided' OR (new_terms AND r.state IN ('waiting', 'approved')));
 BEGIN
-    SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id, t.wait) = (of_stream, risk_alert_internal._event_id(key), 0);
-    renews := (r.state, change) IN (('waiting', 'changes'), ('voided', 'returns'), ('approved', 'changes'));
-    IF r.state = 'waiting' AND change = 'ends' THEN
+    IF renews AND (r.state, stage) = ('approved', 'paid') THEN
+        -- it is too late for another review, and the approval must not follow it to the source
+        UPDATE risk_alert.review t SET (send_at, error) = (NULL, NULL) WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
+    ELSIF renews THEN
+        PERFORM risk_alert_internal._begin_review(of_stream, key, GREATEST(r.event_time, moved_to), r.deadline - r.waiting_since,
+                                                  'deny', true, true);
+    ELSIF stage = 'none' AND r.state = 'waiting' THEN
         PERFORM risk_alert_internal._void_review(of_stream, key);
-    ELSIF renews AND r.state <> 'approved' THEN
-        PERFORM risk_alert_internal._begin_review(of_stream, key, r.event_time, r.deadline - r.waiting_since, 'deny', true, true);
-    ELSIF r.state IN ('approved', 'denied') AND (renews OR lacks_verdict) THEN
-        UPDATE risk_alert.review t
-           SET outdated = t.outdated OR renews,
-               send_at = (SELECT clock_timestamp() FROM risk_alert.stream s
-                           WHERE s.stream_id = of_stream AND risk_alert_internal._write_back_column(s.relation) IS NOT NULL AND NOT (t.outdated OR renews))
+    ELSIF stage = 'none' AND r.state = 'approved' AND new_terms THEN
+        UPDATE risk_alert.review t SET (state, decided_by, send_at) = ('voided', NULL, risk_alert_internal._send_time(of_stream))
+         WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
+    ELSIF claimed = ANY (risk_alert_internal._replaced_verdicts(r.state)) AND (r.state, stage) <> ('approved', 'paid') THEN
+        UPDATE risk_alert.review t SET send_at = risk_alert_internal._send_time(of_stream)
          WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
     END IF;
     RETURN renews IS TRUE;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._follow_review(int, text, text, bool) IS
+COMMENT ON FUNCTION risk_alert_internal._follow_review(int, text, text, bool, text, timestamptz) IS
     'internal: adapts a review to a replicated change of its row; true if the analysts must see the payment again';
 
--- Returns NULL if the row is gone.  An approval is written only while the source has the values that rules
--- read here, since the feed may be behind.  If it is, the row's next version has the verdict sent again.
+CREATE FUNCTION risk_alert_internal._send_time(of_stream int) RETURNS timestamptz
+    LANGUAGE sql VOLATILE STRICT PARALLEL SAFE
+    RETURN (SELECT pg_catalog.clock_timestamp() FROM risk_alert.stream s
+             WHERE s.stream_id = of_stream AND risk_alert_internal._write_back_column(s.relation) IS NOT NULL);
+COMMENT ON FUNCTION risk_alert_internal._send_time(int) IS 'internal: the present if a stream''s verdicts are written back, else NULL';
+
+-- NULL at the source counts as "review".  Any other value is the application's own, and stays.
+CREATE FUNCTION risk_alert_internal._replaced_verdicts(state text) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN CASE state WHEN 'approved' THEN '{review}'::text[] WHEN 'denied' THEN '{review,approve}' ELSE '{approve}' END;
+COMMENT ON FUNCTION risk_alert_internal._replaced_verdicts(text) IS 'internal: the values at a source that a review in this state overwrites';
+
+-- The statement returns whether the source's row still lacks the verdict.  It is NULL if the row is gone, or if an approved row is
+-- a draft again.  An approval is written only while the source has the values that rules read here, since the feed may be behind.
 CREATE FUNCTION risk_alert_internal._write_back_statement(subid oid, s risk_alert.stream, r risk_alert.review) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -85,32 +102,39 @@ AS $$
 DECLARE
     fullname CONSTANT text := risk_alert_internal._qualified(s.relation);
     target CONSTANT name := risk_alert_internal._write_back_column(s.relation);
-    tests text;
-    row_test text;
+    lacks CONSTANT text := format('COALESCE(%I::text, ''review'') = ANY (%L::text[])', target, risk_alert_internal._replaced_verdicts(r.state));
+    sql record;     -- expressions that write the conditions for the source
+    tests jsonb;
 BEGIN
-    SELECT string_agg(format(CASE WHEN c.is_key THEN 'format(''%%I = %%L'', %L, t.%1$I)'
-                                  ELSE 'format(''(%%I = %%L) IS NOT FALSE'', %L, t.%1$I)' END, c.name), ', ')
-      INTO tests FROM risk_alert_internal._fed_columns(subid, s.relation) c
-      JOIN pg_type y ON y.oid = risk_alert_internal._column_base_type(s.relation, c.name)
-     WHERE c.is_key OR (r.state = 'approved' AND c.is_used AND (y.typcategory IN ('N', 'S') OR y.typname = 'uuid')
-                        AND c.name <> ALL (risk_alert_internal._reservation_columns(s.relation) || target::text));
-    IF tests IS NULL THEN
+    -- Lock before taking a snapshot.  If a column is being widened, the rewritten table looks empty to an earlier one.
+    EXECUTE format('LOCK TABLE %s IN ACCESS SHARE MODE', fullname);
+    SELECT string_agg(format('format(''%%I = %%L'', %L, t.%1$I)', c.name), ', ') FILTER (WHERE c.is_key) AS key,
+           string_agg(format(', format(''(%%I = %%L) IS NOT FALSE'', %L, t.%1$I)', c.name), '')
+               FILTER (WHERE r.state = 'approved' AND c.is_used AND NOT c.is_key AND c.name <> target
+                         AND (y.typcategory IN ('N', 'S') OR y.typname = 'uuid')) AS terms
+      INTO sql FROM risk_alert_internal._fed_columns(subid, s.relation) c
+      JOIN pg_type y ON y.oid = risk_alert_internal._column_base_type(s.relation, c.name);
+    IF sql.key IS NULL THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = 'the source has not been checked yet';
     END IF;
-    row_test := risk_alert_internal._query_as_owner(s.relation, format(
-        'SELECT min(concat_ws('' AND '', %s)) FROM %s t WHERE %s', tests, fullname, risk_alert_internal._row_by_key(s, quote_literal(r.event_key))));
+    tests := risk_alert_internal._query_as_owner(s.relation, format(
+        'SELECT jsonb_build_array(min(concat_ws('' AND '', %s)), min(concat_ws('' AND '', ''true''%s))) FROM %s t WHERE %s%s',
+        sql.key, sql.terms, fullname, risk_alert_internal._row_by_key(s, quote_literal(r.event_key)),
+        CASE WHEN r.state = 'approved' THEN ' AND NOT ' || (risk_alert_internal._state_conditions(s.stream_id)).is_draft END));
 
-    -- the source's triggers get their usual search_path
-    RETURN 'RESET search_path; WITH changed AS (' || format('UPDATE %s SET %I = %L WHERE (%2$I IS NULL OR %2$I::text = ''review'') AND ', fullname, target,
-                                                            CASE r.state WHEN 'approved' THEN 'approve' ELSE 'deny' END)
-           || row_test || ' RETURNING 1) SELECT pg_catalog.to_jsonb(pg_catalog.count(*)) FROM changed';
+    -- The source's triggers get their usual search_path.  Without row_security, a policy that could hide the row is an error.
+    RETURN CASE WHEN tests ->> 0 IS NOT NULL THEN format(
+        'RESET search_path; SET row_security = off; UPDATE %1$s SET %2$I = %3$L WHERE %4$s AND %5$s AND %6$s; '
+        'SELECT pg_catalog.to_jsonb(EXISTS (SELECT FROM %1$s WHERE %4$s AND %5$s))', fullname, target,
+        CASE r.state WHEN 'approved' THEN 'approve' WHEN 'denied' THEN 'deny' ELSE 'review' END, lacks, tests ->> 0, tests ->> 1) END;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._write_back_statement(oid, risk_alert.stream, risk_alert.review) IS
     'internal: the statement that writes a verdict at the source';
 
--- One step of src/worker/jobs/stepwise.c.  It locks nothing while it waits for the source, so send_at tells whether the feed has
--- asked for the verdict again meanwhile.  Only a life cycle notices new terms, so verdicts wait for one.
+-- One step of src/worker/jobs/stepwise.c.  It locks no row while it waits for the source, so send_at tells whether the feed has
+-- asked for the verdict again meanwhile.  Verdicts wait until the stream has a life cycle, since new terms go unnoticed without
+-- one.  They also wait while the subscription is disabled, as it is in a clone that must not write to the production's source.
 CREATE FUNCTION risk_alert_internal._write_back_next() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -129,17 +153,19 @@ BEGIN
         subid := (risk_alert_internal._subscriptions_of(s.relation)).subids[1];
         IF risk_alert_internal._write_back_column(s.relation) IS NULL THEN
             NULL;       -- it has been switched off
-        ELSIF subid IS NULL OR NOT risk_alert_internal._has_lifecycle(s.stream_id) THEN
-            failure := CASE WHEN subid IS NULL THEN 'no subscription feeds the table' ELSE 'the stream has no life cycle' END;
-        ELSE
-            PERFORM risk_alert_internal._ask_source(subid, risk_alert_internal._write_back_statement(subid, s, r));
+        ELSIF NOT EXISTS (SELECT FROM pg_subscription b WHERE b.oid = subid AND b.subenabled) THEN
+            failure := 'no enabled subscription feeds the table';
+        ELSIF NOT risk_alert_internal._has_lifecycle(s.stream_id) THEN
+            failure := 'the stream has no life cycle';
+        ELSIF risk_alert_internal._ask_source(subid, risk_alert_internal._write_back_statement(subid, s, r)) = 'true' THEN
+            failure := 'the source''s row has other values than were approved, or a trigger there ignores the UPDATE';
         END IF;
     EXCEPTION WHEN OTHERS OR query_canceled THEN
         failure := left(SQLERRM, 500);
     END;
     UPDATE risk_alert.review t
        SET error = failure,
-           send_at = CASE WHEN failure IS NOT NULL THEN clock_timestamp() + LEAST(GREATEST((now() - t.decided_at) / 10, '1 s'), '30 s') END
+           send_at = CASE WHEN failure IS NOT NULL THEN clock_timestamp() + LEAST(GREATEST((now() - COALESCE(t.decided_at, t.waiting_since)) / 10, '1 s'), '30 s') END
      WHERE (t.stream_id, t.event_id, t.send_at) = (r.stream_id, r.event_id, r.send_at);
     RETURN true;
 END

@@ -16,6 +16,8 @@
  *
  * The source's event time may be an order's or a local one, and must not move the payment out of
  * its windows.  So the time can only advance, and at most to the present; without a zone it stays.
+ * A row that the source releases or gives new terms gets the present as its time, so that limits
+ * count it together with the payments that have passed since.
  * A value that the payment leaves NULL stays too.  A replicated UPDATE brings all columns, so
  * confirm() also fires for that.  It cannot see the source's old row.  To tell a value that the
  * source never had from one that it erases, the row's result lists the former under "kept".
@@ -59,12 +61,15 @@ static Oid	confirming = InvalidOid;
 static HeapTuple arriving = NULL;
 
 bool		ra_ending_reservations = false;
+bool		ra_repairing_feed = false;
 void		(*ra_replicated_change_hook) (RaReplicatedChange *change) = NULL;
 
 PG_FUNCTION_INFO_V1(ra_confirm);
 
 static char *read_followed(Oid root, TimestampTz *since);
 static HeapTuple follow_change(const TriggerData *call);
+static int	find_event_time(const TriggerData *call);
+static HeapTuple keep_reservation(const TriggerData *call, const RaReplicatedChange *change);
 static const char *read_claim(const TriggerData *call, HeapTuple row);
 static HeapTuple without_marks(const TriggerData *call);
 static HeapTuple keep_decided(const TriggerData *call);
@@ -77,7 +82,7 @@ static char *write_update(Relation rel, const Trigger *trigger);
 bool
 ra_replicated_is_settled(void)
 {
-	return IsLogicalWorker() || ra_ending_reservations;
+	return IsLogicalWorker() || ra_ending_reservations || ra_repairing_feed;
 }
 
 bool
@@ -174,7 +179,7 @@ ra_confirm(PG_FUNCTION_ARGS)
 						"... FOR EACH ROW, with the names of at least two columns")));
 
 	if (TRIGGER_FIRED_BY_UPDATE(call->tg_event))
-		return PointerGetDatum(IsLogicalWorker() ? follow_change(call) : call->tg_newtuple);
+		return PointerGetDatum(IsLogicalWorker() || ra_repairing_feed ? follow_change(call) : call->tg_newtuple);
 
 	/* only a payment confirms, never a retry of decide() */
 	if (!IsLogicalWorker())
@@ -242,6 +247,32 @@ without_marks(const TriggerData *call)
 	return row;
 }
 
+/* Return a row with one value replaced by a text, or by NULL */
+static inline HeapTuple
+with_text(HeapTuple row, TupleDesc desc, int attno, const char *text)
+{
+	bool		isnull = text == NULL;
+	Oid			input;
+	Oid			parameter;
+	Datum		value;
+
+	getTypeInputInfo(SPI_gettypeid(desc, attno), &input, &parameter);
+	value = isnull ? 0 : OidInputFunctionCall(input, pstrdup(text), parameter, -1);
+	return heap_modify_tuple_by_cols(row, desc, 1, &attno, &value, &isnull);
+}
+
+/* Return a row with another decision, or with none, in its result */
+static inline HeapTuple
+with_decision(HeapTuple row, TupleDesc desc, int attno, const char *decision)
+{
+	char	   *field = decision != NULL ? psprintf("{\"decision\": \"%s\"}", decision) : "{\"decision\": null}";
+	bool		isnull;
+	Datum		result = DirectFunctionCall2(jsonb_concat, heap_getattr(row, attno, desc, &isnull),
+											 DirectFunctionCall1(jsonb_in, CStringGetDatum(field)));
+
+	return heap_modify_tuple_by_cols(row, desc, 1, &attno, &result, &isnull);
+}
+
 /* Return the new row of a replicated UPDATE, or of the one that replaces a reservation */
 static HeapTuple
 follow_change(const TriggerData *call)
@@ -250,34 +281,89 @@ follow_change(const TriggerData *call)
 	char	  **named = call->tg_trigger->tgargs;
 	int			reserved = SPI_fnumber(desc, named[0]);
 	int			decision = SPI_fnumber(desc, named[1]);
-	RaReplicatedChange change = {call->tg_relation, call->tg_trigtuple, .arrives = confirming == call->tg_relation->rd_id};
+	int			result = find_result(desc, call->tg_trigger);
+	int			time = find_event_time(call);
+	bool		arrives = confirming == RelationGetRelid(call->tg_relation);
+	RaReplicatedChange change = {call->tg_relation, call->tg_trigtuple};
+	const char *decided;
 
-	change.new = with_value(change.arrives ? call->tg_newtuple : keep_decided(call), desc, reserved, NULL);
+	change.new = with_value(arrives ? call->tg_newtuple : keep_decided(call), desc, reserved, NULL);
 	for (int a = 1; a < call->tg_trigger->tgnargs; a++)
 	{
 		int			attno = SPI_fnumber(desc, named[a]);
 
-		if (attno > 0 && !is_time(desc, attno) && (!change.arrives || a == 1))
+		if (attno > 0 && !is_time(desc, attno) && (!arrives || a == 1))
 			change.new = with_value(change.new, desc, attno, change.old);
 	}
-	if (reserved <= 0 || decision <= 0 || (!ra_version_fits() && ra_extension_is_older()) ||
-		(change.decision = SPI_getvalue(change.old, desc, decision)) == NULL)
+	if (reserved <= 0 || decision <= 0 || (!ra_version_fits() && ra_extension_is_older()))
 		return change.new;
-	change.claimed = read_claim(call, change.arrives ? arriving : call->tg_newtuple);
+	change.decision = decided = SPI_getvalue(change.old, desc, decision);
+	change.claimed = read_claim(call, arrives ? arriving : call->tg_newtuple);
 	change.is_reserved = !heap_attisnull(change.old, reserved, desc);
+	change.now = time > 0 && SPI_gettypeid(desc, time) != DATEOID ? GetCurrentTimestamp() : 0;
 	ra_replicated_change_hook(&change);
-	for (int a = 2; a < call->tg_trigger->tgnargs && change.has_review; a++)
-	{
-		int			attno = SPI_fnumber(desc, named[a]);
 
-		if (attno > 0 && is_time(desc, attno) &&
-			!bms_is_member(attno - FirstLowInvalidHeapAttributeNumber,
-						   RelationGetIndexAttrBitmap(change.rel, INDEX_ATTR_BITMAP_PRIMARY_KEY)))
-			change.new = with_value(change.new, desc, attno, change.old);
+	if (change.stays_reserved)
+		return with_value(keep_reservation(call, &change), desc, reserved, change.old);
+	if (change.is_new_payment)
+	{
+		/* a timestamp without a zone holds UTC */
+		change.new = heap_modify_tuple_by_cols(change.new, desc, 1, &time, (Datum[]) {TimestampTzGetDatum(change.now)},
+											   (bool[]) {false});
+
+		/* with a result, keep_decided() does not let the source's next UPDATE move the time back */
+		if (result > 0 && heap_attisnull(change.new, result, desc))
+			change.new = with_text(change.new, desc, result, "{\"kept\": []}");
 	}
-	if (change.is_draft)
-		return with_value(change.new, desc, reserved, change.old);
-	return change.counts ? with_value(change.new, desc, decision, NULL) : change.new;
+	else if (change.has_review)
+		change.new = with_value(change.new, desc, time, change.old);
+	if (change.decision == decided)
+		return change.new;
+
+	/* a retry of decide() answers from the result, which must not repeat an approval that has ended */
+	if (result > 0 && !heap_attisnull(change.new, result, desc) && (decided == NULL || strcmp(decided, "deny") != 0))
+		change.new = with_decision(change.new, desc, result, change.decision);
+	return with_text(change.new, desc, decision, change.decision);
+}
+
+/* Return the event time among the named columns, or 0 if there is none or it is part of the primary key */
+static int
+find_event_time(const TriggerData *call)
+{
+	TupleDesc	desc = RelationGetDescr(call->tg_relation);
+	Bitmapset  *key = RelationGetIndexAttrBitmap(call->tg_relation, INDEX_ATTR_BITMAP_PRIMARY_KEY);
+
+	for (int a = 2; a < call->tg_trigger->tgnargs; a++)
+	{
+		int			attno = SPI_fnumber(desc, call->tg_trigger->tgargs[a]);
+
+		if (attno > 0 && is_time(desc, attno) && !bms_is_member(attno - FirstLowInvalidHeapAttributeNumber, key))
+			return attno;
+	}
+	return 0;
+}
+
+/*
+ * Return a reservation whose row is a draft at the source.  The draft may be older than the decision,
+ * so the reservation keeps its values.  The draft supplies only missing values, its key, and the columns
+ * by which the row becomes a draft again if the reservation runs out.
+ */
+static HeapTuple
+keep_reservation(const TriggerData *call, const RaReplicatedChange *change)
+{
+	TupleDesc	desc = RelationGetDescr(call->tg_relation);
+	Bitmapset  *key = RelationGetIndexAttrBitmap(call->tg_relation, INDEX_ATTR_BITMAP_PRIMARY_KEY);
+	Oid			root = ra_root_table(RelationGetRelid(call->tg_relation));
+	HeapTuple	row = change->old;
+
+	for (int attno = 1; attno <= desc->natts; attno++)
+	{
+		if (heap_attisnull(change->old, attno, desc) || bms_is_member(attno - FirstLowInvalidHeapAttributeNumber, key) ||
+			(!TupleDescAttr(desc, attno - 1)->attisdropped &&
+			 bms_is_member(get_attnum(root, SPI_fname(desc, attno)), change->draft_columns)))
+			row = with_value(row, desc, attno, change->new);
+	}
+	return row;
 }
 
 /* Return the value that a row of the source has in the column for verdicts, or else in that for decisions */

@@ -10,27 +10,31 @@
 #include "executor/tuptable.h"
 #include "utils/relcache.h"
 
-/* A replicated change of a row that has a decision */
+/* A replicated change of a row in a table with reservations */
 typedef struct RaReplicatedChange
 {
 	Relation	rel;
 	HeapTuple	old;
 	HeapTuple	new;			/* as if its reservation had ended */
-	const char *decision;		/* ours */
-	const char *claimed;		/* the one that the source's row has, or NULL */
-	bool		arrives;		/* the source has inserted the row */
-	bool		is_reserved;
+	const char *decision;		/* the row's decision here, or NULL; the hook may replace it */
+	const char *claimed;		/* the decision that the source's row has, or NULL */
+	bool		is_reserved;	/* the old row is a reservation */
+	TimestampTz now;			/* what the event time can advance to; 0 if it is a date, or in the key */
 
 	/* Results of the hook */
-	bool		is_draft;		/* so a reservation stays */
-	bool		has_review;		/* so it keeps its time, by which its alert and verdict know it */
-	bool		counts;			/* it was paid despite a denial, which is then erased */
+	bool		stays_reserved; /* the source has only a draft, which does not replace the reservation */
+	Bitmapset  *draft_columns;	/* then: the columns that make it a draft, by their numbers in the stream's table */
+	bool		has_review;		/* the event time stays, since the review's alert is found by it */
+	bool		is_new_payment; /* the row is released or has new terms, so its event time advances to "now" */
 } RaReplicatedChange;
 
 extern void (*ra_replicated_change_hook) (RaReplicatedChange *change);
 
 /* Set while the worker ends reservations */
 extern bool ra_ending_reservations;
+
+/* Set while rows that the feed has missed are copied from the source */
+extern bool ra_repairing_feed;
 
 /* Is this process writing what the source has committed?  No screen judges that. */
 extern bool ra_replicated_is_settled(void);

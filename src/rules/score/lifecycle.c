@@ -37,10 +37,8 @@ static const RaAction actions[RA_PAID + 1][RA_PAID + 1] = {
 };
 
 static bool is_true(const RaRuleSet *rs, const RaRow *row, RaLifeCondition which, bool *isnull);
-static bool has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid);
 static bool reads_any(const RaFeatureSet *fs, AttrNumber attno, const Bitmapset *columns);
 static bool amount_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, AttrNumber attno);
-static bool is_history(const RaRuleSet *rs, const RaRow *row);
 static char *value_text(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno);
 static void append_value(StringInfo buf, const RaFeatureSet *fs, const RaRow *row, AttrNumber attno);
 static Oid	type_of(const RaFeatureSet *fs, AttrNumber attno);
@@ -94,13 +92,12 @@ ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 	/* an open row that is no longer forced has never been judged */
 	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY))
 		it.new_terms = (was_forced && !it.forced && it.from != RA_PAID) ||
-			has_new_terms(rs, old, new, it.from == RA_PAID);
+			ra_has_new_terms(rs, old, new, it.from == RA_PAID);
 	return it;
 }
 
-/* Does the amount rise, or a party change?  A paid row may lose a party, or change it once is_history(). */
-static bool
-has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid)
+bool
+ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid)
 {
 	const RaFeatureSet *fs = &rs->fs;
 	const Bitmapset *changed = ra_changed_columns(fs, old, new);
@@ -113,7 +110,7 @@ has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_p
 		if (reads_any(fs, lfirst_int(lc), changed) && amount_rises(fs, old, new, lfirst_int(lc)))
 			return true;
 	}
-	foreach(lc, is_paid && is_history(rs, new) ? NIL : rs->lifecycle.parties)
+	foreach(lc, is_paid && ra_is_history(rs, new) ? NIL : rs->lifecycle.parties)
 	{
 		const char *before;
 		const char *after;
@@ -156,9 +153,8 @@ amount_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, AttrNum
 	return texts[1][0] == '-' ? direction < 0 : direction > 0 && strcmp(texts[1], "0") != 0;
 }
 
-/* Is the row older than HISTORY_AFTER, and than the windows of all limits? */
-static bool
-is_history(const RaRuleSet *rs, const RaRow *row)
+bool
+ra_is_history(const RaRuleSet *rs, const RaRow *row)
 {
 	bool		isnull;
 	Datum		value = ra_row_value(&rs->fs, row, rs->fs.time_attno, &isnull);

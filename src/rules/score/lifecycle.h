@@ -62,6 +62,12 @@ extern bool ra_is_draft(const RaRuleSet *rs, const RaRow *row);
 /* Classify the change from "old", which is NULL for an INSERT, to "new" */
 extern RaTransition ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 
+/* Does the amount rise, or a party change?  A paid row may lose a party, or change it once ra_is_history(). */
+extern bool ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid);
+
+/* Is the row older than a day, and than the windows of all limits? */
+extern bool ra_is_history(const RaRuleSet *rs, const RaRow *row);
+
 /* Is a row of this time too old for a limit's present window? */
 extern bool ra_has_left_window(const RaRule *limit, int64 time);
 

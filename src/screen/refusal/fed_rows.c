@@ -4,17 +4,21 @@
  *
  * The source has committed a replicated change, so nothing can be refused.  What the screen would
  * have refused raises an alert: paying a row that waits or is denied, and writing "approve" to it.
+ * An approval ends when the payment is released again or gets new terms.
  * The trigger confirm() calls us before the row is stored, and review.c raises the alert afterwards.
  * sql/install/streams/reservations.sql changes the review.
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/rel.h"
+#include "utils/timestamp.h"
 
 #include "capture/capture.h"
+#include "features/define/computed.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "screen/mark.h"
@@ -28,15 +32,21 @@ typedef struct Classifying
 {
 	int32		stream_id;
 	const RaReplicatedChange *change;
-	RaTransition transition;
+	MemoryContext cxt;			/* for draft_columns */
+
+	/* Results */
+	RaTransition transition;	/* new_terms is set for any action */
+	bool		is_history;		/* the old row is too old to matter for limits */
+	Bitmapset  *draft_columns;
 } Classifying;
 
 static RaFedChange latest;
 
 static bool try_to_classify(Classifying *c);
 static void classify(void *arg);
+static HeapTuple fill_nulls(TupleDesc desc, HeapTuple row, HeapTuple from);
 static bool has_review(int32 stream_id, const char *key);
-static bool follow_review(const Classifying *classified, const char *key);
+static bool follow_review(const Classifying *classified, const char *key, bool new_terms);
 
 static inline bool
 names(const char *text, RaDecision decision)
@@ -48,42 +58,62 @@ void
 ra_fed_row_changes(RaReplicatedChange *change)
 {
 	bool		screened;
-	Classifying c = {ra_capture_stream(RelationGetRelid(change->rel), &screened), change, {RA_OPEN, RA_OPEN, RA_STAY}};
+	Classifying c = {ra_capture_stream(RelationGetRelid(change->rel), &screened), change, CurrentMemoryContext,
+	{RA_OPEN, RA_OPEN, RA_STAY}};
+	const RaTransition *transition = &c.transition;
 	const RaStreamRow *stream = c.stream_id != 0 ? ra_read_stream(c.stream_id, NULL) : NULL;
 	bool		denied = names(change->decision, RA_DENY);
-	bool		held = names(change->decision, RA_REVIEW) && ra_has_reviews(c.stream_id);
-	bool		overrules = names(change->claimed, RA_APPROVE);
+	bool		stopped = denied || (names(change->decision, RA_REVIEW) && ra_has_reviews(c.stream_id));
+	bool		overrules = stopped && names(change->claimed, RA_APPROVE);
 	const char *key;
 	bool		pays;
+	bool		reopens;
 	bool		renewed;
 
 	latest = (RaFedChange) {0};
-	if (stream == NULL)
+	if (stream == NULL || (change->decision == NULL && !ra_has_lifecycle(c.stream_id)))
 		return;
 
-	/* without a life cycle, the row's arrival is the payment, unless the row says that it was stopped */
 	if (ra_has_lifecycle(c.stream_id) && try_to_classify(&c))
 	{
-		pays = c.transition.to == RA_PAID && c.transition.from != RA_PAID;
-		change->is_draft = c.transition.to == RA_DRAFT;
-		change->counts = denied && c.transition.to == RA_PAID;
+		pays = transition->to == RA_PAID && transition->from != RA_PAID;
+		change->stays_reserved = change->is_reserved && transition->to == RA_DRAFT;
+		change->draft_columns = c.draft_columns;
+		change->is_new_payment = change->now != 0 && !denied && transition->to >= RA_OPEN &&
+			(transition->action == RA_RELEASE || (transition->new_terms && !c.is_history));
+		if (change->stays_reserved)
+			c.transition = (RaTransition) {RA_OPEN, RA_OPEN, RA_STAY};
+
+		/* without its denial, a paid row counts for limits; an approval was for another payment than this */
+		if (denied ? transition->to == RA_PAID : !stopped && (transition->action == RA_RELEASE || transition->new_terms))
+			change->decision = NULL;
 	}
 	else
 	{
-		pays = denied && change->arrives && !names(change->claimed, RA_DENY) && !names(change->claimed, RA_REVIEW);
-		change->counts = pays || (denied && overrules);
+		/* the row's arrival is the payment, unless the row says that it was stopped */
+		pays = denied && change->is_reserved && !names(change->claimed, RA_DENY) && !names(change->claimed, RA_REVIEW);
+		if (denied && (pays || overrules))
+			change->decision = NULL;
 	}
 
-	/* the source's draft is older than the reservation, and does not end it */
-	if (change->is_draft && change->is_reserved)
-		c.transition = (RaTransition) {RA_OPEN, RA_OPEN, RA_STAY, false, false};
+	/* saving a stale copy can undo the payout and the verdict, and another "approve" would have it paid twice */
+	reopens = transition->from == RA_PAID && transition->to == RA_OPEN && !names(change->claimed, RA_APPROVE);
 	key = ra_stored_key(stream, ra_screen_slot(change->rel, change->old));
 	change->has_review = has_review(c.stream_id, key);
-	renewed = change->has_review && follow_review(&c, key);
-	latest.new_terms = c.transition.new_terms;
-	latest.reason = (denied || held) && pays ? "the payment was made although it had been stopped" :
-		(denied || held) && overrules ? "the source has approved a payment that had been stopped" :
-		renewed ? "the source has changed the payment after it was held" : NULL;
+	renewed = change->has_review && follow_review(&c, key, transition->new_terms || reopens);
+	if (renewed && transition->to != RA_PAID)
+		change->decision = "review";
+
+	latest.new_terms = transition->new_terms && transition->to >= RA_OPEN;
+	if (stopped && pays)
+		latest.reason = "the payment was made although it had been stopped";
+	else if (overrules)
+		latest.reason = "the source has approved a payment that had been stopped";
+	else if (renewed)
+		latest.reason = reopens ? "the source has opened the payment again after it was paid" :
+			"the source has changed the payment after it was held";
+	else if (transition->from == RA_PAID && transition->to == RA_DRAFT)
+		latest.reason = "a paid row has become a draft again, which frees its room";
 }
 
 RaFedChange
@@ -116,12 +146,41 @@ classify(void *arg)
 	Relation	rel = c->change->rel;
 	const RaRuleSet *rs = ra_assess_ruleset(c->stream_id, RA_FOR_SCREENS, NULL);
 	int			level = ra_ruleset_settings(rs);
+	const RaComputed *draft = ra_computed(&rs->fs, rs->lifecycle.conditions[RA_IF_DRAFT]);
 	RaRow		rows[2];
+	MemoryContext old_cxt;
 
 	ra_screen_row(rel, rs, ra_screen_slot(rel, c->change->old), true, &rows[0]);
 	ra_screen_row(rel, rs, ra_screen_slot(rel, c->change->new), false, &rows[1]);
 	c->transition = ra_transition(rs, &rows[0], &rows[1]);
+	c->is_history = ra_is_history(rs, &rows[0]);
+
+	/* a default of the source that fills a value which decide() did not get is no change */
+	if (c->change->is_reserved)
+		ra_screen_row(rel, rs, ra_screen_slot(rel, fill_nulls(RelationGetDescr(rel), c->change->old, c->change->new)),
+					  true, &rows[0]);
+	c->transition.new_terms = ra_has_new_terms(rs, &rows[0], &rows[1], c->transition.from == RA_PAID);
 	ra_settings_leave(level);
+
+	old_cxt = MemoryContextSwitchTo(c->cxt);
+	c->draft_columns = draft != NULL ? bms_difference(draft->columns, rs->lifecycle.term_columns) : NULL;
+	MemoryContextSwitchTo(old_cxt);
+}
+
+/* Return a row whose NULLs are replaced by the values of another row */
+static HeapTuple
+fill_nulls(TupleDesc desc, HeapTuple row, HeapTuple from)
+{
+	Datum	   *values = palloc(desc->natts * sizeof(Datum));
+	bool	   *nulls = palloc(desc->natts * sizeof(bool));
+
+	heap_deform_tuple(row, desc, values, nulls);
+	for (int i = 0; i < desc->natts; i++)
+	{
+		if (nulls[i])
+			values[i] = heap_getattr(from, i + 1, desc, &nulls[i]);
+	}
+	return heap_form_tuple(desc, values, nulls);
 }
 
 /* Has the row a review, in any state? */
@@ -136,17 +195,17 @@ has_review(int32 stream_id, const char *key)
 
 /* Call _follow_review().  Returns true if the analysts must see the payment again. */
 static bool
-follow_review(const Classifying *classified, const char *key)
+follow_review(const Classifying *classified, const char *key, bool new_terms)
 {
 	static SPIPlanPtr plan = NULL;
-	const RaTransition *transition = &classified->transition;
-	const char *claimed = classified->change->claimed;
+	const RaReplicatedChange *change = classified->change;
+	RaPaymentState state = classified->transition.to;
 
-	return ra_review_call(&plan, "SELECT risk_alert_internal._follow_review($1, $2, $3, $4)", 4,
-						  (Oid[]) {INT4OID, TEXTOID, TEXTOID, BOOLOID},
+	return ra_review_call(&plan, "SELECT risk_alert_internal._follow_review($1, $2, $3, $4, $5, $6)", 6,
+						  (Oid[]) {INT4OID, TEXTOID, TEXTOID, BOOLOID, TEXTOID, TIMESTAMPTZOID},
 						  (Datum[]) {Int32GetDatum(classified->stream_id), CStringGetTextDatum(key),
-									 CStringGetTextDatum(transition->action == RA_END ? "ends" :
-														 transition->action == RA_RELEASE ? "returns" :
-														 transition->new_terms ? "changes" : "stays"),
-									 BoolGetDatum(claimed == NULL || names(claimed, RA_REVIEW))});
+									 CStringGetTextDatum(state == RA_PAID ? "paid" : state >= RA_OPEN ? "open" : "none"),
+									 BoolGetDatum(new_terms),
+									 CStringGetTextDatum(change->claimed != NULL ? change->claimed : "review"),
+									 TimestampTzGetDatum(change->is_new_payment ? change->now : DT_NOBEGIN)});
 }

@@ -56,6 +56,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 	if (screen->failure != NULL)
 	{
 		const char *remedy = find_remedy(screen);
+		bool		hidden = screen->rs != NULL && screen->rs->broken == NULL && ra_screen_hides_values(screen);
 
 		count_failure(screen);
 		ereport(WARNING,
@@ -63,7 +64,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 						screen->scored ? "a row of table \"%s\" could be scored only in part" :
 						"a row of table \"%s\" could not be scored",
 						table_name(screen)),
-				 errdetail("%s", screen->failure),
+				 errdetail("%s", hidden ? psprintf("SQLSTATE %s", unpack_sql_state(screen->errcode)) : screen->failure),
 				 errhint("%s", remedy)));
 	}
 	else if (screen->unguarded)

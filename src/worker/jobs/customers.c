@@ -11,18 +11,20 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "capture/bypass/replicated.h"
 #include "features/define/owner.h"
 
 PG_FUNCTION_INFO_V1(ra_query_as_owner);
 PG_FUNCTION_INFO_V1(ra_await_writers);
 
-/* risk_alert_internal._query_as_owner(table, query) */
+/* risk_alert_internal._query_as_owner(table, query, as_feed): only a query that runs as the feed may write */
 Datum
 ra_query_as_owner(PG_FUNCTION_ARGS)
 {
 	MemoryContext cxt = CurrentMemoryContext;
 	Oid			owner = ra_owner_of(PG_GETARG_OID(0));
 	RaIdentity	caller;
+	int			status;
 	char	   *value;
 	text	   *result;
 
@@ -30,8 +32,17 @@ ra_query_as_owner(PG_FUNCTION_ARGS)
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_TABLE), errmsg("its table has been dropped")));
 	ra_owner_become(owner, &caller);
 	SPI_connect();
-	if (SPI_execute(text_to_cstring(PG_GETARG_TEXT_PP(1)), !PG_GETARG_BOOL(2), 1) != SPI_OK_SELECT ||
-		SPI_processed != 1 ||
+	ra_repairing_feed = PG_GETARG_BOOL(2);
+	PG_TRY();
+	{
+		status = SPI_execute(text_to_cstring(PG_GETARG_TEXT_PP(1)), !ra_repairing_feed, 1);
+	}
+	PG_FINALLY();
+	{
+		ra_repairing_feed = false;
+	}
+	PG_END_TRY();
+	if (status != SPI_OK_SELECT || SPI_processed != 1 ||
 		(value = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1)) == NULL)
 		ereport(ERROR, (errcode(ERRCODE_NO_DATA_FOUND), errmsg("the query has returned no value")));
 	MemoryContextSwitchTo(cxt);

@@ -33,6 +33,7 @@ my %values = (
 	'integer[]' => [ q{'{1}'}, q{'{}'}, 'array_fill(1, ARRAY[100000])' ],
 	'bigint[]' => [ q{'{1}'}, q{'{}'}, 'array_fill(1::bigint, ARRAY[100000])' ],
 	'smallint' => [ 1, 0, 32767 ],
+	'smallint[]' => [ q{'{1}'}, q{'{}'}, q{'{0,NULL,32767}'} ],
 	'numeric' => [ 1, 0, q{('1' || repeat('0', 100000))} ],
 	'double precision' => [ 1, 0, q{'Infinity'} ],
 	'double precision[]' => [ q{'{1}'}, q{'{}'}, q{array_fill('Infinity'::float8, ARRAY[100000])} ],

@@ -47,5 +47,26 @@ like($answer, qr/deny.*of_shop/, 'decide() names the limit');
 unlike($answer, qr/1227/, '... and neither it nor the stored row has the sum');
 like(query(q{INSERT INTO transfers VALUES (5, 'eve', 1, 450) RETURNING result}), qr/1227/, 'a writer without a policy sees it');
 
+query(q{
+SELECT alter_screen('transfers', updates => true);
+CREATE FUNCTION transfer(id int) RETURNS jsonb SECURITY DEFINER BEGIN ATOMIC
+    INSERT INTO transfers VALUES (id, 'bob', 1, 450) RETURNING result;
+END;
+CREATE VIEW bobs AS SELECT * FROM transfers WHERE owner = 'bob' WITH CHECK OPTION;
+GRANT INSERT ON bobs TO web});
+like(as_user('bob', $_), $policy, 'where the screen marks, moving a row to another user gets the error too')
+  foreach q{UPDATE transfers SET owner = 'ann' WHERE id = 2},
+  q{INSERT INTO transfers VALUES (2, 'bob', 2, 1) ON CONFLICT (id) DO UPDATE SET owner = 'ann'};
+like(as_user('bob', 'SELECT transfer(6)'), qr/^(?!.*1227).*of_shop/s, 'a SECURITY DEFINER function shows its caller no sum');
+query(q{SELECT alter_screen('transfers', on_deny => 'error')});
+like(as_user('bob', q{INSERT INTO bobs VALUES (7, 'ann', 3, 1000)}), qr/violates check option/, "a view's CHECK OPTION comes first too");
+
+query(q{
+CREATE TABLE notes (shop int PRIMARY KEY, note text);
+INSERT INTO notes VALUES (8, 'secret');
+SELECT create_reference('transfers', 'n', 'notes', 'n.shop = event.shop');
+SELECT create_rule('transfers', 'fails', 'n.note::int > 1', 60)});
+like(as_user('bob', q{INSERT INTO transfers VALUES (8, 'bob', 8, 1)}), qr/^(?!.*secret).*SQLSTATE 22P02/s, "a rule's failure shows no value");
+
 $node->stop;
 done_testing();

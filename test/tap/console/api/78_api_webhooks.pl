@@ -155,6 +155,11 @@ stripe('charges', charge("m_sepa$_", 60000, 'eur', payment_method_details => { t
   foreach 1, 2;
 is(alerted('charges', 'm\_%'), 'm_card m_klarna m_link m_pending m_sepa2', 'every payment method is scored, and a bank account has a sum');
 
+stripe('charges', charge("w_$_->[0]$_->[2]", 90000, 'usd', payment_method => "pm_$_->[0]$_->[2]",
+		payment_method_details => { type => $_->[0], $_->[0] => { $_->[1] => $_->[0], fingerprint => undef } }))
+  foreach map { ([ 'paypal', 'payer_id', $_ ], [ 'cashapp', 'buyer_id', $_ ]) } 1, 2;
+is(alerted('charges', 'w\_%'), 'w_cashapp2 w_paypal2', "a wallet's buyer has a sum too");
+
 # ---- Stripe Issuing ----
 
 # request(authorization, card, cents, outcomes of its earlier requests)
@@ -209,6 +214,13 @@ is(alerted('authorizations', '%') =~ tr/ //, sql(q{SELECT count(*) - 1 FROM auth
 	AND type = 'issuing_authorization.request'}), 'only the denied requests have alerts');
 like(stripe('issuing', { %{ request('a7', 'ic_2', 1) }, api_version => "x\r\ny: z" })->{headers}{'stripe-version'},
 	qr/^\d{4}-\d\d-\d\d$/, 'an unusable version is not echoed');
+
+authorize(request($_, $_, 100)) foreach qw(as_asked raised);
+stripe('issuing', event('issuing_authorization.created', id => $_->[0], card => { id => $_->[0] }, amount => $_->[1], currency => 'usd',
+		approved => \1, status => 'pending'))
+  foreach [ 'as_asked', 100 ], [ 'raised', 500000 ], [ 'fallback', 500000 ];
+is(sql(q{SELECT FROM risk_alert.drain(); SELECT entity FROM risk_alert.alerts WHERE 'not_asked' = ANY (rules) ORDER BY 1}) =~ s/^\n//r,
+	"auth_id=fallback\nauth_id=raised", 'what was approved without asking raises an alert');
 
 my @together = map { start_stripe('issuing', request("t$_", 'ic_busy', 30000)) } 1 .. 12;
 cmp_ok(scalar(grep { $_->reply->{approved} } @together), '<=', 3, 'concurrent requests stay within the limit');
@@ -277,6 +289,9 @@ is(sql(q{SELECT count(*) FROM notifications WHERE reference = 'forged'}), 0, '  
 adyen(item(@$_)) foreach [ 'c_jpy', 150000, 'JPY' ], [ 'c_jpy_over', 150001, 'JPY' ], [ 'c_kwd', 300000, 'KWD' ],
   [ 'c_kwd_over', 300001, 'KWD' ], [ 'c_ideal', 900000, 'EUR', paymentMethod => 'ideal' ], [ 'c_unknown', 1, 'SEK' ];
 is(alerted('notifications', 'c\_%'), 'c_ideal c_jpy_over c_kwd_over c_unknown', "Adyen's amounts have their currency's threshold");
+
+adyen(item('adjusted', 900000, 'EUR', eventCode => 'AUTHORISATION_ADJUSTMENT', originalReference => 'P1'));
+is(alerted('notifications', 'adjusted'), 'adjusted', 'an adjusted amount is scored');
 
 adyen(item('dup', 900000, 'EUR', success => 'false'));
 is(alerted('notifications', 'dup'), '', 'a failed payment raises no alert');

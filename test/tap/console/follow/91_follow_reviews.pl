@@ -19,6 +19,13 @@ sub room { return sql(qq{SELECT risk_alert.limit_left('payments', 'daily', '{"ca
 sub verdict { return sql("SELECT risk_alert.$_[0]_event('payments', '$_[1]')"); }
 sub reaches_source { return wait_until($source, "SELECT verdict FROM payments WHERE id = '$_[0]'", $_[1]); }
 
+sub has_failed { return wait_until($risk, "SELECT error IS NOT NULL FROM risk_alert.review WHERE event_key = '$_[0]'"); }
+
+sub state_of
+{
+	return sql("SELECT state || ' ' || risk_decision FROM risk_alert.reviews JOIN payments ON id = event_key WHERE id = '$_[0]'");
+}
+
 sub decide
 {
 	my ($id, $card, $amount) = @_;
@@ -52,7 +59,7 @@ sub let_reservations_end
 
 at_source(q{
 CREATE TABLE payments (id text PRIMARY KEY, card int, amount numeric(10, 2), status text, verdict text, risk_decision text, n int,
-                       created_at timestamptz NOT NULL DEFAULT now());
+                       currency text DEFAULT 'EUR', created_at timestamptz NOT NULL DEFAULT now());
 CREATE TABLE written (id text, verdict text);
 CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
@@ -111,7 +118,7 @@ is(sql(q{SELECT risk_decision FROM payments WHERE id = '11'}), 'deny', '... and 
 like(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = '12'}), qr/although it had been stopped/, 'so does paying a held payment');
 like(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = 'second'}), qr/although it had been stopped|over the limit/, '... or a denied one');
 is(room(1) + 0, 0, '... which then takes room');
-like(alerts_of(q{UPDATE payments SET amount = 950 WHERE id = '13'}), qr/source has changed the payment/, '... or raising the amount of a held one');
+like(alerts_of(q{UPDATE payments SET amount = 950 WHERE id = '13'}), qr/"large"/, '... or raising the amount of a held one');
 is(alerts_of(q{UPDATE payments SET status = 'paid', n = 1 WHERE id = 'held'}), '', 'paying an approved payment raises none');
 change(q{INSERT INTO payments (id, card, amount, status, risk_decision) VALUES ('forged', 20, 5, 'open', 'approve')});
 is(sql(q{SELECT risk_decision FROM payments WHERE id = 'forged'}), '', 'a row without a reservation brings no decision');
@@ -126,19 +133,113 @@ $source->start;
 ok(reaches_source(13, 'approve'), 'it arrives after an outage of both servers');
 
 # The amount rises at the source while the feed is behind, so the analyst approves the earlier one
-sql('ALTER SUBSCRIPTION risk_alert DISABLE');
-wait_until($source, 'SELECT active FROM pg_replication_slots', 'f');
+my $feed = sql('SELECT pid FROM pg_stat_subscription WHERE relid IS NULL');
+kill('STOP', $feed);
 at_source(q{UPDATE payments SET amount = 990 WHERE id = '14'});
 verdict('approve', $_) foreach 14, 15;
 reaches_source(15, 'approve');
-sql('ALTER SUBSCRIPTION risk_alert ENABLE');
-change(q{UPDATE payments SET n = 2 WHERE id = '14'; UPDATE payments SET verdict = 'review' WHERE id = '15'});
-ok(reaches_source(15, 'approve'), 'saving a stale copy has the verdict written again');
-wait_until($risk, 'SELECT count(send_at) FROM risk_alert.review', '0');
 is(at_source(q{SELECT verdict FROM payments WHERE id = '14'}), 'review', 'an approval of another amount is not written');
+kill('CONT', $feed);
+change(q{UPDATE payments SET verdict = 'review' WHERE id = '15'});
+ok(reaches_source(15, 'approve'), 'saving a stale copy has the verdict written again');
+is(state_of(14), 'waiting review', 'the changed payment waits again');
 is(sql(q{SELECT count(*) FROM risk_alert.open_alerts WHERE event_key = '14'}), 1, '... and has an alert');
+verdict('deny', 14);
+ok(reaches_source(14, 'deny'), '... and gets another verdict');
 is(at_source(q{SELECT string_agg(id || ' ' || verdict, ', ' ORDER BY id, verdict DESC) FROM written}),
-	'11 deny, 11 approve, 13 approve, 15 approve, 15 approve, held approve', 'the trigger of the source has seen each verdict once');
+	'11 deny, 11 deny, 11 approve, 13 approve, 14 deny, 15 approve, 15 approve, held approve',
+	'the trigger of the source has seen each verdict once, and again where it was overwritten');
+
+my %obstacles = (
+	'a policy' => [ 'ALTER TABLE payments ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY', 'ALTER TABLE payments DISABLE ROW LEVEL SECURITY' ],
+	'a trigger' => [ q{CREATE FUNCTION ignore() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+	                   CREATE TRIGGER ignore BEFORE UPDATE ON payments FOR EACH ROW EXECUTE FUNCTION ignore()}, 'DROP TRIGGER ignore ON payments' ]);
+my $card = 30;
+foreach my $name (sort keys %obstacles)
+{
+	submit($name, ++$card, 600);
+	at_source($obstacles{$name}[0]);
+	verdict('approve', $name);
+	ok(has_failed($name), "a verdict that $name swallows has failed");
+	at_source($obstacles{$name}[1]);
+	ok(reaches_source($name, 'approve'), '... and is written afterwards');
+}
+submit('clone', 33, 600);
+sql('ALTER SUBSCRIPTION risk_alert DISABLE');
+verdict('approve', 'clone');
+has_failed('clone');
+is(at_source(q{SELECT verdict FROM payments WHERE id = 'clone'}), 'review', 'nothing is written while the subscription is disabled');
+sql('ALTER SUBSCRIPTION risk_alert ENABLE');
+
+# ---- an approval covers one payment ----
+
+reaches_source('clone', 'approve');
+change(q{UPDATE payments SET amount = 900 WHERE id = 'clone'});
+ok(reaches_source('clone', 'review'), 'a higher amount takes the approval back');
+is(decide('clone', 33, 900), 'review', '... also for an application that asks again');
+verdict('approve', 'clone');
+reaches_source('clone', 'approve');
+change(q{UPDATE payments SET status = 'paid' WHERE id = 'clone'});
+like(alerts_of(q{UPDATE payments SET status = 'open', verdict = 'review' WHERE id = 'clone'}), qr/opened the payment again/,
+	'saving a copy from before the payout raises an alert');
+is(state_of('clone'), 'waiting review', '... and the payment is not approved twice');
+
+change(q{INSERT INTO payments (id, card, amount, status) VALUES ('expired', 34, 600, 'cart')});
+decide('expired', 34, 600);
+verdict('approve', 'expired');
+ok(reaches_source('expired', 'approve'), 'a draft gets its verdict');
+wait_until($risk, q{SELECT risk_reserved_until IS NULL FROM payments WHERE id = 'expired'});
+change(q{UPDATE payments SET amount = 990 WHERE id = 'expired'});
+ok(reaches_source('expired', 'review'), '... and loses it with a higher amount');
+change(q{UPDATE payments SET status = 'open' WHERE id = 'expired'});
+is(state_of('expired'), 'waiting review', '... and waits when it is released');
+
+sql(q{SELECT risk_alert.decide('payments', '{"id": "default", "card": 35, "amount": 600, "status": "open"}')});
+unlike(alerts_of(q{INSERT INTO payments (id, card, amount, status, verdict) VALUES ('default', 35, 600, 'open', 'review')}), qr/changed/,
+	"the source's default for the currency is no change");
+
+# ---- earlier payments that count anew ----
+
+my %changes = (
+	'a void payment that returns' => [ 400, q{status = 'failed'}, q{status = 'paid'} ],
+	'a paid one that has been a draft' => [ 400, q{status = 'cart'}, q{status = 'paid'} ],
+	'a higher amount' => [ 100, 'n = 1', 'amount = 400' ]);
+$card = 40;
+foreach my $name (sort keys %changes)
+{
+	my ($amount, $before, $after) = @{ $changes{$name} };
+
+	submit($name, ++$card, $amount);
+	change("UPDATE payments SET $before WHERE id = '$name'");
+	submit("$name $_", $card, 400) foreach 1, 2;
+	like(alerts_of("UPDATE payments SET $after WHERE id = '$name'"), qr/1200.* over the limit/, "$name counts the later payments");
+	isnt(($risk->psql('postgres', qq{SELECT decision FROM risk_alert.decide('payments', '{"id": "$name", "card": $card, "amount": 400}')}))[1],
+		'approve', '... and is no longer approved');
+}
+change(q{INSERT INTO payments (id, card, amount, status, created_at) SELECT 'old ' || n, 50, 400, 'cart', now() - n * interval '2 days'
+           FROM generate_series(1, 3) n});
+change(q{UPDATE payments SET status = 'open' WHERE id IN ('old 1', 'old 2'); UPDATE payments SET n = 1 WHERE card = 50});
+like(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = 'old 3'}), qr/1200.* over the limit/,
+	'old drafts that are paid without asking count from their release');
+
+# ---- drafts at the source while they are reserved ----
+
+sql(q{ALTER TABLE payments ALTER risk_reserved_until SET DEFAULT now() + interval '1 hour'});
+change(q{INSERT INTO payments (id, card, amount, status) SELECT 'cart ' || n, 60, 10, 'cart' FROM generate_series(1, 3) n});
+is(join(' ', map { decide("cart $_", 60, 450) } 1 .. 3), 'approve approve deny', 'three drafts are decided');
+change(q{UPDATE payments SET n = 1 WHERE card = 60});
+is(room(60) + 0, 100, "a change of the source's draft does not replace the reservation");
+sql(q{SELECT risk_alert_internal._compare_sample(oid, 'payments') FROM pg_subscription});
+is(sql('SELECT count(differs_in) FROM risk_alert.followed'), 0, '... and the comparison finds no difference');
+
+# The feed misses the payout of the denied draft
+sql(q{SELECT risk_alert.drain(); SELECT risk_alert.resolve(alert_id, 'inconclusive') FROM risk_alert.open_alerts});
+at_source(q{ALTER PUBLICATION risk_alert SET (publish = 'insert')});
+change(q{UPDATE payments SET status = 'paid', amount = 450 WHERE id = 'cart 3'});
+like(run_follow(@table[ 0 .. 3 ]), qr/^0 .*copied 1 row/s, 'a repair copies only the row that differs');
+is(sql(q{SELECT count(risk_reserved_until) FROM payments WHERE card = 60}), 2, '... so the reservations stay');
+like(sql(q{SELECT risk_alert.drain(); SELECT reasons FROM risk_alert.alerts WHERE status = 'open'}), qr/although it had been stopped|over the limit/,
+	'... and it raises the alert that the feed would have');
 
 $risk->stop;
 $source->stop;
