@@ -89,15 +89,38 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._filtered_feeds() IS
     'internal: the tables whose publications leave out changes, rows, or columns that a stream reads';
 
--- "tables" is a list of VALUES.  The query uses to_jsonb(), since older sources lack some of the columns.
---
--- "names" has schemas and names in turn: the former ones of a followed table, and then the present one.  "known" is its OID at
--- the source.  A table that has taken one of these names replaces it.  So does a published table of which it became a partition.
---
 -- PostgreSQL does not replicate the rows that a partition has when it is attached.  So the first row of each new partition is
 -- compared with the partition's row in pg_inherits.  It was there before if an earlier transaction wrote it, or an earlier
 -- command of the same one.  ts_stat() only serves to run a query that is built at the source.  Without the privilege to read
 -- that row, a partition counts if it was created by another transaction than attached it, and is not empty.
+CREATE FUNCTION risk_alert_internal._attached_rows_test() RETURNS text
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT $query$
+    EXISTS (SELECT FROM (SELECT unnest(t.partitions) EXCEPT SELECT unnest(t.former_partitions)) p (oid)
+              JOIN pg_catalog.pg_type y ON y.typrelid = p.oid,
+                   LATERAL (SELECT h.xmin, h.cmin, h.xmin <> y.xmin AS later
+                              FROM pg_catalog.pg_partition_ancestors(p.oid) a
+                              JOIN pg_catalog.pg_inherits h ON h.inhrelid = a.relid
+                             ORDER BY age(h.xmin) LIMIT 1) i
+             WHERE CASE WHEN t.former_partitions IS NULL OR t.oid <> t.known THEN false
+                        WHEN NOT has_table_privilege(p.oid, 'SELECT') OR row_security_active(p.oid)
+                             OR NOT has_schema_privilege(y.typnamespace, 'USAGE')
+                        THEN i.later AND pg_relation_size(p.oid) > 0
+                        ELSE EXISTS (SELECT FROM ts_stat(format(
+                            'SELECT tsvector ''a'' FROM (SELECT xmin, cmin FROM %s LIMIT 1) r WHERE '
+                            '%L AND age(xmin) > age(%L::xid) OR xmin = %3$L AND cmin::text::int8 < %s',
+                            p.oid::pg_catalog.regclass, i.later, i.xmin, i.cmin))) END
+    )$query$
+$$;
+COMMENT ON FUNCTION risk_alert_internal._attached_rows_test() IS
+    'internal: the part of _publication_query() that tells whether a partition was attached with rows in it';
+
+-- "tables" is a list of VALUES.  The query uses to_jsonb(), since older sources lack some of the columns.
+--
+-- "names" has schemas and names in turn: the former ones of a followed table, and then the present one.  "known" is its OID at
+-- the source.  A table that has taken one of these names replaces it.  So does a published table of which it became a partition.
 CREATE FUNCTION risk_alert_internal._publication_query(tables text, publications text[], slot name) RETURNS text
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -191,24 +214,10 @@ AS $$
                              JOIN pg_catalog.pg_type b ON b.oid = COALESCE(NULLIF(y.typbasetype, 0), y.oid)
                             WHERE a.attrelid = t.oid AND a.attnum > 0 AND a.attgenerated = '' AND u.relname IS NOT NULL
                               AND u.listed ? a.attname IS NOT FALSE) AS types,
-                          EXISTS (SELECT FROM (SELECT unnest(t.partitions) EXCEPT SELECT unnest(t.former_partitions)) p (oid)
-                                    JOIN pg_catalog.pg_type y ON y.typrelid = p.oid,
-                                         LATERAL (SELECT h.xmin, h.cmin, h.xmin <> y.xmin AS later
-                                                    FROM pg_catalog.pg_partition_ancestors(p.oid) a
-                                                    JOIN pg_catalog.pg_inherits h ON h.inhrelid = a.relid
-                                                   ORDER BY age(h.xmin) LIMIT 1) i
-                                   WHERE CASE WHEN t.former_partitions IS NULL OR t.oid <> t.known THEN false
-                                              WHEN NOT has_table_privilege(p.oid, 'SELECT') OR row_security_active(p.oid)
-                                                   OR NOT has_schema_privilege(y.typnamespace, 'USAGE')
-                                              THEN i.later AND pg_relation_size(p.oid) > 0
-                                              ELSE EXISTS (SELECT FROM ts_stat(format(
-                                                  'SELECT tsvector ''a'' FROM (SELECT xmin, cmin FROM %%s LIMIT 1) r WHERE '
-                                                  '%%L AND age(xmin) > age(%%L::xid) OR xmin = %%3$L AND cmin::text::int8 < %%s',
-                                                  p.oid::pg_catalog.regclass, i.later, i.xmin, i.cmin))) END
-                          ) AS attached_rows
+                          %4$s AS attached_rows
                      FROM tables t LEFT JOIN published u USING (nspname, relname) LEFT JOIN unpublished_partitions o USING (root),
                           LATERAL (SELECT ARRAY(SELECT DISTINCT unnest(t.columns || t.former_columns) ORDER BY 1)) k (seen)
-                   ) f$query$, tables, publications, slot)
+                   ) f$query$, tables, publications, slot, risk_alert_internal._attached_rows_test())
 $$;
 COMMENT ON FUNCTION risk_alert_internal._publication_query(text, text[], name) IS
     'internal: the query that asks a source for the rows of publication_fault';

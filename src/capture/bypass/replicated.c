@@ -52,7 +52,6 @@
 #include "base/kept_plan.h"
 #include "capture/bypass/migrations.h"
 #include "capture/bypass/replicated.h"
-#include "features/eval/identity.h"
 
 /* The table in which confirm() is running its UPDATE, if any */
 static Oid	confirming = InvalidOid;
@@ -373,17 +372,19 @@ read_claim(const TriggerData *call, HeapTuple row)
 	static SPIPlanPtr plan = NULL;
 	TupleDesc	desc = RelationGetDescr(call->tg_relation);
 	const char *column;
-	RaIdentity	caller;
+	Oid			user;
+	int			context;
 	int			attno;
 
-	ra_become(BOOTSTRAP_SUPERUSERID, &caller);
+	GetUserIdAndSecContext(&user, &context);
+	SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID, context | SECURITY_LOCAL_USERID_CHANGE);
 	SPI_connect();
 	(void) SPI_execute_plan(ra_kept_plan(&plan, "SELECT risk_alert_internal._write_back_column($1)", 1, (Oid[]) {REGCLASSOID}),
 							(Datum[]) {ObjectIdGetDatum(call->tg_relation->rd_id)}, NULL, true, 1);
 	column = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1);
 	attno = SPI_fnumber(desc, column != NULL ? column : call->tg_trigger->tgargs[1]);
 	SPI_finish();
-	ra_unbecome(&caller);
+	SetUserIdAndSecContext(user, context);
 	return attno > 0 ? SPI_getvalue(row, desc, attno) : NULL;
 }
 

@@ -74,7 +74,7 @@ my %special = (
 	withdraw_clearances => { clearances => [ { name => 'Ann' } ] });
 
 # Routes that fail for all roles here, because they need more than one server and its data
-my %refused = (publish_rules => '55000',
+my %refused = (publish_rules => '55000', tune_rules => '55000',
 	map { $_ => '42704' } qw(accept_cause approve_action clear_hits pass_once reject_action retry_deliveries));
 
 my $node = console_node('main');
