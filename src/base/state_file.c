@@ -6,8 +6,8 @@
  * that line, but compares it with the one that it would write itself.  Files of version 0.5 and
  * older have no such line, so the caller supplies a check of their structure.
  *
- * Any other file is renamed to NAME.damaged, where check_setup() finds it.  Readers can then still
- * tell a lost file from one that never existed, until an administrator removes it.
+ * A file that fails the check is renamed to NAME.damaged, where check_setup() finds it.  Until an
+ * administrator removes that file, readers can tell a lost file from one that never existed.
  */
 #include "postgres.h"
 
@@ -81,7 +81,7 @@ ra_file_finish(RaFileWriter *writer, bool flush)
 		return give_up(writer);
 	writer->file = NULL;
 
-	/* durable_rename() opens the file again under its new name, and fails if a reader has removed it by then */
+	/* avoid durable_rename(): it reopens the renamed file, and fails if a reader has already removed that file */
 	strlcpy(folder, writer->path, sizeof(folder));
 	get_parent_directory(folder);
 	if (fclose(file) != 0 || rename(writer->temporary, writer->path) != 0 ||
@@ -141,8 +141,8 @@ ra_file_open(const char *path)
 }
 
 /*
- * Read a file to its end, and set it aside if it is damaged.  "file" is NULL if opening it has just
- * failed.  is_old and content may both be NULL.
+ * Read a file to its end and verify it.  A damaged file is renamed to NAME.damaged.  "file" is NULL if opening it
+ * has just failed.  is_old and content may both be NULL.
  */
 static RaFileResult
 verify_file(const char *path, FILE *file, RaOldFileCheck is_old, StringInfo content)
@@ -178,7 +178,7 @@ verify_file(const char *path, FILE *file, RaOldFileCheck is_old, StringInfo cont
 	if (old ? is_old(content->data, content->len) : strcmp(header, buffer) == 0)
 		return RA_FILE_OK;
 
-	/* no flush: if a crash undoes this, the next reader repeats it */
+	/* the rename needs no fsync: if a crash undoes it, the next reader renames the file again */
 	ereport(LOG,
 			(errcode(ERRCODE_DATA_CORRUPTED),
 			 errmsg("file \"%s\" is damaged, or of a later version of risk_alert", path),
