@@ -30,12 +30,12 @@
 
 #include "runtime/shmem.h"
 
-/* Describe a process that connects to this database, and is not restarted when it ends */
+/* Return the definition of a background worker that connects to this database and is never restarted */
 extern BackgroundWorker ra_describe_process(const char *name, const char *function, Oid dboid);
 
 /*
- * Start such a process for this database, unless the one of *handle is still running.  Returns
- * false if the server has no room for it.
+ * Start a background worker for the current database, unless the process in *handle is still running.  Returns
+ * false if the server has no free worker slot.
  */
 extern bool ra_start_once(const char *name, const char *function, BackgroundWorkerHandle **handle);
 
@@ -43,18 +43,18 @@ extern bool ra_start_once(const char *name, const char *function, BackgroundWork
 extern void ra_process_connect(Oid dboid, const char *application_name);
 
 /*
- * The frame of a short-lived process: ra_job_start(), then for each transaction ra_job_begin() and
- * ra_job_commit().  SIGTERM ends it, and so does ra_job_begin() if the extension is gone or has
- * another version.  It is never restarted; whoever needs it starts another.
+ * A short-lived process calls ra_job_start() once, and ra_job_begin() and ra_job_commit() around each transaction.
+ * The process exits on SIGTERM, or in ra_job_begin() if the extension is gone or has another version.  It is not
+ * restarted automatically.
  */
 extern void ra_job_start(Datum database);
 extern void ra_job_begin(void);
 extern void ra_job_commit(void);
 
-/* In a process that polls our tables: keep its queries out of pgaudit's session log, except DDL */
+/* Keep this process's queries, except DDL, out of pgaudit's session log.  For processes that poll our tables. */
 extern void ra_process_skip_audit(void);
 
-/* How many of max_worker_processes are free, or used only by parallel queries */
+/* Return how many of max_worker_processes are free, or used only by parallel queries */
 extern int	ra_spare_processes(void);
 
 /* Ask the C library to retain up to this many bytes of freed memory, where that is supported */
@@ -67,10 +67,10 @@ extern void ra_keep_freed_memory(int bytes);
  */
 typedef struct RaWorkerDuties
 {
-	bool		(*hold) (RaDatabase *db);	/* must event processing pause for now? */
+	bool		(*hold) (RaDatabase *db);	/* returns true if event processing must pause */
 	void		(*tick) (void); /* called frequently, outside any transaction */
-	void		(*leave) (void);	/* the worker leaves its database; must not throw */
-	bool		everyone;		/* run in every worker, for its streams, not only in the first */
+	void		(*leave) (void);	/* called when the worker leaves its database; must not throw */
+	bool		everyone;		/* true if every worker calls these, not only the first worker */
 	const struct RaWorkerDuties *next;
 } RaWorkerDuties;
 

@@ -9,14 +9,17 @@
 
 #include "datatype/timestamp.h"
 
-/* The latest period in which a publication may have left this node out */
+/* The latest period in which this node may have missed rules or lists that were published to the cluster */
 typedef struct RaStalePeriod
 {
-	TimestampTz began;			/* 0 if there was none since the server started */
-	TimestampTz ended;			/* DT_NOEND while it lasts */
+	TimestampTz began;			/* start of the period; 0 if there was none since the server started */
+	TimestampTz ended;			/* end of the period; DT_NOEND while it lasts */
 } RaStalePeriod;
 
-/* Set by risk_alert.c to ra_stale_period() of cluster/node/stale_rules.c.  Needs a transaction. */
+/*
+ * Returns the latest stale period, and needs a transaction.  risk_alert.c sets this hook to ra_stale_period() of
+ * cluster/node/stale_rules.c.
+ */
 extern RaStalePeriod (*ra_stale_period_hook) (void);
 
 static inline bool
