@@ -2,11 +2,12 @@
  * hits.c
  *	  Hits: the pairs of an event's name and a listed entry, and their clearances.
  *
- * An event has hits if a rule that speaks against it uses a reference by name, and that has found a
- * row.  Each hit has a digest of the reference, the name, the entity and the entry's version
- * (features/reference/entries.c).  Deduplication (alert.c) and snoozes (snooze.c) cover an event
- * only if they have all its digests.  Entries past the limit, and entries that could not be read,
- * get a line and a digest too, so that they cannot be hidden either.
+ * An event has hits if a rule that counts against the event uses a reference that matches by name, and
+ * the reference has found a row.  Each hit is a JSON object, called a line here.  It has a digest of
+ * the reference, the name, the entity and the entry's version (features/reference/entries.c).
+ * Deduplication (alert.c) and snoozes (snooze.c) cover an event only if they have all its digests.
+ * Entries past the limit, and entries that could not be read, get a line and a digest too, so that
+ * they cannot be hidden either.
  *
  * A clearance (sql/install/alerts/hits.sql) makes rules skip an entry for one name.  The line for
  * the entries past the limit can be cleared too.  Its version is a hash of their rows, so it
@@ -41,10 +42,10 @@
 #include "features/eval/trial.h"
 #include "features/reference/entries.h"
 
-/* Bytes of an attribute that a hit keeps at most */
+/* Maximum length of a listed entry's attribute in a hit, in bytes */
 #define ATTRIBUTE_MAX 2000
 
-/* How the version of the entries past the limit begins */
+/* Prefix of the version string that stands for all entries past the limit */
 #define REST_PREFIX "rest "
 
 /* columns of risk_alert.clearance */
@@ -58,24 +59,24 @@
 /* One of an event's entities */
 typedef struct Entity
 {
-	char	   *text;
-	int64		hash;			/* see spelling.c */
+	char	   *text;			/* the entity as text */
+	int64		hash;			/* hash that is equal for all spellings of the entity; see spelling.c */
 } Entity;
 
-/* The hits of an event so far, and what the next lines have in common */
+/* State for collecting an event's hits.  The fields from "rule" on apply to the lines that are added next. */
 typedef struct Collecting
 {
 	RaRuleSet  *rs;
 	const RaScore *score;
-	int			limit;
-	List	   *lines;			/* Jsonb objects */
-	List	   *pairs;			/* strings */
+	int			limit;			/* maximum number of entries to show for each reference */
+	List	   *lines;			/* the hits so far, as Jsonb objects */
+	List	   *pairs;			/* the digest of each line, as a C string */
 
 	const RaRule *rule;
 	RaReference *reference;
-	char	   *name;
+	char	   *name;			/* the name in the event that has matched, or NULL */
 	Entity		entity;
-	bool		withheld;		/* the rule's owner may not read the names */
+	bool		withheld;		/* true if the rule's owner may not read the compared names */
 } Collecting;
 
 /* Arguments and result of check_entry() */
@@ -108,7 +109,7 @@ has_text(const TupleTableSlot *slot, int attno, const char *value)
 	return strcmp(TextDatumGetCString(slot->tts_values[attno - 1]), value) == 0;
 }
 
-/* Return the version of the entries past the limit, whose rows have this sum of hashes */
+/* Return the version string for the entries past the limit.  "hash" is the sum of their rows' hashes. */
 static inline char *
 version_of_rest(uint64 hash)
 {
@@ -163,7 +164,7 @@ ra_hits(RaRuleSet *rs, const RaScore *score, int limit)
 	};
 }
 
-/* Add the lines of hits->reference.  If that fails, add a line that only this event has. */
+/* Add the hits of hits->reference.  If that fails, add a line that says so, with a digest unique to the event. */
 static void
 try_reference(Collecting *hits)
 {
@@ -212,7 +213,7 @@ add_entries(Collecting *hits)
 		ra_reference_current(fs, reference) == NULL)
 		return;
 	hits->entity = entity_of_hit(hits);
-	if (ra_reference_current(fs, reference) == NULL)	/* a computed entity may have read it */
+	if (ra_reference_current(fs, reference) == NULL)	/* computing the entity may have changed the current row */
 		return;
 	hits->name = ra_reference_event_name(fs, reference);
 	all = ra_reference_entries(fs, reference, RA_MAX_HITS);
@@ -247,7 +248,10 @@ add_entries(Collecting *hits)
 	}
 }
 
-/* Return the entity of the rule, or else of the stream.  Another rule's may be a country. */
+/*
+ * Return the entity that a hit is about: that of the hit's rule, or else that of the stream.  The entities of other
+ * rules are not used, since they may be as broad as a country.
+ */
 static Entity
 entity_of_hit(const Collecting *hits)
 {
@@ -256,11 +260,11 @@ entity_of_hit(const Collecting *hits)
 	return entities != NIL ? *(Entity *) linitial(entities) : (Entity) {0};
 }
 
-/* Return an Entity for each of these RaColumns for which the stored row has values */
+/* Return the current event's Entity for each RaColumns in "candidates", except where the event has no value */
 static List *
 entities_of(const RaRuleSet *rs, List *candidates)
 {
-	RaExpression *culprit = ra_culprit; /* a computed entity is an evaluation of its own */
+	RaExpression *culprit = ra_culprit; /* evaluating a computed entity overwrites ra_culprit */
 	int			level = ra_settings_enter();
 	List	   *entities = NIL;
 	ListCell   *lc;
@@ -280,7 +284,7 @@ entities_of(const RaRuleSet *rs, List *candidates)
 	return entities;
 }
 
-/* Add the line of an entry, with what the rule's owner may read of it */
+/* Add the line for a listed entry, with only the columns that the rule's owner may read */
 static void
 add_entry(Collecting *hits, const RaEntry *entry)
 {
@@ -340,7 +344,7 @@ add_attributes(const Collecting *hits, Jsonb *attributes, JsonbParseState **json
 	ra_jsonb_push(json, WJB_END_OBJECT, NULL);
 }
 
-/* Begin a line with the event's side of the pair */
+/* Begin a line's JSON object with the rule, the reference, and the event's name and entity */
 static JsonbParseState *
 begin_line(const Collecting *hits)
 {
@@ -356,7 +360,7 @@ begin_line(const Collecting *hits)
 	return json;
 }
 
-/* End a line, and add it with its digest.  "what" identifies the listed side. */
+/* Finish a line, and append it and its digest to "hits".  "what" identifies the listed entry in the digest. */
 static void
 end_line(Collecting *hits, JsonbParseState *json, const char *what)
 {
@@ -421,7 +425,7 @@ ra_skip_cleared(RaFeatureSet *fs, RaReference *reference)
 	return list_member(versions, makeString(version_of_rest(rest))) ? NULL : row;
 }
 
-/* Return the versions of the entries that are cleared for the stored row, as String nodes */
+/* Return the versions of the entries that are cleared for the current event, as String nodes */
 static List *
 cleared_versions(RaRuleSet *rs, RaReference *reference)
 {
@@ -471,7 +475,7 @@ cleared_versions(RaRuleSet *rs, RaReference *reference)
 	return versions;
 }
 
-/* Is the clearance for everybody, or for one of these entities in any spelling? */
+/* Does the clearance apply to all entities, or to one of "entities" in any spelling? */
 static bool
 is_about(TupleTableSlot *clearance, List *entities)
 {
@@ -492,8 +496,8 @@ is_about(TupleTableSlot *clearance, List *entities)
 }
 
 /*
- * risk_alert_internal._has_entry(stream_id, reference, list, entry, version) returns boolean.  An
- * empty list stands for none.  The result is NULL if the table cannot be read.
+ * risk_alert_internal._has_entry(stream_id, reference, list, entry, version): does the reference's table have this
+ * entry?  An empty "list" means that the entry has no list.  Returns NULL if the table cannot be read.
  */
 Datum
 ra_has_entry(PG_FUNCTION_ARGS)
@@ -510,7 +514,7 @@ ra_has_entry(PG_FUNCTION_ARGS)
 	PG_RETURN_BOOL(checking.found);
 }
 
-/* The step of ra_has_entry() */
+/* Look for the entry, and set checking->found; a callback of ra_attempt() */
 static void
 check_entry(void *arg)
 {
