@@ -2,8 +2,8 @@
  * doubts.c
  *	  Collects what a backtest could not know, and warns of it.
  *
- * A warning names the rule, column, list or partition concerned.  It is raised only if the doubt
- * touches rows that were read and inputs that are used.
+ * A warning names the rule, column, list or partition concerned.  It is raised only if the uncertainty
+ * affects rows that the backtest has read and inputs that it uses.
  */
 #include "postgres.h"
 
@@ -126,7 +126,7 @@ ra_doubts_row(RaDoubts *doubts, const RaArrival *arrival, RaArrivalKind kind, in
 	MemoryContextSwitchTo(caller);
 }
 
-/* Was a row of history updated, although it may have been scored before unwatch()? */
+/* Was this row updated, and may an earlier stream of the same name have scored it before unwatch()? */
 static bool
 updated_in_earlier_stream(const RaDoubts *doubts, const RaArrival *arrival)
 {
@@ -139,7 +139,7 @@ updated_in_earlier_stream(const RaDoubts *doubts, const RaArrival *arrival)
 		ra_row_origin(relid, arrival->place) == RA_ROW_UPDATED;
 }
 
-/* Remember a row that came with its partition, for as long as it is in windows */
+/* Note a row that arrived by ATTACH PARTITION, and the event time until which the row stays in windows */
 static void
 note_attached(RaDoubts *doubts, const RaArrival *arrival, int64 span)
 {
@@ -252,7 +252,7 @@ ra_doubts_report(RaDoubts *doubts)
 		report_lists_without_arrivals(doubts);
 }
 
-/* Warn of rules that would otherwise seem never to fire */
+/* Warn of rules that are broken or suspended, which would otherwise seem never to fire */
 static void
 report_unevaluated(const RaDoubts *doubts)
 {
@@ -269,7 +269,7 @@ report_unevaluated(const RaDoubts *doubts)
 	}
 }
 
-/* Warn of the references in the bitmap "used" that keep no history, or got their rows late */
+/* Warn of each reference in the bitmap "used" whose table keeps no history, or got its rows late */
 static void
 report_references(RaDoubts *doubts, const RaFeatureSet *fs, uint32 used)
 {
@@ -289,7 +289,7 @@ report_references(RaDoubts *doubts, const RaFeatureSet *fs, uint32 used)
 	}
 }
 
-/* Warn of the clock, of settings, and of functions that may read tables */
+/* Warn of expressions whose past values are uncertain: they read the clock, settings, references or tables */
 static void
 report_expressions(RaDoubts *doubts)
 {
@@ -373,7 +373,7 @@ report_definitions(RaDoubts *doubts, const List *changes)
 				 errdetail("Rules and features used its present definition.")));
 }
 
-/* Warn of lists whose answers depend on unknown times of arrival, or on unreliable estimates */
+/* Warn of lists whose lookups depended on an unknown or unreliably estimated time of arrival */
 static void
 report_lists(RaDoubts *doubts)
 {
@@ -411,8 +411,8 @@ report_lists_without_arrivals(RaDoubts *doubts)
 }
 
 /*
- * Warn of used columns that were updated in rows that were read.  A row whose event time was
- * updated may have left the days that were read, so for that column the record alone decides.
+ * Warn of columns that the backtest uses and that were updated in rows that it has read.  A row whose event time
+ * was updated may have moved out of the days that were read, so for that column only the change log is consulted.
  */
 static void
 report_updates(RaDoubts *doubts, const List *changes)

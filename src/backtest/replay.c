@@ -16,13 +16,13 @@
  *
  * screen() scores a row before it fills in the score and the decision.  If rules or features read
  * those columns, the row is scored without them, as it was live.  The worker then scores the stored
- * row as well, so that result is used if it raises an alert with a worse result.  The same goes for
- * a column that the application sets later, but the worker sees that only with "rescore".
+ * row as well, so the worker's result is used if it is worse and raises an alert.  The same applies to
+ * a column that the application sets later, but the worker sees such a column only with "rescore".
  *
  * A rule is evaluated only for the rows for which it may fire (sieve.c).
  *
- * A replay can also keep the features instead of scoring the rows, or read features that an earlier
- * one has kept (kept/kept.c).
+ * A replay can also save ("keep") the features instead of scoring the rows, or read the features that
+ * an earlier replay has kept (kept/kept.c).
  */
 #include "postgres.h"
 
@@ -62,34 +62,34 @@
 typedef struct Replay
 {
 	const RaHistory *history;
-	RaReplayed	then;
-	RaReplayed	now;
-	void	   *arg;
+	RaReplayed	then;			/* callback that sees each row as it was scored, or NULL */
+	RaReplayed	now;			/* callback that sees each row with its present values */
+	void	   *arg;			/* argument of the callbacks */
 
 	RaFeatureSet *fs;
-	RaArrivals *arrivals;		/* NULL if arrival order is ignored */
-	RaTimeline *timeline;		/* NULL if the time of arrival is ignored or does not matter */
-	RaTimeline *wait_timeline;	/* the same for rules that wait, which always need it */
-	int64		overdue;		/* events that arrived after a wait of theirs had passed */
-	int64		over_budget;	/* evaluations for which a search of hops() gave up */
-	RaNeeded	needed;
-	RaDeferred *deferred;
-	List	   *sieved;			/* an RaSieveNode for each rule; NIL if they are not sieved */
-	RaPastFeatures *features;	/* NULL if kept features are read */
+	RaArrivals *arrivals;		/* the rows' order of arrival; NULL if it is ignored */
+	RaTimeline *timeline;		/* the rows' times of arrival; NULL if they are ignored or do not matter */
+	RaTimeline *wait_timeline;	/* times of arrival for rules that wait and read features, or NULL */
+	int64		overdue;		/* number of events that arrived after a rule's wait had already passed */
+	int64		over_budget;	/* number of evaluations in which hops() exceeded its budget */
+	RaNeeded	needed;			/* the features that must be computed */
+	RaDeferred *deferred;		/* the current row's features that are not yet converted to Datums */
+	List	   *sieved;			/* an RaSieveNode for each rule; NIL if the sieve is not used */
+	RaPastFeatures *features;	/* computes the features; NULL if kept features are read instead */
 	RaChunks   *chunks;			/* kept features that are read or written, or NULL */
-	bool		keeps;			/* they are written */
-	const RaStoredRows *rows;
+	bool		keeps;			/* true if features are written to "chunks" instead of being scored */
+	const RaStoredRows *rows;	/* reader of the stored rows */
 	RaSourceWindows *sources;	/* the windows of other streams */
-	RaPrivateWindows *ahead;	/* those of rules that wait */
-	RaUnseen	unseen;
-	RaDoubts	doubts;
-	RaRecorded *recorded;		/* live results; NULL if they are not compared */
+	RaPrivateWindows *ahead;	/* the windows of rules that wait, which end after the current row */
+	RaUnseen	unseen;			/* columns that got their values after a row was scored live */
+	RaDoubts	doubts;			/* uncertainties to warn of at the end */
+	RaRecorded *recorded;		/* the recorded live results to compare with, or NULL */
 	RaProgress *progress;
 	RaFailures *failures;
 
 	/* the current row */
 	const RaStoredRow *stored;
-	int64		time;			/* its event time */
+	int64		time;			/* the row's event time */
 	RaScore		score;
 } Replay;
 
@@ -175,7 +175,7 @@ begin_replay(Replay *replay)
 		replay->recorded = ra_recorded_open(history, replay->arrivals, start.restored);
 }
 
-/* Prepare the sieve, unless models need all features first */
+/* Add each rule to the sieve, unless there are too many rules, or models, which need all features anyway */
 static void
 begin_sieving(Replay *replay)
 {
@@ -263,7 +263,7 @@ replay_kept(Replay *replay, MemoryContext row_cxt)
 	ra_chunks_close(replay->chunks);
 }
 
-/* Raise the warnings */
+/* Warn of everything that may make the replay's results differ from the live ones */
 static void
 report_doubts(Replay *replay)
 {
@@ -283,7 +283,7 @@ report_doubts(Replay *replay)
 		report_over_budget(replay->over_budget);
 }
 
-/* Score n rows in one trial */
+/* Score n rows within one RaTrial, which lets the errors of expressions be caught */
 static void
 score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row_cxt)
 {
@@ -326,7 +326,7 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 	MemoryContextSwitchTo(caller);
 }
 
-/* Move on to the current row, whose features are kept unless it lies before the period */
+/* Advance the reader of kept features to the current row.  Rows before the tested period have no kept features. */
 static void
 pass_kept(Replay *replay)
 {
@@ -384,7 +384,7 @@ score_row(Replay *replay, const RaRow *now)
 		score_waits(replay, now);
 }
 
-/* Keep the features of the current row, and those that it had when it was screened, if any */
+/* Keep the features of the current row, and also those of its version "screened" unless that is NULL */
 static void
 keep_features(Replay *replay, const RaRow *row, const RaRow *screened)
 {
@@ -410,7 +410,7 @@ set_moment(Replay *replay)
 									&stored->inserter);
 	else if (replay->arrivals == NULL && !ra_backtest_by_time)
 	{
-		/* rows of several nodes: this one may have arrived at any time since watch() */
+		/* with rows on several nodes, this row may have arrived at any time since watch() */
 		moment.earliest = Min(replay->time, replay->doubts.start.watched_at);
 		moment.latest = Max(replay->time, GetCurrentStatementStartTimestamp());
 		moment.unknown = true;
@@ -437,7 +437,7 @@ evaluate_row(Replay *replay, const RaRow *row, bool screened)
 		ra_deferred_store_all(replay->deferred);
 }
 
-/* Score the stored row, with only those rules that may fire */
+/* Score the row in the rule set's slot, evaluating only the rules that the sieve cannot exclude */
 static void
 evaluate_rules(Replay *replay)
 {
@@ -462,7 +462,8 @@ evaluate_rules(Replay *replay)
 }
 
 /*
- * Store the extra, uncaptured columns in the slot.  Late columns get their defaults unless "known".
+ * Store the extra, uncaptured columns in the row's slot.  Columns that got their values after the row was scored
+ * are set to their defaults, unless "known" is true.
  */
 static void
 store_others(Replay *replay, bool known)
@@ -488,8 +489,8 @@ store_others(Replay *replay, bool known)
 }
 
 /*
- * Score the row with the rules whose wait has passed.  Their windows lie ahead of the replay, and
- * are read separately (features/compute/private_windows.c).
+ * Score the row with the rules whose wait has passed.  Their windows end later than the replay's current row, and
+ * are therefore read separately (features/compute/private_windows.c).
  */
 static void
 score_waits(Replay *replay, const RaRow *row)
@@ -527,7 +528,7 @@ shortest_wait(const RaRuleSet *rs)
 	return shortest;
 }
 
-/* Is it certain that the current row arrived after that wait had passed? */
+/* Is it certain that the current row arrived after the shortest wait of a rule had passed? */
 static bool
 is_overdue(const Replay *replay)
 {

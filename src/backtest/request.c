@@ -35,7 +35,7 @@
 #include "rules/load/version.h"
 #include "rules/trust/trust.h"
 
-/* The stream for whose stored row a label is being evaluated, or NULL */
+/* The feature set of the stream whose label is being evaluated, or NULL */
 static RaFeatureSet *labelled = NULL;
 
 PG_FUNCTION_INFO_V1(ra_confirmed);
@@ -73,7 +73,7 @@ ra_backtest_stream(FunctionCallInfo fcinfo)
 	return text_to_cstring(PG_GETARG_TEXT_PP(0));
 }
 
-/* An event time without a time zone is compared with the period as UTC */
+/* Initialize a backtest.  An event time without a time zone is taken as UTC when compared with the period. */
 void
 ra_backtest_begin(RaBacktest *test, FunctionCallInfo fcinfo, const char *stream, int period)
 {
@@ -113,7 +113,10 @@ ra_backtest_use_label_delay(RaBacktest *test)
 		test->label_text = NULL;
 }
 
-/* Fill in what the caller has omitted.  The stream's delay belongs to the stream's label. */
+/*
+ * Take the label, its delay and the amount from the stream's options, where the caller has omitted them.  The
+ * stream's delay applies only together with the stream's label.
+ */
 static void
 use_stream_label(RaBacktest *test)
 {
@@ -158,6 +161,7 @@ use_stream_label(RaBacktest *test)
 	ra_unbecome(&identity);
 }
 
+/* May the current user read all rows and columns of the table? */
 static bool
 reads_all_rows(Oid relid)
 {
@@ -201,7 +205,10 @@ ra_backtest_use_no_rules(RaBacktest *test)
 	test->is_private = test->history.unlike_live = true;
 }
 
-/* Return the texts whose references another version of the rule set must have, or NULL */
+/*
+ * Return the label and the amount as one text, or NULL without a label.  Another version of the rule set must be
+ * loaded with the references that this text names.
+ */
 static char *
 texts_to_resolve(const RaBacktest *test)
 {
@@ -267,6 +274,7 @@ ra_backtest_compile_label(RaBacktest *test)
 	ra_label_apply(&test->history, label, test->delay);
 }
 
+/* Compile the stream's own label, allowing only code that superusers own */
 static ExprState *
 compile_stream_label(RaBacktest *test, Node **parsed)
 {
@@ -313,7 +321,7 @@ parse_expression(RaBacktest *test, const char *source, RaExprKind kind, RaNames 
 
 	ra_check_row_security(fs->relid);
 	ra_names_load(ra_read_stream(fs->stream_id, NULL), test->features, names);
-	names->references = fs->references; /* those of the version that is tested */
+	names->references = fs->references; /* the references of the version that is tested */
 	names->nreferences = fs->nreferences;
 	level = ra_enter_rule_path(namespace_search_path);
 	parsed = ra_expr_parse(names, source, kind, GetUserId());

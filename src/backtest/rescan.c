@@ -2,12 +2,13 @@
  * rescan.c
  *	  rescan(): scores stored rows, and raises the alerts that are due.
  *
- * As of their own times, the rows are scored by a backtest's replay.  As of a given time, each is
- * scored like an event whose wait ends then.  Either way the table alert_event recognizes a row
- * that has had its alert, so a repeated call raises nothing.
+ * Without the argument as_of, a backtest's replay scores each row as of its own time.  With as_of,
+ * which is called a review here, each row is scored like an event whose wait ends at that time.
+ * Either way the table alert_event records which rows have had an alert, so a repeated call raises
+ * nothing.
  *
- * The alerts are drafted into a tuplestore, and written in batches at the end.  Until the commit,
- * they lock open alerts that the worker may want to add to, so that time must be short.
+ * The alerts are drafted into a tuplestore, and written in batches at the end.  Writing locks open
+ * alerts that the worker may want to add to, so the time from there to the commit must be short.
  */
 #include "postgres.h"
 
@@ -49,29 +50,29 @@
 /* Field 4 of the advisory lock that lets one rescan of a stream run at a time */
 #define RESCAN_LOCK_KIND 0x7273
 
-/* Rows that are fetched, and alerts that are written, at a time */
+/* Number of rows to fetch, or of alerts to write, in one batch */
 #define BATCH 1000
 
-/* A review accepts a subscription that is this far behind, since an idle one seems to be */
+/* How far a subscription may lag during a review.  An idle subscription also appears to lag. */
 #define FEED_SLACK (5 * USECS_PER_MINUTE)
 
 typedef struct Rescan
 {
 	RaHistory	history;
-	const char *filter;			/* may be NULL */
-	bool		as_owner;		/* the table's owner applies it, and not the caller */
-	bool		reviews;		/* rows are scored as of ... */
-	TimestampTz as_of;			/* ... this time */
-	bool		named;			/* only some rules are evaluated */
-	TimestampTz complete;		/* subscriptions have brought all rows until this time */
-	HTAB	   *chosen;			/* row_hash() of the rows for a replay; NULL for all rows */
+	const char *filter;			/* SQL condition that selects the rows, or NULL */
+	bool		as_owner;		/* true if the filter runs as the table's owner, not as the caller */
+	bool		reviews;		/* true if rows are scored as of as_of, not as of their own times */
+	TimestampTz as_of;			/* the time of the review */
+	bool		named;			/* true if the caller has named the rules to evaluate */
+	TimestampTz complete;		/* time up to which subscriptions have delivered all rows */
+	HTAB	   *chosen;			/* row_hash() of each row that the replay is to rescan; NULL for all rows */
 	TimestampTz earliest;		/* event time of the first row that a replay has scored */
-	Tuplestorestate *drafts;	/* each has a wait and a packed RaAlertDraft */
+	Tuplestorestate *drafts;	/* alerts to write, each as a wait and a packed RaAlertDraft */
 	TupleDesc	draft_desc;
 	RaStreamCounters counters;
-	int64		written;		/* rows that have raised an alert or were added to one */
-	int64		failed;			/* rows for which a rule has failed */
-	bool		partial;		/* a suspended rule was left out */
+	int64		written;		/* number of rows that have raised an alert or were added to one */
+	int64		failed;			/* number of rows for which a rule has failed */
+	bool		partial;		/* true if a suspended rule was left out */
 } Rescan;
 
 typedef void (*RowCallback) (Rescan *rescan, RaRow *row);
@@ -118,7 +119,7 @@ ra_rescan_as_owner(PG_FUNCTION_ARGS)
 	return run_rescan(fcinfo, true);
 }
 
-/* Do the work of both functions */
+/* Score the rows and write their alerts, for rescan() and _rescan_as_owner() */
 static Datum
 run_rescan(FunctionCallInfo fcinfo, bool as_owner)
 {
@@ -160,7 +161,7 @@ run_rescan(FunctionCallInfo fcinfo, bool as_owner)
 	if (!rescan.reviews && !rescan.named && !as_owner && !rescan.partial)
 		close_gap(rs->fs.stream_id, rescan.filter != NULL ? rescan.counters.scored : PG_INT64_MAX);
 
-	/* a replay has warned by itself */
+	/* warn only for a review, since a replay reports failed rules itself */
 	if (rescan.failed > 0 && rescan.reviews)
 		ereport(WARNING,
 				(errmsg("a rule has failed for " INT64_FORMAT " rows, and has not fired for them",
@@ -211,7 +212,7 @@ score_rows(void *arg)
 		warn_of_changed_lists(rescan);
 }
 
-/* Tell view protection how many rows have been scored, which may be those that were missed */
+/* Report the number of rescanned rows to _close_gap(), since they may be the rows that had missed scoring */
 static void
 close_gap(int32 stream_id, int64 scored)
 {
@@ -264,7 +265,10 @@ load_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
 	return rs;
 }
 
-/* Return the RaRuleRows that are named, or else the active ones.  A review ignores waits. */
+/*
+ * Return the RaRuleRows of the named rules, or else of the active ones.  A review skips rules that wait, unless
+ * they are named, and then evaluates them without the wait.
+ */
 static List *
 choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
 {
@@ -309,7 +313,10 @@ choose_rules(const RaRuleSet *present, ArrayType *names, bool reviews)
 	return chosen;
 }
 
-/* Set rescan->complete.  A review must not take missing rows for rows that never came. */
+/*
+ * Set rescan->complete, and refuse a review while a subscription lags.  Rules would otherwise mistake rows that are
+ * not yet replicated for events that never happened.
+ */
 static void
 check_feeds(Rescan *rescan)
 {
@@ -335,7 +342,10 @@ check_feeds(Rescan *rescan)
 				 errhint("SELECT * FROM risk_alert.protection")));
 }
 
-/* The worker must not be about to raise the same alerts, or it would wait for our commit */
+/*
+ * Wait until the worker has caught up, or raise an error.  The worker might otherwise raise the same alerts, and
+ * would then have to wait for our commit.
+ */
 static void
 await_worker(const RaRuleSet *rs)
 {
@@ -352,7 +362,10 @@ await_worker(const RaRuleSet *rs)
 	SPI_finish();
 }
 
-/* Call back for this node's rows that pass the filter.  They are read with the caller's rights. */
+/*
+ * Call "callback" for each row of this node that passes the filter.  The rows are read with the caller's
+ * privileges, or with those of the table's owner if as_owner is set.
+ */
 static void
 read_rows(Rescan *rescan, RowCallback callback)
 {
@@ -428,7 +441,7 @@ read_rows(Rescan *rescan, RowCallback callback)
 	SPI_finish();
 }
 
-/* Have the replay score a row */
+/* Add a row to rescan->chosen, and extend the replay's period to include the row */
 static void
 choose_row(Rescan *rescan, RaRow *row)
 {
@@ -439,7 +452,7 @@ choose_row(Rescan *rescan, RaRow *row)
 	rescan->history.to = Max(rescan->history.to, row->time + 1);
 }
 
-/* Score a row as of the time of the review, unless it is later than that */
+/* Score a row as of the time of the review, unless the row's event time is later */
 static void
 review_row(Rescan *rescan, RaRow *row)
 {
@@ -456,7 +469,7 @@ review_row(Rescan *rescan, RaRow *row)
 	ra_settings_leave(level);
 }
 
-/* Take the replay's score of a row, if the row is chosen and its wait has surely passed */
+/* Replay callback: pass the score to take_score(), if the row is chosen and the rule's wait has surely passed */
 static void
 take_replayed(const RaRow *row, const RaScore *score, void *arg)
 {
@@ -498,7 +511,10 @@ take_score(Rescan *rescan, const RaRow *row, const RaScore *score)
 						 (bool[2]) {false});
 }
 
-/* A replay uses lists as they were, but the caller may be looking for what was listed since */
+/*
+ * Warn of lists that have changed since the first rescanned row.  A replay uses lists as they were, but the caller
+ * may be looking for values that were listed later.
+ */
 static void
 warn_of_changed_lists(const Rescan *rescan)
 {
@@ -593,7 +609,10 @@ has_reservations(Oid relid)
 	return found;
 }
 
-/* A payment has another event time than its reservation, under which its alert is known */
+/*
+ * Give the draft the event time under which the row's earlier alert is recorded, if there is one.  That alert may
+ * have been raised for the payment's reservation, which has another event time.
+ */
 static void
 take_reserved_time(RaAlertDraft *draft)
 {

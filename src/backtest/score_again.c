@@ -2,9 +2,9 @@
  * score_again.c
  *	  Scores one stored event again, for recheck().
  *
- * Windows and lists are those of now, since recheck() is to show what has changed.  But the clock
- * is that of the alert, later rows of the same event time do not count (ties.c), and the row is
- * also scored as screen() saw it.
+ * The present windows and lists are used, since recheck() is to show what has changed.  But the clock
+ * is set to the time of the alert, later rows of the same event time do not count (order/ties.c), and
+ * the row is also scored as screen() saw it.
  */
 #include "postgres.h"
 
@@ -143,7 +143,7 @@ ra_score_again(PG_FUNCTION_ARGS)
 	return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls));
 }
 
-/* Score a row without the windows that this session has kept */
+/* Score a row without using the windows that this session has cached */
 static void
 assess_afresh(RaRuleSet *rs, RaRow *row, RaRow *screened, RaScore *score)
 {
@@ -163,7 +163,10 @@ assess_afresh(RaRuleSet *rs, RaRow *row, RaRow *screened, RaScore *score)
 	ra_session_windows_forget();
 }
 
-/* Say why a rule is unknown.  Returns NULL if none is, or only because of the event's data. */
+/*
+ * Return a message that says why a rule could not be evaluated.  Returns NULL if all rules were evaluated, or
+ * failed only because of the event's own values.
+ */
 static char *
 describe_obstacle(const RaRuleSet *rs, const RaScore *score)
 {
@@ -177,13 +180,13 @@ describe_obstacle(const RaRuleSet *rs, const RaScore *score)
 			return psprintf("rule \"%s\": %s", rs->rules[r].expr.name, error);
 	}
 
-	/* these can also be behind an error of the data, such as a division by a count of zero */
+	/* missing nodes or features can also cause a data error, such as a division by a count of zero */
 	if (ra_missing_nodes(&rs->fs) != NULL)
 		return psprintf("no answer came from %s", ra_missing_nodes(&rs->fs));
 	return ra_values_incomplete || score->lacking != NULL ? "a feature cannot be computed now" : NULL;
 }
 
-/* List the functions of RaStableCalls as a text, each once */
+/* Return the distinct functions in a list of RaStableCalls, as comma-separated text */
 static Datum
 function_names(const List *calls)
 {

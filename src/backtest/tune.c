@@ -20,26 +20,29 @@
 
 #define ROWS_PER_FETCH 1000
 
-/* Below the first number of frauds, labels are ignored.  From the second on, a result with no rule on is accepted. */
+/*
+ * With fewer than LEAST_FRAUDS frauds, labels are ignored.  With at least CONCLUSIVE_FRAUDS, the fit to the frauds
+ * is accepted even if it turns every rule off.
+ */
 #define LEAST_FRAUDS 10
 #define CONCLUSIVE_FRAUDS 100
 
-/* An event's amount, for the plain threshold that the rules are compared with */
+/* An event's amount.  The fitted rules are compared with a simple threshold on the amount. */
 typedef struct Amount
 {
 	double		value;
-	double		weight;
+	double		weight;			/* number of events that the sampled event stands for */
 } Amount;
 
 typedef struct Sample
 {
 	RaFit		fit;
-	Size		room;			/* of fit.events and amounts */
-	Size	   *rule_room;		/* of each rule's events */
-	Amount	   *amounts;
-	int			ninputs;
-	double		weight;			/* of all events ... */
-	double		frauds;			/* ... and of the frauds */
+	Size		room;			/* allocated length of fit.events and of "amounts" */
+	Size	   *rule_room;		/* for each rule, the allocated length of its array of events */
+	Amount	   *amounts;		/* the amount of each event */
+	int			ninputs;		/* length of the array that the query returns for each event */
+	double		weight;			/* total weight of all events */
+	double		frauds;			/* total weight of the frauds */
 } Sample;
 
 PG_FUNCTION_INFO_V1(ra_fit_rules);
@@ -59,9 +62,10 @@ check_interrupts(void)
 /*
  * _fit_rules(query text, counts int[], strict bool[], originals float8[], share float8)
  *
- * "counts" has the number of thresholds of each rule, which the next two arrays describe in order.
- * The query returns each event's weight, whether it is a fraud and whether it is recent, and an array.
- * That has the amount, and for each rule 1 if its other conditions hold, followed by its values.
+ * Fit the rules' thresholds to the events that the query returns.  "counts" has each rule's number of thresholds.
+ * "strict" and "originals" describe all thresholds in order.  The query returns each event's weight, whether the
+ * event is a fraud, whether it is recent, and an array.  The array has the amount, and then for each rule 1 if the
+ * rule's other conditions hold, followed by the values that the rule compares with its thresholds.
  */
 Datum
 ra_fit_rules(PG_FUNCTION_ARGS)
@@ -96,6 +100,7 @@ count_elements(ArrayType *array)
 	return ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array));
 }
 
+/* Set up the sample's rules and thresholds from the arguments of _fit_rules() */
 static void
 read_rules(Sample *sample, ArrayType *counts, ArrayType *strict, ArrayType *originals)
 {
@@ -110,7 +115,7 @@ read_rules(Sample *sample, ArrayType *counts, ArrayType *strict, ArrayType *orig
 	{
 		double		original = ((double *) ARR_DATA_PTR(originals))[t];
 
-		/* a threshold with more digits counts as the next lower level */
+		/* a threshold that lies between two levels counts as the lower level */
 		thresholds[t] = (RaThreshold) {((bool *) ARR_DATA_PTR(strict))[t], Max(ra_level_of(original, false), 1)};
 	}
 	fit->rules = palloc0((fit->nrules + 1) * sizeof(RaFitRule));
@@ -128,6 +133,7 @@ read_rules(Sample *sample, ArrayType *counts, ArrayType *strict, ArrayType *orig
 	sample->ninputs = 1 + fit->nrules + used;
 }
 
+/* Run the query, and add each of its rows to the sample */
 static void
 read_events(Sample *sample, const char *query)
 {
@@ -162,7 +168,7 @@ read_events(Sample *sample, const char *query)
 	MemoryContextDelete(cxt);
 }
 
-/* Add a row of the query.  The arrays grow in the memory context in which they were made. */
+/* Add a row of the query to the sample.  The arrays stay in their original memory context when they grow. */
 static void
 add_event(Sample *sample, const Datum *row)
 {
@@ -206,7 +212,7 @@ add_event(Sample *sample, const Datum *row)
 	sample->frauds += event.fraud ? event.weight : 0;
 }
 
-/* Return the row that the SQL function declares */
+/* Build the result row of _fit_rules().  "labelled" is true if the rules were fitted to frauds. */
 static Datum
 make_result(FunctionCallInfo fcinfo, Sample *sample, bool labelled)
 {

@@ -3,12 +3,12 @@
  *	  Scores one stored event without the rows of its event time that arrived after it.
  *
  * risk_assess() counts all rows with the event's time, because it cannot tell when its argument
- * arrived.  For a stored row a backtest can.  So the rows of that time in the event's windows are
- * read in a backtest's order.  If none follows the event, the worker's cached windows will do.
- * Otherwise the windows are read from the table without those that follow.
+ * arrived.  For a stored row, the order of arrival can be found as in a backtest.  So the rows of that
+ * time in the event's windows are read in that order.  If none follows the event, the worker's cached
+ * windows are used.  Otherwise the windows are read from the table, without the later rows.
  *
- * Under row-level security they are always read from the table.  The caller has checked for hidden
- * rows under the active snapshot, and a cached window may have rows that this snapshot lacks.
+ * Under row-level security the windows are always read from the table.  The caller has checked for
+ * hidden rows under the active snapshot, and a cached window may have rows that this snapshot lacks.
  */
 #include "postgres.h"
 
@@ -34,13 +34,13 @@
 typedef struct Ties
 {
 	RaFeatureSet *fs;
-	const RaRow *row;
-	bool		warn;			/* warn if the order of arrival is in doubt */
-	HTAB	   *later;			/* RaRow.key of the stored rows that arrived after it ... */
-	HTAB	   *later_refused;	/* ... and of the refused ones */
+	const RaRow *row;			/* the event that is being scored */
+	bool		warn;			/* true to warn if the order of arrival is in doubt */
+	HTAB	   *later;			/* keys of the stored rows with the event's time that arrived after it */
+	HTAB	   *later_refused;	/* keys of the refused attempts with that time that arrived after it */
 } Ties;
 
-/* The event that skip_later(), which has no argument for it, works for */
+/* The event that is being scored, for callbacks that have no context argument */
 static const Ties *current = NULL;
 
 static void add_unknown(const RaRuleSet *rs, RaScore *score, const RaScore *other);
@@ -79,7 +79,7 @@ ra_assess_stored(RaRuleSet *rs, RaRow *row, RaRow *screened, RaScore *score)
 	add_unknown(rs, score, &screen);
 }
 
-/* Add the unknown rules of another score, which might have prevailed if they were known */
+/* Add to "score" the rules that "other" could not evaluate, since they might have changed the result */
 static void
 add_unknown(const RaRuleSet *rs, RaScore *score, const RaScore *other)
 {
@@ -118,6 +118,7 @@ assess_image(RaRuleSet *rs, RaRow *row, bool warn, RaScore *score)
 	hash_destroy(ties.later_refused);
 }
 
+/* Fill in ties->later and ties->later_refused */
 static void
 find_later_rows(Ties *ties)
 {
@@ -142,7 +143,7 @@ find_later_rows(Ties *ties)
 	SPI_finish();
 }
 
-/* Collect the stored rows that follow the event, and return the event's own arrival */
+/* Fill in ties->later, and return the event's own stored row, which says when the event arrived */
 static RaStoredRow
 find_later_stored(Ties *ties, RaArrivals *arrivals)
 {
@@ -151,7 +152,7 @@ find_later_stored(Ties *ties, RaArrivals *arrivals)
 	bool		after = false;
 	Size		n;
 
-	/* with arrivals, all rows of one event time come in one portion */
+	/* if the order of arrival is used, all rows of one event time come in the same batch */
 	do
 	{
 		const RaStoredRow *rows = ra_stored_rows_next(reader, &n);
@@ -183,7 +184,7 @@ find_later_stored(Ties *ties, RaArrivals *arrivals)
 	return own;
 }
 
-/* May the transaction of rows[own] have inserted that row at another position? */
+/* Is the position of rows[own] in doubt, among the rows that the same command has inserted? */
 static bool
 is_out_of_order(const RaFeatureSet *fs, const RaStoredRow *rows, Size n, Size own)
 {
@@ -207,7 +208,7 @@ is_out_of_order(const RaFeatureSet *fs, const RaStoredRow *rows, Size n, Size ow
 	return false;
 }
 
-/* Collect the attempts of the event's time that were recorded after the arrival "number" */
+/* Fill in ties->later_refused.  "number" is the event's position in the order of arrival. */
 static void
 find_later_refused(Ties *ties, RaArrivals *arrivals, uint64 number)
 {
@@ -227,6 +228,7 @@ find_later_refused(Ties *ties, RaArrivals *arrivals, uint64 number)
 	ra_refused_rows_close(reader);
 }
 
+/* Score the event with windows that are read from the table, leaving out the rows that arrived later */
 static void
 score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score)
 {
@@ -268,7 +270,7 @@ score_without_later(RaRuleSet *rs, Ties *ties, RaScore *score)
 		ra_note_missing_nodes(rs, score);
 }
 
-/* Read a window without the event and the later rows.  Returns NULL if its numbers do not fit. */
+/* Read a window without the event and the later rows.  Returns NULL if a number does not fit into the window. */
 static RaWindow *
 load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
@@ -282,21 +284,21 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 		return NULL;
 	(void) ra_remove_own_row(fs, look, lookup, rebuild.window);
 
-	/* an RaSkipEvent is not asked about refused rows */
+	/* skip_later() is not called for refused attempts, so remove them here */
 	hash_seq_init(&seq, current->later_refused);
 	while ((key = hash_seq_search(&seq)) != NULL)
 		(void) ra_window_remove(rebuild.window, spec, row->time, *key);
 	return rebuild.window;
 }
 
-/* RaSkipEvent callback */
+/* RaSkipEvent callback: skip the stored rows that arrived after the event */
 static RaSkipVerdict
 skip_later(int32 stream_id, uint64 key, TransactionId xmin)
 {
 	return hash_search(current->later, &key, HASH_FIND, NULL) != NULL ? RA_SKIP : RA_KEEP;
 }
 
-/* Leave out the stored and the refused rows that arrived after the event */
+/* Return "other", or NULL if that stored row or refused attempt arrived after the event */
 static const RaRow *
 visible_row(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *other)
 {
