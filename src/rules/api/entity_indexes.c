@@ -1,8 +1,8 @@
 /*
  * entity_indexes.c
- *	  Names the indexes without which each payment reads other entities' rows for a limit.
+ *	  Lists the missing indexes that a limit needs to find one entity's rows without reading the others.
  *
- * This follows what features/load/entity_filter.c does for an entity with expressions or references.
+ * The choice mirrors how features/load/entity_filter.c searches for an entity with expressions or references.
  */
 #include "postgres.h"
 
@@ -72,7 +72,7 @@ list_indexes(ReturnSetInfo *result, const RaFeatureSet *fs, const RaColumns *col
 		list_own_index(result, fs, columns);
 }
 
-/* Add an index on the parts that read only the stream's table */
+/* Add to the result an index on the event time and those parts of the entity that read only the stream's table */
 static void
 list_own_index(ReturnSetInfo *result, const RaFeatureSet *fs, const RaColumns *columns)
 {
@@ -123,7 +123,7 @@ list_chain(ReturnSetInfo *result, const RaFeatureSet *fs, const RaTrace *trace)
 	table_close(rel, NoLock);
 }
 
-/* Add a row to the result; one of NULLs if the table is invalid */
+/* Add an index to the result, or a row of NULLs if relid is InvalidOid */
 static void
 add_index(ReturnSetInfo *result, Oid relid, const char *columns)
 {
@@ -132,7 +132,7 @@ add_index(ReturnSetInfo *result, Oid relid, const char *columns)
 						 (bool[]) {!OidIsValid(relid), !OidIsValid(relid)});
 }
 
-/* Does the tree call a user's function?  In an index, it would run with the rights of whoever writes. */
+/* Does the tree call a user-defined function?  In an index, that would run with the privileges of any writer. */
 static bool
 calls_users(Node *node, void *unused)
 {
@@ -140,7 +140,7 @@ calls_users(Node *node, void *unused)
 							expression_tree_walker(node, calls_users, unused));
 }
 
-/* The callback of calls_users() */
+/* Is the function user-defined?  A callback of check_functions_in_node(). */
 static bool
 is_users_function(Oid function, void *unused)
 {

@@ -11,7 +11,7 @@
  * An event that is going to be stored is read more strictly: every field must have a column, and
  * that column must hold its value without loss.
  *
- * A column of a followed table also goes by the other names that it has or had at its source.
+ * If the table follows a source table, a field also matches the names that a column has or had at the source.
  *
  * If the stream has a payload column, the whole event is the value of that column.
  */
@@ -47,7 +47,7 @@
 #include "rules/api/generated.h"
 #include "rules/parse/expr.h"
 
-/* A warning names unknown fields until it has this many bytes of them */
+/* A warning stops listing unknown fields once the list has this many bytes */
 #define MAX_LISTED 500
 
 typedef struct Field
@@ -55,15 +55,15 @@ typedef struct Field
 	JsonbValue	name;
 	JsonbValue	value;
 	char	   *plain;			/* normalized name, see plain_name() */
-	bool		exact;			/* a column has exactly this name, or it is an alias */
-	bool		known;			/* a column has the same normalized name */
+	bool		exact;			/* true if this is exactly a column's name, or an alias of a column */
+	bool		known;			/* true if a column has the same normalized name */
 } Field;
 
 typedef struct Column
 {
-	const char *name;			/* NULL if the column is dropped */
-	char	   *plain;
-	const Field *field;			/* the field with its value, or NULL */
+	const char *name;			/* the column's name; NULL if the column is dropped */
+	char	   *plain;			/* normalized name, see plain_name() */
+	const Field *field;			/* the event's field that supplies the column's value, or NULL */
 } Column;
 
 typedef struct Names
@@ -72,8 +72,8 @@ typedef struct Names
 	int			nfields;
 	Field	   *fields;
 	int			ncolumns;
-	Column	   *columns;		/* by attribute number - 1 */
-	bool		aliased;		/* a field has got its column by an alias */
+	Column	   *columns;		/* the table's columns, indexed by attribute number - 1 */
+	bool		aliased;		/* true if some field was matched to its column by an alias */
 } Names;
 
 static bool is_payload(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc);
@@ -273,7 +273,10 @@ ra_event_as_payload(const char *column, Oid relid, Jsonb *event)
 	return JsonbValueToJsonb(ra_jsonb_push(&state, WJB_END_OBJECT, NULL));
 }
 
-/* Is the event a payload?  One whose fields are columns, that of the payload among them, is a row. */
+/*
+ * Is the whole event the value of the stream's payload column?  It is taken as a row instead if all its fields are
+ * named like columns, and the payload column is among them.
+ */
 static bool
 is_payload(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc)
 {
@@ -284,7 +287,7 @@ is_payload(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc)
 		  getKeyJsonValueFromContainer(&event->root, column, (int) strlen(column), NULL) != NULL);
 }
 
-/* Warn if the caller seems to have meant a row: a field is named like a column that stays NULL */
+/* Warn if a field of a payload is named like a column that stays NULL, since the caller probably meant a row */
 static void
 warn_of_lost_fields(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc, const bool *nulls)
 {
@@ -309,7 +312,7 @@ warn_of_lost_fields(const RaFeatureSet *fs, Jsonb *event, TupleDesc desc, const 
  * Names
  */
 
-/* Raise the error for a field that has no column, or whose column another field has */
+/* Raise the error for a field that matches no column, or the same column as another field */
 static void
 refuse_field(const Names *names, Relation rel, const Field *field)
 {
@@ -357,6 +360,7 @@ name_columns(const RaFeatureSet *fs, Jsonb *event)
 	return event;
 }
 
+/* Does every field of the event have exactly the name of a column? */
 static bool
 has_column_names(Jsonb *event, TupleDesc desc)
 {
@@ -419,9 +423,9 @@ read_names(Jsonb *event, TupleDesc desc, Names *names)
 }
 
 /*
- * Pair fields with the columns whose aliases they are.  An alias overrides a column of the same
- * name, which only stands in for the feed.  The field of a column that has yet to be added is
- * ignored, since no rule can read that.
+ * Match fields to columns by the columns' aliases.  An alias takes precedence over a column of the same name, which
+ * exists only for the replication feed.  A field whose column has yet to be added is ignored, since no rule can
+ * read that column.
  */
 static void
 apply_aliases(Names *names, Oid relid)
@@ -516,6 +520,7 @@ find_column(const Names *names, Field *field)
 	return true;
 }
 
+/* Warn of each unknown field that looks like a misspelling of a captured column that has no value */
 static void
 warn_of_typos(const Names *names, const RaFeatureSet *fs)
 {
@@ -565,6 +570,7 @@ is_typo(const char *field, const char *column)
 	return field[0] == column[1] && field[1] == column[0] && strcmp(field + 2, column + 2) == 0;
 }
 
+/* Build a JSON object that has the matched fields under the names of their columns */
 static Jsonb *
 make_event(const Names *names)
 {
@@ -593,7 +599,7 @@ make_event(const Names *names)
  * Values
  */
 
-/* Convert a JSON value for a column, as jsonb_populate_record() does, but without guessing */
+/* Convert a JSON value to a column's type like jsonb_populate_record(), but reject ambiguous or lossy input */
 static Datum
 read_value(Form_pg_attribute att, JsonbValue value, bool *isnull)
 {
@@ -719,9 +725,7 @@ times_in_utc(Jsonb *event, TupleDesc desc)
 	return event;
 }
 
-/*
- * Convert a JSON string for a column of this type to UTC.  Returns false if it has no time of day.
- */
+/* Convert a JSON string for a timestamp or date column to UTC.  Returns false if it has no time of day. */
 static bool
 convert_to_utc(JsonbValue *value, Oid type)
 {
@@ -751,7 +755,7 @@ convert_to_utc(JsonbValue *value, Oid type)
 	return true;
 }
 
-/* Build the row.  This runs the constraints of domain columns. */
+/* Build the table's row from an event, as the role that may safely run the constraints of domain columns */
 static HeapTupleHeader
 populate_row_as_owner(Oid relid, Jsonb *event)
 {

@@ -28,15 +28,15 @@ typedef struct RaEventField
 } RaEventField;
 
 /*
- * Return the RaEventFields of an event that is going to be stored, in the order of the columns.  An
- * error has the field's name as its column name.  Call under ra_settings_enter().
+ * Convert an event that is going to be stored to a list of RaEventFields, in column order.  An error about a field
+ * reports the field's name as its column name.  Call under ra_settings_enter().
  */
 extern List *ra_event_fields(const char *stream, Relation rel, Jsonb *event);
 
-/* False if an event, or one of an array, needs a column or a wider integer that the table lacks */
+/* Can the table hold this event, or array of events?  False if a column is missing or an integer does not fit. */
 extern bool ra_event_fits(Relation rel, Jsonb *event);
 
-/* Return an object whose only field is the event, named after a stream's payload column */
+/* Wrap an event as {"column": event}, where "column" is the stream's payload column */
 extern Jsonb *ra_event_as_payload(const char *column, Oid relid, Jsonb *event);
 
 #endif							/* RA_EVENT_H */

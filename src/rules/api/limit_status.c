@@ -4,7 +4,7 @@
  *
  * The entity's rows are read from the table, since the cached window may lack the payment that the
  * caller has just made.  A payment must also fit into the windows of the rows that are dated later,
- * so what is left is the least room in any window that it would be part of.
+ * so the amount left is the smallest remainder of any window that would include the payment.
  */
 #include "postgres.h"
 
@@ -42,11 +42,11 @@ enum
 	OUT_MAXIMUM, OUT_USED, OUT_LEFT, OUT_FREES_AT, OUT_COLUMNS
 };
 
-/* A row that counts */
+/* A row that counts toward the limit */
 typedef struct Counted
 {
 	int64		time;
-	Datum		total;			/* numeric: the sum up to and including it */
+	Datum		total;			/* running total up to and including this row, as a numeric */
 } Counted;
 
 /* The arguments and the result of compute_status() */
@@ -56,9 +56,9 @@ typedef struct Inquiry
 	const RaRule *rule;
 	const RaColumns *entity;
 	RaRow		row;
-	Datum	   *values;			/* of the entity's parts; NULL if it has none */
-	bool		is_direct;		/* the caller has given these, and not the row's columns */
-	List	   *counted;		/* by time, from the start of the present window on */
+	Datum	   *values;			/* values of the entity's parts; NULL if one of them is missing */
+	bool		is_direct;		/* true if the caller gave "values" directly, not as columns of the row */
+	List	   *counted;		/* Counted rows in time order, from the start of the current window */
 	Datum		result[OUT_COLUMNS];
 	bool		nulls[OUT_COLUMNS];
 } Inquiry;
@@ -96,7 +96,7 @@ ra_limit_status(PG_FUNCTION_ARGS)
 	TupleDesc	desc;
 	ListCell   *lc;
 
-	/* room becomes free when a row leaves the window, unless the window is still full then */
+	/* frees_at is the first time at which a row leaves the window and the amount left grows */
 	inquiry.nulls[OUT_FREES_AT] = true;
 	foreach(lc, inquiry.counted)
 	{
@@ -113,7 +113,7 @@ ra_limit_status(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), inquiry.result, inquiry.nulls)));
 }
 
-/* Compute all but frees_at, or raise an error */
+/* Compute all columns of limit_status() except frees_at, or raise an error */
 static Inquiry
 inquire(FunctionCallInfo fcinfo)
 {
@@ -199,7 +199,10 @@ read_parts(Inquiry *inquiry, Jsonb *event)
 	return entity->computed;
 }
 
-/* Return the field that is named like a part, such as a.owner, or like its column unless the table has that */
+/*
+ * Return the text of the event's field for a part of the entity, or NULL.  For the part a.owner, that is the field
+ * "a.owner", or else "owner" unless the stream's table has a column of that name.
+ */
 static char *
 find_part(const Inquiry *inquiry, Jsonb *event, int part)
 {
@@ -213,7 +216,7 @@ find_part(const Inquiry *inquiry, Jsonb *event, int part)
 	return isnull ? NULL : TextDatumGetCString(value);
 }
 
-/* The step of inquire(): find the maximum and the rows that count */
+/* Find the limit's maximum and the rows that count toward it; a callback of ra_assess_step() */
 static void
 compute_status(RaReading *reading, void *arg)
 {
@@ -228,7 +231,7 @@ compute_status(RaReading *reading, void *arg)
 	ra_reading_try(reading);
 	ra_row_identify(fs, row);
 
-	/* the default is the start of the transaction, and rows may have come since */
+	/* the event time defaults to the start of the transaction, but later rows must count too */
 	if (row->time == GetCurrentTransactionStartTimestamp())
 		row->time = GetCurrentTimestamp();
 	if (!inquiry->is_direct || !row->timed)
@@ -264,7 +267,10 @@ find_override(const Inquiry *inquiry)
 	return ra_limit_override(inquiry->rs->fs.name, inquiry->rule->expr.name, entity->n, parts);
 }
 
-/* The maximum may read the entity's references, so give the row a value that leads to them */
+/*
+ * Set the row's column that joins the entity's references to a value that leads to the requested entity.  This is
+ * needed if the limit's maximum reads these references.
+ */
 static void
 link_row(Inquiry *inquiry, Snapshot snapshot)
 {
@@ -291,7 +297,7 @@ link_row(Inquiry *inquiry, Snapshot snapshot)
 					get_attname(fs->relid, filter->link, false))));
 }
 
-/* Set inquiry->counted, in this memory context */
+/* Read the entity's rows that count toward the limit into inquiry->counted, which is allocated in cxt */
 static void
 read_counted(Inquiry *inquiry, Snapshot snapshot, MemoryContext cxt)
 {
@@ -315,7 +321,7 @@ read_counted(Inquiry *inquiry, Snapshot snapshot, MemoryContext cxt)
 		ResetExprContext(fs->econtext);
 		ra_row_store(fs, row);
 
-		/* a restart that is still to come is ignored, which can only understate the room */
+		/* a row that matches "since" resets the total; ignoring later resets can only understate the amount left */
 		if (feature->since >= 0 && row->time <= inquiry->row.time &&
 			ra_measure_evaluate(fs, &fs->entities[e].measures[feature->since], &value, &isnull))
 		{
@@ -337,7 +343,7 @@ read_counted(Inquiry *inquiry, Snapshot snapshot, MemoryContext cxt)
 	ra_table_rows_close(rows);
 }
 
-/* Return how many of the counted rows have a time up to this one */
+/* Return the number of counted rows with an event time up to and including "time" */
 static int
 count_until(const Inquiry *inquiry, int64 time)
 {
@@ -370,7 +376,7 @@ used_at(const Inquiry *inquiry, int64 time)
 	return DirectFunctionCall2(numeric_sub, totals[0], totals[1]);
 }
 
-/* Return the largest payment that fits at this time.  That is none if the maximum is NULL. */
+/* Return the largest payment that the limit allows at this time, or zero if the maximum is NULL */
 static Datum
 left_at(const Inquiry *inquiry, int64 time)
 {
@@ -391,7 +397,7 @@ left_at(const Inquiry *inquiry, int64 time)
 							   zero);
 }
 
-/* Return the first moment whose window lacks a row of this time.  Bisection also covers calendar windows. */
+/* Return the moment at which a row of this time leaves the window.  Bisection also works for calendar windows. */
 static int64
 leaving_time(const RaFeature *feature, int64 time)
 {

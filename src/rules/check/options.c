@@ -27,8 +27,8 @@ static void check_party(Node *list, const char *source);
 
 
 /*
- * risk_alert_internal._check_entity(stream_id int, entity text, caller oid) returns name[]: the
- * columns, or NULL for an empty list
+ * risk_alert_internal._check_entity(stream_id int, entity text, caller oid): check an entity, and return its
+ * columns as name[], or NULL for an empty list.
  */
 Datum
 ra_check_entity(PG_FUNCTION_ARGS)
@@ -67,8 +67,8 @@ ra_check_entity(PG_FUNCTION_ARGS)
 }
 
 /*
- * risk_alert_internal._check_label(stream_id int, label text, search_path text, caller oid): the
- * canonical text
+ * risk_alert_internal._check_label(stream_id int, label text, search_path text, caller oid): check a label, and
+ * return its canonical text.
  */
 Datum
 ra_check_label(PG_FUNCTION_ARGS)
@@ -76,7 +76,7 @@ ra_check_label(PG_FUNCTION_ARGS)
 	return check_trusted(fcinfo, RA_EXPR_LABEL);
 }
 
-/* risk_alert_internal._check_option(), with a further argument: amount, party or state */
+/* risk_alert_internal._check_option(): like _check_label(), with a fifth argument "amount", "party" or "state" */
 Datum
 ra_check_option(PG_FUNCTION_ARGS)
 {
@@ -87,8 +87,8 @@ ra_check_option(PG_FUNCTION_ARGS)
 }
 
 /*
- * Other roles will run the expression with their own privileges.  So whoever the caller is, it may
- * call only code that superusers own.
+ * Check a stream's expression, and return its canonical text.  Other roles will run the expression with their own
+ * privileges, so it may call only code that superusers own, whoever the caller is.
  */
 static Datum
 check_trusted(FunctionCallInfo fcinfo, RaExprKind kind)
@@ -124,7 +124,7 @@ check_trusted(FunctionCallInfo fcinfo, RaExprKind kind)
 	PG_RETURN_TEXT_P(cstring_to_text(canonical));
 }
 
-/* Refuse a condition whose value can change without an UPDATE, which no trigger would see */
+/* Refuse a state's condition that reads a reference.  Its value could change without an UPDATE that we see. */
 static void
 check_state(Node *condition, const char *source)
 {

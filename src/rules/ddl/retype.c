@@ -33,8 +33,8 @@ typedef struct Retyping
 {
 	const RaNames *names;
 	const RaOldTypes *old;
-	bool		numbers;		/* has some numeric column become non-numeric? */
-	bool		equality;		/* is the current node only tested for equality? */
+	bool		numbers;		/* true if some numeric column has become non-numeric */
+	bool		equality;		/* true if the current node is only tested for equality */
 } Retyping;
 
 static void adapt(Node **raw, void *arg);
@@ -91,6 +91,7 @@ ra_value_retyped(const RaNames *names, const char *text, const RaOldTypes *old)
 	return text;
 }
 
+/* Adapt the constants of a raw parse tree to the new types; a callback of ra_expr_parse_adapted() */
 static void
 adapt(Node **raw, void *arg)
 {
@@ -101,7 +102,7 @@ adapt(Node **raw, void *arg)
 	*raw = linitial(whole);
 }
 
-/* Changes the raw tree in place */
+/* Adapt a raw parse tree in place, keeping track of whether a node is only tested for equality */
 static bool
 adapt_walker(Node *node, Retyping *retyping)
 {
@@ -134,6 +135,7 @@ adapt_walker(Node *node, Retyping *retyping)
 	return false;
 }
 
+/* Adapt one cast, constant or array to the new types, and then its children */
 static void
 adapt_node(Node *node, Retyping *retyping)
 {
@@ -226,6 +228,7 @@ new_type(TypeName *name, const Retyping *retyping)
 	return InvalidOid;
 }
 
+/* Return the current type of the column with attribute number i + 1, or InvalidOid if it is gone */
 static Oid
 present_type(Relation rel, int i)
 {

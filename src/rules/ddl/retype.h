@@ -13,7 +13,7 @@
 typedef struct RaOldTypes
 {
 	int			natts;
-	Oid		   *types;			/* by attribute number - 1; InvalidOid if unknown */
+	Oid		   *types;			/* old types, indexed by attribute number - 1; InvalidOid if unknown */
 } RaOldTypes;
 
 /* Has the type of any column changed? */
@@ -32,7 +32,10 @@ extern Node *ra_expr_parse_retyped(const RaNames *names, const char *text, RaExp
  */
 extern const char *ra_value_retyped(const RaNames *names, const char *text, const RaOldTypes *old);
 
-/* Refuse a key's change to another kind of type while reviews wait, which would lose their rows */
+/*
+ * Raise an error if a key column's type has changed its category while payments wait for a verdict.  Their reviews
+ * identify them by the text of the key, and would no longer find them.
+ */
 extern void ra_check_retyped_key(int32 stream_id, const RaOldTypes *old);
 
 #endif							/* RA_RETYPE_H */

@@ -25,10 +25,10 @@ extern void ra_lists_now(void);
 /* Discard the cached history of lists.  Call before the first ra_lists_at() and after the last. */
 extern void ra_lists_forget_past(void);
 
-/* Return the time that is set, or else the present time */
+/* Return the time that ra_lists_at() has set, or else the present time */
 extern TimestampTz ra_lists_time(void);
 
-/* For in_list(): is a time set, and did the list contain the value at that time? */
+/* For in_list(): has ra_lists_at() set a time, and did the list contain the value at that time? */
 extern bool ra_lists_are_past(void);
 extern bool ra_list_had(const char *name, int name_len, const char *value, int len);
 

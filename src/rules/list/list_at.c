@@ -49,12 +49,12 @@ typedef struct PastList
 {
 	struct PastList *next;
 	char	   *name;
-	bool		exists;			/* exists now, or did in the past */
-	bool		doubtful;		/* see ra_lists_in_doubt() */
-	bool		unconfirmed;	/* the same, for an event whose time is unknown */
-	Version    *versions;		/* sorted by value */
-	Size		n;
-	Size		room;
+	bool		exists;			/* true if the list exists now, or has had entries in the past */
+	bool		doubtful;		/* true if a lookup depended on the event's exact time of arrival */
+	bool		unconfirmed;	/* true if that happened for an event whose time of arrival is unknown */
+	Version    *versions;		/* all versions of the list's entries, sorted by value */
+	Size		n;				/* number of versions */
+	Size		room;			/* allocated length of "versions" */
 } PastList;
 
 static bool is_set = false;
@@ -130,6 +130,7 @@ ra_lists_are_past(void)
 	return is_set;
 }
 
+/* Return the history of the named list, loading it on first use */
 static PastList *
 find_list(const char *name, int len)
 {
@@ -176,7 +177,7 @@ ra_list_had(const char *name, int name_len, const char *value, int len)
 				 errmsg("list \"%s\" does not exist", list->name),
 				 errhint("Create it with risk_alert.create_list().")));
 
-	/* the first version of that value */
+	/* find the first version of the value by binary search */
 	high = list->n;
 	while (low < high)
 	{
@@ -192,7 +193,10 @@ ra_list_had(const char *name, int name_len, const char *value, int len)
 	return listed;
 }
 
-/* Did a version exist at the set time?  Notes if the answer depends on how that was estimated. */
+/*
+ * Was this version on the list at the time "at"?  Marks the list as doubtful if the version began or ended within
+ * the period in which the event may have arrived.
+ */
 static bool
 was_listed(PastList *list, const Version *version)
 {
@@ -205,6 +209,7 @@ was_listed(PastList *list, const Version *version)
 	return version->from <= at && at < version->until;
 }
 
+/* Reset callback of cxt: forget the loaded lists */
 static void
 forget(void *arg)
 {
@@ -229,6 +234,7 @@ compare_versions(const void *a, const void *b)
 	return compare(((const Version *) a)->value, VARDATA_ANY(other), VARSIZE_ANY_EXHDR(other));
 }
 
+/* Return a timestamptz column of a tuple, with infinity for NULL */
 static TimestampTz
 time_of(HeapTuple tuple, TupleDesc desc, int column)
 {
@@ -295,6 +301,7 @@ read_versions(PastList *list, const char *table, Oid index, ScanKey key, bool en
 	table_close(rel, AccessShareLock);
 }
 
+/* Read the current and past entries of a list, and add the result to "lists" */
 static PastList *
 load_list(const char *name)
 {

@@ -2,9 +2,9 @@
  * alert_text.c
  *	  Compiles the expressions in a rule's entity and reason.
  *
- * They only describe an alert, so they are loaded apart from the condition, each in an attempt of
- * its own.  One that cannot be loaded is reported as a problem, and the rule works without it: its
- * value is NULL, as it is for a row on which the expression fails.
+ * These expressions only describe an alert, so each is loaded separately from the condition.  An
+ * expression that cannot be loaded is reported as a problem, and the rule works without it: its value
+ * is NULL, as it is for a row on which the expression fails.
  */
 #include "postgres.h"
 
@@ -17,15 +17,15 @@
 #include "rules/load/limits.h"
 #include "rules/load/loader.h"
 
-/* What a step of ra_load_object() loads */
+/* The argument of load_entity() and load_reason_part() */
 typedef struct Loading
 {
 	RaLoader   *loader;
 	RaRule	   *rule;
 	Oid			owner;
-	bool		runs;			/* the rule is shadow or active */
-	const char *entity;
-	RaReasonPart *part;
+	bool		runs;			/* true if the rule's status is shadow or active */
+	const char *entity;			/* SQL text of the rule's entity, or NULL */
+	RaReasonPart *part;			/* the part of the reason that is being loaded */
 } Loading;
 
 static void attempt(Loading *loading, void (*step) (void *arg), const char *kind);
@@ -49,7 +49,10 @@ ra_load_alert_text(RaLoader *loader, RaRule *rule, const char *entity, Oid owner
 	}
 }
 
-/* Run a step, and report its failure once for both entries of a changed rule */
+/*
+ * Run a loading step, and record a failure as a problem.  A rule that is being changed is loaded twice, with its
+ * new and its former condition, but the problem is recorded only once.
+ */
 static void
 attempt(Loading *loading, void (*step) (void *arg), const char *kind)
 {
@@ -61,7 +64,7 @@ attempt(Loading *loading, void (*step) (void *arg), const char *kind)
 					   ra_attempt_errcode(), ra_attempt_hint());
 }
 
-/* A step of ra_load_object(): compile the entity */
+/* Compile the rule's entity; a callback of ra_load_object() */
 static void
 load_entity(void *arg)
 {
@@ -84,7 +87,7 @@ load_entity(void *arg)
 	rule->entity = rule->rollout_entity = ra_keep_entity(loader->rs, &columns, columns.names);
 }
 
-/* A step of ra_load_object(): compile an expression of the reason */
+/* Compile one expression of the rule's reason; a callback of ra_load_object() */
 static void
 load_reason_part(void *arg)
 {
@@ -100,7 +103,7 @@ load_reason_part(void *arg)
 	getTypeOutputInfo(exprType(expr), &output, &varlena);
 	fmgr_info_cxt(output, &part->output, loader->rs->fs.cxt);
 
-	/* the rule's needs for settings stay as they are, since reasons get their own when written */
+	/* rs->nature.by_settings stays as it is, since fixed settings are applied whenever a reason is written */
 	part->computed = ra_compile_computed(loader, &loading->rule->expr, loading->owner, expr);
 }
 

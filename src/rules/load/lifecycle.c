@@ -2,7 +2,7 @@
  * lifecycle.c
  *	  Loads a stream's life cycle: the conditions that give a row's state, and a payment's terms.
  *
- * rules/score/lifecycle.c says what follows from them.
+ * rules/score/lifecycle.c describes how the state and the terms affect scoring.
  */
 #include "postgres.h"
 
@@ -39,7 +39,7 @@ ra_without_drafts(const RaLoader *loader, RaFeatureRow *row)
 	if (draft == NULL || row->source_id != 0)
 		return row;
 
-	/* as in ra_payment_state() and _state_conditions() */
+	/* paid and forced take precedence over draft, as in ra_payment_state() and _state_conditions() */
 	draft = psprintf("(%s) AND NOT (%s) AND (%s) IS NOT TRUE", draft, paid != NULL ? paid : "false",
 					 forced != NULL ? forced : "false");
 	copy = memcpy(palloc(sizeof(RaFeatureRow)), row, sizeof(RaFeatureRow));
@@ -71,7 +71,7 @@ ra_load_lifecycle(RaLoader *loader)
 	MemoryContext caller;
 	ListCell   *lc;
 
-	/* without a life cycle, the parties are loaded only to protect their columns */
+	/* without a life cycle, the parties are loaded only to record the dependency on their columns */
 	if (loader->options.has_lifecycle || loader->uses != NULL)
 		parties = ra_load_option(loader, "parties", loader->options.parties, RA_EXPR_ENTITY);
 	if (!loader->options.has_lifecycle)
@@ -175,7 +175,7 @@ default_amounts(const RaRuleSet *rs, const List *parties)
 	return list_difference_int(amounts, parties);
 }
 
-/* Add the table's columns that these columns or expressions read */
+/* Add to "columns" the table's columns that are read by "attnos", a list of column or expression numbers */
 static Bitmapset *
 add_columns(const RaFeatureSet *fs, Bitmapset *columns, const List *attnos)
 {

@@ -1,10 +1,10 @@
 /*
  * limits.c
- *	  Recognizes the rules that are limits, and loads what enforcing them takes.
+ *	  Recognizes the rules that are limits, and loads what is needed to enforce them.
  *
  * A limit is a denying rule whose condition is a call of risk_alert.over_limit(), together with the
  * sum or count of the same name (sql/install/rules/limits.sql).  The planner inlines that call, so
- * the rule is evaluated like any other.  screen/limits.c describes what screens do besides.
+ * the rule is evaluated like any other.  screen/limits.c describes what else screens do for a limit.
  */
 #include "postgres.h"
 
@@ -53,7 +53,10 @@ ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition, Oid owner)
 		((NamedArgExpr *) named)->arg = (Expr *) ra_override_maximum(loader, rule, maximum, owner);
 }
 
-/* _limit_parts() ends the reason with concat(used, ' is over the limit of ', maximum) */
+/*
+ * Make a limit's reason show the overridden maximum.  This relies on _limit_parts(), which ends the reason with
+ * concat(used, ' is over the limit of ', maximum).
+ */
 void
 ra_override_in_reason(RaLoader *loader, const RaRule *rule, Node *reason, Oid owner)
 {
@@ -113,7 +116,7 @@ argument(Node *call, int position)
 	return IsA(node, NamedArgExpr) ? (Node *) ((NamedArgExpr *) node)->arg : node;
 }
 
-/* Turn "amount > 0" into "amount < 0".  A limit that counts has no such test; it gets false. */
+/* Turn "amount > 0" into "amount < 0".  Returns constant false for a limit on a count, which has no such test. */
 static Node *
 reverse(Node *adds)
 {

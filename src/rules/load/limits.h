@@ -1,6 +1,6 @@
 /*
  * limits.h
- *	  Recognizes the rules that are limits, and loads what enforcing them takes.
+ *	  Recognizes the rules that are limits, and loads what is needed to enforce them.
  */
 #ifndef RA_LOAD_LIMITS_H
 #define RA_LOAD_LIMITS_H
@@ -9,7 +9,7 @@
 
 #include "rules/load/loader.h"
 
-/* Compile the parts of a limit, and then make its parsed condition obey overrides */
+/* Compile a limit's maximum, filter and tests of the amount, and make its parsed condition obey overrides */
 extern void ra_load_limit(RaLoader *loader, RaRule *rule, Node *condition, Oid owner);
 
 /* If the rule is a limit, make the parsed expression of its reason show the overridden maximum */

@@ -14,34 +14,35 @@
 typedef struct RaFeatureDraft
 {
 	struct RaLoader *loader;
-	RaFeatureRow *row;
+	RaFeatureRow *row;			/* the feature's stored definition */
 	RaFeature	feature;
-	Bitmapset  *columns;		/* that it reads, also through references */
-	char	   *error;
+	Bitmapset  *columns;		/* columns that the feature reads, also through references */
+	char	   *error;			/* why the feature cannot be loaded, or NULL */
 	int			errcode;
 	const char *hint;
 } RaFeatureDraft;
 
 typedef struct RaLoader
 {
-	RaRuleSet  *rs;
+	RaRuleSet  *rs;				/* the rule set that is being built */
 	RaStreamRow *stream;
 	RaOptionsRow options;
-	RaNames		names;
-	RaStored	stored;			/* of the object that is being loaded */
-	Snapshot	snapshot;		/* for reading the configuration */
-	RaUses	   *uses;			/* or NULL */
-	RaFeatureDraft *drafts;		/* parallel to names.features */
-	Bitmapset  *captured;
-	bool		separate;		/* features that screens do not need get windows of their own */
-	List	  **measure_keys;	/* per entity: text that identifies each measure */
-	List	   *blocked;		/* the columns that a block may concern; see parties.c */
+	RaNames		names;			/* the columns, features and references that expressions can name */
+	RaStored	stored;			/* the owner of the object that is being loaded, and whether it needs that role */
+	Snapshot	snapshot;		/* snapshot for reading the configuration */
+	RaUses	   *uses;			/* collects what the rule set depends on; NULL if that is not wanted */
+	RaFeatureDraft *drafts;		/* a draft for each feature, in the order of names.features */
+	Bitmapset  *captured;		/* columns that the stream's events must carry */
+	bool		separate;		/* true if features that screens do not need get windows of their own */
+	List	  **measure_keys;	/* for each entity, a list of the texts that identify its measures */
+	List	   *blocked;		/* the columns that may hold a blocked party; see parties.c */
 	List	   *overridden;		/* names of the limits that have had an override, as Strings */
 } RaLoader;
 
 /*
- * Load an object of this owner by running a step, which may be run twice.  Returns the error, or
- * NULL.  An object that is "in_use" keeps its owner from being dropped, if it needs the role.
+ * Load a rule, feature or other object of "owner" by calling step(arg), possibly twice.  Returns the error message,
+ * or NULL.  If "in_use" is true and the object can only run as its owner, that role is protected from being
+ * dropped.
  */
 extern char *ra_load_object(RaLoader *loader, Oid owner, bool in_use, void (*step) (void *arg),
 							void *arg);
@@ -53,7 +54,10 @@ extern char *ra_load_object(RaLoader *loader, Oid owner, bool in_use, void (*ste
 extern int	ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 							RaAggregateFunction function, Node *value, Node *filter);
 
-/* Set is_short of RaFeatureRows; with by_screened, separately for screened and other features */
+/*
+ * Set is_short in a list of RaFeatureRows (see short_windows.c).  With by_screened, the features that screens need
+ * are considered separately from the others.
+ */
 extern void ra_mark_short(List *rows, bool by_screened);
 
 /*
@@ -63,9 +67,7 @@ extern void ra_mark_short(List *rows, bool by_screened);
  */
 extern ExprState *ra_compile(RaLoader *loader, Node *expr, RaNature *nature);
 
-/*
- * Set the gate and the parts of a rule whose condition is compiled, in the current memory context
- */
+/* Split a rule's compiled condition into rule->gate and rule->parts, in the current memory context */
 extern void ra_split_condition(RaLoader *loader, RaRule *rule);
 
 /*
@@ -74,10 +76,10 @@ extern void ra_split_condition(RaLoader *loader, RaRule *rule);
  */
 extern int	ra_first_lookup(const RaLoader *loader, Node *expr);
 
-/* The features that a compiled expression names, in the current memory context */
+/* Return the features that a compiled expression names, in the current memory context */
 extern Bitmapset *ra_features_used(const RaRuleSet *rs, const ExprState *expr);
 
-/* The features with hops() that it reads, also through models, in the current memory context */
+/* Return the hops() features that an expression reads, also through models, in the current memory context */
 extern Bitmapset *ra_hops_used(const RaRuleSet *rs, const ExprState *expr);
 
 /* Add all lookups that a compiled expression uses to *lookups, in the rule set's memory context */
@@ -90,15 +92,15 @@ extern void ra_add_lookups(const RaRuleSet *rs, const ExprState *expr, Bitmapset
 extern void ra_load_models(RaLoader *loader, List *rows);
 extern void ra_link_models(RaRuleSet *rs);
 
-/* Set loader->options, before anything is loaded.  "version" is NULL for the present one. */
+/* Set loader->options, before anything is loaded.  "version" is NULL for the current configuration. */
 extern void ra_choose_options(RaLoader *loader, const RaVersion *version);
 
 /* Load the stream's options, after the references */
 extern void ra_load_options(RaLoader *loader);
 
 /*
- * Load an option that is an expression or a list of them, and return their numbers as in RaColumns.
- * If it cannot be loaded, it becomes a problem of the rule set, and the result is NIL.
+ * Load a stream option that is an expression or a list of expressions, and return their numbers, as in
+ * RaColumns.attnos.  If the option cannot be loaded, record a problem in the rule set and return NIL.
  */
 extern List *ra_load_option(RaLoader *loader, const char *name, const char *text, RaExprKind kind);
 
@@ -109,10 +111,10 @@ extern List *ra_load_option(RaLoader *loader, const char *name, const char *text
 extern void ra_add_party_rules(RaLoader *loader, RaVersion *config);
 extern void ra_link_party_rules(RaLoader *loader);
 
-/* Return an expression for a limit's maximum that obeys the overrides of single entities */
+/* Return an expression that yields the entity's override of a limit if there is one, or else "maximum" */
 extern Node *ra_override_maximum(RaLoader *loader, const RaRule *limit, Node *maximum, Oid owner);
 
-/* Return a feature whose conditions also leave out the stream's drafts */
+/* Return the feature's definition with conditions that also exclude payments in the state "draft" */
 extern RaFeatureRow *ra_without_drafts(const RaLoader *loader, RaFeatureRow *row);
 
 /* Set rs->lifecycle, after the rules are loaded */
@@ -129,9 +131,8 @@ extern const RaColumns *ra_load_named_entity(RaLoader *loader, List *names, bool
 extern const RaColumns *ra_keep_entity(RaRuleSet *rs, const RaColumns *columns, char **names);
 
 /*
- * Load the expressions in the reason of a loaded rule, and its entity with expressions unless that
- * is NULL.  Those that cannot be loaded become problems of the rule set, and the rule works without
- * them.
+ * Load the expressions in a loaded rule's reason, and those in "entity" unless that is NULL.  An expression that
+ * cannot be loaded is recorded as a problem of the rule set, and the rule works without it.
  */
 extern void ra_load_alert_text(RaLoader *loader, RaRule *rule, const char *entity, Oid owner,
 							   bool runs);
@@ -142,11 +143,14 @@ extern const RaColumns *ra_load_lookup_entity(RaLoader *loader, int lookup);
 /* Set the feature set's placement, before the features are loaded */
 extern void ra_load_placement(RaLoader *loader);
 
-/* Can an event that looks up an entity by these n columns find rows of other nodes? */
+/* Can a window have rows of other nodes?  The entity and the event's lookup each consist of n columns. */
 extern bool ra_entity_is_shared(const RaFeatureSet *fs, int n, const AttrNumber *entity,
 								const AttrNumber *lookup);
 
-/* Complete the placement after the features are loaded; "references" has their definitions */
+/*
+ * Describe the shared entities in the placement, after the features are loaded.  "references" has the definitions
+ * of the stream's references.
+ */
 extern void ra_describe_shared(RaLoader *loader, int nfeatures, List *references);
 
 /* Set rs->active_features and rs->active_columns, after the rules are loaded */
@@ -156,18 +160,18 @@ extern void ra_find_active(RaLoader *loader);
 extern void ra_load_references(RaLoader *loader, List *rows);
 
 /*
- * Note that windows depend on the references in an expression, which may be NULL.  "entity" says
- * that it decides which window a row belongs to.  Returns a bitmap of these references.
+ * Record that windows depend on the references in an expression, which may be NULL.  "entity" is true if the
+ * expression decides which window a row belongs to.  Returns a bitmap of these references.
  */
 extern uint32 ra_windows_use_references(RaFeatureSet *fs, const ExprState *expr, bool entity);
 
-/* Return the bitmap of the references that a parsed expression needs, and that have hits */
+/* Return a bitmap of the references that a parsed expression needs and that match by name */
 extern uint32 ra_references_by_name(const RaFeatureSet *fs, Node *expr);
 
-/* Of such a bitmap, return the references with a RaNameCondition that the role may read */
+/* Return the members of "references" that have an RaNameCondition whose names the role may read */
 extern uint32 ra_readable_names(const RaFeatureSet *fs, uint32 references, Oid role);
 
-/* Note which of such references give the rule hits, and what the role may read of them */
+/* Record which of "references" can give the rule hits (alerts/hits.c), and whether "reader" may read their names */
 extern void ra_load_hits(RaRuleSet *rs, RaRule *rule, uint32 references, Oid reader);
 
 /* Does an expression read a reference to the sanctions lists? */
@@ -176,19 +180,20 @@ extern bool ra_reads_sanctions(const RaFeatureSet *fs, Node *expr);
 /* Set RaRule.hit_entities, after all rules are loaded */
 extern void ra_load_hit_entities(RaRuleSet *rs);
 
-/* Add the table's columns that a parsed expression reads, also through references */
+/* Add to "attnos" the table's columns that a parsed expression reads, also through references */
 extern Bitmapset *ra_columns_behind(const RaFeatureSet *fs, Node *expr, Bitmapset *attnos);
 
 /*
- * Return the references that an expression reads, or 0 if it also reads the event.  That tells an
- * amount in another table, such as an order's total, from one that is only converted by a rate.
+ * Return a bitmap of the references that an expression reads, or 0 if it also reads a column of the event.  This
+ * distinguishes an amount in another table, such as an order's total, from an amount that is only converted by a
+ * rate.
  */
 extern uint32 ra_sole_references(Node *expr);
 
-/* Compile the expressions of an entity or lookup, and return the numbers of all its parts */
+/* Compile the parts of a feature's entity or lookup, and return their column or expression numbers */
 extern AttrNumber *ra_load_parts(RaLoader *loader, const RaFeatureRow *row, List *parts);
 
-/* The same for any feature or rule; failed evaluations are recorded under its name */
+/* Like ra_load_parts(), for any feature or rule.  Failed evaluations are recorded under the name of "user". */
 extern AttrNumber *ra_load_parts_of(RaLoader *loader, const RaExpression *user, Oid owner,
 									List *parts);
 
@@ -196,7 +201,7 @@ extern AttrNumber *ra_load_parts_of(RaLoader *loader, const RaExpression *user, 
 extern struct RaComputed *ra_compile_computed(RaLoader *loader, const RaExpression *user, Oid owner,
 											  Node *expr);
 
-/* Build an RaColumns from such numbers, in the rule set's memory context */
+/* Build an RaColumns from n column or expression numbers, in the rule set's memory context */
 extern RaColumns ra_load_columns(RaLoader *loader, int n, const AttrNumber *attnos);
 
 /* Give a feature with "last" or lag(x, n) its measure in an entity, and compile its expressions */
@@ -208,8 +213,8 @@ extern void ra_load_hops(RaLoader *loader, RaFeatureDraft *draft, List *entity, 
 						 Node *value, Node *filter);
 
 /*
- * ra_load_sources() loads what the features among "rows" need of other streams.  Then
- * ra_load_source_feature() fills in the draft of such a feature, and returns its parsed lookup.
+ * ra_load_sources() loads the other streams that features in "rows" read.  ra_load_source_feature() then fills in
+ * the draft of one such feature, and returns its parsed lookup.
  */
 extern void ra_load_sources(RaLoader *loader, List *rows);
 extern List *ra_load_source_feature(RaLoader *loader, RaFeatureDraft *draft);

@@ -18,7 +18,7 @@
 #include "rules/load/ruleset.h"
 #include "rules/load/screened.h"
 
-/* The worker locks the partitions of a referenced table in advance up to this number */
+/* The worker locks a referenced table's partitions in advance only if there are at most this many */
 #define FEW_PARTITIONS 32
 
 Oid			ra_unavailable_table = InvalidOid;
@@ -116,8 +116,8 @@ ra_referenced_lock_measured(const RaFeatureSet *fs)
 }
 
 /*
- * Lock a table's partitions and all their indexes without waiting, so that a batch does not begin
- * during a REINDEX.  With many partitions, the query that meets a lock fails the batch instead.
+ * Lock a table's partitions and all their indexes without waiting, so that a batch does not begin during a REINDEX.
+ * With more than FEW_PARTITIONS nothing is locked here, and the batch fails if one of its queries meets a lock.
  */
 static bool
 lock_with_indexes(const List *relids)
@@ -170,8 +170,8 @@ lock_configured(int32 stream_id, bool with_sources)
 }
 
 /*
- * Lock a table without waiting.  False if it is locked, or may have been rewritten after the
- * worker's snapshot.  Other processes get a newer snapshot from ra_snapshot_for_table().
+ * Lock a table without waiting.  Returns false if the lock is not available, or if this is the worker and the table
+ * may have been rewritten after its snapshot.  Other processes get a newer snapshot from ra_snapshot_for_table().
  */
 static bool
 lock_table(Oid relid)

@@ -1,6 +1,6 @@
 /*
  * models.c
- *	  Loading the models of a rule set.
+ *	  Loads the models of a rule set.
  *
  * A broken model disables only the rules that use it.
  */
@@ -69,7 +69,7 @@ ra_load_models(RaLoader *loader, List *rows)
 	rs->nature.may_fail |= rs->nmodels > 0;
 }
 
-/* Load one model; a callback of ra_attempt() */
+/* Load one model; a callback of ra_load_object() */
 static void
 load_model(void *arg)
 {
@@ -103,6 +103,7 @@ load_model(void *arg)
 	model->owner = ra_stored_role(&draft->loader->stored);
 }
 
+/* Return the content of the model's stored file; a callback of ra_model_use() */
 static char *
 read_file(void *arg)
 {
@@ -117,6 +118,7 @@ read_file(void *arg)
 	return content;
 }
 
+/* Compile one input of a model, and record the columns, features and lookups that it reads */
 static void
 load_input(RaLoader *loader, RaModel *model, const char *text, RaInput *input)
 {
@@ -164,7 +166,7 @@ ra_input_prepare(RaInput *input, Node *parsed, MemoryContext cxt)
 		fmgr_info_cxt(function, &input->output, cxt);
 	}
 
-	/* strip the server's cast, which converts through text and is slower than the trees */
+	/* strip the cast from numeric to float8, which converts through text and costs more than the model itself */
 	input->numeric = IsA(parsed, FuncExpr) && ((FuncExpr *) parsed)->funcid == F_FLOAT8_NUMERIC;
 	return input->numeric ? linitial(((FuncExpr *) parsed)->args) : parsed;
 }

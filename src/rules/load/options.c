@@ -23,7 +23,7 @@ typedef struct Option
 	const char *name;
 	const char *text;
 	RaExprKind	kind;
-	List	   *attnos;
+	List	   *attnos;			/* result: the column or expression number of each part */
 } Option;
 
 static void load_expressions(void *arg);
@@ -32,7 +32,7 @@ static void load_amount(RaLoader *loader, const char *name);
 static void load_label(void *arg);
 
 
-/* Every version has the present life cycle, which describes the table rather than the rules */
+/* Set loader->options.  Every version gets the current life cycle, which describes the table, not the rules. */
 void
 ra_choose_options(RaLoader *loader, const RaVersion *version)
 {
@@ -68,7 +68,7 @@ ra_load_options(RaLoader *loader)
 		(void) ra_attempt(BOOTSTRAP_SUPERUSERID, load_label, loader);
 }
 
-/* Like a label, such an option has no owner, and uses only trusted code */
+/* Load an option that has expressions.  Like a label, an option has no owner, and may use only trusted code. */
 List *
 ra_load_option(RaLoader *loader, const char *name, const char *text, RaExprKind kind)
 {
@@ -84,7 +84,7 @@ ra_load_option(RaLoader *loader, const char *name, const char *text, RaExprKind 
 	return NIL;
 }
 
-/* The step of ra_load_option() */
+/* Parse and compile an option's expressions; a callback of ra_load_object() */
 static void
 load_expressions(void *arg)
 {
@@ -146,7 +146,7 @@ ra_load_lookup_entity(RaLoader *loader, int lookup)
 	if (lookup < 0)
 		return NULL;
 
-	/* a chain has many entities, so it is known by the event's column */
+	/* hops() passes through many entities, so use the name of the event's own column */
 	if (fs->entities[fs->lookups[lookup].entity].hops != NULL)
 		return ra_keep_entity(loader->rs, &fs->lookups[lookup].columns,
 							  fs->lookups[lookup].columns.names);
@@ -154,7 +154,7 @@ ra_load_lookup_entity(RaLoader *loader, int lookup)
 						  fs->entities[fs->lookups[lookup].entity].columns.names);
 }
 
-/* A step of ra_attempt() */
+/* Load the stream's entity; a callback of ra_attempt() */
 static void
 load_entity(void *arg)
 {
@@ -163,6 +163,7 @@ load_entity(void *arg)
 	loader->rs->entity = ra_load_named_entity(loader, loader->options.entity, true);
 }
 
+/* Make the named column the stream's amount, if the column exists */
 static void
 load_amount(RaLoader *loader, const char *name)
 {
@@ -179,7 +180,7 @@ load_amount(RaLoader *loader, const char *name)
 		loader->uses->columns = bms_add_member(loader->uses->columns, attno);
 }
 
-/* Record the label's dependencies, which events do not carry.  Run by ra_attempt(). */
+/* Record the label's dependencies, without capturing its columns; a callback of ra_attempt() */
 static void
 load_label(void *arg)
 {

@@ -7,8 +7,8 @@
  * place of the maximum in the limit's condition.  Each of these is added only once such an action
  * has been taken; the first one refreshes the streams.
  *
- * A column holds parties of the kind that the stream's option "parties" gives it.  Otherwise its kind
- * is its name, or a name that it had.  _party_columns() says the same in SQL.
+ * A column holds parties of the kind that the stream's option "parties" gives it.  Otherwise the kind
+ * is the column's current or former name.  _party_columns() is the SQL counterpart.
  */
 #include "postgres.h"
 
@@ -31,8 +31,8 @@
 /* A column that holds parties */
 typedef struct Party
 {
-	char	   *kind;
-	char	   *column;			/* as SQL; it may be of a reference */
+	char	   *kind;			/* the kind of party, such as card_id */
+	char	   *column;			/* the column as SQL text; it may belong to a reference */
 } Party;
 
 static List *find_parties(const RaLoader *loader, const RaVersion *config, const char *action);
@@ -58,7 +58,7 @@ ra_add_party_rules(RaLoader *loader, RaVersion *config)
 	loader->blocked = find_parties(loader, config, "block");
 	trusted = without_receivers(find_parties(loader, config, "trust"));
 
-	/* the check of a change needs only their columns, so that events carry them */
+	/* when only dependencies are collected, the parties' columns are needed, but not the rules */
 	if (loader->uses != NULL)
 	{
 		loader->blocked = list_concat(loader->blocked, trusted);
@@ -82,7 +82,7 @@ ra_add_party_rules(RaLoader *loader, RaVersion *config)
 	}
 }
 
-/* Return the stream's Parties of the kinds that this action was ever taken for */
+/* Return a Party for each column whose kind of party has ever been the subject of this action */
 static List *
 find_parties(const RaLoader *loader, const RaVersion *config, const char *action)
 {
@@ -127,7 +127,7 @@ find_parties(const RaLoader *loader, const RaVersion *config, const char *action
 	return parties;
 }
 
-/* Is the column one of the table, or of a reference that this version of the rules has? */
+/* Does the column belong to the stream's table, or to a reference that this version of the rules has? */
 static bool
 is_readable(const char *column, const RaVersion *config)
 {
@@ -144,7 +144,10 @@ is_readable(const char *column, const RaVersion *config)
 	return false;
 }
 
-/* Where a kind is on both sides of a payment, trust in the payee must not spare the strangers who pay it */
+/*
+ * Return the parties without those that receive money, if a payer of the same kind exists.  Trust in a payee must
+ * not exempt the strangers who pay that payee.
+ */
 static List *
 without_receivers(const List *parties)
 {
@@ -194,8 +197,8 @@ split_parties(const char *list)
 }
 
 /*
- * Return a rule with no points and no decision, which fires if a party is "blocked" or "trusted".  One
- * blocked party is enough, but the columns of one kind must all be trusted.
+ * Return a rule with no points and no decision, which fires if a party has this standing, "blocked" or "trusted".
+ * One blocked party is enough, but for trust all columns of one kind must be trusted.
  */
 static RaRuleRow *
 make_rule(const List *parties, const char *standing)
@@ -270,7 +273,7 @@ ra_override_maximum(RaLoader *loader, const RaRule *limit, Node *maximum, Oid ow
 	if (entity == NULL || !list_member(loader->overridden, makeString(pstrdup(name))))
 		return maximum;
 
-	/* only conditions may call the function, and they must be boolean */
+	/* only conditions may call overridden_maximum(), so parse a boolean test and then take the call out of it */
 	test = ra_expr_parse(&loader->names,
 						 psprintf("risk_alert.overridden_maximum(%s, %s, NULL, %s) IS NULL",
 								  quote_literal_cstr(loader->stream->name), quote_literal_cstr(name), entity),
@@ -281,7 +284,7 @@ ra_override_maximum(RaLoader *loader, const RaRule *limit, Node *maximum, Oid ow
 	return (Node *) either;
 }
 
-/* Return the parts of a feature's entity as a list in SQL, or NULL if it has none */
+/* Return the named feature's entity as a comma-separated SQL list, or NULL if it has no entity */
 static char *
 entity_text(const RaLoader *loader, const char *feature)
 {

@@ -1,6 +1,6 @@
 /*
  * published.c
- *	  Whether publications of other nodes can change how a stream is scored.
+ *	  Finds out whether rules or lists that other nodes publish can change how a stream is scored.
  *
  * _stale_problems() in sql/install/protection/check_publications.sql makes the same choice of streams.
  */

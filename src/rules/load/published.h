@@ -1,6 +1,6 @@
 /*
  * published.h
- *	  Whether publications of other nodes can change how a stream is scored.
+ *	  Finds out whether rules or lists that other nodes publish can change how a stream is scored.
  */
 #ifndef RA_PUBLISHED_H
 #define RA_PUBLISHED_H
@@ -10,10 +10,10 @@
 #include "rules/load/ruleset.h"
 #include "runtime/stale.h"
 
-/* Was the stream ever published, or does it read lists in a database that has published ones? */
+/* Were the stream's rules ever published, or do they read lists in a database that has published lists? */
 extern bool ra_takes_publications(const RaRuleSet *rs);
 
-/* Has the stream been scored with possibly outdated rules for longer than the grace allows? */
+/* Have the stream's rules possibly been outdated for longer than risk_alert.stale_rules_grace? */
 extern bool ra_rules_are_overdue(const RaRuleSet *rs);
 
 #endif							/* RA_PUBLISHED_H */

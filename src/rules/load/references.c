@@ -110,7 +110,7 @@ ra_load_references(RaLoader *loader, List *rows)
 	}
 }
 
-/* A step of ra_attempt() */
+/* Parse and compile one reference; a callback of ra_load_object() */
 static void
 load_reference(void *arg)
 {
@@ -175,9 +175,8 @@ load_reference(void *arg)
 }
 
 /*
- * Return the role that reads the table: the reference's owner while that role can read all of it,
- * or else the table's owner.  A match that needs its role must not get the table owner's
- * privileges.
+ * Return the role that reads the referenced table: the reference's owner if that role can read all of the table, or
+ * else the table's owner.  A match that can only run as its own owner never gets the table owner's privileges.
  */
 static Oid
 choose_reader(const Draft *draft, const RaReference *reference, Node *exprs)
@@ -191,7 +190,7 @@ choose_reader(const Draft *draft, const RaReference *reference, Node *exprs)
 			may_read_table(reference->relid, stored->owner))
 			return stored->owner;
 
-		/* that role may be a superuser, so apply the checks for a superuser's expressions too */
+		/* the table's owner may be a superuser, so apply the checks for a superuser's expressions too */
 		ra_trust_expression(NULL, exprs, false);
 		return ra_owner_of(reference->relid);
 	}
@@ -212,8 +211,8 @@ may_read_table(Oid relid, Oid role)
 }
 
 /*
- * Return the complete order: order_by, the latest valid_from, and then the primary key or the place
- * in the table.  As a row value, the key cannot tempt the planner to walk through its index.
+ * Return the reference's complete ORDER BY list: order_by, the latest valid_from, and then the primary key or the
+ * ctid.  With as_row, the key is wrapped in ROW(), so that the planner does not scan its index for the order.
  */
 static char *
 order_sql(Draft *draft, RaReference *reference, bool as_row)
@@ -260,7 +259,7 @@ order_sql(Draft *draft, RaReference *reference, bool as_row)
 	return sql.data;
 }
 
-/* Note what a reference's match and order read of the event, of itself and of earlier references */
+/* Record which columns a reference's match and order read: the event's, its own, and those of earlier references */
 static void
 take_inputs(Draft *draft, Node *expr)
 {
@@ -339,7 +338,7 @@ compile_probe(Draft *draft, const List *order)
 	MemoryContextSwitchTo(old);
 }
 
-/* Is the reference's row the same under all settings?  A policy of its table may read any. */
+/* Does the reference find the same row under all settings?  Row-level security counts as reading settings. */
 static bool
 is_free_of_settings(const Draft *draft, const List *order)
 {
@@ -375,7 +374,7 @@ compile_names(Draft *draft, Node *match)
 	shape->method = condition.method;
 }
 
-/* Compile a part of the match, whose dependencies compile_match() has noted */
+/* Compile a part of the match or order.  No dependencies are recorded here; see compile_match(). */
 static ExprState *
 compile_operand(Draft *draft, Expr *operand)
 {
@@ -388,7 +387,7 @@ compile_operand(Draft *draft, Expr *operand)
 	return state;
 }
 
-/* Make the reference's own columns those of the row that is being tested */
+/* Make the Params for the reference's own columns read the candidate row that is being tested */
 static Node *
 candidate_mutator(Node *node, const int *index)
 {
@@ -403,7 +402,7 @@ candidate_mutator(Node *node, const int *index)
 	return node != NULL ? expression_tree_mutator(node, candidate_mutator, (void *) index) : NULL;
 }
 
-/* Set RaReference.row_conditions */
+/* Save the match's immutable conjuncts that read only the referenced table in RaReference.row_conditions */
 static void
 keep_row_conditions(Draft *draft, Node *match)
 {
@@ -459,7 +458,7 @@ find_identity(Draft *draft, Node *exprs)
 	reference->calls_users = identity.len > without_functions;
 	*hash = hash_definition(reference, &identity);
 
-	/* an earlier version, or a match whose function was replaced, may have another key */
+	/* our trigger may track another key column, if this is an earlier version or a function was replaced */
 	reference->followed = reference->shape.key_attno == 0;
 	foreach(lc, ra_reference_uses(reference->relid))
 		reference->followed |=
@@ -476,7 +475,10 @@ find_identity(Draft *draft, Node *exprs)
 	MemoryContextSwitchTo(old);
 }
 
-/* Hash what an index in memory depends on.  All references to one column of names get the same. */
+/*
+ * Hash the parts of a reference's definition that its in-memory index depends on.  All references that match the
+ * same column of names by the same indexed method get the same hash.
+ */
 static uint64
 hash_definition(const RaReference *reference, const StringInfoData *identity)
 {
@@ -506,7 +508,7 @@ hash_definition(const RaReference *reference, const StringInfoData *identity)
 	return hash;
 }
 
-/* Mix in the type and collation of an operand, if any, which a column's new type can change */
+/* Mix an operand's type and collation into *hash, since ALTER TABLE can change them.  "operand" may be NULL. */
 static void
 hash_operand(uint64 *hash, const ExprState *operand)
 {
@@ -516,8 +518,8 @@ hash_operand(uint64 *hash, const ExprState *operand)
 }
 
 /*
- * Append what changes when a table's rows change without firing our trigger: its file, and the
- * version of the trigger.  The latter is also mixed into *hash.  Returns false if the trigger does
+ * Append the table's relfilenode and the xmin of our trigger to "identity".  One of these changes whenever rows may
+ * have changed without firing the trigger.  The xmin is also mixed into *hash.  Returns false if the trigger does
  * not fire for all writers.
  */
 static bool
@@ -542,7 +544,7 @@ append_storage(StringInfo identity, uint64 *hash, Oid relid)
 	ScanKeyInit(&keys[0], Anum_pg_trigger_tgrelid, BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(relid));
 
-	/* on a shard, its ID follows the name */
+	/* on a Citus shard, the trigger's name ends with the shard's ID */
 	ScanKeyInit(&keys[1], Anum_pg_trigger_tgname, BTGreaterEqualStrategyNumber, F_NAMEGE,
 				CStringGetDatum(TRIGGER_NAME));
 	scan = systable_beginscan(triggers, TriggerRelidNameIndexId, true, NULL, 2, keys);
@@ -736,7 +738,7 @@ ra_windows_use_references(RaFeatureSet *fs, const ExprState *expr, bool entity)
 	return needs;
 }
 
-/* Windows depend on this column, and so on all that decides which row it comes from */
+/* Record that windows depend on a reference's column, and on all columns that decide which row is found */
 static void
 mark_in_windows(RaFeatureSet *fs, int paramid, bool entity)
 {

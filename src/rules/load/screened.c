@@ -98,7 +98,7 @@ mark_name(RaVersion *config, const char *name)
 			mark_reference(config, reference);
 	}
 
-	/* rules read the first version of a name; the others are challengers */
+	/* rules read only the first model with this name; its other versions are challengers */
 	foreach(lc, config->models)
 	{
 		RaModelRow *model = lfirst(lc);
@@ -210,7 +210,7 @@ ra_find_screens(Relation rel, RaRuleSet *rs)
 	return found;
 }
 
-/* Does a screen have this argument after the names of its two columns? */
+/* Does a screen's trigger have this option?  Options follow the first two arguments, which name columns. */
 static bool
 has_option(HeapTuple trigger, TupleDesc desc, const char *option)
 {

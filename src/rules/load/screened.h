@@ -10,6 +10,7 @@
 #include "rules/load/load.h"
 #include "rules/load/ruleset.h"
 
+/* Do screens evaluate this rule?  They do if it is active and has no wait. */
 static inline bool
 ra_rule_row_is_screened(const RaRuleRow *rule)
 {
@@ -28,7 +29,7 @@ extern void ra_keep_screened(RaVersion *config);
 /* Does the table, or a partition of it, have a screen?  Sets rs->on_failure and rs->pending. */
 extern bool ra_find_screens(Relation rel, RaRuleSet *rs);
 
-/* Add the columns that the stream's events carry, as far as the table still has them */
+/* Add to "columns" those that captured events of this layout carry, unless they have been dropped */
 extern Bitmapset *ra_add_layout_columns(Bitmapset *columns, Relation rel, int32 layout_id);
 
 #endif							/* RA_LOAD_SCREENED_H */

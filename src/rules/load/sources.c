@@ -52,7 +52,7 @@ ra_load_sources(RaLoader *loader, List *rows)
 	}
 }
 
-/* Load a rule set of the source that has its references, and our features over it */
+/* Load a private rule set for a source stream, with the source's references and our features that read it */
 static RaRuleSet *
 load_source(RaLoader *loader, int32 stream_id, List *rows)
 {
@@ -79,7 +79,7 @@ load_source(RaLoader *loader, int32 stream_id, List *rows)
 								loader->uses != NULL ? &uses : NULL, &version);
 	if (loader->uses != NULL)
 	{
-		/* the functions are protected like the stream's own, and the columns by reference_use */
+		/* depend on the source's functions here; its columns are protected through reference_use */
 		if (stream_id != loader->rs->fs.stream_id)
 			uses.exprs = (List *) without_columns((Node *) uses.exprs, NULL);
 		loader->uses->exprs = list_concat(loader->uses->exprs, uses.exprs);
@@ -90,6 +90,7 @@ load_source(RaLoader *loader, int32 stream_id, List *rows)
 	return source;
 }
 
+/* Tree mutator: replace each Var by a NULL constant */
 static Node *
 without_columns(Node *node, void *context)
 {
@@ -129,7 +130,7 @@ ra_load_source_feature(RaLoader *loader, RaFeatureDraft *draft)
 	return lookup;
 }
 
-/* Return the feature's index in the rule set of its source, or raise the error that it had there */
+/* Return the feature's index in its source's rule set, or raise the error with which it failed to load there */
 static int
 find_source_feature(const RaLoader *loader, const RaFeatureRow *row, RaRuleSet **source)
 {
@@ -137,7 +138,7 @@ find_source_feature(const RaLoader *loader, const RaFeatureRow *row, RaRuleSet *
 
 	foreach(lc, loader->rs->fs.sources)
 	{
-		RaRuleSet  *rs = *source = lfirst(lc);	/* its feature set is its first member */
+		RaRuleSet  *rs = *source = lfirst(lc);	/* an RaRuleSet begins with its feature set */
 
 		if (rs->fs.stream_id != row->source_id)
 			continue;
@@ -191,7 +192,10 @@ fitted_lookup(RaLoader *loader, const RaFeatureRow *row, const RaFeatureSet *sou
 	return ordered;
 }
 
-/* Return the lookup of these parts for a lookup of the source.  Each has an entity of its own. */
+/*
+ * Return the index of the lookup that finds the source's lookup "source_lookup" by the event's columns "attnos".
+ * If there is none yet, add one, together with an entity of its own.
+ */
 static int
 find_source_lookup(RaLoader *loader, RaFeatureSet *source, int source_lookup,
 				   const AttrNumber *attnos)

@@ -72,7 +72,10 @@ ra_describe_shared(RaLoader *loader, int nfeatures, List *references)
 	describe_group(loader, nfeatures, references, true);
 }
 
-/* Fill in an RaSharedGroup.  That of screens comes out the same in their rule set. */
+/*
+ * Fill in the RaSharedGroup of the shared features that screens need or, with "apart", of the others.  The screens'
+ * group must come out the same in the complete rule set and in the screens' own.
+ */
 static void
 describe_group(RaLoader *loader, int nfeatures, List *references, bool apart)
 {

@@ -1,6 +1,6 @@
 /*
  * references.c
- *	  Names of references and their columns in users' expressions, and the check of a new reference.
+ *	  Resolves the names of references and their columns in users' expressions, and checks a new reference.
  */
 #include "postgres.h"
 
@@ -49,6 +49,7 @@ ra_names_add_references(RaNames *names, List *rows)
 		describe(&names->references[foreach_current_index(lc)], lfirst(lc));
 }
 
+/* Initialize a reference from its definition.  Sets reference->error if its table cannot be used. */
 static void
 describe(RaReference *reference, const RaReferenceDefinition *row)
 {
@@ -142,6 +143,7 @@ ra_check_reference_rights(const RaNames *names, int paramid, Oid role)
 		check_rights(reference->relid, ra_paramid_attno(paramid), role);
 }
 
+/* Raise an error unless the role may read this column in all rows of the table */
 static void
 check_rights(Oid relid, AttrNumber attno, Oid role)
 {
@@ -160,9 +162,9 @@ check_rights(Oid relid, AttrNumber attno, Oid role)
 }
 
 /*
- * risk_alert_internal._check_reference(stream_id int, name name, relation regclass, match text,
- * order_by text, valid_from text, search_path text, owner oid): how the reference is stored.
- * order_by and valid_from may be NULL.
+ * risk_alert_internal._check_reference(stream_id int, name name, relation regclass, match text, order_by text,
+ * valid_from text, search_path text, owner oid): check a new reference, and return match, order_by and valid_from
+ * as they are to be stored.  order_by and valid_from may be NULL.
  */
 Datum
 ra_check_reference(PG_FUNCTION_ARGS)
@@ -210,7 +212,7 @@ ra_check_reference(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls)));
 }
 
-/* Return the canonical text of the last reference's match or order */
+/* Check the match or order of the new reference, which is the last in "names", and return its canonical text */
 static Datum
 check_text(RaNames *names, text *source, RaExprKind kind, Oid owner)
 {
@@ -222,7 +224,7 @@ check_text(RaNames *names, text *source, RaExprKind kind, Oid owner)
 	return CStringGetTextDatum(ra_expr_canonical(names, expr, kind, owner));
 }
 
-/* Return the name of the last reference's column that "column" stands for */
+/* Check the new reference's valid_from, and return the exact name of that column */
 static Datum
 check_valid_from(const RaNames *names, const char *column, Oid owner)
 {
@@ -243,7 +245,10 @@ check_valid_from(const RaNames *names, const char *column, Oid owner)
 	return NameGetDatum(&att->attname);
 }
 
-/* Check a match that compares names.  Warns if neither their index nor an equality or an overlap narrows it. */
+/*
+ * Check a match that compares names.  Warns if every row must be compared, because the match can use neither the
+ * index of names nor an equality or array overlap.
+ */
 static void
 check_name_match(const RaNames *names, int index, Datum match_text, Oid owner)
 {
@@ -275,7 +280,7 @@ check_name_match(const RaNames *names, int index, Datum match_text, Oid owner)
 			 errhint("For several names of an event, create one reference for each.")));
 }
 
-/* Refuse a literal above 1.  Other products score from 0 to 100, and nothing would ever match. */
+/* Refuse a constant threshold above 1, which never matches.  Users may expect scores from 0 to 100. */
 static void
 check_threshold(Node *threshold)
 {

@@ -2,8 +2,8 @@
  * actions.c
  *	  Looks up what analysts have done about a party: blocks, trust, and overrides of limits.
  *
- * The actions are rows of table party_action (sql/install/parties/actions.sql).  Of those for one
- * party, the one that began last applies, until it expires.  Earlier ones stay for backtests.
+ * The actions are rows of table party_action (sql/install/parties/actions.sql).  Of a party's actions
+ * that have not expired, the one that began last applies.  The others stay for backtests.
  *
  * The table is indexed by a key, which is a hash of the party's text that ignores capitals, spaces
  * and trailing zeros.  The rows with a payment's key are then compared as the column's type compares.
@@ -41,7 +41,7 @@
 #include "rules/list/list_type.h"
 #include "rules/party/actions.h"
 
-/* With two bits for each key, 50,000 actions send 3 % of the other payments to the index */
+/* Size of the Bloom filter.  With two bits for each key, 50,000 actions give 3 % false positives. */
 #define FILTER_BITS (1 << 19)
 #define FILTER_BATCH 256
 
@@ -52,24 +52,24 @@ enum
 	ACTION_BEGAN_AT, ACTION_UNTIL
 };
 
-/* What a lookup asks for */
+/* The party, or the entity of a limit, whose action is looked up */
 typedef struct Question
 {
-	const char *stream;			/* of a limit; NULL for a party */
+	const char *stream;			/* the limit's stream; NULL if a party is looked up */
 	const char *subject;		/* the limit's name, or the party's kind */
-	int			n;
-	const RaPartyValue *parts;
-	const TimestampTz *at;		/* NULL: now, or the time that a backtest has set */
+	int			n;				/* number of parts */
+	const RaPartyValue *parts;	/* the party, or the parts of the limit's entity */
+	const TimestampTz *at;		/* time of the lookup; NULL means now, or the time that a backtest has set */
 } Question;
 
 /* The action that applies */
 typedef struct Answer
 {
-	const char *action;			/* "" if there is none */
-	Datum		maximum;		/* or 0 */
+	const char *action;			/* the action's name, such as "block"; "" if no action applies */
+	Datum		maximum;		/* the limit's overridden maximum as a numeric, or 0 */
 } Answer;
 
-/* The arguments of a call in an expression that stay the same from row to row */
+/* The values passed to an SQL function, kept in fn_extra so that their types are looked up only once */
 typedef struct CallSite
 {
 	int			n;
@@ -78,11 +78,11 @@ typedef struct CallSite
 
 static struct
 {
-	Oid			primary_key;	/* whose invalidations concern the filter */
-	uint8	   *bits;
-	bool		is_valid;		/* it has all keys up to last_key ... */
-	int64		last_key;
-	bool		is_complete;	/* ... and there are no others */
+	Oid			primary_key;	/* the index whose invalidation resets the filter */
+	uint8	   *bits;			/* the Bloom filter, of FILTER_BITS bits */
+	bool		is_valid;		/* true if the filter has all keys up to last_key */
+	int64		last_key;		/* the highest key added so far */
+	bool		is_complete;	/* true if the table has no keys above last_key */
 }			filter;
 
 PG_FUNCTION_INFO_V1(ra_action_key);
@@ -195,7 +195,7 @@ read_arguments(FunctionCallInfo fcinfo, int first)
 	return site;
 }
 
-/* Return the action that answers the question */
+/* Return the action that applies to a party or entity.  The table is read only if the filter may have the key. */
 static Answer
 find_action(const Question *question)
 {
@@ -206,7 +206,7 @@ find_action(const Question *question)
 	return may_have((int64) key) ? read_action(question, (int64) key) : (Answer) {""};
 }
 
-/* Return the action that applies, which is the latest one that has not expired, from the rows with this key */
+/* Read the rows with this key, and return the latest matching action that has not expired */
 static Answer
 read_action(const Question *question, int64 key)
 {
@@ -271,7 +271,7 @@ is_about(const Question *question, const Datum *values, const bool *nulls)
 	return equal;
 }
 
-/* Is the text a spelling of the value? */
+/* Is the text equal to the value, either literally or when parsed as the value's type? */
 static bool
 equals_text(const RaPartyValue *part, char *text)
 {
@@ -317,7 +317,7 @@ part_text(const RaPartyValue *part)
 	}
 }
 
-/* Add a text to a key.  Spellings that some type takes for equal must give the same result. */
+/* Mix a text into a hash key.  Spellings that some type considers equal must give the same result. */
 static uint64
 add_to_key(uint64 key, const char *text)
 {
@@ -339,7 +339,7 @@ add_to_key(uint64 key, const char *text)
 	return (key ^ (key >> 29)) * UINT64CONST(0x9e3779b97f4a7c15);
 }
 
-/* Return the number of one of a key's two bits in the filter */
+/* Return the position in the filter of a key's first (which = 0) or second bit */
 static inline uint32
 bit_of(int64 key, int which)
 {
@@ -401,7 +401,7 @@ extend_filter(void)
 	table_close(rel, AccessShareLock);
 }
 
-/* The listener for relcache invalidations */
+/* Relcache callback: invalidate the filter if the table's primary key is invalidated */
 static void
 invalidate_filter(Oid relid)
 {

@@ -14,17 +14,17 @@
 typedef struct RaPartyValue
 {
 	Datum		value;
-	Oid			type;			/* no domain */
+	Oid			type;			/* the value's base type, never a domain */
 	Oid			collation;
 } RaPartyValue;
 
-/* Is the party blocked?  This and the next function answer for the event's time in a backtest. */
+/* Is the party blocked?  In a backtest, this and ra_limit_override() answer as of the event's time. */
 extern bool ra_party_is_blocked(const char *kind, const RaPartyValue *party);
 
-/* Return the numeric that replaces the maximum of a limit for an entity of n parts, or 0 */
+/* Return a limit's overridden maximum for an entity of n parts, as a numeric, or 0 if there is no override */
 extern Datum ra_limit_override(const char *stream, const char *name, int n, const RaPartyValue *entity);
 
-/* Return the distinct subjects, such as kinds of parties, that this action was ever taken for */
+/* Return the distinct subjects (such as kinds of parties or names of limits) of all actions of this type */
 extern List *ra_action_subjects(const char *action, Snapshot snapshot);
 
 #endif							/* RA_ACTIONS_H */

@@ -58,7 +58,7 @@
 /* What the server does with values of a type */
 typedef enum RaTypeUse
 {
-	RA_TYPE_CAST,				/* casts a value to it: a domain checks its constraints */
+	RA_TYPE_CAST,				/* casts a value to the type, which runs a domain's constraints */
 	RA_TYPE_READ,				/* makes a value out of text or json */
 	RA_TYPE_KEEP,				/* shows, compares or hashes values */
 	RA_TYPE_JSON,				/* makes json out of a value */
@@ -68,12 +68,12 @@ typedef enum RaTypeUse
 typedef struct RaTrust
 {
 	ParseState *pstate;
-	int			location;		/* of the current node in the rule's text */
+	int			location;		/* position of the current node in the rule's text */
 	Oid			type;			/* the type being checked; InvalidOid for the rule itself */
 	Oid			author;			/* owner of the current constraint, if not a superuser */
-	bool		constant;		/* is a constant being read? */
-	Oid			reader;			/* role to read it as, if an ordinary role owns a type */
-	RaTypeUse	use;			/* use of the anonymous row whose parts are being checked */
+	bool		constant;		/* true if a constant is being converted */
+	Oid			reader;			/* ordinary role that owns a type of the constant, and so converts it */
+	RaTypeUse	use;			/* how the anonymous record whose parts are being checked is used */
 	List	   *seen[RA_TYPE_USES]; /* types already checked, for each use */
 } RaTrust;
 
@@ -110,7 +110,7 @@ ra_trust_needed(Oid owner)
 	return is_restricted(owner) || ra_reused_active();
 }
 
-/* May expressions of this owner run only code that superusers own? */
+/* Are this owner's expressions restricted to code that superusers own? */
 static bool
 is_restricted(Oid owner)
 {
@@ -118,7 +118,10 @@ is_restricted(Oid owner)
 		(!ra_allow_superuser_rules && superuser_arg(owner));
 }
 
-/* Is the walk made for reused.c alone?  A rule set's expressions are parsed as their owners. */
+/*
+ * Does the walk only pass objects to reused.c, without restricting them?  The current user is the expression's
+ * owner here, since a rule set's expressions are parsed as their owners.
+ */
 static bool
 checks_names_only(void)
 {
@@ -148,12 +151,12 @@ ra_trust_constant(ParseState *pstate, Oid type, int location)
 {
 	RaTrust		trust = {.pstate = pstate, .location = location, .constant = true};
 
-	/* a domain's own constraints are not for the constant, but for the cast that follows */
+	/* a domain's own constraints run in the cast that follows, not when the constant is read */
 	check_type(&trust, getBaseType(type), RA_TYPE_READ);
 	return trust.reader;
 }
 
-/* What error messages call the restricted expression */
+/* Return the words by which error messages refer to the restricted expression */
 static const char *
 subject(void)
 {
@@ -261,8 +264,9 @@ copy_operator(Oid opno)
 }
 
 /*
- * The owner of an operator chooses its function, even if that belongs to a superuser.  It also
- * chooses the negator and the commutator, which the planner may call instead.
+ * Refuse an ordinary role's operator that has a negator or commutator.  The planner may call those instead, and the
+ * operator's owner chooses them.  While an earlier version is loaded, also pass the operator to reused.c, since its
+ * owner chooses its function too.
  */
 static void
 check_operator_name(Oid opno)
@@ -288,9 +292,7 @@ is_any(Oid type)
 	return IsPolymorphicType(type) || type == ANYOID || type == RECORDOID || type == RECORDARRAYOID;
 }
 
-/*
- * Does the function run what its arguments name: a type's functions, or the query of a view?
- */
+/* Does the function run code that its arguments name, such as a type's functions or a view's query? */
 static bool
 runs_arguments(Oid funcid)
 {
@@ -475,6 +477,7 @@ check_function(Oid funcid, void *context)
  * Types
  */
 
+/* Check the types of a list of expressions for this use */
 static void
 check_values(RaTrust *trust, List *values, RaTypeUse use)
 {
@@ -496,6 +499,7 @@ check_values(RaTrust *trust, List *values, RaTypeUse use)
 	trust->use = outer;
 }
 
+/* Check the types of the parts of an anonymous record, for trust->use */
 static bool
 part_walker(Node *node, RaTrust *trust)
 {
@@ -507,6 +511,7 @@ part_walker(Node *node, RaTrust *trust)
 	return false;
 }
 
+/* Check the code that the server runs for this use of a type, and of the types that it contains */
 static void
 check_type(RaTrust *trust, Oid type, RaTypeUse use)
 {
@@ -562,6 +567,7 @@ check_operators(RaTrust *trust, Oid type)
 	check_function(entry->hash_extended_proc, trust);
 }
 
+/* Check the I/O functions or the cast to json of a type that is neither a domain nor an array */
 static void
 check_own_functions(RaTrust *trust, Oid type, Form_pg_type form, RaTypeUse use)
 {
@@ -595,7 +601,7 @@ check_own_functions(RaTrust *trust, Oid type, Form_pg_type form, RaTypeUse use)
 	{
 		TypeCacheEntry *entry = lookup_type_cache(type, TYPECACHE_RANGE_INFO);
 
-		/* (the function for differences serves indexes only) */
+		/* subtype_diff needs no check, since only indexes call it */
 		check_function(entry->rng_cmp_proc_finfo.fn_oid, trust);
 		check_function(entry->rng_canonical_finfo.fn_oid, trust);
 		check_type(trust, entry->rngelemtype->type_id, use);
