@@ -18,7 +18,7 @@ DECLARE
     ['PUBLIC', 'distance_km() speed_kmh() name_score() name_score_in_text() reference_span() over_limit()'],
     -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
-    ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _citus_kind() _distribution_column()
+    ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _go_live() _citus_kind() _distribution_column()
                 _proposal_conflict() _event_id() _parties() _expression_terms() _currency_of() _reviews_of_workers()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'risk_alert_internal'],
@@ -237,7 +237,7 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
      'streams stat_streams stat_workers stat_alerts stat_rules stat_features stat_screen stat_progress
       stat_lists _shared_lists() _list_checksum()
-      failed_evaluations check_setup() drain() _qualified() _worker_status() _cache_status()
+      failed_evaluations check_setup() go_live() drain() _qualified() _worker_status() _cache_status()
       _screen_status() _backtest_status()'],
 
     -- make nodes; user mappings are made by whom they are for, or by who owns the server

@@ -65,6 +65,11 @@ my %described = map { $_ => 1 } $tables =~ /^\| `(\w+)` \|.*\. \|/mg;
 is(join(' ', grep { !$described{$_} } sort keys %findings), '', 'doc/errors.md describes every finding');
 is(join(' ', grep { !$findings{$_} } sort keys %described), '', '  and no other');
 
+my %items;
+$items{$_}++ foreach map { /\w+/g } slurp_file('sql/install/checks/go_live.sql') =~ /^ +\(\d, '[^']+',\s+'\{(.*?)\}'/msg;
+cmp_ok(scalar(keys %items), '>', 50, 'the items of go_live() name findings');
+is(join(' ', grep { !$findings{$_} || $items{$_} > 1 } sort keys %items), '', '  that exist, and each only once');
+
 # ---- links ----
 
 sub without_code
