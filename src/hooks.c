@@ -36,7 +36,6 @@
 #include "features/reference/shared_index.h"
 #include "features/update/disorder.h"
 #include "features/update/older.h"
-#include "features/update/summary_table.h"
 #include "hooks.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
@@ -158,7 +157,6 @@ xact_callback(XactEvent event, void *arg)
 	ra_kept_xact(event);
 	ra_older_xact(event);
 	ra_disorder_xact(event);
-	ra_summary_xact(event);
 	ra_assess_xact(event);
 	ra_trial_xact(event);
 	ra_waking_xact(event);

@@ -25,7 +25,8 @@ BEGIN
             LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
                        risk_alert.stream_option, risk_alert.clearance, risk_alert.followed, risk_alert.review,
-                       risk_alert.refused_event, risk_alert.cluster_stream, risk_alert.sanctioned_names;
+                       risk_alert.refused_event, risk_alert.cluster_stream, risk_alert.sanctioned_names,
+                       risk_alert.window_summary, risk_alert.window_journal;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -49,3 +50,6 @@ ALTER TABLE risk_alert.sanctioned_names ADD COLUMN rare_words text[];
 ALTER TABLE risk_alert.queue_lane ADD COLUMN waiting_since timestamptz, ADD COLUMN reason text, ADD COLUMN reason_plain text;
 ALTER INDEX risk_alert.refused_event_entity SET (fastupdate = on, gin_pending_list_limit = 512);
 ALTER INDEX risk_alert.refused_event_keys SET (fastupdate = on, gin_pending_list_limit = 64);
+
+-- Checkpoints of large windows.  They were never dumped, and the worker reads these windows from the table.
+DROP TABLE risk_alert.window_summary, risk_alert.window_journal;

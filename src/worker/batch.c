@@ -11,8 +11,7 @@
  *
  * The latter is written with every alert, so an alert and the progress that
  * made it commit together.  A batch without alerts may leave it for later (a
- * tenth of a second): after a crash its events come again, and change nothing.  They would change a
- * stored summary that has them, so it is written with these, too.
+ * tenth of a second): after a crash its events come again, and change nothing.
  *
  * One stream's trouble must not hold up the others.  If its table is locked, if the table's owner
  * may not read it, or if an error comes up while its events are processed, the stream gets a lane
@@ -49,7 +48,6 @@
 #include "features/eval/trial.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
-#include "features/update/summary_table.h"
 #include "runtime/announce.h"
 #include "runtime/process.h"
 #include "screen/refusal/refused.h"
@@ -593,8 +591,7 @@ commit_batch(const Step *step)
 		rules = TimestampDifferenceExceeds(dirty_since, now, 2 * RULE_FLUSH_INTERVAL_MS);
 	else
 		rules = TimestampDifferenceExceeds(last_rule_flush, now, RULE_FLUSH_INTERVAL_MS);
-	write = step->alerts > 0 || step->gone || ra_summary_written() || ra_timers_written() ||
-		ra_savepoints_written() ||
+	write = step->alerts > 0 || step->gone || ra_timers_written() || ra_savepoints_written() ||
 		(step->tick_done && ra_side_lanes == NIL && ra_my_share == 0 &&
 		 ra_queue_rotation_due(reader)) ||
 		(dirty && (rules || TimestampDifferenceExceeds(last_flush, now, FLUSH_INTERVAL_MS)));
@@ -659,7 +656,7 @@ end_transaction(void)
 	CommitTransactionCommand();
 }
 
-/* The main lane's batch is processed: perhaps it is time for a stream's stored summaries */
+/* The main lane's batch is processed: perhaps it is time to load a stream's windows */
 static void
 resume_windows(bool any_event, Snapshot snapshot)
 {

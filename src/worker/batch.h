@@ -131,9 +131,6 @@ extern const char *ra_stream_obstacle(int32 stream_id);
 /* Before a batch commits: raise an error if it may have read a partition that was rewritten meanwhile */
 extern void ra_streams_check_storage(void);
 
-/* The windows of a stream that ra_stream() has returned before; needs no transaction */
-extern RaFeed *ra_stream_feed(int32 stream_id);
-
 /* From queued events to rows: events.c */
 
 /* Prepare this process; what is kept goes into the given context */
@@ -174,9 +171,10 @@ extern void ra_note_prepared(RaQueueReader *reader);
 /* Prepare this process; what is kept goes into the given context */
 extern void ra_resume_init(MemoryContext cxt);
 
-/* The stream has such work (features/update/summary.h); has any? */
-extern void ra_resume_note(int32 stream_id);
-extern void ra_resume_note_cold(int32 stream_id);	/* it has work for ra_warm() */
+/* Note that the stream has work for ra_warm() */
+extern void ra_resume_note_cold(int32 stream_id);
+
+/* Does any stream wait for its turn? */
 extern bool ra_resume_waiting(void);
 
 /* Is such work due that payments depend on? */

@@ -20,7 +20,6 @@
 #include "features/load/table_rows.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/reference_changes.h"
-#include "features/update/summary.h"
 #include "rules/score/lifecycle.h"
 #include "worker/batch.h"
 #include "worker/outcomes.h"
@@ -155,7 +154,6 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 			stream->broken = MemoryContextStrdup(kept_cxt, rs->broken);
 		}
 		ra_note_skip(stream, stream->broken, NULL);
-		ra_summaries_forget(&stream->feed);
 		ra_overtaken_all(&stream->order, queued->arrived);
 		return;
 	}

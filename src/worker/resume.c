@@ -4,10 +4,8 @@
  *
  * The worker does not wait for a window's next event, because sessions that screen rows need the
  * window earlier.  It first loads the largest windows of screened streams
- * (features/warm/preload.c), and then the others that have a checkpoint.  Afterwards it verifies
- * the restored windows against the table (features/update/summary.c), and loads the small
- * windows of screened streams (features/warm/warm.c).  All steps run at the end of a batch of the
- * main lane, with that batch's snapshot, for a short time each.
+ * (features/warm/preload.c), and then their small ones (features/warm/warm.c).  Both steps run at
+ * the end of a batch of the main lane, with that batch's snapshot, for a short time each.
  */
 #include "postgres.h"
 
@@ -15,8 +13,6 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "features/update/summary.h"
-#include "features/update/summary_table.h"
 #include "features/warm/preload.h"
 #include "features/warm/warm.h"
 #include "runtime/shmem.h"
@@ -46,11 +42,11 @@ static List *untended;			/* ids of streams; the first one is next */
 static List *unloaded;			/* those of them that ra_preload() has not finished with */
 static List *cold;				/* those that ra_warm() has not finished with */
 static bool any_large;			/* ra_preload() has found a large window */
-static bool listed;				/* those are among them that had summaries at our start */
 static TimestampTz next_turn;
 static uint64 known_generation; /* of the configuration whose large streams were noted */
 static uint32 known_syncs;		/* RaDatabase.syncs at that time */
 
+static void enqueue_stream(int32 stream_id);
 static void note_streams(void);
 
 
@@ -59,13 +55,13 @@ ra_resume_init(MemoryContext cxt)
 {
 	resume_cxt = cxt;
 	untended = unloaded = cold = NIL;
-	listed = false;
 	next_turn = 0;
 	known_generation = ra_config_generation - 1;
 }
 
-void
-ra_resume_note(int32 stream_id)
+/* Give the stream a turn, after those that already wait */
+static void
+enqueue_stream(int32 stream_id)
 {
 	MemoryContext old = MemoryContextSwitchTo(resume_cxt);
 
@@ -79,7 +75,7 @@ ra_resume_note_cold(int32 stream_id)
 	MemoryContext old = MemoryContextSwitchTo(resume_cxt);
 
 	cold = list_append_unique_int(cold, stream_id);
-	ra_resume_note(stream_id);
+	enqueue_stream(stream_id);
 	MemoryContextSwitchTo(old);
 }
 
@@ -100,17 +96,7 @@ ra_resume_next(void)
 {
 	TimestampTz now;
 	int32		stream_id;
-	ListCell   *lc;
 
-	if (!listed)
-	{
-		foreach(lc, ra_summary_streams())
-		{
-			if (ra_share_is_mine(lfirst_int(lc)))
-				ra_resume_note(lfirst_int(lc));
-		}
-		listed = true;
-	}
 	if (known_generation != ra_config_generation ||
 		known_syncs != pg_atomic_read_u32(&ra_my_database()->syncs))
 		note_streams();
@@ -125,7 +111,7 @@ ra_resume_next(void)
 	next_turn = TimestampTzPlusMilliseconds(now, unloaded != NIL ? PRELOAD_MS : RETRY_MS);
 	stream_id = linitial_int(untended);
 	untended = list_delete_first(untended);
-	ra_resume_note(stream_id);
+	enqueue_stream(stream_id);
 	return stream_id;
 }
 
@@ -158,7 +144,7 @@ note_streams(void)
 
 		if (!ra_share_is_mine(stream_id))
 			continue;
-		ra_resume_note(stream_id);
+		enqueue_stream(stream_id);
 		if (!DatumGetBool(SPI_getbinval(row, desc, 2, &isnull)))
 			continue;
 		caller = MemoryContextSwitchTo(resume_cxt);
@@ -180,7 +166,6 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 	RaFeed	   *feed = &stream->feed;
 	bool		preloading = false;
 	bool		warming = false;
-	bool		more = false;
 
 	if (stream->rs != NULL && !stream->rs->broken)
 	{
@@ -195,26 +180,21 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 		else
 			feed->skip = ra_tick_skip(ra_main_lane, stream->stream_id);
 
-		/* a window must not be restored from a checkpoint that a rollback may take away */
 		if (list_member_int(unloaded, stream->stream_id))
-			preloading = ra_summary_written() ||
-				ra_preload(feed, TimestampTzPlusMilliseconds(began, PRELOAD_MS), &any_large);
-		more = ra_summaries_tend(feed, TimestampTzPlusMilliseconds(began, TURN_MS)) || preloading;
+			preloading = ra_preload(feed, TimestampTzPlusMilliseconds(began, PRELOAD_MS), &any_large);
 		if (list_member_int(cold, stream->stream_id))
-			warming = more || ra_summary_written() ||
-				ra_warm(feed, TimestampTzPlusMilliseconds(began, TURN_MS));
+			warming = preloading || ra_warm(feed, TimestampTzPlusMilliseconds(began, TURN_MS));
 		ra_scoring_end();
 	}
 	if (!preloading)
 		unloaded = list_delete_int(unloaded, stream->stream_id);
 	if (!warming)
 		cold = list_delete_int(cold, stream->stream_id);
-	if (!more && !warming)
+	if (!preloading && !warming)
 		untended = list_delete_int(untended, stream->stream_id);
 	ra_warm_start_report(ra_my_share, any_large, unloaded == NIL);
 	next_turn = GetCurrentTimestamp();
 	last_event = (TimestampTz) pg_atomic_read_u64(&ra_my_database()->last_batch_at);
-	if (unloaded == NIL &&
-		(more || !warming || !TimestampDifferenceExceeds(last_event, began, IDLE_MS)))
+	if (unloaded == NIL && (!warming || !TimestampDifferenceExceeds(last_event, began, IDLE_MS)))
 		next_turn += (next_turn - began) * PAUSE_FACTOR;
 }

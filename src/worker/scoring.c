@@ -31,7 +31,6 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/update/overlap.h"
-#include "features/update/summary.h"
 #include "features/warm/warm.h"
 #include "rules/load/models.h"
 #include "rules/newrow/raised.h"
@@ -184,9 +183,6 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_outcomes_end(stream);
 	ra_guard_settle(rs);
 	ra_source_store(&stream->feed);
-	ra_summaries_store(&stream->feed);
-	if (ra_summaries_untended(&stream->feed))
-		ra_resume_note(stream->stream_id);
 	if (ra_warm_again(&stream->feed))
 		ra_resume_note_cold(stream->stream_id);
 	return alerts + write_alerts();

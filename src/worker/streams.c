@@ -152,14 +152,6 @@ ra_streams_check_storage(void)
 	}
 }
 
-RaFeed *
-ra_stream_feed(int32 stream_id)
-{
-	RaStream   *stream = hash_search(ra_streams, &stream_id, HASH_FIND, NULL);
-
-	return stream != NULL ? &stream->feed : NULL;
-}
-
 /* End the windows that count refused rows.  New ones start when the stream is next looked up. */
 void
 ra_batch_end_windows(int32 stream_id)

@@ -29,7 +29,6 @@
 #include "base/guc.h"
 #include "features/compute/cache_check.h"
 #include "features/load/latest.h"
-#include "features/update/summary.h"
 #include "rules/load/config.h"
 #include "worker/batch.h"
 #include "worker/worker.h"
@@ -45,8 +44,6 @@ static struct
 {
 	uint64		drain;			/* judge it when this drain() is answered; 0: there is nothing */
 	RaCheck		check;
-	int32		stream_id;
-	uint64		layout_hash;
 	char	   *stream;
 	char	   *feature;
 	char	   *event_key;
@@ -121,8 +118,6 @@ confirm_suspect(void)
 		return;
 	ra_cache_note_check(suspect.check.instance, true);
 	ra_cache_drop(suspect.check.instance, suspect.check.hash);
-	ra_summary_is_wrong(ra_stream_feed(suspect.stream_id), suspect.layout_hash, suspect.check.hash);
-	ra_resume_note(suspect.stream_id);
 	ereport(WARNING,
 			(errmsg("feature \"%s\" of stream \"%s\" was wrong in memory for event %s",
 					suspect.feature, suspect.stream, suspect.event_key),
@@ -201,9 +196,6 @@ check_row(RaRuleSet *rs, RaRow *row)
 	suspect.check = check;
 	suspect.check.value = check.value ? pstrdup(check.value) : NULL;
 	suspect.check.expected = check.expected ? pstrdup(check.expected) : NULL;
-	suspect.stream_id = rs->fs.stream_id;
-	suspect.layout_hash =
-		rs->fs.entities[rs->fs.lookups[rs->fs.features[feature].lookup].entity].layout_hash;
 	suspect.stream = pstrdup(rs->fs.name);
 	suspect.feature = pstrdup(rs->fs.features[check.feature].name);
 	suspect.event_key = ra_key_text(&rs->fs, row);

@@ -16,9 +16,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         proposal: note reason; refused_event: event_key entity reasons features event error hits;
         rule: suspended_for; rule_stat: last_error; snooze: entity reason; stream_stat: last_skip;
         review: event_id event_key; timer: event_id key; kept_chunk: data; kept_set: name findings'),
-    ('discarded afterwards', 'queue_0: data; queue_1: data; queue_2: data;
-        window_journal: window_key signature changes;
-        window_summary: window_key changed signature entity summary'),
+    ('discarded afterwards', 'queue_0: data; queue_1: data; queue_2: data'),
     ('exempt: configuration and its history', 'feature: value filter since entity_sql lookup_sql;
         reference: match order_by;
         model: inputs; model_file: content names; proposal: change base definition screens;

@@ -68,13 +68,11 @@ draw(uint32_t below)
 	return (uint32_t) (random_state >> 33) % below;
 }
 
-/* What the memory of a window has held before */
-static int	leftover = 0xA5;
-
+/* Allocate memory that is not zeroed, as if it had held another window */
 static void *
 new_block(size_t size)
 {
-	return memset(malloc(size), leftover, size);
+	return memset(malloc(size), 0xA5, size);
 }
 
 static Table *

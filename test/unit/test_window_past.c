@@ -427,48 +427,6 @@ common_values_change_without_reading(void **state)
 	free_table(t);
 }
 
-/* A summary and the later events make the window again; a span that differs is found */
-static void
-summaries_make_the_window_again(void **state)
-{
-	Table	   *t = new_table(256);
-	RaWindow   *summary;
-	int			differing = 0;
-
-	(void) state;
-	random_state = test_seed(29);
-	for (int i = 0; i < 5000; i++)
-		insert(t, i);
-	check_range(t, 100, 4999);
-	summary = ra_past_summarize(malloc(ra_past_summary_size(t->window, &t->spec)), t->window,
-								&t->spec);
-	assert_int_equal(summary->count, 0);
-	free(t->window);
-	t->window = summary;
-	ra_past_resume(summary, t->xid + 1);
-	for (int i = rows_until(t, summary->complete_from); i < t->n; i++)
-		t->window = append(t, t->window, &t->rows[i], &t->folding);
-	for (int64_t lower = 0; lower < 4900; lower += 333)
-		check_range(t, lower, 4999);
-
-	t->rows[1234].values[AMOUNT] = (RaValue) {.state = RA_VALUE_FINITE, .v.i = 100000};
-	t->rows[2345].values[FEE] = (RaValue) {.state = RA_VALUE_FINITE, .v.f = 1000};
-	t->rows[3456].values[PLACE] = (RaValue) {.state = RA_VALUE_FINITE, .v.h = 1};
-	for (uint32_t k = 0; k < ra_past_spans(t->window); k++)
-	{
-		RaSpanExtent span = ra_past_span(t->window, k);
-		RaWindow   *events = ra_window_init(malloc(ra_window_size(&t->spec, NULL, 4, 0)), &t->spec,
-											NULL, 4, 0, span.from);
-
-		for (int i = rows_until(t, span.from); i < rows_until(t, span.to); i++)
-			events = append(t, events, &t->rows[i], NULL);
-		differing += !ra_past_agrees(t->window, &t->spec, k, events);
-		free(events);
-	}
-	assert_int_equal(differing, 3);
-	free_table(t);
-}
-
 /* A month of a large shop: its memory doesn't grow with its events, nor does what is read */
 static void
 large_windows_stay_small(void **state)
@@ -552,7 +510,6 @@ main(void)
 		cmocka_unit_test(too_many_spans_miss_no_value),
 		cmocka_unit_test(rare_values_are_replaced),
 		cmocka_unit_test(common_values_change_without_reading),
-		cmocka_unit_test(summaries_make_the_window_again),
 		cmocka_unit_test(large_windows_stay_small),
 		cmocka_unit_test(changes_cost_what_they_touch),
 		cmocka_unit_test(many_ranges_begin_at_once),

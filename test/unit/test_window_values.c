@@ -545,76 +545,6 @@ values_are_kept_where_needed(void **state)
 	free_table(t);
 }
 
-/* A summary has all that; a span with other values is found, though its sums are right */
-static void
-summaries_have_the_values(void **state)
-{
-	Table	   *t;
-	RaWindow   *summary;
-	int			differing = 0;
-
-	(void) state;
-	begin_case(12);
-	t = table_with_values(256);
-	for (int i = 0; i < 5000; i++)
-		insert(t, i);
-	ask_all(t, 100, 4999, false, 1);
-	summary = ra_past_summarize(malloc(ra_past_summary_size(t->window, &t->spec)), t->window,
-								&t->spec);
-	free(t->window);
-	t->window = summary;
-	ra_past_resume(summary, t->xid + 1);
-	for (int i = rows_until(t, summary->complete_from); i < t->n; i++)
-		t->window = append(t, t->window, &t->rows[i], &t->folding);
-	t->rows_read = 0;
-	ask_all(t, 101, 4999, false, 1);
-	assert_true(t->rows_read < 100);
-	assert_int_equal(unknown, 0);
-
-	for (int i = 1234; differing == 0; i++)
-		differing = t->rows[i].values[TOWN].len > 0 && t->rows[i].values[TOWN].len-- > 0;
-	for (uint32_t k = 0; k < ra_past_spans(t->window); k++)
-	{
-		RaSpanExtent span = ra_past_span(t->window, k);
-		RaWindow   *events = ra_window_init(malloc(ra_window_size(&t->spec, NULL, 4, 0)), &t->spec,
-											NULL, 4, 0, span.from);
-
-		for (int i = rows_until(t, span.from); i < rows_until(t, span.to); i++)
-			events = append(t, events, &t->rows[i], NULL);
-		differing -= !ra_past_agrees(t->window, &t->spec, k, events);
-		free(events);
-	}
-	assert_int_equal(differing, 0);
-	free_table(t);
-}
-
-/* Memory is reused between entities, so a summary must not depend on what it held before */
-static void
-summaries_have_no_leftovers(void **state)
-{
-	RaWindow   *summaries[2];
-
-	(void) state;
-	for (int round = 0; round < 2; round++)
-	{
-		Table	   *t;
-
-		leftover = round == 0 ? 0x5A : 0xA5;
-		begin_case(12);
-		t = table_with_values(256);
-		for (int i = 0; i < 3000; i++)
-			insert(t, i);
-		ask_all(t, 100, 2999, false, 1);
-		summaries[round] = ra_past_summarize(new_block(ra_past_summary_size(t->window, &t->spec)),
-											 t->window, &t->spec);
-		free_table(t);
-	}
-	assert_int_equal(summaries[0]->size, summaries[1]->size);
-	assert_memory_equal(summaries[0], summaries[1], summaries[0]->size);
-	free(summaries[0]);
-	free(summaries[1]);
-}
-
 int
 main(void)
 {
@@ -625,8 +555,6 @@ main(void)
 		cmocka_unit_test(few_events_are_read),
 		cmocka_unit_test(long_numbers_are_left_to_the_events),
 		cmocka_unit_test(values_are_kept_where_needed),
-		cmocka_unit_test(summaries_have_the_values),
-		cmocka_unit_test(summaries_have_no_leftovers),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -434,48 +434,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._prune_savepoints() IS
     'internal: deletes a portion of the records that the worker has passed; returns true if there may be more';
 
--- The worker's own: it is not dumped, and a row that another server or build has written is not used.
--- There is no foreign key, since the worker must not wait for who changes a stream.
-CREATE TABLE risk_alert.window_summary (
-    stream_id   int NOT NULL,
-    window_key  bytea NOT NULL,
-    features    bigint NOT NULL,
-    first_time  bigint NOT NULL,
-    last_time   bigint NOT NULL,
-    changed     bytea NOT NULL,
-    signature   bytea NOT NULL,
-    entity      bytea NOT NULL,
-    summary     bytea NOT NULL,
-    PRIMARY KEY (stream_id, window_key)
-);
-ALTER TABLE risk_alert.window_summary ALTER summary SET STORAGE EXTERNAL;
-COMMENT ON TABLE risk_alert.window_summary IS 'aggregates of the older events of large windows, for the next start';
-COMMENT ON COLUMN risk_alert.window_summary.stream_id IS 'the stream whose window it is';
-COMMENT ON COLUMN risk_alert.window_summary.window_key IS 'hashes of the windows'' definition and of the entity';
-COMMENT ON COLUMN risk_alert.window_summary.features IS 'a number that changes whenever one of the entity''s features does';
-COMMENT ON COLUMN risk_alert.window_summary.first_time IS 'where the first slice of time ends, in microseconds';
-COMMENT ON COLUMN risk_alert.window_summary.last_time IS 'where the last slice ends; later events are not summed up';
-COMMENT ON COLUMN risk_alert.window_summary.changed IS 'a bit for each slice with changes since that the journal lacks';
-COMMENT ON COLUMN risk_alert.window_summary.signature IS 'tells whether this server and build have written the row';
-COMMENT ON COLUMN risk_alert.window_summary.entity IS 'the values of the entity''s columns';
-COMMENT ON COLUMN risk_alert.window_summary.summary IS 'the aggregates, as they are in memory';
-
-CREATE TABLE risk_alert.window_journal (
-    stream_id   int NOT NULL,
-    window_key  bytea NOT NULL,
-    part        bigint NOT NULL,
-    signature   bytea NOT NULL,
-    changes     bytea NOT NULL,
-    PRIMARY KEY (stream_id, window_key, part)
-);
-ALTER TABLE risk_alert.window_journal ALTER changes SET STORAGE EXTERNAL;
-COMMENT ON TABLE risk_alert.window_journal IS 'how the events of a summary have changed since it was stored';
-COMMENT ON COLUMN risk_alert.window_journal.stream_id IS 'as in window_summary';
-COMMENT ON COLUMN risk_alert.window_journal.window_key IS 'as in window_summary';
-COMMENT ON COLUMN risk_alert.window_journal.part IS 'counts the batches that have changed any, from 1';
-COMMENT ON COLUMN risk_alert.window_journal.signature IS 'tells whether the row was written for this very summary';
-COMMENT ON COLUMN risk_alert.window_journal.changes IS 'times of events, with their values before and after';
-
 -- Errors quote values of the table and conditions.  Columns named ..._plain have the same without
 -- them, for readers who may not see these (_sees_values()); NULL: that is not known.
 CREATE TABLE risk_alert.stream_stat (

@@ -966,7 +966,6 @@ COMMENT ON COLUMN risk_alert.stat_features.uncached IS
     'number of entities whose values have too many digits for a window, and are computed from the table for every '
     'event';
 COMMENT ON COLUMN risk_alert.stat_features.checked IS
-    'number of windows that the worker has compared with the table, periodically (risk_alert.window_check_interval) '
-    'or after loading them from a checkpoint';
+    'number of windows that the worker has compared with the table (risk_alert.window_check_interval)';
 COMMENT ON COLUMN risk_alert.stat_features.differing IS
     'number of comparisons that found a difference; the window was rebuilt and a warning logged';

@@ -273,7 +273,6 @@ append_new(Past *past, const RaWindow *from, const RaWindowSpec *spec, const RaG
 			: new_span_end(from, growth, lo);
 		Span	   *span = span_at(past, size, past->nspans++);
 
-		/* checkpoints store the padding too, and this memory has held other entities' values */
 		memset(span, 0, size);
 		span->end = hi < growth->nfold ? ra_window_time(from, hi - 1) : growth->fold;
 		span->as_of = growth->as_of;

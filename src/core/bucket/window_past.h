@@ -8,8 +8,8 @@
  * events, and keeps only the count, sums and extrema of each bucket.
  *
  * In identifiers, "past" stands for the bucketed history, "span" for a bucket, and "piece" for the
- * events of a loaded bucket.  To "fold" events is to turn them into buckets.  A "summary" is a
- * checkpoint, and a "lack" is a request to read a bucket from the table.
+ * events of a loaded bucket.  To "fold" events is to turn them into buckets.  A "lack" is a
+ * request to read a bucket from the table.
  *
  * A range that begins inside a bucket needs that bucket's events, which only the table has.  The
  * caller is told which bucket to read, and the window keeps that bucket loaded, since the next
@@ -197,9 +197,6 @@ extern void ra_past_arrive(RaWindow *w, const RaWindowSpec *spec, const RaEvent 
 /* Invalidate the bucket that contains the time, because it may differ from the table */
 extern void ra_past_doubt(RaWindow *w, int64_t time);
 
-/* Must the bucket that contains the time be read again before it is used? */
-extern bool ra_past_is_stale(const RaWindow *w, int64_t time);
-
 /* Has a value been rejected for lack of space?  The next block will have more. */
 extern bool ra_past_is_crowded(const RaWindow *w);
 
@@ -208,26 +205,6 @@ extern void ra_past_uncount(RaWindow *w, const RaWindowSpec *spec, uint32_t slot
 
 /* Drop all buckets, when no feature needs them any more */
 extern void ra_past_forget(RaWindow *w);
-
-/*
- * Checkpoints.  A checkpoint ("summary") is a window that has a history but no individual events,
- * which makes it small enough to store.  Events later than its complete_from can be added to it.
- */
-
-/* Return the size of a window's checkpoint in bytes, or 0 if the window has no buckets */
-extern size_t ra_past_summary_size(const RaWindow *w, const RaWindowSpec *spec);
-
-/*
- * Build a checkpoint in mem.  Changes that the window's aggregates already include must not be
- * applied to the checkpoint again.
- */
-extern RaWindow *ra_past_summarize(void *mem, const RaWindow *w, const RaWindowSpec *spec);
-
-/* Return a number that differs between builds with incompatible checkpoint formats */
-extern uint64_t ra_past_summary_format(void);
-
-/* Prepare a checkpoint for reading its later events, all from transactions before next_xid */
-extern void ra_past_resume(RaWindow *w, uint64_t next_xid);
 
 /* Describes a bucket, which covers the times later than "from", up to "to" */
 typedef struct RaSpanExtent
@@ -238,15 +215,12 @@ typedef struct RaSpanExtent
 	bool		stale;
 } RaSpanExtent;
 
+/* Return the number of buckets, and describe bucket i */
 extern uint32_t ra_past_spans(const RaWindow *w);
 extern RaSpanExtent ra_past_span(const RaWindow *w, uint32_t i);
 
 /* Return the first bucket that ends after the time, or the number of buckets if none does */
 extern uint32_t ra_past_span_after(const RaWindow *w, int64_t time);
-
-/* Do the aggregates of bucket i match these events? */
-extern bool ra_past_agrees(const RaWindow *w, const RaWindowSpec *spec, uint32_t i,
-						   const RaWindow *events);
 
 /*
  * Reading the history.

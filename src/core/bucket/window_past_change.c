@@ -53,12 +53,26 @@ ra_past_doubt(RaWindow *w, int64_t time)
 	forget_counted(past_of(w));
 }
 
-bool
-ra_past_is_stale(const RaWindow *w, int64_t time)
+uint32_t
+ra_past_spans(const RaWindow *w)
 {
-	const Span *span = span_around(w, time);
+	return w->past != 0 ? past_of(w)->nspans : 0;
+}
 
-	return span != NULL && span->stale;
+RaSpanExtent
+ra_past_span(const RaWindow *w, uint32_t i)
+{
+	const Past *past = past_of(w);
+	const Span *span = span_at(past, past->span_size, i);
+
+	return (RaSpanExtent) {span_begin(past, past->span_size, i), span->end, span->count,
+		span->stale};
+}
+
+uint32_t
+ra_past_span_after(const RaWindow *w, int64_t time)
+{
+	return w->past != 0 ? span_find(past_of(w), past_of(w)->span_size, time) : 0;
 }
 
 bool

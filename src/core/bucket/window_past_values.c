@@ -457,18 +457,6 @@ ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i, const RaWindow
 	return true;
 }
 
-bool
-ra_values_agree(const Past *past, const RaWindowSpec *spec, int m, uint32_t i,
-				const RaWindow *events)
-{
-	const Values *values = past_values(past, spec, m);
-	uint64_t	sum;
-
-	return !span_has_values(values, i) ||
-		(checksum(ra_keys_begin(events, spec, m, 0, events->count), &sum) &&
-		 sum == span_note(values, i)->checksum);
-}
-
 /*
  * Changes
  */
@@ -520,38 +508,4 @@ change_value(Values *values, const RaMeasureSpec *measure, uint32_t i, const Key
 		return false;
 	span_note(values, i)->checksum += comes ? key_checksum(key) : -key_checksum(key);
 	return true;
-}
-
-static inline void
-wipe(void *from, const void *to)
-{
-	memset(from, 0, (size_t) ((const char *) to - (const char *) from));
-}
-
-/* The cached ranges are wiped as well, since a checkpoint invalidates them */
-void
-ra_values_wipe(Past *past, const RaWindowSpec *spec)
-{
-	for (int m = 0; m < spec->nmeasures; m++)
-	{
-		const RaMeasureSpec *measure = &spec->measures[m];
-		Values	   *values;
-		Counts	   *counts;
-
-		if (!has_values(measure) || past->values_size == 0)
-			continue;
-		values = values_place(past, spec, m);
-		wipe(&values->keyless + 1, &values->asked);
-		if (values->room.spans == 0)
-			continue;
-		for (uint32_t i = values->base; i < values->base + values->room.spans; i++)
-			wipe(&span_note(values, i)->missing + 1, span_note(values, i) + 1);
-		for (int k = 0; k < measure->ranked; k++)
-			memset(&values_ranks(values, k)->followed, 0, sizeof(Followed));
-		for (uint32_t k = 0; k < modes_of(measure); k++)
-			memset(values_leaders(values, measure, k), 0, sizeof(Leaders));
-		counts = values_counts(values, measure);
-		if (counts != NULL)
-			wipe((char *) counts + counts->used, (char *) counts + counts->size);
-	}
 }

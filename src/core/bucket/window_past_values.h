@@ -101,13 +101,6 @@ extern bool ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i,
 extern bool ra_values_change(Past *past, const RaWindowSpec *spec, int m, uint32_t i,
 							 const RaValue *before, const RaValue *after);
 
-/* Does the data of bucket i match these events?  Part of ra_past_agrees(). */
-extern bool ra_values_agree(const Past *past, const RaWindowSpec *spec, int m, uint32_t i,
-							const RaWindow *events);
-
-/* Zero the unused space */
-extern void ra_values_wipe(Past *past, const RaWindowSpec *spec);
-
 /*
  * A range being read, split into a leading edge, whole buckets and a trailing edge.  See
  * window_past_follow.c.

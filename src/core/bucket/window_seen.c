@@ -485,13 +485,6 @@ ra_seen_clear(RaSeen *seen, uint32_t span)
 		remove_span(seen, &buckets[i], span);
 }
 
-void
-ra_seen_wipe(RaSeen *seen)
-{
-	memset(map_of(seen, seen->next_map), 0,
-		   (size_t) (seen->maps - seen->next_map) * seen->words * sizeof(uint64_t));
-}
-
 uint32_t
 ra_seen_spans(const RaSeen *seen, uint64_t hash)
 {

@@ -80,9 +80,6 @@ extern bool ra_seen_remove(RaSeen *seen, uint64_t hash, uint32_t span, RaSeenOth
 /* Remove all values from a bucket */
 extern void ra_seen_clear(RaSeen *seen, uint32_t span);
 
-/* Zero the bitmaps that have never been used */
-extern void ra_seen_wipe(RaSeen *seen);
-
 /* Return the number of buckets that contain a value; RA_SEEN_FEW + 1 if the value has a bitmap */
 extern uint32_t ra_seen_spans(const RaSeen *seen, uint64_t hash);
 

@@ -100,7 +100,6 @@ typedef struct Adjusted
 	uint64_t	next;			/* none of this or a later transaction */
 	uint64_t	xid;			/* all of this transaction, unless it is 0, ... */
 	int64_t		arrived;		/* ... up to this arrival, and none of its later ones */
-	uint64_t	reserved[2];	/* keeps the format of checkpoints */
 } Adjusted;
 
 /* Header of the history */

@@ -412,10 +412,7 @@ has_squares(const Window *w, const RaMeasureSpec *measure)
 	return measure->sumsq && hinted(w->head.capacity);
 }
 
-/*
- * Return the size of the prefix sums of squares, in words.  A small window keeps one unused entry,
- * so that its layout matches that of stored checkpoints.
- */
+/* Return the size of the prefix sums of squares, in words.  A small window has one unused entry. */
 static inline uint64_t
 squares_words(const RaMeasureSpec *measure, uint32_t capacity)
 {

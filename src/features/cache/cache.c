@@ -166,7 +166,7 @@ init_area(void *memory, LWLockPadded *locks)
 	}
 	pg_atomic_init_u32(&cache->chains_used, CHAINS_AT_FIRST);
 
-	/* a secret that initdb has made: stored summaries need the same hashes after a restart */
+	/* a secret that initdb has made, so that hashes stay the same after a restart */
 	for (i = 0; i < (int) lengthof(cache->seed); i++)
 		cache->seed[i] = hash_bytes_extended((unsigned char *) GetMockAuthenticationNonce(),
 											 MOCK_AUTH_NONCE_LEN, i + 1);

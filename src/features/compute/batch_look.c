@@ -24,7 +24,6 @@
 #include "features/load/table_rows.h"
 #include "features/update/missing.h"
 #include "features/update/peers.h"
-#include "features/update/summary.h"
 
 /* Features that are computed ahead take no more memory than that, and their values as much */
 #define AHEAD_BYTES ((Size) 16 << 20)
@@ -301,14 +300,6 @@ load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lac
 	}
 	if (borrow)
 		return read_each(look, lookup, lack);
-
-	/*
-	 * A checkpoint lacks the same data, so count the events towards a new one, unless they are read
-	 * only to be kept as individual events.
-	 */
-	if (!lack->keep)
-		ra_summary_consider(looking->feed, fs->lookups[lookup].entity, look->lookups[lookup].hash,
-							lack->events);
 	return read_events(look, lookup, lack);
 }
 

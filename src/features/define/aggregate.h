@@ -4,7 +4,7 @@
  *
  * An aggregate is computed either from a window or, if the values do not fit a window, from table
  * rows (the "exact" functions).  RA_READ_SUMMARY means running totals such as count, sum and
- * minimum; it is unrelated to checkpoints, which other files call summaries.
+ * minimum.
  *
  * To add an aggregate, add it to RaAggregateFunction and to the table in aggregate.c.
  */

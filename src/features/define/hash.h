@@ -18,8 +18,8 @@
 extern void ra_hash_lookup(Oid type, FmgrInfo *finfo, MemoryContext cxt);
 
 /*
- * Return the version of the type's hash function, from 1 on.  Checkpoints of windows store hashes,
- * and must not be used with another version.
+ * Return the version of the type's hash function, from 1 on.  Windows hold hashes, so the version is
+ * part of their layout.
  */
 extern int	ra_hash_version(Oid type);
 

@@ -147,8 +147,7 @@ add_row(RaFeatureSet *fs, RaEntity *entity, RaRebuild *rebuild, const RaRow *row
 	ra_row_store(fs, row);
 	ResetExprContext(fs->econtext);
 	if (rebuild->fold)
-		folding = ra_folding(entity, row->time, rebuild->resumed ? PG_INT64_MIN : rebuild->lower,
-							 as_of);
+		folding = ra_folding(entity, row->time, rebuild->lower, as_of);
 	if (ra_measure_row(fs, entity, values))
 	{
 		MemoryContextSwitchTo(cxt);

@@ -26,7 +26,6 @@ typedef struct RaRebuild
 								 * the time of one that doesn't fit */
 	int64		upper;			/* in, only for hops(): the latest time that is wanted */
 	bool		fold;			/* in: old ones of many may become aggregates */
-	bool		resumed;		/* in: "window" is a summary, of which all is wanted */
 	uint32		events;			/* in: about so many there are; 0: not known */
 	RaRowFilter filter;			/* in: NULL, or called for each row in order of time ... */
 	void	   *arg;			/* ... with this */

@@ -2,9 +2,9 @@
  * storage.c
  *	  A stamp of the files and partitions that hold a table's rows.
  *
- * The stamp is part of the layout of a stream's windows.  So a window, or its checkpoint, is not
- * used once a file has been replaced or a partition is no longer visible, whichever command or tool
- * has done that.  It also shows a reader that a partition was rewritten while it waited for a lock.
+ * The stamp is part of the layout of a stream's windows.  So a window is not used once a file has
+ * been replaced or a partition is no longer visible, whichever command or tool has done that.
+ * It also shows a reader that a partition was rewritten while it waited for a lock.
  *
  * Partitions that still have their first file are left out, so that creating tomorrow's partition
  * does not empty the cache.  A completed ATTACH, DETACH or DROP needs a place among the stream's

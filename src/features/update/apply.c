@@ -30,7 +30,6 @@
 #include "features/update/late.h"
 #include "features/update/missing.h"
 #include "features/update/older.h"
-#include "features/update/summary.h"
 #include "runtime/shmem.h"
 
 /* How many events ahead memory is fetched */
@@ -90,8 +89,6 @@ ra_apply_instances(RaFeed *feed)
 				k;
 
 	Assert(ra_is_worker_of(feed->stream_id));
-	if (fs == NULL)
-		ra_summaries_forget(feed);
 	if (fs == NULL || !ra_has_shared(fs))
 		ra_cache_end_owned(feed->stream_id);
 
@@ -172,7 +169,6 @@ void
 ra_apply_forget(RaFeed *feed)
 {
 	ra_cache_end_owned(feed->stream_id);
-	ra_summaries_forget(feed);
 	for (int i = 0; i < feed->nentities; i++)
 		ra_apply_renew(feed, i);
 }
@@ -180,7 +176,6 @@ ra_apply_forget(RaFeed *feed)
 void
 ra_apply_forget_referencing(RaFeed *feed, uint32 references)
 {
-	ra_summaries_forget(feed);
 	for (int i = 0; i < feed->nentities; i++)
 	{
 		if ((feed->fs->entities[i].references & references) != 0)
@@ -292,7 +287,6 @@ begin_batch(RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 	/* rows that were read back have what later transactions have made of them */
 	if (feed->settled)
 		feed->told = Max(feed->told, ra_as_of(snapshot).next);
-	ra_summaries_begin(feed);
 }
 
 static bool
@@ -478,8 +472,6 @@ apply_event(RaFeed *feed, int n, const RaBatchEvent *event)
 		return;
 	if (event->op == RA_OP_UPDATE || event->row.time <= ra_cache_past_until)
 		ra_older_apply(feed, n, event);
-	else if (event->row.timed)
-		ra_summary_note(feed, n, event->ids[n], event->row.time);
 	if (event->op == RA_OP_UPDATE && event->old.timed && !ra_is_replaced(event, n))
 		apply_remove(feed, n, event->old_ids[n], &event->old);
 	if (!event->row.timed)
@@ -608,8 +600,6 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 			!ra_cache_grow(instance, hash, &entity->spec, &event, horizon,
 						   ra_needed_from(entity, horizon), &folding))
 			return;
-		if (folded)
-			ra_summary_consider(feed, n, hash, 0);
 	}
 }
 

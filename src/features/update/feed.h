@@ -110,7 +110,6 @@ typedef struct RaFeed
 	int64		version;		/* rule set version that the instances were made or kept for */
 	uint64	   *stamps;			/* stamps of that rule set's features */
 	int			nstamps;
-	struct RaSummaries *summaries;	/* summary.c; NULL: not looked up yet */
 	int			unruly;			/* > 0 if a recent batch had many late events */
 	RaWarming	warming;
 	int64		newest;			/* latest time of a scored event so far; see disorder.c */

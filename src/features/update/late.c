@@ -15,7 +15,6 @@
 #include "miscadmin.h"
 
 #include "features/update/late.h"
-#include "features/update/summary.h"
 
 /* To move fewer events than that does not count */
 #define FEW_MOVES		256
@@ -174,8 +173,6 @@ merge_window(RaFeed *feed, LateWindow *late)
 	{
 		window = compact_window(feed, entity, window);
 		(void) ra_cache_replace(feed->instances[n], late->key.hash, window, false);
-		if (window->past != 0)
-			ra_summary_consider(feed, n, late->key.hash, 0);
 	}
 	else
 		ra_cache_drop(feed->instances[n], late->key.hash);

@@ -2,10 +2,10 @@
  * missing.c
  *	  Loads the windows that a batch needs and that are not cached.
  *
- * The windows are read from the table with the batch's snapshot, many at once, or are restored from
- * a checkpoint (summary.c).  Then the batch's events are applied to each.  Applying an event is
- * idempotent (an event that was already read is found by its key), and puts it behind other events
- * of equal time.  So the window ends up the same as if it had been cached.
+ * The windows are read from the table with the batch's snapshot, many at once.  Then the batch's
+ * events are applied to each.  Applying an event is idempotent (an event that was already read is
+ * found by its key), and puts it behind other events of equal time.  So the window ends up the same
+ * as if it had been cached.
  *
  * A window that does not fit into the cache, or was evicted between applying and scoring, lives in
  * the batch's private memory.  That memory is limited, too; windows that do not fit there are read
@@ -20,7 +20,6 @@
 #include "base/stop_point.h"
 #include "features/define/placement.h"
 #include "features/update/missing.h"
-#include "features/update/summary.h"
 #include "runtime/shmem.h"
 
 /* Windows in the batch's memory take this part of risk_alert.feature_memory, and two more */
@@ -61,7 +60,6 @@ static Window *find_window(RaFeed *feed, int entity, RaEntityHash hash, bool cre
 static void read_noted(RaFeed *feed, int entity);
 static void sort_by_shard(const RaFeatureSet *fs, int entity, Noted *noted, int n);
 static bool is_elsewhere(const RaFeatureSet *fs, int entity, const RaRebuild *rebuild);
-static bool resume_window(RaFeed *feed, const Window *window, RaRebuild *rebuild);
 static int	read_some(RaFeed *feed, int entity, int n, RaRebuild *rebuilds);
 static void adopt_window(RaFeed *feed, Window *window, RaRebuild *rebuild, bool cache);
 static void list_events(RaFeed *feed, int entity);
@@ -147,8 +145,7 @@ ra_missing_window(RaFeed *feed, const RaBatchEvent *event, int lookup_no)
 		RaRebuild	rebuild = {.values = ra_entity_values(feed->fs, &lookup->columns, &event->row),
 			.lower = ra_kept_from(entity, event->row.time), .fold = true};
 
-		if (!resume_window(feed, window, &rebuild))
-			(void) read_some(feed, lookup->entity, 1, &rebuild);
+		(void) read_some(feed, lookup->entity, 1, &rebuild);
 		adopt_window(feed, window, &rebuild, false);
 
 		/* reading has stored other rows: this event's is the one to score */
@@ -201,21 +198,8 @@ static void
 read_noted(RaFeed *feed, int entity)
 {
 	Noted	   *noted = &feed->missing->noted[entity];
-	int			n = 0;
+	int			n = noted->n;
 
-	/* those with a summary one by one; the others move up */
-	for (int i = 0; i < noted->n; i++)
-	{
-		Window	   *window = list_nth(noted->windows, i);
-
-		if (resume_window(feed, window, &noted->rebuilds[i]))
-			adopt_window(feed, window, &noted->rebuilds[i], true);
-		else
-		{
-			noted->rebuilds[n] = noted->rebuilds[i];
-			lfirst(list_nth_cell(noted->windows, n++)) = window;
-		}
-	}
 	if (n > 1 && ra_shard_count(feed->fs) > 1)
 		sort_by_shard(feed->fs, entity, noted, n);
 	for (int i = 0; i < n;)
@@ -227,7 +211,7 @@ read_noted(RaFeed *feed, int entity)
 	}
 }
 
-/* Bring the first n noted windows into the order of their shards, which are read one at a time */
+/* Bring the n noted windows into the order of their shards, which are read one at a time */
 static void
 sort_by_shard(const RaFeatureSet *fs, int entity, Noted *noted, int n)
 {
@@ -260,15 +244,6 @@ is_elsewhere(const RaFeatureSet *fs, int entity, const RaRebuild *rebuild)
 {
 	return ra_is_elsewhere(fs, &fs->entities[entity],
 						   ra_shard_of(fs, &fs->entities[entity].columns, rebuild->values));
-}
-
-static bool
-resume_window(RaFeed *feed, const Window *window, RaRebuild *rebuild)
-{
-	rebuild->window = ra_summary_resume(feed, (int) window->key.entity, window->key.hash,
-										rebuild->lower);
-	rebuild->resumed = rebuild->window != NULL;
-	return rebuild->resumed;
 }
 
 /*
@@ -309,8 +284,6 @@ adopt_window(RaFeed *feed, Window *window, RaRebuild *rebuild, bool cache)
 	if (cache && !rebuild->distant && !is_elsewhere(feed->fs, entity, rebuild) &&
 		ra_cache_put(feed->instances[entity], window->key.hash, rebuild->window, rebuild->wide))
 	{
-		if (rebuild->window->past != 0)
-			ra_summary_consider_read(feed, entity, window->key.hash, rebuild);
 		pfree(rebuild->window);
 		return;
 	}

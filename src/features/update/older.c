@@ -13,7 +13,6 @@
 
 #include "features/eval/trial.h"
 #include "features/update/older.h"
-#include "features/update/summary.h"
 
 /* Aggregates of older events that this transaction has changed */
 typedef struct Changed
@@ -48,15 +47,9 @@ ra_older_apply(RaFeed *feed, int n, const RaBatchEvent *event)
 		old_id = event->old_ids[n];
 	}
 	if (before != NULL && !is_past(feed, n, old_id, before->time))
-	{
-		ra_summary_note(feed, n, old_id, before->time);
 		before = NULL;
-	}
 	if (after != NULL && !is_past(feed, n, id, after->time))
-	{
-		ra_summary_note(feed, n, id, after->time);
 		after = NULL;
-	}
 	feed->nlate += after != NULL && event->score;
 	if (before != NULL && after != NULL && ra_is_replaced(event, n))
 		change_past(feed, n, id, event, before, after);
@@ -118,7 +111,6 @@ change_past(RaFeed *feed, int n, RaEntityId id, const RaBatchEvent *event, const
 	RaWindow   *window;
 	bool		wide;
 	bool		done = false;
-	bool		followed = false;
 
 	if (after != NULL)
 	{
@@ -146,17 +138,10 @@ change_past(RaFeed *feed, int n, RaEntityId id, const RaBatchEvent *event, const
 	note_changed(feed->instances[n], id.hash, change.time);
 	window = ra_cache_lock(feed->instances[n], id.hash, RA_CACHE_WRITE, &wide);
 	if (window != NULL && !wide)
-	{
 		done = ra_past_change(window, &entity->spec, &change);
-		followed = !ra_past_is_stale(window, change.time);
-	}
 	ra_cache_unlock(feed->instances[n], id.hash);
 	if (!done)
 		nchanged--;
-	if (known && followed)
-		ra_summary_change(feed, n, id, &change);
-	else
-		ra_summary_note(feed, n, id, change.time);
 }
 
 /* Remember a changed bucket, so that it can be marked stale if the batch aborts */

@@ -11,7 +11,7 @@
 
 #include "features/update/feed.h"
 
-/* Apply the event to the entity's bucketed history and to its checkpoint */
+/* Apply the event to the entity's bucketed history */
 extern void ra_older_apply(RaFeed *feed, int entity, const RaBatchEvent *event);
 
 /* Move a new row behind all others of equal time, if the events of its bucket are loaded */

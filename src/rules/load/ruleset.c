@@ -813,7 +813,7 @@ find_lookup(RaLoader *loader, int entity, int n, const AttrNumber *attnos)
 	return rs->fs.nlookups++;
 }
 
-/* Version 1 adds nothing to a layout's description, so that its checkpoints stay valid */
+/* Version 1 adds nothing to a layout's description */
 static void
 append_hash_version(StringInfo buf, Oid type)
 {

@@ -125,16 +125,14 @@ create_stream($node, $o->{table}, $o->{type}, $o->{features}, 0);
 play($o, 0, 30);
 compare_stored($node, $o->{table}, $o->{features}, 'changes, folded');
 
-# The same with windows that come of stored summaries
+# The same with windows that are read from the table after a crash
 foreach my $round (1, 2)
 {
-	cmp_ok($node->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.window_summary'), '>', 0, 'summaries are stored');
 	$node->stop('immediate');
 	$node->start;
 	play($o, $round, 10);
 	compare_stored($node, $o->{table}, $o->{features}, "changes, folded, after crash $round");
 }
-unlike(slurp_file($node->logfile), qr/stored summary/, 'none differs from the table');
 $node->safe_psql('postgres', 'ALTER SYSTEM RESET risk_alert.debug_fold_events');
 
 # With the least memory, and many more entities than fit, windows are
@@ -151,8 +149,7 @@ compare_stored($node, $o->{table}, $o->{features}, 'little memory, changes');
 cmp_ok($node->safe_psql('postgres', "SELECT sum(evictions) FROM risk_alert.stat_features"),
 	'>', 0, 'windows were evicted');
 
-# Folded windows, which another worker evicts at any moment: while they take in a span's events, or
-# between a change and its journal.  They come back from their summaries.
+# Folded windows, which another worker evicts at any moment, even while they take in a span's events
 $node->append_conf('postgresql.conf', "risk_alert.debug_fold_events = 8\nrisk_alert.workers = 2");
 $node->safe_psql('postgres', 'SELECT risk_alert.unwatch(stream) FROM risk_alert.stat_streams');
 $node->restart;
@@ -186,7 +183,6 @@ $node->safe_psql('postgres', 'INSERT INTO enough DEFAULT VALUES');
 is(outcome($crowd), '', 'the other stream has run all the while');
 cmp_ok($node->safe_psql('postgres', q{SELECT sum(evictions) FROM risk_alert.stat_features WHERE stream = 'evicted'}),
 	'>', 0, 'and has evicted them');
-unlike(slurp_file($node->logfile), qr/stored summary/, 'no summary differs from the table');
 
 $node->stop;
 done_testing();

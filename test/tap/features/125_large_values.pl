@@ -113,7 +113,7 @@ sub rows_read
 	return $node->safe_psql('postgres', q{SELECT idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'pay_merchant'});
 }
 
-# (The summary is compared with the table once, and the audit may read it)
+# (The window is read after the restart, and the audit may read it)
 my $before = rows_read();
 $node->safe_psql('postgres', "INSERT INTO pay SELECT * FROM payment(-2, $now + 5); CALL drain()");
 pay(100, $now + 10);
@@ -123,30 +123,7 @@ pay(100, $now + 200);
 compare('screened');
 cmp_ok((rows_read() - $before) / $events, '<', 10, 'for 200 batches the window is read a few times at most');
 
-# The first event behind a restart, which the worker finds waiting: what the table has read for it
-sub rows_read_after_restart
-{
-	my $pid = stop_worker($node);
-	my $rows;
-
-	$id += 1000;
-	$node->safe_psql('postgres', qq{
-CREATE OR REPLACE FUNCTION note_rows() RETURNS trigger LANGUAGE plpgsql AS \$\$ BEGIN
-	RAISE LOG 'rows for %: %', NEW.event_key, pg_stat_get_xact_tuples_returned('public.pay_merchant'::regclass);
-	RETURN NEW; END \$\$;
-CREATE OR REPLACE TRIGGER note_rows BEFORE INSERT ON risk_alert.alert FOR EACH ROW EXECUTE FUNCTION note_rows();
-INSERT INTO pay SELECT * FROM payment($id, $now + 400)});
-	kill('KILL', $pid);
-	wait_for_restart($node);
-	wait_for_worker($node, 'postgres', $pid);
-	drain($node);
-	($rows) = slurp_file($node->logfile) =~ /rows for $id: (\d+)/;
-	note("$rows rows were read after the restart");
-	return $rows;
-}
-
-# Changes all over the window do not make its summary useless: neither those of a small transaction,
-# nor those of a large one, once an event has had them read
+# Changes all over the window, by a small transaction and by a large one
 $node->safe_psql('postgres', q{SELECT risk_alert.drop_screen('pay')});
 pay(1, $now + 350);
 foreach my $rows (2000, 20_000)
@@ -154,9 +131,8 @@ foreach my $rows (2000, 20_000)
 	$node->safe_psql('postgres', qq{
 UPDATE pay SET till = (till + 1) % 100 WHERE id % ($events / $rows) = 3 AND id BETWEEN 1 AND $events;
 CALL drain()});
-	pay(1, $now + 360) if $rows > 10_000;
-	cmp_ok(rows_read_after_restart() / $events, '<', 0.5, "a restart after $rows UPDATEs reads little");
-	compare('and has the right values');
+	pay(1, $now + 400);
+	compare("after $rows UPDATEs");
 	$now += 100;
 }
 

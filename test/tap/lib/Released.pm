@@ -64,13 +64,11 @@ sub create_released
 # released_node(version): a running server.  Its database "bank" has what the real library of that
 # version has stored.  With "refusals => 1", it also has that version's files of refused rows.
 #
-# A stored summary is valid only with the server's secret and the OIDs of its database, table and owner.  So
-# these are made the same as in make.sh, where "postgres" is the first role and the table the first object.
+# The server's secret and the database's OID are made the same as in make.sh, since stored data depends on them.
 sub released_node
 {
 	my ($version, %option) = @_;
 	my $files = "test/released/$version";
-	my $dump = slurp_file("$files.dump.sql");
 	my $node = new_node("from_$version" =~ tr/./_/r, start => 0, conf => q{
 risk_alert.node_name = 'node_a'
 risk_alert.debug_fold_events = 128
@@ -80,36 +78,17 @@ risk_alert.window_check_interval = 0
 	ControlFile::set_nonce($node->data_dir, slurp_file("$files.nonce") =~ s/\n//r) if -e "$files.nonce";
 	$node->start;
 	$node->safe_psql('postgres', 'CREATE DATABASE bank OID 16384');
-	if ($dump =~ s/^(CREATE TABLE public\.sales .*?;)$//ms)
-	{
-		$node->safe_psql('bank', "$1");
-	}
 	create_released($node, $version, 'bank');
 	$node->safe_psql('bank', 'CREATE ROLE bank IN ROLE risk_alert_admin, risk_alert_analyst; CREATE ROLE auditor');
 	{
 		# the rows of the queued events are written without triggers, which must not be noticed
 		local $ENV{PGOPTIONS} = '-c track_counts=off';
-		restore($node, 'bank', $_) foreach write_file($node->basedir . "/$version.dump.sql", $dump), "$files.rest.sql";
+		restore($node, 'bank', $_) foreach "$files.dump.sql", "$files.rest.sql";
 	}
-	_restamp_summary($node) if -e "$files.nonce";
 	system_or_bail('cp', '-r', "$files.refusals", $node->data_dir . '/risk_alert_refusals')
 	  if $option{refusals} && -d "$files.refusals";
 	$node->restart;
 	return $node;
-}
-
-# A summary also records the xmin of its features' rows, as a sum of hashes.  These rows were restored
-# and have another one.  (macaddr8 is a type whose hash is that of its 8 bytes.)
-sub _restamp_summary
-{
-	my ($node) = @_;
-	my @stamps = split(/\n/, $node->safe_psql('bank', q{
-SELECT feature_id::bigint << 32 | f.xmin::text::bigint FROM risk_alert.feature f JOIN risk_alert.window_summary USING (stream_id)}));
-	my $sum = join(' + ', map { "hashmacaddr8extended('" . unpack('H*', pack('Q<', $_)) . "', 0)::numeric" } @stamps);
-
-	# wrapped around to 64 bits
-	$node->safe_psql('bank', "UPDATE risk_alert.window_summary SET features = ($sum + 2::numeric ^ 70 + 2::numeric ^ 63) % 2::numeric ^ 64 - 2::numeric ^ 63");
-	return;
 }
 
 sub restore

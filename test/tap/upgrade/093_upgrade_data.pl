@@ -1,11 +1,10 @@
-# The upgrade from 0.2 and later with what the real library has stored: waiting events, a summary with its
-# journal, models, refused rows and timers, files of refusals, and what Data_0_*.pm test.  And what screens do
+# The upgrade from 0.2 and later with what the real library has stored: waiting events, a large
+# window, models, refused rows and timers, files of refusals, and what Data_0_*.pm test.  And what screens do
 # between the restart and ALTER EXTENSION UPDATE.
 
 use strict;
 use warnings FATAL => 'all';
 
-use Config;
 use Data_0_4;
 use Data_0_5;
 use PostgreSQL::Test::Utils;
@@ -14,7 +13,6 @@ use RiskAlert;
 use Test::More;
 
 my $node;
-my $stored = 'SELECT (SELECT count(*) FROM risk_alert.window_summary), (SELECT count(*) > 0 FROM risk_alert.window_journal)';
 my $queued = q{SELECT stream, queued FROM queue WHERE queued > 0 ORDER BY 1};
 
 sub bank
@@ -36,7 +34,6 @@ sub upgrade_from
 
 	wait_until($node, 'SELECT DISTINCT state FROM queue', 'worker waiting for ALTER EXTENSION risk_alert UPDATE', 'bank');
 	is(bank($queued), "sales|4\nwithdrawals|1", "the events that $version has captured wait");
-	is(bank($stored), '1|t', 'its summary and journal are there');
 	$node->command_ok([ 'pg_dump', '-f', $node->basedir . '/between.sql', $node->connstr('bank') ], 'pg_dump works');
 
 	# No row can be scored, so on_failure decides
@@ -82,14 +79,6 @@ sub upgrade_from
 	is(bank(q{SELECT features FROM risk_alert.alerts WHERE stream = 'sales' AND event_key = '1002'}),
 		bank(q{SELECT to_jsonb(f) FROM (SELECT count(*) AS n, sum(amount) AS total FROM sales) f}),
 		'  the large window is what SQL finds in the table');
-
-	# Only a window that comes from a summary is compared with the table here.  Servers of another major
-	# version or architecture read the window from the table instead.
-	if (bank(q{SELECT current_setting('server_version_num')::int / 10000}) == 15 && $Config{byteorder} eq '12345678')
-	{
-		ok(wait_until($node, q{SELECT checked, differing FROM risk_alert.stat_features WHERE stream = 'sales'}, '1|0', 'bank'),
-			"  it comes from the summary and journal of $version, and agrees with the table");
-	}
 
 	is(bank(qq{SELECT event_key, score, error LIKE '%has version $version here%' FROM refusals WHERE stream = 'withdrawals' ORDER BY refused_id}),
 		"2|100|\n||t",

@@ -1,6 +1,5 @@
-# A large window survives a restart through its checkpoint (summary).  It is restored before any
-# event arrives, and its features equal what SQL computes from the table, however old rows were
-# changed before or meanwhile.
+# After a crash, a large window is read from the table.  Its features equal what SQL computes, however old rows
+# were changed before or meanwhile.
 
 use strict;
 use warnings FATAL => 'all';
@@ -11,7 +10,7 @@ use Session;
 use Test::More;
 
 my $rows = 40_000;
-my $node = new_node('summaries', init => { allows_streaming => 1 },
+my $node = new_node('large_restart', init => { allows_streaming => 1 },
 	conf => "risk_alert.debug_fold_events = 1024\nrisk_alert.window_check_interval = 0");
 my $id = 1_000_000;
 my $stopped;    # the worker's process id, while it is stopped
@@ -25,11 +24,6 @@ SELECT risk_alert.watch('pay', event_time => 'ts', suppress => '0');
 SELECT risk_alert.create_feature('pay', name, 'shop', aggregate, '30000 s') FROM (VALUES ('n', 'count(*)'),
 	('total', 'sum(amount)'), ('most', 'max(amount)'), ('fees', 'sum(fee)'), ('cards', 'count(DISTINCT card)')) f (name, aggregate);
 SELECT risk_alert.create_rule('pay', 'all', 'id > 1000000', 100)});
-
-sub summaries
-{
-	return $node->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.window_summary');
-}
 
 sub add_payment
 {
@@ -73,18 +67,10 @@ sub crash
 	return;
 }
 
-# Until the window is in memory and all of it has been compared with the table
-sub compared
-{
-	return wait_until($node, 'SELECT entities, checked, differing FROM risk_alert.stat_features', '1|1|0');
-}
-
 pay_and_compare('the window is read from the table');
-is(summaries(), 1, 'and its summary is stored');
 
 crash();
-ok(compared(), 'after a crash the window is back before any event, and agrees with the table');
-pay_and_compare('it has the right values');
+pay_and_compare('and again after a crash');
 
 $stopped = stop_worker($node);
 add_payment();
@@ -101,8 +87,7 @@ drain($node);
 $node->safe_psql('postgres', "SELECT risk_alert.alter_rule('pay', 'all', points => 99)");
 pay_and_compare('old rows change, and a rule does');
 crash();
-ok(wait_until($node, 'SELECT checked, differing FROM risk_alert.stat_features', '1|0'), 'the summary is still used');
-pay_and_compare('it knows what had changed before the crash');
+pay_and_compare('it has what had changed before the crash');
 
 $stopped = stop_worker($node);
 $node->safe_psql('postgres', q{
@@ -111,60 +96,12 @@ DELETE FROM pay WHERE id % 1777 = 0 AND id < 1000000});
 add_payment();
 crash();
 compare_last('and what was still in the queue');
-ok(wait_until($node, 'SELECT checked, differing FROM risk_alert.stat_features', '1|0'), 'no difference is found');
 
-# Changes that the window follows go to the journal, once, however often the worker begins anew
-sub journal_parts
-{
-	return $node->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.window_journal');
-}
-
-sub add_late
-{
-	my ($first, $last) = @_;
-
-	$node->safe_psql('postgres', join '',
-		map { "INSERT INTO pay VALUES (-$_, to_timestamp(16000 + $_ * 97 % 9000), 'large shop', 1, 50, 1);" } $first .. $last);
-	return;
-}
-
-sub store_anew
-{
-	$node->safe_psql('postgres', "SELECT risk_alert.alter_stream('pay')");
-	pay_and_compare('the window is read anew');
-	return;
-}
-
-store_anew();
-add_late(1, 1);    # the window has to go further back, once
+$node->safe_psql('postgres', join '',
+	map { "INSERT INTO pay VALUES (-$_, to_timestamp(16000 + $_ * 97 % 9000), 'large shop', 1, 50, 1);" } 10 .. 15);
 drain($node);
-foreach my $round (1, 2)
-{
-	my $parts = journal_parts();
-
-	add_late(10 * $round, 10 * $round + 5);
-	wait_until($node, "SELECT count(*) > $parts FROM risk_alert.window_journal", 't');
-	$node->safe_psql('postgres', 'CHECKPOINT');    # nobody has waited for the disk
-	crash();
-	pay_and_compare("late rows right before crash $round");
-	cmp_ok(journal_parts(), '>', $parts, 'are in the journal');
-	ok(compared(), 'and no difference is found');
-}
-
-foreach my $damage (q{UPDATE risk_alert.window_journal SET changes = overlay(changes PLACING '\xff' FROM 18)},
-	'DELETE FROM risk_alert.window_journal WHERE part = 1')
-{
-	foreach my $row ($id, $id + 500_000, $id + 600_000)
-	{
-		add_late($row, $row);
-		drain($node);
-	}
-	$node->safe_psql('postgres', $damage);
-	crash();
-	ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), "the summary goes after $damage");
-	is(journal_parts(), 0, 'with its journal');
-	pay_and_compare('without harm');
-}
+crash();
+pay_and_compare('late rows right before a crash');
 
 # The server crashes in the middle of a backlog of changes, while an alert waits.  Batches without
 # alerts need not write the worker's position.  Those of single events can't: it takes them one by
@@ -188,7 +125,7 @@ foreach my $failures (0, 5)
 
 	$node->safe_psql('postgres', 'ALTER SYSTEM SET risk_alert.batch_size = ' . ($failures ? 'DEFAULT' : 20));
 	$node->reload;
-	store_anew();
+	pay_and_compare('the window is in memory');
 	answer($holder, "SELECT pg_advisory_lock(1), setval('failures', $failures - 1, false)");
 	$stopped = stop_worker($node);
 	$node->safe_psql('postgres', join '', map { qq{BEGIN;
@@ -208,20 +145,12 @@ COMMIT;} } 1 .. 299);
 $node->safe_psql('postgres', q{DROP TRIGGER trouble ON risk_alert.alert; SELECT risk_alert.drop_rule('pay', 'odd')});
 $node->safe_psql('postgres', 'ALTER SYSTEM RESET risk_alert.batch_size');
 $node->reload;
-is(scalar(() = slurp_file($node->logfile) =~ /stored summary/g), 0, 'no summary has differed so far');
 
 # Neither a trigger nor the check of missed rows sees this
 $node->safe_psql('postgres',
 	'SET session_replication_role = replica; SET track_counts = off; UPDATE pay SET amount = 9999 WHERE id = 22222');
 crash();
-ok(wait_for_logged($node, 'a stored summary of stream "pay" differs', 1), 'one row that differs is found');
-ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), 'that summary goes');
-pay_and_compare('and the window is read anew');
-
-$node->safe_psql('postgres', q{UPDATE risk_alert.window_summary SET summary = overlay(summary PLACING '\xffffffff' FROM 5)});
-crash();
-ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), 'a summary that was tampered with goes');
-pay_and_compare('without harm');
+pay_and_compare('a change that no trigger has seen counts after a restart');
 
 # The worker does not see the definition in between, under which this UPDATE is no event
 $stopped = stop_worker($node);
@@ -231,16 +160,15 @@ UPDATE pay SET fee = fee + 1 WHERE id = 23456;
 SELECT risk_alert.alter_feature('pay', 'fees', aggregate => 'sum(fee)')});
 add_payment();
 crash();
-compare_last('a summary is not used after changes of definitions that no worker has seen');
+compare_last('the window is right after changes of definitions that no worker has seen');
 
 # Likewise if the worker goes on meanwhile
 $node->safe_psql('postgres', q{
 SELECT risk_alert.alter_feature('pay', 'fees', aggregate => 'sum(amount)');
 UPDATE pay SET fee = fee + 1 WHERE id = 23457;
 SELECT risk_alert.alter_feature('pay', 'fees', aggregate => 'sum(fee)')});
-pay_and_compare('nor is the window in memory');
+pay_and_compare('and so is the window in memory');
 
-# A standby has the same hashes
 $node->backup('copy');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($node, 'copy', has_streaming => 1);
@@ -249,22 +177,7 @@ $node->wait_for_catchup($standby);
 $node->stop;
 $standby->promote;
 $node = $standby;
-ok(wait_until($node, 'SELECT checked, differing FROM risk_alert.stat_features', '1|0'), 'a promoted standby uses the summary');
-pay_and_compare('with the right values');
-
-foreach my $statement ("SELECT risk_alert.forget('pay', 'shop', 'another one')", "SELECT risk_alert.alter_stream('pay')",
-	"SELECT risk_alert.drop_feature('pay', 'fees'); UPDATE pay SET amount = 2 WHERE id = 2",
-	"SELECT risk_alert.unwatch('pay')")
-{
-	add_payment();
-	drain($node);
-	add_late($id + 5_000_000, $id + 5_000_000);
-	drain($node);
-	is(summaries(), 1, 'there is a summary');
-	$node->safe_psql('postgres', $statement);
-	ok(wait_until($node, 'SELECT count(*) FROM risk_alert.window_summary', 0), "it goes after $statement");
-	is(journal_parts(), 0, 'with its journal');
-}
+pay_and_compare('a promoted standby has the right values');
 
 $node->stop;
 done_testing();
