@@ -3,7 +3,7 @@
  *	  Serializes the draft of an alert, for a session that leaves the writing to the worker.
  *
  * A packed draft is a header followed by its values, without padding.  It waits in the queue as a
- * part of a verdict, so a change of this layout needs a new format number in capture/verdict.c.
+ * part of a ruling, so a change of this layout needs a new format number in capture/ruling.c.
  * The amount and the entity's hash are the exception.  They come last and may be missing, as they
  * are in drafts that version 0.2 has queued.  Hits follow if there are any.
  */

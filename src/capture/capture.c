@@ -62,8 +62,8 @@
 #include "capture/history/change_log.h"
 #include "capture/later_changes.h"
 #include "capture/queue.h"
+#include "capture/ruling.h"
 #include "capture/stream.h"
-#include "capture/verdict.h"
 #include "capture/waking.h"
 #include "runtime/shmem.h"
 
@@ -229,7 +229,7 @@ capture(CaptureTarget *target, Relation rel, char op, TupleTableSlot *row, Tuple
 	if (target->screened && ra_screened_changed_hook)
 		verdict = ra_screened_changed_hook(target->stream_id, rel, op, row, new_row, &len);
 	if (verdict == NULL && op == RA_OP_UPDATE && ra_replicated_confirms(target->relid))
-		verdict = ra_verdict_pack(&(RaVerdict) {.confirms = true}, &len);
+		verdict = ra_ruling_pack(&(RaRuling) {.confirms = true}, &len);
 	append(target, op, row, new_row, verdict, len);
 }
 

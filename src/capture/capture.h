@@ -35,7 +35,7 @@ extern void ra_capture_notice(Oid root_relid, char op, const char *data, Size le
 
 /*
  * Tables with a trigger of screen(): it sets these hooks.  changed is called for each change of a
- * row that is captured, and for FORGET, without rows; it may return a verdict (verdict.h), which
+ * row that is captured, and for FORGET, without rows; it may return a verdict (ruling.h), which
  * goes with the event.  unchanged is called for an UPDATE that leaves the captured columns alone,
  * which is captured only if it has a verdict.  The last one is called when a session begins to
  * write to a watched table that has no such trigger.

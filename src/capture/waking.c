@@ -12,7 +12,7 @@
 #include "utils/resowner.h"
 
 #include "capture/capture.h"
-#include "capture/verdict.h"
+#include "capture/ruling.h"
 #include "capture/waking.h"
 #include "runtime/shmem.h"
 
@@ -69,24 +69,24 @@ quiet_events(int32 stream_id, int64 version)
 }
 
 void
-ra_waking_note_event(int32 stream_id, int64 version, char op, const char *verdict)
+ra_waking_note_event(int32 stream_id, int64 version, char op, const char *ruling)
 {
-	int			kind = verdict != NULL ? (ra_verdict_has_basis(verdict) ? RA_QUIET_SCREENED : 0) :
+	int			kind = ruling != NULL ? (ra_ruling_has_basis(ruling) ? RA_QUIET_SCREENED : 0) :
 		op == RA_OP_INSERT ? RA_QUIET_INSERTS : RA_QUIET_CHANGES;
 	bool		quiet = (quiet_events(stream_id, version) & kind) != 0;
 
 	/* what a transaction does after a screened row can change that row's score */
 	if (xact.has_screened && kind != RA_QUIET_INSERTS)
 		quiet = false;
-	xact.has_screened |= op == RA_OP_INSERT && verdict != NULL;
+	xact.has_screened |= op == RA_OP_INSERT && ruling != NULL;
 	xact.nevents += xact.nevents < MANY_EVENTS;
 
-	if (verdict != NULL && ra_verdict_tells(verdict))
+	if (ruling != NULL && ra_ruling_tells(ruling))
 		raise_urgency(stream_id, WAKE_NOW);
 	else if (quiet && xact.nevents < MANY_EVENTS)
 		raise_urgency(stream_id, WAKE_LATER);
 	else
-		raise_urgency(stream_id, verdict != NULL ? WAKE_SOON : WAKE_NOW);
+		raise_urgency(stream_id, ruling != NULL ? WAKE_SOON : WAKE_NOW);
 }
 
 void

@@ -12,18 +12,18 @@
 /* The kinds of a stream's events that cannot raise an alert, as flags */
 #define RA_QUIET_INSERTS	0x1
 #define RA_QUIET_CHANGES	0x2 /* updates and deletions */
-#define RA_QUIET_SCREENED	0x4 /* inserts whose verdict is going to stand */
+#define RA_QUIET_SCREENED	0x4 /* inserts whose ruling is going to stand */
 
 /* In the worker: tell sessions which these are, for a version of the stream's rule set */
 extern void ra_waking_publish(int32 stream_id, int64 version, int quiet);
 
-/* Note a row's event of the current transaction.  "verdict" is its packed verdict, or NULL. */
-extern void ra_waking_note_event(int32 stream_id, int64 version, char op, const char *verdict);
+/* Note a row's event of the current transaction.  "ruling" is its packed ruling, or NULL. */
+extern void ra_waking_note_event(int32 stream_id, int64 version, char op, const char *ruling);
 
 /* Note another event, which is to be processed at once */
 extern void ra_waking_note_urgent(int32 stream_id);
 
-/* Note that a verdict of the transaction may not stand after all.  Does not throw. */
+/* Note that a ruling of the transaction may not stand after all.  Does not throw. */
 extern void ra_waking_hurry(void);
 
 /* Forget the events of a transaction that does not commit here */

@@ -8,9 +8,9 @@
  * Only retry.c, and the checks of limits, payments and reviews, raise an error here.
  *
  * If the screen's decision calls for an alert, the alert is written here, in the same transaction,
- * and the row's event in the queue carries a verdict that says so.  Where writing it could fail
- * the transaction or slow it down, the verdict carries the alert, and the worker writes it.  The
- * worker scores a row again if it is not the row that was scored; see also worker/verdicts.c.
+ * and the row's event in the queue carries a ruling that says so.  Where writing it could fail
+ * the transaction or slow it down, the ruling carries the alert, and the worker writes it.  The
+ * worker scores a row again if it is not the row that was scored; see also worker/rulings.c.
  */
 #include "postgres.h"
 
@@ -26,7 +26,7 @@
 #include "alerts/alert.h"
 #include "base/extension.h"
 #include "capture/capture.h"
-#include "capture/verdict.h"
+#include "capture/ruling.h"
 #include "capture/waking.h"
 #include "features/define/owner.h"
 #include "features/define/placement.h"
@@ -94,7 +94,7 @@ typedef struct Change
 typedef struct Alert
 {
 	RaAlertDraft *draft;
-	RaVerdict	verdict;
+	RaRuling	ruling;
 } Alert;
 
 /* The stream whose screen has timed out last in this transaction, or 0, and its timeout in ms */
@@ -105,7 +105,7 @@ static int	limit_ms;
 static CommandId latest_command = FirstCommandId;
 
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
-						   TupleTableSlot *new_row, Size *verdict_len);
+						   TupleTableSlot *new_row, Size *ruling_len);
 static void check_limits(const Change *change, char op, TupleTableSlot *old);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
@@ -117,9 +117,9 @@ static bool must_be_first(TupleTableSlot *slot, bool old);
 static bool is_changing(const RaFeatureSet *source);
 static char *judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old,
 							 TupleTableSlot *row,
-							 Size *verdict_len);
-static RaVerdict judge_update(Change *change, bool raised);
-static char *pack_if_needed(const RaVerdict *verdict, Size *len);
+							 Size *ruling_len);
+static RaRuling judge_update(Change *change, bool raised);
+static char *pack_if_needed(const RaRuling *ruling, Size *len);
 static RaDecided *adopt_decision(Change *change);
 static void identify_alert(void *arg);
 static bool are_many_deleted(void);
@@ -130,7 +130,7 @@ static void attempt_measuring(void *arg);
 static void try_to_measure(void *arg);
 static void measure_rows(Change *change);
 static bool reads_number(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *columns);
-static RaVerdict judge_insert(const Change *change, const RaDecided *decided);
+static RaRuling judge_insert(const Change *change, const RaDecided *decided);
 static void write_alert(void *arg);
 static bool lock_alert_tables(void);
 
@@ -171,10 +171,10 @@ ra_after_row_xact(XactEvent event)
 	}
 }
 
-/* Record a stored change, and return the verdict for its event in the queue, or NULL */
+/* Record a stored change, and return the ruling for its event in the queue, or NULL */
 static char *
 record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, TupleTableSlot *new_row,
-			  Size *verdict_len)
+			  Size *ruling_len)
 {
 	Change		change = {stream_id, rel, {row, new_row}};
 	void	   *decided = NULL;
@@ -184,7 +184,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	bool		raises_number;
 	RaTransition found;
 	const RaTransition *transition = NULL;
-	RaVerdict	verdict;
+	RaRuling	ruling;
 
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
 		ra_retry_check_stored(stream_id, rel);
@@ -204,9 +204,9 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		check_limits(&change, op, old);
 	if (decided != NULL)
 	{
-		verdict = judge_insert(&change, decided);
-		ra_review_stored(stream_id, rel, old, row, false, transition, &verdict);
-		return ra_verdict_pack(&verdict, verdict_len);
+		ruling = judge_insert(&change, decided);
+		ra_review_stored(stream_id, rel, old, row, false, transition, &ruling);
+		return ra_ruling_pack(&ruling, ruling_len);
 	}
 
 	/* an UPDATE that moves a row to another partition is captured as DELETE and INSERT */
@@ -214,9 +214,9 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		(trigger = ra_screen_trigger(rel)) != NULL && !ra_is_marked(rel, trigger, new_row, RA_DENY);
 	raises_number = raised && (change.raises_number || !change.measured);
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
-	verdict = judge_update(&change, raised);
-	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, transition, &verdict);
-	return pack_if_needed(&verdict, verdict_len);
+	ruling = judge_update(&change, raised);
+	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, transition, &ruling);
+	return pack_if_needed(&ruling, ruling_len);
 }
 
 /* Raise an error if the stored row exceeds a limit, unless that has been ruled out already */
@@ -628,21 +628,21 @@ reads_number(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *columns)
 	return false;
 }
 
-/* Write an inserted row's alert, if any, and return the verdict */
-static RaVerdict
+/* Write an inserted row's alert, if any, and return the ruling */
+static RaRuling
 judge_insert(const Change *change, const RaDecided *decided)
 {
 	static bool writing = false;
 	Alert		alert = {decided->draft};
 
-	if (decided->excuse != RA_VERDICT_NONE)
-		alert.verdict.alert = decided->excuse;
+	if (decided->excuse != RA_RULING_NONE)
+		alert.ruling.alert = decided->excuse;
 	else if (decided->draft != NULL)
-		alert.verdict.alert = ra_alert_snoozed(decided->draft) ? RA_VERDICT_SNOOZED :
-			RA_VERDICT_DEFERRED;
+		alert.ruling.alert = ra_alert_snoozed(decided->draft) ? RA_RULING_SNOOZED :
+			RA_RULING_DEFERRED;
 
 	/* if a trigger on table alert has inserted this row, alerts are being written already */
-	if (alert.verdict.alert == RA_VERDICT_DEFERRED && !writing)
+	if (alert.ruling.alert == RA_RULING_DEFERRED && !writing)
 	{
 		writing = true;
 		PG_TRY();
@@ -655,16 +655,16 @@ judge_insert(const Change *change, const RaDecided *decided)
 		}
 		PG_END_TRY();
 	}
-	if (alert.verdict.alert == RA_VERDICT_DEFERRED)
-		alert.verdict.draft = ra_alert_pack(decided->draft, &alert.verdict.draft_len);
-	alert.verdict.rescore = !change->as_scored &&
+	if (alert.ruling.alert == RA_RULING_DEFERRED)
+		alert.ruling.draft = ra_alert_pack(decided->draft, &alert.ruling.draft_len);
+	alert.ruling.rescore = !change->as_scored &&
 		decided->fingerprint != ra_screen_fingerprint(&change->rs->fs, &change->rows[0]);
-	alert.verdict.basis = alert.verdict.rescore ? NULL : decided->basis;
-	alert.verdict.reserved = decided->reserved;
-	alert.verdict.denied = decided->denied;
-	alert.verdict.nfired = decided->nfired;
-	alert.verdict.fired = decided->fired;
-	return alert.verdict;
+	alert.ruling.basis = alert.ruling.rescore ? NULL : decided->basis;
+	alert.ruling.reserved = decided->reserved;
+	alert.ruling.denied = decided->denied;
+	alert.ruling.nfired = decided->nfired;
+	alert.ruling.fired = decided->fired;
+	return alert.ruling;
 }
 
 /*
@@ -695,8 +695,8 @@ write_alert(void *arg)
 	if (may_fold ? ra_alert_write(false) == 0 : !ra_alert_write_if_new())
 		return;
 	folded += !ra_alert_raised(alert->draft);
-	alert->verdict.notification = ra_alert_notification(alert->draft);
-	alert->verdict.alert = ra_alert_raised(alert->draft) ? RA_VERDICT_RAISED : RA_VERDICT_FOLDED;
+	alert->ruling.notification = ra_alert_notification(alert->draft);
+	alert->ruling.alert = ra_alert_raised(alert->draft) ? RA_RULING_RAISED : RA_RULING_FOLDED;
 }
 
 /* Lock the tables for writing an alert.  Returns false instead of waiting, as for VACUUM FULL. */
@@ -713,39 +713,39 @@ lock_alert_tables(void)
 	return true;
 }
 
-/* Return the packed verdict for an UPDATE that has changed no captured column, or NULL */
+/* Return the packed ruling for an UPDATE that has changed no captured column, or NULL */
 static char *
 judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row,
-				Size *verdict_len)
+				Size *ruling_len)
 {
 	Change		change = {stream_id, rel, {row}};
-	RaVerdict	verdict = judge_update(&change, false);
+	RaRuling	ruling = judge_update(&change, false);
 
 	/* the columns that decide a payment's state are captured, so the state is the same */
 	ra_review_stored(stream_id, rel, old, row, false,
-					 ra_has_lifecycle(stream_id) ? &(RaTransition) {.action = RA_STAY} : NULL, &verdict);
-	return pack_if_needed(&verdict, verdict_len);
+					 ra_has_lifecycle(stream_id) ? &(RaTransition) {.action = RA_STAY} : NULL, &ruling);
+	return pack_if_needed(&ruling, ruling_len);
 }
 
 /*
- * Return the verdict for the new version of a row.  "raised" says that the update may make a
+ * Return the ruling for the new version of a row.  "raised" says that the update may make a
  * rule deny or hold a row that is not denied.
  */
-static RaVerdict
+static RaRuling
 judge_update(Change *change, bool raised)
 {
-	RaVerdict	verdict;
+	RaRuling	ruling;
 
 	if (!ra_updates_waiting() || !measure(change) ||
-		!ra_updates_take(&change->rs->fs, &change->rows[0], &verdict))
-		verdict = (RaVerdict) {.rescore = raised, .raised = true};
-	return verdict;
+		!ra_updates_take(&change->rs->fs, &change->rows[0], &ruling))
+		ruling = (RaRuling) {.rescore = raised, .raised = true};
+	return ruling;
 }
 
 /* Pack the result of judge_update(); NULL if the worker has nothing to do */
 static char *
-pack_if_needed(const RaVerdict *verdict, Size *len)
+pack_if_needed(const RaRuling *ruling, Size *len)
 {
-	return verdict->rescore || verdict->alert != RA_VERDICT_NONE ? ra_verdict_pack(verdict, len) :
+	return ruling->rescore || ruling->alert != RA_RULING_NONE ? ra_ruling_pack(ruling, len) :
 		NULL;
 }

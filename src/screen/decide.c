@@ -592,7 +592,7 @@ rules_alert(const RaScore *score)
 static bool
 needs_alert(const RaScreen *screen)
 {
-	return (rules_alert(&screen->score) && screen->excuse == RA_VERDICT_NONE) ||
+	return (rules_alert(&screen->score) && screen->excuse == RA_RULING_NONE) ||
 		(screen->decision == RA_REVIEW && ra_screen_owes_alert(screen));
 }
 

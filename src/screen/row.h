@@ -12,7 +12,7 @@
 #include "utils/relcache.h"
 
 #include "alerts/alert.h"
-#include "capture/verdict.h"
+#include "capture/ruling.h"
 #include "features/define/feature.h"
 #include "rules/load/ruleset.h"
 
@@ -75,9 +75,9 @@ typedef struct RaDecided
 {
 	RaAlertDraft *draft;		/* NULL: it deserves no alert */
 	uint64		fingerprint;	/* of the row that was scored */
-	bool		reserved;		/* see RaVerdict */
+	bool		reserved;		/* see RaRuling */
 	bool		denied;			/* likewise */
-	RaVerdictAlert excuse;		/* see RaScreen */
+	RaRulingAlert excuse;		/* see RaScreen */
 	const struct RaBasis *basis;	/* likewise */
 	int			nfired;
 	int32		fired[FLEXIBLE_ARRAY_MEMBER];	/* rules, by rule_id */

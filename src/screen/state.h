@@ -72,7 +72,7 @@ typedef struct RaScreen
 	bool		overdue;		/* on_failure has decided, since the rules may be outdated */
 	bool		scored;			/* "score" is valid, but may be partial */
 	RaDecision	decision;
-	RaVerdictAlert excuse;		/* RA_VERDICT_APPROVED or _PASSED if it passes despite its score */
+	RaRulingAlert excuse;		/* RA_RULING_APPROVED or _PASSED if it passes despite its score */
 	bool		held;			/* it needs a review, and cannot wait in its row */
 	char	   *review_key;		/* the key of the earlier attempt whose review decides, or NULL */
 	Jsonb	   *logged_reasons; /* see ra_refused_note() */

@@ -117,8 +117,8 @@ ra_events_replace(RaStream *stream, const RaQueueEvent *queued, Snapshot snapsho
 	const char *end = queued->data + queued->len;
 
 	outdate_verdict(event);
-	if (event->verdict != NULL)
-		event->verdict->basis = NULL;
+	if (event->ruling != NULL)
+		event->ruling->basis = NULL;
 	if (map->layout == NULL)
 		return;
 	if (queued->op == RA_OP_UPDATE)
@@ -204,22 +204,22 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	}
 	image = unpack_row(stream, map, &data, end, &event->row);
 	if (data < end)
-		event->verdict = ra_verdict_unpack(data, end - data);
-	if (event->verdict != NULL && event->verdict->confirms)
-		event->verdict->rescore = !old_known || image != RA_IMAGE_COMPLETE ||
+		event->ruling = ra_ruling_unpack(data, end - data);
+	if (event->ruling != NULL && event->ruling->confirms)
+		event->ruling->rescore = !old_known || image != RA_IMAGE_COMPLETE ||
 			differs_from_reservation(&rs->fs, &event->old, &event->row);
 	event->rescores = queued->op == RA_OP_UPDATE && rs->rescored != NIL &&
 		(!old_known || image != RA_IMAGE_COMPLETE || changes_rescored(rs, &event->old, &event->row));
-	if (event->rescores && event->verdict != NULL && event->verdict->raised)
-		event->verdict = NULL;
+	if (event->rescores && event->ruling != NULL && event->ruling->raised)
+		event->ruling = NULL;
 	event->score |= ra_needs_rescoring(event) || event->rescores;
-	if (event->verdict != NULL && queued->op == RA_OP_INSERT)
+	if (event->ruling != NULL && queued->op == RA_OP_INSERT)
 		event->old = event->row;
 	if (image == RA_IMAGE_COMPLETE)
 		return;
 	stream->feed.settled = true;
-	if (event->verdict != NULL)
-		event->verdict->basis = NULL;	/* the row as it was screened is not known */
+	if (event->ruling != NULL)
+		event->ruling->basis = NULL;	/* the row as it was screened is not known */
 	if (image == RA_IMAGE_SUPERSEDED)
 		outdate_verdict(event);
 	if (queued->op == RA_OP_DELETE)
@@ -290,11 +290,11 @@ ra_events_follow_lifecycle(RaStream *stream)
 		else if (event->released || transition.new_terms)
 		{
 			/* if no screen has judged the row, every decision raises an alert, as for a new row */
-			if (event->verdict != NULL && event->verdict->raised)
-				event->verdict = NULL;
+			if (event->ruling != NULL && event->ruling->raised)
+				event->ruling = NULL;
 			event->score = true;
-			if (event->verdict != NULL)
-				event->verdict->rescore = true;
+			if (event->ruling != NULL)
+				event->ruling->rescore = true;
 		}
 	}
 }
@@ -453,8 +453,8 @@ ra_events_settle(RaStream *stream)
 static void
 outdate_verdict(RaBatchEvent *event)
 {
-	if (event->verdict != NULL)
-		event->verdict->rescore = true;
+	if (event->ruling != NULL)
+		event->ruling->rescore = true;
 }
 
 /* How rows of a layout become rows of the rule set */

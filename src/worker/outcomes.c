@@ -6,7 +6,7 @@
  *
  * 1. Was every stored row seen?  Sessions report those that were not (capture/bypass/missed.c).
  * 2. Is a row stored, and not denied, that a denying rule fires on?  A screened row is scored again
- *	  if it differs from what the screen saw (verdicts.c), if an UPDATE raises it
+ *	  if it differs from what the screen saw (rulings.c), if an UPDATE raises it
  *	  (rules/newrow/raised.c), or if it arrives after a later payment that did not count it.  Each
  *	  such row raises an ordinary alert.  Several in a minute are also a cause.
  * 3. Does a rule that approves take nearly all rows, and so override the others?
@@ -102,7 +102,7 @@ ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *r
 	RaRuleSet  *rs = stream->rs;
 	int64		times[MAX_LATER];
 
-	if (event->verdict->denied)
+	if (event->ruling->denied)
 		return;
 
 	/* the payments that have come since did not count the row */
@@ -253,9 +253,9 @@ ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *sc
 	RaOutcomeCounts *counts = &stream->outcomes;
 
 	counts->scored++;
-	counts->passed += score != NULL && score->decision == RA_DENY && event->verdict != NULL &&
-		!event->verdict->denied && !event->verdict->confirms && !event->relinked &&
-		event->verdict->alert != RA_VERDICT_PASSED;
+	counts->passed += score != NULL && score->decision == RA_DENY && event->ruling != NULL &&
+		!event->ruling->denied && !event->ruling->confirms && !event->relinked &&
+		event->ruling->alert != RA_RULING_PASSED;
 	counts->weight++;
 	counts->approved += is_approved_by_rule(rs, event, score);
 
@@ -328,9 +328,9 @@ is_approved_by_rule(const RaRuleSet *rs, const RaBatchEvent *event, const RaScor
 
 	/* the rule that has decided comes first */
 	for (const RaRule *rule = rs->rules;
-		 event->verdict->nfired > 0 && rule < rs->rules + rs->nrules; rule++)
+		 event->ruling->nfired > 0 && rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->expr.id == event->verdict->fired[0])
+		if (rule->expr.id == event->ruling->fired[0])
 			return is_allow_rule(rule);
 	}
 	return false;

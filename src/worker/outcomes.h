@@ -19,7 +19,7 @@ extern void ra_outcomes_note_missed(const RaQueueEvent *queued);
  */
 extern void ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results);
 
-/* Count the stored event; its score is NULL if the screen's verdict stands.  Call in a trial. */
+/* Count the stored event; its score is NULL if the screen's ruling stands.  Call in a trial. */
 extern void ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *score);
 
 /* Before a batch, let old counts expire.  After it, report what they show. */

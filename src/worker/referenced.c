@@ -20,7 +20,7 @@
 #include "utils/timestamp.h"
 
 #include "base/guc.h"
-#include "capture/verdict.h"
+#include "capture/ruling.h"
 #include "features/compute/look.h"
 #include "features/load/table_rows.h"
 #include "features/overlay/reference_changes.h"
@@ -203,8 +203,8 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 		event->score = event->relinked = is_limited;
 		if (!event->relinked)
 			continue;
-		event->verdict = palloc(sizeof(RaVerdict));
-		*event->verdict = (RaVerdict) {.rescore = true, .raised = true};
+		event->ruling = palloc(sizeof(RaRuling));
+		*event->ruling = (RaRuling) {.rescore = true, .raised = true};
 	}
 
 	/* the former entity of a row cannot be computed any more */

@@ -10,7 +10,7 @@
  * A sample of the events that pass is reviewed like alerts (set_audit_sample()).  A hash of the key
  * selects the sample, so every worker and node selects the same events.
  *
- * A row that screen() has scored is scored again unless its verdict stands (verdicts.c).
+ * A row that screen() has scored is scored again unless its ruling stands (rulings.c).
  */
 #include "postgres.h"
 
@@ -40,10 +40,10 @@
 #include "worker/batch.h"
 #include "worker/outcomes.h"
 #include "worker/referenced.h"
+#include "worker/rulings.h"
 #include "worker/stats/failure.h"
 #include "worker/stats/inputs.h"
 #include "worker/timers.h"
-#include "worker/verdicts.h"
 
 /* A group whose features take so much memory is complete */
 #define GROUP_BYTES ((Size) 1 << 20)
@@ -65,13 +65,13 @@ static int	write_alerts(void);
 static void note_scored(RaStream *stream, const RaBatchEvent *event, const RaScore *score);
 static int	take_screened_alerts(RaStream *stream);
 static void look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results);
-static bool keep_verdict(RaStream *stream, RaVerdicts *verdicts, RaBatchEvent *event,
-						 RaFeatureResult *results, RaScore *score);
+static bool keep_ruling(RaStream *stream, RaRulings *rulings, RaBatchEvent *event,
+						RaFeatureResult *results, RaScore *score);
 static bool add_event(RaStream *stream, EventGroup *group, RaBatchEvent *event,
 					  RaFeatureResult *results);
 static void score_group(RaStream *stream, EventGroup *group, RaScore *score);
 static void score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score);
-static bool compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *score);
+static bool compare_with_screen(RaRuleSet *rs, const RaRuling *ruling, const RaScore *score);
 static bool is_sampled(const RaRuleSet *rs, const RaRow *row);
 static void draft_sample(RaStream *stream, const RaBatchEvent *event, RaScore *score);
 
@@ -79,7 +79,7 @@ static void draft_sample(RaStream *stream, const RaBatchEvent *event, RaScore *s
 static inline bool
 has_screened_alert(const RaBatchEvent *event)
 {
-	return event->verdict != NULL && event->verdict->alert != RA_VERDICT_NONE;
+	return event->ruling != NULL && event->ruling->alert != RA_RULING_NONE;
 }
 
 
@@ -115,7 +115,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	RaFeatureResult *results;
 	RaTrial		trial;
 	RaScore		score;
-	RaVerdicts	verdicts;
+	RaRulings	rulings;
 	EventGroup	group;
 	int			alerts = 0;
 	int			e;
@@ -137,7 +137,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_referenced_mend(rs, &stream->feed, snapshot, skip);
 	ra_scoring_identify(stream);
 	ra_overlap_note(&stream->feed, snapshot);
-	ra_verdicts_begin(&verdicts, stream);
+	ra_rulings_begin(&rulings, stream);
 	ra_apply(&stream->feed, snapshot, skip);
 	if (rs->nstages > 0 || ra_timers_exist(stream->stream_id))
 		ra_timers_set(stream);
@@ -164,7 +164,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 			MemoryContextReset(event_cxt);
 		if (stream->feed.events[e].overtaken || stream->feed.events[e].relinked)
 			look_later(stream, &stream->feed.events[e], results);
-		if (keep_verdict(stream, &verdicts, &stream->feed.events[e], results, &score) ||
+		if (keep_ruling(stream, &rulings, &stream->feed.events[e], results, &score) ||
 			!add_event(stream, &group, &stream->feed.events[e], results))
 			continue;
 		score_group(stream, &group, &score);
@@ -179,7 +179,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 		score_group(stream, &group, &score);
 	ra_trial_end(&trial);
 	ra_timers_store_owed();
-	ra_verdicts_end(&verdicts);
+	ra_rulings_end(&rulings);
 	ra_outcomes_end(stream);
 	ra_guard_settle(rs);
 	ra_source_store(&stream->feed);
@@ -215,7 +215,7 @@ write_alerts(void)
 	return written;
 }
 
-/* Count a scored event.  "score" is NULL if the screen's verdict stands. */
+/* Count a scored event.  "score" is NULL if the screen's ruling stands. */
 static void
 note_scored(RaStream *stream, const RaBatchEvent *event, const RaScore *score)
 {
@@ -246,41 +246,41 @@ take_screened_alerts(RaStream *stream)
 
 	for (int e = 0; e < stream->feed.nevents; e++)
 	{
-		const RaVerdict *verdict = stream->feed.events[e].verdict;
+		const RaRuling *ruling = stream->feed.events[e].ruling;
 		RaAlertDraft *draft;
 
-		if (verdict == NULL)
+		if (ruling == NULL)
 			continue;
-		switch (verdict->alert)
+		switch (ruling->alert)
 		{
-			case RA_VERDICT_NONE:
-			case RA_VERDICT_APPROVED:
-			case RA_VERDICT_PASSED:
+			case RA_RULING_NONE:
+			case RA_RULING_APPROVED:
+			case RA_RULING_PASSED:
 				break;
-			case RA_VERDICT_RAISED:
+			case RA_RULING_RAISED:
 				stream->batch.alerts++;
 				ra_alerts_raised++;
 				written++;
 				break;
-			case RA_VERDICT_FOLDED:
+			case RA_RULING_FOLDED:
 				stream->batch.folded++;
 				written++;
 				break;
-			case RA_VERDICT_SNOOZED:
+			case RA_RULING_SNOOZED:
 				stream->batch.snoozed++;
 				break;
-			case RA_VERDICT_DEFERRED:
-				draft = ra_alert_unpack(verdict->draft, verdict->draft_len, &stream->batch);
+			case RA_RULING_DEFERRED:
+				draft = ra_alert_unpack(ruling->draft, ruling->draft_len, &stream->batch);
 				ra_alert_may_revise(draft);
-				if (verdict->renews)
+				if (ruling->renews)
 					ra_alert_renew(draft);
 				ra_alert_add(draft);
 				if (ra_alert_many())
 					written += write_alerts();
 				break;
 		}
-		if (verdict->notification != NULL)
-			ra_alert_notify(verdict->notification);
+		if (ruling->notification != NULL)
+			ra_alert_notify(ruling->notification);
 	}
 	return written;
 }
@@ -296,10 +296,10 @@ look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
 	MemoryContextSwitchTo(old);
 }
 
-/* Return true if the screen's verdict stands.  Otherwise prepare the event for being scored. */
+/* Return true if the screen's ruling stands.  Otherwise prepare the event for being scored. */
 static bool
-keep_verdict(RaStream *stream, RaVerdicts *verdicts, RaBatchEvent *event, RaFeatureResult *results,
-			 RaScore *score)
+keep_ruling(RaStream *stream, RaRulings *rulings, RaBatchEvent *event, RaFeatureResult *results,
+			RaScore *score)
 {
 	RaRuleSet  *rs = stream->rs;
 	MemoryContext old;
@@ -311,7 +311,7 @@ keep_verdict(RaStream *stream, RaVerdicts *verdicts, RaBatchEvent *event, RaFeat
 	ResetExprContext(rs->fs.econtext);
 	ra_row_store(&rs->fs, &event->row);
 	ra_batch_features(&stream->feed, event, results);
-	stands = !is_sampled(rs, &event->row) && ra_verdicts_accept(verdicts, event, score);
+	stands = !is_sampled(rs, &event->row) && ra_rulings_accept(rulings, event, score);
 	if (stands)
 		note_scored(stream, event, NULL);
 	MemoryContextSwitchTo(old);
@@ -378,8 +378,8 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	bool		may_be_higher = true;
 
 	/* the row has met its limits when it was stored; by now, a maximum may have been lowered */
-	ra_idle_limits(rs, event->verdict != NULL && !event->verdict->denied &&
-				   !event->verdict->confirms && !event->verdict->raised);
+	ra_idle_limits(rs, event->ruling != NULL && !event->ruling->denied &&
+				   !event->ruling->confirms && !event->ruling->raised);
 
 	/* but a reference may have found its entity only since */
 	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
@@ -388,16 +388,16 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	ra_timers_owe(rs, &event->row, score);
 	ra_idle_limits(rs, false);
 	note_scored(stream, event, score);
-	if (event->verdict != NULL && event->verdict->raised && score->decision != RA_DENY &&
+	if (event->ruling != NULL && event->ruling->raised && score->decision != RA_DENY &&
 		!(rs->has_reviews && score->decision == RA_REVIEW))
 		return;
-	if (event->verdict != NULL && event->verdict->alert == RA_VERDICT_APPROVED &&
+	if (event->ruling != NULL && event->ruling->alert == RA_RULING_APPROVED &&
 		score->decision != RA_DENY)
 		return;
-	if (event->verdict != NULL && event->verdict->alert == RA_VERDICT_PASSED && !ra_is_binding(rs, score))
+	if (event->ruling != NULL && event->ruling->alert == RA_RULING_PASSED && !ra_is_binding(rs, score))
 		return;
-	if (event->verdict != NULL && !event->verdict->rescore)
-		may_be_higher = compare_with_screen(rs, event->verdict, score);
+	if (event->ruling != NULL && !event->ruling->rescore)
+		may_be_higher = compare_with_screen(rs, event->ruling, score);
 	if (has_screened_alert(event) && rs->screens_less && event->op == RA_OP_INSERT)
 		ra_alert_note_features(rs, &event->old);
 	if (has_screened_alert(event) && !may_be_higher)
@@ -411,10 +411,10 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 
 /*
  * Count the rules that have fired only in the screen, and return whether our score may be higher
- * than the screen's.  The verdict names rules by ID, since the rule set may have changed.
+ * than the screen's.  The ruling names rules by ID, since the rule set may have changed.
  */
 static bool
-compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *score)
+compare_with_screen(RaRuleSet *rs, const RaRuling *ruling, const RaScore *score)
 {
 	int			common = 0;
 	bool		discounted = false;
@@ -424,18 +424,18 @@ compare_with_screen(RaRuleSet *rs, const RaVerdict *verdict, const RaScore *scor
 	for (int i = 0; i < score->nfired; i++)
 		varies |= ra_score_fired(rs, score, i)->graded != NULL ||
 			ra_score_fired(rs, score, i)->hit_references != 0;
-	for (int f = 0; f < verdict->nfired; f++)
+	for (int f = 0; f < ruling->nfired; f++)
 	{
 		bool		here_too = false;
 
 		for (int i = 0; i < score->nfired + score->nshadow && !here_too; i++)
 		{
-			here_too = ra_score_fired(rs, score, i)->expr.id == verdict->fired[f];
+			here_too = ra_score_fired(rs, score, i)->expr.id == ruling->fired[f];
 			common += here_too && i < score->nfired;
 		}
 		for (int i = 0; i < rs->nrules && !here_too; i++)
 		{
-			if (rs->rules[i].expr.id != verdict->fired[f])
+			if (rs->rules[i].expr.id != ruling->fired[f])
 				continue;
 			rs->rules[i].fired += !rs->rules[i].former;
 			discounted |= rs->rules[i].points < 0 || rs->rules[i].decides;
@@ -499,9 +499,9 @@ ra_scoring_draft(RaStream *stream, const RaBatchEvent *event, const RaScore *sco
 			RaAlertDraft *draft = ra_alert_draft(ra_alert_context(), stream->rs, &stream->batch,
 												 &event->row, score, tries > 0);
 
-			if (event->verdict == NULL && event->rescores)
+			if (event->ruling == NULL && event->rescores)
 				ra_alert_may_escalate(draft);
-			else if (event->verdict != NULL || event->op == RA_OP_UPDATE)
+			else if (event->ruling != NULL || event->op == RA_OP_UPDATE)
 				ra_alert_may_revise(draft);
 
 			/* an update may have changed the key or time by which the screen's alert knows it */

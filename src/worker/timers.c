@@ -303,7 +303,7 @@ ra_timers_owe_stale(RaStream *stream, Snapshot snapshot)
 		const RaBatchEvent *event = &stream->feed.events[e];
 
 		/* afterwards, this concerns what screens decided until then: there may have been earlier periods */
-		if (!event->score || !(all || (event->verdict != NULL && event->came <= period.ended)))
+		if (!event->score || !(all || (event->ruling != NULL && event->came <= period.ended)))
 			continue;
 		if (added.n == 0)
 		{

@@ -1,4 +1,4 @@
--- Checks of view protection: the files of refused rows.  Their names are described in src/screen/refusal/spool.c.
+-- Checks of view protection: the files of refused rows.  src/screen/refusal/refusal_file.c describes their names.
 
 CREATE FUNCTION risk_alert_internal._refusal_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -124,7 +124,7 @@ ra_batch_compute_shared(RaFeed *feed)
 
 			if (!entity->shared || !event->lookups[l].present)
 				continue;
-			reserved &= event->verdict != NULL && event->verdict->reserved;
+			reserved &= event->ruling != NULL && event->ruling->reserved;
 			requests = lappend(requests,
 							   ra_make_request(event->arrived ? RA_SCORE_NEW : RA_SCORE_OTHER,
 											   &event->row, l, event->shared));

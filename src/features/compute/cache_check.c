@@ -127,7 +127,7 @@ check(RaFeatureSet *fs, RaRow *row, int lookup, int only, RaCheck *result)
 	Values		with = {0};		/* the event itself */
 	Values		without = {0};
 	Rows		rows;
-	RaCheckResult verdict = RA_CHECK_IMPOSSIBLE;
+	RaCheckResult overall = RA_CHECK_IMPOSSIBLE;
 
 	if (entity->counts != RA_COUNTS_STORED || !id.present || entity->columns.computed ||
 		entity->references != 0)
@@ -153,7 +153,7 @@ check(RaFeatureSet *fs, RaRow *row, int lookup, int only, RaCheck *result)
 
 			SPI_connect();
 			provide_rows(fs, row, lookup, snapshot, &rows);
-			for (int f = 0; f < fs->nfeatures && verdict != RA_CHECK_DIFFERS; f++)
+			for (int f = 0; f < fs->nfeatures && overall != RA_CHECK_DIFFERS; f++)
 			{
 				const RaFeature *feature = &fs->features[f];
 				const Values *values = feature->include_current && feature->function != RA_AGG_LAG &&
@@ -164,7 +164,7 @@ check(RaFeatureSet *fs, RaRow *row, int lookup, int only, RaCheck *result)
 					continue;
 				one = compare_feature(fs, f, values->values[f], values->nulls[f], cxt, result);
 				if (one != RA_CHECK_IMPOSSIBLE)
-					verdict = one;
+					overall = one;
 			}
 			tuplestore_end(rows.entity);
 			tuplestore_end(rows.event);
@@ -173,7 +173,7 @@ check(RaFeatureSet *fs, RaRow *row, int lookup, int only, RaCheck *result)
 	}
 	PopActiveSnapshot();
 	UnregisterSnapshot(snapshot);
-	return verdict;
+	return overall;
 }
 
 /*

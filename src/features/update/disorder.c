@@ -92,14 +92,14 @@ note_event(RaFeed *feed, int n, RaBatchEvent *event)
 		*latest = (Latest) {entity, time, event->xid};
 		return;
 	}
-	if (event->verdict != NULL)
+	if (event->ruling != NULL)
 	{
 		event->overtaken_at = event->overtaken ? Max(event->overtaken_at, latest->time) :
 			latest->time;
 		event->overtaken = true;
 	}
-	if (event->verdict != NULL ? !event->verdict->raised : latest->xid != event->xid)
-		ra_cache_note_late(instance, event->verdict != NULL,
+	if (event->ruling != NULL ? !event->ruling->raised : latest->xid != event->xid)
+		ra_cache_note_late(instance, event->ruling != NULL,
 						   (int64) Min((uint64) latest->time - (uint64) time, RA_FOREVER));
 }
 

@@ -10,12 +10,12 @@
 #include "utils/hsearch.h"
 
 #include "capture/capture.h"
-#include "capture/verdict.h"
+#include "capture/ruling.h"
 #include "features/cache/cache.h"
 #include "features/load/latest.h"
 #include "features/load/rebuild.h"
 
-/* Who reads an event's window of an entity, if the event's verdict may stand */
+/* Who reads an event's window of an entity, if the event's ruling may stand */
 typedef enum RaReads
 {
 	RA_NOBODY_READS, RA_SCREEN_HAS_READ, RA_WORKER_READS
@@ -26,7 +26,7 @@ typedef struct RaBatchEvent
 {
 	char		op;
 	bool		score;			/* to be scored */
-	RaVerdict  *verdict;		/* the result of screen(), or NULL */
+	RaRuling   *ruling;			/* the result of screen(), or NULL */
 	bool		usable;			/* "row" is valid */
 	bool		relinked;		/* a referenced row has changed, and may give the row another entity */
 	bool		released;		/* UPDATE of a draft or void row that makes it a payment */
@@ -36,7 +36,7 @@ typedef struct RaBatchEvent
 	bool		again;			/* changes a row that this batch inserted, or corrects one */
 	bool		rescores;		/* an UPDATE of one of the stream's "rescore" columns */
 	bool		refused;		/* screen() has refused the row */
-	bool		overtaken;		/* it has a verdict, and a later event of an entity came first ... */
+	bool		overtaken;		/* it has a ruling, and a later event of an entity came first ... */
 	int64		overtaken_at;	/* ... whose time this is; see disorder.c */
 	uint64		xid;
 	int64		came;			/* when it arrived in the queue */
@@ -48,7 +48,7 @@ typedef struct RaBatchEvent
 	RaEntityId *old_ids;		/* the same for "old" */
 	RaEntityId *lookups;		/* the entities that "row" looks up, by lookup */
 	RaValue   **measures;		/* values of "row", by entity; NULL if too large */
-	const bool *wanted;			/* by feature: NULL, or those that confirm its verdict */
+	const bool *wanted;			/* by feature: NULL, or those that confirm its ruling */
 	const bool *compared;		/* with "wanted", by lookup: is it compared with the screen's? */
 	const char *reads;			/* with "wanted", by entity: an RaReads */
 	Datum	   *features;		/* if computed in advance: values, then null flags */
@@ -66,7 +66,7 @@ ra_reads_entity(const RaBatchEvent *event, int entity)
 static inline bool
 ra_needs_rescoring(const RaBatchEvent *event)
 {
-	return event->verdict != NULL && event->verdict->rescore;
+	return event->ruling != NULL && event->ruling->rescore;
 }
 
 /* Two upper bounds for when some changes were committed; see overlap.c */
@@ -115,7 +115,7 @@ typedef struct RaFeed
 	int64		newest;			/* latest time of a scored event so far; see disorder.c */
 
 	/* for overlap.c */
-	bool		has_verdicts;	/* some event has had a verdict */
+	bool		has_rulings;	/* some event has had a ruling */
 	uint64		noted_instances;	/* ra_feed_generation() of the noted changes */
 	RaChanges	unnoted;		/* the changes that may concern any window */
 
@@ -131,7 +131,7 @@ typedef struct RaFeed
 								 * transaction's net effect or the table's state, or they may be
 								 * repeated although the batch commits */
 	bool		forget;			/* the windows must be invalidated */
-	bool		inputs_changed; /* no verdict stands (capture/later_changes.c) ... */
+	bool		inputs_changed; /* no ruling stands (capture/later_changes.c) ... */
 	List	   *changed_inputs; /* ... or none of these transactions, as OIDs */
 	int			forgotten;		/* events before this one are covered by rebuilding */
 	List	   *reference_changes;	/* RaReferenceChanges among the batch's events */

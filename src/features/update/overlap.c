@@ -81,10 +81,10 @@ ra_overlap_note(RaFeed *feed, Snapshot snapshot)
 	if (instances != feed->noted_instances)
 		ra_overlap_note_all(feed, snapshot);
 
-	/* without verdicts, noted_instances stays unset, so the first one finds all windows changed */
-	for (int e = 0; e < feed->nevents && !feed->has_verdicts; e++)
-		feed->has_verdicts = feed->events[e].verdict != NULL;
-	if (!feed->has_verdicts)
+	/* without rulings, noted_instances stays unset, so the first one finds all windows changed */
+	for (int e = 0; e < feed->nevents && !feed->has_rulings; e++)
+		feed->has_rulings = feed->events[e].ruling != NULL;
+	if (!feed->has_rulings)
 		return;
 	feed->noted_instances = instances;
 

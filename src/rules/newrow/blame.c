@@ -32,10 +32,10 @@
 #define MAGNIFICATION INT64CONST(1000000000000000)
 
 /* What the row does to a condition that holds with it */
-typedef enum Verdict
+typedef enum Impact
 {
 	BETTER, SAME, WORSE
-} Verdict;
+} Impact;
 
 /* The values with which the parts of a rule's condition are tried */
 typedef struct Probe
@@ -49,9 +49,9 @@ typedef struct Probe
 } Probe;
 
 static Bitmapset *fired_rules(RaRuleSet *rs, const RaFeatureValues *values, RaScore *score);
-static Verdict judge_rule(const Probe *probe);
-static Verdict judge(const Probe *probe, Expr *condition);
-static Verdict judge_parts(const Probe *probe, const BoolExpr *condition);
+static Impact judge_rule(const Probe *probe);
+static Impact judge(const Probe *probe, Expr *condition);
+static Impact judge_parts(const Probe *probe, const BoolExpr *condition);
 static bool holds(const Probe *probe, ExprState *condition, const RaFeatureValues *values);
 static RaInfluence influence_on_condition(const Probe *probe, Expr *condition);
 static bool magnify(const RaFeatureSet *fs, RaFeatureValues *values, const RaFeatureValues *without,
@@ -82,7 +82,7 @@ ra_is_blameless(RaRuleSet *rs, const RaFeatureValues *with, const RaFeatureValue
 
 	for (int r = -1; (r = bms_next_member(fired, r)) >= 0;)
 	{
-		Verdict		verdict;
+		Impact		impact;
 
 		probe.rule = &rs->rules[r];
 		if (probe.rule->points < least && !(probe.rule->decides && probe.rule->decision >= decision))
@@ -91,10 +91,10 @@ ra_is_blameless(RaRuleSet *rs, const RaFeatureValues *with, const RaFeatureValue
 		/* what a model makes of the values is unknown */
 		if (!bms_is_member(r, anyway) || probe.rule->models != NULL)
 			return false;
-		verdict = judge_rule(&probe);
-		if (verdict == WORSE || (verdict == SAME && must_improve))
+		impact = judge_rule(&probe);
+		if (impact == WORSE || (impact == SAME && must_improve))
 			return false;
-		improves |= verdict == BETTER;
+		improves |= impact == BETTER;
 	}
 	return improves || !must_improve;
 }
@@ -113,18 +113,18 @@ fired_rules(RaRuleSet *rs, const RaFeatureValues *values, RaScore *score)
 }
 
 /* Judge a rule that fires.  If evaluating a part of it fails, the row is blamed. */
-static Verdict
+static Impact
 judge_rule(const Probe *probe)
 {
 	MemoryContext cxt = CurrentMemoryContext;
-	volatile Verdict verdict = WORSE;
+	volatile Impact impact = WORSE;
 
 	PG_TRY();
 	{
 		RaIdentity	save;
 
 		ra_become(probe->rule->owner, &save);
-		verdict = judge(probe, probe->rule->condition->expr);
+		impact = judge(probe, probe->rule->condition->expr);
 		ra_unbecome(&save);
 	}
 	PG_CATCH();
@@ -134,11 +134,11 @@ judge_rule(const Probe *probe)
 		ra_trial_failed(&failure, cxt);
 	}
 	PG_END_TRY();
-	return verdict;
+	return impact;
 }
 
 /* Judge a condition or a part of it.  One that is false with the row counts as improved. */
-static Verdict
+static Impact
 judge(const Probe *probe, Expr *condition)
 {
 	ExprState  *state = probe->rule->condition;
@@ -163,19 +163,19 @@ judge(const Probe *probe, Expr *condition)
 }
 
 /* Judge an AND or OR that holds with and without the row */
-static Verdict
+static Impact
 judge_parts(const Probe *probe, const BoolExpr *condition)
 {
-	Verdict		worst = BETTER;
+	Impact		worst = BETTER;
 	ListCell   *lc;
 
 	foreach(lc, condition->args)
 	{
-		Verdict		verdict = judge(probe, lfirst(lc));
+		Impact		impact = judge(probe, lfirst(lc));
 
-		if (verdict == BETTER && condition->boolop == AND_EXPR)
+		if (impact == BETTER && condition->boolop == AND_EXPR)
 			return BETTER;
-		worst = Max(worst, verdict);
+		worst = Max(worst, impact);
 	}
 	return worst;
 }

@@ -27,7 +27,7 @@ typedef struct RaBasisNote
 } RaBasisNote;
 
 /*
- * This travels in the row's verdict, so a change of it needs a new flag there (capture/verdict.c)
+ * This travels in the row's ruling, so a change of it needs a new flag there (capture/ruling.c)
  */
 typedef struct RaBasis
 {

@@ -52,7 +52,7 @@ ra_held_apply_review(RaScreen *screen)
 	{
 		if (use_approval(screen, key, terms) && screen->decision == RA_REVIEW)
 		{
-			screen->excuse = RA_VERDICT_APPROVED;
+			screen->excuse = RA_RULING_APPROVED;
 			screen->decision = RA_APPROVE;
 		}
 		return;

@@ -40,7 +40,7 @@ ra_apply_pass(RaScreen *screen)
 						(Datum[]) {CStringGetTextDatum(screen->rs->fs.name), JsonbPGetDatum(event)}))
 		return;
 	screen->decision = RA_APPROVE;
-	screen->excuse = RA_VERDICT_PASSED;
+	screen->excuse = RA_RULING_PASSED;
 	screen->held = false;
 	screen->review_key = NULL;
 

@@ -5,8 +5,8 @@
  * The transaction that tried to store the row usually rolls back, which would undo anything it
  * wrote to a table.  So the session leaves a note in shared memory, and a worker of its database
  * inserts that in a transaction of its own.  Pending notes are lost in a crash.  So a refusal that
- * raises an alert goes to a file instead (spool.c), as a note followed by the packed alert.  That
- * of a held payment has its terms between the two (held.c).
+ * raises an alert goes to a file instead (refusal_file.c), as a note followed by the packed alert.
+ * That of a held payment has its terms between the two (held.c).
  *
  * The memory is divided into fixed-size blocks, and a note takes as many as it needs.  Each worker
  * has a list of notes, oldest first.  A list may grow only as long as it is no larger than the free
@@ -52,8 +52,8 @@
 #include "runtime/shmem.h"
 #include "screen/counters.h"
 #include "screen/refusal/held.h"
+#include "screen/refusal/refusal_file.h"
 #include "screen/refusal/refused.h"
-#include "screen/refusal/spool.h"
 
 #define BLOCKS 8192				/* 4 MB, not touched until rows are refused */
 #define BLOCK_SIZE 512
@@ -134,12 +134,12 @@ typedef struct Description
 } Description;
 
 /* A file that the worker is writing to the tables */
-typedef struct Spooled
+typedef struct RefusalFile
 {
 	const char *path;
 	Note	   *note;			/* NULL if it has been written before */
 	bool		damaged;
-} Spooled;
+} RefusalFile;
 
 typedef struct NoteBlock
 {
@@ -195,7 +195,7 @@ static void describe(void *arg);
 static bool is_refused_by_sum(const RaRuleSet *rs, const RaScore *score);
 static RaAlertDraft *draft_alert(const Description *description, const Note *note);
 static bool keep_in_file(RaDatabase *db, const Description *description);
-static List *raise_spooled(RaDatabase *db, List **paths);
+static List *raise_from_files(RaDatabase *db, List **paths);
 static void raise_alert(void *arg);
 static void put(Note *note, Column column, Datum value);
 static void put_text(Note *note, Column column, const char *text);
@@ -385,7 +385,7 @@ keep_in_file(RaDatabase *db, const Description *description)
 	if (description->note->held)
 		appendBinaryStringInfo(&data, VARDATA(DatumGetPointer(description->terms)), RA_TERMS_SIZE);
 	appendBinaryStringInfo(&data, alert, (int) len);
-	if (!ra_spool_write(stream_id, &data))
+	if (!ra_refusal_file_write(stream_id, &data))
 		ereport(ERROR,
 				(errcode(ERRCODE_IO_ERROR),
 				 errmsg("could not record the alert of a refused row"),
@@ -671,7 +671,7 @@ ra_refused_write(void)
 	if (files_due == DT_NOBEGIN)
 	{
 		files_due = DT_NOEND;
-		if (ra_spool_list(db) != NIL)
+		if (ra_refusal_file_list(db) != NIL)
 			pg_atomic_fetch_add_u64(&share->refused, 1);
 	}
 	reached = pg_atomic_read_u64(&share->refused);
@@ -705,7 +705,7 @@ ra_refused_write(void)
 											ALLOCSET_DEFAULT_SIZES);
 	MemoryContextReset(written_cxt);
 	SPI_connect();
-	pending = tries <= MAX_TRIES ? raise_spooled(db, &paths) : NIL;
+	pending = tries <= MAX_TRIES ? raise_from_files(db, &paths) : NIL;
 	more_files = list_length(paths) == MAX_FILES;
 	if (tries > MAX_TRIES)
 		files_due = TimestampTzPlusMilliseconds(now, FILE_RETRY_MS);
@@ -766,15 +766,15 @@ ra_refused_write(void)
  * files that may be removed after the commit are appended to *paths.
  */
 static List *
-raise_spooled(RaDatabase *db, List **paths)
+raise_from_files(RaDatabase *db, List **paths)
 {
 	List	   *pending = NIL;
 	ListCell   *lc;
 
 	files_due = DT_NOEND;
-	foreach(lc, ra_spool_list(db))
+	foreach(lc, ra_refusal_file_list(db))
 	{
-		Spooled		spooled = {lfirst(lc)};
+		RefusalFile file = {lfirst(lc)};
 		char	   *failure;
 
 		if (list_length(*paths) == MAX_FILES)
@@ -782,18 +782,18 @@ raise_spooled(RaDatabase *db, List **paths)
 			files_due = GetCurrentTimestamp();
 			break;
 		}
-		failure = ra_attempt(GetUserId(), raise_alert, &spooled);
+		failure = ra_attempt(GetUserId(), raise_alert, &file);
 		if (failure != NULL)
 		{
-			ereport(WARNING, (errmsg("could not raise the alert in file \"%s\": %s", spooled.path,
+			ereport(WARNING, (errmsg("could not raise the alert in file \"%s\": %s", file.path,
 									 failure)));
 			files_due = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FILE_RETRY_MS);
 			continue;
 		}
-		if (!spooled.damaged)
+		if (!file.damaged)
 			*paths = lappend(*paths, lfirst(lc));
-		if (spooled.note != NULL)
-			pending = lappend(pending, spooled.note);
+		if (file.note != NULL)
+			pending = lappend(pending, file.note);
 	}
 	return pending;
 }
@@ -803,13 +803,13 @@ static void
 raise_alert(void *arg)
 {
 	static RaStreamCounters counters;
-	Spooled    *spooled = arg;
-	StringInfo	data = ra_spool_read(spooled->path);
+	RefusalFile *file = arg;
+	StringInfo	data = ra_refusal_file_read(file->path);
 	Note	   *note;
 	RaAlertDraft *draft;
 	Size		alert_at;
 
-	spooled->damaged = data == NULL;
+	file->damaged = data == NULL;
 	if (data == NULL)
 		return;
 	note = (Note *) data->data;
@@ -831,7 +831,7 @@ raise_alert(void *arg)
 		ra_held_open_review(draft, data->data + note->size, DatumGetTimestampTz(note->values[REFUSED_AT])))
 		ra_alert_add(draft);
 	(void) ra_alert_write(true);
-	spooled->note = note;
+	file->note = note;
 }
 
 /*

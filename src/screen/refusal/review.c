@@ -46,7 +46,7 @@ static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
 static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
 						 TimestampTz time, bool is_update, bool unscored_change);
 static bool follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-							  TupleTableSlot *row, const RaTransition *transition, RaVerdict *screened);
+							  TupleTableSlot *row, const RaTransition *transition, RaRuling *screened);
 static void note_parties(int32 stream_id, Relation rel, TupleTableSlot *row, const char *key);
 static Datum parties_digest(const RaRuleSet *rs, const RaRow *row);
 static bool guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
@@ -56,10 +56,10 @@ static bool lifts_denial(int32 stream_id, Relation rel, const Trigger *trigger, 
 static void refuse_if_stopped(int32 stream_id, Relation rel, TupleTableSlot *row);
 static bool move_review(int32 stream_id, const char *former_key, const char *key);
 static void alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
-									bool raises_number, RaVerdict *screened);
+									bool raises_number, RaRuling *screened);
 static void renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char *reason,
-						RaVerdict *screened);
-static void defer_alert(RaVerdict *screened, RaAlertDraft *draft);
+						RaRuling *screened);
+static void defer_alert(RaRuling *screened, RaAlertDraft *draft);
 static bool may_have_review(int32 stream_id);
 static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
@@ -89,7 +89,7 @@ ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTabl
 
 void
 ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row,
-				 bool raises_number, const RaTransition *transition, RaVerdict *screened)
+				 bool raises_number, const RaTransition *transition, RaRuling *screened)
 {
 	bool		expected = FullTransactionIdEquals(expecting, GetTopFullTransactionId());
 	const Trigger *trigger;
@@ -142,8 +142,8 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		(old != NULL && has_review(stream_id, row, "waiting"));
 
 	/* with reviews off, the screen heeds a snooze, which must not hide a change to a waiting row */
-	if (screened->alert == RA_VERDICT_NONE ||
-		(screened->alert == RA_VERDICT_SNOOZED && waits && options.on_review_timeout == NULL))
+	if (screened->alert == RA_RULING_NONE ||
+		(screened->alert == RA_RULING_SNOOZED && waits && options.on_review_timeout == NULL))
 	{
 		bool		by_screen = expected && !was_marked;
 
@@ -174,7 +174,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
  */
 static bool
 follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-				  TupleTableSlot *row, const RaTransition *transition, RaVerdict *screened)
+				  TupleTableSlot *row, const RaTransition *transition, RaRuling *screened)
 {
 	static SPIPlanPtr plan = NULL;
 	const char *mark = old != NULL ? ra_stored_mark(rel, trigger, old) : NULL;
@@ -334,7 +334,7 @@ move_review(int32 stream_id, const char *former_key, const char *key)
  */
 static void
 alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
-						bool raises_number, RaVerdict *screened)
+						bool raises_number, RaRuling *screened)
 {
 	RaOptionsRow options = ra_read_options(stream_id, NULL);
 
@@ -347,7 +347,7 @@ alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *ro
 /* Give the row an open alert, even if its earlier one is resolved */
 static void
 renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char *reason,
-			RaVerdict *screened)
+			RaRuling *screened)
 {
 	const RaStreamRow *stream = ra_read_stream(stream_id, NULL);
 
@@ -360,9 +360,9 @@ renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char 
 
 /* Have the worker write the alert, and then score the row */
 static void
-defer_alert(RaVerdict *screened, RaAlertDraft *draft)
+defer_alert(RaRuling *screened, RaAlertDraft *draft)
 {
-	*screened = (RaVerdict) {.alert = RA_VERDICT_DEFERRED, .rescore = true,
+	*screened = (RaRuling) {.alert = RA_RULING_DEFERRED, .rescore = true,
 							 .reserved = screened->reserved};
 	screened->draft = ra_alert_pack(draft, &screened->draft_len);
 }

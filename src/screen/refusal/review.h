@@ -11,7 +11,7 @@
 #include "executor/tuptable.h"
 #include "utils/relcache.h"
 
-#include "capture/verdict.h"
+#include "capture/ruling.h"
 #include "rules/score/lifecycle.h"
 
 /* Do the stream's rows wait for a verdict if they are marked for review? */
@@ -32,7 +32,7 @@ extern bool ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigge
  */
 extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
 							 TupleTableSlot *row, bool raises_number, const RaTransition *transition,
-							 RaVerdict *screened);
+							 RaRuling *screened);
 
 /* Has a stored row had a review when it had other parties than those of "values"? */
 extern bool ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTableSlot *row);

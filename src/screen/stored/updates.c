@@ -32,7 +32,7 @@ typedef struct Update
 	bool		scored;
 	uint64		fingerprint;	/* of the row that was scored */
 	bool		denied;
-	RaVerdictAlert alert;
+	RaRulingAlert alert;
 	char	   *draft;			/* packed, or NULL */
 	Size		draft_len;
 } Update;
@@ -57,12 +57,12 @@ ra_updates_remember(const RaFeatureSet *fs, const RaRow *row, const RaDecided *d
 		update.alert = decided->excuse;
 	}
 	if (decided != NULL && decided->draft != NULL && ra_alert_snoozed(decided->draft))
-		update.alert = RA_VERDICT_SNOOZED;
+		update.alert = RA_RULING_SNOOZED;
 	else if (decided != NULL && decided->draft != NULL)
 	{
 		char	   *packed = ra_alert_pack(decided->draft, &update.draft_len);
 
-		update.alert = RA_VERDICT_DEFERRED;
+		update.alert = RA_RULING_DEFERRED;
 		update.draft = memcpy(MemoryContextAlloc(TopTransactionContext, update.draft_len), packed,
 							  update.draft_len);
 	}
@@ -86,7 +86,7 @@ ra_updates_waiting(void)
 }
 
 bool
-ra_updates_take(const RaFeatureSet *fs, const RaRow *row, RaVerdict *verdict)
+ra_updates_take(const RaFeatureSet *fs, const RaRow *row, RaRuling *ruling)
 {
 	UpdateKey	key = {fs->stream_id, row->key};
 	Update	   *entry = hash_search(updates, &key, HASH_FIND, NULL);
@@ -97,7 +97,7 @@ ra_updates_take(const RaFeatureSet *fs, const RaRow *row, RaVerdict *verdict)
 	update = *entry;
 	(void) hash_search(updates, &key, HASH_REMOVE, NULL);
 
-	*verdict = (RaVerdict) {
+	*ruling = (RaRuling) {
 		.alert = update.alert,
 		.denied = update.denied,
 		.rescore = !update.scored || update.fingerprint != ra_screen_fingerprint(fs, row),
@@ -105,7 +105,7 @@ ra_updates_take(const RaFeatureSet *fs, const RaRow *row, RaVerdict *verdict)
 	};
 	if (update.draft != NULL)
 	{
-		verdict->draft = memcpy(palloc(update.draft_len), update.draft, update.draft_len);
+		ruling->draft = memcpy(palloc(update.draft_len), update.draft, update.draft_len);
 		pfree(update.draft);
 	}
 	return TransactionIdIsCurrentTransactionId(update.xid);

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "capture/verdict.h"
+#include "capture/ruling.h"
 #include "screen/row.h"
 
 /* Remember the decision about the new version of a row; NULL if the worker must score it */
@@ -17,9 +17,9 @@ extern void ra_updates_remember(const RaFeatureSet *fs, const RaRow *row, const 
 extern bool ra_updates_waiting(void);
 
 /*
- * Take the decision about a row that has been stored, and make a verdict of it.  Returns false if
+ * Take the decision about a row that has been stored, and make a ruling of it.  Returns false if
  * there is none, or nothing for the worker to do.
  */
-extern bool ra_updates_take(const RaFeatureSet *fs, const RaRow *row, RaVerdict *verdict);
+extern bool ra_updates_take(const RaFeatureSet *fs, const RaRow *row, RaRuling *ruling);
 
 #endif							/* RA_SCREEN_UPDATES_H */

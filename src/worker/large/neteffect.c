@@ -8,7 +8,7 @@
  *	1. All its events are read, and distributed over temporary files by the hash of their row.
  *	2. Each file is sorted by row (stream, hash of the key) and arrival.  For each row we decide
  *	   which event represents its final state, and which events are void.
- *	3. Verdicts other than "keep" are distributed over files by arrival time.  Each of these is
+ *	3. Fates other than "keep" are distributed over files by arrival time.  Each of these is
  *	   sorted when it is needed.
  *
  * The files are small enough that no step takes long, and other streams' events are processed
@@ -76,7 +76,7 @@ typedef struct Effect
 {
 	int64		arrived;
 	int64		place;
-	int64		verdict;
+	int64		fate;
 } Effect;
 
 /*
@@ -118,7 +118,7 @@ static void add_row(RaNetEffects *e, int32 stream_id, uint64 key, const RaQueueI
 static void decide(RaNetEffects *e, RowEvent *events, int n);
 static void set_fate(RaNetEffects *e, int64 entered, Fate fate);
 static void follow_moved(RaNetEffects *e);
-static void add_effect(RaNetEffects *e, int64 arrived, RaNetVerdict verdict, int64 place);
+static void add_effect(RaNetEffects *e, int64 arrived, RaNetFate fate, int64 place);
 static void spill_write(RaNetEffects *e, Spill *spill, const void *data, size_t size);
 static void *spill_read_all(const Spill *spill);
 static void spill_drop(Spill *spill);
@@ -177,7 +177,7 @@ ra_net_effects_build(RaNetEffects *e, RaQueueReader *reader, Snapshot snapshot, 
 	return e->decided == e->nfiles;
 }
 
-RaNetVerdict
+RaNetFate
 ra_net_effect(RaNetEffects *e, int64 arrived, RaQueueItem *image)
 {
 	int			file = find_file(e, arrived);
@@ -204,7 +204,7 @@ ra_net_effect(RaNetEffects *e, int64 arrived, RaQueueItem *image)
 		return RA_NET_KEEP;
 	image->table = (uint8) (effect->place >> 48);
 	ItemPointerSet(&image->tid, (BlockNumber) (effect->place >> 16), (OffsetNumber) effect->place);
-	return (RaNetVerdict) effect->verdict;
+	return (RaNetFate) effect->fate;
 }
 
 void
@@ -289,9 +289,9 @@ add_row(RaNetEffects *e, int32 stream_id, uint64 key, const RaQueueItem *item, C
 }
 
 static void
-add_effect(RaNetEffects *e, int64 arrived, RaNetVerdict verdict, int64 place)
+add_effect(RaNetEffects *e, int64 arrived, RaNetFate fate, int64 place)
 {
-	Effect		effect = {arrived, place, verdict};
+	Effect		effect = {arrived, place, fate};
 
 	spill_write(e, &e->files[find_file(e, arrived)], &effect, sizeof(effect));
 	e->any = true;
@@ -343,7 +343,7 @@ spill_drop(Spill *spill)
 	memset(spill, 0, sizeof(Spill));
 }
 
-/* Return the file that holds the verdict for an event with this arrival time */
+/* Return the file that holds the fate of an event with this arrival time */
 static int
 find_file(const RaNetEffects *e, int64 arrived)
 {

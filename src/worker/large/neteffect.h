@@ -9,13 +9,14 @@
 
 #include "capture/reader.h"
 
-typedef enum RaNetVerdict
+/* What the rest of its transaction makes of an event */
+typedef enum RaNetFate
 {
 	RA_NET_KEEP,				/* the event counts as it is */
 	RA_NET_VOID,				/* other events of the transaction have undone or replaced it */
 	RA_NET_REPLACED,			/* an INSERT of a row that was there before: not a new event */
 	RA_NET_IMAGE				/* an INSERT of a row that a later event has changed */
-} RaNetVerdict;
+} RaNetFate;
 
 typedef struct RaNetEffects RaNetEffects;
 
@@ -30,12 +31,12 @@ extern bool ra_net_effects_build(RaNetEffects *effects, RaQueueReader *reader, S
 								 TimestampTz until);
 
 /*
- * Return the verdict on the event with this arrival time.  For RA_NET_IMAGE, *image is set to the
+ * Return the fate of the event with this arrival time.  For RA_NET_IMAGE, *image is set to the
  * event that has the row's final values.  Fast if events are asked for in order of arrival.
  */
-extern RaNetVerdict ra_net_effect(RaNetEffects *effects, int64 arrived, RaQueueItem *image);
+extern RaNetFate ra_net_effect(RaNetEffects *effects, int64 arrived, RaQueueItem *image);
 
-/* Is any verdict other than RA_NET_KEEP? */
+/* Is any fate other than RA_NET_KEEP? */
 extern bool ra_net_effects_any(const RaNetEffects *effects);
 
 extern void ra_net_effects_end(RaNetEffects *effects);

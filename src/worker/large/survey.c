@@ -225,24 +225,24 @@ describe_event(RaLane *lane, RaQueueReader *reader, const RaQueueItem *item)
 {
 	RaTimedEvent event = {RA_TIME_FIRST, item->arrived, 0, item->tid, item->table, false};
 	RaQueueItem image = *item;
-	RaNetVerdict verdict = lane->effects == NULL ? RA_NET_KEEP :
+	RaNetFate	fate = lane->effects == NULL ? RA_NET_KEEP :
 		ra_net_effect(lane->effects, item->arrived, &image);
 	RaQueueEvent queued;
 	uint64		before;
 	uint64		after = 0;
 
-	if (verdict == RA_NET_VOID)
+	if (fate == RA_NET_VOID)
 	{
 		event.time = RA_TIME_LAST;
 		return event;
 	}
-	ra_queue_fetch(reader, verdict == RA_NET_IMAGE ? &image : item, &queued);
-	if (queued.op != RA_OP_INSERT && verdict != RA_NET_IMAGE)
+	ra_queue_fetch(reader, fate == RA_NET_IMAGE ? &image : item, &queued);
+	if (queued.op != RA_OP_INSERT && fate != RA_NET_IMAGE)
 		return event;
 	if (lane->tick.pending != NULL)
 		event.inserts = ra_events_keys(&queued, &before, &after);
 	event.row = ra_pending_row(queued.stream_id, after);
-	if (verdict != RA_NET_REPLACED && lane->survey->time_attno != 0)
+	if (fate != RA_NET_REPLACED && lane->survey->time_attno != 0)
 		event.time = event_time(lane, &queued);
 	return event;
 }

@@ -123,7 +123,7 @@ ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool 
 void
 ra_inputs_count_basis(const RaFeatureSet *fs, const RaBatchEvent *event)
 {
-	const RaBasis *basis = event->verdict->basis;
+	const RaBasis *basis = event->ruling->basis;
 
 	for (const RaReference *reference = fs->references;
 		 reference < fs->references + fs->nreferences; reference++)
@@ -223,16 +223,16 @@ void
 ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *event)
 {
 	Input	   *input;
-	int			verdict;
+	int			evidence;
 
 	if (fs->time_type != TIMESTAMPOID || !event->arrived)
 		return;
 	input = find_input(fs->stream_id, 0, LOCAL_TIME);
-	verdict = ra_local_times_judge(&input->local_times, event);
-	if (verdict > 0 || (verdict < 0 && input->missing))
+	evidence = ra_local_times_judge(&input->local_times, event);
+	if (evidence > 0 || (evidence < 0 && input->missing))
 	{
-		input->missing = input->missed_again = verdict > 0;
-		input->supplied = verdict < 0;
+		input->missing = input->missed_again = evidence > 0;
+		input->supplied = evidence < 0;
 		input->changed = true;
 	}
 }

@@ -1,9 +1,9 @@
 /*
- * spool.h
+ * refusal_file.h
  *	  Files that keep refusals with an alert until a worker has committed them.
  */
-#ifndef RA_SCREEN_SPOOL_H
-#define RA_SCREEN_SPOOL_H
+#ifndef RA_REFUSAL_FILE_H
+#define RA_REFUSAL_FILE_H
 
 #include "postgres.h"
 
@@ -13,12 +13,12 @@
 #include "runtime/shmem.h"
 
 /* Write a file and flush it to disk.  Logs the error and returns false if that fails. */
-extern bool ra_spool_write(int32 stream_id, const StringInfoData *data);
+extern bool ra_refusal_file_write(int32 stream_id, const StringInfoData *data);
 
 /* Return the paths of the files for this worker's streams, oldest first */
-extern List *ra_spool_list(const RaDatabase *db);
+extern List *ra_refusal_file_list(const RaDatabase *db);
 
 /* Return the content of a file, suitably aligned, or NULL if it is damaged or gone */
-extern StringInfo ra_spool_read(const char *path);
+extern StringInfo ra_refusal_file_read(const char *path);
 
-#endif							/* RA_SCREEN_SPOOL_H */
+#endif							/* RA_REFUSAL_FILE_H */

@@ -1,9 +1,9 @@
 /*
- * verdicts.c
- *	  Finds the screened rows of a batch whose verdicts stand, and spares them a second scoring.
+ * rulings.c
+ *	  Finds the screened rows of a batch whose rulings stand, and spares them a second scoring.
  *
  * A screen cannot see concurrent payments, or what happens to the row afterwards, so it may have
- * missed an alert.  Its verdict stands if all of this holds:
+ * missed an alert.  Its ruling stands if all of this holds:
  *
  * 1. The rules are of the same version.
  * 2. The row is as it was screened, or differs only in columns that cannot make a rule fire.  That
@@ -25,25 +25,25 @@
 #include "features/update/overlap.h"
 #include "rules/score/basis.h"
 #include "rules/score/guard.h"
+#include "worker/rulings.h"
 #include "worker/stats/inputs.h"
-#include "worker/verdicts.h"
 
-static bool *prepare_shadow_rules(RaVerdicts *verdicts);
+static bool *prepare_shadow_rules(RaRulings *rulings);
 static bool may_stand(RaRuleSet *rs, const RaBatchEvent *event);
 static bool has_changed_inputs(const RaFeed *feed, const RaBatchEvent *event);
 static bool is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event);
-static bool has_fired(const RaVerdict *verdict, const RaRule *rule);
+static bool has_fired(const RaRuling *ruling, const RaRule *rule);
 static void want_features(const RaFeed *feed, RaBatchEvent *event, const bool *for_shadow);
 static RaRule *find_rule(const RaRuleSet *rs, int32 rule_id);
 
 
 void
-ra_verdicts_begin(RaVerdicts *verdicts, RaStream *stream)
+ra_rulings_begin(RaRulings *rulings, RaStream *stream)
 {
 	RaRuleSet  *rs = stream->rs;
 	const bool *for_shadow = NULL;
 
-	*verdicts = (RaVerdicts) {rs};
+	*rulings = (RaRulings) {rs};
 	if (stream->feed.inputs_changed)
 		return;
 	list_sort(stream->feed.changed_inputs, list_oid_cmp);
@@ -54,20 +54,20 @@ ra_verdicts_begin(RaVerdicts *verdicts, RaStream *stream)
 		if (!may_stand(rs, event) || has_changed_inputs(&stream->feed, event))
 			continue;
 		if (for_shadow == NULL)
-			for_shadow = prepare_shadow_rules(verdicts);
+			for_shadow = prepare_shadow_rules(rulings);
 
 		/* predictions are made for all rules at once */
-		if (verdicts->shadow != NULL && rs->nmodels > 0)
+		if (rulings->shadow != NULL && rs->nmodels > 0)
 			return;
 		want_features(&stream->feed, event, for_shadow);
 	}
 }
 
-/* Set verdicts->shadow, and return by feature what evaluating those rules takes */
+/* Set rulings->shadow, and return by feature what evaluating those rules takes */
 static bool *
-prepare_shadow_rules(RaVerdicts *verdicts)
+prepare_shadow_rules(RaRulings *rulings)
 {
-	RaRuleSet  *rs = verdicts->rs;
+	RaRuleSet  *rs = rulings->rs;
 	bool	   *wanted = palloc0(rs->fs.nfeatures + rs->nmodels);
 	Bitmapset  *features = NULL;
 
@@ -75,12 +75,12 @@ prepare_shadow_rules(RaVerdicts *verdicts)
 	{
 		if (rs->rules[i].status == RA_RULE_ACTIVE || rs->rules[i].wait != 0)
 			continue;
-		if (verdicts->shadow == NULL)
+		if (rulings->shadow == NULL)
 		{
-			verdicts->shadow = palloc0((rs->nrules / 64 + 1) * sizeof(uint64));
+			rulings->shadow = palloc0((rs->nrules / 64 + 1) * sizeof(uint64));
 			features = ra_guard_features(rs);
 		}
-		verdicts->shadow[i / 64] |= UINT64CONST(1) << (i % 64);
+		rulings->shadow[i / 64] |= UINT64CONST(1) << (i % 64);
 		features = bms_add_members(features, rs->rules[i].features);
 	}
 	for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
@@ -92,16 +92,16 @@ prepare_shadow_rules(RaVerdicts *verdicts)
 static bool
 may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 {
-	const RaVerdict *verdict = event->verdict;
+	const RaRuling *ruling = event->ruling;
 
-	if (!event->score || event->op != RA_OP_INSERT || !event->arrived || verdict == NULL ||
-		verdict->basis == NULL || verdict->basis->version != rs->fs.version)
+	if (!event->score || event->op != RA_OP_INSERT || !event->arrived || ruling == NULL ||
+		ruling->basis == NULL || ruling->basis->version != rs->fs.version)
 		return false;
 
 	/* an alerted row is scored again if its alert needs unscreened features or updated values */
-	if (verdict->alert != RA_VERDICT_NONE)
-		return !rs->screens_less && !verdict->rescore;
-	return !verdict->rescore || is_harmless_change(rs, event);
+	if (ruling->alert != RA_RULING_NONE)
+		return !rs->screens_less && !ruling->rescore;
+	return !ruling->rescore || is_harmless_change(rs, event);
 }
 
 /* Does the event's transaction break condition 4?  feed->changed_inputs must be sorted. */
@@ -144,7 +144,7 @@ is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event)
 		/* the change may also have moved the row into a rollout */
 		if (rule->rollout < 100 ||
 			(bms_overlap(rule->columns, changed) &&
-			 (has_fired(event->verdict, rule) || ra_gate_is_open(rs, rule))))
+			 (has_fired(event->ruling, rule) || ra_gate_is_open(rs, rule))))
 			return false;
 	}
 	return true;
@@ -152,22 +152,22 @@ is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event)
 
 /* Has the rule fired in the screen? */
 static bool
-has_fired(const RaVerdict *verdict, const RaRule *rule)
+has_fired(const RaRuling *ruling, const RaRule *rule)
 {
-	for (int i = 0; i < verdict->nfired; i++)
+	for (int i = 0; i < ruling->nfired; i++)
 	{
-		if (verdict->fired[i] == rule->expr.id)
+		if (ruling->fired[i] == rule->expr.id)
 			return true;
 	}
 	return false;
 }
 
-/* Choose the features that the worker computes for an event whose verdict may stand */
+/* Choose the features that the worker computes for an event whose ruling may stand */
 static void
 want_features(const RaFeed *feed, RaBatchEvent *event, const bool *for_shadow)
 {
 	const RaFeatureSet *fs = feed->fs;
-	const RaBasis *basis = event->verdict->basis;
+	const RaBasis *basis = event->ruling->basis;
 	const bool *used = ra_basis_used(fs, basis);
 	bool	   *wanted = palloc0(fs->nfeatures + fs->nlookups + fs->nentities);
 	bool	   *compared = wanted + fs->nfeatures;
@@ -204,33 +204,33 @@ want_features(const RaFeed *feed, RaBatchEvent *event, const bool *for_shadow)
 }
 
 bool
-ra_verdicts_accept(RaVerdicts *verdicts, const RaBatchEvent *event, RaScore *score)
+ra_rulings_accept(RaRulings *rulings, const RaBatchEvent *event, RaScore *score)
 {
-	RaRuleSet  *rs = verdicts->rs;
-	const RaVerdict *verdict = event->verdict;
+	RaRuleSet  *rs = rulings->rs;
+	const RaRuling *ruling = event->ruling;
 	RaRule	   *rule;
 
-	if (!ra_basis_matches(&rs->fs, verdict->basis, event->compared))
+	if (!ra_basis_matches(&rs->fs, ruling->basis, event->compared))
 		return false;
-	if (verdicts->shadow != NULL)
+	if (rulings->shadow != NULL)
 	{
 		uint64	   *candidates;
 
 		ra_score_begin(score);
 		candidates = ra_score_select(rs, score);
 		for (int w = 0; w < score->nwords; w++)
-			candidates[w] &= w <= rs->nrules / 64 ? verdicts->shadow[w] : 0;
+			candidates[w] &= w <= rs->nrules / 64 ? rulings->shadow[w] : 0;
 		(void) ra_score_resume(rs, score);
 	}
 
-	verdicts->accepted++;
-	for (int i = 0; i < verdict->nfired; i++)
+	rulings->accepted++;
+	for (int i = 0; i < ruling->nfired; i++)
 	{
-		if ((rule = find_rule(rs, verdict->fired[i])) != NULL)
+		if ((rule = find_rule(rs, ruling->fired[i])) != NULL)
 			rule->fired++;
 	}
-	for (const RaBasisNote *note = verdict->basis->notes;
-		 note < verdict->basis->notes + verdict->basis->nnotes; note++)
+	for (const RaBasisNote *note = ruling->basis->notes;
+		 note < ruling->basis->notes + ruling->basis->nnotes; note++)
 	{
 		if (note->kind == RA_BASIS_TIME && (rule = find_rule(rs, note->id)) != NULL)
 			rule->time_ns += note->value * 1000.0;
@@ -252,20 +252,20 @@ find_rule(const RaRuleSet *rs, int32 rule_id)
 }
 
 void
-ra_verdicts_end(const RaVerdicts *verdicts)
+ra_rulings_end(const RaRulings *rulings)
 {
-	RaRuleSet  *rs = verdicts->rs;
+	RaRuleSet  *rs = rulings->rs;
 
-	for (RaRule *rule = rs->rules; verdicts->accepted > 0 && rule < rs->rules + rs->nrules; rule++)
+	for (RaRule *rule = rs->rules; rulings->accepted > 0 && rule < rs->rules + rs->nrules; rule++)
 	{
 		if (!ra_rule_is_screened(rule) || rule->condition == NULL || rule->suspended)
 			continue;
 
 		/* with shadow rules, guard.c has already counted these events for the guarded rules */
-		if (!rule->former && (verdicts->shadow == NULL || !rule->guarded))
-			rule->evaluated += verdicts->accepted;
+		if (!rule->former && (rulings->shadow == NULL || !rule->guarded))
+			rule->evaluated += rulings->accepted;
 
-		/* a row for which a rule has failed gets no verdict */
+		/* a row for which a rule has failed gets no ruling */
 		rule->errors_in_row = 0;
 	}
 }

@@ -1,5 +1,5 @@
 /*
- * spool.c
+ * refusal_file.c
  *	  Files that keep refusals with an alert until a worker has committed them.
  *
  * The refused transaction rolls back, so it cannot write the alert to a table, and it must not wait
@@ -16,7 +16,7 @@
 
 #include "base/state_file.h"
 #include "core/old_files.h"
-#include "screen/refusal/spool.h"
+#include "screen/refusal/refusal_file.h"
 
 /* In the data directory */
 #define DIRECTORY "risk_alert_refusals"
@@ -26,7 +26,7 @@ static bool is_old_refusal(const char *data, size_t len);
 static bool is_text(const char *data, size_t len);
 
 bool
-ra_spool_write(int32 stream_id, const StringInfoData *data)
+ra_refusal_file_write(int32 stream_id, const StringInfoData *data)
 {
 	char	   *path = psprintf(DIRECTORY "/%u.%d." INT64_FORMAT ".%d", MyDatabaseId, stream_id,
 								GetCurrentTimestamp(), MyProcPid);
@@ -40,7 +40,7 @@ ra_spool_write(int32 stream_id, const StringInfoData *data)
 }
 
 List *
-ra_spool_list(const RaDatabase *db)
+ra_refusal_file_list(const RaDatabase *db)
 {
 	DIR		   *directory = AllocateDir(DIRECTORY);
 	const struct dirent *entry;
@@ -70,7 +70,7 @@ compare_paths(const ListCell *a, const ListCell *b)
 }
 
 StringInfo
-ra_spool_read(const char *path)
+ra_refusal_file_read(const char *path)
 {
 	StringInfo	data = palloc(sizeof(StringInfoData));
 	RaFileResult result = ra_file_read(path, is_old_refusal, data, NULL);

@@ -1,0 +1,53 @@
+/*
+ * ruling.h
+ *	  The ruling: what screen() has decided about a row, as stored in the row's event in the queue.
+ *
+ * The worker lets a ruling stand if it finds the inputs that the screen saw (worker/rulings.c).
+ */
+#ifndef RA_RULING_H
+#define RA_RULING_H
+
+#include "postgres.h"
+
+/* What has become of the row's alert */
+typedef enum RaRulingAlert
+{
+	RA_RULING_NONE,				/* the row needs no alert */
+	RA_RULING_RAISED,
+	RA_RULING_FOLDED,			/* deduplicated into an open alert */
+	RA_RULING_SNOOZED,			/* its rules are snoozed for the entity */
+	RA_RULING_DEFERRED,			/* the worker is to write it */
+	RA_RULING_APPROVED,			/* an earlier attempt has had the alert, and was approved */
+	RA_RULING_PASSED			/* an earlier attempt was refused, and has been given a pass */
+} RaRulingAlert;
+
+typedef struct RaRuling
+{
+	RaRulingAlert alert;
+	bool		rescore;		/* the row is not the one that was scored, or no longer */
+	bool		reserved;		/* the owners of its shared entities had reserved it */
+	bool		confirms;		/* a replicated row replaces its reservation */
+	bool		denied;			/* the screen has denied the row, and stored it */
+	bool		raised;			/* an unscreened UPDATE; only a stopping decision raises an alert */
+	bool		renews;			/* its deferred alert replaces the row's earlier one in any case */
+	int			nfired;			/* number of fired rules, including shadow rules */
+	const int32 *fired;			/* their rule_ids */
+	const char *notification;	/* payload for NOTIFY, or NULL */
+	const struct RaBasis *basis;	/* or NULL; it begins with its size as a uint32 */
+	const char *draft;			/* a deferred alert, from ra_alert_pack() */
+	Size		draft_len;
+} RaRuling;
+
+/* Serialize a ruling, in the current memory context */
+extern char *ra_ruling_pack(const RaRuling *ruling, Size *len);
+
+/* Could anybody be waiting for what the worker does with this serialized ruling? */
+extern bool ra_ruling_tells(const char *data);
+
+/* Does it have a basis, so that the worker may let it stand? */
+extern bool ra_ruling_has_basis(const char *data);
+
+/* Deserialize a ruling; NULL if the format is unknown.  The result points into data. */
+extern RaRuling *ra_ruling_unpack(const char *data, Size len);
+
+#endif							/* RA_RULING_H */

@@ -1,0 +1,36 @@
+/*
+ * rulings.h
+ *	  Finds the screened rows of a batch whose rulings stand, and spares them a second scoring.
+ */
+#ifndef RA_RULINGS_H
+#define RA_RULINGS_H
+
+#include "postgres.h"
+
+#include "rules/score/score.h"
+#include "worker/batch.h"
+
+/* The state for one stream's events in a batch */
+typedef struct RaRulings
+{
+	RaRuleSet  *rs;
+	uint64	   *shadow;			/* the rules that screens leave out, as in guard.h; NULL if none */
+	uint64		accepted;		/* rulings so far */
+} RaRulings;
+
+/*
+ * Set RaBatchEvent.wanted for the events whose rulings stand unless one of those features differs.
+ * Call after the events are settled, and before they are applied.
+ */
+extern void ra_rulings_begin(RaRulings *rulings, RaStream *stream);
+
+/*
+ * Given such an event with its row and wanted features stored, return whether its ruling stands.
+ * If so, evaluate the shadow rules into *score, and count the screen's work.  Call in a trial.
+ */
+extern bool ra_rulings_accept(RaRulings *rulings, const RaBatchEvent *event, RaScore *score);
+
+/* Count the screens' evaluations of rules.  Call before ra_guard_settle(). */
+extern void ra_rulings_end(const RaRulings *rulings);
+
+#endif							/* RA_RULINGS_H */
