@@ -314,7 +314,7 @@ ra_cache_latest_uncached(RaInstance instance)
 		latest : PG_INT64_MAX;
 }
 
-/* A window is noted before it is unlinked, so the time must be read after looking for the window */
+/* The cache notes a lost window's time before unlinking it, so read the time after looking for the window */
 int64
 ra_cache_empty_since(RaInstance instance, RaEntityHash hash)
 {
@@ -413,9 +413,7 @@ ra_cache_unfollow(int32 stream_id)
 	}
 }
 
-/*
- * _cache_status(): what each instance of this database holds.
- */
+/* _cache_status(): return the size and counters of each instance of this database */
 Datum
 ra_cache_status(PG_FUNCTION_ARGS)
 {
@@ -457,9 +455,7 @@ ra_cache_status(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
-/*
- * _late_events(): what ra_cache_note_late() has counted for the instances of this database.
- */
+/* _late_events(): return the counts of out-of-order events for each instance of this database */
 Datum
 ra_late_events(PG_FUNCTION_ARGS)
 {
@@ -498,8 +494,8 @@ ra_late_events(PG_FUNCTION_ARGS)
 }
 
 /*
- * _cache_places(): how many instances there are, of all databases, and how many there can be.  One
- * that has ended counts until its windows are freed.
+ * _cache_places(): return the number of instances in all databases, and the maximum.  An instance that has ended
+ * counts until its windows are freed.
  */
 Datum
 ra_cache_places(PG_FUNCTION_ARGS)

@@ -13,8 +13,8 @@
 #include "utils/timestamp.h"
 
 /*
- * Columns of the stream's root table, with the functions that hash and print their values.  Those
- * of an entity or lookup may also be expressions (computed.h).
+ * Columns of the stream's root table, with the functions that hash and print their values.  The parts of an entity or
+ * lookup may also be expressions (computed.h).
  */
 typedef struct RaColumns
 {
@@ -27,14 +27,14 @@ typedef struct RaColumns
 	char	  **names;
 	int16	   *typlens;
 	bool	   *typbyvals;
-	bool		computed;		/* there are expressions among them, or there is no column */
-	bool		foreign;		/* they select none of our windows; see source.c and hops.c */
+	bool		computed;		/* true if a part is an expression, or if there are no parts */
+	bool		foreign;		/* true if the values select none of this stream's windows (source.c, hops.c) */
 } RaColumns;
 
 /* Build an RaColumns in the current memory context.  All types must have a hash function. */
 extern RaColumns ra_columns_build(Relation rel, int n, const AttrNumber *attnos);
 
-/* The same in steps: allocate n columns, and set each to one of the table or to anything else */
+/* Build an RaColumns in steps: allocate n columns, then set each from a table column or explicitly */
 extern RaColumns ra_columns_allocate(int n);
 extern void ra_columns_set_column(RaColumns *columns, int i, Relation rel, AttrNumber attno);
 extern void ra_columns_set(RaColumns *columns, int i, AttrNumber attno, const char *name, Oid type,

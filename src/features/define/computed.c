@@ -62,7 +62,7 @@ evaluate_safely(RaFeatureSet *fs, RaComputed *computed, bool *isnull)
 		if (IsInParallelMode())
 			ra_trial_failed(&failure, trial.cxt);
 
-		/* this ends the trial, since there may be no outer one to do so after a rethrow */
+		/* this ends the trial, because after a rethrow there may be no outer trial to clean up */
 		failure = ra_trial_caught(&trial);
 		ra_trial_begin(&trial);
 		*isnull = true;

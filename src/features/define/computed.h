@@ -16,21 +16,21 @@
 
 typedef struct RaComputed
 {
-	RaExpression expr;			/* must be first; the feature that used it first */
+	RaExpression expr;			/* must be first; names the first feature that used the expression */
 	Node	   *parsed;
 	ExprState  *state;
 	Oid			author;
-	Oid			owner;			/* role that it runs as */
+	Oid			owner;			/* role that the expression runs as */
 	int16		typlen;
 	bool		typbyval;
 	RaNature	nature;
-	Bitmapset  *columns;		/* those that it reads, also through references */
-	char	   *label;			/* its name in alerts */
-	char	   *identity;		/* changes if windows that it selects become invalid */
-	char	   *index_sql;		/* its text over table "t" if an index has it; else NULL */
+	Bitmapset  *columns;		/* columns that the expression reads, also through references */
+	char	   *label;			/* the expression's name in alerts */
+	char	   *identity;		/* text that changes whenever the windows keyed by the expression become invalid */
+	char	   *index_sql;		/* the expression as SQL over table "t", if an index contains it; else NULL */
 } RaComputed;
 
-/* Return the expression that a number of RaColumns stands for, or NULL for a column */
+/* Return the expression that an element of RaColumns.attnos stands for, or NULL for a plain column */
 static inline RaComputed *
 ra_computed(const RaFeatureSet *fs, AttrNumber attno)
 {
@@ -48,7 +48,7 @@ extern Datum ra_computed_value(RaFeatureSet *fs, RaComputed *computed, const RaR
 extern bool ra_columns_compute(const RaFeatureSet *fs, const RaColumns *columns,
 							   const RaExpression *expr);
 
-/* Add the table's columns that are read to get the values of "columns" */
+/* Add to "attnos" the table's columns that are needed to compute "columns", and return the result */
 extern Bitmapset *ra_columns_read(const RaFeatureSet *fs, const RaColumns *columns,
 								  Bitmapset *attnos);
 

@@ -21,7 +21,7 @@ ra_currency_column(TupleDesc desc)
 		Form_pg_attribute column = TupleDescAttr(desc, i);
 		Oid			type = column->atttypid;
 
-		/* such a column is a rate or a converted amount */
+		/* a fractional column is an exchange rate or a converted amount, not a currency */
 		if (type == NUMERICOID || type == FLOAT8OID || type == FLOAT4OID)
 			continue;
 		if (names_currency(NameStr(column->attname)) &&

@@ -24,28 +24,28 @@
 typedef enum RaValueClass
 {
 	RA_CLASS_NONE,				/* count(*): no value */
-	RA_CLASS_BOOL,				/* stored in 64-bit integers: 1 is true */
+	RA_CLASS_BOOL,				/* stored as a 64-bit integer, like the integer classes; 1 is true */
 	RA_CLASS_INT2,
 	RA_CLASS_INT4,
 	RA_CLASS_INT8,
-	RA_CLASS_NUMERIC,			/* likewise, with a scale for each value */
+	RA_CLASS_NUMERIC,			/* stored as a 64-bit integer, with a scale for each value */
 	RA_CLASS_DATE,
 	RA_CLASS_TIMESTAMP,			/* timestamp and timestamptz */
-	RA_CLASS_FLOAT8,			/* (float4 is cast to it at creation) */
+	RA_CLASS_FLOAT8,			/* float8; float4 is cast to float8 when the feature is created */
 	RA_CLASS_HASH,				/* hash of any type, as for count(DISTINCT x) */
-	RA_CLASS_WORD,				/* pass-by-value types: lag, first, mode */
-	RA_CLASS_BYTES				/* other types for these: the datum's bytes */
+	RA_CLASS_WORD,				/* the datum of a pass-by-value type, for lag, first and mode */
+	RA_CLASS_BYTES				/* the bytes of a pass-by-reference datum, for lag, first and mode */
 } RaValueClass;
 
 typedef enum RaAggregateFunction
 {
 	RA_AGG_COUNT,				/* count(*), count(x) */
 	RA_AGG_COUNT_DISTINCT,
-	RA_AGG_COUNT_SAME,			/* events with the current event's value */
-	RA_AGG_IS_NEW,				/* no earlier event has that value */
+	RA_AGG_COUNT_SAME,			/* number of events that have the current event's value */
+	RA_AGG_IS_NEW,				/* true if no earlier event has the current event's value */
 	RA_AGG_SUM,
 	RA_AGG_AVG,
-	RA_AGG_STDDEV,				/* sample, as SQL's stddev */
+	RA_AGG_STDDEV,				/* sample standard deviation, like SQL's stddev */
 	RA_AGG_VARIANCE,
 	RA_AGG_MIN,
 	RA_AGG_MAX,
@@ -57,30 +57,30 @@ typedef enum RaAggregateFunction
 	RA_AGG_FIRST_SEEN,			/* time of the entity's first event ever */
 	RA_AGG_LAG,
 	RA_AGG_ARRAY,				/* array_agg; only over the last events */
-	RA_AGG_HOPS,				/* see hops.c */
-	RA_AGG_ROWS,				/* internal: see RaFeature.written */
+	RA_AGG_HOPS,				/* hops(): the shortest chain of rows between two accounts; see hops.c */
+	RA_AGG_ROWS,				/* internal, for a feature with "last" or a source; see RaFeature.written */
 	RA_AGG_FIRST				/* must be last: see aggregate.c */
 } RaAggregateFunction;
 
 /* A (value, filter) pair that an entity's windows store for each event */
 typedef struct RaMeasure
 {
-	RaExpression expr;			/* must be first; the feature that created the measure */
+	RaExpression expr;			/* must be first; names the feature that created the measure */
 	RaValueClass value_class;
-	Oid			type;			/* of the value */
+	Oid			type;			/* data type of the value */
 	int16		typlen;
 	bool		typbyval;
 	AttrNumber	attno;			/* if > 0, the value is simply this column */
-	ExprState  *value;			/* otherwise this expression; NULL for count(*) */
-	ExprState  *filter;			/* NULL: every event counts */
-	Bitmapset  *columns;		/* that value and filter read, also through references */
-	bool		no_settings;	/* they are known to neither read nor change a setting */
-	bool		is_packed;		/* instead, the value is the row as features/compute/last.c packs it ... */
-	Bitmapset  *packs;			/* ... with these columns */
-	FmgrInfo	hash;			/* HASH: extended hash function */
-	bool		compared;		/* HASH: the value is needed for filtered-out events too */
-	bool		summed;			/* a feature computes its sum or average */
-	bool		several_spellings;	/* for mode: equal values can have different bytes */
+	ExprState  *value;			/* expression for the value if attno is not set; NULL for count(*) */
+	ExprState  *filter;			/* condition that an event must meet; NULL if every event counts */
+	Bitmapset  *columns;		/* columns that value and filter read, also through references */
+	bool		no_settings;	/* true if value and filter are known to neither read nor change a setting */
+	bool		is_packed;		/* true if the value is a whole row, as features/compute/last.c packs it */
+	Bitmapset  *packs;			/* if is_packed, the columns that the packed row contains */
+	FmgrInfo	hash;			/* for RA_CLASS_HASH, the type's extended hash function */
+	bool		compared;		/* for RA_CLASS_HASH, true if filtered-out events need a value too */
+	bool		summed;			/* true if a feature computes the measure's sum or average */
+	bool		several_spellings;	/* for mode, true if equal values can have different bytes */
 	int64		values_span;	/* longest window plus delay of features with needs_values */
 	Oid			collation;
 	Oid			owner;			/* role that value and filter run as */
@@ -88,17 +88,17 @@ typedef struct RaMeasure
 
 /*
  * How a feature with "last" is computed from the rows that its measure keeps.  The expressions read
- * a row of the window as the stored row.  They read the event's columns from the inner slot, where
- * the values of the nested features follow them.
+ * a row of the window as the stored row.  The inner slot holds the event's columns, and then the nested features'
+ * values.
  */
 typedef struct RaLast
 {
 	int			n;
-	RaMeasure	value;			/* what is aggregated; it has no filter */
-	RaMeasure	test;			/* has the filter if that reads the inner slot, and no value */
+	RaMeasure	value;			/* the value that is aggregated; this measure has no filter */
+	RaMeasure	test;			/* the filter, if it reads the inner slot; this measure has no value */
 	List	   *nested;			/* indexes of the features that are computed for each row */
 	TupleTableSlot *inner;
-	bool		reads_inner;	/* the value or the filter does */
+	bool		reads_inner;	/* true if the value or the filter reads the inner slot */
 	int			taken;			/* number of rows that the latest computation aggregated */
 } RaLast;
 
@@ -128,30 +128,29 @@ typedef struct RaEntity
 {
 	RaColumns	columns;
 	RaCounts	counts;
-	int64		delay;			/* its features' windows end this long before the event */
+	int64		delay;			/* time by which the features' windows end before the event, in us */
 	uint64		layout_hash;	/* identifies the relation, its storage, columns and measures */
 	uint64		values_hash;	/* like layout_hash, but independent of the storage */
 	uint64		identity_hash;	/* like layout_hash, but independent of the measures */
 	RaWindowSpec spec;
-	RaMeasure  *measures;		/* spec.nmeasures of them */
+	RaMeasure  *measures;		/* array of spec.nmeasures measures */
 	uint64		left_out;		/* bitmap of measures not to evaluate; see ra_session_lookup() */
 	int64		max_span;		/* longest window plus delay, in us (month = 31 days) */
-	bool		read_own;		/* some feature reads the event's own window */
-	bool		has_index;		/* a btree index starts with the columns, then the time */
-	bool		shared;			/* events read windows that have rows of other nodes */
-	bool		apart;			/* kept apart from what screens read (rules/load/screened.c) ... */
-	bool		unscreened;		/* ... which has another entity with the same columns */
-	bool		is_short;		/* see rules/load/short_windows.c */
-	uint64		sibling_layout; /* values_hash of the other, short or long, entity with this
-								 * identity; or 0 */
-	uint32		references;		/* bitmap of the references that its windows depend on */
-	char	   *label;			/* 'card_id' or 'device, country' */
+	bool		read_own;		/* true if some feature reads the window that the event belongs to */
+	bool		has_index;		/* true if a btree index starts with the columns, followed by the time */
+	bool		shared;			/* true if events read windows that have rows of other nodes */
+	bool		apart;			/* true if kept apart from the entities that screens read (rules/load/screened.c) */
+	bool		unscreened;		/* true if "apart" is set, and screens read another entity with the same columns */
+	bool		is_short;		/* true if this is a second window, for short features (rules/load/short_windows.c) */
+	uint64		sibling_layout; /* values_hash of this entity's short or long counterpart; 0 if there is none */
+	uint32		references;		/* bitmap of the references that the entity's windows depend on */
+	char	   *label;			/* name for messages, such as 'card_id' or 'device, country' */
 
-	/* Unless NULL, it has no windows, and stands for a lookup in this set; see source.c */
+	/* If not NULL, the entity has no windows, and stands for a lookup of this other stream (source.c) */
 	struct RaFeatureSet *source;
 	int			source_lookup;
 
-	/* Unless NULL, it has no windows, and belongs to one feature; see hops.c */
+	/* If not NULL, the entity has no windows, and belongs to one hops() feature (hops.c) */
 	struct RaHops *hops;
 } RaEntity;
 
@@ -165,40 +164,40 @@ ra_entity_has_windows(const RaEntity *entity)
 typedef struct RaLookup
 {
 	int			entity;			/* index in RaFeatureSet.entities */
-	RaColumns	columns;		/* the event's columns, same types */
-	bool		own;			/* selects the window that the event itself belongs to */
+	RaColumns	columns;		/* the event's columns, with the same types as the entity's */
+	bool		own;			/* true if the lookup selects the window that the event itself belongs to */
 	int			nfeatures;
-	int		   *features;		/* indexes of the features that use it, ascending */
+	int		   *features;		/* indexes of the features that use this lookup, ascending */
 } RaLookup;
 
 typedef struct RaFeature
 {
 	int32		feature_id;
-	uint64		stamp;			/* changes whenever the feature does, even if it is changed back */
+	uint64		stamp;			/* value that changes whenever the feature is altered, even if altered back */
 	char	   *name;
 	int			lookup;			/* index in RaFeatureSet.lookups */
 	int			measure;		/* index in the entity's measures */
-	int			which;			/* lag: the measure that counts events passing the filter */
+	int			which;			/* for lag, index of the measure that counts the events passing the filter */
 	RaAggregateFunction function;
 	RaAggregateFunction written;	/* the user's aggregate; differs from "function" only if that is
 									 * RA_AGG_ROWS, for a feature with "last" or a source */
-	RaLast	   *last;			/* or NULL; see last.c */
-	int			source_feature; /* if its entity has a source, its index there */
-	double		fraction;		/* of a percentile; for lag, how many events it goes back */
-	int64		span;			/* window length in us (1 day = 24 h), or RA_FOREVER ... */
-	int32		span_months;	/* ... plus calendar months */
+	RaLast	   *last;			/* how to compute a feature with "last" (last.c); otherwise NULL */
+	int			source_feature; /* if the entity has a source, the feature's index in the source's set */
+	double		fraction;		/* a percentile's fraction; for lag, the number of events to go back */
+	int64		span;			/* window length in us (1 day = 24 h), or RA_FOREVER */
+	int32		span_months;	/* calendar months that are added to "span" */
 	struct pg_tz *zone;			/* time zone of a calendar window, or NULL */
-	int			since;			/* the window starts after the last event that counts for this
-								 * measure; -1 if only the length applies */
-	int			begin;			/* number of this window length among the entity's */
-	int			noted;			/* number of its hint among the measure's, in a window */
-	int			answer;			/* feature whose raw result it uses; usually itself */
-	bool		screened;		/* the rule set of screens has it too */
+	int			since;			/* index of the measure after whose last matching event the window starts; -1 if only
+								 * the length applies */
+	int			begin;			/* index of the window length among the distinct lengths of the entity's features */
+	int			noted;			/* index of the feature's hint among those that a window keeps for the measure */
+	int			answer;			/* index of the feature whose raw result is reused; usually this feature */
+	bool		screened;		/* true if the rule set of screens also has this feature */
 	bool		include_current;
-	bool		needs_values;	/* see ra_aggregate_needs_values() */
-	Oid			collation;		/* of its values */
+	bool		needs_values;	/* true if buckets must keep samples or value counts (ra_aggregate_needs_values()) */
+	Oid			collation;		/* collation of the aggregated values */
 	Oid			result_type;
-	Oid			result_output;	/* its output function */
+	Oid			result_output;	/* output function of result_type */
 	int16		result_typlen;
 	bool		result_typbyval;
 } RaFeature;
@@ -209,15 +208,15 @@ typedef struct RaFeatureSet
 	MemoryContext cxt;			/* holds everything below */
 	int32		stream_id;
 	char	   *name;			/* name of the stream */
-	int64		version;		/* version of its rule set */
+	int64		version;		/* version of the stream's rule set */
 	Oid			relid;			/* root table */
-	struct RaPlacement *placement;	/* NULL if that table has all rows */
+	struct RaPlacement *placement;	/* where the rows are stored; NULL if the root table has them all */
 	AttrNumber	time_attno;
 	Oid			time_type;		/* timestamptz, timestamp or date */
-	NameData	payload;		/* the column that takes a whole event in JSON; may be empty */
+	NameData	payload;		/* name of the column that takes a whole event as JSON; may be empty */
 	RaColumns	key;
 
-	int			ncaptured;		/* columns that events carry, ascending */
+	int			ncaptured;		/* number of columns that events carry; "captured" lists them, ascending */
 	AttrNumber *captured;
 
 	int			nentities;
@@ -225,23 +224,23 @@ typedef struct RaFeatureSet
 	int			nlookups;
 	RaLookup   *lookups;
 	int			nfeatures;
-	RaFeature  *features;		/* by feature_id */
+	RaFeature  *features;		/* sorted by feature_id */
 	int			nreferences;
 	struct RaReference *references; /* in the order of their creation; some may be broken */
 	List	   *computed;		/* RaComputeds; see computed.h */
 	List	   *sources;		/* RaFeatureSets of other streams that features read */
-	bool		confirmed;		/* it is a source of only confirmed frauds; see confirmed.c */
+	bool		confirmed;		/* true if this set is a source that has only confirmed frauds (confirmed.c) */
 	Bitmapset  *hops;			/* indexes of the features with hops() */
-	uint64		row_serial;		/* changes whenever another row is stored in "row" */
-	int			busy_lookup;	/* the lookup that is being computed, or -1 */
-	RaNature	nature;			/* of all measures, and of key and entity column types */
+	uint64		row_serial;		/* number that changes whenever another row is stored in "row" */
+	int			busy_lookup;	/* index of the lookup that is being computed, or -1 */
+	RaNature	nature;			/* combined nature of all measures, and of the key and entity column types */
 
 	/*
 	 * Expressions read columns (varno 1) from the scan slot and features
 	 * (OUTER_VAR) from the outer slot of econtext; both are virtual slots.
 	 */
-	TupleTableSlot *row;		/* the root table's row type */
-	TupleTableSlot *aside;		/* takes its place while an entity is computed; or NULL */
+	TupleTableSlot *row;		/* the current row, of the root table's row type */
+	TupleTableSlot *aside;		/* replaces "row" while an entity's expression is evaluated; may be NULL */
 	TupleTableSlot *values;		/* one column per feature, then per model */
 	ExprContext *econtext;
 	struct EState *estate;

@@ -98,7 +98,7 @@ ra_json_value(JsonbParseState **json, Datum value, Oid type, Oid output, int max
 			break;
 		case NUMERICOID:
 			v.val.numeric = DatumGetNumeric(value);
-			/* JSON has no numbers for these */
+			/* JSON has no numbers for NaN and infinity */
 			if (numeric_is_nan(v.val.numeric) || numeric_is_inf(v.val.numeric))
 			{
 				ra_json_string(json, WJB_VALUE, OidOutputFunctionCall(output, value));

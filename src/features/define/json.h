@@ -26,15 +26,15 @@ extern void ra_json_null(JsonbParseState **json);
 /* Return {"column": value, ...} for the captured columns, with strings clipped to max bytes */
 extern Jsonb *ra_row_json(const RaFeatureSet *fs, const RaRow *row, int max);
 
-/* Add the row's currency to such an object, if the table has a column for it.  The slot may be NULL. */
+/* Add the row's currency to an object from ra_row_json(), if the table has a currency column.  The slot may be NULL. */
 extern Jsonb *ra_with_currency(Jsonb *event, TupleTableSlot *slot);
 
-/* Return the captured columns that such an object lacks, or has only in clipped form */
+/* Return the captured columns that an object from ra_row_json() lacks, or has only in clipped form */
 extern Bitmapset *ra_clipped_columns(const RaFeatureSet *fs, Jsonb *json, int max);
 
 /*
- * Convert n such objects back to the values of rows.  A column becomes NULL if it is missing, or if
- * its type has changed and no longer accepts the value.
+ * Convert n objects from ra_row_json() back to the values of rows.  A column becomes NULL if it is
+ * missing, or if its type has changed and no longer accepts the value.
  */
 extern void ra_json_rows(const RaFeatureSet *fs, int n, Jsonb *const *jsons, RaRow *const *rows);
 

@@ -15,7 +15,7 @@ PG_FUNCTION_INFO_V1(ra_name_part);
 PG_FUNCTION_INFO_V1(ra_address_part);
 PG_FUNCTION_INFO_V1(ra_rare_words_text);
 
-/* risk_alert.name_part(field text) returns text.  In every server encoding, ASCII bytes stand for themselves. */
+/* risk_alert.name_part(field text): cut off the address.  In all server encodings, ASCII bytes stand for themselves. */
 Datum
 ra_name_part(PG_FUNCTION_ARGS)
 {
@@ -31,7 +31,7 @@ ra_name_part(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(psprintf("%.*s%s%s", (int) start, field, field[end] != '\0' ? " " : "", field + end)));
 }
 
-/* risk_alert.address_part(field text) returns text */
+/* risk_alert.address_part(field text) returns text: the address in the field, or NULL */
 Datum
 ra_address_part(PG_FUNCTION_ARGS)
 {
@@ -63,7 +63,7 @@ spell_key(const RaName *name, int word)
 	return result;
 }
 
-/* risk_alert.rare_words(name text, free_text boolean) returns text[].  What is too long has none. */
+/* risk_alert.rare_words(name text, free_text boolean) returns text[]; empty if the name is too long */
 Datum
 ra_rare_words_text(PG_FUNCTION_ARGS)
 {

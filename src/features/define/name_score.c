@@ -23,10 +23,10 @@
 /* The latest value of an argument of name_score(); in a scan, one argument stays the same */
 typedef struct Argument
 {
-	int			length;			/* -1 if there is none */
+	int			length;			/* number of bytes in "bytes"; -1 if there is no value yet */
 	RaNameMethod method;
 	char	   *bytes;
-	MemoryContext windows;		/* holds the rest of free text; or NULL */
+	MemoryContext windows;		/* holds the further windows of a long free text; otherwise NULL */
 	RaName		name;
 } Argument;
 
@@ -63,7 +63,7 @@ most_bytes(RaNameMethod method)
 		MAX_MULTIBYTE_CHAR_LEN;
 }
 
-/* The method of a call whose argument number n, if it has one, is the version */
+/* Return the scoring method of a call, given by its optional version in argument number n */
 static inline RaNameMethod
 method_of_call(FunctionCallInfo fcinfo, int n)
 {
@@ -77,7 +77,7 @@ ra_names_preload(void)
 	static const char scripts[] = "Иван Νίκος محمد 王";
 	RaName		name;
 
-	/* after a failure, each session tries again and reports it */
+	/* ignore a failure: each session then tries again, and reports the error */
 	(void) ra_name_read(&reader, scripts, strlen(scripts), RA_NAME_V2, &name);
 	ra_prepare_evidence();
 }
@@ -202,7 +202,7 @@ ra_name_key(const char *name)
 	return memcpy(palloc(UUID_LEN), VARDATA_ANY(DatumGetPointer(digest)), UUID_LEN);
 }
 
-/* Convert from the database's encoding.  Text in SQL_ASCII is taken as it is. */
+/* Convert a string from the database's encoding to UTF-8.  Text in SQL_ASCII is returned as it is. */
 static const char *
 to_utf8(const char *string)
 {
@@ -244,7 +244,7 @@ keep_arguments(FunctionCallInfo fcinfo, RaNameMethod method)
 	}
 }
 
-/* Return an argument's name, which is read only if it differs from that of the previous call */
+/* Return an argument as a parsed name, reusing the previous call's result if the text is the same */
 static const RaName *
 read_argument(FunctionCallInfo fcinfo, int n, RaNameMethod method)
 {
@@ -509,7 +509,7 @@ ra_match_names(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
-/* Read one of many names, so that an error tells which */
+/* Parse an array element as a name; if it is too long, raise an error that quotes it */
 static void
 read_element(Datum value, RaNameMethod method, RaName *name)
 {

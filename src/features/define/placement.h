@@ -24,71 +24,72 @@
 /* What a stream's rows are being read for */
 typedef enum RaPurpose
 {
-	RA_FOR_HISTORY,				/* a node that does not answer is an error */
-	RA_FOR_ANY_ROW,				/* such a node is left out, and noted as missing */
-	RA_FOR_OWN_ROW				/* likewise, and the scored row belongs on this node */
+	RA_FOR_HISTORY,				/* past events are read; a node that does not answer is an error */
+	RA_FOR_ANY_ROW,				/* a row is scored; a node that does not answer is left out, and noted as missing */
+	RA_FOR_OWN_ROW				/* like RA_FOR_ANY_ROW, and the scored row belongs on this node */
 } RaPurpose;
 
 /*
  * The shared entities that screens read are one group, and those kept apart (RaEntity.apart) are
- * another.  Nodes agree on each by itself, so a draft feature on one node cannot disturb payments.
+ * another.  Nodes agree on each group separately, so a draft feature on one node cannot disturb payments.
  */
 typedef struct RaSharedGroup
 {
-	Bitmapset  *columns;		/* that its features read, with key and time; NULL if it is empty */
+	Bitmapset  *columns;		/* columns that the group's features read, plus key and time; NULL if it has none */
 	uint64		definition;		/* a hash that is equal on nodes with the same features */
-	struct RaRouting *routing;	/* scale/routing.c; NULL until needed */
+	struct RaRouting *routing;	/* which node owns which window (scale/routing.c); NULL until needed */
 } RaSharedGroup;
 
 typedef struct RaPlacement
 {
 	bool		spread;
-	RaCitusTable *citus;		/* NULL on plain nodes */
-	AttrNumber	attno;			/* rows with equal values in it are on one node; or 0 */
+	RaCitusTable *citus;		/* the Citus table's distribution; NULL on plain nodes */
+	AttrNumber	attno;			/* column whose equal values are always on one node; 0 if there is none */
 	FmgrInfo	hash;			/* on Citus, that column's hash function */
 	List	   *members;		/* names of the plain nodes that have the stream; NIL for all */
-	bool		removed;		/* remove_node() has separated this node from those */
+	bool		removed;		/* true if remove_node() has separated this node from the members */
 	List	   *owners;			/* names of the nodes that keep shared windows; NIL for all */
-	uint32		stamp;			/* changes with the scope, even if that is changed back */
+	uint32		stamp;			/* value that changes with the stream's scope, even if that is changed back */
 
-	RaSharedGroup groups[2];	/* by RaEntity.apart */
+	RaSharedGroup groups[2];	/* indexed by RaEntity.apart */
 
-	/* in the worker; see scale/gather.c */
-	TimestampTz waiting_since;	/* when a node first failed, or 0 if the last batch had all */
-	bool		reported;		/* that has been logged */
+	/* used only in the worker; see scale/gather.c */
+	TimestampTz waiting_since;	/* when a node first failed to answer; 0 if all answered the last batch */
+	bool		reported;		/* true if that failure has been logged */
 
-	/* since ra_placement_begin() */
+	/* state of the current read; reset by ra_placement_begin() */
 	RaPurpose	purpose;
-	bool		bulk;			/* read over RA_CHANNEL_BULK_READ */
-	bool		only_small;		/* leave windows unread that have more rows than a portion */
-	bool		asked;			/* other nodes were needed */
-	bool		shard_missing;	/* a node that has all rows of some entity did not answer */
+	bool		bulk;			/* true to read over RA_CHANNEL_BULK_READ */
+	bool		only_small;		/* true to skip the windows that have more rows than one portion */
+	bool		asked;			/* true if other nodes had to be asked */
+	bool		shard_missing;	/* true if a node that has all rows of some entity did not answer */
 	List	   *missing;		/* names of the nodes that did not answer */
 } RaPlacement;
 
 /* A query of a stream's table that any node can run */
 typedef struct RaTableQuery
 {
-	StringInfoData sql;			/* without the table ... */
-	int			table_at;		/* ... which belongs at this offset */
+	StringInfoData sql;			/* text of the query, without the table's name */
+	int			table_at;		/* offset in "sql" at which the table's name is inserted */
 	int			nargs;
 	Oid		   *types;
-	Datum	   *args;			/* none is NULL */
-	int			shard;			/* the only one with such rows, or RA_ANY_SHARD */
-	bool		by_index;		/* an index must be used, whatever the planner expects */
-	bool		own_too;		/* this node is asked like the others */
-	bool		complete;		/* a node that does not answer is an error for any purpose */
+	Datum	   *args;			/* values of the parameters; none is NULL */
+	int			shard;			/* index of the only shard that has matching rows, or RA_ANY_SHARD */
+	bool		by_index;		/* true to force an index scan, whatever the planner estimates */
+	bool		own_too;		/* true if this node is queried too, like the others */
+	bool		complete;		/* true if a node that does not answer is an error for every RaPurpose */
 
 	/*
-	 * Receives the salt of the node whose rows are being passed.  If it is NULL, the second and
-	 * third columns must be xmin and tableoid.  They are then set to an invalid ID and the salt.
+	 * *salt receives the salt (see ra_salted_key()) of the node whose rows are being passed.  If the pointer is
+	 * NULL, the query's second and third columns must be xmin and tableoid; they are then replaced by an invalid
+	 * xid and the salt.
 	 */
 	Oid		   *salt;
 
 	/* A query that is in order of time can be limited to a portion of each node's rows */
-	int			portion;		/* 0 for all rows */
+	int			portion;		/* maximum number of rows from each node; 0 for all rows */
 	int			time_column;
-	int64	   *cut;			/* lowered to the last time of a node that has a whole portion */
+	int64	   *cut;			/* *cut is lowered to the last time from any node that fills its portion */
 } RaTableQuery;
 
 /*
@@ -98,10 +99,10 @@ typedef struct RaTableQuery
 extern void (*ra_gather_hook) (RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc,
 							   DestReceiver *dest);
 
-/* The same, into a new tuplestore */
+/* Like ra_gather_hook, but return the rows in a new tuplestore */
 extern Tuplestorestate *ra_gather_all(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc);
 
-/* Plain nodes can have rows with equal keys, so the key hashes of other nodes' rows are salted */
+/* Return a row's key hash, salted if the row is another node's, because plain nodes can have equal keys */
 static inline uint64
 ra_salted_key(uint64 key, TransactionId xmin, Oid salt)
 {
@@ -135,20 +136,20 @@ extern int	ra_shard_of(const RaFeatureSet *fs, const RaColumns *columns, const D
 /* May other nodes have rows of an entity that is in this shard?  On Citus, entity may be NULL. */
 extern bool ra_is_elsewhere(const RaFeatureSet *fs, const RaEntity *entity, int shard);
 
-/* The OIDs of the tables that hold the stream's rows on this node; they may be partitioned */
+/* Return the OIDs of the tables that hold the stream's rows on this node; they may be partitioned */
 extern List *ra_local_tables(const RaFeatureSet *fs);
 
 /*
- * Return a FROM item named t for the rows that a group's node has in a shard.  Inheritance children
- * are excluded, because their rows are not captured either.
+ * Return a FROM item named t for the rows that the node of a Citus group has in a shard.
+ * Inheritance children are excluded, because their rows are not captured either.
  */
 #define RA_OWN_GROUP (-2)
 extern char *ra_table_sql(const RaFeatureSet *fs, int32 group, int shard);
 
-/* Return the text of a query for a group's node */
+/* Return the text of a query for the node of a Citus group */
 extern char *ra_query_sql(const RaFeatureSet *fs, const RaTableQuery *query, int32 group);
 
-/* Say why the stream and its sources are read from now on, and forget which nodes were missing */
+/* Begin reading the stream and its sources for a purpose, and forget which nodes were missing */
 extern void ra_placement_begin(RaFeatureSet *fs, RaPurpose purpose);
 
 /* Note that a node's rows are missing from features */
@@ -160,8 +161,8 @@ extern bool ra_has_name(const List *names, const char *name);
 
 /*
  * A screen waits for other nodes for only a part of its timeout, so that it can still decide by its
- * local entities.  ra_nodes_limit() starts these milliseconds, or lifts the limit if given 0.
- * ra_nodes_deadline() returns their end, or PG_INT64_MAX.
+ * local entities.  ra_nodes_limit() starts that time limit, or lifts it if given 0.  ra_nodes_deadline() returns its
+ * end, or PG_INT64_MAX.
  */
 extern int	ra_nodes_patience;
 extern void ra_nodes_limit(int ms);

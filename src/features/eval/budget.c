@@ -69,9 +69,9 @@ static struct
 	uint32		evaluation;
 	int64		cpu;			/* CPU clock at the last tick */
 	int64		used;			/* CPU time used since the first tick */
-	int64		waited;			/* time spent waiting since then */
-	int64		next_cancel;	/* earliest used + waited for the next cancellation */
-	bool		own_fault;		/* it was cancelled while it computed or slept */
+	int64		waited;			/* time spent waiting since the first tick */
+	int64		next_cancel;	/* value of used + waited at which to cancel again */
+	bool		own_fault;		/* true if the evaluation was cancelled while computing or in pg_sleep() */
 } seen;
 
 /* Timer period and limits for the current evaluation or loading, in us */
@@ -87,7 +87,7 @@ static volatile sig_atomic_t out_of_time = false;
 /* Number of calls of ra_budget_relax() that are in effect */
 static volatile sig_atomic_t relaxed = 0;
 
-/* See ra_evaluation_met_lock() */
+/* Has the current evaluation met a lock timeout?  See ra_evaluation_met_lock(). */
 static bool met_lock = false;
 
 /* Is a rule or feature being loaded? */

@@ -13,13 +13,13 @@
 /* The expressions of one rule or feature, as the unit that time limits and errors apply to */
 typedef struct RaExpression
 {
-	bool		is_feature;		/* false: a rule */
+	bool		is_feature;		/* true for a feature, false for a rule */
 	int32		id;				/* rule_id or feature_id */
 	const char *name;
-	bool		reported;		/* its first failure has been logged */
-	int			hung;			/* consecutive cancellations for waiting too long */
-	bool		advisory;		/* a challenger model, on which no alert depends */
-	TimestampTz unclear_at;		/* when it last had an RA_ERROR_UNCLEAR in the worker */
+	bool		reported;		/* true if the expression's first failure has been logged */
+	int			hung;			/* number of consecutive cancellations for waiting too long */
+	bool		advisory;		/* true for a challenger model, on which no alert depends */
+	TimestampTz unclear_at;		/* time of the expression's last RA_ERROR_UNCLEAR in the worker */
 } RaExpression;
 
 /*
@@ -48,7 +48,7 @@ typedef enum RaOverrun
 {
 	RA_IN_TIME,
 	RA_OVER_BUDGET,				/* the expression has computed or slept for too long */
-	RA_KEPT_WAITING				/* it has waited too long for the disk, the network or a process */
+	RA_KEPT_WAITING				/* the expression has waited too long for the disk, the network or a process */
 } RaOverrun;
 
 /* Which time limit, if any, has caused the error being handled?  Clears that state. */
@@ -90,7 +90,7 @@ extern bool ra_loading_end(void);
  */
 extern void ra_notice_lock_timeout(void *unused);
 
-/* Has that callback seen a lock timeout in the current evaluation?  Clears that state. */
+/* Has ra_notice_lock_timeout() seen a lock timeout in the current evaluation?  Clears that state. */
 extern bool ra_evaluation_met_lock(void);
 
 /* Cancel the evaluation again if a function has caught its cancellation */

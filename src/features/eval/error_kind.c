@@ -1,6 +1,6 @@
 /*
  * error_kind.c
- *	  Tells an error that an event's data causes from one that only means "not now".
+ *	  Distinguishes errors caused by an event's data from transient ones ("not now").
  *
  * After an error of the data, the rule does not fire for that event, and the error is recorded.
  * After any other error, the work is repeated.  Either mistake does harm: a lock timeout that counts as

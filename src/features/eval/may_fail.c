@@ -129,7 +129,7 @@ is_comparison(const OpExpr *op)
 		OidIsValid(lookup_type_cache(type, TYPECACHE_CMP_PROC)->cmp_proc);
 }
 
-/* The same for IN with constants */
+/* Is this an IN with a constant list whose comparison cannot fail? */
 static bool
 is_comparison_with_list(const ScalarArrayOpExpr *op)
 {
@@ -258,7 +258,7 @@ is_safe_divisor(Node *node)
 static bool
 depends_on_settings(Oid function, void *context)
 {
-	/* those about parties fix the settings themselves, for the types that need it */
+	/* the functions on parties use fixed settings themselves, for the types that need it */
 	static const char *const independent[] = {
 		"ra_distance_km", "ra_speed_kmh", "ra_is_blocked", "ra_is_trusted", "ra_overridden_maximum"
 	};

@@ -32,7 +32,7 @@
 #include "features/eval/settings.h"
 #include "runtime/shmem.h"
 
-/* True during a restricted attempt, and during phases 2 and 3 */
+/* "restricting" is true during a restricted attempt, and "deferring" during phases 2 and 3 */
 static bool restricting = false;
 static bool deferring = false;
 

@@ -12,8 +12,8 @@
 #include "base/command.h"
 
 /*
- * Call step() with the privileges and settings of the table's owner.  If it defers a constraint, it
- * is rolled back and called again, and all constraints are immediate afterwards.
+ * Call step() with the privileges and settings of the table's owner.  If the step defers a constraint, the step is
+ * rolled back and called again, and all constraints are immediate afterwards.
  */
 extern void ra_in_owner_session(Relation rel, void (*step) (void *arg), void *arg);
 

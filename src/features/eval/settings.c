@@ -10,7 +10,7 @@
  * connection's options replaces it, so then it is looked up in the catalog and in the files, once
  * per session and reload.
  *
- * The triggers of a verdict get all settings of a role's new session in the same way.
+ * The triggers that an analyst's verdict fires get all settings of a role's new session in the same way.
  *
  * The server has no stable interface for listing changed settings, so this file has its own
  * conditions on the version.
@@ -42,7 +42,7 @@
 typedef struct Configured
 {
 	char	   *name;
-	char	   *value;			/* NULL: nothing */
+	char	   *value;			/* NULL if no value is configured */
 } Configured;
 
 /* Settings of the server that affect expressions, and have no fixed value in identity.c */
@@ -79,7 +79,7 @@ ra_settings_restore(int *nestlevel, bool placeholders)
 	List	   *changed = find_changed();
 	ListCell   *lc;
 
-	/* a library replaces its placeholders */
+	/* loading a library turns its placeholders into real settings, so list them again */
 	while (load_library_of(changed))
 		changed = find_changed();
 
@@ -249,7 +249,7 @@ find_changed(void)
 
 #endif
 
-/* Add a setting to the list if it is of the kind that this file handles, and is not shared */
+/* Add a setting to the list if this file handles its kind, and the role, client or session has set it */
 static inline List *
 add_if_changed(List *changed, struct config_generic *setting)
 {
@@ -434,7 +434,7 @@ last_value(const List *values, const char *name)
 	return NULL;
 }
 
-/* The built-in default as text.  A string cannot be set to NULL, so it becomes empty. */
+/* Return a setting's built-in default as text.  A string cannot be set to NULL, so NULL becomes empty. */
 static const char *
 default_value(const struct config_generic *setting)
 {

@@ -44,7 +44,7 @@ static int	trial_level = 0;
 /* Is ra_evaluate_strictly() running? */
 static bool strict = false;
 
-/* For ra_postponed_expression(); empty if there is none */
+/* The result of ra_postponed_expression(); empty if there is none */
 static char postponed[3 * NAMEDATALEN];
 
 static RaFailure classify_failure(RaExpression *culprit, ErrorData *error);
@@ -189,12 +189,12 @@ classify_failure(RaExpression *culprit, ErrorData *error)
 	}
 	else if (ra_evaluation_met_lock())
 	{
-		/* a function may have caught it, and raised another error */
+		/* a function may have caught the lock timeout, and raised another error */
 		kind = RA_ERROR_NOT_NOW;
 		error->sqlerrcode = ERRCODE_LOCK_NOT_AVAILABLE;
 	}
 	else if (postponed[0] != '\0')
-		kind = RA_ERROR_NOT_NOW;	/* an inner trial has rethrown it */
+		kind = RA_ERROR_NOT_NOW;	/* an inner trial has rethrown the error */
 	else if (kind == RA_ERROR_UNCLEAR)
 		kind = settle_unclear(culprit, error->sqlerrcode);
 
@@ -225,7 +225,7 @@ settle_unclear(RaExpression *culprit, int errcode)
 		RA_ERROR_UNCLEAR : RA_ERROR_OF_DATA;
 }
 
-/* Must the caller's work end with this failure?  In the worker, also note what it waits for. */
+/* Must the failure be rethrown to end the caller's work?  In the worker, also note the postponed expression. */
 static bool
 must_rethrow(const RaExpression *culprit, const RaFailure *failure)
 {

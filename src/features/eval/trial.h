@@ -33,7 +33,7 @@ typedef struct RaFailure
 	int			sqlerrcode;
 	bool		out_of_time;
 	char	   *message;
-	RaErrorKind kind;			/* never RA_ERROR_UNCLEAR */
+	RaErrorKind kind;			/* class of the error; never RA_ERROR_UNCLEAR */
 } RaFailure;
 
 /*
@@ -72,7 +72,7 @@ extern char *ra_trial_dismiss(const RaTrial *trial);
  */
 extern void ra_trial_failed(RaFailure *failure, MemoryContext cxt);
 
-/* Run a step with strict evaluation, as the worker always has it; see trial.c */
+/* Run a step with strict evaluation, in which transient errors are rethrown, as in the worker; see trial.c */
 extern void ra_evaluate_strictly(void (*step) (void *arg), void *arg);
 
 /*
@@ -85,8 +85,8 @@ extern const char *ra_postponed_expression(void);
 extern void ra_trial_xact(XactEvent event);
 
 /*
- * Set if a feature's RA_ERROR_NOT_NOW is not rethrown, and reset before each row.  The
- * values that were computed for the row may then be incomplete, and must not be relied on.
+ * True if a feature has had an RA_ERROR_NOT_NOW that was not rethrown; reset before each row.  The values that were
+ * computed for the row may then be incomplete, and must not be relied on.
  */
 extern bool ra_values_incomplete;
 

@@ -20,20 +20,20 @@ typedef struct RaEntityFilter
 	Oid		   *types;
 	Datum	   *args;
 
-	AttrNumber	link;			/* the column by which a reference leads to them, or 0 ... */
-	Datum		link_values;	/* ... and an array of its values that may */
-	HTAB	   *wanted;			/* the entities, by hash */
+	AttrNumber	link;			/* column by which a reference leads to the entities, or 0 */
+	Datum		link_values;	/* array of the values of "link" that may lead to the entities */
+	HTAB	   *wanted;			/* the wanted entities, keyed by their hash */
 } RaEntityFilter;
 
 /* Build the filter for n entities.  Its parameters follow the first "nargs", which are left unset. */
 extern RaEntityFilter *ra_entity_filter(RaFeatureSet *fs, const RaEntity *entity, int n,
 										const RaRebuild *rebuilds, Snapshot snapshot, int nargs);
 
-/* Return the index of the row's entity among the n, or -1 if it is another one */
+/* Return the position of the row's entity among the filter's entities, or -1 if it is not wanted */
 extern int	ra_entity_filter_find(const RaEntityFilter *filter, const RaFeatureSet *fs,
 								  const RaEntity *entity, const RaRow *row);
 
-/* Does an index of the stream's table find the rows by a part of the entity that comes before this one? */
+/* Does the stream's table have an index on one of the first "before" parts of the entity? */
 extern bool ra_own_part_leads(const RaFeatureSet *fs, const RaColumns *columns, int before);
 
 #endif							/* RA_ENTITY_FILTER_H */

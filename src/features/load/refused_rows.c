@@ -38,10 +38,10 @@
 
 #define WEEK (7 * USECS_PER_DAY)
 
-/* No window is longer, with what it has in reserve */
+/* Upper bound on the length of a window, including its reserve, in us */
 #define LONGEST (INT64CONST(11) * 366 * USECS_PER_DAY)
 
-/* So many rows are made at a time */
+/* Number of rows that are converted from jsonb at a time */
 #define PORTION 256
 
 /* The column "event" of refused row r, with the present names; see with_renames() */
@@ -56,15 +56,15 @@
 struct RaRefusedReader
 {
 	const RaFeatureSet *fs;
-	const RaEntity *entity;		/* NULL: those of all are wanted */
-	RaEntityId *ids;			/* of those that were asked for */
-	Portal		portal;			/* where they come from, or ... */
-	SPITupleTable *found;		/* ... these are they */
+	const RaEntity *entity;		/* the kind of entity to filter by; NULL to return all rows */
+	RaEntityId *ids;			/* IDs of the requested entities */
+	Portal		portal;			/* cursor that supplies the tuples; NULL if all are in "found" */
+	SPITupleTable *found;		/* the tuples fetched so far, or the cursor's latest portion */
 	uint64		nfound;
-	uint64		done;			/* so many of the latter were made into rows */
-	MemoryContext cxt;			/* of the latest of them */
+	uint64		done;			/* number of tuples in "found" that have been converted to rows */
+	MemoryContext cxt;			/* holds the current portion of rows */
 	RaRow		rows[PORTION];
-	int			entities[PORTION];	/* which one's each is */
+	int			entities[PORTION];	/* for each row, the index of its entity in "ids" */
 	TransactionId xmins[PORTION];
 	ItemPointerData places[PORTION];
 	int			nrows;
@@ -86,8 +86,8 @@ static SPIPlanPtr prepare_read(void);
 
 
 /*
- * _refused_keys(stream_id int, refused_at timestamptz, event jsonb) RETURNS bigint[]: a hash of the
- * stream, which all its rows have, and one of each value
+ * _refused_keys(stream_id int, refused_at timestamptz, event jsonb) RETURNS bigint[]: return a refused row's index
+ * keys.  The first is a hash of the stream and week; the others are hashes of the row's values.
  */
 Datum
 ra_refused_keys(PG_FUNCTION_ARGS)
@@ -120,7 +120,7 @@ ra_refused_keys(PG_FUNCTION_ARGS)
 										  TYPALIGN_DOUBLE));
 }
 
-/* Keys of the same week are adjacent, so that new rows touch only a small part of the index */
+/* Build an index key.  Keys of the same week are adjacent, so that new rows touch only a small part of the index. */
 static Datum
 week_key(uint64 week, uint64 hash)
 {
@@ -147,14 +147,14 @@ RaRefusedReader *
 ra_refused_rows_find(const RaFeatureSet *fs, const RaEntity *entity, int n,
 					 const RaRebuild *rebuilds, int64 lower, int64 upper, Snapshot snapshot)
 {
-	static SPIPlanPtr plans[2];	/* by has_renames() */
+	static SPIPlanPtr plans[2];	/* indexed by has_renames() */
 	bool		renames = has_renames();
 	RaRefusedReader *reader = make_reader(fs);
 	Datum	   *wanted = palloc(n * sizeof(Datum));
 	Datum		args[7];
 	bool		by_text = false;
 	RaIdentity	save;
-	int			level = ra_settings_enter();	/* as when rows are written */
+	int			level = ra_settings_enter();	/* use the settings with which the rows were written */
 
 	reader->entity = entity;
 	reader->ids = palloc(n * sizeof(RaEntityId));
@@ -168,7 +168,7 @@ ra_refused_rows_find(const RaFeatureSet *fs, const RaEntity *entity, int n,
 	args[2] = Int32GetDatum(fs->stream_id);
 	args[3] = TimestampTzGetDatum(lower);
 	args[4] = TimestampTzGetDatum(upper);
-	args[5] = Int32GetDatum(by_text ? 2 : 1);	/* all of the stream have the first one */
+	args[5] = Int32GetDatum(by_text ? 2 : 1);	/* first key to search by; key 1 matches all rows of the stream */
 	args[6] = CStringGetTextDatum(fs->name);
 
 	become_reader(&save);
@@ -263,7 +263,7 @@ ra_refused_rows_next(RaRefusedReader *reader, int *entity)
 	}
 }
 
-/* Read the next portion.  There may be very many rows, and they are larger than their jsonb. */
+/* Convert the next portion of tuples to rows.  Converting all at once could take too much memory. */
 static void
 read_portion(RaRefusedReader *reader)
 {
@@ -372,14 +372,14 @@ weeks_since(int64 time)
 						   TYPALIGN_DOUBLE);
 }
 
-/* Until the extension is updated from 0.2, there is no table renamed_column */
+/* Does table renamed_column exist?  It is missing until the extension is updated from 0.2. */
 static bool
 has_renames(void)
 {
 	return OidIsValid(get_relname_relid("renamed_column", get_namespace_oid("risk_alert", false)));
 }
 
-/* Give a query the relation "renamed": the renames of the stream that a parameter names */
+/* Prefix a query with the CTE "renamed", which has the column renames of the stream named by a parameter */
 static char *
 with_renames(int stream_param, const char *query)
 {
@@ -393,9 +393,9 @@ with_renames(int stream_param, const char *query)
 }
 
 /*
- * Each period between two renames (p) is searched separately, with the column names that the entity
- * had in that period (f).
- * OFFSET 0 forces the planner to look up each entity separately.
+ * Prepare the query for the refused rows of given entities.  Each period between two renames (p) is
+ * searched separately, with the column names that the entity had in that period (f). OFFSET 0
+ * forces the planner to look up each entity separately.
  */
 static SPIPlanPtr
 prepare_read(void)

@@ -37,7 +37,7 @@
 #include "runtime/shmem.h"
 
 #define SLOTS		256
-#define STAMPS		256			/* streams that share one cause each other needless reads */
+#define STAMPS		256			/* streams that share a stamp cause each other needless reads */
 
 /* Beyond this many ranges of one stream and reference, the latest one is extended */
 #define MANY_RANGES 8
@@ -46,8 +46,8 @@ typedef struct Slot
 {
 	RaOutdated	range;
 	Oid			dboid;
-	uint64		xid;			/* the latest of the transactions that it stands for */
-	uint64		entities;		/* see ra_outdate_ended(); 0 for a range of ra_outdate() */
+	uint64		xid;			/* the latest of the transactions whose changes the range covers */
+	uint64		entities;		/* bitmap of the affected entities (ra_outdate_ended()); 0 for all */
 } Slot;
 
 typedef struct OutdatedShared
@@ -64,7 +64,7 @@ static OutdatedShared *shared = NULL;
 /* The transaction's RaOutdateds, one per stream and reference, in TopTransactionContext */
 static List *own_ranges = NIL;
 
-/* They have been published.  Another extension's callback can still write a row after that. */
+/* True once own_ranges has been published.  Another extension's callback can still write a row after that. */
 static bool published = false;
 
 static bool extend(RaOutdated *range, const RaOutdated *other);
@@ -169,7 +169,7 @@ ra_outdate_ended(Oid dboid, const RaOutdated *range, uint64 entities)
 
 /*
  * Put a range into a slot.  It can take over the slot of a transaction that has a lower ID and has
- * ended, because the worker processes such a one first.  "ended" is NULL for ra_outdate_ended().
+ * ended, because the worker processes that transaction first.  "ended" is NULL for ra_outdate_ended().
  */
 static void
 occupy_slot(Slot new, const RaXidSet *ended)
@@ -205,7 +205,7 @@ occupy_slot(Slot new, const RaXidSet *ended)
 	else
 		ra_recent_lose(new.xid);
 
-	/* a window that a transaction keeps has all rows that were committed when it was read */
+	/* ranges of ended transactions are not counted: a window that a transaction keeps has their rows */
 	if (ended != NULL)
 		pg_atomic_fetch_add_u32(&shared->count, 1);
 	LWLockRelease(&shared->lock);

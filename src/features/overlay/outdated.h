@@ -16,19 +16,19 @@
 typedef struct RaOutdated
 {
 	int32		stream_id;
-	int32		reference_id;	/* the reference whose table has changed; 0: the rows themselves */
-	int64		from;			/* their event times, both inclusive */
+	int32		reference_id;	/* the reference whose table has changed; 0 if the stream's own rows have */
+	int64		from;			/* range of the rows' event times; both ends are inclusive */
 	int64		to;
 } RaOutdated;
 
 extern const RaShmemArea ra_outdated_shmem;
 
-/* Report such changes of the current transaction */
+/* Report a range in which the current transaction has changed rows without recording them */
 extern void ra_outdate(RaOutdated range);
 
 /*
- * Report the same of transactions that have ended.  Only entities are concerned whose
- * ra_outdated_entity_bit() is in "entities".
+ * Report a range for transactions that have ended.  The range applies only to the entities whose
+ * ra_outdated_entity_bit() is set in "entities".
  */
 extern void ra_outdate_ended(Oid dboid, const RaOutdated *range, uint64 entities);
 
@@ -57,14 +57,14 @@ extern RaWindow *ra_outdated_valid_part(const RaEntity *entity, RaInstance insta
 										RaEntityHash hash, const RaRecent *recent, int64 needed,
 										int64 *until);
 
-/* A number that changes whenever a range is published */
+/* Return a counter that changes whenever a range is published */
 extern uint32 ra_outdated_count(void);
 
-/* A number that the worker advances for each committed change of a stream's references */
+/* Read and advance a stream's stamp, which counts the committed changes of its references that the worker has seen */
 extern uint32 ra_outdated_stamp(int32 stream_id);
 extern void ra_outdated_advance_stamp(int32 stream_id);
 
-/* In the worker: remove this database's ranges for which gone() is true.  It runs under a lock. */
+/* In the worker: remove this database's ranges for which gone() is true.  gone() runs under a lock. */
 extern void ra_outdated_forget(bool (*gone) (int32 stream_id, uint64 xid, void *arg), void *arg);
 
 #ifdef USE_ASSERT_CHECKING

@@ -42,17 +42,17 @@
 /* An entity of a source whose windows an instance holds */
 typedef struct Followed
 {
-	uint32		serial;			/* of the instance */
-	bool		spoiled;		/* any process may set this */
+	uint32		serial;			/* serial number of the instance */
+	bool		spoiled;		/* true if a change went unrecorded; any process may set this */
 	Oid			dboid;
 	Oid			relid;			/* the source's root table */
-	int32		stream_id;		/* the stream that reads it */
+	int32		stream_id;		/* the stream that reads the source */
 	int			ncolumns;
 	AttrNumber	attnos[MAX_COLUMNS + 1];	/* the entity's columns, then the event time */
 	Oid			types[MAX_COLUMNS + 1];
-	uint64		identity;		/* of the entity that stands for it in that stream */
+	uint64		identity;		/* identity_hash of the entity that stands for the source in that stream */
 	uint64		layout;
-	uint64		since;			/* earlier transactions may not have seen this entry */
+	uint64		since;			/* transactions with a lower xid may not have seen this entry */
 } Followed;
 
 typedef struct SourcesShared
@@ -184,7 +184,7 @@ ra_source_changed(Oid root, const TriggerData *call)
 	}
 }
 
-/* Record the entity and time of a row of the table, or of a partition.  False if that fails. */
+/* Record the entity and time of a changed row of the table or a partition.  Returns false on failure. */
 static bool
 note_row(const Followed *followed, RaInstance instance, Relation rel, TupleTableSlot *slot)
 {
@@ -255,7 +255,7 @@ ra_source_cached(const RaEntity *own, RaInstance instance, RaEntityHash hash)
 	if (is_spoiled(instance))
 		return NULL;
 
-	/* the records come first: one that is gone by now has been absorbed */
+	/* collect the records before copying the window: a record that is gone has been applied to it */
 	ra_recent_collect(own, hash, false, NIL, &recent);
 
 	/* with a long backlog, reading the table is cheaper, and writers can stop recording */

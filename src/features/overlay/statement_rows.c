@@ -38,34 +38,34 @@
 
 typedef struct Proposed
 {
-	int32		stream_id;		/* 0: it has been stored */
-	bool		noted;			/* unapplied.c knows that it is stored */
-	bool		certain;		/* see ra_proposed_add() */
+	int32		stream_id;		/* the row's stream; 0 once the row has been stored */
+	bool		noted;			/* true if a lookup has found the row and recorded it in unapplied.c */
+	bool		certain;		/* true if the row will be stored unchanged, unless the statement fails */
 	int64		time;
 	uint64		key;
-	void	   *tag;			/* the caller's */
+	void	   *tag;			/* the caller's pointer, returned by ra_proposed_stored() */
 	const RaFeatureSet *fs;
-	RaRow	   *row;			/* only its key; NULL once it has been looked up */
+	RaRow	   *row;			/* copy of the row's key columns; NULL once the row has been looked up */
 	RaWriter	writer;
-	MemoryContext cxt;			/* of the statement */
-	uint64	   *found;			/* counts the statement's rows that were found */
-	const Bitmapset *unsettled; /* see ra_proposed_add() */
-	uint64		settled;		/* hash of the other captured columns */
-	int			first;			/* the first row of its statement */
-	int			expected;		/* in a first row: the one after the last that was stored */
-	int			next;			/* an earlier one in the same chain, or -1 */
+	MemoryContext cxt;			/* memory context of the statement */
+	uint64	   *found;			/* the statement's counter of rows that are known to be in the table */
+	const Bitmapset *unsettled; /* columns that a later trigger may change, or NULL */
+	uint64		settled;		/* hash of the captured columns that are not in "unsettled" */
+	int			first;			/* index of the first row of the same statement */
+	int			expected;		/* in a statement's first row, the index of the next row to be stored */
+	int			next;			/* index of an earlier row in the same hash chain, or -1 */
 } Proposed;
 
-/* In the order in which they were scored; a statement within a statement ends first */
+/* The registered rows, in the order in which they were scored; a nested statement ends before its caller */
 static Proposed *proposed;
 static int	nproposed;
 static int	proposed_alloc;
-static int *chains;				/* by key, as many as there is room for rows; -1: empty */
-static int	nlooked_up;			/* all rows before this one have been looked up */
-static bool any_forgotten;		/* MAX_PROPOSED was exceeded */
+static int *chains;				/* heads of proposed_alloc hash chains, by row key; -1 if empty */
+static int	nlooked_up;			/* all rows before this index have been looked up */
+static bool any_forgotten;		/* true if MAX_PROPOSED was exceeded */
 static uint64 entity_bits[ENTITY_BITS / 64];
-static int	nbits;				/* how many were set, or ENTITY_BITS: many */
-static uint16 set_words[FEW_PROPOSED];	/* which of entity_bits they are in, while they are few */
+static int	nbits;				/* number of bits set in entity_bits; ENTITY_BITS if too many to list */
+static uint16 set_words[FEW_PROPOSED];	/* the words of entity_bits that have these bits, for quick clearing */
 
 static uint64 hash_settled(const RaFeatureSet *fs, const RaRow *row, const Bitmapset *unsettled);
 static void *take(Proposed *one);
@@ -210,7 +210,7 @@ copy_key(const RaFeatureSet *fs, const RaRow *row, const RaFeatureSet *other, Me
 	return copy;
 }
 
-/* The entity's bit in entity_bits.  A collision only causes needless lookups. */
+/* Return the number of the entity's bit in entity_bits.  A collision only causes needless lookups. */
 static uint32
 entity_bit(const RaEntity *entity, RaEntityHash hash)
 {
@@ -294,7 +294,7 @@ ra_proposed_stored(const RaFeatureSet *fs, const RaRow *row, void **tag, bool *n
 	return true;
 }
 
-/* Return the next row of the innermost statement, which stores them in the order of their scoring */
+/* Return the index of the row that the innermost statement should store next; rows are stored in scoring order */
 static inline int
 next_expected(void)
 {

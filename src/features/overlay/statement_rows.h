@@ -39,9 +39,9 @@ extern void ra_proposed_settle(int n);
 extern bool ra_proposed_stored(const RaFeatureSet *fs, const RaRow *row, void **tag, bool *noted);
 
 /*
- * A shortcut for certain rows.  If the next row that should be reported is one, ra_proposed_next()
- * returns its tag, and sets the time and key of *row.  Otherwise it returns NULL.  If the stored row
- * is that one, ra_proposed_take_next() takes the place of ra_proposed_stored().
+ * A shortcut for rows registered as "certain".  If the next row to be reported is such a row,
+ * ra_proposed_next() returns its tag, and sets the time and key of *row.  Otherwise it returns NULL.
+ * If the stored row is that one, ra_proposed_take_next() takes the place of ra_proposed_stored().
  */
 extern void *ra_proposed_next(const RaFeatureSet *fs, RaRow *row);
 extern void ra_proposed_take_next(void);

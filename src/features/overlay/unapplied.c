@@ -61,7 +61,7 @@
 #include "runtime/shmem.h"
 
 #define CHAINS			8192
-#define PARTITIONS		64		/* locks of chains */
+#define PARTITIONS		64		/* number of locks that protect the chains */
 
 /*
  * An instance's state holds the drain() ticket that it waits for in the low bits, and the number of
@@ -74,7 +74,7 @@
 #define PREPARED_WAIT_MS 5000
 #define PREPARED_NAP_MS 10
 
-/* From this age on, a transaction's 32-bit ID may stand for another one */
+/* Age, in transactions, from which a 32-bit xid may have been reused */
 #define ANCIENT			(UINT64CONST(1) << 31)
 
 /*
@@ -102,33 +102,33 @@
 typedef struct Change
 {
 	RaOffset	next;
-	uint32		size;			/* including the values */
+	uint32		size;			/* size of the change in bytes, including the values */
 	Oid			dboid;
 	int32		stream_id;
 	TransactionId xid;			/* the (sub)transaction that made the change */
-	uint32		stamp;			/* see RaMeasured */
+	uint32		stamp;			/* value of ra_outdated_stamp() before the values were computed */
 	uint64		top;			/* the top-level transaction */
-	int16		nvalues;		/* of the new version; -1: the row is removed */
-	int16		nbefore;		/* of the old version; -1: the window had none */
-	bool		replaces;		/* an UPDATE wrote the row */
-	bool		first;			/* see RaMeasured */
-	bool		touch;			/* see ra_recent_touch(); "key" has the instance */
-	bool		absorbed;		/* ra_source_absorb() has applied this touch */
-	bool		wide;			/* a value does not fit a window */
-	bool		incomplete;		/* see ra_values_incomplete */
-	bool		reserved;		/* the row is not stored yet */
-	RaStatementId statement;	/* with whose end the reservation expires, or 0 */
-	uint64		identity;		/* the kind of entity */
+	int16		nvalues;		/* number of values of the new version; -1 if the row is removed */
+	int16		nbefore;		/* number of values of the old version; -1 if the window had none */
+	bool		replaces;		/* true if an UPDATE wrote the row */
+	bool		first;			/* true if this must be the transaction's first change of the row (RaMeasured) */
+	bool		touch;			/* true if a source's row has changed; "key" then identifies the instance */
+	bool		absorbed;		/* true if ra_source_absorb() has applied this touch */
+	bool		wide;			/* true if a value does not fit in a window */
+	bool		incomplete;		/* true if a transient error may have left values out (ra_values_incomplete) */
+	bool		reserved;		/* true for a reservation: the row is not stored yet */
+	RaStatementId statement;	/* the statement at whose end the reservation expires, or 0 */
+	uint64		identity;		/* RaEntity.identity_hash: the kind of entity */
 	uint64		layout;			/* RaEntity.values_hash */
-	uint64		sibling_layout; /* the writer has recorded the row for this one too */
+	uint64		sibling_layout; /* values_hash of the entity's counterpart, which has a change of its own; or 0 */
 	RaEntityHash entity;
 	int64		time;
 	uint64		key;
-	int64		arrived;		/* as in RaPastChange */
+	int64		arrived;		/* when an UPDATE or DELETE arrived, otherwise 0; see RaPastChange */
 	/* the new and old values follow, then the bytes that they point to by offsets from here */
 } Change;
 
-/* How many changes of sources are passed on per turn of a chain's lock */
+/* Maximum number of source changes that absorb_in_chain() copies each time it holds the chain's lock */
 #define ABSORBED		128
 
 #define CHANGE_VALUES(change) ((RaValue *) ((char *) (change) + MAXALIGN(sizeof(Change))))
@@ -140,36 +140,36 @@ typedef enum ChangeState
 	CHANGE_OPEN,
 	CHANGE_COMMITTED,
 	CHANGE_ABORTED,
-	CHANGE_FORGOTTEN			/* it ended so long ago that the server no longer knows how */
+	CHANGE_FORGOTTEN			/* ended so long ago that pg_xact no longer has the outcome */
 } ChangeState;
 
 typedef struct RecentShared
 {
 	int			tranche;
 	pg_atomic_uint64 bytes;
-	pg_atomic_uint64 losses;	/* how often changes were lost */
-	pg_atomic_uint64 lost;		/* the latest transaction with such changes */
+	pg_atomic_uint64 losses;	/* number of times that changes were lost */
+	pg_atomic_uint64 lost;		/* the latest transaction with lost changes */
 	pg_atomic_uint32 hand;		/* the chain that is shed next while memory is short */
-	pg_atomic_uint32 additions[CHAINS]; /* how many changes were added to each */
+	pg_atomic_uint32 additions[CHAINS]; /* number of changes ever added to each chain */
 	LWLockPadded locks[PARTITIONS];
 	RaOffset	chains[CHAINS];
 } RecentShared;
 
 static RecentShared *recent_shared = NULL;
 
-/* This process's share of "additions" */
+/* The number of changes that this process has added to each chain */
 static uint32 own_additions[CHAINS];
 
 /* The latest statement that has reservations which expire with it, or 0 */
 static RaStatementId reserving = 0;
 
-/* See ra_recent_watch() */
+/* The chains of the windows that this transaction's screens have used; see ra_recent_watch() */
 static struct
 {
 	bool		overlapped;
 	int			n;
 	uint32		chains[MAX_WATCHED];
-	uint32		others[MAX_WATCHED];	/* additions to each by other processes */
+	uint32		others[MAX_WATCHED];	/* each chain's count of additions by other processes at that time */
 }			watched;
 
 static Size recent_limit(void);
@@ -229,7 +229,7 @@ const RaShmemArea ra_recent_shmem = {
 	.name = "risk_alert recent changes", .size = sizeof(RecentShared), .init = init_area
 };
 
-/* The memory that changes may use; they take it from the windows' budget */
+/* Return the number of bytes that changes may use; they come out of the windows' budget */
 static Size
 recent_limit(void)
 {
@@ -372,7 +372,7 @@ ra_writer_self(void)
 					   GetCurrentTransactionNestLevel()};
 }
 
-/* No instance is trusted again before the transaction has ended, so once is enough */
+/* A transaction is reported only once, because no instance is trusted again before it has ended */
 void
 ra_recent_lose(uint64 xid)
 {
@@ -582,7 +582,7 @@ ra_recent_others(const RaEntity *entity, RaEntityHash hash)
 	others = (pg_atomic_read_u64(&recent_shared->losses) + ra_outdated_count()) << 32 |
 		(pg_atomic_read_u32(&recent_shared->additions[chain]) - own_additions[chain]);
 
-	/* whatever was refused may have been this entity's */
+	/* refused rows are not counted by chain, so any of them may belong to this entity */
 	if (entity->counts != RA_COUNTS_STORED)
 		others = hash_combine64(others, pg_atomic_read_u64(&db->refused_changes));
 
@@ -687,7 +687,7 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 				continue;
 			recent->unknown |= change->wide;
 			recent->open[recent->nopen++] = (RaEvent) {change->time, change->key, values};
-			counting[most - recent->nopen] = change;	/* these fill it from the end */
+			counting[most - recent->nopen] = change;	/* open changes fill the array from its end */
 		}
 		else if (!change->reserved && state != CHANGE_ABORTED)
 		{
@@ -774,7 +774,7 @@ find_latest(const RaEntity *entity, Change **changes, int n, RaUnappliedRow **ro
 		bool		exact = only && entity->references == 0 &&
 			(before == NULL || ra_values_fit(entity, before));
 
-		/* the order in which they were recorded is not the order in which they happened */
+		/* the changes of this row were recorded out of order */
 		if (!only && earlier->top == change->top &&
 			(change->first || (earlier->nvalues >= 0 && change->nvalues >= 0 && before == NULL)))
 			*unknown = true;
@@ -790,7 +790,7 @@ find_latest(const RaEntity *entity, Change **changes, int n, RaUnappliedRow **ro
 	return nrows;
 }
 
-/* Order by time and key; the changes of one row, which were copied latest first, by age */
+/* qsort comparator: by time and key, and the changes of one row, which were copied latest first, oldest first */
 static int
 compare_changes(const void *a, const void *b)
 {
@@ -804,7 +804,7 @@ compare_changes(const void *a, const void *b)
 	return (x < y) - (x > y);
 }
 
-/* Find out what has become of a change.  If it committed after the snapshot, it is still open. */
+/* Return the state of a change's transaction.  One that committed after the snapshot counts as open. */
 static ChangeState
 change_state(const Change *change, Snapshot snapshot, uint64 next)
 {
@@ -1065,7 +1065,7 @@ typedef struct Processed
 	const RaXidSet *xids;
 	const RaXidSet *ended;
 	bool		(*waits) (int32 stream_id);
-	bool		overtaken;		/* is_overtaken() has found a change */
+	bool		overtaken;		/* true if is_overtaken() has returned true for some change */
 } Processed;
 
 static bool
@@ -1129,7 +1129,7 @@ typedef struct Shedding
 	RaOutdated	range;
 } Shedding;
 
-/* May the change be shed?  Those of sources have no range of time that could stand for them. */
+/* May the change be shed?  Changes of sources may not, because no outdated range can replace them. */
 static inline bool
 can_shed(const Change *change, const Shedding *shedding)
 {
@@ -1190,7 +1190,7 @@ shed_chain(uint32 chain, Snapshot snapshot, int least)
 	return length;
 }
 
-/* Is it one of the changes that a Shedding removes? */
+/* Is this one of the changes that the Shedding in arg removes? */
 static bool
 is_shed(const Change *change, void *arg)
 {
@@ -1256,7 +1256,7 @@ compare_xids(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-/* Transactions, ascending */
+/* A sorted array of transactions that have ended */
 typedef struct Ended
 {
 	Size		n;
@@ -1319,8 +1319,8 @@ ra_recent_forget_ended(void)
 }
 
 /*
- * Remove a chain's changes for which gone() is true, except those that are later than one for which
- * holds() is, if that is not NULL.  Both run under a lock, so they must not throw or do I/O.
+ * Remove a chain's changes for which gone() is true.  If holds() is given, keep all changes that were recorded
+ * after one for which it is true.  Both callbacks run under a lock, so they must not throw or do I/O.
  */
 static void
 forget_in_chain(uint32 chain, bool (*gone) (const Change *change, void *arg),

@@ -23,10 +23,10 @@ extern const RaShmemArea ra_recent_shmem;
  */
 typedef struct RaOpenPolicy
 {
-	uint64		lowering;		/* a row counts only as far as it lowers the sum */
-	uint64		omitted;		/* a row that is not committed yet does not raise the count */
-	bool		as_committed;	/* instead, each row counts as if its transaction had committed ... */
-	uint64		rolled_back;	/* ... except for the transactions that have this hash */
+	uint64		lowering;		/* measures for which a row counts only as far as it lowers the sum */
+	uint64		omitted;		/* measures whose count an uncommitted row does not raise */
+	bool		as_committed;	/* true to ignore both sets, and count each row as if it were committed */
+	uint64		rolled_back;	/* with as_committed, a hash of the transactions assumed to roll back */
 } RaOpenPolicy;
 
 /*
@@ -36,27 +36,27 @@ typedef struct RaOpenPolicy
 typedef struct RaUnappliedRow
 {
 	RaPastChange change;
-	bool		inserted;		/* nothing but an insertion: a window that has the row is right */
+	bool		inserted;		/* true if the row was only inserted, so a window that has it is up to date */
 } RaUnappliedRow;
 
 /* The changes that a cached window may lack */
 typedef struct RaRecent
 {
-	bool		unknown;		/* read the table instead ... */
-	bool		partly_valid;	/* ... but only for the events ... */
-	int64		outdated_from;	/* ... from this time on; PG_INT64_MAX if none is outdated */
-	bool		others_outdate; /* see ra_outdated_from() */
+	bool		unknown;		/* true if the changes cannot be replayed, so the table must be read */
+	bool		partly_valid;	/* true if the table is needed only for the events from outdated_from on */
+	int64		outdated_from;	/* event time from which the cached window is outdated, or PG_INT64_MAX */
+	bool		others_outdate; /* true if another transaction that may be open has an outdated range */
 	int			own;			/* number of changes by our own transaction */
-	uint64		others;			/* ra_recent_others() before collecting */
+	uint64		others;			/* value of ra_recent_others() before the changes were collected */
 	int			nrows;
 	RaUnappliedRow *rows;			/* committed and own changes, sorted by time */
-	bool		open_too;		/* as passed to ra_recent_collect() */
+	bool		open_too;		/* true if the changes of other open transactions were collected too */
 	int			nopen;
 	RaEvent    *open;			/* the rows of other open transactions, sorted by time */
 	int			nupdated;
-	RaUnappliedRow *updated;	/* the same in the form of "rows", if open_stored */
-	bool		open_updates;	/* some of these were written by an UPDATE */
-	bool		open_stored;	/* a window may hold an earlier version of one of them */
+	RaUnappliedRow *updated;	/* if open_stored, the open transactions' changes in the form of "rows" */
+	bool		open_updates;	/* true if an UPDATE has written some of the open rows */
+	bool		open_stored;	/* true if a window may hold an earlier version of an open row */
 	TransactionId uncounted;	/* an open transaction whose row is left out, if any: its values
 								 * are not recorded, incomplete, or for other features */
 	int			nwriters;
@@ -66,12 +66,12 @@ typedef struct RaRecent
 	/* filled in by open_rows.c, if there are open events */
 	bool		has_open;
 	RaOpenPolicy applicable;	/* the measures for which a policy makes a difference */
-	RaOpenPolicy policy;		/* among these, the one in force */
-	uint64		since;			/* the measures that are "since" conditions */
-	uint64		restarting;		/* those that are nothing else */
-	bool		may_restart;	/* an open row may add or remove a restart of the window */
-	uint64		compared;		/* those of count(DISTINCT), count_same and is_new */
-	List	   *versions;		/* RaEvents: earlier versions of open rows that differ in these */
+	RaOpenPolicy policy;		/* the policy in force, restricted to the applicable measures */
+	uint64		since;			/* bitmap of the measures that are "since" conditions */
+	uint64		restarting;		/* bitmap of the "since" measures that no feature aggregates */
+	bool		may_restart;	/* true if an open row may add or remove a restart of the window */
+	uint64		compared;		/* bitmap of the measures of count(DISTINCT), count_same and is_new */
+	List	   *versions;		/* RaEvents: earlier versions of open rows that differ in a "compared" measure */
 } RaRecent;
 
 /*
@@ -105,7 +105,7 @@ extern bool ra_recent_overlapped(void);
 /* Have all transactions with lost changes ended? */
 extern bool ra_recent_all_noted(void);
 
-/* A value that changes whenever another session may have changed the entity's rows */
+/* Return a value that changes whenever another session may have changed the entity's rows */
 extern uint64 ra_recent_others(const RaEntity *entity, RaEntityHash hash);
 
 /*
@@ -118,12 +118,12 @@ extern bool ra_recent_suffices(RaInstance instance, int64 version);
 /* The transaction that has written a row */
 typedef struct RaWriter
 {
-	TransactionId xid;			/* may be that of a subtransaction */
+	TransactionId xid;			/* the writing transaction or subtransaction */
 	uint64		top;			/* the top-level transaction */
 	int			level;			/* nesting level; 0 if written by another process */
 } RaWriter;
 
-/* The current (sub)transaction; assigns an xid if it has none */
+/* Return the current (sub)transaction as a writer; assigns an xid if it has none */
 extern RaWriter ra_writer_self(void);
 
 /* A version of a row; ids and measures come from ra_measure_entities_wide() */
@@ -132,13 +132,13 @@ typedef struct RaMeasured
 	const RaRow *row;
 	const RaEntityId *ids;
 	RaValue    *const *measures;
-	uint32		stamp;			/* ra_outdated_stamp() before they were computed */
+	uint32		stamp;			/* value of ra_outdated_stamp() before ids and measures were computed */
 
 	/*
-	 * AFTER triggers can report the changes of one row out of order.  If this is set and the
-	 * transaction has already recorded a change of the row, the order cannot be trusted.  It is set
-	 * for a new version that has been replaced or deleted since, and for an old version that
-	 * another transaction wrote or whose removal is reported after a later command's rows.
+	 * True if this must be the transaction's first recorded change of the row; if it is not, AFTER triggers have
+	 * reported the changes out of order, and they cannot be replayed.  Set for a new version that has been replaced
+	 * or deleted since, and for an old version that another transaction wrote or whose removal is reported after a
+	 * later command's rows.
 	 */
 	bool		first;
 } RaMeasured;
@@ -196,7 +196,7 @@ extern void ra_recent_forget_ended(void);
 /* Does this process hold the lock of a partition of changes? */
 extern bool ra_recent_holds_lock(void);
 
-/* Are the rows and the open events in order of time, and have the latter been prepared? */
+/* Are the rows and the open events sorted by time, and has ra_open_rows_prepare() processed the open events? */
 extern bool ra_recent_is_ready(const RaRecent *recent);
 #endif
 

@@ -28,7 +28,7 @@
 #include "features/overlay/unrecorded.h"
 #include "runtime/shmem.h"
 
-/* The filter's size is this part of risk_alert.feature_memory, but at least so many bytes */
+/* The Bloom filter takes 1/FILTER_SHARE of risk_alert.feature_memory, but at least MIN_FILTER bytes */
 #define FILTER_SHARE	32
 #define MIN_FILTER		((Size) 1 << 19)
 
@@ -37,16 +37,16 @@
 
 typedef struct Slot
 {
-	uint64		xid;			/* 0 if the slot is free */
+	uint64		xid;			/* the transaction; 0 if the slot is free */
 	Oid			dboid;
 	uint64		streams;		/* RA_STREAM_BITs of the streams that have entities in the filter */
-	uint64		unread;			/* the same for ra_unrecorded_set_unread() */
+	uint64		unread;			/* RA_STREAM_BITs of the streams whose prepared rows the worker has yet to read */
 } Slot;
 
 typedef struct UnrecordedShared
 {
 	LWLock		lock;
-	pg_atomic_uint32 used;		/* the slots from this one on are free */
+	pg_atomic_uint32 used;		/* all slots from this index on are free */
 	Slot		slots[FLEXIBLE_ARRAY_MEMBER];	/* one for each possible transaction */
 	/* the filter follows */
 } UnrecordedShared;

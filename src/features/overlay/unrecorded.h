@@ -15,7 +15,7 @@ extern const RaShmemArea ra_unrecorded_shmem;
 /* Note that a transaction has an unrecorded row of an entity, whose kind is "identity" */
 extern void ra_unrecorded_add(uint64 xid, int32 stream_id, uint64 identity, RaEntityHash hash);
 
-/* Return another open transaction that may have such a row, or InvalidTransactionId */
+/* Return another open transaction that may have an unrecorded row of the entity, or InvalidTransactionId */
 extern TransactionId ra_unrecorded_writer(int32 stream_id, uint64 identity, RaEntityHash hash);
 
 /*
@@ -24,13 +24,13 @@ extern TransactionId ra_unrecorded_writer(int32 stream_id, uint64 identity, RaEn
  */
 extern void ra_unrecorded_set_unread(uint64 xid, uint64 streams);
 
-/* Return the database's next such transaction and its streams, or 0.  *position starts at 0. */
+/* Return the database's next prepared transaction with unread rows, or 0, and set *streams. *position starts at 0. */
 extern uint64 ra_unrecorded_next_unread(int *position, uint64 *streams);
 
-/* May the stream have such rows? */
+/* May the stream have rows of prepared transactions that the worker has not read yet? */
 extern bool ra_unrecorded_is_unread(int32 stream_id);
 
-/* Has the top-level transaction yet to end? */
+/* Is the top-level transaction still running or prepared? */
 extern bool ra_transaction_is_open(uint64 xid);
 
 #endif							/* RA_UNRECORDED_H */

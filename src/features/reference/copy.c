@@ -7,7 +7,7 @@
  * process is doing, so a payment copies only a table of a few pages, and the worker only a small
  * one.
  *
- * A copy is never updated.  A key that has changed since it was read (changes.c) is looked up in
+ * A copy is never updated.  A key that has changed since it was read (marks.c) is looked up in
  * the table.  The table is read, or read again, once the queries have cost about as much as reading
  * it.
  *
@@ -46,13 +46,13 @@
 typedef struct RaReferenceCopy
 {
 	const RaReference *of_backtest; /* the reference, if this is a backtest's copy; else NULL */
-	double		queries;		/* lookups that the table has answered since the last attempt */
-	double		due;			/* no attempt is made before "queries" reaches this number */
-	double		failures;		/* attempts in a row that have given no copy */
-	MemoryContext cxt;			/* of the rest; NULL if there is no copy */
-	uint64		xmin;			/* it has the changes of all earlier transactions */
-	RaSpans		spans;			/* RaSpan.row is an index into ... */
-	List	   *rows;			/* ... the RaReferenceRows, which are in the reference's order */
+	double		queries;		/* number of lookups answered by the table since the last attempt to copy it */
+	double		due;			/* value of "queries" at which the next attempt is due */
+	double		failures;		/* number of consecutive attempts that have produced no copy */
+	MemoryContext cxt;			/* holds "spans" and "rows"; NULL if there is no copy */
+	uint64		xmin;			/* the copy includes the changes of all transactions before this one */
+	RaSpans		spans;			/* search structure; RaSpan.row is an index into "rows" */
+	List	   *rows;			/* the RaReferenceRows, in the reference's order */
 } RaReferenceCopy;
 
 /* State of add_row() */
@@ -66,7 +66,7 @@ typedef struct Loading
 	bool		too_large;
 } Loading;
 
-/* The RaReferenceCopies of the running backtest */
+/* The RaReferenceCopy structs of the running backtest */
 static List *replayed = NIL;
 
 static void end_replay(void *unused);
@@ -214,7 +214,7 @@ search(RaFeatureSet *fs, RaReference *reference, const RaReferenceCopy *copy, ui
 }
 
 /*
- * Count a query, and return whether the table should be read now.  Its size is measured, since
+ * Count a query, and return whether the table should be read now.  The table's size is measured, since
  * statistics may be missing.
  */
 static bool
@@ -274,7 +274,7 @@ load(RaFeatureSet *fs, RaReference *reference, RaReferenceCopy *copy)
 	uint64		since = copy->of_backtest != NULL ? 0 : ra_reference_changes_since();
 	Snapshot	snapshot;
 
-	/* until it is complete, it goes away with an error */
+	/* until the copy is complete, an error frees it with the transaction's memory */
 	loading.cxt = GenerationContextCreate(CurTransactionContext, "risk_alert reference copy",
 										  ALLOCSET_DEFAULT_SIZES);
 	copy->spans = (RaSpans) {0};

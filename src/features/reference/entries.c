@@ -38,16 +38,16 @@
 /* How the entries of a reference's table are read */
 typedef struct RaEntryReader
 {
-	Bitmapset  *columns;		/* see ra_entry_columns() */
-	bool		grouped;		/* the table has a column "entry" */
+	Bitmapset  *columns;		/* the columns that identify an entry; see ra_entry_columns() */
+	bool		grouped;		/* true if the table has a column "entry" */
 
 	/* SQL expressions */
-	char	   *list;			/* NULL if there is no such column */
-	char	   *entry;			/* or else the primary key, or else the name */
-	char	   *labels;			/* these two as texts */
+	char	   *list;			/* value of the column "list"; NULL if there is no such column */
+	char	   *entry;			/* value of the column "entry", else of the primary key, else of the name */
+	char	   *labels;			/* "list" and "entry" as text, for a select list */
 	char	   *attributes;
 	char	   *content;
-	char	   *delisted_at;	/* NULL if there is no such column */
+	char	   *delisted_at;	/* value of the column "delisted_at"; NULL if there is no such column */
 
 	MemoryContext cxt;			/* holds RaReference.entries */
 } RaEntryReader;
@@ -60,7 +60,7 @@ typedef struct Reading
 	RaEntryReader *reader;
 	int			limit;
 	RaEntries	result;
-	bool		found;			/* the entry, or a call that reads the listed name */
+	bool		found;			/* true if the entry, or a call that reads the listed name, was found */
 } Reading;
 
 static bool find_calls(Node *node, Reading *reading);
@@ -97,7 +97,7 @@ ra_reference_find_names(RaFeatureSet *fs, RaReference *reference)
 	MemoryContextSwitchTo(old);
 }
 
-/* Tree walker: compile the calls that make up a hit */
+/* Tree walker: compile the name-scoring and part_of_hit() calls of the match into name_calls */
 static bool
 find_calls(Node *node, Reading *reading)
 {
@@ -481,7 +481,7 @@ ra_reference_has_entry(RaFeatureSet *fs, RaReference *reference, const RaEntry *
 	return reading.found;
 }
 
-/* Note whether a whole content has the version of the one entry that is looked for */
+/* Receiver: set reading->found if the digest of an entry's content equals the version being looked for */
 static bool
 compare_version(TupleTableSlot *slot, void *arg)
 {

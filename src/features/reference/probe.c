@@ -63,14 +63,14 @@ typedef struct Order
 
 typedef struct RaProbe
 {
-	List	   *conditions;		/* RaScanConditions ... */
-	List	   *values;			/* ... and the ExprState of each one's value */
+	List	   *conditions;		/* the RaScanConditions of the index scan */
+	List	   *values;			/* for each condition, the ExprState of its comparison value */
 	List	   *orders;
-	RaScanPlan *plan;			/* NULL until needed, since rules add columns while they load */
-	RaScanCondition *lower;		/* if a B-tree may serve two bounds: the lower one's condition ... */
-	int			lower_place;	/* ... its place among the conditions ... */
-	RaScanPlan *backward;		/* ... and that scan, like "plan" */
-	bool		too_wide;		/* a scan has exceeded MAX_ROWS */
+	RaScanPlan *plan;			/* plan of the scan; NULL until needed, since rules add columns while they load */
+	RaScanCondition *lower;		/* condition on the lower bound, if a B-tree may serve two bounds; else NULL */
+	int			lower_place;	/* index of that condition in "conditions" */
+	RaScanPlan *backward;		/* plan of the backward scan on the lower bound; NULL until needed */
+	bool		too_wide;		/* true if a scan has returned more than MAX_ROWS rows */
 	MemoryContext cxt;			/* holds the latest scan and its result */
 } RaProbe;
 
@@ -163,7 +163,7 @@ make_span(Expr *low, Expr *high)
 								 exprCollation((Node *) low), COERCE_EXPLICIT_CALL);
 }
 
-/* Add the condition that an expression of the candidate row stands in a relation to a value */
+/* Add the scan condition "operand opno value", where the operand is an expression of the candidate row */
 static RaScanCondition *
 add_condition(RaProbe *probe, Expr *operand, Oid opno, Oid collation, RaScanNeed need,
 			  ExprState *value)

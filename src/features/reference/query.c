@@ -47,13 +47,13 @@
 #include "features/table/rewritten.h"
 #include "features/table/unlocked.h"
 
-/* Comparing the names on a page takes so many times as long as reading it */
+/* Cost of comparing the names on a page, as a multiple of the cost of reading the page */
 #define NAME_COST 10
 
 /* Forms of a lookup's query.  The first three are tried in this order. */
 typedef enum Form
 {
-	AIDED,						/* with ra_index_condition() */
+	AIDED,						/* the match has an extra condition from ra_index_condition() */
 	ORDERED,					/* an index gives the rows in the reference's order */
 	SORTED,						/* an index gives the matching rows, which are then sorted */
 	BY_PLACE,					/* the candidates' ctids are a parameter */
@@ -64,9 +64,9 @@ typedef enum Form
 
 typedef struct RaReferenceQuery
 {
-	bool		chosen;			/* "form" is set */
-	Form		form;			/* AS_WRITTEN if no index of the table serves */
-	SPIPlanPtr	plans[2 * FORMS];	/* for the first row, then for all; NULL until needed */
+	bool		chosen;			/* true if "form" has been chosen */
+	Form		form;			/* the form to use; AS_WRITTEN if no index of the table helps */
+	SPIPlanPtr	plans[2 * FORMS];	/* by form: plans for the first row, then for all rows; NULL until needed */
 	MemoryContext row_cxt;		/* holds the latest result */
 	MemoryContextCallback ended;	/* frees the plans with the feature set */
 } RaReferenceQuery;
@@ -74,11 +74,11 @@ typedef struct RaReferenceQuery
 /* Passes the rows of a query to a function */
 typedef struct Receiver
 {
-	DestReceiver dest;			/* first: the executor passes it to receive_slot() */
+	DestReceiver dest;			/* must be first: the executor passes it to receive_slot() */
 	RaReferenceReceiver receive;
 	void	   *arg;
 	MemoryContext cxt;			/* reset after each row */
-	int64		pages;			/* that the executor has accessed, without planning */
+	int64		pages;			/* number of pages that the executor has accessed, excluding planning */
 } Receiver;
 
 /* State of take_row() */
@@ -109,7 +109,7 @@ typedef struct Planning
 	bool		tidscan;
 } Planning;
 
-/* An index that a backtest has built for itself, because no shared one was to be had */
+/* An index that a backtest has built for itself, because no shared index was available */
 typedef struct PrivateIndex
 {
 	uint64		definition_hash;
@@ -266,7 +266,7 @@ complete_params(RaFeatureSet *fs, RaReference *reference, ParamExternData *param
 	return BY_PLACE;
 }
 
-/* Should and can an index in memory take the place of one of the table? */
+/* Should an in-memory index stand in for a missing index of the table, and may the owner use one? */
 static bool
 wants_row_index(const RaReference *reference, Form form)
 {
@@ -566,7 +566,7 @@ append_select(StringInfo sql, const RaReference *reference, const char *more)
 	appendStringInfo(sql, " FROM %s", table_sql(reference));
 }
 
-/* The table under the reference's name; without inheritance children, which have no trigger */
+/* Return the FROM item for the table, aliased as the reference; without inheritance children, which have no trigger */
 static char *
 table_sql(const RaReference *reference)
 {

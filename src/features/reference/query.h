@@ -23,7 +23,7 @@ typedef enum RaIndexing
 	RA_INDEXED,					/* no index is missing, or planning has failed */
 	RA_LACKS_INDEX_SMALL,		/* the table lacks an index, but is small so far */
 	RA_LACKS_INDEX,
-	RA_INDEX_FAILED				/* the index in memory cannot be built */
+	RA_INDEX_FAILED				/* the in-memory index (row_index.c) cannot be built */
 } RaIndexing;
 
 /*
@@ -43,7 +43,7 @@ extern MemoryContext ra_replay_context;
 typedef bool (*RaReferenceReceiver) (TupleTableSlot *slot, void *arg);
 
 /*
- * Pass all rows that match the event to a function, in the reference's order.  Each ends with the
+ * Pass all rows that match the event to a function, in the reference's order.  Each row ends with the
  * expressions in "more", which must be the same in all calls.
  */
 extern void ra_reference_query_all(RaFeatureSet *fs, RaReference *reference, const char *more,

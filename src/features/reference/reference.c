@@ -8,7 +8,7 @@
  * for a feature.
  *
  * A lookup is answered from a copy of the table in this process (copy.c) if there is one and the
- * row cannot have changed since (changes.c).  Otherwise it scans an index (probe.c), or else runs a
+ * row cannot have changed since (marks.c).  Otherwise it scans an index (probe.c), or else runs a
  * query (query.c).  All give the same row, and all run as the reference's owner.
  *
  * Rules skip the entries that analysts have cleared for a name (alerts/hits.c).  Features do not,
@@ -51,7 +51,7 @@ static const RaReferenceRow *find_row(RaFeatureSet *fs, RaReference *reference);
 static const RaReferenceRow *find_by_name(RaFeatureSet *fs, RaReference *reference);
 static void apply_clearances(RaFeatureSet *fs, RaReference *reference);
 
-/* Return whom a row is needed for: the feature that is being evaluated, or else rules */
+/* Return what a row is needed for: features if one is being evaluated, and otherwise rules */
 static inline RaRowFor
 present_use(void)
 {
@@ -219,8 +219,8 @@ look_up(RaFeatureSet *fs, RaReference *reference)
 }
 
 /*
- * Skip cleared entries for a rule, and note if the row depends on who has asked for it.  During the
- * hook, the reference has the row that it has found.  An error in the hook fails the rule.
+ * Skip cleared entries for a rule, and note in row_for if rules and features may get different rows.  While the
+ * hook runs, reference->row is the row that the lookup has found.  An error in the hook fails the rule.
  */
 static void
 apply_clearances(RaFeatureSet *fs, RaReference *reference)
@@ -245,7 +245,7 @@ find_row(RaFeatureSet *fs, RaReference *reference)
 	return ra_reference_query_row(fs, reference);
 }
 
-/* Comparing many names takes longer than a rule may, and a timeout would let a listed name pass */
+/* Like find_row(), with a relaxed time limit: comparing names is slow, and a timeout would let a listed name pass */
 static const RaReferenceRow *
 find_by_name(RaFeatureSet *fs, RaReference *reference)
 {

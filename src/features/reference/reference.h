@@ -56,7 +56,7 @@ ra_paramid_attno(int paramid)
 typedef struct RaReferenceRow
 {
 	int			n;
-	TransactionId xmin;			/* invalid unless RaReference.reads_xmin */
+	TransactionId xmin;			/* the row's xmin; invalid unless RaReference.reads_xmin */
 	Datum		values[FLEXIBLE_ARRAY_MEMBER];
 } RaReferenceRow;
 
@@ -68,63 +68,63 @@ typedef enum RaRowFor
 
 typedef struct RaReference
 {
-	/* enough to parse expressions */
+	/* fields needed to parse expressions */
 	int32		id;
 	char	   *name;
 	Oid			relid;
-	bool		locked;			/* the error is that its table was locked */
-	Oid			owner;			/* once it is loaded: the role that reads the table */
-	TupleDesc	desc;			/* of the table; NULL if it is gone */
+	bool		locked;			/* true if the reason for "error" is that the table was locked */
+	Oid			owner;			/* the role that reads the table; set when the reference is loaded */
+	TupleDesc	desc;			/* the table's tuple descriptor; NULL if the table is gone */
 	char	   *error;			/* why the reference is unusable, or NULL */
 
-	/* its definition, compiled */
-	uint32		needs;			/* bitmap of the references that it reads, itself included */
+	/* the compiled definition */
+	uint32		needs;			/* bitmap of the references that this one reads, itself included */
 	List	   *inputs;			/* Vars and other references' Params in match and order */
-	Bitmapset  *deciding;		/* its own columns that decide which row it is */
-	char	   *where_sql;		/* match, and the condition on valid_from */
-	List	   *row_conditions; /* its conjuncts that read only the table, as for a partial index */
+	Bitmapset  *deciding;		/* the table's columns that decide which row is chosen */
+	char	   *where_sql;		/* the match as SQL, including the condition on valid_from */
+	List	   *row_conditions; /* the match's conjuncts that read only the table, as for a partial index */
 	char	   *order_sql;		/* items of ORDER BY, with the primary key last */
-	char	   *rank_sql;		/* the same in a form that sorts faster, for reading all rows */
-	ExprState  *match;			/* where_sql for the row that is being tested */
-	AttrNumber	time_attno;		/* valid_from, or 0 */
-	bool		compares_names; /* match or order call name_score() */
+	char	   *rank_sql;		/* order_sql in a form that sorts faster, for reading all rows */
+	ExprState  *match;			/* where_sql, compiled to test the row in "candidate" */
+	AttrNumber	time_attno;		/* number of the valid_from column, or 0 */
+	bool		compares_names; /* true if the match or the order calls name_score() */
 	List	   *name_calls;		/* RaNameCalls of the match; see entries.c */
 	RaShape		shape;
-	char	   *identity;		/* changes if windows that used the reference become invalid */
-	uint64		definition_hash;	/* the same without the table's files; see shared_index.c */
-	bool		calls_users;	/* its match or order calls a user's function */
-	bool		no_settings;	/* they are known not to depend on settings, nor is the table */
+	char	   *identity;		/* text that changes whenever windows that used the reference become invalid */
+	uint64		definition_hash;	/* hash of the definition, without the table's files; see shared_index.c */
+	bool		calls_users;	/* true if the match or the order calls a user's function */
+	bool		no_settings;	/* true if match, order and table are known not to depend on settings */
 	List	   *relids;			/* the table and its partitions */
-	bool		followed;		/* their triggers report all changes (changes.c) */
+	bool		followed;		/* true if these tables' triggers report all changes (marks.c) */
 
-	/* what it is used for */
-	Bitmapset  *columns;		/* all that are read */
-	Bitmapset  *shown;			/* those that alerts keep */
-	Bitmapset  *in_windows;		/* those that windows depend on */
-	bool		in_entity;		/* which window a row is in depends on it, too */
+	/* how the reference is used */
+	Bitmapset  *columns;		/* all columns that are read */
+	Bitmapset  *shown;			/* the columns that alerts keep */
+	Bitmapset  *in_windows;		/* the columns that windows depend on */
+	bool		in_entity;		/* true if the reference also decides which window a row belongs to */
 	int			ncolumns;
-	int16	   *place;			/* by column number: index in RaReferenceRow.values */
+	int16	   *place;			/* by column number, the index in RaReferenceRow.values */
 
-	/* lookups */
+	/* state of lookups */
 	uint64		row_serial;		/* RaFeatureSet.row_serial for which "row" is valid, or
 								 * PG_UINT64_MAX */
-	const RaReferenceRow *row;	/* NULL: no row matches */
+	const RaReferenceRow *row;	/* result of the last lookup; NULL if no row matches */
 	RaRowFor	row_for;
-	struct RaEntries *entries;	/* all that match; NULL until they are needed */
+	struct RaEntries *entries;	/* all listed entries that match; NULL until needed */
 	const RaReferenceRow *candidate;	/* the row that is being tested */
-	bool		observed;		/* the last lookup was reported to ra_reference_observer ... */
-	bool		reads_xmin;		/* ... and the owner may read that column */
-	struct RaProbe *probe;		/* probe.c; NULL if it compares names */
-	struct RaReferenceQuery *query; /* query.c */
-	struct RaReferenceCopy *copy;	/* copy.c */
-	struct RaEntryReader *reader;	/* entries.c */
+	bool		observed;		/* true if the last lookup was reported to ra_reference_observer */
+	bool		reads_xmin;		/* true if "observed" is set and the owner may read the table's xmin */
+	struct RaProbe *probe;		/* state of probe.c; NULL if the reference compares names */
+	struct RaReferenceQuery *query; /* state of query.c */
+	struct RaReferenceCopy *copy;	/* state of copy.c */
+	struct RaEntryReader *reader;	/* state of entries.c */
 } RaReference;
 
-/* If set, it is told each row that a lookup finds for a reference with valid_from */
+/* Hook that is called with each row that a lookup finds for a reference with valid_from */
 typedef void (*RaReferenceObserver) (const RaReference *reference, const RaReferenceRow *row);
 extern RaReferenceObserver ra_reference_observer;
 
-/* When a reference by name has found a row, this returns the one that rules get, or NULL */
+/* Hook called when a reference by name has found a row; returns the row that rules get after clearances, or NULL */
 extern const RaReferenceRow *(*ra_reference_clearing_hook) (RaFeatureSet *fs,
 															RaReference *reference);
 
@@ -143,20 +143,20 @@ extern List *ra_reference_params(Node *expr, List *params);
  */
 extern Datum ra_reference_value(RaFeatureSet *fs, int paramid, bool *isnull);
 
-/* The same for the whole row; NULL if none matches */
+/* Like ra_reference_value(), but return the whole row, or NULL if none matches */
 extern const RaReferenceRow *ra_reference_current(RaFeatureSet *fs, RaReference *reference);
 
 /* Like ra_reference_value(), for showing the value: a lookup that fails gives NULL */
 extern Datum ra_reference_shown(RaFeatureSet *fs, int paramid, bool *isnull);
 
-/* The column's name as expressions write it, such as fx.usd */
+/* Return a column's name as expressions write it, such as fx.usd */
 extern char *ra_reference_column_name(const RaReference *references, int paramid);
 
 /* Build a row from a tuple with the reference's columns, in the given memory context */
 extern RaReferenceRow *ra_reference_row(const RaReference *reference, TupleTableSlot *slot,
 										MemoryContext cxt);
 
-/* The same from their values */
+/* Like ra_reference_row(), but from arrays of the columns' values and null flags */
 extern RaReferenceRow *ra_reference_make_row(const RaReference *reference, const Datum *given,
 											 const bool *nulls, MemoryContext cxt);
 
@@ -170,7 +170,7 @@ extern bool ra_may_read_column(Oid relid, AttrNumber attno, Oid role);
 /* Lock the tables that hold the reference's rows now, and return their OIDs */
 extern List *ra_reference_tables(const RaReference *reference);
 
-/* Return their size in pages */
+/* Return the total size of those tables, in pages */
 extern int64 ra_reference_pages(const RaReference *reference);
 
 /* Do lookups see the latest committed rows, as in triggers, or those of the active snapshot? */

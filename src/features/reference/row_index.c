@@ -44,9 +44,9 @@
 struct RaRowIndex
 {
 	RaSpans		spans;			/* RaSpan.row is a ctid */
-	RaNameIndex *names;			/* or NULL; it numbers the entries */
+	RaNameIndex *names;			/* index of the names, which returns positions in "spans"; or NULL */
 	int			nunreadable;
-	ItemPointerData unreadable[MAX_UNREADABLE]; /* see add_invisible() */
+	ItemPointerData unreadable[MAX_UNREADABLE]; /* rows for which an expression failed; see add_invisible() */
 };
 
 /* State of ra_row_index_build() */
@@ -56,8 +56,8 @@ typedef struct Building
 	RaReference *reference;
 	ExprContext *econtext;
 	const RaSpans *base;		/* for a supplement, the entries of the main index; else NULL */
-	int			passed;			/* how many of those the scan has passed ... */
-	int			removed;		/* ... and how many of these it has not found */
+	int			passed;			/* number of entries of "base" that the scan has passed */
+	int			removed;		/* number of passed entries whose row version no longer exists */
 } Building;
 
 static bool add_table(Building *building, Oid relid);

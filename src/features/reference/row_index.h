@@ -17,10 +17,10 @@ typedef struct RaRowIndex RaRowIndex;
 /* What an event is looked up by */
 typedef struct RaSought
 {
-	bool		nothing;		/* an operand is NULL, so no row matches */
+	bool		nothing;		/* true if an operand is NULL, so that no row matches */
 	uint32		hash;
 	uint64		value;
-	double		threshold;		/* these two only if the match compares names */
+	double		threshold;		/* minimum score; this and "name" are set only if the match compares names */
 	RaName		name;
 } RaSought;
 
@@ -40,7 +40,7 @@ extern RaRowIndex *ra_row_index_build(RaFeatureSet *fs, RaReference *reference,
 /* For a match without keys: does no range lie inside another, so that their ends are sorted too? */
 extern bool ra_row_index_is_flat(const RaRowIndex *index);
 
-/* Copy an index into one piece of memory, unless "to" is NULL, and return the size of that */
+/* Serialize an index into "to", unless that is NULL, and return the serialized size */
 extern Size ra_row_index_store(const RaRowIndex *index, char *to);
 
 /* Return an index, allocated in cxt, that searches a stored one without changing it */

@@ -195,7 +195,7 @@ add_key(RaShape *shape, const Part *part, TupleDesc desc)
 		shape->earlier_paramid = ((Param *) event)->paramid;
 }
 
-/* Are these two types of text, or of integers?  Schemas often mix them in keys. */
+/* Are both types text types, or both integer types?  Schemas often mix them in keys. */
 static bool
 are_interchangeable(Oid a, Oid b)
 {
@@ -203,7 +203,7 @@ are_interchangeable(Oid a, Oid b)
 		((a == INT2OID || a == INT4OID || a == INT8OID) && (b == INT2OID || b == INT4OID || b == INT8OID));
 }
 
-/* Are the same values equal under both? */
+/* Do both collations consider the same values equal? */
 static bool
 collations_agree(Oid a, Oid b)
 {
@@ -238,7 +238,7 @@ ra_shape_hash(RaShape *shape, ExprContext *econtext, bool of_row, uint32 *hash, 
  * Spans
  */
 
-/* Prefer a span with both ends.  Of lower bounds alone take the last, which is valid_from if given. */
+/* Choose the span, preferring one with both ends.  Of mere lower bounds take the last, which is valid_from if given. */
 static void
 find_span(RaShape *shape, const List *parts)
 {
@@ -464,7 +464,7 @@ ra_reference_span(PG_FUNCTION_ARGS)
 	return range_constructor2(call);
 }
 
-/* The integer of a value.  "upper" asks for that of a network's or a prefix's last value. */
+/* Map a value to an integer of the same order.  With "upper", map the last value of a network or prefix. */
 static uint64
 ordinal(Datum value, Oid type, bool upper)
 {
@@ -523,7 +523,7 @@ ra_shape_time(Datum value, Oid type)
 }
 
 /*
- * The integer of a network's first or last address.  IPv4 comes first.  Then come the IPv6 addresses
+ * Map a network's first or last address to an integer.  IPv4 comes first.  Then come the IPv6 addresses
  * that begin with 80 zeros, such as ::ffff:192.0.2.1, and then the first 63 bits of the others.
  */
 static uint64
@@ -541,7 +541,7 @@ address_ordinal(Datum value, bool upper)
 	return bits >> 48 == 0 ? SIGN_BIT >> 1 | (uint64) bits << 1 : SIGN_BIT | (uint64) (bits >> 65);
 }
 
-/* The first eight bytes, filled up with the lowest or the highest byte */
+/* Map a string to the integer of its first eight bytes, padded with 0x00, or with 0xFF if "upper" is set */
 static uint64
 bytes_ordinal(const char *bytes, Size length, bool upper)
 {

@@ -59,16 +59,16 @@
 #define SLOTS 32
 
 #define LOG_SIZE 2048
-#define LONG_LOG 64				/* more entries than this call for a new index */
-#define LONGEST_RUN 1000		/* most rows of one transaction that are logged in a row */
+#define LONG_LOG 64				/* a log with more entries than this triggers a new index */
+#define LONGEST_RUN 1000		/* maximum number of consecutive log entries of one transaction */
 
-#define START_MS 5000			/* a builder that is not there by then has not been started */
+#define START_MS 5000			/* a builder that is not running after this time has failed to start */
 #define WAIT_MS 60000			/* nobody waits for a builder that has run longer */
-#define RETRY_MS 100			/* least pause between builders, unless a lookup needs one */
-#define PAUSE_FACTOR 10			/* the pause is also this multiple of the builder's time */
-#define COMMIT_BUILDS 5			/* most builders that a commit waits for */
+#define RETRY_MS 100			/* minimum pause between builders, unless a lookup needs one */
+#define PAUSE_FACTOR 10			/* the pause also includes this multiple of the last builder's run time */
+#define COMMIT_BUILDS 5			/* maximum number of builders that a commit waits for */
 #define UNUSED_MS 300000
-#define NESTED_MS 600000		/* nested ranges may be deleted rows, so they are checked again */
+#define NESTED_MS 600000		/* interval for rechecking nested ranges, which may be of deleted rows */
 
 /* The parts of an index, each in its own segment */
 enum
@@ -80,37 +80,37 @@ typedef struct Change
 {
 	uint64		xid;
 	ItemPointerData tid;
-	uint16		run;			/* earlier entries in a row by this transaction; see LONGEST_RUN */
+	uint16		run;			/* number of log entries by this transaction directly before this one */
 } Change;
 
 typedef struct State
 {
-	Oid			relid;			/* InvalidOid if the slot is free */
+	Oid			relid;			/* the referenced table; InvalidOid if the slot is free */
 	Oid			dboid;
-	int32		stream_id;		/* one of the references that use the index */
+	int32		stream_id;		/* with reference_id, one of the references that use the index */
 	int32		reference_id;
-	uint64		key;			/* see index_key() */
+	uint64		key;			/* hash of the definition and the table's files; see index_key() */
 	uint64		definition_hash;
 	bool		by_name;
-	bool		several;		/* more than one reference has used it */
+	bool		several;		/* true if more than one reference has used the index */
 	TimestampTz used_at;
-	bool		searched;		/* lookups need the index itself */
-	bool		flat;			/* ra_row_index_is_flat() of the latest one */
+	bool		searched;		/* true if lookups need the index itself, and not only "flat" */
+	bool		flat;			/* true if no range of the latest index lies inside another */
 
-	dsm_handle	handles[PARTS]; /* DSM_HANDLE_INVALID for a part that is not there */
-	uint64		indexed;		/* it has the rows before this position of the log */
-	uint64		logged;			/* position of the next entry */
+	dsm_handle	handles[PARTS]; /* DSM segment of each part; DSM_HANDLE_INVALID if the part is absent */
+	uint64		indexed;		/* log position up to which the index has all rows */
+	uint64		logged;			/* log position of the next entry */
 
-	/* the latest builder */
+	/* state of the latest builder */
 	uint32		builds;			/* number of builders so far */
-	uint64		began;			/* position of the log when it was started */
-	TimestampTz started_at;		/* 0 if it has ended */
-	bool		accepted;		/* it is running */
-	bool		fruitless;		/* it has left no index ... */
-	bool		failed;			/* ... and the next one will probably fail too */
-	bool		too_large;		/* ... since the index does not fit in memory */
-	bool		quick_next;		/* it has built a main index of names, so the next one needs only
-								 * add a supplement */
+	uint64		began;			/* log position at which the builder was started */
+	TimestampTz started_at;		/* when the builder was started; 0 if it has ended */
+	bool		accepted;		/* true if the builder is running */
+	bool		fruitless;		/* true if the builder has left no index */
+	bool		failed;			/* true if the builder failed, so that the next will probably fail too */
+	bool		too_large;		/* true if the index did not fit in memory */
+	bool		quick_next;		/* true if a main index of names was built, so the next builder only adds a
+								 * supplement */
 	TimestampTz pause_until;
 } State;
 
@@ -140,9 +140,9 @@ typedef struct Attached
 
 static Shared *shared = NULL;
 static Attached attached[SLOTS][PARTS];
-static uint64 missed_key = 0;	/* of the latest index that this process has waited for in vain */
+static uint64 missed_key = 0;	/* key of the latest index that this process has waited for in vain */
 static uint32 overflowed = 0;	/* bitmap of the slots with an overflow entry of this transaction */
-static State *my_slot = NULL;	/* in a builder */
+static State *my_slot = NULL;	/* in a builder, the slot whose index it builds */
 
 static bool await_index(const RaFeatureSet *fs, const RaReference *reference, View *view);
 static uint64 index_key(const RaReference *reference);
@@ -287,7 +287,7 @@ ra_shared_index_is_flat(const RaReference *reference)
 }
 
 /*
- * Return a hash of all that an index depends on.  The files are those of now: the table may have
+ * Return a hash of everything that an index depends on.  The table's files are looked up afresh: the table may have
  * been rewritten while we waited for its lock, and our rule set does not know yet.
  */
 static uint64
@@ -461,7 +461,7 @@ attach(int slot, int part, dsm_handle handle)
 	return mine->index != NULL;
 }
 
-/* Unmap a part, if there is one and it has another handle than this */
+/* Unmap a mapped part of an index, unless its segment has the given handle */
 static void
 detach_unless(Attached *mapped, dsm_handle handle)
 {
@@ -587,8 +587,8 @@ ra_shared_indexes_command(RaCommand *command)
 }
 
 /*
- * Free the slots that are unused or outdated, except during a build.  Without a reference, all of
- * the database are outdated.  With one, those of its earlier files and definitions are.
+ * Free the slots that are unused or outdated, except during a build.  If "replaced" is NULL, all slots of the
+ * database count as outdated; otherwise those for that reference's earlier files and definitions do.
  */
 static void
 free_slots(Oid dboid, const RaReference *replaced)
@@ -616,7 +616,7 @@ free_slots(Oid dboid, const RaReference *replaced)
 	}
 }
 
-/* Let a segment, if there is one, end when no process has it mapped */
+/* Unpin a segment, if there is one, so that it is destroyed when no process has it mapped */
 static void
 unpin(dsm_handle handle)
 {

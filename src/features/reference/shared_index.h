@@ -40,8 +40,8 @@ extern void ra_shared_indexes_expire(void);
 extern void ra_shared_indexes_command(RaCommand *command);
 
 /*
- * At the end of a transaction: unmap replaced indexes, and request those that its writes have
- * outdated.  It waits for indexes of names before it commits.
+ * At the end of a transaction: unmap replaced indexes, and request new ones for those that its writes have outdated.
+ * Before a commit, wait for the indexes of names to be built.
  */
 extern void ra_shared_indexes_xact(XactEvent event);
 

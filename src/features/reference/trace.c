@@ -181,7 +181,7 @@ ra_reference_has_index(const RaReference *reference, List *exprs)
 	return found;
 }
 
-/* Does the index begin with some of the expressions, among them the first, and have all matchable rows? */
+/* Does the index have all matchable rows, and the first of "exprs" as a key that only other "exprs" precede? */
 static bool
 index_serves(Relation index, const RaReference *reference, List *exprs)
 {

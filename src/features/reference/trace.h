@@ -13,10 +13,10 @@
 typedef struct RaTrace
 {
 	const RaReference *reference;
-	List	   *parts;			/* their positions in the entity, the most selective first */
-	List	   *exprs;			/* the same as expressions over the referenced table */
-	double		distinct;		/* estimated values of the first; 0 without statistics */
-	bool		indexed;		/* an index finds the rows by the first */
+	List	   *parts;			/* positions of these parts in the entity, the most selective first */
+	List	   *exprs;			/* the parts as expressions over the referenced table */
+	double		distinct;		/* estimated number of distinct values of the first part; 0 if unknown */
+	bool		indexed;		/* true if an index of the referenced table finds rows by the first part */
 } RaTrace;
 
 /* Turn the columns of a reference in an expression into Vars of its table */

@@ -16,8 +16,8 @@ typedef enum RaScanNeed
 {
 	RA_SCAN_OPTIONAL,
 	RA_SCAN_REQUIRED,
-	RA_SCAN_PART_OF_KEY,		/* required, unless the others select one entry of a unique index */
-	RA_SCAN_SUFFICIENT			/* if it is tested, no part of a key is needed */
+	RA_SCAN_PART_OF_KEY,		/* required, unless the other conditions select one entry of a unique index */
+	RA_SCAN_SUFFICIENT			/* if the index tests this condition, no RA_SCAN_PART_OF_KEY is required */
 } RaScanNeed;
 
 /* "operand operator value", of which only the value changes from scan to scan */
@@ -27,31 +27,31 @@ typedef struct RaScanCondition
 	Oid			opno;
 	Oid			collation;
 	RaScanNeed	need;
-	bool		any;			/* the value is an array, and any element may match */
-	bool		is_varlena;		/* the value may be toasted */
+	bool		any;			/* true if the value is an array, of which any element may match */
+	bool		is_varlena;		/* true if the value may be toasted */
 } RaScanCondition;
 
-/* What a caller has to know of a row besides its values */
+/* The rows for which a caller needs an RaRowVersion besides the values */
 typedef enum RaScanVersions
 {
 	RA_NO_VERSIONS,
-	RA_RECENT_VERSIONS,			/* of rows that the worker may not have processed (covering.h) */
+	RA_RECENT_VERSIONS,			/* only rows that the worker may not have processed (covering.h) */
 	RA_ALL_VERSIONS
 } RaScanVersions;
 
-/* Where a row is stored, and who has written it */
+/* Where a row is stored, and which transaction has written it */
 typedef struct RaRowVersion
 {
-	TransactionId xmin;			/* FrozenTransactionId, and nothing else, if it was not needed */
+	TransactionId xmin;			/* the row's xmin; if not needed, FrozenTransactionId, and the other fields are zero */
 	Oid			table;
 	ItemPointerData ctid;
-	bool		inserted;		/* true: ra_row_inserted_by_xmin() is known to be true */
-	bool		refused;		/* it is in refused_event, and "table" is not set */
+	bool		inserted;		/* true if ra_row_inserted_by_xmin() is known to be true for the row */
+	bool		refused;		/* true if the row is in refused_event; "table" is then not set */
 } RaRowVersion;
 
 typedef struct RaScannedRow
 {
-	Datum	   *values;			/* of the plan's columns, in ascending order */
+	Datum	   *values;			/* values of the plan's columns, in order of column number */
 	bool	   *nulls;
 	RaRowVersion version;
 } RaScannedRow;

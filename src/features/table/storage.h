@@ -13,15 +13,15 @@
 typedef struct RaStorage
 {
 	Oid			relid;
-	uint64		stamp;			/* 0 if nothing has been rewritten or is being detached */
-	List	   *partitions;		/* sorted OIDs of those that queries see, of all levels */
+	uint64		stamp;			/* hash of the files; 0 if nothing has been rewritten or is being detached */
+	List	   *partitions;		/* sorted OIDs of the partitions that queries see, of all levels */
 	List	   *detachers;		/* XIDs, as OIDs, that have begun to detach a partition */
 } RaStorage;
 
 /* Read a table's present storage from the catalog.  Takes no lock on the table or its partitions. */
 extern RaStorage *ra_storage_read(Oid relid);
 
-/* Has the table got another stamp or other partitions since? */
+/* Have the table's stamp or partitions changed since "storage" was read? */
 extern bool ra_storage_has_changed(const RaStorage *storage);
 
 /* May the storage have changed after the snapshot, which would then see the wrong rows? */

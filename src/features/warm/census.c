@@ -58,7 +58,7 @@ static void count_entry(RaFeed *feed, int n, Relation index, const AttrNumber *a
 static void set_resume(RaCensus *census, Relation index, const Datum *value);
 
 
-/* Rows that bypass the capture trigger would falsify it, so bypass/missed.c must be able to tell */
+/* Rows that bypass the capture trigger would falsify a census, so bypass/missed.c must be able to detect them */
 bool
 ra_census_applies(const RaFeed *feed, int entity)
 {
@@ -120,7 +120,7 @@ find_table(const RaFeatureSet *fs, Oid from)
 	return found;
 }
 
-/* Take a step in the present table, and load the windows that it finds missing */
+/* Scan the next part of the current table's index, and load the windows that turn out to be missing */
 static Progress
 count_table(RaFeed *feed, RaCensus *census)
 {
@@ -220,7 +220,7 @@ count_entries(RaFeed *feed, RaCensus *census, Relation table, Relation index,
 	return progress;
 }
 
-/* Have the window of a recent entry loaded, or note the time of an old one */
+/* For an index entry: request its window if the entry is recent, or else note its time as uncached */
 static void
 count_entry(RaFeed *feed, int n, Relation index, const AttrNumber *attnos, const Datum *values,
 			const bool *nulls, int64 now)

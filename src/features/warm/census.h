@@ -14,10 +14,10 @@
 /* Can this entity have a census at all? */
 extern bool ra_census_applies(const RaFeed *feed, int entity);
 
-/* Make the census begin anew */
+/* Restart a census from the beginning */
 extern void ra_census_reset(RaCensus *census);
 
-/* Go on with a stream's census until about this time.  Returns true if there is more to do. */
+/* Continue a stream's census until about the time "until".  Returns true if there is more to do. */
 extern bool ra_census(RaFeed *feed, RaCensus *census, TimestampTz until);
 
 #endif							/* RA_CENSUS_H */

@@ -37,7 +37,7 @@
 /* A window with fewer events is read within a few milliseconds */
 #define MIN_EVENTS		5000
 
-/* The same for a shared window, in the sample of one node or shard.  Its rows also cost more. */
+/* MIN_EVENTS for a shared window, estimated from the sample of one node or shard.  Its rows also cost more to read. */
 #define MIN_SHARED_EVENTS 300
 
 /* warm_up() sends this many recent rows to the owners, but gives up if they are slow */
@@ -48,12 +48,12 @@
 typedef struct Candidate
 {
 	RaWindowKey key;
-	const RaRow *row;			/* its latest row that is not dated in the future, if any */
+	const RaRow *row;			/* the window's latest sampled row, preferring one not dated in the future */
 	int			occurrences;
 	double		events;			/* estimated size of the window */
 } Candidate;
 
-/* Hashes of what was tried.  A window that fails to load, or does not fit, is not read again. */
+/* Hashes of the windows already tried, so that one that fails to load, or does not fit, is not read again */
 static List *tried = NIL;
 
 #define MAX_TRIED		5000
@@ -80,7 +80,7 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 	if (list_length(sample) < SAMPLE_ROWS)
 		return false;
 
-	/* go by the middle half, since old rows that were updated are also at the table's end */
+	/* measure the period on the sample's middle half, since updated old rows are also at the table's end */
 	newer = list_nth(sample, SAMPLE_ROWS / 4);
 	older = list_nth(sample, SAMPLE_ROWS * 3 / 4);
 

@@ -15,7 +15,7 @@
  */
 extern bool ra_warm(RaFeed *feed, TimestampTz until);
 
-/* Call after a batch.  Returns true if ra_warm() has ended earlier, and now has more to do. */
+/* Call after a batch.  Returns true if ra_warm() had finished, but must run again to repeat a census. */
 extern bool ra_warm_again(RaFeed *feed);
 
 #endif							/* RA_WARM_H */
