@@ -24,12 +24,12 @@
 #define RETRY_NS UINT64CONST(5000000000)
 #define MS_BEFORE_2000 ((int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY * 1000)
 
-static uint64 ticket = 0;		/* recovery process: its request number, or 0 */
+static uint64 ticket = 0;		/* in the recovery process, the number of its pending request, or 0 */
 
 /* state of the broker */
-static RaFileWriter list;		/* its file is NULL if no listing is in progress */
-static uint64 listing = 0;		/* it answers the requests up to this one */
-static uint64 retry_at = 0;		/* ra_boottime() */
+static RaFileWriter list;		/* the file being written; list.file is NULL if no listing is in progress */
+static uint64 listing = 0;		/* number of the last request that the current listing answers */
+static uint64 retry_at = 0;		/* ra_boottime() before which a failed listing is not retried */
 static const char *failure = NULL;	/* last listing's error; a constant string */
 
 bool
@@ -110,7 +110,7 @@ ra_decision_list_serve(const RaProviderOps *ops, RaProvider *provider)
 		retry_at = ra_boottime() + RETRY_NS;
 }
 
-/* A callback, which must not throw */
+/* Callback for each listed decision, and with a NULL name at the end of the listing.  It must not throw. */
 void
 ra_decision_list_add(void *arg, const char *name, int namelen, int64_t since_ms, const char *error)
 {

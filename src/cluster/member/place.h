@@ -11,10 +11,10 @@
 
 typedef enum RaPlace
 {
-	RA_PLACE_OURS,				/* the node's own, as far as is known */
-	RA_PLACE_MOVED,				/* was elsewhere when it last was the node */
-	RA_PLACE_STANDBY,			/* was a standby, and has not been the node since */
-	RA_PLACE_RIVAL,				/* writable, while a copy of it is the member */
+	RA_PLACE_OURS,				/* the node's own directory, as far as is known */
+	RA_PLACE_MOVED,				/* the directory was at another location when it last ran as the node */
+	RA_PLACE_STANDBY,			/* the server was a standby, and has not run as the node since */
+	RA_PLACE_RIVAL,				/* the server is writable, but a copy of it is the cluster's member */
 	RA_PLACE_COPY				/* another server is the node, permanently */
 } RaPlace;
 

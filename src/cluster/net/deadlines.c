@@ -17,8 +17,8 @@
 
 static const struct
 {
-	const char *option;			/* of libpq */
-	const char *setting;		/* its counterpart in the server */
+	const char *option;			/* name of the libpq option */
+	const char *setting;		/* name of the corresponding server setting */
 	const char *value;
 }			defaults[RA_DEADLINE_PARAMETERS] = {
 	{"keepalives_idle", "tcp_keepalives_idle", "5"},

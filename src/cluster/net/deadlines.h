@@ -16,7 +16,7 @@
 /* The number of libpq parameters that ra_deadline_parameters() stores */
 #define RA_DEADLINE_PARAMETERS 4
 
-/* Store the defaults for the caller's end.  Put them first, so that later parameters replace them. */
+/* Store the default libpq parameters for the caller's end.  Put them first, so that later parameters override them. */
 extern void ra_deadline_parameters(const char **keywords, const char **values);
 
 /* Append an SQL expression that applies the same deadlines at the node's end */

@@ -36,7 +36,7 @@
 #include "cluster/net/known_names.h"
 #include "cluster/net/resolver.h"
 
-/* in milliseconds */
+/* Timeouts, in milliseconds, for the name server and for a host */
 #define NAMES_PATIENCE 500
 #define HOST_PATIENCE 1000		/* in the first round */
 
@@ -45,11 +45,11 @@
 typedef struct Host
 {
 	char	   *name;
-	bool		named;			/* the name must be resolved */
-	char	   *port;			/* NULL if all hosts share a port, or none is given */
-	char	   *addresses;		/* a list; "" if libpq needs none; NULL if unknown */
+	bool		named;			/* true if the host is a name that must be resolved */
+	char	   *port;			/* the host's port; NULL if all hosts share a port, or none is given */
+	char	   *addresses;		/* comma-separated addresses; "" if libpq needs none; NULL if unknown */
 	const char *problem;		/* why there are no addresses, or NULL */
-	bool		asked;			/* an answer is still to come */
+	bool		asked;			/* true if the resolver's answer is still outstanding */
 } Host;
 
 /* A node's candidate addresses, as three lists for libpq; each may be NULL */
@@ -63,24 +63,24 @@ typedef struct Places
 struct RaDial
 {
 	MemoryContext cxt;			/* holds this struct and all its data */
-	const char **keywords;		/* with room for three more */
+	const char **keywords;		/* libpq keywords, with room to add host, hostaddr and port */
 	const char **values;
 	int			nparams;
 	Places		given;
 	Host	   *hosts;
-	int			nhosts;			/* 0: no names to look up */
+	int			nhosts;			/* number of hosts; 0 if there are no names to resolve */
 	char	  **asked;			/* names passed to the resolver */
-	int		   *asked_hosts;	/* their indexes in "hosts" */
+	int		   *asked_hosts;	/* for each of "asked", its index in "hosts" */
 	int			pending;		/* number of outstanding answers */
-	bool		late;			/* don't wait for them if addresses are cached */
+	bool		late;			/* true if the name server is late, so that cached addresses are used */
 	RaResolver	resolver;
 
 	int			epoll;
-	int			timer;			/* timeout for the name server or the current host */
-	PGconn	   *pg;				/* NULL if not started */
+	int			timer;			/* timerfd for the timeout of the name server or the current host */
+	PGconn	   *pg;				/* the connection attempt; NULL if none has been started */
 	pgsocket	socket;			/* pg's socket, as registered with epoll */
 	short		events;			/* poll(2) events that libpq waits for */
-	PostgresPollingStatusType status;	/* of pg */
+	PostgresPollingStatusType status;	/* polling status of "pg" */
 	const char *tried;			/* hostaddr list being tried, or NULL */
 	int			places;			/* number of candidate addresses */
 	int			silent;			/* number of attempts abandoned after a timeout */

@@ -34,12 +34,12 @@
 
 typedef struct RaGreeting
 {
-	char	   *sql;			/* NULL once the greeting is done */
+	char	   *sql;			/* the statement; NULL once the greeting is done */
 	char		name[NAMEDATALEN];	/* expected node name */
 	char		cluster[NAMEDATALEN];	/* expected cluster; empty for any */
 	char		system[24];		/* expected system identifier; empty for any */
-	bool		named;			/* the server has option node_name */
-	bool		member;			/* "system" comes from the live member, not an option */
+	bool		named;			/* true if the foreign server has the option node_name */
+	bool		member;			/* true if "system" comes from the live member, not from an option */
 } RaGreeting;
 
 /*

@@ -79,7 +79,7 @@ ra_rest_may_publish(int answers)
 	return 2 * (known - 1 - answers) > known;
 }
 
-/* _rules_are_stale() */
+/* _rules_are_stale(): may this node currently lack published rules or lists? */
 Datum
 ra_rules_are_stale(PG_FUNCTION_ARGS)
 {

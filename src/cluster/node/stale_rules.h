@@ -9,10 +9,10 @@
 
 #include "runtime/stale.h"
 
-/* See ra_stale_period_hook */
+/* Return the latest period in which this node may have lacked published rules; see ra_stale_period_hook */
 extern RaStalePeriod ra_stale_period(void);
 
-/* If so many other nodes have told their publications, could the rest have one that these lack? */
+/* If "answers" other nodes have reported their publications, could the rest be a majority with a further one? */
 extern bool ra_rest_may_publish(int answers);
 
 #endif							/* RA_STALE_RULES_H */

@@ -72,8 +72,8 @@ typedef struct Note
 	char		gid[RA_GID_SIZE];
 	bool		commit;
 	char		role[NAMEDATALEN];
-	char		register_says[8];	/* empty: not known */
-	bool		written;		/* set by the worker, and read after it exits */
+	char		register_says[8];	/* the register's decision; empty if not known */
+	bool		written;		/* true if the worker has committed the record; read after it exits */
 } Note;
 
 static void report_contradiction(const char *gid, const RaWish *wish, const char *node);
