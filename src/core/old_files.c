@@ -18,7 +18,7 @@
  */
 #define NOTE_TYPES "-----tttttTt[{{[I{"
 #define NOTE_FIELDS (sizeof(NOTE_TYPES) - 1)
-#define MAX_DEPTH 1000			/* of jsonb */
+#define MAX_DEPTH 1000			/* maximum nesting depth of a jsonb value */
 #define PACKED_DIGEST (4 + 4 + 64)	/* size, header, and SHA-256 in hexadecimal */
 
 typedef struct OldNote
@@ -76,7 +76,7 @@ take_part(Input *in, Input *part, size_t n)
 	return take(in, NULL, n);
 }
 
-/* Is it infinite, or within the range of a timestamp? */
+/* Is the time infinite, or within the range of a timestamp? */
 static bool
 is_time(int64_t time)
 {
@@ -156,12 +156,12 @@ ra_is_old_refusal(const char *data, size_t len, RaTextCheck is_text)
 		alert.decision != 2 || alert.severity > 3)
 		return false;
 
-	/* stream; key and id; entity; lead rule, rules, reasons, features; amount; the entity's hash */
+	/* the alert's fields: stream; key and id; entity; lead rule, rules, reasons, features; amount; entity hash */
 	if (!take_packed(&in, "t", false) || !take_key(&in) || !take_packed(&in, "t", true) ||
 		!take_packed(&in, "tT[{", false) || !take_packed(&in, "n", true) || !take(&in, NULL, 8))
 		return false;
 
-	/* hits: lines, pairs and a bool */
+	/* optional sanctions hits: their lines, their pairs and a bool */
 	return in.len == 0 || (take_packed(&in, "[T", false) && in.len == 1 && (uint8_t) *in.data <= 1);
 }
 
@@ -177,7 +177,7 @@ take_key(Input *in)
 		 (in->data - id == id - key && memcmp(key, id, id - key) == 0));
 }
 
-/* Consume values of a packed alert, each of which follows its size */
+/* Consume values of a packed alert, each of which is preceded by its size */
 static bool
 take_packed(Input *in, const char *types, bool optional)
 {
@@ -213,7 +213,7 @@ take_value(Input *in, char type, uint32_t *size)
 	return type == 'T' || type == 'I' ? is_array(value, type == 'T') : is_jsonb(value, type, 0);
 }
 
-/* A finite number: a header of one word (top bits 10) or two (0x), then digits in base 10000 */
+/* Is this a valid finite numeric?  It has a header of one word (top bits 10) or two (0x), then digits in base 10000 */
 static bool
 is_numeric(Input in)
 {
@@ -229,7 +229,7 @@ is_numeric(Input in)
 	return in.len == 0;
 }
 
-/* An array of one dimension without NULLs.  0.5 has written no empty ones. */
+/* Is this a valid one-dimensional array without NULLs?  Version 0.5 wrote no empty ones. */
 static bool
 is_array(Input in, bool of_text)
 {
@@ -248,9 +248,9 @@ is_array(Input in, bool of_text)
 }
 
 /*
- * A jsonb container of the given type, or with 0 of either.  A header is followed by an entry for
- * each key and value, and then by their data.  An entry has a kind, and the length or, if its top
- * bit is set, the end of its data.  See PostgreSQL's jsonb.h.
+ * Is this a valid jsonb container of the given type (0 allows either)?  A header is followed by an
+ * entry for each key and value, and then by their data.  An entry has a kind, and the length or, if
+ * its top bit is set, the end of its data.  See PostgreSQL's jsonb.h.
  */
 static bool
 is_jsonb(Input in, char type, int depth)

@@ -24,67 +24,67 @@ typedef enum RaNameMethod
 {
 	RA_NAME_V1 = 1,
 	RA_NAME_V2,
-	RA_NAME_V3,					/* read like RA_NAME_V2; see RaName.needs_evidence */
+	RA_NAME_V3,					/* parsed like RA_NAME_V2, but scored differently; see RaName.needs_evidence */
 	RA_NAME_IN_TEXT				/* free text, in which a name of RA_NAME_V2 is sought */
 } RaNameMethod;
 
-/* The method by which the second of two names is read */
+/* Return the method for parsing the listed name, which is the second of the two that are compared */
 static inline RaNameMethod
 ra_listed_method(RaNameMethod method)
 {
 	return method == RA_NAME_IN_TEXT ? RA_NAME_V2 : method;
 }
 
-/* The method by which the names of an index are read.  One of version 3 also serves the others. */
+/* Return the method for parsing the names of an index.  An index of version 3 also serves version 2 and free text. */
 static inline RaNameMethod
 ra_indexed_method(RaNameMethod method)
 {
 	return method == RA_NAME_V1 ? RA_NAME_V1 : RA_NAME_V3;
 }
 
-/* Counts the corrections of the transliteration, which change no score of ASCII names */
+/* Revision of the transliteration; a new revision changes no score of ASCII names */
 #define RA_NAME_TRANSLITERATION 2
 
 #define RA_NAME_MAX_CHARACTERS	500
 #define RA_NAME_MAX_WORDS		64	/* a set of words fits in a uint64_t */
-#define RA_NAME_MAX_LETTERS		2048	/* after transliteration */
-#define RA_TEXT_MAX_CHARACTERS	2500	/* of free text */
+#define RA_NAME_MAX_LETTERS		2048	/* maximum length after transliteration */
+#define RA_TEXT_MAX_CHARACTERS	2500	/* maximum length of free text */
 
 /* A UTF-16 code unit.  It is ASCII, unless ICU cannot transliterate the script. */
 typedef uint16_t RaLetter;
 
 typedef struct RaWord
 {
-	uint16_t	start;			/* in RaName.letters, and also in RaName.keys */
+	uint16_t	start;			/* offset of the word in RaName.letters, and of its key in RaName.keys */
 	uint16_t	length;
 	uint16_t	key_length;
-	bool		exact;			/* a number or a code, in which no edit is allowed */
-	bool		ends_part;		/* a comma or the end of the name follows */
-	uint32_t	bitmap;			/* the letters of the key */
+	bool		exact;			/* true for a number or a code, in which no edit is allowed */
+	bool		ends_part;		/* true if a comma or the end of the name follows */
+	uint32_t	bitmap;			/* bitmap of the letters that occur in the key */
 } RaWord;
 
 typedef struct RaName
 {
-	RaNameMethod method;		/* never RA_NAME_V3 */
-	bool		needs_evidence; /* it was read as version 3, by which it is then scored */
+	RaNameMethod method;		/* how the name was parsed; never RA_NAME_V3 */
+	bool		needs_evidence; /* true if version 3 was requested, so that the name is scored by it */
 	int			nwords;
 	int			nletters;
-	bool		syllables;		/* it was in Chinese characters, so each word is a syllable */
-	uint64_t	minor;			/* the words that are titles, legal forms or particles */
-	uint64_t	initials;		/* the other words of a single letter, "Yu." or cut off after two */
-	uint64_t	numbers;		/* the words whose "exact" is set */
+	bool		syllables;		/* true if written in Chinese characters, so that each word is a syllable */
+	uint64_t	minor;			/* set of the words that are titles, legal forms or particles */
+	uint64_t	initials;		/* set of the other words that are initials: one letter, "Yu.", or cut after two */
+	uint64_t	numbers;		/* set of the words whose "exact" is set */
 
-	/* From version 2 on */
-	bool		open_end;		/* it is so long that a field may have cut its last word short */
-	bool		fills_field;	/* its length is that of a common field */
+	/* Set from version 2 on.  Each uint64_t is a set of words, with bit n for words[n]. */
+	bool		open_end;		/* true if the name is so long that a field may have truncated its last word */
+	bool		fills_field;	/* true if the name has about the length of a common message field */
 	uint64_t	forms;			/* the minor words that are clearly legal forms */
-	uint64_t	titles;			/* ... or titles, such as "MV" */
+	uint64_t	titles;			/* the minor words that are clearly titles, such as "MV" */
 	uint64_t	generic;		/* words such as "trading" */
 	uint64_t	common;			/* places, first names and everyday words */
 	uint64_t	conjoined;		/* words before "and" or "or" */
 	uint64_t	optional;		/* words that are often left out, such as a middle name */
-	uint64_t	starts;			/* words but the first at which another party's name may start */
-	uint64_t	ends;			/* words but the last at which a name may end */
+	uint64_t	starts;			/* words, except the first, at which another party's name may start */
+	uint64_t	ends;			/* words, except the last, at which a name may end */
 	uint64_t	repeated;		/* words of free text that the next window has too */
 	struct RaName *next;		/* the next window of free text, or NULL */
 
@@ -103,14 +103,14 @@ typedef enum RaNameFault
 
 #define RA_PHRASE_SLOTS 4096
 
-/* What reading prepares at its first use.  Zero it first. */
+/* State that the parser of names sets up on first use.  The caller must zero it initially. */
 typedef struct RaNameReader
 {
 	void	   *transliterators[2];
 	bool		has_phrases;
 	struct
 	{
-		uint16_t	list;		/* in ra_phrases, from 1 on */
+		uint16_t	list;		/* index in ra_phrases plus 1; 0 if the slot is free */
 		uint16_t	offset;
 	}			phrases[RA_PHRASE_SLOTS];
 } RaNameReader;
@@ -144,21 +144,21 @@ typedef enum RaPairKind
 	RA_PAIR_SHORTENED			/* a word, and its initial or a short form */
 } RaPairKind;
 
-/* Words that correspond.  The array has a set of words for each of the two names. */
+/* Words of the two names that correspond to each other; words[] has a set of words for each name */
 typedef struct RaWordPair
 {
 	RaPairKind	kind;
 	uint64_t	words[2];
-	double		edits;			/* a variant spelling counts as a fraction */
+	double		edits;			/* number of edits; a variant spelling counts as a fraction */
 } RaWordPair;
 
 typedef struct RaNameMatch
 {
-	const RaName *names[2];		/* of free text, the window with the best score */
+	const RaName *names[2];		/* the compared names; for free text, the window with the best score */
 	int			npairs;
 	RaWordPair	pairs[RA_NAME_MAX_WORDS];
-	uint64_t	unpaired[2];	/* sets of words */
-	bool		by_rare_word;	/* one name is a single rare word, found among the other's words */
+	uint64_t	unpaired[2];	/* for each name, the set of words that are in no pair */
+	bool		by_rare_word;	/* true if one name is a single rare word, found among the other's words */
 } RaNameMatch;
 
 /*
@@ -177,24 +177,24 @@ typedef enum RaPartyKind
 
 typedef enum RaNameGrade
 {
-	RA_GRADE_NONE,				/* they share no word, or the kind of party rules it out */
+	RA_GRADE_NONE,				/* the names share no word, or the kind of party rules a match out */
 	RA_GRADE_POSSIBLE,
-	RA_GRADE_CERTAIN			/* it is the whole listed name, and few others can have that */
+	RA_GRADE_CERTAIN			/* the whole listed name matches, and few others can have that name */
 } RaNameGrade;
 
 /* Judge whether a name of version 3 is that of a listed party */
 extern RaNameGrade ra_name_grade(const RaName *name, const RaName *listed, RaPartyKind kind);
 
-/* The same, but a company or ship with which it only shares ordinary words gets RA_GRADE_NONE */
+/* Like ra_name_grade(), but return RA_GRADE_NONE for a company or ship that shares only ordinary words */
 extern RaNameGrade ra_company_grade(const RaName *name, const RaName *listed, RaPartyKind kind);
 
-/* Judge the best passage of free text.  It gets RA_GRADE_NONE if it is a street or an everyday phrase. */
+/* Grade the best-matching passage of free text.  A street or an everyday phrase gets RA_GRADE_NONE. */
 extern RaNameGrade ra_text_grade(const RaName *text, const RaName *listed, RaPartyKind kind, bool is_address);
 
 /* Return the set of words that can identify a company by themselves.  A person's name has none. */
 extern uint64_t ra_rare_words(const RaName *name);
 
-/* Find the bytes of a field that are an address after a name.  Without one, both results are "length". */
+/* Find the byte range of an address that follows a name in a field.  If there is none, both results are "length". */
 extern void ra_find_address(const char *text, size_t length, size_t *start, size_t *end);
 
 /* Build version 3's table of common words now, instead of at its first use */
@@ -230,7 +230,7 @@ extern void ra_name_index_add(RaNameIndex *index, const RaName *name);
 extern void ra_name_index_finish(RaNameIndex *index);
 
 /*
- * Copy a finished index into one piece of memory, unless "to" is NULL, and return the size of that.
+ * Serialize a finished index into "to", unless that is NULL, and return the serialized size.
  * The copy can be at any address that is a multiple of 8.  Any number of processes can open and
  * search it, since they only read it.
  */

@@ -10,13 +10,13 @@
 
 #include "core/name/name_words.h"
 
-/* Most words between a house number and the word for the street */
+/* Maximum number of words between a house number and the word for the street */
 #define STREET_WORDS 5
 
 #define LONGEST_HOUSE_NUMBER 7
 #define POSTCODE_DIGITS 5
 
-/* Each word stands between spaces */
+/* Lists of words; each word has a space before and after it */
 static const char before_street[] =
 	" alameda allee apartado av avda avenida avenue boulevard box bulvar calle carrera carretera chemin "
 	"corso jalan jl naberezhnaya per pereulok piazza plaza postbus postfach pr proezd prospekt rua rue "
@@ -33,7 +33,7 @@ static const char before_party[] = " attn care c/o dba fbo ";
 typedef struct Token
 {
 	size_t		start;
-	int			length;			/* at most RA_LONGEST_WORD */
+	int			length;			/* number of letters; at most RA_LONGEST_WORD */
 	int			digits;
 	RaLetter	letters[RA_LONGEST_WORD];
 } Token;
@@ -112,7 +112,7 @@ ra_is_street(const RaName *text, uint64_t words)
 	return false;
 }
 
-/* Is a word one of these words for a street, and means nothing else in a payment? */
+/* Is a word in this list of words for a street, and without another meaning in a payment? */
 static bool
 names_street(const char *words, const RaName *text, int word)
 {

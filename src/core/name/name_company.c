@@ -10,7 +10,7 @@
 
 #include "core/name/name_words.h"
 
-/* Shorter words are too often the acronym of somebody else */
+/* Minimum length of a rare word; shorter ones are too often another party's acronym */
 #define SHORTEST_RARE 4
 
 /* In free text, a name of ordinary words needs this many, or a legal form */
@@ -20,7 +20,7 @@ static const char dictionary[] =
 #include "core/name/name_dictionary.inc"
 ;
 
-/* An ending, and what it replaces */
+/* Inflection endings, each with the letters that it replaces in the dictionary form */
 static const char *const endings[][2] = {
 	{"", ""}, {"s", ""}, {"es", ""}, {"ies", "y"}, {"ed", ""}, {"ed", "e"}, {"ing", ""}, {"ing", "e"},
 	{"ings", ""}, {"ings", "e"}, {"er", ""}, {"er", "e"}, {"ers", ""}, {"ers", "e"}, {"ly", ""}, {"ness", ""}
@@ -32,7 +32,7 @@ static bool is_in_dictionary(const char *word, size_t length);
 static bool has_whole_name(const RaNameMatch *match);
 static bool agrees_by_ordinary_words(const RaNameMatch *match);
 
-/* The words of one side that are paired */
+/* Return the set of paired words of one of the two names */
 static inline uint64_t
 paired_words(const RaNameMatch *match, int side)
 {
@@ -112,7 +112,7 @@ ra_text_grade(const RaName *text, const RaName *listed, RaPartyKind kind, bool i
 		!has_whole_name(&match) ? RA_GRADE_NONE : RA_GRADE_POSSIBLE;
 }
 
-/* Are all words of the listed name there without a typing error, and are they at least two? */
+/* Does the listed name have at least two words, and are they all matched without a typing error? */
 static bool
 has_whole_name(const RaNameMatch *match)
 {
@@ -190,9 +190,9 @@ is_in_dictionary(const char *word, size_t length)
 }
 
 /*
- * Do two names agree only as those of unrelated companies do?  One rare word in common is enough,
- * even if it is misspelled.  Of ordinary words, three are enough.  Fewer must be the whole listed
- * name, and the other name may add only a place, or anything after a legal form.  Beside two
+ * Do two names share only as much as unrelated companies do?  One shared rare word is enough for a
+ * match, even if it is misspelled.  Of ordinary words, three are enough.  Fewer must be the whole
+ * listed name, and the other name may add only a place, or anything after a legal form.  Beside two
  * of them, words such as "trading" do not count.
  */
 static bool

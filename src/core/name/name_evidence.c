@@ -1,6 +1,6 @@
 /*
  * name_evidence.c
- *	  How much the paired words of two names say about who is meant.
+ *	  Measures how strongly the paired words of two names identify one party.
  *
  * "Smith" is shared by millions and "Veldanov" by a few, so each pair earns points by how rare its
  * word is.  Edits and missing words cost points.  Version 3 treats too few points as a conflict.
@@ -16,37 +16,37 @@
 /* Points of a pair */
 #define INITIAL_POINTS		1.0
 #define GENERIC_POINTS		1.0
-#define FIRST_NAME_POINTS	2.5 /* also of an everyday word or a place */
+#define FIRST_NAME_POINTS	2.5 /* also for an everyday word or a place */
 #define SURNAME_POINTS		3.0
 #define RARE_POINTS			2.0
-#define POINTS_PER_LETTER	0.5 /* of a rare word, in addition */
+#define POINTS_PER_LETTER	0.5 /* added for each letter of a rare word */
 
-/* A rare word earns points for at least this many letters, but one so short few if misspelled */
+/* A shorter rare word counts as this many letters; a misspelled word of at most this length earns few points */
 #define SHORT_WORD			4
 
-/* What an edit costs, and an unpaired word */
+/* Points deducted for an edit, and for an unpaired word */
 #define EDIT_PENALTY		1.5
 #define UNPAIRED_PENALTY	0.5
 
 /* Points that names need, unless they agree word for word */
 #define ENOUGH_POINTS		4.0
 
-/* Further points if a company's name is an exact part of another that begins alike */
+/* Extra points if a company's name is contained exactly in another name with the same first word */
 #define CONTAINED_POINTS	1.0
 
-/* Letters of the rare word that makes a name distinctive, by what else the name has */
+/* Minimum length of the rare word that makes a name distinctive, depending on the name's other words */
 #define RARE_AMONG_OTHERS	5
-#define RARE_BESIDE_GENERIC	6	/* only words such as "trading" */
-#define RARE_BESIDE_NAME	7	/* only a common first name or surname */
+#define RARE_BESIDE_GENERIC	6	/* the other words are generic, such as "trading" */
+#define RARE_BESIDE_NAME	7	/* the other word is a common first name or surname */
 #define RARE_ALONE			11
 
-/* Letters of a rare first word that may be a name by itself */
+/* Minimum length of a rare first word that may be a name by itself */
 #define RARE_FIRST_WORD		8
 
-/* Letters of a rare word that is found among any others, if it is spelled exactly */
+/* Minimum length of a rare word that is found among any other words, if it is spelled exactly */
 #define RARE_ANYWHERE		4
 
-/* Well above the number of words in the lists */
+/* Size of the hash table of common words; well above the number of words in the lists */
 #define SLOTS 16384
 
 typedef enum Frequency
@@ -283,7 +283,7 @@ are_common_names(const RaNameMatch *match, const RaWordPair *pair)
 		frequency_of(match->names[1], pair->words[1]) >= FIRST_NAME;
 }
 
-/* Return the next letter of a key that is no vowel, and none in which languages often differ */
+/* Return the next letter of a key that is neither a vowel nor one that transliterations often vary */
 static inline const RaLetter *
 next_firm_letter(const RaLetter *c, const RaLetter *end)
 {

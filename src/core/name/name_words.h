@@ -22,7 +22,7 @@
 
 #define RA_CONFLICT_FACTOR 0.65
 
-/* Longer words must be equal, and no longer word is matched by joining */
+/* Words longer than this match only if equal, and are not matched by joining other words */
 #define RA_LONGEST_WORD 40
 #define RA_MOST_JOINED 8
 #define RA_MOST_EDITS 2
@@ -35,14 +35,14 @@
 #define RA_SHORT_FORM_MIN 3
 #define RA_SHORT_FORM_MAX 5
 
-/* In version 2, joined words may differ in the letter between two, or if long in any one edit */
+/* In version 2, minimum lengths at which joined words may differ in the letter at the seam, or by any one edit */
 #define RA_SHORTEST_SEAMED 4
 #define RA_SHORTEST_MISJOINED 12
 
 /* A letter of version 2 that stands for a lost or disguised one */
 #define RA_WILDCARD '?'
 
-/* The Serbian letter that is written as "d" and as "dj", until its word is finished */
+/* Placeholder, while a word is being read, for the Serbian letter that is written as "d" or as "dj" */
 #define RA_LETTER_DJ 0xE000
 
 /* Room for transliterated text, which still has its separators */
@@ -57,7 +57,7 @@ typedef enum RaRole
 	RA_ROLE_FORM,
 	RA_ROLE_MINOR,
 	RA_ROLE_NOT_LAST,			/* minor, except at the end of the name or before a comma */
-	RA_ROLE_INSIDE,				/* ... and except at the start or after a comma */
+	RA_ROLE_INSIDE,				/* like RA_ROLE_NOT_LAST, and also not minor at the start or after a comma */
 	RA_ROLE_TITLE,				/* minor at the start */
 	RA_ROLE_CONNECTOR,			/* stands between the names of two parties */
 	RA_ROLE_CONJUNCTION,		/* a connector after which a shared surname may follow */
@@ -73,7 +73,7 @@ typedef struct RaPhrases
 {
 	RaRole		role;
 	RaNameMethod since;
-	const char *text;			/* each phrase ends with a comma; NULL ends the array */
+	const char *text;			/* the phrases, each followed by a comma; NULL ends the array */
 } RaPhrases;
 
 extern const RaPhrases ra_phrases[];
@@ -83,10 +83,10 @@ extern const char ra_first_names[];
 extern const char ra_surnames[];
 extern const char ra_everyday_words[];
 
-/* A variant spelling or a join counts as this part of an edit */
+/* A variant spelling or a join counts as this fraction of an edit */
 #define RA_VARIANT_EDITS	0.3
 
-/* How similar words differ, if no variant spelling or wildcard explains it */
+/* Flags for how similar words differ, if no variant spelling or wildcard explains the difference */
 #define RA_IN_VOWELS		1
 #define RA_IN_CONSONANTS	2
 
@@ -94,32 +94,32 @@ extern const char ra_everyday_words[];
 typedef struct RaPairing
 {
 	RaNameMatch *match;
-	uint64_t	compared[2];	/* the words that take part */
-	uint64_t	firm[2];		/* those in pairs that count for "letters", and paired initials */
-	uint64_t	doubtful[2];	/* those in pairs with two edits that are no wildcards */
+	uint64_t	compared[2];	/* for each name, the set of words that are compared */
+	uint64_t	firm[2];		/* the words in pairs that count for "letters", and paired initials */
+	uint64_t	doubtful[2];	/* the words in pairs with two edits that are not wildcards */
 	double		paired;			/* weight of the pairs, without initials and short forms */
-	int			abbreviated[2]; /* each name's words that are initials or short forms of others */
-	int			letters;		/* in the pairs that are not minor */
-	double		edits;			/* in the same pairs */
-	int			differences;	/* RA_IN_VOWELS and RA_IN_CONSONANTS */
+	int			abbreviated[2]; /* for each name, the number of its words paired as initials or short forms */
+	int			letters;		/* number of letters in the pairs that are not minor */
+	double		edits;			/* number of edits in the pairs that are not minor */
+	int			differences;	/* bitmask of RA_IN_VOWELS and RA_IN_CONSONANTS */
 } RaPairing;
 
-/* Weights of words; another ordinary word has 1 */
+/* Weights of words; any other ordinary word weighs 1 */
 #define RA_MINOR_WEIGHT		0.1
 #define RA_INITIAL_WEIGHT	0.5
-#define RA_GENERIC_WEIGHT	0.5 /* if it is paired */
+#define RA_GENERIC_WEIGHT	0.5 /* a generic word, if it is paired */
 #define RA_DOUBTFUL_WEIGHT	0.3 /* a pair with two edits, unless they are wildcards */
 
-/* A name that has more words is identified only by pairs of at least this weight */
+/* Minimum total weight of the pairs, if a name has unpaired words that are not minor */
 #define RA_LEAST_PAIRED		1.5
 
-/* A passage of one word that is not written as in the other name needs this many letters */
+/* Minimum length of a one-word passage that is spelled differently from the other name */
 #define RA_LONE_EDITED		9
 
 /* A name of one word with this many letters is found beside any other words */
 #define RA_LONE_ANYWHERE	11
 
-/* The set of "count" words from "first" on */
+/* Return the set of "count" consecutive words, starting at "first" */
 static inline uint64_t
 ra_word_set(int first, int count)
 {
@@ -132,7 +132,7 @@ ra_has_word(uint64_t set, int word)
 	return (set >> word & 1) != 0;
 }
 
-/* The first and the last word of a set that is not empty */
+/* Return the first or the last word of a set that is not empty */
 static inline int
 ra_first_word(uint64_t set)
 {
@@ -185,7 +185,7 @@ ra_is_vowel(RaLetter letter)
 	return letter == 'a' || letter == 'e' || letter == 'i' || letter == 'o' || letter == 'u';
 }
 
-/* The letter for which an initial stands; German has "W" for the "V" of other romanizations */
+/* Normalize an initial; German has "W" for the "V" of other romanizations */
 static inline RaLetter
 ra_initial(RaLetter letter)
 {
@@ -198,21 +198,21 @@ ra_is_digit(RaLetter letter)
 	return letter >= '0' && letter <= '9';
 }
 
-/* The words that are neither minor nor initials */
+/* Return the words that are neither minor nor initials */
 static inline uint64_t
 ra_ordinary_words(const RaName *name)
 {
 	return ra_all_words(name) & ~(name->minor | name->initials);
 }
 
-/* The ordinary words that are not generic */
+/* Return the ordinary words that are not generic */
 static inline uint64_t
 ra_distinctive_words(const RaName *name)
 {
 	return ra_ordinary_words(name) & ~name->generic;
 }
 
-/* Do these words suffice for RA_WORDS_BEFORE_LAST? */
+/* Do these words weigh at least RA_WORDS_BEFORE_LAST, so that the last words may differ more? */
 static inline bool
 ra_precede_last(const RaName *name, uint64_t words)
 {
@@ -252,7 +252,7 @@ ra_count_wildcards(const RaLetter *word, int length)
 }
 
 /*
- * By how many edits words with these lengths and first letters may differ.  In addition, a word
+ * Return by how many edits words with these lengths and first letters may differ.  In addition, a word
  * with a wildcard is always allowed one.
  */
 static inline int
@@ -280,31 +280,31 @@ extern int	ra_count_edits(const RaLetter *a, int alength, const RaLetter *b, int
 /* Write a word's key, which is never longer than the word, and return its length */
 extern int	ra_spelling_key(const RaLetter *word, int length, RaLetter *key);
 
-/* The same for adjacent words that are written as one.  Returns 0 if they are too long. */
+/* Like ra_spelling_key(), for adjacent words written as one.  Returns 0 if they are too long. */
 extern int	ra_joined_key(const RaName *name, int first, int count, RaLetter key[RA_LONGEST_WORD]);
 
-/* The same for two ordinary words.  Also returns 0 if they are adjacent or cannot be reordered. */
+/* Like ra_joined_key(), for two ordinary words.  Also returns 0 if they are adjacent or cannot be reordered. */
 extern int	ra_reordered_key(const RaName *name, int first, int second,
 							 RaLetter key[RA_LONGEST_WORD]);
 
-/* The same for some words of "Last, First", from the comma on.  Returns 0 for other names. */
+/* Like ra_joined_key(), for some words of "Last, First", starting after the comma.  Returns 0 for other names. */
 extern int	ra_rotated_key(const RaName *name, uint64_t words, RaLetter key[RA_LONGEST_WORD]);
 
-/* Of "PEREZ RUIZ, Ana Maria" in version 2, the words up to "Ana"; none of other names */
+/* For a version 2 name like "PEREZ RUIZ, Ana Maria", return the words up to "Ana"; for other names, the empty set */
 extern uint64_t ra_without_middle_names(const RaName *name);
 
 /* If a word is a common abbreviation, write the full word and return its length; else return 0 */
 extern int	ra_spell_out(const RaName *name, int word, RaLetter full[RA_LONGEST_WORD]);
 
-/* Write text that is not ASCII in Latin letters, and set *n to their number and name->syllables */
+/* Transliterate non-ASCII text into Latin letters.  Sets *n to their number, and sets name->syllables. */
 extern RaNameFault ra_romanize(RaNameReader *reader, const char *text, size_t length,
 							   RaLetter *result, int32_t *n, RaName *name);
 
-/* Complete a name's sets of words */
+/* Fill in a name's sets of words (minor, generic and so on) from the words' roles */
 extern void ra_find_roles(RaNameReader *reader, RaName *name);
 extern bool ra_is_patronymic(const RaName *name, int word);
 
-/* Pair some words of match->names[0] with some of match->names[1]; "same" if these are equal */
+/* Pair the given words of match->names[0] with those of match->names[1]; "same" says that both are equal */
 extern RaPairing ra_pair_words(RaNameMatch *match, const uint64_t words[2], bool same);
 
 /* Could a name's first word be a company's name by itself, as in "Lazurnaya Tankers"? */
@@ -322,7 +322,7 @@ extern bool ra_is_person(const RaName *name, uint64_t words);
 /* Are these words of a text the name of a street with a house number?  The set must not be empty. */
 extern bool ra_is_street(const RaName *text, uint64_t words);
 
-/* Do the paired words say enough about who is meant, for version 3? */
+/* For version 3: do the paired words identify the party strongly enough? */
 extern bool ra_has_evidence(const RaPairing *pairing);
 
 #endif							/* RA_NAME_WORDS_H */

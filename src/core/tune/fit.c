@@ -49,7 +49,7 @@ typedef struct Fitting
 {
 	RaFit	   *fit;
 	Tally		total;
-	Tally		alerts;			/* the events for which a rule fires that is on */
+	Tally		alerts;			/* the events for which some enabled rule fires */
 	Histogram	histogram;
 } Fitting;
 
@@ -83,14 +83,14 @@ keeps_budget(const Fitting *fitting, Tally alerts)
 		alerts.recent <= fitting->fit->share * fitting->total.recent + 0.01;
 }
 
-/* "amount > 0" tells payments from refunds.  It may rise if that catches frauds, but never falls. */
+/* Is this a test like "amount > 0", which excludes refunds?  Such a threshold may rise, but never falls. */
 static inline bool
 is_sign_test(const RaThreshold *threshold)
 {
 	return threshold->original == ZERO_LEVEL;
 }
 
-/* Does event number n of a rule pass all of its thresholds but one?  -1 leaves out none. */
+/* Does a rule's event number n pass all thresholds other than number "except"?  With -1, all are tested. */
 static inline bool
 passes(const RaFitRule *rule, size_t n, int except)
 {
@@ -117,7 +117,7 @@ ra_level_value(int level)
 int
 ra_level_of(double value, bool strict)
 {
-	static double values[RA_LEVELS];	/* all calls would compute the same */
+	static double values[RA_LEVELS];	/* value of each level, computed on the first call */
 	int			low = 0;
 	int			high = RA_LEVELS;
 
@@ -219,7 +219,10 @@ switch_rule(Fitting *fitting, RaFitRule *rule, bool on)
 	rule->on = on;
 }
 
-/* With "only_new", leave out the events that alert already.  Without a threshold, all have level 1. */
+/*
+ * Tally by level the events that pass the rule's other thresholds.  With "only_new", leave out the events that
+ * alert already.  For a rule without thresholds, all events have level 1.
+ */
 static void
 fill_histogram(Fitting *fitting, const RaFitRule *rule, int threshold, bool only_new)
 {
@@ -235,7 +238,7 @@ fill_histogram(Fitting *fitting, const RaFitRule *rule, int threshold, bool only
 	}
 }
 
-/* Move the threshold of a rule that gains most at this price, or turn the rule off.  Returns true for a change. */
+/* Move the rule's threshold that gains most at this price, or turn the rule off.  Returns true for a change. */
 static bool
 improve_rule(Fitting *fitting, RaFitRule *rule, double price)
 {
@@ -280,8 +283,8 @@ improve_rule(Fitting *fitting, RaFitRule *rule, double price)
 }
 
 /*
- * Let a rule fire for at most so many events, or turn it off.  Its threshold stays above the median,
- * unless it was written lower, and a positive one stays positive.
+ * Move a threshold so that the rule fires for at most "most" events, or turn it off.  Its threshold
+ * stays above the median, unless it was written lower, and a positive one stays positive.
  */
 static void
 limit_rule(Fitting *fitting, RaFitRule *rule, double most)
@@ -339,9 +342,9 @@ finest_threshold(Fitting *fitting, const RaFitRule *rule)
 }
 
 /*
- * Of the levels at which the same events pass as at this one, which some event has, return the original
- * or the present one if possible.  Otherwise return the roundest, so that a count is compared with a
- * whole number.  Of equally round ones, that in the middle leaves room on both sides.
+ * Return the simplest level at which the same events pass as at "level", which some event has.  Prefer the original
+ * or the present level, and then the roundest, so that a count is compared with a whole number.  Among equally
+ * round levels take the one nearest the middle, which leaves room on both sides.
  */
 static int
 simplest_level(const Histogram *histogram, const RaThreshold *threshold, int level)
@@ -369,7 +372,7 @@ simplest_level(const Histogram *histogram, const RaThreshold *threshold, int lev
 	return best;
 }
 
-/* Whole numbers rank highest, and then those with fewer digits */
+/* Rank how round a level's value is: whole numbers rank highest, and then those with fewer digits */
 static int
 roundness(int level)
 {

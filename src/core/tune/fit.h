@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Levels range from 0 to RA_LEVELS - 1.  No threshold has level 0, which a missing value has. */
+/* Levels range from 0 to RA_LEVELS - 1.  Level 0 stands for a missing value, and no threshold has it. */
 #define RA_LEVELS 36004
 
 /* Return the highest level of a threshold that a value reaches, or that it exceeds if "strict" */
@@ -21,9 +21,9 @@ extern double ra_level_value(int level);
 
 typedef struct RaThreshold
 {
-	bool		strict;			/* the value must exceed it */
+	bool		strict;			/* true if the value must exceed the threshold, not just reach it */
 	int			original;		/* the lowest level that passes the rule as it is written */
-	int			level;			/* the result; if it equals "original", the threshold stays */
+	int			level;			/* the fitted level; if it equals "original", the threshold is unchanged */
 } RaThreshold;
 
 typedef struct RaFitRule
@@ -31,23 +31,23 @@ typedef struct RaFitRule
 	int			nthresholds;
 	RaThreshold *thresholds;
 
-	/* The events for which its other conditions hold */
+	/* The events for which the rule's other conditions hold */
 	size_t		nevents;
 	uint32_t   *events;			/* positions in RaFit.events */
-	uint16_t   *levels;			/* for each event, those of its nthresholds values */
+	uint16_t   *levels;			/* for each event, the levels of its nthresholds values */
 
 	/* Results */
 	bool		on;
-	bool		kept;			/* it stays on whatever the other rules get */
-	double		fired_before;	/* the weight of the events for which it fires as it is written */
+	bool		kept;			/* true if the rule stays on regardless of the other rules */
+	double		fired_before;	/* total weight of the events for which the rule fires as written */
 } RaFitRule;
 
 typedef struct RaFitEvent
 {
-	float		weight;			/* how many events it stands for */
+	float		weight;			/* number of events that this sampled event stands for */
 	bool		fraud;
-	bool		recent;			/* it is from the last part of the period */
-	uint16_t	fired;			/* for how many rules that are on; the caller sets it to 0 */
+	bool		recent;			/* true if the event is from the last part of the period */
+	uint16_t	fired;			/* number of enabled rules that fire for it; the caller sets this to 0 */
 } RaFitEvent;
 
 typedef struct RaFit
@@ -56,8 +56,8 @@ typedef struct RaFit
 	RaFitEvent *events;
 	int			nrules;
 	RaFitRule  *rules;
-	double		share;			/* of the events that may alert, overall and among the recent ones */
-	void		(*check_interrupts) (void); /* it need not return */
+	double		share;			/* fraction of the events that may alert, overall and among the recent ones */
+	void		(*check_interrupts) (void); /* called regularly; need not return */
 } RaFit;
 
 /* Catch as many frauds as the budget allows.  Rules that add none beyond chance are turned off. */
