@@ -28,7 +28,7 @@
 #include "scale/activity.h"
 #include "scale/area.h"
 
-/* The array has this share of risk_alert.feature_memory, in addition to that */
+/* The array of slots takes 1/MEMORY_SHARE of risk_alert.feature_memory, on top of that budget */
 #define MEMORY_SHARE 32
 
 /* A slot counts seconds from 1970 on.  The highest number stands for any time. */
@@ -37,17 +37,17 @@
 
 struct RaActivity
 {
-	int64		reported;		/* the highest bound of an origin */
-	int64		unlisted;		/* the latest time of a change that has raised no slot */
-	bool		allocated;		/* that has been tried, and has succeeded unless nslots is 0 */
+	int64		reported;		/* the highest bound that an origin has reported */
+	int64		unlisted;		/* latest event time of a change that could not be noted in a slot */
+	bool		allocated;		/* true if allocating the slots was tried; it failed if nslots is 0 */
 	uint32		nslots;
 	dsa_pointer slots;
 
-	uint64		syncs;			/* counts the resets and the origins that have got in sync */
+	uint64		syncs;			/* number of resets and syncs of origins */
 	int64		counted;		/* the slots cover all rows after this time */
-	TimestampTz census_due;		/* 0 if nobody wants one, DT_NOEND once it is over */
-	RaInstance	loaded;			/* has windows from the latest census, unless its serial is 0 */
-	uint64		features;		/* see ra_activity_reset() */
+	TimestampTz census_due;		/* when a census is due; 0 if none is wanted, DT_NOEND once it is over */
+	RaInstance	loaded;			/* the instance that the latest census loaded windows into; serial 0 if none */
+	uint64		features;		/* hash of the features that the windows are for */
 };
 
 /* The argument and result of read_bound() */
@@ -104,7 +104,7 @@ ra_activity_bound(RaFeatureSet *fs)
 		Max(bounding.latest, GetCurrentTimestamp());
 }
 
-/* A step for ra_try().  All streams' changes would wait while a partition or index is locked. */
+/* Run read_bound() without waiting for locks, which would hold up all streams' changes; a step for ra_try() */
 static void
 read_without_waiting(void *arg)
 {

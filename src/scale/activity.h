@@ -14,7 +14,7 @@
 
 typedef struct RaActivity RaActivity;
 
-/* There is one for each RaSharedGroup */
+/* Return the activity record of a stream's RaSharedGroup */
 extern RaActivity *ra_activity(int32 stream_id, bool apart);
 
 /*
@@ -23,10 +23,10 @@ extern RaActivity *ra_activity(int32 stream_id, bool apart);
  */
 extern void ra_activity_reset(RaActivity *activity, uint64 features);
 
-/* Return that hash, or 0.  This needs no lock. */
+/* Return the hash that was passed to ra_activity_reset(), or 0.  This needs no lock. */
 extern uint64 ra_activity_features(const RaActivity *activity);
 
-/* In an origin: return a time that none of its rows exceeds, or PG_INT64_MAX if that is costly */
+/* In an origin: return an upper bound on its rows' event times, or PG_INT64_MAX if finding one is costly */
 extern int64 ra_activity_bound(RaFeatureSet *fs);
 
 /* Set the highest of the bounds that the origins have reported */
@@ -36,25 +36,25 @@ extern void ra_activity_set_reported(RaActivity *activity, int64 time);
 extern void ra_activity_note(RaActivity *activity, RaWindowId window, int64 time);
 
 /*
- * Return a time that no row of the window exceeds.  All origins must be in sync.  "by_census" also
- * trusts the census, which lacks any rows that have been loaded without triggers since.
+ * Return an upper bound on the event times of a window's rows.  All origins must be in sync.  With "by_census",
+ * also trust the census, which lacks any rows that have been loaded without triggers since.
  */
 extern int64 ra_activity_latest(const RaActivity *activity, RaWindowId window, bool by_census);
 
-/* Have a census taken, unless that has been asked for since an origin last got in sync */
+/* Request a census, unless one has been requested since an origin last got in sync */
 extern void ra_activity_want_census(RaActivity *activity);
 
 /* Should a census begin now?  This needs no lock. */
 extern bool ra_activity_census_is_due(const RaActivity *activity);
 
-/* Try the census again after so many milliseconds; -1 waits for the next sync.  This needs no lock. */
+/* Postpone the census by "ms" milliseconds, or until the next sync if that is -1.  This needs no lock. */
 extern void ra_activity_put_off_census(RaActivity *activity, int ms);
 
 /* A census that is being taken */
 typedef struct RaCensusMark
 {
-	uint64		syncs;			/* how often origins had got in sync when it began */
-	int64		reported;		/* the highest bound that they had reported */
+	uint64		syncs;			/* number of syncs of origins when the census began */
+	int64		reported;		/* highest bound that the origins had reported by then */
 } RaCensusMark;
 
 /* Begin a census.  Returns false if there is no memory for its notes. */
@@ -64,8 +64,8 @@ extern bool ra_activity_begin_census(RaActivity *activity, RaCensusMark *mark);
 extern bool ra_activity_census_holds(const RaActivity *activity, RaCensusMark mark);
 
 /*
- * End a census that has noted all rows after a time.  PG_INT64_MAX gives it up.  It is due again
- * when the instance ends into which it has loaded windows.
+ * End a census that has noted all rows later than "after"; PG_INT64_MAX means that it was given up.  A new census
+ * is due when "loaded", the instance into which it has loaded windows, ends.
  */
 extern void ra_activity_end_census(RaActivity *activity, int64 after, RaInstance loaded);
 

@@ -24,7 +24,7 @@
 /* How often a waiting caller checks that the relay is still there */
 #define CHECK_MS 100
 
-/* Other nodes notice within this time that we answer again: their probes and retries come sooner */
+/* Time within which other nodes notice that we answer again; their probes and retries are more frequent */
 #define RECOVERY_MS 3000
 
 /* The longest sleep of ra_back_off() */
@@ -194,7 +194,7 @@ submit(RaCall *call, TimestampTz now)
 }
 
 /*
- * Return when a call fails for lack of time.  A screen's patience counts from when the node began
+ * Return a call's deadline.  A screen's time limit counts from when the node began
  * to owe an answer.  Otherwise payments that queue for a card's lock would each wait in turn for a
  * node that has just begun to hang, and the later ones would time out without the lock.
  */
@@ -388,7 +388,7 @@ ra_pack_failure(const PGresult *result)
 										 PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL)));
 }
 
-/* Give a call a copy of its result.  That is NULL if the relay had no memory for it. */
+/* Copy a packed result into a call.  "packed" is NULL if the relay had no memory for the result. */
 static void
 unpack(RaCall *call, const RaPackedResult *packed)
 {
@@ -413,7 +413,7 @@ unpack(RaCall *call, const RaPackedResult *packed)
 		call->values[i] = next[0] == 'v' ? next + 1 : NULL;
 }
 
-/* Let a call fail.  Without an error message, it has failed for lack of time. */
+/* Mark a call as failed.  A NULL error means that it has timed out. */
 static void
 fail(RaCall *call, const char *error)
 {

@@ -21,8 +21,8 @@ typedef enum RaChannel
 	RA_CHANNEL_READ,			/* queries of a table */
 	RA_CHANNEL_BARRIER,
 	RA_CHANNEL_LOAD,			/* questions for which the owner may load small windows */
-	RA_CHANNEL_BATCH,			/* the same from the worker, and its barriers */
-	RA_CHANNEL_LARGE,			/* questions for which it may load any window */
+	RA_CHANNEL_BATCH,			/* the same questions from the worker, and the worker's barriers */
+	RA_CHANNEL_LARGE,			/* questions for which the owner may load a window of any size */
 	RA_CHANNEL_BULK_READ		/* queries that load windows for BATCH and LARGE */
 } RaChannel;
 
@@ -48,16 +48,16 @@ typedef struct RaCall
 {
 	const char *node;
 	RaChannel	channel;
-	const char *sql;			/* NULL if the only parameter is a message for _serve() */
-	List	   *params;			/* as texts */
+	const char *sql;			/* the query; NULL if the only parameter is a message for _serve() */
+	List	   *params;			/* the parameters, as C strings */
 
 	int			errcode;		/* out: 0 if the call has succeeded */
 	const char *error;
 	int			nrows;
 	int			ncolumns;
-	char	  **values;			/* row by row; NULL for a null value */
+	char	  **values;			/* out: the result's values, row by row; NULL for a null value */
 
-	struct RaRelayed *relayed;	/* private */
+	struct RaRelayed *relayed;	/* private: the call's copy in shared memory while the relay has it */
 	TimestampTz deadline;
 } RaCall;
 
@@ -72,7 +72,7 @@ extern void ra_calls_run(List *calls);
 /* Return a call's only value, or NULL if that is null or the call has failed */
 extern char *ra_call_value(const RaCall *call);
 
-/* Make sure that the relay runs.  Without it, only queries work, over the session's connections. */
+/* Try to start the relay; return whether it runs.  Without it only queries work, over the session's connections. */
 extern bool ra_relay_runs(void);
 
 /*
@@ -91,8 +91,8 @@ ra_node_is_down(const char *node)
 extern bool ra_node_disowns(const char *node);
 
 /*
- * Has this node just been hanging, or just seen another one come back?  Then others may have taken
- * it for down, and may not have told it yet that it has missed changes.
+ * Has this node recently hung, or recently seen another node come back?  Then other nodes may have considered it
+ * down, and may not have told it yet that it has missed changes.
  */
 extern bool ra_just_recovered(void);
 

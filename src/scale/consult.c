@@ -29,19 +29,19 @@
 /* The result of a step; arrays are in the order of RaRouting.features */
 typedef struct Taken
 {
-	const char *step;			/* as text */
+	const char *step;			/* the step, as ra_step_text() writes it */
 	int64		next;
 	NullableDatum *values;
-	int64	   *extras;			/* see RA_STEP_EXTRA() */
+	int64	   *extras;			/* extra result for each feature; see RA_STEP_EXTRA() */
 } Taken;
 
 /* What is known of one lookup */
 typedef struct Consulted
 {
-	RaRequest  *request;		/* NULL if the row has no such entity, or it is not shared */
+	RaRequest  *request;		/* the question to the owner; NULL if the row has no such entity, or it is not shared */
 	const RaRouting *routing;
-	int64		nopen;			/* open rows in the first reply */
-	int64		version;		/* see ra_ledger_version(); -1 before the first reply */
+	int64		nopen;			/* number of open rows in the first reply */
+	int64		version;		/* the window's ra_ledger_version() in the first reply; -1 before it */
 	List	   *taken;
 	int			cursor;			/* the index in "taken" from which the next search starts */
 } Consulted;
@@ -53,9 +53,9 @@ typedef struct Consultation
 	const RaRow *row;
 	RaNewRow   *new;
 	RaInquiry	inquiry;
-	RaScreened	screened;		/* without a step */
+	RaScreened	screened;		/* what all requests say about the screened row; its "step" is not set */
 	Consulted  *lookups;
-	RaRecent   *open;			/* by lookup: see RaKnownFeatures */
+	RaRecent   *open;			/* for each lookup, its open rows; see RaKnownFeatures */
 } Consultation;
 
 static const RaKnownFeatures *consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new,
@@ -79,7 +79,7 @@ static void catch_up(RaFeatureSet *fs, List *nodes, int pause);
 
 const RaOwnerHooks ra_consult_hooks = {consult, ra_reservations_settle, announce, catch_up};
 
-/* Return a number of a request's reply */
+/* Return the field at "index" of a request's reply as a number; 0 if it is null */
 static inline int64
 reply_number(const RaRequest *request, int index)
 {
@@ -90,7 +90,7 @@ reply_number(const RaRequest *request, int index)
 	return text != NULL ? pg_strtoint64(text) : 0;
 }
 
-/* See RaOwnerHooks.consult */
+/* Reserve a new row at its owners, and ask them for its shared features; see RaOwnerHooks.consult */
 static const RaKnownFeatures *
 consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCacheTrust *trust)
 {
@@ -351,7 +351,7 @@ read_steps(void *arg)
 	}
 }
 
-/* See RaKnownFeatures.fetch.  Features for which there was no time are NULL. */
+/* Store a lookup's features from the owner's replies (RaKnownFeatures.fetch).  Features that timed out are NULL. */
 static bool
 fetch(RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 {
@@ -420,7 +420,7 @@ step_for(const Consultation *consultation, const RaWindowAccess *look, int featu
 	return step;
 }
 
-/* Return the result of a step, asking the owner if necessary.  NULL if it cannot be had. */
+/* Return the result of a step, asking the owner if necessary, or NULL if it is not available */
 static const Taken *
 find_step(Consultation *consultation, int lookup, const RaStep *step)
 {
@@ -452,7 +452,7 @@ find_step(Consultation *consultation, int lookup, const RaStep *step)
 	}
 }
 
-/* See RaOwnerHooks.announce.  A transaction does not try again once an owner has failed it. */
+/* Reserve a stored row at its owners (RaOwnerHooks.announce).  After a failure, the transaction does not try again. */
 static void
 announce(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids, bool replaces,
 		 SubTransactionId subxact)
@@ -474,7 +474,7 @@ announce(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids, bool replace
 	}
 }
 
-/* See RaOwnerHooks.catch_up */
+/* Pause, and then have these nodes send their changes to the owners; see RaOwnerHooks.catch_up */
 static void
 catch_up(RaFeatureSet *fs, List *nodes, int pause)
 {

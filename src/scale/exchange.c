@@ -53,18 +53,16 @@
 /* If two prepared transactions fall into one slot, the earlier one does not wait for the owners */
 #define PREPARED_SLOTS 64
 
-/*
- * In shared memory, for each element of RaShared.databases.  Sets of streams have RA_STREAM_BITs.
- */
+/* Shared state of the exchange process, for each element of RaShared.databases */
 typedef struct Exchange
 {
 	pg_atomic_uint64 requested;
 	pg_atomic_uint64 done;
-	ConditionVariable progress; /* "done" has grown */
-	volatile bool reserving;	/* this node has seen a reservation */
-	pg_atomic_uint64 discarded; /* streams whose unsent events the queue may have discarded */
+	ConditionVariable progress; /* broadcast when "done" has advanced */
+	volatile bool reserving;	/* true if this node has seen a reservation */
+	pg_atomic_uint64 discarded; /* RA_STREAM_BITs of the streams whose unsent events may be discarded */
 
-	/* Prepared transactions with changes that are not reserved: twice the ID, plus 1 if "bulk" */
+	/* Prepared transactions with changes that are not reserved; each is 2 * xid, plus 1 for a bulk change */
 	pg_atomic_uint64 prepared[PREPARED_SLOTS];
 } Exchange;
 
@@ -75,8 +73,8 @@ typedef struct Task
 	List	   *events;			/* RaQueueEvents */
 	RaOrigin   *origin;
 	RaNews		news;
-	bool		sent;			/* the owners have got everything, or have lost their tickets */
-	bool		in_sync;		/* all of them have a ticket */
+	bool		sent;			/* true if each owner has got everything, or has lost its ticket */
+	bool		in_sync;		/* true if all owners have a ticket */
 } Task;
 
 static Exchange *exchanges = NULL;
@@ -184,7 +182,7 @@ ra_exchange_note_reserving(void)
 		exchange_of(db)->reserving = true;
 }
 
-/* Return the database's Exchange if commits have to wait for it, or else NULL */
+/* Return the database's Exchange if commits have to wait for a round, or else NULL */
 static Exchange *
 reserving_exchange(void)
 {
@@ -212,7 +210,7 @@ ra_exchange_before_prepare(bool bulk)
 	return exchange != NULL;
 }
 
-/* COMMIT PREPARED does not tell the transaction's ID, so see which one has ended during it */
+/* Wait for the owners after COMMIT PREPARED.  The command lacks the xid, so check which transaction has ended. */
 void
 ra_exchange_command(RaCommand *command)
 {
@@ -451,7 +449,7 @@ try_task(Task *task)
 						error->message)));
 }
 
-/* Run a task so that a row whose entity cannot be computed now is not taken for one without it */
+/* Run a task with strict evaluation, so that a transient error does not make a row seem to have no entity */
 static void
 run_strictly(void *task)
 {

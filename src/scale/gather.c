@@ -30,7 +30,7 @@
 /* How long another node may wait for a lock on a connection that other queries need too */
 #define LOCK_MS 1
 
-/* Columns of an RaTableQuery, from 0 on */
+/* Zero-based positions of xmin and tableoid among the columns of an RaTableQuery */
 #define COLUMN_XMIN 1
 #define COLUMN_TABLE 2
 
@@ -38,7 +38,7 @@
 typedef struct Locked
 {
 	TimestampTz since;
-	TimestampTz seen_at;		/* 0 if the latest query has succeeded */
+	TimestampTz seen_at;		/* when a query last met the lock; 0 if the latest query succeeded */
 } Locked;
 
 typedef struct Gathering
@@ -49,11 +49,11 @@ typedef struct Gathering
 	TupleTableSlot *slot;
 	RaCodec    *codecs;			/* by column */
 	MemoryContext row_cxt;
-	char	   *sql;			/* calls _read_rows() */
+	char	   *sql;			/* the statement that calls _read_rows() */
 	List	   *calls;
-	int			nrows;			/* the rows that are being taken ... */
+	int			nrows;			/* number of rows in "texts" and "values" */
 	char	  **texts;
-	NullableDatum *values;		/* ... and their values, row by row, in row_cxt */
+	NullableDatum *values;		/* the decoded values, row by row, in row_cxt */
 } Gathering;
 
 static void make_calls(Gathering *gathering, int lock_timeout);
@@ -178,7 +178,7 @@ read_in_turn(Gathering *gathering)
 	}
 }
 
-/* Citus takes our exclusive lock on the shards too, and our reads would wait for it forever */
+/* Raise an error if we have locked the table exclusively: Citus locks the shards too, so our reads would hang */
 static void
 check_own_lock(const RaFeatureSet *fs)
 {
@@ -218,8 +218,8 @@ read_at_once(Gathering *gathering)
 }
 
 /*
- * Should a call be repeated because the node's table is locked?  Sessions wait for a lock as
- * for a node that hangs: all of them together, for RA_DOWN_MS.
+ * Should a call be repeated because the node's table is locked?  As with a node that hangs, sessions wait only until
+ * RA_DOWN_MS after the first of them met the lock.
  */
 static bool
 awaits_lock(const RaFeatureSet *fs, const RaCall *call)

@@ -24,19 +24,19 @@
 typedef struct Origin
 {
 	uint64		ticket;
-	bool		in_sync;		/* else the ticket is on offer, or 0 */
-	int64		bound;			/* its ra_activity_bound() when it got in sync */
+	bool		in_sync;		/* true if in sync; otherwise "ticket" is on offer, or 0 */
+	int64		bound;			/* the origin's ra_activity_bound() when it got in sync */
 } Origin;
 
 /* A reservation, a window that is being loaded, or a logged change of one */
 typedef struct Entry
 {
 	RaWindowId	window;
-	int			who;			/* the origin; or the loading process, 0 to mark a large window */
-	bool		gone;			/* sweep() is to remove it */
+	int			who;			/* a reservation's origin; otherwise the loader's PID, or 0 to mark a large window */
+	bool		gone;			/* true if sweep() is to remove the entry */
 	RaReservation reservation;
-	uint64		counts_from;	/* it counts for those whose asked_at is greater */
-	uint64		asked_at;		/* by the ledger's clock; 0 if not yet */
+	uint64		counts_from;	/* the reservation counts for those whose asked_at is greater than this */
+	uint64		asked_at;		/* the ledger's clock when reserved or, if inherited, when first asked; else 0 */
 	int64		time;
 	uint64		key;
 	dsa_pointer values;			/* RaValues, followed by their bytes; may be invalid */
@@ -47,7 +47,7 @@ struct RaLedger
 	uint64		state;
 	uint64		clock;
 	RaVector	origins;
-	RaVector	reserved;		/* these three hold Entries */
+	RaVector	reserved;		/* "reserved", "loading" and "logged" are vectors of Entry */
 	RaVector	loading;
 	RaVector	logged;
 	uint32		versions[VERSIONS];
@@ -66,7 +66,7 @@ static bool lock_loader(const RaLedger *ledger, int pid, LOCKMODE mode, bool kee
 #define foreach_entry(vector) \
 	for (Entry *entry = ra_vector_items(vector), *end = entry + (vector)->n; entry < end; entry++)
 
-/* Is an entry of this window? */
+/* Does the entry belong to this window? */
 static inline bool
 is_of(const Entry *entry, RaWindowId window)
 {
@@ -336,7 +336,7 @@ find_load(RaLedger *ledger, RaWindowId window)
 	return NULL;
 }
 
-/* Remove the loads of a process with their logs, or only that of a window */
+/* Remove loads and their logs: those of "window" if it is given, and otherwise those of process "pid" */
 static void
 drop_loads(RaLedger *ledger, int pid, const RaWindowId *window)
 {
@@ -350,7 +350,7 @@ drop_loads(RaLedger *ledger, int pid, const RaWindowId *window)
 	}
 }
 
-/* Try to take the lock of a loading process.  If it is kept, that is until the transaction ends. */
+/* Try to take the lock that shows a loading process to be alive.  With "keep", hold it until the transaction ends. */
 static bool
 lock_loader(const RaLedger *ledger, int pid, LOCKMODE mode, bool keep)
 {

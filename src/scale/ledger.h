@@ -14,7 +14,7 @@
 
 typedef struct RaLedger RaLedger;
 
-/* There is one for each RaSharedGroup */
+/* Return the ledger of a stream's RaSharedGroup */
 extern RaLedger *ra_ledger(int32 stream_id, bool apart);
 
 /* Identifies a window of the stream */
@@ -24,13 +24,13 @@ typedef struct RaWindowId
 	RaEntityHash hash;
 } RaWindowId;
 
-/* If the ledger is of another ra_shared_state(), empty it and return true */
+/* If the ledger was kept for a different ra_shared_state(), reset it and return true */
 extern bool ra_ledger_adopt(RaLedger *ledger, uint64 state, int norigins);
 
-/* Is the origin in sync?  Unless "ticket" is 0, it must be so under that ticket. */
+/* Is the origin in sync?  Unless "ticket" is 0, the origin must also hold that ticket. */
 extern bool ra_ledger_in_sync(const RaLedger *ledger, int origin, uint64 ticket);
 
-/* Are all origins in sync?  And is the ledger of this ra_shared_state()? */
+/* Test whether all origins are in sync, and whether the ledger is kept for this ra_shared_state() */
 extern bool ra_ledger_all_in_sync(const RaLedger *ledger);
 extern bool ra_ledger_has_state(const RaLedger *ledger, uint64 state);
 
@@ -43,12 +43,12 @@ extern uint64 ra_ledger_offer(RaLedger *ledger, int origin);
  */
 extern bool ra_ledger_redeem(RaLedger *ledger, int origin, uint64 ticket);
 
-/* Takes the origin's ra_activity_bound(), and returns the highest one of all origins */
+/* Mark an origin as in sync, with its ra_activity_bound().  Returns the highest bound of all origins. */
 extern int64 ra_ledger_synced(RaLedger *ledger, int origin, int64 bound);
 
 /*
- * Add a reservation, unless it is there already.  event->values is NULL if they do not fit a
- * window.  One that is "inherited" may have been answered by another owner, so it counts for all.
+ * Add a reservation, unless it is there already. event->values is NULL if the values do not fit a window.  An
+ * "inherited" reservation may have been answered by another owner, so it counts for every question.
  */
 extern void ra_ledger_reserve(RaLedger *ledger, int origin, const RaReservation *reservation,
 							  bool inherited, RaWindowId window, const RaEntity *entity,
@@ -72,11 +72,11 @@ typedef struct RaOpenRow
 extern List *ra_ledger_open_rows(RaLedger *ledger, RaWindowId window, const RaEntity *entity,
 								 int origin, const RaReservation *own);
 
-/* A number that changes when a window's rows or reservations do, other than by new reservations */
+/* Return a number that changes when a window's rows or reservations do, other than by new reservations */
 extern uint32 ra_ledger_version(const RaLedger *ledger, RaWindowId window);
 
 /*
- * Loads.  Between ra_ledger_begin_load() and ra_ledger_end_loads(), a window's changes are logged
+ * Between ra_ledger_begin_load() and ra_ledger_end_loads(), a window's changes are logged
  * for this process.  The former returns false if another process is loading the window.
  */
 extern bool ra_ledger_begin_load(RaLedger *ledger, RaWindowId window);

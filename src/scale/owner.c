@@ -31,7 +31,7 @@
 /* Reading an event from another node takes about as long as moving this many within a window */
 #define MOVES_PER_READ 400
 
-/* In the stamp of an instance: it is of the RaSharedGroup that is kept apart */
+/* Bit in an instance's stamp that is set for the RaSharedGroup that is kept apart */
 #define APART_BIT 2
 
 /* What the cache has for a group of questions */
@@ -44,7 +44,7 @@ typedef enum Presence
 typedef struct Loading
 {
 	RaOwned    *owned;
-	uint64		outage;			/* when it began */
+	uint64		outage;			/* RaOwned.outage when the load began */
 	List	   *down;
 } Loading;
 
@@ -65,7 +65,7 @@ static void cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const Ra
 static RaWindow *read_bucket(RaWindowSource *source, const RaLack *lack);
 static void make_partial(RaOwned *owned, const RaRequestGroup *group);
 
-/* The index of a group's entity */
+/* Return the index of a group's entity */
 static inline int
 entity_of(const RaOwned *owned, const RaRequestGroup *group)
 {
@@ -79,21 +79,21 @@ id_of(const RaOwned *owned, const RaRequestGroup *group)
 	return (RaWindowId) {owned->fs->entities[entity_of(owned, group)].layout_hash, group->hash};
 }
 
-/* The worker has an instance with the plain layout hash, which stays empty */
+/* Return the layout hash of an owned instance; the plain hash names the worker's instance, which stays empty */
 static inline uint64
 owned_layout(const RaEntity *entity, bool partial)
 {
 	return ~entity->layout_hash ^ partial;
 }
 
-/* The stamp of the instances that begin now: the outage, the group's bit, and a bit that is set */
+/* Return the stamp for a new instance: the outage, the group's APART_BIT, and a low bit that makes it nonzero */
 static inline uint64
 stamp_of(const RaOwned *owned)
 {
 	return owned->outage << 2 | (owned->routing->apart ? APART_BIT : 0) | 1;
 }
 
-/* Take or release the lock.  It is the top transaction's, since a failure rolls back the trial. */
+/* Take or release the windows' lock.  The top transaction owns the lock, since a failure rolls back the trial. */
 static void
 set_lock(const RaOwned *owned, bool locked)
 {
@@ -278,7 +278,7 @@ ra_owned_change(RaOwned *owned, List *groups)
 	}
 }
 
-/* Does the instance have a window to change?  It is dropped if reading it again is cheaper. */
+/* Does the instance have a window to apply the changes to?  Drops the window if reading it again is cheaper. */
 static bool
 is_worth_changing(const RaRequestGroup *group, RaInstance instance)
 {
@@ -339,7 +339,7 @@ change_event(const RaEntity *entity, const RaRequestGroup *group, RaInstance ins
 }
 
 /*
- * What does an instance have of the group's window?  A "wide" entry only records, in complete_from,
+ * Return whether an instance has the group's window.  A "wide" entry only records, in complete_from,
  * a time at which the window did not fit.  It is tried again when that time has left the window.
  */
 static Presence
@@ -513,7 +513,7 @@ cache_window(RaFeatureSet *fs, const RaRequestGroup *group, const RaRebuild *res
 	ra_owned_unlock(owned);
 }
 
-/* See RaWindowSource.read_bucket.  If that fails, the RaOwnedWindow's status says why. */
+/* Read a bucket of a window from all nodes (RaWindowSource.read_bucket).  On failure, RaOwnedWindow.status says why. */
 static RaWindow *
 read_bucket(RaWindowSource *source, const RaLack *lack)
 {

@@ -20,16 +20,16 @@ typedef struct RaOwned
 	RaLedger   *ledger;
 	RaActivity *activity;
 	int			origin;			/* the sender's position among the peers, or -1 */
-	RaChannel	channel;		/* says which windows may be loaded */
+	RaChannel	channel;		/* the message's channel, which decides which windows may be loaded */
 
 	/* set by ra_owned_lock() */
 	bool		locked;
 	List	   *down;			/* names of the peers that are down */
-	uint64		outage;			/* identifies that state; 0 if there are none */
-	RaInstance *whole;			/* by entity: the windows that have all rows ... */
-	RaInstance *partial;		/* ... and those that were read during the outage */
+	uint64		outage;			/* hash of the current outages; 0 if no peer is down */
+	RaInstance *whole;			/* by entity, the instance for windows that have all nodes' rows */
+	RaInstance *partial;		/* by entity, the instance for windows read during the outage */
 
-	Snapshot	snapshot;		/* while rows are read */
+	Snapshot	snapshot;		/* the snapshot for reading rows; NULL at other times */
 	Bitmapset  *reserving;		/* out: the origins whose reservations matter to the answers */
 } RaOwned;
 
@@ -43,7 +43,7 @@ typedef struct RaOwnedWindow
 	RaRequestStatus status;		/* RA_REQUEST_DONE, until the window turns out to lack something */
 } RaOwnedWindow;
 
-/* Fill in the rest of a state that has "fs" and "routing", and take the lock */
+/* Complete an RaOwned in which "fs" and "routing" are set, and take the lock */
 extern void ra_owned_begin(RaOwned *owned);
 
 extern void ra_owned_lock(RaOwned *owned);

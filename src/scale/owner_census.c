@@ -32,17 +32,17 @@
 #include "scale/owner.h"
 #include "scale/scale.h"
 
-/* Rows that a step reads from each node.  It is doubled while they all have the same time. */
+/* Number of rows that a step reads from each node; doubled while all of them have the same event time */
 #define PORTION 2000
 #define LARGEST_PORTION (PORTION * 64)
 
 /* If a node has no index on the event time, each table must fit into one step of this size */
 #define UNINDEXED_PORTION 20000
 
-/* Windows that are loaded at a time; their payments wait meanwhile */
+/* Number of windows that are loaded at a time; their payments wait meanwhile */
 #define LOADED_AT_ONCE 100
 
-/* A census is given up after one row for so many bytes of risk_alert.feature_memory */
+/* A census is given up after reading more than risk_alert.feature_memory / BYTES_PER_ROW rows */
 #define BYTES_PER_ROW 16
 
 #define TICK_MS 500
@@ -55,11 +55,11 @@ typedef struct Census
 	bool		begun;
 	bool		over;
 	RaCensusMark mark;
-	int64		from;			/* the rows after this time are wanted ... */
-	int64		after;			/* ... and those up to this one have been read */
+	int64		from;			/* the census covers the rows after this time */
+	int64		after;			/* the rows up to this time have been read */
 	int			portion;
-	int64		rows;			/* read so far */
-	RaInstance	loaded;			/* the first one that has got windows */
+	int64		rows;			/* number of rows read so far */
+	RaInstance	loaded;			/* the first instance into which windows were loaded */
 } Census;
 
 static void take_census(int32 stream_id);
@@ -115,7 +115,7 @@ ra_owner_census_main(Datum main_arg)
 	proc_exit(0);
 }
 
-/* Take steps in transactions of their own, and pause for as long as each has taken */
+/* Run a stream's census, one transaction per step, pausing after each step for as long as it took */
 static void
 take_census(int32 stream_id)
 {
@@ -146,7 +146,7 @@ take_census(int32 stream_id)
 	}
 }
 
-/* A row whose entity cannot be computed now must not be taken for one without an entity */
+/* Run a step with strict evaluation, so that a transient error does not make a row seem to have no entity */
 static void
 try_step(void *census)
 {

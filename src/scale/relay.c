@@ -37,7 +37,7 @@
 #include "cluster/node/try.h"
 #include "scale/relay.h"
 
-/* The most messages in one statement */
+/* Maximum number of messages in one statement */
 #define BATCH 64
 
 /* The pause between attempts to reach a node that is down doubles within these limits */
@@ -57,15 +57,15 @@ typedef struct Link
 	struct Peer *node;
 	RaChannel	channel;
 	RaConnecting connecting;
-	RaGreeting	greeting;		/* the first statement; its "sql" is NULL once that has run */
-	PGconn	   *pg;				/* NULL unless it is connected */
-	bool		outdated;		/* a foreign server or user mapping has changed */
-	bool		probing;		/* the running statement is PROBE */
-	bool		writing;		/* the socket has not taken the whole statement yet */
+	RaGreeting	greeting;		/* the first statement; greeting.sql is NULL once it has run */
+	PGconn	   *pg;				/* the connection; NULL unless it is established */
+	bool		outdated;		/* true if a foreign server or user mapping has changed since connecting */
+	bool		probing;		/* true if the running statement is PROBE */
+	bool		writing;		/* true if the socket has not taken the whole statement yet */
 	TimestampTz busy_since;		/* when connecting or the statement began, or 0 */
-	dlist_head	waiting;		/* RaRelayed calls that are not sent yet ... */
-	dlist_head	sent;			/* ... and those of the running statement */
-	PGresult   *result;			/* the statement's latest */
+	dlist_head	waiting;		/* RaRelayed calls that have not been sent yet */
+	dlist_head	sent;			/* RaRelayed calls that the running statement serves */
+	PGresult   *result;			/* the running statement's latest result */
 } Link;
 
 typedef struct Peer
@@ -75,14 +75,14 @@ typedef struct Peer
 	TimestampTz wanted_at;		/* when "wanted" was last cleared; 0 if the node is left alone */
 	TimestampTz heard_at;		/* when the quick channel last answered or failed */
 	TimestampTz probed_at;		/* when the latest probe was sent */
-	int			pause;			/* milliseconds until the next attempt, while it is down */
+	int			pause;			/* milliseconds until the next attempt, while the node is down */
 	Link		links[RA_CHANNELS];
 } Peer;
 
 static List *nodes = NIL;
 static MemoryContext loop_cxt;
 static TimestampTz now;
-static WaitEventSet *events = NULL; /* of all open sockets; NULL after a change of these */
+static WaitEventSet *events = NULL; /* wait events for all open sockets; NULL if it must be rebuilt */
 
 static void read_clock(void);
 static void take_calls(void);
@@ -190,7 +190,7 @@ take_calls(void)
 	inbox->calls = InvalidDsaPointer;
 	LWLockRelease(ra_area_lock());
 
-	/* a caller may have seen a change that this process has not; a transaction catches up */
+	/* a caller may have seen a catalog change that we have not; starting a transaction accepts invalidations */
 	StartTransactionCommand();
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(loop_cxt);
@@ -296,7 +296,7 @@ next_probe(const Peer *node)
 	return node->heard_at > now ? now : next;	/* the clock may have been set back */
 }
 
-/* Record that a node is down and fail its calls, or that it answers if there is no reason */
+/* Record that a node is down and fail its calls; or, if "reason" is NULL, that it answers again */
 static void
 set_down(Peer *node, const char *reason)
 {
@@ -309,7 +309,7 @@ set_down(Peer *node, const char *reason)
 	if (reason == NULL)
 	{
 		ereport(LOG, (errmsg("node \"%s\" answers again", node->name)));
-		ra_catch_up_again();	/* it may have blocked a party meanwhile */
+		ra_catch_up_again();	/* the node may have blocked a party meanwhile */
 	}
 	else if (!is_down(node))
 		ereport(LOG,
@@ -498,7 +498,7 @@ wait_for_events(TimestampTz until)
 	n = WaitEventSetWait(events, TimestampDifferenceMilliseconds(now, until), happened,
 						 lengthof(happened), PG_WAIT_EXTENSION);
 
-	/* a latch that is set hides the sockets, whose nodes must not be taken for silent */
+	/* a set latch hides ready sockets, so poll again, or their nodes would seem silent */
 	if (n > 0 && (happened[0].events & WL_LATCH_SET) != 0)
 	{
 		ResetLatch(MyLatch);
@@ -681,7 +681,7 @@ finish_call(RaRelayed *call, const RaPackedResult *result)
 		SetLatch(latch);
 }
 
-/* Have the set of events built again, because a socket is about to change */
+/* Discard the wait event set, because a socket is about to change; it is rebuilt when needed */
 static void
 forget_events(void)
 {

@@ -17,26 +17,26 @@
 /* The record of a node.  Only the relay writes it, except for "wanted". */
 typedef struct RaNodeState
 {
-	bool		wanted;			/* somebody has used the node since the relay last looked */
-	uint32		changes;		/* how often it went down or came back; odd while it is down */
-	bool		disowns;		/* at the latest probe, it had no foreign server for this node */
-	char		reason[256];	/* why it is down */
-	TimestampTz busy_since[RA_CHANNELS];	/* since when it owes an answer, or 0 */
+	bool		wanted;			/* true if a process has used the node since the relay last looked */
+	uint32		changes;		/* number of times the node went down or came back; odd while it is down */
+	bool		disowns;		/* true if the node had no foreign server for this one at the latest probe */
+	char		reason[256];	/* why the node is down */
+	TimestampTz busy_since[RA_CHANNELS];	/* by channel, since when an answer is outstanding, or 0 */
 } RaNodeState;
 
-/* The relay looks at the clock at least this often, and takes a longer gap for a hang */
+/* The relay reads the clock every RA_TICK_MS; a gap of more than RA_HANG_MS means that it has hung */
 #define RA_TICK_MS (RA_DOWN_MS / 4)
 #define RA_HANG_MS (RA_DOWN_MS - RA_TICK_MS)
 
 /* The relay's own record */
 typedef struct RaInbox
 {
-	dsa_pointer calls;			/* those that it has not taken yet, latest first */
-	TimestampTz awake_at;		/* when it last looked at the clock */
+	dsa_pointer calls;			/* list of the calls that the relay has not taken yet, latest first */
+	TimestampTz awake_at;		/* when the relay last read the clock */
 	TimestampTz recovered_at;	/* when a hang of this node, or an outage of another, last ended */
 } RaInbox;
 
-/* Of caller and relay, the one that is done with a call last frees it */
+/* State of a call.  The caller or the relay, whichever is done with the call last, frees it. */
 typedef enum RaRelayedState
 {
 	RA_RELAYED_WAITING,
@@ -44,14 +44,14 @@ typedef enum RaRelayedState
 	RA_RELAYED_ABANDONED
 } RaRelayedState;
 
-/* A call in the area */
+/* A call in shared memory */
 typedef struct RaRelayed
 {
 	dsa_pointer self;
-	dsa_pointer next;			/* in the inbox */
-	dlist_node	list;			/* for the relay */
+	dsa_pointer next;			/* next call in the inbox */
+	dlist_node	list;			/* link in one of the relay's private lists */
 	pg_atomic_uint32 state;
-	Latch	   *latch;			/* the caller's */
+	Latch	   *latch;			/* the caller's latch */
 	dsa_pointer result;			/* an RaPackedResult, once the state is DONE; may be invalid */
 	RaChannel	channel;
 	int			nparams;
@@ -74,7 +74,7 @@ extern RaPackedResult *ra_pack_error(int errcode, const char *message);
 /* Pack the error that a result reports */
 extern RaPackedResult *ra_pack_failure(const PGresult *result);
 
-/* Give up one side's interest in a call.  Returns false if the other side had done so already. */
+/* Mark a call as done or abandoned.  If the other side has done so already, free the call and return false. */
 extern bool ra_relayed_leave(RaRelayed *call, RaRelayedState state);
 
 static inline RaNodeState *

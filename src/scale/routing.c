@@ -107,8 +107,8 @@ is_unset_or(const ForeignServer *server, const char *option, const char *value)
 }
 
 /*
- * This node and the stream's other members.  Second names of a node and other clusters' nodes are
- * left out.  A node that was added after the last publication is no member yet.
+ * Return RaPeers for this node and the stream's other members.  Second names of a node and other
+ * clusters' nodes are left out.  A node that was added after the last publication is no member yet.
  */
 static List *
 plain_peers(const RaFeatureSet *fs)
@@ -130,7 +130,7 @@ plain_peers(const RaFeatureSet *fs)
 	return peers;
 }
 
-/* The nodes that have shards */
+/* Return RaPeers for the nodes that have shards, and add the shards' placement to *signature */
 static List *
 citus_peers(const RaFeatureSet *fs, uint64 *signature)
 {
@@ -194,7 +194,7 @@ ra_node_salt(const RaFeatureSet *fs, const char *node)
 		(Oid) hash_name(0, node) | 1;
 }
 
-/* The owners are the peers that set_owners() has named or, if there is none, all peers */
+/* Set the routing's owners: the peers that set_owners() has named or, if there are none, all peers */
 static void
 choose_owners(const RaFeatureSet *fs, RaRouting *routing)
 {
@@ -244,7 +244,7 @@ list_columns(const RaFeatureSet *fs, RaRouting *routing)
 	routing->columns = sorted_indexes(columns);
 }
 
-/* A nested feature reads further windows, which the owner of the outer one does not have */
+/* List the lookups that owners answer; not those with nested features, which read windows of other owners */
 static void
 list_lookups(const RaFeatureSet *fs, RaRouting *routing)
 {
@@ -291,7 +291,10 @@ list_lookups(const RaFeatureSet *fs, RaRouting *routing)
 	}
 }
 
-/* Hashes of enums depend on OIDs, and those under nondeterministic collations on the ICU version */
+/*
+ * Return a bitmap of the columns whose hash is equal on all nodes.  Hashes of enums depend on OIDs, and those under
+ * nondeterministic collations on the ICU version.
+ */
 static uint64
 portable_columns(const RaColumns *columns)
 {

@@ -47,7 +47,7 @@ extern void ra_citus_tick(void);
 extern void ra_citus_command(RaCommand *command);
 extern void ra_citus_xact(XactEvent event);
 
-/* The default of risk_alert.node_name: empty, unless Citus is preloaded */
+/* Return the default of risk_alert.node_name: empty, unless Citus is preloaded */
 extern char *ra_default_node_name(void);
 
 #endif							/* RA_SCALE_H */

@@ -34,12 +34,12 @@
 /* What a round sends to one owner */
 typedef struct Delivery
 {
-	uint64		ticket;			/* 0 once the owner is out of sync */
-	uint64		offered;		/* a new ticket that it has offered, or 0 */
+	uint64		ticket;			/* the ticket that the owner has given us; 0 once it is out of sync */
+	uint64		offered;		/* a new ticket that the owner has offered, or 0 */
 	List	   *requests;
 	int			nsent;
 	List	   *settled;		/* RaReservations */
-	bool		due;			/* a further message must be sent */
+	bool		due;			/* true if a further message must be sent */
 	RaCall	   *call;
 } Delivery;
 
@@ -47,20 +47,20 @@ typedef struct Changes
 {
 	RaFeatureSet *fs;
 	RaRouting  *routing;
-	int32		layout_id;		/* of the latest event */
+	int32		layout_id;		/* layout ID of the latest event */
 	RaLayout   *layout;
-	int		   *places;			/* by captured column that owners get: its place in the layout */
+	int		   *places;			/* for each captured column that owners get, its position in the layout */
 	Bitmapset **read;			/* by entity: the columns that its windows depend on */
 	List	   *inserted;		/* RaRows */
 	List	   *corrections;	/* RaRequests */
-	List	   *touched;		/* Touched */
+	List	   *touched;		/* Touched structs */
 } Changes;
 
 /* A row that has been updated or deleted */
 typedef struct Touched
 {
 	RaRow	   *row;
-	List	   *lookups;		/* those of RaRouting.entity_lookups whose windows that changes */
+	List	   *lookups;		/* the elements of RaRouting.entity_lookups whose windows the change affects */
 } Touched;
 
 static bool take_event(Changes *changes, const RaQueueEvent *event);
@@ -108,7 +108,7 @@ ra_send_events(RaFeatureSet *fs, RaRouting *routing, List *events, const RaNews 
 	return in_sync;
 }
 
-/* Turn events into requests.  Clears *exact if they do not say what has changed. */
+/* Turn events into requests.  Clears *exact if the events do not say exactly what has changed. */
 static List *
 requests_for(RaFeatureSet *fs, RaRouting *routing, List *events, bool *exact)
 {

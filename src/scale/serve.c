@@ -43,15 +43,15 @@ typedef struct Serving
 	RaMessage	message;
 	const char *sender;
 	uint64		ticket;
-	bool		has_limits;		/* the stream does */
-	bool		in_doubt;		/* origins that seem to be in sync may not be */
+	bool		has_limits;		/* true if the stream has limits, and the message is for the screens' group */
+	bool		in_doubt;		/* true if origins that seem to be in sync may not be, as after a hang */
 	RaOwned		owned;
 	StringInfo	reply;
 } Serving;
 
 PG_FUNCTION_INFO_V1(ra_serve);
 
-/* The scripts of version 0.3 name these.  A node of that version then reads the tables. */
+/* Stubs for functions that the scripts of version 0.3 name.  A node of that version then reads the tables. */
 PG_FUNCTION_INFO_V1(ra_send_changes);
 PG_FUNCTION_INFO_V1(ra_take_changes);
 PG_FUNCTION_INFO_V1(ra_answer_requests);
@@ -90,7 +90,7 @@ ra_answer_requests(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* _serve(VARIADIC messages): a reply to each */
+/* _serve(VARIADIC messages): return one reply for each message */
 Datum
 ra_serve(PG_FUNCTION_ARGS)
 {
@@ -196,7 +196,7 @@ agree(Serving *serving)
 	owned->origin = ra_peer_position(owned->routing, serving->sender);
 }
 
-/* False changes would defeat a screen, so they take the privilege that can drop one */
+/* Require the TRIGGER privilege, which can drop a screen, because forged changes could defeat a screen too */
 static void
 require_trigger_privilege(const RaFeatureSet *fs)
 {
@@ -204,7 +204,7 @@ require_trigger_privilege(const RaFeatureSet *fs)
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(fs->relid));
 }
 
-/* Have this node's changes sent, and name the owners that may lack some */
+/* Serve a barrier: have this node's changes sent, and reply with the owners that may still lack some */
 static void
 pass_barrier(Serving *serving)
 {
@@ -391,8 +391,8 @@ answer_questions(Serving *serving)
 }
 
 /*
- * Are all origins in sync that are not down, and the sender under its ticket?  If not, that is the
- * reply.  *lacking is set if one that is down is out of sync.
+ * Are all live origins in sync, and does the sender hold its ticket?  If not, set the reply to RA_REPLY_NOT_READY.
+ * *lacking is set if an origin that is down is out of sync.
  */
 static bool
 is_ready(Serving *serving, bool *lacking)
@@ -424,7 +424,7 @@ is_ready(Serving *serving, bool *lacking)
 	return false;
 }
 
-/* Do other origins have reserved rows that would count if committed?  If so, that is the reply. */
+/* Do other origins have reserved rows that would count if committed?  If so, set the reply to RA_REPLY_BEHIND. */
 static bool
 is_behind(Serving *serving, List *groups)
 {

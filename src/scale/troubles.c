@@ -36,7 +36,7 @@ add_trouble(FunctionCallInfo fcinfo, const char *kind, const char *node, const c
 						 (bool[]) {false, node == NULL, reason == NULL});
 }
 
-/* _node_troubles(stream_id): the kinds are down, disowns, owner and process */
+/* _node_troubles(stream_id): list the problems with a stream's nodes, of the kinds down, disowns, owner and process */
 Datum
 ra_node_troubles(PG_FUNCTION_ARGS)
 {
