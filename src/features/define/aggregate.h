@@ -24,7 +24,7 @@ typedef enum RaArgument
 	RA_TAKES_BOOLEANS,
 	RA_TAKES_NUMBERS,
 	RA_TAKES_ORDERED,			/* numbers, dates and timestamps */
-	RA_TAKES_SORTABLE			/* those, and any other sortable type */
+	RA_TAKES_SORTABLE			/* any type that can be sorted */
 } RaArgument;
 
 /* The function that reads a range of a window for an aggregate */
@@ -48,7 +48,7 @@ typedef enum RaResultType
 	RA_RESULT_DOUBLE,			/* double precision */
 	RA_RESULT_BOOLEAN,
 	RA_RESULT_ARGUMENT,			/* the argument's type */
-	RA_RESULT_ARRAY,			/* an array of it */
+	RA_RESULT_ARRAY,			/* an array of the argument's type */
 	RA_RESULT_SUM,				/* the argument's type or the next wider one: sum() */
 	RA_RESULT_QUOTIENT			/* numeric, or double precision: avg() */
 } RaResultType;
@@ -59,9 +59,9 @@ typedef enum RaResultType
  */
 typedef struct RaFeatureResult
 {
-	RaAggregate aggregate;		/* SUMMARY */
+	RaAggregate aggregate;		/* SUMMARY: the running totals */
 	uint64		distinct;		/* DISTINCT, SAME, ROWS: number of values or events */
-	RaPercentile percentile;	/* PERCENTILE */
+	RaPercentile percentile;	/* PERCENTILE: the raw percentile */
 	bool		found;			/* LAST, FIRST, VALUES: there is a result; SAME: the current
 								 * event has a value */
 	RaValue		value;			/* LAST, FIRST: the result; VALUES: the current event's value, if
@@ -78,13 +78,13 @@ typedef struct RaFeatureResult
 typedef struct RaExactState
 {
 	int64		n;				/* number of values counted; LAST, FIRST: 1 if found */
-	Datum		sum;			/* numeric */
-	Datum		sumsq;			/* numeric: sum of squares */
+	Datum		sum;			/* sum of the values, as a numeric */
+	Datum		sumsq;			/* sum of their squares, as a numeric */
 	RaWindow   *doubles;		/* the values to be summed, if they are doubles */
 	Datum		value;			/* the minimum, maximum, last or first value */
-	uint64	   *hashes;			/* DISTINCT */
+	uint64	   *hashes;			/* DISTINCT: the hashes of the values */
 	RaValue		same;			/* SAME: the current event's value; set by the caller */
-	double		fraction;		/* PERCENTILE: set by the caller */
+	double		fraction;		/* PERCENTILE: the fraction; set by the caller */
 	Datum	   *values;
 	MemoryContext cxt;			/* holds the state's data; set by the caller, which may then
 								 * reset the current context between rows */
@@ -92,8 +92,8 @@ typedef struct RaExactState
 
 typedef struct RaAggregateKind
 {
-	const char *name;			/* as stored in the feature's definition */
-	const char *sql;			/* as users write it */
+	const char *name;			/* name as stored in the feature's definition */
+	const char *sql;			/* name as users write it */
 	const char *alias;			/* another accepted name, or NULL */
 	RaArgument	argument;
 	RaReadKind	look;
@@ -156,8 +156,8 @@ extern bool ra_aggregate_needs_values(RaAggregateFunction function);
 /* The constant arguments of hops() */
 typedef struct RaHopsLimits
 {
-	int			hops;			/* rows in a chain */
-	int			budget;			/* rows that pass the filter, in one search */
+	int			hops;			/* maximum number of rows in a chain */
+	int			budget;			/* maximum number of rows passing the filter that a search visits */
 } RaHopsLimits;
 
 /*
