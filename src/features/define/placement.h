@@ -3,7 +3,7 @@
  *	  Where the rows of a stream are stored, if not simply in its table.
  *
  * A stream is "spread" if several nodes have rows of it: its table is distributed by Citus, or it
- * has the scope cluster.  See doc/internals/scale.md.
+ * has the scope cluster.  See src/scale/README.md.
  */
 #ifndef RA_PLACEMENT_H
 #define RA_PLACEMENT_H
