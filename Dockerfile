@@ -39,7 +39,13 @@ RUN set -eux; \
 	install -D docker/risk-alert-service /installed/usr/local/bin/risk-alert-service; \
 	install -D docker/init-services.sh /installed/docker-entrypoint-initdb.d/11_risk_alert_services.sh
 
-FROM server
+# The extension alone, for an image volume: docker build --build-arg PG_MAJOR=18 --target volume .
+FROM scratch AS volume
+ARG PG_MAJOR
+COPY --from=build /installed/usr/lib/postgresql/${PG_MAJOR}/lib /lib
+COPY --from=build /installed/usr/share/postgresql/${PG_MAJOR} /share
+
+FROM server AS image
 # What the console's program and its health checks need, and the clients of Redis and ZooKeeper
 RUN set -eux; \
 	apt-get update; \

@@ -55,11 +55,11 @@
 #include "utils/snapmgr.h"
 
 #include "base/guc.h"
+#include "base/installation.h"
 #include "runtime/replication.h"
 #include "runtime/shmem.h"
 
-/* The directory that the Makefile installs our output plugin in, and the file's name in each */
-#define PLUGIN_DIRECTORY "$libdir/risk_alert"
+/* The name of the server's output plugin and of ours, which is in a directory beside our library */
 #define PLUGIN_FILE "pgoutput" DLSUFFIX
 
 /* What a query has to do with publications */
@@ -198,12 +198,13 @@ static bool
 find_plugin_first(void)
 {
 	const char *directory = Dynamic_library_path;
+	const char *our_directory = psprintf("%s/risk_alert", ra_library_directory());
 	struct stat ours;
 	struct stat servers;
 	struct stat found;
 	char	   *path;
 
-	if (!find_plugin(PLUGIN_DIRECTORY, &ours) || !find_plugin("$libdir", &servers))
+	if (!find_plugin(our_directory, &ours) || !find_plugin("$libdir", &servers))
 		return false;
 
 	/* where will the server find one? */
@@ -222,7 +223,7 @@ find_plugin_first(void)
 	if (found.st_dev != servers.st_dev || found.st_ino != servers.st_ino)
 		return false;
 	path = psprintf("%.*s%s:%s", (int) (directory - Dynamic_library_path), Dynamic_library_path,
-					PLUGIN_DIRECTORY, directory);
+					our_directory, directory);
 	return set_config_option("dynamic_library_path", path, PGC_SUSET, PGC_S_SESSION,
 							 GUC_ACTION_SET, true, LOG, false) > 0;
 }

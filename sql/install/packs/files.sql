@@ -68,16 +68,20 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._parse_pack(text) IS 'internal: reads the text of a pack, and checks its form';
 
+CREATE FUNCTION risk_alert_internal._pack_directory() RETURNS text
+    LANGUAGE c STABLE PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_pack_directory';
+COMMENT ON FUNCTION risk_alert_internal._pack_directory() IS 'internal: the folder of the installed packs, with a final slash';
+
 CREATE FUNCTION risk_alert_internal._pack_files() RETURNS TABLE (pack text, path text)
     LANGUAGE sql VOLATILE PARALLEL SAFE ROWS 3
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT left(file, -4), folder || file
-      FROM pg_config() c, concat(c.setting, '/risk_alert/packs/') folder, pg_ls_dir(folder, true, false) file
-     WHERE c.name = 'SHAREDIR' AND file ~ '^[a-z0-9_]+[.]sql$'
+      FROM risk_alert_internal._pack_directory() folder, pg_ls_dir(folder, true, false) file
+     WHERE file ~ '^[a-z0-9_]+[.]sql$'
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_files() IS
-    'internal: the packs in the server''s folder, with their paths';
+    'internal: the installed packs, with their paths';
 
 -- A damaged file must not hide the other packs
 CREATE FUNCTION risk_alert_internal._available_packs() RETURNS TABLE (pack text, content jsonb)

@@ -45,6 +45,7 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "base/guc.h"
+#include "base/installation.h"
 #include "cluster/broker/broker.h"
 #include "cluster/broker/broker_list.h"
 #include "cluster/broker/broker_report.h"
@@ -378,7 +379,7 @@ open_provider(void)
 
 	PG_TRY();
 	{
-		snprintf(library, sizeof(library), "$libdir/risk_alert_%s", name);
+		snprintf(library, sizeof(library), "%s/risk_alert_%s", ra_library_directory(), name);
 		entry_point = (RaProviderEntryPoint)
 			load_external_function(library, RA_PROVIDER_SYMBOL, true, NULL);
 		ops = entry_point();
