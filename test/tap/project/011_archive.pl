@@ -66,7 +66,7 @@ is(slurp_file('debian/control'), slurp_file('debian/control.in') =~ s/PGVERSION/
 mkdir $tree;
 my @parts = qw(.gitignore Makefile LICENSE *.json *.md *.control console debian doc packs python site sql src test expected);
 run('copy the tree', "tar -cf - --exclude='*.o' --exclude='*.bc' --exclude='*.so' --exclude='.*_cache'"
-	. " --exclude=__pycache__ @parts | tar -C '$tree' -xf -");
+	. " --exclude=__pycache__ --exclude=node_modules --exclude='build-*' @parts | tar -C '$tree' -xf -");
 run('make clean', "make -C '$tree' PG_CONFIG='$pg_config' clean");
 my $source = names($tree);
 foreach my $pattern (grep { /^[*\/]/ && !/demo_data|\.env/ } split /\n/, slurp_file('.gitignore'))
