@@ -325,7 +325,7 @@ class Stream:
     def backtest_conditions(
         self, conditions: list[str], start: datetime, end: datetime
     ) -> dict[str, list[Any]]:
-        """Returns some figures of rule_impact(), and the unlabelled events, by condition."""
+        """Returns some figures of rule_variants(), and the unlabelled events, by condition."""
         found = self._query(
             'SELECT condition, fired, true_positives, "precision", recall, new_alerts,'
             " new_true_positives, fired - true_positives - false_positives"

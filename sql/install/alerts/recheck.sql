@@ -419,5 +419,5 @@ BEGIN ATOMIC
 END;
 COMMENT ON FUNCTION risk_alert.recheck(bigint) IS
     'scores an alert''s first event again, as of its event time and with the rules of that time, and shows what '
-    'differs';
+    'differs. Superseded by explain_alert(), unless you need to know whether the stored rows have changed since';
 REVOKE ALL ON FUNCTION risk_alert.recheck(bigint) FROM PUBLIC;

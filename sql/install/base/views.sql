@@ -420,7 +420,7 @@ CREATE VIEW risk_alert.alerts_export AS
       FROM risk_alert.alerts a;
 COMMENT ON VIEW risk_alert.alerts_export IS
     'all alerts in plain columns, for spreadsheets; rules are separated by commas, and times are in the session''s '
-    'time zone';
+    'time zone. Superseded by open_alerts and alert_queue(), unless you write a file for a spreadsheet';
 
 CREATE VIEW risk_alert.open_alerts AS
     SELECT a.alert_id, a.stream, a.severity, a.score, a.decision, a.entity, a.reasons, a.events, a.status,
@@ -690,7 +690,7 @@ CREATE VIEW risk_alert.rule_performance AS
              ON p.stream_id = r.stream_id AND p.rule = r.name
       LEFT JOIN risk_alert.rule_stat st ON st.rule_id = r.rule_id;
 COMMENT ON VIEW risk_alert.rule_performance IS
-    'the precision of each rule, based on the alerts that analysts have resolved';
+    'the precision of each rule, based on the alerts that analysts have resolved. Superseded by rule_quality()';
 COMMENT ON COLUMN risk_alert.rule_performance.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.rule_performance.rule IS 'name of the rule';
 COMMENT ON COLUMN risk_alert.rule_performance.status IS 'status of the rule; NULL if it was dropped';

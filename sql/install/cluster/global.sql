@@ -276,5 +276,5 @@ CREATE FUNCTION risk_alert.resolve(gid text, decision text DEFAULT NULL) RETURNS
                 ELSE risk_alert_internal._resolve_as_global(gid, decision) END;
 COMMENT ON FUNCTION risk_alert.resolve(text, text) IS
     'with an alert''s identifier as text and an outcome, closes that alert and returns 1. Otherwise it is the former name '
-    'of resolve_global(). The caller needs the privileges for the one or the other';
+    'of resolve_global(). The caller needs the privileges for the one or the other. Superseded by resolve_global()';
 REVOKE ALL ON FUNCTION risk_alert.resolve(text, text) FROM PUBLIC;

@@ -30,8 +30,7 @@ CREATE FUNCTION risk_alert.rule_impact(stream text, condition text, from_time ti
                    amount_caught numeric)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_impact';
 COMMENT ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text, bool) IS
-    'backtests a condition that is not a rule yet: for how many past events it is true, and what it would add to the '
-    'current rules. With `new_columns` false, the latter is NULL, and only the condition''s features are computed';
+    'returns the result of rule_variants() for one condition. Superseded by rule_variants()';
 REVOKE ALL ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text, bool)
     FROM PUBLIC;
 
@@ -44,7 +43,8 @@ CREATE FUNCTION risk_alert.rule_variants(stream text, conditions text[], from_ti
                    errors bigint, amount_caught numeric)
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_variants';
 COMMENT ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text, bool) IS
-    'returns what rule_impact() does for each of up to 200 conditions, in one pass over the events';
+    'backtests up to 200 conditions that are not rules yet, in one pass: for how many past events each is true, and what it '
+    'would add to the current rules. With `new_columns` false, the latter is NULL, and only the conditions'' features are computed';
 REVOKE ALL ON FUNCTION risk_alert.rule_variants(text, text[], timestamptz, timestamptz, text, interval, text, text, bool)
     FROM PUBLIC;
 

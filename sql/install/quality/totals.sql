@@ -4,7 +4,8 @@
 
 CREATE VIEW risk_alert.rule_firings AS
     SELECT h.stream, h.rule, h.hour, h.fired FROM risk_alert.rule_hour h;
-COMMENT ON VIEW risk_alert.rule_firings IS 'how often each rule has fired on this node, by hour, for 400 days';
+COMMENT ON VIEW risk_alert.rule_firings IS
+    'how often each rule has fired on this node, by hour, for 400 days. Superseded by rule_quality()';
 COMMENT ON COLUMN risk_alert.rule_firings.stream IS 'name of the stream';
 COMMENT ON COLUMN risk_alert.rule_firings.rule IS 'name of the rule, which may have been dropped';
 COMMENT ON COLUMN risk_alert.rule_firings.hour IS 'start of the hour in which the events were scored';

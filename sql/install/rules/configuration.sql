@@ -82,5 +82,5 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert.configuration(text) IS
     'returns a stream''s settings, screen, references, features, limits and rules, and the deadlines of alerts, as configure() '
-    'takes them. `options` has the arguments that would create the object, as texts';
+    'takes them. `options` has the arguments that would create the object, as texts. Superseded by export_rules()';
 REVOKE ALL ON FUNCTION risk_alert.configuration(text) FROM PUBLIC;

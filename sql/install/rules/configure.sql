@@ -196,5 +196,6 @@ CREATE FUNCTION risk_alert.configure(stream text, changes jsonb, propose bool DE
 COMMENT ON FUNCTION risk_alert.configure(text, jsonb, bool, text) IS
     'creates, changes or drops several objects of configuration() at once. Each element of `changes` has `kind`, `name`, '
     'and either `set` with options or `drop`. With `expect`, the call is refused unless the object has just these '
-    'options. With `propose`, it returns the identifier of a proposal, whose explanation is `note`. See doc/console.md';
+    'options. With `propose`, it returns the identifier of a proposal, whose explanation is `note`. '
+    'Superseded by import_rules()';
 REVOKE ALL ON FUNCTION risk_alert.configure(text, jsonb, bool, text) FROM PUBLIC;

@@ -3,14 +3,15 @@
 CREATE FUNCTION risk_alert.name_score(a text, b text) RETURNS double precision
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_name_score_text';
 COMMENT ON FUNCTION risk_alert.name_score(text, text) IS
-    'returns how alike two names of people or organisations are, from 0 to 1; from 0.7 on, they may be the same';
+    'returns the score of version 1. Superseded by name_score(a, b, 3)';
 REVOKE ALL ON FUNCTION risk_alert.name_score(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_score(a text, b text, version integer) RETURNS double precision
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_name_score_text';
 COMMENT ON FUNCTION risk_alert.name_score(text, text, integer) IS
-    'returns the score of version 1, 2 or 3; version 2 also finds a name that is damaged, cut short or beside other words, '
-    'and version 3 also weighs how rare the words are';
+    'returns how alike two names of people or organisations are, from 0 to 1; from 0.7 on, they may be the same. Use '
+    '`version` 3. Version 2 does not weigh how rare the words are, and version 1 also misses a name that is damaged, cut '
+    'short or beside other words';
 REVOKE ALL ON FUNCTION risk_alert.name_score(text, text, integer) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_grade(name text, listed_name text, kind text DEFAULT NULL) RETURNS text

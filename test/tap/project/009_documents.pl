@@ -42,6 +42,11 @@ foreach my $page (@pages)
 is(join("\n", @unknown), '', 'whatever a page calls risk_alert.something exists');
 $node->stop;
 
+my $superseded = join('|', ($printed =~ /^## Superseded\n(.*)/ms)[0] =~ /^### (.*)$/mg);
+my @guides = grep { !m{^doc/(?:exact/|reference)} } @pages;
+like('rule_impact', qr/^(?:$superseded)$/, 'the reference keeps superseded objects apart');
+is(join(' ', grep { slurp_file($_) =~ /(?:`|risk_alert\.)(?:$superseded)\b/ } @guides), '', '  and no guide leads to them');
+
 # ---- findings ----
 
 # A pattern for an SQL expression that yields one of these words: a literal, or a CASE
