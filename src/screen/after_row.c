@@ -45,7 +45,6 @@
 #include "rules/newrow/owners.h"
 #include "rules/newrow/raised.h"
 #include "screen/after_row.h"
-#include "screen/deadline.h"
 #include "screen/limits.h"
 #include "screen/mark.h"
 #include "screen/payment.h"
@@ -125,7 +124,6 @@ static void identify_alert(void *arg);
 static bool are_many_deleted(void);
 static bool measure(Change *change);
 static RaRuleSet *screen_ruleset(int32 stream_id);
-static void measure_in_time(void *arg);
 static void attempt_measuring(void *arg);
 static void try_to_measure(void *arg);
 static void measure_rows(Change *change);
@@ -500,7 +498,11 @@ measure(Change *change)
 		measure_rows(change);
 		return change->measured = true;
 	}
-	ra_run_watched(change->stream_id, measure_in_time, change);
+
+	/* after a timeout of the screen, apply its limit here too: a feature may have been the cause */
+	if (!ra_run_watched(change->stream_id, change->stream_id == limited_stream ? limit_ms : 0,
+						attempt_measuring, change))
+		change->measured = false;
 	return change->measured;
 }
 
@@ -522,18 +524,6 @@ screen_ruleset(int32 stream_id)
 			return NULL;
 	}
 	return rs;
-}
-
-/* After a timeout of the screen, apply its limit here too: a feature may have been the cause */
-static void
-measure_in_time(void *arg)
-{
-	Change	   *change = arg;
-
-	if (change->stream_id != limited_stream)
-		attempt_measuring(change);
-	else if (!ra_within_time(limit_ms, attempt_measuring, change))
-		change->measured = false;
 }
 
 /* Measure in a subtransaction, and set change->measured */

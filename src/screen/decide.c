@@ -52,25 +52,14 @@
 /* A row that waits for reserved ones pauses for up to 1 ms at first, and this often twice as long */
 #define MOST_DOUBLINGS 6
 
-/* A step, and the time that it may take */
-typedef struct Timed
-{
-	void		(*step) (void *arg);
-	void	   *arg;
-	int			ms;				/* 0: no limit */
-	bool		exceeded;
-} Timed;
-
-static void score_in_time(RaScreen *screen, void (*step) (void *arg), int ms);
-static bool run_in_time(const RaScreen *screen, int ms, void (*step) (void *arg), void *arg);
-static void run_timed(void *arg);
-static void read_and_score(void *arg);
-static void run_step(RaScreen *screen, void (*step) (void *arg));
+static void note_result(RaScreen *screen, bool in_time);
+static void lock_and_ask(void *arg);
+static void read_or_note_failure(RaScreen *screen);
 static void attempt_reading(void *screen);
 static void read_and_lock(void *arg);
 static void pose_question(RaScreen *screen);
 static bool has_unreported_rows(const RaScreen *screen);
-static void score_row(void *arg);
+static void ask_rules(void *arg);
 static void read_marked(void *arg);
 static void read_without_waiting(void *arg);
 static void try_reading(void *arg);
@@ -96,27 +85,30 @@ ra_screen_read(RaScreen *screen)
 }
 
 void
-ra_screen_score(RaScreen *screen)
+ra_screen_evaluate(RaScreen *screen)
 {
 	screen->answer = (RaAnswer) {0};
 	screen->stamp = ra_outdated_stamp(screen->stream_id);
 	ra_values_incomplete = false;
 	screen->assumed_decision = RA_APPROVE;
 	screen->assumed_score = 0;
-	score_in_time(screen, read_and_score, screen->options.timeout);
+	note_result(screen,
+				ra_run_watched(screen->stream_id, screen->options.timeout, lock_and_ask, screen));
 }
 
 void
-ra_screen_rescore(RaScreen *screen)
+ra_screen_ask_again(RaScreen *screen)
 {
-	score_in_time(screen, score_row, screen->options.timeout > 0 ? ra_deadline_left() : 0);
+	int			ms = screen->options.timeout > 0 ? ra_deadline_left() : 0;
+
+	note_result(screen, ra_run_watched(screen->stream_id, ms, ask_rules, screen));
 }
 
-/* Run a step that scores the row, and note a timeout as its failure */
+/* After an evaluation, turn a timeout into the row's failure, and note whether the row has a score */
 static void
-score_in_time(RaScreen *screen, void (*step) (void *arg), int ms)
+note_result(RaScreen *screen, bool in_time)
 {
-	screen->timed_out = !run_in_time(screen, ms, step, screen);
+	screen->timed_out = !in_time;
 	if (screen->timed_out)
 	{
 		screen->failure = psprintf("it took longer than %d ms", screen->options.timeout);
@@ -127,31 +119,9 @@ score_in_time(RaScreen *screen, void (*step) (void *arg), int ms)
 	screen->scored = screen->failure == NULL;
 }
 
-/* Run a step so that a stall shows in view protection.  Returns false if it exceeded "ms". */
-static bool
-run_in_time(const RaScreen *screen, int ms, void (*step) (void *arg), void *arg)
-{
-	Timed		timed = {step, arg, ms};
-
-	ra_run_watched(screen->stream_id, run_timed, &timed);
-	return !timed.exceeded;
-}
-
-/* The callback of run_in_time() */
+/* Read the row, lock its entities and ask the rules; an error is left in screen->failure */
 static void
-run_timed(void *arg)
-{
-	Timed	   *timed = arg;
-
-	if (timed->ms > 0)
-		timed->exceeded = !ra_within_time(timed->ms, timed->step, timed->arg);
-	else
-		timed->step(timed->arg);
-}
-
-/* Read the row, lock its entities and score it; an error is left in screen->failure */
-static void
-read_and_score(void *arg)
+lock_and_ask(void *arg)
 {
 	RaScreen   *screen = arg;
 
@@ -159,17 +129,20 @@ read_and_score(void *arg)
 	if (screen->failure != NULL)
 		return;
 	pose_question(screen);
-	run_step(screen, score_row);
+	if (screen->no_wait)
+		ra_without_waiting(ask_rules, screen);
+	else
+		ask_rules(screen);
 }
 
-/* Run a step, without waiting for locks if RaScreen.no_wait is set */
+/* Read the row, without waiting for a table if RaScreen.no_wait is set */
 static void
-run_step(RaScreen *screen, void (*step) (void *arg))
+read_or_note_failure(RaScreen *screen)
 {
 	if (screen->no_wait)
-		ra_without_waiting(step, screen);
+		ra_without_waiting(attempt_reading, screen);
 	else
-		step(screen);
+		attempt_reading(screen);
 }
 
 /* Read the row; an error is left in screen->failure */
@@ -187,7 +160,7 @@ read_and_lock(void *arg)
 	int			locks = ra_screen_locks();
 	int			long_locks = ra_screen_long_locks();
 
-	run_step(screen, attempt_reading);
+	read_or_note_failure(screen);
 	while (screen->failure == NULL && screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
 	{
 		RaScreenEntities locked = screen->entities;
@@ -198,7 +171,7 @@ read_and_lock(void *arg)
 		screen->locking = false;
 		if (!screen->rs->stale)
 			return;
-		run_step(screen, attempt_reading);
+		read_or_note_failure(screen);
 		if (screen->failure != NULL || screen->entities.n == 0 ||
 			(screen->entities.n == locked.n &&
 			 memcmp(screen->entities.keys, locked.keys, locked.n * sizeof(uint64)) == 0))
@@ -251,9 +224,9 @@ has_unreported_rows(const RaScreen *screen)
 								screen->rows->unchanged);
 }
 
-/* Score the row, assuming that it is going to be stored with the assumed decision and score */
+/* Put screen->question to the rules, for a row that is stored with the assumed decision and score */
 static void
-score_row(void *arg)
+ask_rules(void *arg)
 {
 	RaScreen   *screen = arg;
 
@@ -297,7 +270,8 @@ ra_screen_salvage(RaScreen *screen)
 	/* a session that is loading the rules may have waited for a table that one of them reads */
 	if (!screen->readable && (timed_out || screen->errcode == ERRCODE_LOCK_NOT_AVAILABLE))
 	{
-		(void) run_in_time(screen, screen->options.timeout, read_without_waiting, screen);
+		(void) ra_run_watched(screen->stream_id, screen->options.timeout, read_without_waiting,
+							  screen);
 		timed_out = false;
 	}
 	if (!screen->readable)
@@ -305,7 +279,7 @@ ra_screen_salvage(RaScreen *screen)
 	state = ra_salvage_begin(screen->rs, &screen->row, &screen->question, &screen->answer,
 							 &screen->score, timed_out,
 							 timed_out ? ra_interrupted_expression() : NULL);
-	(void) run_in_time(screen, screen->options.timeout, ra_salvage_run, state);
+	(void) ra_run_watched(screen->stream_id, screen->options.timeout, ra_salvage_run, state);
 	screen->scored = ra_salvage_end(state, screen->errcode, screen->failure);
 
 	/* the locks of the row's entities may have been released, or never taken */
@@ -403,7 +377,7 @@ ra_screen_await_uncounted(RaScreen *screen)
 
 	if (limited && *screen->patience <= 0)
 		return false;
-	(void) run_in_time(screen, limited ? *screen->patience : 0, try_awaiting, screen);
+	(void) ra_run_watched(screen->stream_id, limited ? *screen->patience : 0, try_awaiting, screen);
 	if (limited)
 		*screen->patience -= (int) TimestampDifferenceMilliseconds(start, GetCurrentTimestamp());
 	return !TransactionIdIsValid(screen->answer.uncounted);
@@ -443,7 +417,7 @@ ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored)
 	if (screen->options.concurrency != RA_CONCURRENCY_SERIAL)
 		return;
 	other.slot = stored;
-	(void) run_in_time(screen, screen->options.timeout, read_and_lock, &other);
+	(void) ra_run_watched(screen->stream_id, screen->options.timeout, read_and_lock, &other);
 }
 
 /*

@@ -16,10 +16,10 @@ extern bool ra_screen_read(RaScreen *screen);
  * Load the rules, read the row, lock its entities and score it, within the screen's timeout.  This
  * sets either screen->scored or screen->failure.
  */
-extern void ra_screen_score(RaScreen *screen);
+extern void ra_screen_evaluate(RaScreen *screen);
 
-/* Score it again after the question or the assumed result has changed, in the time that is left */
-extern void ra_screen_rescore(RaScreen *screen);
+/* Ask the rules again after the question or the assumed result has changed, in the time that is left */
+extern void ra_screen_ask_again(RaScreen *screen);
 
 /* After a failure, evaluate the rules that still can be, and set screen->scored if there are any */
 extern void ra_screen_salvage(RaScreen *screen);

@@ -82,8 +82,8 @@ typedef enum RowKind
 
 typedef enum Step
 {
-	STEP_SCORE,					/* load the rules, read the row, lock its entities, and score it */
-	STEP_RESCORE,				/* score it under another assumption, in the time that is left */
+	STEP_EVALUATE,				/* load the rules, read the row, lock its entities, and score it */
+	STEP_ASK_AGAIN,				/* score it under another assumption, in the time that is left */
 	STEP_SALVAGE,				/* after a failure, evaluate the rules that still can be */
 	STEP_AWAIT_NODES,			/* wait for rows that other nodes have reserved */
 	STEP_AWAIT_STATEMENTS,		/* the same for running statements of this node */
@@ -412,16 +412,16 @@ decide(Row *row)
 	RaScreen   *screen = &row->screen;
 
 	ra_large_read[0] = '\0';
-	for (Step step = STEP_SCORE; step != STEP_DONE; step = choose_step(row, step))
+	for (Step step = STEP_EVALUATE; step != STEP_DONE; step = choose_step(row, step))
 	{
 		switch (step)
 		{
-			case STEP_SCORE:
+			case STEP_EVALUATE:
 				row->assumption = ASSUME_APPROVED;
-				ra_screen_score(screen);
+				ra_screen_evaluate(screen);
 				break;
-			case STEP_RESCORE:
-				ra_screen_rescore(screen);
+			case STEP_ASK_AGAIN:
+				ra_screen_ask_again(screen);
 				break;
 			case STEP_SALVAGE:
 				ra_screen_salvage(screen);
@@ -470,8 +470,8 @@ choose_step(Row *row, Step last)
 		return STEP_DONE;
 
 	/* a wait outdates the score, and STEP_COMPARE overwrites the feature values in the rule set */
-	if (last != STEP_SCORE && last != STEP_RESCORE && last != STEP_SALVAGE)
-		return STEP_SCORE;
+	if (last != STEP_EVALUATE && last != STEP_ASK_AGAIN && last != STEP_SALVAGE)
+		return STEP_EVALUATE;
 
 	/* Is the score as good as it can be? */
 	if (last != STEP_SALVAGE)
@@ -479,17 +479,17 @@ choose_step(Row *row, Step last)
 		if (needs_all_owners(screen))
 		{
 			screen->question.combined = true;
-			return STEP_RESCORE;
+			return STEP_ASK_AGAIN;
 		}
 		if (postpones_limits(row))
 		{
 			screen->question.limits = RA_LIMITS_LATER;
-			return STEP_RESCORE;
+			return STEP_ASK_AGAIN;
 		}
 		if (assumes_other_result(row))
-			return STEP_RESCORE;
+			return STEP_ASK_AGAIN;
 		if (has_outdated_rules(screen) && row->reloads++ < MAX_RELOADS)
-			return STEP_SCORE;
+			return STEP_EVALUATE;
 		if (screen->failure != NULL)
 			return choose_after_failure(screen);
 		if (TransactionIdIsValid(screen->answer.uncounted) && !row->gave_up)
@@ -539,7 +539,7 @@ choose_after_failure(RaScreen *screen)
 	if (screen->question.limits == RA_LIMITS_ONLY)
 	{
 		screen->no_wait = true;
-		return STEP_SCORE;
+		return STEP_EVALUATE;
 	}
 	screen->checked_later = can_check_stored(screen);
 	return STEP_SALVAGE;

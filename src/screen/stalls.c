@@ -21,6 +21,7 @@
 #include "utils/tuplestore.h"
 
 #include "features/eval/budget.h"
+#include "screen/deadline.h"
 #include "screen/stalls.h"
 
 /* What a backend is screening; one cache line each, since it is written for every row */
@@ -59,36 +60,38 @@ const RaShmemArea ra_stalls_shmem = {
 	.name = "risk_alert stalls", .compute_size = area_size, .init = init_area
 };
 
-void
-ra_run_watched(int32 stream_id, void (*step) (void *arg), void *arg)
+bool
+ra_run_watched(int32 stream_id, int ms, void (*step) (void *arg), void *arg)
 {
 	ErrorContextCallback notice = {error_context_stack, ra_notice_lock_timeout};
+	volatile bool in_time = true;
 
-	if (entries == NULL)
-	{
-		error_context_stack = &notice;
-		step(arg);
-		error_context_stack = notice.previous;
-		return;
-	}
-	if (mine == NULL)
+	if (entries != NULL && mine == NULL)
 	{
 		on_shmem_exit(clear_at_exit, 0);
 		mine = &entries[MyProc - ProcGlobal->allProcs];
 	}
-	pg_atomic_write_u64(&mine->since, GetCurrentTimestamp());
-	pg_write_barrier();
-	mine->stream_id = stream_id;
+	if (mine != NULL)
+	{
+		pg_atomic_write_u64(&mine->since, GetCurrentTimestamp());
+		pg_write_barrier();
+		mine->stream_id = stream_id;
+	}
 	PG_TRY();
 	{
 		error_context_stack = &notice;
-		step(arg);
+		if (ms > 0)
+			in_time = ra_within_time(ms, step, arg);
+		else
+			step(arg);
 	}
 	PG_FINALLY();
 	{
-		pg_atomic_write_u64(&mine->since, 0);
+		if (mine != NULL)
+			pg_atomic_write_u64(&mine->since, 0);
 	}
 	PG_END_TRY();
+	return in_time;
 }
 
 bool

@@ -14,70 +14,79 @@
 #include "screen/row.h"
 #include "screen/stored/statements.h"
 
+/* The fields are grouped by when they are set.  Each row begins with a copy of the first two groups. */
 typedef struct RaScreen
 {
+	/* The trigger and its table */
 	RaScreenOptions options;
-
-	/* the table */
 	int32		stream_id;
 	Relation	rel;
-	bool		has_limits;		/* even if the rules cannot be loaded */
-	bool		noted;			/* all its changes are recorded in unapplied.c */
+	bool		has_limits;		/* the stream has limits; known even if the rules cannot be loaded */
+	bool		noted;			/* capture records each change of the table in unapplied.c */
 
-	/* the statement */
-	MemoryContext cxt;
-	SubTransactionId subxact;
-	int		   *patience;		/* ms that its refusals may still wait for reservations */
-	bool		partial;		/* it may store rows that we don't see, or that change later */
-	RaStatementRows *rows;
-	bool		cascade;		/* a foreign key's action runs it */
+	/* The statement */
+	MemoryContext cxt;			/* lasts as long as the statement */
+	SubTransactionId subxact;	/* the subtransaction that runs it */
+	int		   *patience;		/* ms that its rows may still spend waiting for reserved rows */
+	RaStatementRows *rows;		/* counters of its rows, over all partitions */
 	List	   *detached;		/* former partitions that the transaction uses */
+	bool		partial;		/* it may store rows that were not scored, or that change afterwards */
+	bool		cascade;		/* it is the action of a foreign key, so no row may be skipped */
 
-	/* the row */
+	/* The row, and what kind of row it is; set before it is evaluated */
 	HeapTuple	tuple;
 	TupleTableSlot *slot;		/* the same row */
 	TupleTableSlot *replaced;	/* the old row of an UPDATE, or NULL */
-	TupleTableSlot *overwritten;	/* see RaQuestion */
-	const List *sources;		/* tables that a stored row may come back from */
-	bool		takes_deleted;	/* it may have the key of one of those rows */
-	bool		likely_duplicate;	/* ON CONFLICT applies, unless a later trigger changes it */
-	bool		baseline;		/* it is a stored row, scored for comparison with its update */
-	bool		has_lifecycle;	/* its stream has one, so "transition" is set */
-	RaTransition transition;
+	TupleTableSlot *overwritten;	/* when limits are checked after an UPDATE: its old row */
+	const List *sources;		/* tables that a deleted or detached row may come back from */
+	RaTransition transition;	/* the change of the payment's state, if has_lifecycle */
+	bool		has_lifecycle;	/* the stream has a life cycle */
+	bool		takes_deleted;	/* the row may have the key of a row from "sources" */
+	bool		likely_duplicate;	/* ON CONFLICT will apply, unless a later trigger changes the row */
+	bool		baseline;		/* it is a stored row, scored only for comparison with its update */
+	bool		would_mark;		/* on_deny=mark, but the new row is already stored, so a denial
+								 * refuses it and raises an alert */
 
-	/* the result */
-	RaRuleSet  *rs;
+	/* The rules, and the row's columns in the form that they read */
+	RaRuleSet  *rs;				/* NULL if the rules could not be loaded */
 	RaRow		row;
-	RaRow		old_row;
-	RaRow		overwritten_row;
-	RaRow		marked_row;		/* see RaQuestion.marked */
-	bool		readable;		/* the rules are loaded, and "row" is complete */
-	bool		identified;		/* UPDATE: row.key is set */
-	RaDecision	assumed_decision;	/* the result that marked_row has */
+	RaRow		old_row;		/* from "replaced" */
+	RaRow		overwritten_row;	/* from "overwritten" */
+	RaRow		marked_row;		/* "row" with the assumed result; see RaQuestion.marked */
+	RaDecision	assumed_decision;
 	int			assumed_score;
 	uint32		stamp;			/* ra_outdated_stamp() before the row was measured */
+	bool		readable;		/* the rules are loaded, and "row" is complete */
+	bool		identified;		/* in an UPDATE: row.key is set */
+
+	/* Locks and waits */
+	RaScreenEntities entities;	/* the entities to lock */
+	bool		locking;		/* the row is waiting for these locks; stays set after a timeout */
+	bool		no_wait;		/* a rule must fail rather than wait for a locked table */
+	bool		unguarded;		/* the score may have missed concurrent rows */
+
+	/* The evaluation */
 	RaQuestion	question;
 	RaAnswer	answer;
-	RaScreenEntities entities;
 	RaScore		score;
-	RaAlertDraft *draft;
+	bool		scored;			/* "score" is valid, but may be partial */
+
+	/* What has gone wrong */
 	char	   *failure;		/* why scoring or a rule failed, or NULL */
 	int			errcode;		/* SQLSTATE of the failure */
 	bool		timed_out;		/* the failure is the screen's timeout */
-	bool		locking;		/* it is waiting for the locks of its entities */
-	bool		no_wait;		/* the rules must not wait for a table */
-	bool		checked_later;	/* after a failure: limits are checked again once it is stored */
-	bool		would_mark;		/* a denial comes too late to mark the new row, and refuses it */
-	bool		unguarded;		/* concurrent rows may have been missed */
-	bool		overdue;		/* on_failure has decided, since the rules may be outdated */
-	bool		scored;			/* "score" is valid, but may be partial */
+	bool		checked_later;	/* despite the failure, the AFTER trigger will check the limits */
+	bool		overdue;		/* on_failure has decided, since this node's rules may be outdated */
+
+	/* The decision, and what follows from it */
 	RaDecision	decision;
-	RaRulingAlert excuse;		/* RA_RULING_APPROVED or _PASSED if it passes despite its score */
-	bool		held;			/* it needs a review, and cannot wait in its row */
+	RaRulingAlert excuse;		/* RA_RULING_APPROVED or _PASSED if the row passes despite its score */
+	bool		held;			/* it needs a review, but cannot be stored while it waits */
 	char	   *review_key;		/* the key of the earlier attempt whose review decides, or NULL */
-	Jsonb	   *logged_reasons; /* see ra_refused_note() */
-	char	   *reasons;
-	char	   *result;			/* as JSON, once the decision is final; see result.c */
+	RaAlertDraft *draft;		/* its alert, or NULL */
+	Jsonb	   *logged_reasons; /* the reasons as recorded with its refusal, or NULL */
+	char	   *reasons;		/* the same as text, for the error message */
+	char	   *result;			/* the final decision as JSON; see result.c */
 } RaScreen;
 
 /* Has the row been scored in the normal way, so that all of RaScreen.answer is filled in? */

@@ -300,7 +300,7 @@ ra_assess(RaRuleSet *rs, RaRow *row, bool active_only, RaScore *score)
 	{
 		ra_row_identify(&rs->fs, row);
 		check_time(rs, row);
-		ra_session_score(rs, row, NULL, &reading, score);
+		ra_session_assess(rs, row, &reading, score);
 		ra_note_failed_features(rs, score);
 	}
 	PG_CATCH();
@@ -356,7 +356,7 @@ score_new_row(RaReading *reading, void *arg)
 		ra_row_identify(&rs->fs, new->question->replaced);
 	if (new->question->overwritten != NULL)
 		ra_row_identify(&rs->fs, new->question->overwritten);
-	ra_session_score(rs, task->row, new, reading, task->score);
+	ra_session_answer(rs, task->row, new, reading, task->score);
 	ra_note_failed_features(rs, task->score);
 	new->answer->read = reading->snapshot != NULL;
 	new->answer->missing_nodes = ra_missing_nodes(&rs->fs);

@@ -129,8 +129,8 @@ static void subtract_row(Walk *walk, int f);
 static void take(Walk *walk, int f, bool actual);
 
 bool
-ra_score_later_windows(RaRuleSet *rs, const RaWindowAccess *look, RaNewRow *new,
-					   int64 recent_until, bool excused, RaScore *score)
+ra_walk_later_windows(RaRuleSet *rs, const RaWindowAccess *look, RaNewRow *new,
+					  int64 recent_until, bool excused, RaScore *score)
 {
 	RaFeatureSet *fs = &rs->fs;
 	Walk		walk = {fs, look, new, recent_until};

@@ -18,8 +18,8 @@
  * If "excused" is set, the score of the row's own time does not count.  Returns false if no other
  * score does either; *score is then meaningless.
  */
-extern bool ra_score_later_windows(RaRuleSet *rs, const RaWindowAccess *look, RaNewRow *new,
-								   int64 recent_until, bool excused, RaScore *score);
+extern bool ra_walk_later_windows(RaRuleSet *rs, const RaWindowAccess *look, RaNewRow *new,
+								  int64 recent_until, bool excused, RaScore *score);
 
 /*
  * Does the score come only from rules that would fire without the row too, and that the row brings

@@ -58,7 +58,7 @@ static void fetch(Fetcher *fetcher);
 static void fetch_lookup(Fetcher *fetcher, int l);
 
 void
-ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, RaScore *score)
+ra_run_rules_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new, RaScore *score)
 {
 	RaFeatureSet *fs = &rs->fs;
 	RaLazy	   *lazy = rs->lazy != NULL ? rs->lazy : create_lazy(rs);

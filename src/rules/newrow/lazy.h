@@ -16,7 +16,7 @@
  * does not depend may be left NULL if nothing shows them.  This sets RaAnswer.used and, for a new
  * row, RaAnswer.basis.
  */
-extern void ra_score_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new,
-							RaScore *score);
+extern void ra_run_rules_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *new,
+								RaScore *score);
 
 #endif							/* RA_LAZY_H */

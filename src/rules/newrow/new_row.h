@@ -15,20 +15,19 @@
 /* Which rules a screen evaluates; see screen/limits.c */
 typedef enum RaLimitsMode
 {
-	RA_LIMITS_TOO,
+	RA_LIMITS_TOO,				/* all rules */
 	RA_LIMITS_LATER,			/* all but the limits, which are checked once the row is stored */
-	RA_LIMITS_ONLY				/* that check; the row is its own "replaced" one */
+	RA_LIMITS_ONLY				/* that later check; the stored row counts as replacing itself */
 } RaLimitsMode;
 
 /* How the row is to be scored.  Scoring does not change this. */
 typedef struct RaQuestion
 {
+	/* Other versions of the row */
 	RaRow	   *replaced;		/* the stored row that it replaces, or NULL */
-	bool		as_new;			/* its unchanged values count as added, too */
-	RaLimitsMode limits;
-	RaRow	   *overwritten;	/* RA_LIMITS_ONLY: the row before the UPDATE, or NULL */
-	bool		check_move;		/* compare it with the stored row, and set adds_nothing ... */
-	RaRow		given;			/* ... with these values, which have the stored decision */
+	RaRow	   *overwritten;	/* with RA_LIMITS_ONLY: the row before the UPDATE, or NULL */
+	RaRow		given;			/* with check_move: the row as the statement gave it, before its
+								 * score and decision were reset */
 
 	/*
 	 * The row with its score and decision filled in, as other rows are going to count it; NULL if
@@ -36,58 +35,73 @@ typedef struct RaQuestion
 	 */
 	const RaRow *marked;
 
+	/* What to evaluate */
+	RaLimitsMode limits;
+	pg_tz	   *zone;			/* the session's time zone, before settings were switched */
+	bool		as_new;			/* judge all its values as added, even those that "replaced" has */
+	bool		later_too;		/* it must also fit the windows of all rows with later times */
+	bool		all_features;	/* compute all features even if the row is approved */
+	bool		check_move;		/* an upsert has changed only its time or key; set adds_nothing */
+
 	/*
-	 * All changes to the table are recorded in unapplied.c.  False if capture does not record
-	 * them, a running statement may have changed the table in another way, or this transaction has
-	 * invalidated the stream's windows.
+	 * Whether the cached windows may be used.  "noted" says that all changes to the table are
+	 * recorded in unapplied.c.  It is false if capture does not record them, a running statement may
+	 * have changed the table in another way, or this transaction has invalidated the stream's
+	 * windows.  The table is also read if *found is less than "stored".
 	 */
 	bool		noted;
-	bool		pending;		/* also count other transactions' uncommitted rows */
-	bool		later_too;		/* it must fit the windows of all later rows */
-	bool		all_features;	/* compute all features even if the row is approved */
-	uint64		stored;			/* rows that the statement has stored, if it may store some
-								 * unseen; read the table if fewer are found */
-	const uint64 *found;		/* rows found again; see ra_proposed_add() */
-	pg_tz	   *zone;			/* the session's time zone, before settings were switched */
+	uint64		stored;			/* rows that the statement has stored; 0 if the screen saw them all */
+	const uint64 *found;		/* how many of them are accounted for; see ra_proposed_add() */
 
-	/* for shared entities */
-	bool		reserves;		/* their owners must reserve the row, and count open rows */
-	SubTransactionId subxact;	/* that is going to store the row */
-	bool		combined;		/* a denial can depend on several owners */
+	/* Concurrent rows */
+	bool		pending;		/* also count other transactions' uncommitted rows */
+	bool		reserves;		/* the owners of its shared entities must reserve the row */
+	bool		combined;		/* a denial can depend on several owners together */
+	SubTransactionId subxact;	/* the subtransaction that is going to store the reserved row */
 } RaQuestion;
 
-/* The part of RaAnswer that comes from the owners of shared entities */
+/*
+ * The part of RaAnswer that comes from the nodes that own shared entities.  An "open" row is one that
+ * another transaction has reserved there, and not yet committed.
+ */
 typedef struct RaSharedRow
 {
-	bool		reserved;		/* they have reserved the row */
-	List	   *reserving;		/* names of the nodes whose open rows they have counted ... */
-	bool		undecided;		/* ... of which a screen may yet refuse some */
-	bool		decisive;		/* the row is denied, but may pass once open rows have ended */
-	bool		blocked;		/* open_missing is set, but only until those rows are gone */
-	bool		unguarded;		/* it is set because the transaction has too many rows */
+	bool		reserved;		/* the owners have reserved this row */
 	bool		drifted;		/* a window has changed between two answers of its owner */
+
+	/* Whether to wait for open rows, and then to score this one again */
+	List	   *reserving;		/* names of the nodes whose open rows were counted */
+	bool		undecided;		/* some of these rows may yet be refused by their screens */
+	bool		decisive;		/* this row is denied, but may pass once they have ended */
+
+	/* Why RaAnswer.open_missing is set */
+	bool		blocked;		/* an owner cannot answer until the open rows have ended */
+	bool		unguarded;		/* this transaction has too many rows to send to an owner */
 } RaSharedRow;
 
 /* What scoring finds out besides the score.  It starts zeroed. */
 typedef struct RaAnswer
 {
-	/* indexed like RaFeatureSet.entities: the row's entities, and what it adds to them */
+	/* The row's entities, and what it adds to them; indexed like RaFeatureSet.entities */
 	RaEntityId *ids;
-	RaValue   **measures;		/* as other rows count it */
-	RaValue   **own_measures;	/* as it counts for itself; these differ only with "marked" */
-	RaEffect   *effects;
+	RaValue   **measures;		/* its values as other rows count them */
+	RaValue   **own_measures;	/* as it counts them itself; these differ only with "marked" */
+	RaEffect   *effects;		/* how it changes the entity's windows */
 	RaValue   **before;			/* what the replaced row added, if it has the same time and
 								 * entities; an element is NULL if it does not fit a window */
 
+	/* What the score rests on */
 	const bool *used;			/* by feature: the score depends on it */
-	struct RaBasis *basis;		/* for the worker; NULL if it must score the row again */
-	bool		read;			/* some window was not in memory */
-	bool		adds_nothing;	/* see moved.h */
+	struct RaBasis *basis;		/* lets the worker confirm the score; NULL if it must score again */
+	bool		read;			/* a window was read from the table */
 	bool		excused;		/* a window did not count; see RaOpenOutcome.may_excuse */
+	bool		adds_nothing;	/* with check_move: the update adds to no sum or count (moved.h) */
+
+	/* Concurrent rows, and rows of other nodes */
 	bool		open_missing;	/* not all uncommitted rows could be counted */
 	TransactionId uncounted;	/* a transaction of this node that has such a row, if any */
-	char	   *missing_nodes;	/* see ra_missing_nodes() */
-	List	   *statements;		/* running statements whose reservations were counted */
+	List	   *statements;		/* running statements whose reserved rows were counted */
+	char	   *missing_nodes;	/* names of the nodes that did not answer, or NULL */
 	RaSharedRow shared;
 } RaAnswer;
 
@@ -95,12 +109,17 @@ typedef struct RaAnswer
 typedef struct RaOpenOutcome
 {
 	bool		open_too;		/* they count at all */
-	const uint64 *least;		/* by entity: the measures to which they add as little as they
-								 * can, not as much; or NULL */
-	bool		as_committed;	/* instead, they count as if they were committed ... */
-	List	   *rolled_back;	/* ... except for those of these transactions, as OIDs */
-	bool		may_excuse;		/* a window does not count if it is over its limit anyway;
-								 * false for the extremes beside too many transactions */
+
+	/* Either each sum and count is taken at one of its extremes ... */
+	const uint64 *least;		/* by entity: a bitmap of the measures that get their smallest
+								 * possible value instead of their largest; or NULL */
+
+	/* ... or certain transactions are assumed to commit */
+	bool		as_committed;
+	List	   *rolled_back;	/* the transactions that are not, as OIDs */
+
+	bool		may_excuse;		/* ignore a window that is over its limit even without the row; false
+								 * for an extreme if there are too many transactions to try */
 } RaOpenOutcome;
 
 /* A row while it is being scored */

@@ -67,8 +67,8 @@ static RaInstance *known_instances = NULL;
 static RaWindowAccess begin_look(RaRuleSet *rs, const RaRow *row, const RaEntityId *lookups,
 								 Making *making);
 static void choose_sources(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
-static void score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score);
-static void score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score);
+static void find_worst_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score);
+static void try_outcome(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score);
 static bool seeks_pass(const Making *making, const RaNewRow *new);
 static const RaKnownFeatures *ask_owners(const RaWindowAccess *look);
 static void consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
@@ -106,43 +106,47 @@ ra_reading_try(RaReading *reading)
 }
 
 void
-ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, RaScore *score)
+ra_session_assess(RaRuleSet *rs, RaRow *row, RaReading *reading, RaScore *score)
 {
 	RaFeatureSet *fs = &rs->fs;
 	Making		making = {fs, reading};
-	RaEntityId *ids = NULL;
 	RaEntityId *lookups = palloc(Max(fs->nlookups, 1) * sizeof(RaEntityId));
 	RaWindowAccess look = begin_look(rs, row, lookups, &making);
+	RaEntityId *ids;
 
-	look.hints = new != NULL;
-	ra_placement_begin(fs, new != NULL ? RA_FOR_OWN_ROW : RA_FOR_ANY_ROW);
-	if (new != NULL)
-	{
-		measure_new(fs, &look, new);
-		ra_idle_select(rs, row, new);
-	}
-	else
-	{
-		ra_measure_entities(fs, row, &ids, &look.measures);
-		ra_idle_reset(rs, NULL);
-	}
-	look.ids = new != NULL ? new->answer->ids : ids;
+	ra_placement_begin(fs, RA_FOR_ANY_ROW);
+	ra_measure_entities(fs, row, &ids, &look.measures);
+	ra_idle_reset(rs, NULL);
+	look.ids = ids;
 	for (int l = 0; l < fs->nlookups; l++)
 		lookups[l] = ra_look_lookup_id(fs, &look, l);
 
 	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
-	if (new != NULL)
-	{
-		score_new(rs, &look, new, score);
-		new->answer->shared.decisive = new->answer->shared.reserving != NIL &&
-			score->decision == RA_DENY && making.may_pass;
-	}
-	else
-	{
-		look.known = ask_owners(&look);
-		ra_features_compute(fs, &look, ra_feature_results(fs));
-		ra_score_rules(rs, score);
-	}
+	look.known = ask_owners(&look);
+	ra_features_compute(fs, &look, ra_feature_results(fs));
+	ra_score_rules(rs, score);
+}
+
+void
+ra_session_answer(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, RaScore *score)
+{
+	RaFeatureSet *fs = &rs->fs;
+	Making		making = {fs, reading};
+	RaEntityId *lookups = palloc(Max(fs->nlookups, 1) * sizeof(RaEntityId));
+	RaWindowAccess look = begin_look(rs, row, lookups, &making);
+
+	look.hints = true;
+	ra_placement_begin(fs, RA_FOR_OWN_ROW);
+	measure_new(fs, &look, new);
+	ra_idle_select(rs, row, new);
+	look.ids = new->answer->ids;
+	for (int l = 0; l < fs->nlookups; l++)
+		lookups[l] = ra_look_lookup_id(fs, &look, l);
+
+	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
+	find_worst_outcome(rs, &look, new, score);
+	new->answer->shared.decisive = new->answer->shared.reserving != NIL &&
+		score->decision == RA_DENY && making.may_pass;
 }
 
 void
@@ -293,7 +297,7 @@ consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
  * as seeks_pass() says.
  */
 static void
-score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
+find_worst_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 {
 	Making	   *making = look->arg;
 	RaReading  *reading = making->reading;
@@ -305,7 +309,7 @@ score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 		ra_recent_require_prepared(rs->fs.stream_id, true);
 	new->answer->adds_nothing = new->question->check_move && !ra_move_adds(rs, look, new);
 	new->answer->excused = false;
-	score_once(rs, *look, new, score);
+	try_outcome(rs, *look, new, score);
 	if (making->trust.uncertain == NULL ||
 		(making->charged && score->decision == RA_DENY && !seeks_pass(making, new)))
 		return;
@@ -325,7 +329,7 @@ score_new(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
 		if (reading->snapshot != NULL)
 			UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
 		reading->snapshot = NULL;
-		score_once(rs, *look, new, score);
+		try_outcome(rs, *look, new, score);
 
 		/* keep the first denial, as on one server */
 		if (!denied && making->charged &&
@@ -379,9 +383,9 @@ choose_sources(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 		consult_owners(fs, look, new);
 }
 
-/* Choose the sources of the windows, and score the row as of its own time and of later ones */
+/* Score the row for new->outcome: choose the sources of the windows, then try its own time and later ones */
 static void
-score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
+try_outcome(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 {
 	RaFeatureSet *fs = &rs->fs;
 	Making	   *making = look.arg;
@@ -407,7 +411,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 	new->outcome.may_excuse = new->outcome.as_committed ||
 		list_length(making->trust.writers) <= RA_MAX_WRITERS;
 
-	ra_score_lazily(rs, &look, new, score);
+	ra_run_rules_lazily(rs, &look, new, score);
 	making->charged = true;
 	if (look.later != NULL)
 	{
@@ -415,7 +419,7 @@ score_once(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 			new->outcome.may_excuse && ra_improves_own_window(rs, &look, new, score);
 
 		new->answer->excused |= excused;
-		making->charged = ra_score_later_windows(rs, &look, new, recent, excused, score);
+		making->charged = ra_walk_later_windows(rs, &look, new, recent, excused, score);
 	}
 
 	/* the worker knows one outcome and one time, and cannot confirm the highest of several */

@@ -32,12 +32,18 @@ typedef struct RaReading
 extern void ra_reading_try(RaReading *reading);
 
 /*
- * Compute the features and score of a row that has been through ra_row_identify().  "new" is NULL
- * if the row is already stored or will never be; windows then reflect what the worker has processed
- * so far.  The caller must have begun a trial if any expression may fail.
+ * Compute all features and the score of a row that is already stored or will never be.  Windows
+ * reflect what the worker has processed so far.  The row must have been through ra_row_identify(),
+ * and the caller must have begun a trial if any expression may fail.
  */
-extern void ra_session_score(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading,
-							 RaScore *score);
+extern void ra_session_assess(RaRuleSet *rs, RaRow *row, RaReading *reading, RaScore *score);
+
+/*
+ * Answer a screen's question about a row that is about to be stored: set *score and new->answer.
+ * Windows include the changes that the worker has not processed yet.  The preconditions are the same.
+ */
+extern void ra_session_answer(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading,
+							  RaScore *score);
 
 /*
  * Compute only the features of one lookup for a new row, as of the row's own time.  No expression
