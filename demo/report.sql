@@ -1,37 +1,14 @@
--- report.sql: what came out of the demo's stream.
+-- report.sql: the end of story.sql, with the money that the later traffic has cost and the rules have saved.
 
-\pset footer off
-\pset border 1
-\pset linestyle unicode
-SET timezone = 'UTC';
-
-\echo '      Some alerts:'
-SELECT alert_id AS alert, entity, score, decision, r.reason->>'rule' AS rule,
-       r.reason->>'text' AS reason
-FROM (SELECT *, row_number() OVER (PARTITION BY rules ORDER BY alert_id DESC) AS n FROM risk_alert.alerts) a,
-     jsonb_array_elements(reasons) WITH ORDINALITY AS r (reason, place)
-WHERE n = 1
-ORDER BY score DESC, alert_id, place LIMIT 7;
-
-\echo '      How good the rules are (judged by the labels, which no rule has seen):'
-WITH streamed AS (
-    SELECT p.payment_id, p.fraud_scenario, coalesce(e.rules, '{}') AS rules
-    FROM payments p LEFT JOIN risk_alert.alert_events e ON e.event_key = p.payment_id::text
-    WHERE p.payment_id >= :first_live
-), scenario AS (
-    SELECT fraud_scenario, count(*) AS n FROM streamed WHERE fraud_scenario > 0 GROUP BY fraud_scenario
-), hit AS (
-    SELECT rule, fraud_scenario FROM streamed, unnest(rules) rule
-    UNION ALL
-    SELECT 'all together', fraud_scenario FROM streamed WHERE rules <> '{}'
+\echo
+\echo '7. The money, once cardholders have reported the other frauds, from risk_alert.figures():'
+WITH f AS MATERIALIZED (
+    SELECT *, (money_stopped ->> 'payments')::numeric AS stopped, (money_lost ->> 'payments')::numeric AS lost
+    FROM risk_alert.figures('payments', demo.day(60))
 )
-SELECT rule, count(*) AS payments, count(*) FILTER (WHERE fraud_scenario > 0) AS frauds,
-       round(100.0 * count(*) FILTER (WHERE fraud_scenario > 0) / count(*)) || ' %' AS precision,
-       round(100.0 * count(*) FILTER (WHERE fraud_scenario > 0) / (SELECT sum(n) FROM scenario)) || ' %' AS recall,
-       round(100.0 * count(*) FILTER (WHERE fraud_scenario = 1)
-             / (SELECT n FROM scenario WHERE fraud_scenario = 1)) || ' %' AS "large amounts",
-       round(100.0 * count(*) FILTER (WHERE fraud_scenario = 2)
-             / (SELECT n FROM scenario WHERE fraud_scenario = 2)) || ' %' AS "bad terminals",
-       round(100.0 * count(*) FILTER (WHERE fraud_scenario = 3)
-             / (SELECT n FROM scenario WHERE fraud_scenario = 3)) || ' %' AS "stolen cards"
-FROM hit GROUP BY rule ORDER BY rule = 'all together', rule;
+SELECT format('     %-14s %10s in %3s payments  %3s %%', what, demo.money(money), n,
+              round(100 * money / nullif(stopped + lost, 0)))
+FROM f, LATERAL (VALUES ('fraud stopped', stopped, frauds_stopped), ('fraud lost', lost, frauds_paid),
+                        ('all fraud', stopped + lost, frauds)) line (what, money, n)
+UNION ALL
+SELECT format('   Honest customers who had a payment refused: %s.', honest_customers_stopped) FROM f;

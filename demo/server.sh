@@ -1,4 +1,4 @@
-# server.sh: a private PostgreSQL server, for demo/run and bench/run to source.
+# server.sh: a private PostgreSQL server, for the demo, bench/run and sql/reference/update to source.
 #
 # The server lives in a directory of its own made by mktemp, listens on a unix
 # socket in it (no password: the directory is closed to others) and on a free
@@ -18,23 +18,29 @@ do
 done
 export PGUSER=postgres
 
-# Build the extension as the tests do, so that they share the objects, and install it into PostgreSQL
-install_extension()
+# Copy PostgreSQL to a temporary directory, build the extension, and install it there.  PostgreSQL finds its files
+# relative to its programs, so the copy is an installation of its own.  From then on, PG_CONFIG is that of the copy.
+copy_make()
 {
-	local build=(env PG_CONFIG="$PG_CONFIG" PATH="$PATH" CC="${CC:-}" COPT="${COPT:-}" WERROR="${WERROR--Werror}")
+	local option folder
 
-	# a newer compiler may warn of more than ours do
-	if ! "${build[@]}" test/build
-	then
-		build+=(WERROR=)
-		"${build[@]}" test/build || return
-	fi
-	if [ -w "$("$PG_CONFIG" --pkglibdir)" ]
-	then
-		"${build[@]}" test/build install
-	else
-		sudo "${build[@]}" test/build install
-	fi
+	RISK_ALERT_COPY=$(mktemp -d "${TMPDIR:-/tmp}/risk_alert.XXXXXX")
+	for option in --bindir --pkglibdir --sharedir
+	do
+		folder=$("$PG_CONFIG" "$option") && mkdir -p "$RISK_ALERT_COPY$folder" || return
+		tar -C "$folder" --exclude=./bitcode --exclude=./pgxs --exclude=./man -cf - . |
+			tar -C "$RISK_ALERT_COPY$folder" -xf - || return
+	done
+	PG_CONFIG=$PG_CONFIG test/build install DESTDIR="$RISK_ALERT_COPY" || return
+	chmod -R a+rX "$RISK_ALERT_COPY"
+	PG_CONFIG=$RISK_ALERT_COPY$("$PG_CONFIG" --bindir)/pg_config
+	export RISK_ALERT_COPY PG_CONFIG
+}
+
+# Remove that copy, also one that demo/run has handed over; harmless if there is none
+copy_remove()
+{
+	[ -z "${RISK_ALERT_COPY:-}" ] || rm -rf "$RISK_ALERT_COPY"
 }
 
 # Run a command as the server's user: postgres if we are root, else ourselves

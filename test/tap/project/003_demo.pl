@@ -1,4 +1,5 @@
-# make demo KEEP=1: it says what it has caught, and leaves a server to look around in.
+# make demo KEEP=1 tells its story in a screenful, with figures that plain SQL confirms, and leaves a server to look
+# around in.  It runs as an ordinary user, who cannot install into the system's PostgreSQL.
 
 use strict;
 use warnings FATAL => 'all';
@@ -7,86 +8,104 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
-# It installs, so it gets a PostgreSQL of its own: links to the tests'.  Where
-# to build from is the system's.
-my $home = PostgreSQL::Test::Utils::tempdir;
-my ($bindir) = map { s/\n//r } `pg_config --bindir`;
-my ($top) = $bindir =~ m{^(.*/pg)/} or plan skip_all => 'needs the installation that test/run makes';
+my $home = PostgreSQL::Test::Utils::tempdir_short;
 
-chmod 0755, $home;
-system('cp', '-al', $top, "$home/pg") == 0 or die 'could not copy the installation';
-(my $own = $bindir) =~ s/^\Q$top\E/$home\/pg/;
-my $pg_config = own_pg_config($home, $own);
-
-# whoever calls it, whatever he has set for other servers
+# whoever calls it, whatever is set for other servers
 @ENV{qw(PGUSER PGDATABASE PGPORT)} = ('nobody', 'nowhere', 1);
 
-my ($out, $err) = ('', '');
+# Runs "make demo" with these variables, and returns its status, output and errors
+sub demo
 {
-	local %ENV = (%ENV, PG_CONFIG => $pg_config, KEEP => 1, RATE => 100000, LIMIT => 3600, TMPDIR => $home,
-		PGOPTIONS => '-c work_mem=nonsense');
-	delete @ENV{qw(MAKEFLAGS MAKELEVEL MFLAGS)};
-	IPC::Run::run([ 'make', 'demo' ], '<', \undef, '>', \$out, '2>', \$err);
-	is($?, 0, 'make demo KEEP=1') or diag("$out\n$err");
+	my ($out, $err) = ('', '');
+
+	local %ENV = (%ENV, TMPDIR => $home, PGOPTIONS => '-c work_mem=nonsense');
+	delete @ENV{qw(MAKEFLAGS MAKELEVEL MFLAGS KEEP)};
+	IPC::Run::run([ 'make', 'demo', @_ ], '<', \undef, '>', \$out, '2>', \$err);
+	return ($?, $out, $err);
 }
+
+my ($status, $out, $err) = demo('KEEP=1', 'LIMIT=3600');
+my ($psql, $stop) = map { $out =~ m{^ +(\S*/$_ .*)$}m ? $1 : '' } qw(psql pg_ctl);
+END { local $?; system("$stop >/dev/null 2>&1") if $stop; }
+
+is($status, 0, 'make demo KEEP=1') or die "$out\n$err";
 note($out);
-unlike($err, qr/error|warning/i, '  without an error');
+is($err, '', '  without a complaint');
+my ($story) = $out =~ /^(1\. .*)^The server stays up/ms;
+cmp_ok($story =~ tr/\n//, '<=', 40, '  the story fits on a screen');
+unlike($story, qr/^.{101}/m, '  of 100 columns');
+$story =~ s/(?<=\d),(?=\d{3})//g;
 
-# the lines "command" in the output that begin so
-sub command
+sub ask
 {
-	my ($pattern) = @_;
-	my ($line) = $out =~ /^\s+($pattern.*)$/m;
-	return $line // '';
+	my ($query) = @_;
+	my $rows = '';
+
+	IPC::Run::run([ 'sh', '-c', "$psql -XAtq -v ON_ERROR_STOP=1" ], '<', \$query, '>', \$rows, '2>&1') or die $rows;
+	return $rows =~ s/\n$//r;
 }
 
-my $server = command(qr{\S*/pg_ctl }) =~ m{-D (\S+)/data} ? $1 : '';
-isnt($server, '', '  it says how to stop the server');
-END { local $?; system("pg_ctl -D '$server/data' -m immediate stop >/dev/null 2>&1") if $server && -e "$server/data/postmaster.pid"; }
-
-(my $numbers = $out) =~ s/(?<=\d),(?=\d{3})//g;
-my ($events) = $numbers =~ /(\d+) events in all/;
-cmp_ok($events // 0, '>=', 200_000, '  at least 200,000 events');
-like($out, qr/events in, .* alerts, /, '  it prints its progress');
-# (psql draws lines between columns)
-(my $tables = $out) =~ s/\xe2\x94\x82/|/g;
-my ($some) = $tables =~ /Some alerts:\n(.*?)\n\s*\n/s;
-cmp_ok(scalar(() = ($some // '') =~ /^ *\d+ *\|.*\| *(?:review|deny) *\| *\w+ *\| *\S.*\d.*$/mg), '>=', 3, '  some alerts, with rules and reasons');
-my ($heading, $shares) = map { $tables =~ /^( *$_.*)$/m ? $1 : '' } 'rule .*precision', 'all together';
-like($heading, qr/precision *\| *recall *\| *large amounts *\| *bad terminals *\| *stolen cards/, '  precision, and recall of each kind of fraud');
-my @shares = $shares =~ /(\d+) %/g;
-is(scalar(grep { $_ > 0 } @shares), 5, '  which are figures of all rules together: ' . join(' ', @shares));
-my ($as_is, $tried) = map { $tables =~ /^ *$_ *\| *(\d+) /m ? $1 : 0 } 'as it is', 'one report';
-cmp_ok($as_is, '>', 0, '  a backtest of the rules');
-cmp_ok($tried, '>', $as_is, '  and of others: a weaker condition raises more alerts');
-like($out, qr/p50 [\d.]+ ms, p99 [\d.]+ ms/, '  latency from commit to alert');
-like($numbers, qr/streamed at \d+ a second/, '  and rate');
-
-# the hints: the command for psql, and what to type there
-my $psql = command(qr{\S*/psql });
-isnt($psql, '', '  it says how to connect');
-my @typed = $out =~ /^\s+(SELECT .*;)$/mg;
-cmp_ok(scalar(@typed), '>=', 3, '  and what to ask');
-foreach my $query (@typed)
+# The figures that the pattern finds in the story are the query's row
+sub agrees
 {
-	my ($rows, $trouble) = ('', '');
-	IPC::Run::run([ 'sh', '-c', "$psql -XAtq -v ON_ERROR_STOP=1 -f -" ], '<', \$query, '>', \$rows, '2>', \$trouble);
-	is($trouble, '', "  $query");
-	isnt($rows, '', '    which finds something');
+	my ($claim, $pattern, $query) = @_;
+
+	return is(join('|', $story =~ $pattern), ask($query), $claim);
 }
 
-# what it has caught, against the labels: most, and few others.  Its sessions replay days in seconds and
-# overtake each other, so check_setup() is right to report events out of order.
-my $check = q{SELECT count(*) FILTER (WHERE is_fraud) > 0.5 * sum(count(*)) OVER () FROM payments p JOIN risk_alert.alert_event e ON e.event_key = p.payment_id::text;
-SELECT (SELECT count(*) FROM risk_alert.alert_event) > 100;
-SELECT risk_alert.drain();
-SELECT count(*) = 0 FROM risk_alert.check_setup() WHERE level IN ('error', 'warning') AND name <> 'event_order';};
-my $rows = '';
-IPC::Run::run([ 'sh', '-c', "$psql -XAtq -v ON_ERROR_STOP=1 -f -" ], '<', \$check, '>', \$rows, '2>&1');
-is($rows, "t\nt\nt\nt\n", '  more of its alerts are frauds than not, there are hundreds, and all is in order');
+my $later = 'payments p JOIN demo.traffic t USING (payment_id, amount, card_id) WHERE p.created_at >= demo.day(60)';
 
-my $stop = command(qr{\S*/pg_ctl });
+agrees('the history', qr/(\d+) payments of (\d+) cards from 60 days, and (\d+) of them/, q{
+	SELECT count(*), count(DISTINCT card_id), count(*) FILTER (WHERE is_fraud)
+	FROM demo.traffic WHERE created_at < demo.day(60)});
+
+like($story, qr/not committed.*sees 0 payments.*is refused\s+daily \(100\): 1200\.00 is over the limit of 1000/s,
+	'the limit refuses a payment because of one that is not committed');
+agrees('  and only that one is stored', qr/has spent ([\d.]+)/, 'SELECT amount FROM payments WHERE payment_id < 0');
+
+my ($budget, $caught, $reviews, $by_amount) =
+  $story =~ /up to (\d+) reviews.*catch (\d+) %.*with ([\d.]+) .*catch (\d+) %/s;
+ok($reviews <= $budget && $caught > $by_amount, 'the fitted rules keep to their budget, and beat the amount alone');
+
+# Of the later payments, those that the limit has refused are the only ones that have failed without a review
+my $held = 'payment_id::text IN (SELECT event_key FROM risk_alert.reviews)';
+agrees('the later traffic',
+	qr/next (\d+) days.*each of (\d+) .* (\d+) are paid, (\d+) are held.*and (\d+) are refused/s, qq{
+	SELECT 30, count(*), count(*) FILTER (WHERE status = 'paid' AND NOT $held), count(*) FILTER (WHERE $held),
+	       count(*) FILTER (WHERE status = 'failed' AND NOT $held) FROM $later});
+is(ask("SELECT count(*) FROM payments WHERE status = 'new'"), 0, '  each payment is paid or has failed in the end');
+is(ask(qq{SELECT max(spent) <= 1000
+          FROM (SELECT sum(amount) OVER (PARTITION BY card_id ORDER BY p.created_at RANGE '23:59:59' PRECEDING) AS spent
+                FROM $later AND status = 'paid') s}), 't', '  no card has spent more than its limit');
+
+my ($payment) = $story =~ /Payment (\d+) is held: \S.*payment_id = \1\s+ERROR: [^\n]* waits for a verdict/s;
+ok($payment, 'a held payment cannot be paid out');
+agrees('  until it is approved', qr/verdict: (approve)d\..*the payment is (paid)\./s,
+	"SELECT risk_decision, status FROM payments WHERE payment_id = $payment");
+agrees('the verdicts', qr/approves (\d+) and denies (\d+)/,
+	"SELECT count(*) FILTER (WHERE status = 'paid'), count(*) FILTER (WHERE status = 'failed') FROM $later AND $held");
+
+my %condition = ('fraud stopped' => "status = 'failed'", 'fraud lost' => "status = 'paid'", 'all fraud' => 'true');
+agrees($_, qr/$_ +([\d.]+) in +(\d+) payments +(\d+) %/, qq{
+	SELECT sum(amount) FILTER (WHERE $condition{$_}), count(*) FILTER (WHERE $condition{$_}),
+	       round(100 * sum(amount) FILTER (WHERE $condition{$_}) / sum(amount)) FROM $later AND is_fraud})
+  foreach sort keys %condition;
+agrees('honest customers', qr/had a payment refused: (\d+)/,
+	"SELECT count(DISTINCT card_id) FROM $later AND status = 'failed' AND NOT is_fraud");
+
+is(ask("SELECT name FROM risk_alert.check_setup() WHERE level IN ('error', 'warning')"), '', 'the set-up is in order');
+my @hints = $out =~ /^ +(SELECT .*;)$/mg;
+cmp_ok(scalar(@hints), '>=', 3, 'it says what to ask');
+isnt(ask($_), '', "  $_") foreach @hints;
+
 is(system("$stop >/dev/null 2>&1"), 0, 'the command to stop it works');
-ok(!-e $server, '  and leaves nothing');
+undef $stop;
+is_deeply([ glob("$home/*") ], [], '  and leaves nothing');
+
+($status, my $other, $err) = demo(qw(SEED=2 RATE=1 LIMIT=1));
+is($status, 0, 'make demo with SEED, RATE and LIMIT') or diag("$other\n$err");
+isnt(($other =~ /(It has .*)/)[0], ($out =~ /(It has .*)/)[0], '  has other payments');
+like($other, qr/The next \d days?\..*all fraud/s, '  stops early, and tells the story to its end');
+is_deeply([ glob("$home/*") ], [], '  and leaves nothing');
 
 done_testing();

@@ -20,7 +20,8 @@ unlike($output, qr/error|warning/i, 'it starts without a complaint');
 
 my ($pay) = $output =~ /^ +(curl .*?)\n\n/ms or die $output;
 local $ENV{no_proxy} = '*';
-command_like([ 'sh', '-c', "$pay -sS" ], qr/"decision":"deny".*above the limit.*"duplicate":$_/, "its payment: duplicate is $_")
+command_like([ 'sh', '-c', "$pay -sS" ], qr/"decision":"review".*is over 500.*"duplicate":$_/,
+	"its payment: duplicate is $_")
   foreach qw(false true);
 
 $demo->signal('TERM');

@@ -1,5 +1,5 @@
-# The console's demo prints an address and log-ins that work, has data for each screen, keeps payments
-# coming, and removes everything when it is stopped.
+# The console's demo prints an address and log-ins that work, has payments that wait and data for each screen,
+# keeps payments coming, and removes everything when it is stopped.
 
 use strict;
 use warnings FATAL => 'all';
@@ -33,6 +33,12 @@ sub rows
 
 cmp_ok(scalar rows($analyst, 'queue', queue => $_, max_rows => 50), '>', 0, "there are $_ alerts")
   foreach qw(open resolved);
+my ($sql) = $output =~ /^ +(\S+psql '.*')$/m;
+{
+	local $ENV{PGPASSWORD} = ($output =~ /^ +analyst +(\w+) /m)[0];
+	command_like([ 'sh', '-c', qq{$sql -XAtc "SELECT count(*) >= 10 FROM risk_alert.reviews WHERE state = 'waiting'"} ],
+		qr/^t$/, 'payments wait for a verdict');
+}
 my %entries = map { $_->{list} => $_->{entries} } rows($analyst, 'list_sizes');
 ok((grep { $_->{may_change} && $entries{ $_->{list} } > 0 } rows($analyst, 'lists')), 'the analyst may change a list');
 ok((rows($approver, 'rights'))[0]{approval}, 'changes need approval');
