@@ -257,10 +257,52 @@ SELECT try(format('UPDATE payouts SET sent = true WHERE id = %s', id)) FROM gene
 SELECT risk_alert.drain();
 SELECT count(*) > 0 FROM risk_alert.alert_events WHERE stream = 'payouts' AND 'daily' = ANY (rules);
 
+-- The review of a draft that is paid at once is tied to its row.  A lower amount does not get past it, and another row with
+-- the same terms cannot use its approval.
+CREATE TABLE bills (id serial PRIMARY KEY, customer int, amount int, status text, at timestamptz);
+INSERT INTO bills (customer, amount, status) SELECT 1, 900, 'draft' FROM generate_series(1, 3);
+SELECT risk_alert.watch('bills', 'at', entity => 'customer', amount => 'amount'),
+       risk_alert.set_lifecycle('bills', draft => $$status = 'draft'$$, paid => $$status = 'paid'$$, void => $$status = 'failed'$$),
+       risk_alert.create_rule('bills', 'large', 'amount > 500', decision => 'review'),
+       risk_alert.add_screen('bills', on_deny => 'error') IS NOT NULL, risk_alert.alter_stream('bills', review_within => '1 hour');
+CREATE FUNCTION settle(id int, amount int) RETURNS text LANGUAGE sql
+    RETURN try(format('UPDATE bills SET status = ''paid'', amount = %s WHERE id = %s', amount, id));
+SELECT settle(1, 900), settle(2, 900), risk_alert.drain();
+SELECT settle(1, 499), risk_alert.drain();
+SELECT event_key, fate FROM risk_alert.payment_fates('bills') ORDER BY 1;
+SELECT risk_alert.approve_event('bills', '1'), risk_alert.deny_event('bills', '2');
+SELECT settle(3, 900), settle(2, 499), settle(1, 900), risk_alert.drain();
+UPDATE bills SET status = 'failed' WHERE id = 2;
+SELECT event_key, fate FROM risk_alert.payment_fates('bills') ORDER BY 1;
+
+-- A draft that is inserted by the same transaction has another key in the retry
+CREATE FUNCTION bill_and_settle() RETURNS text LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO bills (customer, amount, status) VALUES (2, 900, 'draft');
+    UPDATE bills SET status = 'paid' WHERE customer = 2;
+    RETURN 'paid';
+EXCEPTION WHEN SQLSTATE 'RA003' THEN
+    RETURN SQLSTATE;
+END $$;
+SELECT bill_and_settle(), risk_alert.drain();
+SELECT risk_alert.approve_event('bills', '4');
+SELECT bill_and_settle();
+
+-- A condition "paid" that matches no row is warned of
+INSERT INTO bills (customer, amount, status) SELECT n, 1, 'paid' FROM generate_series(100, 200) n;
+SELECT risk_alert.set_lifecycle('bills', draft => $$status = 'draft'$$, paid => $$status = 'PAID'$$);
+
+-- A paid row may lose its customer, but that frees room under a limit, and raises an alert
 SET client_min_messages = error;
+CREATE INDEX ON bills (customer, at);
+SELECT risk_alert.set_lifecycle('bills', draft => $$status = 'draft'$$, paid => $$status = 'paid'$$),
+       risk_alert.create_limit('bills', 'daily', 'customer', 'amount', '1 day', 2000, filter => 'customer IS NOT NULL');
+SELECT try('UPDATE bills SET customer = NULL WHERE customer = 100'), risk_alert.drain();
+SELECT reason FROM risk_alert.open_alerts WHERE stream = 'bills' AND reason ~ 'frees';
+
 SELECT risk_alert.drain();
-SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures}'::text[]) s;
-DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures');
-DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures');
-DROP FUNCTION capture, put, change, room, transfer, try, pay_noted;
-DROP TABLE pay, transfers, payouts, accounts, quotes, captures;
+SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures,bills}'::text[]) s;
+DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
+DROP FUNCTION settle, bill_and_settle, capture, put, change, room, transfer, try, pay_noted;
+DROP TABLE pay, transfers, payouts, accounts, quotes, captures, bills;

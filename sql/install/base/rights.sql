@@ -28,7 +28,7 @@ DECLARE
      'watch() unwatch() alter_stream() _watch() _unwatch() _alter_stream() set_lifecycle() _set_lifecycle()
       screen() add_screen() alter_screen() drop_screen() _add_screen() _alter_screen() _drop_screen()
       create_limit() alter_limit() drop_limit() _change_limit() _drop_limit()
-      _enforce_limit() _try_limit() _trial_query() _query_within()
+      _enforce_limit() _try_limit() _try_paid() _trial_query() _query_within()
       create_reference() drop_reference() _create_reference() _drop_reference()
       alter_reference() _alter_reference()
       create_feature() alter_feature() drop_feature()

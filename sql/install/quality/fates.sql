@@ -189,7 +189,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._refused_anywhere(text, timestamptz, timestamptz, text[]) IS
     'internal: _refused_payments() of all nodes whose rows the table shows here';
 
--- The query returns rows of type _fate.  A refused attempt is left out if its key was stored later.
+-- The query returns rows of type _fate.  A refused attempt is left out if its key is stored as a payment, and not
+-- only as a draft, which may have been voided.
 CREATE FUNCTION risk_alert_internal._fate_query(stream_name text, from_time timestamptz, to_time timestamptz, keys text[]) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -229,7 +230,9 @@ BEGIN
         UNION ALL
         SELECT * FROM refused f WHERE f.fate NOT IN ('approved', 'repeated') AND NOT EXISTS (SELECT 1 FROM %3$s t WHERE %4$s OFFSET 0)$q$,
         format('%L, %s, %s, %L', s.name, since, before, keys), stored, risk_alert_internal._qualified(s.relation),
-        CASE WHEN risk_alert_internal._citus_kind(s.relation) IS NULL THEN risk_alert_internal._row_by_key(s, 'f.event_key') ELSE 'false' END);
+        CASE WHEN risk_alert_internal._citus_kind(s.relation) IS NOT NULL THEN 'false'
+             ELSE concat(risk_alert_internal._row_by_key(s, 'f.event_key'), format(' AND t.%I IS NOT NULL', s.event_time),
+                         ' AND NOT ' || (risk_alert_internal._state_conditions(s.stream_id)).is_draft) END);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fate_query(text, timestamptz, timestamptz, text[]) IS

@@ -181,12 +181,41 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_lifecycle(text, jsonb, text, bigint) IS 'internal: see set_lifecycle()';
 
+-- A misspelled status would let held rows be paid.  The query runs with the caller's privileges, and only on a table
+-- whose rows are all on this node.
+CREATE FUNCTION risk_alert_internal._try_paid(stream_name text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s risk_alert.streams;
+    unpaid jsonb;
+BEGIN
+    SELECT * INTO s FROM risk_alert.streams v WHERE v.stream = stream_name;
+    IF s.paid IS NULL OR risk_alert_internal._citus_kind(risk_alert_internal._table_of(stream_name)) IS NOT NULL THEN
+        RETURN;
+    END IF;
+    unpaid := risk_alert_internal._query_within(format(
+        'SELECT to_jsonb(count(*)) FROM (SELECT * FROM %s WHERE %2$I < ''infinity'' ORDER BY %2$I DESC LIMIT 1000) event '
+        'HAVING count(*) >= 100 AND bool_and((%3$s) IS FALSE)', s.table_name, s.event_time, s.paid), 800);
+    IF unpaid IS NOT NULL THEN
+        RAISE WARNING 'none of the latest % rows of stream "%" is paid', unpaid, stream_name
+            USING DETAIL = format('The condition is %s. A held row can take any state for which that is false.', s.paid),
+                  HINT = 'Compare it with the values in the table, and call risk_alert.set_lifecycle() again.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._try_paid(text) IS 'internal: warns if the condition "paid" matches none of the latest rows';
+
 CREATE FUNCTION risk_alert.set_lifecycle(stream text, draft text DEFAULT NULL, paid text DEFAULT NULL, void text DEFAULT NULL,
                                          forced text DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._set_lifecycle(
+BEGIN ATOMIC
+    SELECT risk_alert_internal._set_lifecycle(
         stream, pg_catalog.jsonb_build_object('draft', draft, 'paid', paid, 'void', void, 'forced', forced),
         pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+    SELECT risk_alert_internal._try_paid(stream);
+END;
 COMMENT ON FUNCTION risk_alert.set_lifecycle(text, text, text, text, text) IS
     'says what the states of a stream''s rows mean. Each argument is a condition on the row: `draft` is true while nothing '
     'is promised, `paid` once the money leaves, `void` if it never will, and `forced` for a row that reports what has '

@@ -37,6 +37,7 @@ static const RaAction actions[RA_PAID + 1][RA_PAID + 1] = {
 };
 
 static bool is_true(const RaRuleSet *rs, const RaRow *row, RaLifeCondition which, bool *isnull);
+static bool loses_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 static bool reads_any(const RaFeatureSet *fs, AttrNumber attno, const Bitmapset *columns);
 static bool amount_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, AttrNumber attno);
 static char *value_text(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno);
@@ -93,6 +94,8 @@ ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY))
 		it.new_terms = (was_forced && !it.forced && it.from != RA_PAID) ||
 			ra_has_new_terms(rs, old, new, it.from == RA_PAID);
+	if (it.from == RA_PAID && it.action == RA_STAY && !it.new_terms)
+		it.leaves_limit = loses_entity(rs, old, new) && !ra_is_history(rs, new);
 	return it;
 }
 
@@ -121,6 +124,28 @@ ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool i
 		after = value_text(fs, new, lfirst_int(lc));
 		if (after == NULL ? !is_paid : before == NULL || strcmp(before, after) != 0)
 			return true;
+	}
+	return false;
+}
+
+/* Does a part of the entity of an active limit become NULL? */
+static bool
+loses_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	const Bitmapset *changed = ra_changed_columns(fs, old, new);
+
+	if (!bms_overlap(changed, rs->lifecycle.term_columns))
+		return false;
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		for (int i = 0; rule->is_limit && ra_rule_is_screened(rule) && rule->entity != NULL && i < rule->entity->n; i++)
+		{
+			AttrNumber	attno = rule->entity->attnos[i];
+
+			if (reads_any(fs, attno, changed) && value_text(fs, new, attno) == NULL && value_text(fs, old, attno) != NULL)
+				return true;
+		}
 	}
 	return false;
 }
@@ -178,17 +203,19 @@ ra_has_left_window(const RaRule *limit, int64 time)
 }
 
 Datum
-ra_terms_digest(const RaRuleSet *rs, const RaRow *row, bool whole)
+ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind)
 {
 	const RaLifecycle *life = &rs->lifecycle;
+	bool		has_amount = kind != RA_TERMS_JOINED || life->joins_amount;
+	bool		has_key = kind == RA_TERMS_OF_ROW || (kind == RA_TERMS_OF_ATTEMPT && !life->generates_keys);
 	StringInfoData buf;
 	ListCell   *lc;
 
 	initStringInfo(&buf);
-	foreach(lc, whole || life->joins_amount ? list_concat_copy(life->parties, life->amounts) : life->parties)
+	foreach(lc, has_amount ? list_concat_copy(life->parties, life->amounts) : life->parties)
 		append_value(&buf, &rs->fs, row, lfirst_int(lc));
 
-	for (int k = 0; whole && k < rs->fs.key.n && !life->generates_keys; k++)
+	for (int k = 0; has_key && k < rs->fs.key.n; k++)
 		append_value(&buf, &rs->fs, row, rs->fs.key.attnos[k]);
 	return DirectFunctionCall1(sha256_bytea, PointerGetDatum(cstring_to_text_with_len(buf.data, buf.len)));
 }

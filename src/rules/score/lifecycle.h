@@ -37,7 +37,16 @@ typedef struct RaTransition
 	RaAction	action;
 	bool		forced;			/* the new row reports what has happened already */
 	bool		new_terms;		/* RA_STAY, RA_PAY: the amount rises, or a party changes */
+	bool		leaves_limit;	/* a paid row loses the entity of a limit in whose window it is */
 } RaTransition;
+
+/* What ra_terms_digest() covers besides the parties */
+typedef enum RaTermsKind
+{
+	RA_TERMS_JOINED,			/* the amount, if it is in a referenced table */
+	RA_TERMS_OF_ATTEMPT,		/* the amount, and the key unless a retry may have another one */
+	RA_TERMS_OF_ROW				/* the amount and the key */
+} RaTermsKind;
 
 /* Must the rules decide about the new row? */
 static inline bool
@@ -71,12 +80,8 @@ extern bool ra_is_history(const RaRuleSet *rs, const RaRow *row);
 /* Is a row of this time too old for a limit's present window? */
 extern bool ra_has_left_window(const RaRule *limit, int64 time);
 
-/*
- * Return a digest of the row's parties, and of an amount in a referenced table, as a bytea.  With
- * "whole", it has any amount, and the key unless a retry may have another one.  Digests are stored,
- * so their form must not change.
- */
-extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, bool whole);
+/* Return a digest of the row's terms as a bytea.  Digests are stored, so their form must not change. */
+extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind);
 
 /* Is one of the row's parties blocked? */
 extern bool ra_has_blocked_party(const RaRuleSet *rs, const RaRow *row);

@@ -9,12 +9,17 @@
  * Each later attempt with these terms meets that review: it is held while the review waits, and
  * refused if it was denied.  After an approval, one attempt passes, and clears the terms in its own
  * transaction.  A verdict lasts for as long as the payment could have waited.
+ *
+ * If the attempt is an UPDATE, as when a draft is paid, the row outlives the rollback.  Its review is
+ * then tied to the row: it holds or denies the row whatever the new terms are, and no other row can
+ * use its approval.
  */
 #include "postgres.h"
 
 #include "access/genam.h"
 #include "access/stratnum.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "utils/array.h"
@@ -26,27 +31,54 @@
 
 #include "alerts/draft.h"
 #include "alerts/stopped.h"
+#include "base/compat.h"
 #include "base/extension.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "screen/refusal/held.h"
 #include "screen/refusal/review.h"
 
-static char *find_review(int32 stream_id, Datum terms, char **key);
+static char *find_by_terms(int32 stream_id, Datum terms, char **key);
+static char *find_by_key(int32 stream_id, char **key);
+static char *read_review(Relation rel, SysScanDesc scan, int32 stream_id, char **key);
 static Datum column_value(HeapTuple tuple, TupleDesc desc, const char *name);
 static bool use_approval(const RaScreen *screen, const char *key, Datum terms);
 
+
+RaTermsKind
+ra_held_terms_kind(const RaScreen *screen)
+{
+	bool		isnull;
+
+	/* a row that this transaction has written may be rolled back, and come again with another key */
+	if (screen->replaced == NULL || screen->replaced == screen->slot || !TTS_IS_BUFFERTUPLE(screen->replaced) ||
+		TransactionIdIsCurrentTransactionId(DatumGetTransactionId(
+			slot_getsysattr(screen->replaced, MinTransactionIdAttributeNumber, &isnull))))
+		return RA_TERMS_OF_ATTEMPT;
+	return RA_TERMS_OF_ROW;
+}
 
 void
 ra_held_apply_review(RaScreen *screen)
 {
 	int			level = ra_ruleset_settings(screen->rs);
-	Datum		terms = ra_terms_digest(screen->rs, &screen->row, true);
+	Datum		terms = ra_terms_digest(screen->rs, &screen->row, ra_held_terms_kind(screen));
 	char	   *key;
 	const char *state;
 
 	ra_settings_leave(level);
-	if ((state = find_review(screen->stream_id, terms, &key)) == NULL)
+	state = find_by_terms(screen->stream_id, terms, &key);
+	if (state == NULL && screen->replaced != NULL)
+	{
+		level = ra_settings_enter();
+		key = ra_key_text(&screen->rs->fs, &screen->row);
+		ra_settings_leave(level);
+
+		/* an approval of other terms does not count */
+		if (key != NULL && (state = find_by_key(screen->stream_id, &key)) != NULL && strcmp(state, "approved") == 0)
+			return;
+	}
+	if (state == NULL)
 		return;
 	if (strcmp(state, "approved") == 0)
 	{
@@ -62,25 +94,50 @@ ra_held_apply_review(RaScreen *screen)
 	screen->decision = screen->held ? RA_REVIEW : RA_DENY;
 }
 
-/*
- * Return the state of the review that has these terms and is in force, and set *key; or return NULL.
- * This sees the latest commits at any isolation level, and takes no predicate locks.
- */
+/* Return the state of the review that has these terms and is in force, and set *key; or return NULL */
 static char *
-find_review(int32 stream_id, Datum terms, char **key)
+find_by_terms(int32 stream_id, Datum terms, char **key)
 {
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
+	ScanKeyData by_terms;
+
+	ScanKeyInit(&by_terms, (AttrNumber) SPI_fnumber(rel->rd_att, "terms"), BTEqualStrategyNumber, F_BYTEAEQ, terms);
+	return read_review(rel, systable_beginscan(rel, ra_extension_relid("review_terms"), true, SnapshotSelf, 1, &by_terms),
+					   stream_id, key);
+}
+
+/* Return the state of the review of a held attempt with this key, or NULL if none is in force */
+static char *
+find_by_key(int32 stream_id, char **key)
+{
+	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
+	AttrNumber	id = (AttrNumber) SPI_fnumber(rel->rd_att, "event_id");
+	ScanKeyData keys[2];
+
+	ScanKeyInit(&keys[0], (AttrNumber) SPI_fnumber(rel->rd_att, "stream_id"), BTEqualStrategyNumber, F_INT4EQ,
+				Int32GetDatum(stream_id));
+	ScanKeyInit(&keys[1], id, BTEqualStrategyNumber, F_TEXTEQ,
+				DirectFunctionCall1(ra_event_id_fn, CStringGetTextDatum(*key)));
+	keys[1].sk_collation = TupleDescAttr(rel->rd_att, id - 1)->attcollation;
+	return read_review(rel, systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys),
+					   stream_id, key);
+}
+
+/*
+ * Return the state of the first review of a held attempt that is in force, and end the scan.  With
+ * SnapshotSelf, the scan sees the latest commits at any isolation level, and takes no predicate locks.
+ */
+static char *
+read_review(Relation rel, SysScanDesc scan, int32 stream_id, char **key)
+{
 	TupleDesc	desc = RelationGetDescr(rel);
 	char	   *state = NULL;
-	ScanKeyData by_terms;
-	SysScanDesc scan;
 	HeapTuple	tuple;
 
-	ScanKeyInit(&by_terms, (AttrNumber) SPI_fnumber(desc, "terms"), BTEqualStrategyNumber, F_BYTEAEQ, terms);
-	scan = systable_beginscan(rel, ra_extension_relid("review_terms"), true, SnapshotSelf, 1, &by_terms);
 	while (state == NULL && (tuple = systable_getnext(scan)) != NULL)
 	{
 		if (DatumGetInt32(column_value(tuple, desc, "stream_id")) != stream_id ||
+			heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc) ||
 			DatumGetTimestampTz(column_value(tuple, desc, "in_force_until")) < GetCurrentTimestamp())
 			continue;
 		state = TextDatumGetCString(column_value(tuple, desc, "state"));

@@ -12,7 +12,10 @@
 /* Bytes of the terms that a held refusal carries: a digest from ra_terms_digest() */
 #define RA_TERMS_SIZE 32
 
-/* If an earlier attempt with the row's terms has a review, let that decide */
+/* Return what identifies a retry of the screened row */
+extern RaTermsKind ra_held_terms_kind(const RaScreen *screen);
+
+/* If an earlier attempt with the row's terms, or to update the same row, has a review, let that decide */
 extern void ra_held_apply_review(RaScreen *screen);
 
 /*

@@ -22,6 +22,7 @@
 #include "screen/decide.h"
 #include "screen/limits.h"
 #include "screen/mark.h"
+#include "screen/refusal/held.h"
 #include "screen/refusal/outcome.h"
 #include "screen/refusal/refused.h"
 #include "screen/result.h"
@@ -200,8 +201,8 @@ ra_screen_hold(RaScreen *screen)
 	ra_screen_count(screen->stream_id, RA_SCREEN_REFUSED);
 	ra_result_record_refusal(screen, key);
 	raise_held(screen->stream_id, table_name(screen), key,
-			   screen->rs->lifecycle.generates_keys ? "Repeat the statement once it is approved" :
-			   "Repeat the statement with the same key once it is approved");
+			   screen->rs->lifecycle.generates_keys || screen->replaced != NULL ?
+			   "Repeat the statement once it is approved" : "Repeat the statement with the same key once it is approved");
 }
 
 void
@@ -261,6 +262,7 @@ log_refusal(void *arg)
 		.read = screen->answer.read,
 		.alerts = screen->would_mark,
 		.held = screen->held && screen->review_key == NULL,
+		.terms_kind = ra_held_terms_kind(screen),
 		.repeated = screen->review_key != NULL,
 		.error = screen->failure
 	});

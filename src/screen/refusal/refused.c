@@ -317,7 +317,7 @@ describe(void *arg)
 	if (event != NULL && ra_clipped_columns(&rs->fs, event, note->text_max) != NULL)
 		put(note, WHOLE, JsonbPGetDatum(ra_with_currency(ra_row_json(&rs->fs, refusal->row, NOTE_MAX), refusal->slot)));
 	if (refusal->held)
-		description->terms = ra_terms_digest(rs, refusal->row, true);
+		description->terms = ra_terms_digest(rs, refusal->row, refusal->terms_kind);
 	description->draft = refusal->repeated ? NULL : draft_alert(description, note);
 	ra_settings_leave(level);
 	description->note = note;

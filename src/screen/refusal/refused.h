@@ -13,6 +13,7 @@
 #include "features/define/feature.h"
 #include "features/load/refused_rows.h"
 #include "rules/load/ruleset.h"
+#include "rules/score/lifecycle.h"
 #include "runtime/shmem.h"
 
 /* The SQLSTATE by which applications recognize a refused row */
@@ -34,6 +35,7 @@ typedef struct RaRefusal
 	bool		read;			/* some of its windows were not in the cache */
 	bool		alerts;			/* raise an alert even without alert_on_refusal */
 	bool		held;			/* open a review of the row; rs must be set */
+	RaTermsKind terms_kind;		/* what identifies a retry, if "held" is set */
 	bool		repeated;		/* an earlier attempt has a review, so raise no alert */
 	const char *error;			/* why scoring or a rule failed, or NULL */
 } RaRefusal;

@@ -199,6 +199,9 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 		renew_alert(stream_id, row, "forced", "the payment was made although it had been stopped", screened);
 	if (transition->from == RA_PAID && transition->to == RA_DRAFT)
 		renew_alert(stream_id, old, "draft", "a paid row has become a draft again, which frees its room", screened);
+	if (transition->leaves_limit)
+		renew_alert(stream_id, row, "limit", "a paid row has lost the entity of a limit, which frees its room",
+					screened);
 	return ra_is_judged(transition) || (has_moved && transition->to >= RA_OPEN);
 }
 
@@ -238,7 +241,7 @@ static Datum
 parties_digest(const RaRuleSet *rs, const RaRow *row)
 {
 	int			level = ra_ruleset_settings(rs);
-	Datum		digest = ra_terms_digest(rs, row, false);
+	Datum		digest = ra_terms_digest(rs, row, RA_TERMS_JOINED);
 
 	ra_settings_leave(level);
 	return digest;
