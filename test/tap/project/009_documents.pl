@@ -12,7 +12,7 @@ use RiskAlert;
 use Test::More;
 
 my @pages = readme_pages();
-my @documents = sort(@pages, 'CHANGELOG.md', 'SECURITY.md', grep { !/^doc\// } glob('*/README.md'));
+my @documents = sort(@pages, 'CHANGELOG.md', 'SECURITY.md', grep { !/^doc\// } glob('*/README.md src/*/README.md src/*/*/README.md'));
 
 # ---- the catalog ----
 
