@@ -12,11 +12,11 @@
 
 typedef struct RaLayout
 {
-	int32		layout_id;		/* 0: made by ra_layout_make() */
-	int			n;
-	AttrNumber *attnums;		/* of the root table */
-	TupleDesc	desc;			/* of the image: one attribute per column */
-	Size		len;			/* of the description; 0: there is none */
+	int32		layout_id;		/* 0 if made by ra_layout_make() */
+	int			n;				/* number of columns */
+	AttrNumber *attnums;		/* their numbers in the root table */
+	TupleDesc	desc;			/* describes a row image, with one attribute per column */
+	Size		len;			/* length of the description; 0 if there is none */
 	char	   *description;	/* precedes the data of each event with layout_id 0 */
 } RaLayout;
 

@@ -17,9 +17,9 @@
 /* The location of an event in the queue */
 typedef struct RaQueueItem
 {
-	int64		arrived;
+	int64		arrived;		/* when the event was queued */
 	uint64		xid;			/* top-level transaction that wrote the event */
-	uint8		table;
+	uint8		table;			/* which of the queue's tables has it */
 	ItemPointerData tid;
 } RaQueueItem;
 
@@ -47,18 +47,18 @@ extern void ra_queue_reader_reset(RaQueueReader *reader);
 typedef struct RaQueueRange
 {
 	const RaXidSet *low;		/* transactions that are already processed */
-	RaXidSet   *now;			/* ended transactions; the call removes large ones */
-	const RaXidSet *partial;	/* or NULL; events of these transactions that arrived ... */
-	int64		partial_through;	/* ... up to this time are processed, too */
-	int32		stream_id;		/* 0: events of all streams of this worker */
-	uint64		exchanged;		/* in the exchange process, the RA_STREAM_BITs that it wants */
+	RaXidSet   *now;			/* ended transactions; the call removes the large ones from this set */
+	const RaXidSet *partial;	/* transactions that are partly processed, or NULL */
+	int64		partial_through;	/* their events are processed up to this arrival time */
+	int32		stream_id;		/* the stream; 0 for all streams of this worker */
+	uint64		exchanged;		/* in the exchange process: the wanted streams, as RA_STREAM_BITs */
 	uint64		before;			/* if not 0, collect only transactions before this one */
 	uint64		most;			/* approximate limit on the number of events */
-	uint64		large;			/* transactions with more events are left out */
+	uint64		large;			/* a transaction with more events than this is large, and left out */
 
 	uint64		cut;			/* out: only transactions before this one were collected */
-	int			nlarge;			/* out: the large transactions that were left out */
-	uint64	   *large_xids;
+	int			nlarge;			/* out: the number of such transactions */
+	uint64	   *large_xids;		/* out: their IDs */
 } RaQueueRange;
 
 /*

@@ -24,16 +24,19 @@ typedef enum RaRulingAlert
 typedef struct RaRuling
 {
 	RaRulingAlert alert;
-	bool		rescore;		/* the row is not the one that was scored, or no longer */
+	bool		rescore;		/* the worker must score the row, since it is not as the screen
+								 * scored it */
 	bool		reserved;		/* the owners of its shared entities had reserved it */
-	bool		confirms;		/* a replicated row replaces its reservation */
-	bool		denied;			/* the screen has denied the row, and stored it */
-	bool		raised;			/* an unscreened UPDATE; only a stopping decision raises an alert */
-	bool		renews;			/* its deferred alert replaces the row's earlier one in any case */
+	bool		confirms;		/* it is a replicated row that replaces its reservation */
+	bool		denied;			/* the screen has denied the row, but stored it (on_deny=mark) */
+	bool		raised;			/* it is an UPDATE that no screen has checked; only a decision that
+								 * stops the payment raises an alert */
+	bool		renews;			/* the deferred alert always replaces the row's earlier alert */
 	int			nfired;			/* number of fired rules, including shadow rules */
 	const int32 *fired;			/* their rule_ids */
 	const char *notification;	/* payload for NOTIFY, or NULL */
-	const struct RaBasis *basis;	/* or NULL; it begins with its size as a uint32 */
+	const struct RaBasis *basis;	/* what the score rests on, or NULL; begins with its size as a
+									 * uint32 */
 	const char *draft;			/* a deferred alert, from ra_alert_pack() */
 	Size		draft_len;
 } RaRuling;
@@ -41,7 +44,7 @@ typedef struct RaRuling
 /* Serialize a ruling, in the current memory context */
 extern char *ra_ruling_pack(const RaRuling *ruling, Size *len);
 
-/* Could anybody be waiting for what the worker does with this serialized ruling? */
+/* Is a serialized ruling urgent?  It is if the worker must notify, write an alert or score the row. */
 extern bool ra_ruling_tells(const char *data);
 
 /* Does it have a basis, so that the worker may let it stand? */

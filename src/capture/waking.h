@@ -14,7 +14,7 @@
 #define RA_QUIET_CHANGES	0x2 /* updates and deletions */
 #define RA_QUIET_SCREENED	0x4 /* inserts whose ruling is going to stand */
 
-/* In the worker: tell sessions which these are, for a version of the stream's rule set */
+/* In the worker: publish a stream's RA_QUIET flags, for one version of its rule set */
 extern void ra_waking_publish(int32 stream_id, int64 version, int quiet);
 
 /* Note a row's event of the current transaction.  "ruling" is its packed ruling, or NULL. */

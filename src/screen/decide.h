@@ -28,9 +28,9 @@ extern void ra_screen_salvage(RaScreen *screen);
 extern void ra_screen_conclude(RaScreen *screen);
 
 /*
- * Have the owners of shared entities told what has become of the rows that they have reserved, and
- * use up that much of the statement's patience.  "waits" is the number of earlier calls for the
- * row.
+ * Pause, then make the nodes with open rows report their state to the owners of shared entities.
+ * The time taken is subtracted from RaScreen.patience.  "waits" is the number of earlier calls for
+ * the row.
  */
 extern void ra_screen_await_nodes(RaScreen *screen, int waits);
 

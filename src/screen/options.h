@@ -22,26 +22,28 @@ typedef enum RaConcurrency
 
 typedef struct RaScreenOptions
 {
-	AttrNumber	score_attno;	/* 0: none */
+	AttrNumber	score_attno;	/* the columns that the screen fills in; 0 if there is no such column */
 	AttrNumber	decision_attno;
 	AttrNumber	skipped_attno;
 	AttrNumber	result_attno;
 	int			on_deny;		/* RaOnDeny */
 	int			concurrency;	/* RaConcurrency */
-	List	   *entities;		/* whose payments wait: lists of column names; NIL: all */
-	int			timeout;		/* ms; 0: none */
-	int			updates;		/* 1: it passes the updates that change nothing for the rules */
+	List	   *entities;		/* the entities to lock, each a list of column names; NIL for those
+								 * of all rules that can deny */
+	int			timeout;		/* in ms; 0 for no limit */
+	int			updates;		/* if 1, do not score an update that changes nothing that the rules
+								 * read */
 	int			on_failure;		/* 0, 1 or 2 for open, review or closed */
 } RaScreenOptions;
 
-/* How the option begins that chooses an entity; its columns follow */
+/* Prefix of the option that chooses an entity to lock; the entity's columns follow */
 #define RA_SCREEN_ENTITY "entity="
 
-/* Likewise, with the name of the column that tells what was skipped */
+/* Prefix of the option that names the column for what could not be evaluated */
 #define RA_SCREEN_SKIPPED_COLUMN "skipped_column="
 #define RA_SCREEN_SKIPPED_MAX 200	/* bytes of its value */
 
-/* Likewise, with the name of the column for the whole result */
+/* Prefix of the option that names the column for the whole result */
 #define RA_SCREEN_RESULT_COLUMN "result_column="
 
 /* If a trigger's argument number n names a column that the screen fills in, return that name */
@@ -55,10 +57,10 @@ ra_screen_output(int n, const char *argument)
 		strchr(argument, '=') + 1 : NULL;
 }
 
-/* ERROR if one is wrong.  found has memory in the current context. */
+/* Parse a trigger's n arguments into *found, in the current context.  Raises an error for a wrong one. */
 extern void ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found);
 
-/* A column's value, in whatever type it has; text may be NULL */
+/* Convert a text, which may be NULL, to the type of a column */
 extern Datum ra_screen_value(Relation rel, AttrNumber attno, char *text);
 
 #endif							/* RA_SCREEN_OPTIONS_H */

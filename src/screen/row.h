@@ -73,12 +73,12 @@ extern RaRow ra_screen_marked_row(Relation rel, const RaFeatureSet *fs, const Ra
 /* What was decided about a row that is about to be stored */
 typedef struct RaDecided
 {
-	RaAlertDraft *draft;		/* NULL: it deserves no alert */
-	uint64		fingerprint;	/* of the row that was scored */
-	bool		reserved;		/* see RaRuling */
-	bool		denied;			/* likewise */
-	RaRulingAlert excuse;		/* see RaScreen */
-	const struct RaBasis *basis;	/* likewise */
+	RaAlertDraft *draft;		/* its alert; NULL if it needs none */
+	uint64		fingerprint;	/* ra_screen_fingerprint() of the row as it was scored */
+	bool		reserved;		/* the owners of its shared entities have reserved it */
+	bool		denied;			/* it is denied, but stored */
+	RaRulingAlert excuse;		/* why it passes despite its score, if it does */
+	const struct RaBasis *basis;	/* lets the worker confirm the score; or NULL */
 	int			nfired;
 	int32		fired[FLEXIBLE_ARRAY_MEMBER];	/* rules, by rule_id */
 } RaDecided;

@@ -12,19 +12,20 @@
 /* State of the trigger for one statement and table */
 typedef struct RaScreening
 {
-	RaScreen	screen;			/* what each row starts with */
+	RaScreen	screen;			/* the initial state of each row */
 	RaStatementTarget target;
-	MemoryContextCallback ended;
-	int			proposals;		/* proposed rows when it began */
-	bool		nested;			/* in a statement that had reserved rows by then */
-	int			patience;
-	bool		restoring;		/* it loads rows of a dump */
-	bool		told_unguarded;
+	MemoryContextCallback ended;	/* runs when the statement's memory is freed */
+	int			proposals;		/* ra_proposed_count() when the statement began */
+	bool		nested;			/* it runs inside a statement that had already reserved rows */
+	int			patience;		/* what RaScreen.patience points to */
+	bool		restoring;		/* it loads the rows of a dump, which are not screened */
+	bool		told_unguarded; /* it has already warned that concurrent rows may be missed */
 	bool		later_triggers; /* other BEFORE INSERT triggers fire after this one */
-	Bitmapset  *unsettled;		/* if so: see unsettled_columns(); NULL until needed */
+	Bitmapset  *unsettled;		/* with later_triggers: the result of unsettled_columns(); NULL until
+								 * needed */
 	bool		guarded;		/* ra_retry_guard() has been called */
-	HeapTuple	upserted;		/* the last update of an upsert that it has screened, with the
-								 * stored row's TID; or NULL */
+	HeapTuple	upserted;		/* the latest update of an upsert that was screened, with the stored
+								 * row's TID; or NULL */
 } RaScreening;
 
 /*

@@ -11,8 +11,8 @@
 
 typedef struct RaDivision
 {
-	int			nshares;
-	uint8		share_of[RA_STREAM_GROUPS];
+	int			nshares;		/* number of workers */
+	uint8		share_of[RA_STREAM_GROUPS]; /* the worker of each group of streams */
 } RaDivision;
 
 /*

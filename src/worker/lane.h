@@ -28,18 +28,20 @@ typedef struct RaTick
 {
 	RaTickState state;
 	MemoryContext cxt;			/* holds all data of the tick */
-	RaXidSet   *now;			/* transactions that had ended at the scan */
+	RaXidSet   *now;			/* the transactions that had ended when the queue was scanned */
 	uint64		cut;			/* only transactions before this one were collected */
 	RaXidSet   *target;			/* the lane's position after the whole tick */
 	bool		old;			/* the scan used an older snapshot than the current batch */
-	RaQueueItem *items;			/* sorted by transaction */
+	RaQueueItem *items;			/* the events, sorted by transaction */
 	uint64		nitems;
-	uint64		next;			/* first unprocessed item */
+	uint64		next;			/* index of the first unprocessed item */
 	uint64		end;			/* the current batch ends before this item */
-	uint64		sorted;			/* items before this one form a batch, sorted by arrival */
-	struct RaPending *pending;	/* place of each inserted row; NULL until needed */
-	bool		noted;			/* "pending" is complete, except for ... */
-	List	   *unnoted;		/* ... the ids of streams whose events could not be unpacked */
+	uint64		sorted;			/* items before this index have been sorted by arrival, as a batch */
+	struct RaPending *pending;	/* maps each inserted row to its place in the order of processing;
+								 * NULL until needed */
+	bool		noted;			/* "pending" has been filled in */
+	List	   *unnoted;		/* IDs of streams that it lacks, since their events could not be
+								 * unpacked */
 	uint64		drain;			/* latest drain() request that the tick answers */
 } RaTick;
 
@@ -62,40 +64,44 @@ typedef struct RaLane
 	int32		stream_id;		/* the stream; 0 in the main lane, and until a large
 								 * transaction's streams are known */
 	uint64		xid;			/* the large transaction; 0 in other kinds */
-	RaXidSet   *low;			/* events of these transactions are processed */
-	int64		done_through;	/* large transaction: processed up to this arrival time */
-	int64		done_by_time;	/* number of later events processed in order of event time */
+	RaXidSet   *low;			/* the position: all events of these transactions are processed */
+	int64		done_through;	/* in a large transaction: events up to this arrival time are
+								 * processed */
+	int64		done_by_time;	/* number of further events that were processed in order of event
+								 * time */
 	RaTick		tick;
 
 	/* batch size of a side lane */
 	uint64		portion;		/* events per batch; 0 until first adapted */
-	int			step;			/* last change: doubled (1), halved (-1), or kept (0) */
+	int			step;			/* last change of "portion": doubled (1), halved (-1) or none (0) */
 	double		cost;			/* microseconds per event in the latest batch */
 	TimestampTz chosen_at;		/* start of that batch */
 	int64		took;			/* its duration in microseconds; also set for the main lane */
 
 	/* large transactions only */
-	RaQueueSearch *search;
-	RaQueueTransaction *transaction;	/* NULL until the search has ended */
+	RaQueueSearch *search;		/* the search for its events in the queue */
+	RaQueueTransaction *transaction;	/* where they are; NULL until the search has ended */
 	struct RaSurvey *survey;	/* survey.c; NULL until it begins */
 	RaTimeOrder *by_time;		/* its events in sorted order; NULL if they need no sorting */
-	int64		single_by_time; /* single_through, as a number of events in that order */
+	int64		single_by_time; /* process events one by one up to this number in that order */
 	int64		resume_after;	/* done_through when the search began */
-	int			first_page;		/* first page of the current portion */
-	int			page;			/* the page after its last one */
-	RaNetEffects *effects;		/* NULL if the transaction has only inserted */
+	int			first_page;		/* index in transaction->pages at which the current batch begins */
+	int			page;			/* index at which it ends */
+	RaNetEffects *effects;		/* net effects on its rows; NULL if it has only inserted */
 
 	/* state of a lane that is held up */
-	uint64		behind;			/* the stream's large transaction that comes first, or 0 */
-	TimestampTz retry_at;
-	bool		denied;			/* the owner of its table may not read it */
+	uint64		behind;			/* ID of a large transaction of the stream that must be processed
+								 * first, or 0 */
+	TimestampTz retry_at;		/* when to try the next batch */
+	bool		denied;			/* the table's owner lacks the right to read it */
 	int			denials;		/* consecutive permission errors */
 	int			failures;		/* consecutive errors that an event may have caused */
 	int			retries;		/* consecutive errors of any kind */
-	TimestampTz waiting_since;	/* no batch has succeeded since; 0 if it is not held up */
+	TimestampTz waiting_since;	/* when it was first held up; 0 if it is not */
 	uint64		timer_failed_in;	/* the main lane's tick in which a timer first failed, or 0 */
-	int64		single_through; /* go event by event up to this arrival */
-	int64		skip;			/* arrival of an event that can't be processed; or 0 */
+	int64		single_through; /* process events one by one up to this arrival time, to find the one
+								 * that fails */
+	int64		skip;			/* arrival time of an event that must be skipped, or 0 */
 	char	   *reason;			/* why the lane is held up */
 	char		plain[4 * NAMEDATALEN]; /* the same without data values, see readers.h */
 } RaLane;

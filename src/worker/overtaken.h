@@ -21,9 +21,10 @@ typedef struct RaLastCame
 /* What is known about the order in which a stream's events were processed; initially zeros */
 typedef struct RaOrder
 {
-	RaLastCame	ours;			/* processed by this worker; stored in stream_stat */
-	RaLastCame	earlier;		/* processed by earlier workers, ... */
-	uint64		earlier_before; /* ... all before this transaction ID; 0 if not read yet */
+	RaLastCame	ours;			/* of the events that this worker has processed; stored in
+								 * stream_stat */
+	RaLastCame	earlier;		/* of those that earlier workers have processed */
+	uint64		earlier_before; /* their transactions precede this ID; 0 until "earlier" is read */
 	int64		forgotten;		/* arrival of the latest event that may have changed any row */
 } RaOrder;
 

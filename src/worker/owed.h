@@ -10,13 +10,13 @@
 #include "rules/score/waited.h"
 #include "worker/batch.h"
 
-/* A timer whose "waited" is this plus a rule's ID is owed to that rule.  No wait is so long. */
+/* A timer for an event that a rule has missed has "waited" = RA_OWED + rule ID.  No real wait is so long. */
 #define RA_OWED 9000000000000000000
 
-/* One whose "waited" is this plus ra_publication_count() was scored with rules that may be outdated */
+/* For an event that was scored with rules that may be outdated, it is RA_OWED_ALL + ra_publication_count() */
 #define RA_OWED_ALL 9100000000000000000
 
-/* Return a number that grows with each publication of the stream or a list, block and override that reaches this node */
+/* Return a counter of what has been published to this node: the stream, lists, blocks and overrides */
 extern int64 ra_publication_count(int32 stream_id, Snapshot snapshot);
 
 /* Return the active rule that timers with this value of "waited" are owed to, or NULL */

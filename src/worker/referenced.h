@@ -10,7 +10,7 @@
 #include "features/update/feed.h"
 #include "rules/load/ruleset.h"
 
-/* Add events to the batch that compute again what feed->reference_changes may have changed */
+/* Append an event to the batch for each row whose values feed->reference_changes may have changed */
 extern void ra_referenced_mend(const RaRuleSet *rs, RaFeed *feed, Snapshot snapshot, RaSkipEvent skip);
 
 #endif							/* RA_WORKER_REFERENCED_H */

@@ -14,12 +14,13 @@
 typedef struct RaRulings
 {
 	RaRuleSet  *rs;
-	uint64	   *shadow;			/* the rules that screens leave out, as in guard.h; NULL if none */
-	uint64		accepted;		/* rulings so far */
+	uint64	   *shadow;			/* bitmap of the rules that screens do not evaluate, as in guard.h;
+								 * NULL if there are none */
+	uint64		accepted;		/* number of rulings that have stood */
 } RaRulings;
 
 /*
- * Set RaBatchEvent.wanted for the events whose rulings stand unless one of those features differs.
+ * Find the events whose rulings may stand, and set RaBatchEvent.wanted to the features to compare.
  * Call after the events are settled, and before they are applied.
  */
 extern void ra_rulings_begin(RaRulings *rulings, RaStream *stream);

@@ -1,6 +1,6 @@
 /*
  * subscriptions.h
- *	  Up to which time the subscriptions that feed streams have applied everything.
+ *	  Tracks how far the subscriptions that feed streams have caught up with their sources.
  */
 #ifndef RA_SUBSCRIPTIONS_H
 #define RA_SUBSCRIPTIONS_H
@@ -20,7 +20,7 @@ extern void ra_subscriptions_init(void);
 extern bool ra_subscriptions_stopped(void);
 
 /*
- * Return the time before which all that sources have committed for the stream is here: DT_NOEND if
+ * Return the time up to which the commits of the stream's sources have all arrived: DT_NOEND if
  * no subscription feeds it, DT_NOBEGIN if that is not known.  Needs an SPI connection.
  */
 extern TimestampTz ra_subscriptions_complete(int32 stream_id);

@@ -28,7 +28,7 @@ extern void ra_timers_owe_stale(RaStream *stream, Snapshot snapshot);
 /* Does the worker know of timers of the stream? */
 extern bool ra_timers_exist(int32 stream_id);
 
-/* Have rules that still failed for such timers tried again now, for drain() */
+/* For drain(): try at once the owed rules whose last evaluation has failed */
 extern void ra_timers_retry_owed(void);
 
 /*
@@ -43,8 +43,10 @@ extern int32 ra_timers_next(TimestampTz horizon, int32 only);
  */
 extern int	ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot);
 
-/* Has this transaction changed timers?  Are due ones left for which it had no room? */
+/* Has this transaction changed timers? */
 extern bool ra_timers_written(void);
+
+/* Are due timers left that did not fit into this transaction? */
 extern bool ra_timers_left(void);
 
 /* Are timers that may be due at "horizon" put off because of an error? */

@@ -20,7 +20,7 @@ extern void ra_missed_expect_conflicts(void);
 typedef struct RaMissed
 {
 	TimestampTz began;			/* start of the transaction */
-	int64		rows;			/* at least so many were missed */
+	int64		rows;			/* lower bound for the number of missed rows */
 } RaMissed;
 
 /* Report that rows have entered a watched table unseen, by queueing such an event */

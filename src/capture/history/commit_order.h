@@ -14,12 +14,13 @@
 /* A row of table commit_order.  All but the first two fields describe the whole transaction. */
 typedef struct RaCommitRecord
 {
-	uint64		first_xid;		/* a run of its IDs and those of its subtransactions */
+	uint64		first_xid;		/* a range of consecutive IDs of the transaction and its
+								 * subtransactions */
 	uint64		last_xid;
 	uint64		began;			/* position of its first insert */
 	uint64		position;		/* position of its commit or PREPARE; 0 if it was pruned */
 	uint64		preceding;		/* position of the commit before it */
-	uint64		taken;			/* last position that a worker had taken from the queue by then */
+	uint64		taken;			/* last position that a worker had taken from the queue at the commit */
 	bool		in_order;		/* no row has a lower xmin than one inserted before it */
 	bool		prepared;
 } RaCommitRecord;

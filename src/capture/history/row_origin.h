@@ -32,10 +32,10 @@ typedef struct RaPageOrigins
 {
 	Oid			relid;
 	BlockNumber block;
-	int			asked;			/* requests for this page before it was read */
-	OffsetNumber n;				/* 0 until it has been read */
+	int			asked;			/* number of requests for this page before it was read as a whole */
+	OffsetNumber n;				/* number of line pointers; 0 until the page has been read */
 	uint8		origins[MaxHeapTuplesPerPage];	/* RaRowOrigins, by offset - 1 */
-	CommandId	commands[MaxHeapTuplesPerPage];
+	CommandId	commands[MaxHeapTuplesPerPage]; /* the commands that wrote them */
 } RaPageOrigins;
 
 /*

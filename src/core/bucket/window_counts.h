@@ -18,10 +18,10 @@
 /* Header, followed by the hash slots and then the values.  Offsets are relative to the header. */
 typedef struct Counts
 {
-	uint32_t	size;
+	uint32_t	size;			/* bytes of the whole table */
 	uint32_t	used;			/* bytes in use */
-	uint32_t	buckets;
-	uint32_t	values;
+	uint32_t	buckets;		/* number of hash slots */
+	uint32_t	values;			/* number of values */
 	uint32_t	ranges;			/* length of CountedValue.in_range */
 	uint32_t	reserved;
 } Counts;

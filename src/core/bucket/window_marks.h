@@ -27,9 +27,9 @@ typedef struct Mark
 
 typedef struct Marks
 {
-	uint32_t	n;
-	uint32_t	room;
-	uint64_t	values;
+	uint32_t	n;				/* number of samples */
+	uint32_t	room;			/* capacity of "marks" */
+	uint64_t	values;			/* number of values, whether sampled or not */
 	Mark		marks[];		/* in ascending order */
 } Marks;
 

@@ -63,7 +63,7 @@ typedef struct RaFolding
 typedef struct RaSearch
 {
 	bool		active;
-	int			m;
+	int			m;				/* the measure, and which of its percentiles */
 	int			nth;
 	uint32_t	guesses;
 	int64_t		aim;			/* buckets that are read are sampled densely around this key */
@@ -79,7 +79,7 @@ typedef struct RaLack
 	bool		keep;			/* true: keep the bucket loaded, with ra_past_keep(); false: use
 								 * ra_past_refresh() */
 	uint32_t	events;			/* estimated number of events; 0 if unknown */
-	uint32_t	begun;			/* see ra_past_begin() */
+	uint32_t	begun;			/* the history's clock when the lookup began; see ra_past_begin() */
 	RaAsOf		as_of;			/* set by the caller that reads the events */
 	RaSearch	search;			/* zeroed at the start of a lookup, then preserved until the lookup
 								 * is complete */

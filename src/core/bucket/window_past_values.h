@@ -38,7 +38,7 @@ typedef struct Followed
 typedef struct Ranks
 {
 	Followed	followed;
-	int64_t		found;			/* last result, used as the aim for new buckets */
+	int64_t		found;			/* the latest result, around which new buckets are sampled densely */
 	int64_t		read;			/* end time of the bucket that was read last */
 } Ranks;
 
@@ -47,8 +47,8 @@ typedef struct Leaders
 {
 	Followed	followed;
 	uint32_t	n;
-	uint32_t	others;			/* no other value is more frequent than this */
-	int64_t		other_key;		/* nor equally frequent with a smaller key than this */
+	uint32_t	others;			/* upper bound for the count of any other value */
+	int64_t		other_key;		/* lower bound for the key of another value with that count */
 	uint32_t	values[NLEADERS];	/* offsets into Counts */
 } Leaders;
 
@@ -67,7 +67,7 @@ typedef struct Values
 	uint32_t	size;
 	uint32_t	base;			/* first bucket for which space is reserved */
 	uint32_t	first;			/* earlier buckets have no data here */
-	uint32_t	whole;			/* no bucket from this one on is missing */
+	uint32_t	whole;			/* all buckets from this one on have their data */
 	uint32_t	wanted;			/* the next load reserves space from this bucket on */
 	bool		keyless;		/* bucket first - 1 has a value without a key */
 	int64_t		asked;			/* earliest start of a recent range */

@@ -30,9 +30,9 @@
 typedef struct RaSeen
 {
 	uint32_t	size;			/* bytes of the whole block */
-	uint32_t	buckets;
-	uint32_t	used;			/* hash slots, of "buckets" in all, that are or were occupied */
-	uint32_t	values;			/* values that are in at least one bucket */
+	uint32_t	buckets;		/* number of hash slots */
+	uint32_t	used;			/* hash slots that are or were occupied */
+	uint32_t	values;			/* number of values that are in at least one bucket */
 	uint32_t	words;			/* words per bitmap, each for 64 buckets */
 	uint32_t	maps;			/* capacity, in bitmaps */
 	uint32_t	next_map;		/* first bitmap that has never been used */

@@ -36,7 +36,7 @@ _Static_assert(MAX_SPANS < RA_SEEN_SPANS, "spans have numbers in window_seen.h")
 typedef struct Span
 {
 	int64_t		end;			/* covers the times after the previous bucket, up to this one */
-	RaAsOf		as_of;
+	RaAsOf		as_of;			/* the transactions that its aggregates reflect */
 	uint32_t	count;			/* number of events */
 	uint32_t	piece;			/* offset of its loaded events from the block's start, or 0 */
 	uint32_t	used;			/* Past.clock when the loaded events were last used */
@@ -50,9 +50,9 @@ typedef struct Span
  */
 typedef struct SpanValue
 {
-	uint32_t	n;
+	uint32_t	n;				/* number of values that count */
 	bool		alike;			/* all values have the display scale dscale */
-	uint32_t	special[3];		/* NaN, infinity, -infinity */
+	uint32_t	special[3];		/* numbers of NaN, infinity and -infinity */
 	int8_t		scale;
 	uint8_t		dscale;			/* this and the following are as in RaAggregate */
 	uint8_t		min_dscale;
@@ -97,25 +97,26 @@ typedef struct Counted
 /* Which changes the aggregates of buckets were adjusted for, in addition to Span.as_of */
 typedef struct Adjusted
 {
-	uint64_t	next;			/* none of this or a later transaction */
-	uint64_t	xid;			/* all of this transaction, unless it is 0, ... */
-	int64_t		arrived;		/* ... up to this arrival, and none of its later ones */
+	uint64_t	next;			/* no change of this or a later transaction was applied */
+	uint64_t	xid;			/* if not 0, the transaction of the latest change */
+	int64_t		arrived;		/* its changes were applied up to this arrival time, and no further */
 } Adjusted;
 
 /* Header of the history */
 typedef struct Past
 {
 	int64_t		from;			/* events up to this time have been dropped */
-	uint64_t	read_before;	/* events read into the window come from earlier transactions */
+	uint64_t	read_before;	/* the events that were read into the window come from transactions
+								 * before this one */
 	uint64_t	epoch;			/* advanced to invalidate Followed states; never 0 */
 	uint32_t	values_size;	/* bytes used by window_past_values.h, or 0 */
 	uint32_t	nspans;
-	uint32_t	capacity;		/* in buckets; see past_seen() for what follows them */
-	uint32_t	clock;
-	uint32_t	next_memo;
-	uint32_t	span_size;
-	uint32_t	next_counted;
-	uint32_t	next_begin;
+	uint32_t	capacity;		/* room for buckets; see past_seen() for what follows them */
+	uint32_t	clock;			/* counts uses of loaded buckets, to evict the least recently used */
+	uint32_t	next_memo;		/* "memos" is a ring, and this is the next entry to overwrite */
+	uint32_t	span_size;		/* bytes per bucket, with its aggregates */
+	uint32_t	next_counted;	/* like next_memo, for "counted" */
+	uint32_t	next_begin;		/* like next_memo, for "begins" */
 	uint32_t	begins[NBEGINS];	/* hints: buckets in which recent ranges began */
 	bool		crowded;		/* a value did not fit; the next load adds space */
 	bool		any_stale;		/* if false, no bucket is stale */

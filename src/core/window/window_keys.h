@@ -23,10 +23,10 @@ typedef struct KeyScan
 {
 	const Window *w;
 	const RaWindowSpec *spec;
-	int			m;
-	uint32_t	p;
-	uint32_t	end;
-	uint32_t	step;
+	int			m;				/* the measure */
+	uint32_t	p;				/* the next slot */
+	uint32_t	end;			/* the scan ends before this slot */
+	uint32_t	step;			/* 1, or more to take a sample */
 	bool		failed;			/* the scan stopped at a value that has no key */
 	Keys		keys;
 } KeyScan;

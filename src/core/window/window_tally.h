@@ -42,20 +42,20 @@ typedef struct Keys
 {
 	RaMeasureKind kind;
 	States		states;
-	Sums		sums;			/* INT */
-	const uint8_t *dscales;		/* INT, or NULL */
-	Hashes		hashes;			/* HASH */
-	const void *column;			/* other kinds */
-	const uint8_t *area;		/* BYTES, else NULL */
+	Sums		sums;			/* for INT: prefix sums, whose differences are the values */
+	const uint8_t *dscales;		/* for INT: display scales; NULL if all are the same */
+	Hashes		hashes;			/* for HASH: the values */
+	const void *column;			/* for other kinds: the values */
+	const uint8_t *area;		/* for BYTES: the byte area; else NULL */
 } Keys;
 
 /* A hash table with linear probing, stored as columns with one entry per place */
 typedef struct Table
 {
-	uint32_t	size;
+	uint32_t	size;			/* number of places */
 	const uint8_t *area;		/* as in Keys */
-	int64_t    *wide;			/* Key.number; either wide or narrow is NULL */
-	int32_t    *narrow;
+	int64_t    *wide;			/* Key.number of each place, if that needs 64 bits; else NULL */
+	int32_t    *narrow;			/* the same in 32 bits, if "wide" is NULL */
 	uint32_t   *counts;			/* 0: the place is empty */
 	uint8_t    *displays;		/* Key.display or MIXED; NULL: all are displayed alike */
 	uint32_t   *tree;			/* see window_tally.c; or NULL */

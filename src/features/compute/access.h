@@ -140,17 +140,17 @@ typedef struct RaKnownFeatures
 	 * stores the wanted features of a lookup in fs->values, or returns false if it cannot.
 	 */
 	bool		(*fetch) (RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
-	const RaRecent *open;		/* then by lookup: says whether others' open rows count */
+	const RaRecent *open;		/* with fetch(), by lookup: the open rows of other transactions */
 } RaKnownFeatures;
 
 /* What reading a window finds out about the events after a new row.  Arrays are by lookup. */
 typedef struct RaLaterEvents
 {
-	int64		until;			/* events after this time may be missed */
+	int64		until;			/* events after this time need not be found */
 	int64	   *next;			/* time of the first event after the row, or PG_INT64_MAX */
 	uint64	   *resets;			/* bitmap of the "since" measures for which a peer restarts a wanted
 								 * feature */
-	RaWindow  **windows;		/* a loaded window, which serves the same or a later time again */
+	RaWindow  **windows;		/* a window that was loaded, kept for the same or a later time */
 	struct RaExactRows **exact; /* likewise, rows that do not fit a window; the array is NULL
 								 * until the row is moved to later times */
 } RaLaterEvents;
@@ -169,7 +169,7 @@ struct RaWindowAccess
 	const RaEntityId *ids;		/* by entity: the window that it belongs to; NULL if none at all */
 	const RaEntityId *lookups;	/* by lookup: the window that it reads */
 	RaValue   **measures;		/* by entity; an element is NULL if a number is too large */
-	Datum	   *given;			/* values that select the window in place of the row's */
+	Datum	   *given;			/* if not NULL, these values select the window instead of the row's */
 	bool		foreign;		/* the event is of another stream, and "row" has only its time */
 
 	/* the rows that it sees */
@@ -177,19 +177,19 @@ struct RaWindowAccess
 	Snapshot	snapshot;		/* for reading the table */
 	const RaRecent *recent;		/* by lookup: changes that are not in the cache yet */
 	const RaRow *replaced;		/* a stored version of the row, which does not count */
-	const int64 *closed_at;		/* a window that begins exactly at this time includes it */
-	const int64 *restart;		/* windows begin after this time at the earliest */
+	const int64 *closed_at;		/* if not NULL, a window that begins exactly at this time includes it */
+	const int64 *restart;		/* if not NULL, no window includes this time or an earlier one */
 
 	/* where windows and features are found without load() */
 	const RaInstance *instances;	/* by entity: the cached windows; NULL bypasses the cache */
 	bool		hints;			/* store hints in cached windows to speed up later rows */
-	const RaKnownFeatures *known;
+	const RaKnownFeatures *known;	/* features that need not be computed, or NULL */
 	struct RaSourceWindows *sources;	/* keeps windows of other streams (source.h) */
 
 	/* what is wanted */
 	const bool *only;			/* by feature: is it wanted, or the RaFeature.answer of one that
 								 * is?  NULL means all */
-	RaLaterEvents *later;
+	RaLaterEvents *later;		/* if not NULL, receives what is found about events after the row */
 };
 
 static inline bool

@@ -28,7 +28,7 @@ typedef struct RaCheck
 	int			feature;		/* index in RaFeatureSet.features */
 	char	   *value;			/* from the window */
 	char	   *expected;		/* from the table */
-	const char *error;			/* why it was impossible; NULL: there was no error */
+	const char *error;			/* the error that made the check impossible, or NULL */
 } RaCheck;
 
 /*

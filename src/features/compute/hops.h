@@ -28,8 +28,8 @@ typedef struct RaHops
 	RaHopsLimits limits;
 	AttrNumber	next;
 	AttrNumber	target;			/* the event's column with the account at which a chain ends */
-	RaMeasure	test;			/* has the filter, if there is one, and no value */
-	RaMeasure	event_test;		/* likewise for the filter's conjuncts that read only event.x */
+	RaMeasure	test;			/* the filter, if any, as a measure without a value */
+	RaMeasure	event_test;		/* the same for the filter's conjuncts that read only event.x */
 	TupleTableSlot *event;		/* the inner slot, from which the filter reads event.x */
 } RaHops;
 

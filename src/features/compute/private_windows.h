@@ -34,9 +34,9 @@ typedef struct RaPrivateWindow
 {
 	RaPrivateKey key;
 	RaWindow   *window;			/* NULL if it was not read, or if the numbers do not fit */
-	int64		lower;			/* it has the rows after this time ... */
-	int64		upper;			/* ... up to this one ... */
-	RaEvent    *removed;		/* ... except this one, unless NULL */
+	int64		lower;			/* the window has the rows with lower < time <= upper */
+	int64		upper;
+	RaEvent    *removed;		/* an event that was taken out of it, or NULL */
 	List	   *notes;			/* the caller's data about these rows, freed with the window */
 } RaPrivateWindow;
 

@@ -14,11 +14,11 @@
 /* The requests for one window */
 typedef struct RaRequestGroup
 {
-	RaEntityHash hash;			/* these two are a hash key */
+	RaEntityHash hash;			/* the entity; with "lookup", the key of a hash table */
 	int64		lookup;
-	Datum	   *values;			/* of the entity's columns */
+	Datum	   *values;			/* values of the entity's columns */
 	List	   *requests;		/* sorted by time, and then by position */
-	int64		first;			/* the times of the first and the last one */
+	int64		first;			/* earliest and latest event time of the requests */
 	int64		last;
 } RaRequestGroup;
 
@@ -70,8 +70,8 @@ extern void ra_shared_compute(RaFeatureSet *fs, List *requests, RaAsking how);
 typedef struct RaWindowSource
 {
 	RaFeatureSet *fs;
-	const RaInstance *instances;	/* of the cache; or NULL, and then ... */
-	RaWindow   *window;			/* ... this is the window; NULL if the numbers do not fit one */
+	const RaInstance *instances;	/* the cached windows; NULL to use "window" */
+	RaWindow   *window;			/* a private window; NULL if the numbers do not fit one */
 	Snapshot	snapshot;		/* NULL in an owner, which does not read tables row by row */
 
 	/* In an owner: return the events of a bucket, or NULL if they cannot be read now */

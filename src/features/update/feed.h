@@ -15,7 +15,7 @@
 #include "features/load/latest.h"
 #include "features/load/rebuild.h"
 
-/* Who reads an event's window of an entity, if the event's ruling may stand */
+/* For an event whose ruling may stand: does the screen or the worker read its window of an entity? */
 typedef enum RaReads
 {
 	RA_NOBODY_READS, RA_SCREEN_HAS_READ, RA_WORKER_READS
@@ -24,34 +24,40 @@ typedef enum RaReads
 /* A captured event, unpacked */
 typedef struct RaBatchEvent
 {
-	char		op;
-	bool		score;			/* to be scored */
-	RaRuling   *ruling;			/* the result of screen(), or NULL */
+	char		op;				/* RA_OP_INSERT, RA_OP_UPDATE or RA_OP_DELETE */
+	bool		score;			/* the event is to be scored */
+	RaRuling   *ruling;			/* what a screen has decided about the row, or NULL */
 	bool		usable;			/* "row" is valid */
-	bool		relinked;		/* a referenced row has changed, and may give the row another entity */
-	bool		released;		/* UPDATE of a draft or void row that makes it a payment */
-	bool		arrived;		/* INSERT of a new row; sets its place among rows of equal time */
-	bool		gone;			/* its row is deleted later in the batch, or is corrected by
-								 * worker/overtaken.c */
-	bool		again;			/* changes a row that this batch inserted, or corrects one */
+	bool		relinked;		/* a referenced row has changed, which may give this row another
+								 * entity */
+	bool		released;		/* an UPDATE that turns a draft or void row into a payment */
+	bool		arrived;		/* an INSERT of a new row, which goes behind all rows of equal time */
+	bool		gone;			/* a later event of the batch deletes the row, or corrects it
+								 * (worker/overtaken.c) */
+	bool		again;			/* it changes or corrects a row that this batch has inserted */
 	bool		rescores;		/* an UPDATE of one of the stream's "rescore" columns */
 	bool		refused;		/* screen() has refused the row */
-	bool		overtaken;		/* it has a ruling, and a later event of an entity came first ... */
-	int64		overtaken_at;	/* ... whose time this is; see disorder.c */
-	uint64		xid;
+	bool		overtaken;		/* the row was screened, but an event of one of its entities with a
+								 * later time arrived first; see disorder.c */
+	int64		overtaken_at;	/* the time of that event */
+	uint64		xid;			/* the transaction that wrote it */
 	int64		came;			/* when it arrived in the queue */
 	RaRow		row;			/* the new row; for a DELETE, the old one */
-	RaRow		old;			/* the old row of an UPDATE; of a screened INSERT, as inserted */
-	RaRow	   *scored_row;		/* row of a later UPDATE, which replaces "row" */
-	int			updated_by;		/* a later UPDATE that is scored by itself, or 0 */
+	RaRow		old;			/* the old row of an UPDATE; for a screened INSERT, the row as it was
+								 * inserted */
+	RaRow	   *scored_row;		/* the row of a later UPDATE that replaces "row", or NULL */
+	int			updated_by;		/* index of a later UPDATE that is scored separately, or 0 */
 	RaEntityId *ids;			/* the entities of "row", by entity definition */
 	RaEntityId *old_ids;		/* the same for "old" */
 	RaEntityId *lookups;		/* the entities that "row" looks up, by lookup */
-	RaValue   **measures;		/* values of "row", by entity; NULL if too large */
-	const bool *wanted;			/* by feature: NULL, or those that confirm its ruling */
-	const bool *compared;		/* with "wanted", by lookup: is it compared with the screen's? */
-	const char *reads;			/* with "wanted", by entity: an RaReads */
-	Datum	   *features;		/* if computed in advance: values, then null flags */
+	RaValue   **measures;		/* by entity: the values that "row" adds to the window; NULL if a
+								 * number is too large */
+	const bool *wanted;			/* by feature: the worker computes it to confirm the ruling; NULL if
+								 * the ruling cannot stand */
+	const bool *compared;		/* if "wanted" is set, by lookup: its values are compared with those
+								 * that the screen saw */
+	const char *reads;			/* if "wanted" is set, by entity: an RaReads */
+	Datum	   *features;		/* values and then null flags, if computed in advance; or NULL */
 	struct RaKnownFeatures *shared; /* its features over shared entities, or NULL */
 } RaBatchEvent;
 
@@ -72,56 +78,59 @@ ra_needs_rescoring(const RaBatchEvent *event)
 /* Two upper bounds for when some changes were committed; see overlap.c */
 typedef struct RaChanges
 {
-	uint64		before_xid;		/* their transactions have lower IDs than this */
-	uint64		worker_xmax;	/* they were visible to a snapshot with at most this xmax */
+	uint64		before_xid;		/* all their transactions have lower IDs than this */
+	uint64		worker_xmax;	/* the worker saw them under snapshots with at most this xmax */
 } RaChanges;
 
-/* How far census.c has come */
+/* Progress of the census, which finds out which entities have rows (warm/census.c) */
 typedef struct RaCensus
 {
-	int			entity;			/* the earlier ones are done */
-	Oid			table;			/* so are the partitions before this; InvalidOid: not begun */
-	Oid			index;			/* the one that is being read */
-	uint64		pages;			/* of the entity's indexes so far */
-	char	   *resume;			/* serialized value of the index's first column; NULL: its start */
+	int			entity;			/* the entity being counted; earlier ones are done */
+	Oid			table;			/* the partition being read, in order of OID; InvalidOid before the
+								 * first */
+	Oid			index;			/* the index being read */
+	uint64		pages;			/* total size of the entity's indexes that were begun */
+	char	   *resume;			/* where to go on in the index, as a serialized value of its first
+								 * column; NULL at its start */
 } RaCensus;
 
-/* How far warm.c has come */
+/* Progress in loading a stream's small windows (warm/warm.c) */
 typedef struct RaWarming
 {
-	uint64		instances;		/* ra_feed_generation() of what it loads */
-	RaLatestPosition position;
-	int			old_rows;		/* consecutive rows that were in no window */
-	bool		loaded;			/* it has gone on to the census */
+	uint64		instances;		/* ra_feed_generation() when loading began */
+	RaLatestPosition position;	/* how far the table's latest rows have been read */
+	int			old_rows;		/* number of consecutive rows that were too old for any window */
+	bool		loaded;			/* loading is finished, and the census comes next */
 	RaCensus	census;
-	bool		done;
-	bool		repeated;		/* see ra_warm_again() */
-	TimestampTz ended_at;		/* if "done"; DT_NOEND after an error */
+	bool		done;			/* the census is finished too */
+	bool		repeated;		/* this run repeats a census; see ra_warm_again() */
+	TimestampTz ended_at;		/* when "done" was set; DT_NOEND after an error */
 } RaWarming;
 
 /* The windows that this process maintains for a stream, and the events to apply to them */
 typedef struct RaFeed
 {
 	int32		stream_id;
-	RaFeatureSet *fs;			/* NULL: no such stream */
+	RaFeatureSet *fs;			/* NULL if the stream no longer exists */
 	int			nentities;
-	uint64	   *layout_hashes;	/* layout hash of each instance */
-	RaInstance *instances;		/* by entity */
+	uint64	   *layout_hashes;	/* by entity: the layout hash of its instance */
+	RaInstance *instances;		/* by entity: its cached windows */
 	int64		version;		/* rule set version that the instances were made or kept for */
 	uint64	   *stamps;			/* stamps of that rule set's features */
 	int			nstamps;
-	int			unruly;			/* > 0 if a recent batch had many late events */
+	int			unruly;			/* batches for which the stream still counts as having many late
+								 * events; see late.c */
 	RaWarming	warming;
 	int64		newest;			/* latest time of a scored event so far; see disorder.c */
 
 	/* for overlap.c */
-	bool		has_rulings;	/* some event has had a ruling */
-	uint64		noted_instances;	/* ra_feed_generation() of the noted changes */
-	RaChanges	unnoted;		/* the changes that may concern any window */
+	bool		has_rulings;	/* some event so far has had a ruling */
+	uint64		noted_instances;	/* ra_feed_generation() when changes were last noted */
+	RaChanges	unnoted;		/* bounds for the changes that may concern any window */
 
-	/* Transactions before these may have been visible to a batch that processed ... */
-	uint64		removals_seen_until;	/* ... the removal of a row */
-	uint64		references_seen_until;	/* ... a change of an entity's reference */
+	/* Transactions before these IDs may have been visible to the latest batch that processed: */
+	uint64		removals_seen_until;	/* the removal of a row */
+	uint64		references_seen_until;	/* a change of a reference that an entity depends on */
 
 	/* the current batch */
 	RaBatchEvent *events;
@@ -131,26 +140,31 @@ typedef struct RaFeed
 								 * transaction's net effect or the table's state, or they may be
 								 * repeated although the batch commits */
 	bool		forget;			/* the windows must be invalidated */
-	bool		inputs_changed; /* no ruling stands (capture/later_changes.c) ... */
-	List	   *changed_inputs; /* ... or none of these transactions, as OIDs */
-	int			forgotten;		/* events before this one are covered by rebuilding */
+	bool		inputs_changed; /* what the rules read has changed, so no ruling of the batch stands
+								 * (capture/later_changes.c) */
+	List	   *changed_inputs; /* transactions, as OIDs, for whose rulings the same holds */
+	int			forgotten;		/* index of the first event to apply; rebuilt windows already include
+								 * the earlier ones */
 	List	   *reference_changes;	/* RaReferenceChanges among the batch's events */
 
 	/* valid from ra_apply() until the batch is scored */
 	MemoryContext cxt;
 	Snapshot	snapshot;
 	RaSkipEvent skip;			/* identifies visible rows that belong to a later batch */
-	uint64		told;			/* all events ever applied to the windows have lower xids */
-	int64		oldest_scored;	/* nothing that an event of this time needs may expire */
+	uint64		told;			/* all events applied to the windows so far have lower xids */
+	int64		oldest_scored;	/* earliest time of a scored event; what it needs must not expire */
 	bool		has_room;		/* see ra_cache_has_room() */
-	bool	   *unsure;			/* by entity: an event may be in no window, and not yet noted so */
-	bool		any_update;		/* new rows must be moved behind updated ones again */
-	int			nlate;			/* events that are far from the end of their windows */
+	bool	   *unsure;			/* by entity: an event may have entered no window, which the cache
+								 * has not been told yet */
+	bool		any_update;		/* the batch has an UPDATE, so new rows must be moved behind updated
+								 * rows of equal time again */
+	int			nlate;			/* number of scored events that lie far before the end of their
+								 * windows */
 	RaBatchEvent **by_time;		/* see ra_feed_by_time(); NULL: not sorted yet */
 	struct RaMissing *missing;	/* missing.c; NULL if no window is missing */
 	struct RaLate *late;		/* late.c; NULL if no event is late */
-	struct RaPrivateWindows *reread;	/* batch_look.c; NULL: nothing was read yet */
-	struct RaSourceWindows *sources;	/* NULL if no feature has a source */
+	struct RaPrivateWindows *reread;	/* windows that batch_look.c has read again, or NULL */
+	struct RaSourceWindows *sources;	/* windows of other streams; NULL if no feature has a source */
 	struct RaPeers *peers;		/* peers.c; NULL until needed */
 } RaFeed;
 

@@ -16,7 +16,8 @@
 /* Where the windows of one row come from */
 typedef struct RaCacheTrust
 {
-	const RaInstance *instances;	/* by entity; serial 0: do not use the shared cache */
+	const RaInstance *instances;	/* by entity: its cached windows; serial 0 if they must not be
+									 * used */
 	RaWindow  **kept;			/* by lookup: the transaction's own window, or NULL; the array
 								 * itself is NULL if none may be used */
 	const RaRecent *recent;		/* by lookup: changes that the cached window lacks */
@@ -24,8 +25,10 @@ typedef struct RaCacheTrust
 	bool		all_noted;		/* changes are also known for entities without an instance */
 	uint64	   *uncertain;		/* by entity: the measures that RaOpenOutcome.least affects; NULL if
 								 * no window has uncommitted rows */
-	List	   *writers;		/* their (sub)transactions, up to RA_MAX_WRITERS + 1, as OIDs */
-	bool		restarts;		/* where such a window begins depends on them or on the row */
+	List	   *writers;		/* the (sub)transactions of those rows, as OIDs; at most
+								 * RA_MAX_WRITERS + 1 */
+	bool		restarts;		/* the start of such a window depends on these rows, or on the new
+								 * row */
 } RaCacheTrust;
 
 /*

@@ -16,13 +16,16 @@
 typedef struct RaOutcomes
 {
 	int			nentities;
-	int			ngroups;		/* of measures that take their smallest or largest value together */
-	uint64	   *groups[RA_MAX_VARIED];	/* each is a set of measures, by entity */
+	int			ngroups;		/* number of groups, whose measures take their smallest or largest
+								 * value together */
+	uint64	   *groups[RA_MAX_VARIED];	/* for each group, by entity: a bitmap of measures */
 	const List *writers;		/* see RaCacheTrust */
 	bool		restarts;
-	int			extreme;		/* the last one returned; bit g is set if group g is smallest */
-	int			nvaried;		/* leading writers whose combinations are tried; -1: unknown */
-	int			combination;	/* the next one; bit i is set if writer i rolls back */
+	int			extreme;		/* the extreme returned last; bit g is set if group g is smallest */
+	int			nvaried;		/* number of writers, from the first on, whose combinations are
+								 * tried; -1 until known */
+	int			combination;	/* the combination to return next; bit i is set if writer i rolls
+								 * back */
 } RaOutcomes;
 
 /*

@@ -12,13 +12,13 @@
 
 typedef enum RaBasisKind
 {
-	RA_BASIS_ROW,				/* reference "id" has found a row ... */
-	RA_BASIS_NULL,				/* ... whose column "value" is NULL */
-	RA_BASIS_NO_ROW,
-	RA_BASIS_TIME				/* rule "id" has taken "value" microseconds, by a sample */
+	RA_BASIS_ROW,				/* reference "id" has found a row */
+	RA_BASIS_NULL,				/* column "value" of that row is NULL */
+	RA_BASIS_NO_ROW,			/* reference "id" has found none */
+	RA_BASIS_TIME				/* a timing sample: rule "id" took "value" microseconds */
 } RaBasisKind;
 
-/* Something that the worker's statistics would otherwise miss */
+/* An observation of the screen for the worker's statistics, which would miss it if the ruling stands */
 typedef struct RaBasisNote
 {
 	int32		kind;
@@ -26,16 +26,14 @@ typedef struct RaBasisNote
 	int32		value;
 } RaBasisNote;
 
-/*
- * This travels in the row's ruling, so a change of it needs a new flag there (capture/ruling.c)
- */
+/* This is stored in the queue as part of a ruling, so a new layout needs a new flag in capture/ruling.c */
 typedef struct RaBasis
 {
-	uint32		size;			/* of all this */
+	uint32		size;			/* total size in bytes, including what follows the notes */
 	int32		nnotes;
-	int64		version;		/* of the rule set */
-	uint64		own;			/* see ra_basis_own() */
-	TransactionId xmin;			/* of a snapshot from before the screen read anything */
+	int64		version;		/* version of the rule set */
+	uint64		own;			/* hash of what the row itself contributes; see ra_basis_own() */
+	TransactionId xmin;			/* xmin and xmax of a snapshot taken before the screen read anything */
 	TransactionId xmax;
 	int32		nwindows;
 

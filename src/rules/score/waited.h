@@ -13,10 +13,10 @@
 typedef struct RaWaited
 {
 	Snapshot	snapshot;		/* for reading tables */
-	const RaInstance *instances;	/* of windows that are up to date, or NULL */
-	RaSourceWindows *sources;	/* or NULL */
-	RaPrivateWindows *windows;	/* of the stream itself, kept from event to event */
-	bool		all_features;	/* compute them even if the result is no alert */
+	const RaInstance *instances;	/* cached windows that are up to date, or NULL */
+	RaSourceWindows *sources;	/* windows of other streams, or NULL */
+	RaPrivateWindows *windows;	/* windows of the stream itself, kept from event to event */
+	bool		all_features;	/* compute all features, even if there is no alert */
 } RaWaited;
 
 /* Return the shortest wait of a rule or draft that exceeds "after", or 0 if there is none */

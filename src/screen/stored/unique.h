@@ -17,10 +17,10 @@ typedef struct RaConflict
 {
 	Oid			index;
 	bool		deferrable;		/* the index may accept both rows for a while */
-	TupleTableSlot *stored;		/* a copy of the row */
+	TupleTableSlot *stored;		/* a copy of the conflicting row */
 	ItemPointerData tid;
 	TransactionId writer;		/* another open transaction that inserts or changes it, if any */
-	uint32		token;			/* of the writer's speculative insertion, or 0 */
+	uint32		token;			/* token of the writer's speculative insertion, or 0 */
 } RaConflict;
 
 /*

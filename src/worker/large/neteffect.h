@@ -14,7 +14,7 @@ typedef enum RaNetFate
 {
 	RA_NET_KEEP,				/* the event counts as it is */
 	RA_NET_VOID,				/* other events of the transaction have undone or replaced it */
-	RA_NET_REPLACED,			/* an INSERT of a row that was there before: not a new event */
+	RA_NET_REPLACED,			/* an INSERT of a row that existed before, so it is not scored */
 	RA_NET_IMAGE				/* an INSERT of a row that a later event has changed */
 } RaNetFate;
 

@@ -17,11 +17,11 @@
 typedef struct RaTimedEvent
 {
 	int64		time;			/* sort key: the event time of an inserted row */
-	int64		arrived;		/* decides among equal times */
+	int64		arrived;		/* arrival time, which breaks ties */
 	uint64		row;			/* hash of the stream and the inserted row's key */
 	ItemPointerData tid;		/* location in the queue */
-	uint8		table;
-	bool		inserts;		/* "row" is valid */
+	uint8		table;			/* which of the queue's tables */
+	bool		inserts;		/* it is an INSERT, and "row" is valid */
 } RaTimedEvent;
 
 typedef struct RaTimeOrder RaTimeOrder;

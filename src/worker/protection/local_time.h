@@ -9,17 +9,18 @@
 
 #include "features/update/feed.h"
 
-/* No zone is more quarters of an hour away from UTC */
+/* The largest offset of a zone from UTC, in quarters of an hour */
 #define RA_ZONE_QUARTERS (14 * 4)
 
 /* What a stream's events have shown so far; begins as zeros */
 typedef struct RaLocalTimes
 {
-	int64		balance;		/* events that fit a zone, less those that are off by other times */
-	int64		minute;			/* when a negative balance was last halved */
-	uint64		xid;			/* transaction of the latest sighting */
-	int64		seen_at;		/* and its arrival */
-	int			sightings[2 * RA_ZONE_QUARTERS + 1];	/* by zone */
+	int64		balance;		/* number of events whose offset from their arrival is that of a
+								 * zone, minus those with other offsets */
+	int64		minute;			/* the minute in which a negative balance was last halved */
+	uint64		xid;			/* transaction of the latest event that counted as a sighting */
+	int64		seen_at;		/* arrival time of that event */
+	int			sightings[2 * RA_ZONE_QUARTERS + 1];	/* how often each zone was seen */
 } RaLocalTimes;
 
 /* Take a new event.  Returns 1 if it shows local times, -1 if it refutes them, and otherwise 0. */

@@ -18,8 +18,8 @@ typedef struct RaVersions
 	Oid			relid;
 	AttrNumber	key_attno;
 	AttrNumber	time_attno;
-	bool		changed;		/* the caller sets this when the table changes */
-	TimestampTz pause_until;	/* transactions that start up to then do not read it again */
+	bool		changed;		/* set by the caller when the table has changed */
+	TimestampTz pause_until;	/* to limit the cost, the table is not read again until this time */
 	HTAB	   *keys;
 } RaVersions;
 

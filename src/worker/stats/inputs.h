@@ -42,9 +42,9 @@ typedef enum RaLimitRow
 {
 	RA_ROW_COUNTED,
 	RA_ROW_FILTERED,			/* the filter leaves it out */
-	RA_ROW_REFUND,				/* its amount is negative ... */
-	RA_ROW_EMPTY,				/* ... or zero */
-	RA_ROW_LATE					/* it has begun to count after its window had passed */
+	RA_ROW_REFUND,				/* its amount is negative */
+	RA_ROW_EMPTY,				/* its amount is zero */
+	RA_ROW_LATE					/* it passed the filter only when it was too old for the window */
 } RaLimitRow;
 
 /* Count a row towards the share that a limit counts */
@@ -53,8 +53,8 @@ extern void ra_inputs_count_for_limit(const RaFeatureSet *fs, int32 rule_id, RaL
 /* What worker/outcomes.c records under these values of input_stat.attnum */
 typedef enum RaOutcome
 {
-	RA_OUTCOME_PASSED = -4,
-	RA_OUTCOME_APPROVED = -5
+	RA_OUTCOME_PASSED = -4,		/* rows are stored although a denying rule fires for them */
+	RA_OUTCOME_APPROVED = -5	/* an approving rule overrides the others for nearly all rows */
 } RaOutcome;
 
 /* Note that such an outcome is present now, or that it is not */
