@@ -3,7 +3,8 @@
  *	  Table reference_use: which columns of referenced tables are in use, and for what.
  *
  * The table is derived from a stream's configuration whenever that changes.  It lets the trigger of
- * a referenced table (changes.c) and DDL commands (rules/ddl/referenced.c) do without rule sets.
+ * a referenced table (overlay/reference_changes.c) and DDL commands
+ * (rules/ddl/referenced.c) do without rule sets.
  * It also has the tables that the stream reads for features over other streams.
  */
 #include "postgres.h"

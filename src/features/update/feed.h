@@ -24,7 +24,7 @@ typedef enum RaReads
 /* A captured event, unpacked */
 typedef struct RaBatchEvent
 {
-	char		op;				/* RA_OP_INSERT, RA_OP_UPDATE or RA_OP_DELETE */
+	char		op;				/* the kind of change, such as RA_OP_INSERT */
 	bool		score;			/* the event is to be scored */
 	RaRuling   *ruling;			/* what a screen has decided about the row, or NULL */
 	bool		usable;			/* "row" is valid */

@@ -133,7 +133,7 @@ ra_statistics_written(HTAB *streams, bool written, bool rules)
 		started_for = starting_for;
 		pg_atomic_fetch_add_u64(&ra_my_database()->rules_written, 1);
 		if (ra_my_share != 0)
-			ra_wake_first_worker();		/* it judges them (breaker.c) */
+			ra_wake_first_worker();		/* it judges them (periodic.c) */
 		hash_seq_init(&seq, rule_counters);
 		while ((counters = hash_seq_search(&seq)) != NULL)
 			hash_search(rule_counters, &counters->rule_id, HASH_REMOVE, NULL);
