@@ -23,10 +23,10 @@
 typedef struct Noted
 {
 	int32		stream_id;
-	Datum		key;			/* text */
+	Datum		key;			/* the event's key, as text */
 	TimestampTz time;
 	int64		version;
-	Datum		features;		/* jsonb */
+	Datum		features;		/* the event's features, as jsonb */
 } Noted;
 
 static List *noted = NIL;

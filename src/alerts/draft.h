@@ -25,13 +25,13 @@ typedef struct RaAlertLevel
 typedef struct RaAlertTarget
 {
 	int64		alert_id;		/* hash key */
-	bool		raised;			/* new in this batch */
-	bool		changed;		/* existing alert: its update is done */
+	bool		raised;			/* true if the alert is new in this batch */
+	bool		changed;		/* true if the alert existed, and its update is done */
 	int64		events;			/* number of its events in this batch */
-	Datum		amount;			/* what they add to its amount, see amount.h */
-	TimestampTz last_event_time;	/* latest time among those events */
-	Datum		status;			/* existing alert: its status (text) ... */
-	RaAlertLevel before;		/* ... and its level before this batch */
+	Datum		amount;			/* the amount that these events add to the alert; see amount.h */
+	TimestampTz last_event_time;	/* latest event time among its events in this batch */
+	Datum		status;			/* an existing alert's status, as text */
+	RaAlertLevel before;		/* an existing alert's level before this batch */
 	RaAlertLevel level;
 	const RaAlertDraft *worst;	/* event that supplies the reasons; NULL: unchanged */
 	const RaAlertDraft *escalates;	/* last event to escalate an existing alert */
@@ -43,49 +43,47 @@ struct RaAlertDraft
 	RaStreamCounters *counters;
 	int32		stream_id;
 	const char *stream;
-	int64		version;		/* of the rule set */
+	int64		version;		/* version of the rule set that scored the event */
 	int64		epoch;
 	TimestampTz time;
-	int64		wait;			/* of the rules that raise it; each wait may have an alert */
-	TimestampTz fold_after;		/* an alert with a time between these two ... */
-	TimestampTz fold_before;	/* ... absorbs the event */
+	int64		wait;			/* the wait of the rules that raise the alert; each wait may have an alert */
+	TimestampTz fold_after;		/* start of the range of times in which an alert absorbs the event */
+	TimestampTz fold_before;	/* end of the range of times in which an alert absorbs the event */
 	RaAlertLevel level;
-	bool		sample;			/* an audit sample of the approved events */
-	bool		snoozed;		/* suppressed by a snooze */
-	bool		revises;		/* see ra_alert_may_revise() */
-	bool		stays;			/* only a stricter decision takes it out of a resolved alert */
-	bool		partial;		/* see ra_alert_may_add_rules() */
-	Datum		key;			/* these Datums are text unless noted */
+	bool		sample;			/* true if the event is an audit sample of the approved events */
+	bool		snoozed;		/* true if a snooze suppresses the alert */
+	bool		revises;		/* true if it may revise an earlier result; see ra_alert_may_revise() */
+	bool		stays;			/* true if only a stricter decision takes the event out of a resolved alert */
+	bool		partial;		/* true if it may add rules to the event's result; see ra_alert_may_add_rules() */
+	Datum		key;			/* the event's key; this and the following Datums are text unless noted */
 	Datum		id;
-	Datum		entity;			/* 0: there is none */
-	int64		entity_hash;	/* see spelling.c; 0: the text identifies the entity */
-	Datum		amount;			/* see amount.h */
+	Datum		entity;			/* the alert's entity; 0 if there is none */
+	int64		entity_hash;	/* the entity's hash (spelling.c); 0 if the text identifies the entity */
+	Datum		amount;			/* the event's amount; see amount.h */
 	Datum		lead_rule;
-	Datum		rules;			/* text[] */
-	Datum		reasons;		/* jsonb, like features */
+	Datum		rules;			/* names of the fired rules, as text[] */
+	Datum		reasons;		/* the alert's reasons; jsonb, as is "features" */
 	Datum		features;
 	RaHits		hits;
 
 	/* results of look_up() in alert.c */
-	bool		known;			/* the event already has an alert */
-	bool		new_pair;		/* it leaves the one that it has, for new hits or a new review */
-	Datum		all_pairs;		/* if it revises the event: its pairs and the event's (text[], valid
-								 * until SPI_finish()), or 0 if the event had none */
-	bool		counted;		/* alert open_id has the event already, with a milder result */
-	Datum		counted_amount; /* if so: the amount that the event had then */
+	bool		known;			/* true if the event already has an alert */
+	bool		new_pair;		/* true if the event leaves its present alert, for new hits or a new review */
+	Datum		all_pairs;	/* in a revision, the old and new pairs as text[], until SPI_finish(); 0 if no old ones */
+	bool		counted;		/* true if alert open_id has the event already, with a milder result */
+	Datum		counted_amount; /* if "counted", the amount with which the event was counted */
 	bool		extends;		/* and: it fires a further rule, and either all that the alert
 								 * shows or the alert shows its former rules */
-	Datum		all_rules;		/* if it is partial and revises the event: its rules and the event's
-								 * (text[], valid until SPI_finish()) ... */
-	int			former_score;	/* ... and the event's result so far */
+	Datum		all_rules;		/* in a partial revision, the old and new rules as text[], until SPI_finish() */
+	int			former_score;	/* in a partial revision, the event's score so far */
 	bool		was_denied;
 	int64		open_id;		/* latest alert that can absorb the event, or 0 */
 	TimestampTz open_time;
 	RaAlertLevel open_level;
-	Datum		open_status;	/* text, valid until SPI_finish() */
+	Datum		open_status;	/* status of alert open_id, as text; valid until SPI_finish() */
 
 	RaAlertTarget *target;		/* the alert that receives the event */
-	bool		raises;			/* the event creates that alert */
+	bool		raises;			/* true if the event creates the alert "target" */
 
 	/* the next older draft of the batch whose alert may absorb the same events */
 	RaAlertDraft *raised_before;

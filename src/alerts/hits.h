@@ -18,7 +18,7 @@ typedef struct RaHits
 {
 	Datum		lines;			/* jsonb: an array of the objects that view "hits" shows */
 	Datum		pairs;			/* text[]: a digest that identifies each line */
-	bool		alone;			/* every rule that speaks against the event has a hit */
+	bool		alone;			/* true if every rule that speaks against the event has a hit */
 } RaHits;
 
 /* Return the hits of the stored row, with up to "limit" entries for each reference */

@@ -36,16 +36,16 @@
 typedef struct RaInsertState
 {
 	MemoryContext cxt;			/* holds the cached state */
-	bool		stale;			/* the cached state must be rebuilt */
+	bool		stale;			/* true if the cached state must be rebuilt */
 	Oid			relid;
-	Relation	rel;			/* set from begin to end; left set by an error */
+	Relation	rel;			/* the open table during an insertion; an error leaves it set */
 	ResultRelInfo *target;
 	int			nindexes;
 	Oid		   *indexes;
 	EState	   *estate;
 	TupleTableSlot *slot;
-	AttrNumber *attnos;			/* of the columns that the caller supplies */
-	int			ndefaults;		/* the remaining columns and their defaults */
+	AttrNumber *attnos;			/* attribute numbers of the columns that the caller supplies */
+	int			ndefaults;		/* number of remaining columns, which get their defaults */
 	AttrNumber *default_attnos;
 	ExprState **defaults;
 

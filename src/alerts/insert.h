@@ -11,7 +11,7 @@ typedef struct RaInsertColumn
 {
 	const char *name;
 	Oid			type;
-	bool		zero_is_null;	/* store 0 as NULL (always so for by-reference types) */
+	bool		zero_is_null;	/* true to store 0 as NULL, as is always done for by-reference types */
 } RaInsertColumn;
 
 /*
@@ -20,8 +20,8 @@ typedef struct RaInsertColumn
  */
 typedef struct RaInsert
 {
-	const char *table;			/* in schema risk_alert */
-	const RaInsertColumn *columns;	/* other columns get their defaults */
+	const char *table;			/* name of the table, in schema risk_alert */
+	const RaInsertColumn *columns;	/* the columns that the caller supplies; others get their defaults */
 	int			ncolumns;
 	struct RaInsertState *state;
 } RaInsert;

@@ -51,16 +51,16 @@ typedef struct Search
 {
 	const RaRuleSet *rs;
 	const RaColumns *columns;
-	bool		certain;		/* its snoozes count whichever rules they have */
-	Datum		entity;			/* text */
-	int64		hash;			/* see spelling.c */
+	bool		certain;		/* true if the entity's snoozes count, whichever rules they have */
+	Datum		entity;			/* the entity, as text */
+	int64		hash;			/* hash that is equal for all spellings of the entity; see spelling.c */
 	List	   *rules;			/* fired RaRules that count toward an alert, not yet snoozed */
-	Datum		pairs;			/* the event's, until a snooze has them all; or 0 */
+	Datum		pairs;			/* the event's pairs (hits.c); 0 if it has none, or a snooze has them all */
 } Search;
 
-static bool known = false;		/* "any" matches the table */
-static bool any;				/* the table has rows */
-static bool changed;			/* invalidated since the table was last checked */
+static bool known = false;		/* true if "any" is up to date */
+static bool any;				/* true if the table of snoozes has rows */
+static bool changed;			/* true if the table was invalidated since it was last checked */
 static Oid	pkey_relid = InvalidOid;
 
 static void relation_changed(Oid relid);

@@ -34,7 +34,7 @@
 /* The spelling that all drafts of an entity get */
 typedef struct Spelling
 {
-	int64		key[2];			/* the stream and the entity's hash */
+	int64		key[2];			/* hash key: the stream's ID and the entity's hash */
 	Datum		text;
 } Spelling;
 
