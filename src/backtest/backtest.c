@@ -27,17 +27,17 @@
 typedef struct Found
 {
 	RaTally		fired;
-	int64		alerts;			/* of those, events that were reviewed or denied */
-	int64		overrode;		/* events whose decision would differ without the rule's own */
+	int64		alerts;			/* number of events in "fired" that were reviewed or denied */
+	int64		overrode;		/* number of events whose decision would differ without the rule's own decision */
 } Found;
 
 typedef struct Summary
 {
 	RaBacktest	test;
-	RaTally    *due;			/* by wait of the rule set: events for which it has passed */
-	bool		alerted;		/* the current event is counted in "all" */
+	RaTally    *due;			/* for each wait of the rule set, the events for which it has passed */
+	bool		alerted;		/* true if the current event has been counted in "all" */
 	Found		all;
-	Found	   *rules;			/* parallel to rs->rules */
+	Found	   *rules;			/* the counters of each rule, in the order of rs->rules */
 } Summary;
 
 PG_FUNCTION_INFO_V1(ra_backtest);

@@ -44,25 +44,25 @@ static const char *const item_names[ITEMS] = {"all", "present", "changed", "gain
 /* An event that alerts */
 typedef struct Hit
 {
-	int64		time;			/* hash key, with "key" */
+	int64		time;			/* event time; forms the hash key together with "key" */
 	uint64		key;
 	char	   *key_text;
 	int			score;
 	RaLabel		label;
-	Datum		amount;			/* 0 if it has none */
-	bool		kept;			/* it alerts with the changed rules too */
+	Datum		amount;			/* the event's amount; 0 if it has none */
+	bool		kept;			/* true if the event alerts with the changed rules too */
 } Hit;
 
 typedef struct Comparison
 {
-	RaBacktest	test;			/* the current pass */
-	RaDecision	decision;		/* the current event's worst one so far */
-	bool		alerts;			/* one of its results so far raises an alert */
+	RaBacktest	test;			/* the backtest of the current pass */
+	RaDecision	decision;		/* the worst decision for the current event so far */
+	bool		alerts;			/* true if a result of the current event has raised an alert */
 	TimestampTz earliest;		/* time of the first event */
-	HTAB	   *hits;			/* of the present rules */
-	List	   *in_order;		/* the same Hits, by event time */
+	HTAB	   *hits;			/* the Hits under the present rules */
+	List	   *in_order;		/* the Hits of "hits", sorted by event time */
 	RaTally		tallies[ITEMS];
-	int64		decided[ITEMS][DECISIONS];	/* events, for ITEM_PRESENT and ITEM_CHANGED */
+	int64		decided[ITEMS][DECISIONS];	/* number of events, for ITEM_PRESENT and ITEM_CHANGED */
 	List	   *examples[ITEMS][2];	/* Hits that are gained or lost: frauds, and others */
 } Comparison;
 

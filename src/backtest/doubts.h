@@ -16,8 +16,8 @@
 /* Why a screen may have seen other events than the backtest; see screened.c */
 typedef enum RaScreenDoubt
 {
-	RA_SCREEN_ORDER,			/* the order of a transaction's inserts */
-	RA_SCREEN_RESCORED,			/* that order is known, but the worker saw all of them */
+	RA_SCREEN_ORDER,			/* the order of a transaction's inserts is unknown */
+	RA_SCREEN_RESCORED,			/* the order of the inserts is known, but the worker saw all of them */
 	RA_SCREEN_ATTEMPT,			/* an attempt was recorded during the transaction */
 	RA_SCREEN_LATER				/* an event with a later time had arrived */
 } RaScreenDoubt;
@@ -28,19 +28,19 @@ typedef struct RaDoubts
 {
 	const RaHistory *history;
 	const RaUnseen *unseen;
-	RaArrivals *arrivals;		/* NULL if the user has chosen to go by event time */
+	RaArrivals *arrivals;		/* the rows' order of arrival; NULL if the user has chosen to go by event time */
 	RaStreamStart start;
 	int64		first;			/* event time from which rows are read */
 	DateADT		watched_before; /* first day of an earlier stream of this name, or infinity */
 
-	int64		scored;			/* events */
-	int64		untimed;		/* of those, the ones whose time of arrival is an estimate */
-	bool		misleading;		/* some event times are not times of arrival */
-	bool		differs;		/* some results differ from the live alerts */
-	bool		first_seen;		/* an entity's first event arrived after another one */
+	int64		scored;			/* number of events scored */
+	int64		untimed;		/* number of scored events whose time of arrival is an estimate */
+	bool		misleading;		/* true if some event times are not times of arrival */
+	bool		differs;		/* true if some results differ from the live alerts */
+	bool		first_seen;		/* true if an entity's earliest event arrived after another of its events */
 
-	uint64		earliest;		/* lowest number of arrival among the scored events */
-	uint64		rewrite;		/* number of the last rewritten row that was read */
+	uint64		earliest;		/* lowest arrival number among the scored events */
+	uint64		rewrite;		/* arrival number of the last rewritten row that was read */
 	Bitmapset  *altered;		/* used columns that were altered when rows were rewritten */
 
 	/* kinds of arrival of rows whose order in a window is in doubt */
@@ -48,7 +48,7 @@ typedef struct RaDoubts
 
 	/* key of the first event whose window has rows of overlapping transactions, or NULL */
 	char	   *overlapping;
-	char	   *prepared;		/* the same, where one of them was prepared */
+	char	   *prepared;		/* like "overlapping", where one of the transactions was prepared */
 
 	/* the doubts about screened rows, and the key of the first event concerned or NULL */
 	bool		screened[RA_SCREEN_DOUBTS];
@@ -57,15 +57,15 @@ typedef struct RaDoubts
 	/* days that have rows which were written again, counted from first_day */
 	DateADT		first_day;
 	Bitmapset  *written_days;
-	Bitmapset  *updated_days;	/* the same for UPDATEs alone */
+	Bitmapset  *updated_days;	/* like written_days, but only for rows written by UPDATE */
 
 	/* the partition that was attached last, among those read so far */
 	uint64		attached_number;
-	int64		attached_until; /* its rows are in windows up to this event time */
+	int64		attached_until; /* event time up to which that partition's rows are in windows */
 	Oid			attached;
-	List	   *attached_late;	/* partitions whose rows count for events that came before */
+	List	   *attached_late;	/* OIDs of partitions whose rows count for events from before their attachment */
 
-	struct RaLateReferences *late_references;	/* NULL if they are not looked for */
+	struct RaLateReferences *late_references;	/* check for referenced rows that arrived late, or NULL */
 	MemoryContext cxt;
 } RaDoubts;
 

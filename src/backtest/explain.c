@@ -60,14 +60,14 @@ typedef struct Explanation
 	RaRuleSet  *rs;
 	RaNames		names;
 	ReturnSetInfo *result;
-	bool		withheld;		/* the caller may not see features and models */
-	RaInputs   *inputs;			/* NULL unless the clock is that of an alert */
-	Jsonb	   *recorded;		/* an alert's features */
+	bool		withheld;		/* true if the caller may not see features and models */
+	RaInputs   *inputs;			/* what the rules read; NULL unless the clock is that of an alert */
+	Jsonb	   *recorded;		/* the feature values that an alert has recorded */
 
 	/* the current rule */
 	const RaRuleRow *rule;
 	Node	   *condition;
-	RaStored	stored;			/* of parsing that rule */
+	RaStored	stored;			/* the state of parsing the current rule */
 } Explanation;
 
 typedef enum Truth
@@ -90,7 +90,7 @@ typedef struct Part
 	Jsonb	   *values;
 	RaNearest	nearest;
 	List	   *parts;
-	int			count[3];		/* number of these parts, indexed by Truth */
+	int			count[3];		/* number of elements of "parts" with each Truth value */
 } Part;
 
 PG_FUNCTION_INFO_V1(ra_explain_event);

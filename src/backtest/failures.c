@@ -30,7 +30,7 @@ typedef struct Failed
 struct RaFailures
 {
 	List	   *failed;
-	RaFailures *outer;			/* of a backtest whose rule has started this one */
+	RaFailures *outer;			/* the failures of the backtest whose rule has started this one, or NULL */
 	void		(*outer_hook) (const RaFeatureSet *fs, RaExpression *expr,
 							   const RaFailure *failure);
 };

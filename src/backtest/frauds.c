@@ -25,7 +25,7 @@ typedef struct Listing
 {
 	RaBacktest	test;
 	int64		quarter;		/* start of the quarter hour that is being counted */
-	int64		others;			/* its events that are no frauds */
+	int64		others;			/* number of events in that quarter hour that are not frauds */
 } Listing;
 
 PG_FUNCTION_INFO_V1(ra_list_frauds);

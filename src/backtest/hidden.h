@@ -17,7 +17,7 @@ typedef struct RaHidden
 	Bitmapset  *columns;
 	Datum	   *values;
 	bool	   *nulls;
-	Bitmapset  *guessed;		/* of those, NOT NULL columns without a usable default */
+	Bitmapset  *guessed;		/* the members of "columns" that are NOT NULL and have no usable default */
 } RaHidden;
 
 /*
@@ -32,11 +32,11 @@ extern RaHidden ra_hidden_by_screen(const RaFeatureSet *fs, const Bitmapset *use
 /* The used columns of its own that a row did not see when it was first scored */
 typedef struct RaUnseen
 {
-	Bitmapset  *outputs;		/* those that screens fill in */
-	Bitmapset  *later;			/* those that the application sets later ... */
-	Bitmapset  *rescored;		/* ... and of these, the ones that have the row scored again */
-	RaHidden	inserted;		/* the outputs, and the stream's set_later */
-	RaHidden	updated;		/* for an updated row: also a pack's late columns */
+	Bitmapset  *outputs;		/* columns that screens fill in */
+	Bitmapset  *later;			/* columns that the application sets later */
+	Bitmapset  *rescored;		/* the members of "later" whose update has the row scored again */
+	RaHidden	inserted;		/* hidden in a row as inserted: "outputs", and the stream's set_later */
+	RaHidden	updated;		/* hidden in an updated row: those of "inserted", and a pack's late columns */
 } RaUnseen;
 
 /* "of_pack" has the names of further late columns, as C strings */

@@ -23,7 +23,7 @@
 #include "rules/load/loader.h"
 #include "rules/score/guard.h"
 
-#define COLUMNS 11				/* of rule_variants(); rule_impact() lacks the first */
+#define COLUMNS 11				/* result columns of rule_variants(); rule_impact() lacks the first */
 #define MAX_VARIANTS 200
 
 /* More conditions go through the predicate index */
@@ -32,9 +32,9 @@
 typedef struct Candidate
 {
 	ExprState  *condition;
-	int64		errors;			/* events for which it failed */
+	int64		errors;			/* number of events for which the condition raised an error */
 	RaTally		fired;
-	RaTally		added;			/* those of them that the rules approve */
+	RaTally		added;			/* the events in "fired" that the present rules approve */
 } Candidate;
 
 typedef struct Impact
@@ -43,16 +43,16 @@ typedef struct Impact
 	RaTally		all;
 	int			ncandidates;
 	Candidate  *candidates;
-	RaRuleSet	index;			/* has the conditions as rules, for their predicate index */
-	List	   *sieved;			/* or else their RaSieveNodes */
+	RaRuleSet	index;			/* a rule set with the conditions as rules, for its predicate index */
+	List	   *sieved;			/* the conditions' RaSieveNodes, if "index" is not used */
 
 	/* the current event */
-	const uint64 *possible;		/* bitmap of the candidates that the index lets through ... */
+	const uint64 *possible;		/* bitmap of the candidates that may hold for the event */
 	int			nwords;
-	uint64		passed;			/* that bitmap, if it is from the sieve */
-	int			current;		/* ... and the one that is being evaluated */
+	uint64		passed;			/* storage for "possible", if the sieve has computed it */
+	int			current;		/* index of the candidate that is being evaluated */
 	int			nfired;
-	int			fired[MAX_VARIANTS];	/* indexes of those that hold */
+	int			fired[MAX_VARIANTS];	/* indexes of the candidates that hold for the event */
 } Impact;
 
 PG_FUNCTION_INFO_V1(ra_rule_impact);

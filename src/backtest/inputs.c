@@ -42,7 +42,7 @@ typedef struct Search
 {
 	RaInputs   *inputs;
 	const char *caller;
-	List	   *functions;		/* already noted for this caller */
+	List	   *functions;		/* the functions that are already noted for this caller */
 	bool		reads_clock;
 } Search;
 

@@ -12,20 +12,20 @@
 /* A call of a function whose result can change over time */
 typedef struct RaStableCall
 {
-	const char *caller;			/* such as: rule "new_account" */
+	const char *caller;			/* description of what calls the function, such as: rule "new_account" */
 	Oid			function;
 } RaStableCall;
 
 typedef struct RaInputs
 {
-	Bitmapset  *columns;		/* read by features, models and conditions */
-	Bitmapset  *features;		/* indexes of those that models and conditions read */
-	List	   *clock_readers;	/* descriptions, as in RaStableCall.caller */
-	List	   *clock_casts;	/* the same for casts like 'now'::text::timestamptz */
-	List	   *setting_readers;	/* likewise, for current_setting() */
+	Bitmapset  *columns;		/* columns that features, models and conditions read */
+	Bitmapset  *features;		/* indexes of the features that models and conditions read */
+	List	   *clock_readers;	/* what reads the clock, each described as in RaStableCall.caller */
+	List	   *clock_casts;	/* descriptions of what has a cast like 'now'::text::timestamptz */
+	List	   *setting_readers;	/* descriptions of what calls current_setting() */
 	List	   *calls;			/* RaStableCalls of users' functions, which may read tables */
 	uint32		references;		/* bitmap of the references that are read */
-	bool		by_time;		/* some expression is not immutable */
+	bool		by_time;		/* true if some expression is not immutable */
 } RaInputs;
 
 /* Load a copy of a rule set that the caller may change */

@@ -23,31 +23,31 @@
 /* The last arrival among a reference's rows that were found too early */
 typedef struct LateRow
 {
-	Oid			relid;			/* of the reference, as is the name */
+	Oid			relid;			/* the referenced table; "name" is the reference's name */
 	char	   *name;
 	bool		reads_xmin;
-	uint64		number;			/* PG_UINT64_MAX also if xmin could not be read */
+	uint64		number;			/* arrival number; PG_UINT64_MAX also if xmin could not be read */
 } LateRow;
 
 typedef struct RaLateReferences
 {
 	RaDoubts   *doubts;
 	RaArrivals *arrivals;
-	struct RaLateReferences *outer; /* of a backtest whose rule has started this one */
+	struct RaLateReferences *outer; /* state of the backtest whose rule has started this one, or NULL */
 	MemoryContextCallback ended;
 
 	/* the current event */
-	uint64		seen;			/* it saw the transactions up to this arrival number */
+	uint64		seen;			/* arrival number of the last transaction that the event saw */
 	int64		time;
 	bool		certain;
-	bool		live;			/* it is in the period, and was scored live */
+	bool		live;			/* true if the event is in the period, and was scored live */
 
 	uint64		watched;		/* arrival number of watch() */
-	uint64		reached;		/* the last certain arrival, or else "watched" */
-	uint64		reached_before; /* what that was when the period began */
+	uint64		reached;		/* the last arrival number that is certain; "watched" if there is none */
+	uint64		reached_before; /* value of "reached" when the period began */
 	uint64		earliest;		/* lowest "seen" of the live events */
-	TransactionId xmin;			/* of the row that was found last ... */
-	uint64		number;			/* ... and its arrival */
+	TransactionId xmin;			/* xmin of the referenced row that was found last */
+	uint64		number;			/* arrival number of that xmin */
 	List	   *found;			/* LateRows */
 } RaLateReferences;
 

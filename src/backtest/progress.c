@@ -30,18 +30,18 @@
 
 struct RaProgress
 {
-	int			pid;			/* 0: free */
+	int			pid;			/* process that runs the backtest; 0 if the slot is free */
 	Oid			dboid;
 	int32		stream_id;
 	TimestampTz started_at;
-	double		events;			/* an estimate until the first phase has ended */
-	int			first_phase;	/* -1 until it has begun */
+	double		events;			/* number of events; an estimate until the first phase has ended */
+	int			first_phase;	/* the backtest's first RaPhase; -1 until it has begun */
 
 	/* the current phase */
 	RaPhase		phase;
 	TimestampTz phase_began;
-	double		before;			/* the part of the work that was done when it began ... */
-	double		share;			/* ... and its own */
+	double		before;			/* fraction of the work that was done when the phase began */
+	double		share;			/* fraction of the work that this phase does */
 	double		steps;
 	pg_atomic_uint64 done;
 };
@@ -55,7 +55,7 @@ typedef struct Places
 static const char *const phase_names[] = {"reading rows", "computing features", "evaluating rules"};
 
 static Places *shared = NULL;
-static bool leaves = false;		/* is the exit callback registered? */
+static bool leaves = false;		/* true if the exit callback is registered */
 
 PG_FUNCTION_INFO_V1(ra_backtest_status);
 

@@ -40,10 +40,10 @@
 /* A row of alert_event */
 typedef struct Record
 {
-	int64		time;			/* hash key, with "key" */
+	int64		time;			/* event time; forms the hash key together with "key" */
 	uint64		key;			/* hash of the key's text */
 	int			score;
-	bool		same_rules;		/* its alert shows that the replayed rules scored it */
+	bool		same_rules;		/* true if the event's alert shows that the replayed rules scored it */
 } Record;
 
 struct RaRecorded
@@ -52,29 +52,29 @@ struct RaRecorded
 	MemoryContext cxt;
 	bool		restored;
 	/* since when the replayed rules are live */
-	uint64		since_number;	/* arrival number; PG_UINT64_MAX if they no longer are */
+	uint64		since_number;	/* arrival number of that moment; PG_UINT64_MAX if the rules are not live */
 	TimestampTz since_time;
 	TimestampTz now;
 
 	Portal		portal;
 	int64		read_until;		/* all records before this event time have been read */
-	HTAB	   *records;		/* those that have not been matched with an event */
-	int64	   *times;			/* event times of the records read, ascending ... */
+	HTAB	   *records;		/* the Records that have not been matched with an event */
+	int64	   *times;			/* event times of the records read, ascending */
 	Size		ntimes;
-	Size		passed;			/* ... and how many of them precede the current event */
+	Size		passed;			/* number of elements of "times" that precede the current event */
 
-	int64		counted;		/* events of the stream that have alerted, by its counters */
-	int64		excused;		/* events that were snoozed, skipped or repeated, or are queued */
-	int64		matched;		/* records of events that were captured on this server */
+	int64		counted;		/* number of events that have alerted, according to the stream's counters */
+	int64		excused;		/* number of events that were snoozed, skipped or repeated, or are queued */
+	int64		matched;		/* number of matched records of events that were captured on this server */
 
-	int64		contradicted;	/* events whose record differs from the backtest */
-	char	   *contradicted_key;	/* the first of them */
-	int64		missing;		/* events that alert in the backtest and have no record */
+	int64		contradicted;	/* number of events whose record differs from the backtest */
+	char	   *contradicted_key;	/* key of the first event whose record differs */
+	int64		missing;		/* number of events that alert in the backtest and have no record */
 	char	   *missing_key;
 
 	/* set by ra_recorded_close() */
-	int64		different;		/* events that certainly differ */
-	const char *different_key;	/* one of them, or NULL */
+	int64		different;		/* number of events whose live result certainly differs */
+	const char *different_key;	/* key of one such event, or NULL */
 };
 
 /*

@@ -27,18 +27,18 @@ typedef struct RaHistory
 	int64		from;			/* first event time (as in RaRow), inclusive */
 	int64		to;				/* end of the range, exclusive */
 	Bitmapset  *columns;		/* columns to read besides the captured ones */
-	RaInputs	inputs;			/* of the rule set, and of the condition that is tried */
+	RaInputs	inputs;			/* what the rule set and the condition that is tried read */
 
 	/* Unless NULL, called after "now" for each wait of the rules that has passed for the event */
 	RaReplayed	waited;
 
-	bool		all_features;	/* the callbacks read all features, not only those of "inputs" */
+	bool		all_features;	/* true if the callbacks read all features, not only those of "inputs" */
 
 	/* Unless NULL, features may be left here, and a callback must store those that it reads */
 	RaDeferred *deferred;
 
-	bool		unlike_live;	/* it has only some of the rules, so its scores are not compared */
-	List	   *pack_columns;	/* see ra_unseen() */
+	bool		unlike_live;	/* true if "rs" has only some rules, so scores are not compared with live ones */
+	List	   *pack_columns;	/* columns that a pack expects to be set later; see ra_unseen() */
 
 	struct RaKept *kept;		/* features to read, or to write instead of scoring; or NULL */
 

@@ -18,18 +18,18 @@ typedef struct RaBacktest
 {
 	RaHistory	history;
 	List	   *features;		/* RaFeatureRows of the rule set */
-	bool		is_private;		/* the rule set is not the session's cached one */
+	bool		is_private;		/* true if the rule set is not the session's cached one */
 	ReturnSetInfo *result;
-	MemoryContext cxt;			/* of the call */
+	MemoryContext cxt;			/* memory context of the call */
 
 	/* arguments, or else the stream's settings; NULL if there are none */
 	char	   *label_text;
 	char	   *amount_text;
 	Interval   *delay;
-	bool		stream_label;	/* label_text is the stream's */
+	bool		stream_label;	/* true if label_text is the stream's own label */
 
-	ExprState  *label;			/* NULL without a label */
-	ExprState  *amount;			/* of type numeric; NULL without a label or an amount */
+	ExprState  *label;			/* the compiled label; NULL if there is none */
+	ExprState  *amount;			/* the compiled amount, of type numeric; NULL without a label or an amount */
 } RaBacktest;
 
 /* What the label says of an event */
@@ -44,7 +44,7 @@ typedef struct RaTally
 	int64		events;
 	int64		frauds;
 	int64		legitimate;
-	Datum		amount;			/* sum over the frauds; 0: nothing yet */
+	Datum		amount;			/* total amount of the frauds; 0 if none has been added yet */
 } RaTally;
 
 /* Return the current rule set of the stream, whose table is then locked */

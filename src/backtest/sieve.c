@@ -56,7 +56,7 @@ enum
 
 typedef struct Number
 {
-	double		value;			/* NaN if the value is unknown or its evaluation may fail */
+	double		value;			/* the number; NaN if it is unknown or its evaluation may fail */
 	double		error;
 	bool		isnull;
 } Number;
@@ -67,19 +67,19 @@ struct RaSieveNode
 	const RaSieve *sieve;
 	RaSieveNode *left;
 	RaSieveNode *right;
-	Oid			type;			/* of a number */
-	const Var  *var;			/* VARIABLE, FLAG, TESTS_NULL */
+	Oid			type;			/* data type, if the node is a number */
+	const Var  *var;			/* the Var that a VARIABLE, FLAG or TESTS_NULL node reads */
 	uint64		serial;			/* VARIABLE: the row for which "number" is valid */
 	Number		number;			/* VARIABLE: the cached value; CONSTANT: the value */
-	int			accepts;		/* COMPARISON */
-	int			outcomes[3];	/* MAPPED: for true, false and NULL; OPAQUE: the first */
+	int			accepts;		/* COMPARISON: bitmask of the orders (less, equal, greater) that make it true */
+	int			outcomes[3];	/* MAPPED: outcomes for a true, false and NULL operand; OPAQUE uses only [0] */
 };
 
 struct RaSieve
 {
 	const RaFeatureSet *fs;
 	const RaDeferred *deferred;
-	List	   *variables;		/* all conditions share these nodes */
+	List	   *variables;		/* the VARIABLE nodes, which all conditions share */
 };
 
 static RaSieveNode *translate_condition(RaSieve *sieve, Node *expr);

@@ -24,8 +24,8 @@
 typedef struct Source
 {
 	const RaFeatureSet *fs;
-	RaArrivals *arrivals;		/* NULL if arrival order is ignored */
-	bool		written_again;	/* a row that was read is not as it arrived */
+	RaArrivals *arrivals;		/* the order of arrival of the source's rows; NULL if it is ignored */
+	bool		written_again;	/* true if a row that was read has been written again since it arrived */
 } Source;
 
 static uint64 arrival_of(RaSourceWindows *windows, const RaFeatureSet *fs, const RaTableRows *rows);

@@ -48,7 +48,7 @@ typedef struct Training
 	int			current;		/* the input that is being evaluated; ninputs if none has failed */
 	RaFailure	failure;
 
-	int64		left_out;		/* events for which an input has failed */
+	int64		left_out;		/* number of events for which an input has failed */
 	char	   *first_failure;
 } Training;
 

@@ -42,15 +42,15 @@ typedef struct AlertKey
 typedef struct Alert
 {
 	AlertKey	key;
-	int64		until;			/* later events raise another one */
+	int64		until;			/* event time after which an event raises another alert */
 } Alert;
 
 typedef struct Volume
 {
 	RaBacktest	test;
-	HTAB	   *latest;			/* of Alerts */
-	int64	   *fired;			/* parallel to rs->rules */
-	int64	   *alerts;			/* likewise */
+	HTAB	   *latest;			/* the latest Alert for each AlertKey */
+	int64	   *fired;			/* for each of rs->rules, the number of events for which it has fired */
+	int64	   *alerts;			/* for each of rs->rules, the number of alerts */
 } Volume;
 
 PG_FUNCTION_INFO_V1(ra_alert_volume);

@@ -28,7 +28,7 @@ typedef struct Record
 	int64		time;
 	ItemPointerData place;
 	bool		screened;
-	uint32		size;			/* including the tuple that follows; a multiple of the alignment */
+	uint32		size;			/* size in bytes, including the tuple that follows; a multiple of the alignment */
 } Record;
 
 struct RaChunks
@@ -36,18 +36,18 @@ struct RaChunks
 	RaFeatureSet *fs;
 	RaKept	   *kept;
 	int64		from;
-	const bool *needed;			/* by feature; a replay leaves the others NULL */
+	const bool *needed;			/* by feature, true if it is needed; a replay leaves the others NULL */
 
 	/* the tuples */
 	TupleDesc	desc;
-	int		   *features;		/* by attribute */
+	int		   *features;		/* for each attribute of the tuples, the index of its feature */
 	Datum	   *values;
 	bool	   *nulls;
 
-	StringInfoData chunk;		/* a bytea, whose header is padded to the alignment */
-	Portal		portal;			/* NULL when writing */
-	const Record *records[2];	/* of the current row, by whether it is screened */
-	int64		time;			/* of the last record that was written */
+	StringInfoData chunk;		/* the current chunk: a bytea whose header is padded to the alignment */
+	Portal		portal;			/* cursor over the stored chunks; NULL when writing */
+	const Record *records[2];	/* the current row's records, indexed by Record.screened */
+	int64		time;			/* event time of the last record that was written */
 };
 
 static int	compare_names(const void *a, const void *b, void *fs);

@@ -12,8 +12,8 @@
 /* A row of table kept_set, as one call uses it */
 typedef struct RaKept
 {
-	const RaBacktest *test;		/* of that call */
-	bool		writing;		/* the call is keep_features() */
+	const RaBacktest *test;		/* the backtest that uses the set */
+	bool		writing;		/* true if the call is keep_features() */
 
 	int64		id;
 	char	   *name;
@@ -22,14 +22,14 @@ typedef struct RaKept
 	Oid			owner;
 	int64		events;
 	int64		bytes;
-	bool		by_time;		/* risk_alert.backtest_by_time */
-	int64		signed_features;	/* see signature.h */
+	bool		by_time;		/* the set's value of risk_alert.backtest_by_time */
+	int64		signed_features;	/* hash of the features' definitions; see signature.h */
 	int64		signed_label;
 	int64		signed_rows;
 	char	   *findings;		/* causes for warnings that only computing the features shows */
 
-	bool		rows_checked;	/* signed_rows is known to be up to date */
-	bool		noticed;		/* the caller has been told that the set is stale */
+	bool		rows_checked;	/* true if signed_rows is known to be up to date */
+	bool		noticed;		/* true if the caller has been told that the set is stale */
 } RaKept;
 
 /*

@@ -29,7 +29,7 @@ typedef enum RaArrivalKind
 
 	/* The number is that of the arrival */
 	RA_ARRIVAL_ORDERED,
-	RA_ARRIVAL_TIMED,			/* and ra_arrival_time() knows its time */
+	RA_ARRIVAL_TIMED,			/* like RA_ARRIVAL_ORDERED, and ra_arrival_time() knows the time */
 
 	/* The number is that of a later write, so the row arrived no later */
 	RA_ARRIVAL_UPDATED,
@@ -48,7 +48,7 @@ ra_arrival_is_certain(RaArrivalKind kind)
 
 typedef struct RaArrival
 {
-	uint64		number;			/* larger for later arrivals; 0 if unknown */
+	uint64		number;			/* arrival number, which is larger for later arrivals; 0 if unknown */
 	int64		time;			/* event time */
 	uint16		table;			/* index into RaArrivals.tables */
 	ItemPointerData place;		/* the row's TID in that table */
@@ -57,28 +57,28 @@ typedef struct RaArrival
 /* How a stream's rows are scored; this determines which concurrent transactions a row saw */
 typedef enum RaScorer
 {
-	RA_SCORER_WORKER,			/* after the commit */
-	RA_SCORER_SCREEN,			/* at the insert */
-	RA_SCORER_SERIAL_SCREEN		/* at the insert, while others with the row's entities wait */
+	RA_SCORER_WORKER,			/* the worker scores a row after its commit */
+	RA_SCORER_SCREEN,			/* a screen scores a row at its insert */
+	RA_SCORER_SERIAL_SCREEN		/* like RA_SCORER_SCREEN, while other inserts for the row's entities wait */
 } RaScorer;
 
 /* What orders the rows that one command has inserted with one event time; see insert_order.c */
 typedef enum RaTieOrder
 {
 	RA_TIES_BY_KEY,
-	RA_TIES_BY_PLACE,			/* the keys did not grow; places are certain within a page */
-	RA_TIES_BY_MOVED_PLACE		/* the same, but not even that is certain */
+	RA_TIES_BY_PLACE,			/* the keys did not grow, so TIDs decide; they are certain within a page */
+	RA_TIES_BY_MOVED_PLACE		/* like RA_TIES_BY_PLACE, but TIDs are uncertain even within a page */
 } RaTieOrder;
 
 /* More about the transaction of a row whose arrival is certain.  It is all zero for other rows. */
 typedef struct RaInserter
 {
-	uint64		id;				/* position of its commit; see capture/history/commit_order.c */
+	uint64		id;				/* position of the transaction's commit; see capture/history/commit_order.c */
 	uint64		opened;			/* with a screen, position of the row's xmin; else 0 */
-	uint64		step;			/* order within the transaction, by xmin; 0 if unknown */
+	uint64		step;			/* the row's order within the transaction, by xmin; 0 if unknown */
 
 	/* among its rows with this step and event time, after ra_order_inserts() */
-	CommandId	command;		/* lower for earlier rows; the same for all if unknown */
+	CommandId	command;		/* the inserting command; the same for all rows if unknown */
 	RaTieOrder	ties;
 
 	/* unless 0, it is not known how it relates to transactions with positions in this range */
@@ -97,9 +97,9 @@ typedef struct RaArrivalTable
 	Oid			relid;
 	uint64		watched;		/* transaction that began capturing its rows */
 	List	   *rewrites;		/* later transactions that altered its columns, as OIDs */
-	uint64		clustered;		/* CLUSTER may have reordered rows with lower numbers */
-	uint64		repacked;		/* likewise VACUUM FULL, which joins rows of different pages */
-	bool		uncaptured;		/* a subscription writes rows that are not captured */
+	uint64		clustered;		/* arrival number below which CLUSTER may have reordered the rows */
+	uint64		repacked;		/* like "clustered", for VACUUM FULL, which joins rows of different pages */
+	bool		uncaptured;		/* true if a subscription writes rows that are not captured */
 } RaArrivalTable;
 
 typedef struct RaArrivals
@@ -107,13 +107,13 @@ typedef struct RaArrivals
 	MemoryContext cxt;
 	Oid			capture;		/* the trigger function */
 	Oid			trigger;		/* the root table's capture trigger */
-	RaArrivalTable *tables;		/* the root table comes first */
+	RaArrivalTable *tables;		/* the tables that hold the stream's rows, the root table first */
 	int			ntables;
 	HTAB	   *numbers;		/* maps table OIDs to indexes into "tables" */
 	uint64		next;			/* next transaction ID; all visible ones are older */
-	uint64		watched;		/* transaction that created the stream ... */
-	uint64		triggered;		/* ... and the root table's present trigger */
-	uint64		ready;			/* after a restore: see first_layout() */
+	uint64		watched;		/* transaction that created the stream */
+	uint64		triggered;		/* transaction that created the root table's present trigger */
+	uint64		ready;			/* after a restore, transaction until which the dump's rows may have been loaded */
 	uint64	   *moves;			/* sorted IDs of transactions that have moved rows */
 	Size		nmoves;
 	RaScorer	scorer;
@@ -121,8 +121,8 @@ typedef struct RaArrivals
 	/* the first record of table commit_order from transaction record_from on */
 	uint64		record_from;
 	RaCommitRecord record;
-	uint64		pruned_until;	/* transactions up to this one have lost their records ... */
-	bool		pruned;			/* ... and a row was inserted by one of them */
+	uint64		pruned_until;	/* last transaction whose record in commit_order has been pruned */
+	bool		pruned;			/* true if a row was inserted by a transaction whose record is pruned */
 
 	/* the last lookup of a transaction in a table */
 	Oid			relid;

@@ -24,9 +24,9 @@
 /* What the rows show when they are read in the order of their places */
 typedef struct Signs
 {
-	bool		keys_fall;		/* on some page */
-	bool		commands_lost;	/* their numbers cannot be trusted */
-	bool		moved;			/* places cannot be trusted even within a page */
+	bool		keys_fall;		/* true if on some page a row has a lower key than the row before it */
+	bool		commands_lost;	/* true if the rows' command IDs cannot be trusted */
+	bool		moved;			/* true if the order of TIDs cannot be trusted even within a page */
 } Signs;
 
 static bool is_in_order(const RaStoredRow *rows, Size n);

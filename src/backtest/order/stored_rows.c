@@ -47,20 +47,20 @@ struct RaStoredRows
 	RaArrivals *arrivals;
 	Oid			owner;
 	Portal		portal;
-	TupleDesc	desc;			/* of its rows */
-	int			time_column;	/* index of the event time among their columns */
-	bool		has_sequence;	/* a sequence fills in a column of the key */
+	TupleDesc	desc;			/* tuple descriptor of the portal's rows */
+	int			time_column;	/* index of the event time among the columns of "desc" */
+	bool		has_sequence;	/* true if a sequence fills in a column of the key */
 	bool		at_end;
 	Tuplestorestate *gathered;	/* the rows of other nodes, or NULL */
-	RaPageOrigins *origins;		/* for ra_stored_rows_find_updates(), or NULL */
-	MemoryContext restored_cxt; /* of the rows that were restored last, or NULL */
+	RaPageOrigins *origins;		/* state of ra_stored_rows_find_updates(), or NULL */
+	MemoryContext restored_cxt; /* holds the rows that were restored last; may be NULL */
 
 	/* rows that have been fetched; more with the time of those from "nready" on may follow */
 	RaStoredRow *rows;
 	Size		n;
 	Size		nready;
 	Size		room;
-	List	   *tables;			/* the SPITupleTables that hold them */
+	List	   *tables;			/* the SPITupleTables that hold the fetched rows */
 };
 
 /* A row in a spool */

@@ -15,14 +15,14 @@ typedef struct RaStoredRows RaStoredRows;
 
 typedef struct RaStoredRow
 {
-	Datum	   *values;			/* the columns of the query */
+	Datum	   *values;			/* values of the query's columns */
 	bool	   *nulls;
-	HeapTuple	tuple;			/* that has them; NULL in a restored row */
-	uint64		number;			/* only in a restored row: the one that it was saved with */
+	HeapTuple	tuple;			/* the tuple that holds the values; NULL in a restored row */
+	uint64		number;			/* in a restored row, the number that it was saved with */
 	RaArrival	arrival;
 	RaArrivalKind kind;
 	RaInserter	inserter;
-	bool		updated;		/* an UPDATE has written it; see ra_stored_rows_find_updates() */
+	bool		updated;		/* true if an UPDATE has written the row; see ra_stored_rows_find_updates() */
 
 	/* position among the rows with its event time */
 	uint64		rank;

@@ -39,7 +39,7 @@
 
 typedef struct Landmark
 {
-	uint64		number;			/* arrival number; first, for ra_compare_xids() */
+	uint64		number;			/* arrival number; must be first, for ra_compare_xids() */
 	TimestampTz not_before;		/* latest time of this and all earlier landmarks */
 	TimestampTz not_after;		/* earliest time of this and all later landmarks */
 	uint64		list_position;	/* highest position of a change of a list up to here, or 0 */
@@ -47,7 +47,7 @@ typedef struct Landmark
 
 struct RaTimeline
 {
-	Landmark   *marks;			/* sorted by number */
+	Landmark   *marks;			/* the landmarks, sorted by arrival number */
 	Size		n;
 	Size		room;
 	TimestampTz watched_at;

@@ -15,20 +15,20 @@ typedef struct RaTimeline RaTimeline;
 typedef struct RaMoment
 {
 	TimestampTz clock;			/* what now() returned */
-	TimestampTz lists;			/* the same, on the right side of each change of a list */
-	TimestampTz earliest;		/* bounds of the true value of "lists" */
+	TimestampTz lists;			/* time for list lookups: "clock", moved to the correct side of each list change */
+	TimestampTz earliest;		/* lower bound of the true value of "lists"; "latest" is the upper bound */
 	TimestampTz latest;
-	bool		exact;			/* "clock" is no estimate */
-	bool		misleading;		/* the row's event time is not its time of arrival */
-	bool		unknown;		/* the row was written again, so nothing confirms that time */
+	bool		exact;			/* true if "clock" is exact, not an estimate */
+	bool		misleading;		/* true if the row's event time is not its time of arrival */
+	bool		unknown;		/* true if the row was written again, so nothing confirms its time of arrival */
 } RaMoment;
 
 /* The stream's beginning */
 typedef struct RaStreamStart
 {
 	TimestampTz watched_at;
-	uint64		xid;			/* of the transaction that called watch() */
-	bool		restored;		/* it was on another server, and came here in a dump */
+	uint64		xid;			/* the transaction that called watch() */
+	bool		restored;		/* true if the stream was restored from a dump of another server */
 } RaStreamStart;
 
 extern RaStreamStart ra_stream_start(int32 stream_id);

@@ -12,18 +12,18 @@
 /* The beginning of every record in the spools of a partition */
 typedef struct RaRecordHead
 {
-	int32		vl_len_;		/* see ra_spool_append() */
-	int16		index;			/* of a block, the entity */
+	int32		vl_len_;		/* varlena header, which holds the record's size; see ra_spool_append() */
+	int16		index;			/* in a block, the index of the entity */
 	bool		is_block;
-	uint64		row;			/* of a block, the first one of its batch */
+	uint64		row;			/* row number; in a block, that of the first row of its batch */
 } RaRecordHead;
 
 /* The header of a block.  A batch of rows has one for each entity and partition. */
 typedef struct RaBlock
 {
 	RaRecordHead head;
-	uint32		n;				/* the number of structs ... */
-	uint32		size;			/* ... and the size of each, a multiple of 8 */
+	uint32		n;				/* number of structs in the block */
+	uint32		size;			/* size of each struct, a multiple of 8 */
 } RaBlock;
 
 /*

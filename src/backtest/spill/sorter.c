@@ -29,7 +29,7 @@
 typedef struct Entry
 {
 	uint64		key;
-	Size		offset;			/* in RaSorter.records */
+	Size		offset;			/* offset of the record in RaSorter.records */
 } Entry;
 
 struct RaSorter
@@ -42,14 +42,14 @@ struct RaSorter
 	char	   *records;
 	Size		used;
 	Size		room;
-	Entry	   *entries;			/* has room for twice entries_room, for the sort */
+	Entry	   *entries;			/* one for each record; the sort needs room for twice entries_room */
 	Size		n;
 	Size		entries_room;
 	Entry	   *sorted;
 	Size		next;
 
 	/* on disk */
-	Tuplesortstate *spilled;	/* NULL while all records fit in memory */
+	Tuplesortstate *spilled;	/* the external sort; NULL while all records fit in memory */
 	TupleTableSlot *in;
 	TupleTableSlot *out;
 };

@@ -20,11 +20,11 @@ struct RaSpool
 	FileSet    *files;
 	char		name[NAMEDATALEN];
 	ResourceOwner owner;
-	File		file;			/* 0 until a block has been written */
+	File		file;			/* the spool's file; 0 until a block has been written */
 	off_t		position;
-	char	   *block;			/* has room for a size before its records, and for one after them */
+	char	   *block;			/* the current block, with room for a size before and after its records */
 	Size		room;
-	Size		used;			/* by records */
+	Size		used;			/* number of bytes that records use in "block" */
 	Size		next;			/* offset of the next record to read */
 };
 

@@ -23,8 +23,8 @@
 
 typedef struct PastEvent
 {
-	uint64		number;			/* of its arrival */
-	RaEvent		event;			/* its values are a chunk of their own */
+	uint64		number;			/* the event's arrival number */
+	RaEvent		event;			/* the event; its values are allocated separately */
 } PastEvent;
 
 typedef struct Stack
@@ -37,8 +37,8 @@ typedef struct Stack
 typedef struct Correction
 {
 	struct Correction *next;
-	bool		removes;		/* otherwise it adds the event */
-	PastEvent	past;			/* its values are NULL if they do not fit a window */
+	bool		removes;		/* true if the correction removes the event, false if it adds it */
+	PastEvent	past;			/* the event; its values are NULL if they do not fit a window */
 } Correction;
 
 struct RaAsOfWindow
@@ -46,12 +46,12 @@ struct RaAsOfWindow
 	const RaWindowJob *job;
 	const RaEntity *entity;
 	MemoryContext cxt;
-	RaWindow   *window;			/* complete only after the last value that did not fit */
+	RaWindow   *window;			/* the window; it lacks the events up to the last one that did not fit */
 	int64		latest;			/* time of the last event; PG_INT64_MIN before the first one */
 	uint64		first;			/* arrival number of the first event, if certain; else 0 */
 	Stack		known;
 	Stack		late;
-	Correction *corrections;	/* in order of time */
+	Correction *corrections;	/* list of the pending corrections, in order of time */
 	Correction *last_correction;
 };
 

@@ -20,8 +20,8 @@
 typedef struct Visits
 {
 	const RaWindowSpec *spec;
-	Size		size;			/* of each */
-	bool		has_bytes;		/* can their measures point to any? */
+	Size		size;			/* size of each visit, in bytes */
+	bool		has_bytes;		/* true if the visits' measures may point to bytes stored elsewhere */
 	StringInfoData array;
 	uint32		counts[RA_PARTITIONS];
 } Visits;
@@ -38,8 +38,8 @@ struct RaBatch
 	Size		limit;
 	Size		used;
 	uint64		first_row;
-	Visits	   *visits;			/* by entity */
-	StringInfoData block;		/* the one that is being written */
+	Visits	   *visits;			/* the visits of each entity */
+	StringInfoData block;		/* the block that is being written */
 };
 
 static void write_visits(RaBatch *batch, int entity);

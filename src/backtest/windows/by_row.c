@@ -32,10 +32,10 @@
 
 typedef struct Window
 {
-	struct Window *next;		/* in its group */
+	struct Window *next;		/* next window in the same group */
 	int			entity;
 	RaEntityHash hash;
-	RaAsOfWindow *as_of;		/* NULL if no feature is computed from it */
+	RaAsOfWindow *as_of;		/* the window's events; NULL if no feature is computed from them */
 	RaOrderCheck *order;
 } Window;
 
@@ -45,20 +45,20 @@ struct RaByRow
 	RaFindings *findings;
 	RaSorter   *results;
 	RaSorter   *visits;
-	uint64		nvisits;		/* in that sorter */
+	uint64		nvisits;		/* number of visits in the sorter "visits" */
 	MemoryContext group_cxt;	/* holds the windows */
 	Window	   *group;
-	const Window *window;		/* the one that is being read */
-	RaScreened *screened;		/* NULL if no screen can cause doubts */
+	const Window *window;		/* the window that is being read */
+	RaScreened *screened;		/* check of what screens saw; NULL if no screen can cause doubts */
 
 	/* for reading a window; the arrays are large enough for the stream and its sources */
 	MemoryContext visit_cxt;
-	RaRow		row;			/* has only the time and the key */
+	RaRow		row;			/* the visiting row; only its time and key are set */
 	RaEntityId *ids;
 	RaEntityId *lookups;
 	bool	   *only;
 	RaWindowAccess look;
-	RaFeatureResult **raw;		/* by entity, for the feature set of its windows */
+	RaFeatureResult **raw;		/* by entity, room for the raw results of the feature set of its windows */
 	StringInfoData result;
 };
 

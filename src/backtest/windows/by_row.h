@@ -18,10 +18,10 @@
  */
 typedef struct RaResult
 {
-	RaRecordHead head;			/* its index is the lookup */
-	bool		screened;		/* the visit had RA_VISIT_SCREENED */
-	bool		known;			/* false: the numbers do not fit a window, and nothing follows */
-	bool		has_cells;		/* the features with a cell are left out */
+	RaRecordHead head;			/* record header; head.index is the index of the lookup */
+	bool		screened;		/* true if the visit had RA_VISIT_SCREENED */
+	bool		known;			/* false if the numbers do not fit a window; then no values follow */
+	bool		has_cells;		/* true if the features that have an RaCell are left out of "values" */
 	char		values[FLEXIBLE_ARRAY_MEMBER];
 } RaResult;
 

@@ -15,10 +15,10 @@
 /* The features that one row reads through one lookup.  Their cells follow at RaNeeded.cell_at. */
 typedef struct RaCells
 {
-	uint64		row;			/* as in RaVisit */
+	uint64		row;			/* the row's number in the order of the replay */
 	int32		lookup;
-	bool		screened;		/* the visit had RA_VISIT_SCREENED */
-	bool		filled;			/* false: the features are computed from a window instead */
+	bool		screened;		/* true if the visit had RA_VISIT_SCREENED */
+	bool		filled;			/* true if the cells are filled in; else a window computes the features */
 } RaCells;
 
 /*
@@ -31,14 +31,14 @@ typedef struct RaCell
 	int8		scale;
 	uint8		dscale;
 	int64		value;			/* the sum, the minimum or the maximum */
-	ra_uint128	squares[FLEXIBLE_ARRAY_MEMBER]; /* their sum, for stddev and variance */
+	ra_uint128	squares[FLEXIBLE_ARRAY_MEMBER]; /* sum of the squares, for stddev and variance */
 } RaCell;
 
 /* The current row's features that are not in fs->values yet, since a numeric is slow to make */
 typedef struct RaDeferred
 {
 	RaFeatureSet *fs;
-	const RaCell **cells;		/* by feature; NULL if it is not deferred */
+	const RaCell **cells;		/* by feature, its cell; NULL if the feature is not deferred */
 } RaDeferred;
 
 /* Create an RaDeferred without features */

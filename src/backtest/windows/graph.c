@@ -42,7 +42,7 @@ struct RaGraph
 	MemoryContext cxt;
 	HTAB	   *accounts;
 	long		forget_at;
-	List	   *blocks;			/* in order of time */
+	List	   *blocks;			/* the blocks that hold the edges, in order of time */
 	RaEdge	   *waiting;		/* the edges of the latest time, linked to each other */
 };
 

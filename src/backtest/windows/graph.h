@@ -14,7 +14,7 @@ typedef struct RaGraph RaGraph;
 /* Refers to an edge, which may have been freed if it has left the window */
 typedef struct RaEdgeLink
 {
-	int64		time;			/* its event time; PG_INT64_MIN if there is no edge */
+	int64		time;			/* the edge's event time; PG_INT64_MIN if there is no edge */
 	struct RaEdge *edge;
 } RaEdgeLink;
 

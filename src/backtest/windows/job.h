@@ -24,12 +24,12 @@
 /* How the stream's screens work; see screened.c */
 typedef struct RaScreenFacts
 {
-	bool		checked;		/* they can cause doubts; otherwise the rest is not set */
-	bool		checks_later;	/* a screen has concurrency pending or serial */
-	bool		has_serial;		/* the key has an integer column ... */
-	bool		has_sequence;	/* ... that the database fills in */
-	int64		live_from;		/* a row with an event time in this range may have been ... */
-	int64		live_until;		/* ... stamped during its transaction */
+	bool		checked;		/* true if screens can cause doubts; otherwise the other fields are not set */
+	bool		checks_later;	/* true if a screen has concurrency "pending" or "serial" */
+	bool		has_serial;		/* true if the key has an integer column */
+	bool		has_sequence;	/* true if the database fills in that integer column */
+	int64		live_from;		/* earliest event time that may have been stamped during the row's transaction */
+	int64		live_until;		/* latest event time that may have been stamped during the row's transaction */
 } RaScreenFacts;
 
 /* What the passes of a backtest share */
@@ -37,14 +37,14 @@ typedef struct RaWindowJob
 {
 	RaFeatureSet *fs;
 	RaNeeded	needed;
-	int64		from;			/* as in RaHistory */
+	int64		from;			/* first event time of the period; "to" is its exclusive end */
 	int64		to;
 	int64		label_delay;
-	bool		by_arrival;		/* the order of arrival counts */
-	bool		has_sequence;	/* RaVisit.serial comes from a sequence */
+	bool		by_arrival;		/* true if the rows' order of arrival is taken into account */
+	bool		has_sequence;	/* true if RaVisit.serial comes from a sequence */
 	RaScreenFacts screens;
-	RaProgress *progress;		/* in shared memory */
-	uint64		batch_rows;		/* no block has the visits of more rows */
+	RaProgress *progress;		/* the backtest's progress, in shared memory */
+	uint64		batch_rows;		/* maximum number of rows whose visits are in one block */
 
 	/*
 	 * A row overtakes if it arrived before a row that precedes it in the replay.  For each block of
@@ -63,7 +63,7 @@ typedef struct RaFindings
 {
 	bool		first_seen;
 	bool		unordered[RA_ARRIVAL_KINDS];
-	uint64		overlapping[2]; /* by whether a transaction was prepared */
+	uint64		overlapping[2]; /* a row with overlapping transactions; [1] if one of them was prepared */
 	uint64		screened[RA_SCREEN_DOUBTS];
 } RaFindings;
 

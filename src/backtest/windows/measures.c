@@ -12,9 +12,9 @@
 struct RaMeasurer
 {
 	RaEntity	copy;
-	const RaMeasure *measures;	/* the entity's own */
+	const RaMeasure *measures;	/* the measures of the original entity, not those of "copy" */
 	uint64		unneeded;
-	RaSieveNode *filters[RA_MAX_MEASURES];	/* NULL if a measure has none to test */
+	RaSieveNode *filters[RA_MAX_MEASURES];	/* by measure, its filter; NULL if there is none to test */
 };
 
 RaMeasurer *

@@ -13,23 +13,23 @@
 /* What is needed of an entity */
 typedef struct RaNeededEntity
 {
-	bool		partitioned;	/* some of its features are computed in partitions ... */
-	bool		has_rest;		/* ... and not all of those by column */
-	bool		resident;		/* the session keeps its windows */
+	bool		partitioned;	/* true if some of the entity's features are computed in partitions */
+	bool		has_rest;		/* true if some feature in partitions is not computed by column */
+	bool		resident;		/* true if the session keeps the entity's windows */
 	int64		span;			/* length of its longest needed window, with the delay */
-	uint64		measures;		/* bitmap of those that are evaluated */
-	Size		cells_size;		/* of its RaCells */
+	uint64		measures;		/* bitmap of the measures that are evaluated */
+	Size		cells_size;		/* size in bytes of the entity's RaCells, including the cells */
 } RaNeededEntity;
 
 /* The boolean arrays are by feature, and can serve as RaWindowAccess.only */
 typedef struct RaNeeded
 {
-	bool	   *features;		/* is it computed at all? */
-	bool	   *in_partitions;	/* is it computed there? */
-	bool	   *in_session;		/* or else while the row is scored? */
-	Size	   *cell_at;		/* its offset in RaCells if it is computed by column, or else 0 */
+	bool	   *features;		/* true if the feature is computed at all */
+	bool	   *in_partitions;	/* true if the feature is computed in the partitions */
+	bool	   *in_session;		/* true if the feature is computed while the row is scored */
+	Size	   *cell_at;		/* by feature, its offset in RaCells if it is computed by column; else 0 */
 	RaNeededEntity *entities;
-	int64		span;			/* the longest one over the stream's own rows */
+	int64		span;			/* length of the longest needed window over the stream's own rows */
 } RaNeeded;
 
 /* Find what it takes to compute the features with the indexes in "used" */

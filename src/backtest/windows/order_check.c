@@ -12,13 +12,13 @@
 /* What check_order() remembers of stored rows */
 typedef struct Order
 {
-	bool		any;			/* there is a row */
+	bool		any;			/* true if any row has been seen */
 	RaArrival	last;			/* arrival of the last row */
-	int64		highest;		/* highest serial number */
-	int64		highest_lost;	/* the same among rows of unknown arrival, ... */
-	int64		lost_time;		/* ... that row's event time ... */
-	int			lost_kind;		/* ... and its kind of arrival, or -1 if there is no such row */
-	int64		last_serial;	/* of the row "last" */
+	int64		highest;		/* highest RaVisit.serial among the rows */
+	int64		highest_lost;	/* highest RaVisit.serial among the rows of unknown arrival */
+	int64		lost_time;		/* event time of the row that has highest_lost */
+	int			lost_kind;		/* RaArrivalKind of the row that has highest_lost; -1 if there is none */
+	int64		last_serial;	/* RaVisit.serial of the last row */
 	uint64		last_step;
 	CommandId	last_command;
 } Order;
@@ -26,7 +26,7 @@ typedef struct Order
 /* A range of positions that includes the unsure ranges of some RaInserters */
 typedef struct Unsure
 {
-	uint64		id;				/* of the inserter; 0 if there are several */
+	uint64		id;				/* RaInserter.id of the inserter; 0 if there are several */
 	uint64		from;
 	uint64		until;
 } Unsure;
@@ -34,11 +34,11 @@ typedef struct Unsure
 /* What check_overlap() remembers of stored rows */
 typedef struct Overlap
 {
-	uint64		highest;		/* highest position of an inserter without an unsure range ... */
-	int64		highest_time;	/* ... and the event time of its last row */
+	uint64		highest;		/* highest position of an inserter without an unsure range */
+	int64		highest_time;	/* event time of the last row of the inserter at position "highest" */
 
-	Unsure		unsure;			/* the other inserters ... */
-	int64		unsure_time;	/* ... and the event time of their last row */
+	Unsure		unsure;			/* combined range of the inserters that have an unsure range */
+	int64		unsure_time;	/* event time of the last row of an inserter with an unsure range */
 } Overlap;
 
 /* A summary of how some stored rows arrived */
@@ -53,7 +53,7 @@ struct RaOrderCheck
 	const RaEntity *entity;
 	bool		has_sequence;
 	Rows		added;			/* the stored rows that have entered the window */
-	Rows		readers;		/* those that have read it through a lookup, without entering it */
+	Rows		readers;		/* the rows that have read the window through a lookup, without entering it */
 };
 
 static void note_reader(RaOrderCheck *check, const RaVisit *row);

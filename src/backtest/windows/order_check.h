@@ -14,9 +14,9 @@ typedef struct RaOrderCheck RaOrderCheck;
 /* Why that is not known for the current row and another one */
 typedef struct RaOrderDoubt
 {
-	int			blame;			/* the RaArrivalKind that hides their order, or -1 */
-	bool		overlaps;		/* their transactions overlapped ... */
-	bool		prepared;		/* ... and one of them was prepared */
+	int			blame;			/* the RaArrivalKind that hides the order of the two rows, or -1 */
+	bool		overlaps;		/* true if the transactions of the two rows overlapped */
+	bool		prepared;		/* true if one of the overlapping transactions was prepared */
 } RaOrderDoubt;
 
 /* Begin to check one window.  "has_sequence" says that RaVisit.serial comes from a sequence. */

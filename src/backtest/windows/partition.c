@@ -36,7 +36,7 @@ StaticAssertDecl(offsetof(WindowId, hash) == offsetof(RaVisit, hash),
 /* Memory that serves one partition after another, since fresh pages are slow to get */
 typedef struct Area
 {
-	char	   *data;			/* NULL if it has none */
+	char	   *data;			/* the memory; NULL if none is allocated */
 	Size		room;
 } Area;
 
@@ -46,21 +46,21 @@ typedef struct RaPartitions
 	MemoryContext cxt;
 	RaSorter   *results;
 	RaByRow    *by_row;
-	StringInfoData block;		/* the one that is being written */
+	StringInfoData block;		/* the block that is being written */
 	Area		blocks;
-	Size		used;			/* by the blocks */
-	uint64	   *counts;			/* by entity: its visits in these blocks */
+	Size		used;			/* number of bytes in use in "blocks" */
+	uint64	   *counts;			/* by entity, the number of its visits in "blocks" */
 	Area		arrays;
 } RaPartitions;
 
 /* The visits of an entity, in RaPartitions.arrays */
 typedef struct Unpacked
 {
-	RaWindowVisits all;			/* those of all windows, one window after another */
-	uint32	   *places;			/* by visit in the order of the rows: its index there */
-	uint32	   *ends;			/* by window: the index after its last visit */
+	RaWindowVisits all;			/* the visits of all windows, one window after another */
+	uint32	   *places;			/* for each visit in the order of the rows, its index in "all" */
+	uint32	   *ends;			/* for each window, the index in "all" after its last visit */
 	uint32		nwindows;
-	void	   *scratch;		/* for ra_slide() */
+	void	   *scratch;		/* working memory for ra_slide() */
 } Unpacked;
 
 static void compute_partition(RaPartitions *state, RaSpool *visits, RaSpool *results);

@@ -36,7 +36,7 @@
 /* What the partitions have for a lookup of the current row */
 typedef enum Outcome
 {
-	NO_RESULT,					/* it has no such entity, or all is in cells or in the session */
+	NO_RESULT,					/* the row has no such entity, or all features are in cells or in the session */
 	RESULT_KNOWN,
 	RESULT_UNKNOWN
 } Outcome;
@@ -44,8 +44,8 @@ typedef enum Outcome
 /* The RaResults for the current row, with or without its unseen columns */
 typedef struct Results
 {
-	uint8	   *outcomes;		/* by lookup */
-	NullableDatum *values;		/* by feature; see RaResult */
+	uint8	   *outcomes;		/* the Outcome of each lookup */
+	NullableDatum *values;		/* the value of each feature; see RaResult */
 } Results;
 
 struct RaPastFeatures
@@ -53,28 +53,28 @@ struct RaPastFeatures
 	RaWindowJob job;
 	RaDoubts   *doubts;
 	RaBacktestFiles files;
-	RaSplit		split;			/* its partitions hold the results by now */
+	RaSplit		split;			/* output of the first pass; here its partitions hold results, not visits */
 	RaFindings	findings;
 	const RaRecordHead *next[RA_PARTITIONS];	/* the next record of each partition, or NULL */
-	uint64		next_row;		/* the lowest row among them, or RA_NO_ROW */
-	bool	   *in_partitions;	/* by lookup: has it features there? */
-	bool	   *in_session;		/* likewise */
+	uint64		next_row;		/* the lowest row number among the records in "next", or RA_NO_ROW */
+	bool	   *in_partitions;	/* by lookup, true if it has features that are computed in partitions */
+	bool	   *in_session;		/* by lookup, true if it has features that are computed in the session */
 
 	/* the current batch */
 	MemoryContext batch_cxt;
 	uint64		first_row;
-	const RaCells **cells;		/* see cells_of() */
+	const RaCells **cells;		/* the batch's cells by row, lookup and "screened"; see cells_of() */
 
 	/* each of these is NULL if it is not needed, or has been dropped */
 	MemoryContext resident_cxt;
 	RaResident *resident;
 	MemoryContext graphs_cxt;
-	RaGraph   **graphs;			/* by entity */
+	RaGraph   **graphs;			/* by entity, its graph for hops() */
 
 	/* the current row */
 	const RaStoredRow *stored;
-	Results		results[2];		/* by RaResult.screened */
-	bool		identifies;		/* "ids" and "lookups" are needed for every row */
+	Results		results[2];		/* the row's results, indexed by RaResult.screened */
+	bool		identifies;		/* true if "ids" and "lookups" are needed for every row */
 	RaEntityId *ids;
 	RaEntityId *lookups;
 	RaWindowAccess look;
@@ -84,7 +84,7 @@ struct RaPastFeatures
 	uint64	   *peers;
 	Size		npeers;
 	Size		peers_room;
-	HTAB	   *hashed_peers;	/* the first of them, once one is looked for; else NULL */
+	HTAB	   *hashed_peers;	/* hash table of the first nhashed "peers"; NULL until one is looked for */
 	Size		nhashed;
 	int64		time;
 };

@@ -19,7 +19,7 @@
 
 typedef struct Entry
 {
-	uint64		entity;			/* hash key, with "hash" */
+	uint64		entity;			/* index of the entity; forms the hash key together with "hash" */
 	RaEntityHash hash;
 	RaAsOfWindow *as_of;
 } Entry;

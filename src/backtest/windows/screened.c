@@ -30,30 +30,30 @@
 /* What tells when a row was inserted.  It is all zero if there is no row. */
 typedef struct Insert
 {
-	uint64		transaction;	/* RaInserter.id */
+	uint64		transaction;	/* the inserting transaction, as in RaInserter.id */
 	uint64		step;
 	CommandId	command;
-	RaArrival	arrival;		/* its place is invalid if CLUSTER may have moved the row */
+	RaArrival	arrival;		/* the row's arrival; its TID is invalid if CLUSTER may have moved the row */
 	int64		serial;
-	uint64		row;			/* RaRow.key */
-	int64		last_time;		/* latest event time of the rows that it stands for */
+	uint64		row;			/* the row's key, as in RaRow.key */
+	int64		last_time;		/* latest event time of the rows that this struct stands for */
 } Insert;
 
 typedef struct UseKey
 {
 	uint64		entity;			/* index into fs->entities */
 	RaEntityHash hash;
-	uint64		transaction;	/* 0 for all transactions */
+	uint64		transaction;	/* the transaction, as in RaInserter.id; 0 for all transactions */
 } UseKey;
 
 /* How one transaction, or all of them, have used a window */
 typedef struct Use
 {
 	UseKey		key;
-	uint64		generation;		/* see RaScreened */
+	uint64		generation;		/* value of RaScreened.generation when this struct was made */
 	int64		time;			/* event time of the last use */
-	Insert		read;			/* the last inserted row that was scored with the window ... */
-	Insert		added;			/* ... and the last one that entered it */
+	Insert		read;			/* the last inserted row that was scored with the window */
+	Insert		added;			/* the last inserted row that entered the window */
 
 	/* for all transactions: the range of positions of the attempts, and the last one's time */
 	uint64		lowest_attempt;
@@ -68,7 +68,7 @@ struct RaScreened
 	RaFindings *findings;
 	HTAB	   *uses;
 	long		forget_at;
-	uint64		generation;		/* the uses of earlier ones are no longer needed */
+	uint64		generation;		/* the current generation; Uses of earlier generations can be removed */
 };
 
 static bool is_filled_in(Oid relid, AttrNumber attno);

@@ -31,11 +31,11 @@
 typedef struct Reader
 {
 	int64		time;
-	uint32		visit;			/* its index */
+	uint32		visit;			/* index of the visit among the window's visits */
 	uint32		lo;				/* the range of events [lo, hi) for the current feature */
 	uint32		hi;
 	int16		lookup;
-	bool		own;			/* its row counts for features that include the current event */
+	bool		own;			/* true if the visit's row counts for features that include the current event */
 } Reader;
 
 typedef struct Sliding
@@ -47,12 +47,12 @@ typedef struct Sliding
 
 	/* by event */
 	uint32		nevents;
-	uint32	   *events;			/* its visit */
+	uint32	   *events;			/* for each event, the index of its visit */
 	int64	   *times;
 
 	/* by visit: the current measure, as an integer of one scale or as the number of its hash */
 	int64	   *values;
-	bool	   *counts;			/* does the visit count for that measure? */
+	bool	   *counts;			/* by visit, true if it counts for the current measure */
 	uint8	   *dscales;
 	int			scale;
 	bool		dscales_differ;
@@ -390,8 +390,8 @@ typedef struct Totals
 	int64		n;
 	int64		sum;
 	ra_uint128	squares;
-	int			dscale;			/* no value has more decimals */
-	uint32	   *by_dscale;		/* the number of values with each; NULL if all have the same */
+	int			dscale;			/* upper bound on the number of decimals of the values */
+	uint32	   *by_dscale;		/* number of values with each dscale; NULL if all have the same dscale */
 } Totals;
 
 /* Add a visit's value to the totals if "sign" is 1, or take it away if that is -1 */

@@ -18,7 +18,7 @@ typedef struct RaWindowVisits
 	uint32		n;
 	char	   *visits;
 	Size		visit_size;
-	char	   *cells;			/* all zero at first */
+	char	   *cells;			/* the RaCells of each visit; all zero at first */
 	Size		cells_size;
 } RaWindowVisits;
 

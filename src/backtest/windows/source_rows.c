@@ -20,8 +20,8 @@
 /* An entity of the stream that stands for one of the source */
 typedef struct Target
 {
-	const RaEntity *entity;		/* the source's */
-	int64		from;			/* earlier rows are in no needed window */
+	const RaEntity *entity;		/* the source's entity */
+	int64		from;			/* earliest event time that a needed window can contain */
 	RaMeasurer *measurer;
 	RaVisit    *visit;
 } Target;
@@ -32,7 +32,7 @@ typedef struct SourceScan
 	RaSourceWindows *sources;
 	List	   *targets;
 	RaStoredRows *reader;
-	const RaStoredRow *rows;	/* that have been fetched */
+	const RaStoredRow *rows;	/* the rows that have been fetched */
 	Size		n;
 	Size		next;
 	bool		at_end;

@@ -38,8 +38,8 @@
 /* What the label's columns mean for an entity's windows */
 typedef enum Labelling
 {
-	UNLABELLED,					/* nothing */
-	LABELLED_IN_TIME,			/* they are known before any feature reads the event */
+	UNLABELLED,					/* the windows do not depend on the label's columns */
+	LABELLED_IN_TIME,			/* the label is known before any feature reads the event */
 	LABELLED_LATE
 } Labelling;
 
@@ -47,13 +47,13 @@ typedef enum Labelling
 typedef struct Target
 {
 	int			index;
-	const RaEntity *entity;		/* the stream's own, also for a source */
+	const RaEntity *entity;		/* the stream's own entity, even if it stands for one of a source */
 	const RaNeededEntity *needed;
-	int64		from;			/* earlier rows are in no needed window */
-	List	   *lookups;		/* indexes of those with needed features */
+	int64		from;			/* earliest event time that a needed window can contain */
+	List	   *lookups;		/* indexes of the entity's lookups that have needed features */
 	Labelling	labelling;
-	RaMeasurer *measurer;		/* NULL for a source */
-	RaVisit    *visit;			/* room for one */
+	RaMeasurer *measurer;		/* evaluates the entity's measures; NULL if it stands for a source */
+	RaVisit    *visit;			/* room for one visit */
 } Target;
 
 typedef struct Splitter
@@ -63,17 +63,17 @@ typedef struct Splitter
 	RaFeatureSet *fs;
 	RaDoubts   *doubts;
 	FileSet    *files;
-	MemoryContext cxt;			/* of the caller */
+	MemoryContext cxt;			/* the caller's memory context */
 	MemoryContext row_cxt;
 	RaBatch    *batch;
 	List	   *targets;
-	List	   *scans;			/* of sources */
+	List	   *scans;			/* the scans of the sources' rows */
 	int64		spooled_from;	/* event time from which rows are spooled */
 	AttrNumber	serial;			/* a key column that may grow with arrival, or 0 */
-	RaRefusedReader *reader;	/* of refused rows; NULL: no feature counts them */
+	RaRefusedReader *reader;	/* reader of refused rows; NULL if no feature counts them */
 	const RaRow *refused;		/* next refused row, or NULL */
 	const RaRow *stored;		/* the row that is in the feature set's slot, or NULL */
-	uint64		number;			/* of the next stored or refused row */
+	uint64		number;			/* row number that the next stored or refused row gets */
 	uint64		highest;		/* the highest certain arrival number so far */
 	Size		floors_room;
 } Splitter;

@@ -15,13 +15,13 @@
 /* What the first pass leaves.  The spools are still open for writing. */
 typedef struct RaSplit
 {
-	RaSpool    *partitions[RA_PARTITIONS];	/* of visits; NULL if there are none */
+	RaSpool    *partitions[RA_PARTITIONS];	/* each partition's spool of visits; NULL if there are none */
 	RaSpool    *resident;		/* the visits that change the windows that the session keeps */
 	RaSpool    *rows;			/* the rows of the period, and earlier ones for hops() */
-	RaStoredRows *reader;		/* is closed, but can restore those rows */
-	bool	   *varies;			/* by entity: has it visits with RA_VISIT_SCREENED? */
-	uint64		nrows;			/* the number of rows that were read ... */
-	uint64		nspooled;		/* ... and of those in "rows" */
+	RaStoredRows *reader;		/* the reader of the table; it is closed, but can restore the spooled rows */
+	bool	   *varies;			/* by entity, true if it has visits with RA_VISIT_SCREENED */
+	uint64		nrows;			/* number of rows that were read */
+	uint64		nspooled;		/* number of rows in the spool "rows" */
 	uint64		nvisits;
 } RaSplit;
 

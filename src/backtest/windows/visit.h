@@ -11,30 +11,30 @@
 #include "features/define/feature.h"
 
 /* Bits of RaVisit.flags */
-#define RA_VISIT_OWN		0x001	/* the row belongs to the window ... */
-#define RA_VISIT_ENTERS		0x002	/* ... and this is its last visit, which adds it */
-#define RA_VISIT_MEASURED	0x004	/* it has measures, and they fit a window */
-#define RA_VISIT_REFUSED	0x008	/* it is a refused row */
-#define RA_VISIT_LOST		0x010	/* its arrival is unknown */
-#define RA_VISIT_CLUSTERED	0x020	/* CLUSTER may have moved it */
-#define RA_VISIT_SCREENED	0x040	/* it only reads, without the columns that are set later */
-#define RA_VISIT_REMOVES	0x080	/* once the label is known, it leaves the window ... */
-#define RA_VISIT_RESTORES	0x100	/* ... and enters this one with its present values */
+#define RA_VISIT_OWN		0x001	/* the row belongs to the window */
+#define RA_VISIT_ENTERS		0x002	/* this is the row's last visit to its own window, which adds the row */
+#define RA_VISIT_MEASURED	0x004	/* the visit has measures, and they fit a window */
+#define RA_VISIT_REFUSED	0x008	/* the row was refused */
+#define RA_VISIT_LOST		0x010	/* the row's arrival is unknown */
+#define RA_VISIT_CLUSTERED	0x020	/* CLUSTER may have moved the row */
+#define RA_VISIT_SCREENED	0x040	/* the visit only reads, without the columns that are set later */
+#define RA_VISIT_REMOVES	0x080	/* once the label is known, the row leaves this window */
+#define RA_VISIT_RESTORES	0x100	/* once the label is known, the row enters with its present values */
 #define RA_VISIT_CORRECTS	(RA_VISIT_REMOVES | RA_VISIT_RESTORES)
 
 typedef struct RaVisit
 {
-	int32		vl_len_;		/* set only in a record; see ra_visit_flatten() */
-	int16		entity;			/* with "hash", identifies the window */
-	int16		lookup;			/* through which the row reads it, or -1 */
+	int32		vl_len_;		/* varlena header; set only in a spooled record, see ra_visit_flatten() */
+	int16		entity;			/* index of the entity; together with "hash", it identifies the window */
+	int16		lookup;			/* index of the lookup through which the row reads the window, or -1 */
 	RaEntityHash hash;
 	uint64		row;			/* the row's number in the order of the replay */
-	uint64		key;			/* RaRow.key */
-	int64		serial;			/* the key's integer column; without one, a falling counter */
+	uint64		key;			/* the row's key, as in RaRow.key */
+	int64		serial;			/* value of the key's integer column; without one, a falling counter */
 	RaArrival	arrival;
 	uint16		flags;
 	uint8		kind;			/* RaArrivalKind */
-	RaInserter	inserter;		/* of a refused row, only "id" is set */
+	RaInserter	inserter;		/* the row's transaction; for a refused row, only "id" is set */
 	RaValue		measures[FLEXIBLE_ARRAY_MEMBER];
 } RaVisit;
 
