@@ -29,7 +29,7 @@ typedef struct Parcel
 	int			owner;
 	RaChannel	channel;
 	List	   *requests;
-	RaCall	   *call;			/* NULL if the owner is known not to be in sync */
+	RaCall	   *call;			/* the call to the owner; NULL if the owner is known not to be in sync */
 } Parcel;
 
 /* The state of ra_inquire() */
@@ -39,7 +39,7 @@ typedef struct Asking
 	RaRouting  *routing;
 	RaOrigin   *origin;
 	TimestampTz began;
-	bool		verified;		/* a barrier has brought the owners in sync, if that can be done */
+	bool		verified;		/* true if a barrier has brought the owners in sync, as far as possible */
 
 	/* what has to be done before the next round */
 	bool		verify;

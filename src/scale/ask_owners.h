@@ -13,19 +13,19 @@
 typedef struct RaInquiry
 {
 	RaFeatureSet *fs;
-	bool		apart;			/* the RaSharedGroup of the requests */
-	bool		barrier;		/* first have all nodes send their changes; cleared once done */
-	bool		load;			/* owners may load windows */
-	bool		batch;			/* the worker asks ... */
-	bool		careful;		/* ... and needs the barrier only at nodes with reserved rows */
-	bool		ahead;			/* nobody needs the answers, so no node counts as missing */
-	bool		batch_channel;	/* ask there, so as not to delay screens' questions */
-	uint64		reservation;	/* the id of the row's, or 0 */
+	bool		apart;			/* true if the requests are for entities that screens do not use (RaEntity.apart) */
+	bool		barrier;		/* true if all nodes must first send their changes; cleared once they have */
+	bool		load;			/* true if owners may load windows */
+	bool		batch;			/* true if the worker is asking */
+	bool		careful;		/* true if the worker needs the barrier only at nodes with reserved rows */
+	bool		ahead;			/* true if nobody needs the answers, so that no node counts as missing */
+	bool		batch_channel;	/* true to ask on RA_CHANNEL_BATCH, so as not to delay screens' questions */
+	uint64		reservation;	/* ID of the row's reservation, or 0 */
 
 	List	   *reserving;		/* out: names of nodes whose reserved rows count for an answer */
-	bool		confirmed;		/* out: a barrier has found the owners in sync with all nodes ... */
-	List	   *unconfirmed;	/* ... except for these */
-	bool		all_lagging;	/* out: a node has failed the barrier, so no owner is asked */
+	bool		confirmed;		/* out: true if a barrier found the owners in sync with all but "unconfirmed" */
+	List	   *unconfirmed;	/* out: the nodes with which the barrier did not find the owners in sync */
+	bool		all_lagging;	/* out: true if a node has failed the barrier, so that no owner is asked */
 } RaInquiry;
 
 /*
