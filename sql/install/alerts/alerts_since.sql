@@ -17,7 +17,8 @@
 -- first position is the time of CREATE EXTENSION in microseconds.  No server runs transactions at
 -- that rate, so positions after a restore are greater than all earlier ones.
 
--- {what has not ended, as of the caller's snapshot, and the caller itself; the position after the last one}
+-- Returns the feed positions of the transactions that are open in the caller's snapshot, including the caller's
+-- own.  "beyond" is the first position that the snapshot does not cover.
 CREATE FUNCTION risk_alert_internal._open_positions(OUT positions bigint[], OUT beyond bigint)
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -33,7 +34,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._open_positions() IS
     'internal: positions of transactions that have not ended, and the first one that is not given yet';
 
--- A standby does not know which transactions are open
+-- Raises an error on a standby, which cannot tell which transactions are open and so could skip their alerts.
 CREATE FUNCTION risk_alert_internal._refuse_standby() RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -73,8 +74,8 @@ CREATE FUNCTION risk_alert_internal._read_feed(upto bigint, late bigint[], late_
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    -- The caller's own alerts come when it has committed: there may be more of them until then.
-    -- Escalations have an index of their own: there may be a million other changes between two.
+    -- Alerts of the caller's own transaction are returned only after it commits, since it may still raise more.
+    -- Escalations are read through their own index, because a million other changes may lie between two of them.
     SELECT pg_catalog.array_agg(f.position ORDER BY f.position, f.kind, f.id),
            pg_catalog.array_agg(f.kind ORDER BY f.position, f.kind, f.id),
            pg_catalog.array_agg(f.id ORDER BY f.position, f.kind, f.id), pg_catalog.count(*)
@@ -126,7 +127,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._read_feed(bigint, bigint[], int[], bigint[], bigint[], int, bool) IS
     'internal: the next entries for alerts_since()';
 
--- STABLE: all its queries see what the caller's statement sees
+-- Declared STABLE so that all its queries use one snapshot, that of the calling statement.
 CREATE FUNCTION risk_alert.alerts_since(cursor text DEFAULT NULL, max_rows int DEFAULT 1000, changes bool DEFAULT false)
     RETURNS TABLE (alert_id bigint, event text, event_key text, stream text, entity text, score int,
                    decision text, severity text, happened_at timestamptz, next_cursor text, outcome text, reasons jsonb)
@@ -181,7 +182,7 @@ BEGIN
         RETURN;
     END IF;
 
-    -- What was read stays read, even if the caller's snapshot is older than the cursor
+    -- Never move the cursor back, even if the caller's snapshot is older than the cursor
     next_upto := GREATEST(upto, positions[n] + 1);
     SELECT pg_catalog.concat_ws(',', next_upto, pg_catalog.string_agg(
                (next_upto - o.position) || COALESCE('.' || o.kind || '.' || o.id, ''), ','

@@ -27,8 +27,9 @@ CREATE FUNCTION risk_alert_internal._key_digest(event_key text) RETURNS bytea
     RETURN pg_catalog.sha256(pg_catalog.convert_to(event_key, pg_catalog.getdatabaseencoding()));
 COMMENT ON FUNCTION risk_alert_internal._key_digest(text) IS 'internal: a key as table confirmed_event has it';
 
--- With "only_key", this is the verdict of a review.  Otherwise it is the alerts' outcome, or NULL if they are reopened.
--- An outcome overrules an analyst's verdict only if the alert has no other event.
+-- Records or withdraws the confirmation of these alerts' events as fraud.  With "only_key", is_fraud is the verdict of
+-- that event's review.  Otherwise it is the alerts' outcome, or NULL if they are reopened.  An alert's outcome
+-- overrules an analyst's verdict on an event only if the alert has no other event.
 CREATE FUNCTION risk_alert_internal._confirm_events(alert_ids bigint[], is_fraud bool, only_key text DEFAULT NULL)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -62,7 +63,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._confirm_events(bigint[], bool, text) IS
     'internal: confirms the events of alerts as frauds, or takes that back';
 
--- Called by an upgrade, and when a stream begins to use verdicts, since its alerts may come from an older dump.
+-- Adds the missing confirmations for alerts that are resolved as true positives.  Called by an upgrade, and when a
+-- stream begins to use verdicts, since its alerts may come from an older dump.
 CREATE FUNCTION risk_alert_internal._confirm_past(of_stream int) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -215,9 +215,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._find_destination(text, bool) IS
     'internal: the destination of a name, or an error';
 
--- A destination that is not named stays as it is: another sender may serve it, and a mistake in a file must not
--- discard alerts.  A new one starts at the present, so that a first start does not send the alerts of years.  But a
--- node may raise alerts before the sender finds it, so there the sender passes "since" from delivery_nodes().
+-- Creates or updates the given destinations.  Others are kept: another sender may serve them, and a mistake in a
+-- configuration file must not discard alerts.
+--
+-- A new destination starts at the present, so that it is not sent years of old alerts.  But a node may raise alerts
+-- before the sender discovers it, so for such a node the sender passes "since" from delivery_nodes().
 CREATE FUNCTION risk_alert.declare_destinations(destinations jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -274,8 +276,9 @@ COMMENT ON FUNCTION risk_alert.declare_destinations(jsonb) IS
     'for `risk-alert-console deliver`: creates or updates destinations and their routes';
 REVOKE ALL ON FUNCTION risk_alert.declare_destinations(jsonb) FROM PUBLIC;
 
--- The sender logs in at these addresses with its own password.  Any administrator can create a server, so only those of
--- add_node() and Citus have one here, which belong to a superuser.
+-- Lists the other nodes, with the addresses at which the sender logs in with its own password.  An address is given
+-- only for servers of add_node() and Citus that a superuser owns.  Otherwise any administrator could create a server to
+-- capture the password.
 CREATE FUNCTION risk_alert.delivery_nodes(destination text)
     RETURNS TABLE (node text, host text, hostaddr text, port text, dbname text, since text)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 10
@@ -309,11 +312,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._deliveries_of(text, bigint[]) IS
     'internal: the deliveries of these alerts that have succeeded, or that a sender is working on';
 
--- Decides about held deliveries.  One is dropped only if another node has delivered as much about the same item.  It
--- stays held while another node is about to; of two held ones, the one that was queued first goes.  So if a node does
--- not answer, the receiver gets a duplicate.  A resolution is always sent if the receiver has heard of that very alert,
--- or may have before the outbox was pruned.
+-- Drops or releases the deliveries that were held back as possible duplicates.  One is dropped only if another node has
+-- delivered the same news about the same item.  It stays held while another node is about to deliver; if both are held,
+-- the one queued first is released.  So if a node does not answer, the receiver gets a duplicate.
 --
+-- A resolution is always sent if the receiver has heard of that very alert, or may have before the outbox was pruned.
 -- No lock is held while the other nodes are asked.
 CREATE FUNCTION risk_alert_internal._drop_repeats(d risk_alert.destination) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -373,7 +376,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_repeats(risk_alert.destination) IS
     'internal: drops held deliveries that repeat those of other nodes, and releases the others';
 
--- The feed also has the analysts' actions on audit samples, whose decision is "approve".  These are not delivered.
+-- Returns a destination's next events from alerts_since(), and whether its route accepts each.  Analysts' actions
+-- on audit samples, which have the decision "approve", are in the feed too, but are never accepted.
 CREATE FUNCTION risk_alert_internal._destination_feed(d risk_alert.destination, max_rows int)
     RETURNS TABLE (alert_id bigint, raised_at timestamptz, happened_at timestamptz, event text, severity text,
                    decision text, score int, next_cursor text, is_routed bool)
@@ -441,7 +445,7 @@ BEGIN
        SET feed_cursor = COALESCE(new_cursor, t.feed_cursor), sender_seen_at = clock_timestamp()
      WHERE t.destination_id = d.destination_id;
 
-    -- Prune more rows than a call can add.
+    -- Prune old finished deliveries.  The limit is above what one call can add, so pruning keeps up.
     DELETE FROM risk_alert.delivery o
      WHERE o.delivery_id = ANY (ARRAY(
                SELECT old_row.delivery_id
@@ -459,8 +463,9 @@ COMMENT ON FUNCTION risk_alert.queue_deliveries(text) IS
     'true if more events may be waiting';
 REVOKE ALL ON FUNCTION risk_alert.queue_deliveries(text) FROM PUBLIC;
 
--- Deliveries of deleted alerts are dropped here, since nothing is left to send.  Alerts are deleted in bulk, so when
--- one such delivery is found, many are dropped at once.
+-- Locks pending deliveries of a destination, urgent ones first, and returns their ids.  Deliveries of deleted alerts
+-- are dropped here, since nothing is left to send.  Alerts are deleted in bulk, so when one such delivery is found,
+-- many are dropped at once.
 CREATE FUNCTION risk_alert_internal._lock_deliveries(wanted uuid, due_by timestamptz, max_rows int, served text)
     RETURNS bigint[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -499,8 +504,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._lock_deliveries(uuid, timestamptz, int, text) IS
     'internal: locks pending deliveries that are not leased and have reached these recipients, urgent ones first';
 
--- A database in WIN1252, for example, can hold bytes that are no character.  One of them in a result would fail the
--- whole call, again and again.
+-- Makes a text convertible to UTF-8.  A database in WIN1252, for example, can hold bytes that stand for no
+-- character.  One such byte in a message would make every attempt to fetch it fail.
 CREATE FUNCTION risk_alert_internal._convertible(content text) RETURNS text
     LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -524,8 +529,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._convertible(text) IS
     'internal: the text with a question mark for each character that Unicode lacks';
 
--- The id is derived from the event and not drawn at random.  So it is the same if a failover loses the outbox's
--- latest rows and they are queued again, and it differs if a lost alert's number is given to another alert.
+-- Builds the webhook message of a delivery.  Its id is derived from the event, not random.  So the id stays the
+-- same if a failover loses the outbox's latest rows and they are queued again, and it differs if a lost alert's
+-- number is given to another alert.
 CREATE FUNCTION risk_alert_internal._webhook_message(o risk_alert.delivery, with_values bool, console_url text)
     RETURNS TABLE (message_id text, payload text)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE ROWS 1
@@ -556,7 +562,7 @@ BEGIN
                            FROM risk_alert.alerts v WHERE v.alert_id = o.alert_id);
     END IF;
 
-    -- a verdict is of no use without the payment's key, so that is sent in any case
+    -- send the payment's key even without with_values, since the receiver cannot apply a verdict without it
     IF o.event IN ('approved', 'denied') THEN
         data := data - '{amount,reason}'::text[] || (
             SELECT jsonb_build_object('event_key', min(c.event_key), 'timed_out', min(c.changed_by::text) IS NULL,
@@ -575,8 +581,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._webhook_message(risk_alert.delivery, bool, text) IS
     'internal: the webhook-id and the payload of a delivery';
 
--- A title, the ten worst alerts, and a footer, as plain text.  The sender adds links and markup, and escapes the rest.
--- An alert with several events in the group is shown once, with its latest.
+-- Builds one plain-text message for a leased group of deliveries: a title, the ten worst alerts, and a footer.  The
+-- sender adds links and markup, and escapes the rest.  An alert with several deliveries in the group is shown once,
+-- with the latest.
 CREATE FUNCTION risk_alert_internal._group_message(wanted uuid, with_values bool)
     RETURNS TABLE (part text, alert_id bigint, heading text, content text)
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -621,7 +628,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._group_message(uuid, bool) IS
     'internal: the parts of the Slack message or e-mail for the deliveries of a lease';
 
--- Slack takes one message a second, so urgent groups are that far apart.
+-- Is it time to send the destination's next group message?  Groups are group_interval apart, and urgent groups at
+-- most a second, which is Slack's rate limit.
 CREATE FUNCTION risk_alert_internal._group_is_due(d risk_alert.destination) RETURNS bool
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -642,11 +650,12 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._group_is_due(risk_alert.destination) IS
     'internal: whether it is time for a Slack message or an e-mail';
 
--- A webhook is one row, of part "payload".  A group is several consecutive rows with the same lease.  Its id is
--- derived from its events, so that mail programs recognize a repeated message.
+-- Reserves due deliveries and returns their messages.  A webhook message is one row, with part = 'payload'.  A group
+-- message is several consecutive rows with the same lease.  Its id is derived from its events, so that mail programs
+-- recognize a repeated message.
 --
--- Deliveries that some recipients already have form groups of their own, with a row of part "reached".  These neither
--- wait for group_interval nor make other groups wait.
+-- Deliveries that some recipients already have form groups of their own, with a row whose part is 'reached'.  These
+-- neither wait for group_interval nor make other groups wait.
 CREATE FUNCTION risk_alert.lease_deliveries(destination text, max_messages int, lease_time interval,
                                             with_values bool DEFAULT false, console_url text DEFAULT NULL)
     RETURNS TABLE (lease uuid, message_id text, part text, alert_id bigint, heading text, content text)
@@ -705,7 +714,8 @@ BEGIN
         END IF;
     END LOOP;
 
-    -- The message takes along all that is pending, whether due or not.  If it is full, the next one follows at once.
+    -- Put all pending deliveries in the message, whether due or not.  If they exceed max_group, the next message
+    -- follows at once.
     ids := risk_alert_internal._lock_deliveries(d.destination_id, 'infinity', max_group, served);
     IF ids = '{}' THEN
         RETURN;
@@ -792,8 +802,9 @@ BEGIN
             CONTINUE WHEN NOT FOUND;
             d.last_message_at := NULL;
         ELSIF r.outcome IN ('refused', 'unavailable', 'gone') THEN
-            -- The wait doubles with each attempt, up to an hour.  A group waits as long as its most often tried
-            -- delivery, or else a steady flow of new alerts would keep the wait short.  Urgent ones count their own.
+            -- The wait before a retry doubles with each attempt, up to an hour.  A group uses the highest attempt
+            -- count of its deliveries, or else a steady flow of new alerts would keep the wait short.  An urgent
+            -- delivery uses its own count.
             SELECT max(o.attempts), COALESCE(r.reached, max(o.reached)) IS NOT NULL INTO most_attempts, is_partial
               FROM risk_alert.delivery o WHERE o.lease = r.lease;
             UPDATE risk_alert.delivery o

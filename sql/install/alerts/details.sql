@@ -21,7 +21,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._shown_alert(bigint) IS 'internal: an alert of this node';
 
--- A stream that was watched again has the same version numbers once more, so the alert's own stream is needed.
+-- Returns the rule set that raised an alert, whether its stream still exists, and the snoozes of its entity.  The
+-- stream is matched by id, since a table that is watched again reuses the name and the version numbers.
 CREATE FUNCTION risk_alert_internal._alert_context(wanted bigint, OUT definition jsonb, OUT is_watched bool,
                                                    OUT snoozes jsonb)
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -53,7 +54,7 @@ BEGIN
     IF risk_alert_internal._is_elsewhere(alert_id) THEN
         details := risk_alert_internal._call_as_analyst(risk_alert_internal._node_of_alert(alert_id), 'alert_details',
                                                         ARRAY[alert_id::text]);
-        -- unsnooze() needs the id of this node's copy
+        -- Replace each snooze's id by that of this node's copy, which is what unsnooze() takes here
         RETURN details || jsonb_build_object('snoozes', ARRAY(
             SELECT z || COALESCE((SELECT jsonb_build_object('snooze_id', c.snooze_id::text) FROM risk_alert.snoozes c
                                    WHERE c.alert_id = (z ->> 'alert_id')::bigint
@@ -131,7 +132,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._key_values(text, int) IS
     'internal: the values of an event key, which is written as a row if it has several columns';
 
--- A cast to text would differ from an alert's entity: it adds /32 to an address, for example.
+-- Prints a value the way that entities and event keys store it.  A cast to text can differ: it adds /32 to an IP
+-- address, for example.
 CREATE FUNCTION risk_alert_internal._fixed_text(value anyelement) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -141,7 +143,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._fixed_text(anyelement) IS
     'internal: a value as entities and event keys have it, whatever the session''s settings';
 
--- The table is read with the caller's privileges and search_path, as in streams/entities.sql.
+-- Returns the columns of the table row that an alert is about.  The table is read with the caller's privileges and
+-- search_path, as in streams/entities.sql.
 CREATE FUNCTION risk_alert_internal._alert_row(wanted bigint, caller_path text)
     RETURNS TABLE (column_name name, type text, value text, used bool)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -255,7 +258,7 @@ BEGIN
         (risk_alert_internal._alert_context(wanted)).definition,
         '$.rules[*] ? (@.status == "active" && (!exists(@.rollout) || exists(@.former_condition))).name');
 
-    -- Policies are evaluated under the caller's path, so all names below are qualified
+    -- Row-level security policies must run under the caller's search_path, so all names below are schema-qualified
     PERFORM set_config('search_path', caller_path, true);
     FOR rule, part, condition, holds, "values", error, decides, actual, threshold, nearest IN
         SELECT * FROM risk_alert_internal._explain_as_of(a.stream, shown.event_key, a.rule_set_version, scored_at,

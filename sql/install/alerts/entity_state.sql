@@ -8,7 +8,7 @@ CREATE FUNCTION risk_alert_internal._entity_column(stream_name text, entity_colu
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    -- A cast to regclass would need USAGE on the table's schema
+    -- Find the table by name in pg_class, because a cast to regclass would need USAGE on its schema
     SELECT c.oid INTO relation FROM risk_alert.streams s, pg_class c
      WHERE s.stream = stream_name AND c.relname = (parse_ident(s.table_name))[2]
        AND risk_alert_internal._qualified(c.oid) = s.table_name;
@@ -39,7 +39,8 @@ CREATE FUNCTION risk_alert_internal._unmapped(address inet) RETURNS inet
                 ELSE address END;
 COMMENT ON FUNCTION risk_alert_internal._unmapped(inet) IS 'internal: 192.0.2.1 for ::ffff:192.0.2.1';
 
--- This must agree with look_up() in src/rules/list/list.c
+-- Returns the entries of a list that match a value, including networks that contain an address.  This must agree
+-- with look_up() in src/rules/list/list.c.
 CREATE FUNCTION risk_alert_internal._matching_entries(list_name text, wanted text, type oid, collation_id oid)
     RETURNS SETOF text
     LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
@@ -55,7 +56,7 @@ BEGIN
         RETURN;
     END IF;
 
-    -- Only cidr has networks that are written without a mask
+    -- Collect the entries that are networks: those with a mask, or all for cidr, where the mask may be omitted
     address := CASE WHEN is_cidr THEN wanted::cidr::inet ELSE wanted::inet END;
     networks := ARRAY(SELECT e.value FROM risk_alert.list_entries e
                        WHERE e.list = list_name AND (is_cidr OR strpos(e.value, '/') > 0));
@@ -81,7 +82,8 @@ DECLARE
     entries text[];
 BEGIN
     FOR list_name IN SELECT l.list FROM risk_alert.stat_lists l ORDER BY l.list LOOP
-        -- Rules may cast a text column, as in in_list('bad_ips', ip::inet), so the list's own type counts too
+        -- Match by the column's type, and also by the type that rules compare the list with, since a rule may cast
+        -- a text column, as in in_list('bad_ips', ip::inet)
         entries := ARRAY(
             SELECT risk_alert_internal._matching_entries(list_name, value, c.type, c.collation_id)
              UNION
@@ -99,8 +101,9 @@ COMMENT ON FUNCTION risk_alert.entity_lists(text, text, text) IS
     'returns the unexpired entries of all lists that match the given value of a column, as in_list() compares them';
 REVOKE ALL ON FUNCTION risk_alert.entity_lists(text, text, text) FROM PUBLIC;
 
--- An entity reads "a=1, b=2", and its values are not quoted.  So a value may end before any ", " that is followed
--- by the name of a column and "=".  All such readings are tried.
+-- Returns the snoozes whose entity has this value in this column.  An entity is a text like "a=1, b=2", with
+-- unquoted values.  So a value may end before any ", " that is followed by a column name and "=".  All such ways to
+-- split the text are tried.
 CREATE FUNCTION risk_alert.entity_snoozes(stream text, entity_column text, value text)
     RETURNS SETOF risk_alert.snoozes
     LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE

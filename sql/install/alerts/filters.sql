@@ -52,7 +52,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._searched_entities(text) IS 'internal: the entities that a search can mean';
 
--- Unresolved alerts are read by severity, so that a flood of minor ones does not displace the critical ones.
+-- Returns the ids of the latest alerts in a time range.  Unresolved alerts are read separately for each severity,
+-- so that a flood of minor ones does not displace the critical ones.
 CREATE FUNCTION risk_alert_internal._latest_alerts(resolved bool, from_time timestamptz, to_time timestamptz,
                                                    max_scan int) RETURNS bigint[]
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -86,7 +87,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._latest_alerts(bool, timestamptz, timestamptz, int) IS
     'internal: the latest alerts of a period, as candidates for filters';
 
--- The indexes on entity and assignee have no order.  If they give too many alerts, the latest ones are searched too.
+-- Returns the ids of the alerts that match a search and filters.  The indexes on entity and assignee are not ordered
+-- by time, so if they give more than max_scan alerts, the latest alerts are searched too.
 CREATE FUNCTION risk_alert_internal._matching_alerts(resolved bool, search text, filters jsonb, owners oid[] DEFAULT NULL)
     RETURNS bigint[]
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -141,7 +143,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._matching_alerts(bool, text, jsonb, oid[]) IS
     'internal: the alerts that match a search and filters, and belong to these roles; NULL if no filter is given';
 
--- Screens and the worker skip a locked alert and raise a new one, so these locks delay no payment.
+-- Locks the given alerts, and returns those that are still as the caller has seen them.  The locks delay no
+-- payment, because screens and the worker skip a locked alert and raise a new one.
 CREATE FUNCTION risk_alert.unchanged_alerts(seen jsonb, seen_at timestamptz DEFAULT NULL) RETURNS bigint[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

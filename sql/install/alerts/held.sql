@@ -1,7 +1,8 @@
 -- Reviews of payments that cannot wait in their rows.  See src/screen/refusal/held.c.
 
--- Called by the worker.  A review that still waits is never replaced, so an analyst approves the terms that the alert shows.
--- An attempt with the same key and other terms then only raises an alert.
+-- Opens the review of a payment that was held without being stored.  Called by the worker.  A review that still waits
+-- is never replaced, so an analyst approves the terms that the alert shows.  An attempt with the same key and other
+-- terms then only raises an alert.
 CREATE FUNCTION risk_alert_internal._review_refused(of_stream int, held_key text, at timestamptz, event bigint, digest bytea,
                                                     refused_at timestamptz) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
@@ -9,7 +10,8 @@ CREATE FUNCTION risk_alert_internal._review_refused(of_stream int, held_key text
     SET lock_timeout = '20ms'
 AS $$
 BEGIN
-    -- an attempt that is held after an approval has a hit on a list that the analyst has not seen
+    -- Cancel an earlier approval of these terms: a retry that was held despite it has a list hit that the analyst
+    -- has not seen
     UPDATE risk_alert.review r SET terms = NULL
      WHERE (r.terms, r.stream_id, r.state) = (digest, of_stream, 'approved') AND r.decided_at < refused_at;
     IF EXISTS (SELECT FROM risk_alert.review r WHERE r.terms = digest AND r.stream_id = of_stream AND r.in_force_until >= refused_at) THEN
@@ -33,8 +35,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz) IS
     'internal: opens the review of a payment that was held before it could be stored; false if these terms have one';
 
--- Of two concurrent retries, the second waits for the first, and finds the approval used.  "hits" are the rules that have
--- found the payment on a list: the approval covers only those that the analyst has seen.
+-- Uses up the approval of a held payment when it is retried.  Of two concurrent retries, the second waits for the
+-- first, and finds the approval used.  "hits" are the rules that have found the payment on a list: the approval covers
+-- only those that the analyst has seen.
 CREATE FUNCTION risk_alert_internal._use_approval(of_stream int, key text, digest bytea, hits text[]) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -8,7 +8,8 @@
 -- one that the caller has just seen.  The alerts of a node with version 0.3 are items of their own.
 -- So are alerts with hits, which must not be resolved unseen.
 
--- An entity with the distribution column has its alerts on one node, unless a feature looks it up by another column.
+-- Returns the streams that span several nodes.  local_labels has the name of the distribution column if all alerts
+-- of an entity with that column are on one node, which holds unless a feature looks the entity up by another column.
 CREATE FUNCTION risk_alert_internal._spread_streams(OUT stream_id int, OUT suppress interval, OUT local_labels text[])
     RETURNS SETOF record
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 3
@@ -101,8 +102,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_alerts(bigint[], jsonb, text, text, jsonb) IS
     'internal: alerts of this node that can be part of an item';
 
--- Asks the nodes that have the alerts for their entities, and then all nodes for the alerts of these entities.  The
--- result has other items of the same entities too.  If "warning" is given, it reports each node that fails then.
+-- Returns the alerts of all nodes that have the same entities as the given alerts, grouped into items.  It first
+-- asks the nodes that hold the given alerts for their entities, and then all nodes for the alerts of these
+-- entities.  "warning", if given, is the message for each node that fails in the second step.
 CREATE FUNCTION risk_alert_internal._find_items(alert_ids bigint[], holders text[], others text[], warning text,
                                                 search text DEFAULT NULL, filters jsonb DEFAULT NULL)
     RETURNS SETOF risk_alert_internal._item_alert
@@ -174,7 +176,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._items_of(bigint[]) IS
     'internal: all alerts of the items of these alerts, in the order in which they were raised';
 
--- In each queue, an item is at the place of the first of its alerts that belong there and match the search.
+-- Returns the alerts that each queue must hide, so that it shows an item only once.  The alert that stays is the
+-- item's first one that belongs in that queue and matches the search.
 CREATE FUNCTION risk_alert_internal._repeated_alerts(alerts risk_alert_internal._item_alert[])
     RETURNS TABLE (queue text, alert_id bigint, stream text, rule text, severity text)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -210,8 +213,8 @@ COMMENT ON FUNCTION risk_alert.alert_item(bigint) IS
     'the same burst at a shared entity';
 REVOKE ALL ON FUNCTION risk_alert.alert_item(bigint) FROM PUBLIC;
 
--- Calls an internal function whose last argument is a ticket.  The work on the other nodes must go on if one fails, so
--- that is only a warning.
+-- Calls an internal function, whose last argument is a ticket, on the given nodes.  A node that fails causes only a
+-- warning, because the others must still do their part.
 CREATE FUNCTION risk_alert_internal._act_on_nodes(nodes text[], action text, arguments text[], warning text, hint text)
     RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -244,10 +247,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_item_assignees(risk_alert_internal._item_alert[], bool) IS
     'internal: _check_assignees() before any node has resolved a part of an item; returns take_over for those calls';
 
--- The first call is the one that can fail, before anything has changed.  It is for the alert that the caller has named,
--- unless the action fits only others: an alert that has joined an assigned item has no assignee of its own.
+-- Applies an analyst's action to all alerts of an item.  Only the first alert's call can raise an error, so an error
+-- means that nothing has changed.  The named alert goes first, unless the action does not apply to it: an alert that
+-- has joined an assigned item has no assignee to remove, for example.
 --
--- The arguments come as a row, so that they become text here, whatever the caller's formats are.
+-- The arguments are passed as a row, so that they are converted to text here, independently of the caller's settings.
 CREATE FUNCTION risk_alert_internal._act_on_item(action text, wanted bigint, argument_row record) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -267,7 +271,8 @@ DECLARE
     snoozes bool := action = 'snooze' OR (action = 'resolve' AND arguments[3] IS NOT NULL);
     ending jsonb;
 BEGIN
-    -- a program may go through an item's alerts one by one, although the first call has changed them all
+    -- Do nothing if the whole item is in the wanted state: a program may call this for each of an item's alerts,
+    -- although the first call has changed them all
     IF cardinality(whole) > 1 AND (
         SELECT bool_and(CASE action WHEN 'resolve' THEN a.outcome = arguments[1] WHEN 'reopen' THEN a.outcome IS NULL
                                     WHEN 'acknowledge' THEN a.status = 'acknowledged' END IS TRUE)

@@ -67,14 +67,16 @@ BEGIN
         PERFORM risk_alert_internal._give_alert(worst, analyst, caller);
         RETURN QUERY SELECT * FROM risk_alert.alerts v WHERE v.alert_id = worst.alert_id;
     ELSIF stream_name IS NOT NULL THEN
-        -- alerts outlive their stream, so only now is it a mistake if there is none
+        -- No alert was found, so raise an error if the stream is unknown.  This is checked last, because the alerts
+        -- of a dropped stream can still be taken.
         PERFORM risk_alert_internal._find_stream(stream_name);
     END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._next_alert(text, bigint) IS 'internal: see next_alert()';
 
--- The order of _next_alert() as a value that nodes can compare.  Nothing is locked.
+-- Returns the priority of the alert that _next_alert() would choose, as a value that can be compared between nodes.
+-- Nothing is locked.
 CREATE FUNCTION risk_alert_internal._next_alert_rank(stream_name text, for_other_node bool) RETURNS numeric[]
     LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -100,7 +102,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._next_alert_rank(text, bool) IS
     'internal: the sort key of the alert that this node would hand out next; NULL if there is none';
 
--- Tries the nodes in the order of their best alerts
+-- Takes the most urgent alert in the cluster, trying the nodes in the order of their _next_alert_rank().
 CREATE FUNCTION risk_alert_internal._next_alert_of_nodes(stream_name text, cluster bool)
     RETURNS SETOF risk_alert.alerts
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 1
@@ -142,7 +144,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._next_alert_of_nodes(text, bool) IS
     'internal: next_alert() over this node and others';
 
--- Returns the analyst who has the alert already, if there is one.
+-- Assigns an alert to the caller, unless it has an assignee already, who is then returned.  "waits" says whether to
+-- wait for a lock on the alert.
 CREATE FUNCTION risk_alert_internal._claim_alert(wanted bigint, waits bool, ticket bigint) RETURNS name
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -165,9 +168,10 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._claim_alert(bigint, bool, bigint) IS
     'internal: assigns an alert to the caller unless somebody has it; a locked one is skipped or waited for';
 
--- Analysts can take different alerts of one item at the same time, and an alert can join an item that is assigned.  So
--- an item belongs to the analyst who has its first alert, and the others pass theirs on and try again.  Only that alert
--- is waited for: the winner must not wait for an alert that a loser has locked.
+-- Takes the next alert together with the other alerts of its item.  Analysts can take different alerts of one item at
+-- the same time, and an alert can join an item that is assigned.  So an item belongs to the analyst who has its first
+-- alert, and other analysts hand their alerts over and try again.  Only the lock on the first alert is waited for: the
+-- winner must not wait for an alert that a loser has locked.
 CREATE FUNCTION risk_alert_internal._next_item(stream_name text, cluster bool) RETURNS SETOF risk_alert.alerts
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 1
     SET search_path = pg_catalog, pg_temp

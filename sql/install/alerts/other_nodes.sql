@@ -22,7 +22,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_elsewhere(bigint) IS 'internal: can only another node have this alert?';
 
--- If the range's owner is not known, or has been renamed, all nodes are asked.
+-- Returns the node that stores an alert, which is normally the owner of the id's range.  If that owner is not
+-- known, or has been renamed, all nodes are asked.
 CREATE FUNCTION risk_alert_internal._node_of_alert(alert_id bigint) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -67,7 +68,8 @@ CREATE FUNCTION risk_alert_internal._call_text(action text, arguments text[]) RE
 COMMENT ON FUNCTION risk_alert_internal._call_text(text, text[]) IS
     'internal: the query that calls a public function, or an internal one that takes a ticket';
 
--- Runs on the alert's node.  PostgreSQL decides whether the role of the user mapping may become the analyst.
+-- Runs an analyst's forwarded call on the alert's node, under the analyst's role.  The role of the user mapping
+-- must be a member of that role.
 CREATE FUNCTION risk_alert_internal._answer_analyst(analyst text, action text, arguments text[]) RETURNS SETOF jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -81,7 +83,8 @@ BEGIN
     END IF;
     PERFORM set_config('role', analyst, true), set_config('risk_alert_asked.by', 'analyst', true);
     IF action IN ('entity_events', 'entity_alerts') THEN
-        -- a policy may depend on settings that only the analyst's own session has
+        -- Refuse to read rows under row-level security: a policy may depend on settings that only the analyst's own
+        -- session has
         IF (SELECT row_security_active(s.table_name) FROM risk_alert.streams s WHERE s.stream = arguments[1]) THEN
             RAISE insufficient_privilege USING MESSAGE = 'row-level security restricts you on that node',
                 HINT = 'Call the function there.';
@@ -111,8 +114,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._call_as_analyst(text, text, text[]) IS
     'internal: calls a function on another node under the caller''s name, and returns its rows';
 
--- Warnings of other nodes do not reach the caller.  So a call without take_over is first made with false, and if that
--- is refused, the warning is raised here.
+-- Resolves alerts on another node, whose warnings would not reach the caller.  So if take_over is NULL, the call is
+-- first made with false.  If that is refused, the warning about taking over is raised here.
 CREATE FUNCTION risk_alert_internal._resolve_on(node text, action text, arguments text[], take_over bool) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -134,7 +137,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_on(text, text, text[], bool) IS
     'internal: calls resolve() or resolve_alerts() on another node';
 
--- Local alerts come first, so that invalid arguments are refused before another node commits anything.
+-- Resolves alerts, and the other alerts of their items, on whichever nodes they are.  Local alerts come first, so
+-- that invalid arguments are refused before another node commits anything.
 CREATE FUNCTION risk_alert_internal._resolve_on_nodes(alert_ids bigint[], result text, remark text, take_over bool)
     RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -170,7 +174,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_on_nodes(bigint[], text, text, bool) IS
     'internal: resolve_alerts() for alerts of several nodes, and the other alerts of their items';
 
--- A node that fails is not reported, since the caller goes on to act on its alerts.
+-- Runs a query for these alerts on the nodes that store them, and returns the rows as a JSON array.  A node that
+-- fails is skipped silently, since the caller goes on to act on its alerts and reports the failure then.
 CREATE FUNCTION risk_alert_internal._query_alerts(alert_ids bigint[], query text) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -39,7 +39,7 @@ CREATE FUNCTION risk_alert_internal._worst_key(
 COMMENT ON FUNCTION risk_alert_internal._worst_key(text, int, text, int, timestamptz, bigint) IS
     'internal: the sort key for worst first';
 
--- Skips through the index from group to group
+-- Lists the groups of unresolved alerts.  It emulates a skip scan of the index, so it reads one entry per group.
 CREATE FUNCTION risk_alert_internal._alert_groups(OUT stream text, OUT lead_rule text, OUT severity text)
     RETURNS SETOF record
     LANGUAGE plpgsql STABLE PARALLEL SAFE ROWS 20
@@ -68,7 +68,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alert_groups() IS 'internal: the groups of unresolved alerts';
 
--- The three branches are the rest of a group after the key, in the index's mixed order.
+-- Returns the ids of the worst unresolved alerts after the sort key "after".  The index mixes ascending and
+-- descending columns, so "after the key" takes three UNION branches instead of one row comparison.
 CREATE FUNCTION risk_alert_internal._worst_alerts(of_stream text, of_severity text, of_rule text, unassigned bool,
                                                   after bigint[], max_rows int, first_id bigint) RETURNS bigint[]
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -121,7 +122,8 @@ AS $$
 DECLARE
     after_time timestamptz := COALESCE(timestamptz 'epoch' + after[1] * interval '1 microsecond', '-infinity');
 BEGIN
-    -- Days and months differ in length, so the lower bound has a margin
+    -- Find overdue alerts by raised_at.  The lower bound has a margin, because a deadline in days or months varies
+    -- in length.
     RETURN ARRAY(
         SELECT p.alert_id
           FROM risk_alert.alert_deadline d,
@@ -175,13 +177,15 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._resolved_alerts(text, text, text, bigint[], int, bigint, int) IS
     'internal: a page of resolved alerts, latest first';
 
--- Another node gets no alert whose id has no range, since the id means another alert there.
+-- Returns the lowest alert id to show.  Ids below 10^12 are from before this node had its own range of ids, and are
+-- hidden from other nodes, where they would mean different alerts.
 CREATE FUNCTION risk_alert_internal._first_id(for_other_node bool) RETURNS bigint
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN CASE WHEN for_other_node THEN 1000000000000 ELSE 0 END;
 COMMENT ON FUNCTION risk_alert_internal._first_id(bool) IS 'internal: the lowest id of an alert that a queue shows';
 
--- A superuser counts as a member of every role, but does not own everybody's alerts.
+-- Returns an analyst's role and the roles that it is a member of.  A superuser gets only its own role: PostgreSQL
+-- counts it as a member of every role, which would make everybody's alerts its own.
 CREATE FUNCTION risk_alert_internal._own_roles(analyst text) RETURNS oid[]
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -191,8 +195,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._own_roles(text) IS 'internal: an analyst and the analyst''s groups';
 
--- Finds candidates by an index, and then applies all conditions and the order to them.  A row of NULLs says that
--- max_scan has ended the search.
+-- Returns one page of this node's queue.  It finds candidates by an index, and then applies all conditions and the
+-- order to them.  A row of NULLs says that max_scan has cut the search short.
 CREATE FUNCTION risk_alert_internal._queue_page(
         queue text, of_stream text, of_severity text, of_rule text, search text, after bigint[], max_rows int,
         analyst text, for_other_node bool, filters jsonb DEFAULT NULL)
@@ -271,7 +275,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_queue(text, text, text) IS 'internal: checks the filters of a queue';
 
--- A type, since a result column cannot have the name of an argument
+-- alert_queue() returns this type, since RETURNS TABLE cannot have a column with the name of an argument.
 CREATE TYPE risk_alert_internal._queue_row AS (
     node text, alert_id bigint, stream text, severity text, score int, decision text, entity text, amount numeric,
     reason text, lead_rule text, events bigint, status text, assignee name, outcome text, event_time timestamptz,
@@ -305,7 +309,8 @@ BEGIN
     max_rows := COALESCE(max_rows, 50);
     PERFORM risk_alert_internal._check_queue(queue, severity, search);
     PERFORM risk_alert_internal._check_page(max_rows, NULL);
-    -- nodes with version 0.3 take no filters, and these pages need no bound
+    -- Pass no filters if there is only max_scan: these queues need no scan limit, and nodes with version 0.3 accept
+    -- no filters
     IF queue IN ('open', 'unassigned') AND search IS NULL AND filters - 'max_scan' = '{}' THEN
         filters := NULL;
     END IF;
@@ -379,7 +384,8 @@ COMMENT ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, i
 REVOKE ALL ON FUNCTION risk_alert.alert_queue(text, text, text, text, text, text, int, bool, text, timestamptz, timestamptz,
                                            text, int, bigint[]) FROM PUBLIC;
 
--- A NULL for "alerts" says that max_scan has ended the count of that group, or of all groups if it names none.
+-- Counts this node's alerts by group and queue.  "alerts" is NULL if max_scan has cut the count of that group
+-- short, or the counts of all groups if the row names no group.
 CREATE FUNCTION risk_alert_internal._group_counts(search text, analyst text, for_other_node bool,
                                                   filters jsonb DEFAULT NULL)
     RETURNS TABLE (stream text, rule text, severity text, queue text, alerts bigint)

@@ -14,7 +14,7 @@ CREATE FUNCTION risk_alert_internal._score_again(stream text, event_key text, ve
 COMMENT ON FUNCTION risk_alert_internal._score_again(text, text, bigint, timestamptz, bigint) IS
     'internal: scores a stored event as of its time with a version of the rules; NULL: it is gone';
 
--- Rows that were written later have a younger transaction
+-- Returns the transaction that raised an alert.  A row with a later xmin was written after the alert.
 CREATE FUNCTION risk_alert_internal._alert_xid(wanted bigint) RETURNS xid
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -40,12 +40,12 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse_refused(bigint, bigint) IS
     'internal: raises an error for an alert''s event that was never stored';
 
--- An alert's first event, or with "shown" the event whose rules and features the alert shows: the
--- first one that was added with its score and rules.  Rows that were written after the event was
--- added have a younger transaction than "added".
+-- Returns an alert's first event.  With "shown", it returns the event whose rules and features the alert shows: the
+-- first one that was added with the alert's score and rules.  "added" is the transaction that added the event, so a
+-- row with a later xmin was written afterwards.
 --
--- If the first event has moved to another alert, this alert still tells what it had scored, unless
--- other events have escalated it.  When it was added is no longer known.
+-- If the first event has moved to another alert, its score comes from this alert, unless other events have
+-- escalated it, and "added" is unknown.
 CREATE FUNCTION risk_alert_internal._event_of_alert(wanted bigint, shown bool, OUT event_key text,
                                                     OUT event_time timestamptz, OUT score int,
                                                     OUT rules text[], OUT added xid, OUT wait bigint)
@@ -76,16 +76,16 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._event_of_alert(bigint, bool) IS
     'internal: the first event of an alert, or the one whose features it shows';
 
--- For comparing the xmin of stored rows: age() turns negative after 2^31 transactions
+-- Widens a transaction ID to 64 bits, to compare the xmin of stored rows.  age() would turn negative after 2^31
+-- transactions.
 CREATE FUNCTION risk_alert_internal._widen_xid(xid) RETURNS bigint
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_widen_xid_fn';
 COMMENT ON FUNCTION risk_alert_internal._widen_xid(xid) IS
     'internal: the latest 64-bit transaction ID that has these low 32 bits';
 
--- How many rows were written after the alert whose columns have the event's values in its given
--- columns?  within: those in the window of that length, less those of the event's own time;
--- NULL: all.  If "raised" is NULL, rows of any age count.  The result is NULL if the caller may
--- not read them.
+-- Counts the rows that were written after transaction "raised", and whose "columns" equal the "given" columns of
+-- the event.  If "raised" is NULL, rows of any age count.  "within" limits the count to the window of that length,
+-- without the rows at the event's own time; NULL means no limit.  Returns NULL if the caller may not read the rows.
 CREATE FUNCTION risk_alert_internal._written_since(s risk_alert.streams, columns name[], given name[],
                                                    event jsonb, raised xid, within interval,
                                                    delay interval, caller_path text)
@@ -197,9 +197,11 @@ BEGIN
             ON d.name = n.name
          WHERE a.features -> n.name IS DISTINCT FROM shown_again.features -> n.name
            AND (n.name <> '_missing_nodes' OR d.name IS NOT NULL)
-           -- a screen computes only what active rules read, and the worker may not have added the rest
+           -- Skip features that a screened alert lacks: a screen computes only what active rules read, and the
+           -- worker may not have added the rest
            AND (a.features ? n.name OR NOT screened)
-           -- an earlier version is loaded without its reasons, and so without the referenced columns that only they read
+           -- Skip referenced columns that were not computed again: an earlier rule set is loaded without its reason
+           -- texts, and so without the columns that only they read
            AND (shown_again.features ? n.name OR d.name IS NOT NULL
                 OR NOT EXISTS (SELECT FROM pg_catalog.jsonb_array_elements(definition -> 'references') r
                                 WHERE pg_catalog.starts_with(n.name, (r ->> 'name') || '.')))
@@ -213,7 +215,8 @@ BEGIN
                                  CASE WHEN row_written THEN 'the event''s row was written again after the alert'
                                       ELSE 'the referenced table has changed' END);
             CONTINUE;
-        -- a local entity has all its rows on this node, so an outage does not change it
+        -- Blame the outage only for a feature that reads other nodes; an entity with all its rows on this node is
+        -- not affected
         ELSIF outage IS NOT NULL AND f.entity IS NOT NULL AND (f.source IS NOT NULL OR f.computed OR shared) THEN
             RETURN QUERY VALUES ('feature ' || f.name || of_event, f.alerted #>> '{}', f.now #>> '{}', false, outage);
             CONTINUE;
@@ -247,7 +250,7 @@ BEGIN
                  WHEN refused THEN 'attempts were refused after the alert'
                  WHEN written IS NOT NULL AND restored
                  THEN 'not known: the alert was restored from a dump'
-                 -- the window after the event had rows before the alert
+                 -- rows with a later event time than this event existed before the alert was raised
                  WHEN screened AND f.delay IS NULL AND
                       risk_alert_internal._written_since(s, f.entity, f.lookup, shown_again.event,
                           NULL, f.within, -f.within, caller_path) >
@@ -284,7 +287,8 @@ BEGIN
      CROSS JOIN LATERAL risk_alert_internal._lists_used(concat_ws(' ', r.condition, r.former_condition)) l (name)
      WHERE (r.name = ANY (first.rules)) <> (r.name = ANY (again.rules));
 
-    -- A row is also written when a column is set that no rule reads, so changed lists are named beside it
+    -- Also name the lists that have changed.  A rewritten row may not be the cause, since an UPDATE may have set
+    -- only columns that no rule reads.
     SELECT 'lists have other values: ' || string_agg(DISTINCT l.name, ', ') INTO changed_lists
       FROM pg_catalog.jsonb_to_recordset(definition -> 'rules') r (name text, condition text, former_condition text)
      CROSS JOIN LATERAL risk_alert_internal._lists_used(concat_ws(' ', r.condition, r.former_condition)) l (name)
@@ -338,7 +342,8 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._require_recheckable(_recheck.alert_id, a);
 
-    -- an event that escalates an alert replaces its version and its features
+    -- Look up both the first event and the shown one: an event that escalates an alert replaces the alert's rule
+    -- set version and features
     SELECT * INTO first FROM risk_alert_internal._event_of_alert(a.alert_id, false);
     SELECT * INTO shown FROM risk_alert_internal._event_of_alert(a.alert_id, true);
     PERFORM risk_alert_internal._refuse_refused(a.alert_id, LEAST(first.wait, shown.wait));
@@ -350,7 +355,8 @@ BEGIN
      ORDER BY h.made_at DESC LIMIT 1;
     first_version := COALESCE(first_version, a.rule_set_version);
 
-    -- _score_again() evaluates policies; until the path is restored, all names must be qualified
+    -- _score_again() evaluates row-level security policies, which need the caller's search_path.  Until the path is
+    -- restored, all names must be qualified.
     PERFORM pg_catalog.set_config('search_path', caller_path, true);
     SELECT * INTO again
       FROM risk_alert_internal._score_again(a.stream, a.event_key, first_version, a.raised_at, first.wait);
@@ -374,7 +380,8 @@ BEGIN
         RETURN QUERY VALUES ('event', shown.event_key, NULL, false, 'its row is gone');
     END IF;
 
-    -- among what a restore has written, transaction IDs tell nothing
+    -- The transaction IDs of rows from a restored dump do not show their original order, so compare with the
+    -- restore instead
     restored := risk_alert_internal._widen_xid(shown.added)
                 <= risk_alert_internal._widen_xid(again.restored);
     IF restored THEN

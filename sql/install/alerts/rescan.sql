@@ -11,8 +11,9 @@ COMMENT ON FUNCTION risk_alert.rescan(text, text, timestamptz, text[]) IS
     'See doc/rescan.md';
 REVOKE ALL ON FUNCTION risk_alert.rescan(text, text, timestamptz, text[]) FROM PUBLIC;
 
--- The rules are those with these IDs, or those that the definition "wanted" adds or alters.  An expression that
--- computes the name of its list may use any list.
+-- Returns the lists that certain rules use and that have changed after "since".  The rules are those in rule_ids,
+-- or those that the definition "wanted" adds or alters.  An expression that computes the name of its list counts as
+-- using every list.
 CREATE FUNCTION risk_alert_internal._changed_lists(stream int, rule_ids int[], with_models bool, since timestamptz,
                                                    wanted jsonb DEFAULT NULL)
     RETURNS SETOF text

@@ -85,8 +85,9 @@ CREATE VIEW risk_alert_internal._own_reviews AS
       LEFT JOIN risk_alert.alert_change c USING (change_id);
 COMMENT ON VIEW risk_alert_internal._own_reviews IS 'internal: this node''s part of view reviews';
 
--- Applications of Citus know only the coordinator.  A query from another node gets only this node's rows, so that
--- on_all_nodes() returns each review once.  Roles that were granted only the view may call no other internal function.
+-- Returns the reviews of the Citus workers when called on the coordinator, the only node that applications know.  A
+-- query from another node gets none, so that on_all_nodes() returns each review once.  A role that was granted only
+-- the view gets a warning instead, since it may not call the functions that ask other nodes.
 CREATE FUNCTION risk_alert_internal._reviews_of_workers() RETURNS SETOF risk_alert_internal._own_reviews
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 1
     SET search_path = pg_catalog, pg_temp
@@ -176,7 +177,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_holds(risk_alert.stream) IS 'internal: warns if the reviews of a stream hold no money';
 
--- Within a change of a stream.  NULL keeps an option, and a length of 0 switches reviews off.
+-- Sets a stream's review options, as a step in changing the stream.  NULL keeps an option, and within = 0 switches
+-- reviews off.
 CREATE FUNCTION risk_alert_internal._change_reviews(s risk_alert.stream, within interval, on_timeout text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -209,8 +211,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._change_reviews(risk_alert.stream, interval, text) IS
     'internal: sets how long payments wait for a verdict, and what happens then';
 
--- A payment that is screened again keeps its deadline while it waits.  After an approval it gets a new review, but a denial stays.
--- Unlike a query, ON CONFLICT takes no predicate lock, so SERIALIZABLE transactions that only insert do not conflict here.
+-- Opens the review of a payment.  A payment that is screened again keeps its deadline while it waits.  After an
+-- approval it gets a new review, but a denial stays.
+--
+-- An existing review is found by ON CONFLICT, which unlike a query takes no predicate lock.  So SERIALIZABLE
+-- transactions that only insert do not conflict here.
 CREATE FUNCTION risk_alert_internal._begin_review(of_stream int, key text, at timestamptz, within interval, by_default text,
                                                   is_update bool, unscored_change bool) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -254,7 +259,7 @@ BEGIN
     IF FOUND THEN
         r.event_key := key;
         r.event_id := risk_alert_internal._event_id(key);
-        -- a row that is gone may have left one under that key
+        -- a deleted payment may have left a review under the new key
         DELETE FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
         INSERT INTO risk_alert.review VALUES (r.*);
     END IF;
@@ -264,7 +269,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._move_review(int, text, text) IS
     'internal: lets a review follow its payment to another key; false if it has none';
 
--- An application that saves a stale copy of a payment marks it for review again, or clears its decision.
+-- Schedules a payment's verdict to be written to its row again.  This is needed when an application saves a stale
+-- copy of the payment, which marks it for review again or clears its decision.
 CREATE FUNCTION risk_alert_internal._repeat_verdict(of_stream int, key text) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -291,7 +297,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._void_review(int, text) IS 'internal: ends the review of a payment that will not be made';
 
--- The review exists.  As in _begin_review(), ON CONFLICT finds it without a predicate lock.
+-- Stores the digest of a payment's parties in its review.  The review always exists, so the INSERT only serves to
+-- find it by ON CONFLICT, without a predicate lock, as in _begin_review().
 CREATE FUNCTION risk_alert_internal._note_parties(of_stream int, key text, digest bytea) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -328,7 +335,8 @@ CREATE FUNCTION risk_alert_internal._write_verdict(stream text, event_key text, 
 COMMENT ON FUNCTION risk_alert_internal._write_verdict(text, text, text) IS
     'internal: writes a decision to a row that is marked for review, and returns the one that it has then; NULL without a row';
 
--- The verdict needs an alert's history.  If the worker has not written the alert yet, it will revise this one.
+-- Returns the alert of a review, in whose history the verdict is recorded.  If the worker has not written the alert
+-- yet, this creates a placeholder, which the worker will revise.
 CREATE FUNCTION risk_alert_internal._alert_of_review(s risk_alert.stream, r risk_alert.review) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -399,8 +407,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._new_sanctions_hit(risk_alert.stream, risk_alert.review, text[]) IS
     'internal: the rule that has found a sanctions hit for a payment while it waited, or NULL';
 
--- Returns NULL if the deadline may approve the payment.  References, lists and windows may have changed while it waited.
--- Raises an error if that cannot be told now.
+-- Returns the reason why a payment must not be approved automatically at its deadline, or NULL if there is none.  The
+-- rules are evaluated again, since references, lists and windows may have changed while it waited.  Raises an error if
+-- they cannot be evaluated.
 CREATE FUNCTION risk_alert_internal._objection(s risk_alert.stream, r risk_alert.review) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -415,12 +424,13 @@ BEGIN
       FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
      WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time) AND (e.wait >= 0 OR e.wait = r.wait);
 
-    -- the retry of a payment that was not stored meets all rules again
+    -- a payment that was not stored (wait < 0) needs no scoring here, since its retry is screened by all rules
     IF objection IS NOT NULL OR r.wait < 0 THEN
         RETURN objection;
     END IF;
 
-    -- the worker may not have got to the rules whose wait has passed
+    -- Score the payment again, also with the delayed rules whose wait has passed, since the worker may not have run
+    -- them yet
     FOR n IN
         SELECT a.* FROM (SELECT 0 UNION SELECT (extract(epoch FROM t.wait) * 1e6)::bigint FROM risk_alert.rule t
                           WHERE (t.stream_id, t.status) = (s.stream_id, 'active') AND r.event_time + t.wait <= now()) w (wait),
@@ -464,8 +474,8 @@ CREATE FUNCTION risk_alert_internal._rules_deny(r risk_alert.review) RETURNS boo
 COMMENT ON FUNCTION risk_alert_internal._rules_deny(risk_alert.review) IS
     'internal: whether the worker has scored a waiting payment again and denied it, as after an UPDATE';
 
--- "analyst" is NULL at the deadline.  Returns false if the payment has its verdict already, and the caller does not
--- contradict it.
+-- Ends a review with a verdict.  "analyst" is NULL if the deadline ends it.  Returns false if the payment has its
+-- verdict already, and the caller does not contradict it.
 CREATE FUNCTION risk_alert_internal._end_review(s risk_alert.stream, key text, wanted text, remark text, analyst name)
     RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -559,9 +569,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._end_review(risk_alert.stream, text, text, text, name) IS
     'internal: gives a waiting payment its verdict';
 
--- Chooses a review for src/worker/jobs/stepwise.c, and records the attempt as unfinished.  Reviews that have failed come
--- last.  Only the "slow" process takes those with unfinished attempts.  It then helps with the others, since the cause may
--- be that a new process takes long to load the rules.
+-- Chooses a due review for src/worker/jobs/stepwise.c, and counts the attempt as unfinished until it succeeds or fails.
+-- Reviews that have failed come last.  Only the "slow" process takes reviews with unfinished attempts.  It then takes
+-- others too, since the attempts may have timed out only because a new process takes long to load the rules.
 CREATE FUNCTION risk_alert_internal._claim_review(slow bool) RETURNS TABLE (of_stream int, id text, seconds int)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -602,7 +612,7 @@ BEGIN
     SELECT CASE WHEN t.wait < 0 THEN 'review' ELSE risk_alert_internal._write_verdict(m.name, t.event_key, 'review') END INTO written
        FROM risk_alert.review t JOIN risk_alert.stream m USING (stream_id) WHERE (t.stream_id, t.event_id) = (of_stream, id);
 
-    -- a verdict since the claim has reset the counter
+    -- this finds nothing if a verdict was given since _claim_review(), because a verdict resets "unfinished"
     SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, id) AND t.unfinished > 0 FOR UPDATE;
     SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = of_stream;
     IF (r.state, r.on_timeout) = ('waiting', 'approve') THEN
@@ -626,7 +636,8 @@ EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
             (SELECT t.name FROM risk_alert.stream t WHERE t.stream_id = of_stream), SQLERRM;
     END IF;
 
-    -- after other errors, the pause grows with the delay
+    -- Retry after a second if the obstacle is brief.  Otherwise wait a quarter of the time that the review is
+    -- overdue, up to 30 seconds.
     PERFORM FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, id) AND t.unfinished > 0 FOR UPDATE SKIP LOCKED;
     UPDATE risk_alert.review t
        SET unfinished = t.unfinished - 1, obstacle = trouble, error = left(SQLERRM, 500),
@@ -654,7 +665,7 @@ BEGIN
                                           CASE WHEN decision IN ('approve', 'deny') THEN decision END);
     PERFORM risk_alert_internal._check_length('note', remark);
 
-    -- a time in the key may be written in the caller's zone
+    -- If the key is not found as given, normalize it: a timestamp in it may be written in the caller's time zone
     IF NOT EXISTS (SELECT FROM risk_alert_internal._own_reviews r WHERE (r.stream, r.event_key) = (stream_name, key)) THEN
         BEGIN
             key := risk_alert_internal._canonical_key(stream_name, key);
@@ -779,9 +790,10 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._held_status(text, text) IS 'internal: event_status() of a payment that has a review, but no row';
 
--- "stored" is what the row says, if the caller sees it here.  On Citus that is any row, but its review and alert are on the
--- node of its shard.  On plain nodes, a key that is unknown here may be another node's.  As in scoring, the nodes are
--- asked as the extension's owner, so their rows are read only for a caller who may read all rows here.
+-- Returns the status of a payment, asking other nodes if necessary.  "stored" is the status in the payment's row, if
+-- the caller sees the row here.  On Citus every row is visible, but its review and alert are on the node of its shard.
+-- On plain nodes, a key that is unknown here may be another node's.  As in scoring, the nodes are asked as the
+-- extension's owner, so their rows are read only for a caller who may read all rows here.
 CREATE FUNCTION risk_alert_internal._status_on_nodes(stream text, key text, stored jsonb, ticket bigint) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp

@@ -32,7 +32,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._skipped_alerts(name) IS 'internal: the alerts of the payments that an analyst has just skipped';
 
--- The caller has locked the review.  This also assigns its alert, if that is unassigned or belongs to the previous claimant.
+-- Claims a review, which must be locked already, for "caller".  This also assigns its alert, if that is unassigned or
+-- belongs to the previous claimant.
 CREATE FUNCTION risk_alert_internal._take_review(r risk_alert.review, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -60,7 +61,7 @@ DECLARE
     of_stream CONSTANT int := (SELECT (risk_alert_internal._find_stream(stream_name)).stream_id WHERE stream_name IS NOT NULL);
     r risk_alert.review;
 BEGIN
-    -- a review that was claimed since the query began is read again when it is locked
+    -- FOR NO KEY UPDATE rechecks the conditions, so a review that somebody has claimed meanwhile is skipped
     SELECT * INTO r FROM risk_alert.review t
      WHERE t.state = 'waiting' AND (t.stream_id = of_stream) IS NOT FALSE
        AND NOT risk_alert_internal._has_skipped(me, t)
@@ -165,13 +166,15 @@ COMMENT ON FUNCTION risk_alert.skip_review(text, text) IS
     'leaves a waiting payment to others; next_review() and next_alert() do not offer it to the caller for ten minutes';
 REVOKE ALL ON FUNCTION risk_alert.skip_review(text, text) FROM PUBLIC;
 
--- The alert stays open while another of its payments waits, or has a hit on a list that no analyst has judged.
+-- Resolves the alert of a payment that has been settled.  The alert stays open while another of its payments waits,
+-- or has a hit on a list that no analyst has judged.
 CREATE FUNCTION risk_alert_internal._resolve_settled(wanted bigint, remark text, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    -- of two analysts who settle its last payments, the second sees the verdict of the first
+    -- Lock the alert, so that if two analysts settle its last payments at once, the second sees the verdict of the
+    -- first
     PERFORM FROM risk_alert.alert a WHERE a.alert_id = wanted AND a.status <> 'resolved' FOR NO KEY UPDATE;
     IF FOUND THEN
         PERFORM risk_alert_internal._close_alerts(ARRAY[wanted], CASE WHEN v.is_fraud THEN 'true_positive' ELSE 'false_positive' END,
@@ -186,7 +189,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_settled(bigint, text, regrole) IS 'internal: resolves an alert by the verdicts on its payments';
 
--- Returns whether the verdict is new, and the alert with the numbers of the hits that the caller is to clear.
+-- Gives a waiting payment its verdict.  Returns whether the verdict is new, the payment's alert, and the numbers of
+-- the hits that the caller must clear.
 CREATE FUNCTION risk_alert_internal._settle_review(stream_name text, key text, decision text, remark text, take_over bool, seen int,
                                                    ticket bigint, OUT changed bool, OUT alert_id bigint, OUT hits int[])
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -209,7 +213,8 @@ BEGIN
     END IF;
     changed := risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark, pg_get_userbyid(caller));
 
-    -- The review is locked by now.  Checking it earlier would lock it before the payment's row, unlike an UPDATE.
+    -- Refuse if the payment has changed since the analyst saw it.  This is checked only now that the review is
+    -- locked: an earlier check would lock the review before the payment's row, and could deadlock with an UPDATE.
     IF changed AND EXISTS (SELECT FROM risk_alert.review r
                             WHERE (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key)) AND r.revision <> seen) THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('event "%s" has changed since it was shown', left(key, 100)),
@@ -225,8 +230,9 @@ BEGIN
                 HINT = format('SELECT risk_alert.settle_review(%L, %L, ''approve'', ''what you have checked'')', stream_name, key);
         END IF;
 
-        -- The alert has the hits of all its payments, so they are cleared once the others are approved too.  An embargo is
-        -- lifted only by hand, and a hit without an entity would be cleared for everybody.
+        -- Choose the hits to clear.  The alert has the hits of all its payments, so they are cleared only once the
+        -- other payments are approved too.  Embargo hits are left out, since they are lifted only by hand, and so are
+        -- hits without an entity, which would be cleared for everybody.
         hits := ARRAY(
             SELECT h.n FROM risk_alert.alert a, jsonb_array_elements(a.hits) WITH ORDINALITY h (line, n)
              WHERE a.alert_id = _settle_review.alert_id AND num_nonnulls(h.line ->> 'version', h.line ->> 'entity') = 2

@@ -35,7 +35,9 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_state(regclass) IS 'internal: describes the screens of a table, for the audit log';
 
--- A subtransaction has a later ID than its transaction, and a visible row is uncommitted only if it is our own.
+-- Was a visible row with this xmin written by the current transaction or one of its subtransactions?  A
+-- subtransaction has a later ID than its parent, and a visible row whose writer is still in progress must be our
+-- own.
 CREATE FUNCTION risk_alert_internal._is_own(xmin xid) RETURNS bool
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -45,7 +47,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_own(xid) IS 'internal: has the current transaction written a recent, visible row?';
 
--- Called by src/screen/audit.c.  A screen that one statement drops and adds again is one line.
+-- Logs a change of a table's screen; called by src/screen/audit.c.  If one statement drops the screen and adds it
+-- again, the log gets a single entry.
 CREATE FUNCTION risk_alert_internal._audit_screen(of_stream int, relation regclass, before text, actor oid) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -89,7 +92,8 @@ COMMENT ON INDEX risk_alert.rule_set_audit IS 'pages through the audit log';
 CREATE INDEX erasure_audit ON risk_alert.erasure (erased_by, erased_at, erasure_id);
 COMMENT ON INDEX risk_alert.erasure_audit IS 'pages through the audit log';
 
--- "columns" are those of the table's index above
+-- Returns the latest keys of one history table by a skip scan.  "columns" names the columns of its index on (role,
+-- time, object).
 CREATE FUNCTION risk_alert_internal._audit_keys(relation text, columns text[], of_role text, before timestamptz,
                                                 max_rows int)
     RETURNS TABLE (role text, at timestamptz, object text)
@@ -169,7 +173,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._action_object(risk_alert.party_action) IS 'internal: names the party or payment of an action';
 
--- The caller gets the kinds whose views it may read.  The kinds without an index above are few, and are read whole.
+-- Returns one page of the audit log, limited to the kinds of entries whose views the caller may read.  Kinds
+-- without an index on (role, time, object) have few rows, and are read in full.
 CREATE FUNCTION risk_alert_internal._audit_page(kinds text[], of_role text, before timestamptz, max_rows int,
                                                 ticket bigint)
     RETURNS TABLE (at timestamptz, role text, kind text, object text, action text, detail text, note text)

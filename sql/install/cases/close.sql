@@ -23,7 +23,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse_changed_case(bigint) IS
     'internal: the error for closing a case that is not as the caller saw it';
 
--- No node would detect a deadlock between callers on two nodes, hence the lock_timeout.
+-- Checks and, unless only_check is set, resolves a case's alerts on this node.  It has a lock_timeout because no
+-- node would detect a deadlock between callers on two nodes.
 CREATE FUNCTION risk_alert_internal._close_case_alerts(wanted bigint, alerts jsonb, result text, take_over bool,
                                                        only_check bool, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -62,7 +63,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._close_case_alerts(bigint, jsonb, text, bool, bool, bigint) IS
     'internal: steps 2 and 3 of close_case(), for this node''s alerts';
 
--- "changes" is the length of the history in step 1
+-- Stores the alerts and the outcome of a case on its home node.  "changes" is the number of history entries that
+-- close_case() has read; if that has changed, the case is not closed.
 CREATE FUNCTION risk_alert_internal._close_case(wanted bigint, alerts jsonb, result text, note text, changes int,
                                                 ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

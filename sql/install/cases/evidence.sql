@@ -1,6 +1,7 @@
 -- The evidence of a case as one HTML file, which has no scripts and loads nothing.
 
--- Columns without any value are left out, and so is a table without rows.  Times of all nodes are shown in UTC.
+-- Renders JSON records as an HTML table.  Columns without any value are left out, and so is a table without rows.
+-- Times of all nodes are shown in UTC.
 CREATE FUNCTION risk_alert_internal._evidence_table(heading text, records jsonb, columns text[]) RETURNS text
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -37,7 +37,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._evidence_events(bigint) IS 'internal: the first events of an alert';
 
--- The UPDATE makes a purge fail if its snapshot is older than the hold.
+-- Puts a case's legal hold on alerts.  The no-op UPDATE makes a concurrent purge fail if its snapshot is too old to
+-- see the hold.
 CREATE FUNCTION risk_alert_internal._hold_alerts(wanted bigint, ids bigint[], caller regrole) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -61,7 +62,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._holds_on(bigint) IS
     'internal: the cases that hold an alert; NULL if none does';
 
--- DELETE skips a held row, because an error would keep a periodic purge from deleting all others.
+-- Trigger that protects rows under a legal hold.  TRUNCATE fails, but DELETE skips a held row, because an error
+-- would keep a periodic purge from deleting all the others.
 CREATE FUNCTION risk_alert_internal._respect_holds() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -114,7 +116,8 @@ COMMENT ON TRIGGER keep_held ON risk_alert.case_file IS 'skips cases under a leg
 COMMENT ON TRIGGER refuse_held ON risk_alert.alert IS 'refuses TRUNCATE during a legal hold';
 COMMENT ON TRIGGER refuse_held ON risk_alert.case_file IS 'refuses TRUNCATE during a legal hold';
 
--- Each node records its own part, since that commits even if the caller rolls back.
+-- Lifts a case's holds on this node.  Each node logs that itself, since its part commits even if the caller rolls
+-- back.
 CREATE FUNCTION risk_alert_internal._lift_hold(wanted bigint, reason text, ticket bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -127,7 +130,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._lift_hold(bigint, text, bigint) IS
     'internal: this node''s part of lift_hold()';
 
--- The case itself is not looked up: a failed closing can leave holds, and so can a home that has left the cluster.
+-- Lifts a case's holds on all nodes.  The case need not exist or be closed: a failed close_case() can leave holds
+-- behind, and so can a home node that has left the cluster.
 CREATE FUNCTION risk_alert.lift_hold(case_id bigint, reason text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

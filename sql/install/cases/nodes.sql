@@ -29,7 +29,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._home_of_case(bigint) IS 'internal: the node that stores a case';
 
--- A step of _drop_copied_alerts().  The original keeps these cases and their holds.
+-- Deletes the cases and legal holds that this node has only because it was copied from node "original", which keeps
+-- them.  A step of _drop_copied_alerts().
 CREATE FUNCTION risk_alert_internal._drop_copied_cases(original text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -16,10 +16,10 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stored_case(bigint) IS 'internal: what a case''s home stores about it';
 
--- An alert of the entity joins if it was unresolved at some time while the case was open.  Comparing the time at which
--- it was raised would miss an alert whose payment commits late.  A column "id" means something else in each table, so such
--- an entity counts only in the case's own stream.  If the case is the "holder" of its alerts, their totals are those that
--- the hold has kept.
+-- Returns this node's alerts that belong to a case: the listed ones, and those of the case's entity that were
+-- unresolved at some time while the case was open.  Comparing the time at which an alert was raised would miss one
+-- whose payment commits late.  An entity "id=..." means something else in each table, so it counts only in the case's
+-- own stream.  If the case is the "holder" of its alerts, their totals are those that the legal hold has kept.
 --
 -- Here and below, "+ 0" keeps the planner from scanning the primary key from that id on.
 CREATE FUNCTION risk_alert_internal._case_members(listed bigint[], removed bigint[], of_stream text, of_entity text,
@@ -167,7 +167,7 @@ COMMENT ON FUNCTION risk_alert.case_list(text, text, timestamptz, int) IS
     'or words of a title, entity or external id. Pass the last row''s `opened_at` as `before` for the next page';
 REVOKE ALL ON FUNCTION risk_alert.case_list(text, text, timestamptz, int) FROM PUBLIC;
 
--- The reverse of _case_members()
+-- Returns this node's cases that an alert belongs to.  The conditions must match those of _case_members().
 CREATE FUNCTION risk_alert_internal._cases_with(wanted bigint, its_stream text, its_entity text, resolved_at timestamptz)
     RETURNS SETOF risk_alert.cases
     LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER

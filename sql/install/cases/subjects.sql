@@ -31,7 +31,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._checked_subjects(jsonb) IS 'internal: subjects as rows of table case_subject; refuses unknown ones';
 
--- The history names a subject in its note, where forget() finds it.
+-- Adds parties and payments to a case, or removes them.  The history has each one in its note, because that is
+-- where forget() looks for it.
 CREATE FUNCTION risk_alert_internal._change_subjects(wanted bigint, subjects jsonb, removes bool, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -50,7 +51,8 @@ BEGIN
         PERFORM risk_alert_internal._log_case(wanted, caller, CASE WHEN removes THEN 'removed ' ELSE 'added ' END
                                               || CASE WHEN s.is_party THEN 'party' ELSE 'payment' END, s.name, s.value) WHERE FOUND;
 
-        -- a case that began with a party gets that party's alerts
+        -- If the case was opened without an alert, make this party its entity, so that the party's alerts join the
+        -- case
         UPDATE risk_alert.case_file f SET entity = c.attname || '=' || s.value
           FROM risk_alert_internal._party_columns(s.name) c JOIN risk_alert.streams v USING (stream)
          WHERE s.is_party AND NOT removes AND (f.case_id, f.first_alert) = (wanted, 0) AND f.entity IS NULL
@@ -64,7 +66,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._change_subjects(bigint, jsonb, bool, bigint) IS
     'internal: adds parties and payments to a case of this node, or removes them';
 
--- Returns the parties that payments link to the entity of an alert, if it has a column on each side of a payment.
+-- Returns the parties that payments link to an alert's entity, if the stream has that kind of party on both sides
+-- of a payment, as payer and payee.
 CREATE FUNCTION risk_alert_internal._evidence_ring(stream text, entity text, caller_path text) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -112,7 +115,7 @@ BEGIN
             SELECT risk_alert_internal._events_of(subject ->> 'stream', NULL, NULL, subject ->> 'event_key', NULL, 10, caller_path)), caller_path) p;
     END IF;
 
-    -- the file is handed on, so it has the parties of these rows, and not their other columns
+    -- Show only the party columns of these rows, because the evidence file is given to outsiders
     WITH party AS MATERIALIZED (SELECT * FROM risk_alert_internal._party_columns(NULL))
     SELECT jsonb_agg(p.value || jsonb_build_object('parties', (
                SELECT string_agg(DISTINCT c.attname || ' ' || (p.value #>> ARRAY['event', c.attname::text]), ', ')

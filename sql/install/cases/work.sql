@@ -15,7 +15,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse_closed(bigint, text) IS 'internal: refuses a case that has an outcome';
 
--- An UPDATE rather than a row lock, so that a transaction whose snapshot misses this change fails.
+-- Locks a case and returns it.  It uses a no-op UPDATE rather than a row lock, so that a transaction with an older
+-- snapshot gets a serialization failure instead of missing this change.
 CREATE FUNCTION risk_alert_internal._lock_case(wanted bigint, OUT c risk_alert.case_file)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -59,8 +60,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._case_text(text, text, int) IS
     'internal: returns a text, unless it is empty or too long';
 
--- Returns objects with alert_id and node, in the given order.  The queue shows an item as one row, so the other alerts
--- of their items follow.
+-- Returns a JSON array with the alert_id and node of each alert, in the given order.  The other alerts of the same
+-- items are appended, since the queue shows a whole item as one row.
 CREATE FUNCTION risk_alert_internal._locate_alerts(alert_ids bigint[]) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -63,9 +63,10 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._node_states(text[], text[], bool) IS
     'internal: checks that nodes answer and, if the set of nodes is changing, that nothing is in doubt';
 
--- The set of acceptors changes by one node, so its old and new majorities overlap.  paxos_admit() normally waits for
--- proposals that count on lost votes.  There are none unless an acceptor of the new set has votes already.
--- This node comes last, since its admission is the only one that an error rolls back.
+-- Admits the nodes that need it as Paxos acceptors.  The set of acceptors changes by one node, so its old and new
+-- majorities overlap.  paxos_admit() normally waits for proposals that rely on lost votes; the wait is skipped if no
+-- acceptor of the new set has voted yet.  This node comes last, since its admission is the only one that an error
+-- rolls back.
 CREATE FUNCTION risk_alert_internal._give_votes(nodes text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -91,7 +92,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._give_votes(text[]) IS
     'internal: admits those of the nodes that are Paxos acceptors and have no vote';
 
--- Connects even to this node, since the others will use the same address.
+-- Checks that a node can be reached and is fit to join.  It connects even if that is this node, since the other
+-- nodes will use the same address.
 CREATE FUNCTION risk_alert_internal._check_new_node(node text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -176,7 +178,8 @@ BEGIN
     END IF;
     LOCK TABLE risk_alert.alert_range IN SHARE UPDATE EXCLUSIVE MODE;       -- one call at a time
 
-    -- Define the node here.  The roles of add_node_user() are those that log in to this node as themselves.
+    -- Define the node on this server.  It also gets mappings for the roles of add_node_user(), which are recognized
+    -- by a mapping that logs in to this node under the role's own name.
     SELECT jsonb_object_agg(m.usename, o.options) INTO users
       FROM pg_user_mappings m CROSS JOIN risk_alert_internal._options(m.umoptions) o (options)
      WHERE m.srvname = own AND own = ANY (risk_alert_internal._added_nodes()) AND m.usename <> current_user
@@ -275,7 +278,8 @@ COMMENT ON FUNCTION risk_alert.add_node_user(text, text) IS
     'exist on all nodes';
 REVOKE ALL ON FUNCTION risk_alert.add_node_user(text, text) FROM PUBLIC;
 
--- The query runs on the node that leaves, which may have an earlier version, so it uses no internal function.
+-- Warns of the alerts, queued events and waits that a leaving node takes with it.  The query runs on that node,
+-- which may have an earlier version of the extension, so it must not rely on newer functions.
 CREATE FUNCTION risk_alert_internal._warn_of_removal(node text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -378,7 +382,8 @@ BEGIN
     PERFORM risk_alert_internal._node_step(n, step, jsonb_build_array(name))
        FROM jsonb_object_keys(states - own) n;
 
-    -- A node that removes itself needs its servers until the others have their votes
+    -- Drop the other node's server now.  If this node removes itself, it needs its foreign servers until the
+    -- remaining nodes have been admitted as acceptors.
     IF name <> own THEN
         PERFORM risk_alert_internal._drop_node(name);
     END IF;

@@ -90,7 +90,8 @@ DECLARE
     behind text[];
     failed record;
 BEGIN
-    -- A server that answers under another name is an alias.  A node without peers keeps its small ids.
+    -- Ask the other nodes for their ranges, ignoring a server that answers under another name, which is an alias.
+    -- If no node answers, this node keeps its present ids.
     SELECT jsonb_object_agg(a.node, a.answer::jsonb) INTO states
       FROM risk_alert_internal._ask_nodes(ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.added AND n.name <> own),
                                           'SELECT risk_alert_internal._alert_ranges()') a

@@ -25,7 +25,7 @@ CREATE FUNCTION risk_alert_internal._branch_fate(gid text) RETURNS text
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
-    -- what has happened goes before what an operator wanted
+    -- a part that has actually committed takes precedence over an operator's decision
     SELECT 'commit' FROM risk_alert.global_part p WHERE p.gid = _branch_fate.gid
      UNION ALL
     SELECT h.decision FROM risk_alert.global_by_hand h
@@ -38,7 +38,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._branch_fate(text) IS
     'internal: what this node has done in a global transaction: commit or abort; NULL: nothing yet, or it does not know';
 
--- Who has done otherwise tells so, in a row of its own
+-- Records another node's manual decision.  If this node's branch has ended differently, it records its own outcome
+-- too, so that the other nodes learn of the conflict.
 CREATE FUNCTION risk_alert_internal._hear_by_hand(decision text) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -61,7 +62,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._hear_by_hand(text) IS
     'internal: another node tells what was decided there by hand, as a row of global_by_hand in JSON';
 
--- For check_setup()
+-- Lists, for check_setup(), the transactions whose manual decisions contradict each other or the register.
 CREATE FUNCTION risk_alert_internal._contradictions(OUT gid text, OUT detail text) RETURNS SETOF record
     LANGUAGE sql STABLE PARALLEL RESTRICTED
     SET search_path = pg_catalog, pg_temp

@@ -4,8 +4,9 @@
 -- process their queues, and the copy deletes what the original has too.  Nothing else is deleted, so this can be
 -- repeated, and a copy keeps what it has found in rows of its own.
 
--- A copy shares a stream's creation time with its original.  Citus gives all nodes that time, so there the system
--- identifier must be equal too.  The query uses only what 0.3 has.
+-- Returns the streams that "node" has copied from another node, recognized by an equal creation time.  Citus gives
+-- all nodes the same creation time, so there the system identifier must be equal too.  The remote query must also
+-- work on version 0.3.
 CREATE FUNCTION risk_alert_internal._copied_streams(node text, others text[], OUT original text, OUT stream jsonb)
     RETURNS SETOF record
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -30,7 +31,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._copied_streams(text, text[]) IS
     'internal: the streams that a node has in common with others because it is a copy of them';
 
--- Plain nodes only.  The rows are the user's, who decides which node keeps them.  Only the latest ones are compared.
+-- Checks whether a copied node still has table rows that its original has too; for clusters without Citus.  The rows
+-- are not deleted, since the user must decide which node keeps them.  Only the latest rows are compared.
 CREATE FUNCTION risk_alert_internal._check_copied_rows(node text, original text, stream jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -64,7 +66,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_copied_rows(text, text, jsonb) IS
     'internal: refuses a copy of a node while both have the same rows';
 
--- Citus only.  The original evaluates its waits wherever their rows are now.  On plain nodes, a wait ends with its row.
+-- Deletes the timers of delayed rules that the original node has too.  This is for Citus only, where the original
+-- evaluates them wherever their rows have moved.  Without Citus, a timer ends when its row is deleted.
 CREATE FUNCTION risk_alert_internal._drop_copied_timers(original text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -99,7 +102,8 @@ BEGIN
            o (stream_id int, event_id text, since timestamptz)
      WHERE (r.stream_id, r.event_id, r.waiting_since) = (o.stream_id, o.event_id, o.since);
 
-    -- An event was copied with its alert, or was still pending and has raised one on each node
+    -- Delete the alert events that the original has too.  Either they were copied with their alert, or they were
+    -- still queued and have raised an alert on each node.
     WITH theirs AS MATERIALIZED (
         SELECT * FROM risk_alert.on_node(original,
                 'SELECT e.replica_id, e.stream_id, e.event_id, e.event_time, e.wait, COALESCE(a.entity, '''')'
@@ -122,7 +126,8 @@ BEGIN
     DELETE FROM risk_alert.alert a USING unnest(copied) c (alert_id)
      WHERE a.alert_id = c.alert_id AND NOT EXISTS (SELECT FROM risk_alert.alert_event e WHERE e.alert_id = a.alert_id);
 
-    -- What remains gets a new id if the original has or may yet use the old one.  An UPDATE would upset alert_count.
+    -- Give each remaining alert a new id if the original uses, or may yet use, the old one.  This is not done by
+    -- UPDATE, which would make alert_count wrong.
     its_range := risk_alert_internal._node_step(original, $q$risk_alert_internal._alert_ranges() ->> 'uses'$q$);
     FOR own IN SELECT a.* FROM risk_alert.alert a
                  LEFT JOIN risk_alert.on_node(original, 'SELECT alert_id FROM risk_alert.alert') o (id bigint)
@@ -148,7 +153,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_copied_alerts(text) IS
     'internal: deletes the alerts and refused rows that another node has too';
 
--- The copy must have a range of alert ids of its own by now.  "step" is one of the two functions above.
+-- Drains the queues of a copied node and its original, then runs "step" on the copy: _drop_copied_timers() or
+-- _drop_copied_alerts().  The copy must already have its own range of alert ids.
 CREATE FUNCTION risk_alert_internal._drop_copies(node text, original text, step text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

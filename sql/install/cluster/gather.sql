@@ -11,7 +11,9 @@ CREATE FUNCTION risk_alert_internal._ask_nodes(
 COMMENT ON FUNCTION risk_alert_internal._ask_nodes(text[], text, int, int) IS
     'internal: asks nodes at the same time, with the caller''s rights there; the first value of what each says, or why it does not (denied: the role there that lacks a right); within connect_ms and then answer_ms';
 
--- Servers from CREATE SERVER count only on request: programs written for 0.2 have such servers, and expect local alerts.
+-- Returns the other nodes to include: all if "cluster" is true, none if it is false, and by default those of add_node()
+-- and Citus.  Servers from a plain CREATE SERVER are not included by default, because programs written for 0.2 have
+-- such servers and expect only local alerts.
 CREATE FUNCTION risk_alert_internal._other_nodes(cluster bool) RETURNS text[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -75,7 +77,7 @@ BEGIN
     IF own = ANY (nodes) THEN
         RETURN QUERY EXECUTE format('SELECT $1, to_jsonb(r.*) FROM (%s) r', query) USING own;
     END IF;
-    -- an array of type jsonb could hold only 256 MB
+    -- aggregate as json, since a jsonb array can hold only 256 MB
     FOR a IN SELECT * FROM risk_alert_internal._ask_nodes(
         NULLIF(array_remove(nodes, own), '{}'),
         format('SELECT pg_catalog.json_agg(pg_catalog.to_jsonb(r.*)) FROM (%s) r', query),

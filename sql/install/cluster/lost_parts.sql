@@ -1,7 +1,7 @@
 -- Parts of global transactions: those that this node has committed, and those lost in a promotion.
 -- See src/cluster/recovery/part.c.
 
--- xmin of a row is the transaction that was this node's part
+-- A row's xmin is used as data: it is the local transaction that ran this node's part.
 CREATE TABLE risk_alert.global_part (
     gid          text COLLATE "C" NOT NULL,
     participants text NOT NULL,
@@ -30,7 +30,8 @@ CREATE INDEX global_part_later_prepared_at ON risk_alert.global_part_later (prep
 COMMENT ON INDEX risk_alert.global_part_later_prepared_at IS 'for those that are old enough to remove, and for the latest ones';
 REVOKE ALL ON risk_alert.global_part_later FROM PUBLIC;
 
--- Not a column of global_part: few parts have subtransactions, and an upgrade need not lock that table
+-- This is not a column of global_part because few parts have subtransactions, and so that an upgrade need not lock
+-- that table.
 CREATE TABLE risk_alert.global_part_subxids (
     gid         text COLLATE "C" NOT NULL,
     subxids     xid[] NOT NULL,
@@ -130,7 +131,8 @@ COMMENT ON FUNCTION risk_alert.settle_lost_part(text, text) IS
     'such unsettled part';
 REVOKE ALL ON FUNCTION risk_alert.settle_lost_part(text, text) FROM PUBLIC;
 
--- Of several servers for one database, that with the node's name is asked: others may lead to standbys
+-- Returns one foreign server for each other database of the cluster.  If several lead to the same database, the one
+-- named after the node is preferred, since the others may lead to standbys.
 CREATE FUNCTION risk_alert_internal._other_databases() RETURNS SETOF text
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -148,8 +150,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._other_databases() IS
     'internal: one server for each other database that this one may have global transactions with';
 
--- A timeline begins when a standby is promoted, or a server is restored to a point in time.  last_commit is
--- the latest one that it has received then; NULL: not known any more, because it was restarted since.
+-- Notes that this server is on a new timeline, after a promotion or a point-in-time restore, and so may have lost
+-- parts.  last_commit is the time of the last commit that it had received, or NULL if a restart has made that
+-- unknown.
 CREATE FUNCTION risk_alert_internal._note_promotion(run bigint, dboid oid, this bigint, last_commit timestamptz) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -161,7 +164,7 @@ DECLARE
     needed timestamptz;         -- parts can be lost from then on
     earliest timestamptz;       -- and can be searched for from then on
 BEGIN
-    -- once in each run: it can't come to another timeline
+    -- Do this only once in each run of the server, since the timeline cannot change during a run
     UPDATE risk_alert.global_epoch e SET timeline = this
      WHERE e.epoch = run AND e.database = dboid AND e.timeline IS NULL;
     IF NOT FOUND THEN
@@ -189,7 +192,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._note_promotion(bigint, oid, bigint, timestamptz) IS
     'internal: if this run of the server is on another timeline than the previous one, other nodes are to be asked what it has lost';
 
--- What a coordinator has decided is no part of its own: xid is NULL
+-- Returns the committed transactions that "part" took part in, as far as this node knows, 10,000 at a time.  xid is
+-- NULL if this node only decided the transaction as its coordinator, and had no part in it.
 CREATE FUNCTION risk_alert_internal._parts_with(part text, since timestamptz, OUT parts jsonb, OUT next timestamptz)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -213,7 +217,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._parts_with(text, timestamptz) IS
     'internal: a node that was promoted asks which global transactions have committed here in which it has a part; next: there are more, from then on';
 
--- Other nodes may have prepared theirs earlier, by commit_timeout at most.  The search is by time.
+-- Has this node committed its part of the transaction?  The index is on time, so the search starts commit_timeout
+-- before the asking node prepared its part, which is the most by which two parts can differ.
 CREATE FUNCTION risk_alert_internal._part_committed(gid text, seconds_ago bigint) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -233,7 +238,8 @@ AS $$
 DECLARE
     prepared text[];
 BEGIN
-    -- in this order, and with a snapshot for each: see src/cluster/recovery/part.c
+    -- Read the prepared transactions before the committed parts, with a new snapshot for each, so that a part which
+    -- commits in between is not taken for lost.  See src/cluster/recovery/part.c.
     SELECT array_agg(g.transaction) INTO prepared
       FROM pg_prepared_xacts x CROSS JOIN LATERAL risk_alert_internal._gid(x.gid) g
      WHERE x.database = current_database() AND g.transaction IS NOT NULL;

@@ -14,7 +14,8 @@ CREATE INDEX global_recalled_decided_at ON risk_alert.global_recalled (decided_a
 COMMENT ON INDEX risk_alert.global_recalled_decided_at IS 'nodes find their parts by time';
 REVOKE ALL ON risk_alert.global_recalled FROM PUBLIC;
 
--- Only in the coordinator's ballot: a later one may come long after the branches were prepared
+-- Returns the transactions for which this node has accepted "commit", 10,000 at a time.  Only votes in the
+-- coordinator's own ballot (0) count, since a later ballot may come long after the branches were prepared.
 CREATE FUNCTION risk_alert_internal._votes_to_commit(since timestamptz, OUT decisions jsonb, OUT next timestamptz)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -42,7 +43,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._recall(jsonb) IS
     'internal: keeps the commits that a register has told of, but for those that came well after the promotion; true: there were such';
 
--- Sets are subtracted, as that costs the same whatever the planner believes of their sizes
+-- Returns those of the decisions for which this node has no part.  It uses EXCEPT, whose cost, unlike an
+-- anti-join's, does not depend on the planner's row estimates.
 CREATE FUNCTION risk_alert_internal._parts_missing(decisions jsonb, nearby bool) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -55,7 +57,8 @@ DECLARE
     latest timestamptz := 'infinity';
     prepared text[];
 BEGIN
-    -- version 0.1, whose runs have no timeline, kept no notes
+    -- Ignore decisions from when this node ran version 0.1, which did not record its parts.  Its runs have no
+    -- timeline.
     IF EXISTS (SELECT FROM risk_alert.global_epoch e WHERE e.timeline IS NULL) THEN
         SELECT GREATEST(remembered, COALESCE(min(e.began_at), now()) + margin) INTO remembered
           FROM risk_alert.global_epoch e WHERE e.timeline IS NOT NULL;
@@ -64,7 +67,8 @@ BEGIN
         SELECT min(d.value::timestamptz) - margin, max(d.value::timestamptz) + margin INTO earliest, latest
           FROM jsonb_each_text(decisions) d;
     END IF;
-    -- in this order, and with a snapshot for each: see src/cluster/recovery/part.c
+    -- Read the prepared transactions before the committed parts, with a new snapshot for each, so that a part which
+    -- commits in between is not taken for lost.  See src/cluster/recovery/part.c.
     SELECT array_agg(g.transaction) INTO prepared
       FROM pg_prepared_xacts x CROSS JOIN LATERAL risk_alert_internal._gid(x.gid) g;
     RETURN (SELECT jsonb_object_agg(m.gid, m.at)

@@ -1,8 +1,9 @@
 -- The steps that add_node(), add_node_user() and remove_node() run on each node: changing its foreign servers, user
 -- mappings and Paxos vote.  Every step can be repeated.  Only superusers may call them.
 
--- Servers of add_node() are marked by their VERSION.  The owner is checked too: any administrator can create a server
--- with that mark, and must not be sent the passwords of the others.
+-- Returns the foreign servers that add_node() has created, which are marked by their VERSION.  They must also belong
+-- to a superuser: any administrator can create a server with that mark, and must not be sent the passwords of the
+-- other nodes.
 CREATE FUNCTION risk_alert_internal._added_nodes() RETURNS text[]
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -24,7 +25,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._options(text[]) IS
     'internal: the options of a server or user mapping as an object';
 
--- An error is raised again, because its context would quote the statement with the password.
+-- Changes the options of a server or user mapping to the wanted ones.  An error is caught and raised anew, because
+-- its context would quote the statement with the password.
 CREATE FUNCTION risk_alert_internal._set_options(object text, present text[], wanted jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -71,8 +73,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._map_role(text, text, jsonb) IS
     'internal: gives a role USAGE and a user mapping for a node';
 
--- nodes is {name: {server: options, owner: options}}.  users is {role: options}, and applies to new servers only, so
--- that access which was revoked stays revoked.
+-- Creates or updates the foreign servers and user mappings of nodes.  "nodes" is {name: {server: options, owner:
+-- options}}.  "users" is {role: options}, and applies to new servers only, so that access which was revoked stays
+-- revoked.
 CREATE FUNCTION risk_alert_internal._define_nodes(nodes jsonb, users jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -117,7 +120,8 @@ DECLARE
     server text;
     id int;
 BEGIN
-    -- from now on, this node would hold shared limits to its own rows only
+    -- Mark the cluster-wide streams of a leaving node as removed.  Otherwise it would check shared limits against
+    -- its own rows only.
     FOR id IN UPDATE risk_alert.cluster_stream c SET removed = true, members = risk_alert_internal._added_nodes()
                WHERE leaving AND c.scope = 'cluster' AND cardinality(risk_alert_internal._added_nodes()) > 1 RETURNING c.stream_id
     LOOP
@@ -135,7 +139,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_node(text) IS
     'internal: drops the server of a node; on that node itself, the servers of all nodes';
 
--- vote is "has", "needs", "none" (not an acceptor) or "cannot" (add_node() has not defined all acceptors).
+-- Describes this node for add_node() and remove_node().  Member "vote" is its state as a Paxos acceptor: "has"
+-- (admitted), "needs" (to be admitted), "none" (not an acceptor) or "cannot" (add_node() has not defined all
+-- acceptors).
 CREATE FUNCTION risk_alert_internal._node_state() RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -18,12 +18,12 @@ COMMENT ON TABLE risk_alert.once IS 'when run_once() has run the job of a key la
 COMMENT ON COLUMN risk_alert.once.key IS 'names the job';
 COMMENT ON COLUMN risk_alert.once.called_at IS 'when it was called for, by the clock of the node that did';
 REVOKE ALL ON risk_alert.once FROM PUBLIC;
--- a job must not run again because of a dump and restore
+-- Include the table in dumps, so that a restore does not make jobs run again.
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.once', '');
 
--- When the period began that a time belongs to: by the calendar and clock of the session's time zone.
--- Cron starts jobs at full minutes, and clocks differ.  So a period begins half a minute early, as far
--- from any such moment as can be.
+-- Returns the start of the period that contains "at", by the calendar and clock of the session's time zone.
+-- Periods begin half a minute early: cron starts jobs at full minutes, so nodes whose clocks differ slightly still
+-- agree on the period.
 CREATE FUNCTION risk_alert_internal._period_start(period interval, at timestamptz) RETURNS timestamptz
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -47,20 +47,22 @@ BEGIN
     ELSE
         start := date_bin(period, wall, '2001-01-01');      -- a Monday, with which weeks begin
     END IF;
-    -- In the hour that comes twice when summer time ends, the time of day means the second one
+    -- When summer time ends, an hour occurs twice, and the cast picks the second one.  Correct a start that thus
+    -- lies in the future.
     RETURN CASE WHEN start::timestamptz > shifted THEN shifted - (wall - start) ELSE start::timestamptz END - early;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._period_start(interval, timestamptz) IS 'internal: see run_once()';
 
--- Notes on this node that the job is run; false: it has been since the period began.  A time that is far
--- ahead comes from a clock that was wrong, and counts for nothing.
+-- Records on this node that the job runs now.  Returns false if it has already run in this period.  A recorded time
+-- far in the future comes from a wrong clock, and is ignored.
 CREATE FUNCTION risk_alert_internal._claim_run(nodes text, key text, since timestamptz, called_at timestamptz) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    -- majorities of different sets need not have a node in common
+    -- Refuse if this node knows a different set of nodes than the caller, since majorities of different sets need
+    -- not overlap
     IF nodes IS NOT NULL THEN
         IF nodes <> risk_alert_internal._paxos_identity() THEN
             RAISE EXCEPTION 'node "%" knows other nodes', current_setting('risk_alert.node_name')
@@ -77,8 +79,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._claim_run(text, text, timestamptz, timestamptz) IS 'internal: other nodes tell this one that they run a job, see run_once()';
 
--- The same on a majority of the nodes, in this transaction.  Times travel in a form that does not
--- depend on settings.
+-- Calls _claim_run() on a majority of the nodes, within this transaction.  DateStyle is fixed so that the other
+-- nodes read the times correctly.
 CREATE FUNCTION risk_alert_internal._claim_period(key text, period interval) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -121,7 +123,8 @@ BEGIN
             END IF;
             claims := claims + 1;
         EXCEPTION WHEN connection_exception OR object_not_in_prerequisite_state THEN
-            -- a server that is passive, or another node's, is as good as none; but not one that disagrees
+            -- Treat a node that is unreachable, passive or under the wrong name as absent, but raise the error of
+            -- one that knows a different set of nodes
             GET STACKED DIAGNOSTICS concerned = TABLE_NAME;
             IF concerned = 'once' OR SQLSTATE !~ '^(08|55000)' THEN
                 RAISE;

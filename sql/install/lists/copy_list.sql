@@ -25,8 +25,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._list_contents(text) IS
     'internal: a copy of a list: its entries, and the latest 100,000 of their earlier versions';
 
--- The history is merged, so that the audit trail keeps changes that were made on this node alone.  All nodes record a
--- cluster-wide change with the same time, so a version is identified by its value and the time when it was added.
+-- Replaces a list's entries by a copy from another node.  The history is merged, so that the audit trail keeps
+-- changes that were made on this node alone.  All nodes record a cluster-wide change with the same time, so a version
+-- of an entry is identified by its value and the time when it was added.
 CREATE FUNCTION risk_alert_internal._set_list(list_name text, contents jsonb, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -74,7 +75,8 @@ BEGIN
                                               added_at timestamptz)
         ON CONFLICT (list_id, value) DO NOTHING;
 
-    -- Adopt the source's start of history, since entries from before the start count as listed since always
+    -- Adopt the source's start of history if it is earlier, because an entry from before that start counts as
+    -- always listed
     INSERT INTO risk_alert.list_past_since
         SELECT (contents #>> '{0,since}')::timestamptz
          WHERE (contents #>> '{0,since}')::timestamptz < (SELECT min(n.since) FROM risk_alert.list_past_since n)
@@ -98,8 +100,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_lists() IS
     'internal: the lists that published streams over several nodes use';
 
--- Local changes wait for this lock, so none is lost between reading the list and clearing its flag "modified".  The
--- wait for them is bounded, because they may in turn wait for this publication on another node.
+-- Locks a list for publication.  Local changes wait for this lock, so none is lost between reading the list and
+-- clearing its flag "modified".  Getting the lock times out, because a local change may in turn be waiting for this
+-- publication on another node.
 CREATE FUNCTION risk_alert_internal._freeze_list(list_name text, wait bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -144,8 +147,9 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_checksum(text) IS 'internal: a checksum of a list''s entries';
 
--- Epochs do not show whether one copy descends from another: a node that was removed from the cluster goes on counting.
--- A copy descends from another if it has a change at the time of the other's latest change.
+-- Describes this node's copy of a list, for comparison with another node's.  "descends" is true if this copy's history
+-- includes the other's latest change.  Epochs cannot show that, because a node that was removed from the cluster goes
+-- on incrementing its own.
 CREATE FUNCTION risk_alert_internal._list_status(list_name text, other_change timestamptz) RETURNS jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp

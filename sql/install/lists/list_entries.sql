@@ -23,8 +23,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._hold_lists(int[]) IS 'internal: keeps lists that are about to change from being dropped';
 
--- As list_add() for each of them in turn, but an entry that stays the same is left alone: a file that
--- comes every day changes little.
+-- Adds values to lists as list_add() would, except that an unchanged entry is not rewritten.  That makes it cheap
+-- to load a daily file which changes little.
 CREATE FUNCTION risk_alert_internal._put_entries(list_ids int[], new_values text[], expiries timestamptz[], remarks text[], caller name)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -34,7 +34,7 @@ AS $$
 BEGIN
     PERFORM risk_alert_internal._hold_lists(list_ids);
 
-    -- If all are new, as in a first load, it takes a third of the time to count on that
+    -- Try a plain INSERT first.  It takes a third of the time if all values are new, as in a first load.
     IF pg_catalog.cardinality(list_ids) > 100 THEN
         BEGIN
             INSERT INTO risk_alert.list_entry (list_id, value, expires, note, added_by)
@@ -46,13 +46,15 @@ BEGIN
         END;
     END IF;
 
-    -- Which entries stay the same is decided by what the snapshot shows
+    -- The query below skips unchanged entries by its snapshot, so above READ COMMITTED check that the snapshot is
+    -- not stale
     PERFORM risk_alert_internal._check_entries(n.list_id, array_agg(n.value))
        FROM unnest(list_ids, new_values) n (list_id, value)
       WHERE current_setting('transaction_isolation') <> 'read committed'
       GROUP BY n.list_id;
 
-    -- The last one of equal values counts.  The sub-select, unlike a join, always uses the index.
+    -- If a value is given several times, the last one wins.  Existing entries are looked up by a sub-select, which
+    -- unlike a join always uses the index.
     INSERT INTO risk_alert.list_entry AS e (list_id, value, expires, note, added_by)
         SELECT n.list_id, n.value, n.expires, n.note, caller
           FROM (SELECT DISTINCT ON (u.list_id, u.value COLLATE "C") u.*
@@ -73,7 +75,8 @@ CREATE FUNCTION risk_alert_internal._remove_entries(list_ids int[], old_values t
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    -- purging their expired entries must not end the cause empty_list
+    -- Remember which lists were emptied by a deletion, so that purging their expired entries does not end the
+    -- finding empty_list
     emptied int[] := ARRAY(SELECT d.list_id FROM risk_alert.list_deletion d
                             WHERE d.list_id = ANY (list_ids)
                               AND NOT EXISTS (SELECT FROM risk_alert.list_entry e

@@ -19,8 +19,8 @@ COMMENT ON COLUMN risk_alert.list_grants.role IS 'role that may change it, and w
 COMMENT ON COLUMN risk_alert.list_grants.granted_by IS 'role that allowed this';
 COMMENT ON COLUMN risk_alert.list_grants.granted_at IS 'when it was allowed';
 
--- Analysts can execute some functions only for their own objects.  Whoever has the privilege in another way, as an
--- administrator or by a direct GRANT, is not restricted.
+-- May the role execute the function through a grant other than that to risk_alert_analyst?  If so, as for an
+-- administrator, it is not restricted to the objects that were granted to it.
 CREATE FUNCTION risk_alert_internal._has_full_grant(caller regrole, function text) RETURNS bool
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -103,8 +103,8 @@ CREATE FUNCTION risk_alert.revoke_list(list text, role text) RETURNS void
 COMMENT ON FUNCTION risk_alert.revoke_list(text, text) IS 'undoes grant_list()';
 REVOKE ALL ON FUNCTION risk_alert.revoke_list(text, text) FROM PUBLIC;
 
--- Analysts cannot run global transactions, so the extension's owner makes their cluster-wide changes.  A setting carries
--- the analyst's name to the history, and counts only for superusers.
+-- Returns the name to record in a list's history.  Analysts cannot run global transactions, so the extension's owner
+-- makes their cluster-wide changes, and passes the analyst's name in a setting.  Only a superuser's setting is trusted.
 CREATE FUNCTION risk_alert_internal._list_author(caller regrole) RETURNS name
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -31,7 +31,7 @@ COMMENT ON COLUMN risk_alert.list_past.ended_at IS 'until when it was so';
 COMMENT ON COLUMN risk_alert.list_past.removed_by IS 'name of the role that removed it; NULL: it got another expiry or note';
 COMMENT ON INDEX risk_alert.list_past_ended IS 'finds what was still there at a time';
 
--- A restored dump brings its row along, and the earliest counts.
+-- A restored dump adds its own row to this table, so readers take the earliest time.
 CREATE TABLE risk_alert.list_past_since (
     since       timestamptz PRIMARY KEY
 );
@@ -42,8 +42,9 @@ COMMENT ON COLUMN risk_alert.list_past_since.since IS 'the earliest of these: en
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.list_past', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.list_past_since', '');
 
--- A cluster-wide change brings the publisher's time in a setting, which counts only for administrators.  It may differ
--- from this node's only as much as clocks plausibly do, so that nobody can backdate the history.
+-- Returns the time to record for a change of a list.  A cluster-wide change passes the publisher's time in a setting.
+-- That is accepted only from administrators, and only within five minutes of this node's clock, so that nobody can
+-- backdate the history.
 CREATE FUNCTION risk_alert_internal._list_time() RETURNS timestamptz
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -81,7 +82,7 @@ CREATE TRIGGER keep_past AFTER UPDATE ON risk_alert.list_entry
     REFERENCING OLD TABLE AS before FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._keep_list_past();
 COMMENT ON TRIGGER keep_past ON risk_alert.list_entry IS 'keeps entries as they were, for list_history';
 
--- Every removal goes through this one, which knows who it is that removes
+-- Removes values from a list.  All removals go through this function, so that the history records who made them.
 CREATE FUNCTION risk_alert_internal._take_off(target int, old_values text[], caller name) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -121,9 +122,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._take_off(int, text[], name) IS 'internal: removes values from a list, and returns how many were there';
 
--- A version counts from the start of the transaction that made it to that of the one that ended it.  So
--- what one transaction does to a list happens at one time, and a list that is emptied and filled anew in
--- one is never empty.
+-- Returns when each value was on a list.  A version lasts from the start of the transaction that added it to the
+-- start of the one that ended it.  So all changes of one transaction happen at the same time, and a list that is
+-- emptied and refilled in one transaction is never empty.
 CREATE FUNCTION risk_alert_internal._list_versions(list_name text, since timestamptz,
         OUT value text, OUT listed_from timestamptz, OUT listed_until timestamptz)
     RETURNS SETOF record

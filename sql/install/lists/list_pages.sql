@@ -17,7 +17,7 @@ COMMENT ON FUNCTION risk_alert.list_page(text, text, int) IS
     'returns the values of a list in order, from `start` on, without reading the whole list';
 REVOKE ALL ON FUNCTION risk_alert.list_page(text, text, int) FROM PUBLIC;
 
--- The predicate and the collations keep the planner from choosing these small indexes to look up a value
+-- The WHERE clause and the collations keep the planner from choosing these small indexes to look up a value.
 CREATE INDEX list_entry_latest ON risk_alert.list_entry (list_id, added_at) WHERE isfinite(added_at);
 COMMENT ON INDEX risk_alert.list_entry_latest IS 'finds the latest entries of a list';
 CREATE INDEX list_past_latest ON risk_alert.list_past (list COLLATE "C", added_at);

@@ -1,8 +1,8 @@
 -- Loading lists from files: the text form of values, and replacing a whole list at once.
 
--- column_name: as in _expression_names(), if the argument is only a column with casts and COLLATE
--- casts: the types of all casts
--- type_name, collation_name: of the cast or COLLATE clause that applies to the whole argument
+-- Analyzes the looked-up argument of an in_list() call.  column_name is set, as in _expression_names(), if the
+-- argument is only a column with casts and COLLATE.  "casts" has the types of all casts.  type_name and
+-- collation_name are those of the cast or COLLATE clause that applies to the whole argument.
 CREATE FUNCTION risk_alert_internal._list_operand(
         argument text, OUT column_name text, OUT casts text[], OUT type_name text,
         OUT collation_name text)
@@ -63,8 +63,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._list_calls(text) IS
     'internal: the columns that rules look up in lists';
 
--- What rules compare the list with: type, type modifier, name and collation of a column, if all
--- rules look up columns of one type; else nothing.  The collation is 0 if the columns differ in it.
+-- Returns the type, type modifier, name and collation of the column that rules look up in a list.  Returns no
+-- column unless all lookups are columns of one type.  The collation is 0 if the columns' collations differ.
 CREATE FUNCTION risk_alert_internal._list_compared(list_name text) RETURNS text[]
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -95,7 +95,8 @@ AS $$
       LEFT JOIN pg_attribute a
              ON a.attrelid = s.relation
             AND e.column_name IN (quote_ident(a.attname), 'event.' || quote_ident(a.attname))
-            -- a second cast or a type modifier could change the value
+            -- name the column only if it has at most one cast and no type modifier, since either could change the
+            -- value
             AND cardinality(e.casts) <= 1 AND strpos(e.casts::text, '(') = 0
      WHERE r.status <> 'retired' AND strpos(concat_ws(' ', r.condition, r.former_condition), 'in_list(') > 0
 $$;
@@ -148,7 +149,7 @@ COMMENT ON FUNCTION risk_alert.file_lines(bytea) IS
     'returns the lines of a text file in UTF-8 or UTF-16, for use with replace_list()';
 REVOKE ALL ON FUNCTION risk_alert.file_lines(bytea) FROM PUBLIC;
 
--- A failed export leaves an empty file
+-- Refuses to replace a list's values by none, since a failed export typically leaves an empty file.
 CREATE FUNCTION risk_alert_internal._not_emptied(list_name text, entries text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -180,7 +181,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._limit_removals(text, bigint, bigint) IS
     'internal: enforces max_removed of replace_list()';
 
--- clean: are the values from a file?  Else another node has cleaned them.
+-- Replaces the values of a list on this node, or with only_add extends it.  "clean" says that the values come from
+-- a file and must be cleaned; it is false if another node has done that.
 CREATE FUNCTION risk_alert_internal._replace_list(list_name text, entries text[], expiry timestamptz, remark text, clean bool,
                                                   only_add bool, max_removed bigint, ticket bigint,
                                                   OUT added bigint, OUT removed bigint)
@@ -203,7 +205,7 @@ BEGIN
         entries := risk_alert_internal._clean_values(list_name, entries);
     END IF;
 
-    -- of two at the same time, the second finds what the first has left
+    -- Lock the list, so that of two concurrent replacements the second sees the result of the first
     SELECT l.list_id INTO target FROM risk_alert.list l WHERE l.name = list_name FOR NO KEY UPDATE;
     PERFORM risk_alert_internal._check_entries(target, NULL);
     IF only_add THEN
@@ -222,7 +224,7 @@ BEGIN
          WHERE e.list_id = target AND (e.expires, e.note) IS DISTINCT FROM (expiry, remark);
     END IF;
 
-    -- as in _put_entries(): that nobody adds one of them at the same time is likely
+    -- Try a plain INSERT first, as in _put_entries(), since a concurrent insert of the same value is unlikely
     BEGIN
         INSERT INTO risk_alert.list_entry (list_id, value, expires, note, added_by, added_at)
             SELECT DISTINCT target, u.value, expiry, remark, caller, changed_at
@@ -245,7 +247,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._replace_list(text, text[], timestamptz, text, bool, bool, bigint, bigint) IS
     'internal: see replace_list()';
 
--- The counts are those of this node
+-- Replaces or extends a list on all nodes.  "added" and "removed" count the changes on this node only.
 CREATE FUNCTION risk_alert_internal._publish_replacement(list text, entries text[], expires timestamptz, note text,
                                                          only_add bool, max_removed bigint,
                                                          OUT added bigint, OUT removed bigint)

@@ -13,8 +13,9 @@ CREATE FUNCTION risk_alert_internal._read_model(content text, OUT format text, O
 COMMENT ON FUNCTION risk_alert_internal._read_model(text) IS
     'internal: what a model''s file has; an error if it cannot be used';
 
--- What load_model() decides about a file is stored in a line before it (see src/core/model/model.h).  So it is part of
--- the digest, and travels with exports, publications and dumps; and files without that line keep their results.
+-- Prefixes a model file with a line of the options that load_model() has chosen (see src/core/model/model.h).  So they
+-- are part of the digest, and travel with exports, publications and dumps.  Files without that line are evaluated as
+-- they are.
 CREATE FUNCTION risk_alert_internal._with_options(file_text text, calibration jsonb) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -42,7 +43,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._with_options(text, jsonb) IS
     'internal: the text to store for a model''s file and its calibration';
 
--- Warns if input i mentions the name that the model has for input j, unless input i or input j mentions its own name
+-- Warns if the inputs seem to be in the wrong order: input i mentions the name that the model has for input j, and
+-- neither of the two mentions its own name.
 CREATE FUNCTION risk_alert_internal._check_input_order(inputs text[], names text[]) RETURNS void
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -84,7 +86,8 @@ BEGIN
         RETURN id;
     END IF;
     file := risk_alert_internal._read_model(file_text);
-    -- An imported file brings its own line of options.  The view models reads it as jsonb, which is stricter.
+    -- Check that an imported file's line of options is valid jsonb, since view "models" casts it and is stricter
+    -- than the model's parser
     IF starts_with(file_text, 'risk_alert {') THEN
         PERFORM substr(split_part(file_text, E'\n', 1), length('risk_alert ') + 1)::jsonb;
     END IF;
@@ -150,7 +153,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._take_files(int, jsonb) IS
     'internal: stores the files that a definition has brought; returns it without them';
 
--- Nodes that were away will ask for what was published last, and a proposal may be approved
+-- Deletes a stream's unused model files.  Files of the last published rule set are kept for nodes that have yet to
+-- catch up, and those of open proposals because these may be approved.
 CREATE FUNCTION risk_alert_internal._drop_model_files(s risk_alert.stream) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -13,8 +13,9 @@ COMMENT ON FUNCTION risk_alert.backtest_models(text, timestamptz, timestamptz, t
     'scores past events with every model in use, and returns the inputs and probability for each event and model';
 REVOKE ALL ON FUNCTION risk_alert.backtest_models(text, timestamptz, timestamptz, text, interval) FROM PUBLIC;
 
--- Bins are the deciles of the earlier values.  A value that fills a whole decile has a bin of its own, or a flag
--- that is seldom set would never drift; and so has NULL.  Half a value is added to each bin, so that none is empty.
+-- Computes the population stability index of two samples.  The bins are the deciles of the earlier values.  NULL
+-- has a bin of its own, and so has a value that fills a whole decile, or else a flag that is seldom set would never
+-- show drift. 0.5 is added to each bin's count, so that none is empty.
 CREATE FUNCTION risk_alert_internal._stability_index(earlier float8[], later float8[]) RETURNS float8
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -63,7 +64,8 @@ AS $$
                min(event_time) + (max(event_time) - min(event_time)) / 2 AS middle
           FROM scored GROUP BY 1, 2
     ), levels AS (
-        -- events of equal probability, and how many are above them; errors are lowest
+        -- Group the events by probability, and count those ranked above each group.  Events whose scoring failed
+        -- rank last.
         SELECT model, version, count(*) AS n, count(*) FILTER (WHERE fraud)::float8 AS bad,
                count(*) FILTER (WHERE NOT fraud)::float8 AS good,
                sum(count(*)::float8) OVER down - count(*) AS above,
@@ -77,7 +79,8 @@ AS $$
                LATERAL (SELECT GREATEST(0, LEAST(1, (alerts - above) / n))) part (alerted)
          GROUP BY 1, 2
     ), drift AS (
-        -- of up to some 20,000 events; number 0 is the probability
+        -- Drift of each input, on a sample of about 20,000 events at most.  Input 0 stands for the model's output
+        -- probability.
         SELECT model, version, v.n - 1 AS input, risk_alert_internal._stability_index(
                    array_agg(v.x) FILTER (WHERE event_time < COALESCE(drift_since, middle)),
                    array_agg(v.x) FILTER (WHERE event_time >= COALESCE(drift_since, middle))) AS index

@@ -36,7 +36,7 @@ CREATE TABLE risk_alert.model_file (
     trees       int NOT NULL,
     PRIMARY KEY (stream_id, digest)
 );
--- to compress a file would take longer than all else that load_model() does
+-- Store files uncompressed, since compressing one would take longer than the rest of load_model().
 ALTER TABLE risk_alert.model_file ALTER content SET STORAGE EXTERNAL;
 COMMENT ON TABLE risk_alert.model_file IS 'the files of models, which definitions of rule sets name by their digests';
 COMMENT ON COLUMN risk_alert.model_file.stream_id IS 'stream that it was loaded for';

@@ -27,8 +27,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._model_uses(risk_alert.model, name) IS
     'internal: does an input of the model use the feature?';
 
--- Within a change of a stream.  The version that had the status is retired.  Who has written the inputs
--- stays their owner, so that nobody's functions get the rights of who makes a version active.
+-- Gives a model version a status, as a step in changing the stream, and retires the version that had it.  The role
+-- that wrote the input expressions stays their owner, so that its functions never run with the privileges of
+-- whoever activates the version.
 CREATE FUNCTION risk_alert_internal._put_model(s risk_alert.stream, id name, its_version int, its_status text,
                                                its_inputs text[], its_digest text, search_path text, caller regrole)
     RETURNS void
@@ -76,7 +77,7 @@ BEGIN
     PERFORM risk_alert_internal._check_input_types(s.stream_id, its_inputs, f.content, its_owner, f.digest)
        FROM risk_alert.model_file f WHERE f.stream_id = s.stream_id AND f.digest = its_digest;
 
-    -- another database counts its versions from 1, too: ours of that number gets the next one
+    -- An imported version's number may be in use here for a different file.  If so, renumber the local version.
     UPDATE risk_alert.model m
        SET version = (SELECT max(t.version) + 1 FROM risk_alert.model t WHERE t.stream_id = s.stream_id AND t.name = id)
      WHERE m.stream_id = s.stream_id AND m.name = id AND m.version = its_version AND m.digest <> its_digest;
@@ -87,7 +88,7 @@ BEGIN
         ON CONFLICT (stream_id, name, version) DO UPDATE
            SET status = excluded.status, inputs = excluded.inputs, owner = excluded.owner;
 
-    -- all files travel in one value of type jsonb, which has room for 256 MB
+    -- Limit the models in use, because all their files are exported in one jsonb value, which holds at most 256 MB
     SELECT count(*) AS n, sum(octet_length(f.content)) AS bytes INTO in_use
       FROM risk_alert.model m JOIN risk_alert.model_file f USING (stream_id, digest)
      WHERE m.stream_id = s.stream_id AND m.status <> 'retired';
@@ -110,7 +111,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._model_has(risk_alert.stream, name, text) IS
     'internal: has the model a version of that status?';
 
--- After _put_model().  The rule is shadow until there is an active version, and a challenger leaves it alone.
+-- Creates or changes the rule that carries a model's points; called after _put_model().  The rule is in shadow mode
+-- until the model has an active version.  Loading a shadow version beside an active one leaves the rule alone.
 CREATE FUNCTION risk_alert_internal._put_model_rule(s risk_alert.stream, id name, its_points int, its_status text,
                                                     was_active bool, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -153,7 +155,7 @@ BEGIN
                 DETAIL = format('The model has no active version, and the active rule "%s" uses it.', r.name),
                 HINT = 'Make the present version active first, with risk_alert.alter_model().';
         END IF;
-        -- The version before may have been its fault.  A status that is given ends a suspension.
+        -- Set the rule's status again to end a suspension, which the previous model version may have caused
         PERFORM risk_alert_internal._change_rule(s, r.name, NULL, NULL, NULL, NULL, r.status, NULL, 'pg_catalog', caller);
     END LOOP;
 END
@@ -283,7 +285,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._find_model(risk_alert.stream, text, int) IS
     'internal: that version of a model; NULL: any';
 
--- Before a version goes out of use, or all do (NULL).  The model's own rule goes with the last one.
+-- Checks that a model version, or the whole model if its_status is NULL, can go out of use.  The model's own rule
+-- is dropped with the last version.
 CREATE FUNCTION risk_alert_internal._release_model(s risk_alert.stream, id name, its_status text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -315,7 +318,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._release_model(risk_alert.stream, name, text) IS
     'internal: refuses to take a model out of use that rules need';
 
--- Stored inputs are read under the settings that they were written with
+-- Changes the status of a model version.  The SET clauses make its stored input expressions parse as they did when
+-- they were written.
 CREATE FUNCTION risk_alert_internal._alter_model(stream_name text, model_name text, its_version int, its_status text,
                                                  ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
