@@ -38,7 +38,7 @@
 /* At most this many rows wait for their shadow rules; further ones are not counted */
 #define MAX_POSTPONED 10000
 
-/* The rows that wait, of all streams */
+/* The refused rows, of all streams, that wait for their shadow rules to be evaluated */
 static RaRefusedEvent *postponed = NULL;
 static int	npostponed = 0;
 
@@ -144,9 +144,9 @@ try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
 	PG_TRY();
 	{
 		/*
-		 * What was committed before is processed first.  Windows that are made here leave out rows
-		 * whose transactions the worker has not seen yet, since their events come later.  But rows
-		 * from a dump have none: they were there before the triggers.
+		 * Process the committed events first.  Windows that are built here leave out rows whose transactions the
+		 * worker has not seen, since it expects their events later.  But restored rows have no events, because they
+		 * were loaded before the triggers, and would stay missing.
 		 */
 		if (to_windows)
 			(void) ra_batch_run(ra_my_database());
@@ -156,7 +156,7 @@ try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
 	{
 		HOLD_INTERRUPTS();
 		MemoryContextSwitchTo(caller);
-		/* check_setup() reports a missing privilege, and a lock is transient */
+		/* do not log these errors: check_setup() reports a missing privilege, and a lock is transient */
 		if (geterrcode() != ERRCODE_INSUFFICIENT_PRIVILEGE &&
 			geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE)
 			EmitErrorReport();
@@ -177,7 +177,7 @@ try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
 }
 
 /*
- * Is there anything to do for the refused rows of the first row's stream?  Often not: it has no
+ * Return true if the refused rows of the first row's stream need any work.  They need none if the stream has no
  * shadow rule, no feature counts them, and the windows that they read are cached.
  */
 static bool
@@ -210,8 +210,8 @@ is_first(const RaRefusedEvent *refused, int i)
 }
 
 /*
- * The work of try_apply().  *applied is set as soon as the windows have the rows, so that a shadow
- * rule's error cannot invalidate them.
+ * Add the refused rows to the windows and evaluate the shadow rules, for try_apply(). *applied is set as soon as the
+ * windows have the rows, so that a shadow rule's error cannot invalidate the windows.
  */
 static void
 apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bool *applied)
@@ -222,7 +222,7 @@ apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bo
 	RaFeed	   *feed;
 	bool		counted = false;
 
-	*applied = snapshot == NULL;	/* nobody keeps windows */
+	*applied = snapshot == NULL;	/* no batch could begin, so there are no windows to update */
 	if (snapshot == NULL)
 		return;
 	ra_batch_forget_events();
@@ -246,7 +246,7 @@ apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bo
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 
-	/* drain() returns once we are done, and its caller expects the counters */
+	/* write the rule counters at once, since a caller of drain() expects to see them when it returns */
 	if (counted)
 	{
 		ra_batch_rules_counted();
@@ -254,7 +254,7 @@ apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bo
 	}
 }
 
-/* Return the indexes of the shadow rules that do not wait, or NULL if there are none */
+/* Return the indexes of the shadow rules that have no wait, or NULL if there are none */
 static Bitmapset *
 shadow_rules(const RaRuleSet *rs)
 {
@@ -305,7 +305,7 @@ count_shadow_rules(RaStream *stream, const RaRefusedEvent *refused, Snapshot sna
 	return true;
 }
 
-/* Replace a row's clipped values by the whole ones, if there are any */
+/* Replace a refused row's clipped (truncated) values by the complete ones, if the screen has passed them on */
 static void
 use_whole_row(const RaFeatureSet *fs, RaRefusedEvent refused, RaRow *row)
 {
@@ -335,7 +335,7 @@ fail_clipped(RaRuleSet *rs, const Bitmapset *rules, const RaRefusedEvent *refuse
 		ra_add_rule_inputs(rs, rule, &columns, &features);
 		clipped = bms_overlap(columns, in_row);
 
-		/* windows that count refused rows have this one as it is in the log */
+		/* windows that count refused rows hold this row's values as the log has them, which may be clipped */
 		for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
 		{
 			const RaEntity *entity = &fs->entities[fs->lookups[fs->features[f].lookup].entity];
@@ -352,7 +352,7 @@ fail_clipped(RaRuleSet *rs, const Bitmapset *rules, const RaRefusedEvent *refuse
 	return others;
 }
 
-/* Make each of the stream's refused rows an INSERT of a new one, and return them in that order */
+/* Add an INSERT event to the feed for each refused row of its stream, and return those rows in the same order */
 static RaRefusedEvent *
 make_events(RaFeed *feed, const RaRefusedEvent *refused, int n)
 {

@@ -28,9 +28,9 @@ typedef struct StoredLane
 {
 	int			share;
 	int32		stream_id;
-	uint64		xid;			/* 0: the stream was held up */
+	uint64		xid;			/* the large transaction; 0 for the lane of a stream that was held up */
 	RaXidSet   *low;
-	int64		done_through;	/* PG_INT64_MIN: nothing is */
+	int64		done_through;	/* as in RaLane; PG_INT64_MIN if no event is processed */
 	int64		done_by_time;
 	char	   *denied;
 } StoredLane;
@@ -82,9 +82,9 @@ ra_divide(int wanted, RaDivision *division)
 }
 
 /*
- * Read the stored positions.  Returns false if the streams cannot be divided yet, so that one
- * worker must do: the position may belong to the database that this one was copied from, or version
- * 0.1 stopped in the middle of a batch.  One scan of the queue resolves either case.
+ * Read the stored positions.  Returns false if the streams cannot be divided yet, so that a single worker must
+ * process them all: the position may belong to the database that this one was copied from, or version 0.1 stopped in
+ * the middle of a batch.  One scan of the queue resolves either case.
  */
 static bool
 read_positions(Stored *stored)
@@ -99,7 +99,7 @@ read_positions(Stored *stored)
 					false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not read table risk_alert.queue_position");
 	if (SPI_processed != 1)
-		return false;			/* ra_lanes_load() reports it */
+		return false;			/* ra_lanes_load() reports the missing row */
 	rows = SPI_tuptable;
 	is_copy = DatumGetObjectId(SPI_getbinval(rows->vals[0], rows->tupdesc, 1, &isnull)) !=
 		MyDatabaseId;
@@ -180,9 +180,7 @@ read_streams(Stored *stored)
 }
 
 
-/*
- * Who gets which streams
- */
+/* Return the index of the smallest of n counts */
 
 static int
 least_loaded(const int *counts, int n)
@@ -243,9 +241,7 @@ spread(const List *streams, const RaDivision *division)
 }
 
 
-/*
- * Who has come how far
- */
+/* Store a new division of the streams, with a common position and a lane for each stream that differs from it */
 
 static void
 divide_anew(const Stored *stored, const RaDivision *division)
@@ -258,7 +254,10 @@ divide_anew(const Stored *stored, const RaDivision *division)
 	ListCell   *lc;
 	ListCell   *other;
 
-	/* whoever has begun with a large transaction is beyond it; others find it themselves */
+	/*
+	 * Start all workers from the most advanced position.  A worker that has begun a large transaction is positioned
+	 * beyond it; large transactions beyond the common position need no lane, since the workers will find them.
+	 */
 	for (int k = 1; k < stored->division.nshares; k++)
 		if (stored->low[k]->xmax > common->xmax)
 			common = stored->low[k];
@@ -396,7 +395,7 @@ is_pending(const Stored *stored, int32 stream_id, uint64 xid, int64 *done_throug
 			return true;
 	}
 
-	/* with no lane of its own, the stream is done with it, or it has not written to the stream */
+	/* if the transaction has lanes but none for this stream, the stream has no unprocessed events in it */
 	return !is_large && !ra_xidset_ended(held != NULL ? held->low : stored->low[share], xid);
 }
 

@@ -40,11 +40,11 @@ RaXidSet   *ra_lane_partial;
 int64		ra_lane_partial_through;
 
 static MemoryContext lanes_cxt;
-static ItemPointerData place;	/* of the main lane's row */
-static ItemPointerData new_place;	/* once the transaction has committed */
+static ItemPointerData place;	/* TID of the main lane's row */
+static ItemPointerData new_place;	/* its TID once the current transaction has committed */
 static int	nstored;			/* rows in queue_lane */
 static int	nstoring;
-static bool side_lanes_changed; /* since they were stored */
+static bool side_lanes_changed; /* true if a side lane has changed since they were stored */
 
 static RaLane *make_lane(RaLaneKind kind);
 static RaXidSet *begin_copy(void);
@@ -129,8 +129,8 @@ ra_lanes_load(MemoryContext cxt)
 	else
 	{
 		/*
-		 * The database was copied from a template.  The events that came along
-		 * are the original's affair; this copy begins with its own.
+		 * The database was copied from a template.  The copied events belong to the original database, so start from
+		 * a position after them.
 		 */
 		SPI_finish();
 		ereport(LOG,
@@ -209,13 +209,13 @@ ra_lanes_store(const RaLane *lane, const RaXidSet *low, bool gone)
 										  psprintf("%s AND ctid = $5 RETURNING ctid", sql),
 										  5, types), values, nulls);
 
-	/* moved, by VACUUM FULL perhaps */
+	/* the row is not at the remembered TID, perhaps after VACUUM FULL, so update it without the TID */
 	if (!found && !ra_update_at(&new_place,
 								ra_kept_plan(&update, psprintf("%s RETURNING ctid", sql), 4, types),
 								values, nulls))
 		elog(ERROR, "could not store the queue position");
 
-	/* side lanes mostly stay where they are while the main one goes on */
+	/* the side lanes rarely change when the main lane advances, so rewrite them only if one has */
 	nstoring = nstored;
 	if (lane->kind == RA_LANE_MAIN && !side_lanes_changed)
 	{
@@ -252,7 +252,7 @@ ra_lanes_store(const RaLane *lane, const RaXidSet *low, bool gone)
 		{
 			RaXidSet   *done = ra_xidset_copy(side == lane ? low : side->low, CurrentMemoryContext);
 
-			/* what it has left of the transaction was nothing */
+			/* the large transaction is finished for all streams, so mark it as processed in this held lane too */
 			if (gone && lane->kind == RA_LANE_LARGE && ra_lane_is_last(lane))
 				ra_xidset_include(done, lane->xid);
 			lane_values[2] = CStringGetTextDatum(ra_xidset_to_text(done));
@@ -404,9 +404,9 @@ ra_lane_remove(RaLane *lane)
 }
 
 /*
- * A stream's large transactions are processed one at a time: first the one that was begun, then the
- * one with the lowest ID.  A transaction that the main lane has not reached must wait, because the
- * main lane could not record it as processed.
+ * Return the lane of the stream's current or next large transaction, or NULL. They are processed one at a time: first
+ * the one that was begun, then the one with the lowest ID. A transaction that the main lane has not reached must
+ * wait, because the main lane could not record it as processed.
  */
 RaLane *
 ra_lane_active(int32 stream_id)

@@ -31,7 +31,7 @@ typedef struct RaTick
 	RaXidSet   *now;			/* the transactions that had ended when the queue was scanned */
 	uint64		cut;			/* only transactions before this one were collected */
 	RaXidSet   *target;			/* the lane's position after the whole tick */
-	bool		old;			/* the scan used an older snapshot than the current batch */
+	bool		old;			/* true if the scan used an older snapshot than the current batch */
 	RaQueueItem *items;			/* the events, sorted by transaction */
 	uint64		nitems;
 	uint64		next;			/* index of the first unprocessed item */
@@ -39,9 +39,8 @@ typedef struct RaTick
 	uint64		sorted;			/* items before this index have been sorted by arrival, as a batch */
 	struct RaPending *pending;	/* maps each inserted row to its place in the order of processing;
 								 * NULL until needed */
-	bool		noted;			/* "pending" has been filled in */
-	List	   *unnoted;		/* IDs of streams that it lacks, since their events could not be
-								 * unpacked */
+	bool		noted;			/* true if "pending" has been filled in */
+	List	   *unnoted;		/* IDs of streams that "pending" lacks, since their events could not be unpacked */
 	uint64		drain;			/* latest drain() request that the tick answers */
 } RaTick;
 
@@ -80,7 +79,7 @@ typedef struct RaLane
 
 	/* large transactions only */
 	RaQueueSearch *search;		/* the search for its events in the queue */
-	RaQueueTransaction *transaction;	/* where they are; NULL until the search has ended */
+	RaQueueTransaction *transaction;	/* where its events are in the queue; NULL until the search has ended */
 	struct RaSurvey *survey;	/* survey.c; NULL until it begins */
 	RaTimeOrder *by_time;		/* its events in sorted order; NULL if they need no sorting */
 	int64		single_by_time; /* process events one by one up to this number in that order */
@@ -93,7 +92,7 @@ typedef struct RaLane
 	uint64		behind;			/* ID of a large transaction of the stream that must be processed
 								 * first, or 0 */
 	TimestampTz retry_at;		/* when to try the next batch */
-	bool		denied;			/* the table's owner lacks the right to read it */
+	bool		denied;			/* true if the table's owner lacks the right to read it */
 	int			denials;		/* consecutive permission errors */
 	int			failures;		/* consecutive errors that an event may have caused */
 	int			retries;		/* consecutive errors of any kind */
@@ -103,7 +102,7 @@ typedef struct RaLane
 								 * that fails */
 	int64		skip;			/* arrival time of an event that must be skipped, or 0 */
 	char	   *reason;			/* why the lane is held up */
-	char		plain[4 * NAMEDATALEN]; /* the same without data values, see readers.h */
+	char		plain[4 * NAMEDATALEN]; /* "reason" without data values; see readers.h */
 } RaLane;
 
 /* The main lane and the side lanes, as of the last committed transaction */
@@ -143,7 +142,7 @@ extern void ra_lane_remove(RaLane *lane);
 /* Let the other side lanes go first the next time */
 extern void ra_lane_turn(RaLane *lane);
 
-/* Set why the lane is held up, with and without values.  Returns true if that is new. */
+/* Set why the lane is held up, with and without data values.  Returns true if the reason has changed. */
 extern bool ra_lane_explain(RaLane *lane, const char *reason, const char *plain);
 
 /* Return the lane of the stream's current or next large transaction, or NULL */

@@ -35,16 +35,16 @@
 #include "worker/outcomes.h"
 #include "worker/stats/inputs.h"
 
-/* Rows that the screen should have denied are a cause from this number and share in a minute on */
+/* Report a problem if this many rows in a minute, and this fraction of all, should have been denied */
 #define PASSED_ROWS 3
 #define PASSED_SHARE 0.01
 
-/* Rules that approve are a cause from this number and share of rows on; older rows weigh less */
+/* Report a problem if allow rules decide this many rows, and this fraction of all; older rows weigh less */
 #define APPROVED_ROWS 50
 #define APPROVED_SHARE 0.95
 #define APPROVED_HALF_LIFE (4.0 * USECS_PER_HOUR)
 
-/* A rule is tried again as of this many later events at most */
+/* Maximum number of later event times at which a rule is evaluated again for one row */
 #define MAX_LATER 17
 
 static int	find_later_times(const RaFeed *feed, const RaRule *rule, const RaBatchEvent *event,
@@ -105,7 +105,7 @@ ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *r
 	if (event->ruling->denied)
 		return;
 
-	/* the payments that have come since did not count the row */
+	/* the row has only just got its entity, so no payment up to the present has counted it */
 	if (event->relinked)
 		event->overtaken_at = Max(event->row.time, GetCurrentTimestamp());
 	for (int r = 0; r < rs->nrules; r++)
@@ -159,7 +159,7 @@ find_later_times(const RaFeed *feed, const RaRule *rule, const RaBatchEvent *eve
 	return n;
 }
 
-/* Is this a denying rule on sums and counts, one of which has the event's row at this time? */
+/* Return true for a denying rule on sums and counts, one of whose windows at "time" contains the event's row */
 static bool
 reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time)
 {
@@ -199,7 +199,7 @@ fires_later(RaStream *stream, const RaBatchEvent *event, int r, int64 time,
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 		wanted[f] = wanted[rs->fs.features[f].answer] = true;
 
-	/* the observer belongs to no window, and sees the row at its own time like any other */
+	/* the observer is a copy of the event at the later time; it is in no window, but counts the row like any other */
 	observer.row.time = time;
 	observer.ids = palloc0(rs->fs.nentities * sizeof(RaEntityId));
 	observer.rescores = true;
@@ -290,7 +290,7 @@ ra_outcomes_count_update(RaStream *stream, const RaBatchEvent *event)
 	}
 }
 
-/* Return what a limit makes of the stored row */
+/* Return whether a limit counts the stored row, or why it does not */
 static RaLimitRow
 classify_row(const RaRuleSet *rs, const RaRule *rule)
 {
@@ -312,7 +312,7 @@ classify_row(const RaRuleSet *rs, const RaRule *rule)
 	{
 		RaFailure	failure;
 
-		/* the screen has evaluated the same expressions, and reports their errors */
+		/* ignore the error: the screen has evaluated the same expressions, and reports their errors */
 		ra_trial_failed(&failure, cxt);
 	}
 	PG_END_TRY();
@@ -326,7 +326,7 @@ is_approved_by_rule(const RaRuleSet *rs, const RaBatchEvent *event, const RaScor
 	if (score != NULL)
 		return score->lead >= 0 && is_allow_rule(&rs->rules[score->lead]);
 
-	/* the rule that has decided comes first */
+	/* the ruling lists the deciding rule first */
 	for (const RaRule *rule = rs->rules;
 		 event->ruling->nfired > 0 && rule < rs->rules + rs->nrules; rule++)
 	{

@@ -22,7 +22,7 @@ extern void ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeat
 /* Count the stored event; its score is NULL if the screen's ruling stands.  Call in a trial. */
 extern void ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *score);
 
-/* Before a batch, let old counts expire.  After it, report what they show. */
+/* ra_outcomes_begin() expires old counts before a batch; ra_outcomes_end() reports problems after the batch */
 extern void ra_outcomes_begin(RaStream *stream);
 extern void ra_outcomes_end(RaStream *stream);
 

@@ -29,7 +29,7 @@
 
 #define BUCKETS 65536
 
-static RaLastCame *by_row = NULL;	/* BUCKETS of them, for all streams */
+static RaLastCame *by_row = NULL;	/* array of BUCKETS entries, shared by all streams */
 
 static void read_earlier(RaOrder *order, int32 stream_id);
 static void mend_event(const RaOrder *order, RaFeed *feed, int e, Snapshot snapshot);
@@ -50,14 +50,14 @@ note_arrival(RaLastCame *last, int64 came, bool change)
 		last->change = Max(last->change, came);
 }
 
-/* Did a relevant event arrive later?  An INSERT is relevant only if the row is gone. */
+/* Return true if a processed event arrived after "came".  INSERTs count only if the row is gone ("there" is false). */
 static inline bool
 has_later(const RaLastCame *last, int64 came, bool there)
 {
 	return (there ? last->change : last->any) > came;
 }
 
-/* May a later event of the row be processed?  "there" is false if this event removes the row. */
+/* Return true if a later event of the row may have been processed.  "there" is false if this event removes the row. */
 static inline bool
 may_be_overtaken(const RaOrder *order, const RaFeed *feed, const RaBatchEvent *event,
 				 const RaRow *row, bool there)
@@ -117,16 +117,16 @@ read_earlier(RaOrder *order, int32 stream_id)
 	}
 	SPI_finish();
 
-	/* if the clock was set back, later events seem to have arrived before these */
+	/* only older transactions are compared with these times, since the clock may have been set back */
 	order->earlier_before = U64FromFullTransactionId(ReadNextFullTransactionId());
 }
 
 static void
 mend_event(const RaOrder *order, RaFeed *feed, int e, Snapshot snapshot)
 {
-	const RaBatchEvent event = feed->events[e];	/* the batch's may move */
+	const RaBatchEvent event = feed->events[e];	/* a copy, since adding an event may move the array */
 
-	/* a row that its own transaction has deleted may have hidden a later one with its key */
+	/* check an INSERT that its own transaction has undone too: it may have hidden a later row with the same key */
 	bool		there = event.op != RA_OP_DELETE && event.usable;
 
 	if (!event.usable && event.op != RA_OP_INSERT)
@@ -155,7 +155,7 @@ mend_row(RaFeed *feed, RaRow row, bool there, Snapshot snapshot)
 	if (found == there && (!found || is_same_row(feed->fs, &row, &stored)))
 		return false;
 
-	/* it may be of any transaction so far, and doesn't tell what windows have of the row */
+	/* the stored row may come from any visible transaction, and the values that windows hold for it are unknown */
 	event = ra_feed_add(feed);
 	event->xid = ra_as_of(snapshot).next - 1;
 	event->usable = event->again = true;

@@ -15,15 +15,14 @@
 typedef struct RaLastCame
 {
 	int64		any;
-	int64		change;			/* among events other than INSERT */
+	int64		change;			/* the latest among events other than INSERT */
 } RaLastCame;
 
 /* What is known about the order in which a stream's events were processed; initially zeros */
 typedef struct RaOrder
 {
-	RaLastCame	ours;			/* of the events that this worker has processed; stored in
-								 * stream_stat */
-	RaLastCame	earlier;		/* of those that earlier workers have processed */
+	RaLastCame	ours;			/* for the events that this worker has processed; stored in stream_stat */
+	RaLastCame	earlier;		/* for the events that earlier workers have processed */
 	uint64		earlier_before; /* their transactions precede this ID; 0 until "earlier" is read */
 	int64		forgotten;		/* arrival of the latest event that may have changed any row */
 } RaOrder;

@@ -23,7 +23,7 @@
 #include "worker/owed.h"
 #include "worker/timers.h"
 
-/* What a rule has counted before an event is scored again */
+/* A rule's counters, saved before an event is scored again so that they can be restored */
 typedef struct Counters
 {
 	uint64		evaluated;
@@ -50,7 +50,10 @@ ra_publication_count(int32 stream_id, Snapshot snapshot)
 	return count;
 }
 
-/* During a rollout a rule has two entries.  If the former one failed to load, return it, so that timers wait. */
+/*
+ * Return the rule that these timers are owed to, or NULL. During a rollout a rule has two entries.  If the former one
+ * failed to load, return that, so that the timers wait.
+ */
 const RaRule *
 ra_owed_rule(const RaRuleSet *rs, int64 waited)
 {
@@ -79,7 +82,7 @@ ra_owed_rules(const RaRuleSet *rs, const RaScore *score)
 			owed = bms_add_member(owed, r);
 	}
 
-	/* a rule that has fired in the event's favour may have done so only for lack of rows */
+	/* a fired rule is no longer owed, unless it is graded, or favours the event and may have fired for lack of rows */
 	for (int i = 0; i < score->nfired; i++)
 	{
 		if (ra_rule_accuses(&rs->rules[score->fired[i]]) && rs->rules[score->fired[i]].graded == NULL)
@@ -120,7 +123,7 @@ ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWa
 		ra_timers_owe(rs, row, score);
 	ra_idle_limits(rs, false);
 
-	/* the statistics have this event already, except for this rule's result */
+	/* restore the counters, since the statistics already include this event, except for this rule's result */
 	for (int r = 0; r < rs->nrules; r++)
 	{
 		if (evaluated && rule != NULL && rs->rules[r].expr.id == rule->expr.id)

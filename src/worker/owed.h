@@ -13,7 +13,10 @@
 /* A timer for an event that a rule has missed has "waited" = RA_OWED + rule ID.  No real wait is so long. */
 #define RA_OWED 9000000000000000000
 
-/* For an event that was scored with rules that may be outdated, it is RA_OWED_ALL + ra_publication_count() */
+/*
+ * A timer for an event that was scored with possibly outdated rules has "waited" = RA_OWED_ALL +
+ * ra_publication_count()
+ */
 #define RA_OWED_ALL 9100000000000000000
 
 /* Return a counter of what has been published to this node: the stream, lists, blocks and overrides */

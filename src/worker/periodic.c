@@ -24,26 +24,26 @@
 #include "worker/subscriptions.h"
 #include "worker/worker.h"
 
-/* After an error */
+/* Pause before a job is retried after an error */
 #define RETRY_MS 10000
 
 #define ALARMS_MS 60000
 
-/* Between two looks for expired records, and between two portions of them */
+/* Interval between checks for expired records, and pause between two portions of deleting them */
 #define PRUNE_MS 60000
 #define PRUNE_AGAIN_MS 100
 
-/* Between two looks at the subscriptions, and if there are none */
+/* Interval between checks of the subscriptions, and the longer one while there are none */
 #define FEEDS_MS 1000
 #define NO_FEEDS_MS 5000
 
-/* Between two checks of their publications, if wal_receiver_timeout is off */
+/* Interval between checks of the subscriptions' publications, if wal_receiver_timeout is off */
 #define PUBLICATIONS_MS 30000
 
-/* Between two looks for customers to compare with the sanctions lists */
+/* Interval between checks for customers to compare with the sanctions lists */
 #define CUSTOMERS_MS 3000
 
-/* Between two looks for reviews whose deadlines have passed */
+/* Interval between checks for reviews whose deadlines have passed */
 #define DEADLINES_MS 900
 
 static bool is_due(TimestampTz *next, int pause);
@@ -53,8 +53,8 @@ static bool run_job(const char *sql, void (*then) (void));
 void
 ra_breaker_tick(void)
 {
-	static uint64 judged = 0;	/* ra_rules_written() then */
-	static uint64 without = 0;	/* the configuration in which no rule has a breaker */
+	static uint64 judged = 0;	/* ra_rules_written() at the latest check */
+	static uint64 without = 0;	/* configuration generation in which no rule had a breaker */
 	static TimestampTz next = 0;
 	uint64		generation = ra_config_generation;
 	uint64		written = ra_rules_written();
@@ -105,7 +105,7 @@ ra_feeds_tick(void)
 	next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FEEDS_MS);
 	(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review WHERE send_at <= now())", ra_write_back_start);
 
-	/* as often as an idle subscription pings its source */
+	/* check the publications as often as an idle subscription pings its source */
 	due = is_due(&next_check,
 				 wal_receiver_timeout > 0 ? wal_receiver_timeout / 2 : PUBLICATIONS_MS);
 	if ((due || ra_subscriptions_stopped() || ra_migrations_awaited()) && !ra_publications_start())
@@ -131,7 +131,7 @@ ra_deadlines_tick(void)
 	if (!is_due(&next, DEADLINES_MS))
 		return;
 
-	/* a trigger that hangs may have locked a row that payments need */
+	/* terminate that process if it blocks others: a trigger that hangs may have locked a row that payments need */
 	if (ra_slow_deadlines_run(&pid))
 	{
 		snprintf(sql, sizeof(sql),
@@ -165,8 +165,8 @@ is_due(TimestampTz *next, int pause)
 }
 
 /*
- * Run a job in its own transaction, and return its result: false if it has nothing left to do.
- * Otherwise "then" is called too, if given.
+ * Run a job's query in its own transaction, and return its result, which is false if the job has nothing left to do.
+ * If it is true, call "then" unless that is NULL.
  */
 static bool
 run_job(const char *sql, void (*then) (void))

@@ -46,7 +46,7 @@ ra_note_prepared(RaQueueReader *reader)
 	uint64		xid;
 	uint64		streams;
 
-	/* the first worker does it for all streams */
+	/* only the first worker restores the records, for all streams */
 	if (ra_my_share != 0 ||
 		(!first && llabs(GetCurrentTimestamp() - tried_at) < RETRY_MS * INT64CONST(1000)))
 		return;
@@ -91,7 +91,7 @@ note_transaction(RaQueueReader *reader, uint64 xid, uint64 streams, bool record)
 	uint64		unread = 0;
 	SnapshotData dirty;
 
-	/* it sees what is not committed, but not what was rolled back to a savepoint */
+	/* a dirty snapshot sees uncommitted events, but not those that were rolled back to a savepoint */
 	InitDirtySnapshot(dirty);
 	for (int p = 0; p < transaction->npages; p++)
 	{
@@ -138,7 +138,7 @@ note_event(const RaQueueEvent *event, bool record)
 	if (inserted || event->op == RA_OP_UPDATE)
 		complete = ra_events_new_row(event, &row);
 
-	/* only a complete new row is all that windows need to know of the event */
+	/* only a complete INSERT can be recorded exactly; for any other event, note that the record is incomplete */
 	if (!inserted || !complete)
 		ra_recent_lose(event->xid);
 	if (!row.timed)
@@ -148,7 +148,7 @@ note_event(const RaQueueEvent *event, bool record)
 	if (!record)
 		return true;
 
-	/* if the rules have begun to read a further column, payments of the row's entities must wait */
+	/* the event may lack a column that the rules have begun to read; payments of its entities must then wait */
 	ra_values_incomplete = !complete;
 	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures, stamp}, !inserted,
 				   &(RaWriter) {(TransactionId) event->xid, event->xid, 0});
@@ -166,7 +166,7 @@ measure_row(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids, RaValue ***mea
 	volatile bool measured = false;
 	RaTrial		trial;
 
-	/* an error of the data will recur when the event's turn comes, and be reported then */
+	/* do not record errors here: they recur when the worker processes the event, and are reported then */
 	ra_failure_hook = NULL;
 	ra_trial_begin(&trial);
 	PG_TRY();

@@ -32,8 +32,8 @@
 #include "worker/referenced.h"
 
 /*
- * Most rows that are computed again for one reference in a batch.  Each takes about 512 bytes
- * meanwhile, and invalidating the windows costs the more, the larger the cache is.
+ * Maximum number of rows that are recomputed for one reference in a batch.  Each takes about 512 bytes.  The limit
+ * grows with the cache, because invalidating the windows of a larger cache costs more.
  */
 #define MANY_ROWS ((int) Min(Max(2 * (int64) ra_feature_memory, 100000), 4000000))
 
@@ -177,7 +177,7 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 		first_keys = ra_reference_first_keys(fs, reference,
 											 makeArrayResult(keys, CurrentMemoryContext), snapshot);
 
-	/* statistics know nothing of today's rows, and with a LIMIT a scan looks cheap */
+	/* force an index scan: the statistics lack today's rows, and with a LIMIT a sequential scan looks cheap */
 	if (from == PG_INT64_MIN || ra_has_time_index(fs, reference))
 		level = ra_plan_settings(true);
 	rows = ra_read_matching_rows(fs, by_key ? first : NULL, first_keys, from, MANY_ROWS, snapshot,
@@ -207,7 +207,7 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 		*event->ruling = (RaRuling) {.rescore = true, .raised = true};
 	}
 
-	/* the former entity of a row cannot be computed any more */
+	/* if a row's entity may have changed, the windows must be invalidated, since its former entity is unknown */
 	return !too_many && !is_partial && !(reference->in_entity && rows != NIL);
 }
 

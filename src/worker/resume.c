@@ -22,14 +22,14 @@
 #include "worker/stats/failure.h"
 #include "worker/tick.h"
 
-/* A turn lasts about so long, and the pause after it so many times as long as it has lasted */
+/* Target duration of a turn of loading, and the pause after it as a multiple of its actual duration */
 #define TURN_MS			10
 #define PAUSE_FACTOR	9
 
 /* Payments are slow until preloading ends, so its turns are longer and have no pause */
 #define PRELOAD_MS		100
 
-/* If a turn fails, or can't be taken */
+/* Pause before the next turn if one fails, or cannot begin */
 #define RETRY_MS		1000
 
 /* Small windows are loaded without pauses if no event has come for this long */
@@ -38,12 +38,12 @@
 #define LONGEST_PAUSE_MS 60000
 
 static MemoryContext resume_cxt;
-static List *untended;			/* ids of streams; the first one is next */
+static List *untended;			/* IDs of the streams that wait for a turn, the next one first */
 static List *unloaded;			/* those of them that ra_preload() has not finished with */
 static List *cold;				/* those that ra_warm() has not finished with */
-static bool any_large;			/* ra_preload() has found a large window */
+static bool any_large;			/* true if ra_preload() has found a large window */
 static TimestampTz next_turn;
-static uint64 known_generation; /* of the configuration whose large streams were noted */
+static uint64 known_generation; /* configuration generation at the latest note_streams() */
 static uint32 known_syncs;		/* RaDatabase.syncs at that time */
 
 static void enqueue_stream(int32 stream_id);
@@ -104,7 +104,7 @@ ra_resume_next(void)
 	if (untended == NIL)
 		return 0;
 
-	/* a time that is too far away comes of a clock that was set back */
+	/* wait for the next turn, unless it is so far ahead that the clock must have been set back */
 	now = GetCurrentTimestamp();
 	if (now < next_turn && next_turn < TimestampTzPlusMilliseconds(now, LONGEST_PAUSE_MS))
 		return 0;
@@ -169,7 +169,7 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 
 	if (stream->rs != NULL && !stream->rs->broken)
 	{
-		/* what has failed in the batch is yet to be written */
+		/* if the batch had events, do not begin scoring anew: their failures are yet to be written */
 		if (any_event)
 			ra_budget_begin();
 		else

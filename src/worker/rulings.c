@@ -56,14 +56,16 @@ ra_rulings_begin(RaRulings *rulings, RaStream *stream)
 		if (for_shadow == NULL)
 			for_shadow = prepare_shadow_rules(rulings);
 
-		/* predictions are made for all rules at once */
+		/*
+		 * models predict for all rules at once, so shadow rules cannot be evaluated alone and the row is scored again
+		 */
 		if (rulings->shadow != NULL && rs->nmodels > 0)
 			return;
 		want_features(&stream->feed, event, for_shadow);
 	}
 }
 
-/* Set rulings->shadow, and return by feature what evaluating those rules takes */
+/* Set rulings->shadow, and return an array that is true for each feature that the shadow rules need */
 static bool *
 prepare_shadow_rules(RaRulings *rulings)
 {
@@ -88,7 +90,7 @@ prepare_shadow_rules(RaRulings *rulings)
 	return wanted;
 }
 
-/* Does an event meet conditions 1 and 2, and does nothing else need its features? */
+/* Return true if an event meets conditions 1 and 2 of the file header, and nothing else needs its features */
 static bool
 may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 {
@@ -104,7 +106,7 @@ may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 	return !ruling->rescore || is_harmless_change(rs, event);
 }
 
-/* Does the event's transaction break condition 4?  feed->changed_inputs must be sorted. */
+/* Return true if the event's transaction breaks condition 4 of the file header. feed->changed_inputs must be sorted. */
 static bool
 has_changed_inputs(const RaFeed *feed, const RaBatchEvent *event)
 {
@@ -265,7 +267,7 @@ ra_rulings_end(const RaRulings *rulings)
 		if (!rule->former && (rulings->shadow == NULL || !rule->guarded))
 			rule->evaluated += rulings->accepted;
 
-		/* a row for which a rule has failed gets no ruling */
+		/* a row gets a ruling only if no rule has failed for it, so the run of errors has ended */
 		rule->errors_in_row = 0;
 	}
 }

@@ -26,8 +26,8 @@ typedef struct RaRulings
 extern void ra_rulings_begin(RaRulings *rulings, RaStream *stream);
 
 /*
- * Given such an event with its row and wanted features stored, return whether its ruling stands.
- * If so, evaluate the shadow rules into *score, and count the screen's work.  Call in a trial.
+ * Return true if an event's ruling stands.  Its row and its wanted features must be stored.  If so, evaluate the
+ * shadow rules into *score, and count the screen's work.  Call in a trial.
  */
 extern bool ra_rulings_accept(RaRulings *rulings, const RaBatchEvent *event, RaScore *score);
 

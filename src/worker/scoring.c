@@ -45,10 +45,10 @@
 #include "worker/stats/inputs.h"
 #include "worker/timers.h"
 
-/* A group whose features take so much memory is complete */
+/* A group of events is scored as soon as its features take this much memory */
 #define GROUP_BYTES ((Size) 1 << 20)
 
-/* Events whose features are known; these are in event_cxt */
+/* Events that are collected for scoring together, with their features, which are allocated in event_cxt */
 typedef struct EventGroup
 {
 	int			n;
@@ -58,7 +58,7 @@ typedef struct EventGroup
 } EventGroup;
 
 static MemoryContext event_cxt;
-static int	settings_level;		/* between ra_scoring_begin() and ra_scoring_end() */
+static int	settings_level;		/* GUC nest level between ra_scoring_begin() and ra_scoring_end() */
 
 static int	find_quiet_events(const RaRuleSet *rs);
 static int	write_alerts(void);
@@ -92,7 +92,7 @@ ra_scoring_init(MemoryContext cxt)
 void
 ra_scoring_begin(void)
 {
-	/* ALTER ROLE may have changed an extension's setting for the worker's role too */
+	/* fix the settings that affect scoring, since ALTER ROLE may have changed them for the worker's role too */
 	settings_level = ra_settings_enter_scoring();
 	ra_budget_begin();
 	ra_failure_begin();
@@ -194,7 +194,7 @@ find_quiet_events(const RaRuleSet *rs)
 {
 	bool		any_active = false;
 
-	/* other nodes wait for these events */
+	/* other nodes wait for the events of shared entities, so none of them is quiet */
 	if (ra_has_shared(&rs->fs))
 		return 0;
 	if (rs->audit_share > 0 || rs->nwaits > 0)
@@ -285,7 +285,7 @@ take_screened_alerts(RaStream *stream)
 	return written;
 }
 
-/* Call ra_outcomes_look_later() in the memory of an event */
+/* Call ra_outcomes_look_later() in the per-event memory context */
 static void
 look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
 {
@@ -377,11 +377,11 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	RaRuleSet  *rs = stream->rs;
 	bool		may_be_higher = true;
 
-	/* the row has met its limits when it was stored; by now, a maximum may have been lowered */
+	/* skip the limits for a row that passed them in the screen, since a maximum may have been lowered since */
 	ra_idle_limits(rs, event->ruling != NULL && !event->ruling->denied &&
 				   !event->ruling->confirms && !event->ruling->raised);
 
-	/* but a reference may have found its entity only since */
+	/* but do evaluate limits that use a reference, which may have supplied the row's entity after it was screened */
 	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
 		rule->idle = event->relinked ? !rule->is_limit : rule->idle && !ra_limit_is_joined(rs, rule, PG_UINT32_MAX);
 	ra_score_predicted(rs, score);
@@ -420,7 +420,7 @@ compare_with_screen(RaRuleSet *rs, const RaRuling *ruling, const RaScore *score)
 	bool		discounted = false;
 	bool		varies = false;
 
-	/* the points of a model's rule depend on the features, and hits on the list */
+	/* the score can differ although the same rules fire, if one has graded points or depends on hits in a list */
 	for (int i = 0; i < score->nfired; i++)
 		varies |= ra_score_fired(rs, score, i)->graded != NULL ||
 			ra_score_fired(rs, score, i)->hit_references != 0;
@@ -444,7 +444,7 @@ compare_with_screen(RaRuleSet *rs, const RaRuling *ruling, const RaScore *score)
 	return varies || discounted || common < score->nfired;
 }
 
-/* Is the event in the audit sample?  Call in a trial.  doc/exact/backtests.md has it in SQL. */
+/* Return true if the event is in the audit sample.  Call in a trial. doc/exact/backtests.md has the test in SQL. */
 static bool
 is_sampled(const RaRuleSet *rs, const RaRow *row)
 {
@@ -465,7 +465,7 @@ is_sampled(const RaRuleSet *rs, const RaRow *row)
 	{
 		RaFailure	failure;
 
-		/* a key whose type can't write it */
+		/* the output function of the key's type has failed, so the event is not sampled */
 		ra_trial_failed(&failure, cxt);
 	}
 	PG_END_TRY();
@@ -475,7 +475,7 @@ is_sampled(const RaRuleSet *rs, const RaRow *row)
 static void
 draft_sample(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 {
-	/* what has fired did not suffice for an alert */
+	/* the rules that fired did not suffice for an alert, so the sample lists none */
 	score->nfired = 0;
 	score->lead = -1;
 	score->severity = RA_SEVERITY_LOW;
@@ -484,8 +484,8 @@ draft_sample(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 }
 
 /*
- * A type's output function may fail, and then the alert is raised without values.  Only if the
- * failing value is the row's key or entity is there no alert.
+ * Draft the alert for a scored event.  If a type's output function fails, the alert is raised without values.  There
+ * is no alert only if the failing value is the row's key or entity.
  */
 void
 ra_scoring_draft(RaStream *stream, const RaBatchEvent *event, const RaScore *score)
@@ -504,7 +504,7 @@ ra_scoring_draft(RaStream *stream, const RaBatchEvent *event, const RaScore *sco
 			else if (event->ruling != NULL || event->op == RA_OP_UPDATE)
 				ra_alert_may_revise(draft);
 
-			/* an update may have changed the key or time by which the screen's alert knows it */
+			/* identify the row as the screen's alert does, since an UPDATE may have changed its key or time */
 			if (has_screened_alert(event) && event->op == RA_OP_INSERT)
 				ra_alert_identify(draft, stream->rs, &event->old);
 			ra_alert_add(draft);
@@ -540,10 +540,7 @@ ra_scoring_identify(RaStream *stream)
 	int			e,
 				i;
 
-	/*
-	 * One piece of memory for all: while events are applied and scored, it is
-	 * read from beginning to end.
-	 */
+	/* use one allocation for all events, so that applying and scoring them reads memory sequentially */
 	for (i = 0; i < rs->fs.nentities; i++)
 		size += rs->fs.entities[i].spec.nmeasures * sizeof(RaValue);
 	memory = MemoryContextAllocHuge(CurrentMemoryContext, Max(size * stream->feed.nevents, 1));

@@ -41,27 +41,27 @@
 #include "worker/share.h"
 #include "worker/worker.h"
 
-/* A worker that was in good health so long has not failed in a row */
+/* A worker's count of consecutive failures is reset if it has run this long */
 #define HEALTHY_MS		60000
 
 /* How long we wait for a free worker slot before we limit the number of workers */
 #define STARVED_MS		1000
 #define STARVED_RETRY_MS 100
 
-/* Slots that further workers leave free: what one parallel query takes by default */
+/* Background worker slots that further workers leave free: as many as one parallel query takes by default */
 #define SLOTS_FOR_QUERIES 2
 
-/* A further worker exits once fewer are free for this long, so a brief process does not end it */
+/* A further worker exits if too few slots are free for this long; a short-lived process does not cause that */
 #define CRAMPED_MS		10000
 
-/* How long that limit lasts before we try again; doubled after each failed try */
+/* How long a limit on the number of workers lasts before we try again; doubled after each failed try */
 #define CROWDED_OUT_MS	60000
 #define MAX_DOUBLINGS	6
 
 /* How long a worker may take to exit before it is terminated */
 #define LEAVE_MS		500
 
-/* Nothing is to be done for so long */
+/* Longest time between two calls of ra_shares_tend(), and longest pause before a worker is restarted */
 #define IDLE_MS			60000
 
 /* The workers that we have started */
@@ -69,12 +69,12 @@ typedef struct Helper
 {
 	BackgroundWorkerHandle *handle;
 	TimestampTz started_at;
-	int			failures;		/* in a row */
-	TimestampTz next_start;		/* not before */
+	int			failures;		/* number of consecutive failures */
+	TimestampTz next_start;		/* earliest time for restarting it */
 } Helper;
 
 static Helper helpers[RA_MAX_WORKERS];
-static uint32 occupied = 0;		/* bits of shares that have had a stream */
+static uint32 occupied = 0;		/* bitmap of the shares that have had a stream */
 static bool streams_stale = true;
 static TimestampTz starved_since = 0;
 
@@ -114,7 +114,7 @@ ra_shares_open(RaDatabase *db)
 	publish_division(db, &division);
 }
 
-/* A share with stored lanes needs a worker to remove them, even if their streams are gone */
+/* Mark the shares that have stored lanes as occupied: a worker must remove the lanes, even if their streams are gone */
 static void
 look_for_lanes(void)
 {
@@ -191,14 +191,14 @@ publish_division(RaDatabase *db, const RaDivision *division)
 	if (same)
 		return;
 
-	/* what one of them has answered is no answer for streams that it gets from another one */
+	/* a worker's answer to drain() does not cover streams that it takes over, so reset all to the lowest answer */
 	for (int k = 0; k < ra_share_count(db); k++)
 		drained = Min(drained, pg_atomic_read_u64(&db->shares[k].drain_done));
 	for (int k = 0; k < RA_MAX_WORKERS; k++)
 		pg_atomic_write_u64(&db->shares[k].drain_done, drained);
 	pg_write_barrier();			/* ra_recent_suffices() reads share_of, then drain_done */
 
-	/* for a moment all windows are ours */
+	/* assign all streams to this worker for a moment, so that ra_cache_end_all() discards all windows */
 	for (int g = 0; g < RA_STREAM_GROUPS; g++)
 		db->share_of[g] = 0;
 	ra_cache_end_all();
@@ -217,7 +217,10 @@ relation_changed(Oid relid)
 	streams_stale = true;
 }
 
-/* "drain" was read before the transaction began, and thus before we look for streams */
+/*
+ * Find the shares that have streams, and answer drain() for the others.  "drain" was read before the transaction
+ * began, and thus before we look for streams.
+ */
 void
 ra_shares_look(uint64 drain)
 {
@@ -239,7 +242,7 @@ ra_shares_look(uint64 drain)
 	{
 		RaShare    *share = &db->shares[k];
 
-		/* a stream may be gone already, and have left refused rows */
+		/* a share with unwritten refused rows needs a worker, even if their stream is gone */
 		if (pg_atomic_read_u64(&share->refused) != pg_atomic_read_u64(&share->refused_written))
 			occupied |= 1U << k;
 		if ((occupied & (1U << k)) != 0 || pg_atomic_read_u64(&share->drain_done) >= drain)
@@ -276,7 +279,7 @@ ra_shares_tend(RaDatabase *db)
 		now = GetCurrentTimestamp();
 		if (helper->handle != NULL)
 		{
-			/* the postmaster tells us when this changes */
+			/* the worker has not stopped yet; the postmaster wakes us when it does */
 			if (GetBackgroundWorkerPid(helper->handle, &pid) != BGWH_STOPPED)
 				continue;
 			pfree(helper->handle);
@@ -290,7 +293,7 @@ ra_shares_tend(RaDatabase *db)
 															 ra_restart_delay(helper->failures));
 		}
 
-		/* no pause is longer than that: if this one seems to be, the clock was set back */
+		/* wait for next_start, unless it is further ahead than any pause, which means that the clock was set back */
 		if (now < helper->next_start &&
 			helper->next_start <= TimestampTzPlusMilliseconds(now, IDLE_MS))
 			pause = Min(pause, TimestampDifferenceMilliseconds(now, helper->next_start));
@@ -318,7 +321,7 @@ spare_slots(void)
 	return ra_spare_processes() - Min(max_parallel_workers, SLOTS_FOR_QUERIES);
 }
 
-/* Have others been using the slots for parallel queries for a while?  Looks once a second. */
+/* Return true if the slots reserved for parallel queries have been in use for CRAMPED_MS. Checks once a second. */
 static bool
 is_cramped(void)
 {
@@ -345,7 +348,7 @@ start_worker(int share, BackgroundWorkerHandle **handle)
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 	bool		started;
 
-	/* by this type administrators know them from the first one */
+	/* a separate backend type lets administrators tell this worker from the first one */
 	snprintf(worker.bgw_type, BGW_MAXLEN, "risk_alert worker %d", share + 1);
 	snprintf(worker.bgw_name, BGW_MAXLEN, "%.70s (%d)", MyBgworkerEntry->bgw_name, share + 1);
 	memcpy(worker.bgw_extra, &share, sizeof(share));
@@ -355,7 +358,7 @@ start_worker(int share, BackgroundWorkerHandle **handle)
 	return started;
 }
 
-/* Limit the number of workers to those that run and stay, which makes ra_shares_due() true */
+/* Limit the number of workers to those that are running, less "leaving".  This makes ra_shares_due() true. */
 static void
 limit_workers(RaDatabase *db, int leaving)
 {
@@ -430,7 +433,7 @@ ra_shares_reached(const RaXidSet *first)
 	SPI_finish();
 	for (int k = 0; k < nshares; k++)
 	{
-		/* if it has no stream, whatever was written for it is nobody's by now */
+		/* a share without streams has no events that anyone will process, so it must not hold back the queue */
 		if (reached[k] != NULL && k > 0 && (occupied & (1U << k)) == 0)
 			reached[k] = ra_xidset_before(PG_UINT64_MAX, cxt);
 		known = known && reached[k] != NULL;

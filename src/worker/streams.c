@@ -50,7 +50,7 @@ ra_stream(int32 stream_id)
 		stream->stream_id = stream_id;
 	}
 
-	/* one rule set for the whole batch, and one lock */
+	/* a stream keeps its rule set and its locks for the whole batch */
 	if (stream->feed.nevents > 0 || stream->ready_in == ra_batch_number)
 		return stream;
 	if (stream->blocked_in == ra_batch_number)
@@ -62,13 +62,13 @@ ra_stream(int32 stream_id)
 		if (OidIsValid(relid) && !ConditionalLockRelationOid(relid, AccessShareLock))
 			return block_stream(stream, relid);
 
-		/* a stale rule set may name a table that the stream no longer reads */
+		/* skip a stale rule set, which may name a table that the stream no longer reads */
 		if (stream->rs != NULL && !stream->rs->stale && !ra_referenced_lock(stream_id, &stream->rs->fs))
 			return block_stream(stream, ra_unavailable_table);
 		stream->locked_in = ra_batch_number;
 	}
 
-	/* only we have rule sets loaded in this process, so ours is not gone (assess.c) */
+	/* our pointer to the rule set is still valid, since nothing else in this process loads rule sets (assess.c) */
 	if (!found || stream->rs == NULL || stream->generation != ra_config_generation ||
 		stream->rs->stale || stream->rs->check_storage)
 	{
@@ -87,7 +87,10 @@ ra_stream(int32 stream_id)
 		stream->rs = ra_ruleset_get(stream_id, RA_COMPLETE);
 		ra_at_stream = outer;
 
-		/* its rules would be left out, and the windows of its features dropped */
+		/*
+		 * a rule set that met a lock lacks some rules, and using it would drop their windows, so wait for the next
+		 * batch
+		 */
 		if (stream->rs != NULL && ra_ruleset_met_lock(stream->rs))
 		{
 			stream->rs = NULL;
@@ -99,7 +102,7 @@ ra_stream(int32 stream_id)
 		if (stream->rs != NULL)
 			ra_placement_begin(&stream->rs->fs, RA_FOR_OWN_ROW);
 
-		/* of another worker's stream we may want to know the columns (prepared.c) */
+		/* set up windows only for our own streams; prepared.c also loads those of other workers, for their columns */
 		if (ra_share_is_mine(stream_id))
 			ra_apply_instances(&stream->feed);
 		foreach(lc, stream->rs != NULL ? stream->rs->storage : NIL)
@@ -193,8 +196,8 @@ ra_batch_forget_events(void)
 }
 
 /*
- * A stream that is no longer watched gets no more events.  So check now whether its rule set is
- * gone, which ends its windows.
+ * Discard the windows of streams that are no longer watched.  Such a stream gets no more events, so no batch would
+ * notice that its rule set is gone.
  */
 void
 ra_streams_release(void)

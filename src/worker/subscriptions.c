@@ -1,6 +1,6 @@
 /*
  * subscriptions.c
- *	  Up to which time the subscriptions that feed streams have applied everything.
+ *	  Tracks up to which time the subscriptions that feed streams have applied everything.
  *
  * Rules that wait and the voiding of reservations conclude something from a row's absence, so they
  * must not get ahead of the feed.  A subscriber is not told how much WAL its source has left to
@@ -58,7 +58,7 @@ typedef struct Observation
 {
 	int32		pid;
 	TimestampTz message_at;		/* when the latest message was sent */
-	TimestampTz keepalive_at;	/* likewise; 0 if there was none that counts */
+	TimestampTz keepalive_at;	/* when the latest keepalive was sent; 0 if there was none that counts */
 	XLogRecPtr	keepalive_lsn;
 	int64		errors;
 	int			timeout;		/* its wal_receiver_timeout */
@@ -70,13 +70,13 @@ typedef struct Progress
 	TimestampTz first_seen;
 	TimestampTz last_seen;
 	TimestampTz complete_at;
-	Observation known;			/* its errors are those until complete_at was set */
+	Observation known;			/* earlier observations; "errors" is the count when complete_at last advanced */
 
 	/* the latest error that a migration can have caused */
 	Oid			database;
 	uint32		error_hash;
-	TimestampTz resumes_by;		/* the same error does not extend it */
-	char		error[512];		/* empty once it has been taken */
+	TimestampTz resumes_by;		/* deadline for restarting; a repeat of the same error does not extend it */
+	char		error[512];		/* its message; empty once _missing_columns() has fetched it */
 } Progress;
 
 static Progress *entries = NULL;
@@ -121,7 +121,7 @@ note_migration_error(ErrorData *edata)
 		TimestampTz now = GetCurrentTimestamp();
 		uint32		hash = hash_bytes((const unsigned char *) edata->message, (int) strlen(edata->message));
 
-		/* what the message quotes is taken for names, so it must not be a row's value */
+		/* quoted words in the message are later read as names, so replace a message that may quote a row's value */
 		const char *message = ERRCODE_TO_CATEGORY(edata->sqlerrcode) == ERRCODE_DATA_EXCEPTION ?
 			"a value does not fit" : edata->message;
 		Progress   *entry;
@@ -143,7 +143,7 @@ note_migration_error(ErrorData *edata)
 		prev_emit_log(edata);
 }
 
-/* Is this how a subscription fails for a new name or a wider number? */
+/* Return true for the errors that a subscription gets if its source sends an unknown name or a wider number */
 static bool
 is_migration_error(const ErrorData *edata)
 {
@@ -169,7 +169,7 @@ ra_subscriptions_stopped(void)
 	return found;
 }
 
-/* _missing_columns(subscription) */
+/* _missing_columns(subscription): return and clear the error that a migration has caused, or an empty string */
 Datum
 ra_missing_columns(PG_FUNCTION_ARGS)
 {
@@ -187,7 +187,7 @@ ra_missing_columns(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(error));
 }
 
-/* _is_resuming(subscription) */
+/* _is_resuming(subscription): return true if a migration has stopped the subscription, and it is due to restart */
 Datum
 ra_is_resuming(PG_FUNCTION_ARGS)
 {
@@ -231,7 +231,7 @@ ra_subscription_progress(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(desc, values, (bool[3]) {false})));
 }
 
-/* Return a subscription's entry, which may be new */
+/* Return a subscription's entry, creating it in place of the least recently observed one if necessary */
 static Progress *
 find_entry(Oid subscription, TimestampTz now, int64 errors)
 {
@@ -311,7 +311,7 @@ ra_subscriptions_void(void)
 		char	   *sql = SPI_getvalue(deletions->vals[i], deletions->tupdesc, 2);
 		char	   *failure;
 
-		/* ra_attempt() returns unless the process ends */
+		/* ra_attempt() catches errors, so the flag is always reset */
 		ra_ending_reservations = true;
 		failure = ra_attempt(DatumGetObjectId(owner), run_deletion, sql);
 		ra_ending_reservations = false;

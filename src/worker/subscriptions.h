@@ -16,7 +16,7 @@ extern const RaShmemArea ra_subscriptions_shmem;
 /* Install the hook that notices when a subscription stops for a migration at its source */
 extern void ra_subscriptions_init(void);
 
-/* Has that happened in this database since the sources were last checked? */
+/* Return true if a subscription of this database has stopped for a migration since the sources were last checked */
 extern bool ra_subscriptions_stopped(void);
 
 /*

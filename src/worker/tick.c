@@ -128,7 +128,7 @@ ra_tick_begin(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, uint64 dra
 	tick->items = ra_queue_collect(reader, snapshot, &range, &tick->nitems);
 	tick->cut = range.cut;
 	if (tick->cut != PG_UINT64_MAX)
-		tick->drain = 0;		/* others wait behind these */
+		tick->drain = 0;		/* events are left for the next tick, so this one cannot answer drain() */
 	else if (lane->kind == RA_LANE_MAIN)
 		ra_commit_order_taken();
 	for (int i = 0; i < range.nlarge; i++)
@@ -156,7 +156,7 @@ ra_tick_choose(RaLane *lane, RaQueueReader *reader, Snapshot snapshot)
 	RaTick	   *tick = &lane->tick;
 	uint64		end = tick->next;
 
-	/* the batches of large transactions use the main lane's places, too */
+	/* batches of large transactions also use the main lane's map of pending rows, so always complete that */
 	note_unlocked(ra_main_lane, reader);
 	if (lane->kind == RA_LANE_HELD)
 		note_unlocked(lane, reader);
@@ -171,7 +171,7 @@ ra_tick_choose(RaLane *lane, RaQueueReader *reader, Snapshot snapshot)
 		return;
 	}
 
-	/* a batch that has failed is tried again as it was */
+	/* choose new transactions only if the previous ones are done; a failed batch is retried with the same ones */
 	if (tick->next >= tick->sorted)
 	{
 		while (end < tick->nitems)
@@ -210,7 +210,7 @@ ra_tick_reached(const RaLane *lane, MemoryContext cxt)
 	if (lane->kind == RA_LANE_LARGE)
 		return NULL;
 	if (tick->end < tick->sorted)
-		return ra_xidset_copy(lane->low, cxt);	/* in the middle of what belongs together */
+		return ra_xidset_copy(lane->low, cxt);	/* events sorted together are unfinished, so do not advance */
 	if (tick->end < tick->nitems)
 		cut = tick->items[tick->end].xid;
 	return ra_xidset_advance(lane->low, tick->now, cut, cxt);
@@ -227,7 +227,10 @@ ra_tick_unreached_from(const RaLane *lane)
 	return (held != NULL ? held : ra_main_lane)->low->xmax;
 }
 
-/* Pages are sorted by their first arrival, so all events on later pages arrived after that time. */
+/*
+ * Return done_through as it will be after the chosen batch.  Pages are sorted by their first arrival, so no event
+ * on the remaining pages arrived before the first event of the next page.
+ */
 int64
 ra_tick_through(const RaLane *lane)
 {
@@ -366,7 +369,7 @@ split_by_stream(RaLane *lane)
 	for (int i = 1; i < list_length(streams); i++)
 		(void) ra_lane_large(list_nth_int(streams, i), lane->xid);
 
-	/* each looks for its own events; where there is one stream, we have them */
+	/* with several streams, each lane searches for its own events; with one, the events found are all this lane's */
 	if (list_length(lane->transaction->streams) > 1)
 		ra_tick_forget(lane);
 	else
@@ -396,7 +399,7 @@ choose_portion(RaLane *lane, RaQueueReader *reader, Snapshot snapshot)
 	RaTick	   *tick = &lane->tick;
 	MemoryContext old;
 
-	/* not done with the latest pages yet */
+	/* take the next portion from the pages already read, if they have events left */
 	if (tick->next < tick->nitems)
 	{
 		end_portion(lane);
@@ -471,7 +474,7 @@ end_portion(RaLane *lane)
 {
 	RaTick	   *tick = &lane->tick;
 
-	/* no small rest, which may cost as much */
+	/* take a small remainder along, since a batch of its own may cost as much as a full one */
 	tick->end = tick->next + batch_size(lane);
 	if (tick->end + batch_size(lane) / 2 > tick->nitems)
 		tick->end = tick->nitems;
@@ -489,7 +492,7 @@ batch_size(const RaLane *lane)
 {
 	uint64		most = Min(ra_batch_size, Max(ra_feature_memory / EVENT_KB, FEW_EVENTS));
 
-	/* a batch's content affects its events' features, so it must not depend on our speed */
+	/* the main lane's batch size is fixed: a batch's content affects features, so it must not depend on our speed */
 	if (lane->kind == RA_LANE_MAIN)
 		return most;
 	return Min(lane->portion != 0 ? lane->portion : FIRST_PORTION, most);
@@ -514,9 +517,9 @@ adapt_portion(RaLane *lane)
 	uint64		n = lane->tick.end - lane->tick.next;
 	int64		target = turn_duration();
 	double		cost;
-	bool		gains;			/* does each event cost less in larger batches? */
+	bool		gains;			/* true if each event costs less in larger batches */
 
-	/* transactions are taken whole, and the last batch has what is left */
+	/* learn nothing from a batch far from the intended size, such as the last one or a whole large transaction */
 	if (n < portion / 2 || n > 2 * portion || n == 0)
 		return;
 	cost = (double) lane->took / (double) n;
@@ -525,7 +528,7 @@ adapt_portion(RaLane *lane)
 	else if (lane->step < 0)
 		gains = 0.75 * cost > lane->cost;
 	else
-		gains = lane->portion == 0; /* it is tried once */
+		gains = lane->portion == 0; /* try a larger batch once, at the start */
 	if (gains || lane->took < target / 2)
 		lane->step = 1;
 	else
@@ -535,9 +538,7 @@ adapt_portion(RaLane *lane)
 }
 
 
-/*
- * Rows that come later
- */
+/* Leaving the rows of later batches out of rebuilt windows */
 
 /*
  * Record the places of rows that were left out because their stream was locked or broken, if it is
@@ -608,7 +609,7 @@ can_unpack(int32 stream_id)
 RaSkipEvent
 ra_tick_skip(RaLane *lane, int32 stream_id)
 {
-	bool		left = false;	/* are events of the stream left to a large transaction's lane? */
+	bool		left = false;	/* true if a large transaction's lane has events of the stream */
 	ListCell   *lc;
 
 	current = lane;
@@ -661,7 +662,7 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 	if (xid == next_xid)
 		return RA_KEEP;
 
-	/* of a large transaction, in whose middle we are */
+	/* the row may belong to the large transaction that is in progress */
 	if (large != NULL && large->tick.state == RA_TICK_OPEN)
 	{
 		int64		through = large == current ? ra_tick_through(large) : large->done_through;
@@ -673,7 +674,7 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 			return place > through ? RA_SKIP : RA_KEEP;
 	}
 
-	/* of the tick that is known */
+	/* the row may be inserted by an event of the current tick */
 	place = ra_pending_place(tick->pending, ra_pending_row(stream_id, key));
 	if (place >= 0)
 	{
@@ -682,7 +683,7 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 		return place >= (int64) processed_through ? RA_SKIP : RA_KEEP;
 	}
 
-	/* ALTER TABLE gives its own xmin to all rows, and no event would add them later */
+	/* keep the row: a rewriting ALTER TABLE gives its own xmin to all rows, and no event would add them later */
 	if (list_member_oid(rewrites, xmin))
 		return RA_KEEP;
 

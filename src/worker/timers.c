@@ -48,10 +48,10 @@
 #include "worker/subscriptions.h"
 #include "worker/timers.h"
 
-/* Most timers that a transaction evaluates for a stream */
+/* Maximum number of timers that one transaction evaluates for a stream */
 #define PORTION 1000
 
-/* Stored events that a transaction creates timers for; without an index, each scans the table */
+/* Number of stored events that one transaction creates timers for; more without an index, since it scans the table */
 #define COVER_PORTION 10000
 #define COVER_PORTION_UNINDEXED 100000
 
@@ -61,7 +61,7 @@
 /* Pause before a rule is tried again for an event that it has missed */
 #define OWED_RETRY_MS 5000
 
-/* Pause between two looks at whether this node has caught up with publications */
+/* Interval between checks of whether this node has caught up with publications */
 #define STALE_RETRY_MS 1000
 
 /* When timers are due, stages that were listed longer ago than this are read again */
@@ -100,8 +100,8 @@ typedef struct Stage
 
 	/* for timers that are owed to a rule */
 	int			failing;		/* number of leading timers to skip because they have failed */
-	bool		works;			/* the latest attempt has succeeded ... */
-	TimestampTz retry_at;		/* ... or else when the next one is due; 0: now */
+	bool		works;			/* true if the latest attempt has succeeded */
+	TimestampTz retry_at;		/* otherwise, when the next attempt is due; 0 means now */
 } Stage;
 
 /* A request for timers for stored events */
@@ -113,9 +113,9 @@ typedef struct Request
 
 static MemoryContext timers_cxt;
 static HTAB *waiting;
-static uint64 known_generation; /* of the configuration for which "waiting" is complete */
-static TimestampTz not_before;	/* after an error */
-static uint64 written_in;		/* numbers of transactions, as in ra_batch_number */
+static uint64 known_generation; /* configuration generation for which "waiting" is complete */
+static TimestampTz not_before;	/* after an error, no timers are evaluated before this time */
+static uint64 written_in;		/* ra_batch_number of the last transaction that wrote timers */
 static uint64 left_in;
 static List *unstored = NIL;	/* RaRows for ra_timers_store_owed(), in the transaction's memory */
 
@@ -200,7 +200,7 @@ note_timer(int32 stream_id, int64 waited, TimestampTz time)
 	MemoryContextSwitchTo(caller);
 }
 
-/* An event time plus a wait, without overflow */
+/* Return an event time plus a wait, clamped so that it cannot overflow */
 static inline TimestampTz
 due_at(int64 time, int64 wait)
 {
@@ -228,7 +228,7 @@ ra_timers_set(RaStream *stream)
 	}
 	insert_timers(&added);
 
-	/* one by one, since a row may be moved again */
+	/* move the timers of updated rows one by one, since the batch may update a row again */
 	for (int e = 0; e < stream->feed.nevents; e++)
 	{
 		const RaBatchEvent *event = &stream->feed.events[e];
@@ -302,7 +302,7 @@ ra_timers_owe_stale(RaStream *stream, Snapshot snapshot)
 	{
 		const RaBatchEvent *event = &stream->feed.events[e];
 
-		/* afterwards, this concerns what screens decided until then: there may have been earlier periods */
+		/* once the node has caught up, only rows that were screened before then may have met outdated rules */
 		if (!event->score || !(all || (event->ruling != NULL && event->came <= period.ended)))
 			continue;
 		if (added.n == 0)
@@ -424,7 +424,7 @@ ra_timers_next(TimestampTz horizon, int32 only)
 	return 0;
 }
 
-/* After a start or a change of the rules, any timer of our streams may be due */
+/* Note all of our streams that have timers as due, since any may be after a start or a change of the rules */
 static void
 find_streams(void)
 {
@@ -453,7 +453,7 @@ int
 ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 {
 	Waiting    *entry = note_due(stream->stream_id, DT_NOEND);
-	TimestampTz unfinished = DT_NOEND;	/* the first time that the previous stage has left */
+	TimestampTz unfinished = DT_NOEND;	/* time of the first timer that the previous stage has left */
 	TimestampTz fed;
 	int			alerts = 0;
 	ListCell   *lc;
@@ -479,12 +479,12 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 		list_stages(entry);
 	fed = limit_to_feeds(entry, horizon);
 
-	/* a copy, since firing a stage can add the next one */
+	/* iterate over a copy, since firing a stage can add the next one */
 	foreach(lc, list_copy(entry->stages))
 	{
 		Stage	   *stage = lfirst(lc);
 
-		/* requests come first */
+		/* handle requests for timers first; no timer is evaluated until they are done */
 		if (stage->waited < 0)
 		{
 			cover_portion(stream->rs, horizon, snapshot);
@@ -492,7 +492,10 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 			break;
 		}
 
-		/* wait for timers of the same time from the previous stage: each would reset the key */
+		/*
+		 * Skip a stage that is not due.  Also wait while the previous stage has timers of the same time left, since
+		 * each of them would reset this stage's remembered key.
+		 */
 		if (stage_due(stream->rs, stage) > fed ||
 			(stage->first == unfinished && stage->waited < RA_OWED))
 			continue;
@@ -671,7 +674,7 @@ cover_portion(RaRuleSet *rs, TimestampTz horizon, Snapshot snapshot)
 		insert_missing_timers(&timers);
 	}
 
-	/* infinite times come last */
+	/* the requests are done if the portion is not full or has reached the infinite times, which sort last */
 	last = list_length(rows) >= portion ? llast(rows) : NULL;
 	if (last == NULL || !last->timed)
 		return;
@@ -845,7 +848,7 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 			continue;
 		}
 
-		/* the row may have a later time than its timer knew */
+		/* check again, since the row's event time may have been raised after its timer was stored */
 		is_due = row.time <= horizon - wait;
 		if (is_due)
 		{
@@ -905,7 +908,7 @@ read_row(RaFeatureSet *fs, Datum key, Snapshot snapshot, RaRow *row)
 	{
 		RaFailure	failure;
 
-		/* the column has got a type that does not have this value */
+		/* the key column's type has changed and rejects the stored value, so treat the row as gone */
 		ra_trial_failed(&failure, cxt);
 		valid = false;
 	}

@@ -9,7 +9,7 @@
 
 #include "worker/batch.h"
 
-/* Prepare this process; what is kept goes into the given context */
+/* Initialize the timer state of this process, which is allocated in the given context */
 extern void ra_timers_init(MemoryContext cxt);
 
 /* Store timers for the new rows among a stream's settled events, and move those of updated rows */
@@ -52,7 +52,9 @@ extern bool ra_timers_left(void);
 /* Are timers that may be due at "horizon" put off because of an error? */
 extern bool ra_timers_postponed(TimestampTz horizon);
 
-/* The transaction has failed: read again when timers are due, at once or after a pause */
+/*
+ * After an aborted transaction, forget when timers are due.  They are read again at once, or later if "pause" is set.
+ */
 extern void ra_timers_undo(bool pause);
 
 /* Return the milliseconds until the next timer is due, but at most "longest" */

@@ -35,14 +35,14 @@
 
 #define MAX_MS			50
 #define PAUSE_FACTOR	100
-#define TRIES			20		/* rows that are looked at until one has a window */
+#define TRIES			20		/* maximum number of rows tried to find one with a cached window */
 
 #define NOT_CHECKED		"a window was not checked: %s"
 
-/* What may be wrong; its texts are in a memory context of its own */
+/* A difference that is not confirmed yet; its strings are in suspect_cxt */
 static struct
 {
-	uint64		drain;			/* judge it when this drain() is answered; 0: there is nothing */
+	uint64		drain;			/* confirm it when this drain() request is answered; 0 if there is none */
 	RaCheck		check;
 	char	   *stream;
 	char	   *feature;
@@ -71,7 +71,7 @@ ra_window_check(void)
 		return;
 	}
 
-	/* a time that is too far away comes of a clock that was set back */
+	/* wait for the next check, unless it is so far ahead that the clock must have been set back */
 	if (ra_window_check_interval == 0 || MyLatch->is_set ||
 		(began < next && next < TimestampTzPlusMilliseconds(began, 2 * PAUSE_FACTOR * MAX_MS +
 															ra_window_check_interval)))
@@ -87,7 +87,7 @@ ra_window_check(void)
 	{
 		ErrorData  *error;
 
-		/* it was not important */
+		/* the check is optional, so abort it and log the error only for debugging */
 		HOLD_INTERRUPTS();
 		error_context_stack = NULL;
 		MemoryContextSwitchTo(cxt);
@@ -141,7 +141,7 @@ check_some(void)
 		return;
 	ra_batch_forget_events();
 
-	/* those that have windows */
+	/* choose among our streams whose rule sets are loaded, since only they have windows */
 	foreach(lc, ra_read_streams())
 	{
 		int32		stream_id = ((RaStreamRow *) lfirst(lc))->stream_id;
@@ -173,7 +173,10 @@ check_row(RaRuleSet *rs, RaRow *row)
 	RaCheck		check;
 	MemoryContext old;
 
-	/* every second time all that read the same window: if one of them fails, none is compared */
+	/*
+	 * Half of the time, check all features that read the window.  Otherwise check just one, since an error in any
+	 * feature prevents the comparison of all.
+	 */
 	switch (ra_check_event(&rs->fs, row, rs->fs.features[feature].lookup,
 						   pg_prng_bool(&pg_global_prng_state) ? feature : -1, &check))
 	{

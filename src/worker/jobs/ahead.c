@@ -32,7 +32,7 @@
 #include "worker/worker.h"
 
 #define REPEAT_MS 60000
-#define RETRY_MS 1000			/* if a table was locked */
+#define RETRY_MS 1000			/* pause before the next attempt if a table was locked */
 
 /* The builder must give up soon if the session that waits for it has locked a table */
 #define BUILDER_LOCK_TIMEOUT_MS 10
@@ -47,7 +47,7 @@ ra_ahead_tick(void)
 	static uint64 generation = 0;
 	static TimestampTz done_at = 0;
 	static long pause_ms = 0;
-	static long rest_ms = 0;	/* so that a series of changes does not keep the worker busy */
+	static long rest_ms = 0;	/* minimum pause, so that a series of changes does not keep the worker busy */
 	TimestampTz now = GetCurrentTimestamp();
 	MemoryContext cxt;
 	ListCell   *lc;
@@ -72,7 +72,7 @@ ra_ahead_tick(void)
 		PopActiveSnapshot();
 	}
 
-	/* only now, or models that both use would be compiled again */
+	/* free the old rule sets only after loading the new ones, or models that both use would be compiled again */
 	if (held != NULL)
 		MemoryContextDelete(held);
 	MemoryContextSetParent(cxt, TopMemoryContext);

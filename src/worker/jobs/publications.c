@@ -31,11 +31,11 @@
 
 #define NAME "risk_alert publication check"
 
-/* For a source's publications, and for a comparison, which may wait for the feed */
+/* Timeouts for querying a source's publications, and for comparing rows, which may have to wait for the feed */
 #define ASK_MS 10000
 #define COMPARE_MS 30000
 
-/* The statements of the checks leave the source alone if they take long, or meet a migration */
+/* Timeouts at the source, so that a check neither burdens it for long nor holds up a migration */
 #define SOURCE_SETTINGS "SET statement_timeout = '8s'; SET lock_timeout = '2s'; "
 
 PG_FUNCTION_INFO_V1(ra_query_source);
@@ -157,7 +157,7 @@ try_to_run(const char *sql, int timeout, const char *subid, List **values)
 	return failure == NULL;
 }
 
-/* _query_source(subscription, conninfo, query, limited): a query's jsonb value at the source */
+/* _query_source(subscription, conninfo, query, limited): run a query at the source, and return its jsonb value */
 Datum
 ra_query_source(PG_FUNCTION_ARGS)
 {

@@ -9,7 +9,7 @@
 
 #include "fmgr.h"
 
-/* Start the process, unless the previous one still runs.  Returns false if there is no room. */
+/* Start the process, unless the previous one still runs.  Returns false if no background worker slot is free. */
 extern bool ra_publications_start(void);
 
 extern PGDLLEXPORT void ra_publications_main(Datum main_arg);

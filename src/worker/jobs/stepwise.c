@@ -3,9 +3,9 @@
  *	  Short-lived processes for the jobs that the worker must not wait for.
  *
  * Comparing customers can take minutes, ending a review runs the triggers of the application's table,
- * and writing a verdict back waits for the source.  So the worker only notices that such a job is due (periodic.c), and starts a process.
- * That calls an SQL function in one transaction after another, until it returns false.  If no
- * process is free, view protection reports the job as overdue.
+ * and writing a verdict back waits for the source.  So the worker only notices that such a job is due (periodic.c),
+ * and starts a process.  That process calls an SQL function in one transaction after another, until it returns false.
+ * If no process is free, view protection reports the job as overdue.
  *
  * A trigger can hang, catch a cancellation, or end its process.  So an attempt to end a review is
  * recorded in a transaction before it, and the process is terminated when the attempt's time is up.
@@ -28,7 +28,7 @@
 
 #define SLOW_DEADLINES "risk_alert slow review deadlines"
 
-/* For writing one verdict to a source, which itself gives up after 8 seconds */
+/* Timeout for writing one verdict to a source; the statement at the source times out after 8 seconds */
 #define WRITE_BACK_MS 10000
 
 static BackgroundWorkerHandle *slow_handle = NULL;

@@ -16,10 +16,10 @@ extern void ra_write_back_start(void);
 /* Start the process that ends reviews at their deadlines, unless it runs */
 extern void ra_deadlines_start(void);
 
-/* Likewise for the process that repeats the attempts that did not finish */
+/* Start the process that retries the reviews whose first attempt to end them did not finish, unless it runs */
 extern void ra_slow_deadlines_start(void);
 
-/* Is that process running?  If so, set *pid. */
+/* Return true, and set *pid, if the process of ra_slow_deadlines_start() is running */
 extern bool ra_slow_deadlines_run(pid_t *pid);
 
 extern PGDLLEXPORT void ra_customers_main(Datum main_arg);

@@ -28,21 +28,21 @@
 #include "worker/batch.h"
 #include "worker/large/neteffect.h"
 
-/* A file has about so many events, unless there are too many files */
+/* Target number of events per file; it is exceeded if that would take more than MAX_FILES files */
 #define FILE_EVENTS		50000
 #define MAX_FILES		256
 
 typedef enum Change
 {
 	INSERTED, UPDATED, DELETED,
-	LEFT,						/* an UPDATE has given the row another key ... */
-	ENTERED						/* ... and this one */
+	LEFT,						/* an UPDATE of the key, seen from the row's old key */
+	ENTERED						/* the same UPDATE, seen from the new key */
 } Change;
 
 /* What becomes of a row under one key */
 typedef struct Fate
 {
-	int64		place;			/* of the event that has left it as it is */
+	int64		place;			/* queue location of the event that has the row's final values */
 	bool		deleted;
 	int64		left_by;		/* arrival of the UPDATE that changed its key, or 0 */
 } Fate;
@@ -51,17 +51,17 @@ typedef struct Fate
 typedef struct Move
 {
 	int64		arrived;		/* hash key */
-	Fate		fate;			/* of the row under its new key */
+	Fate		fate;			/* what becomes of the row under its new key */
 } Move;
 
 /* A row that was inserted, and then got another key */
 typedef struct Moved
 {
-	int64		arrived;		/* of the INSERT */
+	int64		arrived;		/* arrival time of the INSERT */
 	int64		left_by;
 } Moved;
 
-/* An event, by row */
+/* An event, with the hash of its row's key for sorting by row */
 typedef struct RowEvent
 {
 	uint64		key;
@@ -71,7 +71,7 @@ typedef struct RowEvent
 	Change		change;
 } RowEvent;
 
-/* What differs from an event as it is */
+/* The RaNetFate of an event whose fate is not RA_NET_KEEP */
 typedef struct Effect
 {
 	int64		arrived;
@@ -80,14 +80,14 @@ typedef struct Effect
 } Effect;
 
 /*
- * A temporary file of events or effects, and those that are not written yet.  (The server's BufFile
- * can't be closed without being written, which fails when the disk is full.)
+ * A temporary file of events or effects, with a buffer of unwritten ones.  BufFile is not used, because it cannot be
+ * closed without being written, which fails when the disk is full.
  */
 typedef struct Spill
 {
-	File		file;			/* 0: there is none yet */
+	File		file;			/* 0 until the first write */
 	off_t		written;
-	char	   *buffer;			/* of BLCKSZ bytes; NULL: there is nothing at all */
+	char	   *buffer;			/* BLCKSZ bytes; NULL until something is added */
 	int			used;
 	int			n;
 } Spill;
@@ -98,18 +98,18 @@ struct RaNetEffects
 	const RaQueueTransaction *transaction;
 	int			nfiles;
 
-	/* while it is being built */
-	int			page;			/* the next one to read */
-	int			decided;		/* so many files of rows are done */
+	/* state while the net effects are being computed */
+	int			page;			/* next page of the transaction to read */
+	int			decided;		/* number of files of row events whose effects are decided */
 	Spill	   *rows;
 	HTAB	   *moves;
 	List	   *moved;			/* of Moved */
 
-	/* by arrival: a file has those from its page on, which is one of the transaction's */
+	/* the effects, divided among files by arrival time; each file covers a range of the transaction's pages */
 	Spill	   *files;
-	int			loaded;			/* whose effects these are, or -1 */
+	int			loaded;			/* index of the file that "effects" was read from, or -1 */
 	Effect	   *effects;
-	bool		any;			/* there is at least one, in any file */
+	bool		any;			/* true if any file has an effect */
 };
 
 static void read_page(RaNetEffects *e, RaQueueReader *reader, Snapshot snapshot);
@@ -188,7 +188,7 @@ ra_net_effect(RaNetEffects *e, int64 arrived, RaQueueItem *image)
 		return RA_NET_KEEP;
 	if (e->loaded != file)
 	{
-		MemoryContext old = MemoryContextSwitchTo(e->cxt);	/* they outlive the batch */
+		MemoryContext old = MemoryContextSwitchTo(e->cxt);	/* the files' buffers must outlive the batch */
 
 		if (e->effects != NULL)
 			pfree(e->effects);
@@ -376,7 +376,7 @@ compare_rows(const void *a, const void *b)
 	if (x->arrived != y->arrived)
 		return x->arrived < y->arrived ? -1 : 1;
 
-	/* an UPDATE of a key */
+	/* an UPDATE of the key yields two events with the same arrival time; sort LEFT before ENTERED */
 	return (int) x->change - (int) y->change;
 }
 
@@ -395,10 +395,10 @@ decide(RaNetEffects *e, RowEvent *events, int n)
 {
 	int32		stream = 0;
 	uint64		key = 0;
-	int64		inserted = 0;	/* arrival of the INSERT of the row as it is now, or ... */
-	int64		entered = 0;	/* ... of the UPDATE that gave it this key */
-	int64		place = 0;		/* of the event that has left it as it is; 0: that one itself */
-	bool		deleted = false;	/* a row that was there before */
+	int64		inserted = 0;	/* arrival time of the INSERT that created the row, or 0 */
+	int64		entered = 0;	/* arrival time of the UPDATE that gave the row this key, or 0 */
+	int64		place = 0;		/* queue location of the row's latest UPDATE; 0 if none has followed */
+	bool		deleted = false;	/* true if a row that existed before the transaction was deleted */
 
 	for (int i = 0; i <= n; i++)
 	{

@@ -9,7 +9,7 @@
 
 #include "capture/reader.h"
 
-/* What the rest of its transaction makes of an event */
+/* How the other events of the same transaction affect an event */
 typedef enum RaNetFate
 {
 	RA_NET_KEEP,				/* the event counts as it is */

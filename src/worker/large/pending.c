@@ -15,11 +15,11 @@
 #include "base/spill_file.h"
 #include "worker/large/pending.h"
 
-/* All tables of a worker take this part of the memory for windows, but each may have LEAST_BYTES */
+/* A worker's hash tables together use 1/SHARE of risk_alert.feature_memory, but each may have LEAST_BYTES */
 #define SHARE		4
 #define LEAST_BYTES ((Size) 2 << 20)
 
-/* So many slots are read, and written, at once */
+/* Number of slots that one read, or one write, of the file transfers */
 #define READ_SLOTS	32
 #define WRITE_SLOTS 65536
 
@@ -32,14 +32,14 @@ typedef struct Slot
 struct RaPending
 {
 	MemoryContextCallback callback;
-	uint64		size;			/* slots */
+	uint64		size;			/* number of slots */
 	uint64		used;
-	File		file;			/* 0: there is none */
-	int			written;		/* tables in it */
+	File		file;			/* temporary file of full hash tables; 0 if there is none */
+	int			written;		/* number of hash tables in the file */
 	Slot		slots[FLEXIBLE_ARRAY_MEMBER];
 };
 
-static Size taken = 0;			/* by all tables */
+static Size taken = 0;			/* bytes used by all hash tables of this worker */
 
 static void end_pending(void *arg);
 static void write_table(RaPending *pending);
@@ -51,7 +51,7 @@ first_slot(const RaPending *pending, uint64 key)
 	return (uint64) (uint32) (key ^ (key >> 32)) * pending->size >> 32;
 }
 
-/* The key's slot, or the empty one that it would get */
+/* Return the key's slot, or the empty slot where it would be inserted */
 static inline uint64
 find_slot(const RaPending *pending, uint64 key)
 {

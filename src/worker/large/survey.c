@@ -38,7 +38,7 @@
  */
 #define PENDING_MAX		4000000
 
-/* So many sorted events are fetched between two looks at the clock */
+/* Number of sorted events to fetch between two checks of the time limit */
 #define STEP_EVENTS		1024
 
 typedef enum Phase

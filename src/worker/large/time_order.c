@@ -13,7 +13,7 @@
 #include "base/spill_file.h"
 #include "worker/large/time_order.h"
 
-/* Events in a run, and events that are read from a run at a time */
+/* Number of events in a run, and number that is read from a run at a time */
 #define RUN_EVENTS	32768
 #define READ_EVENTS 128
 

@@ -13,7 +13,7 @@
 #define RA_TIME_FIRST	PG_INT64_MIN
 #define RA_TIME_LAST	PG_INT64_MAX
 
-/* An event, as far as sorting is concerned */
+/* The fields of an event that are needed to sort it and to find it again */
 typedef struct RaTimedEvent
 {
 	int64		time;			/* sort key: the event time of an inserted row */
@@ -21,7 +21,7 @@ typedef struct RaTimedEvent
 	uint64		row;			/* hash of the stream and the inserted row's key */
 	ItemPointerData tid;		/* location in the queue */
 	uint8		table;			/* which of the queue's tables */
-	bool		inserts;		/* it is an INSERT, and "row" is valid */
+	bool		inserts;		/* true for an INSERT, in which case "row" is valid */
 } RaTimedEvent;
 
 typedef struct RaTimeOrder RaTimeOrder;

@@ -30,7 +30,7 @@ static bool find_row(Relation rel);
 static bool scan_for_row(Relation rel, Snapshot snapshot, BlockNumber only, BlockNumber *found);
 
 
-/* risk_alert_internal._has_rows(table): NULL if that is not known */
+/* risk_alert_internal._has_rows(table): return true if the table has a row, or NULL if that cannot be determined */
 Datum
 ra_has_rows(PG_FUNCTION_ARGS)
 {
@@ -79,7 +79,10 @@ ra_table_has_rows(Oid root, bool *known)
 	return false;
 }
 
-/* Has a locked table a row?  The snapshot is new, since an older one misses rows after TRUNCATE. */
+/*
+ * Return true if the table, which the caller has locked, has a row.  Takes a new snapshot, since an older one misses
+ * rows after TRUNCATE.
+ */
 static bool
 find_row(Relation rel)
 {

@@ -8,8 +8,8 @@
 #include "postgres.h"
 
 /*
- * Has the table, or a partition, a committed row?  *known is false if none was found, but one of
- * them is locked or its rows are not on this server.
+ * Return true if the table or a partition has a committed row. *known is set to false if no row was found, but one of
+ * these tables is locked or has its rows on another server.
  */
 extern bool ra_table_has_rows(Oid root, bool *known);
 

@@ -34,7 +34,7 @@ ra_inspectors_start(void)
 	Oid			dboid = InvalidOid;
 	bool		starting = false;
 
-	/* one in each call, the one that has waited longest */
+	/* start at most one inspector per call, for the database that has waited longest */
 	LWLockAcquire(ra_shared->lock, LW_SHARED);
 	for (RaDatabase *db = ra_shared->databases; db < ra_shared->databases + RA_MAX_DATABASES; db++)
 	{
@@ -51,7 +51,7 @@ ra_inspectors_start(void)
 	}
 	LWLockRelease(ra_shared->lock);
 
-	/* do not take the place that a worker is about to get */
+	/* do not take a background worker slot that a starting worker needs */
 	if (chosen != NULL && !starting)
 	{
 		pg_atomic_write_u64(&chosen->next_inspector, TimestampTzPlusMilliseconds(now, RETRY_MS));
@@ -79,8 +79,8 @@ ra_inspector_main(Datum main_arg)
 }
 
 /*
- * Has the database a worker, or a failed one, that misses its rounds?  Where a worker is not even
- * started, an inspector could not be either.  The caller holds the lock.
+ * Return true if the database's worker runs or has failed, and misses its rounds.  If the worker could not even be
+ * started, an inspector could not be either.  The caller holds ra_shared->lock.
  */
 static bool
 needs_inspector(RaDatabase *db, TimestampTz now)
@@ -94,7 +94,7 @@ needs_inspector(RaDatabase *db, TimestampTz now)
 		(now >= next || next > TimestampTzPlusMilliseconds(now, 2L * RETRY_MS));
 }
 
-/* Ask the postmaster for an inspector.  Returns false if there is no room for it. */
+/* Ask the postmaster for an inspector.  Returns false if no background worker slot is free. */
 static bool
 start_inspector(Oid dboid)
 {

@@ -9,10 +9,7 @@
 
 #include "fmgr.h"
 
-/*
- * A duty of the launcher: start the inspectors that are needed.  Returns when to call it again, in
- * ms.
- */
+/* Start the inspectors that are needed; called by the launcher.  Returns the milliseconds until the next call. */
 extern long ra_inspectors_start(void);
 
 extern PGDLLEXPORT void ra_inspector_main(Datum main_arg);

@@ -28,10 +28,10 @@ ra_local_times_judge(RaLocalTimes *times, const RaBatchEvent *event)
 	int64		minute = event->came / USECS_PER_MINUTE;
 	int		   *sightings;
 
-	if (fabs(zone) < 3)			/* near the clock */
+	if (fabs(zone) < 3)			/* event time is close to arrival time */
 		return 0;
 
-	/* an earlier load must not hide local times for long */
+	/* halve a negative balance each minute, so that an earlier load of history does not hide local times for long */
 	for (; times->balance < 0 && times->minute < minute; times->minute++)
 		times->balance /= 2;
 	times->minute = minute;
@@ -45,7 +45,7 @@ ra_local_times_judge(RaLocalTimes *times, const RaBatchEvent *event)
 		return -1;
 	}
 
-	/* times in the past may be history, so a transaction or a second is only one sighting */
+	/* times in the past may be loaded history, so count at most one sighting per transaction and per second */
 	if (++times->balance <= 0 ||
 		(zone < 0 && (event->xid == times->xid || event->came < times->seen_at + USECS_PER_SEC)))
 		return 0;

@@ -23,7 +23,7 @@ typedef struct RaLocalTimes
 	int			sightings[2 * RA_ZONE_QUARTERS + 1];	/* how often each zone was seen */
 } RaLocalTimes;
 
-/* Take a new event.  Returns 1 if it shows local times, -1 if it refutes them, and otherwise 0. */
+/* Examine a new event.  Returns 1 if it shows that the column holds local times, -1 if it refutes that, else 0. */
 extern int	ra_local_times_judge(RaLocalTimes *times, const RaBatchEvent *event);
 
 #endif							/* RA_LOCAL_TIME_H */

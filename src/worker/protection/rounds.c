@@ -43,10 +43,10 @@
 /* While nothing is written, a round runs only after this multiple of risk_alert.protection_delay */
 #define IDLE_FACTOR 4
 
-/* A row that has waited this long is a cause */
+/* A row that has waited this long for the worker is reported as a problem */
 #define STALL_MS 2000
 
-/* Another process runs a round that is this late */
+/* If a round is this late, another process runs it */
 #define OVERDUE_MS 1000
 
 PG_FUNCTION_INFO_V1(ra_protection_overdue_fn);
@@ -93,7 +93,7 @@ ra_protection_tick(void)
 	if (ra_protection_delay == 0 || !is_due((TimestampTz) pg_atomic_read_u64(&db->next_round), began))
 		return;
 
-	/* this stands if the round fails; repeated errors must not flood the log */
+	/* schedule the next round in case this one fails; pause long after a failure, so errors do not flood the log */
 	pause = failed ? MAX_PAUSE_MS : ra_protection_period();
 	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, pause));
 	if (!failed && may_skip_round(began))
@@ -109,13 +109,13 @@ ra_protection_tick(void)
 	CommitTransactionCommand();
 	failed = false;
 
-	/* a single slow round, such as one that loads the rules, does not count */
+	/* use the shorter of the last two durations, so that one slow round does not lengthen the pause */
 	duration = TimestampDifferenceMilliseconds(began, GetCurrentTimestamp());
 	pause = pause_after(Min(duration, last_duration));
 	last_duration = duration;
 	next = TimestampTzPlusMilliseconds(began, Max(pause, ra_protection_period()));
 
-	/* an alert does not wait for the pause to end, or its cause could be over by then */
+	/* run the next round early if an alert is due, or its cause could be over before the alert is raised */
 	pg_atomic_write_u64(&db->next_round, Min(next, alert_due));
 }
 
@@ -197,9 +197,9 @@ ra_worker_progress(PG_FUNCTION_ARGS)
 }
 
 /*
- * Is the server idle, so that a round would find what the last one has?  It is if nothing has been
- * written or screened for long enough to raise or resolve an alert.  Causes that come with time
- * alone, such as a stale list, are then found by the occasional round.
+ * Return true if the server is idle, so that a round would find nothing new.  That is so if nothing has been written
+ * or screened for long enough to raise or resolve an alert.  Problems that arise with time alone, such as a stale
+ * list, are then found by an occasional round.
  */
 static bool
 may_skip_round(TimestampTz now)
@@ -220,7 +220,7 @@ may_skip_round(TimestampTz now)
 	return false;
 }
 
-/* Return the milliseconds until the next round, if rounds take this many */
+/* Return the milliseconds until the next round, given the duration of a round in milliseconds */
 static long
 pause_after(long duration)
 {
@@ -229,7 +229,7 @@ pause_after(long duration)
 	return Min(PAUSE_FACTOR * duration, LONG_PAUSE_MS);
 }
 
-/* Has the time come?  One further ahead than any pause means that the clock was set back. */
+/* Return true if "when" has come, or is further ahead than any pause, which means that the clock was set back */
 static bool
 is_due(TimestampTz when, TimestampTz now)
 {

@@ -15,7 +15,7 @@ extern long ra_protection_period(void);
 /* Milliseconds that an idle worker may sleep without delaying the next round */
 extern long ra_protection_sleep_ms(void);
 
-/* A duty of the first worker: run a round if one is due */
+/* Run a round if one is due.  The first worker calls this between batches. */
 extern void ra_protection_tick(void);
 
 /* Has the first worker missed its rounds, so that another process should run one? */

@@ -30,13 +30,13 @@
 #include "rules/load/locks.h"
 #include "rules/load/ruleset.h"
 
-/* What loading a stream has shown */
+/* The cached result of loading a stream's rule set */
 typedef struct Loaded
 {
 	int32		stream_id;		/* hash key */
-	bool		valid;			/* no invalidation has concerned it since loading began */
-	bool		complete;		/* loading has ended */
-	bool		superuser_rules;	/* the setting that it was loaded with */
+	bool		valid;			/* true if no invalidation has concerned it since loading began */
+	bool		complete;		/* true if loading has ended */
+	bool		superuser_rules;	/* value of the setting of that name when it was loaded */
 	MemoryContext cxt;			/* holds the lists */
 	List	   *relids;			/* the tables that it reads, and our table of streams */
 	List	   *inval_items;	/* PlanInvalItems, for its types */
@@ -183,7 +183,7 @@ add_problem(List *problems, const char *rule, const char *error, int errcode)
 	return lappend(problems, problem);
 }
 
-/* Invalidate the streams that read a table.  One with problems may miss any table. */
+/* Invalidate the streams that read a table, and all that have problems, since the table may be one that they lack */
 static void
 table_changed(Oid relid)
 {
@@ -200,8 +200,9 @@ table_changed(Oid relid)
 }
 
 /*
- * Invalidate the streams that use a type, since each temporary table changes one.  Any other object
- * invalidates all: a function that was evaluated while loading leaves no PlanInvalItem.
+ * Invalidate the streams that may use a changed object.  For a type, these are only the streams that use it, since
+ * each temporary table changes a type.  Any other object invalidates all streams, because a function that was
+ * evaluated while loading leaves no PlanInvalItem.
  */
 static void
 object_changed(int cacheid, uint32 hash)

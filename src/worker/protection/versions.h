@@ -18,7 +18,7 @@ typedef struct RaVersions
 	Oid			relid;
 	AttrNumber	key_attno;
 	AttrNumber	time_attno;
-	bool		changed;		/* set by the caller when the table has changed */
+	bool		changed;		/* true if the table has changed; set by the caller */
 	TimestampTz pause_until;	/* to limit the cost, the table is not read again until this time */
 	HTAB	   *keys;
 } RaVersions;

@@ -17,7 +17,7 @@
 #include "alerts/alert.h"
 #include "worker/worker.h"
 
-/* Alerts that are counted at a time, and how long others may stay uncounted */
+/* Maximum number of alerts counted in one transaction, and how long alerts may stay uncounted */
 #define COUNT_AT_A_TIME		10000
 #define COUNT_INTERVAL_MS	60000
 
@@ -48,7 +48,7 @@ count_alerts(void)
 bool
 ra_alert_count(void)
 {
-	static volatile bool more = true;	/* whoever was here before may have left some */
+	static volatile bool more = true;	/* initially true, since the previous worker may have left uncounted alerts */
 	static uint64 raised = 0;
 	static TimestampTz counted_at = 0;
 	MemoryContext cxt = CurrentMemoryContext;

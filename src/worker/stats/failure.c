@@ -18,7 +18,7 @@
 #include "features/eval/trial.h"
 #include "worker/stats/failure.h"
 
-/* So many failures of a rule or a feature are kept; the statement below has the number, too */
+/* Number of failures that are kept for each rule or feature; the SQL in ra_failure_write() repeats this number */
 #define KEPT 100
 
 typedef struct NotedKey
@@ -40,19 +40,19 @@ typedef struct Noted
 	int32		stream_id;
 	TimestampTz event_time;
 	TimestampTz failed_at;
-	Datum		event_key;		/* texts */
+	Datum		event_key;		/* this and the following Datums are of type text */
 	Datum		sqlstate;
 	Datum		message;
 } Noted;
 
 #define FEATURE_FAILED "feature \"%s\" could not be computed of an event: %s"
 
-/* What the statements get of each */
+/* The FROM item through which the statements below read the noted failures */
 #define NOTED_ROWS \
 	"unnest($1) AS d (is_feature bool, id int, stream_id int, event_key text," \
 	" event_time timestamptz, sqlstate text, message text, failed_at timestamptz)"
 
-/* In noted_cxt, until they are written; those of the batch at hand come last */
+/* The failures that are not written yet, allocated in noted_cxt; those of the current batch come last */
 static MemoryContext noted_cxt = NULL;
 static HTAB *counts;
 static Noted *noted;
@@ -70,7 +70,7 @@ ra_failure_begin(void)
 {
 	static uint64 begun_in = 0;
 
-	/* discard what a failed transaction has noted; timers are scored in that of a batch */
+	/* discard the failures that an aborted batch has noted, but only once per batch: its timers call this again */
 	ra_failure_hook = note;
 	if (begun_in == ra_batch_number)
 		return;
@@ -89,7 +89,7 @@ ra_failure_stream(RaStream *stream)
 	failing_stream = stream;
 }
 
-/* See ra_failure_hook */
+/* Record a failure of an expression for the stored row; this is the ra_failure_hook */
 static void
 note(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
 {
@@ -156,7 +156,7 @@ note(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
 	expr->reported = true;
 }
 
-/* Key and time of the stored row */
+/* Return the key of the stored row as text, and set *time to its event time */
 static char *
 stored_key(const RaFeatureSet *fs, TimestampTz *time)
 {
@@ -181,7 +181,7 @@ stored_key(const RaFeatureSet *fs, TimestampTz *time)
 	{
 		RaFailure	failure;
 
-		/* the key's type can't write it */
+		/* the output function of the key's type has failed, so the key stays "?" */
 		ra_trial_failed(&failure, cxt);
 	}
 	PG_END_TRY();
@@ -212,7 +212,7 @@ ra_failure_write(void)
 					noted[i].message,
 					TimestampTzGetDatum(noted[i].failed_at)});
 
-	/* an event that comes again, or whose row is read again for a window, has one entry */
+	/* write one entry per event, even if the event was repeated or its row was read again for a window */
 	SPI_connect();
 	ra_rows_execute(&rows, &insert,
 					"INSERT INTO risk_alert.failed_evaluation (is_feature, id, stream_id,"

@@ -61,7 +61,7 @@ typedef struct InputKey
 typedef struct Input
 {
 	InputKey	key;
-	bool		had_nulls;		/* of WHOLE_ROW: a column has an entry of its own */
+	bool		had_nulls;		/* for WHOLE_ROW: true if a column has an entry of its own */
 	TimestampTz next_look;		/* of WHOLE_ROW: see note_if_empty() */
 	RaVersions	versions;		/* of WHOLE_ROW: what a table with valid_from has held */
 	RaLocalTimes local_times;	/* of LOCAL_TIME */
@@ -72,16 +72,16 @@ typedef struct Input
 	double		amounts;
 	double		positive;
 
-	/* since the last write */
+	/* counts since the last write to input_stat */
 	int64		hits;
 	int64		misses;
-	int64		misses_in_row;	/* after the last hit */
+	int64		misses_in_row;	/* consecutive misses since the last hit */
 	bool		changed;
 
 	/* the latest row that was not found */
-	bool		missing;		/* it has not been supplied since */
-	bool		missed_again;	/* it was missed since the last write */
-	bool		supplied;		/* it was found since the last write */
+	bool		missing;		/* true if it has not been supplied since */
+	bool		missed_again;	/* true if it was missed since the last write */
+	bool		supplied;		/* true if it was found since the last write */
 	uint32		missing_hash;
 	int64		missing_until;	/* only an event up to this time shows that it was supplied */
 } Input;
@@ -150,8 +150,8 @@ ra_inputs_count_basis(const RaFeatureSet *fs, const RaBatchEvent *event)
 }
 
 /*
- * Count a lookup for the stored event.  "nulls" are those of the row that it has found, or NULL if
- * there is none.
+ * Count a reference's lookup for the stored event.  "nulls" has the null flags of the row that was found, or is NULL
+ * if no row was.
  */
 static void
 count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event,
@@ -163,7 +163,7 @@ count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatch
 	if (reference->time_attno != 0 && ra_versions_replaced(&input->versions, reference))
 		ra_inputs_note_replaced(fs->stream_id, reference->id);
 
-	/* an event without a key, such as a guest's payment, rightly has no row */
+	/* do not count a miss for an event without a key, such as a guest's payment, which rightly has no row */
 	if (event->score && (nulls != NULL || first == NULL || !fs->row->tts_isnull[first->shape.event_attno - 1]))
 		count_outcome(input, nulls != NULL);
 	note_presence(input, nulls != NULL, fs, reference, event);
@@ -237,7 +237,10 @@ ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *event)
 	}
 }
 
-/* A column without NULLs is written only when its count has doubled, and after a NULL */
+/*
+ * Count the NULLs in the batch's new rows.  The counts of a column without NULLs are written only when its number of
+ * rows has doubled, or after a NULL.
+ */
 void
 ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed)
 {
@@ -252,7 +255,7 @@ ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed)
 		{
 			bool		changed = input->changed;
 
-			/* a draft may rightly lack any value */
+			/* count only new payments, since a draft may rightly lack any value */
 			if ((event->op != RA_OP_INSERT && !event->released) || !event->usable || event->refused ||
 				(rs->lifecycle.declared && !event->score))
 				continue;
@@ -295,7 +298,7 @@ ra_inputs_note_outcome(int32 stream_id, RaOutcome outcome, bool present)
 	note_outcome(find_input(stream_id, 0, outcome), present);
 }
 
-/* Have input_stat.missing_at set to the present, or cleared */
+/* Have the next write set input_stat.missing_at to the current time if "present" is true, or else clear it */
 static void
 note_outcome(Input *input, bool present)
 {
@@ -397,8 +400,8 @@ note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaRefere
 }
 
 /*
- * After a miss, note it if the table is empty: a reload may fill it again before anybody looks.
- * This is checked once per batch.  An empty table can have many dead rows, so then once per second.
+ * After a miss, record whether the referenced table is empty, since a reload may fill it again before anybody looks.
+ * This is checked once per batch, or once per second if the table is empty, because it can then have many dead rows.
  */
 static void
 note_if_empty(Input *row, const RaReference *reference)

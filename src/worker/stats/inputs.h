@@ -11,8 +11,8 @@
 #include "rules/load/ruleset.h"
 
 /*
- * Count the lookups that were made for the event whose row is stored: those of the references that
- * windows depend on, or those of the others
+ * Count the lookups that were made for the stored event.  If of_windows is true, count those of the references that
+ * windows depend on, and otherwise those of the other references.
  */
 extern void ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool of_windows);
 
@@ -37,7 +37,7 @@ extern void ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *even
 /* Count the NULLs of the batch's new rows, in each column that active rules read */
 extern void ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed);
 
-/* What a limit makes of a row */
+/* Whether a limit counts a row, or why it does not */
 typedef enum RaLimitRow
 {
 	RA_ROW_COUNTED,
@@ -47,7 +47,7 @@ typedef enum RaLimitRow
 	RA_ROW_LATE					/* it passed the filter only when it was too old for the window */
 } RaLimitRow;
 
-/* Count a row towards the share that a limit counts */
+/* Record whether a limit has counted a row, for the check of limits that count too few rows */
 extern void ra_inputs_count_for_limit(const RaFeatureSet *fs, int32 rule_id, RaLimitRow row);
 
 /* What worker/outcomes.c records under these values of input_stat.attnum */
@@ -57,7 +57,7 @@ typedef enum RaOutcome
 	RA_OUTCOME_APPROVED = -5	/* an approving rule overrides the others for nearly all rows */
 } RaOutcome;
 
-/* Note that such an outcome is present now, or that it is not */
+/* Record whether an RaOutcome currently applies to the stream */
 extern void ra_inputs_note_outcome(int32 stream_id, RaOutcome outcome, bool present);
 
 /* Add the counts to table input_stat */
