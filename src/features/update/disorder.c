@@ -18,7 +18,7 @@
 
 #include "features/update/disorder.h"
 
-/* A window that only screens read may not be cached, so the table must last for a while */
+/* Size of the table of latest events.  It is large, since a window that only screens read may not be cached. */
 #define SLOTS 131072
 
 /* The event with the latest time among those of an entity that have arrived */
@@ -31,7 +31,10 @@ typedef struct Latest
 
 static Latest *slots = NULL;
 
-/* The latest arrival of a noted event, and the same as of the last batch that failed */
+/*
+ * noted_through is the latest arrival time of a noted event. repeated_through is its value when a batch last failed;
+ * events up to that time are being repeated, and are not noted again.
+ */
 static int64 noted_through = PG_INT64_MIN;
 static int64 repeated_through = PG_INT64_MIN;
 
@@ -64,7 +67,7 @@ ra_disorder_note(RaFeed *feed)
 	feed->newest = newest;
 }
 
-/* A failed batch is repeated.  Its events must not be compared with their own successors. */
+/* Transaction callback.  A failed batch is repeated, and its events must not be compared with their own successors. */
 void
 ra_disorder_xact(XactEvent event)
 {

@@ -14,7 +14,7 @@
 /* Count the batch's new rows that are out of order.  Call before the batch is applied. */
 extern void ra_disorder_note(RaFeed *feed);
 
-/* Transaction callback */
+/* Transaction callback: after an abort, keep the repeated events from being counted as out of order */
 extern void ra_disorder_xact(XactEvent event);
 
 #endif							/* RA_DISORDER_H */

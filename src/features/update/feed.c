@@ -9,12 +9,15 @@
 
 #include "features/update/feed.h"
 
-/* So many events are taken window by window, if there are so many windows of that mean size */
+/*
+ * A batch is processed window by window if it has at least CLUSTER_EVENTS events, and the cache has at least
+ * CLUSTER_WINDOWS windows with a mean size of CLUSTER_BYTES or more
+ */
 #define CLUSTER_EVENTS	1000
 #define CLUSTER_WINDOWS	16
 #define CLUSTER_BYTES	4096
 
-/* How many events ahead memory is fetched then */
+/* How many events ahead each kind of data is prefetched when a batch is processed window by window */
 #define PREFETCH_EVENT	12
 #define PREFETCH_IDS	8
 #define PREFETCH_CHAIN	6
@@ -55,7 +58,7 @@ compare_times(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
-/* Most events are in order already: only the late ones are sorted, and merged with them */
+/* Return the events sorted by time.  Most are in order already, so sort only the late ones and merge them in. */
 RaBatchEvent **
 ra_feed_by_time(RaFeed *feed)
 {
@@ -107,7 +110,7 @@ typedef struct Keyed
 	uint8		high;
 } Keyed;
 
-/* A radix sort by two bytes of the hash */
+/* Group the events by window, with a stable radix sort on two bytes of the entity's hash */
 void
 ra_feed_cluster(RaBatchEvent **events, int n, bool lookups, int k)
 {
@@ -216,7 +219,7 @@ ra_feed_horizon(const RaFeed *feed, const RaEntity *entity, int64 newest, RaFold
 						  as_of);
 	folding->told = feed->told;
 
-	/* what is folded while late events still come there has to be read again */
+	/* while many events are late, keep twice as many out of buckets, since late events make buckets be read again */
 	if (feed->unruly > 0)
 		folding->events *= 2;
 	return folding->kept_from;

@@ -25,20 +25,19 @@ typedef enum RaReads
 typedef struct RaBatchEvent
 {
 	char		op;				/* the kind of change, such as RA_OP_INSERT */
-	bool		score;			/* the event is to be scored */
+	bool		score;			/* true if the event is to be scored */
 	RaRuling   *ruling;			/* what a screen has decided about the row, or NULL */
-	bool		usable;			/* "row" is valid */
-	bool		relinked;		/* a referenced row has changed, which may give this row another
-								 * entity */
-	bool		released;		/* an UPDATE that turns a draft or void row into a payment */
-	bool		arrived;		/* an INSERT of a new row, which goes behind all rows of equal time */
-	bool		gone;			/* a later event of the batch deletes the row, or corrects it
+	bool		usable;			/* true if "row" is valid */
+	bool		relinked;		/* true if a referenced row has changed, which may give this row another entity */
+	bool		released;		/* true for an UPDATE that turns a draft or void row into a payment */
+	bool		arrived;		/* true for an INSERT of a new row, which goes behind all rows of equal time */
+	bool		gone;			/* true if a later event of the batch deletes the row, or corrects it
 								 * (worker/overtaken.c) */
-	bool		again;			/* it changes or corrects a row that this batch has inserted */
-	bool		rescores;		/* an UPDATE of one of the stream's "rescore" columns */
-	bool		refused;		/* screen() has refused the row */
-	bool		overtaken;		/* the row was screened, but an event of one of its entities with a
-								 * later time arrived first; see disorder.c */
+	bool		again;			/* true if it changes or corrects a row that this batch has inserted */
+	bool		rescores;		/* true for an UPDATE of one of the stream's "rescore" columns */
+	bool		refused;		/* true if screen() has refused the row */
+	bool		overtaken;		/* true if the row was screened, but an event of one of its entities with a later
+								 * time arrived first; see disorder.c */
 	int64		overtaken_at;	/* the time of that event */
 	uint64		xid;			/* the transaction that wrote it */
 	int64		came;			/* when it arrived in the queue */
@@ -52,10 +51,10 @@ typedef struct RaBatchEvent
 	RaEntityId *lookups;		/* the entities that "row" looks up, by lookup */
 	RaValue   **measures;		/* by entity: the values that "row" adds to the window; NULL if a
 								 * number is too large */
-	const bool *wanted;			/* by feature: the worker computes it to confirm the ruling; NULL if
-								 * the ruling cannot stand */
-	const bool *compared;		/* if "wanted" is set, by lookup: its values are compared with those
-								 * that the screen saw */
+	const bool *wanted;			/* by feature: true if the worker computes it to confirm the ruling; NULL if the
+								 * ruling cannot stand */
+	const bool *compared;		/* if "wanted" is set, by lookup: true if its values are compared with those that the
+								 * screen saw */
 	const char *reads;			/* if "wanted" is set, by entity: an RaReads */
 	Datum	   *features;		/* values and then null flags, if computed in advance; or NULL */
 	struct RaKnownFeatures *shared; /* its features over shared entities, or NULL */
@@ -100,10 +99,10 @@ typedef struct RaWarming
 	uint64		instances;		/* ra_feed_generation() when loading began */
 	RaLatestPosition position;	/* how far the table's latest rows have been read */
 	int			old_rows;		/* number of consecutive rows that were too old for any window */
-	bool		loaded;			/* loading is finished, and the census comes next */
+	bool		loaded;			/* true if loading is finished, and the census comes next */
 	RaCensus	census;
-	bool		done;			/* the census is finished too */
-	bool		repeated;		/* this run repeats a census; see ra_warm_again() */
+	bool		done;			/* true if the census is finished too */
+	bool		repeated;		/* true if this run repeats a census; see ra_warm_again() */
 	TimestampTz ended_at;		/* when "done" was set; DT_NOEND after an error */
 } RaWarming;
 
@@ -124,7 +123,7 @@ typedef struct RaFeed
 	int64		newest;			/* latest time of a scored event so far; see disorder.c */
 
 	/* for overlap.c */
-	bool		has_rulings;	/* some event so far has had a ruling */
+	bool		has_rulings;	/* true if some event so far has had a ruling */
 	uint64		noted_instances;	/* ra_feed_generation() when changes were last noted */
 	RaChanges	unnoted;		/* bounds for the changes that may concern any window */
 
@@ -136,13 +135,12 @@ typedef struct RaFeed
 	RaBatchEvent *events;
 	int			nevents;
 	int			nalloc;
-	bool		settled;		/* the events are not exact changes: they give a large
-								 * transaction's net effect or the table's state, or they may be
-								 * repeated although the batch commits */
-	bool		forget;			/* the windows must be invalidated */
-	bool		inputs_changed; /* what the rules read has changed, so no ruling of the batch stands
+	bool		settled;		/* true if the events are not exact changes: they give a large transaction's net
+								 * effect or the table's state, or they may be repeated although the batch commits */
+	bool		forget;			/* true if the windows must be invalidated */
+	bool		inputs_changed; /* true if what the rules read has changed, so no ruling of the batch stands
 								 * (capture/later_changes.c) */
-	List	   *changed_inputs; /* transactions, as OIDs, for whose rulings the same holds */
+	List	   *changed_inputs; /* transactions, as OIDs, whose rulings cannot stand for the same reason */
 	int			forgotten;		/* index of the first event to apply; rebuilt windows already include
 								 * the earlier ones */
 	List	   *reference_changes;	/* RaReferenceChanges among the batch's events */
@@ -154,10 +152,10 @@ typedef struct RaFeed
 	uint64		told;			/* all events applied to the windows so far have lower xids */
 	int64		oldest_scored;	/* earliest time of a scored event; what it needs must not expire */
 	bool		has_room;		/* see ra_cache_has_room() */
-	bool	   *unsure;			/* by entity: an event may have entered no window, which the cache
-								 * has not been told yet */
-	bool		any_update;		/* the batch has an UPDATE, so new rows must be moved behind updated
-								 * rows of equal time again */
+	bool	   *unsure;			/* by entity: true if an event may have entered no window, and the cache has not been
+								 * told yet */
+	bool		any_update;		/* true if the batch has an UPDATE, so new rows must be moved behind updated rows of
+								 * equal time again */
 	int			nlate;			/* number of scored events that lie far before the end of their
 								 * windows */
 	RaBatchEvent **by_time;		/* see ra_feed_by_time(); NULL: not sorted yet */

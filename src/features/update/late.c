@@ -16,35 +16,35 @@
 
 #include "features/update/late.h"
 
-/* To move fewer events than that does not count */
+/* A change that moves at most this many events is not counted towards a merge */
 #define FEW_MOVES		256
 
-/* In moves of an event: what it costs to merge one, and to copy one */
+/* Costs of merging one event and of copying one, in units of moving one event */
 #define MERGE_COST		24
 #define COPY_COST		3
 
-/* To correct the sums behind an event is so many times cheaper than to move these events */
+/* Correcting the sums of the events after a change is this many times cheaper than moving those events */
 #define IN_PLACE_GAIN	16
 
-/* So many batches of a stream are taken for unruly after a merge */
+/* After a merge, a stream counts as having many late events ("unruly") for this many batches */
 #define UNRULY_BATCHES	16
 
-/* Among these, a batch of so many events will probably need one, too: it collects sooner */
+/* In an unruly stream, a batch this large probably needs a merge too, so it starts collecting that many times sooner */
 #define UNRULY_EVENTS	4096
 #define UNRULY_SOONER	8
 
 typedef struct Change
 {
-	RaEvent		event;			/* without values: it goes */
-	int			number;			/* in the order in which they came */
+	RaEvent		event;			/* the event to add; to remove, if it has no values */
+	int			number;			/* sequence number, which keeps the order of equal times */
 } Change;
 
 typedef struct LateWindow
 {
 	RaWindowKey key;
-	uint64		cost;			/* of the batch's changes so far, in moves */
-	uint32		farthest;		/* the most events that stood behind one */
-	Change	   *changes;		/* NULL: they are not collected */
+	uint64		cost;			/* cost of the batch's changes so far, in moved events */
+	uint32		farthest;		/* largest number of events that followed a change */
+	Change	   *changes;		/* NULL while changes are applied one by one */
 	int			n;
 	int			room;
 } LateWindow;
@@ -52,7 +52,7 @@ typedef struct LateWindow
 typedef struct RaLate
 {
 	HTAB	   *windows;
-	List	   *collecting;		/* those that have changes */
+	List	   *collecting;		/* the windows whose changes are being collected */
 } RaLate;
 
 static LateWindow *find_late(const RaFeed *feed, int entity, RaEntityHash hash);

@@ -20,7 +20,7 @@ typedef struct RaMoved
 {
 	uint32		behind;			/* events after the change; 0 if there are few */
 	uint32		held;			/* events in the window */
-	bool		in_place;		/* no event had to be moved */
+	bool		in_place;		/* true if no event had to be moved */
 } RaMoved;
 
 /* Measure a change's work while the window is locked, and record it after unlocking */

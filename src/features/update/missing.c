@@ -22,16 +22,16 @@
 #include "features/update/missing.h"
 #include "runtime/shmem.h"
 
-/* Windows in the batch's memory take this part of risk_alert.feature_memory, and two more */
+/* The batch's private windows may take 1/OWN_SHARE of risk_alert.feature_memory, plus two windows */
 #define OWN_SHARE 4
 
-/* A window that the batch has to do with */
+/* A window that the batch needs and that was not cached */
 typedef struct Window
 {
 	RaWindowKey key;
-	List	   *events;			/* of the batch that are, or were, in it */
-	int			noted;			/* its place among those to be read, + 1; or 0 */
-	RaWindow   *window;			/* NULL: it is not in the batch's memory */
+	List	   *events;			/* the batch's events that belong, or belonged, to it */
+	int			noted;			/* its index in Noted.rebuilds + 1; 0 if it is not to be read */
+	RaWindow   *window;			/* NULL if it is not in the batch's memory */
 	bool		wide;
 	Size		size;			/* as counted in own_size */
 } Window;
@@ -43,15 +43,15 @@ typedef struct Noted
 	int			room;
 	RaRebuild  *rebuilds;
 	List	   *windows;
-	bool		listed;			/* all windows know their events */
+	bool		listed;			/* true once list_events() has filled in Window.events */
 } Noted;
 
 typedef struct RaMissing
 {
 	HTAB	   *windows;
-	List	   *own;			/* those in the batch's memory */
+	List	   *own;			/* the windows that are in the batch's memory */
 	Size		own_size;
-	bool		crowded;		/* some had to go */
+	bool		crowded;		/* true if some of them were evicted for lack of memory */
 	Noted		noted[FLEXIBLE_ARRAY_MEMBER];	/* by entity */
 } RaMissing;
 
@@ -96,7 +96,7 @@ ra_missing_note_values(RaFeed *feed, int entity, RaEntityHash hash, const Datum 
 		rebuild->values[i] = datumCopy(values[i], columns->typbyvals[i], columns->typlens[i]);
 }
 
-/* Return how a window is to be read for an event of this time.  A new one lacks its "values". */
+/* Note that an event at this time needs a window, and return its RaRebuild.  The caller sets "values" of a new one. */
 static RaRebuild *
 note_window(RaFeed *feed, int entity, RaEntityHash hash, int64 time)
 {
@@ -148,7 +148,7 @@ ra_missing_window(RaFeed *feed, const RaBatchEvent *event, int lookup_no)
 		(void) read_some(feed, lookup->entity, 1, &rebuild);
 		adopt_window(feed, window, &rebuild, false);
 
-		/* reading has stored other rows: this event's is the one to score */
+		/* reading the window has stored other rows, so store this event's row again for scoring */
 		ra_row_store(feed->fs, &event->row);
 	}
 	MemoryContextSwitchTo(old);
@@ -180,7 +180,7 @@ find_window(RaFeed *feed, int entity, RaEntityHash hash, bool create)
 	Window	   *window;
 	bool		found;
 
-	/* mostly nothing is missing */
+	/* most batches miss no window, so the state is created only when needed */
 	if (feed->missing == NULL && !create)
 		return NULL;
 	if (feed->missing == NULL)
@@ -238,7 +238,7 @@ sort_by_shard(const RaFeatureSet *fs, int entity, Noted *noted, int n)
 	}
 }
 
-/* Has the window's shard moved away?  Then this node does not see its changes any more. */
+/* Return true if the window's shard has moved to another node, so that this node does not see its changes */
 static bool
 is_elsewhere(const RaFeatureSet *fs, int entity, const RaRebuild *rebuild)
 {
@@ -246,9 +246,7 @@ is_elsewhere(const RaFeatureSet *fs, int entity, const RaRebuild *rebuild)
 						   ra_shard_of(fs, &fs->entities[entity].columns, rebuild->values));
 }
 
-/*
- * Read some windows, showing that in the worker's state.  After an error ra_batch_run() resets it.
- */
+/* Read some windows, while the worker's state shows "rebuilding".  After an error, ra_batch_run() resets that state. */
 static int
 read_some(RaFeed *feed, int entity, int n, RaRebuild *rebuilds)
 {

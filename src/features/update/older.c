@@ -14,7 +14,7 @@
 #include "features/eval/trial.h"
 #include "features/update/older.h"
 
-/* Aggregates of older events that this transaction has changed */
+/* A bucket whose aggregates this transaction has changed */
 typedef struct Changed
 {
 	RaInstance	instance;
@@ -105,7 +105,7 @@ change_past(RaFeed *feed, int n, RaEntityId id, const RaBatchEvent *event, const
 	RaPastChange change = {.time = row->time, .key = row->key, .told = feed->told,
 	.arrived = event->came};
 
-	/* a reference may have had another row when the window got the event */
+	/* the values that the bucket holds for the row are known only for an exact change that uses no reference */
 	bool		known = !feed->settled && event->scored_row == NULL && !event->again &&
 		entity->references == 0;
 	RaWindow   *window;
@@ -134,7 +134,7 @@ change_past(RaFeed *feed, int n, RaEntityId id, const RaBatchEvent *event, const
 	if (known)
 		change.xid = event->xid;
 
-	/* noted first: for want of memory this may fail, and then nothing must have changed */
+	/* note the change before making it, since noting can run out of memory */
 	note_changed(feed->instances[n], id.hash, change.time);
 	window = ra_cache_lock(feed->instances[n], id.hash, RA_CACHE_WRITE, &wide);
 	if (window != NULL && !wide)

@@ -18,15 +18,15 @@
 
 #include "features/update/overlap.h"
 
-/* A batch that finds more windows in the table empties it */
+/* The hash table is emptied when a batch finds more windows than this in it */
 #define MANY_WINDOWS 50000
 
 typedef struct Window
 {
-	uint64		hash;			/* key: of the entity and its instance */
+	uint64		hash;			/* hash key: a hash of the entity and its instance */
 	uint64		row;			/* key of the row that has changed it last */
 	RaChanges	all;
-	RaChanges	earlier;		/* the changes before that row's own events */
+	RaChanges	earlier;		/* bounds for the changes before that row's own events */
 	char		status;			/* for simplehash.h */
 } Window;
 
@@ -43,7 +43,7 @@ typedef struct Window
 
 static windows_hash *windows = NULL;
 
-/* The changes of the windows that were removed from the table, and those of the present ones */
+/* Combined bounds for the changes of all windows that were removed from the hash table, and of all that are in it */
 static RaChanges removed;
 static RaChanges present;
 
@@ -77,11 +77,11 @@ ra_overlap_note(RaFeed *feed, Snapshot snapshot)
 	uint64		xmax = ra_as_of(snapshot).next;
 	uint64		instances = ra_feed_generation(feed);
 
-	/* new instances stand for a restart of the worker, and for changes that had no events */
+	/* new instances mean a restart of the worker or changes without events, so any window may have changed */
 	if (instances != feed->noted_instances)
 		ra_overlap_note_all(feed, snapshot);
 
-	/* without rulings, noted_instances stays unset, so the first one finds all windows changed */
+	/* track nothing until the first ruling; noted_instances stays unset, so that ruling finds all windows changed */
 	for (int e = 0; e < feed->nevents && !feed->has_rulings; e++)
 		feed->has_rulings = feed->events[e].ruling != NULL;
 	if (!feed->has_rulings)
@@ -138,7 +138,7 @@ ra_overlaps(const RaFeed *feed, const RaBatchEvent *event, int lookup, Transacti
 	RaChanges	changes = combine(removed, feed->unnoted);
 	const Window *window;
 
-	/* chains of transfers and refused rows change without an event of the entity */
+	/* assume an overlap for hops() and refused rows, which change without an event of the entity, or without a cache */
 	if (entity->hops != NULL || entity->counts != RA_COUNTS_STORED ||
 		feed->instances[n].serial == 0)
 		return true;
@@ -148,7 +148,7 @@ ra_overlaps(const RaFeed *feed, const RaBatchEvent *event, int lookup, Transacti
 	if (window != NULL)
 		changes = combine(changes, window->row == event->row.key ? window->earlier : window->all);
 
-	/* the snapshot's IDs are close to that of the event's transaction */
+	/* widen the snapshot's 32-bit IDs by their distance from the event's transaction, which is small */
 	return changes.before_xid > event->xid + (int32) (xmin - (uint32) event->xid) &&
 		changes.worker_xmax >= event->xid + (int32) (xmax - (uint32) event->xid);
 }

@@ -28,9 +28,9 @@ typedef struct Peer
 	const RaBatchEvent *event;
 	const RaValue *values;		/* its measures */
 	struct Peer *next;			/* the peer that arrived next, or NULL */
-	uint32		count;			/* length of the list from here on */
-	bool		sorted;			/* the keys grow from here on */
-	bool		hidden;			/* it was removed from the view's individual events */
+	uint32		count;			/* length of the list from this peer on */
+	bool		sorted;			/* true if the keys ascend from this peer on */
+	bool		hidden;			/* true if it was removed from the view's individual events */
 } Peer;
 
 typedef struct GroupKey
@@ -52,16 +52,16 @@ typedef struct RaPeers
 	 * itself if it is in the window.  NULL for a lookup whose window is not sorted by key.
 	 */
 	Peer	 ***from;
-	bool		unsorted;		/* some group's keys do not grow */
+	bool		unsorted;		/* true if the keys of some group do not ascend */
 
-	/* the view */
+	/* the current view; see the file header */
 	RaWindow   *view;			/* NULL if there is none */
 	int			entity;
 	RaEntityHash hash;
 	Peer	   *hidden;			/* list of the events that it lacks */
 } RaPeers;
 
-/* For skip_later(), which has no argument for them */
+/* State of skip_later(), since an RaSkipEvent has no private argument */
 static const RaFeed *skipping_feed;
 static const RaBatchEvent *skipping_after;
 
@@ -186,7 +186,7 @@ find_peers(RaFeed *feed)
 	feed->peers->from = palloc0(Max(feed->fs->nlookups, 1) * sizeof(Peer **));
 	for (int n = 0; n < feed->fs->nentities; n++)
 	{
-		/* with a delay, an event's range ends before its peers */
+		/* an entity with a delay needs no links, since an event's range ends before its peers */
 		if (feed->fs->entities[n].spec.ordered && feed->fs->entities[n].delay == 0)
 			link_peers(feed, feed->peers, n);
 	}
@@ -271,7 +271,7 @@ is_in_place(RaWindow *window, const RaWindowSpec *spec, int64 time, const Peer *
 		(int64) (hi - from->count);
 }
 
-/* Does the lookup's window give the event the right values?  So it does if the table was used. */
+/* Return true if the lookup's window gives the event the right values, or if they were computed from the table */
 static bool
 window_serves(RaFeed *feed, const RaBatchEvent *event, int lookup, const Peer *from)
 {

@@ -31,10 +31,10 @@ extern bool ra_peers_unsorted(RaFeed *feed);
  */
 extern RaWindow *ra_peers_view(RaFeed *feed, const RaBatchEvent *event, int lookup);
 
-/* Note that the copy was reallocated */
+/* Note that the copy returned by ra_peers_view() was reallocated as "next" */
 extern void ra_peers_view_moved(RaFeed *feed, RaWindow *next);
 
-/* Remove the events that the copy hides from other events of its entity, read from the table */
+/* Remove the events that ra_peers_view() has hidden from "events", which were read from the table for its entity */
 extern void ra_peers_hide(const RaFeed *feed, RaWindow *events);
 
 #endif							/* RA_PEERS_H */
