@@ -79,11 +79,11 @@ typedef struct Change
 	RaRow		rows[2];
 	RaEntityId *ids[2];			/* by entity */
 	RaValue   **measures[2];
-	bool		measured;		/* the rest is valid */
-	bool		as_scored;		/* see take_recorded() */
-	bool		raises_limit;	/* an UPDATE may exceed a limit ... */
-	bool		raises_rule;	/* ... or make another rule deny or hold the row */
-	bool		raises_number;	/* ... and changes a number that such a rule reads */
+	bool		measured;		/* true if rs, rows, ids and measures are valid */
+	bool		as_scored;		/* true if the row is stored as it was scored; see take_recorded() */
+	bool		raises_limit;	/* true if an UPDATE may exceed a limit */
+	bool		raises_rule;	/* true if it may make another rule deny or hold the row */
+	bool		raises_number;	/* true if it also changes a number that such a rule reads */
 	RaAlertDraft *draft;		/* for identify_alert() */
 	RaEntityId *announced;		/* these two are for announce() */
 	SubTransactionId subxact;
@@ -228,7 +228,7 @@ check_limits(const Change *change, char op, TupleTableSlot *old)
 							 (op == RA_OP_UPDATE && !change->raises_limit)))
 		return;
 
-	/* measuring may have failed for the sake of another rule */
+	/* measuring may have failed because of another rule, so compare just the columns that limits read */
 	if (!change->measured && op == RA_OP_UPDATE && change->rs != NULL && !change->rs->stale &&
 		change->rs->has_limits && !ra_screen_computes(change->rel) &&
 		leaves_limits_alone(change))
@@ -380,7 +380,7 @@ announce_unscreened(Change *change)
 	PG_END_TRY();
 }
 
-/* The step of announce_unscreened() */
+/* Reserve the row at the owners of its shared entities; announce_unscreened() runs this in ra_attempt() */
 static void
 announce(void *arg)
 {
@@ -393,7 +393,10 @@ announce(void *arg)
 	ra_settings_leave(level);
 }
 
-/* Report the time of a deleted row as outdated; all times if it is NULL or has none */
+/*
+ * Instead of recording a change, mark the cached windows as outdated: at the event time of the deleted row, or at all
+ * times if "deleted" is NULL or its time is unknown.
+ */
 static void
 skip_recording(int32 stream_id, const Change *deleted)
 {
@@ -416,7 +419,10 @@ skip_recording(int32 stream_id, const Change *deleted)
 	ra_outdate(range);
 }
 
-/* Return RaMeasured.first for the old or new version of a row, and maintain latest_command */
+/*
+ * Return true if this version of a row may be recorded only as the row's first change (RaMeasured.first).  Also
+ * advances latest_command.
+ */
 static bool
 must_be_first(TupleTableSlot *slot, bool old)
 {

@@ -40,12 +40,12 @@ typedef struct Place
 {
 	Oid			dboid;			/* 0: free */
 	int32		stream_id;
-	TimestampTz last_at;		/* without the lock, like the numbers */
+	TimestampTz last_at;		/* accessed without the lock, like the counters below */
 	pg_atomic_uint64 counts[RA_SCREEN_COUNTS];
-	pg_atomic_uint64 time;		/* us, in all */
+	pg_atomic_uint64 time;		/* total screening time, in microseconds */
 	pg_atomic_uint64 max_time;
 
-	TimestampTz error_at;		/* 0: there was none */
+	TimestampTz error_at;		/* time of the last error; 0 if there was none */
 	int			errcode;
 	char		error[256];
 	TimestampTz mattered_at;	/* the last error that could have changed a decision ... */
@@ -204,7 +204,7 @@ find_place(int32 stream_id)
 		if (place->dboid == MyDatabaseId && place->stream_id == stream_id)
 			latest = place;
 		else if (place->last_at < oldest->last_at)
-			oldest = place;		/* of a free one it is 0 */
+			oldest = place;		/* a free slot has last_at 0, so it is taken first */
 	}
 	if (latest == NULL)
 	{
@@ -239,7 +239,7 @@ ra_screen_status(PG_FUNCTION_ARGS)
 		int			n = 0;
 		Place	   *live = &shared->places[i];
 
-		/* the copy is for what the lock protects; a copied atomic may be torn */
+		/* copy the fields that the lock protects; the counters are read from "live", since a copy may be torn */
 		LWLockAcquire(shared->lock, LW_SHARED);
 		*place = *live;
 		LWLockRelease(shared->lock);
@@ -263,7 +263,10 @@ ra_screen_status(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* risk_alert_internal._screen_failed_again(stream_id int): Place.repeated_at, or NULL */
+/*
+ * risk_alert_internal._screen_failed_again(stream_id int): when an error that could have changed a decision last came
+ * within REPEAT_MS of another, or NULL.
+ */
 Datum
 ra_screen_failed_again(PG_FUNCTION_ARGS)
 {

@@ -18,7 +18,7 @@ typedef enum RaScreenCount
 	RA_SCREEN_CHALLENGED,
 	RA_SCREEN_REVIEW,
 	RA_SCREEN_DENIED,
-	RA_SCREEN_SKIPPED,			/* denied, and left out */
+	RA_SCREEN_SKIPPED,			/* denied, and silently not stored */
 	RA_SCREEN_REFUSED,			/* denied, and the statement failed */
 	RA_SCREEN_FAILED,			/* it could not be scored, or a rule has failed */
 	RA_SCREEN_TIMED_OUT,		/* it could not be scored within the timeout */

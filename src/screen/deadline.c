@@ -34,9 +34,12 @@
 
 static volatile sig_atomic_t running = false;	/* a step is running and may be cancelled */
 static volatile sig_atomic_t late = false;
-static volatile sig_atomic_t cancelled = false; /* by somebody else, during the step */
+static volatile sig_atomic_t cancelled = false; /* true if a real cancel request arrived during the step */
 
-/* How long ra_names_preparing excuses a step, and how many timer periods of that are left */
+/*
+ * The timeout is suspended while ra_names_preparing is set, for at most this long.  "excusable" is the number of timer
+ * periods that are left of that allowance.
+ */
 #define MAX_PREPARING_MS 10000
 static volatile sig_atomic_t excusable = 0;
 
@@ -83,7 +86,7 @@ time_is_up(void)
 	bool		preparing = ra_names_preparing && MyProc->waitLock == NULL && excusable > 0;
 	bool		excused = preparing || (ra_names_prepared && !ra_names_preparing);
 
-	/* after such work, the row gets one more full period */
+	/* once the preparation has ended, the row gets one more full period */
 	excusable -= preparing;
 	ra_names_prepared = preparing;
 	if (!running || excused)
@@ -103,7 +106,10 @@ ra_deadline_subxact(SubXactEvent event)
 		InterruptPending = QueryCancelPending = true;
 }
 
-/* Give the step its time "periods" times.  A quarter is kept for deciding without other nodes. */
+/*
+ * Start the timer with "periods" times the step's limit.  Waits for other nodes end a quarter of a period earlier,
+ * which leaves time to decide without them.
+ */
 static void
 start_timer(int periods)
 {

@@ -15,7 +15,7 @@
  */
 extern bool ra_within_time(int ms, void (*step) (void *arg), void *arg);
 
-/* Give the running step its time again, or a multiple of it, for work that is done only once */
+/* Restart the running step's timer with "periods" times its limit, to allow for one-time work such as loading */
 extern void ra_deadline_restart(int periods);
 
 /* After ra_within_time() has returned true: the ms that the step has not used, and at least 1 */

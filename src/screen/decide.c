@@ -49,7 +49,7 @@
 #define LOADING_MS 1000
 #define LOADING_PERIODS 3
 
-/* A row that waits for reserved ones pauses for up to 1 ms at first, and this often twice as long */
+/* The longest pause of a row that waits for reserved rows starts at 1 ms, and is doubled this many times */
 #define MOST_DOUBLINGS 6
 
 static void note_result(RaScreen *screen, bool in_time);
@@ -152,7 +152,7 @@ attempt_reading(void *screen)
 	((RaScreen *) screen)->failure = attempt(screen, read_row);
 }
 
-/* Read the row and lock its entities.  Rules that change during the wait may name others. */
+/* Read the row and lock its entities.  If the rules change during the wait and need other entities, start over. */
 static void
 read_and_lock(void *arg)
 {
@@ -177,7 +177,7 @@ read_and_lock(void *arg)
 			 memcmp(screen->entities.keys, locked.keys, locked.n * sizeof(uint64)) == 0))
 			return;
 
-		/* locks must be taken in ascending order */
+		/* release the old locks first, since locks must be taken in ascending order */
 		ra_screen_unlock(locks);
 		ra_screen_unlock_long(long_locks);
 	}
@@ -251,7 +251,7 @@ ask_rules(void *arg)
 	screen->unguarded |= screen->answer.open_missing;
 }
 
-/* Fill in the row's columns and extract it; a domain or a generated column can fail */
+/* Write the assumed result into the row, and extract it into screen->row; a domain or generated column can fail */
 static void
 read_marked(void *arg)
 {
@@ -383,7 +383,7 @@ ra_screen_await_uncounted(RaScreen *screen)
 	return !TransactionIdIsValid(screen->answer.uncounted);
 }
 
-/* The step of ra_screen_await_uncounted(); it resets RaAnswer.uncounted if it succeeds */
+/* Wait for the transaction RaAnswer.uncounted, and reset that field if the wait succeeds */
 static void
 try_awaiting(void *arg)
 {
@@ -429,7 +429,7 @@ attempt(RaScreen *screen, void (*step) (void *arg))
 {
 	char	   *failure;
 
-	screen->row.values = NULL;	/* they may belong to another rule set */
+	screen->row.values = NULL;	/* old values may belong to another rule set */
 	screen->identified = screen->readable = false;
 	screen->score = (RaScore) {0};
 	screen->rs = ra_assess_ruleset_ready(screen->stream_id);
@@ -520,7 +520,7 @@ ra_screen_decided(RaScreen *screen)
 	decided->excuse = screen->excuse;
 	decided->basis = NULL;
 
-	/* all changes of the rules in one transaction get the same version */
+	/* keep no basis if this transaction has changed the rules: all its changes share one version number */
 	if (basis != NULL && bms_is_empty(score->unknown) && !ra_has_shared(&screen->rs->fs) &&
 		!ra_stream_invalidated())
 	{
@@ -585,7 +585,10 @@ watch_inputs(const RaRuleSet *rs)
 		ra_later_changes_watch(fs->relid, fs->references[r].relid);
 }
 
-/* A new row's decision lasts as long as the statement; updates.c copies that of an update */
+/*
+ * Return the memory context for the row's decision.  That of a new row must last as long as the statement; that of an
+ * update is copied by updates.c.
+ */
 static MemoryContext
 decided_context(const RaScreen *screen)
 {
@@ -599,11 +602,11 @@ draft_alert(void *arg)
 	ra_screen_describe(arg, make_draft, arg);
 }
 
-/* The step of draft_alert() */
+/* Build screen->draft, the row's alert.  If no rule calls for an alert, say in it why the row is reviewed. */
 static void
 make_draft(void *arg)
 {
-	static RaStreamCounters counters;	/* the worker counts */
+	static RaStreamCounters counters;	/* a dummy: only the worker counts alerts */
 	RaScreen   *screen = arg;
 	int			level = ra_settings_enter_scoring();
 

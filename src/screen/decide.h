@@ -44,19 +44,19 @@ extern void ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored
 extern RaDecided *ra_screen_decided(RaScreen *screen);
 
 /*
- * Run a step that describes the result.  A reason or an entity may read a table that scoring has
- * not needed.  The screen's timeout is over by now, so the step does not wait for locks if there is
- * one.
+ * Run a step that describes the result, as for reasons or an alert.  It may read a table that scoring has not needed.
+ * The screen's timer has stopped by now, so the step does not wait for locks if the screen has a timeout or the score
+ * is partial.
  */
 extern void ra_screen_describe(const RaScreen *screen, void (*step) (void *arg), void *arg);
 
 /*
- * Must the screen itself see to the alert of a stored row?  It must if the row may wait for a
- * verdict, or if scoring has failed, since the worker's score can differ.
+ * Must the screen itself raise the alert of a stored row, instead of leaving that to the worker?  It must if the row
+ * may wait for a verdict, or if scoring has failed, since the worker's score can differ.
  */
 extern bool ra_screen_owes_alert(const RaScreen *screen);
 
-/* Build only the alert of such a row whose scoring was incomplete; NULL if it needs none */
+/* For an incompletely scored row with ra_screen_owes_alert(), build just the alert; NULL if it needs none */
 extern RaDecided *ra_screen_alert_only(RaScreen *screen);
 
 /*

@@ -34,7 +34,7 @@
 typedef struct Held
 {
 	LOCKTAG		tag;
-	int			level;			/* of the subtransaction that took it */
+	int			level;			/* nesting level of the subtransaction that took the lock */
 } Held;
 
 /* Locks in the order of acquisition.  This is a stack, since a nested statement ends first. */
@@ -46,7 +46,7 @@ typedef struct HeldLocks
 } HeldLocks;
 
 static HeldLocks of_rows;
-static HeldLocks of_transaction;	/* the server releases them at the end */
+static HeldLocks of_transaction;	/* the server releases these when the transaction ends */
 
 static bool has_several_shared(const RaFeatureSet *fs, const Bitmapset *lookups);
 static bool is_chosen(const RaEntity *entity, const List *chosen);
@@ -62,11 +62,11 @@ static void make_room(HeldLocks *held);
 static int	taken_before(const HeldLocks *held, int level);
 
 /*
- * A row locks the entities whose windows the rules read, and the entities to whose windows it adds,
- * so that readers and writers of a window wait for each other.  Only rules that can deny are
- * considered or, if entities are chosen, all rules with points.  Windows of refused rows need no
- * lock, because storing a row does not change them, and neither do those of other streams.  The
- * entities of limits are locked whether or not they are chosen.
+ * Compute the keys that a row must lock: those of the entities whose windows the rules read, and those of the entities
+ * to whose windows it adds, so that readers and writers of a window wait for each other.  Only rules that can deny are
+ * considered or, if entities are chosen, all rules with points.  Windows of refused rows need no lock, because storing
+ * a row does not change them, and neither do those of other streams.  The entities of limits are locked whether or not
+ * they are chosen.
  */
 void
 ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pending,
@@ -116,9 +116,9 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 }
 
 /*
- * Only if the rules that can deny read several shared entities, and one of those on a shared entity
- * has fired or has negative points.  The row that reaches an owner last gets the points of that
- * owner's rules, so of simultaneous rows, the one that a single server would deny meets this test.
+ * Return true if the rules that can deny read several shared entities, and one such rule on a shared entity has fired
+ * or has negative points.  That test suffices: the row that reaches an owner last gets the points of that owner's
+ * rules, so among simultaneous rows it catches the one that a single server would deny.
  */
 bool
 ra_screen_sums_owners(RaRuleSet *rs, const RaScore *score)
@@ -332,7 +332,7 @@ ra_screen_lock(const RaScreenEntities *entities, bool until_commit)
 							 (uint32) entities->keys[i], SCREEN_LOCK_CLASS);
 		if (ra_lock_held_by_me(&tag, ExclusiveLock))
 		{
-			/* we may hold it only for the current row */
+			/* we may hold it only for the current row, so take it again for the transaction */
 			if (until_commit)
 				(void) LockAcquire(&tag, ExclusiveLock, false, false);
 		}

@@ -17,8 +17,8 @@ typedef struct RaScreenEntities
 {
 	int			n;
 	uint64	   *keys;			/* ascending */
-	bool		reserved;		/* the owners of shared entities order their rows instead */
-	bool		combined;		/* see RaQuestion */
+	bool		reserved;		/* true if owner nodes order the rows of a shared entity, instead of a lock */
+	bool		combined;		/* the value for RaQuestion.combined */
 } RaScreenEntities;
 
 /*
@@ -52,7 +52,7 @@ extern bool ra_screen_is_locked(const RaScreenEntities *entities);
 extern int	ra_screen_locks(void);
 extern void ra_screen_unlock(int n);
 
-/* The same for the locks that are held until commit; only for a row that is not scored yet */
+/* The same for the locks that are held until commit; these may be released only before the row is scored */
 extern int	ra_screen_long_locks(void);
 extern void ra_screen_unlock_long(int n);
 

@@ -38,12 +38,12 @@
 #include "screen/options.h"
 #include "screen/stored/detached.h"
 
-/* What happens to a column */
+/* The renaming or dropping of a column */
 typedef struct Change
 {
 	const char *column;
 	const char *new_name;		/* NULL: it is dropped */
-	bool		named;			/* out: do the trigger's arguments name it? */
+	bool		named;			/* out: true if the trigger's arguments name the column */
 } Change;
 
 static RangeVar *table_of_trigger(const Node *stmt);
@@ -129,7 +129,7 @@ each_trigger(const RangeVar *relation, Change change)
 	Relation	triggers;
 	ListCell   *lc;
 
-	/* whom the command refuses anyway learns nothing here */
+	/* skip a user who does not own the table: the command will fail, and our error must not reveal triggers */
 	if (!OidIsValid(relid) || !OidIsValid(screen) || !ra_owns_relation(relid, GetUserId()))
 		return;
 	triggers = table_open(TriggerRelationId, RowExclusiveLock);

@@ -31,11 +31,11 @@
  */
 typedef struct Passed
 {
-	MemoryContext cxt;			/* the statement's, in which this lives */
+	MemoryContext cxt;			/* the statement's memory, which holds this struct */
 	MemoryContextCallback ended;
-	uint64		latest;			/* or 0 */
-	int32		exposed_stream; /* its stream, if other triggers run before it is stored; or 0 */
-	HTAB	   *earlier;		/* or NULL */
+	uint64		latest;			/* hash of the row that passed last, or 0 */
+	int32		exposed_stream; /* that row's stream, if other triggers run before it is stored; or 0 */
+	HTAB	   *earlier;		/* hashes of earlier rows, or NULL */
 	dlist_node	node;
 } Passed;
 
@@ -60,8 +60,8 @@ counts_for(const RaFeatureSet *fs, const RaRule *rule, RaValue *const *measures)
 }
 
 /*
- * Replace committed by pending, which adds no waits or deadlocks to the application.  For a shared
- * entity, replace serial too, since only pending works across nodes.
+ * Change concurrency=committed to pending, which adds no waits or deadlocks to the application.  For a limit on a
+ * shared entity, change serial too, since only pending works across nodes.
  */
 void
 ra_limits_strengthen(RaScreen *screen)
@@ -78,8 +78,9 @@ ra_limits_strengthen(RaScreen *screen)
 }
 
 /*
- * Postpone any limit with on_deny=error, where the check of the stored row has the same effect.
- * Otherwise postpone only for a row without an entity or amount, which a trigger may yet fill in.
+ * Return true if limits have fired, and all can be left to the check of the stored row.  With on_deny=error they can,
+ * since that check has the same effect.  Otherwise a limit is postponed only if the row lacks its entity or amount,
+ * which a later trigger may fill in.
  */
 bool
 ra_limits_postpone(const RaScreen *screen)
@@ -129,7 +130,7 @@ ra_limits_refusing(const RaScreen *screen)
 	return unchecked != NULL ? unchecked->expr.name : NULL;
 }
 
-/* Marking the row would free the room of a payment that has been made */
+/* Switch to on_deny=error, since marking the row as denied would stop the limit from counting a payment already made */
 void
 ra_limits_keep_stored(RaScreen *screen, const Trigger *trigger)
 {
@@ -208,7 +209,7 @@ find_passed(MemoryContext cxt)
 	return passed;
 }
 
-/* The reset callback of a statement's memory */
+/* Unlink a statement's passed rows when its memory is reset */
 static void
 forget_passed(void *arg)
 {
@@ -230,7 +231,7 @@ ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row)
 			found = true;
 		else if (passed->exposed_stream == rs->fs.stream_id)
 		{
-			/* a trigger of that row may have stored this one, and neither has counted the other */
+			/* a trigger of that statement's last row may have stored this one, uncounted; so check that row again */
 			passed->latest = 0;
 		}
 	}

@@ -30,7 +30,7 @@ extern bool ra_limits_are_settled(const RaScreen *screen);
 /* Remember that the screen's row needs no check, if it is stored as this tuple */
 extern void ra_limits_pass(const RaScreen *screen, HeapTuple tuple);
 
-/* Has a stored row been passed in this way?  Each call of ra_limits_pass() counts once. */
+/* Has ra_limits_pass() exempted this stored row from the check?  Each of its calls exempts one row. */
 extern bool ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row);
 
 #endif							/* RA_SCREEN_LIMITS_H */

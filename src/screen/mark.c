@@ -205,7 +205,10 @@ ra_marked_columns(const RaScreen *screen)
 	return bms_del_member(columns, InvalidAttrNumber);
 }
 
-/* An error message is left out, since it may contain values that the row's readers must not see */
+/*
+ * Return the names of what was skipped.  The error message is left out, since it may contain values that the row's
+ * readers must not see.
+ */
 char *
 ra_screen_skipped(const RaScreen *screen)
 {

@@ -15,7 +15,7 @@ extern HeapTuple ra_mark(const RaScreen *screen);
 /* Return what a stored row shows as its decision, in a column of the trigger's screen; or NULL */
 extern char *ra_stored_mark(Relation rel, const Trigger *trigger, TupleTableSlot *row);
 
-/* Does it show this decision? */
+/* Does a stored row show this decision in the screen's columns? */
 extern bool ra_is_marked(Relation rel, const Trigger *trigger, TupleTableSlot *row,
 						 RaDecision decision);
 
@@ -29,8 +29,8 @@ extern bool ra_names_decision(const char *text, RaDecision decision);
 extern HeapTuple ra_mark_generated(const RaScreen *screen, HeapTuple tuple);
 
 /*
- * Mark the row for the search in unique indexes, whose predicates may read the decision.  It is a
- * duplicate if it would be one when approved.
+ * Return the row with the screen's columns set to approve and a score of 0. This form is looked up in unique indexes,
+ * whose predicates may read the decision.
  */
 extern HeapTuple ra_mark_as_approved(const RaScreen *screen);
 

@@ -26,8 +26,8 @@
 typedef struct Option
 {
 	const char *name;
-	size_t		offset;			/* in RaScreenOptions */
-	const char *const *values;	/* NULL: a time */
+	size_t		offset;			/* of its field in RaScreenOptions */
+	const char *const *values;	/* the allowed values; NULL if the value is a duration */
 } Option;
 
 static const char *const deny_values[] = {"mark", "skip", "error", NULL};
@@ -43,13 +43,13 @@ static const Option options[] = {
 	{"updates", offsetof(RaScreenOptions, updates), boolean_values}
 };
 
-/* What hold_values() tries */
+/* The values that hold_values() tries to convert to a column's type */
 typedef struct Trial
 {
 	Relation	rel;
 	AttrNumber	attno;
 	const char *const *values;
-	bool		may_be_null;	/* also NULL */
+	bool		may_be_null;	/* true if NULL must be accepted too */
 } Trial;
 
 PG_FUNCTION_INFO_V1(ra_check_screen);
@@ -121,7 +121,7 @@ find_column(Relation rel, const char *name, const char *type)
 	return attno;
 }
 
-/* The statement that adds a column of that name, or of one like it if there is one already */
+/* Return, for a hint, an ALTER TABLE that adds the column; a number is appended to a name that is taken */
 static char *
 add_column(Relation rel, const char *name, const char *type)
 {
@@ -180,7 +180,7 @@ read_option(Relation rel, const char *argument, RaScreenOptions *found)
 					 "updates=true, skipped_column=risk_skipped and result_column=risk.")));
 }
 
-/* Columns are written as in create_feature() */
+/* Parse the option "entity", a list of columns as in create_feature(), into a list of names */
 static List *
 read_entity(Relation rel, const char *columns)
 {
@@ -239,7 +239,8 @@ ra_screen_value(Relation rel, AttrNumber attno, char *text)
 
 
 /*
- * risk_alert_internal._check_screen(relation regclass, arguments text[])
+ * risk_alert_internal._check_screen(relation regclass, arguments text[]): raise an error if the arguments are invalid,
+ * or a column cannot hold what the screen writes.
  */
 Datum
 ra_check_screen(PG_FUNCTION_ARGS)
@@ -271,7 +272,10 @@ ra_check_screen(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
-/* Can the column have these values, and NULL for the rows that null_for tells of, if any? */
+/*
+ * Raise an error unless the column can hold these values.  If null_for is given, the column must accept NULL too; that
+ * text describes the rows that get NULL, for the message.
+ */
 static void
 check_column(Relation rel, AttrNumber attno, const char *remedy, const char *const *values,
 			 const char *null_for)
@@ -292,7 +296,7 @@ check_column(Relation rel, AttrNumber attno, const char *remedy, const char *con
 				 errhint("ALTER TABLE %s ALTER COLUMN %s DROP NOT NULL", full_name(rel),
 						 quote_identifier(NameStr(att->attname)))));
 
-	/* a domain's constraints may call functions: as when the owner inserts a row */
+	/* a domain's constraints may call functions, so run them as the table's owner */
 	if (!att->attgenerated)
 		failure = ra_attempt(rel->rd_rel->relowner, hold_values, &trial);
 	if (failure != NULL)

@@ -41,7 +41,7 @@ typedef struct Judged
 	int64		rows;
 } Judged;
 
-/* In the transaction's memory, since the capture trigger of a cascade fires after its statement */
+/* The judged rows; kept in the transaction's memory, since a cascade is captured after its statement has ended */
 static HTAB *judged = NULL;
 
 static void load_rules(void *screen);
@@ -64,7 +64,7 @@ moves_money(const RaTransition *transition)
 		(transition->action != RA_STAY || transition->new_terms);
 }
 
-/* The strictest reading of a change whose states are not known */
+/* Return the transition to assume if the row's states are unknown: the strictest one, a payout with new terms */
 static inline RaTransition
 unknown_transition(const TupleTableSlot *old)
 {
@@ -110,7 +110,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 			hold = find_hold(screen->stream_id, screen->rel, trigger, old);
 	}
 
-	/* a row that was marked before reviews were switched on has none, and gets one by being judged */
+	/* a row that was marked before reviews were switched on has no review; judge it again, so that it gets one */
 	if (hold == RA_REVIEW && !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_REVIEW))
 		return transition->new_terms = true;
 	if (hold != RA_APPROVE && moves_money(transition))
@@ -122,7 +122,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 			(screen->rs->lifecycle.joins_amount &&
 			 !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_APPROVE));
 
-	/* a block also stops the payout of a row that was approved before it */
+	/* judge the row again if a party is blocked, so that a block stops the payout of a row approved earlier */
 	if (transition->action == RA_PAY && !transition->new_terms && !transition->forced &&
 		screen->rs->lifecycle.blockable != NIL)
 	{
@@ -163,8 +163,8 @@ find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old, TupleTab
 }
 
 /*
- * Make the event time the moment of release.  Only a stream with drafts has a column that is sure
- * to mean that, so any other keeps a time that is not NULL.
+ * Set the row's event time to the moment when the payment is released.  A time that is not NULL is replaced by that
+ * only in a stream with drafts, since elsewhere the column may mean something else.
  */
 static void
 set_event_time(RaScreen *screen, RaRow rows[2])
@@ -189,7 +189,7 @@ set_event_time(RaScreen *screen, RaRow rows[2])
 	}
 	if (transition->from == RA_DRAFT && transition->to == RA_VOID && !isnull)
 	{
-		store_time(screen, NULL);	/* it has never been an event */
+		store_time(screen, NULL);	/* a voided draft has never been an event */
 		return;
 	}
 
@@ -213,9 +213,9 @@ set_event_time(RaScreen *screen, RaRow rows[2])
 }
 
 /*
- * An unpaid row with new terms, or a void one that comes back, must count against the present
- * limits.  If it has left a window, return the present time, or refuse the row if its time cannot
- * be changed.  Within a day that is tolerated, since a limit per minute would refuse most retries.
+ * Return the event time for an unpaid row with new terms, or a void one that comes back, which must count against the
+ * present limits.  If "time" has left a limit's window, return the present time if may_change.  Otherwise refuse the
+ * row, unless it is less than a day old, since a limit per minute would refuse most retries.
  */
 static int64
 time_within_limits(const RaScreen *screen, int64 time, bool may_change)
@@ -291,7 +291,7 @@ ra_payment_conclude(RaScreen *screen, const Trigger *trigger)
 		ra_held_apply_review(screen);
 	if (has_reviews && screen->decision == RA_REVIEW && !can_wait)
 	{
-		/* a review needs the row's terms */
+		/* a review needs the row's terms, so deny a row that could not be read */
 		screen->held = screen->readable;
 		screen->decision = screen->readable ? RA_REVIEW : RA_DENY;
 	}
@@ -344,7 +344,7 @@ take_judged(uint64 hash)
 	return entry != NULL;
 }
 
-/* The reset callback of the transaction's memory */
+/* Forget the judged rows when the transaction's memory is reset */
 static void
 forget_judged(void *arg)
 {

@@ -19,7 +19,10 @@ extern bool ra_has_lifecycle(int32 stream_id);
  */
 extern bool ra_payment_prepare(RaScreen *screen, const Trigger *trigger);
 
-/* Adapt the decision of a judged row to earlier reviews, and to what its row can express */
+/*
+ * Adjust a judged row's decision: apply an earlier review, and hold or refuse the row if it cannot be stored with the
+ * decision review or deny.
+ */
 extern void ra_payment_conclude(RaScreen *screen, const Trigger *trigger);
 
 /* Remember that the screen's row need not be judged again, if it is stored with this state and terms */

@@ -18,7 +18,7 @@
 extern void ra_reserve(const RaFeatureSet *fs, const RaRow *row, const RaAnswer *answer,
 					   bool replaces, bool recorded);
 
-/* Cancel the reservations that are still running when the transaction ends */
+/* At the end of a transaction, end the reservations of the statement that is still registered as running */
 extern void ra_reserve_xact(XactEvent event);
 
 #endif							/* RA_RESERVE_H */

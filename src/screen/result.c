@@ -31,7 +31,7 @@ static char *reasons_text(const RaScreen *screen);
 static void describe_reasons(void *arg);
 static void write_reasons(void *arg);
 
-/* Is somebody waiting for this row's result? */
+/* Is decide() waiting for this row's result? */
 static inline bool
 is_awaited(const RaScreen *screen)
 {
@@ -93,7 +93,7 @@ ra_screen_hides_values(const RaScreen *screen)
 
 	foreach(lc, lappend_oid(ra_joined_tables(&screen->rs->fs), screen->rs->fs.relid))
 	{
-		/* the caller of a SECURITY DEFINER function sees its errors */
+		/* check the outer user too, since the caller of a SECURITY DEFINER function sees its errors */
 		if (check_enable_rls(lfirst_oid(lc), InvalidOid, true) == RLS_ENABLED ||
 			(GetOuterUserId() != GetUserId() && check_enable_rls(lfirst_oid(lc), GetOuterUserId(), true) == RLS_ENABLED))
 			return true;

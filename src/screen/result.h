@@ -15,9 +15,9 @@ typedef struct RaAwaitedResult
 	int32		stream_id;
 	MemoryContext cxt;
 	char	   *result;			/* out: allocated in cxt */
-	bool		refused;		/* the screen has raised an error for the row ... */
-	char	   *refused_key;	/* ... which has this key, or NULL */
-	bool		repeated;		/* the review of an earlier attempt has stopped that row */
+	bool		refused;		/* true if the screen has raised an error for the row */
+	char	   *refused_key;	/* the key of that row, or NULL */
+	bool		repeated;		/* true if the review of an earlier attempt has stopped that row */
 } RaAwaitedResult;
 
 extern RaAwaitedResult *ra_awaited_result;

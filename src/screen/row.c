@@ -85,7 +85,7 @@ ra_screen_row(Relation rel, const RaRuleSet *rs, TupleTableSlot *slot, bool stor
 	}
 }
 
-/* Generated columns are computed after BEFORE triggers, and virtual ones when they are read */
+/* Compute a generated column.  The server does that only after BEFORE triggers, or when a virtual one is read. */
 static Datum
 generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnull)
 {
@@ -106,7 +106,7 @@ generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnu
 TupleTableSlot *
 ra_screen_slot(Relation rel, HeapTuple tuple)
 {
-	/* a copy of the descriptor is not reference-counted */
+	/* copy the descriptor: the copy is not reference-counted, so the slot need not be dropped */
 	TupleDesc	desc = CreateTupleDescCopyConstr(RelationGetDescr(rel));
 
 	return ExecStoreHeapTuple(tuple, MakeSingleTupleTableSlot(desc, &TTSOpsHeapTuple), false);
@@ -182,7 +182,7 @@ ra_screen_outcomes(Relation rel, const RaRuleSet *rs)
 	Bitmapset  *columns = NULL;
 	ListCell   *lc;
 
-	/* of several columns, as in "chargeback AND amount > 100", it is unknown which is set later */
+	/* use the label only if it has one column: in "chargeback AND amount > 100", either could be the late one */
 	if (list_length(in_label) == 1)
 		names = list_concat(names, in_label);
 	foreach(lc, names)
@@ -280,7 +280,7 @@ ra_screen_same(Relation rel, const Bitmapset *columns, TupleTableSlot *row, Tupl
 	return true;
 }
 
-/* Values must be identical, except that clients write one number in several ways: 900 and 900.0 */
+/* Are two values the same?  They must be identical, except that numeric and jsonb ignore scale: 900 is 900.0. */
 static bool
 same_value(Form_pg_attribute att, Datum a, Datum b)
 {
@@ -303,7 +303,7 @@ ra_screen_fingerprint(const RaFeatureSet *fs, const RaRow *row)
 	return ra_screen_fingerprint_of(fs, row, NULL);
 }
 
-/* An empty set stands for all columns */
+/* Hash these captured columns of the row, or all of them if the set is empty */
 uint64
 ra_screen_fingerprint_of(const RaFeatureSet *fs, const RaRow *row, const Bitmapset *columns)
 {

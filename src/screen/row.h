@@ -75,8 +75,8 @@ typedef struct RaDecided
 {
 	RaAlertDraft *draft;		/* its alert; NULL if it needs none */
 	uint64		fingerprint;	/* ra_screen_fingerprint() of the row as it was scored */
-	bool		reserved;		/* the owners of its shared entities have reserved it */
-	bool		denied;			/* it is denied, but stored */
+	bool		reserved;		/* true if the owners of its shared entities have reserved it */
+	bool		denied;			/* true if it is denied, but stored */
 	RaRulingAlert excuse;		/* why it passes despite its score, if it does */
 	const struct RaBasis *basis;	/* lets the worker confirm the score; or NULL */
 	int			nfired;

@@ -115,11 +115,11 @@ typedef struct Row
 
 	/* the steps so far */
 	Assumption	assumption;
-	int			approved_rank;	/* of its result under ASSUME_APPROVED */
+	int			approved_rank;	/* ra_score_rank() of the result under ASSUME_APPROVED */
 	int			reloads;
 	int			node_waits;
 	bool		awaited_statements;
-	bool		gave_up;		/* STEP_AWAIT_UNCOUNTED has timed out */
+	bool		gave_up;		/* true if STEP_AWAIT_UNCOUNTED has timed out */
 } Row;
 
 PG_FUNCTION_INFO_V1(ra_screen);
@@ -469,7 +469,7 @@ choose_step(Row *row, Step last)
 	if (row->kind == ROW_RETRY)
 		return STEP_DONE;
 
-	/* a wait outdates the score, and STEP_COMPARE overwrites the feature values in the rule set */
+	/* score the row again: a wait outdates the score, and STEP_COMPARE overwrites the rule set's feature values */
 	if (last != STEP_EVALUATE && last != STEP_ASK_AGAIN && last != STEP_SALVAGE)
 		return STEP_EVALUATE;
 
@@ -497,9 +497,7 @@ choose_step(Row *row, Step last)
 	}
 	ra_screen_conclude(screen);
 
-	/*
-	 * Does it rest on reserved rows?  They may be left out after all, or be this row's duplicate.
-	 */
+	/* Does the decision depend on reserved rows?  Then wait: they may never be stored, or be this row's duplicate. */
 	if (*screen->patience > 0 && !row->awaited_statements)
 	{
 		if (awaits_other_nodes(screen, row->node_waits == 0))
@@ -523,7 +521,7 @@ choose_step(Row *row, Step last)
 		return STEP_COMPARE;
 	else if (screen->decision == RA_APPROVE && screen->rs == NULL &&
 			 ra_statement_is_upsert(row->statement->target))
-		row->kind = ROW_RETRY;	/* it may be one, so fail-open keeps the stored decision */
+		row->kind = ROW_RETRY;	/* it may be a retry, so fail-open keeps the stored decision */
 	return STEP_DONE;
 }
 
@@ -558,10 +556,10 @@ needs_all_owners(const RaScreen *screen)
 }
 
 /*
- * Choose another result to score the row with, if that is needed.  A feature's filter may read the
- * columns that the screen fills in.  How the row counts for later and concurrent rows then depends
- * on its own result.  So it is first assumed to be approved with a score of 0, and is scored again
- * if it passes with another result.  The higher score counts.
+ * Change the result that the row is assumed to be stored with, and return true if it must be scored again.  A feature's
+ * filter may read the columns that the screen fills in.  How the row counts for later and concurrent rows then depends
+ * on its own result.  So it is first assumed to be approved with a score of 0, and is scored again if it passes with
+ * another result.  The higher score counts.
  */
 static bool
 assumes_other_result(Row *row)
@@ -672,8 +670,8 @@ examine_duplicate(Row *row)
 }
 
 /*
- * An upsert has only brought a new time or key, and is not approved.  It is a retry if the stored
- * row fires the same rules.  Only committed rows count for that, since others may only seem to
+ * Score the stored version of an upserted row that only has a new time or key, and is not approved.  The upsert is a
+ * retry if the stored row fires the same rules.  Only committed rows count for that, since others may only seem to
  * exceed a limit.
  */
 static void
@@ -755,7 +753,7 @@ carry_out(Row *row)
 	return NULL;
 }
 
-/* Is a row that goes on known to keep the limits, if it is stored as it is now? */
+/* Is a row that the trigger returns known to be within the limits, if it is stored as it is now? */
 static bool
 needs_no_check(const Row *row)
 {
@@ -768,7 +766,7 @@ needs_no_check(const Row *row)
 	return row->kind != ROW_SETTLED && ra_limits_are_settled(&row->screen);
 }
 
-/* Hand the row on.  The statement's further rows find it in the table. */
+/* Return the tuple without a new decision, and note that the statement's further rows must find it in the table */
 static HeapTuple
 pass_unscored(Row *row, HeapTuple tuple)
 {

@@ -189,7 +189,7 @@ is_certain(const RaScreening *statement, const RaScreen *screen)
 		!ra_screen_reads(screen->rel, fs, ra_marked_columns(screen));
 }
 
-/* The root table's key and time, which a later trigger may set, and the columns that we fill in */
+/* Return the root table's columns that may change after scoring: key, event time and the screen's own columns */
 static Bitmapset *
 unsettled_columns(const RaScreen *screen)
 {

@@ -16,14 +16,14 @@ typedef struct RaScreening
 	RaStatementTarget target;
 	MemoryContextCallback ended;	/* runs when the statement's memory is freed */
 	int			proposals;		/* ra_proposed_count() when the statement began */
-	bool		nested;			/* it runs inside a statement that had already reserved rows */
+	bool		nested;			/* true if it runs inside a statement that had already reserved rows */
 	int			patience;		/* what RaScreen.patience points to */
-	bool		restoring;		/* it loads the rows of a dump, which are not screened */
-	bool		told_unguarded; /* it has already warned that concurrent rows may be missed */
-	bool		later_triggers; /* other BEFORE INSERT triggers fire after this one */
+	bool		restoring;		/* true if it loads the rows of a dump, which are not screened */
+	bool		told_unguarded; /* true once it has warned that concurrent rows may be missed */
+	bool		later_triggers; /* true if other BEFORE INSERT triggers fire after this one */
 	Bitmapset  *unsettled;		/* with later_triggers: the result of unsettled_columns(); NULL until
 								 * needed */
-	bool		guarded;		/* ra_retry_guard() has been called */
+	bool		guarded;		/* true once ra_retry_guard() has been called */
 	HeapTuple	upserted;		/* the latest update of an upsert that was screened, with the stored
 								 * row's TID; or NULL */
 } RaScreening;
@@ -40,9 +40,7 @@ extern bool ra_is_capture_trigger(const Trigger *trigger);
 /* Return the milliseconds that a statement may wait for reserved rows */
 extern int	ra_screening_patience(const RaScreenOptions *options);
 
-/*
- * Do other row triggers fire before this kind of event, after this one?  They may change the row.
- */
+/* Do other BEFORE ROW triggers for this event fire after this one?  They may change the row. */
 extern bool ra_has_later_triggers(const TriggerData *call, int16 event);
 
 /*

@@ -21,8 +21,8 @@ typedef struct RaScreen
 	RaScreenOptions options;
 	int32		stream_id;
 	Relation	rel;
-	bool		has_limits;		/* the stream has limits; known even if the rules cannot be loaded */
-	bool		noted;			/* capture records each change of the table in unapplied.c */
+	bool		has_limits;		/* true if the stream has limits; valid even without the rules */
+	bool		noted;			/* true if capture records each change of the table in unapplied.c */
 
 	/* The statement */
 	MemoryContext cxt;			/* lasts as long as the statement */
@@ -30,8 +30,8 @@ typedef struct RaScreen
 	int		   *patience;		/* ms that its rows may still spend waiting for reserved rows */
 	RaStatementRows *rows;		/* counters of its rows, over all partitions */
 	List	   *detached;		/* former partitions that the transaction uses */
-	bool		partial;		/* it may store rows that were not scored, or that change afterwards */
-	bool		cascade;		/* it is the action of a foreign key, so no row may be skipped */
+	bool		partial;		/* true if it may store rows that were not scored, or change afterwards */
+	bool		cascade;		/* true if it is the action of a foreign key, so no row may be skipped */
 
 	/* The row, and what kind of row it is; set before it is evaluated */
 	HeapTuple	tuple;
@@ -40,12 +40,12 @@ typedef struct RaScreen
 	TupleTableSlot *overwritten;	/* when limits are checked after an UPDATE: its old row */
 	const List *sources;		/* tables that a deleted or detached row may come back from */
 	RaTransition transition;	/* the change of the payment's state, if has_lifecycle */
-	bool		has_lifecycle;	/* the stream has a life cycle */
-	bool		takes_deleted;	/* the row may have the key of a row from "sources" */
-	bool		likely_duplicate;	/* ON CONFLICT will apply, unless a later trigger changes the row */
-	bool		baseline;		/* it is a stored row, scored only for comparison with its update */
-	bool		would_mark;		/* on_deny=mark, but the new row is already stored, so a denial
-								 * refuses it and raises an alert */
+	bool		has_lifecycle;	/* true if the stream has a life cycle */
+	bool		takes_deleted;	/* true if the row may have the key of a row from "sources" */
+	bool		likely_duplicate;	/* true if ON CONFLICT will apply, unless a later trigger changes the row */
+	bool		baseline;		/* true for a stored row, scored only for comparison with its update */
+	bool		would_mark;		/* true if on_deny=mark, but the new row is already stored, so a denial refuses it
+								 * and raises an alert */
 
 	/* The rules, and the row's columns in the form that they read */
 	RaRuleSet  *rs;				/* NULL if the rules could not be loaded */
@@ -56,32 +56,32 @@ typedef struct RaScreen
 	RaDecision	assumed_decision;
 	int			assumed_score;
 	uint32		stamp;			/* ra_outdated_stamp() before the row was measured */
-	bool		readable;		/* the rules are loaded, and "row" is complete */
-	bool		identified;		/* in an UPDATE: row.key is set */
+	bool		readable;		/* true if the rules are loaded, and "row" is complete */
+	bool		identified;		/* in an UPDATE: true if row.key is set */
 
 	/* Locks and waits */
 	RaScreenEntities entities;	/* the entities to lock */
-	bool		locking;		/* the row is waiting for these locks; stays set after a timeout */
-	bool		no_wait;		/* a rule must fail rather than wait for a locked table */
-	bool		unguarded;		/* the score may have missed concurrent rows */
+	bool		locking;		/* true while waiting for these locks; stays set after a timeout */
+	bool		no_wait;		/* true if a rule must fail rather than wait for a locked table */
+	bool		unguarded;		/* true if the score may have missed concurrent rows */
 
 	/* The evaluation */
 	RaQuestion	question;
 	RaAnswer	answer;
 	RaScore		score;
-	bool		scored;			/* "score" is valid, but may be partial */
+	bool		scored;			/* true if "score" is valid; it may be partial */
 
 	/* What has gone wrong */
 	char	   *failure;		/* why scoring or a rule failed, or NULL */
 	int			errcode;		/* SQLSTATE of the failure */
-	bool		timed_out;		/* the failure is the screen's timeout */
-	bool		checked_later;	/* despite the failure, the AFTER trigger will check the limits */
-	bool		overdue;		/* on_failure has decided, since this node's rules may be outdated */
+	bool		timed_out;		/* true if the failure is the screen's timeout */
+	bool		checked_later;	/* true if the AFTER trigger will check the limits despite the failure */
+	bool		overdue;		/* true if on_failure decided, since this node's rules may be outdated */
 
 	/* The decision, and what follows from it */
 	RaDecision	decision;
 	RaRulingAlert excuse;		/* RA_RULING_APPROVED or _PASSED if the row passes despite its score */
-	bool		held;			/* it needs a review, but cannot be stored while it waits */
+	bool		held;			/* true if it needs a review, but cannot be stored while it waits */
 	char	   *review_key;		/* the key of the earlier attempt whose review decides, or NULL */
 	RaAlertDraft *draft;		/* its alert, or NULL */
 	Jsonb	   *logged_reasons; /* the reasons as recorded with its refusal, or NULL */

@@ -74,7 +74,7 @@ enum
 	OUT_LIMIT, OUT_COLUMNS
 };
 
-/* What its statements return before the key's columns */
+/* Positions of the columns that append_answer() selects; the key's columns start at STORED_KEY */
 enum
 {
 	STORED_RESULT = 1, STORED_DECISION, STORED_SCORE, STORED_KEY
@@ -91,14 +91,14 @@ typedef struct Target
 	AttrNumber	time;			/* the event time */
 	char	   *payload;		/* the column that takes a whole new event, or NULL */
 	Bitmapset  *marked;			/* the columns that screens and reservations fill in */
-	RaScreenOptions screen;		/* of the last screen for INSERT that records its decision */
-	bool		screened;		/* the table has a screen of any kind */
-	bool		locks;			/* a screen for INSERT locks entities until the commit */
-	bool		refuses;		/* a screen for INSERT skips denied rows or raises an error ... */
-	bool		skips;			/* ... and it is the former */
-	AttrNumber	reserved;		/* the end of a reservation, or 0 */
-	char	   *draft;			/* the life cycle's condition, or NULL */
-	bool		has_lifecycle;	/* so a payment may be refused or held whatever the screen's options */
+	RaScreenOptions screen;		/* options of the last INSERT screen that records its decision */
+	bool		screened;		/* true if the table has a screen of any kind */
+	bool		locks;			/* true if an INSERT screen locks entities until the commit */
+	bool		refuses;		/* true if an INSERT screen has on_deny=skip or on_deny=error */
+	bool		skips;			/* true if an INSERT screen has on_deny=skip */
+	AttrNumber	reserved;		/* the column that holds a reservation's expiry, or 0 */
+	char	   *draft;			/* the life cycle's SQL condition for drafts, or NULL */
+	bool		has_lifecycle;	/* if true, a payment may be refused or held whatever the screen's options */
 } Target;
 
 /* A statement that is being built */
@@ -106,7 +106,7 @@ typedef struct Statement
 {
 	StringInfoData sql;
 	List	   *args;			/* RaEventFields */
-	bool		unforced;		/* the table's forced row-level security does not apply */
+	bool		unforced;		/* true to bypass the table's forced row-level security */
 } Statement;
 
 /* The argument of update_decision() */
@@ -192,7 +192,7 @@ add_argument(Statement *statement, RaEventField *field)
 	return list_length(statement->args);
 }
 
-/* decide(stream, event) */
+/* decide(stream, event): store an event and return its decision; a retry gets the stored decision */
 Datum
 ra_decide_event(PG_FUNCTION_ARGS)
 {
@@ -320,7 +320,7 @@ marks_draft(const Target *target, AttrNumber attno)
 	return draft != NULL && bms_is_member(attno, draft->columns) && !bms_is_member(attno, rs->lifecycle.term_columns);
 }
 
-/* Make such a draft a reservation with the event's values, and return whether that has stored a row */
+/* Turn a stored draft into a reservation with the event's values; return true if a row was stored */
 static bool
 release_draft(const Target *target, List *fields, RaAwaitedResult *awaited)
 {
@@ -505,7 +505,7 @@ ra_write_verdict(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(decision));
 }
 
-/* _canonical_key(stream, event_key) */
+/* _canonical_key(stream, event_key): parse a key, and return it in the form that alerts show */
 Datum
 ra_canonical_key(PG_FUNCTION_ARGS)
 {
@@ -580,7 +580,7 @@ update_decision(void *arg)
 						 "%s = COALESCE(%s::pg_catalog.jsonb, '{}') OPERATOR(pg_catalog.||)"
 						 " '{\"decision\": \"%s\", \"reviewed\": true}'", result, result, decision);
 
-	/* the application gets the whole time of a reservation to make the payment */
+	/* restart the reservation's expiry, so that the application has the full time to make the payment */
 	if (target->reserved != 0 && column(target, target->reserved)->atthasdef)
 		appendStringInfo(&update.sql, ", %1$s = CASE WHEN %1$s IS NOT NULL THEN %2$s END", quoted(target, target->reserved),
 						 deparse_expression(build_column_default(target->rel, target->reserved), NIL, false, false));
@@ -613,7 +613,7 @@ ra_is_writing_verdict(int32 stream_id)
 	return writing.stream_id == stream_id && writing.depth == ra_trigger_depth();
 }
 
-/* check_events(stream, events, need_keys): the events, unchanged */
+/* check_events(stream, events, need_keys): raise an error for an invalid event, else return the events unchanged */
 Datum
 ra_check_events(PG_FUNCTION_ARGS)
 {
@@ -654,7 +654,7 @@ ra_check_events(PG_FUNCTION_ARGS)
 static Target
 open_target_for(FunctionCallInfo fcinfo, int events)
 {
-	/* the fields for which waiting has not helped lately; a faulty client must not hold up its connection each time */
+	/* hash of the field names for which waiting last failed to help, so that a faulty client does not wait each time */
 	static uint32 unfit_fields = 0;
 	static TimestampTz unfit_at = 0;
 	Target		target = open_target(fcinfo);
@@ -711,7 +711,7 @@ open_target(FunctionCallInfo fcinfo)
 	if (target.stream_id != 0)
 		target.rel = try_table_open(ra_stream_relation(target.stream_id), AccessShareLock);
 
-	/* only with the lock are the key's names those of the table */
+	/* read the stream only after locking the table, so that the key's column names cannot change */
 	stream = target.rel != NULL ? ra_read_stream(target.stream_id, NULL) : NULL;
 	if (stream == NULL)
 		ereport(ERROR,
@@ -739,7 +739,7 @@ open_target(FunctionCallInfo fcinfo)
 	return target;
 }
 
-/* Fill in what the target says of the table's screens */
+/* Fill in the fields of the target that describe the table's screens */
 static void
 find_screens(Target *target, bool disabled_too)
 {
@@ -776,8 +776,8 @@ find_screens(Target *target, bool disabled_too)
 }
 
 /*
- * A retry can get the first answer only if every row is stored, with its decision.  With a life
- * cycle, a row that is not stored is judged again, or meets its review.
+ * Raise an error unless the table's screen stores every row with its decision, which lets a retry get the first answer.
+ * With a life cycle, on_deny=error will do: a refused row is judged again, or meets its review.
  */
 static void
 require_marking_screen(const Target *target)
@@ -817,7 +817,7 @@ read_event(const Target *target, Jsonb *event)
 	return fields;
 }
 
-/* Return the RaEventFields that an object names.  A caller must not be able to forge a decision. */
+/* Return the RaEventFields of a JSON object.  The screen's columns are refused, so no decision can be forged. */
 static List *
 read_fields(const Target *target, Jsonb *event)
 {
@@ -857,7 +857,7 @@ check_time(const Target *target, List *fields)
 	}
 }
 
-/* Clients send null or their language's zero for a time that is not set; no limit would count it */
+/* Return false for NULL, infinity, or the zero time that some languages send for a time that is not set */
 static bool
 is_real_time(Form_pg_attribute att, const RaEventField *field)
 {

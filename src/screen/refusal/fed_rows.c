@@ -36,7 +36,7 @@ typedef struct Classifying
 
 	/* Results */
 	RaTransition transition;	/* new_terms is set for any action */
-	bool		is_history;		/* the old row is too old to matter for limits */
+	bool		is_history;		/* true if the old row is too old to matter for limits */
 	Bitmapset  *draft_columns;
 } Classifying;
 
@@ -84,7 +84,10 @@ ra_fed_row_changes(RaReplicatedChange *change)
 		if (change->stays_reserved)
 			c.transition = (RaTransition) {RA_OPEN, RA_OPEN, RA_STAY};
 
-		/* without its denial, a paid row counts for limits; an approval was for another payment than this */
+		/*
+		 * Clear the decision: a paid row must count for limits despite a denial, and an approval does not cover a new
+		 * release or new terms.
+		 */
 		if (denied ? transition->to == RA_PAID : !stopped && (transition->action == RA_RELEASE || transition->new_terms))
 			change->decision = NULL;
 	}
@@ -125,7 +128,10 @@ ra_fed_change_take(void)
 	return result;
 }
 
-/* Unusable rules must not stop the feed.  The change then counts as new terms, which no approval covers. */
+/*
+ * Classify the change; return false if the rules are unusable, which must not stop replication.  The change then counts
+ * as new terms, which no approval covers.
+ */
 static bool
 try_to_classify(Classifying *c)
 {
@@ -138,7 +144,7 @@ try_to_classify(Classifying *c)
 	return false;
 }
 
-/* A step of ra_attempt() */
+/* Fill in the results of a Classifying; runs in ra_attempt() */
 static void
 classify(void *arg)
 {
@@ -167,7 +173,7 @@ classify(void *arg)
 	MemoryContextSwitchTo(old_cxt);
 }
 
-/* Return a row whose NULLs are replaced by the values of another row */
+/* Return a copy of "row" in which each NULL is replaced by the value in "from" */
 static HeapTuple
 fill_nulls(TupleDesc desc, HeapTuple row, HeapTuple from)
 {

@@ -12,14 +12,14 @@
 /* What the change that is being applied calls for */
 typedef struct RaFedChange
 {
-	const char *reason;			/* of an alert, or NULL */
-	bool		new_terms;		/* the row must be scored again */
+	const char *reason;			/* reason of the alert to raise, or NULL */
+	bool		new_terms;		/* true if the row must be scored again */
 } RaFedChange;
 
-/* The function for ra_replicated_change_hook */
+/* Adjust the decision, reservation and review of a row that replication changes (ra_replicated_change_hook) */
 extern void ra_fed_row_changes(RaReplicatedChange *change);
 
-/* Return what the latest call has found, once */
+/* Return and clear the result of the latest ra_fed_row_changes() */
 extern RaFedChange ra_fed_change_take(void);
 
 #endif							/* RA_SCREEN_FED_ROWS_H */

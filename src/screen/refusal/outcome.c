@@ -107,7 +107,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 		count_failure(screen);
 	}
 
-	/* also beside a failed rule, since the missing rows may be the cause */
+	/* warn of missing nodes even if a rule has failed too, since their rows may be the cause */
 	if (screen->scored && screen->answer.missing_nodes != NULL && !told)
 	{
 		ereport(WARNING,
@@ -235,7 +235,7 @@ key_of(const RaScreen *screen)
 	return key;
 }
 
-/* Applications take the key from the detail, so its form must not change */
+/* Raise the error for a row that waits for a verdict.  Applications parse the detail, so keep its form. */
 static void
 raise_held(int32 stream_id, const char *table, const char *key, const char *then)
 {

@@ -75,7 +75,7 @@ ra_refusal_file_read(const char *path)
 	StringInfo	data = palloc(sizeof(StringInfoData));
 	RaFileResult result = ra_file_read(path, is_old_refusal, data, NULL);
 
-	/* ra_attempt() would rethrow an I/O error, and so hold up the other files */
+	/* do not use an I/O error code: ra_attempt() would rethrow that, and so hold up the other files */
 	if (result == RA_FILE_UNREADABLE)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -68,11 +68,11 @@
 #define RETRY_MS 1000
 #define MAX_TRIES 5
 
-/* A transaction takes this many files.  Those that fail are tried again after this time. */
+/* One transaction processes at most MAX_FILES files.  Those that fail are tried again after FILE_RETRY_MS. */
 #define MAX_FILES 1000
 #define FILE_RETRY_MS 10000
 
-/* The columns that are filled in; the last ones are left out if all is too large */
+/* The columns of refused_event that a note fills in; the last ones are left out if the note gets too large */
 typedef enum Column
 {
 	STREAM_ID, REFUSED_AT, EVENT_TIME, SCORE, VERSION,
@@ -80,7 +80,7 @@ typedef enum Column
 	HITS,						/* must be last: the table of version 0.3 lacks it */
 	COLUMNS,
 	FIRED = COLUMNS,			/* not in the table: numbers of the rules, for their statistics */
-	WHOLE,						/* nor this: see RaRefusedEvent; must be last in a note */
+	WHOLE,						/* not in the table: the unclipped row; must be last in a note */
 	FIELDS
 } Column;
 
@@ -117,20 +117,20 @@ typedef struct Note
 {
 	uint32		size;			/* including the varlena values */
 	bool		read;			/* see RaRefusal */
-	bool		held;			/* likewise; this byte is zero in the files of 0.5 */
+	bool		held;			/* see RaRefusal; this byte is zero in the files of 0.5 */
 	int			text_max;		/* see RaRefusedEvent */
 	bool		isnull[FIELDS];
 	Datum		values[FIELDS]; /* for a varlena, its offset in the note */
 } Note;
 
-/* What describe() has to know, and its result */
+/* The argument and the results of describe() */
 typedef struct Description
 {
 	const RaRefusal *refusal;
-	bool		plain;			/* without values of the row */
+	bool		plain;			/* true to leave out the row's values */
 	Note	   *note;
 	RaAlertDraft *draft;		/* its alert, or NULL */
-	Datum		terms;			/* of a held payment */
+	Datum		terms;			/* digest of a held payment's terms */
 } Description;
 
 /* A file that the worker is writing to the tables */
@@ -176,7 +176,7 @@ typedef struct Uncounted
 
 static Notes *notes = NULL;
 
-/* In the worker: refusals that the rules' counters lack, in TopMemoryContext */
+/* In the worker: refusals not yet added to the rules' counters, in TopMemoryContext */
 static List *uncounted = NIL;
 
 /* In the worker: when to look for files even if there is no new refusal */
@@ -474,7 +474,10 @@ put_text(Note *note, Column column, const char *text)
 		put(note, column, CStringGetTextDatum(text));
 }
 
-/* Append the note to its worker's list; false if there is no room.  A long list must not wait. */
+/*
+ * Append the note to its worker's list; false if there is no room.  Sets *is_long if the list is so long that the
+ * worker should be woken at once.
+ */
 static bool
 keep(RaDatabase *db, Note *note, bool *is_long)
 {
@@ -657,7 +660,7 @@ ra_refused_write(void)
 
 	Assert(ra_is_worker() && !IsTransactionState());
 
-	/* the hook needs what a new worker sets up for its first batch, which follows this call */
+	/* skip a new worker's first call: the hook needs state that the worker's first batch sets up afterwards */
 	if (!started)
 	{
 		started = true;
@@ -667,7 +670,7 @@ ra_refused_write(void)
 	if (notes == NULL || db == NULL)
 		return;
 
-	/* no counter knows of the files from before a restart */
+	/* files from before a restart are in no counter, so look for them once */
 	if (files_due == DT_NOBEGIN)
 	{
 		files_due = DT_NOEND;
@@ -904,7 +907,7 @@ insert_notes(const List *pending)
 	return ids;
 }
 
-/* Return the type in which a column is passed.  There are no arrays of arrays. */
+/* Return the element type of the array in which a column is passed.  RULES goes as text, since arrays cannot nest. */
 static inline Oid
 passed_type(Column column)
 {

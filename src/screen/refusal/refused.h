@@ -32,11 +32,11 @@ typedef struct RaRefusal
 	RaRow	   *row;			/* valid only if rs is set */
 	TupleTableSlot *slot;		/* the same row with all its columns, or NULL */
 	const struct RaScore *score;	/* NULL if the row could not be scored */
-	bool		read;			/* some of its windows were not in the cache */
+	bool		read;			/* true if some of its windows were not in the cache */
 	bool		alerts;			/* raise an alert even without alert_on_refusal */
-	bool		held;			/* open a review of the row; rs must be set */
+	bool		held;			/* true to open a review of the row; rs must be set */
 	RaTermsKind terms_kind;		/* what identifies a retry, if "held" is set */
-	bool		repeated;		/* an earlier attempt has a review, so raise no alert */
+	bool		repeated;		/* true if an earlier attempt has a review, so raise no alert */
 	const char *error;			/* why scoring or a rule failed, or NULL */
 } RaRefusal;
 

@@ -269,7 +269,7 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 		refuse_if_stopped(stream_id, rel, row);
 	else if (ra_is_marked(rel, trigger, old, RA_DENY))
 	{
-		/* if it has cleared a denial, a background process writes that again */
+		/* if the UPDATE has cleared a review's denial, have a background process write the denial again */
 		if (!ra_is_marked(rel, trigger, row, RA_DENY) && has_review(stream_id, row, "denied"))
 			(void) repeat_verdict(stream_id, key);
 	}

@@ -34,7 +34,7 @@ extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
 							 TupleTableSlot *row, bool raises_number, const RaTransition *transition,
 							 RaRuling *screened);
 
-/* Has a stored row had a review when it had other parties than those of "values"? */
+/* Does a stored row have a review that was begun for other parties than those in "values"? */
 extern bool ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTableSlot *row);
 
 /* Run a query for one boolean as the extension's owner, with a kept plan.  An error fails the payment. */

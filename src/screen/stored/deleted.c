@@ -194,7 +194,7 @@ hash_value(Form_pg_attribute att, Datum value)
 	return DatumGetUInt32(FunctionCall1Coll(&type->hash_proc_finfo, att->attcollation, value));
 }
 
-/* Find the positions of the captured columns for conditions 2 and 3 */
+/* Sort the captured columns into those of the key and the others, without the event time and "outputs" */
 static void
 classify_columns(Relation rel, const RaFeatureSet *fs, const Bitmapset *outputs, Bitmapset **key,
 				 Bitmapset **others)

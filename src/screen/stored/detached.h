@@ -9,7 +9,7 @@
 
 #include "nodes/parsenodes.h"
 
-/* Record the partition of an ALTER TABLE that has just run, if it was detached from a screen */
+/* After ALTER TABLE ... DETACH PARTITION, record the partition if its parent is a screened table */
 extern void ra_detached_note(const AlterTableStmt *stmt);
 
 /*

@@ -24,8 +24,8 @@ typedef struct Moved
 {
 	HeapTuple	tuple;
 	Oid			partition;
-	int			depth;			/* of the capture trigger that has seen it */
-	TransactionId xid;			/* a rollback to a savepoint may have undone the move */
+	int			depth;			/* pg_trigger_depth() of the capture trigger that has seen it */
+	TransactionId xid;			/* the moving subtransaction, which may have been rolled back */
 } Moved;
 
 /* At most one row for each depth, the deepest last.  In TopTransactionContext. */
@@ -109,7 +109,7 @@ take_row(void)
 	return result;
 }
 
-/* The reset callback of TopTransactionContext */
+/* Forget all moved rows when TopTransactionContext is reset */
 static void
 forget_moved(void *arg)
 {

@@ -81,7 +81,10 @@ ra_reinsert_origin(const TriggerData *call, const List *sources, const RaFeature
 	return search.key_found ? RA_ORIGIN_REPLACEMENT : RA_ORIGIN_NEW;
 }
 
-/* Keep a version that meets condition 2.  The search is over if its decision is the same too. */
+/*
+ * Keep a deleted version whose screened columns equal the new row's.  Returns true, which ends the search, if its
+ * decision is the same too.
+ */
 static bool
 compare_version(TupleTableSlot *version, void *arg)
 {

@@ -172,7 +172,7 @@ lock_stored(RaRetry *retry, LockWaitPolicy wait)
 	return result;
 }
 
-/* Under REPEATABLE READ, DO NOTHING fails if the snapshot does not see the stored row */
+/* Raise a serialization failure, as DO NOTHING does under REPEATABLE READ, if the stored row is not visible */
 static void
 check_visible(const RaRetry *retry)
 {

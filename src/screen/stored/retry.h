@@ -43,7 +43,7 @@ extern bool ra_retry_is_expected(const RaRetry *retry);
  */
 extern RaRetryKind ra_retry_examine(RaRetry *retry, bool lock);
 
-/* The server checks NOT NULL and CHECK constraints even for a row that DO NOTHING leaves out */
+/* Check NOT NULL and CHECK constraints, as the server does even for a row that DO NOTHING leaves out */
 extern void ra_retry_check_constraints(const RaRetry *retry);
 
 /* Wait for the transaction on which an undecided row depends */

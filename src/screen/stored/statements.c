@@ -51,7 +51,7 @@ typedef struct Counted
 	const char *trigger;		/* its name, which is the same in all partitions */
 	List	   *tables;			/* the Relations that it has fired for */
 	int64		before;			/* rows that the transaction had inserted into them by then */
-	bool		unknown;		/* rows may be inserted that are not counted */
+	bool		unknown;		/* true if rows may be inserted that are not counted */
 	MemoryContextCallback ended;
 } Counted;
 
@@ -457,8 +457,8 @@ ra_statement_is_upsert(RaStatementTarget target)
 }
 
 /*
- * This changes the statement's own copy of the table's triggers.  A real trigger for UPDATE would
- * make every other update of the table lock and copy its row first, and existing screens lack one.
+ * Add UPDATE to the trigger's events, in the statement's own copy of the table's triggers.  A real trigger for UPDATE
+ * would make every other update of the table lock and copy its row first, and existing screens lack one.
  */
 void
 ra_statement_screen_upserts(RaStatementTarget target, Trigger *trigger)
@@ -489,7 +489,7 @@ ra_statements_deleted_from(int32 stream_id)
 	return tables;
 }
 
-/* A DELETE in WITH whose result is not read runs only after the main statement */
+/* Statements that have deleted nothing yet count too: a DELETE in WITH may run only after the main statement */
 bool
 ra_statements_deleting(int32 stream_id)
 {

@@ -44,7 +44,10 @@ typedef struct RaStatementRows
 	uint64		unchanged;		/* updates of an upsert that changed no captured column */
 } RaStatementRows;
 
-/* Call this when the trigger first fires for a table; cxt is the statement's memory context */
+/*
+ * Return the statement's row counters.  Call this when the trigger first fires for a table; cxt is the statement's
+ * memory context.
+ */
 extern RaStatementRows *ra_statement_rows(const TriggerData *call, MemoryContext cxt);
 
 /* The number of new or changed rows that the statement has stored; PG_UINT64_MAX if unknown */

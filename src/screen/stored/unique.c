@@ -73,7 +73,7 @@ ra_unique_wait(Relation rel, RaConflict *conflict)
 		XactLockTableWait(conflict->writer, rel, &conflict->tid, XLTW_InsertIndex);
 }
 
-/* Applications parse this error for the constraint and the key, so it has the server's form */
+/* Raise a unique violation in the server's own form, since applications parse it for the constraint and the key */
 void
 ra_unique_violation(Relation rel, const RaConflict *conflict, TupleTableSlot *row)
 {
@@ -112,7 +112,7 @@ ra_unique_versions(Relation rel, const RaFeatureSet *fs, const RaRow *row, bool 
 	return done;
 }
 
-/* An index that is still being built concurrently turns rows away as soon as it is ready */
+/* Is this a unique B-tree that rejects duplicates?  One that is built concurrently does so once it is ready. */
 static bool
 is_unique_btree(Relation index)
 {

@@ -13,7 +13,7 @@
 /* Remember the decision about the new version of a row; NULL if the worker must score it */
 extern void ra_updates_remember(const RaFeatureSet *fs, const RaRow *row, const RaDecided *decided);
 
-/* Are any decisions waiting? */
+/* Are there remembered decisions that ra_updates_take() has not taken yet? */
 extern bool ra_updates_waiting(void);
 
 /*

@@ -43,7 +43,7 @@ ra_upsert_find_duplicate(RaScreen *screen, const RaScreening *statement, RaRetry
 			return RA_RETRY_NONE;
 		}
 
-		/* the entities come first: a transaction that holds them may want this row next */
+		/* lock the entities before the row, since a transaction that holds them may want this row next */
 		if (kind == RA_RETRY_UPDATE)
 		{
 			ra_screen_lock_stored(screen, retry->conflict.stored);

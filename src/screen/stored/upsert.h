@@ -11,9 +11,9 @@
 #include "screen/stored/retry.h"
 
 /*
- * Find out, before a row is scored, whether ON CONFLICT applies to it.  Scoring a duplicate would
- * take time, and would lock entities that the statement does not change.  If later triggers can
- * change the key, the row must be scored in any case.
+ * Find out, before a row is scored, whether ON CONFLICT applies to it.  Scoring a duplicate would take time, and would
+ * lock entities that the statement does not change.  If later triggers can change the key, this returns RA_RETRY_NONE,
+ * so that even a likely duplicate is scored.
  */
 extern RaRetryKind ra_upsert_find_duplicate(RaScreen *screen, const RaScreening *statement,
 											RaRetry *retry);
@@ -32,9 +32,8 @@ extern void ra_upsert_remember(RaScreening *statement, const TriggerData *call, 
 extern bool ra_upsert_is_unchanged(RaScreen *screen, const TriggerData *call);
 
 /*
- * Is the result of such a moved row no worse than that of the stored one?  Rules over refused
- * attempts are left out: the retry of a stored payment is no further attempt, however many were
- * made since.
+ * Is the result of an upserted row with a new time or key no worse than that of the stored row?  Rules over refused
+ * attempts are left out: the retry of a stored payment is no further attempt, however many were made since.
  */
 extern bool ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored);
 
