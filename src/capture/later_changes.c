@@ -8,7 +8,7 @@
  *
  * Changes by other transactions are not tracked.  Those that commit within moments of the screen
  * are a race that the worker could lose as well.  A transaction that stays open for longer, or is
- * prepared, queues the event in any case.
+ * prepared, queues the event even if it has changed nothing.
  */
 #include "postgres.h"
 
@@ -37,7 +37,7 @@ static List *watches = NIL;
 /* When the first of them was made */
 static TimestampTz watched_at;
 
-/* The reset callback of TopTransactionContext */
+/* Forget the Watches when TopTransactionContext is reset */
 static void
 forget_watches(void *arg)
 {

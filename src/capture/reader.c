@@ -57,7 +57,7 @@
 #include "capture/reader.h"
 #include "runtime/shmem.h"
 
-/* the columns before it: QueueRow */
+/* Number of the column "data"; struct QueueRow has the columns before it */
 #define Anum_queue_data		6
 
 /* states of a page; any other value is the one xid it waits for */
@@ -67,14 +67,14 @@
 /* no event was left on the page for a later tick */
 #define NONE_LEFT			PG_UINT64_MAX
 
-/* How often the first worker looks how large the tables are, if there are others */
+/* With several workers, how often the first one checks the sizes of the queue tables */
 #define OTHERS_MS			1000
 
 typedef struct PageState
 {
 	uint64		waits;			/* PAGE_OPEN, PAGE_DONE or an xid */
 	uint64		left;			/* lowest xid with events left for a later tick */
-	XLogRecPtr	lsn;			/* of its latest change when we looked */
+	XLogRecPtr	lsn;			/* the page's LSN when we last read it */
 } PageState;
 
 typedef struct QueueTable
@@ -85,10 +85,10 @@ typedef struct QueueTable
 	BlockNumber nblocks;		/* pages known so far */
 	BlockNumber nalloc;
 	PageState  *pages;
-	BlockNumber first;			/* all before are done */
-	bool		noted;			/* look at pages with these notes, whatever their state */
+	BlockNumber first;			/* all pages before this one are done */
+	bool		noted;			/* true if "notes" has bits set; their pages are read whatever their state */
 	uint64		notes[RA_QUEUE_NOTES / 64];
-	bool		known;			/* pages are what notes and earlier ticks tell of the table */
+	bool		known;			/* true if "pages" is valid, so new rows are found through notes */
 } QueueTable;
 
 struct RaQueueReader
@@ -105,12 +105,12 @@ struct RaQueueSearch
 {
 	RaQueueTransaction *found;
 	int			nalloc;			/* room for its pages */
-	int32		latest;			/* stream: rows of one mostly come together */
+	int32		latest;			/* the stream of the previous row, since a stream's rows are mostly adjacent */
 	int			table;			/* the next page */
 	BlockNumber block;
 };
 
-/* Events on their way out of ra_queue_collect() */
+/* The events that ra_queue_collect() has found so far */
 typedef struct Collection
 {
 	RaQueueReader *reader;
@@ -119,8 +119,8 @@ typedef struct Collection
 	RaQueueItem *items;
 	uint64		n;
 	uint64		nalloc;
-	uint64		xid;			/* of the latest item ... */
-	uint64		nxid;			/* ... and how many have it in a row */
+	uint64		xid;			/* transaction of the latest item */
+	uint64		nxid;			/* number of consecutive items of that transaction */
 } Collection;
 
 static void forget_pages(RaQueueReader *reader);
@@ -178,7 +178,7 @@ ra_queue_reader_reset(RaQueueReader *reader)
 	forget_pages(reader);
 	for (t = 0; t < RA_QUEUE_TABLES; t++)
 		reader->tables[t].rel = NULL;
-	/* whatever was pinned or open went with its transaction */
+	/* the end of the transaction has already released the pin and closed the tables */
 	reader->buffer = InvalidBuffer;
 }
 
@@ -227,9 +227,7 @@ ra_queue_collect(RaQueueReader *reader, Snapshot snapshot, RaQueueRange *range, 
 	range->nlarge = 0;
 	range->large_xids = NULL;
 
-	/*
-	 * before notes are taken: what ra_queue_unsettled() does not find in one it finds in the other
-	 */
+	/* set the flag before taking the notes, so that ra_queue_unsettled() always sees either a note or the flag */
 	if (range->stream_id == 0)
 		pg_atomic_write_u32(&my_share(range)->queue_unsettled, 1);
 	reader->look_at_all = range->stream_id == 0 && is_time_for_others(reader);
@@ -238,7 +236,7 @@ ra_queue_collect(RaQueueReader *reader, Snapshot snapshot, RaQueueRange *range, 
 	trim_items(&c);
 	Assert(items_fit_range(&c));
 
-	/* only now it is known on which pages events are left */
+	/* advance table->first only after trim_items(), which decides on which pages events are left */
 	for (t = 0; t < RA_QUEUE_TABLES && range->stream_id == 0; t++)
 	{
 		QueueTable *table = &reader->tables[t];
@@ -417,7 +415,7 @@ ra_queue_open(RaQueueReader *reader)
 			state = RA_QUEUE_MOVED;
 	}
 
-	/* what is collected again is looked for on all pages of all tables */
+	/* the tables were rewritten, so the next collection must read all pages of all tables */
 	if (state == RA_QUEUE_MOVED)
 		forget_pages(reader);
 	return state;
@@ -591,7 +589,7 @@ ra_queue_rotate(RaQueueReader *reader, RaXidSet *const *low)
 			table->nblocks = 0;
 			table->first = 0;
 
-			/* it is empty, which was no stranger's doing */
+			/* remember the new file, so that our own TRUNCATE is not taken for another session's rewrite */
 			rel = relation_open(table->relid, NoLock);
 			table->storage = RelationGetForm(rel)->relfilenode;
 			relation_close(rel, NoLock);
@@ -693,7 +691,7 @@ table_collect(Collection *c, int t)
 	{
 		PageState  *state = &table->pages[block];
 
-		/* what it waited for was a large transaction, which has been processed by itself */
+		/* the page waited for a large transaction, which has since been processed separately */
 		if (state->waits != PAGE_OPEN && state->waits != PAGE_DONE &&
 			ra_xidset_ended(range->low, state->waits))
 			state->waits = PAGE_DONE;
@@ -746,7 +744,7 @@ page_collect(Collection *c, int t, BlockNumber block)
 
 	CHECK_FOR_INTERRUPTS();
 
-	/* a large transaction is taken out as soon as it is known to be one: its other pages wait */
+	/* trim early, so that a large transaction is excluded before its other pages are collected */
 	if (c->n >= 2 * range->most || c->nxid > range->large)
 		trim_items(c);
 
@@ -758,8 +756,8 @@ page_collect(Collection *c, int t, BlockNumber block)
 		PageState  *state = &table->pages[block];
 
 		/*
-		 * It only shares its note with another one, as thousands do while a large transaction
-		 * writes.  Without WAL (and so 0) there is no telling.
+		 * Skip a page whose LSN is unchanged: it only shares its note with another page, as thousands do while a large
+		 * transaction writes.  Without WAL the LSN is 0, and the page must be read.
 		 */
 		if (!is_due(state, range) &&
 			state->lsn == PageGetLSN(page) && state->lsn != InvalidXLogRecPtr)
@@ -867,7 +865,7 @@ trim_items(Collection *c)
 	}
 	c->nxid = 0;
 
-	/* the others' turn comes later */
+	/* note on their pages that the remaining events are left for a later tick */
 	for (; begin < c->n && range->stream_id == 0; begin++)
 	{
 		const RaQueueItem *item = &c->items[begin];
@@ -893,8 +891,8 @@ item_room(RaQueueItem **items, uint64 n, uint64 *nalloc)
 }
 
 /*
- * Is every row dead or covered by the low of its stream's share?  The caller holds an exclusive
- * lock, so all transactions that wrote here have ended.
+ * Has the transaction of every row ended in "low", the stored position of the row's worker?  The caller holds an
+ * exclusive lock, so all transactions that wrote here have ended.
  */
 static bool
 table_covered(Relation rel, RaXidSet *const *low)

@@ -57,7 +57,7 @@ typedef struct RaQueueRange
 	uint64		large;			/* a transaction with more events than this is large, and left out */
 
 	uint64		cut;			/* out: only transactions before this one were collected */
-	int			nlarge;			/* out: the number of such transactions */
+	int			nlarge;			/* out: the number of large transactions */
 	uint64	   *large_xids;		/* out: their IDs */
 } RaQueueRange;
 

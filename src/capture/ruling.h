@@ -24,14 +24,13 @@ typedef enum RaRulingAlert
 typedef struct RaRuling
 {
 	RaRulingAlert alert;
-	bool		rescore;		/* the worker must score the row, since it is not as the screen
-								 * scored it */
-	bool		reserved;		/* the owners of its shared entities had reserved it */
-	bool		confirms;		/* it is a replicated row that replaces its reservation */
-	bool		denied;			/* the screen has denied the row, but stored it (on_deny=mark) */
-	bool		raised;			/* it is an UPDATE that no screen has checked; only a decision that
-								 * stops the payment raises an alert */
-	bool		renews;			/* the deferred alert always replaces the row's earlier alert */
+	bool		rescore;		/* true if the worker must score the row, which is not as the screen scored it */
+	bool		reserved;		/* true if the owners of its shared entities had reserved it */
+	bool		confirms;		/* true for a replicated row that replaces its reservation */
+	bool		denied;			/* true if the screen has denied the row, but stored it (on_deny=mark) */
+	bool		raised;			/* true for an UPDATE that no screen has checked; only a decision that stops the
+								 * payment raises an alert */
+	bool		renews;			/* true if the deferred alert always replaces the row's earlier alert */
 	int			nfired;			/* number of fired rules, including shadow rules */
 	const int32 *fired;			/* their rule_ids */
 	const char *notification;	/* payload for NOTIFY, or NULL */
@@ -47,7 +46,7 @@ extern char *ra_ruling_pack(const RaRuling *ruling, Size *len);
 /* Is a serialized ruling urgent?  It is if the worker must notify, write an alert or score the row. */
 extern bool ra_ruling_tells(const char *data);
 
-/* Does it have a basis, so that the worker may let it stand? */
+/* Does a serialized ruling have a basis, so that the worker may accept it without scoring the row? */
 extern bool ra_ruling_has_basis(const char *data);
 
 /* Deserialize a ruling; NULL if the format is unknown.  The result points into data. */

@@ -9,13 +9,13 @@
 
 #include "capture/reader.h"
 
-/* Call at the start of each batch */
+/* Reset the cached state; call at the start of each batch */
 extern void ra_savepoints_begin(void);
 
 /* Record the savepoint that has written the event */
 extern void ra_savepoint_record(const RaQueueEvent *event);
 
-/* Has the current batch recorded any? */
+/* Has the current batch recorded a savepoint? */
 extern bool ra_savepoints_written(void);
 
 /* Return the top-level transaction that is recorded for xid, or else xid itself */

@@ -24,7 +24,7 @@ extern Oid	ra_stream_relation(int32 stream_id);
 /* The ID of the capture layout that the stream's new events use */
 extern int32 ra_stream_layout(int32 stream_id);
 
-/* The lower half of the version of its rule set */
+/* The low 32 bits of the version of the stream's rule set */
 extern int32 ra_stream_version(int32 stream_id);
 
 /* Is this stored condition that of a limit? */

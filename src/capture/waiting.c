@@ -57,17 +57,17 @@ typedef struct StreamLane
 	RaXidSet   *low;
 } StreamLane;
 
-/* Of what a large transaction has written to a stream, what arrived until then is processed */
+/* The progress of a large transaction in a stream: its events that arrived up to done_through are processed */
 typedef struct TransactionLane
 {
 	uint64		xid;
 	int			share;
-	int32		stream_id;		/* 0: to any of the share's */
+	int32		stream_id;		/* 0 for all streams of the share */
 	int64		done_through;
 	int64		done_by_time;	/* number of later events processed in order of event time */
 } TransactionLane;
 
-/* What is processed; without a low, nothing is */
+/* Which events the workers have processed; none of a share whose "low" is NULL */
 typedef struct QueuePosition
 {
 	RaXidSet   *low[RA_MAX_WORKERS];	/* by share */
@@ -79,7 +79,7 @@ typedef struct QueuePosition
 	List	   *transactions;	/* of TransactionLane */
 } QueuePosition;
 
-/* What waits of a stream */
+/* The number of a stream's waiting events, and the arrival time of the oldest */
 typedef struct StreamCount
 {
 	int32		stream_id;		/* hash key */
@@ -105,9 +105,7 @@ static void read_position(Snapshot snapshot, QueuePosition *position);
 static void count_table(Relation rel, Snapshot snapshot, const QueuePosition *position,
 						counts_hash *counts);
 
-/*
- * risk_alert_internal._queued(): stream_id, events, oldest
- */
+/* risk_alert_internal._queued(): for each stream, count the waiting events and find the oldest */
 Datum
 ra_waiting(PG_FUNCTION_ARGS)
 {
@@ -280,7 +278,7 @@ processed_through(const QueuePosition *position, uint64 xid, int32 stream_id)
 		is_large = is_large || lane->xid == xid;
 	}
 	if (is_large)
-		return DT_NOEND;		/* it is done with this stream */
+		return DT_NOEND;		/* it has lanes only for other streams, so this one is done */
 	if (position->nstreams > 0)
 		held = bsearch(&key, position->streams, position->nstreams, sizeof(StreamLane),
 					   compare_streams);
@@ -352,7 +350,7 @@ count_table(Relation rel, Snapshot snapshot, const QueuePosition *position, coun
 			if (row->arrived <= processed)
 				continue;
 
-			/* rows of a committed transaction are visible if one is; ours are marked otherwise */
+			/* skip the visibility check for a committed row with the same xmin as the last visible one */
 			settled = (tuple.t_data->t_infomask & (HEAP_XMIN_COMMITTED | HEAP_XMAX_INVALID)) ==
 				(HEAP_XMIN_COMMITTED | HEAP_XMAX_INVALID);
 			if (!settled || HeapTupleHeaderGetXmin(tuple.t_data) != visible_xmin)

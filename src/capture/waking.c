@@ -33,7 +33,7 @@ static struct
 	Urgency		urgency;
 	uint64		streams;		/* whose workers are woken; see RA_STREAM_BIT */
 	int			nevents;
-	bool		has_screened;	/* it has inserted a screened row */
+	bool		has_screened;	/* true if it has inserted a screened row */
 }			xact;
 
 static int	quiet_events(int32 stream_id, int64 version);

@@ -20,10 +20,10 @@ extern void ra_waking_publish(int32 stream_id, int64 version, int quiet);
 /* Note a row's event of the current transaction.  "ruling" is its packed ruling, or NULL. */
 extern void ra_waking_note_event(int32 stream_id, int64 version, char op, const char *ruling);
 
-/* Note another event, which is to be processed at once */
+/* Note an event that is not about one row, and have the worker woken immediately at commit */
 extern void ra_waking_note_urgent(int32 stream_id);
 
-/* Note that a ruling of the transaction may not stand after all.  Does not throw. */
+/* Wake the worker sooner, since it may have to score a screened row of the transaction again.  Does not throw. */
 extern void ra_waking_hurry(void);
 
 /* Forget the events of a transaction that does not commit here */

@@ -25,7 +25,7 @@ ra_widen_xid(TransactionId xid)
 	return ra_widen_xid_at(xid, U64FromFullTransactionId(ReadNextFullTransactionId()));
 }
 
-/* risk_alert_internal._widen_xid(xid) */
+/* risk_alert_internal._widen_xid(xid): return the 64-bit ID of a recent transaction */
 Datum
 ra_widen_xid_fn(PG_FUNCTION_ARGS)
 {
@@ -34,10 +34,7 @@ ra_widen_xid_fn(PG_FUNCTION_ARGS)
 	PG_RETURN_INT64((int64) ra_widen_xid(xid));
 }
 
-/*
- * 32-bit ids in a snapshot are close to the next id to be given out, which tells
- * their epoch.
- */
+/* Convert a snapshot to a set.  Its 32-bit IDs are close to the next ID to be assigned, which tells their epoch. */
 RaXidSet *
 ra_xidset_from_snapshot(Snapshot snapshot, MemoryContext cxt)
 {
@@ -58,7 +55,7 @@ ra_xidset_from_snapshot(Snapshot snapshot, MemoryContext cxt)
 	return set;
 }
 
-/* pg_snapshot's text form: xmin:xmax:xip,xip... */
+/* Parse the text form of pg_snapshot: xmin:xmax:xip,xip... */
 RaXidSet *
 ra_xidset_from_text(const char *text, MemoryContext cxt)
 {
@@ -199,13 +196,13 @@ ra_xidset_advance(const RaXidSet *low, const RaXidSet *high, uint64 cut, MemoryC
 	if (low->n + high->n > 0)
 		set->running = MemoryContextAlloc(cxt, (low->n + high->n) * sizeof(uint64));
 
-	/* still missing: what low lacks, but for what high has before the cut ... */
+	/* transactions running in low stay running, unless they are before the cut and have ended in high */
 	for (i = 0; i < low->n; i++)
 	{
 		if (low->running[i] >= cut || !ra_xidset_ended(high, low->running[i]))
 			set->running[set->n++] = low->running[i];
 	}
-	/* ... and what came after low and high lacks */
+	/* add the transactions running in high that began after low */
 	for (i = 0; i < high->n; i++)
 	{
 		if (high->running[i] >= low->xmax && high->running[i] < set->xmax)

@@ -99,7 +99,10 @@ ra_migrations_subscription(Oid relid)
 	return subscription;
 }
 
-/* Scan a relation's latest rows in one of our tables.  NULL until the extension is updated from 0.5. */
+/*
+ * Begin a scan of the latest committed rows about "relid" in one of our tables.  Returns NULL if that table is missing,
+ * as it is until the extension is updated from 0.5.
+ */
 static SysScanDesc
 begin_scan(const char *table, Oid relid)
 {
@@ -112,7 +115,7 @@ begin_scan(const char *table, Oid relid)
 	return systable_beginscan(table_open(ours, AccessShareLock), InvalidOid, false, NULL, 1, &key);
 }
 
-/* End what begin_scan() has returned */
+/* End a scan from begin_scan(), which may be NULL, and close its table */
 static void
 end_scan(SysScanDesc scan)
 {

@@ -36,8 +36,8 @@
 typedef struct Balance
 {
 	int32		stream_id;
-	int			level;			/* of the subtransaction */
-	Oid			table;			/* one that the server has counted, or InvalidOid */
+	int			level;			/* nesting level of the subtransaction */
+	Oid			table;			/* a table of the stream that the server has counted, or InvalidOid */
 	int64		inserted;
 	int64		updated;
 	int64		deleted;
@@ -209,7 +209,9 @@ report_differences(void)
 	{
 		const Balance *balance = lfirst(lc);
 
-		/* a row that loses the race for its key counts as inserted and deleted */
+		/*
+		 * With ON CONFLICT, the server counts a row that loses the race for its key as inserted and deleted; ignore it.
+		 */
 		int64		lost = expects_conflicts ? Max(Min(balance->inserted, balance->deleted), 0) : 0;
 		int64		unscored = Max(balance->inserted - lost, 0) + Max(balance->updated, 0);
 

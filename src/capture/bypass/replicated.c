@@ -56,7 +56,7 @@
 /* The table in which confirm() is running its UPDATE, if any */
 static Oid	confirming = InvalidOid;
 
-/* Meanwhile, the row that the source has inserted */
+/* While that UPDATE runs, the row that the source has inserted */
 static HeapTuple arriving = NULL;
 
 bool		ra_ending_reservations = false;
@@ -87,7 +87,7 @@ ra_replicated_is_settled(void)
 bool
 ra_replicated_is_history(Oid root, TupleTableSlot *row)
 {
-	/* a process copies only one table */
+	/* cache the result, since a table synchronization worker copies only one table */
 	static bool known = false;
 	static char *column;
 	static TimestampTz since;
@@ -123,7 +123,7 @@ read_followed(Oid root, TimestampTz *since)
 	if (!OidIsValid(ra_extension_relid("followed")))
 		return NULL;
 
-	/* since PostgreSQL 16, the copy runs as the table's owner */
+	/* read our tables as superuser: since PostgreSQL 16, the copy runs as the table's owner */
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID, context | SECURITY_LOCAL_USERID_CHANGE);
 	SPI_connect();
@@ -159,7 +159,10 @@ ra_replicated_is_confirm(Oid function)
 		strcmp(get_func_name(function), "confirm") == 0;
 }
 
-/* risk_alert.confirm(reserved_until column, decision column, further columns to keep ...) */
+/*
+ * risk_alert.confirm(reserved_until column, decision column, further columns to keep ...): a trigger that makes a
+ * replicated row replace its reservation, and keeps the source from overwriting the named columns.
+ */
 Datum
 ra_confirm(PG_FUNCTION_ARGS)
 {
@@ -180,7 +183,7 @@ ra_confirm(PG_FUNCTION_ARGS)
 	if (TRIGGER_FIRED_BY_UPDATE(call->tg_event))
 		return PointerGetDatum(IsLogicalWorker() || ra_repairing_feed ? follow_change(call) : call->tg_newtuple);
 
-	/* only a payment confirms, never a retry of decide() */
+	/* only a replicated payment replaces a reservation; a retry of decide() must not */
 	if (!IsLogicalWorker())
 		return PointerGetDatum(call->tg_trigtuple);
 
@@ -206,7 +209,7 @@ ra_confirm(PG_FUNCTION_ARGS)
 	return PointerGetDatum(replaced ? NULL : without_marks(call));
 }
 
-/* Is this the type of a named column that holds a time, and no part of a decision? */
+/* Is the column a timestamp or date?  Among the trigger's arguments, such a column holds no part of a decision. */
 static inline bool
 is_time(TupleDesc desc, int attno)
 {
@@ -215,7 +218,7 @@ is_time(TupleDesc desc, int attno)
 	return type == TIMESTAMPTZOID || type == TIMESTAMPOID || type == DATEOID;
 }
 
-/* Return a row with one value of another row, or with NULL if there is none */
+/* Return "row" with column attno copied from the row "from", or set to NULL if "from" is NULL */
 static inline HeapTuple
 with_value(HeapTuple row, TupleDesc desc, int attno, HeapTuple from)
 {
@@ -226,8 +229,8 @@ with_value(HeapTuple row, TupleDesc desc, int attno, HeapTuple from)
 }
 
 /*
- * Return a new row that has no reservation.  It has no decision either, except that the application
- * may say that it has denied the payment.
+ * Clear the reservation and decision columns of an inserted row, so that the source cannot set them.  Only the decision
+ * "deny" is kept, by which the application says that it has denied the payment.
  */
 static HeapTuple
 without_marks(const TriggerData *call)
@@ -260,7 +263,7 @@ with_text(HeapTuple row, TupleDesc desc, int attno, const char *text)
 	return heap_modify_tuple_by_cols(row, desc, 1, &attno, &value, &isnull);
 }
 
-/* Return a row with another decision, or with none, in its result */
+/* Set the field "decision" in the row's jsonb result column, to null if "decision" is NULL; return the new row */
 static inline HeapTuple
 with_decision(HeapTuple row, TupleDesc desc, int attno, const char *decision)
 {
@@ -272,7 +275,10 @@ with_decision(HeapTuple row, TupleDesc desc, int attno, const char *decision)
 	return heap_modify_tuple_by_cols(row, desc, 1, &attno, &result, &isnull);
 }
 
-/* Return the new row of a replicated UPDATE, or of the one that replaces a reservation */
+/*
+ * Adjust the new row of a replicated UPDATE, or of the UPDATE that replaces a reservation, and return it.  The decision
+ * columns keep their values, unless ra_replicated_change_hook changes the decision.
+ */
 static HeapTuple
 follow_change(const TriggerData *call)
 {
@@ -343,9 +349,9 @@ find_event_time(const TriggerData *call)
 }
 
 /*
- * Return a reservation whose row is a draft at the source.  The draft may be older than the decision,
- * so the reservation keeps its values.  The draft supplies only missing values, its key, and the columns
- * by which the row becomes a draft again if the reservation runs out.
+ * Merge the source's draft of a row into its reservation, and return the result.  The draft may be older than the
+ * decision, so the reservation keeps its values.  The draft supplies only missing values, its key, and the columns by
+ * which the row becomes a draft again if the reservation runs out.
  */
 static HeapTuple
 keep_reservation(const TriggerData *call, const RaReplicatedChange *change)
@@ -389,10 +395,10 @@ read_claim(const TriggerData *call, HeapTuple row)
 }
 
 /*
- * Return the new row of a replicated UPDATE.  If the row was reserved, a named timestamptz can only
- * advance, and other named times keep their value, except in the primary key, by which later
- * changes find the row.  The values that the result lists cannot become NULL.  A row was reserved
- * if a named column that is no time has a value.
+ * Keep a replicated UPDATE from undoing the values of a row that was reserved, and return the adjusted row.  Of the
+ * columns that the trigger names, a timestamptz can only advance, and other times keep their value, except in the
+ * primary key, by which later changes find the row.  The values that the result lists under "kept" cannot become NULL.
+ * A row was reserved if a named column that is no time has a value.
  */
 static HeapTuple
 keep_decided(const TriggerData *call)
@@ -517,7 +523,7 @@ write_update(Relation rel, const Trigger *trigger)
 			named = strcmp(trigger->tgargs[a], NameStr(att->attname)) == 0 ? a : named;
 		if (bms_is_member(att->attnum - FirstLowInvalidHeapAttributeNumber, key))
 		{
-			/* the search path is empty, and the operator may be an extension's */
+			/* qualify the operator: the search path is empty, and the operator may be an extension's */
 			appendStringInfoString(match, " AND ");
 			generate_operator_clause(match, name, att->atttypid,
 									 lookup_type_cache(att->atttypid, TYPECACHE_EQ_OPR)->eq_opr,

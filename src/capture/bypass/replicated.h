@@ -18,16 +18,17 @@ typedef struct RaReplicatedChange
 	HeapTuple	new;			/* the new row, as it would be if its reservation ended */
 	const char *decision;		/* the row's decision here, or NULL; the hook may replace it */
 	const char *claimed;		/* the decision that the source's row has, or NULL */
-	bool		is_reserved;	/* the old row is a reservation */
+	bool		is_reserved;	/* true if the old row is a reservation */
 	TimestampTz now;			/* the time to which the event time may advance; 0 if that is a date,
 								 * or part of the key */
 
 	/* Results of the hook */
-	bool		stays_reserved; /* the source has only a draft, which does not replace the reservation */
+	bool		stays_reserved; /* true if the source has only a draft, so the reservation stays */
 	Bitmapset  *draft_columns;	/* with stays_reserved: the columns that make it a draft, numbered as
 								 * in the stream's table */
-	bool		has_review;		/* the event time stays, since the review's alert is found by it */
-	bool		is_new_payment; /* the row is released or has new terms, so its event time advances to "now" */
+	bool		has_review;		/* true if the row has a review; its event time then stays, since the review's alert
+								 * is found by it */
+	bool		is_new_payment; /* true if the row is released or has new terms, so its event time advances to "now" */
 } RaReplicatedChange;
 
 extern void (*ra_replicated_change_hook) (RaReplicatedChange *change);

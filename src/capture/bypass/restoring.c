@@ -47,7 +47,7 @@ ra_is_restore_session(void)
 		superuser();
 }
 
-/* Statistics are not dumped, so a stream that has some has been in use here */
+/* A stream counts as in use if it has statistics of scored events, since a dump does not contain those */
 bool
 ra_restores_stream(int32 stream_id, Oid relid)
 {
@@ -103,8 +103,9 @@ is_restored(Oid relid)
 		return true;
 
 	/*
-	 * Statistics are not dumped.  A version that was made here names the transaction that wrote it.
-	 * One from a dump can do so by chance, but then others have the same xmin and another ID.
+	 * Look for signs of use: statistics, which are not dumped; a rule set version that was made here; or a row.  A
+	 * version made here has its own xmin in column xid.  One from a dump can match by chance, but then other versions
+	 * have the same xmin and another xid.
 	 */
 	query = psprintf("SELECT FROM risk_alert.stream_stat WHERE stream_id = %d AND scored > 0"
 					 " UNION ALL SELECT FROM risk_alert.rule_set v"

@@ -18,7 +18,7 @@ extern bool ra_is_restore_session(void);
 /* Does this session restore a stream that has not been in use with this table yet? */
 extern bool ra_restores_stream(int32 stream_id, Oid relid);
 
-/* Keep track of such a COPY */
+/* Run a utility command; if it is a COPY that restores a table, make ra_restoring() true meanwhile */
 extern void ra_restoring_command(RaCommand *command);
 
 #endif							/* RA_RESTORING_H */

@@ -46,9 +46,9 @@
 typedef struct Affected
 {
 	MemoryContext cxt;
-	List	   *truncated;		/* tables */
+	List	   *truncated;		/* OIDs of the truncated tables */
 	List	   *roots;			/* partitioned tables that lost a partition */
-	bool		detaching;		/* the command is DETACH PARTITION */
+	bool		detaching;		/* true if the command is DETACH PARTITION */
 } Affected;
 
 /* Where the current command collects the tables that it affects, or NULL */
@@ -99,7 +99,7 @@ ra_untriggered_command(RaCommand *command)
 	RangeVar   *attached = NULL;
 	bool		detached = false;
 
-	/* the statement may be gone after the command */
+	/* copy what we need now, since the statement may be freed by the command */
 	if (tag == T_AlterTableStmt)
 	{
 		if (forgets_rows((AlterTableStmt *) stmt) && ra_extension_concerned())
@@ -118,7 +118,7 @@ ra_untriggered_command(RaCommand *command)
 		report_affected(&what);
 	if (altered != NULL)
 	{
-		/* the command's own lock keeps the name in place */
+		/* no lock is needed: the command's own lock keeps the table from being renamed */
 		Oid			relid = RangeVarGetRelid(altered, NoLock, true);
 
 		if (OidIsValid(relid))
@@ -163,7 +163,7 @@ run_command(RaCommand *command, Affected *what)
 	PG_END_TRY();
 }
 
-/* Called for each object that a command creates, alters, drops, truncates */
+/* Object access hook: collect the tables and partitions that the current command truncates, drops or detaches */
 static void
 object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
@@ -224,7 +224,7 @@ forgets_rows(AlterTableStmt *stmt)
 			case AT_AttachPartition:
 			case AT_DetachPartition:
 			case AT_DetachPartitionFinalize:
-				/* and with these, rows may have come while the trigger was off */
+				/* enabling a trigger counts too, since rows may have changed while it was off */
 			case AT_EnableTrig:
 			case AT_EnableAlwaysTrig:
 			case AT_EnableReplicaTrig:
@@ -240,7 +240,7 @@ forgets_rows(AlterTableStmt *stmt)
 	return false;
 }
 
-/* DETACH PARTITION is always the only subcommand */
+/* Is the command DETACH PARTITION? That is always the only subcommand. */
 static bool
 detaches(const AlterTableStmt *stmt)
 {
@@ -290,7 +290,7 @@ report_attached(Oid root, const RangeVar *attached)
 	PopActiveSnapshot();
 }
 
-/* Tell the streams whose partitions were truncated or dropped */
+/* Queue an event that invalidates the windows of each stream whose partitions were truncated or dropped */
 static void
 report_affected(const Affected *what)
 {
@@ -309,7 +309,7 @@ report_affected(const Affected *what)
 		else if (root == lfirst_oid(lc))
 			note_reduced(root);
 	}
-	/* dropping it all may have included the extension */
+	/* check again, since the command may have dropped the extension too */
 	if (roots != NIL && ra_extension_concerned())
 	{
 		foreach(lc, roots)
@@ -361,7 +361,7 @@ report_root(Oid root)
 	PopActiveSnapshot();
 }
 
-/* Called for each relcache invalidation.  Does nothing but in workers that apply replication. */
+/* Relcache callback: in a logical replication worker, remember the invalidated table */
 static void
 note_invalidated(Oid relid)
 {
@@ -385,7 +385,7 @@ ra_untriggered_xact(XactEvent event)
 		invalidated = NIL;
 }
 
-/* Tell the streams whose tables the subscription has truncated */
+/* Queue an event that invalidates the windows of each stream whose table the subscription has truncated */
 static void
 report_replicated(void)
 {

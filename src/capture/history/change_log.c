@@ -77,7 +77,7 @@ typedef struct Day
 	DateADT		day;			/* hash key */
 	Bitmapset  *updated;		/* columns of the root table; includes 0 after any UPDATE */
 	int64		removed;		/* deleted rows, less the reinserted ones */
-	bool		received;		/* a row was reinserted */
+	bool		received;		/* true if a row was reinserted */
 } Day;
 
 /* What the transaction has done to one stream */
@@ -86,7 +86,7 @@ typedef struct StreamLog
 	int32		stream_id;
 	Oid			root;
 	AttrNumber	time_attno;		/* in the root table */
-	Bitmapset  *key;			/* likewise */
+	Bitmapset  *key;			/* the key's columns in the root table */
 	HTAB	   *days;
 
 	/* the table that was changed last */
@@ -94,7 +94,7 @@ typedef struct StreamLog
 	int			natts;
 	AttrNumber *root_attnos;	/* by its column number - 1; 0 for dropped columns */
 
-	HTAB	   *deleted_keys;	/* their hashes; NULL until a row is deleted */
+	HTAB	   *deleted_keys;	/* hashes of the deleted rows' keys; NULL until a row is deleted */
 	Bitmapset  *identity;		/* the columns that are hashed */
 	int64		removed;		/* as in Day, for all days */
 	uint32	   *checksums;		/* by column number in the root table */
@@ -675,8 +675,8 @@ write_log(const StreamLog *log)
 }
 
 /*
- * Has this session recently found the record of an update in row_change?  With "remember", it just
- * has.  A transaction writes each of these once, so the record was committed.
+ * Has this session recently found this record of an update in row_change?  With "remember", first note that it has just
+ * been found.  A transaction writes each record only once, so one that it finds is committed.
  */
 static bool
 is_remembered(const StreamLog *log, const RaRowChange *change, bool remember)
@@ -718,7 +718,7 @@ open_records(const char *name)
 	return try_table_open(relid, NoLock);
 }
 
-/* The transaction may have dropped the stream or its table since it changed the rows */
+/* Does the stream still exist?  The transaction may have dropped it, or its table, after changing the rows. */
 static bool
 still_exists(const StreamLog *log)
 {

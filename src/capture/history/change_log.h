@@ -33,7 +33,7 @@ ra_day_of(int64 time)
 	return (DateADT) (time / USECS_PER_DAY - (time % USECS_PER_DAY < 0));
 }
 
-/* Called by the capture trigger for each inserted, updated or deleted row */
+/* Note an inserted, updated or deleted row; called by the capture trigger */
 extern void ra_change_log_row(int32 stream_id, bool screened, const TriggerData *call);
 
 /*
@@ -52,7 +52,7 @@ extern List *ra_change_log_rewrites(int32 stream_id, uint64 since);
 extern uint64 *ra_change_log_moves(int32 stream_id, Size *n);
 extern int	ra_compare_xids(const void *a, const void *b);
 
-/* Called before a partition is truncated, dropped or detached, if the extension is installed */
+/* Note that a partition is about to be truncated, dropped or detached.  The extension must be installed. */
 extern void ra_change_log_partition(Oid partition, Oid parent);
 
 /* Write the transaction's records before it commits or is prepared */

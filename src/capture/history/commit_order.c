@@ -100,7 +100,7 @@ ra_commit_order_note(TransactionId xmin)
 	MemoryContextSwitchTo(caller);
 }
 
-/* risk_alert_internal._note_commit(), for a transaction that changes a list */
+/* risk_alert_internal._note_commit(): give a transaction that changes a list a position in the commit order */
 Datum
 ra_note_commit(PG_FUNCTION_ARGS)
 {
@@ -166,7 +166,7 @@ sort_xids(const List *noted, bool *in_order)
 	return xids;
 }
 
-/* Write a record for each run of consecutive IDs.  As in change_log.c, a commit never waits. */
+/* Write a record for each run of consecutive IDs.  If the table is locked, write none, so that a commit never waits. */
 static void
 write_records(RaCommitRecord *record, const uint64 *xids, int n)
 {
@@ -200,8 +200,8 @@ write_records(RaCommitRecord *record, const uint64 *xids, int n)
 }
 
 /*
- * The row that says so is the first one, unless transactions were running when it was written and
- * have added theirs before it.  Those are fewer than the server's processes.
+ * Look for the record with position 0, which marks the pruned range.  It is the first one, unless transactions were
+ * running when it was written and have added theirs before it.  Those are fewer than the server's processes.
  */
 uint64
 ra_commit_order_pruned_until(void)
@@ -216,7 +216,7 @@ ra_commit_order_pruned_until(void)
 	return 0;
 }
 
-/* SnapshotSelf takes no predicate locks, so a serializable reader makes no writer fail */
+/* This scans with SnapshotSelf, which takes no predicate locks, so a serializable reader makes no writer fail */
 bool
 ra_commit_order_next(uint64 xid, RaCommitRecord *record)
 {

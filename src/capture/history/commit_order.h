@@ -21,11 +21,11 @@ typedef struct RaCommitRecord
 	uint64		position;		/* position of its commit or PREPARE; 0 if it was pruned */
 	uint64		preceding;		/* position of the commit before it */
 	uint64		taken;			/* last position that a worker had taken from the queue at the commit */
-	bool		in_order;		/* no row has a lower xmin than one inserted before it */
+	bool		in_order;		/* true if no row has a lower xmin than one inserted before it */
 	bool		prepared;
 } RaCommitRecord;
 
-/* Return the position of a transaction that has no record.  The gaps are for those that have. */
+/* Return the position of a transaction that has no record.  The shift leaves room for those that have one. */
 static inline uint64
 ra_commit_position(uint64 xid)
 {

@@ -75,7 +75,7 @@ may_rewrite(const AlterTableStmt *statement, List **converted)
 	return result;
 }
 
-/* Rules and features store a virtual column's expression, so they do not follow its change */
+/* Warn of changed virtual columns: rules and features store such a column's expression, and keep the old one */
 static void
 warn_of_virtual_columns(Oid relid, const List *converted)
 {

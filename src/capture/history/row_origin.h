@@ -17,7 +17,7 @@
  */
 extern bool ra_row_inserted_by_xmin(Oid relid, ItemPointerData ctid);
 
-/* The same, with the reason for a doubt */
+/* ra_row_origin() is like ra_row_inserted_by_xmin(), but tells whether an UPDATE or freezing is the obstacle */
 typedef enum RaRowOrigin
 {
 	RA_ROW_INSERTED,
