@@ -60,7 +60,7 @@ ra_basis_make(RaRuleSet *rs, const RaWindowAccess *look, const bool *used, bool 
 	{
 		const RaReference *reference = &fs->references[r];
 
-		/* the worker counts its own lookups of a reference that a window's values depend on */
+		/* skip a reference that a window's values depend on: the worker looks that up, and counts it, itself */
 		if (reference->in_windows == NULL && reference->row_serial > since &&
 			reference->row_serial <= fs->row_serial)
 			note_reference(&data, reference);
@@ -225,7 +225,7 @@ ra_basis_own(const RaFeatureSet *fs, const bool *used, const RaEntityId *ids,
 	return digest;
 }
 
-/* Add what a row has for one of an entity's measures to a hash */
+/* Add a row's value of one of an entity's measures to a hash */
 static uint64
 digest_measure(const RaEntity *entity, const RaValue *values, int m, uint64 digest)
 {

@@ -45,9 +45,9 @@ typedef struct RaBasis
 } RaBasis;
 
 /*
- * In a screen that has just scored a row: describe that, in the current memory context.  "used"
- * has, by feature, those on which the score depends, and "timed" says that the rules were timed.
- * The references' lookups after row_serial "since" were for this row.
+ * Build the basis of the row that a screen has just scored, in the current memory context.  "used" is true for each
+ * feature on which the score depends, and "timed" if the rules were timed.  The references' lookups after row_serial
+ * "since" were for this row.
  */
 extern RaBasis *ra_basis_make(RaRuleSet *rs, const RaWindowAccess *look, const bool *used,
 							  bool timed, uint64 since);

@@ -11,7 +11,10 @@
 
 #include "rules/score/decision.h"
 
-/* Choose among score->fired from index "from" on.  *winner is such an index, or -1 for the score. */
+/*
+ * Return the decision, considering score->fired from index "from" on. *winner is set to the index of the rule that has
+ * decided, or to -1 if the score has.
+ */
 static RaDecision
 choose(const RaRuleSet *rs, const RaScore *score, int from, int *winner)
 {

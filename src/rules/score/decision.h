@@ -18,7 +18,7 @@ extern bool ra_lead_overrides(const RaRuleSet *rs, const RaScore *score);
 /* Return the decision that ra_decide() would set */
 extern RaDecision ra_decision_of(const RaRuleSet *rs, const RaScore *score);
 
-/* Has a rule fired that neither trust nor a pass lifts? */
+/* Has a binding rule fired against the event?  Neither a trusted party nor a pass overrides such a rule. */
 extern bool ra_is_binding(const RaRuleSet *rs, const RaScore *score);
 
 #endif							/* RA_DECISION_H */

@@ -54,7 +54,7 @@ distance(double lat1, double lon1, double lat2, double lon2)
 	return EARTH_RADIUS_KM * atan2(sqrt(y * y + z * z), x);
 }
 
-/* risk_alert.distance_km(lat1, lon1, lat2, lon2) */
+/* risk_alert.distance_km(lat1, lon1, lat2, lon2): the distance between two positions; NULL if one is invalid */
 Datum
 ra_distance_km(PG_FUNCTION_ARGS)
 {
@@ -66,7 +66,7 @@ ra_distance_km(PG_FUNCTION_ARGS)
 	PG_RETURN_FLOAT8(km);
 }
 
-/* risk_alert.speed_kmh(lat1, lon1, time1, lat2, lon2, time2) */
+/* risk_alert.speed_kmh(lat1, lon1, time1, lat2, lon2, time2): the speed needed to travel between two positions */
 Datum
 ra_speed_kmh(PG_FUNCTION_ARGS)
 {

@@ -25,7 +25,7 @@
 /* A paid row is history after this time, and once it has left the windows of all limits */
 #define HISTORY_AFTER USECS_PER_DAY
 
-/* By old and new state.  An unclear state counts as paid in the new row, and as open in the old. */
+/* The action for each old and new state.  An unclear state counts as paid in the new row, and as open in the old. */
 static const RaAction actions[RA_PAID + 1][RA_PAID + 1] = {
 	/*			  absent	 draft		void	   open		   unclear	   paid */
 	[RA_ABSENT] = {RA_IGNORE, RA_IGNORE, RA_IGNORE, RA_RELEASE, RA_RELEASE, RA_RELEASE},
@@ -45,7 +45,7 @@ static void append_value(StringInfo buf, const RaFeatureSet *fs, const RaRow *ro
 static Oid	type_of(const RaFeatureSet *fs, AttrNumber attno);
 
 
-/* If several conditions are true, or one is NULL or fails, the stricter state applies */
+/* Return a row's state.  If several conditions are true, or one is NULL or fails, the stricter state applies. */
 RaPaymentState
 ra_payment_state(const RaRuleSet *rs, const RaRow *row, bool *forced)
 {
@@ -90,7 +90,7 @@ ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 	it.to = ra_payment_state(rs, new, &it.forced);
 	it.action = actions[it.from][it.to];
 
-	/* an open row that is no longer forced has never been judged */
+	/* an unpaid row that stops being forced has never been judged, so treat it as having new terms */
 	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY))
 		it.new_terms = (was_forced && !it.forced && it.from != RA_PAID) ||
 			ra_has_new_terms(rs, old, new, it.from == RA_PAID);
@@ -150,7 +150,7 @@ loses_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 	return false;
 }
 
-/* Is this one of the columns, or an expression that reads one? */
+/* Is attno one of these columns, or a computed expression that reads one of them? */
 static bool
 reads_any(const RaFeatureSet *fs, AttrNumber attno, const Bitmapset *columns)
 {
@@ -241,7 +241,7 @@ ra_has_blocked_party(const RaRuleSet *rs, const RaRow *row)
 	return blocked;
 }
 
-/* Append a value so that it cannot be confused with its neighbours */
+/* Append a value with its length in front, so that adjacent values cannot run together */
 static void
 append_value(StringInfo buf, const RaFeatureSet *fs, const RaRow *row, AttrNumber attno)
 {

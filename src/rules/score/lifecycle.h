@@ -10,7 +10,7 @@
 #include "features/define/feature.h"
 #include "rules/load/ruleset.h"
 
-/* From RA_OPEN on, a payment takes room under limits */
+/* The states of a payment.  In RA_OPEN and all later states, it counts towards limits. */
 typedef enum RaPaymentState
 {
 	RA_ABSENT,					/* before the row is inserted */
@@ -24,10 +24,10 @@ typedef enum RaPaymentState
 typedef enum RaAction
 {
 	RA_IGNORE,					/* the row is no payment, and was none */
-	RA_RELEASE,					/* it becomes one, and is judged */
+	RA_RELEASE,					/* the row becomes a payment, and is judged */
 	RA_STAY,					/* it keeps its decision */
 	RA_PAY,						/* it keeps its decision, which must allow it to be paid */
-	RA_END						/* it stops being one, and so does its review */
+	RA_END						/* the row stops being a payment, and its review ends */
 } RaAction;
 
 typedef struct RaTransition
@@ -35,9 +35,9 @@ typedef struct RaTransition
 	RaPaymentState from;
 	RaPaymentState to;
 	RaAction	action;
-	bool		forced;			/* the new row reports what has happened already */
-	bool		new_terms;		/* RA_STAY, RA_PAY: the amount rises, or a party changes */
-	bool		leaves_limit;	/* a paid row loses the entity of a limit in whose window it is */
+	bool		forced;			/* true if the new row reports what has already happened, so is not judged */
+	bool		new_terms;		/* with RA_STAY or RA_PAY: true if the amount rises or a party changes */
+	bool		leaves_limit;	/* true if a paid row loses the entity of a limit in whose window it is */
 } RaTransition;
 
 /* What ra_terms_digest() covers besides the parties */
@@ -71,7 +71,10 @@ extern bool ra_is_draft(const RaRuleSet *rs, const RaRow *row);
 /* Classify the change from "old", which is NULL for an INSERT, to "new" */
 extern RaTransition ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 
-/* Does the amount rise, or a party change?  A paid row may lose a party, or change it once ra_is_history(). */
+/*
+ * Does the amount rise, or a party change?  For a paid row, a party that becomes NULL does not count, and no change of
+ * a party counts once ra_is_history() is true.
+ */
 extern bool ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid);
 
 /* Is the row older than a day, and than the windows of all limits? */

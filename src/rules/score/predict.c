@@ -50,8 +50,9 @@ ra_models_take(RaRuleSet *rs, int place)
 }
 
 /*
- * A timeout is retried once, as for rules.  After risk_alert.rule_error_limit consecutive timeouts
- * the inputs are no longer evaluated, provided that no payer's values are the cause (suspend.c).
+ * Compute a model's inputs for the event at index "place", or record their failure.  A timeout is retried once, as for
+ * rules.  After risk_alert.rule_error_limit consecutive timeouts the inputs are no longer evaluated, provided that no
+ * payer's values are the cause (suspend.c).
  */
 void
 ra_model_take(RaRuleSet *rs, RaModel *model, int place)
@@ -234,7 +235,7 @@ compare_contributions(const void *a, const void *b)
 	return x->margin != y->margin ? float8_cmp_internal(y->margin, x->margin) : x->input - y->input;
 }
 
-/* predict(stream text, model text, inputs float8[], OUT margin float8, OUT probability float8) */
+/* predict(stream text, model text, inputs float8[]): return a model's margin and probability for these inputs */
 Datum
 ra_predict(PG_FUNCTION_ARGS)
 {
@@ -272,7 +273,7 @@ ra_predict(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls)));
 }
 
-/* predict_rows(stream text, model text, rows jsonb): row_number, margin, probability */
+/* predict_rows(stream text, model text, rows jsonb): return row_number, margin and probability for each row */
 Datum
 ra_predict_rows(PG_FUNCTION_ARGS)
 {

@@ -77,8 +77,8 @@ values_text(const RaRuleSet *rs, const RaColumns *columns)
 }
 
 /*
- * Describe all values that the row carries.  Their types may have no hash function, and their text
- * may depend on settings, so their bytes are hashed.
+ * Return a text made of the hashes of all the row's captured values.  Their bytes are hashed, since their types may
+ * have no hash function, and their text may depend on settings.
  */
 static char *
 row_text(const RaFeatureSet *fs)

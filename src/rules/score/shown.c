@@ -29,7 +29,7 @@ typedef struct Operand
 {
 	int			column;			/* as in RaReasonPart; 0 for a constant */
 	Oid			type;
-	bool		computed;		/* a feature whose value may have many decimals */
+	bool		computed;		/* true for a feature whose value may have many decimals */
 	Numeric		constant;
 } Operand;
 

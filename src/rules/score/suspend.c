@@ -45,7 +45,7 @@ ra_count_rule_error(RaRuleSet *rs, RaRule *rule, const RaFailure *failure)
 	if (!ra_budget_in_worker())
 		return;
 
-	/* if its guard has ruled it out for an event since the last error, the series has ended */
+	/* restart the count of consecutive errors if the rule's guard has ruled out an event since the last error */
 	if (ra_guard_passed(rs, rule))
 		rule->errors_in_row = 0;
 	rule->errors++;
@@ -147,7 +147,7 @@ save_values(TupleTableSlot *slot)
 	memcpy(palloc(n), slot->tts_isnull, n)};
 }
 
-/* Copy them back */
+/* Copy the arrays from save_values() back into their slot */
 static void
 restore_values(const Saved *saved)
 {
@@ -158,8 +158,8 @@ restore_values(const Saved *saved)
 }
 
 /*
- * Fill a virtual slot with the number n in each column's type.  NULL would not do, since a strict
- * function is not called for it.  It remains for the types that have no such value.
+ * Fill a virtual slot with the number n in each column's type.  NULL would not do, since a strict function is not
+ * called for it.  Only columns of other types are set to NULL.
  */
 static void
 make_up_values(TupleTableSlot *slot, int n)

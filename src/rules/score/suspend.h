@@ -10,9 +10,7 @@
 #include "features/eval/trial.h"
 #include "rules/load/ruleset.h"
 
-/*
- * Count a rule's error for the stored event, and suspend the rule if that is due.  Call in a trial.
- */
+/* Count a rule's error for the event in the slot, and suspend the rule if that is due.  Call in a trial. */
 extern void ra_count_rule_error(RaRuleSet *rs, RaRule *rule, const RaFailure *failure);
 
 /*

@@ -33,7 +33,7 @@ typedef struct Failure
 {
 	const RaFeatureSet *fs;		/* the stream's, or that of a source */
 	const RaExpression *expr;
-	bool		of_event;		/* the scored row fails, or the error does not depend on values */
+	bool		of_event;		/* true if the scored row fails, or the error does not depend on values */
 	int			errcode;
 	const char *message;
 } Failure;
@@ -74,7 +74,7 @@ ra_note_unknown(const RaRuleSet *rs, RaScore *score, int rule, int errcode, cons
 		return;
 	score->unknown = bms_add_member(score->unknown, rule);
 
-	/* an error of the data must not hide one that a later attempt may not have */
+	/* report the first error, but prefer one that a retry might avoid to one that the row's values cause */
 	if (score->failed >= 0 &&
 		(ra_is_caused_by_values(errcode) || !ra_is_caused_by_values(score->errcode)))
 		return;
@@ -105,7 +105,7 @@ ra_failures_end(void)
 	ra_failure_hook = NULL;
 }
 
-/* The ra_failure_hook of a session */
+/* Add a feature's failure to scoring.failures; this is the ra_failure_hook of a session */
 static void
 collect_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
 {
@@ -128,7 +128,7 @@ collect_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *fai
 		scoring.failures = lappend(scoring.failures, noted);
 	}
 
-	/* the message may quote a value of another row, which the payer must not see */
+	/* for another row's failure give only the SQLSTATE: the message may quote a value that the payer must not see */
 	*noted = (Failure) {fs, expr, of_event, failure->sqlerrcode,
 		psprintf("feature \"%s\": %s", expr->name, is_event_stored(fs) ? failure->message :
 				 psprintf("SQLSTATE %s", unpack_sql_state(failure->sqlerrcode)))};
@@ -417,7 +417,7 @@ ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaDecision on_failure)
 		score->decision;
 }
 
-/* A limit does not concern a row that its gate leaves out, such as a refund */
+/* Skip a limit whose conditions on the row alone (its gate) are false, as for a refund: it does not apply */
 const RaRule *
 ra_unknown_limit(const RaRuleSet *rs, const RaScore *score)
 {

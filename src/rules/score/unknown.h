@@ -9,7 +9,7 @@
 
 #include "rules/score/score.h"
 
-/* Note that the rule with this index is unknown, and why.  A rule that has no say is ignored. */
+/* Note that the rule with this index is unknown, and why.  A rule that cannot affect the decision is ignored. */
 extern void ra_note_unknown(const RaRuleSet *rs, RaScore *score, int rule, int errcode,
 							const char *error);
 

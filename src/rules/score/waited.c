@@ -29,7 +29,7 @@ typedef struct Looking
 	const RaWaited *how;
 	const RaRow *row;			/* with its own time */
 	int64		wait;
-	const RaEntityId *ids;		/* the windows that it is in */
+	const RaEntityId *ids;		/* by entity: the windows that the row is in */
 } Looking;
 
 static bool *wanted_features(const RaRuleSet *rs, int64 wait, bool all);
@@ -92,7 +92,7 @@ ra_score_waited(RaRuleSet *rs, const RaRow *row, int64 wait, const RaWaited *how
 	if (!ra_is_alert(score->decision))
 		return;
 
-	/* an alert shows all features */
+	/* compute the remaining features, since an alert shows all of them */
 	for (int f = 0; f < fs->nfeatures; f++)
 		wanted[f] = !wanted[f];
 	compute_features(fs, &look, wanted);
@@ -168,7 +168,7 @@ choose_windows(RaWindowAccess *look, int l, bool without_event)
 	look->instances = without_event ? NULL : looking->how->instances;
 }
 
-/* Whether the event counts for a nested feature does not depend on the outer one */
+/* Choose the windows for a nested feature.  Whether the event counts for it does not depend on the outer feature. */
 static void
 begin_nested(RaWindowAccess *look, int feature)
 {
@@ -181,8 +181,8 @@ begin_nested(RaWindowAccess *look, int feature)
 }
 
 /*
- * Without the event, first_seen() tells whether the entity was known before it.  A row that follows
- * must not change that, so the event's own window is read as of the event's time.
+ * For first_seen() without the event, read the event's own window as of the event's time.  The feature tells whether
+ * the entity was known before the event, and a row that follows must not change that.
  */
 static void
 limit_first_seen(RaWindowAccess *look, int l)

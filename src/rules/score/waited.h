@@ -16,7 +16,7 @@ typedef struct RaWaited
 	const RaInstance *instances;	/* cached windows that are up to date, or NULL */
 	RaSourceWindows *sources;	/* windows of other streams, or NULL */
 	RaPrivateWindows *windows;	/* windows of the stream itself, kept from event to event */
-	bool		all_features;	/* compute all features, even if there is no alert */
+	bool		all_features;	/* true to compute all features, even if there is no alert */
 } RaWaited;
 
 /* Return the shortest wait of a rule or draft that exceeds "after", or 0 if there is none */
