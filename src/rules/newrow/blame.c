@@ -88,7 +88,7 @@ ra_is_blameless(RaRuleSet *rs, const RaFeatureValues *with, const RaFeatureValue
 		if (probe.rule->points < least && !(probe.rule->decides && probe.rule->decision >= decision))
 			continue;
 
-		/* what a model makes of the values is unknown */
+		/* blame the row if the rule fires only with it, or uses a model, whose response to the values is unknown */
 		if (!bms_is_member(r, anyway) || probe.rule->models != NULL)
 			return false;
 		impact = judge_rule(&probe);

@@ -39,7 +39,7 @@
 /* A transaction with more changes of an entity than this may keep its window (xact_cache.h) */
 #define MANY_OWN		8
 
-/* What a window with a bucketed history is assumed to hold */
+/* The number of events assumed for a window whose older events are aggregated in buckets */
 #define MANY_EVENTS		1000000
 
 static RaOpenPolicy policy_for(const RaNewRow *new, int entity);
@@ -59,12 +59,12 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 	RaInstance *trusted = palloc0(Max(fs->nentities, 1) * sizeof(RaInstance));
 	RaRecent   *recent = palloc0(Max(fs->nlookups, 1) * sizeof(RaRecent));
 	RaCacheTrust trust = {.instances = trusted, .recent = recent};
-	bool		recorded = own_changes_recorded(fs, new, lookups);	/* line 1 */
+	bool		recorded = own_changes_recorded(fs, new, lookups);	/* line 1 of the table in the file header */
 	bool		any_uncached = false;
 
 	ra_row_store(fs, row);
 
-	/* line 2; a kept window would include the row that is being replaced */
+	/* line 2 of that table; not for an update, since a kept window would include the row that is being replaced */
 	if (recorded && new->question->replaced == NULL)
 	{
 		trust.kept = palloc0(Max(fs->nlookups, 1) * sizeof(RaWindow *));
@@ -75,7 +75,7 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 		}
 	}
 
-	/* line 3 */
+	/* line 3 of the table in the file header */
 	for (int i = 0; i < fs->nentities; i++)
 	{
 		if (fs->entities[i].counts == RA_COUNTS_REFUSED || fs->entities[i].source != NULL ||
@@ -87,8 +87,8 @@ ra_cache_trust(RaFeatureSet *fs, const RaRow *row, RaNewRow *new,
 	trust.all_noted = recorded && any_uncached && ra_recent_all_noted();
 
 	/*
-	 * Lines 4 to 6.  A window that is read from the table needs the recorded changes too, if
-	 * uncommitted rows count or if the transaction may keep it for later rows.
+	 * Lines 4 to 6 of the table in the file header.  A window that is read from the table needs the recorded changes
+	 * too, if uncommitted rows count or if the transaction may keep it for later rows.
 	 */
 	for (int l = 0; l < fs->nlookups; l++)
 	{
@@ -168,14 +168,14 @@ collect(const RaFeatureSet *fs, RaNewRow *new, int64 time, int lookup, RaEntityI
 	outdated = ra_outdated_from(fs, entity, id.hash, time, &by_others);
 	ra_recent_collect(entity, id.hash, new->outcome.open_too, new->outcome.rolled_back, recent);
 
-	/* if such a transaction has committed just now, the second look finds its range */
+	/* find an open transaction with unrecorded rows; if it has just committed, the second look finds its range */
 	if (new->outcome.open_too && !TransactionIdIsValid(recent->uncounted))
 		recent->uncounted = ra_unrecorded_writer(fs->stream_id, entity->identity_hash, id.hash);
 	outdated = Min(outdated, ra_outdated_from(fs, entity, id.hash, time, &by_others));
 	recent->outdated_from = Min(recent->outdated_from, outdated);
 	recent->others_outdate = by_others;
 
-	/* a transaction may have lost changes and committed since line 3 was checked */
+	/* a transaction may have lost changes and committed since ra_cache_trust() checked; then read the table */
 	if (instance.serial != 0 && entity->counts != RA_COUNTS_REFUSED &&
 		!ra_recent_suffices(instance, fs->version))
 		recent->unknown = recent->others_outdate = true;

@@ -21,14 +21,13 @@ typedef struct RaCacheTrust
 	RaWindow  **kept;			/* by lookup: the transaction's own window, or NULL; the array
 								 * itself is NULL if none may be used */
 	const RaRecent *recent;		/* by lookup: changes that the cached window lacks */
-	bool		recorded;		/* all changes of our own running statement are known */
-	bool		all_noted;		/* changes are also known for entities without an instance */
+	bool		recorded;		/* true if all changes of our own running statement are known */
+	bool		all_noted;		/* true if changes are also known for entities without an instance */
 	uint64	   *uncertain;		/* by entity: the measures that RaOpenOutcome.least affects; NULL if
 								 * no window has uncommitted rows */
 	List	   *writers;		/* the (sub)transactions of those rows, as OIDs; at most
 								 * RA_MAX_WRITERS + 1 */
-	bool		restarts;		/* the start of such a window depends on these rows, or on the new
-								 * row */
+	bool		restarts;		/* true if the start of such a window depends on these rows or the new row */
 } RaCacheTrust;
 
 /*

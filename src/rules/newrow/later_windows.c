@@ -73,15 +73,15 @@ typedef struct Walk
 	int64		recent_until;
 
 	int64		time;			/* of the current step */
-	bool	   *finished;		/* by lookup: its further events are of no interest */
+	bool	   *finished;		/* by lookup: true if its further events are of no interest */
 	int64	   *covered;		/* by lookup: its private window is complete up to this time */
 	Choice	   *choices;		/* by feature */
 	uint64	   *restarted;		/* by lookup: RaLaterEvents.resets before the current step */
 	bool	   *swapped;		/* by feature: see find_swapped() */
-	bool	   *displaced;		/* by feature: the row is no longer among its last rows */
+	bool	   *displaced;		/* by feature: true if the row is no longer among its last rows */
 	int64	   *filled_at;		/* by feature: the first step that has enough later rows for that */
-	bool	   *follows;		/* by feature: its value is still wanted in this step */
-	bool	   *only;			/* by feature: it is being computed, or answers for that one */
+	bool	   *follows;		/* by feature: true if its value is still wanted in this step */
+	bool	   *only;			/* by feature: true if it is being computed, or answers for that one */
 	RaValue   **measures;		/* like look->measures, for new->question->marked */
 	RaFeatureResult *results;
 	RaSourceWindows *sources;	/* kept from step to step; NULL if there is no source */
@@ -200,7 +200,7 @@ begin_walk(Walk *walk, const RaRuleSet *rs)
 {
 	RaFeatureSet *fs = walk->fs;
 
-	/* lazy.c may have left some out */
+	/* compute all features, since lazy.c may have left some out */
 	ra_features_compute(fs, walk->look, ra_feature_results(fs));
 	ra_values_save(fs, &walk->own);
 	ra_values_save(fs, &walk->chosen);
@@ -231,11 +231,11 @@ begin_walk(Walk *walk, const RaRuleSet *rs)
 }
 
 /*
- * Rules read the late row's columns, also at later times.  A rule such as "spent + amount > 1000"
- * adds the row itself to a feature without include_current.  That feature must then leave out the
- * row and count the later event, which gives the same total.  So must count_same, which counts the
- * row's value and not the event's.  A filter such as "decision = 'approve'" leaves the row out of
- * its own window too, whatever include_current says.
+ * Set walk->swapped for the features that must count the later event in place of the late row.  Rules read the late
+ * row's columns, also at later times.  A rule such as "spent + amount > 1000" adds the row itself to a feature without
+ * include_current.  That feature must then leave out the row and count the later event, which gives the same total.  So
+ * must count_same, which counts the row's value and not the event's.  A filter such as "decision = 'approve'" leaves
+ * the row out of its own window too, whatever include_current says.
  */
 static void
 find_swapped(Walk *walk, const RaRuleSet *rs)
@@ -344,7 +344,7 @@ is_changed(const Walk *walk, const RaFeature *feature)
 		restarts(walk, feature, NEW_VERSION) != restarts(walk, feature, OLD_VERSION);
 }
 
-/* The choice for a feature that is the only sum or count of its rules */
+/* Choose which of its values over the later windows a feature takes; combine_rules() may change that to EACH */
 static Choice
 choice_for(const Walk *walk, const RaFeature *feature)
 {
@@ -354,12 +354,12 @@ choice_for(const Walk *walk, const RaFeature *feature)
 	if (!ra_is_cumulative(feature) || !is_changed(walk, feature))
 		return LATEST;
 
-	/* the row that it pushes out of the last ones may be larger or smaller */
+	/* try each window: the row that this one pushes out of the last n may be larger or smaller */
 	if (feature->last != NULL)
 		return is_followable(walk->fs, feature->lookup) && walk->new->question->later_too ?
 			EACH : LATEST;
 
-	/* what a restart cuts off may be positive or negative */
+	/* try each window: what a restart cuts off may be positive or negative */
 	if (restarts(walk, feature, NEW_VERSION) != restarts(walk, feature, OLD_VERSION) &&
 		is_followable(walk->fs, feature->lookup) && walk->new->question->later_too)
 		return EACH;
@@ -460,8 +460,8 @@ advance(Walk *walk)
 }
 
 /*
- * Features with the choice EACH are scored at the events of the row's own entities, as long as the
- * row still changes one of them.
+ * Must the features with the choice EACH be scored at this step?  They are scored at the events of the row's own
+ * entities, as long as the row still changes one of them.
  */
 static bool
 must_score_now(const Walk *walk)
@@ -491,8 +491,9 @@ contains_row(const Walk *walk, const RaFeature *feature)
 }
 
 /*
- * Does it, or can it at a later step?  The start of a window of months can move back by less than a
- * day: a month before 29 March 09:00 is earlier than a month before 28 March 16:00.
+ * Does the feature's time range include the row's time at this step, or can it at a later one?  The start of a window
+ * of months can move back by less than a day: a month before 29 March 09:00 is earlier than a month before 28 March
+ * 16:00.
  */
 static bool
 may_contain_row(const Walk *walk, const RaFeature *feature)
@@ -727,7 +728,10 @@ compare_values(const RaFeature *feature, Datum a, Datum b)
 	return DatumGetInt32(FunctionCall2(&type->cmp_proc_finfo, a, b));
 }
 
-/* Limits are computed for the later event; other features as if the row came after it */
+/*
+ * Return where the row goes among the events of this step.  Sums and counts are computed for the later event, with the
+ * row before it; other features as if the row came after it.
+ */
 static RaPeerOrder
 order_for(const Walk *walk, int f)
 {
@@ -751,7 +755,7 @@ compute(Walk *walk, int f, Version version)
 	bool		late = walk->choices[f] != LATEST && walk->time > walk->look->row->time;
 	bool		counts = version != NO_VERSION && (!late || is_reached(walk, feature));
 
-	/* a stored row of the later time must not be taken for this one, even if it has its key */
+	/* change the key, so that a stored row of the later time is not taken for this row */
 	moved.key = ~moved.key;
 	moved.time = walk->time;
 	step.row = &moved;
@@ -787,7 +791,7 @@ compute(Walk *walk, int f, Version version)
 		note_displaced(walk, f, step);
 	ra_lookup_compute(fs, &step, l, walk->results);
 
-	/* only reading the window has shown that an event of this step cuts the row off */
+	/* compute again without the row if reading the window has shown that an event of this step cuts it off */
 	if (late && counts && is_cut_off(walk, feature))
 		compute(walk, f, NO_VERSION);
 	if (step.restart != NULL && step.order != RA_AFTER_ALL_PEERS && walk->swapped[f] &&

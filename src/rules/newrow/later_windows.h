@@ -22,8 +22,8 @@ extern bool ra_walk_later_windows(RaRuleSet *rs, const RaWindowAccess *look, RaN
 								  int64 recent_until, bool excused, RaScore *score);
 
 /*
- * Does the score come only from rules that would fire without the row too, and that the row brings
- * closer to not firing?  The precondition is the same, and *score stays as it is.
+ * Does the score come only from rules that would fire without the row too, and that the row brings closer to not
+ * firing?  The row must just have been scored with "look", as above. *score stays as it is.
  */
 extern bool ra_improves_own_window(RaRuleSet *rs, const RaWindowAccess *look, RaNewRow *new,
 								   RaScore *score);

@@ -43,10 +43,10 @@ typedef struct Fetcher
 	RaWindowAccess look;		/* look.only points to "wanted" */
 	RaFeatureResult *results;
 	RaFetched	fetched;
-	bool	   *wanted;			/* by feature: the next fetch() computes it */
-	bool	   *touched;		/* by lookup: one of its features is wanted */
+	bool	   *wanted;			/* by feature: true if the next fetch() computes it */
+	bool	   *touched;		/* by lookup: true if one of its features is wanted */
 	NullableDatum *values;		/* of the known features */
-	bool		may_vary;		/* a candidate may have another result in a moment */
+	bool		may_vary;		/* true if a candidate rule may have another result in a moment */
 } Fetcher;
 
 static RaLazy *create_lazy(RaRuleSet *rs);
@@ -105,7 +105,7 @@ ra_run_rules_lazily(RaRuleSet *rs, const RaWindowAccess *look, const RaNewRow *n
 	ra_score_end(rs, score);
 	new->answer->used = fetcher->fetched.used;
 
-	/* without a basis the worker scores the row again, and caches the source's window as it does */
+	/* make no basis after a large read of a source: the worker then scores the row, which caches that window */
 	if (new->question->replaced == NULL && !fetcher->may_vary &&
 		ra_large_source_reads == source_reads)
 		new->answer->basis = ra_basis_make(rs, look, fetcher->fetched.used,
@@ -140,7 +140,7 @@ create_lazy(RaRuleSet *rs)
 	return lazy;
 }
 
-/* Remove the candidates whose gates are closed, and want the first features of the others */
+/* Remove the candidate rules whose row-only conditions (gates) are false, and request the others' first features */
 static void
 close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nwords)
 {
@@ -163,9 +163,9 @@ close_gates(Fetcher *fetcher, const RaRuleSet *rs, uint64 *candidates, int nword
 }
 
 /*
- * Want all features of the rules that combine several windows.  A late row is scored at later times
- * only if a window that was read has later events (later_windows.c).  With "paid_in < 100 AND
- * paid_out > 1000", those of paid_out matter even if paid_in decides at the row's own time.
+ * Have fetch() compute all features of the rules that combine several windows.  A late row is scored at later times
+ * only if a window that was read has later events (later_windows.c).  With "paid_in < 100 AND paid_out > 1000", those
+ * of paid_out matter even if paid_in decides at the row's own time.
  */
 static void
 want_combined(Fetcher *fetcher, const RaRuleSet *rs)
@@ -185,7 +185,7 @@ want_features(Fetcher *fetcher, const Bitmapset *features)
 		want_feature(fetcher, f);
 }
 
-/* The same for one feature */
+/* Have the next fetch() compute one feature, unless it is known */
 static void
 want_feature(Fetcher *fetcher, int f)
 {
@@ -208,7 +208,7 @@ fetch(Fetcher *fetcher)
 	}
 }
 
-/* Compute the wanted features of a lookup.  If that takes the table, read it once for all. */
+/* Compute the wanted features of a lookup.  If the table must be read, compute all its features in that one read. */
 static void
 fetch_lookup(Fetcher *fetcher, int l)
 {

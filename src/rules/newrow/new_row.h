@@ -38,10 +38,10 @@ typedef struct RaQuestion
 	/* What to evaluate */
 	RaLimitsMode limits;
 	pg_tz	   *zone;			/* the session's time zone, before settings were switched */
-	bool		as_new;			/* judge all its values as added, even those that "replaced" has */
-	bool		later_too;		/* it must also fit the windows of all rows with later times */
-	bool		all_features;	/* compute all features even if the row is approved */
-	bool		check_move;		/* an upsert has changed only its time or key; set adds_nothing */
+	bool		as_new;			/* true to judge all its values as added, even those that "replaced" has */
+	bool		later_too;		/* true if it must also fit the windows of all rows with later times */
+	bool		all_features;	/* true to compute all features even if the row is approved */
+	bool		check_move;		/* true if an upsert has changed only its time or key; set adds_nothing */
 
 	/*
 	 * Whether the cached windows may be used.  "noted" says that all changes to the table are
@@ -54,9 +54,9 @@ typedef struct RaQuestion
 	const uint64 *found;		/* how many of them are accounted for; see ra_proposed_add() */
 
 	/* Concurrent rows */
-	bool		pending;		/* also count other transactions' uncommitted rows */
-	bool		reserves;		/* the owners of its shared entities must reserve the row */
-	bool		combined;		/* a denial can depend on several owners together */
+	bool		pending;		/* true to count other transactions' uncommitted rows too */
+	bool		reserves;		/* true if the owners of its shared entities must reserve the row */
+	bool		combined;		/* true if a denial can depend on several owners together */
 	SubTransactionId subxact;	/* the subtransaction that is going to store the reserved row */
 } RaQuestion;
 
@@ -66,17 +66,17 @@ typedef struct RaQuestion
  */
 typedef struct RaSharedRow
 {
-	bool		reserved;		/* the owners have reserved this row */
-	bool		drifted;		/* a window has changed between two answers of its owner */
+	bool		reserved;		/* true if the owners have reserved this row */
+	bool		drifted;		/* true if a window has changed between two answers of its owner */
 
 	/* Whether to wait for open rows, and then to score this one again */
 	List	   *reserving;		/* names of the nodes whose open rows were counted */
-	bool		undecided;		/* some of these rows may yet be refused by their screens */
-	bool		decisive;		/* this row is denied, but may pass once they have ended */
+	bool		undecided;		/* true if some of these rows may yet be refused by their screens */
+	bool		decisive;		/* true if this row is denied, but may pass once they have ended */
 
 	/* Why RaAnswer.open_missing is set */
-	bool		blocked;		/* an owner cannot answer until the open rows have ended */
-	bool		unguarded;		/* this transaction has too many rows to send to an owner */
+	bool		blocked;		/* true if an owner cannot answer until the open rows have ended */
+	bool		unguarded;		/* true if this transaction has too many rows to send to an owner */
 } RaSharedRow;
 
 /* What scoring finds out besides the score.  It starts zeroed. */
@@ -91,14 +91,14 @@ typedef struct RaAnswer
 								 * entities; an element is NULL if it does not fit a window */
 
 	/* What the score rests on */
-	const bool *used;			/* by feature: the score depends on it */
+	const bool *used;			/* by feature: true if the score depends on it */
 	struct RaBasis *basis;		/* lets the worker confirm the score; NULL if it must score again */
-	bool		read;			/* a window was read from the table */
-	bool		excused;		/* a window did not count; see RaOpenOutcome.may_excuse */
-	bool		adds_nothing;	/* with check_move: the update adds to no sum or count (moved.h) */
+	bool		read;			/* true if a window was read from the table */
+	bool		excused;		/* true if a window was ignored; see RaOpenOutcome.may_excuse */
+	bool		adds_nothing;	/* with check_move: true if the update adds to no sum or count (moved.h) */
 
 	/* Concurrent rows, and rows of other nodes */
-	bool		open_missing;	/* not all uncommitted rows could be counted */
+	bool		open_missing;	/* true if not all uncommitted rows could be counted */
 	TransactionId uncounted;	/* a transaction of this node that has such a row, if any */
 	List	   *statements;		/* running statements whose reserved rows were counted */
 	char	   *missing_nodes;	/* names of the nodes that did not answer, or NULL */
@@ -108,7 +108,7 @@ typedef struct RaAnswer
 /* How other transactions' uncommitted rows count in one evaluation of the rules; see outcomes.c */
 typedef struct RaOpenOutcome
 {
-	bool		open_too;		/* they count at all */
+	bool		open_too;		/* true if uncommitted rows count at all */
 
 	/* Either each sum and count is taken at one of its extremes ... */
 	const uint64 *least;		/* by entity: a bitmap of the measures that get their smallest
@@ -118,8 +118,8 @@ typedef struct RaOpenOutcome
 	bool		as_committed;
 	List	   *rolled_back;	/* the transactions that are not, as OIDs */
 
-	bool		may_excuse;		/* ignore a window that is over its limit even without the row; false
-								 * for an extreme if there are too many transactions to try */
+	bool		may_excuse;		/* true to ignore a window that is over its limit even without the row; false for an
+								 * extreme if there are too many transactions to try */
 } RaOpenOutcome;
 
 /* A row while it is being scored */

@@ -29,8 +29,8 @@ typedef struct RaOutcomes
 } RaOutcomes;
 
 /*
- * Begin with the outcomes after the first, in which all uncommitted rows add as much as they can.
- * "trust" is what scoring that one has left.
+ * Return an iterator over the outcomes after the first one, in which all uncommitted rows add as much as they can.
+ * "trust" is the result of ra_cache_trust() for that first outcome.
  */
 extern RaOutcomes ra_outcomes(RaRuleSet *rs, const RaCacheTrust *trust);
 

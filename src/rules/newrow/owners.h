@@ -21,7 +21,7 @@ typedef struct RaOwnerHooks
 	const RaKnownFeatures *(*consult) (RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new,
 									   const RaCacheTrust *trust);
 
-	/* The row that was reserved last goes on to be stored, or does not */
+	/* Report whether the row that was reserved last is accepted, and so is going to be stored */
 	void		(*settle) (bool accepted);
 
 	/* Reserve a stored row for the entities that are present in "ids", unless a screen has done so */

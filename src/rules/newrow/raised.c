@@ -66,8 +66,8 @@ reads_columns(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *columns)
 }
 
 /*
- * Does the update add to a sum or count?  With "strict", as for a limit, a row that newly passes a
- * count's filter does.  Without it, so does a sum that goes further below zero.
+ * Does the update add to a sum or count?  With "strict", as for a limit, a row that newly passes a count's filter adds
+ * to it.  Without "strict", taking a sum further below zero counts as adding.
  */
 static bool
 adds_to_feature(const RaFeatureSet *fs, const RaFeature *feature, bool strict,

@@ -26,7 +26,7 @@ extern bool ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset 
 extern void ra_idle_reset(RaRuleSet *rs, const RaQuestion *question);
 extern void ra_idle_select(RaRuleSet *rs, const RaRow *row, const RaNewRow *new);
 
-/* Make all active limits idle, or none */
+/* Set RaRule.idle, which skips a rule, for all active limits if "idle" is true; clear it for all other rules */
 extern void ra_idle_limits(RaRuleSet *rs, bool idle);
 
 /* Is the rule a limit whose entity or whole amount is in one of these references? */

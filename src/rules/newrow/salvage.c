@@ -47,9 +47,9 @@ struct RaSalvage
 	Turn	   *turns;			/* by rule */
 	Bitmapset  *unusable;		/* lookups that are slow or have failed */
 	Bitmapset  *computed;		/* lookups whose features are in the slot */
-	Bitmapset  *evaluated;		/* rules */
-	bool		slow_measure;	/* time ran out in a feature's value or filter */
-	int			rule;			/* the one under way */
+	Bitmapset  *evaluated;		/* rules that have been evaluated */
+	bool		slow_measure;	/* true if time ran out in a feature's value or filter */
+	int			rule;			/* index of the rule that is being evaluated */
 };
 
 static bool is_measure(const RaFeatureSet *fs, const RaExpression *expr);
@@ -266,7 +266,7 @@ ra_salvage_end(RaSalvage *salvage, int errcode, const char *error)
 	RaRuleSet  *rs = salvage->rs;
 	RaScore    *score = salvage->score;
 
-	/* a rule that was marked for a failed feature before its own turn may have fired since */
+	/* a rule that became unknown through a failed feature before its turn is known after all if it has since fired */
 	for (int i = 0; i < score->nfired; i++)
 	{
 		if (ra_rule_accuses(&rs->rules[score->fired[i]]) && rs->rules[score->fired[i]].graded == NULL)

@@ -48,13 +48,13 @@ typedef struct Making
 {
 	RaFeatureSet *fs;
 	RaReading  *reading;
-	bool	   *wide;			/* by lookup: the numbers did not fit a window; or NULL */
-	bool		charged;		/* the last score counts */
-	bool		may_pass;		/* the row has passed in at least one outcome so far */
+	bool	   *wide;			/* by lookup: true if the numbers did not fit a window; or NULL */
+	bool		charged;		/* true if the last score counts, and was not excused */
+	bool		may_pass;		/* true if the row has passed in at least one outcome so far */
 	int64		recent;			/* the latest time as of which delayed features are computed */
 	RaCacheTrust trust;			/* zero unless the row is about to be stored */
 	const RaKnownFeatures *shared;	/* for such a row, from the owners; NULL until asked */
-	const RaNewRow *consulted;	/* that row, once they are */
+	const RaNewRow *consulted;	/* that row, once the owners have been asked; else NULL */
 } Making;
 
 const RaOwnerHooks *ra_owner_hooks = NULL;
@@ -170,7 +170,7 @@ ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaQuestion *question, RaReadi
 	answer.measures = answer.own_measures;
 	answer.effects = palloc0(fs->nentities * sizeof(RaEffect));
 
-	/* changes are collected again, and a snapshot must not be older than that */
+	/* drop the snapshot: changes are collected again below, and the snapshot must be taken after that */
 	if (reading->snapshot != NULL)
 		UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
 	reading->snapshot = NULL;
@@ -186,7 +186,7 @@ ra_session_lookup(RaRuleSet *rs, RaRow *row, const RaQuestion *question, RaReadi
 		if (ra_measure_row(fs, entity, answer.measures[e]))
 			look.measures[e] = answer.measures[e];
 
-		/* this can record earlier rows for other sessions, which need all measures */
+		/* include all measures while choose_sources() runs, since it can record earlier rows for other sessions */
 		entity->left_out = 0;
 		choose_sources(fs, &look, &new);
 
@@ -266,7 +266,7 @@ ask_owners(const RaWindowAccess *look)
 	return known;
 }
 
-/* The same for a new row.  The owners are asked once, for all outcomes. */
+/* Get a new row's features of shared entities from their owners, which are asked once for all outcomes */
 static void
 consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 {
@@ -325,7 +325,7 @@ find_worst_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *
 			!ra_outcomes_next(&outcomes, new->answer->excused, denied, &new->outcome))
 			break;
 
-		/* changes are collected again, and a snapshot must not be older than that */
+		/* drop the snapshot: changes are collected again below, and the snapshot must be taken after that */
 		if (reading->snapshot != NULL)
 			UnregisterSnapshotFromOwner(reading->snapshot, reading->owner);
 		reading->snapshot = NULL;
@@ -422,7 +422,7 @@ try_outcome(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 		making->charged = ra_walk_later_windows(rs, &look, new, recent, excused, score);
 	}
 
-	/* the worker knows one outcome and one time, and cannot confirm the highest of several */
+	/* drop the basis if several outcomes or times were scored: the worker knows only one, and could not confirm it */
 	if (making->trust.uncertain != NULL || new->outcome.least != NULL ||
 		new->outcome.as_committed ||
 		later.exact != NULL)
@@ -512,9 +512,9 @@ prefetch(const RaFeatureSet *fs, const RaWindowAccess *look)
 }
 
 /*
- * A row whose time lies between the start of the transaction and now may have been overtaken by
- * rows that were stamped in the meantime.  Return the latest time that these can have, or the row's
- * own time if it is not such a row.
+ * Return the latest event time of rows that may have overtaken this one.  If the row's time lies between the start of
+ * the transaction and now, rows may have been stamped in the meantime, so that is the present.  Otherwise it is the
+ * row's own time.
  */
 static int64
 recent_until(const RaFeatureSet *fs, int64 time, pg_tz *zone)

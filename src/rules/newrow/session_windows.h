@@ -24,7 +24,7 @@ typedef struct RaReading
 	ResourceOwner owner;		/* owner of that snapshot */
 	MemoryContext cxt;			/* context to return to when the trial ends */
 	int			level;			/* transaction nest level outside the trial */
-	bool		trying;			/* the trial has begun */
+	bool		trying;			/* true once the trial has begun */
 	RaTrial		trial;
 } RaReading;
 
