@@ -36,7 +36,7 @@
 PG_FUNCTION_INFO_V1(ra_begin_api_request);
 PG_FUNCTION_INFO_V1(ra_end_api_request);
 
-static Oid	login = InvalidOid; /* valid while a request's transaction runs */
+static Oid	login = InvalidOid; /* the login role; valid while a request's transaction runs */
 static bool needs_cleaning = false;
 
 static void check_login(void);

@@ -23,10 +23,10 @@ typedef enum RaCitusKind
 typedef struct RaShard
 {
 	int64		id;
-	int32		max_hash;		/* it has the hashes after the previous shard's, up to this one */
-	int32		group;			/* of the node that stores it */
-	char	   *name;			/* quoted and qualified */
-	Oid			relid;			/* InvalidOid if another node stores it */
+	int32		max_hash;		/* highest hash in the shard; its range begins after the previous shard's */
+	int32		group;			/* Citus group of the node that stores the shard */
+	char	   *name;			/* the shard's table name, quoted and qualified */
+	Oid			relid;			/* the shard's table; InvalidOid if another node stores it */
 } RaShard;
 
 typedef struct RaCitusTable
@@ -34,7 +34,7 @@ typedef struct RaCitusTable
 	RaCitusKind kind;
 	AttrNumber	attno;			/* the column whose hash selects a shard, or 0 */
 	int			nshards;
-	RaShard    *shards;			/* sorted by max_hash */
+	RaShard    *shards;			/* the table's shards, sorted by max_hash */
 } RaCitusTable;
 
 /* Is Citus installed in this database? */

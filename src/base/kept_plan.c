@@ -13,7 +13,7 @@
 
 typedef struct KeptPlan
 {
-	char	   *key;			/* the statement and its parameters' types */
+	char	   *key;			/* lookup key, made of the statement and its parameters' types */
 	SPIPlanPtr	plan;
 } KeptPlan;
 

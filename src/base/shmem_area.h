@@ -33,10 +33,10 @@
 
 typedef struct RaShmemArea
 {
-	const char *name;			/* shown in pg_shmem_allocations */
+	const char *name;			/* the area's name, shown in pg_shmem_allocations */
 	Size		size;
-	Size		(*compute_size) (void); /* in place of "size", if that depends on settings */
-	Size		(*hash_size) (void);	/* room for a hash table that "init" creates; or NULL */
+	Size		(*compute_size) (void); /* returns the size if that depends on settings; replaces "size" */
+	Size		(*hash_size) (void);	/* returns the size of a hash table that "init" creates; may be NULL */
 	const char *tranche;		/* the name of its locks, shown as a wait event; or NULL */
 	int			nlocks;
 
