@@ -15,7 +15,7 @@
 /* state of the listing in progress; list_target is the request that it answers, or 0 */
 static uint64 list_target;
 static int	list_size;
-static bool list_cut;			/* some entries did not fit */
+static bool list_cut;			/* true if some entries did not fit in the list */
 static RaListing *list_found;
 static dsm_segment *list_segment;
 

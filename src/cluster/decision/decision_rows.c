@@ -21,8 +21,8 @@
 #include "cluster/lock/locktable.h"
 #include "cluster/twophase/globalstate.h"
 
-#define GAPS_AFTER 5000			/* ms, see ra_decision_rows_close_gaps() */
-#define SWEPT_AT_ONCE 10000		/* decision rows */
+#define GAPS_AFTER 5000			/* ms until a missing row number counts as a gap; see ra_decision_rows_close_gaps() */
+#define SWEPT_AT_ONCE 10000		/* maximum number of decision rows in one sweep */
 
 /* A list of decision rows, identified by epoch and number */
 typedef struct Decisions

@@ -31,15 +31,15 @@
 #include "cluster/member/identity.h"
 
 /* Waiting periods, in multiples of the session timeout */
-#define SESSION_TIMEOUTS 2		/* a dead member is gone by then */
+#define SESSION_TIMEOUTS 2		/* time after which a dead member is gone */
 #define RESTART_TIMEOUTS 6
 #define FAILOVER_TIMEOUTS 60
 
 #define STOP_OR_RENAME "Stop one of them, or give it a risk_alert.node_name of its own."
 
 static RaPlace place;
-static bool heard;				/* name_taken is valid */
-static bool name_taken;			/* another server has our name */
+static bool heard;				/* true if name_taken is valid */
+static bool name_taken;			/* true if another server has our name */
 static uint64 name_since;		/* ra_boottime() when name_taken last changed */
 
 static void

@@ -31,7 +31,7 @@
 
 #define NS_PER_MS UINT64CONST(1000000)
 #define ASK_INTERVAL_MS 1000
-#define CONNECT_MS 3000			/* a former primary's host may not respond at all */
+#define CONNECT_MS 3000			/* connection timeout; a former primary's host may not respond at all */
 #define FIRST_LOOKS_MS 10		/* polling interval until all answers are in */
 
 PG_FUNCTION_INFO_V1(ra_node_answers_fn);

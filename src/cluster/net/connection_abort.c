@@ -18,7 +18,7 @@
 #include "cluster/net/connection_state.h"
 #include "cluster/net/waiting.h"
 
-#define CANCEL_TIMEOUT 5		/* seconds, for all connections of a transaction */
+#define CANCEL_TIMEOUT 5		/* total seconds to wait for all connections of a transaction */
 #define CANCEL_REPEAT_MS 1000
 
 static void start_cancelling(RaConn *conn);

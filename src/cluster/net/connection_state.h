@@ -18,41 +18,41 @@
 
 struct RaConn
 {
-	dlist_node	list;			/* in ra_connections */
+	dlist_node	list;			/* link in the list ra_connections */
 
 	/* what the connection is for */
 	char		node[NAMEDATALEN];
 	Oid			mapping;
-	Oid			role;			/* InvalidOid if the mapping names the remote user */
-	bool		trusted;		/* may connect without a password */
+	Oid			role;			/* the connecting role; InvalidOid if the mapping names the remote user */
+	bool		trusted;		/* true if it may connect without a password */
 	RaConnPurpose purpose;
-	RaSessionKind kind;			/* what the server's options ask for */
-	uint32		server_hash;	/* syscache hash values, for invalidation */
+	RaSessionKind kind;			/* the kind of session that the foreign server's options ask for */
+	uint32		server_hash;	/* syscache hash value of the foreign server, for invalidation */
 	uint32		mapping_hash;
 
-	PGconn	   *pg;				/* NULL until it is connected */
-	uint64		serial;			/* identifies its socket */
+	PGconn	   *pg;				/* the libpq connection; NULL until it is connected */
+	uint64		serial;			/* number that identifies the connection's socket */
 	RaConnecting connecting;
-	bool		connected;		/* connected and checked */
-	RaGreeting	greeting;		/* must be sent before anything else */
-	bool		greeting_runs;	/* the message in flight starts with the greeting */
-	bool		row_by_row;		/* the statement's rows are wanted one at a time */
-	int			position;		/* whose results come next: 0 greeting, 1 statement */
-	bool		failed;			/* the greeting or the statement failed */
+	bool		connected;		/* true if the connection is established and checked */
+	RaGreeting	greeting;		/* the statement that must be sent before any other */
+	bool		greeting_runs;	/* true if the message in flight starts with the greeting */
+	bool		row_by_row;		/* true if the statement's rows are wanted one at a time */
+	int			position;		/* 0 if the greeting's results come next, 1 if the statement's do */
+	bool		failed;			/* true if the greeting or the statement has failed */
 	PGresult   *result;			/* the latest result */
-	uint64		last_taken;		/* sequence number of its latest use */
-	bool		invalidated;	/* server or mapping has changed */
-	bool		lost;			/* closed by the node */
-	bool		unreplicated;	/* see ra_conn_unreplicated() */
-	uint32		notes;			/* for use by its owner */
-	char		part[RA_PART_NAME_SIZE];	/* see ra_conn_part() */
+	uint64		last_taken;		/* sequence number of the connection's latest use */
+	bool		invalidated;	/* true if the foreign server or user mapping has changed */
+	bool		lost;			/* true if the remote node has closed the connection */
+	bool		unreplicated;	/* true if the node stopped waiting for its synchronous standby at a commit */
+	uint32		notes;			/* flags for the connection's owner; see ra_conn_notes() */
+	char		part[RA_PART_NAME_SIZE];	/* the remote database's name in global transactions; see part.h */
 
 	bool		taken;
-	bool		adopted;		/* released by its owner, not at transaction end */
-	int			nestlevel;		/* the (sub)transaction that has taken it */
-	bool		busy;			/* a statement was sent and has not finished */
+	bool		adopted;		/* true if its owner releases it, rather than the end of the transaction */
+	int			nestlevel;		/* nesting level of the (sub)transaction that has taken the connection */
+	bool		busy;			/* true if a statement was sent and has not finished */
 
-	RaCancel	cancel;			/* valid while "cancelling" */
+	RaCancel	cancel;			/* the cancel request in progress; valid while "cancelling" is set */
 	bool		cancelling;
 };
 

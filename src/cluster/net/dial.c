@@ -38,7 +38,7 @@
 
 /* Timeouts, in milliseconds, for the name server and for a host */
 #define NAMES_PATIENCE 500
-#define HOST_PATIENCE 1000		/* in the first round */
+#define HOST_PATIENCE 1000		/* timeout for a host in the first round */
 
 #define MAX_ROUNDS 6			/* the timeout doubles at most this often */
 

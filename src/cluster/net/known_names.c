@@ -22,8 +22,8 @@
 
 typedef struct KnownName
 {
-	uint64		answered_at;	/* ra_boottime(); 0: free */
-	char		host[256];		/* DNS names are never longer */
+	uint64		answered_at;	/* ra_boottime() of the name server's answer; 0 if the slot is free */
+	char		host[256];		/* the host name; DNS names are never longer than this */
 	char		addresses[RA_ADDRESSES_MAX];
 } KnownName;
 

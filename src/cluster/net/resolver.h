@@ -11,8 +11,8 @@
 
 typedef struct RaResolver
 {
-	pid_t		pid;			/* 0 if no process is running */
-	int			fd;				/* readable when there is an answer, or the process has ended */
+	pid_t		pid;			/* the resolver process; 0 if none is running */
+	int			fd;				/* descriptor that is readable when there is an answer, or the process has ended */
 } RaResolver;
 
 typedef struct RaAnswer

@@ -20,12 +20,12 @@ typedef struct RaAsked
 {
 	const char *node;
 	int			nparams;
-	const char **params;		/* of the query, as texts */
+	const char **params;		/* the query's parameters, as texts */
 
-	RaConn	   *conn;			/* NULL if there is no answer; see "why" */
+	RaConn	   *conn;			/* the connection that has the answer; NULL if there is none, see "why" */
 	RaConnFailure why;
-	bool		silent;			/* that is because the time has run out */
-	TimestampTz asked_at;		/* local clock; the node answered between the two */
+	bool		silent;			/* true if there is no answer because the time has run out */
+	TimestampTz asked_at;		/* local time of asking; the node answered between this and answered_at */
 	TimestampTz answered_at;
 } RaAsked;
 

@@ -75,8 +75,8 @@
 
 #define PART_COLUMNS 3
 #define NOTE_PREPARED_AT 3		/* attribute number of prepared_at */
-#define TOLD_MAX ((Size) 65 * RA_PART_NAME_SIZE)	/* all branches and the coordinator */
-#define CLOCKS_APART 60			/* seconds, at most */
+#define TOLD_MAX ((Size) 65 * RA_PART_NAME_SIZE)	/* room for the names of all branches and the coordinator */
+#define CLOCKS_APART 60			/* largest difference between the nodes' clocks that is allowed for, in seconds */
 #define EXPIRED_AT_ONCE 512
 #define HANGING_NS UINT64CONST(2000000000)
 #define LEFT_ALONE_NS UINT64CONST(10000000000)
