@@ -12,7 +12,7 @@
 
 #define USED		1
 #define PINNED		2
-#define AFTER_FREE	4			/* the block before is free */
+#define AFTER_FREE	4			/* flag: the preceding block is free */
 #define FLAGS		7
 
 #define WORD		sizeof(uint64_t)
@@ -25,7 +25,7 @@
 typedef struct Block
 {
 	uint64_t	head;			/* size and flags */
-	uint64_t	next;			/* in a free block: offsets of its neighbors in the list, or 0 */
+	uint64_t	next;			/* in a free block, offset of the next one in its list, or 0; "prev" likewise */
 	uint64_t	prev;
 } Block;
 

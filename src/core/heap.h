@@ -21,10 +21,10 @@
 /* Callers may read the first three fields.  The blocks follow. */
 typedef struct RaHeap
 {
-	uint64_t	size;			/* bytes of all blocks */
-	uint64_t	free;			/* bytes of the free ones */
+	uint64_t	size;			/* total size of all blocks, in bytes */
+	uint64_t	free;			/* total size of the free blocks, in bytes */
 	uint64_t	pinned;			/* number of pinned blocks */
-	uint64_t	hand;			/* offset of a block */
+	uint64_t	hand;			/* the clock hand: offset of the block that a sweep visits next */
 	uint64_t	filled[RA_HEAP_CLASSES / 64];	/* bitmap of the lists that are not empty */
 	uint64_t	lists[RA_HEAP_CLASSES]; /* offset of the first free block of each size class */
 } RaHeap;

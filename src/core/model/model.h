@@ -31,20 +31,20 @@ typedef enum RaLink
 /* What an input takes */
 typedef enum RaInputKind
 {
-	RA_INPUT_NUMBER,			/* also a category that is a number */
+	RA_INPUT_NUMBER,			/* a number, or a category that is a number */
 	RA_INPUT_TEXT,				/* a category, which ra_model_code() turns into a number */
-	RA_INPUT_IGNORED			/* anything: no tree uses it, and its type is not known */
+	RA_INPUT_IGNORED			/* any value: no tree uses the input, and its type is not known */
 } RaInputKind;
 
 typedef struct RaCompiledModel
 {
-	size_t		size;			/* bytes of the whole block */
+	size_t		size;			/* size in bytes of the whole model, including this struct */
 	RaModelFormat format;
 	uint32_t	ninputs;
 	uint32_t	ntrees;
-	double		slope;			/* slope * margin is the log-odds */
+	double		slope;			/* factor that turns the margin into log-odds */
 	RaLink		link;
-	bool		float_inputs;	/* format "trees": round the inputs to 32 bits */
+	bool		float_inputs;	/* in format "trees", true if the inputs are rounded to 32 bits */
 
 	/* byte offsets of optional parts from the start of this struct, or 0; see model_read.h */
 	size_t		encodings;
@@ -57,7 +57,7 @@ typedef enum RaModelFault
 {
 	RA_MODEL_OK,
 	RA_MODEL_DAMAGED,
-	RA_MODEL_UNSUPPORTED,		/* could not be scored exactly as by its library */
+	RA_MODEL_UNSUPPORTED,		/* the model could not be scored exactly as its library scores it */
 	RA_MODEL_TOO_LARGE,
 	RA_MODEL_NO_MEMORY
 } RaModelFault;
@@ -75,7 +75,7 @@ typedef struct RaModelFile
 								 * categories it has, if any; or 0 */
 	int			python_input;	/* first input, from 1, with a category that Python's str() seems
 								 * to have made of a value that was not text; or 0 */
-	const char *python_category;	/* that category */
+	const char *python_category;	/* the category found for python_input */
 
 	RaModelFault fault;			/* first error found */
 	char		detail[200];	/* error detail: complete sentences, in ASCII */

@@ -26,10 +26,10 @@
 
 /* Ratings.  One pair with a higher rating outweighs any number of pairs with a lower one. */
 #define IMPOSSIBLE	(-(1 << 30))
-#define FITS		0			/* whole numbers within the list's codes */
-#define USELESS		1			/* nothing is known of the input */
-#define SAME_RANGE	(RA_MODEL_MAX_INPUTS + 1)	/* numbers from the first code to the last */
-#define CODES		(SAME_RANGE * SAME_RANGE)	/* categorical, with codes that the list has */
+#define FITS		0			/* score of an input that has whole numbers within the list's codes */
+#define USELESS		1			/* score of an input of which nothing is known */
+#define SAME_RANGE	(RA_MODEL_MAX_INPUTS + 1)	/* score if the input spans the first code to the last */
+#define CODES		(SAME_RANGE * SAME_RANGE)	/* score if the input is categorical, with codes that the list has */
 
 #define HINT "Load it with \"risk-alert-model load\" and its option --category."
 
@@ -40,7 +40,7 @@ typedef struct Seen
 	bool		categorical;
 	double		min;
 	double		max;
-	bool		text;			/* the best assignment gives it a list of strings */
+	bool		text;			/* true if the best assignment gives the input a list of strings */
 } Seen;
 
 typedef int32_t (*Rate) (const Seen *seen, const RaCategoryList *list);

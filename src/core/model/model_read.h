@@ -25,8 +25,8 @@
 
 typedef struct RaCategory
 {
-	double		number;			/* its value, unless it is text */
-	size_t		text;			/* offset of its null-terminated text */
+	double		number;			/* the category's value, unless that is text */
+	size_t		text;			/* offset of the category's null-terminated text */
 	uint32_t	code;
 } RaCategory;
 
@@ -34,14 +34,14 @@ typedef struct RaCategory
 typedef struct RaEncoding
 {
 	RaInputKind kind;
-	uint32_t	ncategories;	/* 0 if the trees get the input as it is */
+	uint32_t	ncategories;	/* number of categories; 0 if the trees get the input as it is */
 	size_t		categories;		/* offset of RaCategory[], sorted by value */
 } RaEncoding;
 
 typedef struct RaCalibration
 {
-	bool		of_margin;		/* its argument is the margin, not the probability */
-	uint32_t	npoints;		/* 0 for a sigmoid */
+	bool		of_margin;		/* true if the calibration's argument is the margin, not the probability */
+	uint32_t	npoints;		/* number of (x, y) points; 0 for a sigmoid */
 	double		numbers[];		/* a and b of a sigmoid; or all x, then all y */
 } RaCalibration;
 
@@ -50,8 +50,8 @@ typedef struct RaCategoryList
 {
 	RaInputKind kind;
 	uint32_t	n;
-	double	   *numbers;		/* for RA_INPUT_NUMBER */
-	char	  **texts;			/* for RA_INPUT_TEXT */
+	double	   *numbers;		/* the categories, if "kind" is RA_INPUT_NUMBER */
+	char	  **texts;			/* the categories, if "kind" is RA_INPUT_TEXT */
 } RaCategoryList;
 
 typedef struct RaModelReader
@@ -59,7 +59,7 @@ typedef struct RaModelReader
 	RaAllocate	allocate;
 	RaModelFile *file;
 	const char *options;		/* JSON object from the line of options, or NULL */
-	size_t	   *ncodes;			/* codes in all sets so far */
+	size_t	   *ncodes;			/* running count of the category codes in all sets read */
 } RaModelReader;
 
 extern bool ra_read_xgboost(const RaModelReader *r, const char *learner, const char *version);

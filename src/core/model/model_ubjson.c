@@ -16,7 +16,7 @@ typedef struct Converter
 {
 	const unsigned char *at;
 	const unsigned char *end;
-	char	   *json;			/* NULL while measuring */
+	char	   *json;			/* the output buffer; NULL while only its length is computed */
 	size_t		len;
 } Converter;
 

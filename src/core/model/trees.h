@@ -16,9 +16,9 @@
 
 #define RA_TREES_MAX_INPUTS		1000
 #define RA_TREES_MAX_TREES		50000
-#define RA_TREES_MAX_NODES		65535	/* per tree */
+#define RA_TREES_MAX_NODES		65535	/* maximum number of nodes in a tree */
 #define RA_TREES_MAX_DEPTH		255
-#define RA_TREES_MAX_THRESHOLDS	65534	/* distinct thresholds per input */
+#define RA_TREES_MAX_THRESHOLDS	65534	/* maximum number of distinct thresholds for an input */
 
 /* Number of rows that are scored together */
 #define RA_TREES_BATCH 64
@@ -29,7 +29,7 @@ typedef struct RaTrees RaTrees;
 typedef struct RaCodeSet
 {
 	uint32_t	n;
-	uint32_t	codes[];		/* at most INT32_MAX each */
+	uint32_t	codes[];		/* the category codes, each at most INT32_MAX */
 } RaCodeSet;
 
 /* A node as stored in model files.  Nodes are numbered by position in their tree; the root is 0. */
@@ -41,9 +41,9 @@ typedef struct RaTreeNode
 	int32_t		input;
 	double		value;
 	float		cover;			/* weight of the training data that reached the node */
-	bool		missing_left;	/* missing inputs go left */
-	bool		zero_missing;	/* 0 also counts as missing */
-	const RaCodeSet *set;		/* replaces "value" in a categorical split; else NULL */
+	bool		missing_left;	/* true if missing inputs go to the left child */
+	bool		zero_missing;	/* true if an input of 0 also counts as missing */
+	const RaCodeSet *set;		/* in a categorical split, the codes that go right, in place of "value"; else NULL */
 } RaTreeNode;
 
 typedef struct RaTree
@@ -67,7 +67,7 @@ typedef struct RaForest
 	RaTree	   *trees;
 	RaArithmetic arithmetic;
 	double		before;			/* initial margin, before the first tree */
-	double		after;			/* added after the last tree */
+	double		after;			/* constant that is added to the margin after the last tree */
 } RaForest;
 
 /*

@@ -33,20 +33,20 @@ typedef struct Lanes
 typedef struct Passed
 {
 	double		z;
-	Lanes		inverse;		/* 1 / f */
+	Lanes		inverse;		/* 1 / f for each quadrature point; the file header defines f */
 } Passed;
 
 typedef struct Explanation
 {
-	const RaTrees *with_sets;	/* NULL unless there are categorical splits */
+	const RaTrees *with_sets;	/* the trees, if they have categorical splits; else NULL */
 	const Node *nodes;
 	const double *leaves;
 	const float *shares;
 	double	   *contributions;
 	Lanes		p;
-	Lanes		left_behind;	/* (o - z) / f where o is 0 */
+	Lanes		left_behind;	/* the value of (o - z) / f for an input whose o is 0; see the file header */
 	uint16_t	row[2 * RA_TREES_MAX_INPUTS];
-	const Passed *passed[RA_TREES_MAX_INPUTS];	/* NULL: o is 0 */
+	const Passed *passed[RA_TREES_MAX_INPUTS];	/* by input, its state on the path; NULL if its o is 0 */
 } Explanation;
 
 static void explain_split(Explanation *e, const Node *node, Lanes *product);

@@ -21,23 +21,23 @@
 
 #define GROUP 8					/* number of trees that are walked together */
 #define MISSING_CODE UINT32_MAX
-#define INVALID_CODE (UINT32_MAX - 1)	/* in no set */
-#define LANES 4					/* quadrature points that are computed together */
+#define INVALID_CODE (UINT32_MAX - 1)	/* a category code that is in no set */
+#define LANES 4					/* number of quadrature points that are computed together */
 #define MAX_POINTS ((RA_TREES_MAX_DEPTH + 1) / 2)
 
 typedef struct Node
 {
-	uint16_t	rank;			/* higher ranks go right; UINT16_MAX in a leaf */
-	uint16_t	column;			/* index in a row */
-	uint32_t	left;			/* index among the nodes of all trees */
+	uint16_t	rank;			/* rank of the threshold; inputs of higher rank go right; UINT16_MAX in a leaf */
+	uint16_t	column;			/* index of the tested value in a row of inputs */
+	uint32_t	left;			/* index of the left child among the nodes of all trees */
 } Node;
 
 /* A copy of an inner node for SIMD instructions, which compare signed numbers */
 typedef struct Split
 {
-	int16_t		rank;			/* Node.rank - 2^15 */
+	int16_t		rank;			/* Node.rank minus 2^15, so that it fits a signed number */
 	uint16_t	column;
-	uint16_t	node;			/* index in its tree */
+	uint16_t	node;			/* index of the node within its tree */
 } Split;
 
 typedef struct Tree
@@ -59,27 +59,27 @@ typedef struct Input
 struct RaTrees
 {
 	uint32_t	ninputs;
-	uint32_t	ntrees;			/* padded to a multiple of GROUP with trees that add 0 */
+	uint32_t	ntrees;			/* number of trees, padded to a multiple of GROUP with trees that add 0 */
 	RaArithmetic arithmetic;
 	double		before;
 	double		after;
-	bool		has_sets;		/* is there a categorical split? */
+	bool		has_sets;		/* true if some split is categorical */
 
 	/* quadrature points and weights, for explanations */
-	uint32_t	npoints;		/* a multiple of LANES */
+	uint32_t	npoints;		/* number of quadrature points, a multiple of LANES */
 	double		points[MAX_POINTS];
 	double		weights[MAX_POINTS];
 
 	/* byte offsets of the arrays from the start of this struct, with their element types */
-	size_t		inputs;			/* Input */
-	size_t		thresholds;		/* double */
-	size_t		trees;			/* Tree */
-	size_t		splits;			/* Split */
-	size_t		nodes;			/* Node */
-	size_t		leaves;			/* double, by node */
-	size_t		shares;			/* float, by node: fraction of the parent's cover */
-	size_t		set_of;			/* uint32_t, by node if has_sets: index in "sets", or 0 */
-	size_t		sets;			/* uint32_t: for each set, its size and its ascending codes */
+	size_t		inputs;			/* offset of Input[] */
+	size_t		thresholds;		/* offset of double[] */
+	size_t		trees;			/* offset of Tree[] */
+	size_t		splits;			/* offset of Split[] */
+	size_t		nodes;			/* offset of Node[] */
+	size_t		leaves;			/* offset of double[]: by node, the value of a leaf */
+	size_t		shares;			/* offset of float[]: by node, its fraction of the parent's cover */
+	size_t		set_of;			/* offset of uint32_t[], if has_sets: by node, its index in "sets", or 0 */
+	size_t		sets;			/* offset of uint32_t[]: for each set, its size and its ascending codes */
 };
 
 #define ARRAY_OF(t, type, array) ((type *) ((uintptr_t) (t) + (t)->array))

@@ -16,7 +16,7 @@
 /* Points of a pair */
 #define INITIAL_POINTS		1.0
 #define GENERIC_POINTS		1.0
-#define FIRST_NAME_POINTS	2.5 /* also for an everyday word or a place */
+#define FIRST_NAME_POINTS	2.5 /* points of a first name, an everyday word or a place */
 #define SURNAME_POINTS		3.0
 #define RARE_POINTS			2.0
 #define POINTS_PER_LETTER	0.5 /* added for each letter of a rare word */
@@ -36,8 +36,8 @@
 
 /* Minimum length of the rare word that makes a name distinctive, depending on the name's other words */
 #define RARE_AMONG_OTHERS	5
-#define RARE_BESIDE_GENERIC	6	/* the other words are generic, such as "trading" */
-#define RARE_BESIDE_NAME	7	/* the other word is a common first name or surname */
+#define RARE_BESIDE_GENERIC	6	/* points needed if the other words are generic, such as "trading" */
+#define RARE_BESIDE_NAME	7	/* points needed if the other word is a common first name or surname */
 #define RARE_ALONE			11
 
 /* Minimum length of a rare first word that may be a name by itself */

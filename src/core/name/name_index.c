@@ -9,8 +9,8 @@
 /* Where the arrays of a stored index are */
 typedef struct Layout
 {
-	char	   *start;			/* NULL if only the size is wanted */
-	bool		copy;			/* the arrays are yet to be copied there */
+	char	   *start;			/* start of the stored index; NULL if only its size is wanted */
+	bool		copy;			/* true if the arrays have yet to be copied to "start" */
 	size_t		size;
 } Layout;
 

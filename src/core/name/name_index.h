@@ -27,7 +27,7 @@
 /* The stored bits of the hash, 32 bits with the name's number, and the 8 bits below */
 typedef uint64_t Posting;
 
-#define COVERED		0x3F		/* one for each of the first required words; set if there is none */
+#define COVERED		0x3F		/* bit n is set if the term has the name's nth required word, or there is none */
 #define JOINED		0x40		/* the term is made of several words, not all of them minor */
 #define HAS_INITIALS 0x80
 
@@ -35,9 +35,9 @@ typedef struct Section
 {
 	size_t		n;
 	size_t		room;
-	Posting    *postings;		/* sorted once the index is finished */
-	int			shift;			/* from a stored hash to its bucket */
-	uint32_t   *buckets;		/* the first posting of each bucket, and then n */
+	Posting    *postings;		/* the postings; sorted once the index is finished */
+	int			shift;			/* right shift that turns a stored hash into its bucket number */
+	uint32_t   *buckets;		/* index of each bucket's first posting, followed by n */
 } Section;
 
 /* The part of the vocabulary that has one length and one first letter */
@@ -45,16 +45,16 @@ typedef struct Shelf
 {
 	size_t		n;
 	size_t		room;
-	uint8_t    *terms;			/* one after the other */
-	uint32_t   *bitmaps;		/* of each term's letters; padded to a multiple of BLOCK */
+	uint8_t    *terms;			/* the terms' letters, one term after the other */
+	uint32_t   *bitmaps;		/* for each term, a bitmap of its letters; padded to a multiple of BLOCK */
 } Shelf;
 
 /* The first letters of a name's words */
 typedef struct Listed
 {
-	uint32_t	all;			/* a bitmap */
-	uint32_t	initials;		/* likewise */
-	unsigned	required:30;	/* five bits for each bit of COVERED */
+	uint32_t	all;			/* bitmap of the first letters of all words */
+	uint32_t	initials;		/* bitmap of the first letters of the words that are initials */
+	unsigned	required:30;	/* first letters of the required words: five bits for each bit of COVERED */
 	unsigned	has_passages:1;
 	unsigned	fills_field:1;
 } Listed;
@@ -86,9 +86,9 @@ struct RaNameIndex
 typedef struct Term
 {
 	const RaName *name;
-	uint64_t	words;			/* that it is made of */
-	bool		minor;			/* all of them are */
-	int			length;			/* a longer term is cut to RA_LONGEST_WORD */
+	uint64_t	words;			/* set of the name's words that the term is made of */
+	bool		minor;			/* true if all words of the term are minor */
+	int			length;			/* number of letters; a longer term is cut to RA_LONGEST_WORD */
 	uint8_t		letters[RA_LONGEST_WORD + 1];
 } Term;
 

@@ -53,8 +53,8 @@ static const UChar windows_1252[] = u"€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘�
 typedef struct Scripts
 {
 	int			latin;
-	int			twins;			/* Cyrillic and Greek ones that look like Latin ones */
-	int			cyrillic;		/* the other Cyrillic ones */
+	int			twins;			/* number of Cyrillic and Greek letters that look like Latin ones */
+	int			cyrillic;		/* number of other Cyrillic letters */
 	int			other;
 } Scripts;
 

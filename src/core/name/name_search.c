@@ -33,8 +33,8 @@
 /* What postings have shown about a name */
 typedef struct Cover
 {
-	uint64_t	words;			/* the words of the query that could be paired with its terms */
-	uint64_t	firm;			/* ... with more than RA_DOUBTFUL_WEIGHT */
+	uint64_t	words;			/* set of the query's words that could be paired with the name's terms */
+	uint64_t	firm;			/* the subset of "words" whose pairs weigh more than RA_DOUBTFUL_WEIGHT */
 	unsigned	bits;
 } Cover;
 
@@ -45,13 +45,13 @@ typedef struct Cursor
 	const Posting *end;
 	Cover		cover;
 	uint32_t	hash;
-	uint32_t	link;			/* the next cursor in a list of the agenda, from 1 on */
+	uint32_t	link;			/* number, from 1, of the next cursor in the same list of the agenda */
 } Cursor;
 
 typedef struct Batch
 {
-	Cover		covers[BATCH];	/* zero between batches */
-	uint16_t	met[BATCH + 1]; /* the names for which these are set */
+	Cover		covers[BATCH];	/* the Cover of each name in the batch; all zero between batches */
+	uint16_t	met[BATCH + 1]; /* indexes of the elements of "covers" that are set */
 } Batch;
 
 static void seek_term(RaNameIndex *index, const Term *term);

@@ -15,7 +15,7 @@
 typedef struct Variant
 {
 	char		from[6];
-	char		to[6];			/* not longer than "from" */
+	char		to[6];			/* the replacement, which is not longer than "from" */
 } Variant;
 
 /* By first letter.  The first variant that fits is applied. */

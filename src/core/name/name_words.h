@@ -107,8 +107,8 @@ typedef struct RaPairing
 /* Weights of words; any other ordinary word weighs 1 */
 #define RA_MINOR_WEIGHT		0.1
 #define RA_INITIAL_WEIGHT	0.5
-#define RA_GENERIC_WEIGHT	0.5 /* a generic word, if it is paired */
-#define RA_DOUBTFUL_WEIGHT	0.3 /* a pair with two edits, unless they are wildcards */
+#define RA_GENERIC_WEIGHT	0.5 /* weight of a generic word, if it is paired */
+#define RA_DOUBTFUL_WEIGHT	0.3 /* weight of a pair with two edits, unless they are wildcards */
 
 /* Minimum total weight of the pairs, if a name has unpaired words that are not minor */
 #define RA_LEAST_PAIRED		1.5
