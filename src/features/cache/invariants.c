@@ -20,7 +20,7 @@
 /* The window that this process has locked, and what it held at that time */
 static struct
 {
-	const RaWindow *window;		/* NULL: none */
+	const RaWindow *window;		/* the locked window; NULL if there is none */
 	LWLock	   *lock;
 	RaCacheUse	use;
 	uint32		count;

@@ -12,8 +12,8 @@
 /* Sets of an entity's measures, with a bit for each */
 typedef struct RaEffect
 {
-	uint64		changed;		/* the row adds a value, or has another one than before */
-	uint64		lowered;		/* it makes their sum smaller, as a refund does */
+	uint64		changed;		/* measures to which the row adds a value, or another value than before */
+	uint64		lowered;		/* measures whose sum the row makes smaller, as a refund does */
 } RaEffect;
 
 #define RA_MEASURE_BIT(m) (UINT64CONST(1) << (m))

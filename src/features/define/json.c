@@ -30,11 +30,11 @@ typedef struct Reading
 	int			n;
 	Jsonb	   *const *jsons;
 	RaRow	   *const *rows;
-	FmgrInfo   *input;			/* input function, I/O parameter and typmod by column */
+	FmgrInfo   *input;			/* by column, the input function; "params" and "typmods" are its arguments */
 	Oid		   *params;
 	int32	   *typmods;
 	int			row;
-	int			column;			/* index in fs->captured */
+	int			column;			/* index in fs->captured of the column that is being read */
 } Reading;
 
 static void read_rows(void *arg);

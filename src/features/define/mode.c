@@ -27,7 +27,7 @@
 typedef struct Counted
 {
 	const RaValue *value;
-	uint64		n;				/* 0 if the slot is empty */
+	uint64		n;				/* number of occurrences of the value; 0 if the slot is empty */
 	uint32		latest;			/* position of its last occurrence */
 } Counted;
 

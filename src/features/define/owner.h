@@ -13,7 +13,7 @@
 /* Why the owner cannot read the table */
 typedef struct RaDenial
 {
-	char	   *reason;			/* in the words of the server's error message */
+	char	   *reason;			/* the reason, in the words of the server's error message */
 	char	   *remedy;			/* statements that grant what is missing; NULL if unknown */
 } RaDenial;
 

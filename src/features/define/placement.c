@@ -21,7 +21,7 @@ void		(*ra_gather_hook) (RaFeatureSet *fs, const RaTableQuery *query, TupleDesc 
 
 int			ra_nodes_patience = 0;
 static TimestampTz nodes_deadline;
-static bool nodes_asked;		/* since ra_nodes_limit() */
+static bool nodes_asked;		/* true if another node has been asked since ra_nodes_limit() */
 
 static char *union_sql(const RaFeatureSet *fs, const char *table, const char *only, List *shards);
 

@@ -17,7 +17,7 @@ typedef struct RaIdentity
 {
 	Oid			userid;
 	int			sec_context;
-	int			gucs;			/* GUC nest level; later SETs are undone.  -1: none */
+	int			gucs;			/* GUC nest level after which SETs are undone; -1 if there is none */
 } RaIdentity;
 extern void ra_become(Oid owner, RaIdentity *save);
 extern void ra_unbecome(const RaIdentity *save);

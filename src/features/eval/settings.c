@@ -42,7 +42,7 @@
 typedef struct Configured
 {
 	char	   *name;
-	char	   *value;			/* NULL if no value is configured */
+	char	   *value;			/* the configured value; NULL if there is none */
 } Configured;
 
 /* Settings of the server that affect expressions, and have no fixed value in identity.c */

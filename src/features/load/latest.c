@@ -32,17 +32,17 @@
 
 struct RaLatestRows
 {
-	MemoryContext cxt;			/* of all this */
+	MemoryContext cxt;			/* holds this struct and all its data */
 	const RaFeatureSet *fs;
 	Snapshot	snapshot;
-	List	   *tables;			/* OIDs; the next one comes last */
+	List	   *tables;			/* OIDs of the tables to read, the next one last */
 
 	/* the table at hand, if any */
 	Relation	rel;
-	AttrNumber *attnos;			/* of the captured columns there */
+	AttrNumber *attnos;			/* attribute numbers of the captured columns in "rel" */
 	TupleTableSlot *slot;
-	BlockNumber blocks;			/* that are not read yet */
-	TableScanDesc scan;			/* of a block; or NULL */
+	BlockNumber blocks;			/* number of blocks of "rel" that are not read yet */
+	TableScanDesc scan;			/* scan of the current block, or NULL */
 };
 
 static bool open_table(RaLatestRows *latest);

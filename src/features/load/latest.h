@@ -17,8 +17,8 @@ typedef struct RaLatestRows RaLatestRows;
 /* Where a scan is.  Zeroed, it is the beginning. */
 typedef struct RaLatestPosition
 {
-	Oid			table;			/* tables with higher OIDs have been read */
-	BlockNumber blocks;			/* of that table that are not read yet */
+	Oid			table;			/* the current table; tables with higher OIDs have been read */
+	BlockNumber blocks;			/* number of blocks of that table that are not read yet */
 } RaLatestPosition;
 
 /* Begin a scan that returns rows roughly latest first.  Allocates in the current context. */

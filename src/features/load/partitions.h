@@ -10,8 +10,8 @@
 /* How to plan a query that is kept */
 typedef struct RaPartitionPlan
 {
-	int			options;		/* CURSOR_OPT_* */
-	int64		floor;			/* unless PG_INT64_MIN, add the condition "time >= floor" */
+	int			options;		/* CURSOR_OPT_* flags for the planner */
+	int64		floor;			/* bound for an added condition "time >= floor"; PG_INT64_MIN for none */
 } RaPartitionPlan;
 
 /*

@@ -21,11 +21,11 @@ typedef struct RaRefusedEvent
 	int32		stream_id;
 	int64		refused_id;
 	Jsonb	   *event;
-	bool		read;			/* its windows were not cached when it was scored */
+	bool		read;			/* true if the row's windows were not cached when it was scored */
 
 	/* only for a row that has just been refused */
 	int			text_max;		/* texts in "event" are clipped to this many bytes */
-	Jsonb	   *whole;			/* unclipped; NULL if nothing was clipped or there was no room */
+	Jsonb	   *whole;			/* the unclipped event; NULL if nothing was clipped or there was no room */
 } RaRefusedEvent;
 
 /*

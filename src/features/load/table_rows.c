@@ -97,25 +97,25 @@
 typedef struct KeptPlan
 {
 	RaPartitionPlan how;
-	SPIPlanPtr	plan;			/* NULL until it is prepared */
+	SPIPlanPtr	plan;			/* the prepared query; NULL until it is prepared */
 } KeptPlan;
 
 /* How index scans read the rows of an entity */
 typedef struct EntityScans
 {
-	RaScanPlan *plan;			/* NULL until it is needed */
-	int		   *positions;		/* see RaTableRows */
-	bool		on_disk;		/* the latest read had to wait for storage */
+	RaScanPlan *plan;			/* plan of the index scans; NULL until it is needed */
+	int		   *positions;		/* column positions for this plan; see RaTableRows.positions */
+	bool		on_disk;		/* true if the latest read had to wait for storage */
 } EntityScans;
 
 /* Prepared queries of one rule set, found again by its context */
 typedef struct RebuildPlans
 {
-	MemoryContext cxt;			/* of the rule set they belong to */
+	MemoryContext cxt;			/* memory context of the rule set that the queries belong to */
 	int			n;
-	List	  **kept;			/* of KeptPlans, in that context; see kept_plan() */
-	Oid			owner;			/* whom to run as */
-	EntityScans *scans;			/* by entity: of whole rows, and of narrow ones */
+	List	  **kept;			/* lists of KeptPlans, allocated in "cxt"; see kept_plan() */
+	Oid			owner;			/* the role that the queries run as */
+	EntityScans *scans;			/* for each entity, the scans of whole rows and those of narrow rows */
 	MemoryContextCallback callback;
 } RebuildPlans;
 
@@ -134,58 +134,58 @@ typedef struct StoredRow
  */
 typedef struct Series
 {
-	RaRebuild  *rebuilds;		/* NULL if there is only one query */
+	RaRebuild  *rebuilds;		/* the entities to read; NULL if there is only one query */
 	int64		lower;
 	int64		upper;
-	int			first;			/* the next query begins with this entity ... */
-	int64		from;			/* ... after this time ... */
-	int			together;		/* ... and has at most this many */
-	int			portion;		/* the most rows from each node */
-	int64		cut;			/* the current query may lack rows from this time on */
-	Bitmapset  *unread;			/* see ra_table_rows_unread() */
+	int			first;			/* index of the entity with which the next query begins */
+	int64		from;			/* event time after which the next query reads that entity's rows */
+	int			together;		/* maximum number of entities in the next query */
+	int			portion;		/* maximum number of rows from each node */
+	int64		cut;			/* event time from which the current query may lack rows */
+	Bitmapset  *unread;			/* entities whose rows were left out; see ra_table_rows_unread() */
 } Series;
 
 struct RaTableRows
 {
-	DestReceiver receiver;		/* first: the executor passes it to receive_row() */
+	DestReceiver receiver;		/* must be first: the executor passes it to receive_row() */
 	RaFeatureSet *fs;
 	Snapshot	snapshot;
 	MemoryContext caller;
-	MemoryContext cxt;			/* of all this */
-	RaTrial		trial;			/* in which rows are evaluated, but not read */
-	bool		connected;		/* to SPI ... */
-	int			settings;		/* ... after ra_settings_enter() */
+	MemoryContext cxt;			/* holds this struct and all its data */
+	RaTrial		trial;			/* the trial in which rows are evaluated; they are read outside it */
+	bool		connected;		/* true if connected to SPI */
+	int			settings;		/* if "connected", the result of ra_settings_enter() */
 
 	/* rows of the table come in portions */
 	const RaEntity *entity;
 	int			nentities;
-	bool		narrow;			/* only ra_window_columns() are read */
-	bool		skips;			/* see ra_table_rows_open_narrow() */
-	int		   *positions;		/* of the captured columns among those read; -1: not there */
-	Oid			salt;			/* see RaTableQuery; 0 while this node's rows are received */
-	int64		pages_before;	/* read into shared buffers, at the start */
-	int64		received;		/* number of rows so far ... */
-	int64		accessed;		/* ... and of the pages that the executor has needed for them */
-	RaEntityFilter *filter;		/* for a computed entity; else NULL */
-	bool		several;		/* rows come in no order, so all are read at once and sorted */
-	EntityScans *how;			/* NULL if a query reads the rows */
-	RaIndexScan **scans;		/* by entity; those before ... */
-	int			scan;			/* ... this one have ended */
-	int			scanned;		/* rows of that one so far */
-	Portal		portal;			/* NULL: the last portion is there */
-	MemoryContext portion_cxt;	/* of the rows' values */
-	MemoryContext spare_cxt;	/* the next portion's */
+	bool		narrow;			/* true if only the columns of ra_window_columns() are read */
+	bool		skips;			/* true if ra_table_rows_skipped() may be given a callback */
+	int		   *positions;		/* for each captured column, its position among those read, or -1 */
+	Oid			salt;			/* salt of the sending node (see RaTableQuery); 0 for this node's rows */
+	int64		pages_before;	/* count of pages read into shared buffers when reading began */
+	int64		received;		/* number of rows received so far */
+	int64		accessed;		/* number of pages that the executor has accessed for those rows */
+	RaEntityFilter *filter;		/* selects the rows of a computed entity; otherwise NULL */
+	bool		several;		/* true if rows come in no order, so that all are read at once and sorted */
+	EntityScans *how;			/* plan of the index scans; NULL if a query reads the rows */
+	RaIndexScan **scans;		/* the index scan of each entity */
+	int			scan;			/* index of the current scan in "scans"; earlier ones have ended */
+	int			scanned;		/* number of rows that the current scan has returned */
+	Portal		portal;			/* the query's cursor; NULL once the last portion has been fetched */
+	MemoryContext portion_cxt;	/* holds the values of the current portion's rows */
+	MemoryContext spare_cxt;	/* the context that the next portion will use */
 	StoredRow  *stored;
 	Size		room;
 	Size		nstored;
-	Size		nready;			/* more rows may come that have the entity and time of the others */
+	Size		nready;			/* number of rows ready to return; rows yet to come may tie with the others */
 	Size		next;
 	Series		series;
 
-	RaRefusedReader *reader;	/* of refused rows; or NULL */
-	const RaRow *refused;		/* the next one; NULL: there is none */
+	RaRefusedReader *reader;	/* reader of refused rows, or NULL */
+	const RaRow *refused;		/* the next refused row; NULL if there is none */
 	int			refused_entity;
-	bool		refused_taken;	/* it is the row at hand */
+	bool		refused_taken;	/* true if "refused" is the current row */
 };
 
 /* What a caller gets back when he has read a table */
@@ -196,7 +196,7 @@ typedef struct Reader
 	ErrorContextCallback context;
 } Reader;
 
-static List *plan_cache = NIL;	/* of RebuildPlans, in TopMemoryContext */
+static List *plan_cache = NIL;	/* list of RebuildPlans, in TopMemoryContext */
 
 static RaTableRows *open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds,
 							  int64 upper, Snapshot snapshot, bool narrow, bool skips);

@@ -37,7 +37,7 @@
 #include "runtime/shmem.h"
 
 #define SLOTS		256
-#define STAMPS		256			/* streams that share a stamp cause each other needless reads */
+#define STAMPS		256			/* number of stamps; streams that share one cause each other needless reads */
 
 /* Beyond this many ranges of one stream and reference, the latest one is extended */
 #define MANY_RANGES 8

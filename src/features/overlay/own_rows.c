@@ -22,26 +22,26 @@
 /* What has happened to all windows of a stream, or to one of them */
 typedef struct Changed
 {
-	uint64		layout;			/* these three are the hash key; the first two are 0 ... */
-	RaEntityHash hash;			/* ... in the entry of a stream */
+	uint64		layout;			/* the window's layout, or 0 in a stream's entry; the first three fields are the key */
+	RaEntityHash hash;			/* the window's entity; 0 in a stream's entry */
 	int64		stream_id;
 	RaOwnRows	state;
-	List	   *changes;		/* of a window: Changes */
-	int64		version;		/* of a stream: the rule set for which rows are copied, or 0 */
-	bool		referenced;		/* of a stream: a referenced table has changed */
+	List	   *changes;		/* in a window's entry, its Changes */
+	int64		version;		/* in a stream's entry, the rule set version for which rows are copied, or 0 */
+	bool		referenced;		/* in a stream's entry, true if a referenced table has changed */
 } Changed;
 
 typedef struct Change
 {
 	RaRequestKind kind;
 	const RaRow *row;
-	TransactionId xid;			/* may be that of a subtransaction */
+	TransactionId xid;			/* the (sub)transaction that made the change */
 } Change;
 
 /* In TopTransactionContext; NULL until the first change */
 static HTAB *changed = NULL;
 static int	ncopies;
-static bool unlisted;			/* there are changes of shared entities without a copy */
+static bool unlisted;			/* true if some changes of shared entities have no copy */
 
 static Changed *find_changed(int32 stream_id, const RaEntity *entity, RaEntityHash hash);
 static void forget_changes(void *arg);

@@ -52,9 +52,9 @@ typedef struct Use
 	List	   *in_windows;
 	AttrNumber	key_attno;
 	AttrNumber	time_attno;
-	int			nchanges;		/* queued by this statement */
-	bool		replaced;		/* this statement has reported a replaced version */
-	bool		changed;		/* it has reported any change of the versions */
+	int			nchanges;		/* number of changes that this statement has queued */
+	bool		replaced;		/* true if this statement has reported a replaced row version */
+	bool		changed;		/* true if this statement has reported any change of the row versions */
 } Use;
 
 /* What the trigger keeps for a statement */

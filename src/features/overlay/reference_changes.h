@@ -12,9 +12,9 @@ typedef struct RaReferenceChange
 {
 	int32		reference_id;
 	Oid			key_type;		/* base type of "key"; InvalidOid if the reference has none */
-	int64		from;			/* only events from this time on can match the row */
-	Datum		key;			/* the queue holds the fields up to this one */
-	uint64		xid;			/* of the change; set by the worker */
+	int64		from;			/* earliest time of an event that can match the row */
+	Datum		key;			/* the row's key; the queue stores the fields up to this one */
+	uint64		xid;			/* the transaction that made the change; set by the worker */
 } RaReferenceChange;
 
 /* Decode the data of a queued event of kind RA_OP_REFERENCE, in the current memory context */

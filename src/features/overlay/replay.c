@@ -26,7 +26,7 @@ struct RaLoan
 	const RaRecent *recent;
 	int			nrows;			/* number of committed changes that matter */
 	int			nopen;			/* number of uncommitted rows that matter */
-	RaValue    *room;			/* for the values of "held" */
+	RaValue    *room;			/* storage for the values of "held" */
 	int			nlent;
 	RaEvent		held[MAX_LENT]; /* what the window had for each lent row; without values if none */
 };

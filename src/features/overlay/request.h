@@ -12,10 +12,10 @@
 /* What is wanted of a window.  The letters are sent to other nodes. */
 typedef enum RaRequestKind
 {
-	RA_SCORE_NEW = 'n',			/* the features of a row that has just arrived */
-	RA_SCORE_OTHER = 'o',		/* those of any other row */
-	RA_SCORE_SCREENED = 's',	/* those of a row that is about to be stored (scale/steps.c) */
-	RA_RESERVE_ROW = 'r',		/* count such a row as uncommitted */
+	RA_SCORE_NEW = 'n',			/* compute the features of a row that has just arrived */
+	RA_SCORE_OTHER = 'o',		/* compute the features of any other row */
+	RA_SCORE_SCREENED = 's',	/* compute the features of a row that is about to be stored (scale/steps.c) */
+	RA_RESERVE_ROW = 'r',		/* count a row that is about to be stored as an uncommitted row */
 	RA_ADD_ROW = '+',
 	RA_REMOVE_ROW = '-',
 
@@ -29,11 +29,11 @@ typedef enum RaRequestStatus
 {
 	RA_REQUEST_OPEN = '?',
 	RA_REQUEST_DONE = 'd',
-	RA_REQUEST_LOAD = 'l',		/* the owner would have to read rows */
-	RA_REQUEST_LARGE = 'L',		/* it would have to read many */
-	RA_REQUEST_WAIT = 'w',		/* it is reading them for somebody else */
-	RA_REQUEST_UNABLE = 'u',	/* its windows cannot answer, so the asker must read the tables */
-	RA_REQUEST_FAILED = 'f',	/* no owner has taken it; the asker must read the tables too */
+	RA_REQUEST_LOAD = 'l',		/* the window's owner would have to read rows from the table */
+	RA_REQUEST_LARGE = 'L',		/* the owner would have to read many rows */
+	RA_REQUEST_WAIT = 'w',		/* the owner is reading the rows for another request */
+	RA_REQUEST_UNABLE = 'u',	/* the owner's windows cannot answer, so the asker must read the tables */
+	RA_REQUEST_FAILED = 'f',	/* no owner has taken the request, so the asker must read the tables */
 	RA_REQUEST_LATE = 't'		/* there is no time left for an answer */
 } RaRequestStatus;
 
@@ -41,16 +41,16 @@ typedef struct RaRequest
 {
 	RaRequestKind kind;
 	const RaRow *row;
-	int			lookup;			/* for a change or reservation, any lookup of the entity */
+	int			lookup;			/* index of the lookup; for a change or reservation, any lookup of the entity */
 	struct RaKnownFeatures *known;	/* receives the features; one for all requests of the row */
 	char	   *note;			/* further arguments, or NULL */
 	List	   *parts;			/* RaRequests with further rows */
-	bool		substitute;		/* it goes to the next owner, since the right one is down */
-	int			position;		/* set by ra_requests_by_window() */
+	bool		substitute;		/* true if the request goes to the next owner, since the right one is down */
+	int			position;		/* the request's position in the list; set by ra_requests_by_window() */
 
 	RaRequestStatus status;
-	bool		partial;		/* the answer lacks the rows of nodes that are down */
-	List	   *reply;			/* texts, which may be NULL */
+	bool		partial;		/* true if the answer lacks the rows of nodes that are down */
+	List	   *reply;			/* the reply's fields as C strings, each of which may be NULL */
 } RaRequest;
 
 static inline bool

@@ -39,10 +39,10 @@ typedef struct KeptKey
 typedef struct Kept
 {
 	struct Kept *next;			/* another window of the entity */
-	uint64		others;			/* ra_recent_others() when it was read */
-	TimestampTz statement;		/* start of the statement that read it */
+	uint64		others;			/* value of ra_recent_others() when the window was read */
+	TimestampTz statement;		/* start time of the statement that read the window */
 	RaWindow   *window;
-	bool		open_too;		/* these are as in RaRecent */
+	bool		open_too;		/* this and the following fields are copies of those in RaRecent */
 	bool		has_open;
 	RaOpenPolicy applicable;
 	RaOpenPolicy policy;
@@ -56,7 +56,7 @@ typedef struct KeptEntry
 {
 	KeptKey		key;
 	Kept	   *first;
-	const RaWindowSpec *spec;	/* in a rule set, which lives as long as the transaction */
+	const RaWindowSpec *spec;	/* the windows' spec, in a rule set that lives as long as the transaction */
 } KeptEntry;
 
 /* What to do with an entity's windows if a subtransaction is rolled back */
@@ -64,16 +64,16 @@ typedef struct Undo
 {
 	int			level;			/* nest level of the subtransaction */
 	KeptKey		windows;
-	bool		drop;			/* drop them, instead of removing this event: */
+	bool		drop;			/* true to drop the windows; false to remove the event with "time" and "key" */
 	int64		time;
 	uint64		key;
 } Undo;
 
 static MemoryContext kept_cxt = NULL;
-static HTAB *kept = NULL;		/* in kept_cxt; NULL: there are none */
+static HTAB *kept = NULL;		/* the KeptEntry structs, in kept_cxt; NULL if there are none */
 static Size kept_bytes;
-static bool full;				/* drop all windows at the next opportunity */
-static List *undo_log = NIL;	/* in kept_cxt; levels never decrease along the list */
+static bool full;				/* true if all windows are to be dropped at the next opportunity */
+static List *undo_log = NIL;	/* list of Undos, in kept_cxt; levels never decrease along the list */
 
 static KeptEntry *search_kept(const RaEntity *entity, RaEntityHash hash, HASHACTION action);
 static bool is_current(const Kept *one, const RaEntity *entity, RaEntityHash hash);

@@ -17,34 +17,34 @@ typedef struct RaNameCall
 	ExprState  *score;			/* the whole call; NULL for part_of_hit() */
 	ExprState  *event;
 	ExprState  *listed;
-	ExprState  *version;		/* NULL if the call has none */
-	bool		in_text;		/* it is name_score_in_text() */
+	ExprState  *version;		/* the call's version argument; NULL if it has none */
+	bool		in_text;		/* true if the function is name_score_in_text() */
 } RaNameCall;
 
 /* The rows of one entry that match */
 typedef struct RaEntry
 {
-	char	   *list;			/* these two may be NULL */
+	char	   *list;			/* name of the entry's list; this and "entry" may be NULL */
 	char	   *entry;
 	char	   *version;		/* digest of the whole entry, which identifies it as it is now */
-	const RaReferenceRow *row;	/* the first in the reference's order */
+	const RaReferenceRow *row;	/* the first matching row, in the reference's order */
 	int64		nrows;
 	uint64		hash;			/* the sum of the hashes of these rows' contents */
-	bool		cleared;		/* for the caller to set */
+	bool		cleared;		/* true if the entry has been cleared; set by the caller */
 
 	/* of the row with the best score */
 	double		score;
 	char	   *name;
 	char	   *explanation;
 	Jsonb	   *attributes;
-	char	   *content;		/* its part of what "version" is a digest of */
+	char	   *content;		/* the row's part of the text of which "version" is a digest */
 } RaEntry;
 
 typedef struct RaEntries
 {
-	List	   *entries;		/* in the reference's order */
-	int64		omitted;		/* matching rows of further entries ... */
-	uint64		omitted_hash;	/* ... and the sum of their hashes */
+	List	   *entries;		/* the RaEntry structs, in the reference's order */
+	int64		omitted;		/* number of matching rows whose entries are not in "entries" */
+	uint64		omitted_hash;	/* sum of the hashes of the omitted rows */
 } RaEntries;
 
 /* Set reference->name_calls from the compiled match, in the feature set's memory context */

@@ -24,7 +24,7 @@
 
 typedef struct Marks
 {
-	pg_atomic_uint64 since;		/* see ra_reference_changes_since(); 0: nobody has asked yet */
+	pg_atomic_uint64 since;		/* xid before which changes may be unknown; 0 until first asked for */
 	pg_atomic_uint64 latest[MARKS];
 } Marks;
 

@@ -15,7 +15,7 @@
 /* A part of the match with two operands: one of the row, and one of the event */
 typedef struct RaShapePart
 {
-	Oid			opno;			/* InvalidOid for a function call */
+	Oid			opno;			/* the operator; InvalidOid for a function call */
 	Oid			function;
 	Oid			collation;
 	Expr	   *row;
@@ -51,9 +51,9 @@ typedef struct RaShape
 	RaShapeKey *keys;
 
 	RaSpanKind	span;
-	ExprState  *value;			/* of the event */
-	ExprState  *low;			/* of the row: the lower bound, range, network or text */
-	ExprState  *high;			/* the upper bound, or NULL */
+	ExprState  *value;			/* the event's value that is tested against the span */
+	ExprState  *low;			/* the row's lower bound, range, network or text */
+	ExprState  *high;			/* the row's upper bound, or NULL */
 	Oid			value_type;
 	Oid			low_type;
 	Oid			high_type;
@@ -64,8 +64,8 @@ typedef struct RaShape
 	ExprState  *threshold;
 	RaNameMethod method;
 
-	bool		ranked;			/* the order does not depend on the event */
-	bool		latest_first;	/* they are ordered by "low", descending */
+	bool		ranked;			/* true if the order of the rows does not depend on the event */
+	bool		latest_first;	/* true if the rows are ordered by "low", descending */
 
 	/* A column of the table that keys[0] compares, and whose changes are marked; or 0 */
 	AttrNumber	key_attno;

@@ -12,8 +12,8 @@
 /* Contains no pointer, so that it can be in shared memory */
 typedef struct RaSpan
 {
-	uint32		hash;			/* of the row's keys */
-	int32		wider;			/* nearest earlier entry of the key that ends later, or -1 */
+	uint32		hash;			/* hash of the row's keys */
+	int32		wider;			/* index of the nearest earlier span of the same key that ends later, or -1 */
 	uint64		low;
 	uint64		high;
 	uint64		row;			/* the caller's number for the row */

@@ -11,13 +11,13 @@
 
 typedef struct RaReferenceUse
 {
-	int32		reference_id;	/* for the table of a source, minus the ID of that stream */
-	int32		stream_id;		/* that reads it; the reference may be one of its source */
+	int32		reference_id;	/* the reference's ID; for the table of a source, minus the ID of that stream */
+	int32		stream_id;		/* the stream that reads the table; the reference may belong to its source */
 	Oid			relid;
 	List	   *attnos;			/* all columns that are read */
-	List	   *in_windows;		/* those that windows depend on */
-	AttrNumber	key_attno;		/* see RaShape; or 0 */
-	AttrNumber	time_attno;		/* valid_from, or 0 */
+	List	   *in_windows;		/* the columns that windows depend on */
+	AttrNumber	key_attno;		/* the key column, as in RaShape.key_attno; or 0 */
+	AttrNumber	time_attno;		/* number of the valid_from column, or 0 */
 } RaReferenceUse;
 
 /* Read the committed uses of a table, or of all tables if relid is InvalidOid */

@@ -42,11 +42,11 @@ typedef struct Mark
 } Mark;
 
 static Mark passed;				/* the latest mark that the worker has passed */
-static Mark ahead;				/* the mark that it has yet to pass */
-static uint64 processed_before; /* see ra_note_processed_before() */
+static Mark ahead;				/* the mark that the worker has yet to pass */
+static uint64 processed_before; /* rows of transactions before this one are treated like frozen rows */
 
 static build_simple_rel_hook_type other_rel_hook;
-static const RaIndexUse *index_use; /* of the query that is being opened */
+static const RaIndexUse *index_use; /* the index wanted for the query that is being opened */
 
 static void guide_planner(RA_REL_HOOK_PARAMS);
 static bool is_suitable(Oid relid, const IndexOptInfo *index);

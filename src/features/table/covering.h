@@ -17,9 +17,9 @@ extern Bitmapset *ra_window_columns(const RaFeatureSet *fs, const RaEntity *enti
 /* Which index a query should use */
 typedef struct RaIndexUse
 {
-	const RaColumns *columns;	/* it starts with these, in any order ... */
-	const char *time;			/* ... and then this one, unless NULL */
-	bool		index_only;		/* prefer one that has all selected columns */
+	const RaColumns *columns;	/* the columns that the index starts with, in any order */
+	const char *time;			/* name of the column that follows them in the index, or NULL */
+	bool		index_only;		/* true to prefer an index that has all selected columns */
 } RaIndexUse;
 
 /* Open a read-only cursor, without NULL arguments.  If the query must be planned, "use" applies. */

@@ -59,7 +59,7 @@ struct RaScanPlan
 	List	   *conditions;
 	int			ncolumns;
 	AttrNumber *columns;
-	int			order;			/* index in "columns", or -1 */
+	int			order;			/* index in "columns" of the column that orders the rows, or -1 */
 	bool		descending;
 	HTAB	   *choices;
 };
@@ -67,8 +67,8 @@ struct RaScanPlan
 /* A condition as an index tests it */
 typedef struct Key
 {
-	int16		condition;		/* its place in the plan */
-	AttrNumber	column;			/* of the index */
+	int16		condition;		/* index of the condition in RaScanPlan.conditions */
+	AttrNumber	column;			/* number of the tested column in the index */
 	StrategyNumber strategy;
 	Oid			subtype;
 	RegProcedure function;
@@ -79,14 +79,14 @@ typedef struct Choice
 {
 	Oid			relid;			/* hash key */
 	bool		valid;
-	uint32		invalidations;	/* of the table, before the choice was made */
-	Oid			index;			/* InvalidOid if none serves */
-	bool		unique;			/* the keys select at most one row */
-	bool		sufficient;		/* it tests a condition that is RA_SCAN_SUFFICIENT */
+	uint32		invalidations;	/* count of the table's invalidations before the choice was made */
+	Oid			index;			/* the index to scan; InvalidOid if none is suitable */
+	bool		unique;			/* true if the keys select at most one row */
+	bool		sufficient;		/* true if the index tests a condition that is RA_SCAN_SUFFICIENT */
 	bool		ordered;
-	bool		covers;			/* it has all of the plan's columns */
+	bool		covers;			/* true if the index has all of the plan's columns */
 	ScanDirection direction;
-	int			natts;			/* of the index */
+	int			natts;			/* number of columns of the index */
 	int			nkeys;
 	Key			keys[MAX_KEYS];
 
@@ -101,14 +101,14 @@ typedef struct Choice
 /* The scan of one table */
 typedef struct Leaf
 {
-	Choice	   *choice;			/* a copy, since a nested scan may replace the plan's */
+	Choice	   *choice;			/* a copy of the table's Choice, since a nested scan may replace the plan's */
 	Relation	table;
 	Relation	index;
-	IndexScanDesc scan;			/* NULL before the first row and after the last */
-	TupleTableSlot *slot;		/* NULL until the heap is read */
+	IndexScanDesc scan;			/* the index scan; NULL before the first row and after the last */
+	TupleTableSlot *slot;		/* slot for heap tuples; NULL until the heap is read */
 	Buffer		map;			/* a page of the visibility map */
 	RaScannedRow row;
-	int64		time;			/* the row's value of the plan's order */
+	int64		time;			/* the row's value in the column that orders the rows */
 } Leaf;
 
 struct RaIndexScan
@@ -119,7 +119,7 @@ struct RaIndexScan
 	RaScanVersions versions;
 	Datum	   *values;
 	List	   *leaves;
-	binaryheap *merge;			/* of the leaves that have a row; NULL before the first one */
+	binaryheap *merge;			/* heap of the leaves that have a row; NULL before the first row */
 };
 
 /* The arguments of translate_columns() */

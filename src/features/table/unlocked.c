@@ -39,7 +39,7 @@ typedef struct Unlocked
 	EState	   *estate;
 	int			nscans;
 	ExecProcNodeMtd *scans;		/* the original functions, by plan_node_id */
-	bool		merging;		/* while wrapping: below a merge join */
+	bool		merging;		/* true while the nodes below a merge join are being wrapped */
 	MemoryContextCallback ended;
 } Unlocked;
 
