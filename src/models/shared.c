@@ -38,9 +38,9 @@
 typedef struct Place
 {
 	char		digest[PG_SHA256_DIGEST_STRING_LENGTH];
-	int			users;			/* processes that are attached to ... */
-	dsm_handle	handle;			/* ... this segment */
-	TimestampTz claimed_at;		/* start of compilation while users is 0, or 0 */
+	int			users;			/* number of processes that are attached to the segment */
+	dsm_handle	handle;			/* the DSM segment that holds the compiled model */
+	TimestampTz claimed_at;		/* if "users" is 0, when a process began to compile the model, or 0 */
 } Place;
 
 typedef struct Places
@@ -53,8 +53,8 @@ typedef struct Places
 typedef struct Held
 {
 	char		digest[PG_SHA256_DIGEST_STRING_LENGTH];
-	RaCompiledModel *model;		/* NULL if loading failed */
-	dsm_segment *segment;		/* NULL for a private copy */
+	RaCompiledModel *model;		/* the compiled model; NULL if loading failed */
+	dsm_segment *segment;		/* the segment that holds the model; NULL for a private copy */
 	int			uses;			/* number of memory contexts that use it */
 } Held;
 
