@@ -27,7 +27,7 @@
 typedef struct Name
 {
 	struct Name *next;
-	bool		asking;			/* a thread is resolving the name */
+	bool		asking;			/* true if a thread is resolving the name */
 	struct timespec since;		/* when that thread was started */
 	char		addresses[RA_ADDRESSES_MAX];	/* latest known addresses, or empty */
 	char		problem[RA_PROBLEM_MAX];	/* error of the latest query, or empty */

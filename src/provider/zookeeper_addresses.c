@@ -15,13 +15,13 @@
 
 #include "zookeeper.h"
 
-#define PATIENCE_MS 500			/* wait for other names, once one address is known */
+#define PATIENCE_MS 500			/* time to wait for other names, once one address is known */
 
 typedef struct ZkHost
 {
-	char	   *name;			/* not terminated: ends where "port" begins */
-	char	   *port;			/* including the colon */
-	RaHostLookup   *lookup;			/* NULL if finished, or if no lookup was needed */
+	char	   *name;			/* the host name; not null-terminated, it ends where "port" begins */
+	char	   *port;			/* the port, including the colon */
+	RaHostLookup   *lookup;			/* the running lookup; NULL if it has finished, or none was needed */
 	char		addresses[RA_ADDRESSES_MAX];
 } ZkHost;
 

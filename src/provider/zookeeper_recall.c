@@ -18,8 +18,8 @@ struct ZkRecall
 	char		value[RA_VALUE_MAX];
 	int64_t		since;			/* ms since 1970 */
 	unsigned	bucket;			/* bucket being scanned */
-	char	  **names;			/* its register names, in one allocation */
-	int			calls;			/* requests in flight */
+	char	  **names;			/* names of the registers in that bucket, in one allocation */
+	int			calls;			/* number of requests in flight */
 	const char *error;
 };
 
