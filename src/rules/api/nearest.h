@@ -12,8 +12,8 @@
 
 typedef struct RaNearest
 {
-	char	   *actual;			/* NULL if null, or if no numbers or times are compared */
-	char	   *threshold;		/* likewise */
+	char	   *actual;			/* the compared value; NULL if null, or if no numbers or times are compared */
+	char	   *threshold;		/* the value that "actual" is compared with; NULL in the same cases */
 	char	   *nearest;		/* NULL if there is no such value */
 } RaNearest;
 

@@ -30,10 +30,10 @@ PG_FUNCTION_INFO_V1(ra_list_window_columns);
 PG_FUNCTION_INFO_V1(ra_computed_index);
 
 /* For estimates of memory */
-#define ENTRY_BYTES		48		/* what the cache adds to a window */
-#define SPARE_EVENTS	4		/* unused room of a small window */
-#define MOST_EVENTS		50000	/* a window with buckets is about as large as this many */
-#define VALUE_BYTES		24		/* a value of variable length */
+#define ENTRY_BYTES		48		/* bytes that the cache adds to a window */
+#define SPARE_EVENTS	4		/* number of events for which a small window has unused room */
+#define MOST_EVENTS		50000	/* a window with buckets is about as large as one with this many events */
+#define VALUE_BYTES		24		/* assumed size of a value of variable length */
 
 static double window_bytes(const RaWindowSpec *spec, uint32 events);
 static Datum make_attnum_array(int n, const AttrNumber *attnos);

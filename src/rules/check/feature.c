@@ -36,12 +36,12 @@ enum
 
 typedef struct Feature
 {
-	const RaNames *event;		/* of the feature's stream, for the lookup */
-	RaNames		window;			/* of the stream whose rows it aggregates, for all else */
-	List	   *entity;			/* parsed, like the lookup */
+	const RaNames *event;		/* the names of the feature's own stream, which the lookup uses */
+	RaNames		window;			/* the names of the stream whose rows are aggregated, which all other parts use */
+	List	   *entity;			/* the parsed parts of the entity; "lookup" has those of the lookup */
 	List	   *lookup;
 	Oid			owner;
-	int			last;			/* 0: none */
+	int			last;			/* number of latest rows that the feature aggregates; 0 for no such limit */
 	bool		has_source;
 	Datum		values[OUT_COLUMNS];
 	bool		nulls[OUT_COLUMNS];

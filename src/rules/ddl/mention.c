@@ -39,9 +39,9 @@
 /* What to search for.  All but the column are stored without quotes. */
 typedef struct Search
 {
-	List	   *names;			/* a text must contain one of these */
-	char	   *member;			/* and this enum label or attribute, unless it is NULL */
-	char	   *column;			/* a table with this column is affected too; or NULL */
+	List	   *names;			/* names of which a text must contain one */
+	char	   *member;			/* an enum label or attribute that the text must contain too, or NULL */
+	char	   *column;			/* a column name; a table with this column is affected too; may be NULL */
 } Search;
 
 static Search search_for_command(Node *stmt);

@@ -25,8 +25,8 @@
 typedef enum Evidence
 {
 	COLUMNS_NO,
-	COLUMNS_MAYBE,				/* a comma or semicolon inside, which a value may have too */
-	COLUMNS_YES					/* a tab, or an empty last column */
+	COLUMNS_MAYBE,				/* the line has a comma or semicolon inside, as a single value may too */
+	COLUMNS_YES					/* the line has a tab, or an empty last column */
 } Evidence;
 
 /* The lines that may have several columns */

@@ -69,10 +69,10 @@ typedef struct Column
 /* A list that a statement changes */
 typedef struct ChangedList
 {
-	struct ChangedList *next;	/* most recently used first */
+	struct ChangedList *next;	/* next list; the most recently used one comes first */
 	char	   *name;
 	int32		list_id;
-	RaListForm *form;			/* NULL until the list gets a new value */
+	RaListForm *form;			/* the form of the list's values; NULL until the list gets a new value */
 } ChangedList;
 
 /* What a statement has changed so far */
@@ -84,7 +84,7 @@ typedef struct Changes
 	MemoryContext rows_cxt;		/* holds the buffer; reset after each write */
 	TriggerEvent operation;
 	uint64		row;			/* number of the current row */
-	bool		is_copy;		/* the statement is COPY FROM */
+	bool		is_copy;		/* true if the statement is COPY FROM */
 	Column		columns[NCOLLECTED];
 	ChangedList *lists;
 } Changes;

@@ -13,8 +13,8 @@
 /* How far a list has been read; all zeros at the start */
 typedef struct RaListProgress
 {
-	text	   *last;			/* entries up to this one have been read; or NULL */
-	bool		done;			/* set by the caller */
+	text	   *last;			/* the last entry that has been read, or NULL */
+	bool		done;			/* true if the whole list has been read; set by the caller */
 } RaListProgress;
 
 /*

@@ -54,7 +54,7 @@
 
 typedef struct Spelling
 {
-	struct Spelling *next;		/* another one with the same hash */
+	struct Spelling *next;		/* next spelling with the same hash */
 	char		entry[FLEXIBLE_ARRAY_MEMBER];
 } Spelling;
 
@@ -81,13 +81,13 @@ struct RaSpellings
 	MemoryContext cxt;			/* holds the whole index */
 	RaListType	type;
 	bool		is_citext;
-	bool		skips_plain;	/* plain entries need not be read */
+	bool		skips_plain;	/* true if plain entries need not be read */
 	buckets_hash *buckets;
 	Bitmapset  *prefixes[2];	/* prefix lengths of the IPv4 and of the IPv6 entries */
 	Bitmapset  *plain_sizes;	/* sizes of the plain networks, which are not read */
 	List	   *pending;		/* entries that are not indexed yet, as C strings */
-	RaListProgress progress;	/* of reading list_entry */
-	char	   *name;			/* of the list, if the index includes its history */
+	RaListProgress progress;	/* how much of table list_entry has been read */
+	char	   *name;			/* the list's name, if the index includes its history */
 };
 
 /* Indexes that include the history, and the command for which they were read */

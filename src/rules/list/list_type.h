@@ -12,22 +12,22 @@
 
 typedef struct RaListType
 {
-	Oid			oid;			/* never a domain */
+	Oid			oid;			/* the base type, never a domain */
 	Oid			collation;
 	char		category;		/* pg_type.typcategory */
 
 	/* At least one of these is true */
-	bool		by_text;		/* equal values have the same ra_list_type_text() */
-	bool		by_value;		/* entries may have other spellings, so they must be parsed */
+	bool		by_text;		/* true if equal values have the same ra_list_type_text() */
+	bool		by_value;		/* true if entries may have other spellings, so that they must be parsed */
 
 	FmgrInfo	output;
 
 	/* Valid only if by_value */
 	FmgrInfo	input;
 	Oid			ioparam;
-	bool		needs_settings; /* the input function is not immutable */
+	bool		needs_settings; /* true if the input function is not immutable */
 	FmgrInfo	equal;
-	FmgrInfo	hash;			/* fn_oid is InvalidOid if the type has no hash function */
+	FmgrInfo	hash;			/* the hash function; fn_oid is InvalidOid if the type has none */
 } RaListType;
 
 /* Number of entries that are parsed at a time */

@@ -44,16 +44,16 @@ struct RaListForm
 	const char *column;			/* name of one such column, or NULL */
 
 	/* Header detection */
-	char	   *first;			/* the first value, or NULL so far */
+	char	   *first;			/* the first value; NULL until there is one */
 	uint64		first_row;
 	uint64		others;			/* number of further values */
-	int			shared_traits;	/* the TRAIT_* flags that all of these have */
+	int			shared_traits;	/* the TRAIT_* flags that all values after the first have */
 };
 
 /* Traits of data that a column's title does not have */
-#define TRAIT_DIGITS	0x01	/* only digits */
-#define TRAIT_CODE		0x02	/* like a UUID, an IP or MAC address or a date */
-#define TRAIT_MAIL		0x04	/* contains @ */
+#define TRAIT_DIGITS	0x01	/* the value has only digits */
+#define TRAIT_CODE		0x02	/* the value looks like a UUID, an IP or MAC address or a date */
+#define TRAIT_MAIL		0x04	/* the value contains @ */
 
 /* A possible number: runs of digits with single separators, and an optional exponent */
 typedef struct Number
@@ -62,15 +62,15 @@ typedef struct Number
 	int			nruns;
 	const char *run[MAX_RUNS];
 	int			len[MAX_RUNS];
-	char		separator[MAX_RUNS];	/* before each run; ' ' stands for any blank */
+	char		separator[MAX_RUNS];	/* the separator before each run; ' ' stands for any blank */
 	bool		has_exponent;
 	int			exponent;
 
 	/* The integer under each of two readings, or NULL if that reading is impossible */
-	char	   *grouped;		/* every separator groups thousands */
-	char	   *decimal;		/* the last one is a decimal point, and only zeros follow */
-	bool		fraction;		/* there is a nonzero fractional part */
-	bool		rounded;		/* the exponent implies digits that are missing */
+	char	   *grouped;		/* the integer if every separator groups thousands */
+	char	   *decimal;		/* the integer if the last separator is a decimal point, with only zeros after it */
+	bool		fraction;		/* true if there is a nonzero fractional part */
+	bool		rounded;		/* true if the exponent implies digits that are missing */
 } Number;
 
 static bool read_number(const char *s, int len, Number *number);

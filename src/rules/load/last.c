@@ -19,8 +19,8 @@
 /* Context of inner_mutator() */
 typedef struct Inner
 {
-	int			natts;			/* of the table */
-	List	   *nested;			/* indexes in RaNames.features, in the order of their columns */
+	int			natts;			/* number of columns of the table */
+	List	   *nested;			/* the nested features' indexes in RaNames.features, in the order of their columns */
 	bool		used;
 } Inner;
 

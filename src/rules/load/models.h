@@ -19,31 +19,31 @@ typedef struct RaInput
 {
 	char	   *text;
 	ExprState  *expr;
-	bool		numeric;		/* expr returns numeric, not double precision */
-	bool		category;		/* expr returns no number, and the model gets its text */
+	bool		numeric;		/* true if "expr" returns numeric, not double precision */
+	bool		category;		/* true if "expr" returns no number, so that the model gets its text */
 	FmgrInfo	output;			/* output function of a category's type */
 } RaInput;
 
 typedef struct RaModel
 {
-	RaExpression expr;			/* name in alerts; a challenger's includes its version */
+	RaExpression expr;			/* has the model's name in alerts; a challenger's includes its version */
 	char	   *name;
 	int			version;
-	bool		challenger;		/* the plain name refers to another version */
-	Oid			owner;			/* inputs are computed as this role */
+	bool		challenger;		/* true if the model's plain name refers to another version */
+	Oid			owner;			/* the role that the inputs are computed as */
 	const RaCompiledModel *compiled;
 	RaInput    *inputs;
-	int			lookup;			/* lookup of the first input feature, or -1 */
+	int			lookup;			/* index of the first input feature's lookup, or -1 */
 	Bitmapset  *lookups;		/* lookups of all input features */
-	Bitmapset  *features;		/* that its inputs name */
-	Bitmapset  *columns;		/* that they read, also through references */
+	Bitmapset  *features;		/* the features that the inputs name */
+	Bitmapset  *columns;		/* the columns that the inputs read, also through references */
 
 	/* arrays indexed by place */
-	double	   *values;			/* input values, one row per place */
+	double	   *values;			/* input values, one row for each event of the batch */
 	double	   *margins;
-	RaFailure  *failures;		/* message is NULL if there was no failure */
+	RaFailure  *failures;		/* each event's failure; its message is NULL if there was none */
 	void	   *work;
-	int			timeouts;		/* consecutive timeouts */
+	int			timeouts;		/* number of consecutive timeouts */
 } RaModel;
 
 /* Return the model whose probability is at this index of the values slot, or NULL for a feature */

@@ -117,16 +117,16 @@ DEFINITION
 /* What is loaded */
 typedef struct Source
 {
-	const char *name;			/* for messages */
-	Datum		definition;		/* jsonb */
-	uint64		xid;			/* transaction that made it; 0 if it comes from a dump */
+	const char *name;			/* name of what is loaded, for messages */
+	Datum		definition;		/* the definition, as jsonb */
+	uint64		xid;			/* transaction that made the definition; 0 if it comes from a dump */
 } Source;
 
 /* The role that asks for a version */
 typedef struct Caller
 {
 	Oid			role;
-	bool		stands_in;		/* for an author that no longer exists */
+	bool		stands_in;		/* true if the role stands in for an author that no longer exists */
 } Caller;
 
 static void add_label_references(const RaRuleSet *present, RaVersion *version, const char *label);

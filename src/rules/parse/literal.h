@@ -14,7 +14,7 @@
 typedef struct RaLiterals
 {
 	List	   *strings;		/* the hidden A_Consts, numbered from 1 */
-	Bitmapset  *casts;			/* numbers of those that are explicitly cast */
+	Bitmapset  *casts;			/* numbers of the strings that are explicitly cast */
 	Node	   *cast;			/* argument of the most recently visited cast */
 } RaLiterals;
 

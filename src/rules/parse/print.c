@@ -36,7 +36,7 @@
 typedef struct Shadowing
 {
 	const RaNames *names;
-	bool		all;			/* every column is qualified, as in a reference's match */
+	bool		all;			/* true if every column is qualified, as in a reference's match */
 } Shadowing;
 
 static char *print_items(const RaNames *names, List *items, RaExprKind kind);

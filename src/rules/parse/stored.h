@@ -13,8 +13,8 @@
 typedef struct RaStored
 {
 	Oid			owner;
-	bool		stand_in;		/* the owner is gone or lacks a privilege, so a superuser parses */
-	bool		needs_role;		/* what was parsed can only run as the owner */
+	bool		stand_in;		/* true if a superuser parses, since the owner is gone or lacks a privilege */
+	bool		needs_role;		/* true if the parsed expression can only run as the owner */
 } RaStored;
 
 /* Like ra_attempt(), for a step that parses an object's texts.  The step may be run twice. */

@@ -20,9 +20,9 @@
 /* What is known about an expression; see _expression_flow() for the meaning of the members */
 typedef struct Flow
 {
-	bool		in_result;		/* the current node is not part of a condition */
+	bool		in_result;		/* true if the current node is not part of a condition */
 	List	   *columns;		/* all ColumnRefs */
-	List	   *inputs;			/* those outside conditions */
+	List	   *inputs;			/* the ColumnRefs that are outside conditions */
 	bool		computable;
 	bool		plain;
 	bool		folds;

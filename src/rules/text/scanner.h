@@ -19,23 +19,23 @@ enum
 	RA_TOKEN_STRING = 261,
 	RA_TOKEN_PARAM = 267,
 	RA_TOKEN_CAST = 268,
-	RA_TOKEN_ARROW = 271		/* =>; keywords have higher numbers */
+	RA_TOKEN_ARROW = 271		/* the token =>; keywords have higher numbers */
 };
 
 typedef struct RaToken
 {
 	int			code;
-	int			start;			/* byte offsets in the text */
+	int			start;			/* byte offset of the token in the text, as is "end" */
 	int			end;
-	const char *value;			/* without quotes; a keyword in lower case */
-	struct RaToken *next;		/* RA_TOKEN_END is its own successor */
+	const char *value;			/* the token's text without quotes; a keyword is in lower case */
+	struct RaToken *next;		/* the next token; RA_TOKEN_END is its own successor */
 } RaToken;
 
 typedef enum RaTermKind
 {
 	RA_TERM_OTHER,				/* a keyword, number, punctuation mark, field or label */
-	RA_TERM_COLUMN,				/* or a feature or a model */
-	RA_TERM_CALL,				/* the terms of its arguments follow, and then ")" */
+	RA_TERM_COLUMN,				/* the name of a column, a feature or a model */
+	RA_TERM_CALL,				/* a function call; the terms of its arguments follow, and then ")" */
 	RA_TERM_CAST,				/* the type after :: */
 	RA_TERM_COLLATION,			/* the name after COLLATE */
 	RA_TERM_OPERATOR,
@@ -47,9 +47,9 @@ typedef struct RaTerm
 {
 	RaTermKind	kind;
 	const RaToken *first;
-	const RaToken *last;		/* for a call, the opening parenthesis */
+	const RaToken *last;		/* the last token; for a call, the opening parenthesis */
 	const char *qualifier;		/* the last part of the name but one, or NULL */
-	const char *name;			/* its last part, or the value of the only token */
+	const char *name;			/* the last part of the name, or the value of the only token */
 } RaTerm;
 
 /* Return the first token of a text */

@@ -33,8 +33,8 @@ typedef struct Use
 
 typedef struct Phases
 {
-	MemoryContext cxt;			/* for "uses"; NULL outside the two phases */
-	List	   *uses;			/* of the present rule set */
+	MemoryContext cxt;			/* holds "uses"; NULL outside the two phases */
+	List	   *uses;			/* the Uses of objects by the present rule set */
 	bool		enforcing;
 	uint64		xid;
 	bool		refused;
