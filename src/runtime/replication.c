@@ -65,10 +65,10 @@
 /* What a query has to do with publications */
 typedef struct Survey
 {
-	bool		lists_tables;	/* it asks which tables they have */
-	List	   *names;			/* all strings in it, among them the names of publications */
-	List	   *classes;		/* entries of pg_class in range tables, */
-	List	   *varnos;			/* and their numbers there */
+	bool		lists_tables;	/* true if the query asks which tables publications have */
+	List	   *names;			/* all strings in the query, among them the names of publications */
+	List	   *classes;		/* the range table entries for pg_class */
+	List	   *varnos;			/* the number of each of "classes" in its range table */
 } Survey;
 
 static object_access_hook_type prev_object_access = NULL;

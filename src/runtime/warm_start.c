@@ -51,8 +51,8 @@
 /* How the application_name of a node's connection begins (cluster/net/connect.c) */
 #define NODE_APPLICATION "risk_alert "
 
-static TimestampTz started_at;	/* inherited from the postmaster */
-static pg_atomic_uint64 *first_connection = NULL;	/* its time, or 0; in shared memory */
+static TimestampTz started_at;	/* start time, inherited from the postmaster */
+static pg_atomic_uint64 *first_connection = NULL;	/* time of the first connection, or 0; in shared memory */
 
 static TimestampTz await_update(int ms);
 static bool is_updating(void);
