@@ -24,12 +24,12 @@ extern LWLock *ra_area_lock(void);
 
 typedef enum RaRecordKind
 {
-	RA_RECORD_INBOX,			/* relay.h */
-	RA_RECORD_NODE,				/* relay.h; by name */
-	RA_RECORD_LOCKED,			/* gather.c; by stream and node */
-	RA_RECORD_ORIGIN,			/* origin.c; by stream and group */
-	RA_RECORD_LEDGER,			/* ledger.c; likewise */
-	RA_RECORD_ACTIVITY			/* activity.c; likewise */
+	RA_RECORD_INBOX,			/* the RaInbox of relay.h */
+	RA_RECORD_NODE,				/* an RaNodeState (relay.h) for each node name */
+	RA_RECORD_LOCKED,			/* a Locked (gather.c) for each stream and node */
+	RA_RECORD_ORIGIN,			/* an RaOrigin (origin.c) for each stream and RaSharedGroup */
+	RA_RECORD_LEDGER,			/* an RaLedger (ledger.c) for each stream and RaSharedGroup */
+	RA_RECORD_ACTIVITY			/* an RaActivity (activity.c) for each stream and RaSharedGroup */
 } RaRecordKind;
 
 /*

@@ -47,7 +47,7 @@ typedef struct Gathering
 	const RaTableQuery *query;
 	DestReceiver *dest;
 	TupleTableSlot *slot;
-	RaCodec    *codecs;			/* by column */
+	RaCodec    *codecs;			/* the codec of each column */
 	MemoryContext row_cxt;
 	char	   *sql;			/* the statement that calls _read_rows() */
 	List	   *calls;

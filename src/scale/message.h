@@ -39,11 +39,11 @@ ra_codec_read(RaCodec *codec, char *text, bool *isnull)
 /* A message has one of these letters, then the stream, group, signature, sender and ticket */
 typedef enum RaMessageKind
 {
-	RA_MESSAGE_BARRIER = 'b',	/* then RA_BARRIER flags; the reply names owners out of sync */
-	RA_MESSAGE_CHANGES = 'c',	/* then the origin's news, and requests */
-	RA_MESSAGE_SYNC = 's',		/* then ra_activity_bound(), and all open reservations */
-	RA_MESSAGE_QUESTIONS = 'q'	/* then the channel, RaInquiry.careful, whether a barrier has just
-								 * found the owner in sync, and requests */
+	RA_MESSAGE_BARRIER = 'b',	/* followed by RA_BARRIER flags; the reply names the owners that are out of sync */
+	RA_MESSAGE_CHANGES = 'c',	/* followed by the origin's RaNews, and requests */
+	RA_MESSAGE_SYNC = 's',		/* followed by ra_activity_bound(), and all open reservations */
+	/* followed by the channel, RaInquiry.careful, whether a barrier has just found the owner in sync, and requests */
+	RA_MESSAGE_QUESTIONS = 'q'
 } RaMessageKind;
 
 #define RA_BARRIER_PREPARED 1	/* wait for transactions that are committing on several nodes */
@@ -52,11 +52,11 @@ typedef enum RaMessageKind
 /* A reply begins with one of these letters.  That to questions goes on with two lists of names. */
 typedef enum RaReplyKind
 {
-	RA_REPLY_OK = 'k',			/* the names are the nodes that are down, and those that reserve */
-	RA_REPLY_DECLINED = 'x',	/* then the reason */
-	RA_REPLY_OFFER = 't',		/* the sender is out of sync; then a ticket */
-	RA_REPLY_NOT_READY = 'n',	/* then the names of nodes that are out of sync */
-	RA_REPLY_BEHIND = 'b'		/* then those whose reserved rows may have been committed */
+	RA_REPLY_OK = 'k',			/* success; the lists name the nodes that are down, and those with reservations */
+	RA_REPLY_DECLINED = 'x',	/* the message is declined; the reason follows */
+	RA_REPLY_OFFER = 't',		/* the sender is out of sync; a new ticket follows */
+	RA_REPLY_NOT_READY = 'n',	/* the owner is not ready; the names of the nodes that are out of sync follow */
+	RA_REPLY_BEHIND = 'b'		/* the names of the nodes whose reserved rows may have been committed follow */
 } RaReplyKind;
 
 /* Build a literal of type text[]: add texts or NULLs to an empty StringInfo, then finish it */

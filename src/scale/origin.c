@@ -24,9 +24,9 @@
 
 typedef struct Reserved
 {
-	RaReservation it;			/* without "row" */
-	bool		told;			/* the owners know that it is accepted */
-	dsa_pointer row;			/* from ra_pack_row() */
+	RaReservation it;			/* the reservation; its "row" is not set */
+	bool		told;			/* true if the owners know that the row is accepted */
+	dsa_pointer row;			/* the row, as ra_pack_row() packs it */
 	Size		size;
 } Reserved;
 
@@ -34,21 +34,21 @@ typedef struct OwnerState
 {
 	uint64		ticket;
 	NameData	name;
-	TimestampTz failing_since;	/* see ra_origin_trouble(); 0 if it works */
-	char		reason[256];	/* of the latest refusal */
+	TimestampTz failing_since;	/* when the owner began to fail to take reservations; 0 if it works */
+	char		reason[256];	/* the reason for the owner's latest refusal */
 } OwnerState;
 
 struct RaOrigin
 {
-	uint64		state;			/* ra_shared_state() and ... */
-	uint64		topology;		/* ... RaRouting.topology of the tickets */
-	RaVector	owners;			/* OwnerStates */
-	RaVector	peers;			/* NameData */
+	uint64		state;			/* value of ra_shared_state() for which the tickets are valid */
+	uint64		topology;		/* value of RaRouting.topology for which the tickets are valid */
+	RaVector	owners;			/* an OwnerState for each owner */
+	RaVector	peers;			/* the name of each peer, as NameData */
 	bool		requested;
 	bool		verify;
 	uint64		last_id;
-	Size		bytes;			/* of the reservations */
-	RaVector	reserved;		/* Reserved, by id */
+	Size		bytes;			/* total size of the reservations */
+	RaVector	reserved;		/* the Reserved structs, sorted by ID */
 };
 
 static Reserved *find_reserved(RaOrigin *origin, uint64 id);

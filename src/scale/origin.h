@@ -19,13 +19,13 @@ extern bool ra_origin_is_apart(const RaOrigin *origin);
 /* A reserved row */
 typedef struct RaReservation
 {
-	uint64		id;				/* grows with each reservation of the stream on this node */
-	uint64		xid;			/* of the top-level transaction */
-	uint64		owners;			/* RA_OWNER_BITs of those that may have it */
-	bool		replaces;		/* it is the new version of a stored row */
-	bool		accepted;		/* the screen has let it pass */
-	bool		ended;			/* it was refused or rolled back, or its transaction has ended */
-	RaRow	   *row;			/* only from ra_origin_open() */
+	uint64		id;				/* ID, which grows with each reservation of the stream on this node */
+	uint64		xid;			/* the top-level transaction that has reserved the row */
+	uint64		owners;			/* RA_OWNER_BITs of the owners that may have the reservation */
+	bool		replaces;		/* true if the row is the new version of a stored row */
+	bool		accepted;		/* true if the screen has let the row pass */
+	bool		ended;			/* true if the row was refused or rolled back, or its transaction has ended */
+	RaRow	   *row;			/* the row; set only by ra_origin_open() */
 } RaReservation;
 
 #define RA_OWNER_BIT(owner) (UINT64CONST(1) << ((owner) % 64))
@@ -67,11 +67,11 @@ extern bool ra_origin_has_state(RaOrigin *origin, uint64 state);
 /* For the exchange process: what a round has to tell the owners */
 typedef struct RaNews
 {
-	bool		due;			/* there was a request, or some owner lacks a ticket */
+	bool		due;			/* true if a round was requested, or some owner lacks a ticket */
 	bool		verify;
-	bool		open;			/* reservations remain */
+	bool		open;			/* true if some reservations are still open */
 	uint64		oldest;			/* all reservations with lower ids have ended */
-	List	   *settled;		/* the RaReservations that were accepted or have ended since */
+	List	   *settled;		/* the RaReservations that were accepted or have ended since the last round */
 } RaNews;
 
 /* Take the news, and remove the reservations that have ended by these transactions' end */

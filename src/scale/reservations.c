@@ -24,8 +24,8 @@ typedef struct Made
 	RaOrigin   *origin;
 	RaReservation reservation;
 	SubTransactionId subxact;
-	StringInfo	row;			/* packed; NULL once it is accepted */
-	uint64		hash;			/* of the packed row */
+	StringInfo	row;			/* the packed row; NULL once it is accepted */
+	uint64		hash;			/* hash of the packed row */
 	bool		screened;
 } Made;
 

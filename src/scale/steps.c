@@ -31,10 +31,10 @@ typedef struct Answering
 	RaScreened	asked;
 	RaFeatureSet *fs;
 	RaEntity   *entity;
-	RaWindowAccess look;		/* for the row itself */
-	List	   *open;			/* RaOpenRows */
+	RaWindowAccess look;		/* access to the window for the screened row itself */
+	List	   *open;			/* the rows of open transactions, as RaOpenRows */
 	RaRecent	own;			/* the changes of the asking transaction */
-	const RaRow *marked;		/* see RaQuestion; these two may be NULL */
+	const RaRow *marked;		/* RaQuestion.marked; this and "replaced" may be NULL */
 	const RaRow *replaced;
 	RaFeatureResult *results;
 } Answering;

@@ -25,10 +25,10 @@ typedef struct RaStep
 	RaRequestKind version;		/* RA_SCORE_SCREENED for the row itself, or the kind of a part */
 	int64		time;
 	RaPeerOrder order;
-	bool		moved;			/* it is a step of later_windows.c */
-	bool		restarts;		/* the windows begin after the row's own time */
-	bool		counts;			/* the row is in the window */
-	List	   *rolled_back;	/* writers, as OIDs */
+	bool		moved;			/* true if the row is moved to a later time; see later_windows.c */
+	bool		restarts;		/* true if the windows begin after the row's own time */
+	bool		counts;			/* true if the row itself is in the window */
+	List	   *rolled_back;	/* the writers that are assumed to roll back, stored as OIDs */
 } RaStep;
 
 /* Return a step as text.  Equal steps have equal texts. */
@@ -37,10 +37,10 @@ extern char *ra_step_text(const RaStep *step);
 /* What a request RA_SCORE_SCREENED asks for */
 typedef struct RaScreened
 {
-	RaReservation reservation;	/* zeros if the row is not reserved; then no open row counts */
-	int64		until;			/* see RaLaterEvents */
-	bool		later_too;		/* see RaQuestion */
-	const RaStep *step;			/* NULL to learn only whether there are open rows */
+	RaReservation reservation;	/* the row's reservation; if it has none, all zeros, and no open row counts */
+	int64		until;			/* time after which later events need not be found; see RaLaterEvents */
+	bool		later_too;		/* copy of RaQuestion.later_too */
+	const RaStep *step;			/* the step to compute; NULL to learn only whether there are open rows */
 } RaScreened;
 
 extern char *ra_screened_note(const RaScreened *screened);
@@ -52,11 +52,11 @@ extern char *ra_screened_note(const RaScreened *screened);
  */
 typedef enum RaReplyField
 {
-	RA_REPLY_OPEN,				/* how many open rows count */
-	RA_REPLY_UNDECIDED,			/* does a screen still have to decide on one of them? */
-	RA_REPLY_MAY_RESTART,		/* see RaRecent */
-	RA_REPLY_VERSION,			/* see ra_ledger_version() */
-	RA_REPLY_WRITERS,			/* how many of these follow */
+	RA_REPLY_OPEN,				/* number of open rows that count */
+	RA_REPLY_UNDECIDED,			/* true if a screen still has to decide on one of the open rows */
+	RA_REPLY_MAY_RESTART,		/* true if an open row may add or remove a restart of the window */
+	RA_REPLY_VERSION,			/* the window's ra_ledger_version() */
+	RA_REPLY_WRITERS,			/* number of writers that follow */
 	RA_REPLY_FIELDS
 } RaReplyField;
 
