@@ -72,8 +72,7 @@ struct RaAlertDraft
 	Datum		all_pairs;	/* in a revision, the old and new pairs as text[], until SPI_finish(); 0 if no old ones */
 	bool		counted;		/* true if alert open_id has the event already, with a milder result */
 	Datum		counted_amount; /* if "counted", the amount with which the event was counted */
-	bool		extends;		/* and: it fires a further rule, and either all that the alert
-								 * shows or the alert shows its former rules */
+	bool		extends;		/* if "counted", true if the alert should show this result's further rule */
 	Datum		all_rules;		/* in a partial revision, the old and new rules as text[], until SPI_finish() */
 	int			former_score;	/* in a partial revision, the event's score so far */
 	bool		was_denied;
