@@ -63,7 +63,7 @@ typedef struct Comparison
 	List	   *in_order;		/* the Hits of "hits", sorted by event time */
 	RaTally		tallies[ITEMS];
 	int64		decided[ITEMS][DECISIONS];	/* number of events, for ITEM_PRESENT and ITEM_CHANGED */
-	List	   *examples[ITEMS][2];	/* Hits that are gained or lost: frauds, and others */
+	List	   *examples[ITEMS][2];	/* gained or lost Hits: [0] frauds, [1] other events */
 } Comparison;
 
 PG_FUNCTION_INFO_V1(ra_backtest_changes);

@@ -42,7 +42,7 @@ typedef struct AlertKey
 typedef struct Alert
 {
 	AlertKey	key;
-	int64		until;			/* event time after which an event raises another alert */
+	int64		until;			/* event time from which an event raises another alert */
 } Alert;
 
 typedef struct Volume
