@@ -24,7 +24,7 @@ typedef struct RaHeap
 	uint64_t	size;			/* total size of all blocks, in bytes */
 	uint64_t	free;			/* total size of the free blocks, in bytes */
 	uint64_t	pinned;			/* number of pinned blocks */
-	uint64_t	hand;			/* the clock hand: offset of the block that a sweep visits next */
+	uint64_t	hand;			/* offset of the current block of a walk; see ra_heap_next() */
 	uint64_t	filled[RA_HEAP_CLASSES / 64];	/* bitmap of the lists that are not empty */
 	uint64_t	lists[RA_HEAP_CLASSES]; /* offset of the first free block of each size class */
 } RaHeap;

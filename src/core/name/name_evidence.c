@@ -36,8 +36,8 @@
 
 /* Minimum length of the rare word that makes a name distinctive, depending on the name's other words */
 #define RARE_AMONG_OTHERS	5
-#define RARE_BESIDE_GENERIC	6	/* points needed if the other words are generic, such as "trading" */
-#define RARE_BESIDE_NAME	7	/* points needed if the other word is a common first name or surname */
+#define RARE_BESIDE_GENERIC	6	/* minimum length if the other words are generic, such as "trading" */
+#define RARE_BESIDE_NAME	7	/* minimum length if the other word is a common first name or surname */
 #define RARE_ALONE			11
 
 /* Minimum length of a rare first word that may be a name by itself */
