@@ -16,7 +16,7 @@
 struct ZkRecall
 {
 	char		value[RA_VALUE_MAX];
-	int64_t		since;			/* ms since 1970 */
+	int64_t		since;			/* earliest creation time of a listed register, in ms since 1970 */
 	unsigned	bucket;			/* bucket being scanned */
 	char	  **names;			/* names of the registers in that bucket, in one allocation */
 	int			calls;			/* number of requests in flight */
