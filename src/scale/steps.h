@@ -39,7 +39,7 @@ typedef struct RaScreened
 {
 	RaReservation reservation;	/* the row's reservation; if it has none, all zeros, and no open row counts */
 	int64		until;			/* time after which later events need not be found; see RaLaterEvents */
-	bool		later_too;		/* copy of RaQuestion.later_too */
+	bool		later_too;		/* true if the row must also fit the windows of all rows with later times */
 	const RaStep *step;			/* the step to compute; NULL to learn only whether there are open rows */
 } RaScreened;
 
