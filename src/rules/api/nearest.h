@@ -12,9 +12,9 @@
 
 typedef struct RaNearest
 {
-	char	   *actual;			/* the compared value; NULL if null, or if no numbers or times are compared */
+	char	   *actual;			/* the tested value; NULL if null, or if no numbers or times are compared */
 	char	   *threshold;		/* the value that "actual" is compared with; NULL in the same cases */
-	char	   *nearest;		/* NULL if there is no such value */
+	char	   *nearest;		/* the nearest value that would have changed the result, or NULL */
 } RaNearest;
 
 /*
