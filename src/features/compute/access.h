@@ -64,11 +64,11 @@ typedef enum RaPeerOrder
 	 * the features are computed for the event.  Of several peers, a feature takes the first that
 	 * restarts its window, or else the last.
 	 */
-	RA_BEFORE_EVENT,			/* include_current applies to that event */
-	RA_BEFORE_EVENT_SWAPPED		/* include_current applies to the row */
+	RA_BEFORE_EVENT,			/* the feature's include_current decides if that event counts */
+	RA_BEFORE_EVENT_SWAPPED		/* the feature's include_current decides if the row counts */
 } RaPeerOrder;
 
-/* Takes a row of a search of hops().  Returns false if it wants no further rows. */
+/* Callback for each row that a search of hops() reads.  Returns false to stop the reading. */
 typedef bool (*RaFollowRow) (const RaRow *row, void *arg);
 
 /*
@@ -132,7 +132,7 @@ typedef struct RaWindowMethods
 /* Features of an event that were computed beforehand, perhaps by another node */
 typedef struct RaKnownFeatures
 {
-	bool	   *lookups;		/* by lookup: are its features known? */
+	bool	   *lookups;		/* by lookup: true if its features are known */
 	NullableDatum *values;		/* by feature */
 
 	/*
@@ -170,7 +170,7 @@ struct RaWindowAccess
 	const RaEntityId *lookups;	/* by lookup: the window that it reads */
 	RaValue   **measures;		/* by entity; an element is NULL if a number is too large */
 	Datum	   *given;			/* if not NULL, these values select the window instead of the row's */
-	bool		foreign;		/* the event is of another stream, and "row" has only its time */
+	bool		foreign;		/* true if the event is of another stream, and "row" has only its time */
 
 	/* the rows that it sees */
 	RaPeerOrder order;
@@ -182,13 +182,13 @@ struct RaWindowAccess
 
 	/* where windows and features are found without load() */
 	const RaInstance *instances;	/* by entity: the cached windows; NULL bypasses the cache */
-	bool		hints;			/* store hints in cached windows to speed up later rows */
+	bool		hints;			/* true to store hints in cached windows for later rows */
 	const RaKnownFeatures *known;	/* features that need not be computed, or NULL */
 	struct RaSourceWindows *sources;	/* keeps windows of other streams (source.h) */
 
 	/* what is wanted */
-	const bool *only;			/* by feature: is it wanted, or the RaFeature.answer of one that
-								 * is?  NULL means all */
+	const bool *only;			/* by feature: true if it is wanted, or is the RaFeature.answer of one that is; NULL
+								 * means all */
 	RaLaterEvents *later;		/* if not NULL, receives what is found about events after the row */
 };
 

@@ -25,7 +25,7 @@
 #include "features/update/missing.h"
 #include "features/update/peers.h"
 
-/* Features that are computed ahead take no more memory than that, and their values as much */
+/* Memory limit for the arrays of features computed in advance, and separately for their by-reference values */
 #define AHEAD_BYTES ((Size) 16 << 20)
 #define AHEAD_BLOCK ((Size) 64 << 10)
 
@@ -182,10 +182,7 @@ ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt)
 	}
 }
 
-/*
- * Compute a lookup's features once more if the event's place in the window is not its place in the
- * order of arrival.
- */
+/* Compute a lookup's features again if the event's position in the window differs from its order of arrival. */
 static void
 correct_for_peers(RaFeed *feed, RaBatchEvent *event, int lookup, RaFeatureResult *results)
 {
@@ -230,7 +227,7 @@ begin_looking(Looking *looking, RaFeed *feed, RaBatchEvent *event)
 		.lookups = event->lookups,
 		.measures = event->measures,
 
-		/* an updated row did not arrive, so all rows of its time count, as for risk_assess() */
+		/* an UPDATE has no place in the order of arrival, so all rows of its time count, as for risk_assess() */
 		.order = event->rescores ? RA_AFTER_ALL_PEERS : RA_AS_ARRIVED,
 		.snapshot = feed->snapshot,
 		.instances = feed->instances,
@@ -335,7 +332,9 @@ read_events(const RaWindowAccess *look, int lookup, RaLack *lack)
 		again.values = ra_latest_measures(feed, event, entity);
 		rebuild.window = ra_window_append(rebuild.window, &fs->entities[entity].spec, &again);
 
-		/* a later batch may have given the row other values */
+		/*
+		 * the table may have had newer values for the row, so these events do not reflect a known set of transactions
+		 */
 		lack->as_of.settled = 0;
 	}
 	return rebuild.window;
@@ -388,7 +387,7 @@ read_each(const RaWindowAccess *look, int lookup, RaLack *lack)
 			wanted.to += (lack->to - lack->from) / 2;
 		}
 
-		/* in the order of time, nobody comes back */
+		/* keep the range read before too, unless several events are late: those go in order of time and never return */
 		if (feed->nlate < 2)
 		{
 			wanted.from = Min(wanted.from, reread->lower);
@@ -404,7 +403,7 @@ read_each(const RaWindowAccess *look, int lookup, RaLack *lack)
 	return reread->window;
 }
 
-/* Tell the keeper of a window that it was reallocated */
+/* Tell peers.c or missing.c, whichever holds the window, that it was reallocated */
 static void
 note_moved(const RaWindowAccess *look, int lookup, const RaWindow *window, RaWindow *next)
 {

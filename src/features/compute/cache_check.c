@@ -43,21 +43,21 @@
 #include "features/load/table_rows.h"
 #include "features/table/equality.h"
 
-/* What given_window() has to know, and what it finds out */
+/* Private data of given_window(): the window to return, and whether it was too short */
 typedef struct Making
 {
 	RaWindow   *window;
 	bool		incomplete;
 } Making;
 
-/* Features of an event as windows tell them; by feature */
+/* An event's features as computed from the window, indexed by feature */
 typedef struct Values
 {
 	Datum	   *values;
 	bool	   *nulls;
 } Values;
 
-/* What the queries read */
+/* The tuplestores that the checking queries read, under the names below */
 typedef struct Rows
 {
 	Tuplestorestate *entity;	/* risk_alert_rows */
@@ -91,7 +91,7 @@ ra_check_event(RaFeatureSet *fs, RaRow *row, int lookup, int feature, RaCheck *c
 	ra_trial_begin(&trial);
 	PG_TRY();
 	{
-		/* no event has failed */
+		/* an error during a check must not be recorded as a failed evaluation of an event */
 		ra_failure_hook = NULL;
 		result = check(fs, row, lookup, feature, check_result);
 		ra_trial_end(&trial);
@@ -124,7 +124,7 @@ check(RaFeatureSet *fs, RaRow *row, int lookup, int only, RaCheck *result)
 	RaEntityId	stored_id;
 	RaWindow   *window;
 	Snapshot	snapshot;
-	Values		with = {0};		/* the event itself */
+	Values		with = {0};		/* the features including the event itself */
 	Values		without = {0};
 	Rows		rows;
 	RaCheckResult overall = RA_CHECK_IMPOSSIBLE;
@@ -138,7 +138,7 @@ check(RaFeatureSet *fs, RaRow *row, int lookup, int only, RaCheck *result)
 	if (window == NULL)
 		return RA_CHECK_IMPOSSIBLE;
 
-	/* not before the copy */
+	/* take the snapshot after copying the window, so that it sees everything in the copy */
 	snapshot = RegisterSnapshot(GetLatestSnapshot());
 	PushActiveSnapshot(snapshot);
 	if (ra_reread_row(fs, row, snapshot) && row->timed)
@@ -187,7 +187,7 @@ compute_features(RaFeatureSet *fs, const RaRow *row, int lookup, RaEntityHash ha
 {
 	static const RaWindowMethods methods = {.load = given_window};
 
-	/* a copy, since a window that gets to know more events may be freed */
+	/* use a copy, since the window may be freed when the events of a bucket are merged into it */
 	Making		making = {memcpy(palloc_extended(window->size, MCXT_ALLOC_HUGE), window,
 								 window->size)};
 	int			entity = fs->lookups[lookup].entity;
@@ -266,7 +266,7 @@ provide_rows(RaFeatureSet *fs, const RaRow *row, int lookup, Snapshot snapshot, 
 		appendStringInfo(&sql, " AND t.%s %s $%d", quote_identifier(entity->columns.names[i]),
 						 ra_equality_operator(entity->columns.types[i]), i + 1);
 	}
-	/* a window of the first events can be told from some of them */
+	/* a window that keeps only the earliest events can be checked against the first few rows */
 	if (entity->spec.earliest > 0)
 		appendStringInfo(&sql, " ORDER BY t.%s LIMIT 10", time);
 	types[n] = types[n + 1] = fs->time_type;
@@ -367,7 +367,7 @@ is_same(const RaFeature *feature, Datum value, Datum expected, double tolerance)
 
 	if (datum_image_eq(value, expected, feature->result_typbyval, feature->result_typlen))
 		return true;
-	/* (of infinite values the tolerance is infinite, and the sum may be NaN) */
+	/* allow for rounding, unless the expected value is NaN, which no tolerance would match */
 	if (type == FLOAT8OID && tolerance > 0 && !isnan(DatumGetFloat8(expected)))
 		return fabs(DatumGetFloat8(value) - DatumGetFloat8(expected)) <= tolerance;
 

@@ -27,7 +27,7 @@
 #include "features/eval/identity.h"
 #include "features/load/table_rows.h"
 
-/* An entity with more rows is large */
+/* An entity with more rows than this is not scanned to its end; its confirmed times are looked up instead */
 #define SCANNED_ROWS 1000
 
 /* The columns of table confirmed_event */
@@ -124,7 +124,7 @@ shared_times(const RaConfirmations *confirmations, int entity, RaRebuild *rebuil
 	return times;
 }
 
-/* An RaRowFilter that takes the confirmed frauds */
+/* An RaRowFilter that accepts only confirmed frauds */
 static bool
 is_fraud(const RaTableRows *rows, const RaRow *row, void *arg)
 {

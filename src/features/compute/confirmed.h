@@ -17,7 +17,7 @@ typedef struct RaConfirmations
 	TimestampTz as_of;			/* DT_NOEND: now */
 } RaConfirmations;
 
-/* Is the row with this event time a confirmed fraud?  A "row" of NULL is the stored one. */
+/* Return true if the row with this event time is a confirmed fraud.  If "row" is NULL, the stored row is meant. */
 extern bool ra_is_confirmed(const RaConfirmations *confirmations, const RaRow *row, int64 time);
 
 /*

@@ -88,7 +88,7 @@ ra_remove_own_row(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup
 {
 	const RaRow *row = look->row;
 
-	/* most rows are later than all events of their window */
+	/* usually the row is later than all events of its window, and so cannot be in it */
 	if (window->count == 0 || ra_window_time(window, window->count - 1) < row->time)
 		return false;
 	return ra_look_is_own(fs, look, lookup) &&

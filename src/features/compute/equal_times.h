@@ -14,7 +14,7 @@ typedef struct RaPlace
 {
 	RaWindow   *window;			/* the entity's window, or the events of one bucket */
 	uint32		hi;
-	bool		held;			/* the window contains the row itself at index hi */
+	bool		held;			/* true if the window contains the row itself at index hi */
 	uint32		before;			/* only events before this index can restart the window */
 } RaPlace;
 
@@ -66,8 +66,8 @@ extern bool ra_remove_own_row(const RaFeatureSet *fs, const RaWindowAccess *look
 							  RaWindow *window);
 
 /*
- * May the cached window of a lookup have peers in another order than the one that the row needs?
- * Then no position in it separates those that arrived earlier from the later ones.
+ * Return true if the cached window of a lookup may have peers in another order than the row needs.  No position in
+ * such a window separates the peers that arrived earlier from the later ones.
  */
 extern bool ra_has_sorted_peers(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 

@@ -48,8 +48,9 @@ typedef struct RaExactRows
 {
 	int64		lower;
 	int64		upper;
-	List	   *events;			/* Kepts, in order */
-	Total	  **trees;			/* by feature: node i covers 2i and 2i + 1; NULL until needed */
+	List	   *events;			/* list of Kept, in order of time */
+	Total	  **trees;			/* by feature: a segment tree, in which node i covers nodes 2i and 2i + 1; NULL until
+								 * needed */
 } RaExactRows;
 
 typedef struct Exact
@@ -58,21 +59,21 @@ typedef struct Exact
 	const RaWindowAccess *look;
 	int			lookup;
 	RaEntity   *entity;
-	const int64 *lower;			/* by feature */
+	const int64 *lower;			/* by feature: exclusive lower bound of its window */
 	RaExactState *states;		/* by feature */
 	const RaRecent *recent;		/* has the uncommitted rows; or NULL */
 	RaEvent    *open;			/* these rows, in the order of a window */
-	int			next_open;		/* those before it have been added */
-	bool	   *merged;			/* by uncommitted row: added with its committed version */
+	int			next_open;		/* index of the first one that is not added yet */
+	bool	   *merged;			/* by uncommitted row: true if it was added with its committed version */
 	List	   *alternatives[RA_MAX_MEASURES];	/* further values of the row being added */
 	int64		later;			/* time of the first event after the row's */
 	RaExactRows *keeping;		/* unless NULL, events are only collected here */
-	MemoryContext cxt;			/* the caller's */
-	bool	   *totalled;		/* by feature, or NULL: it has the events before the row's time */
+	MemoryContext cxt;			/* the caller's memory context */
+	bool	   *totalled;		/* by feature: true if add_total() has added its earlier events; or NULL */
 
 	/* for RA_BEFORE_EVENT and RA_BEFORE_EVENT_SWAPPED */
 	RaValue    *held;			/* by feature: see add_peer() */
-	bool	   *complete;		/* by feature: the event that it is computed for was reached */
+	bool	   *complete;		/* by feature: true once the event that it is computed for is reached */
 } Exact;
 
 static void read_rows(Exact *exact, int64 lower, int64 upper);
@@ -319,7 +320,7 @@ keep_event(Exact *exact, int64 time, const RaValue *values)
 	MemoryContextSwitchTo(caller);
 }
 
-/* Do what read_rows() does, with the events that were kept for an earlier time if they suffice */
+/* Add the events like read_rows(), but reuse those that were kept for an earlier time if they cover the range */
 static void
 add_kept(Exact *exact, int64 lower)
 {
@@ -339,7 +340,7 @@ add_kept(Exact *exact, int64 lower)
 		exact->keeping = NULL;
 	}
 
-	/* events are added one by one from the row's time on, or from where a feature needs that */
+	/* add events one by one from the row's time on, or from earlier if a feature cannot use a total */
 	begin = first_after(rows, ra_time_before(look->row->time, Max(exact->entity->delay, 1)));
 	exact->totalled = palloc0(exact->fs->nfeatures * sizeof(bool));
 	for (int i = 0, end = begin; i < lookup->nfeatures; i++)
@@ -379,7 +380,9 @@ first_after(const RaExactRows *rows, int64 time)
 	return lo;
 }
 
-/* Add the events of a feature's window before index "end" at once.  False if its kind cannot. */
+/*
+ * Add the events of a feature's window before index "end" as one total.  Returns false if its aggregate has no total.
+ */
 static bool
 add_total(Exact *exact, RaExactRows *rows, int f, int end)
 {
@@ -414,7 +417,7 @@ add_total(Exact *exact, RaExactRows *rows, int f, int end)
 	if (total.restart > 0)
 		total = total_of(tree, n, total.restart, end);
 
-	/* the state frees what it replaces */
+	/* copy the sums, since the state frees them when it adds a value */
 	exact->states[f].n = total.n;
 	exact->states[f].sum = total.sum != 0 ? datumCopy(total.sum, false, -1) : 0;
 	exact->states[f].sumsq = total.sumsq != 0 ? datumCopy(total.sumsq, false, -1) : 0;

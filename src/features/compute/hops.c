@@ -36,7 +36,7 @@ typedef struct Account
 	Datum		value;
 	int64		arrival;		/* earliest time at which a chain ends here */
 	int64		unread;			/* its rows after this time have been read, or are too late */
-	bool		queued;			/* it is in Search.improved */
+	bool		queued;			/* true if it is in Search.improved */
 } Account;
 
 typedef struct Search
@@ -50,8 +50,8 @@ typedef struct Search
 
 	HTAB	   *accounts;
 	List	   *improved;		/* accounts whose rows the next round reads */
-	bool		is_last;		/* no round follows the current one */
-	int			read;			/* number of rows */
+	bool		is_last;		/* true if no round follows the current one */
+	int			read;			/* number of rows read */
 	int			passed;			/* those of them that passed the filter */
 	bool		found;
 } Search;
@@ -288,7 +288,7 @@ ra_hops_require(const RaFeatureSet *fs, const Bitmapset *features)
 		return;
 	budget = fs->entities[fs->lookups[fs->features[f].lookup].entity].hops->limits.budget;
 
-	/* check_setup() recognizes this message */
+	/* check_setup() recognizes this message, so do not change its wording */
 	ereport(ERROR,
 			(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 			 errmsg_plural("feature \"%s\" exceeded its budget of %d row",

@@ -175,7 +175,7 @@ unpack_row(const RaFeatureSet *fs, const Bitmapset *columns, Datum packed, RaRow
 	}
 }
 
-/* Identify the window that a row looks up, also if it is one of a source */
+/* Identify the window that a row looks up, which may be a window of another stream (a source) */
 static RaEntityId
 looked_up_id(const RaFeatureSet *fs, int lookup, const RaRow *row)
 {

@@ -48,7 +48,7 @@ typedef enum LookResult
 {
 	LOOK_DONE,
 	LOOK_CACHE_MISS,			/* the cache has no usable window that reaches back far enough */
-	LOOK_AMONG_PEERS,			/* all peers count, but the row is not the last of them */
+	LOOK_AMONG_PEERS,			/* all peers count, but the window holds the row before some of them */
 	LOOK_NO_ROOM,				/* unapplied changes must be replayed on a copy */
 	LOOK_LACKING,				/* needed events exist only as aggregates: see Lacking */
 	LOOK_SINGLE,				/* the buckets cannot answer; every event is needed */
@@ -59,8 +59,8 @@ typedef enum LookResult
 typedef struct Lacking
 {
 	RaLack		lack;			/* their range */
-	bool		single;			/* a feature needs every event; they are not added to ... */
-	RaWindow   *events;			/* ... the window but kept here; NULL until read */
+	bool		single;			/* true if a feature needs every event; they then go to "events" */
+	RaWindow   *events;			/* those events, apart from the window; NULL until read */
 } Lacking;
 
 static bool take_known(RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
@@ -207,9 +207,9 @@ take_known(RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 }
 
 /*
- * Without begin_nested(), the methods of an RaWindowAccess know only the event's own lookups, and
- * so do its unapplied changes.  The window is then taken from the cache if that is complete, or
- * else from the table.
+ * Return a feature for the window that another row looks up.  Without begin_nested(), the access's methods and
+ * unapplied changes cover only the event's own lookups.  The window is then taken from the cache if that is complete,
+ * or else from the table.
  */
 Datum
 ra_feature_for_row(RaFeatureSet *fs, const RaWindowAccess *look, int f, const RaRow *row,
@@ -440,7 +440,7 @@ look_up(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, const int64 *l
 		made = look->later->windows[lookup];
 		look->later->windows[lookup] = NULL;
 
-		/* a window of months can start earlier than that of an earlier time */
+		/* discard a kept window that is too short: with months, a later time's range can start earlier */
 		if (made != NULL && ra_past_from(made) > needed)
 			made = NULL;
 	}
@@ -511,7 +511,7 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 {
 	RaWindow   *window = look->methods->load(fs, look, lookup, needed);
 
-	/* look_up() would ask for such a window again and again */
+	/* the row must not be followed by peers in the window, or look_up() would load it again forever */
 	Assert(window == NULL || look->order == RA_AS_ARRIVED || delay_of(fs, lookup) != 0 ||
 		   !ra_look_is_own(fs, look, lookup) || !ra_is_among_peers(window, look->row));
 	return window;
@@ -545,7 +545,7 @@ look_in_cache(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, in
 	window = ra_cache_lock(instance, hash, use, &wide);
 	if (use == RA_CACHE_READ && window != NULL && ra_past_has_values(window))
 	{
-		/* reading quantile samples or value counts always writes hints */
+		/* reading quantile samples or value counts always writes hints, so lock the window again for that */
 		ra_cache_unlock(instance, hash);
 		window = ra_cache_lock(instance, hash, RA_CACHE_READ_NOTE, &wide);
 	}
@@ -680,7 +680,7 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 		/* a late row falls into the bucketed history */
 		if (window->past != 0 && end <= window->complete_from)
 		{
-			/* a bucket does not tell the times of the events that follow it */
+			/* the caller wants the time of the next event, which buckets do not record, so a window must be loaded */
 			if (look->later != NULL && entity->delay == 0)
 				return LOOK_CACHE_MISS;
 			place.window = ra_past_piece(window, &entity->spec, end, note, &lacking->lack);
@@ -742,7 +742,7 @@ look_at(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaWindow
 			continue;
 		}
 
-		/* features often share a window: look its beginning up once */
+		/* features often share a lower bound, so search for its position only once */
 		if (feature->begin < (int) lengthof(begins) && (known & (1U << feature->begin)))
 			lo = begins[feature->begin];
 		else
@@ -828,7 +828,10 @@ look_at_history(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 	}
 	if (kind->look == RA_READ_LAST && !result->found)
 	{
-		/* an event that counts may have no value */
+		/*
+		 * if a later event passes the filter, it is the last one even if it has no value, so the history is not
+		 * needed
+		 */
 		(void) ra_window_aggregate(place->window, spec, feature->which, 0, place->hi, NULL,
 								   RA_WANT_COUNT, &counting);
 		if (counting.n > 0)
@@ -841,7 +844,7 @@ look_at_history(const RaEntity *entity, const RaFeature *feature, RaWindow *wind
 	return LOOK_DONE;
 }
 
-/* The part of look_at_history() for percentiles, mode and count_same() */
+/* Read a percentile, mode or count_same() from the bucketed history, for look_at_history() */
 static LookResult
 look_at_values(const RaEntity *entity, const RaFeature *feature, RaWindow *window,
 			   const RaPlace *place, RaBegin begin, const RaValue *same, const RaValue *own,

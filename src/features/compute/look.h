@@ -21,7 +21,7 @@ extern int64 ra_look_upper(const RaWindowAccess *look, const RaEntity *entity);
 /* The exclusive lower bound of the window of a feature without a delay, for an event at "time" */
 extern int64 ra_feature_lower(const RaFeature *feature, int64 time);
 
-/* The same for a window that ends at "end", with regard to look->closed_at */
+/* The same for a window that ends at "end", taking look->closed_at into account */
 extern int64 ra_look_lower(const RaWindowAccess *look, const RaFeature *feature, int64 end);
 
 /* Allocate raw results for all features of fs in the current memory context */

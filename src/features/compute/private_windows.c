@@ -127,7 +127,7 @@ ra_private_slide(RaPrivateWindows *set, RaFeatureSet *fs, const RaWindowAccess *
 	return kept->window;
 }
 
-/* Copy the cached window up to "upper", if it holds every event after "needed" singly */
+/* Copy the cached window up to "upper", if it holds every event after "needed" individually, not in buckets */
 static void
 copy_cached(RaPrivateWindow *kept, RaInstance instance, int64 needed, int64 upper)
 {

@@ -193,7 +193,7 @@ ra_shared_compute(RaFeatureSet *fs, List *requests, RaAsking how)
 
 	ra_shared_ask(fs, requests, how);
 
-	/* asking has waited for transactions that were committing on several nodes */
+	/* take a new snapshot: asking the owners may have waited for transactions that were committing on several nodes */
 	snapshot = RegisterSnapshot(GetLatestSnapshot());
 	ra_trial_begin(&trial);
 	ra_shared_gather(fs, ra_requests_by_window(fs, requests), false, snapshot, answer_gathered,
@@ -234,7 +234,7 @@ ra_shared_from_cache(RaWindowSource *cache, const RaRequestGroup *group)
 	}
 }
 
-/* Is a new row not the last of its time in the window?  Does not throw. */
+/* Return true if a new row of the group is followed by a peer in the window.  Does not throw. */
 static bool
 has_ties(const RaRequestGroup *group, const RaWindow *window)
 {
@@ -319,7 +319,7 @@ put_back(RaWindowSource *source, const RaWindowSpec *spec, const RaWindow *whole
 		source->window = ra_window_append(source->window, spec, &event);
 }
 
-/* Compute the features of one request.  An owner may be unable to. */
+/* Compute the features of one request.  On an owner, the request may remain unanswered. */
 static void
 answer(RaWindowSource *source, const RaRequest *request)
 {
@@ -409,7 +409,7 @@ source_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *l
 							   &look->recent[lookup], lack);
 }
 
-/* Follow the source's window when a bucket has been added to it */
+/* Update the source's pointer to its window, which was reallocated to take in a bucket's events */
 static void
 source_moved(const RaWindowAccess *look, int lookup, const RaWindow *window, RaWindow *next)
 {
@@ -419,7 +419,7 @@ source_moved(const RaWindowAccess *look, int lookup, const RaWindow *window, RaW
 		source->window = next;
 }
 
-/* An owner that would have to read tables gives up, and the asking node reads them itself */
+/* Raise an error instead of returning a snapshot: an owner does not read tables, so the asking node must do it */
 static Snapshot
 refuse_snapshot(const RaWindowAccess *look)
 {

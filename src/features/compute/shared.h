@@ -25,7 +25,7 @@ typedef struct RaRequestGroup
 /* The kind of caller that asks owners about rows, other than a screen */
 typedef enum RaAsking
 {
-	RA_ASK_ON_DEMAND,			/* a session; owners load no window for it */
+	RA_ASK_ON_DEMAND,			/* a session, for which owners load no window */
 	RA_ASK_AHEAD,				/* the worker, to have windows loaded; a missing node is no error */
 	RA_ASK_LIKE_SCREEN,			/* the same, over the connections that screens use */
 	RA_ASK_FOR_BATCH,			/* the worker */

@@ -57,8 +57,8 @@ typedef struct Reading
 {
 	const RaWindowAccess *outer;
 	RaFeatureSet *source;
-	const RaEntity *own;		/* the entity that stands for the source's ... */
-	int			own_no;			/* ... and its index */
+	const RaEntity *own;		/* the entity of the reading stream that represents the source's */
+	int			own_no;			/* index of that entity */
 	RaPrivateWindow *kept;		/* the entry of the window, if it is kept */
 } Reading;
 
@@ -91,7 +91,7 @@ static uint64 latest_arrival(const RaPrivateWindow *kept, int64 time);
 
 uint64		ra_large_source_reads = 0;
 
-/* Return the number of events from which a window is cached */
+/* Return the minimum number of events for which a window is cached */
 static inline uint32
 least_cached(void)
 {
@@ -184,7 +184,7 @@ prefetch_lookup(const RaFeatureSet *fs, const RaLookup *lookup, RaSourceWindows 
 	MemoryContextSwitchTo(caller);
 }
 
-/* Tells apart the kept windows of entities that are cached apart, like a payer's and a payee's */
+/* Return a key that separates the kept windows of entities with separate caches, like a payer's and a payee's */
 static int64
 place_of(const RaSourceWindows *windows, int own_no)
 {
@@ -233,7 +233,7 @@ ra_source_store(RaFeed *feed)
 	}
 }
 
-/* Can writers of the source tell which windows they change, without running anybody's code? */
+/* Return true if the windows can be cached: writers of the source must identify them without running users' code */
 static bool
 can_cache(const RaEntity *own)
 {
@@ -248,8 +248,8 @@ can_cache(const RaEntity *own)
 }
 
 /*
- * Does the capture trigger report every change of the table by the end of its statement?  If not,
- * spoil the windows that are already cached.  A subscription may write without firing it.
+ * Return true if the capture trigger reports every change of the table by the end of its statement, which it may not
+ * for a subscription.  If it does not, invalidate the windows that are already cached.
  */
 static bool
 is_captured(Oid relid)
@@ -389,7 +389,7 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 
 		reading->kept = kept = ra_private_renew(windows->kept, kept);
 
-		/* the margins serve the following events, and those that are a little late */
+		/* read a margin on both sides, so that the window also serves the following events and slightly late ones */
 		kept->lower = ra_time_before(needed, entity->max_span / 4);
 		time += Min(entity->max_span, PG_INT64_MAX - 1 - Max(time, 0));
 		caller = MemoryContextSwitchTo(windows->kept->cxt);
@@ -460,7 +460,7 @@ load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lac
 	return read_window(look, lookup, (RaRebuild) {.lower = lack->from}, lack->to);
 }
 
-/* Follow a kept window that was reallocated to take in a bucket's events */
+/* Update the pointer to a kept window that was reallocated to take in a bucket's events */
 static void
 note_moved(const RaWindowAccess *look, int lookup, const RaWindow *window, RaWindow *next)
 {
@@ -475,7 +475,7 @@ static RaWindow *
 read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upper)
 {
 	RaFeatureSet *source = ((Reading *) look->arg)->source;
-	Snapshot	snapshot = outer_snapshot(look);	/* may begin a trial, which comes first */
+	Snapshot	snapshot = outer_snapshot(look);	/* may begin a trial, so it must come first */
 	int			level = source->nature.by_settings ? ra_settings_enter() : -1;
 	uint32		cached = rebuild.window != NULL ? rebuild.window->count : 0;
 	RaWindow   *window;
@@ -487,7 +487,7 @@ read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upp
 	return window;
 }
 
-/* An RaRowFilter that takes every row, and notes the arrivals in the window being read */
+/* An RaRowFilter that accepts every row, and records its arrival number in the kept window's notes */
 static bool
 note_arrival(const RaTableRows *rows, const RaRow *row, void *arg)
 {
@@ -517,7 +517,7 @@ had_arrived(const RaTableRows *rows, const RaRow *row, void *arg)
 		windows->arrival == 0;
 }
 
-/* Leave out the rows that are no confirmed frauds, or in a backtest arrived after the event */
+/* Leave out the rows that are not confirmed frauds if only those count, and in a backtest those that arrived later */
 static const RaRow *
 visible_row(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *other)
 {

@@ -26,7 +26,7 @@ typedef struct RaSourceWindows
 	uint64		(*arrival_of) (struct RaSourceWindows *windows, const RaFeatureSet *source,
 							   const struct RaTableRows *rows);
 	uint64		arrival;
-	bool		replays;		/* a backtest ignores verdicts given after the event */
+	bool		replays;		/* true if a backtest ignores verdicts given after the event */
 	void	   *arg;
 } RaSourceWindows;
 
