@@ -85,10 +85,9 @@ ra_counts_spare(RaCountsRoom *room, uint32_t ranges, uint32_t values, uint32_t b
 }
 
 /*
- * An exact count of the new values would need a hash table.  A small cache gives a good upper
- * bound, because most values are either rare or were seen a moment ago.  The scan is divided into
- * parts of span_events events.  Each part overlaps at most two buckets, so a value needs at most
- * two places per part.
+ * Add space for the values of a scan.  An exact count of the new values would need a hash table, but a small cache
+ * gives a good upper bound, because most values are either rare or were seen a moment ago.  The scan is divided into
+ * parts of span_events events.  Each part overlaps at most two buckets, so a value needs at most two places per part.
  */
 void
 ra_counts_need(RaCountsRoom *room, const Counts *from, uint32_t ranges, KeyScan scan,
@@ -275,7 +274,7 @@ copy_value(Counts *counts, const Counts *from, const CountedValue *old, const ui
  * Places
  */
 
-/* Does the place belong to this bucket, and can its count be incremented (more) or decremented? */
+/* Return true if the place belongs to this bucket, and its count can be incremented (if "more") or decremented */
 static inline bool
 may_change(uint32_t place, uint32_t span, bool more)
 {

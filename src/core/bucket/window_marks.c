@@ -16,7 +16,7 @@ static void gather_value(Gathering *g, int64_t key, uint32_t count, uint8_t disp
 static void add_sparse_marks(Marks *marks, KeyScan scan, Zone dense, Zone all);
 static void recount_marks(Marks *marks, KeyScan scan);
 
-/* Number of sparse samples on each side.  One less than this is left free for late events. */
+/* Return the number of sparse samples on each side.  One less than this number is left free for late events. */
 static inline uint32_t
 sparse_marks(uint32_t room)
 {
@@ -177,7 +177,7 @@ recount_marks(Marks *marks, KeyScan scan)
 	}
 }
 
-/* A sample survives only if its exact rank among the values of the other set is known */
+/* Merge in the samples of later events.  A sample is kept only if its exact rank in the other set is known. */
 void
 ra_marks_join(Marks *marks, const Marks *later, int64_t aim)
 {

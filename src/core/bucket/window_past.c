@@ -174,7 +174,7 @@ build_past(RaWindow *to, const RaWindow *from, const RaWindowSpec *spec, const R
 	past->read_before = old != NULL ? old->read_before : growth->as_of.next;
 	if (old != NULL)
 		past->adjusted = old->adjusted;
-	memset(numbers, 0xff, sizeof(numbers));		/* RA_SEEN_GONE */
+	memset(numbers, 0xff, sizeof(numbers));		/* fill with RA_SEEN_GONE */
 	if (old != NULL && old->nspans > 0)
 		append_old(past, from, spec, growth, numbers);
 	for (int m = 0; m < spec->nmeasures; m++)
@@ -315,8 +315,8 @@ seen_room(const RaWindow *w, const RaWindowSpec *spec, int m, const RaGrowth *gr
 }
 
 /*
- * Add to *room the new values of events [lo, hi), which will become a bucket after the events from
- * "begin" to lo have.
+ * Add to *room the new values of events [lo, hi), which will become a bucket; those from "begin" to lo are already
+ * counted.
  *
  * Also estimate the bitmaps needed, in sixtieths.  A value needs a bitmap once it is in more than
  * RA_SEEN_FEW buckets, so a value that is n buckets short of that counts as 1/n of a bitmap.
@@ -570,7 +570,7 @@ set_doubles(SpanDoubles *value, const RaAggregate *all, bool sums)
 	if (all->n == 0 || !sums)
 		return;
 
-	/* member by member, so that the padding stays zero */
+	/* copy member by member, so that the padding stays zero */
 	value->doubles.sum = all->doubles.sum;
 	memcpy(value->doubles.squares, all->doubles.squares, sizeof(value->doubles.squares));
 	value->doubles.scale = all->doubles.scale;

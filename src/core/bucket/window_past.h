@@ -197,7 +197,7 @@ extern void ra_past_arrive(RaWindow *w, const RaWindowSpec *spec, const RaEvent 
 /* Invalidate the bucket that contains the time, because it may differ from the table */
 extern void ra_past_doubt(RaWindow *w, int64_t time);
 
-/* Has a value been rejected for lack of space?  The next block will have more. */
+/* Return true if a value was rejected for lack of space.  The next block will then be given more space. */
 extern bool ra_past_is_crowded(const RaWindow *w);
 
 /* Take the events from this slot on out of the cached results, before these slots change */

@@ -161,7 +161,7 @@ ra_past_replay(RaWindow *w, const RaWindowSpec *spec, const RaPastChange *change
 	}
 	(void) ra_past_change(w, spec, &known);
 
-	/* the other changes must be judged by what the copy included at first */
+	/* restore Past.adjusted, since further replayed changes must be compared with what the copy included at first */
 	past_of(w)->adjusted = adjusted;
 }
 
@@ -267,7 +267,7 @@ change_values(Past *past, const RaWindowSpec *spec, Span *span, const RaPastChan
 			value->n += after != NULL && after->state != RA_VALUE_NONE;
 			continue;
 		}
-		/* usually the change was to another column */
+		/* skip a measure whose value is unchanged; usually the change was to another column */
 		if (before != NULL && after != NULL && before->state == after->state &&
 			(before->state != RA_VALUE_FINITE ||
 			 (before->v.i == after->v.i && before->scale == after->scale &&
@@ -282,7 +282,7 @@ change_values(Past *past, const RaWindowSpec *spec, Span *span, const RaPastChan
 	return true;
 }
 
-/* Update the distinct values.  Whether other events still have the removed value is unknown. */
+/* Update a bucket's distinct values for a change, without knowing whether other events still have the removed value */
 static bool
 change_seen(Past *past, const RaWindowSpec *spec, int m, const Span *span, const RaValue *before,
 			const RaValue *after)
@@ -369,7 +369,10 @@ add_integer(const RaMeasureSpec *measure, SpanValue *value, const RaValue *new)
 		value->special[new->state - RA_VALUE_NAN]++;
 		return true;
 	}
-	/* the first finite value would have to set the scale */
+	/*
+	 * fail if the value does not fit the aggregates, or is their first finite value, which would have to set the
+	 * scale
+	 */
 	if (finite_values(value) == 0 || !rescale(&i, new->scale, value->scale) ||
 		(measure->decimal && (!value->alike || new->dscale != value->dscale)) ||
 		(measure->sum && __builtin_add_overflow(value->sum, i, &sum)) ||

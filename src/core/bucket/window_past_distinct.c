@@ -60,7 +60,7 @@ ra_past_distinct(RaWindow *w, const RaWindowSpec *spec, int m, int nth, RaBegin 
 	if (range.within && ra_span_open(w, range.first, note, lack) == NULL)
 		return false;
 	(void) begin_counting(w, spec, m, begin, range, until, &c);
-	/* a cached count does not reflect changes to a stale bucket */
+	/* a cached count does not reflect changes to a stale bucket, so such a bucket must be read first */
 	if (!ra_span_fresh(past, c.first, c.last, lack))
 		return false;
 	if (before != NULL && (until == w || before->until == until->complete_from))
@@ -147,7 +147,7 @@ ra_past_uncount(RaWindow *w, const RaWindowSpec *spec, uint32_t slot)
 
 		if (counted->to <= slot || counted->in_piece)
 			continue;
-		/* late events are usually only a little late, so few slots are affected */
+		/* take the slots out one by one, since they are usually few; if that is not possible, drop the cached count */
 		if (slot <= ((const Window *) w)->start || counted->to - slot > FAR ||
 			!begin_counting(w, spec, counted->m, counted->begin,
 							ra_span_range(w, counted->begin, w, false), w, &c))
@@ -260,7 +260,7 @@ move_begin(const Past *past, const RaWindow *w, const Counting *c, RaBegin begin
 			moved += is_last_occurrence(c, (const Window *) piece, span,
 										((const Window *) piece)->start + i, counted->to);
 	}
-	/* the old or the new start may lie beyond the buckets */
+	/* give up if the old or the new start lies beyond the buckets */
 	if (to > c->until->head.complete_from)
 		return false;
 	counted->n += back ? moved : -moved;

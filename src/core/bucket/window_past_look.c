@@ -162,7 +162,9 @@ ra_past_aggregate(RaWindow *w, const RaWindowSpec *spec, int m, RaBegin begin,
 	return true;
 }
 
-/* Is only min or only max wanted, and does no value of the bucket go beyond that of the total? */
+/*
+ * Return true if the bucket cannot affect the total: only min or only max is wanted, and it has no more extreme value
+ */
 static bool
 is_outdone(const Span *span, const RaWindowSpec *spec, int m, int want, const RaAggregate *total)
 {

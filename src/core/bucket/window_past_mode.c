@@ -128,7 +128,7 @@ ra_past_mode(RaWindow *w, const RaWindowSpec *spec, int m, int nth, RaBegin begi
 		best = best_leader(&mode, &offset);
 	}
 
-	/* self either makes its value the only winner, or makes it tie, or has no effect */
+	/* the current event's value ("self") becomes the only winner, or ties with the best, or has no effect */
 	*needed = handed.needed;
 	if (handed.room >= sizeof(RaValues))
 		to->n = 0;
@@ -152,7 +152,7 @@ ra_past_mode(RaWindow *w, const RaWindowSpec *spec, int m, int nth, RaBegin begi
 		for (uint32_t i = 0; i < mode.counts->buckets; i++)
 			emit_value(&handed, measure, &mode, counts_buckets(mode.counts)[i], best.n);
 
-	/* as in ra_window_mode() */
+	/* if the buffer is too small, ask for extra space, since the number of ties often grows with each event */
 	*needed = handed.needed <= handed.room ? handed.needed
 		: align8(handed.needed + handed.needed / 4);
 	return RA_PAST_KNOWN;
@@ -212,7 +212,7 @@ count_all(const Stretch *s, const Mode *mode, RaLack *lack)
 
 			if (value == NULL)
 			{
-				/* out of space: loading a bucket rebuilds the block with more */
+				/* out of space: request a bucket, because loading it rebuilds the block with more space */
 				s->past->crowded = true;
 				ra_span_lacks(s->past, s->first - (s->piece != NULL), true, lack);
 				return RA_PAST_LACKING;

@@ -9,7 +9,7 @@
 
 #include "core/bucket/window_past_values.h"
 
-/* The percentiles of a window share MARKS_OF_ALL samples per bucket, but each gets MARKS_FEW */
+/* The percentiles of a window share MARKS_OF_ALL samples per bucket, but each gets at least MARKS_FEW */
 #define MARKS_OF_ALL	256
 #define MARKS_FEW		32
 
@@ -240,7 +240,7 @@ make_values(Values *values, const RaMeasureSpec *measure, const RaValuesRoom *ro
 		return;
 	memset(values + 1, 0, (uintptr_t) values_leaders(values, measure, modes_of(measure)) -
 		   (uintptr_t) (values + 1));
-	memset(kept, 0xff, sizeof(kept));	/* RA_SEEN_GONE */
+	memset(kept, 0xff, sizeof(kept));	/* fill with RA_SEEN_GONE */
 	for (int k = 0; k < measure->ranked && old != NULL; k++)
 	{
 		*values_ranks(values, k) = *values_ranks(old, k);
@@ -337,8 +337,9 @@ make_marks(Values *values, uint32_t i, KeyScan scan, const RaSearch *search)
  */
 
 /*
- * The planned space is saved in Values.next rather than computed again by ra_values_copy(), since
- * readers may add values in between.  The new block will not contain those values.
+ * Plan the value data of a block that is about to load a bucket, and return its size.  The plan is saved in
+ * Values.next for ra_values_copy(), since readers may add values in between.  The new block will not contain those
+ * values.
  */
 size_t
 ra_values_make_room(RaWindow *w, const RaWindowSpec *spec, const RaWindow *events)
@@ -445,7 +446,7 @@ ra_values_renew(Past *past, const RaWindowSpec *spec, uint32_t i, const RaWindow
 		if (!missing && sum == span_note(values, i)->checksum)
 			continue;
 
-		/* no cached range includes a bucket that was missing */
+		/* invalidate the cached ranges, unless the bucket had no data, in which case none of them includes it */
 		past->epoch += !missing;
 		counts = values_counts(values, &spec->measures[m]);
 		if (counts != NULL && !missing)

@@ -30,7 +30,7 @@ typedef struct Followed
 	RaBegin		begin;
 	int64_t		until;			/* complete_from of the window in which the range ends */
 	uint32_t	to;				/* the range ends before this slot */
-	bool		in_piece;		/* that window is a loaded bucket, not the main window */
+	bool		in_piece;		/* true if that window is a loaded bucket, not the main window */
 	uint64_t	epoch;			/* the state is valid only while this equals Past.epoch */
 } Followed;
 
@@ -55,7 +55,7 @@ typedef struct Leaders
 typedef struct SpanNote
 {
 	uint64_t	checksum;		/* checksum of the bucket's values */
-	bool		missing;		/* the bucket has no samples and no counts */
+	bool		missing;		/* true if the bucket has no samples and no counts */
 } SpanNote;
 
 /*
@@ -69,7 +69,7 @@ typedef struct Values
 	uint32_t	first;			/* earlier buckets have no data here */
 	uint32_t	whole;			/* all buckets from this one on have their data */
 	uint32_t	wanted;			/* the next load reserves space from this bucket on */
-	bool		keyless;		/* bucket first - 1 has a value without a key */
+	bool		keyless;		/* true if bucket first - 1 has a value without a key */
 	int64_t		asked;			/* earliest start of a recent range */
 	RaValuesRoom room;
 	RaValuesRoom next;			/* see ra_values_make_room() */

@@ -53,7 +53,7 @@ typedef struct Layout
 	uint32_t	words;
 	uint32_t	maps;
 	size_t		size;
-	bool		kept;			/* values keep their hash slots, even removed ones */
+	bool		kept;			/* true if values keep their hash slots, even removed ones */
 } Layout;
 
 static inline Value *
@@ -183,7 +183,7 @@ find_hash_slot(const RaSeen *seen, uint64_t hash)
 	return &buckets[i];
 }
 
-/* Choose a layout.  That of "from" copies fast, so keep it unless too small or much too large. */
+/* Choose a table's layout.  Keep that of "from", which is fastest to copy, unless it is too small or much too large. */
 static Layout
 layout_for(const RaSeenRoom *room, const RaSeen *from)
 {

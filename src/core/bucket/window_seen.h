@@ -86,7 +86,7 @@ extern uint32_t ra_seen_spans(const RaSeen *seen, uint64_t hash);
 /* Is the value known to be in any of the buckets [first, last)? */
 extern bool ra_seen_within(const RaSeen *seen, uint64_t hash, uint32_t first, uint32_t last);
 
-/* Count the values for which that holds.  O(all values). */
+/* Count the values that are known to be in any of the buckets [first, last).  Costs O(all values). */
 extern uint32_t ra_seen_count(const RaSeen *seen, uint32_t first, uint32_t last);
 
 /*

@@ -40,7 +40,7 @@ typedef struct Span
 	uint32_t	count;			/* number of events */
 	uint32_t	piece;			/* offset of its loaded events from the block's start, or 0 */
 	uint32_t	used;			/* Past.clock when the loaded events were last used */
-	bool		stale;			/* must be read from the table before use */
+	bool		stale;			/* true if it must be read from the table before use */
 	/* the aggregates of each measure follow, see value_size() */
 } Span;
 
@@ -51,7 +51,7 @@ typedef struct Span
 typedef struct SpanValue
 {
 	uint32_t	n;				/* number of values that count */
-	bool		alike;			/* all values have the display scale dscale */
+	bool		alike;			/* true if all values have the display scale dscale */
 	uint32_t	special[3];		/* numbers of NaN, infinity and -infinity */
 	int8_t		scale;
 	uint8_t		dscale;			/* this and the following are as in RaAggregate */
@@ -91,7 +91,7 @@ typedef struct Counted
 	int64_t		until;			/* complete_from of the window that has the slot */
 	uint16_t	m;
 	uint16_t	nth;			/* identifies one of the measure's ranges */
-	bool		in_piece;		/* the slot is in a loaded bucket, not the main window */
+	bool		in_piece;		/* true if the slot is in a loaded bucket, not the main window */
 } Counted;
 
 /* Which changes the aggregates of buckets were adjusted for, in addition to Span.as_of */
@@ -118,8 +118,8 @@ typedef struct Past
 	uint32_t	next_counted;	/* like next_memo, for "counted" */
 	uint32_t	next_begin;		/* like next_memo, for "begins" */
 	uint32_t	begins[NBEGINS];	/* hints: buckets in which recent ranges began */
-	bool		crowded;		/* a value did not fit; the next load adds space */
-	bool		any_stale;		/* if false, no bucket is stale */
+	bool		crowded;		/* true if a value did not fit; the next load adds space */
+	bool		any_stale;		/* true if a bucket may be stale */
 	Memo		memos[NMEMOS];
 	Counted		counted[NCOUNTED];
 	Adjusted	adjusted;
@@ -130,7 +130,7 @@ typedef struct Range
 {
 	uint32_t	first;
 	uint32_t	last;			/* exclusive */
-	bool		within;			/* the range begins inside the first bucket */
+	bool		within;			/* true if the range begins inside the first bucket */
 } Range;
 
 /* Compute a bucket's aggregates from events [lo, hi) of a window */
