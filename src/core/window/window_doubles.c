@@ -109,7 +109,7 @@ subtract256(uint64_t *a, const uint64_t *b)
 	}
 }
 
-/* i * i */
+/* Compute i * i as a 256-bit integer */
 static inline void
 square256(ra_int128 i, uint64_t *result)
 {
@@ -170,7 +170,7 @@ shift256(uint64_t *a, int shift)
 	}
 }
 
-/* a * 2^scale, rounded once */
+/* Return a * 2^scale as a double, rounded once */
 static double
 round256(const uint64_t *a, int scale)
 {
@@ -331,7 +331,7 @@ ra_window_doubles_finish(RaAggregate *result, bool deviations)
 		if (!deviations)
 			return;
 
-		/* (n * sum(x^2) - sum(x)^2) / n */
+		/* compute the sum of squared deviations as (n * sum(x^2) - sum(x)^2) / n */
 		memcpy(squares, total->squares, sizeof(squares));
 		multiply256(squares, result->n);
 		square256(total->sum, square);
@@ -348,8 +348,8 @@ ra_window_doubles_finish(RaAggregate *result, bool deviations)
  */
 
 /*
- * Return a scale at which the finite values of [p, q) and *more (if not NULL) are all exact, or
- * UNKNOWN if all are zero.  If no scale works, set *fits to false and suit the largest value.
+ * Return a scale at which the finite values of [p, q) and *more (if not NULL) are all exact, or UNKNOWN if all are
+ * zero.  If no scale works, set *fits to false and return one that suits the largest value.
  */
 static int
 find_scale(const Window *w, const RaWindowSpec *spec, int m, uint32_t p, uint32_t q,
@@ -555,7 +555,7 @@ ra_window_doubles_put(const Window *w, const RaWindowSpec *spec, int m, uint32_t
 	doubles_store(w, spec, m, p / BLOCK + 1, &total);
 }
 
-/* Take n events from slot p on out of nspecial, before they are trimmed, removed or replaced */
+/* Subtract the NaNs and infinities of n events from slot p on from nspecial, before these are removed or replaced */
 void
 ra_window_doubles_forget(const Window *w, const RaWindowSpec *spec, int m, uint32_t n, uint32_t p)
 {

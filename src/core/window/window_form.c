@@ -82,7 +82,7 @@ ra_window_int_form(const Window *w, const RaWindowSpec *spec, int m, const RaVal
 	return fits;
 }
 
-/* Can the stored values and "value" be kept at this scale?  *long_sums: are 64-bit sums needed? */
+/* Return true if the stored values and "value" fit at this scale.  Sets *long_sums if they need 64-bit sums. */
 static bool
 scale_fits(const Window *w, const RaWindowSpec *spec, int m, const RaValue *value, int scale,
 		   bool *long_sums)
@@ -216,7 +216,7 @@ ra_window_int_move(Window *to, const Window *from, const RaWindowSpec *spec, int
 		{
 			int64_t		i = int_value(sums, start + p);
 
-			/* the form was chosen so that it fits */
+			/* this cannot fail, since the form was chosen so that all values fit */
 			(void) rescale(&i, head.scale, scale);
 			to_head->magnitude += magnitude(i);
 			sum += (uint64_t) i;

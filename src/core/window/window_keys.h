@@ -27,7 +27,7 @@ typedef struct KeyScan
 	uint32_t	p;				/* the next slot */
 	uint32_t	end;			/* the scan ends before this slot */
 	uint32_t	step;			/* 1, or more to take a sample */
-	bool		failed;			/* the scan stopped at a value that has no key */
+	bool		failed;			/* true if the scan stopped at a value that has no key */
 	Keys		keys;
 } KeyScan;
 

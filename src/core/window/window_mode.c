@@ -36,10 +36,10 @@ typedef struct Counted
 typedef struct Search
 {
 	Keys		keys;
-	const IntHead *head;		/* INT, else NULL */
+	const IntHead *head;		/* for an INT measure; else NULL */
 	uint32_t	p;
 	uint32_t	q;
-	Table		noted;			/* its size is 0 if there is no tally */
+	Table		noted;			/* the tally's table; its size is 0 if there is no tally */
 	Table		changes;		/* count in the range minus count in the tally, plus BIAS */
 	uint32_t	nchanges;		/* places used in "changes" */
 	Counted		best;
@@ -107,14 +107,14 @@ ra_window_mode(const RaWindow *window, const RaWindowSpec *spec, int m, int nth,
 	if (search.keys.kind == RA_MEASURE_INT)
 		search.head = int_head(w, spec, m);
 
-	/* step 1 */
+	/* step 1 of the file header: count the events that are in only one of the two ranges */
 	search.changes = (Table) {size, search.keys.area, numbers, NULL, counts, displays, NULL};
 	memset(counts, 0, size * sizeof(uint32_t));
 	if (!count_changes(&search, from, p, -1) || !count_changes(&search, p, from, 1) ||
 		!count_changes(&search, q, until, -1) || !count_changes(&search, until, q, 1))
 		return ra_window_values(window, spec, m, lo, hi, to, room);
 
-	/* steps 2 and 3 */
+	/* steps 2 and 3: find the best of the changed values, and then of the others */
 	for (uint32_t place = 0; place < size; place++)
 		if (counts[place] > 0)
 		{
@@ -132,7 +132,7 @@ ra_window_mode(const RaWindow *window, const RaWindowSpec *spec, int m, int nth,
 		most = special[k] > most ? special[k] : most;
 	}
 
-	/* self either makes its value the only winner, or makes it tie, or has no effect */
+	/* the current event's value ("self") becomes the only winner, or ties with the best, or has no effect */
 	if (search.room >= sizeof(RaValues))
 		to->n = 0;
 	if (*with_self)
@@ -146,7 +146,7 @@ ra_window_mode(const RaWindow *window, const RaWindowSpec *spec, int m, int nth,
 	if (most == 0)
 		return search.needed;
 
-	/* step 4 */
+	/* step 4: return the best value, or all that are equally frequent */
 	for (int k = 0; k < 3; k++)
 		if (special[k] == most)
 			emit_value(&search, (RaValue) {.state = (uint8_t) (RA_VALUE_NAN + k)});
@@ -196,7 +196,7 @@ count_changes(Search *search, uint32_t p, uint32_t q, int change)
 	return true;
 }
 
-/* Count a value in the range.  Its display becomes MIXED if that in the tally differs. */
+/* Count a value in the range.  The result's display is MIXED if the tally displays the value differently. */
 static Counted
 count_of(const Search *search, Key key)
 {

@@ -29,7 +29,7 @@ typedef struct Column
 {
 	States		states;
 	Sums		sums;
-	const double *doubles;		/* or NULL */
+	const double *doubles;		/* the values of a FLOAT measure; else NULL */
 } Column;
 
 /* A range being read, with its cached values and counts */
@@ -41,7 +41,7 @@ typedef struct Range
 	uint32_t	p;
 	uint32_t	q;
 	uint64_t	nfinite;		/* number of finite values in the range */
-	uint64_t	special[3];		/* NaN, +Inf, -Inf */
+	uint64_t	special[3];		/* numbers of NaN, +Inf and -Inf */
 } Range;
 
 /* A value converted to a window's scale: its floor, and whether a fraction remains */
@@ -510,7 +510,7 @@ single_of(const RaValue *value, bool is_double, int scale)
 		single.floor = single.floor / 10 - (digit < 0);
 		single.more |= digit != 0;
 	}
-	/* once beyond 64 bits, it is larger or smaller than all stored values */
+	/* stop scaling once beyond 64 bits, where the value is already larger or smaller than all stored ones */
 	for (; from < scale && single.floor <= INT64_MAX && single.floor >= INT64_MIN; from++)
 		single.floor *= 10;
 	return single;

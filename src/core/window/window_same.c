@@ -71,7 +71,10 @@ ra_window_note_same(RaWindow *window, const RaWindowSpec *spec, int m, int nth, 
 	return n;
 }
 
-/* Count a hash in slots [p, q) using the tally.  False if it lacks the hash or is too far away. */
+/*
+ * Count a hash in slots [p, q) using the tally.  Returns false if the tally lacks the hash, or covers a distant
+ * range.
+ */
 static bool
 tallied_count(const Window *w, const RaWindowSpec *spec, int m, int nth, uint32_t p, uint32_t q,
 			  uint64_t hash, uint64_t *n)
@@ -85,7 +88,7 @@ tallied_count(const Window *w, const RaWindowSpec *spec, int m, int nth, uint32_
 		return false;
 	*n = table.counts[ra_table_find(&table, &key)];
 
-	/* following the chain of occurrences may take fewer steps */
+	/* do not use the tally if following the chain of occurrences takes no more steps */
 	if (*n <= tally_distance(tally, p, q))
 		return false;
 	keys = ra_tally_keys(w, spec, m);

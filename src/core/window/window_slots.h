@@ -14,7 +14,7 @@
 static inline uint32_t
 popcount(uint64_t x)
 {
-	/* not __builtin_popcountll(): that is a function call on plain x86-64 */
+	/* avoid __builtin_popcountll(), which is a function call on plain x86-64 */
 	x -= (x >> 1) & UINT64_C(0x5555555555555555);
 	x = (x & UINT64_C(0x3333333333333333)) + ((x >> 2) & UINT64_C(0x3333333333333333));
 	x = (x + (x >> 4)) & UINT64_C(0x0f0f0f0f0f0f0f0f);
@@ -330,7 +330,7 @@ int_block_add(IntBlock *block, int64_t i)
 	block->max = i > block->max ? i : block->max;
 }
 
-/* NaN sorts greatest, so any value replaces the extrema of an empty block */
+/* Reset a block's extrema.  NaN sorts greatest, so any value will replace them. */
 static inline void
 float_block_clear(FloatBlock *block)
 {

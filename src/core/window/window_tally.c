@@ -35,9 +35,9 @@ typedef struct Counter
 	Table		table;
 	Keys		keys;
 	uint32_t	room;			/* maximum number of places */
-	bool		wide;			/* numbers take 64 bits */
-	bool		displays;		/* equal values can be displayed differently */
-	bool		partial;		/* it has frequent values only */
+	bool		wide;			/* true if numbers take 64 bits */
+	bool		displays;		/* true if equal values can be displayed differently */
+	bool		partial;		/* true if it has only the frequent values */
 } Counter;
 
 static Counter counter_of(const Window *w, const RaWindowSpec *spec, int m, int nth);
@@ -75,7 +75,7 @@ counter_shape(const RaMeasureSpec *measure, uint32_t flags, uint32_t capacity)
 	uint64_t	most = counter.partial ? capacity / TALLY_RARE : capacity;
 	uint64_t	room = whole_leaves(most + most / 4);
 
-	/* no window that large can be made */
+	/* clamp the size; a window that would exceed it cannot be created anyway */
 	counter.room = room < UINT32_MAX ? (uint32_t) room : UINT32_MAX;
 	if (measure->kind == RA_MEASURE_INT)
 		counter.wide = (flags & GROUP_LONG_SUMS) != 0;
@@ -337,7 +337,7 @@ ra_tally_note(Window *w, const RaWindowSpec *spec, int m, int nth, uint32_t p, u
 {
 	Counter		counter;
 
-	/* counting a few values costs no more than looking them up */
+	/* keep no tally for a short range, where counting the values costs no more than looking them up */
 	if (q - p < 2 * TALLY_RARE || tallies_of(&spec->measures[m], w->head.capacity) == 0)
 		return;
 	if (!counter_open(&counter, w, spec, m, nth) || !counter_slide(&counter, p, q))
@@ -438,7 +438,7 @@ counter_put(Counter *counter, uint32_t place, const Key *key, uint32_t n)
 	Tally	   *tally = counter->tally;
 	uint32_t	before = counter->table.counts[place];
 
-	/* a table at its maximum size is large enough for any range */
+	/* invalidate a table that gets over half full, unless it has its maximum size, which suffices for any range */
 	if (before == 0 && ++tally->different > tally->size / 2 && tally->size < counter->room)
 	{
 		tally->size = 0;

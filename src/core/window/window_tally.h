@@ -12,11 +12,11 @@
 #include "core/window/window_slots.h"
 
 #define TALLY_FROM	256			/* minimum capacity of a window with tallies */
-#define TALLY_RARE	16			/* less frequent hashes are not tallied */
+#define TALLY_RARE	16			/* hashes with fewer occurrences are not tallied */
 #define TALLY_DIFFERENCE 2048	/* places for the difference between a reader's range and the
 								 * tally's */
 #define TALLY_LEAF	16			/* places per leaf of the tree */
-#define MIXED		UINT8_MAX	/* equal values differ in how they are displayed */
+#define MIXED		UINT8_MAX	/* Key.display if equal values are displayed differently */
 
 /* Header of the tally of slots [from, to).  The columns of a Table follow it. */
 typedef struct Tally
