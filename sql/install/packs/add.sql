@@ -3,7 +3,8 @@
 -- Nothing that the stream has is changed.  A rule whose name is taken stays as it is.  A feature whose name is taken by
 -- something else gets a number, so that a new rule always means what the pack says.
 
--- A pack cannot know the types of the columns.  Without the schema of citext, for example, = would compare as text.
+-- Returns a search_path that includes the schemas of the table's column types, which a pack cannot know.  Without
+-- the schema of citext, for example, = would compare citext values as text.
 CREATE FUNCTION risk_alert_internal._pack_search_path(relation regclass) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -54,7 +55,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_reference(risk_alert.stream, jsonb, regrole) IS
     'internal: creates a reference of a pack, unless the stream has it';
 
--- Tries name, name_2, name_3 and so on, until one is free or belongs to an equal feature.
+-- Adds a pack's feature to a stream, and returns the name that it gets.  It tries name, name_2, name_3 and so on,
+-- until one is free or belongs to an equal feature.
 CREATE FUNCTION risk_alert_internal._add_pack_feature(s risk_alert.stream, wanted_name text, given jsonb,
                                                       caller regrole)
     RETURNS text
@@ -120,8 +122,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_rule(risk_alert.stream, text, jsonb, regrole) IS
     'internal: creates a rule of a pack as a shadow rule';
 
--- Shows the script of check_setup() as if this were the only stream, so that no other is locked or can fail.  An index on
--- expressions is not recognised.
+-- Warns if the stream lacks indexes or memory for a pack's features, and shows the script that check_setup() would
+-- suggest.  Only this stream is checked, so that no other is locked or can cause an error.  An index on expressions
+-- cannot be recognized, so a computed entity always gets a notice.
 CREATE FUNCTION risk_alert_internal._warn_of_pack_indexes(s risk_alert.stream, features text[], caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -155,8 +158,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_pack_indexes(risk_alert.stream, text[], regrole) IS
     'internal: names the indexes and the memory that the features of a pack need';
 
--- A rule's entity and reason may use only code that superusers own.  Returns the pack's columns that the needed rules
--- would use there, but that are mapped to other code.
+-- Returns the pack's columns that must be left out of its rules' entities and reasons.  Entities and reasons may use
+-- only code that superusers own, and these columns are mapped to expressions with other code.
 CREATE FUNCTION risk_alert_internal._hidden_pack_columns(s risk_alert.stream, objects jsonb, needed jsonb, mapping jsonb,
                                                          caller regrole) RETURNS text[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -189,7 +192,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._hidden_pack_columns(risk_alert.stream, jsonb, jsonb, jsonb, regrole) IS
     'internal: the columns of a pack that entities and reasons cannot use';
 
--- "needed" has the pack's objects to add, as [{"kind": ..., "name": ...}].  The settings are those of export_rules().
+-- Adds to a stream the pack's objects that "needed" lists, as [{"kind": ..., "name": ...}].  The SET clauses match
+-- those of export_rules(), so that the expressions are read as they were written.
 CREATE FUNCTION risk_alert_internal._add_pack_objects(stream_name text, pack jsonb, needed jsonb, mapping jsonb,
                                                       prefix text, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
@@ -212,7 +216,8 @@ DECLARE
     detail text;
     hint text;
 BEGIN
-    -- a reference may use earlier ones, and a feature with "last" may use the others
+    -- Add references in the pack's order, and features with "last" after the other features, since both may use
+    -- earlier ones
     FOR o IN
         SELECT n.kind, n.name, objects -> n.kind -> n.name AS object
           FROM jsonb_to_recordset(needed) n (kind text, name text)
@@ -252,7 +257,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_objects(text, jsonb, jsonb, jsonb, text, regrole) IS
     'internal: adds references, features and rules of a pack to a stream, as one new version';
 
--- "needs" has the rows of _pack_needs().  "there" is the status of the stream's rule of that name, if it has one.
+-- Returns a row for each rule of a pack, with what the stream lacks for it.  "needs" has the rows of _pack_needs().
+-- "there" is the status of the stream's rule of the same name, if it has one.
 CREATE FUNCTION risk_alert_internal._pack_plan(s risk_alert.stream, pack jsonb, needs jsonb, mapping jsonb, prefix text)
     RETURNS TABLE (n bigint, name text, description text, source text, there text, missing text[], is_new bool)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -295,7 +301,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_plan(risk_alert.stream, jsonb, jsonb, jsonb, text) IS
     'internal: for each rule of a pack, whether a stream has it, gets it, or lacks something for it';
 
--- A feature's "unless" names an optional column.  If that is mapped, the feature leaves out the rows for which it is true.
+-- Moves each feature's "unless" into its filter.  "unless" names an optional column; if that is mapped, the feature
+-- leaves out the rows for which it is true.
 CREATE FUNCTION risk_alert_internal._pack_with_exclusions(pack jsonb, mapping jsonb) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -309,8 +316,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_with_exclusions(jsonb, jsonb) IS
     'internal: a pack whose features have their "unless" in their filters';
 
--- Returns "rules", the rows of install_pack() without the figures of the backtest; the stream's "definition" with only
--- those rules; and the "late" columns.
+-- Adds a pack to a stream.  Returns a JSON object with three members: "rules" has the rows of install_pack() without
+-- the backtest's figures, "definition" the stream's definition with only those rules, and "late" the columns that are
+-- set after a row is scored.
 CREATE FUNCTION risk_alert_internal._add_pack(stream_name text, name_or_text text, columns jsonb, prefix text,
                                               search_path text, ticket bigint) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

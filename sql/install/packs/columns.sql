@@ -1,6 +1,7 @@
 -- Maps the columns of a pack to columns or expressions of a stream's table.
 
--- Amounts in cents are the most likely mistake, and the next is to divide them as integers.
+-- Tells the user that an amount is mapped to an integer expression.  That is probably in cents, or has been
+-- truncated by an integer division.
 CREATE FUNCTION risk_alert_internal._note_integer_amount(column_name text, expression text, columns jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -26,8 +27,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._note_integer_amount(text, text, jsonb) IS
     'internal: says how an amount of an integer type is understood';
 
--- The expression is checked as a value that a feature aggregates: it is immutable, and the caller may use it.
--- "declared" is the pack's entry for the column.  Hints repeat "columns", the argument of install_pack().
+-- Checks the expression that a pack's column is mapped to, as if a feature aggregated it: it must be immutable, and
+-- the caller must be allowed to use it.  "declared" is the pack's entry for the column.  "columns", the argument of
+-- install_pack(), is needed only for hints.
 CREATE FUNCTION risk_alert_internal._check_mapping(s risk_alert.stream, column_name text, declared jsonb, given text,
                                                    columns jsonb, search_path text, caller regrole,
                                                    OUT expression text, OUT given_type regtype)
@@ -86,8 +88,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_mapping(risk_alert.stream, text, jsonb, text, jsonb, text, regrole) IS
     'internal: checks the expression that a pack''s column is mapped to; returns it with qualified names, and its type';
 
--- "used" has the columns that the pack's rules read, since a plain export declares none.  The result lacks the columns
--- that the table has nothing for.
+-- Returns the table's expression for each of a pack's columns, leaving out those that the table has nothing for.
+-- "used" has the columns that the pack's rules read, because a plain export_rules() file declares none.
 CREATE FUNCTION risk_alert_internal._pack_mapping(s risk_alert.stream, pack jsonb, used text[], given jsonb,
                                                   search_path text, caller regrole) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -174,7 +176,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_mapping(risk_alert.stream, jsonb, text[], jsonb, text, regrole) IS
     'internal: the expression over a stream''s table for each column of a pack';
 
--- A column is late if only late columns of the pack read it.  Returns those of all the stream's packs.
+-- Records which of the table's columns are late, that is, set after a row is scored.  A column counts as late if
+-- all pack columns that are mapped to it are marked "late".  Returns the late columns of all the stream's packs.
 CREATE FUNCTION risk_alert_internal._note_late_columns(s risk_alert.stream, pack jsonb, mapping jsonb) RETURNS name[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

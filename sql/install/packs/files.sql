@@ -8,7 +8,8 @@ CREATE FUNCTION risk_alert_internal._exported_json(statement text) RETURNS text
 COMMENT ON FUNCTION risk_alert_internal._exported_json(text) IS
     'internal: the JSON in a statement that export_rules() has written';
 
--- The expressions are checked when the pack is installed.  Thresholds and other options of the stream are ignored.
+-- Parses a pack and checks its structure.  Its expressions are checked only when it is installed.  Thresholds and
+-- other stream options in the file are ignored.
 CREATE FUNCTION risk_alert_internal._parse_pack(content text) RETURNS jsonb
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -83,7 +84,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_files() IS
     'internal: the installed packs, with their paths';
 
--- A damaged file must not hide the other packs
+-- Returns the packs that come with the extension.  A damaged file causes only a warning, so that it does not hide
+-- the others.
 CREATE FUNCTION risk_alert_internal._available_packs() RETURNS TABLE (pack text, content jsonb)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 3
     SET search_path = pg_catalog, pg_temp

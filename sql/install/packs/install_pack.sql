@@ -7,7 +7,8 @@ CREATE FUNCTION risk_alert_internal._alert_volume(stream text, pack text, column
 COMMENT ON FUNCTION risk_alert_internal._alert_volume(text, text, jsonb, text, text, interval) IS
     'internal: for each rule of a pack, the past events that it fires for and the alerts that it alone would have raised';
 
--- Messages are suppressed, because the real installation repeats them
+-- Adds a pack, rolls that back, and returns the result.  Messages are suppressed, because the real installation
+-- repeats them.
 CREATE FUNCTION risk_alert_internal._add_pack_on_trial(stream_name text, pack text, columns jsonb, prefix text,
                                                        search_path text) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -26,8 +27,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_pack_on_trial(text, text, jsonb, text, text) IS
     'internal: the result of _add_pack(), without its changes and locks';
 
--- The period ends with the latest event that is not in the future, so a copy of old data can be tested too.  A shorter
--- history counts as at least a day: a few minutes of it say nothing about the rest of the day.
+-- Returns the definition and the period for a pack's backtest.  The period ends with the latest event that is not in
+-- the future, so a copy of old data can be tested too.  "days" is at least 1, so that a history of a few minutes is
+-- not extrapolated to a whole day.
 CREATE FUNCTION risk_alert_internal._try_pack(stream_name text, pack text, columns jsonb, prefix text, search_path text,
                                               period interval)
     RETURNS TABLE (definition jsonb, late text[], from_time timestamptz, to_time timestamptz, days numeric)
@@ -79,7 +81,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._try_pack(text, text, jsonb, text, text, interval) IS
     'internal: the rules, late columns and period for the backtest of a pack; no row if there is nothing to test';
 
--- "fired" counts an event once for each rule.  The notice comes at twice the default budget of tune_rules().
+-- Suggests tune_rules() if the pack's rules fire for more than 2 % of the events, twice its default budget.
+-- "fired" counts an event once for each rule.
 CREATE FUNCTION risk_alert_internal._point_to_tuning(stream_name text, fired numeric, period interval) RETURNS void
     LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

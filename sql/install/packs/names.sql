@@ -23,8 +23,9 @@ CREATE FUNCTION risk_alert_internal._has_several_values(expressions text) RETURN
 COMMENT ON FUNCTION risk_alert_internal._has_several_values(text) IS
     'internal: whether a text is a list of expressions or a row, and not a single value';
 
--- Reads names as src/rules/parse/reason.c writes them.  In {a.b}, a is a qualifier only if it is "event" or a
--- reference.  {(...)} is split as an expression, so its names are written without braces.
+-- Splits a reason into names and the text between them, following the syntax of src/rules/parse/reason.c.  In
+-- {a.b}, a is a qualifier only if it is "event" or a reference. {(...)} is split as an expression, so its names are
+-- written without braces.
 CREATE FUNCTION risk_alert_internal._split_reason(reason text, objects jsonb)
     RETURNS TABLE (before text, written text, qualifier text, name text)
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE ROWS 5
@@ -58,7 +59,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._split_reason(text, jsonb) IS
     'internal: the names in a reason, each with the text before it';
 
--- {"rule": {name: definition, ...}, "feature": ..., "reference": ..., "model": ...}
+-- Indexes a pack's objects by kind and name: {"rule": {name: definition, ...}, "feature": ..., "reference": ...,
+-- "model": ...}
 CREATE FUNCTION risk_alert_internal._pack_objects(pack jsonb) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -74,8 +76,9 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_objects(jsonb) IS 'internal: the objects of a pack, by kind and name';
 
--- A row for each name in the texts of one object, in order.  "used_kind" is NULL for text that is no name of the pack.
--- Of a feature with a source, only the lookup is about the pack's table.
+-- Returns a row for each name in the expressions of one object, in order.  "used_kind" is NULL for text that names
+-- nothing in the pack.  For a feature that reads another stream, only the lookup is searched, since the rest is about
+-- that stream's table.
 CREATE FUNCTION risk_alert_internal._pack_pieces(objects jsonb, kind text, object jsonb)
     RETURNS TABLE (attribute text, context text, n bigint, before text, written text, of_event bool, used_kind text,
                    used text)
@@ -119,11 +122,13 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_pieces(jsonb, text, jsonb) IS
     'internal: the names in the texts of a pack''s rule, feature or reference, and what they stand for';
 
--- Kinds are: column, feature, reference, model, stream (the source of a feature) and table (of a reference).  Two flags
--- limit what a column can be mapped to:
+-- Returns everything that each rule needs, directly or indirectly.  "kind" is column, feature, reference, model, stream
+-- (the source of a feature) or table (of a reference).  Two flags limit what a column can be mapped to.
 --
---   plain      hops() follows the column, so it cannot be an expression
---   compared   a feature compares its rows with event.column, and features cannot read the event's references
+-- "plain": hops() follows the column, so it cannot be an expression.
+--
+-- "compared": a feature compares its rows with event.column, so it cannot come from a reference, which features cannot
+-- read.
 --
 -- Apart from hops(), only a feature with "last" can have event.column in its aggregate.
 CREATE FUNCTION risk_alert_internal._pack_needs(objects jsonb)
@@ -155,8 +160,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._pack_needs(jsonb) IS
     'internal: all that each rule of a pack uses, directly or through features and references';
 
--- Columns are qualified, so that a feature of the stream with the same name cannot take their place.  A rule's
--- entity cannot have a constant.
+-- Returns the text that replaces a pack's column, given the expression that it is mapped to.  Column names are
+-- qualified, so that a feature of the same name cannot take their place.  Returns NULL for a constant in a rule's
+-- entity, where none is allowed.
 CREATE FUNCTION risk_alert_internal._mapped_column(expression text, context text, of_event bool, relation regclass)
     RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -182,8 +188,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._mapped_column(text, text, bool, regclass) IS
     'internal: what replaces a pack''s column in a text, given the expression that it is mapped to';
 
--- "columns" has the expression for each of the pack's columns, and "features" the stream's name for each feature.
--- A rule loses its entity if a part of it is a constant or among the "hidden" columns, for which a reason has a "?".
+-- Rewrites a pack's object in the stream's names.  "columns" has the expression for each of the pack's columns, and
+-- "features" the stream's name for each feature.  A rule loses its entity if a part of that is a constant or a
+-- "hidden" column.  In a reason, a hidden column becomes "?".
 CREATE FUNCTION risk_alert_internal._mapped_object(objects jsonb, kind text, object jsonb, columns jsonb,
                                                    features jsonb, hidden text[], relation regclass) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE

@@ -109,7 +109,8 @@ COMMENT ON FUNCTION risk_alert.overridden_maximum(text, text, timestamptz, "any"
     'returns the maximum that override_limit() had given an entity at a time, or NULL. A null `at` means now';
 REVOKE ALL ON FUNCTION risk_alert.overridden_maximum(text, text, timestamptz, "any") FROM PUBLIC;
 
--- Neither trust nor an old request to unblock may lift a block by accident
+-- Validates a new action.  Trusting a blocked party is refused, and so is an unblock that was requested before the
+-- present block, since either would lift a block by accident.
 CREATE FUNCTION risk_alert_internal._check_action(a risk_alert.party_action) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -150,7 +151,8 @@ BEGIN
             HINT = 'Give the reason, as in note => ''the customer has called''.';
     END IF;
 
-    -- from now on, alerts and refused rows show this column to everybody who may read those
+    -- The first action on a column makes it a party, whose values alerts and refused rows show to all their
+    -- readers.  So the caller must be allowed to read it.
     IF is_first AND a.stream IS NULL AND a.subject NOT IN (SELECT c.kind FROM risk_alert_internal._party_columns(NULL) c) AND EXISTS (
         SELECT FROM risk_alert_internal._party_columns(a.subject) c JOIN risk_alert.stream s ON s.name = c.stream
          WHERE NOT has_column_privilege(caller, s.relation, c.attname, 'SELECT')) THEN
@@ -162,7 +164,8 @@ BEGIN
         VALUES (a.action_id, a.action, a.stream, a.subject, a.parts, a.maximum, CASE WHEN NOT waits THEN clock_timestamp() END,
                 a.until, a.terms, a.note, pg_get_userbyid(caller));
 
-    -- rule sets look for an action only once there has been one of its sort
+    -- After the first action of its kind, reload the affected rule sets, which look up only the kinds of action
+    -- that exist
     PERFORM risk_alert_internal._refresh_stream(s.stream_id) FROM risk_alert.stream s
       WHERE is_first AND CASE WHEN a.stream IS NULL THEN s.name IN (SELECT c.stream FROM risk_alert_internal._party_columns(a.subject) c)
                               ELSE s.name = a.stream OR (s.stream_id, a.subject) IN (
@@ -197,8 +200,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_actions() IS 'internal: a summary of the actions that must be in force on all nodes';
 
--- Includes the actions that have replaced others, such as an unblock, and those that have expired lately: rows that are scored
--- again need them.
+-- Returns the actions that a node which catches up must copy.  These include actions that end others, such as an
+-- unblock, and those that have expired within a day, since rows that are scored again need them.
 CREATE FUNCTION risk_alert_internal._actions_to_copy() RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -213,7 +216,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._actions_to_copy() IS 'internal: the actions that a node which catches up must have';
 
--- An action that needed no approval on the other node waits for one if this node requires that.
+-- Stores actions from another node.  One that needed no approval there waits for an approval if this node requires
+-- one.
 CREATE FUNCTION risk_alert_internal._adopt_actions(actions jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -237,7 +241,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._adopt_actions(jsonb) IS 'internal: stores the actions of another node that this one lacks';
 
--- A new node needs them before its first payment.  A worker of Citus that fetches a publication asks the coordinator.
+-- Copies blocks, trust and overrides from the node that publishes, since a new node needs them before its first
+-- payment.  A Citus worker that fetches a publication asks the coordinator.
 CREATE FUNCTION risk_alert_internal._copy_publishers_actions() RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -1,8 +1,9 @@
 -- Which columns hold the parties of payments, such as cards, accounts and devices.  src/rules/load/parties.c applies the
 -- same rule.
 
--- "of_kind" may be the name of any column.  Without it, the kinds are those that streams declare, the other columns that
--- are entities of streams or features, and the kinds that have had an action.
+-- Returns the columns that hold parties of a kind, which may be the name of any column.  If of_kind is NULL, it covers
+-- the kinds that streams declare, the other columns that are entities of streams or features, and the kinds that have
+-- had an action.
 CREATE FUNCTION risk_alert_internal._party_columns(of_kind text)
     RETURNS TABLE (kind text, stream text, column_name text, reference name, attname name, type regtype, is_screened bool)
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 5

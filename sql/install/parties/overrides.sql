@@ -1,6 +1,6 @@
 -- One entity's own maximum under a limit.  src/rules/load/parties.c puts it into the limit's condition.
 
--- The type is NULL for a part that is an expression
+-- Returns the parts of a limit's entity with their types.  The type is NULL for a part that is an expression.
 CREATE FUNCTION risk_alert_internal._limit_entity(stream_name text, limit_name text) RETURNS TABLE (part text, type regtype)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 2
     SET search_path = pg_catalog, pg_temp
@@ -57,7 +57,8 @@ COMMENT ON FUNCTION risk_alert.override_limit(text, text, jsonb, numeric, timest
     'active, or pending if it needs approval. See doc/parties.md';
 REVOKE ALL ON FUNCTION risk_alert.override_limit(text, text, jsonb, numeric, timestamptz, text) FROM PUBLIC;
 
--- Otherwise the maximum of card 7 would apply to customer 7, or to a later limit of the same name.
+-- Ends the overrides of limits that are dropped or get another entity.  Otherwise the maximum of card 7 would apply
+-- to customer 7, or to a later limit of the same name.
 CREATE FUNCTION risk_alert_internal._end_overrides(stream_name text, limit_names text[], actor name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -1,7 +1,7 @@
 -- Actions about one payment: a pass for its retry, and the report of a fraud.  Both stay on the payment's node.
 
--- Returns the values that the retry of a refused or denied row must have: its currency, and all that the rules read but times.
--- The key is among them only if no party tells this customer's payment from another's.
+-- Returns the values that the retry of a refused or denied row must have in order to use a pass: its currency, and all
+-- columns that the rules read except times.  The key is included only if no party column identifies the customer.
 CREATE FUNCTION risk_alert_internal._pass_terms(stream_name text, event jsonb, rules text[]) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -72,7 +72,7 @@ BEGIN
     END IF;
     wanted := risk_alert_internal._pass_terms(stream, e.event, e.rules);
 
-    -- a second click must not let a second payment pass
+    -- Reuse an existing pass with the same terms, so that a repeated call does not let a second payment through
     SELECT a.state INTO earlier FROM risk_alert.party_actions a
      WHERE (a.action, a.stream, a.terms) = ('pass', _give_pass.stream, wanted) AND a.state IN ('active', 'pending');
     RETURN COALESCE(earlier, risk_alert_internal._take_action('pass', stream, stream, ARRAY[e.event_key], until, note, terms => wanted));
@@ -141,7 +141,8 @@ BEGIN
         'action_id', gen_random_uuid(), 'action', CASE WHEN withdraw THEN 'no fraud' ELSE 'fraud' END, 'stream', s.name,
         'subject', s.name, 'parts', ARRAY[key], 'note', remark), false, ticket);
     IF withdraw THEN
-        -- an analyst's verdict on it stays
+        -- withdraw the confirmation as fraud, unless an analyst has also confirmed it by resolving its alert or
+        -- denying its review
         UPDATE risk_alert.confirmed_event c SET withdrawn_at = clock_timestamp()
          WHERE (c.stream_id, c.event_time, c.key_digest) = (s.stream_id, at, digest) AND c.withdrawn_at IS NULL
            AND NOT EXISTS (SELECT FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)

@@ -2,8 +2,9 @@
 --
 -- Users' tables are read with the caller's privileges, and a large one only through an index.
 
--- A match may call its author's functions, so it is not executed.  Only equalities of two columns are followed.  Of several
--- that are joined by AND, as with a tenant's id, this takes the one on the stream's entity, or else the first.
+-- Returns the columns by which each reference is joined, as read from its match condition.  The match is not executed,
+-- since it may call its author's functions, so only equalities of two columns are recognized.  Of several that are
+-- joined by AND, as with a tenant's id, this takes the one on the stream's entity, or else the first.
 CREATE FUNCTION risk_alert_internal._equality_links(stream_name text)
     RETURNS TABLE (reference name, relation regclass, own_column name, parent name, parent_column name)
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER ROWS 3
@@ -21,7 +22,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._equality_links(text) IS
     'internal: the references that one column links to the event, or to a parent reference';
 
--- Returns the values of the event's column that lead to the rows of a reference which meet a condition on t
+-- Follows a reference backwards: finds its rows that meet "condition", which calls the table t, and returns the
+-- values of the event's column that match those rows.
 CREATE FUNCTION risk_alert_internal._values_leading_to(stream text, of_reference name, condition text, shown name, caller_path text)
     RETURNS TABLE (column_name name, value text, label text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 5
@@ -59,7 +61,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._values_leading_to(text, name, text, name, text) IS
     'internal: follows references backwards, from up to 20 of their rows';
 
--- Asks the planner which way of comparing an index supports, and takes the most lenient one
+-- Returns a condition that searches a column for a name.  It takes the most lenient comparison for which the
+-- planner finds an index.
 CREATE FUNCTION risk_alert_internal._name_condition(relation regclass, column_name name, words text) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -151,7 +154,7 @@ BEGIN
               FROM risk_alert.streams s, risk_alert_internal._events_of(s.stream, NULL, NULL, words, NULL, 1, caller_path) e
              WHERE cardinality(s.key) = 1 OR words LIKE '(%)'
             UNION
-            -- a payment's public id is often another column than its key
+            -- also search the other unique columns, since a payment's public id is often not the stream's key
             SELECT 'payment', s.stream, NULL, NULL, e.event_key, NULL, e.event_time
               FROM risk_alert.streams s, risk_alert_internal._unique_columns(s.stream) u,
                    risk_alert_internal._events_of(s.stream, u, words, NULL, NULL, 1, caller_path) e
@@ -189,7 +192,8 @@ COMMENT ON FUNCTION risk_alert.search(text) IS
     'the parties with this value, or with this name in a referenced table. `event_time` is that of the latest payment';
 REVOKE ALL ON FUNCTION risk_alert.search(text) FROM PUBLIC;
 
--- A party that is a column of a reference, such as the owner of an account, stands for the values that lead to it.
+-- Returns the columns and values that identify a party's payments.  If the party is a column of a reference, such
+-- as the owner of an account, these are the event values that match its rows, such as the account numbers.
 CREATE FUNCTION risk_alert_internal._party_values(of_kind text, of_value text, caller_path text)
     RETURNS TABLE (stream text, column_name name, value text)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE ROWS 3
@@ -210,7 +214,8 @@ CREATE TYPE risk_alert_internal._payment AS (
     reasons jsonb, alert_id bigint, refused_id bigint, event jsonb);
 COMMENT ON TYPE risk_alert_internal._payment IS 'internal: a row of party_payments()';
 
--- An earlier attempt of a payment has no row in payment_fates(), and counts as refused.
+-- Adds to each event the fate of its payment.  An earlier attempt of a payment has no row in payment_fates(), and
+-- counts as refused.
 CREATE FUNCTION risk_alert_internal._with_fates(stream text, events risk_alert_internal._event_row[], caller_path text)
     RETURNS SETOF risk_alert_internal._payment
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -306,8 +311,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._limit_parts_of(text, text, jsonb, text) IS
     'internal: the entity of a row under a limit, as override_limit() takes it; a part that is an expression is null';
 
--- A limit concerns a party if the party's column is a part of its entity, or leads to one.  The other parts, such as the
--- currency, are those of the party's latest payments.
+-- Returns the state of the limits that concern a party: those whose entity includes the party's column, or a column
+-- that is reached from it through a reference.  The entity's other parts, such as the currency, are taken from the
+-- party's latest payments.
 CREATE FUNCTION risk_alert_internal._party_limits(of_kind text, of_value text, caller_path text)
     RETURNS TABLE (stream text, name text, entity jsonb, maximum numeric, used numeric, "left" numeric, frees_at timestamptz,
                    overridden bool, until timestamptz)

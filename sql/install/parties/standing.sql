@@ -68,7 +68,8 @@ AS $$ SELECT risk_alert_internal._act_on_party('note', kind, value::text, NULL, 
 COMMENT ON FUNCTION risk_alert.add_party_note(text, anycompatible, text) IS 'adds a note about a party to view party_actions';
 REVOKE ALL ON FUNCTION risk_alert.add_party_note(text, anycompatible, text) FROM PUBLIC;
 
--- Called when a stream's parties change.  "before" has the columns that held parties until then.
+-- Refuses a change of a stream's parties that would remove a kind of party with active blocks, and warns if only a
+-- column is removed.  "before" has the columns that held parties before the change.
 CREATE FUNCTION risk_alert_internal._keep_blocks(s risk_alert.stream, before jsonb) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

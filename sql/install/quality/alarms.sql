@@ -16,7 +16,7 @@ AS $$
 DECLARE
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
 BEGIN
-    -- two sessions that set the same one take turns
+    -- lock the stream, so that concurrent calls for the same alarm run one after the other
     PERFORM FROM risk_alert.stream t WHERE t.stream_id = s.stream_id FOR UPDATE;
     PERFORM risk_alert_internal._check_snapshot('the alarm', $query$
         SELECT sum(a.alarm_id) FROM risk_alert.alarm a
@@ -52,7 +52,7 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,rule', stream, rule);
     s := risk_alert_internal._find_stream(stream);
-    -- an alarm outlives its rule, and can be taken off then
+    -- require the rule only for a new alarm, so that an alarm can still be removed after its rule was dropped
     IF NOT EXISTS (SELECT FROM risk_alert.alarm a WHERE a.stream_id = s.stream_id AND a.rule = set_rule_alarm.rule) THEN
         PERFORM risk_alert_internal._find_rule(s, rule);
     END IF;
@@ -150,8 +150,8 @@ COMMENT ON FUNCTION risk_alert.set_list_alarm(text, text, interval) IS
     'the alarm';
 REVOKE ALL ON FUNCTION risk_alert.set_list_alarm(text, text, interval) FROM PUBLIC;
 
--- These say whether there is a breach (NULL: it is as it was), and why, and begin to count anew when
--- they have seen enough.
+-- _judge_rule(), _judge_column() and _judge_list() each check one alarm.  They return whether it is breached (NULL:
+-- no change) and why, and reset the counts in "st" once they have seen enough events.
 
 CREATE FUNCTION risk_alert_internal._judge_rule(a risk_alert.alarm, this_moment timestamptz,
                                                 INOUT st risk_alert.alarm_state, OUT breached bool, OUT explanation text)
@@ -254,7 +254,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._judge_column(risk_alert.alarm, timestamptz, risk_alert.alarm_state) IS
     'internal: is a column NULL too often?';
 
--- A long list is read only if list_change does not tell: at first, and after it was emptied
+-- Checks the alarm on a list.  To avoid reading a long list, it uses table list_change, except when that has no
+-- answer: at the first check, and after it was emptied.
 CREATE FUNCTION risk_alert_internal._judge_list(a risk_alert.alarm, this_moment timestamptz,
                                                 INOUT st risk_alert.alarm_state, OUT breached bool, OUT explanation text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -289,8 +290,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._judge_list(risk_alert.alarm, timestamptz, risk_alert.alarm_state) IS
     'internal: has a list not changed for too long?';
 
--- The worker calls this after a change of the configuration, before it writes the rules' counters.
--- The periodic checks would only start to count when they first meet a breaker or an alarm.
+-- Starts the counts of new breakers and alarms at once, rather than at the next periodic check.  The worker calls
+-- this after a change of the configuration, before it writes the rules' counters.
 CREATE FUNCTION risk_alert_internal._start_counting(of_stream int) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -301,8 +302,8 @@ DECLARE
     st risk_alert.alarm_state;
     judged record;
 BEGIN
-    -- A history that is reset starts at the next check instead.  The unwritten counters are then
-    -- those of the old condition, or of the burst that tripped the breaker, and are not usual.
+    -- Start only breakers that have no baseline yet.  One whose baseline was reset starts at the next check,
+    -- because its unwritten counters come from the old condition, or from the burst that tripped it.
     INSERT INTO risk_alert.rule_stat AS c (rule_id, usual_since, usual_evaluated, usual_fired,
                                            judged_at, judged_evaluated, judged_fired)
         SELECT u.rule_id, u.usual_since, 0, 0, this_moment, 0, 0
@@ -353,7 +354,7 @@ BEGIN
             INSERT INTO risk_alert.alarm_state (alarm_id, began_at) VALUES (a.alarm_id, this_moment)
                 ON CONFLICT DO NOTHING;
         END IF;
-        -- somebody may be changing the alarm, and nobody is waited for
+        -- skip an alarm that somebody is changing, so that the worker never waits
         SELECT * INTO before FROM risk_alert.alarm_state t WHERE t.alarm_id = a.alarm_id
            FOR NO KEY UPDATE SKIP LOCKED;
         CONTINUE WHEN NOT FOUND;

@@ -18,7 +18,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_audit_share(float8) IS 'internal: checks the share of an audit sample';
 
--- Within a change of a stream
+-- Sets the share of approved events that are sampled, as a step in changing the stream.
 CREATE FUNCTION risk_alert_internal._change_audit_sample(of_stream int, new_share float8) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -56,7 +56,7 @@ COMMENT ON FUNCTION risk_alert.set_audit_sample(text, float8) IS
     'sends the given share of approved events to review, to learn what the rules miss; NULL stops sampling';
 REVOKE ALL ON FUNCTION risk_alert.set_audit_sample(text, float8) FROM PUBLIC;
 
--- Wilson's interval: it holds for few events, too, and where none was missed
+-- The bounds are Wilson's score interval, which is valid also for small samples and if no fraud was missed.
 CREATE FUNCTION risk_alert.missed_estimate(stream text, from_time timestamptz DEFAULT NULL, to_time timestamptz DEFAULT NULL)
     RETURNS TABLE (sampled bigint, resolved bigint, missed bigint, share numeric, at_least numeric, at_most numeric)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER

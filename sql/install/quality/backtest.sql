@@ -109,8 +109,8 @@ COMMENT ON COLUMN risk_alert.stat_progress.ends_at IS
     'estimated time of completion; NULL at the beginning of each phase';
 COMMENT ON COLUMN risk_alert.stat_progress.phase IS 'reading rows, computing features or evaluating rules';
 
--- What a backtest needs to know of the past, and the watched table does not tell.  These tables are
--- not dumped: transaction IDs and column numbers mean nothing on another server.
+-- The following tables record history that backtests need and that the watched table does not show.  They are not
+-- dumped: transaction IDs and column numbers mean nothing on another server.
 
 -- See src/capture/history/change_log.c
 CREATE TABLE risk_alert.row_change (
@@ -175,7 +175,8 @@ COMMENT ON COLUMN risk_alert.commit_order.prepared IS 'the transaction was prepa
 COMMENT ON COLUMN risk_alert.commit_order.started_at IS 'when the transaction started';
 COMMENT ON INDEX risk_alert.commit_order_xid IS 'finds the record of a row''s xmin';
 
--- One row with ended = 0 covers the IDs whose records are gone.  While nothing is recorded, it covers all future IDs.
+-- Deletes old rows of commit_order.  A single row with ended = 0 then stands for all transaction IDs whose records
+-- are gone.  While recording is turned off, that row covers all future IDs too.
 CREATE FUNCTION risk_alert_internal._prune_commit_order() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -184,7 +185,8 @@ DECLARE
     portion CONSTANT int := 2000;
     forever CONSTANT xid8 := '18446744073709551615';
     minutes CONSTANT int := (SELECT setting FROM pg_settings WHERE name = 'risk_alert.commit_order_retention');
-    -- A record takes 120 bytes with its index entry.  The statistics lack this process's latest deletions.
+    -- The number of rows above commit_order_size, at 120 bytes each with the index entry.  This process's latest
+    -- deletions are subtracted, since the statistics do not include them yet.
     excess CONSTANT bigint := pg_stat_get_live_tuples('risk_alert.commit_order'::regclass)
                               - pg_stat_get_xact_tuples_deleted('risk_alert.commit_order'::regclass)
                               - pg_size_bytes(current_setting('risk_alert.commit_order_size')) / 120;

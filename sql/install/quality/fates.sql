@@ -16,8 +16,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._run_query(text, text) IS 'internal: the rows of a query on users'' tables';
 
--- The currency is that of the table, or else of its first reference that has one.  Returns NULL if the amount is converted,
--- which it is taken to be if it reads a currency, or a reference that is matched by one.
+-- Returns SQL for the currency of a stream's amount: the table's currency column, or else that of its first reference
+-- that has one.  Returns NULL if the amount seems to be converted to one currency already, because it reads a currency,
+-- or a reference that is matched by one.
 CREATE FUNCTION risk_alert_internal._currency_sql(s risk_alert.stream, amount_sql text) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -31,7 +32,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._currency_sql(risk_alert.stream, text) IS 'internal: the column with the currency of the amount, as SQL';
 
--- Without an entity, the customer is one of the stream's parties, preferably the one that pays.
+-- Returns the columns that identify the customer: the stream's entity, or else one of its parties, preferably the
+-- one that pays.
 CREATE FUNCTION risk_alert_internal._customer_columns(o risk_alert.stream_option) RETURNS name[]
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -44,7 +46,8 @@ COMMENT ON FUNCTION risk_alert_internal._customer_columns(risk_alert.stream_opti
 CREATE TYPE risk_alert_internal._judged_event AS (event_key text, event_time timestamptz, digest bytea, state text, decided_by name);
 COMMENT ON TYPE risk_alert_internal._judged_event IS 'internal: a row of _judged_events()';
 
--- A review is known by its key, a confirmed fraud by its time and digest, and a denial for a block by its key and time.
+-- Returns the events that have a review, a fraud confirmation or a denial for a block.  The caller matches a review by
+-- key, a confirmed fraud by time and digest, and such a denial by key and time.
 CREATE FUNCTION risk_alert_internal._judged_events(stream_name text, from_time timestamptz, to_time timestamptz, keys text[])
     RETURNS SETOF risk_alert_internal._judged_event
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -75,8 +78,8 @@ CREATE TYPE risk_alert_internal._fate AS (
     is_blocked bool, reviewed_by name, timed_out bool, refused_id bigint);
 COMMENT ON TYPE risk_alert_internal._fate IS 'internal: a row of payment_fates()';
 
--- The attempts with one key are one payment, and so are a held payment and its retries under other keys.  One that was held
--- and then approved counts when it is repeated.
+-- Returns the fates of refused payments.  All attempts with one key count as one payment, and so do a held payment and
+-- its retries under other keys.  One that was held and then approved is counted only when it is retried.
 CREATE FUNCTION risk_alert_internal._refused_payments(stream_name text, from_time timestamptz, to_time timestamptz, keys text[])
     RETURNS SETOF risk_alert_internal._fate
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -123,7 +126,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._row_by_key(risk_alert.stream, text) IS 'internal: a condition that finds the row of a key in t';
 
--- Returns SQL for what the rows of t say themselves, and the joins that this needs
+-- Returns the select list that reads a payment's amount, currency, decision and state from the stream's table, and
+-- the joins that it needs.
 CREATE FUNCTION risk_alert_internal._fate_columns(s risk_alert.stream, OUT items text, OUT joins text)
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -144,7 +148,7 @@ BEGIN
         items := 'joined.*';
     END IF;
 
-    -- the match of a reference may call its author's functions
+    -- Refuse joins that call functions of ordinary roles, since these would run with the caller's privileges
     IF EXISTS (SELECT FROM risk_alert_internal._expression_terms(joins) t JOIN pg_namespace n ON n.nspname = t.qualifier
                  JOIN pg_proc p ON p.pronamespace = n.oid JOIN pg_roles r ON r.oid = p.proowner
                 WHERE t.kind IN ('call', 'cast', 'operator') AND NOT r.rolsuper) THEN
@@ -189,8 +193,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._refused_anywhere(text, timestamptz, timestamptz, text[]) IS
     'internal: _refused_payments() of all nodes whose rows the table shows here';
 
--- The query returns rows of type _fate.  A refused attempt is left out if its key is stored as a payment, and not
--- only as a draft, which may have been voided.
+-- Builds a query that returns rows of type _fate.  It leaves out a refused attempt if a payment with the same key
+-- is stored.  A stored draft does not count for that, even if it was voided.
 CREATE FUNCTION risk_alert_internal._fate_query(stream_name text, from_time timestamptz, to_time timestamptz, keys text[]) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -270,7 +274,8 @@ CREATE TYPE risk_alert_internal._figures AS (
     fraud_rate numeric, money_paid jsonb, money_lost jsonb, money_stopped jsonb);
 COMMENT ON TYPE risk_alert_internal._figures IS 'internal: a row of figures()';
 
--- Days are those of this session's time zone.  A long period takes long, so there is no time limit.
+-- Runs _fate_groups() on the stream's other nodes, in this session's time zone.  There is no timeout, since a long
+-- period takes long to sum.
 CREATE FUNCTION risk_alert_internal._fate_groups_elsewhere(stream text, from_time timestamptz, to_time timestamptz, caller_path text)
     RETURNS SETOF jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -310,7 +315,7 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._fate_query(of_stream, NULL, NULL, '{}') WHERE of_stream IS NOT NULL;      -- it must exist
     FOR s IN SELECT * FROM risk_alert.streams v WHERE (v.stream = of_stream) IS NOT FALSE ORDER BY v.stream LOOP
-        -- events without an amount, such as logins, are no payments beside those of other streams
+        -- When summing all streams, skip those without an amount, such as logins, unless no stream has one
         CONTINUE WHEN of_stream IS NULL AND num_nonnulls(s.amount, s.amount_sql) = 0
                       AND EXISTS (SELECT FROM risk_alert.streams v WHERE num_nonnulls(v.amount, v.amount_sql) > 0);
         IF NOT risk_alert_internal._is_distributed(s.stream) THEN

@@ -124,7 +124,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._begin_keeping(text, text, interval, oid) IS
     'internal: checks the arguments of keep_features(), and returns the ID of the new set';
 
--- Locking the name makes the later of two concurrent calls replace the set of the earlier one
+-- Stores a finished set in place of any with the same name.  The advisory lock serializes concurrent calls, so that
+-- the later one replaces the set of the earlier one.
 CREATE FUNCTION risk_alert_internal._end_keeping(made risk_alert.kept_set) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -168,7 +169,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._count_erasures(int[]) IS 'internal: how often forget() was called for streams';
 
--- This also drops the sets of dropped tables, and those that forget() or unwatch() missed because they were being made
+-- Deletes expired sets.  It also deletes the sets of dropped tables, and those that forget() or unwatch() missed
+-- because they were still being built.
 CREATE FUNCTION risk_alert_internal._prune_kept() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

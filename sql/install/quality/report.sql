@@ -50,7 +50,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html_span(float8) IS 'internal: a length of time, as people say it';
 
--- bars: [{"label": "3 Mar", "title": "Tuesday", "parts": [1, 0, 7]}]; classes: of the parts, from below
+-- Draws a stacked bar chart as SVG.  "bars" is like [{"label": "3 Mar", "title": "Tuesday", "parts": [1, 0, 7]}].
+-- "classes" has the CSS class of each part, from the bottom up.
 CREATE FUNCTION risk_alert_internal._html_bars(caption text, classes text[], bars jsonb) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -70,12 +71,12 @@ DECLARE
     base numeric;
     tall numeric;
 BEGIN
-    -- a round number of four to ten lines
+    -- choose a round step that gives about four to ten grid lines
     highest := greatest(highest, 1);
     step := power(10, floor(log(highest)));
     step := greatest(1, step * CASE WHEN highest / step < 2 THEN 0.2 WHEN highest / step < 5 THEN 0.5 ELSE 1 END);
     highest := ceil(highest / step) * step;
-    -- room for a label
+    -- label only every so many bars, since a label needs 52 units of width
     every := ceil(n * 52 / width);
 
     svg := format(E'<svg viewBox="0 0 %s %s" role="img" aria-label="%s">\n', width + 52, height + 32,
@@ -110,7 +111,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html_bars(text, text[], jsonb) IS 'internal: a bar chart as SVG';
 
--- cells are HTML; align: a letter for each column, r for numbers
+-- Builds a table from header cells and rows that are HTML already.  "align" has a letter for each column, r to
+-- align it right.
 CREATE FUNCTION risk_alert_internal._html_table(header text[], align text, rows text[]) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -134,9 +136,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html_row(text, text[]) IS 'internal: a row of _html_table()';
 
--- Median of the seconds from the COMMIT of an event to that of its alert, for the latest 1,000 alerts.  NULL:
--- the server does not note when transactions commit (track_commit_timestamp), or the caller may not
--- read the table, or its key has several columns.
+-- Returns the median of the seconds from the COMMIT of an event to that of its alert, for the latest 1,000 alerts.
+-- Returns NULL if track_commit_timestamp is off, the caller may not read the table, or its key has several columns.
 CREATE FUNCTION risk_alert_internal._report_delay(stream text, from_time timestamptz, to_time timestamptz) RETURNS float8
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -192,7 +193,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_figures(text, timestamptz, timestamptz) IS 'internal: the figures at the top of report()';
 
--- By the hour, day, week, month or year, of the session's time zone: 62 bars at most, but for years
+-- Charts the alerts by hour, day, week, month or year, in the session's time zone.  It picks the smallest unit that
+-- gives at most about 62 bars.
 CREATE FUNCTION risk_alert_internal._report_times(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -254,7 +256,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_scores(text, timestamptz, timestamptz) IS 'internal: the scores of alerts, for report()';
 
--- With a label, also how many of the events that it marks each rule has found
+-- Builds the table of rules.  If there is a fraud label, it also shows how many of the labelled events each rule
+-- has found.
 CREATE FUNCTION risk_alert_internal._report_rules(stream text, from_time timestamptz, to_time timestamptz, label text,
                                                   label_delay interval) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -311,8 +314,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._report_entities(text, timestamptz, timestamptz) IS 'internal: those with most alerts, for report()';
 
--- What each version of the rule set has changed.  Short values are shown, others are only named:
--- conditions are long.
+-- Describes how an object differs between two versions of the rule set.  Short values are shown; for long ones,
+-- such as conditions, only the attribute is named.
 CREATE FUNCTION risk_alert_internal._report_change(before jsonb, after jsonb) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -58,7 +58,7 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._html_money(jsonb, text) IS 'internal: amounts by currency, one in each line';
 
--- The figures that the console's Overview has, under the same names
+-- Builds the table of payment figures, which are those of the console's Overview page, under the same names.
 CREATE FUNCTION risk_alert_internal._report_payments(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -106,7 +106,8 @@ CREATE FUNCTION risk_alert_internal._report_periods(stream text, from_time times
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    -- a period of more than 1,000 years has nothing before it, and the subtraction could overflow
+    -- Start of the previous period.  It is left empty for a period of 1,000 years or more, where the subtraction
+    -- could overflow.
     before timestamptz := CASE WHEN to_time - from_time < '1000 years' AND from_time > '0001-01-01Z'
                                THEN from_time - (to_time - from_time) ELSE from_time END;
 BEGIN
@@ -122,7 +123,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._report_periods(text, timestamptz, timestamptz, text) IS
     'internal: the period beside an equally long one before it, for report()';
 
--- report() has warned already if other nodes are left out
+-- Builds the section on the audit sample.  Warnings are suppressed, since report() has already warned if other
+-- nodes are left out.
 CREATE FUNCTION risk_alert_internal._report_sample(stream text, from_time timestamptz, to_time timestamptz) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

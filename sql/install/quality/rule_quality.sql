@@ -48,7 +48,8 @@ BEGIN
           FROM present p FULL JOIN counted c USING (name) FULL JOIN raised r USING (name)
          ORDER BY name;
     IF NOT FOUND THEN
-        -- what it has done outlives a stream, so only now is it a mistake if there is none
+        -- Raise an error if the stream is unknown.  This is checked last, because a dropped stream's statistics can
+        -- still be read.
         PERFORM risk_alert_internal._find_stream(stream);
     END IF;
 END

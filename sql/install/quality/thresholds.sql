@@ -1,7 +1,7 @@
 -- Finds the thresholds in the stored condition of a rule, and replaces them.  A stored condition has each operation in
 -- parentheses, so its outermost operator is the only one outside of any.
 
--- tune_rules() looks for its call in the stored condition
+-- This is only a marker: tune_rules() looks for a call of it in the text of a rule's condition.
 CREATE FUNCTION risk_alert.fixed_thresholds() RETURNS bool
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN true;
@@ -9,7 +9,8 @@ COMMENT ON FUNCTION risk_alert.fixed_thresholds() IS
     'returns true. In the condition of a rule, it says that a law or a scheme sets the thresholds, so tune_rules() leaves the rule alone';
 REVOKE ALL ON FUNCTION risk_alert.fixed_thresholds() FROM PUBLIC;
 
--- Returns the operands with the operators between them, or only the expression if it has none of these operators
+-- Splits an expression at those of the given operators that are outside parentheses.  Returns operands and
+-- operators in turn, or only the expression if there is no such operator.
 CREATE FUNCTION risk_alert_internal._split_at(expression text, operators text[]) RETURNS text[]
     LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -85,9 +86,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._threshold_of(text) IS 'internal: the threshold in one comparison of a stored condition';
 
--- Returns a row for each part of a condition that AND joins.  "number" is NULL if it has no threshold to tune.  An operand with
--- a lower and an upper bound is a range, which stays as it is.  So does "amount < 0", which only selects refunds, and "n > 1"
--- beside a division by "n - 1", which it guards.
+-- Splits a condition at AND, and returns each part with its threshold.  "number" is NULL if the part has no threshold
+-- to tune.  That includes the two bounds of a range, "amount < 0", which only selects refunds, and "n > 1" if it guards
+-- a division by "n - 1".
 CREATE FUNCTION risk_alert_internal._thresholds(condition text)
     RETURNS TABLE (place bigint, part text, number float8, is_upper bool, is_strict bool, value text, template text)
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE ROWS 3

@@ -11,8 +11,8 @@ COMMENT ON COLUMN risk_alert.rule_firings.rule IS 'name of the rule, which may h
 COMMENT ON COLUMN risk_alert.rule_firings.hour IS 'start of the hour in which the events were scored';
 COMMENT ON COLUMN risk_alert.rule_firings.fired IS 'number of events for which the rule fired';
 
--- An alert that is resolved has kept its deadline if that happened in time.  An unresolved one is late once it is due.
--- So is any alert with a payment that its own deadline has decided.
+-- Counts this node's alerts by day.  An alert is on time if it was resolved before its deadline, and late if it was
+-- resolved afterwards or is overdue.  It is also late if the review of one of its payments has timed out.
 CREATE FUNCTION risk_alert_internal._daily_alerts(of_stream text, from_time timestamptz, to_time timestamptz, zone text)
     RETURNS TABLE (day date, alerts bigint, unresolved bigint, true_positives bigint, false_positives bigint,
                    amount_confirmed numeric, on_time bigint, late bigint)
@@ -29,7 +29,8 @@ BEGIN
     RETURN QUERY
         SELECT a.raised_at::date, count(*), count(*) FILTER (WHERE a.outcome IS NULL),
                count(*) FILTER (WHERE a.outcome = 'true_positive'), count(*) FILTER (WHERE a.outcome = 'false_positive'),
-               -- a waiting rule puts an event into a second alert, but its money counts once
+               -- A delayed rule can put an event into a second alert, so subtract amounts that an earlier true
+               -- positive has counted
                COALESCE(sum(a.amount - (
                             SELECT COALESCE(sum(e.amount), 0) FROM risk_alert.alert_event e
                              WHERE e.alert_id = a.alert_id AND e.wait > 0 AND EXISTS (
@@ -123,7 +124,8 @@ DECLARE
           JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
          WHERE s.stream = _daily_frauds.stream AND s.table_name = format('%I.%I', n.nspname, c.relname));
 BEGIN
-    -- an event time of type date is midnight UTC, but means that day in every time zone
+    -- A date as event time is read as midnight UTC, but means that day in every time zone, so shift the bounds to
+    -- UTC
     IF has_dates THEN
         from_time := from_time::timestamp AT TIME ZONE 'UTC';
         to_time := to_time::timestamp AT TIME ZONE 'UTC';

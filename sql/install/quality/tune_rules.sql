@@ -18,8 +18,9 @@ CREATE FUNCTION risk_alert_internal._fit_rules(query text, counts int[], is_stri
 COMMENT ON FUNCTION risk_alert_internal._fit_rules(text, int[], bool[], float8[], float8) IS
     'internal: the rules that are on and their thresholds, of which NULL ones stay; and the amount that the same share of events exceeds';
 
--- The inputs of training_data() for a rule: its other conditions, and the value for each threshold.  An upper bound is fitted as a
--- lower bound of the negative value.  Values are cut off, since an infinite one would drop the event.
+-- Returns the expressions that training_data() must compute to tune a rule: first the parts without a threshold, then
+-- the value that each threshold is compared with.  An upper bound is fitted as a lower bound of the negated value.
+-- Values are clamped, since an infinite one would drop the event.
 CREATE FUNCTION risk_alert_internal._tuning_inputs(condition text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -47,7 +48,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._why_not_tunable(text, text) IS 'internal: why the values of a condition cannot be computed, or NULL';
 
--- Could tuning this rule change which events are denied?  Its points can add up to a denial, and its priority can override one.
+-- Could tuning this rule change which events are denied?  It could if its points can add up to a denial, or if its
+-- priority can override one.
 CREATE FUNCTION risk_alert_internal._bears_on_denials(s risk_alert.streams, r risk_alert.rules) RETURNS bool
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -59,7 +61,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._bears_on_denials(risk_alert.streams, risk_alert.rules) IS 'internal: see _rules_to_tune()';
 
--- Packs that were installed before they marked such rules are recognized by the rule's name.
+-- Returns the stream's rules, with a note for those that must not be tuned.  A rule from an older pack may lack the
+-- marker fixed_thresholds(), so it is also recognized by its name in the present packs.
 CREATE FUNCTION risk_alert_internal._rules_to_tune(s risk_alert.streams) RETURNS SETOF risk_alert_internal._tuned_rule
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -90,8 +93,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._rules_to_tune(risk_alert.streams) IS
     'internal: the active and shadow rules of a stream; those with a note are left alone';
 
--- Takes the latest two million events whose labels are known.  The first tenth of a history only fills the windows.  The last
--- three tenths are the later period, and the two before them must keep the budget too, since counts drift.
+-- Divides the latest two million events whose labels are known into periods.  The first 10 % only fill the windows.
+-- The last 30 % ("later") are held out to test the result.  The 20 % before them ("recent") must keep the alert budget
+-- by themselves too, since counts drift over time.
 CREATE FUNCTION risk_alert_internal._tuning_periods(s risk_alert.streams, from_time timestamptz, to_time timestamptz, label_delay interval,
         OUT begins timestamptz, OUT recent timestamptz, OUT later timestamptz, OUT ends timestamptz, OUT events bigint, OUT per_day float8)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -119,7 +123,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._tuning_periods(risk_alert.streams, timestamptz, timestamptz, interval) IS
     'internal: the periods on which rules are fitted and tested';
 
--- Legitimate events are sampled by a hash of their keys.  "path" is the caller's search_path, for the label and the amount.
+-- Fits the thresholds of the conditions to the earlier period, and returns the new conditions.  Legitimate events are
+-- sampled by a hash of their keys.  "path" is the caller's search_path, under which the label and the amount are
+-- evaluated.
 CREATE FUNCTION risk_alert_internal._fit_conditions(stream text, conditions text[], label text, label_delay interval, amount text,
         begins timestamptz, recent timestamptz, later timestamptz, events bigint, share float8, path text,
         OUT new_conditions text[], OUT is_rare bool[], OUT amount_condition text, OUT frauds float8, OUT recall float8, OUT by_frauds bool)
@@ -305,7 +311,8 @@ BEGIN
         rules[tuned[n]] := risk_alert_internal._as_fitted(rules[tuned[n]], fit.new_conditions[n], fit.is_rare[n], fit.by_frauds);
     END LOOP;
 
-    -- before anything is active, the shadow rules are what the user would get
+    -- Compare with the active rules, or if none is active with the shadow rules, which the user would otherwise
+    -- activate
     SELECT COALESCE(string_agg('(' || (rules[i]).old_condition || ')', ' OR ') FILTER (WHERE (rules[i]).old_status = 'active'),
                     string_agg('(' || (rules[i]).old_condition || ')', ' OR ')),
            COALESCE(string_agg('(' || (rules[i]).new_condition || ')', ' OR ') FILTER (WHERE (rules[i]).new_status = 'active'), 'false')
@@ -322,7 +329,8 @@ BEGIN
                period.later, period.ends, label, label_delay, new_columns => false) v;
     PERFORM set_config('search_path', 'pg_catalog, pg_temp', true);
 
-    -- this happens if the frauds are so recent that the fit has seen few of them
+    -- Keep the old rules if they catch more frauds with no more alerts.  That happens if the frauds are so recent
+    -- that the fit has seen few of them.
     IF lost IS NOT NULL AND (measured #> ARRAY[total.old_condition, 'recall']) > (measured #> ARRAY[total.new_condition, 'recall'])
        AND (measured #>> ARRAY[total.old_condition, 'per_thousand'])::float8
            <= GREATEST(per_thousand, 1.1 * (measured #>> ARRAY[total.new_condition, 'per_thousand'])::float8) THEN

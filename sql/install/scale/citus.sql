@@ -141,7 +141,7 @@ BEGIN
             END IF;
             PERFORM risk_alert_internal._add_citus_server(n.groupid, n.host, n.port) WHERE n.groupid IS NOT NULL;
 
-            -- it may be a clone; see _compare_new_citus_nodes()
+            -- mark the new worker for _compare_new_citus_nodes(), since it may be a clone of another node
             IF has_nodes AND n.groupid > 0 AND (SELECT g.groupid = 0 FROM pg_dist_local_group g) THEN
                 EXECUTE (SELECT format('ALTER SERVER %I VERSION ''new''', s.name)
                            FROM risk_alert_internal._citus_servers() s WHERE s.groupid = n.groupid);
@@ -176,9 +176,14 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._move_stream(int, regclass) IS
     'internal: gives a stream the table that has replaced its own';
 
--- A dropped table counts only if this transaction has dropped it, which has rewritten the row that refers to it
--- ("written"), or if the new one comes from the coordinator or a superuser.  Otherwise anybody could take over an old
--- stream.  Citus may shorten the name of a shard, but keeps at least its first 40 bytes.
+-- Has new_table taken the place of old_table, as when Citus distributes a table?
+--
+-- If the old table is gone, the names must be equal.  To keep just anybody from taking over an old stream, the new
+-- table must also come from the coordinator or a superuser, or this transaction must have dropped the old one.
+-- "written" shows that: it is the xmin of the row that refers to the old table.
+--
+-- If the old table has become a shard, only the first 40 bytes of the names are compared, since Citus may shorten the
+-- rest.
 CREATE FUNCTION risk_alert_internal._was_replaced(old_table regclass, old_name text, written xid, new_table regclass)
     RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -212,15 +217,17 @@ BEGIN
     FOR s IN SELECT t.stream_id, t.relation, t.xmin AS written, COALESCE(r.definition, '{}') AS definition
                FROM risk_alert.stream t LEFT JOIN risk_alert.rule_set r USING (stream_id, version)
     LOOP
-        -- A node that is added again has a new group and may have old rules.  Its stream gets the table only when it
-        -- is fetched, so that rows wait for that.
+        -- Move the stream to the new table, except on a worker that was added again, which has a new group and may
+        -- have old rules.  There the stream gets its table when it is fetched from the coordinator, and rows wait
+        -- until then.
         IF risk_alert_internal._was_replaced(s.relation, s.definition ->> 'table', s.written, new_table)
            AND (SELECT g.groupid = 0
                        OR (age(s.written) <= 0 AND EXISTS (SELECT FROM pg_foreign_server v
                                                             WHERE 'citus_group=' || g.groupid = ANY (v.srvoptions)))
                   FROM pg_dist_local_group g)
            AND NOT EXISTS (SELECT FROM risk_alert.stream t WHERE t.relation = new_table) THEN
-            -- the old trigger depends on the columns and functions of the rules, and nothing would update that
+            -- Remove the old trigger's dependencies on the rules' columns and functions, since nothing would keep
+            -- them up to date
             DELETE FROM pg_depend d USING pg_trigger g
              WHERE d.classid = 'pg_trigger'::regclass AND d.objid = g.oid AND d.deptype = 'n' AND d.refobjid <> g.tgfoid
                AND g.tgrelid = s.relation AND starts_with(g.tgname, 'risk_alert_capture_');
@@ -241,7 +248,8 @@ BEGIN
             DETAIL = 'Each copy would raise its own alerts.', HINT = 'SET citus.shard_replication_factor = 1';
     END IF;
 
-    -- A table that this transaction has distributed may have another distribution column than its screen relies on
+    -- If this transaction has distributed the table, check that the new distribution column suits the stream's
+    -- screen
     SELECT p.* INTO problem
       FROM (SELECT t FROM risk_alert.stream t JOIN pg_dist_partition d ON d.logicalrelid = t.relation
              WHERE t.relation = new_table AND age(d.xmin) <= 0 AND risk_alert_internal._is_spread(t)
@@ -297,7 +305,8 @@ COMMENT ON FUNCTION risk_alert_internal._ensure_citus_stream(jsonb, bigint) IS
     'internal: creates the coordinator''s stream on a worker node, without rules; created_at tells it from earlier '
     'streams';
 
--- A table that had rules when it was distributed keeps them on all nodes, as epoch 0, until the first publication.
+-- Returns the rule set that workers fetch: the latest published one.  If there is none, they get the rules that the
+-- table had when it was distributed, as epoch 0.
 CREATE FUNCTION risk_alert_internal._rule_set_for_workers(s risk_alert.stream, OUT epoch bigint, OUT definition jsonb,
                                                           OUT lists text[], OUT role name)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -326,7 +335,7 @@ CREATE FUNCTION risk_alert_internal._citus_streams() RETURNS jsonb
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    -- wait for publications that have begun without the node that asks
+    -- wait for running publications, which do not include the node that asks, so that it does not miss them
     LOCK TABLE risk_alert.list_epoch IN SHARE MODE;
     RETURN to_jsonb(ARRAY(
         SELECT risk_alert_internal._stream_setup(s.name) || jsonb_build_object(
@@ -337,7 +346,7 @@ BEGIN
                        SELECT COALESCE(jsonb_object_agg(l, risk_alert_internal._list_contents(l)), '{}')
                          FROM unnest(n.lists) l)))
           FROM risk_alert.stream s, risk_alert_internal._rule_set_for_workers(s) p,
-               -- rules may compute the name of a list, so the first stream brings all that were published
+               -- a rule may compute the name of a list, so send all published lists along with the first stream
                LATERAL (SELECT ARRAY(
                    SELECT unnest(p.lists) UNION
                    SELECT l.list FROM risk_alert.stat_lists l
@@ -364,8 +373,8 @@ BEGIN
     BEGIN
         PERFORM risk_alert_internal._install_publication(stream, epoch, fetched -> 'definition', NULL, publisher);
     EXCEPTION WHEN syntax_error_or_access_rule_violation THEN
-        -- Something may have been renamed since.  Other nodes have followed that; the coordinator comes last, because
-        -- it may also have changes that were not published.
+        -- The published text may use a name that was renamed since, so take the definition from a node that has
+        -- followed the rename.  Prefer a worker, because the coordinator may also have unpublished changes.
         SELECT a.answer INTO in_use
           FROM risk_alert_internal._ask_nodes(
                    ARRAY(SELECT n.name FROM risk_alert.nodes n WHERE n.added AND NOT n.self),
@@ -391,13 +400,13 @@ AS $$
 DECLARE
     detail text;
 BEGIN
-    -- all streams come first, since features may have others as their source
+    -- create all streams before installing any rules, since a feature may read another stream
     PERFORM risk_alert_internal._ensure_citus_stream(e, risk_alert_internal._ticket())
        FROM jsonb_array_elements(streams) e;
     PERFORM risk_alert_internal._install_fetched(e) FROM jsonb_array_elements(streams) e
       WHERE (e ->> 'epoch')::bigint > COALESCE((SELECT s.epoch FROM risk_alert.stream s WHERE s.name = e ->> 'stream'), -1);
 
-    -- a node that was removed and added again has missed changes of lists
+    -- also update the lists, whose changes this node has missed if it was removed and added again
     PERFORM risk_alert_internal._adopt_list(l.key, l.value::bigint, false, e -> 'definition' -> 'lists' -> l.key)
        FROM jsonb_array_elements(streams) e, jsonb_each_text(e -> 'list_epochs') l
       WHERE l.value::bigint > (risk_alert_internal._list_state(l.key)).epoch;
@@ -439,7 +448,7 @@ BEGIN
             HINT = 'SELECT * FROM risk_alert.check_setup() -- on the coordinator';
     END IF;
 
-    -- a node that was removed from Citus has lost its tables
+    -- skip streams whose tables are not here, as on a node that was removed from Citus
     SELECT COALESCE(jsonb_agg(e), '[]') INTO streams FROM jsonb_array_elements(asked.answer::jsonb) e
      WHERE risk_alert_internal._is_citus_copy(to_regclass(e ->> 'table'));
     LOCK TABLE risk_alert.cluster_stream IN SHARE UPDATE EXCLUSIVE MODE;
@@ -449,8 +458,8 @@ BEGIN
     DELETE FROM risk_alert.feature f WHERE f.source_id = ANY (gone);
     PERFORM risk_alert.unwatch(s.name) FROM risk_alert.stream s WHERE s.stream_id = ANY (gone);
 
-    -- A stream must not appear without its rules.  If they fail together, one stream must not hold up the others;
-    -- one whose source comes later succeeds in the next call.
+    -- Install the streams together with their rules.  If that fails, try them one by one, so that one does not hold
+    -- up the others.  A stream whose source comes later then succeeds in the next call.
     IF risk_alert_internal._try_to_install(streams) THEN
         RETURN true;
     END IF;
@@ -470,7 +479,8 @@ DECLARE
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
     locked regclass;
 BEGIN
-    -- Citus holds the same locks on the other nodes, in connections of its own
+    -- If this transaction has locked a table by DDL, Citus holds the same lock on the other nodes in connections of
+    -- its own, and the publication would wait for it forever
     SELECT l.relation INTO locked FROM pg_locks l
      WHERE l.pid = pg_backend_pid() AND l.mode IN ('ShareRowExclusiveLock', 'AccessExclusiveLock')
        AND (l.relation = s.relation

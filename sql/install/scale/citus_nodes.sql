@@ -1,7 +1,8 @@
 -- Nodes that join or leave Citus.  The coordinator runs these functions; see src/scale/citus_sync.c.
 
--- _sync_citus_nodes() marks the server of a new node with the VERSION 'new'.  A clone is younger than its original, so
--- its group has the higher number.  Waits come first, because one that ends meanwhile raises an alert on both nodes.
+-- Checks whether new nodes, whose servers _sync_citus_nodes() has given the VERSION 'new', are clones, and drops what
+-- they have copied.  Only lower groups can be originals, since a clone is younger.  Timers are dropped before alerts,
+-- because one that expires meanwhile raises an alert on both nodes.
 CREATE FUNCTION risk_alert_internal._compare_new_citus_nodes() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -38,8 +39,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._citus_servers() IS 'internal: the foreign servers of the nodes of Citus';
 
--- Any node can evaluate a wait, since it reads the row from its shard.  Each portion is stored before it is deleted, so
--- a failure loses none.
+-- Moves the timers of delayed rules to another node.  Any node can evaluate them, since it reads the row from its
+-- shard.  Each batch is stored on the target before it is deleted, so a failure loses none.
 CREATE FUNCTION risk_alert_internal._move_timers(stream text, source text, target text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -70,8 +71,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._move_timers(text, text, text) IS
     'internal: moves the running waits of a distributed table to another node';
 
--- Runs before a transaction commits that has changed pg_dist_node, so the node still has its foreign server.  It must
--- not keep Citus from removing a node.  A disabled node keeps its shards, and therefore its waits.
+-- Drains the nodes that Citus removes or disables, and moves the timers of removed ones; a disabled node keeps its
+-- shards and so its timers.  It runs before the change of pg_dist_node commits, while the node still has its foreign
+-- server.  Errors become warnings, so that they do not keep Citus from removing the node.
 CREATE FUNCTION risk_alert_internal._release_citus_nodes() RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

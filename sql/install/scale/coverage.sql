@@ -29,7 +29,7 @@ CREATE FUNCTION risk_alert_internal._table_of(stream text) RETURNS regclass
 AS $$ SELECT s.relation FROM risk_alert.stream s WHERE s.name = stream $$;
 COMMENT ON FUNCTION risk_alert_internal._table_of(text) IS 'internal: the table of a stream, or NULL';
 
--- src/cluster/net/greeting.c makes the setting.
+-- src/cluster/net/greeting.c sets risk_alert_asked.node on connections between nodes.
 CREATE FUNCTION risk_alert_internal._serves_node() RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
     RETURN COALESCE(pg_catalog.current_setting('risk_alert_asked.node', true), '') <> '';
@@ -48,7 +48,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._is_coordinator() IS
     'internal: is this the coordinator of Citus, and does the caller expect it to answer for all nodes?';
 
--- Other nodes are not asked under row-level security: a policy may depend on settings that only this session has.
+-- Returns the other nodes to read a stream's rows from.  There are none under row-level security, since a policy
+-- may depend on settings that only this session has.
 CREATE FUNCTION risk_alert_internal._nodes_to_read(stream text) RETURNS text[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -61,8 +62,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._nodes_to_read(text) IS 'internal: the other nodes whose part of a stream the caller can be shown';
 
--- The query covers all streams, and has a column "stream".  It counts as forwarded on this node, so that it does not warn
--- of the other nodes.  Without any to ask, it runs as it is.
+-- Runs a query here, and on the other nodes for streams that span nodes without Citus.  The query must cover all
+-- streams, and have a column "stream".  If other nodes are asked, the local run is marked as forwarded, so that it does
+-- not warn that they are missing.
 CREATE FUNCTION risk_alert_internal._on_plain_nodes(query text, result anyelement) RETURNS SETOF anyelement
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 50
     SET search_path = pg_catalog, pg_temp
@@ -85,7 +87,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._on_plain_nodes(text, anyelement) IS
     'internal: the rows of a query here, and for streams with the scope cluster on the other nodes, with the type of `result`';
 
--- "event" has the row's columns, as far as the caller may read them.
+-- Returns the Citus node that has a row's shard, or NULL if that is this node.  The distribution value comes from
+-- the key, or else from "event", which has the row's columns that the caller may read.
 CREATE FUNCTION risk_alert_internal._node_of_shard(stream_name text, event_key text, event jsonb) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -116,7 +119,8 @@ CREATE FUNCTION risk_alert_internal._node_of_row(stream_name text, event_key tex
 AS $$ SELECT risk_alert_internal._node_of_shard(stream_name, event_key, event) WHERE NOT risk_alert_internal._is_forwarded() $$;
 COMMENT ON FUNCTION risk_alert_internal._node_of_row(text, text, jsonb) IS 'internal: the node to which a call about a row is forwarded, or NULL';
 
--- Any node of Citus sees all rows of a table, but our own tables only have what concerns its shards.
+-- Runs a query on the other Citus nodes.  This is needed for the extension's own tables, which unlike a distributed
+-- table have only what concerns the local shards.
 CREATE FUNCTION risk_alert_internal._from_citus_nodes(stream text, query text, result anyelement) RETURNS SETOF anyelement
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 10
     SET search_path = pg_catalog, pg_temp
@@ -131,7 +135,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._from_citus_nodes(text, text, anyelement) IS
     'internal: for a distributed table, the rows of a query on the other nodes, with the type of `result`';
 
--- "arguments" are those after the stream.  Unless a hint is given, it is a query that repeats the call on every node.
+-- Warns that function "action" covers only this node of a stream that spans several.  The default hint is a query
+-- that repeats the call on every node, with "arguments" after the stream.
 CREATE FUNCTION risk_alert_internal._warn_one_node(action text, stream text, arguments text[], hint text DEFAULT NULL)
     RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -156,7 +161,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_one_node(text, text, text[], text) IS
     'internal: warns that a function leaves out the other nodes of a stream, if there are any';
 
--- Other nodes are not asked under row-level security: a policy may depend on settings that only this session has.
+-- Calls function "action" on a stream's other nodes, and returns the rows.  They are not asked under row-level
+-- security, since a policy may depend on settings that only this session has.
 CREATE FUNCTION risk_alert_internal._rows_of_other_nodes(action text, stream_name text, arguments text[])
     RETURNS SETOF jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE ROWS 10
@@ -186,7 +192,8 @@ BEGIN
         BEGIN
             RETURN QUERY SELECT * FROM risk_alert_internal._call_as_analyst(node, action, stream_name || arguments);
         EXCEPTION WHEN connection_exception OR insufficient_privilege OR undefined_object THEN
-            -- On Citus each node reads the whole table, so one that is down makes the others fail too.
+            -- On Citus, a node that is down is an error and not a warning: each node reads the whole table, so the
+            -- others would fail too.
             IF on_citus AND starts_with(SQLSTATE, '08') THEN
                 RAISE;
             END IF;
@@ -199,7 +206,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._rows_of_other_nodes(text, text, text[]) IS
     'internal: what a function returns to the caller on the other nodes of a stream, if there are any';
 
--- The query counts as forwarded on this node, so that functions do not warn that they cover only one.
+-- The local run is marked as forwarded, so that functions in the query do not warn that they cover only one node.
 CREATE FUNCTION risk_alert.on_all_nodes(sql text) RETURNS TABLE (node text, result jsonb)
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE ROWS 100
     SET search_path = pg_catalog, pg_temp

@@ -37,7 +37,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._stream_setup(text) IS
     'internal: what another node needs to create the same stream';
 
--- In a copy of a node's database, add_node() and remove_node() would change the original's cluster.
+-- Returns why this database cannot act as a node, if so.  One reason is being a copy of a node's database, where
+-- add_node() and remove_node() would change the original's cluster.
 CREATE FUNCTION risk_alert_internal._own_node_problem(OUT message text, OUT detail text, OUT hint text) RETURNS record
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -118,7 +119,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._store_owners(text, name[]) IS
     'internal: this node''s part of set_owners()';
 
--- Between add_node() and the next publication, the new node cannot serve the stream.  So it is no member until then.
+-- Records the present nodes as the members of a stream.  This happens at a publication and not in add_node(),
+-- because a new node cannot serve the stream before it has the rules.
 CREATE FUNCTION risk_alert_internal._store_members(stream_name text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -172,8 +174,9 @@ BEGIN
         PERFORM risk_alert_internal._store_members(stream_name);
     END IF;
 
-    -- Citus copies triggers itself.  Nodes with streams of their own may screen them differently, or have a publisher
-    -- that cannot create triggers; cluster_health reports that.
+    -- Give the table the publisher's screens, with two exceptions.  Citus copies triggers itself.  And if the stream
+    -- does not span nodes, this node may screen it differently, or the publisher may lack the TRIGGER privilege;
+    -- cluster_health reports such differences.
     IF (setup -> 'citus')::bool OR here -> 'screens' = setup -> 'screens' THEN
         RETURN;
     ELSIF NOT (setup -> 'spread')::bool
@@ -229,8 +232,8 @@ BEGIN
     PERFORM risk_alert_internal._publish_check();
     PERFORM risk_alert_internal._publish_lock_all('SELECT risk_alert_internal._publish_lock($1, $2::bool)', stream);
 
-    -- All nodes must take part, since one that is away would not catch up with this.  They are all locked first: an owner
-    -- discards its windows at once, and could not load them again while a node is down.
+    -- All nodes must take part, since one that is down would not learn the new owners later.  Lock them all first, so
+    -- that this fails before an owner discards its windows, which it could not load again while a node is down.
     FOREACH node IN ARRAY known LOOP
         PERFORM risk_alert_internal._publish_run(node, 'SELECT risk_alert_internal._publish_lock($1, false)', stream);
     END LOOP;

@@ -7,8 +7,9 @@ COMMENT ON FUNCTION risk_alert.check_events(text, jsonb, bool) IS
     'for an unknown field or a bad value. With `need_keys`, each event must have its key';
 REVOKE ALL ON FUNCTION risk_alert.check_events(text, jsonb, bool) FROM PUBLIC;
 
--- A screen's first two arguments name the columns for score and decision, and options name the others.  The first of
--- confirm() names the end of a reservation.  The arguments are compared as bytes, each followed by a zero.
+-- The view leaves out the columns that triggers fill.  They are found in the triggers' arguments: for screen(), the
+-- first two (score and decision) and its options, and for confirm(), the first (the end of a reservation).
+-- pg_trigger stores the arguments as bytes, each followed by a zero, so they are compared in that form.
 CREATE VIEW risk_alert.stream_fields AS
     SELECT s.name AS stream, a.attname AS field, a.atttypid::regtype AS type, a.attname = ANY (s.key) AS is_key,
            a.attnotnull OR a.attname = s.event_time AS not_null,

@@ -52,7 +52,7 @@ AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
     key text := 'ra_' || replace(gen_random_uuid()::text || gen_random_uuid(), '-', '');
-    -- From PostgreSQL 16 on, a member need not be allowed to act as its role
+    -- From PostgreSQL 16 on, membership alone does not allow SET ROLE, so check the SET privilege
     may_act text := CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END;
     r record;
 BEGIN

@@ -37,7 +37,7 @@ CREATE FUNCTION risk_alert_internal._fixed_output(key anyelement, at anycompatib
     SET lc_monetary = 'C'
 AS $$
 BEGIN
-    -- format() writes a value as its type does, which a cast does not always
+    -- use format(), which calls the type's output function; a cast to text can give a different result
     event_key := pg_catalog.format('%s', key);
     event_time := at;
     event := pg_catalog.to_jsonb(columns);
@@ -120,7 +120,7 @@ BEGIN
             HINT = 'The view risk_alert.streams lists the streams.';
     END IF;
     relation := s.table_name;
-    -- the name as it is stored, or else as SQL reads it
+    -- accept the column's exact name, or else the name as an SQL identifier, quoted or not
     SELECT a.attname INTO column_name FROM pg_catalog.pg_attribute a
      WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped
        AND a.attname IN (entity_column, lower(entity_column COLLATE "C"),
@@ -143,10 +143,12 @@ BEGIN
      WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped
        AND (pg_catalog.has_column_privilege(relation, a.attnum, 'SELECT') OR a.attname = ANY (s.key || s.event_time));
 
-    -- An index on the column and the time ends the scan after max_rows events.  Events of one time are
-    -- ordered by the text of their keys, which no index has, so all that tie with the last one are read.  The subquery
-    -- makes the planner prefer a plan that starts fast, since it would expect few rows of a large entity too.
-    -- Citus accepts only a constant there.
+    -- Build the query for the entity's latest events.  With an index on the column and the time, the scan ends after
+    -- max_rows events.  Events with equal times are ordered by the text of their keys, which no index has, so all that
+    -- tie with the last one are read.
+    --
+    -- The limit is a subquery, so that the planner prefers a plan that starts fast; otherwise it would expect few rows
+    -- even for a large entity.  Citus accepts only a constant there.
     source := pg_catalog.format('SELECT %s FROM %s t WHERE %s AND %s', readable, relation,
                                 risk_alert_internal._equals_text(relation, column_name, '$1'),
                                 risk_alert_internal._compares_time(relation, s.event_time, '>=', '$2'));
@@ -194,7 +196,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_events(text, text, text, timestamptz, text, int, text) IS
     'internal: entity_events(), which reads the table under the given search_path; only at the given times, if any';
 
--- On Citus every node returns all events, but only its own alerts.  The copies without an alert are removed.
+-- Merges the results of _entity_events() on all nodes.  On Citus every node returns all events, but only its own
+-- alerts, so of an event's duplicates the one with an alert is kept.
 CREATE FUNCTION risk_alert_internal._entity_events_of_nodes(stream_name text, entity_column text, value text,
                                                             since timestamptz, caller_path text, max_rows int)
     RETURNS TABLE (event_key text, event_time timestamptz, score int, decision text,
@@ -286,9 +289,10 @@ COMMENT ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int,
     '`max_rows`, only that many of the latest. `require_index` refuses to scan more than 16 MB for lack of an index';
 REVOKE ALL ON FUNCTION risk_alert.entity_events(text, text, text, timestamptz, int, bool) FROM PUBLIC;
 
--- An alert names one entity only, that of its lead rule, so alerts are found through the entity's events.  A large
--- merchant has too many of those.  So its latest events are read in growing portions, until they have enough alerts or
--- outnumber the alerted events of the whole stream.  In that case only the events at those times are read.
+-- Returns the alerts that contain events of an entity.  They are found through the events, since an alert names only
+-- the entity of its lead rule.  A large merchant has too many events to read them all.  So its latest events are read
+-- in growing batches, until they have enough alerts or outnumber the alerted events of the whole stream.  In that case
+-- only the events at the times of those alerted events are read.
 CREATE FUNCTION risk_alert_internal._entity_alert_ids(stream_name text, entity_column text, value text,
                                                       caller_path text, max_rows int)
     RETURNS SETOF bigint
@@ -317,7 +321,8 @@ BEGIN
         EXIT WHEN times IS NOT NULL OR coalesce(events, 0) < portion OR cardinality(ids) >= max_rows;
         portion := 4 * portion;
 
-        -- JSON has times in ISO format.  In UTC they are right for columns with and without a time zone.
+        -- Collect the times of the stream's alerted events, if there are few enough.  They are written in ISO
+        -- format and in UTC, which is read correctly for columns with and without a time zone.
         SELECT CASE WHEN count(*) < portion THEN coalesce(jsonb_agg(DISTINCT a.utc), '[]') END INTO times
           FROM (SELECT (to_jsonb(e.event_time AT TIME ZONE 'UTC') #>> '{}') || 'Z' AS utc
                   FROM risk_alert.alert_events e WHERE e.stream = stream_name LIMIT portion) a;
@@ -351,8 +356,8 @@ COMMENT ON FUNCTION risk_alert.entity_alerts(text, text, text, int) IS
     'with `max_rows`, only that many, those of the latest events';
 REVOKE ALL ON FUNCTION risk_alert.entity_alerts(text, text, text, int) FROM PUBLIC;
 
--- The names of an entity's parts in alerts, given its stored list of columns and expressions.  They are
--- those of ra_entity_label() in src/rules/check/entity.c.
+-- Returns the names that alerts give the parts of an entity, given its stored list of columns and expressions.
+-- This must agree with ra_entity_label() in src/rules/check/entity.c.
 CREATE FUNCTION risk_alert_internal._entity_labels(list text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

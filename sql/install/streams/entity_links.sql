@@ -25,8 +25,9 @@ COMMENT ON FUNCTION risk_alert.entity_streams(text, text) IS
     'that a feature''s `lookup` pairs with it';
 REVOKE ALL ON FUNCTION risk_alert.entity_streams(text, text) FROM PUBLIC;
 
--- A match may call its author's functions, which must not run with the caller's privileges.  So it is not executed, and
--- only an equality of two columns is recognized.
+-- Returns the rows of referenced tables that belong to an entity.  The match condition is not executed, since it may
+-- call its author's functions, which must not run with the caller's privileges.  So only an equality of two columns is
+-- recognized.
 CREATE FUNCTION risk_alert_internal._entity_references(stream_name text, entity_column text, value text, caller_path text)
     RETURNS TABLE (reference name, table_name text, referenced_row jsonb)
     LANGUAGE plpgsql STABLE STRICT PARALLEL UNSAFE

@@ -18,8 +18,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._reservation_columns(regclass) IS
     'internal: the columns for the end and the decision of a reservation; NULL if the table has no reservations';
 
--- The columns that both sides have, without those of decisions.  "value" is SQL for a column's value in the object s.r.
--- A row that was reserved keeps its event time, and the values that the source leaves NULL.
+-- Returns the columns that a followed table shares with its source, except those for decisions.  "value" is SQL that
+-- reads the column from the JSON row s.r.  A row that was reserved here keeps its event time, and the values that the
+-- source leaves NULL.
 CREATE FUNCTION risk_alert_internal._fed_columns(subid oid, of_table regclass)
     RETURNS TABLE (name name, value text, equals text, is_number bool, is_key bool, is_time bool, is_used bool)
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -43,7 +44,7 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fed_columns(oid, regclass) IS 'internal: the columns of a table that its feed fills';
 
--- Returns objects with "name" and "pages", newest first
+-- Lists the table at the source and its partitions, newest first, as objects with "name" and "pages".
 CREATE FUNCTION risk_alert_internal._source_parts(subid oid, of_table regclass) RETURNS SETOF jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -57,8 +58,9 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._source_parts(oid, regclass) IS 'internal: a table at the source, its partitions and its children, unless empty';
 
--- At the start of a page of WAL, the insert position lies after the page's header of 24 or 40 bytes.  A feed only gets to
--- the page's start, so the header is subtracted.  Without row_security, a policy that could hide rows is an error.
+-- Reads some pages of a table at the source, and returns the rows with the source's WAL position.  At the start of a
+-- WAL page, the insert position lies after the page header of 24 or 40 bytes.  A feed only gets to the page's start, so
+-- the header is subtracted.  row_security is off, so that a policy which could hide rows raises an error.
 CREATE FUNCTION risk_alert_internal._source_rows(subid oid, part text, pages int[], columns name[], OUT rows jsonb, OUT lsn pg_lsn)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -99,9 +101,11 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._await_feed(oid, pg_lsn, interval) IS 'internal: waits until a feed has got this far; false if it stops or is slow';
 
--- Returns those of the rows that are missing here, or differ in one of the columns: each as "r", with its "version" here.
--- Old events may have been deleted on purpose.  So a missing one counts only if it is of the last day, or at least as recent
--- as "oldest".  If that is NULL, the oldest of the rows that are here takes its place.
+-- Returns those of the source's rows that are missing here, or differ in a compared column.  Each is an object with the
+-- row as "r", and its local xmin as "version".
+--
+-- Old events may have been deleted here on purpose.  So a missing one counts only if it is from the last day, or not
+-- older than "oldest".  If that is NULL, the oldest of the rows that are here takes its place.
 CREATE FUNCTION risk_alert_internal._unequal_rows(subid oid, of_table regclass, rows jsonb, compared name[], oldest timestamptz)
     RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -127,14 +131,16 @@ BEGIN
                ' OR t.' || quote_ident(min(reserved[1])) || ' IS NOT NULL', COALESCE(min(c.value) FILTER (WHERE c.is_time), 'NULL'),
                rows, risk_alert_internal._qualified(of_table),
                string_agg(format('t.%I %s', c.name, c.equals), ' AND ') FILTER (WHERE c.is_key), oldest,
-               -- a row that is a draft on both sides may have the values of a reservation here
+               -- ignore a row that is a draft on both sides, since a reservation may have given it other values
+               -- here
                CASE WHEN is_draft IS NOT NULL AND min(reserved[1]) IS NOT NULL THEN format(
                    'AND NOT (SELECT bool_and(%s) FROM (SELECT * FROM jsonb_populate_record(t.*, %2$L) UNION ALL '
                    'SELECT * FROM jsonb_populate_record(t.*, s.r || %2$L)) versions)',
                    is_draft, jsonb_build_object(min(reserved[1]), NULL)) END))::jsonb INTO unequal
       FROM risk_alert_internal._fed_columns(subid, of_table) c, risk_alert_internal._reservation_columns(of_table) reserved;
 
-    -- Rolling back releases the lock on the table.  The caller may wait for the feed, which may need it for a TRUNCATE.
+    -- Roll back to release the lock on the table.  The caller may wait for the feed next, which could be blocked on
+    -- that lock by a TRUNCATE.
     RAISE SQLSTATE 'RA000';
 EXCEPTION WHEN SQLSTATE 'RA000' THEN
     RETURN unequal;
@@ -143,7 +149,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._unequal_rows(oid, regclass, jsonb, name[], timestamptz) IS
     'internal: compares rows of the source with those here';
 
--- The three steps.  Most rows are equal at once, which spares the wait.
+-- Returns the rows of some pages that really differ, by the three steps at the top of this file.  If all rows are
+-- equal at once, as is usual, it does not wait for the feed.
 CREATE FUNCTION risk_alert_internal._differences(subid oid, of_table regclass, part text, pages int[], fetched name[],
                                                  compared name[], oldest timestamptz) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -173,7 +180,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._differences(oid, regclass, text, int[], name[], name[], timestamptz) IS
     'internal: the rows of some pages at the source that are missing here or differ';
 
--- New rows are mostly at the end of the newest partition.  Older ones come from random pages of a random partition.
+-- Compares a sample of a followed table with its source.  For new rows it reads the last pages of the newest
+-- partition, and for older ones random pages of a random partition.
 CREATE FUNCTION risk_alert_internal._compare_sample(subid oid, of_table regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -198,15 +206,16 @@ BEGIN
         END IF;
     END LOOP;
 EXCEPTION WHEN data_exception THEN
-    -- a value does not fit the column's type here
+    -- a source value that does not fit the column's type here counts as a difference
     UPDATE risk_alert.followed f SET differs_in = subid WHERE f.relation = of_table;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._compare_sample(oid, regclass) IS
     'internal: compares recent and older rows of a followed table with the source, and records a difference';
 
--- Rows are written as the feed would write them: by the table's owner, without a screen, and a stream's missing rows are
--- scored.  A row that the feed has changed since the comparison is left alone.
+-- Repairs the rows of some pages that differ from the source.  Rows are written as the feed would write them: by the
+-- table's owner, without a screen, and a stream's missing rows are scored.  A row that the feed has changed since the
+-- comparison is left alone.
 CREATE FUNCTION risk_alert_internal._repair_pages(subid oid, of_table regclass, part text, first int, count int, compared name[],
                                                   oldest timestamptz) RETURNS int
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -244,8 +253,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._repair_pages(oid, regclass, text, int, int, name[], timestamptz) IS
     'internal: copies the rows of some pages at the source that are missing here or differ, and returns their number';
 
--- risk-alert-console follow runs each statement in a transaction of its own.  A referenced table is always compared, in all
--- columns, which fills new ones.  A stream is compared only if something is known to be wrong, and in the columns in use.
+-- Returns the statements that repair a followed table.  "risk-alert-console follow" runs each in a transaction of its
+-- own.  A referenced table is always compared, in all columns, so that newly added columns get filled.  A stream's
+-- table is compared only if something is known to be wrong, and only in the columns that are in use.
 CREATE FUNCTION risk_alert_internal._repair_statements(subscription name, of_table regclass) RETURNS SETOF text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

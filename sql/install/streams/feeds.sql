@@ -43,9 +43,11 @@ CREATE FUNCTION risk_alert_internal._is_resuming(subscription oid) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_is_resuming';
 COMMENT ON FUNCTION risk_alert_internal._is_resuming(oid) IS 'internal: has a subscription just stopped for a migration?';
 
--- An idle source confirms within wal_receiver_timeout that nothing is missing, so only a longer gap is "behind".
--- Single partitions that are no longer published are no problem: the source drops old ones.
--- to_jsonb() reads the columns that not all versions of PostgreSQL have.
+-- Returns the subscriptions that fill watched and referenced tables, with their problems.  An idle source reports
+-- within wal_receiver_timeout, so only a longer silence counts as "behind".  Single partitions that are no longer
+-- published are not a problem, since the source drops old ones.
+--
+-- Catalog columns that some PostgreSQL versions lack are read through to_jsonb().
 CREATE FUNCTION risk_alert_internal._feeds()
     RETURNS TABLE (stream_id int, relation regclass, subscription name, problem text, copying bool, missing regclass[],
                    complete_at timestamptz)
@@ -113,7 +115,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._feeds() IS
     'internal: the subscriptions of the tables that each stream reads, and what is wrong with them';
 
--- The subscription of a followed table is not counted, since _feeds() reports its absence.
+-- Counts the subscriptions that feed a table.  That of a followed table is left out, since _feeds() already reports
+-- if it is missing.
 CREATE FUNCTION risk_alert_internal._count_subscriptions(of_table regclass) RETURNS int
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -126,7 +129,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._count_subscriptions(regclass) IS 'internal: how many subscriptions made by hand feed a table';
 
--- A table that was subscribed with copy_data = false is ready without an LSN.
+-- Returns a table's subscriptions, and whether all began by copying it.  One with copy_data = false is recognized
+-- by being ready without an LSN.
 CREATE FUNCTION risk_alert_internal._subscriptions_of(of_table regclass, OUT subids oid[], OUT copied bool)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -157,9 +161,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._interrupted_feeds() IS
     'internal: the tables that have lost a subscription made by hand, or have missed changes and were not copied since';
 
--- The worker calls this also if the rounds of checks are turned off.  It writes only what has changed, and waits for no row.
--- known_table.gap is NULL if no rows can be missing.  Otherwise it has the subscriptions, perhaps none, whose copy of the
--- table is older than the gap; the gap ends once only others feed the table, and they have copied it.
+-- Records the state of the feeds in known_table.  The worker calls this even if periodic checks are turned off.  It
+-- writes only what has changed, and never waits for a row lock.
+--
+-- known_table.gap is NULL if no rows can be missing.  Otherwise it lists the subscriptions, perhaps none, whose copy of
+-- the table is older than the gap.  The gap ends once only other subscriptions feed the table, and they have copied it.
 CREATE FUNCTION risk_alert_internal._note_feeds() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -195,7 +201,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._note_feeds() IS
     'internal: records in known_table which subscriptions feed each table, and its gaps; false if there is no feed';
 
--- An interruption counts for an hour only, since the missing rows may never come.
+-- Returns the time up to which a stream's feeds have delivered all rows.  An interrupted feed holds that back for
+-- an hour only, since the missing rows may never come.
 CREATE FUNCTION risk_alert_internal._fed_until(of_stream int) RETURNS timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -6,7 +6,8 @@
 --
 -- The table is read with the caller's privileges and search_path, as in entities.sql.
 
--- The predicate keeps the worker's lookups off this index, which is slow for them if many events have the same time.
+-- The WHERE clause keeps the worker's lookups from using this index, which is slow for them if many events have the
+-- same time.
 CREATE INDEX alert_event_time ON risk_alert.alert_event (stream_id, event_time) WHERE pg_catalog.isfinite(event_time);
 COMMENT ON INDEX risk_alert.alert_event_time IS 'finds the latest events that have an alert';
 CREATE INDEX refused_event_time ON risk_alert.refused_event (stream, (COALESCE(event_time, refused_at)), refused_id);
@@ -19,8 +20,8 @@ CREATE TYPE risk_alert_internal._event_row AS (
     reasons jsonb, error text, rule_set_version bigint, alert_id bigint, refused_id bigint, event jsonb, cursor text);
 COMMENT ON TYPE risk_alert_internal._event_row IS 'internal: a row of find_events()';
 
--- The search covers from_time <= time < to_time.  If the page before has ended among the events at to_time, it also
--- covers those behind after_refused or after_key.
+-- A search covers from_time <= time < to_time.  If the previous page ended among the events at to_time, it also
+-- covers the rest of those, which sort after after_refused or after_key.
 CREATE TYPE risk_alert_internal._event_search AS (
     stream text, column_name name, value text, event_key text, decision text, rule text, from_time timestamptz,
     to_time timestamptz, after_refused bigint, after_key text, max_rows int, max_scan int);
@@ -37,7 +38,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._readable_columns(regclass) IS
     'internal: SQL that lists the columns of t which the caller may read';
 
--- An approval without a score is the column's default, or was written by somebody else: no screen writes one.
+-- Returns SQL for the columns that a table's screen fills, as far as "reader" may read them.  An approval without a
+-- score is ignored: a screen never writes that, so it is the column's default, or somebody else wrote it.
 CREATE FUNCTION risk_alert_internal._screen_columns(relation regclass, reader name, OUT decision text, OUT score text,
                                                     OUT skipped text, OUT result text)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -64,8 +66,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_columns(regclass, name) IS
     'internal: SQL for what the screen has written into t; NULL where there is no column that the reader may read';
 
--- An event has a further row in alert_event for each wait.  An alert's reasons are those of this event only if the
--- alert has no other event.
+-- Combines what the screen wrote in a row with what alert_event has about it.  An event can have several rows
+-- there, one for each wait of a delayed rule.  An alert's reasons are used only if it has no other event, since
+-- they might be another event's.
 CREATE FUNCTION risk_alert_internal._recorded_decision(of_stream int, key text, at timestamptz, decision text, score int,
                                                        skipped text, result jsonb, OUT r risk_alert_internal._event_row)
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -148,8 +151,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._alerted_keys(risk_alert_internal._event_search, text) IS
     'internal: the keys of the latest events whose alert may have the rule and the wanted decision';
 
--- In the query, $1 is the stream's number, and $2 has the keys.  The inner LIMIT only makes the planner prefer a plan
--- that starts fast; Citus accepts no subquery there.
+-- Builds the query for stored events.  In it, $1 is the stream's id, and $2 has the keys.  The inner LIMIT only makes
+-- the planner prefer a plan that starts fast; Citus accepts no subquery there.
 CREATE FUNCTION risk_alert_internal._stored_query(q risk_alert_internal._event_search, s risk_alert.streams, by_keys bool)
     RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -164,7 +167,8 @@ DECLARE
                             (SELECT string_agg(format('t.%I', k), ', ') FROM unnest(s.key) k));
     source text := format('%s t WHERE true', relation);
 BEGIN
-    -- the text of the usual keys depends on no setting, and a cast is much faster
+    -- Cast keys of common types directly: their text depends on no setting, and a cast is much faster than
+    -- _fixed_text()
     IF cardinality(s.key) = 1 THEN
         key_text := format(CASE WHEN risk_alert_internal._column_base_type(relation, s.key[1])
                                      = ANY ('{int4,int8,uuid,text,varchar}'::regtype[])
@@ -209,7 +213,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._stored_query(risk_alert_internal._event_search, risk_alert.streams, bool) IS
     'internal: the query for a page of stored events';
 
--- If only events with an alert can match, these are searched in place of the table.  Citus cannot look up rows that way.
+-- Searches the stored events.  If only events with an alert can match, it searches alert_event instead of the table,
+-- except on Citus, which cannot look up the rows that way.
 CREATE FUNCTION risk_alert_internal._stored_events(q risk_alert_internal._event_search, s risk_alert.streams,
                                                    caller_path text)
     RETURNS SETOF risk_alert_internal._event_row
@@ -257,7 +262,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._stored_events(risk_alert_internal._event_search, risk_alert.streams, text) IS
     'internal: the stored events of find_events()';
 
--- The indexes on keys and values have no order.  If they give too many rows, the search goes by time instead.
+-- Searches the refused rows.  The indexes on keys and values are not ordered by time, so if they give too many
+-- rows, the index on time is used instead.
 CREATE FUNCTION risk_alert_internal._refused_events(q risk_alert_internal._event_search, as_json jsonb)
     RETURNS SETOF risk_alert_internal._event_row
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
@@ -329,7 +335,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._stored_on_citus(risk_alert_internal._event_search, risk_alert.streams, text) IS
     'internal: _stored_events(), completed with what the alerts of the other nodes have recorded';
 
--- A cursor is a time, followed by " r" and a refused row's id, by " s" and a key, or by nothing.
+-- Returns one page of find_events().  The cursor "after" is a time, optionally followed by " r" and a refused row's
+-- id, or by " s" and a stored row's key.
 CREATE FUNCTION risk_alert_internal._find_events(q risk_alert_internal._event_search, after text, caller_path text)
     RETURNS SETOF risk_alert_internal._event_row
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE

@@ -34,14 +34,14 @@ COMMENT ON COLUMN risk_alert.erasures.erased_at IS 'when forget() was called';
 COMMENT ON COLUMN risk_alert.erasures.erased_by IS 'role that called it';
 COMMENT ON COLUMN risk_alert.erasures.removed IS 'number of items removed or anonymised';
 
--- Makes alerts anonymous.  What they count for stays: stream, times, score, decision, severity, rules,
--- outcome and amount.  So does an entity that is not one of "entities", such as the shop.
+-- Makes alerts anonymous.  It keeps what statistics need: stream, times, score, decision, severity, rules, outcome
+-- and amount.  It also keeps an entity that is not among the person's "entities", such as the shop.
 CREATE FUNCTION risk_alert_internal._forget_alerts(ids bigint[], entities text[], OUT alerts bigint, OUT notes bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    -- a computed entity, such as the holder of the account, may name the person
+    -- matches an entity with a computed part, such as the holder of an account, which may name the person
     computed CONSTANT text := '(^|, )[^=,]*([.(:|>]| [-+*/%#] )[^=,]*=';
     unresolved CONSTANT bigint[] := (SELECT array_agg(a.alert_id ORDER BY a.alert_id) FILTER (WHERE a.status <> 'resolved')
                                        FROM risk_alert.alert a WHERE a.alert_id = ANY (ids));
@@ -89,8 +89,8 @@ BEGIN
         GET DIAGNOSTICS counted = ROW_COUNT;
         mentions := mentions + counted;
     END LOOP;
-    -- Blanking makes no new version of a list entry, so remove what the trigger keep_past has just
-    -- written.  No other rows of the history still have the value.
+    -- Blanking a note must not create a new version of the list entry, so delete the rows that trigger keep_past
+    -- has just written.  They are the only rows of the history that still have the value.
     DELETE FROM risk_alert.list_past p
      WHERE p.ended_at = now() AND p.removed_by IS NULL AND p.note ~ who.anywhere
        AND p.note <> risk_alert_internal._note_without(p.note, NULL, p.value, who);
@@ -108,9 +108,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._forget_mentions(risk_alert_internal._subject) IS
     'internal: blanks a value wherever it is mentioned';
 
--- Gives each key that contains the value a random one, the same wherever it stands, and returns the
--- number of events.  "keys" are those of the person's rows, "about" the alerts of the person's entities
--- and hits.
+-- Replaces each event key that contains the value by a random one, consistently in all tables, and returns the
+-- number of events.  "keys" are the keys of the person's rows, and "about" the alerts of the person's entities and
+-- hits.
 CREATE FUNCTION risk_alert_internal._forget_keys(who risk_alert_internal._subject, keys text[], about bigint[])
     RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -162,7 +162,8 @@ CREATE FUNCTION risk_alert_internal._forget_errors(who risk_alert_internal._subj
     SET search_path = pg_catalog, pg_temp
 AS $$
     WITH quoting (pattern) AS (
-        -- an error may quote the person's values from another table, which are not known here
+        -- If the stream has references, match every error: one may quote the person's values from another table,
+        -- which are not known here
         SELECT CASE WHEN EXISTS (SELECT FROM risk_alert.reference_use u WHERE u.stream_id = (who.stream).stream_id)
                     THEN '' ELSE concat_ws('|', who.in_error, who.word) END
     ), evaluations AS (
@@ -193,7 +194,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._forget_errors(risk_alert_internal._subject, text[]) IS
     'internal: removes the errors that quote a value';
 
--- Describes what may still concern the person, but cannot be removed on this evidence
+-- Describes the data that may still concern the person, but is not removed because it could also be somebody
+-- else's.
 CREATE FUNCTION risk_alert_internal._leftovers(who risk_alert_internal._subject) RETURNS SETOF text
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -205,7 +207,8 @@ AS $$
         UNION ALL
         SELECT e.key, e.value FROM stored s, jsonb_each_text(s.event) e
     )
-    -- a stored name may be that of a present column, an earlier name of others, or neither
+    -- Report the value in other columns.  A stored column name may be current, may have been renamed since, or may
+    -- be gone.
     (SELECT DISTINCT format('the same value in %s %I', CASE WHEN a.attname IS NULL THEN 'former column' ELSE 'column' END,
                             COALESCE(a.attname, p.name))
        FROM place p
@@ -230,18 +233,19 @@ AS $$
                                         '$.*[*] ? (@.type() == "object").keyvalue()'
                                         ' ? (@.key like_regex "^(condition|reason|aggregate|filter'
                                         '|since|inputs|former_condition|label)$").value[*]') t (string)
-                    -- without casts, but ::ffff is part of an IPv6 address
+                    -- Search the text without casts such as ::text, but keep ::ffff, which is part of an IPv6
+                    -- address
                     WHERE regexp_replace(t.string #>> '{}', '::[a-f]*[g-z][a-z]*', '', 'g') ~ who.word)
         OR EXISTS (SELECT FROM risk_alert.proposal p WHERE p.stream = (who.stream).name AND p.change ~ who.word)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._leftovers(risk_alert_internal._subject) IS
     'internal: where a forgotten value may remain';
 
--- spellings: the value as its type prints it, then as the table's rows have it
--- keys, times: the events of those rows
--- own_keys: the keys of those that no row without the value shares, apart from the event time
+-- Erases a value on this node.  "spellings" has the value as its type prints it, then as the table's rows have it.
+-- "keys" and "times" identify the events of those rows.  own_keys are those of the keys that no row without the
+-- value shares, apart from the event time.
 --
--- The settings hold for all steps.  They make the planner use indexes whatever the statistics say.
+-- The SET clauses hold for all steps, and make the planner use indexes whatever the statistics say.
 CREATE FUNCTION risk_alert_internal._forget(stream_name text, entity_column name, spellings text[],
                                             keys text[], times timestamptz[], own_keys text[],
                                             lists text[], ticket bigint, OUT kind text,
@@ -340,7 +344,8 @@ BEGIN
         SELECT 'kept: ' || k, 0::bigint
           FROM unnest(ARRAY(SELECT risk_alert_internal._leftovers(who)) || kept || listed.kept || party.kept || mentioned.kept) k;
 
-    -- Windows have the person's events, those of other entities too.  This also has the queue emptied.
+    -- Discard all cached windows of the table, since those of other entities contain the person's events too.  This
+    -- also has the queue emptied.
     PERFORM risk_alert_internal._forget_windows((who.stream).relation);
     INSERT INTO risk_alert.erasure (stream, entity_column, erased_by, removed)
         VALUES ((who.stream).name, entity_column, pg_get_userbyid(caller),
@@ -350,9 +355,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._forget(text, name, text[], text[], timestamptz[], text[],
                                                 text[], bigint) IS 'internal: see forget()';
 
--- The next two functions write values as alerts have them: the settings are those of
--- src/features/eval/identity.c.  format() writes a value as its type does, which a cast does not
--- always.
+-- This function and the next print values as alerts store them, under the settings of src/features/eval/identity.c.
+-- format() calls the type's output function; a cast to text can give a different result.
 CREATE FUNCTION risk_alert_internal._stored_text(value anyelement) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -402,7 +406,8 @@ BEGIN
                    entity_column, key_text, s.event_time, s.table_name, entity_column, comparison)
        INTO spellings, keys, times USING usual;
 
-    -- Without its event time, a key such as (terminal, time) may stand for other people's rows too
+    -- Build a comparison of keys without the event time, to find out whether a key such as (terminal, time) is
+    -- shared with other people's rows
     SELECT string_agg(format('o.%1$I %2$s t.%1$I', a.attname,
                              substring(risk_alert_internal._equals(a.atttypid), '^(.*?) *CAST[(]')),
                       ' AND ')
@@ -431,9 +436,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._forget_rows(text, text, text, text, text, text[]) IS
     'internal: see forget()';
 
--- Each node commits its part at once.  The query uses only what 0.3 has.  It applies the caller's settings before the
--- value is read, and marks the call as forwarded.  No node would detect a deadlock between two callers that forget the
--- same value, hence the lock_timeout.
+-- Runs forget() on the other nodes, each of which commits at once.  The remote query must also work on version 0.3.
+-- It applies the caller's settings before the value is read, and marks the call as forwarded.  It sets a lock_timeout,
+-- because no node would detect a deadlock between two callers that forget the same value.
 CREATE FUNCTION risk_alert_internal._forget_elsewhere(stream text, column_name text, value text, lists text[],
                                                       OUT kind text, OUT removed bigint)
     RETURNS SETOF record
@@ -474,7 +479,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._forget_elsewhere(text, text, text, text[]) IS
     'internal: calls forget() on the other nodes of a stream, if there are any';
 
--- The value is read with the session's settings, as the DELETE that follows will read it
+-- The value is parsed under the session's settings, so that it means the same as in the caller's own DELETE
+-- afterwards.
 CREATE FUNCTION risk_alert.forget(stream text, entity_column text, value text, lists text[] DEFAULT NULL)
     RETURNS TABLE (kind text, removed bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -497,7 +503,7 @@ BEGIN
             HINT = 'The view risk_alert.streams lists the streams.';
     END IF;
     relation := s.table_name;
-    -- the name as it is stored, or else as SQL reads it
+    -- accept the column's exact name, or else the name as an SQL identifier, quoted or not
     SELECT a.attname, risk_alert_internal._equals(a.atttypid) INTO column_name, comparison
       FROM pg_attribute a
      WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped
@@ -519,8 +525,8 @@ BEGIN
                    substring(comparison, 'CAST[(][$]1 .*'))
        INTO usual USING forget.value;
 
-    -- An event that is not processed yet would raise its alert afterwards.  Waiting long is useless
-    -- if this transaction keeps the worker from reading a watched table.
+    -- Drain the queue first, or an unprocessed event would raise its alert after the erasure.  Wait only briefly if
+    -- this transaction has locked a watched table, which blocks the worker.
     SELECT l.relation INTO locked
       FROM pg_locks l LEFT JOIN pg_index i ON i.indexrelid = l.relation
       JOIN pg_trigger t ON t.tgrelid = COALESCE(i.indrelid, l.relation)
@@ -539,7 +545,7 @@ BEGIN
             HINT = 'SELECT * FROM risk_alert.check_setup()';
     END IF;
 
-    -- This node comes first, since an error undoes only its part
+    -- Erase on this node first: an error can roll back this part, but not those of the other nodes
     RETURN QUERY
         SELECT f.kind, sum(f.removed)::bigint
           FROM (SELECT 1 AS part, h.*

@@ -7,8 +7,8 @@ CREATE INDEX case_change_search ON risk_alert.case_change
     USING gin (risk_alert_internal._search_keys(note)) WITH (gin_pending_list_limit = 512) WHERE note IS NOT NULL;
 COMMENT ON INDEX risk_alert.case_change_search IS 'finds the notes that may mention a value';
 
--- A case is the person's if its entity has the value, or if its first alert is among the person's "alerts" and has no
--- entity any more.
+-- Returns the person's cases: those whose entity has the value, and those whose first alert is among the person's
+-- "alerts" and has lost its entity.
 CREATE FUNCTION risk_alert_internal._cases_of(who risk_alert_internal._subject, entities text[], alerts bigint[])
     RETURNS SETOF risk_alert.case_file
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -46,14 +46,15 @@ BEGIN
             HINT = format('SELECT risk_alert.close_case(%s, ''inconclusive'', take_over => true)', still_open);
     END IF;
     UPDATE risk_alert.case_file c SET title = '(forgotten)', entity = NULL WHERE c.case_id = ANY (erased);
-    -- the reason for lifting a hold justifies this erasure, so it only loses the value
+    -- Keep the note on lifting a hold, since it justifies this erasure.  Only the value is blanked in it.
     UPDATE risk_alert.case_change h SET note = NULL WHERE h.case_id = ANY (erased) AND h.action <> 'lifted hold';
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._forget_cases(risk_alert_internal._subject, text[], bigint[]) IS
     'internal: makes a person''s cases anonymous, except those that are held';
 
--- "holds" are the cases that other steps have found, and "alerts" those with the person's entities or events.
+-- Reports the cases whose legal holds keep something from being erased.  "holds" are the cases that earlier steps
+-- have found, and "alerts" the alerts with the person's entities or events.
 CREATE FUNCTION risk_alert_internal._report_holds(who risk_alert_internal._subject, alerts bigint[], holds bigint[])
     RETURNS SETOF text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

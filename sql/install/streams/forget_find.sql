@@ -1,6 +1,6 @@
 -- For forget(): finds the person's events, alerts, entities and refused rows.
 
--- The events of alerts that have one of these keys
+-- Returns the rows of alert_event with these event keys, in the streams "ids".
 CREATE FUNCTION risk_alert_internal._events_with(keys text[], ids int[]) RETURNS SETOF risk_alert.alert_event
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -11,7 +11,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._events_with(text[], int[]) IS 'internal: finds events by their keys';
 
--- The keys of events that have all search keys of one of the queries, other than integers
+-- Returns the event keys that contain all search keys of one of the queries.  Event keys that are plain integers
+-- are not indexed, and so not found.
 CREATE FUNCTION risk_alert_internal._search_event_keys(queries text[]) RETURNS SETOF text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -34,7 +35,7 @@ CREATE FUNCTION risk_alert_internal._moved_events(who risk_alert_internal._subje
 AS $$
 DECLARE
     s CONSTANT risk_alert.stream := who.stream;
-    -- matches a key of several columns up to its event time; NULL if the key does not have that
+    -- matches a composite key up to and including its event time; NULL if the event time is not part of the key
     up_to_time CONSTANT text := '^([(](?:(?:"(?:[^"]|"")*"|[^",)]*),){'
                                 || array_position(s.key, s.event_time) - 1 || '})(?:"[^"]*"|[^,)]*)';
 BEGIN
@@ -59,11 +60,12 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._moved_events(risk_alert_internal._subject, text[], timestamptz[], text[]) IS
     'internal: events whose rows may have got another time';
 
--- touched: the alerts that have one of these events; showing: those that begin with one or show one.
+-- Returns the alerts that contain one of these events ("touched"), and those that begin with one or show its values
+-- ("showing").
 --
 -- An alert has the key of its first event, and shows the values of its worst one (see add_event() in
--- src/alerts/alert.c).  Of several, that is one with the alert's rules: the last that escalated the
--- alert, or else the first event.  If that leaves several, all count.
+-- src/alerts/alert.c).  That is taken to be an event with the alert's rules: the last that escalated the alert, or
+-- else the first.  If several events qualify, all count.
 CREATE FUNCTION risk_alert_internal._alerts_of_events(ids int[], keys text[], times timestamptz[],
                                                       OUT touched bigint[], OUT showing bigint[])
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -89,8 +91,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._alerts_of_events(int[], text[], timestamptz[]) IS
     'internal: the alerts that have or show some events';
 
--- own: the stored entities that have the value; ambiguous: those that can also be read without it.
--- One of the "touched" alerts, or a refused row with the value, confirms an ambiguous entity.
+-- Returns the stored entities that contain the value ("own"), and those whose text can be split both with and
+-- without it ("ambiguous").  An ambiguous entity counts as own if one of the "touched" alerts, or a refused row
+-- with the value, has it.
 CREATE FUNCTION risk_alert_internal._find_entities(who risk_alert_internal._subject, touched bigint[],
                                                    OUT own text[], OUT ambiguous text[])
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -124,7 +127,7 @@ AS $$
         SELECT z.stream_id, z.entity, NULL, z.snooze_id, NULL FROM risk_alert.snooze z
          WHERE z.snooze_id = ANY ((SELECT risk_alert_internal._search('snooze', who.queries))::bigint[])
     )
-    -- the index finds a short value also in many counts and amounts
+    -- Recheck a short value with a pattern, since the index also finds it in many counts and amounts
     SELECT s.entity, s.alert_id, s.snooze_id, s.event FROM stored s
      WHERE s.stream_id = ANY (who.ids) AND (NOT who.is_short OR concat(s.entity, s.event) ~ who.possible)
 $$;
@@ -148,15 +151,16 @@ AS $$
                 OR ((r.event ?| who.names) IS NOT TRUE AND (r.event_key, r.event_time) IN (SELECT * FROM unnest(keys, times)))
                 OR EXISTS (SELECT FROM unnest(who.names) n
                             WHERE r.event ->> n = ANY (who.spellings)
-                               -- unless the entity tells that another value has the same start
+                               -- a truncated value matches too, unless the entity has this column, which would show
+                               -- that it is another value with the same start
                                OR (r.event ->> n = ANY (who.clipped)
                                    AND strpos(concat(', ', r.entity), ', ' || n || '=') = 0))))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._refusals_of(risk_alert_internal._subject, text[], text[], timestamptz[]) IS
     'internal: the refused rows of a person';
 
--- Counts the refused rows that do not record the column, up to 1000.  To find them, it looks at one
--- row for each set of recorded columns.
+-- Counts the refused rows that do not record the column, up to 1000.  A skip scan looks at only one row for each
+-- distinct set of recorded columns.
 CREATE FUNCTION risk_alert_internal._count_unrecorded(who risk_alert_internal._subject) RETURNS bigint
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -207,7 +211,8 @@ AS $$
              ' WHERE stream_id = ANY (($1).ids) AND (m ~ ($1).in_error OR m ~ ($1).word)'),
             ('SELECT last_skip FROM risk_alert.stream_stat WHERE stream_id = ANY (($1).ids) AND last_skip ~ ($1).spelled'),
             ('SELECT max(held_at) FROM risk_alert.legal_hold'),
-            -- a new rule may show the value, or look it up in another list
+            -- also fail if the rules have changed, since a new rule may show the value, or look it up in another
+            -- list
             ('SELECT version FROM risk_alert.stream WHERE stream_id = ANY (($1).ids)')) c (q)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_nothing_missed(risk_alert_internal._subject, text[], timestamptz[],

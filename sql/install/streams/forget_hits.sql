@@ -1,6 +1,7 @@
 -- For forget(): the names and entities in hits and clearances (see alerts/hits.sql).
 
--- In an array, _search_keys() reads only the members that reasons have
+-- The hits are wrapped in an object, because in a top-level array _search_keys() reads only the members that
+-- reasons have.
 CREATE FUNCTION risk_alert_internal._hit_keys(event_key text, hits jsonb) RETURNS int[]
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN risk_alert_internal._search_keys(event_key, pg_catalog.jsonb_set('{}', '{hits}', hits));
@@ -13,8 +14,8 @@ CREATE INDEX refused_event_hit_search ON risk_alert.refused_event
     USING gin (risk_alert_internal._hit_keys(event_key, hits)) WITH (gin_pending_list_limit = 512) WHERE hits IS NOT NULL;
 COMMENT ON INDEX risk_alert.refused_event_hit_search IS 'finds the refused rows whose hits may mention a value';
 
--- Table alert_event does not lead to all of them: an event leaves its alert when it gets a new hit, and a row may have
--- another name by now.
+-- Returns the alerts whose hits may concern the person.  They are searched by index, since alert_event does not lead
+-- to all of them: an event moves to a new alert when it gets a new hit, and its row may have another name by now.
 CREATE FUNCTION risk_alert_internal._alerts_with_hits(who risk_alert_internal._subject, keys text[], times timestamptz[])
     RETURNS bigint[]
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -47,8 +48,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._names_subject(int, text, text, risk_alert_internal._subject) IS
     'internal: does the name or the entity of a hit have a value?';
 
--- Blanks the event's side of a hit if that has the value.  The listed side is blanked only if it is one of the person's
--- rows, which happens when a reference reads the stream's own table.
+-- Removes the person from an array of hits.  A hit's event side (name and entity) is blanked if it has the value.  Its
+-- list side is blanked only if the entry is one of the person's rows, which happens when a reference reads the stream's
+-- own table.
 CREATE FUNCTION risk_alert_internal._hits_without(hits jsonb, stream_id int, who risk_alert_internal._subject)
     RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -66,8 +68,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._hits_without(jsonb, int, risk_alert_internal._subject) IS
     'internal: hits without a forgotten value';
 
--- "anonymous" and "refusals" are the person's alerts and refused rows.  Their clearances go, and so do those of the hits
--- that are blanked.  "holds" are the cases whose legal holds have kept any.
+-- Blanks the person's hits and deletes their clearances.  "anonymous" and "refusals" are the person's alerts and
+-- refused rows, whose clearances are deleted too.  "holds" returns the cases whose legal holds have kept any of this.
 CREATE FUNCTION risk_alert_internal._forget_hits(who risk_alert_internal._subject, keys text[], times timestamptz[],
                                                  anonymous bigint[], refusals bigint[],
                                                  OUT mentions bigint, OUT clearances bigint, OUT holds bigint[])

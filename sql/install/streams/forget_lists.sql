@@ -22,7 +22,8 @@ CREATE FUNCTION risk_alert_internal._entries_of(who risk_alert_internal._subject
     SET search_path = pg_catalog, pg_temp
 AS $$
     WITH used AS (
-        -- until its last renaming, another column may have had the name
+        -- same_column is false for a version from before another column gave up this name, since it may mean that
+        -- column
         SELECT e.expression, who.scopes -> v.key AS scope, bool_or(v.key = 'present') AS is_present,
                max(v.made_at) > ALL (SELECT r.renamed_at FROM risk_alert.renamed_column r
                                       WHERE r.stream = (who.stream).name AND r.former_name = who.column_name
@@ -32,7 +33,8 @@ AS $$
                LATERAL (SELECT jsonb_path_query(v.definition, path) #>> '{}') e (expression)
          WHERE strpos(e.expression, 'in_list(') > 0 GROUP BY 1, 2
     ), lookup AS MATERIALIZED (
-        -- a list of earlier rules does not count if a rule now uses it for something else
+        -- a list that only earlier rules looked the column up in is ignored if a present rule uses it for something
+        -- else
         SELECT l.list, l.argument, risk_alert_internal._form_of(l.argument, u.scope, who) AS form,
                lists IS DISTINCT FROM '{}'
                AND (bool_or(u.is_present) OR (l.list = ANY (lists)) IS TRUE
@@ -53,8 +55,9 @@ AS $$
            j.removes
       FROM judged j
     UNION ALL
-    -- A card number in groups of digits is no value of a number column, so it is nobody else's.
-    -- With a single point between the groups, it is a decimal.
+    -- For a numeric column, also remove the number written in groups of digits, like a card number: that is no
+    -- valid number, so it cannot be somebody else's value.  Two groups with a point between them are a decimal, and
+    -- stay.
     SELECT j.list, j.argument, e, true FROM judged j, unnest(j.entries) e
      WHERE who.category = 'N' AND j.removes AND e !~ '^[0-9]+[.][0-9]+$'
        AND e ~ (SELECT '^' || risk_alert_internal._grouped_pattern(who.value) || '$')
@@ -86,7 +89,7 @@ BEGIN
     GET DIAGNOSTICS current_entries = ROW_COUNT;
     DELETE FROM risk_alert.list_past p WHERE (p.list, p.value) IN (SELECT * FROM unnest(of_lists, entries));
     GET DIAGNOSTICS past_entries = ROW_COUNT;
-    -- a change without a value makes processes read the whole list again
+    -- Blank the value in the log of list changes.  Processes that find such a change read the whole list again.
     UPDATE risk_alert.list_change c SET value = NULL
      WHERE c.value = ANY (who.spellings || entries) OR lower(c.value) = lower(who.value);
 

@@ -1,7 +1,8 @@
 -- For forget(): the actions about the person, and the person's place in cases.
 
--- A block that is in force stays, since erasing it would let the person's payments pass.  So does the report of a fraud,
--- without its note, unless the key is the value.  "keys" are those of the person's events.
+-- Deletes the actions about the person, and removes the person from cases.  An active block stays, since erasing it
+-- would let the person's payments pass.  A fraud report stays too, without its note, unless the event's key is the
+-- value.  "keys" are the keys of the person's events.
 CREATE FUNCTION risk_alert_internal._forget_party(who risk_alert_internal._subject, keys text[], OUT removed bigint, OUT kept text[])
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

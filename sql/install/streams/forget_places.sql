@@ -12,9 +12,9 @@
 --
 -- A "scope" is a JSON object with the form of each name that can show the column.
 
--- Alerts, refused rows and earlier rule sets keep the names that columns had at the time.  Written
--- by src/rules/ddl/rename.c; the rows outlast the stream, as its alerts do.  Features that count
--- refused rows read it too.
+-- Needed because alerts, refused rows and earlier rule sets keep the names that columns had at the time.
+-- src/rules/ddl/rename.c writes it, and forget() and features that count refused rows read it.  The rows outlast
+-- the stream, as its alerts do.
 CREATE TABLE risk_alert.renamed_column (
     stream      text NOT NULL,
     former_name name NOT NULL,
@@ -29,8 +29,8 @@ COMMENT ON COLUMN risk_alert.renamed_column.column_name IS 'its latest name';
 COMMENT ON COLUMN risk_alert.renamed_column.renamed_at IS 'when it lost the former name';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.renamed_column', '');
 
--- The value to be erased, and all that is needed to recognize it.  The first step of _forget() fills it in;
--- each function there needs the members of those before it.
+-- The value to be erased, and all that is needed to recognize it.  The first step of _forget() fills it in by
+-- calling several functions in turn, each of which needs the members that the earlier ones have set.
 CREATE TYPE risk_alert_internal._subject AS (
     stream      risk_alert.stream,
     ids         int[],      -- of the stream, also from before it was unwatched and watched again
@@ -51,7 +51,7 @@ CREATE TYPE risk_alert_internal._subject AS (
     entity_scope jsonb,     -- the parts that have the value itself
     short_entities text[],  -- abbreviations of entities with a very long value
     queries     text[],     -- see _search_queries()
-    -- regular expressions
+    -- the remaining members are regular expressions
     spelled     text,       -- a spelling or abbreviation
     word        text,       -- the value as a word in free text; NULL if it is short
     unique_word text,       -- the same, but NULL if the value could be an ordinary word
@@ -67,12 +67,13 @@ CREATE FUNCTION risk_alert_internal._equal_texts(texts text[], value text, type 
 COMMENT ON FUNCTION risk_alert_internal._equal_texts(text[], text, oid, oid) IS
     'internal: the texts that are spellings of a value of a type';
 
--- columns: all that the expression reads; inputs: those outside the conditions of CASE and NULLIF
--- formula: the expression with the name "input" in place of each column
--- computable: it has only constants and harmless built-in functions, so it is safe to run
--- plain: it changes at most the type, collation or case of its inputs
--- folds, cuts: as in a form
--- type_name, collation_name: of the outermost cast and COLLATE clause, or NULL
+-- Analyzes how columns reach the result of an expression.
+--
+-- "columns" are all that it reads, and "inputs" those outside the conditions of CASE and NULLIF.  "formula" is the
+-- expression with the name "input" in place of each column.  It is "computable" if it has only constants and
+-- harmless built-in functions, and so is safe to run.  It is "plain" if it changes at most the type, collation or
+-- case of its inputs.  "folds" and "cuts" are as in a form (see above).  type_name and collation_name are those of
+-- the outermost cast and COLLATE clause, or NULL.
 CREATE FUNCTION risk_alert_internal._expression_flow(
         expression text, OUT columns text[], OUT inputs text[], OUT formula text, OUT computable bool,
         OUT plain bool, OUT folds bool, OUT cuts bool, OUT type_name text, OUT collation_name text)
@@ -80,7 +81,8 @@ CREATE FUNCTION risk_alert_internal._expression_flow(
 COMMENT ON FUNCTION risk_alert_internal._expression_flow(text) IS
     'internal: which columns can reach the result of an expression, and how';
 
--- Every definition that these streams have had.  The present one has a key without a version.
+-- Returns every definition that these streams have had.  "key" is 'stream_id/version', or 'present' for the current
+-- definition.
 CREATE FUNCTION risk_alert_internal._versions(ids int[])
     RETURNS TABLE (key text, stream_id int, made_at timestamptz, definition jsonb)
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -94,8 +96,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._versions(int[]) IS 'internal: all versions of the rule set of a stream';
 
--- Infers the earlier names of a column that table renamed_column lacks, since version 0.2 did not
--- record them: two versions of a feature differ only by that name.
+-- Infers earlier names of the column that table renamed_column lacks, since version 0.2 did not record them.  A
+-- name is inferred if two versions of a feature differ only in having it in place of the present name.
 CREATE FUNCTION risk_alert_internal._former_names(who risk_alert_internal._subject) RETURNS SETOF text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -113,7 +115,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._former_names(risk_alert_internal._subject) IS
     'internal: names that a column had in earlier versions of features';
 
--- Returns the texts that are the value: equal by the column's type, or by the form if that is "own"
+-- Returns those of the texts that stand for the value: they equal it by the column's type, or they are results of a
+-- form that only respells the value ("own").
 CREATE FUNCTION risk_alert_internal._matching(texts text[], form jsonb, who risk_alert_internal._subject)
     RETURNS text[]
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -218,8 +221,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._form_of(text, jsonb, risk_alert_internal._subject) IS
     'internal: what an expression makes of a value';
 
--- The scope that has the column itself: under its names if "direct", and through those of the
--- references that read its table.  An earlier definition may have a name that the table has lost.
+-- Returns the scope of the names that mean the column itself: its own names if "direct", and its names in the
+-- references that read its table.  A reference of an earlier definition may call the table by a former name.
 CREATE FUNCTION risk_alert_internal._column_scope(direct bool, refs jsonb, who risk_alert_internal._subject)
     RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -242,7 +245,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._column_scope(bool, jsonb, risk_alert_internal._subject) IS
     'internal: the names by which expressions read a column';
 
--- The scope of the rules of one definition.  "direct": it is of the column's own stream.
+-- Returns the scope of one definition's rules: the columns and features that can show the value.  "direct" says
+-- that the definition belongs to the column's own stream.
 CREATE FUNCTION risk_alert_internal._rule_scope(direct bool, features jsonb, refs jsonb,
                                                 who risk_alert_internal._subject) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
@@ -255,7 +259,8 @@ DECLARE
     form jsonb;
     f record;
 BEGIN
-    -- these aggregates return one of their inputs; a feature with "last" may read the others
+    -- Only aggregates that return one of their inputs can show the value.  Features with "last" come last, since
+    -- they may read the others.
     FOR f IN
         SELECT d.name, d.source, d.last, p.function, p.value
           FROM jsonb_to_recordset(features) d (name text, aggregate text, source text, last int),
@@ -276,7 +281,7 @@ BEGIN
         END IF;
     END LOOP;
 
-    -- a feature hides a column of the same name
+    -- leave out columns that have the name of a feature, since in a rule that name means the feature
     RETURN (columns - ARRAY(SELECT d ->> 'name' FROM jsonb_array_elements(features) d)) || showing;
 END
 $$;
@@ -309,7 +314,8 @@ BEGIN
     who.scopes := COALESCE(found.scopes, '{}');
     who.readers := found.readers;
 
-    -- A part of an entity has the value of the expression by which an event looks the entity up
+    -- Find the parts of entities that can show the column.  A part's value is that of the feature's lookup
+    -- expression.
     WITH version AS MATERIALIZED (
         SELECT v.definition FROM risk_alert_internal._versions(who.ids) v
     ), entity (labels, lookups) AS (
@@ -333,7 +339,7 @@ BEGIN
     who.respellings := ARRAY(
         SELECT DISTINCT jsonb_path_query(who.scopes || jsonb_build_object('entities', who.entity_scope),
                                          '$.*.* ? (@.own == true).texts[*]') #>> '{}');
-    -- see short_entity() in src/rules/score/score.c
+    -- Compute the abbreviated form of long entities, as short_entity() in src/rules/score/score.c does
     who.short_entities := ARRAY(
         SELECT left(entity, 100) || repeat('.', 3) || encode(sha256(convert_to(entity, getdatabaseencoding())), 'hex')
           FROM jsonb_object_keys(who.entity_scope) label, unnest(who.spellings) v, concat(label, '=', v) entity
@@ -343,9 +349,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._with_places(risk_alert_internal._subject) IS
     'internal: finds the features and entities that can show a column';
 
--- Splits an entity such as 'device=phone, country=DE'.  Values are not quoted, so that may also be a
--- value of the single column device.  Each kind of entity that fits gives a "reading".  The reading
--- NULL splits the text wherever a name seems to begin.
+-- Splits an entity such as 'device=phone, country=DE' into its parts.  Values are not quoted, so this could also be
+-- the single column device with the value 'phone, country=DE'.  Each known list of columns that fits gives one
+-- "reading".  In the reading NULL, the text is split wherever a name seems to begin.
 CREATE FUNCTION risk_alert_internal._entity_parts(entity text, who risk_alert_internal._subject)
     RETURNS TABLE (reading text, name text, value text)
     LANGUAGE sql STABLE PARALLEL SAFE ROWS 4
@@ -361,7 +367,7 @@ AS $$
                concat(array_to_string(s.rest[:n], ', ')) p (part),
                substr(p.part, length(c.name) + 2) v (value)
          WHERE c.name <> '' AND starts_with(p.part, c.name || '=')
-           -- a number or the like has no comma
+           -- the value of a number, boolean, date, address or UUID column cannot contain ", "
            AND (n = 1
                 OR NOT EXISTS (SELECT FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
                                 WHERE a.attrelid = (who.stream).relation AND a.attname = c.name
@@ -376,7 +382,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._entity_parts(text, risk_alert_internal._subject) IS
     'internal: the columns and values that an entity can stand for';
 
--- Does an entity have the value?  NULL if its readings disagree, or its kind is no longer known.
+-- Does an entity contain the value?  Returns NULL if the possible ways to split it (see _entity_parts()) disagree,
+-- or if no known list of columns fits it.
 CREATE FUNCTION risk_alert_internal._has_value(entity text, who risk_alert_internal._subject) RETURNS bool
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

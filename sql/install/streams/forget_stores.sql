@@ -13,7 +13,8 @@ CREATE FUNCTION risk_alert_internal._ending_key(number text) RETURNS int
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_ending_key';
 COMMENT ON FUNCTION risk_alert_internal._ending_key(text) IS 'internal: the search key of a number in groups';
 
--- A row has many keys, so they go to a pending list first.  Each search reads that list, so it is short.
+-- A row has many keys, so GIN's pending list speeds up inserts.  The list is kept short, because each search reads
+-- all of it.
 CREATE INDEX alert_search ON risk_alert.alert
     USING gin (risk_alert_internal._search_keys(entity, features, reasons)) WITH (gin_pending_list_limit = 512);
 COMMENT ON INDEX risk_alert.alert_search IS 'finds the alerts that may mention a value';
@@ -39,15 +40,16 @@ COMMENT ON FUNCTION risk_alert_internal._recorded_columns(jsonb) IS 'internal: a
 CREATE INDEX refused_event_columns ON risk_alert.refused_event (stream, risk_alert_internal._recorded_columns(event));
 COMMENT ON INDEX risk_alert.refused_event_columns IS 'finds the refused rows that do not record a column';
 
--- The tables in which forget() blanks mentions of a value.  A new table needs a row here, and an
--- index on _search_keys() if it grows with the alerts.  Expressions call the table t and the subject $1.
+-- The tables in which forget() blanks mentions of a value.  A new table needs a row here, and an index on
+-- _search_keys() if it grows with the alerts.  Expressions call the table t and the subject $1.
 --
--- title: what the report calls the table's free text; NULL if it has none
--- columns: those to blank.  "features", "reasons", "event" and "error" are as in table refused_event,
---     and need its columns stream_id and rule_set_version.  All others are free text.
--- id, search: the primary key, and the expression of the index; NULL if the table is read whole
--- entity, value: expressions for the entity or value that the row is about, or NULL
--- condition: selects the rows that count
+-- "title" is what the report calls the table's free text, or NULL if it has none.  "columns" are those to blank.
+-- Columns named features, reasons, event and error are treated as in table refused_event, and need its columns
+-- stream_id and rule_set_version; all others are free text.
+--
+-- "id" is the primary key and "search" the expression of the index; both are NULL if the table is read in full.
+-- "entity" and "value" are expressions for what the row is about, or NULL.  "condition" selects the rows to
+-- consider.
 CREATE FUNCTION risk_alert_internal._stores()
     RETURNS TABLE (relation text, title text, columns text[], id text, search text, entity text, value text,
                    condition text)
@@ -69,7 +71,7 @@ AS $$
             't.stream_id = ANY (($1).ids)'),
            ('clearance', 'reasons of clearances', '{reason,withdrawn_for}', NULL, NULL, 't.entity', NULL, 'true'),
            ('party_action', 'reasons of actions about parties', '{note}', NULL, NULL, NULL, NULL, 'true'),
-           -- before list_entry, whose trigger adds rows to it
+           -- list_past must come before list_entry, whose trigger adds rows to list_past
            ('list_past', 'notes on earlier list entries', '{note}', NULL, NULL, NULL, 't.value', 'true'),
            ('list_entry', 'notes on list entries', '{note}', NULL, NULL, NULL, 't.value', 'true'),
            ('proposal', 'notes on proposals', '{note,reason}', NULL, NULL, NULL, NULL, 'true'),
@@ -77,7 +79,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stores() IS 'internal: the tables that can mention a person';
 
--- A reason such as 'card{card_id}' makes the value a part of another word, which the indexes cannot find
+-- Does a reason join the value to other text, as 'card{card_id}' does?  The indexes cannot find it then, since they
+-- have whole words only.
 CREATE FUNCTION risk_alert_internal._is_joined_in_reasons(who risk_alert_internal._subject) RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -113,9 +116,10 @@ AS $$
           FROM substring(who.value, '^(?:::ffff:)?([0-9]+(?:[.][0-9]+){3})$') a
          WHERE risk_alert_internal._invalid_texts(array_remove(ARRAY[a], NULL), 'inet'::regtype) = '{}' AND a IS NOT NULL
     ), written (spelling) AS (
-        -- a number's fraction may have more zeros, and has no key in a feature
+        -- search a decimal by its integer part only: its fraction may be stored with more zeros, and is not indexed
+        -- in features
         SELECT regexp_replace(k.spelling, '^([-+]?[0-9]+)[.][0-9]+$', E'\\1') FROM known k
-        -- a feature has no exponent
+        -- also search a number with an exponent in plain digits, which is how features store it
         UNION SELECT trunc(k.spelling::numeric)::text FROM known k
                WHERE k.spelling ~ '^[-+]?[0-9]+([.][0-9]+)?[eE][-+]?[0-9]{1,3}$'
         UNION SELECT i.compact FROM identifier i
@@ -129,9 +133,10 @@ AS $$
     SELECT ARRAY(
         SELECT risk_alert_internal._word_keys(w.spelling)::text FROM written w
         UNION SELECT ARRAY[k]::text FROM identifier i, risk_alert_internal._ending_key(i.compact) k WHERE k IS NOT NULL
-        -- The collation may ignore accents.  '{0}' finds all texts that are not ASCII; '{}' finds all rows.
+        -- If the collation may ignore accents, widen the search: '{0}' finds all texts that are not ASCII, and '{}'
+        -- all rows
         UNION SELECT CASE WHEN l.is_ascii THEN '{0}' ELSE '{}' END FROM lenient l
-        -- dates, times and truth values can be written with quite different words
+        -- read all rows for dates, times and booleans, which can be spelled with quite different words
         UNION SELECT '{}' WHERE who.category IN ('D', 'T', 'B') OR risk_alert_internal._is_joined_in_reasons(who))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._search_queries(risk_alert_internal._subject) IS
@@ -143,7 +148,8 @@ CREATE FUNCTION risk_alert_internal._search(relation text, queries text[], OUT i
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    -- OFFSET makes it one index scan for each query; the index of a single column omits its NULLs
+    -- OFFSET 0 forces one index scan for each query.  An index on a single column is partial, and needs the IS NOT
+    -- NULL.
     EXECUTE (SELECT format('SELECT ARRAY(SELECT DISTINCT f.id FROM unnest($1) q, LATERAL ('
                            '    SELECT %I FROM risk_alert.%I'
                            '     WHERE risk_alert_internal._search_keys(%s) @> q::int[] %s OFFSET 0) f (id))',
@@ -155,9 +161,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._search(text, text[]) IS 'internal: finds rows by their search keys';
 
--- For each store, the parts of statements about the subject $1: a condition for the rows that may
--- mention it, the list of columns, and their values without it.  Rows under a legal hold are left
--- out; "holders" is a query for the cases that hold those with a mention.
+-- Returns SQL fragments for each table of _stores(), in which $1 is the subject: conditions for the rows that may
+-- mention it, the list of columns, and their values with the subject blanked.  The conditions exclude rows under a
+-- legal hold; "holders" is a query for the cases that hold such rows.
 CREATE FUNCTION risk_alert_internal._store_clauses()
     RETURNS TABLE (relation text, title text, entity text, candidates text, mentions text, columns text,
                    blanked text, holders text)
@@ -189,7 +195,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_clauses() IS 'internal: parts of the statements of forget()';
 
--- Occurrences within "keep", another entity's value such as 'Ann Lee', are left alone
+-- Replaces the matches of "word" by (forgotten), except within "keep", which is another entity's value: forgetting
+-- Ann must not change 'Ann Lee'.
 CREATE FUNCTION risk_alert_internal._text_without(string text, word text, keep text) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -204,7 +211,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._text_without(text, text, text) IS
     'internal: a text without a forgotten word';
 
--- Blanks the value in a note on an entity or on a list entry, but not within their own values
+-- Blanks the value in a note on an entity or a list entry, except where it is a part of that entity's or entry's
+-- own value.
 CREATE FUNCTION risk_alert_internal._note_without(note text, entity text, entry text, who risk_alert_internal._subject)
     RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -218,9 +226,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._note_without(text, text, text, risk_alert_internal._subject) IS
     'internal: a note without a forgotten value';
 
--- A row is read by the version of the rule set that produced it: since then, a feature may have been
--- dropped, or have come to show another column.  In another stream no free text is searched, since the
--- same word may be a value of its own there.
+-- Returns what can show the value in an alert or refused row, by the version of the rule set that produced the row.
+-- Since then, a feature may have been dropped, or changed to show another column.  For a row of another stream
+-- "word" is NULL, so its free text is not searched: the same word may mean something else there.
 CREATE FUNCTION risk_alert_internal._row_scope(stream_id int, version bigint, who risk_alert_internal._subject,
                                                OUT scope jsonb, OUT word text)
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -288,7 +296,7 @@ BEGIN
                replace(regexp_replace(m.placeholder, '^(event[.])?"?|"$', '', 'g'),
                        '""', '"') p (name)
     )
-    -- a model appends its inputs to the reason
+    -- the pattern for what follows also allows ": ...", which a model appends to list its inputs
     SELECT p.name, p.placeholder, COALESCE(string_agg(p.pattern, '') OVER before, ''), p.pattern,
            COALESCE(string_agg(p.pattern, '') OVER after, '') || '(?:: .*)?'
       FROM piece p
@@ -299,8 +307,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._reason_pieces(text, jsonb, regclass) IS
     'internal: the pieces of a reason, with regular expressions that find them';
 
--- Blanks the value where the placeholders of one reason show it; the fixed text stays.  "blanked" has
--- the features without the value.  A reason that its template does not explain is free text.
+-- Blanks the value where the placeholders of a reason show it, and keeps the template's fixed text.  "blanked" has
+-- the features without the value.  A reason that does not match its template is treated as free text.
 CREATE FUNCTION risk_alert_internal._reason_without(string text, template text, features jsonb, blanked jsonb,
                                                     scope jsonb, word text, who risk_alert_internal._subject)
     RETURNS text
@@ -324,7 +332,7 @@ BEGIN
                      ELSE COALESCE(scope -> p.placeholder, scope -> p.name) END;
         shown := CASE WHEN blanked ->> p.name = '(forgotten)' THEN NULLIF(features ->> p.name, '(forgotten)') END;
         pattern := CASE
-            -- a reason has the first 200 bytes of a longer value
+            -- a reason truncates a value after 200 bytes, so match a longer one by its start
             WHEN shown IS NOT NULL
             THEN format(')(?:%s|%s)(', who.spelled,
                         CASE WHEN octet_length(shown) <= 200 THEN risk_alert_internal._regexp_quote(shown)
@@ -341,7 +349,8 @@ BEGIN
         FOR i IN 0 .. length(given) LOOP
             EXIT WHEN string !~ pattern;
             parts := regexp_match(string, pattern);
-            -- SQL NULL is shown as null, and an abbreviation may stand for another value
+            -- Leave the placeholder alone if it shows null, which is an SQL NULL, or a truncated value, which may
+            -- be somebody else's
             EXIT WHEN shown IS NULL AND string IN (
                 SELECT parts[1] || v || parts[2] FROM unnest('null'::text || who.clipped) v
                  WHERE form IS NOT NULL OR (v = 'null' AND jsonb_typeof(features -> p.name) IS DISTINCT FROM 'string'));

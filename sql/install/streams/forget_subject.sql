@@ -1,6 +1,6 @@
 -- For forget(): the value, its spellings and the names of its column.
 
--- Adds the spellings that stored texts have to a subject, and the regular expressions that find them
+-- Adds to a subject the spellings of its value that stored texts use, and the regular expressions that find them.
 CREATE FUNCTION risk_alert_internal._with_patterns(INOUT who risk_alert_internal._subject)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -30,14 +30,16 @@ BEGIN
     who.clipped := ARRAY(SELECT DISTINCT unnest(c || risk_alert_internal._equal_texts(texts, c, who.type, who.collation_id))
                            FROM unnest(who.clipped) c);
 
-    -- UUIDs and IP addresses have patterns for all their notations
+    -- Look for other spellings that the type accepts.  UUIDs and IP addresses are skipped, since patterns cover all
+    -- their notations.
     IF NOT who.is_short AND who.category NOT IN ('S', 'E', 'I') AND who.type <> 'uuid'::regtype THEN
         WITH phrase (string) AS (
             SELECT DISTINCT p
               FROM unnest(texts) t, unnest(risk_alert_internal._typed_phrases(t, who.value, who.type, who.collation_id)) p
              WHERE p !~ '^(.{1,2}|[0-9]{1,8})$'
         )
-        -- input functions skip some words, such as the first in 'on 2027-03-04'
+        -- Keep only the shortest phrases: input functions skip some words, such as "on" in 'on 2027-03-04', which
+        -- must not be blanked
         SELECT array_agg(p.string) INTO written FROM phrase p
          WHERE NOT EXISTS (SELECT FROM phrase q
                             WHERE strpos(p.string, q.string) > 0
@@ -48,7 +50,7 @@ BEGIN
     SELECT '(?:' || string_agg(CASE WHEN any_case THEN risk_alert_internal._regexp_any_case(v)
                                     ELSE risk_alert_internal._regexp_quote(v) END, '|') || ')'
       INTO who.spelled FROM unnest(who.spellings || who.clipped) v;
-    -- a number with thousands separators is not found in a longer one
+    -- a number with thousands separators must not match within a longer number
     SELECT string_agg(format(CASE WHEN v ~ '[0-9],[0-9]' THEN '(?<![0-9],)%s(?!,[0-9])' ELSE '%s' END,
                              risk_alert_internal._regexp_quote(v)), '|')
       INTO others FROM unnest(written) v;
@@ -96,13 +98,15 @@ BEGIN
     EXECUTE format('SELECT ARRAY[lower($1), upper($1), lower($1 COLLATE %1$s), upper($1 COLLATE %1$s)]',
                    COALESCE(NULLIF(who.collation_id, 0)::regcollation, '"default"'))
        INTO who.cases USING who.value;
-    -- a reason shows a large double precision value, such as a median, with an exponent
+    -- also search a large number in the form with an exponent, which is how a reason shows a double precision value
+    -- such as a median
     IF who.category = 'N' AND who.value ~ '^-?[0-9]{16,38}([.]0+)?$' THEN
         spellings := spellings || ARRAY(SELECT t FROM risk_alert_internal._stored_text(who.value::float8) t
                                          WHERE t::numeric = who.value::numeric);
     END IF;
     who.spellings := ARRAY(SELECT DISTINCT unnest(spellings));
-    -- reasons have the first 200 bytes of a longer value, refused rows the first 1000 or 100
+    -- Compute the truncated spellings: reasons keep the first 200 bytes of a value, and refused rows the first 1000
+    -- or 100
     who.clipped := ARRAY(
         SELECT left(v, max(n)) || repeat('.', 3)
           FROM unnest(who.spellings) v, unnest('{100,200,1000}'::int[]) bytes, generate_series(1, bytes) n
@@ -111,7 +115,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_subject(text, name, text[]) IS 'internal: describes a value to be erased';
 
--- The column's name and its earlier names.  The entities of the person's alerts can tell of one.
+-- Returns the column's name and its earlier names.  A name under which the entities of the person's alerts have the
+-- value also counts as an earlier name.
 CREATE FUNCTION risk_alert_internal._column_names(who risk_alert_internal._subject, alerts bigint[]) RETURNS text[]
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -6,7 +6,8 @@ CREATE FUNCTION risk_alert_internal._regexp_quote(string text) RETURNS text
 COMMENT ON FUNCTION risk_alert_internal._regexp_quote(text) IS
     'internal: a regular expression that matches the string';
 
--- Unlike the flag (?i), this leaves the rest of a regular expression case-sensitive
+-- Returns a pattern that matches the string in any case.  Unlike the flag (?i), it leaves the rest of a regular
+-- expression case-sensitive.
 CREATE FUNCTION risk_alert_internal._regexp_any_case(string text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -58,8 +59,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._as_word(text, bool) IS
     'internal: a regular expression that finds another one as a word of its own';
 
--- The same for a number, a date or a code.  Punctuation may join it to a word, as in card-4711, but
--- not to further digits, as in 4711-2 or 4711.5.  Thai and Lao letters may adjoin it too.
+-- Restricts a pattern to a whole number, date or code.  Punctuation may join it to a word, as in card-4711, but not
+-- to further digits, as in 4711-2 or 4711.5.  Thai and Lao letters may adjoin it too.
 CREATE FUNCTION risk_alert_internal._as_number(pattern text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -95,16 +96,17 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._ipv6_pattern(text, text) IS
     'internal: a regular expression that matches every notation of an IPv6 address';
 
--- People copy UUIDs, MAC addresses and IP addresses into notes in many notations.  "anywhere"
--- matches any notation of the value; "word" does too, but not in a longer identifier.  Both are NULL
--- for other values.  "others" is NULL or matches further spellings of a MAC address.
+-- Returns patterns for all notations of a UUID, MAC address or IP address, since people copy these into notes in
+-- many forms.  "anywhere" matches any notation of the value; "word" does too, but not within a longer identifier.
+-- Both are NULL for other values.  "others" is NULL or matches further spellings of a MAC address.
 CREATE FUNCTION risk_alert_internal._identifier_pattern(value text, others text, OUT anywhere text,
                                                         OUT word text)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    -- a letter before it may be that of an escaped line break
+    -- a word starts after a non-alphanumeric character, or after an escaped line break or tab, which ends in a
+    -- letter
     word_start CONSTANT text := E'(?:(?<![0-9A-Za-z])|(?<=\\\\[nrt]))';
     in_groups CONSTANT text := word_start || E'(?<!(?:\\m[[:xdigit:]]{1,4}|:):)(?:%s)'
                                '(?![0-9A-Za-z]|:[[:xdigit:]:]|[.][0-9])';
@@ -132,7 +134,8 @@ BEGIN
         RETURN;
     END IF;
 
-    -- The binary form has four bytes before the address.  IPv4 is treated as ::ffff:a.b.c.d.
+    -- Get the address in hexadecimal, skipping the four header bytes of inet_send().  IPv4 is treated as
+    -- ::ffff:a.b.c.d.
     address := value::inet;
     digits := encode(substr(inet_send(address), 5), 'hex');
     IF masklen(address) < 4 * length(digits) THEN
@@ -159,8 +162,8 @@ CREATE FUNCTION risk_alert_internal._grouped_pattern(value text) RETURNS text
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT string_agg(risk_alert_internal._regexp_any_case(s.c),
-                      -- points, dashes and line breaks only as in a card number, to spare amounts,
-                      -- IP addresses and lists of numbers
+                      -- Allow points and line breaks only after every fourth digit of a long number, as in a card
+                      -- number, so that amounts, IP addresses and lists of numbers do not match
                       CASE WHEN s.n % 4 = 1 AND length(v.compact) > 12
                            THEN E'(?:[.]|(?:[-\\s\\u00A0\\u202F\\u2010-\\u2015]|\\\\[nr]){0,3})'
                            ELSE E'[- \\u00A0\\u202F]?' END

@@ -1,6 +1,7 @@
 -- Columns that get their values after a row was scored, such as the outcome of a payment.
 
--- A rule_name of NULL stands for all rules.  A rescored column is left out, because its UPDATE has the row scored again.
+-- Warns if a rule reads a column that is set only after the row is scored.  A rule_name of NULL checks all rules.
+-- Rescored columns cause no warning, because their UPDATE has the row scored again.
 CREATE FUNCTION risk_alert_internal._warn_of_late_columns(of_stream int, rule_name text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -29,7 +30,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_late_columns(int, text) IS
     'internal: warns of rules that read a column of their own row before it is set';
 
--- The list replaces what packs have assumed, so that an empty one hides nothing
+-- Sets a stream's list of late columns.  It also clears the late columns that packs have assumed, so that the
+-- user's list is complete, even if it is empty.
 CREATE FUNCTION risk_alert_internal._change_set_later(s risk_alert.stream, list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

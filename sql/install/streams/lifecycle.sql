@@ -1,6 +1,7 @@
 -- A stream's life cycle and parties.  src/rules/score/lifecycle.c says what they mean, and src/screen/payment.c enforces it.
 
--- Conditions for queries, which read the options as ra_payment_state() does.  Each is NULL if it holds for no row.
+-- Returns SQL conditions for the states of a stream's rows.  They must agree with ra_payment_state().  A condition
+-- is NULL if no row can be in that state.
 CREATE FUNCTION risk_alert_internal._state_conditions(of_stream int, OUT is_draft text, OUT takes_no_room text, OUT has_left text)
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -37,7 +38,8 @@ CREATE FUNCTION risk_alert_internal._has_lifecycle(of_stream int) RETURNS bool
                     WHERE o.stream_id = of_stream AND pg_catalog.num_nonnulls(o.draft, o.paid, o.void, o.forced) > 0);
 COMMENT ON FUNCTION risk_alert_internal._has_lifecycle(int) IS 'internal: has set_lifecycle() given the stream a life cycle?';
 
--- A draft gets its event time when it is released.  A column that has a value from the start says something else.
+-- Checks that the event time column can say when a draft is released.  A column that has a value from the start,
+-- such as a creation time, cannot.
 CREATE FUNCTION risk_alert_internal._check_release_time(s risk_alert.stream, o risk_alert.stream_option) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -49,7 +51,8 @@ DECLARE
 BEGIN
     SELECT * INTO a FROM pg_attribute t WHERE (t.attrelid, t.attname) = (s.relation, s.event_time);
     IF risk_alert_internal._reservation_columns(s.relation) IS NOT NULL THEN
-        -- decide() gives a reservation the present time, which the source cannot move back
+        -- For a table with reservations, the event time must not be in the key: decide() sets it to the present
+        -- time, which the source cannot move back
         IF o.draft IS NOT NULL AND s.event_time = ANY (s.key) THEN
             RAISE object_not_in_prerequisite_state USING MESSAGE = format('column "%s" cannot say when a draft is released', s.event_time),
                 DETAIL = 'It belongs to the key.', HINT = 'Follow the table with --key and without that column, or leave out draft.';
@@ -73,7 +76,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_release_time(risk_alert.stream, risk_alert.stream_option) IS
     'internal: refuses drafts if the event time cannot be the moment of release';
 
--- States change by UPDATE.  Screening updates too needs no approval, since it only makes the screen stricter.
+-- Makes a stream's screen fire on UPDATE too, since that is how payments change state.  This needs no approval,
+-- because it only makes the screen stricter.
 CREATE FUNCTION risk_alert_internal._screen_updates(s risk_alert.stream, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -98,7 +102,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_updates(risk_alert.stream, regrole) IS
     'internal: has the screen of a stream, if it has one, fire for updates too';
 
--- Within a change of a stream.  "given" has the arguments of set_lifecycle() by name.
+-- Sets the life cycle, as a step in changing the stream.  "given" has the arguments of set_lifecycle() by name.
 CREATE FUNCTION risk_alert_internal._change_lifecycle(s risk_alert.stream, given jsonb, search_path text, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -111,7 +115,7 @@ BEGIN
     PERFORM risk_alert_internal._check_access(s.relation, caller, false);
     PERFORM risk_alert_internal._check_length(k, given ->> k) FROM unnest('{draft,paid,void,forced}'::text[]) k;
 
-    -- the source may still call a payment a draft for which decide() has reserved room
+    -- A row for which decide() has reserved room is no draft, even if the source still says so
     IF btrim(given ->> 'draft') <> '' AND strpos(given ->> 'draft', reserved) = 0 THEN
         given := given || jsonb_build_object('draft', format(E'(%s\n) AND %s IS NULL', given ->> 'draft', reserved));
     END IF;
@@ -181,8 +185,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_lifecycle(text, jsonb, text, bigint) IS 'internal: see set_lifecycle()';
 
--- A misspelled status would let held rows be paid.  The query runs with the caller's privileges, and only on a table
--- whose rows are all on this node.
+-- Tries the condition "paid" on the latest rows, since a misspelled status in it would let held rows be paid.  The
+-- query runs with the caller's privileges, and is skipped for tables of Citus.
 CREATE FUNCTION risk_alert_internal._try_paid(stream_name text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -9,7 +9,7 @@ CREATE TYPE risk_alert_internal._linked_entity AS (
     links jsonb, has_more bool);
 COMMENT ON TYPE risk_alert_internal._linked_entity IS 'internal: a row of linked_entities()';
 
--- Returns one object for each column, with its name and kind.
+-- Returns the columns to follow, as JSON objects with the name and the kind of each.
 CREATE FUNCTION risk_alert_internal._link_columns(s risk_alert.streams, start name, via text) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -68,7 +68,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._link_columns(risk_alert.streams, name, text) IS
     'internal: the columns that linked_entities() follows';
 
--- The text of the usual types depends on no setting, and format() is much faster than _fixed_text().
+-- Returns SQL that prints a column of t as alerts do.  Common types use format(), which is much faster than
+-- _fixed_text(), since their text depends on no setting.
 CREATE FUNCTION risk_alert_internal._column_text(relation regclass, column_name name) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -81,8 +82,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._column_text(regclass, name) IS
     'internal: SQL for a column of t as alerts show it; NULL if that is empty';
 
--- In the query, $1 and $2 have the entities' kinds and values, $3 and $4 the period, and $5 the most events to read.
--- Citus cannot plan the lateral join, so its query reads only the first entity.
+-- Builds the query that reads the events of many entities.  In it, $1 and $2 have the entities' kinds and values, $3
+-- and $4 the period, and $5 the most events to read.  Citus cannot plan the lateral join, so there the query reads
+-- only the first entity.
 CREATE FUNCTION risk_alert_internal._link_query(s risk_alert.streams, columns jsonb) RETURNS text
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -186,7 +188,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._marked_on_nodes(text, text[], timestamptz[]) IS 'internal: _marked_events() on all nodes of a stream';
 
--- The entities of one step, with all their links.  A hub gets neither links nor counts.
+-- Runs one step of the search, and returns its entities with all their links.  A hub, which has too many links to
+-- mean anything, is returned without links and counts.
 CREATE FUNCTION risk_alert_internal._link_step(stream text, query text, columns jsonb, kinds text[], entity_values text[],
                                                of_step int, from_time timestamptz, to_time timestamptz, hub_size int,
                                                caller_path text)
@@ -230,8 +233,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._link_step(text, text, jsonb, text[], text[], int, timestamptz, timestamptz, int, text) IS
     'internal: one step of linked_entities()';
 
--- A step before the last may use half of the room that is left, so that near entities do not crowd out all distant ones.
--- A link weighs less the more siblings it has: three cards on one device say more than forty at one merchant.
+-- Runs the search.  Each step but the last may use only half of what is left of max_entities, so that near entities do
+-- not crowd out all distant ones.  A link weighs less the more links its entity has: three cards on one device say more
+-- than forty at one merchant.
 CREATE FUNCTION risk_alert_internal._linked_entities(stream_name text, start_column text, start_value text, steps int,
                                                      within interval, around timestamptz, max_entities int, hub_size int,
                                                      via text, caller_path text)

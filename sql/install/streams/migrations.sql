@@ -4,7 +4,7 @@
 -- neither before nor long after the feed reaches the migration.  It changes when the feed stops for the new name, or has
 -- passed the position at which a check first saw that name.  decide() cannot wait for either, and uses aliases.
 
--- Not dumped, since OIDs and column numbers change
+-- Not included in dumps, since a restore changes OIDs and column numbers.
 CREATE TABLE risk_alert.source_table (
     relation     oid PRIMARY KEY,
     subscription oid NOT NULL,
@@ -28,7 +28,8 @@ COMMENT ON COLUMN risk_alert.source_table.shape_lsn IS 'the position in the sour
 COMMENT ON COLUMN risk_alert.source_table.migrating IS 'a rename has yet to be applied here';
 COMMENT ON COLUMN risk_alert.source_table.replaced IS 'another table has taken its place there, and has not been compared yet';
 
--- Not dumped either; src/capture/bypass/migrations.c reads both tables
+-- Not included in dumps, since a restore changes OIDs.  src/capture/bypass/migrations.c reads this table and
+-- source_table.
 CREATE TABLE risk_alert.column_alias (
     relation oid,
     alias    name,
@@ -48,7 +49,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._name_parts(regclass) IS 'internal: the schema and the name of a table';
 
--- The source chooses the name, so it must not lead into a schema of the system or of an extension
+-- May a followed table be renamed to this schema and name?  The source chooses the name, so it must be unused, and
+-- not in a schema of the system or of an extension.
 CREATE FUNCTION risk_alert_internal._is_free_name(parts text[]) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -60,7 +62,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_free_name(text[]) IS 'internal: may a followed table get this schema and name?';
 
--- A new schema can be used by the roles that can use the old one, so that they can go on calling decide()
+-- Renames a followed table.  If that needs a new schema, the roles that can use the old one get USAGE on it, so
+-- that they can go on calling decide().
 CREATE FUNCTION risk_alert_internal._rename_followed_table(of_table regclass, parts text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -90,7 +93,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rename_followed_table(regclass, text[]) IS 'internal: gives a table its schema and name at the source';
 
--- Rules, features and the arguments of triggers follow by themselves, as after any RENAME COLUMN
+-- Renames a column of a followed table.  Rules, features and trigger arguments are updated automatically, as after
+-- any RENAME COLUMN.
 CREATE FUNCTION risk_alert_internal._rename_followed_column(of_table regclass, old_name name, new_name name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -103,8 +107,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rename_followed_column(regclass, name, name) IS 'internal: gives a column its name at the source';
 
--- Pairs the source's columns, "names" by their numbers there, with ours.  "attnums" is the previous pairing.  A name counts
--- for more than a number, since a migration that puts a new column in the place of an old one intends rules to read the new one.
+-- Finds our column for each of the source's.  "names" has the source's columns by their numbers there, and "attnums" is
+-- the previous pairing.  A matching name wins over the previous pairing, since a migration that replaces a column by a
+-- new one of the same name intends rules to read the new one.
 CREATE FUNCTION risk_alert_internal._pair_columns(of_table regclass, names name[], attnums int2[])
     RETURNS TABLE (source_attnum bigint, source_name name, attnum int2, attname name)
     LANGUAGE sql STABLE PARALLEL UNSAFE
@@ -118,11 +123,12 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pair_columns(regclass, name[], int2[]) IS 'internal: our column for each column of the source';
 
--- "answer" is the table's part of the answer to _publication_query(), and "asked" has the names in the feed's error.
--- Returns the answer without the faults that are only renames.
+-- Applies the source's renames of a table and its columns.  "answer" is the table's part of the answer to
+-- _publication_query(), and "asked" has the names in the feed's error.  Returns the answer without the faults that
+-- are only renames.
 --
 -- One transaction can write rows under both names of a column.  The feed then stops for the former name, which
--- _add_source_columns() adds as a column.  That stand-in is dropped here once the feed has passed the transaction.
+-- _add_source_columns() adds as a temporary column.  That is dropped here once the feed has passed the transaction.
 CREATE FUNCTION risk_alert_internal._follow_renames(subid oid, of_table regclass, answer jsonb, asked text[]) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -151,8 +157,8 @@ BEGIN
                                                    WITH ORDINALITY o (name, n) WHERE o.name = l), l) FROM unnest(f.left_out) l)
          WHERE f.relation = of_table AND same AND t.shape ->> 'oid' = seen ->> 'oid' AND NOT f.left_out <@ names;
         t.shape := seen;
-        -- The position can lie after the header of a WAL page, of up to 40 bytes, which a feed never reaches.  Going back that far
-        -- stays inside the migration's commit record, which is longer.
+        -- Subtract 40 bytes, since the source's position can lie just after a WAL page header, which a feed never
+        -- reaches.  The result is still inside the migration's commit record, which is longer than that.
         t.shape_lsn := (answer ->> 'lsn')::pg_lsn - 40;
     END IF;
     passed := risk_alert_internal._await_feed(subid, t.shape_lsn, '0');
@@ -210,11 +216,13 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._follow_renames(oid, regclass, jsonb, text[]) IS
     'internal: renames a followed table and its columns as the source has, once the feed has got there';
 
--- "types" has pairs of a column of the source and its type.  A column that a migration has added and dropped again is only in
--- "asked", after the table's name.  If it is or may be another name of a column, its values miss that column.
+-- Adds the source's new columns to a followed table.  "types" has pairs of a source column and its type.  A column that
+-- a migration has added and dropped again is only in "asked", after the table's name.  If it is or may be another name
+-- of a column, its values do not reach that column.
 --
--- Nothing is added while the source lacks a column that a stream reads.  A new one may have taken over, and the feed must then
--- wait, since its rows would be scored without the value.  For the same reason, decide() does not get to ignore the field.
+-- Nothing is added while the source lacks a column that a stream reads.  A new column may have replaced it, and the
+-- feed must then wait, since its rows would be scored without the value.  For the same reason, decide() is not told to
+-- ignore the new field.
 CREATE FUNCTION risk_alert_internal._add_source_columns(subid oid, f risk_alert.followed, types jsonb, asked text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -270,7 +278,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_source_columns(oid, risk_alert.followed, jsonb, text[]) IS
     'internal: gives a followed table the columns without which its feed cannot go on';
 
--- The capture trigger depends on the columns that rules read, so it is dropped and attached again.  Nobody can write in between.
+-- Changes a column to a wider type.  The capture trigger depends on the columns that rules read, so it is dropped and
+-- created again.  The table is locked meanwhile, so no row is missed.
 CREATE FUNCTION risk_alert_internal._widen_column(of_table regclass, column_name name, new_type regtype) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -292,8 +301,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._widen_column(regclass, name, regtype) IS 'internal: gives a column of numbers a wider type';
 
--- This rewrites the table while decide() waits, and runs the functions of its constraints as a superuser.  So large tables, and
--- those of other roles, are left to risk-alert-console follow.  console/follow/columns.c has the same order of types.
+-- Widens the numeric columns that the source has widened.  This rewrites the table while decide() waits, and runs the
+-- functions of its constraints as a superuser.  So large tables, and those of other roles, are left to
+-- "risk-alert-console follow".  The order of the types must match console/follow/columns.c.
 CREATE FUNCTION risk_alert_internal._widen_source_columns(of_table regclass, types jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

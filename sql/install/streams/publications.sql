@@ -1,6 +1,6 @@
 -- What only the source of a feed knows: asking it, and keeping its answer.  See src/worker/jobs/publications.c.
 
--- Not dumped, since OIDs change; src/worker/jobs/publications.c fills it
+-- Filled by src/worker/jobs/publications.c.  Not included in dumps, since a restore changes OIDs.
 CREATE TABLE risk_alert.publication_fault (
     subscription   oid,
     relation       oid,
@@ -26,7 +26,7 @@ COMMENT ON COLUMN risk_alert.publication_fault.unlisted IS 'the columns that the
 COMMENT ON COLUMN risk_alert.publication_fault.seen_columns IS 'all columns that the table has been seen to have at the source';
 COMMENT ON COLUMN risk_alert.publication_fault.partitions IS 'the partitions that it had there at the last check';
 
--- Not dumped either
+-- Not included in dumps, since a restore changes OIDs.
 CREATE TABLE risk_alert.source_failure (
     subscription   oid PRIMARY KEY,
     repeated       bool NOT NULL
@@ -48,7 +48,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._ask_source(oid, text, bool) IS
     'internal: the jsonb value of a query at the source of a subscription; "limited" replaces the source''s timeouts by short ones';
 
--- "detail" ends the text of the cause feed_filter, so accepting that covers no further omission.
+-- Returns the feeds whose publications omit rows, columns or operations.  "detail" lists the omissions, and is part
+-- of the text of the finding feed_filter.  So accepting that finding does not cover a later omission.
 CREATE FUNCTION risk_alert_internal._filtered_feeds()
     RETURNS TABLE (stream_id int, relation regclass, omitted text[], detail text, accepted bool)
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE ROWS 1
@@ -89,10 +90,12 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._filtered_feeds() IS
     'internal: the tables whose publications leave out changes, rows, or columns that a stream reads';
 
--- PostgreSQL does not replicate the rows that a partition has when it is attached.  So the first row of each new partition is
--- compared with the partition's row in pg_inherits.  It was there before if an earlier transaction wrote it, or an earlier
--- command of the same one.  ts_stat() only serves to run a query that is built at the source.  Without the privilege to read
--- that row, a partition counts if it was created by another transaction than attached it, and is not empty.
+-- Returns an SQL condition for the source: was a new partition attached with rows in it?  PostgreSQL does not replicate
+-- such rows.  The partition's first row was there before if an earlier transaction or command wrote it than wrote the
+-- partition's row in pg_inherits.  ts_stat() only serves to run a query that is built at the source.
+--
+-- If that row may not be read, a partition counts if it is not empty, and was not created and attached in one
+-- transaction.
 CREATE FUNCTION risk_alert_internal._attached_rows_test() RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -117,10 +120,12 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._attached_rows_test() IS
     'internal: the part of _publication_query() that tells whether a partition was attached with rows in it';
 
--- "tables" is a list of VALUES.  The query uses to_jsonb(), since older sources lack some of the columns.
+-- Builds the query that asks a source about its publications.  It reads catalogs through to_jsonb(), since older
+-- sources lack some columns.
 --
--- "names" has schemas and names in turn: the former ones of a followed table, and then the present one.  "known" is its OID at
--- the source.  A table that has taken one of these names replaces it.  So does a published table of which it became a partition.
+-- "tables" is a VALUES list.  In it, "names" has schemas and names in turn: the former ones of a followed table, and
+-- then the present one.  "known" is its OID at the source.  A table that has taken one of these names replaces it.  So
+-- does a published table of which it became a partition.
 CREATE FUNCTION risk_alert_internal._publication_query(tables text, publications text[], slot name) RETURNS text
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -222,8 +227,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._publication_query(text, text[], name) IS
     'internal: the query that asks a source for the rows of publication_fault';
 
--- The connection string of a running subscription has passed the server's checks.  That of a failing one may not have,
--- so it is used only if a superuser owns it.
+-- Returns the subscriptions whose connection strings are safe to use for asking the source.  That of a running
+-- subscription has passed the server's checks.  That of a failing one may not have, so it is used only if a superuser
+-- owns it.
 CREATE FUNCTION risk_alert_internal._sources_to_ask() RETURNS TABLE (subid oid)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -236,8 +242,10 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._sources_to_ask() IS 'internal: the subscriptions that feed streams, and whose sources can be asked';
 
--- A lost slot, an unpublished table and a partition that was attached with rows leave a gap.  So does an omission that ends
--- without having been accepted, except that of a partition, which is then copied.  The same answer as before writes nothing.
+-- Stores the faults that a source has reported, and notes a gap in the table where rows may be missing: after a lost
+-- slot, an unpublished table, or a partition that was attached with rows.  An omission that ends without having been
+-- accepted leaves a gap too, except that of a partition, which is then copied.  Nothing is written if the answer is
+-- unchanged.
 CREATE FUNCTION risk_alert_internal._record_publication_faults(subid oid, faults jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -281,8 +289,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._is_comparable(oid, regclass) IS
     'internal: does the source publish all rows of a table, with its primary key?';
 
--- Returns the followed tables whose rows are to be compared now.  The feed's error quotes a table and then its missing columns,
--- with the marks of any language.  The lock keeps two checks from applying their answers in the wrong order.
+-- Asks a subscription's source for faults and migrations, and returns the followed tables whose rows must be compared
+-- now.  The lock keeps two checks from applying their answers in the wrong order.
+--
+-- "asked" gets the table and the missing columns from the feed's error message, which may use the quotation marks of
+-- any language.
 CREATE FUNCTION risk_alert_internal._check_source(subid oid) RETURNS SETOF regclass
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -310,7 +321,7 @@ BEGIN
       LEFT JOIN risk_alert.source_table t ON (t.subscription, t.relation) = (s.oid, c.oid)
      WHERE s.oid = subid GROUP BY s.subpublications, s.subslotname;
 
-    -- a table that a second subscription feeds too has its identity at one source only
+    -- If two subscriptions feed a table, follow only the renames of the one that source_table records
     SELECT jsonb_agg(CASE WHEN f.relation IS NULL OR a -> 'shape' = 'null' OR t.subscription <> subid THEN a
                           ELSE risk_alert_internal._follow_renames(subid, f.relation, a, asked) END) INTO faults
       FROM jsonb_array_elements(faults) a
@@ -337,7 +348,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_source(oid) IS
     'internal: asks the source of a subscription for its faults, and applies its migrations';
 
--- A NULL subscription stands for all.  Writes nothing if the outcome is the same as before.
+-- Records whether a subscription's source has answered; NULL stands for all subscriptions.  Writes nothing if the
+-- outcome is unchanged.
 CREATE FUNCTION risk_alert_internal._note_source(of_subscription oid, answered bool) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -4,11 +4,12 @@
 -- source changes only a row that lacks it.  So the source changes once, whichever side fails in between.  If an approval ends,
 -- "review" is sent in the same way.
 
--- A denied row stays, as it does behind any screen that marks: no payment is expected for it.  A held one stays until its verdict,
--- which begins its time anew.  A reservation for a draft of the source becomes that draft again.
+-- Returns the statements that void expired reservations.  A denied row stays, since no payment is expected for it.  A
+-- held one stays until its verdict, which restarts its time.  A reservation for a draft of the source becomes that
+-- draft again.
 --
--- The condition is repeated because partitions have the same TIDs.  The margin leaves time for a check to find that the payment
--- was not published, even if each other source makes it wait for its timeout.
+-- The margin leaves time for a check to find that the payment was not published, even if every other source makes the
+-- check wait for its timeout.  The statements repeat their condition, because a ctid is not unique across partitions.
 CREATE FUNCTION risk_alert_internal._voidings(OUT owner oid, OUT statement text) RETURNS SETOF record
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -46,8 +47,9 @@ CREATE FUNCTION risk_alert_internal._write_back_column(of_table regclass) RETURN
     RETURN (SELECT f.write_back FROM risk_alert.followed f WHERE f.relation = COALESCE(pg_catalog.pg_partition_root(of_table), of_table));
 COMMENT ON FUNCTION risk_alert_internal._write_back_column(regclass) IS 'internal: the column of a followed table that takes verdicts at its source';
 
--- "stage" is open or paid, or none for a draft or a void row.  "claimed" is the verdict that the source's row has, and "moved_to"
--- is the row's new event time, or -infinity.  New terms end an approval: the payment waits again, at once or when it is released.
+-- Updates a payment's review when the feed brings a new version of its row.  "stage" is open or paid, or none for a
+-- draft or a void row.  "claimed" is the verdict in the source's row, and moved_to is the row's new event time, or
+-- -infinity.  New terms end an approval: the payment waits again, at once or when it is released.
 CREATE FUNCTION risk_alert_internal._follow_review(of_stream int, key text, stage text, new_terms bool, claimed text,
                                                    moved_to timestamptz) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
@@ -59,7 +61,8 @@ DECLARE
     renews CONSTANT bool := stage <> 'none' AND (r.state = 'voided' OR (new_terms AND r.state IN ('waiting', 'approved')));
 BEGIN
     IF renews AND (r.state, stage) = ('approved', 'paid') THEN
-        -- it is too late for another review, and the approval must not follow it to the source
+        -- The payment was paid with other terms.  It is too late for another review, so only keep the approval from
+        -- being sent to the source.
         UPDATE risk_alert.review t SET (send_at, error) = (NULL, NULL) WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
     ELSIF renews THEN
         PERFORM risk_alert_internal._begin_review(of_stream, key, GREATEST(r.event_time, moved_to), r.deadline - r.waiting_since,
@@ -85,14 +88,16 @@ CREATE FUNCTION risk_alert_internal._send_time(of_stream int) RETURNS timestampt
              WHERE s.stream_id = of_stream AND risk_alert_internal._write_back_column(s.relation) IS NOT NULL);
 COMMENT ON FUNCTION risk_alert_internal._send_time(int) IS 'internal: the present if a stream''s verdicts are written back, else NULL';
 
--- NULL at the source counts as "review".  Any other value is the application's own, and stays.
+-- Returns the values in the source's column that a verdict may overwrite.  NULL there counts as "review".  Any
+-- other value was set by the application, and is kept.
 CREATE FUNCTION risk_alert_internal._replaced_verdicts(state text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN CASE state WHEN 'approved' THEN '{review}'::text[] WHEN 'denied' THEN '{review,approve}' ELSE '{approve}' END;
 COMMENT ON FUNCTION risk_alert_internal._replaced_verdicts(text) IS 'internal: the values at a source that a review in this state overwrites';
 
--- The statement returns whether the source's row still lacks the verdict.  It is NULL if the row is gone, or if an approved row is
--- a draft again.  An approval is written only while the source has the values that rules read here, since the feed may be behind.
+-- Builds the statement that writes a verdict to the source, and returns whether the row there still lacks it.  Returns
+-- NULL if the row is gone, or if an approved row is a draft again.  An approval is written only if the source still has
+-- the values that the rules read here, since the feed may be behind.
 CREATE FUNCTION risk_alert_internal._write_back_statement(subid oid, s risk_alert.stream, r risk_alert.review) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -106,7 +111,8 @@ DECLARE
     sql record;     -- expressions that write the conditions for the source
     tests jsonb;
 BEGIN
-    -- Lock before taking a snapshot.  If a column is being widened, the rewritten table looks empty to an earlier one.
+    -- Lock before taking a snapshot: if a column is being widened, the rewritten table would look empty to an earlier
+    -- snapshot.
     EXECUTE format('LOCK TABLE %s IN ACCESS SHARE MODE', fullname);
     SELECT string_agg(format('format(''%%I = %%L'', %L, t.%1$I)', c.name), ', ') FILTER (WHERE c.is_key) AS key,
            string_agg(format(', format(''(%%I = %%L) IS NOT FALSE'', %L, t.%1$I)', c.name), '')
@@ -122,7 +128,8 @@ BEGIN
         sql.key, sql.terms, fullname, risk_alert_internal._row_by_key(s, quote_literal(r.event_key)),
         CASE WHEN r.state = 'approved' THEN ' AND NOT ' || (risk_alert_internal._state_conditions(s.stream_id)).is_draft END));
 
-    -- The source's triggers get their usual search_path.  Without row_security, a policy that could hide the row is an error.
+    -- Reset search_path, so that the source's triggers get their usual one.  Turn row_security off, so that a policy
+    -- which could hide the row raises an error.
     RETURN CASE WHEN tests ->> 0 IS NOT NULL THEN format(
         'RESET search_path; SET row_security = off; UPDATE %1$s SET %2$I = %3$L WHERE %4$s AND %5$s AND %6$s; '
         'SELECT pg_catalog.to_jsonb(EXISTS (SELECT FROM %1$s WHERE %4$s AND %5$s))', fullname, target,
@@ -132,9 +139,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._write_back_statement(oid, risk_alert.stream, risk_alert.review) IS
     'internal: the statement that writes a verdict at the source';
 
--- One step of src/worker/jobs/stepwise.c.  It locks no row while it waits for the source, so send_at tells whether the feed has
--- asked for the verdict again meanwhile.  Verdicts wait until the stream has a life cycle, since new terms go unnoticed without
--- one.  They also wait while the subscription is disabled, as it is in a clone that must not write to the production's source.
+-- Sends the next due verdict to its source; one step of src/worker/jobs/stepwise.c.  No row is locked while it waits
+-- for the source, so it checks send_at to see whether the feed has asked for the verdict again meanwhile.
+--
+-- Verdicts are held back until the stream has a life cycle, since changed terms go unnoticed without one.  They are
+-- also held back while the subscription is disabled, as in a clone that must not write to the production source.
 CREATE FUNCTION risk_alert_internal._write_back_next() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -1,6 +1,6 @@
 -- Screening: the trigger that scores a row before it is stored, see src/screen/screen.c.
 
--- Triggers, of ours or made by hand, that screen a table or its partitions
+-- Returns the screen triggers on a table and its partitions, whether add_screen() or a user has created them.
 CREATE FUNCTION risk_alert_internal._screens(
         relation regclass, OUT on_table regclass, OUT trigger name, OUT definition text)
     RETURNS SETOF record
@@ -17,7 +17,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._screens(regclass) IS
     'internal: the triggers of a table that screen its rows';
 
--- A decision column that was made for approve, review and deny would fail every challenged row
+-- Checks that the decision column can store "challenge".  One that allows only approve, review and deny would make
+-- every challenged row fail.
 CREATE FUNCTION risk_alert_internal._check_challenge(s risk_alert.stream) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -82,7 +83,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._is_entity(int, name[]) IS
     'internal: has the stream a feature over these columns, in whatever order?';
 
--- Where there is no stream, a trigger that was made by hand could only get in the way, too
+-- Drops all screen triggers of a table.  That includes those made by hand, which cannot work without a stream.
 CREATE FUNCTION risk_alert_internal._drop_screens(relation regclass) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -105,7 +106,7 @@ BEGIN
         END IF;
     END LOOP;
 
-    -- view protection no longer expects a screen, also one that was dropped by hand
+    -- Tell view "protection" not to expect a screen any more, even if the trigger had already been dropped by hand
     any_dropped := any_dropped OR EXISTS (SELECT FROM risk_alert.known_table k
                                            WHERE k.relation = _drop_screens.relation AND k.screen IS NOT NULL);
     UPDATE risk_alert.known_table k SET screen = NULL WHERE k.relation = _drop_screens.relation;
@@ -120,7 +121,7 @@ CREATE FUNCTION risk_alert_internal._check_screen(relation regclass, arguments t
 COMMENT ON FUNCTION risk_alert_internal._check_screen(regclass, text[]) IS
     'internal: refuses arguments with which screen() could not screen the table';
 
--- Entities as options of screen(); each must be that of a feature
+-- Converts entities to arguments of the screen() trigger.  Each must be the entity of a feature.
 CREATE FUNCTION risk_alert_internal._screened_entities(s risk_alert.stream, entities text[])
     RETURNS text[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -182,13 +183,14 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]) IS
     'internal: creates the screening trigger with these arguments';
 
--- "given" has the arguments of add_screen() by name, as texts.  The caller has locked the table.
+-- Creates a stream's screen trigger.  "given" has the arguments of add_screen() by name, as texts.  The caller must
+-- have locked the table.
 CREATE FUNCTION risk_alert_internal._put_screen(s risk_alert.stream, given jsonb, caller regrole) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    -- what is the default needs no mention
+    -- options that have their default value are left out of the trigger's arguments
     PERFORM risk_alert_internal._create_screen(s, array_remove(
         ARRAY[COALESCE((parse_ident(given ->> 'score_column'))[1], ''),
               COALESCE((parse_ident(given ->> 'decision_column'))[1], '')]
@@ -208,8 +210,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._put_screen(risk_alert.stream, jsonb, regrole) IS
     'internal: creates a screen with these options, and returns its definition';
 
--- The screen overwrites its decision column, which must not be the application's own status.  A default such as "pending"
--- only says that no screen has seen the row.
+-- Checks that the decision column, which the screen overwrites, is not the application's own status column, as it would
+-- be if most values were not decisions.  The column's default, such as "pending", is ignored, since it only says that
+-- no screen has seen the row.
 CREATE FUNCTION risk_alert_internal._check_decision_column(s risk_alert.stream, decision_column text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -271,7 +274,8 @@ BEGIN
         RAISE duplicate_object USING
             MESSAGE = pg_catalog.format('stream "%s" is screened already', s.name),
             DETAIL = pg_catalog.format('There is: %s', t.definition),
-            -- the defaults are left out, since they would weaken the screen that a limit has added
+            -- the hint leaves out arguments with default values, since they would weaken a screen that a limit has
+            -- added
             HINT = format('SELECT risk_alert.alter_screen(%L%s)', s.name, (
                 SELECT string_agg(format(', %s => %L', a.name, a.value), '')
                   FROM (VALUES ('score_column', score_column), ('decision_column', decision_column),
@@ -345,7 +349,8 @@ BEGIN
             HINT = 'Call drop_screen() and add_screen() in one transaction.';
     END IF;
 
-    -- Citus would read the shards through the owner's own connections, whose locks DROP TRIGGER then waits for
+    -- Skip this check on Citus, which would read the shards through separate connections, whose locks would then
+    -- block DROP TRIGGER
     PERFORM risk_alert_internal._check_decision_column(s, NULLIF(decision_column, options ->> 'decision_column'))
       WHERE risk_alert_internal._citus_kind(s.relation) IS NULL;
     options := options || jsonb_strip_nulls(jsonb_build_object(
