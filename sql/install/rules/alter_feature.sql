@@ -1,6 +1,6 @@
 -- Changes a feature's definition while rules use it.
 
--- As definitions have it, whatever the session's settings
+-- Prints an interval as definitions store it, whatever the session's IntervalStyle.
 CREATE FUNCTION risk_alert_internal._interval_text(value interval) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -11,7 +11,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._interval_text(interval) IS
     'internal: an interval as definitions have it';
 
--- What is given is read with the caller's search_path, and the rest is as it was stored
+-- Changes a feature.  The given expressions are parsed with the caller's search_path; attributes that are not given
+-- keep their stored values.
 CREATE FUNCTION risk_alert_internal._alter_feature(
         stream_name text, feature_name text, entity_columns text, aggregate text,
         window_length interval, filter_text text, current_too bool, lookup_columns text,
@@ -48,7 +49,8 @@ BEGIN
     source := risk_alert_internal._find_stream(COALESCE(source_name, s.name));
     last_events := NULLIF(COALESCE(last_events, f.last), 0);
 
-    -- only with hops() does the aggregate decide what a filter may read
+    -- If no aggregate is given, check the filter with count(*), except for hops(), the only aggregate that affects
+    -- what a filter may read
     IF aggregate IS NULL AND starts_with(f.function, 'hops_') THEN
         aggregate := risk_alert_internal._aggregate(f.function, f.value);
     END IF;
@@ -68,7 +70,7 @@ BEGIN
         new_definition := new_definition || jsonb_build_object(
             'aggregate', risk_alert_internal._aggregate(checked.function, checked.value_text));
     END IF;
-    -- the aggregate may have a filter, too
+    -- take the checked filter even if none was given, since the aggregate may have brought a FILTER clause
     IF COALESCE(filter_text, checked.filter_text) IS NOT NULL THEN
         new_definition := new_definition || jsonb_build_object('filter', checked.filter_text);
     END IF;

@@ -3,7 +3,7 @@
 --
 -- Unchanged objects keep their windows, statistics and owners.
 
--- Errors that are about a definition, and not about the moment, such as deadlocks
+-- Does this SQLSTATE mean that a definition is invalid, as opposed to a transient error such as a deadlock?
 CREATE FUNCTION risk_alert_internal._is_refusal(state text) RETURNS bool
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -13,7 +13,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._is_refusal(text) IS
     'internal: is an error of this SQLSTATE that of a definition?';
 
--- Such an error again, which says what it is about: there may be hundreds of rules
+-- Raises an error about a definition again, with the name of the object that caused it, since a definition may have
+-- hundreds of rules.
 CREATE FUNCTION risk_alert_internal._refuse(stream_name text, what text, state text, message text,
                                             detail text, hint text)
     RETURNS void
@@ -31,8 +32,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse(text, text, text, text, text, text) IS
     'internal: raises an error again, and names the rule or feature that it is about';
 
--- Gives a rule the former condition that a definition has for it, or none.  "before" is the rule as it was, or
--- NULL.  A condition that the rule had keeps its owner; any other becomes the caller's.
+-- Sets or removes a rule's former condition, which applies outside its rollout.  "before" is the rule before the
+-- change, or NULL.  A condition that the rule had already keeps its owner; any other becomes the caller's.
 CREATE FUNCTION risk_alert_internal._put_former(s risk_alert.stream, rule_name text, before risk_alert.rule,
                                                 its_condition text, its_points int, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -66,7 +67,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._put_former(risk_alert.stream, text, risk_alert.rule, text, int, regrole) IS
     'internal: sets or removes the former condition of a rule';
 
--- Options that stay as they are need no privileges.  A label is checked again if references have changed.
+-- Applies the stream options that differ between "here" and "wanted".  Unchanged ones are skipped, so that they
+-- need no privileges, but the label is checked again if references have changed.
 CREATE FUNCTION risk_alert_internal._apply_options(s risk_alert.stream, here jsonb, wanted jsonb, caller regrole)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -110,7 +112,7 @@ AS $$
 DECLARE
     removed bool;
 BEGIN
-    -- a feature that differs is another one, and so is one that uses such a feature
+    -- delete the features that have changed, and those that use them; they are created anew later
     DELETE FROM risk_alert.feature f
      WHERE f.stream_id = s.stream_id
        AND NOT EXISTS (SELECT FROM jsonb_array_elements(here -> 'features') x
@@ -228,8 +230,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._apply_settings(risk_alert.stream, jsonb) IS
     'internal: makes a stream''s settings those of a definition';
 
--- Within a change of a stream, under the settings that definitions are written with.
--- What can't be had here (a column is missing, the caller may not read it) is an error.
+-- Makes a stream's configuration equal to a definition, as a step in changing the stream.  The SET clauses are
+-- those under which definitions are written.  Anything that cannot be applied here, such as a missing or unreadable
+-- column, is an error.
 CREATE FUNCTION risk_alert_internal._apply_definition(s risk_alert.stream, wanted jsonb,
                                                       caller regrole)
     RETURNS void
@@ -282,7 +285,7 @@ BEGIN
         PERFORM risk_alert_internal._add_feature(s, w.given, path, caller);
     END LOOP;
 
-    -- all are checked again if features may mean something else now
+    -- if features have changed, check the unchanged models again too, since their inputs may mean something else
     FOR w IN
         SELECT x.*
           FROM jsonb_to_recordset(wanted -> 'models')
@@ -310,7 +313,7 @@ BEGIN
         PERFORM risk_alert_internal._apply_rule(s, w, path, caller);
     END LOOP;
 
-    -- an unchanged rule may mean something else now
+    -- if features have changed, check that the unchanged rules can still be loaded
     FOR problem IN
         SELECT * FROM risk_alert_internal._load_problems(s.stream_id) p WHERE features_changed AND p.kind LIKE '%rule'
     LOOP

@@ -48,8 +48,8 @@ COMMENT ON COLUMN risk_alert.proposal.to_time IS 'end of that period, or NULL';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.proposal', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.proposal_proposal_id_seq', '');
 
--- What of a configuration has an effect on decisions: thresholds, active rules, and features and models that
--- they may use.  A name that is part of another word counts, too: rather one approval too many.
+-- Returns the part of a definition that affects decisions: thresholds, active rules, and the features and models
+-- that they may use.  Names are matched as substrings, which at worst requires an unnecessary approval.
 CREATE FUNCTION risk_alert_internal._live_part(definition jsonb) RETURNS jsonb
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -83,7 +83,7 @@ AS $$
     )
     SELECT (definition - '{features,models,rules,references,table,stream,audit_share,amount,label,label_delay}'::text[])
            || jsonb_build_object(
-               -- with a life cycle, it decides when a payment is judged again
+               -- include the amount only with a life cycle, where a changed amount has a payment screened again
                'amount', CASE WHEN definition ?| '{draft,paid,void,forced}' THEN definition -> 'amount' END,
                'references', (SELECT jsonb_agg(r ORDER BY r ->> 'name') FROM jsonb_array_elements(definition -> 'references') r
                                WHERE EXISTS (SELECT FROM referring
@@ -95,8 +95,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._live_part(jsonb) IS 'internal: what of a definition has an effect on decisions';
 
--- Features of other streams read these references through a source.  A reference can use the earlier ones, so those
--- count too.
+-- Returns the references of a stream that features of other streams read through a source.  A reference can use the
+-- earlier ones, so those are included.
 CREATE FUNCTION risk_alert_internal._shared_references(of_stream int, definition jsonb) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -111,9 +111,10 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_references(int, jsonb) IS
     'internal: the references of a stream''s definition that other streams depend on';
 
--- At commit.  Who has begun the version is noted there, and others may have gone on with it: a superuser
--- whose proposal is approved, or whose function is called, frees nobody else.  So the login counts, too.
--- The worker, whose login is a superuser's, makes a rule shadow when its breaker trips.
+-- Raises an error if a new version needs approval and has none; called at commit.  A version is exempt only if a
+-- superuser has begun it and the session's login is a superuser too.  The first alone is not enough, since another
+-- role may have made further changes after approving a superuser's proposal or calling a superuser's function.  The
+-- worker is exempt too, so that it can make a rule shadow when its breaker trips.
 CREATE FUNCTION risk_alert_internal._check_approval(of_stream int, of_version bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -155,7 +156,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_approval(int, bigint) IS 'internal: refuses a version of a rule set that needs an approval and has none';
 
--- Before the version is written down, which may be at once: see _renew_definition()
+-- Records the version that is being made as approved.  Call this before the version is stored, which may happen at
+-- once: see _renew_definition().
 CREATE FUNCTION risk_alert_internal._approve_itself(s risk_alert.stream, definition jsonb, reason text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -172,7 +174,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._approve_itself(risk_alert.stream, jsonb, text) IS
     'internal: notes that the version that a transaction makes needs nobody''s approval';
 
--- For a version that needs no further approval; but for what the transaction has changed until then
+-- Begins a change that needs no approval.  The transaction's earlier changes are checked first, so that they do not
+-- get approved along with it.
 CREATE FUNCTION risk_alert_internal._begin_approved(stream_name text, caller regrole) RETURNS risk_alert.stream
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -189,7 +192,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._begin_approved(text, regrole) IS
     'internal: begins a version of a rule set that is approved already, if nothing else has changed';
 
--- src/rules/ddl/rename.c puts new names of columns and functions into rules, which mean the same as before.
+-- Ends a version in which src/rules/ddl/rename.c has put new names of columns or functions into rules.  It needs no
+-- approval, since the rules mean the same as before.
 CREATE FUNCTION risk_alert_internal._end_renaming(of_stream int) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -219,7 +223,7 @@ AS $$
         SELECT jsonb_build_object(
                    'arguments', a.arguments,
                    'other', CASE WHEN c.on_table <> s.relation OR c.trigger <> 'risk_alert_screen'
-                                      -- BEFORE INSERT FOR EACH ROW, and with that option OR UPDATE
+                                      -- tgtype 7 is BEFORE INSERT FOR EACH ROW, and 23 adds OR UPDATE
                                       OR g.tgtype <> CASE WHEN 'updates=true' = ANY (a.arguments[3:]) THEN 23 ELSE 7 END
                                       OR g.tgqual IS NOT NULL OR g.tgenabled NOT IN ('O', 'A')
                                  THEN c.definition END)

@@ -25,7 +25,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_breaker(float8) IS 'internal: checks the factor of a breaker';
 
--- Within a change of a stream
+-- Sets or removes a rule's breaker, as a step in changing the stream.
 CREATE FUNCTION risk_alert_internal._change_breaker(of_rule int, factor float8) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -82,7 +82,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._notify_eventless(bigint, text, text, int, text) IS
     'internal: notifies listeners of an alert that has no event';
 
--- An alert that no event has raised
+-- Raises an alert that has no event, such as one about a rule.
 CREATE FUNCTION risk_alert_internal._raise_alert(s risk_alert.stream, lead_rule text, rules text[],
                                                  points int, explanation text)
     RETURNS bigint
@@ -108,8 +108,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._raise_alert(risk_alert.stream, text, text[], int, text) IS
     'internal: raises an alert about a rule, a column or a list';
 
--- Makes the rule shadow, as alter_rule() would, and raises an alert.  Nobody is waited for: false, if
--- somebody is changing the stream.
+-- Makes the rule shadow, as alter_rule() would, and raises an alert.  Returns false instead of waiting if somebody
+-- is changing the stream.
 CREATE FUNCTION risk_alert_internal._trip_breaker(of_rule int, since timestamptz, explanation text)
     RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -126,7 +126,7 @@ BEGIN
         RETURN false;
     END IF;
 
-    -- somebody may have changed it until now
+    -- read the rule again, since somebody may have changed it before we got the lock
     SELECT * INTO r FROM risk_alert.rule u
      WHERE u.rule_id = of_rule AND u.status = 'active' AND u.breaker IS NOT NULL
        AND u.usual_since = since;

@@ -1,10 +1,12 @@
 -- Compares the cached windows with the table.  See src/features/compute/cache_check.c.
 
--- The feature as a query over two relations that the caller provides: risk_alert_event has the event,
--- risk_alert_rows the rows of the entity whose window it reads.  Each value that it finds is right, for
--- among events of the same time the order is not known.  Doubles may differ by the tolerance: their sums
--- depend on the order of the rows.  (The error of adding up n numbers is at most n * 2^-53 times the sum
--- of their absolute values; of squared deviations, a small multiple of that with squares.)
+-- Returns a query that computes a feature from two relations that the caller provides: risk_alert_event has the
+-- event, and risk_alert_rows the rows of the entity whose window it reads.  The query may return several values,
+-- any of which is right, since the order of events with equal times is not known.
+--
+-- Doubles may differ by a tolerance, since their sums depend on the order of the rows.  The error of adding up n
+-- numbers is at most n * 2^-53 times the sum of their absolute values; for squared deviations, it is a small
+-- multiple of that with squares.
 CREATE FUNCTION risk_alert_internal._feature_check(feature int) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -18,7 +20,8 @@ DECLARE
 BEGIN
     SELECT * INTO f FROM risk_alert.feature t WHERE t.feature_id = feature;
     SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = f.stream_id;
-    -- (what stands behind the event that a window begins with, among those of its time, is not known)
+    -- Skip features that cannot be checked.  These include windows that begin at an event, since it is not known
+    -- which rows of the same time follow it.
     IF NOT FOUND OR f.counts <> 'stored' OR risk_alert_internal._is_joined(f)
        OR (f.since IS NOT NULL AND risk_alert_internal._calendar_length(f.since) IS NULL) THEN
         RETURN NULL;

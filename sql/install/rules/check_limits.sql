@@ -1,7 +1,8 @@
 -- check_limits(): verifies limits against the table with plain SQL.  And the warning about rules that only look like limits.
 
--- The queries run with the caller's privileges.  So they must not call code that the author of a limit could have written,
--- unless the caller has no privilege that the author lacks.  Stored texts qualify every name outside pg_catalog.
+-- Builds the queries of check_limits(), which run with the caller's privileges.  So they must not call code that the
+-- author of a limit could have written, unless the caller has no privilege that the author lacks.  Such code is
+-- recognizable, since stored expressions qualify every name outside pg_catalog.
 CREATE FUNCTION risk_alert_internal._limit_queries(stream_name text, copy regclass, ticket bigint) RETURNS TABLE (name text, query text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -59,8 +60,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._limit_queries(text, regclass, bigint) IS
     'internal: for each active limit, a query for the rows that exceed it between the times $1 and $2; it reads `copy` if that is given';
 
--- Citus cannot plan those queries, and plain nodes cannot join each other's rows.  So the rows of the period and of the
--- windows before it are copied into a temporary table.  It has the table's name, which stored texts may use.
+-- Copies the rows of the period, and of the windows before it, into a temporary table.  This is needed because Citus
+-- cannot plan the queries of check_limits(), and plain nodes cannot join each other's rows.  The copy has the table's
+-- name, which stored expressions may use.
 CREATE FUNCTION risk_alert_internal._copy_for_limits(stream_name text, from_time timestamptz, to_time timestamptz) RETURNS regclass
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -69,7 +71,7 @@ DECLARE
     s CONSTANT risk_alert.streams := (SELECT v FROM risk_alert.streams v WHERE v.stream = stream_name);
     relation CONSTANT regclass := s.table_name;
     copy CONSTANT text := (SELECT format('pg_temp.%I', c.relname) FROM pg_class c WHERE c.oid = relation);
-    -- the margins cover the calendar and time zones
+    -- copy a few days more on each side, since months and time zones can make a window longer than it seems
     query CONSTANT text := (
         SELECT format('SELECT * FROM %s t WHERE t.%I >= %L AND t.%2$I < %4$L', s.table_name, s.event_time,
                       COALESCE(from_time - max(f.within + COALESCE(f.delay, '0')) - interval '5 days', '-infinity'),
@@ -78,7 +80,7 @@ DECLARE
     node text;
     indexed text;
 BEGIN
-    -- domains are left out, since their constraints may call the functions of the table's owner
+    -- cast domains to their base types, since their constraints may call functions of the table's owner
     EXECUTE format('CREATE TABLE %s AS SELECT %s FROM (%s) t', copy, (
         SELECT string_agg(format('t.%I::%s', a.attname, format_type(risk_alert_internal._column_base_type(relation, a.attname), -1)), ', ')
           FROM pg_attribute a WHERE a.attrelid = relation AND a.attnum > 0 AND NOT a.attisdropped), query);
@@ -143,7 +145,8 @@ COMMENT ON FUNCTION risk_alert.check_limits(text, timestamptz, timestamptz) IS
     'privileges. `from_time` and `to_time` restrict the event times. No row means that all limits hold';
 REVOKE ALL ON FUNCTION risk_alert.check_limits(text, timestamptz, timestamptz) FROM PUBLIC;
 
--- An ordinary rule on a sum looks like a limit, but a rule that approves with a higher priority lifts it.
+-- Finds ordinary rules on a sum that look like limits, but that an approving rule with a higher priority can
+-- override.
 CREATE FUNCTION risk_alert_internal._lifted_rules(s risk_alert.stream, OUT lifting text, OUT lifted text)
     RETURNS SETOF record
     LANGUAGE sql STABLE PARALLEL SAFE

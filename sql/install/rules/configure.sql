@@ -14,7 +14,7 @@ BEGIN
         SELECT c.kind, COALESCE(NULLIF(c.name, ''), s.stream), o.value
           FROM risk_alert.streams s, risk_alert.configuration(s.stream) c, jsonb_each_text(c.options) o
          WHERE o.key = ANY ('{condition,aggregate,filter,since,entity,lookup,match,order_by,amount,label}')
-           -- a limit's own feature and rule read the decision, and follow the screen
+           -- ignore a limit's own feature and rule, which are meant to read the screen's decision column
            AND (c.kind NOT IN ('feature', 'rule') OR (s.stream, c.name) NOT IN (SELECT l.stream, l.name FROM risk_alert.limits l))
            AND (of_stream = COALESCE(c.options ->> 'source', s.stream) OR of_stream = s.stream AND o.key IN ('entity', 'lookup'))
         UNION ALL
@@ -133,7 +133,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._change_statements(text, jsonb) IS
     'internal: the statements for the changes of configure(); refuses objects that are not as expected';
 
--- The stream's lock covers neither deadlines nor a screen's trigger that is changed by hand.
+-- Locks what configure() compares and changes.  Deadlines and the screen's trigger need locks of their own, since
+-- the stream's lock does not keep others from changing them.
 CREATE FUNCTION risk_alert_internal._lock_configuration(stream_name text, changes jsonb, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -148,7 +149,7 @@ BEGIN
     IF changes @> '[{"kind": "screen"}]' THEN
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._check_access(s.relation, caller, true);
-        -- the weakest mode that keeps triggers as they are; it lets applications write
+        -- the weakest lock that blocks changes of triggers; applications can still write
         EXECUTE format('LOCK TABLE %s IN ROW EXCLUSIVE MODE', risk_alert_internal._qualified(s.relation));
     END IF;
 END
@@ -173,7 +174,8 @@ BEGIN
     IF propose THEN
         statements := risk_alert_internal._change_statements(stream, changes);
         proposal := risk_alert_internal._try_changes(stream, statements, note, path, NULL, NULL);
-        -- Analysts may not lock the stream, so compare again.  A later change is a conflict at the approval.
+        -- Compare again after making the proposal, since analysts may not lock the stream.  A still later change
+        -- shows as a conflict at the approval.
         PERFORM risk_alert_internal._change_statements(stream, changes);
         RETURN proposal;
     ELSIF NOT has_function_privilege('risk_alert.drop_rule(text, text)', 'EXECUTE') THEN

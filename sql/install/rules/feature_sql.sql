@@ -3,7 +3,8 @@
 -- Names in a feature's expressions are columns of the table.  In the subquery they refer to the
 -- rows in the window, because the innermost FROM takes precedence.
 
--- What count_same and is_new compare rows with: the value that the event at hand has
+-- Returns SQL for the value of an expression in the event being scored, with which count_same and is_new compare
+-- the window's rows.
 CREATE FUNCTION risk_alert_internal._event_value(s risk_alert.stream, value text) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -15,7 +16,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._event_value(risk_alert.stream, text) IS
     'internal: an expression of a feature, for the event at hand';
 
--- What is computed from the rows that count
+-- Returns the select-list expression that computes a feature from the rows of its window.
 CREATE FUNCTION risk_alert_internal._feature_value(s risk_alert.stream, f risk_alert.feature) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -33,7 +34,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_value(risk_alert.stream, risk_alert.feature) IS
     'internal: what a feature computes from the rows that count';
 
--- Rows of the entity that the event looks up
+-- Returns the condition that selects the rows of the entity that the event looks up.
 CREATE FUNCTION risk_alert_internal._entity_conditions(f risk_alert.feature) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -58,7 +59,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._event_order(risk_alert.stream, text) IS
     'internal: the items of an ORDER BY clause that sorts a stream''s events';
 
--- The times after which and up to which rows count, for the row called "event"
+-- Returns SQL for the bounds of the window of the row called "event": a row counts if since < its time <= until.
 CREATE FUNCTION risk_alert_internal._window_bounds(s risk_alert.stream, f risk_alert.feature, OUT since text, OUT until text)
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -72,7 +73,8 @@ DECLARE
 BEGIN
     until := format('event.%I', s.event_time);
 
-    -- a day has 24 hours, and months are those of UTC
+    -- split the length into months and seconds, since a window's days always have 24 hours, and its months are
+    -- those of UTC
     months := 12 * extract(year FROM f.within)::int + extract(month FROM f.within)::int;
     seconds := extract(epoch FROM f.within - make_interval(months => months));
     IF f.delay IS NOT NULL THEN
@@ -91,7 +93,8 @@ BEGIN
     IF f.function = 'first_seen' THEN
         since := '''-infinity''';
     ELSIF risk_alert_internal._calendar_length(f.since) IS NOT NULL THEN
-        -- the first term is too late if midnight comes twice, the second if clocks jump to midnight
+        -- Compute the start of the calendar period in two ways and take the earlier: the first is too late if
+        -- midnight occurs twice, the second if clocks jump to midnight
         moment := format(CASE WHEN is_timestamptz THEN 'event.%I'
                               ELSE 'event.%I::timestamp AT TIME ZONE ''UTC''' END, s.event_time);
         since := format(E'least(date_trunc(%1$L, %2$s, %3$L) - %4$s,\n                 '
@@ -105,8 +108,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._window_bounds(risk_alert.stream, risk_alert.feature) IS
     'internal: SQL for the two ends of a feature''s window';
 
--- Of the rows of the event's entity, those that count.  Inside, "event" is the event at hand.
--- any_path: values are compared by their type's equality even if the search_path lacks its schema.
+-- Returns the condition that selects, among the rows of the entity, those that count for the row called "event".
+-- With any_path, values are compared by their type's equality even if the search_path lacks its schema.
 CREATE FUNCTION risk_alert_internal._feature_conditions(s risk_alert.stream, f risk_alert.feature,
                                                         any_path bool) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL SAFE

@@ -12,7 +12,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._is_joined(risk_alert.feature) IS
     'internal: does the feature need more than a plain subquery over its stream''s table?';
 
--- A column as a time that can be compared with that of another stream's events, in any time zone
+-- Returns SQL for a time column, converted so that it can be compared with the event time of stream s in any
+-- session time zone.
 CREATE FUNCTION risk_alert_internal._comparable_time(relation regclass, alias text, col name, s risk_alert.stream)
     RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -27,9 +28,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._comparable_time(regclass, text, name, risk_alert.stream) IS
     'internal: SQL for a time column that is compared with a stream''s event time';
 
--- A subquery that computes "items" for the row called "alias", with the references that they need.
--- The row's columns are in the innermost FROM, so that those of references do not make them
--- ambiguous.  "more" has further columns, which hide those of the row with the same name.
+-- Returns a subquery that computes "items" for the row called "alias", joining the references that they need.  The
+-- row's columns are in the innermost FROM, so that those of references do not make them ambiguous.  "more" has
+-- further columns, which hide those of the row with the same name.
 CREATE FUNCTION risk_alert_internal._with_references(s risk_alert.stream, alias text, items text, more text)
     RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -67,7 +68,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._with_references(risk_alert.stream, text, text, text) IS
     'internal: a subquery that evaluates expressions for one row and its references';
 
--- A feature with hops() as a subquery for the row called "event".  It has no budget.
+-- Returns a feature with hops() as a subquery for the row called "event".  Unlike the real feature, it has no limit
+-- on the rows that it visits.
 CREATE FUNCTION risk_alert_internal._hops_feature(s risk_alert.stream, f risk_alert.feature) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -135,7 +137,8 @@ BEGIN
         risk_alert_internal._qualified(source.relation), alias,
         risk_alert_internal._with_references(
             source, alias,
-            -- the filter may guard the value, as qty > 0 does amount / qty
+            -- compute the value only for rows that pass the filter, which may guard it, as qty > 0 guards amount /
+            -- qty
             format('%s AS value, %s AS counts, %s AS restarts, %s AS same',
                    COALESCE('CASE WHEN ' || f.filter || ' THEN ' || f.value || ' END', f.value, '1'),
                    COALESCE(f.filter, 'true'),

@@ -44,7 +44,8 @@ CREATE FUNCTION risk_alert_internal._translate_expression(expression text, colum
 COMMENT ON FUNCTION risk_alert_internal._translate_expression(text, jsonb, jsonb) IS
     'internal: replaces column references and enum labels in a canonical expression';
 
--- If a name was used twice, its first holder counts
+-- Returns the enum labels and referenced columns that were renamed since a time.  If a former name was used twice,
+-- the earlier rename counts.
 CREATE FUNCTION risk_alert_internal._renamed_members(since timestamptz) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -56,7 +57,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._renamed_members(timestamptz) IS
     'internal: for each enum type and referenced table, the latest names of what was renamed since a time';
 
--- "refs" are the references of a definition.  Their tables may have been renamed too.
+-- Returns the columns of a stream and of its references "refs" that were renamed since a time.  The referenced
+-- tables may have been renamed too.
 CREATE FUNCTION risk_alert_internal._renamed_columns(s risk_alert.stream, refs jsonb, since timestamptz)
     RETURNS TABLE (reference text, former_name text, latest_name text)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -78,8 +80,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._renamed_columns(risk_alert.stream, jsonb, timestamptz) IS
     'internal: the columns of a stream''s table and of its references that were renamed since a time';
 
--- A feature hides the column of its name, which must then be written as event.column.  Where that means something else,
--- as in a feature with "last", pass may_qualify = false: the expression then fails instead of changing its meaning.
+-- Returns a map from former to present column names, for translating expressions.  If a feature has a column's new
+-- name, the column must be written as event.column.  Where that means something else, as in a feature with "last", pass
+-- may_qualify = false: the expression then fails instead of changing its meaning.
 CREATE FUNCTION risk_alert_internal._column_map(s risk_alert.stream, refs jsonb, since timestamptz, features text[],
                                                 may_qualify bool) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -98,7 +101,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._column_map(risk_alert.stream, jsonb, timestamptz, text[], bool) IS
     'internal: the present text for each way in which an expression names a renamed column';
 
--- {(...)} is an expression.  Anything else in braces is a name, quoted only if it has to be.
+-- Translates the placeholders of a reason. {(...)} is an expression; anything else in braces is a name, quoted only
+-- if it has to be.
 CREATE FUNCTION risk_alert_internal._translate_reason(reason text, columns jsonb, labels jsonb) RETURNS text
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -114,7 +118,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_reason(text, jsonb, jsonb) IS
     'internal: replaces the names of columns in a reason';
 
--- An attribute is an expression, an array of column names, or as the special cases say
+-- Translates the given attributes of an object.  Each is an expression or an array of column names, except reason,
+-- valid_from and inputs.
 CREATE FUNCTION risk_alert_internal._translate_attributes(object jsonb, attributes text[], columns jsonb, labels jsonb)
     RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
@@ -183,7 +188,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_version(risk_alert.rule_set) IS
     'internal: the definition of a version, with the present names of columns and enum labels';
 
--- With a source, only the lookup names columns of the feature's own stream
+-- Translates a feature.  If it reads another stream, only its lookup names columns of its own stream, and the rest
+-- those of the source.
 CREATE FUNCTION risk_alert_internal._translate_feature(feature jsonb, s risk_alert.stream, refs jsonb, since timestamptz,
                                                        features text[], labels jsonb) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -208,8 +214,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_feature(jsonb, risk_alert.stream, jsonb, timestamptz, text[], jsonb) IS
     'internal: a feature of a definition, with the present names of columns and enum labels';
 
--- An alert shows the columns of references among its features, as reference.column without quotes.  The type of a value
--- is that of the present feature or column.
+-- Translates an alert's rule set and feature values to the present names.  The values include columns of references, as
+-- reference.column without quotes.  Enum labels are translated by the type of the present feature or column.
 CREATE FUNCTION risk_alert_internal._translate_alert(wanted bigint, shown jsonb, OUT definition jsonb, OUT features jsonb)
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp

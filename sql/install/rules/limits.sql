@@ -10,7 +10,8 @@ COMMENT ON FUNCTION risk_alert.over_limit(numeric, numeric, bool, bool, bool) IS
     '`adds` to the window, if the row is not `complete`, or `used` exceeds `maximum`, or that is null';
 REVOKE ALL ON FUNCTION risk_alert.over_limit(numeric, numeric, bool, bool, bool) FROM PUBLIC;
 
--- The parts are NULL unless the condition is just the call, with named arguments in their order.
+-- Columns maximum to complete are NULL unless the condition is just the call of over_limit(), with its named
+-- arguments in the usual order.
 CREATE VIEW risk_alert_internal._limits AS
     SELECT r.stream_id, r.rule_id, r.name, r.status, r.owner,
            c.arguments[2] AS maximum, c.arguments[3] AS filter, c.arguments[4] AS adds,
@@ -43,7 +44,8 @@ COMMENT ON COLUMN risk_alert.limits.since IS 'calendar period or condition with 
 COMMENT ON COLUMN risk_alert.limits.filter IS 'condition that rows must meet for the limit to apply, or NULL';
 COMMENT ON COLUMN risk_alert.limits.status IS 'draft, shadow, active or retired';
 
--- Called after every change of a stream, whichever function has made it.
+-- Checks that the rules of limits are still valid limits.  Called after every change of a stream, whichever
+-- function has made it.
 CREATE FUNCTION risk_alert_internal._check_limit_rules(of_stream int) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -105,7 +107,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._denial_marks(risk_alert.stream) IS
     'internal: the columns that show a screen''s decision, and an expression for it; NULLs without a screen';
 
--- Does a filter compare the whole amount with zero or a negative number?  Then it says which refunds count.
+-- Does a filter compare the whole amount with zero or a negative number?  If so, the filter decides which refunds
+-- count, and the limit adds no condition of its own.
 CREATE FUNCTION risk_alert_internal._chooses_refunds(filter text, amount text) RETURNS bool
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -154,7 +157,8 @@ BEGIN
         RAISE syntax_error USING MESSAGE = 'amount and maximum must each be one expression';
     END IF;
 
-    -- A filter that makes exceptions must not leave a row out for a NULL, as when its decision or outcome is still to come.
+    -- If the user's filter reads the decision, it replaces our own test for denied rows.  A filter that makes
+    -- exceptions gets IS NOT FALSE, so that a row still counts while its decision or outcome is NULL.
     IF risk_alert_internal._expression_names(own_filter) && mark_columns THEN
         decision := NULL;
     END IF;
@@ -170,7 +174,8 @@ BEGIN
                                               'pg_catalog, pg_temp', caller);
     feature := risk_alert_internal._feature_definition(f);
 
-    -- A stored row that was denied takes no room, but backtests must still show that the limit fires for it.
+    -- A stored row that was denied is not in the sum, so add its own amount, or backtests would not show that the
+    -- limit fires for it
     IF decision IS NOT NULL THEN
         used := format('%s + CASE WHEN (%s) = ''deny''%s THEN %s ELSE 0 END', used, decision, ' AND NOT ' || state.has_left,
                        COALESCE(amount, '1'));
@@ -241,7 +246,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_limit(risk_alert.stream, text) IS 'internal: the row of view limits with this name';
 
--- A new screen may write its decision to another column, which the limits must read to leave out denied rows.
+-- Rebuilds a stream's limits after its screen has changed.  The screen may write its decision to another column,
+-- which the limits must read to leave out denied rows.
 CREATE FUNCTION risk_alert_internal._renew_limits(s risk_alert.stream, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -250,7 +256,8 @@ DECLARE
     f risk_alert.feature;
     given jsonb;
 BEGIN
-    -- without such a column, the former one still marks the rows that were denied so far
+    -- if the new screen has no decision column, keep reading the former one, which still marks the rows denied so
+    -- far
     IF (risk_alert_internal._denial_marks(s)).decision IS NULL THEN
         RETURN;
     END IF;
@@ -372,7 +379,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._change_limit(bool, text, text, text, text, interval, text, text, text, text, text, bigint) IS
     'internal: see create_limit() and alter_limit()';
 
--- This locks the table, so it comes after the limit has been tried.  "counted" rows have passed the filter in that trial.
+-- Adds a screen for a limit if there is none.  This locks the table, so it is called only after _try_limit().
+-- "counted" and left_out are the numbers of rows that passed and failed the filter there.
 CREATE FUNCTION risk_alert_internal._enforce_limit(stream_name text, limit_name text, counted bigint, left_out bigint, ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -386,7 +394,8 @@ DECLARE
 BEGIN
     SELECT * INTO l FROM risk_alert_internal._limits t WHERE (t.stream_id, t.name) = (s.stream_id, limit_name);
 
-    -- so that protection does not take a filter that rarely matches for one that never does; see _limit_problems()
+    -- Store the trial's counts, so that _limit_problems() does not take a filter that rarely matches for one that
+    -- never does
     INSERT INTO risk_alert.input_stat SELECT s.stream_id, -1, l.rule_id, counted, left_out, 0, now() WHERE counted > 0
         ON CONFLICT DO NOTHING;
     IF l.status = 'active' AND (risk_alert_internal._denial_marks(s)).columns IS NULL THEN
@@ -403,7 +412,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._enforce_limit(text, text, bigint, bigint, bigint) IS
     'internal: gives the stream of an active limit a screen, unless it has one';
 
--- A function with a polymorphic argument needs its body as a string.  It must see the caller's search_path.
+-- The body is a string, since a function with a polymorphic argument cannot use BEGIN ATOMIC.  There is no SET
+-- clause, since it must see the caller's search_path.
 CREATE FUNCTION risk_alert.create_limit(stream text, name text, entity text, amount text DEFAULT NULL, within interval DEFAULT NULL,
                                         maximum anycompatible DEFAULT NULL::text, since text DEFAULT NULL,
                                         filter text DEFAULT NULL, status text DEFAULT 'active')

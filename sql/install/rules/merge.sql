@@ -19,7 +19,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._objects(jsonb) IS
     'internal: the objects of a definition; "content" is an object without its owners';
 
--- The owners that a proposal names are not trusted.  An expression keeps its present owner, or else is the proposer's.
+-- Sets the owners of a proposed object, ignoring those that the proposal names, which cannot be trusted.  An unchanged
+-- expression keeps its present owner, and any other becomes the proposer's.
 CREATE FUNCTION risk_alert_internal._with_owners(proposed jsonb, present jsonb, proposer name) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -45,7 +45,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_roles_unused(oid[]) IS 'internal: refuses to drop roles that rules run as';
 
--- Like a rename, this makes a new version without approval, since no expression changes.
+-- Gives the rules, features, models and references of some roles to another role.  Like a rename, this makes a new
+-- version without approval, since no expression changes.
 CREATE FUNCTION risk_alert_internal._reassign_owned(old_roles oid[], new_role oid, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -65,7 +66,8 @@ BEGIN
          ORDER BY t.stream_id
     LOOP
         PERFORM risk_alert_internal._begin_approved(s.name, caller);
-        -- what is broken already is no obstacle, unless the new owner needs a privilege for it
+        -- Note what is broken already, so that it does not block the reassignment.  Missing privileges are not
+        -- excused, since the new owner must have them.
         broken := ARRAY(SELECT p.kind || ' ' || p.name FROM risk_alert_internal._load_problems(s.stream_id) p
                          WHERE p.code <> '42501');
         UPDATE risk_alert.rule SET owner = new_role WHERE stream_id = s.stream_id AND owner::oid = ANY (old_roles);
@@ -97,7 +99,7 @@ CREATE FUNCTION risk_alert_internal._load_problems(stream_id int)
 COMMENT ON FUNCTION risk_alert_internal._load_problems(int) IS
     'internal: the references, features, models and rules of a stream that cannot be loaded, and why';
 
--- for an upgrade
+-- Record the owners of the streams that exist at an upgrade.
 DO $$
 BEGIN
     PERFORM risk_alert_internal._rules_run_as_this_role(s.stream_id) FROM risk_alert.stream s;

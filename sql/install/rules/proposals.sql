@@ -1,6 +1,7 @@
 -- Proposals: making, showing, approving and rejecting them.  approval.sql says when one is needed.
 
--- A proposal does not follow renames, and the former name may belong to another column by now.
+-- Returns the columns that a proposal's changes name and that were renamed since it was made.  A proposal is not
+-- updated by a rename, and the former name may belong to another column by now.
 CREATE FUNCTION risk_alert_internal._renamed_since(p risk_alert.proposal) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -117,7 +118,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._store_proposal(text, text, text, jsonb, regrole, timestamptz, timestamptz) IS
     'internal: stores the result of a trial as a proposal';
 
--- The result of the trial does not pass through the analyst's hands, so it cannot be forged.
+-- Tries an analyst's statements and stores the proposal in one call, so that the analyst cannot forge the result of
+-- the trial.
 CREATE FUNCTION risk_alert_internal._propose_for_analyst(stream_name text, change text, note text, path text,
                                                          from_time timestamptz, to_time timestamptz, ticket bigint)
     RETURNS bigint
@@ -159,7 +161,7 @@ BEGIN
                                                         risk_alert_internal._ticket());
     END IF;
     result := risk_alert_internal._try_statements(stream, change, path);
-    -- the statements have used up earlier tickets
+    -- get a new ticket, since the tried statements have used up the earlier ones
     RETURN risk_alert_internal._propose_changes(stream, change, note, result, from_time, to_time,
                                                 risk_alert_internal._ticket());
 END
@@ -227,7 +229,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_open(bigint, risk_alert.proposal) IS
     'internal: refuses a proposal that was not found, or is decided';
 
--- A proposal is applied with its proposer's privileges, and no other role may stand in.
+-- Refuses a proposal whose proposer was dropped, since it must be applied with that role's privileges.
 CREATE FUNCTION risk_alert_internal._check_proposer(p risk_alert.proposal) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -308,7 +310,7 @@ BEGIN
     before := risk_alert_internal._definition(s.stream_id);
     wanted := (risk_alert_internal._proposed_rule_set(id)).definition;
 
-    -- the version is checked when the proposal has its number, not before
+    -- defer the check for approval until the proposal has been marked with the new version's number
     SET CONSTRAINTS risk_alert.complete_rule_set DEFERRED;
     IF p.screens IS NOT NULL THEN
         PERFORM risk_alert_internal._check_access(s.relation, proposer, true);
@@ -334,7 +336,7 @@ COMMENT ON FUNCTION risk_alert.approve_changes(bigint, bigint) IS
     'if_version, it is refused unless that is the stream''s version';
 REVOKE ALL ON FUNCTION risk_alert.approve_changes(bigint, bigint) FROM PUBLIC;
 
--- Analysts can withdraw their own proposals.
+-- Rejects a proposal.  Analysts may reject only their own.
 CREATE FUNCTION risk_alert_internal._reject_changes(id bigint, why text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp

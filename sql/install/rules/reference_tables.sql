@@ -45,7 +45,8 @@ COMMENT ON COLUMN risk_alert.reference_use.in_windows IS 'those that cached wind
 COMMENT ON COLUMN risk_alert.reference_use.key_attnum IS 'column that the match compares for equality, or 0';
 COMMENT ON COLUMN risk_alert.reference_use.time_attnum IS 'the valid_from column, or 0';
 
--- Not a column of table stream, which an upgrade could not lock without blocking applications
+-- This is not a column of table "stream", because an upgrade could not lock that table without blocking
+-- applications.
 CREATE TABLE risk_alert.rescore (
     stream_id   int PRIMARY KEY,
     columns     name[] NOT NULL

@@ -19,7 +19,8 @@ CREATE FUNCTION risk_alert_internal._reference_indexes(stream_id int, build bool
 COMMENT ON FUNCTION risk_alert_internal._reference_indexes(int, bool) IS
     'internal: how each reference finds its row, and the index that would serve it';
 
--- With "build", the indexes in memory are requested too, which shows whether they can be built
+-- Returns the references that lack an index.  With "build", it also requests the in-memory indexes, to find out
+-- whether they can be built.
 CREATE FUNCTION risk_alert_internal._missing_reference_indexes(s risk_alert.stream, build bool)
     RETURNS TABLE (reference name, state text, message text, detail text, remedy text)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -51,7 +52,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._missing_reference_indexes(risk_alert.stream, bool) IS
     'internal: the indexes that a stream''s references lack';
 
--- A feature can cause only the need for an index on the event time
+-- Warns if a reference lacks an index.  With for_feature, only an index on the event time is considered, since a
+-- new feature cannot make any other necessary.
 CREATE FUNCTION risk_alert_internal._warn_of_reference(s risk_alert.stream, id name, for_feature bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -79,7 +81,8 @@ CREATE FUNCTION risk_alert_internal._check_reference(
 COMMENT ON FUNCTION risk_alert_internal._check_reference(int, name, oid, text, text, text, text, oid) IS
     'internal: checks a reference''s definition, and returns the form in which it is stored';
 
--- With a source, only the lookup speaks of the feature's own stream
+-- If the feature reads another stream, its lookup uses the references of its own stream, and the rest those of the
+-- source.
 CREATE FUNCTION risk_alert_internal._feature_uses_reference(f risk_alert.feature, r risk_alert.reference)
     RETURNS bool
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -92,7 +95,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._feature_uses_reference(risk_alert.feature, risk_alert.reference) IS
     'internal: does the feature use the reference?';
 
--- With "elsewhere", only features of other streams count
+-- Raises an error if anything uses the reference.  With "elsewhere", only features of other streams count.
 CREATE FUNCTION risk_alert_internal._check_reference_unused(s risk_alert.stream, r risk_alert.reference,
                                                             elsewhere bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -138,7 +141,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_reference_unused(risk_alert.stream, risk_alert.reference, bool) IS
     'internal: refuses to drop a reference that is in use';
 
--- The trigger also fires for logical replication, which is how such tables often reach a node
+-- Creates or drops the trigger that reports changes of a referenced table.  It also fires for logical replication,
+-- which is how such tables often reach a node.
 CREATE FUNCTION risk_alert_internal._follow(relation regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -199,7 +203,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_referable(risk_alert.stream, regclass) IS
     'internal: refuses a table that the stream cannot have a reference to';
 
--- Within a change of a stream
+-- Adds a reference, as a step in changing the stream.
 CREATE FUNCTION risk_alert_internal._add_reference(s risk_alert.stream, id name, table_name regclass, match text,
                                                    order_by text, valid_from text, search_path text,
                                                    caller regrole) RETURNS void
@@ -237,7 +241,7 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._check_access(table_name, caller, needs_trigger);
 
-    -- as CREATE TRIGGER does; also keeps another stream from dropping the trigger meanwhile
+    -- take the lock of CREATE TRIGGER even if the trigger exists, so that another stream cannot drop it meanwhile
     IF needs_trigger AND NOT risk_alert_internal._is_citus_copy(table_name) THEN
         EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', risk_alert_internal._qualified(table_name));
     END IF;
@@ -260,10 +264,11 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._reference_definition(risk_alert.reference) IS
     'internal: a reference as definitions have it';
 
--- Part of _apply_definition().  A reference is kept if it is unchanged, uses none that has
--- changed, and stays in its place: new ones can only be appended.  One that only keeps its name and
--- place is replaced there, and other streams' features go on using it.  The stream's own features that
--- use a replaced or dropped one are dropped, for the caller to create again.  Returns true if anything has changed.
+-- Applies the references of a definition, for _apply_definition(), and returns whether anything has changed.  A
+-- reference is kept if it is unchanged, uses none that has changed, and keeps its position; new ones can only be
+-- appended.  One that keeps only its name and position is replaced there, and other streams' features go on using
+-- it.  The stream's own features that use a replaced or dropped reference are dropped, for the caller to create
+-- again.
 CREATE FUNCTION risk_alert_internal._apply_references(s risk_alert.stream, wanted jsonb, caller regrole)
     RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -310,7 +315,8 @@ BEGIN
                       WITH ORDINALITY x
          WHERE x.ordinality > kept OR x.ordinality = ANY (replaced) ORDER BY x.ordinality
     LOOP
-        -- a reference decides the types, and so the casts, in the rules of other authors
+        -- Only administrators may change a reference, since its column types decide which casts run in the rules of
+        -- other authors
         IF NOT has_function_privilege(caller, 'risk_alert.create_reference'::regproc, 'EXECUTE') THEN
             RAISE insufficient_privilege USING MESSAGE = format('only administrators can create or change reference "%s"', w.name),
                 HINT = 'Leave the references as they are, or let a member of risk_alert_admin propose the change.';
@@ -376,7 +382,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._create_reference(text, text, regclass, text, text, text, text, bigint) IS
     'internal: see create_reference()';
 
--- The new reference takes the number of the former one, so that later references can still use it
+-- Replaces the reference that the caller has renamed to the empty string by the new one called "id".  The new one
+-- takes over its reference_id, so that later references can still use it.
 CREATE FUNCTION risk_alert_internal._replace_reference(s risk_alert.stream, id name) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -455,7 +462,7 @@ COMMENT ON FUNCTION risk_alert.drop_reference(text, text) IS
     'drops a reference, unless a rule, feature, model or other reference uses it';
 REVOKE ALL ON FUNCTION risk_alert.drop_reference(text, text) FROM PUBLIC;
 
--- REFERENCES is a reserved word
+-- The view is not called "references", which is a reserved word.
 CREATE VIEW risk_alert.stream_references AS
     SELECT s.name AS stream,
            r.name AS reference,

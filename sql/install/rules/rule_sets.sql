@@ -1,6 +1,6 @@
 -- Whole rule sets: their text form for storage elsewhere, comparisons, and earlier states.
 
--- A feature of a definition, as arguments of create_feature()
+-- Converts a feature of a definition to the arguments of create_feature().
 CREATE FUNCTION risk_alert_internal._portable_feature(feature jsonb) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -18,9 +18,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._portable_feature(jsonb) IS
     'internal: a feature of a definition, as arguments of create_feature()';
 
--- A definition as import_rules() takes it: attributes are called like arguments of the functions
--- that make features and rules, and what those would assume is left out of features.  Owners are
--- left out, too, so that two definitions can be compared by this.  The order is always the same.
+-- Converts a definition to the form that import_rules() takes.  Attributes are named like the arguments of
+-- create_feature() and create_rule(), and features omit those that have their default.  Owners are left out and the
+-- order is fixed, so that two definitions can be compared in this form.
 CREATE FUNCTION risk_alert_internal._portable(definition jsonb) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -52,7 +52,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._portable(jsonb) IS
     'internal: a stream''s thresholds, features and rules without owners, for other databases';
 
--- The scope is not portable, and a definition without one leaves it as it is.
+-- Would applying a definition change "base"?  The scope is compared separately, since _portable() omits it.  A
+-- definition without a scope leaves it unchanged.
 CREATE FUNCTION risk_alert_internal._differs_from(definition jsonb, base jsonb) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -64,8 +65,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._differs_from(jsonb, jsonb) IS
     'internal: would applying a definition change more of the base than its owners?';
 
--- Makes a stream's configuration that of a definition, as one new version, if it isn't that
--- already; returns the version
+-- Applies a definition to a stream as one new version, unless nothing would change.  Returns the resulting version.
 CREATE FUNCTION risk_alert_internal._put_definition(stream_name text, wanted jsonb, caller regrole)
     RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -105,10 +105,10 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._lock_stream(text) IS
     'internal: the stream of that name, locked against changes by others';
 
--- As text
+-- Export and import as text
 
--- The statement works in any database whose table has the columns: names in it are qualified, and
--- it depends on no setting.  It is quoted with dollars, so that the rules stand there as they are.
+-- Returns a statement that re-creates the rules in any database whose table has the columns: names in it are
+-- qualified, and it depends on no setting.  The rules are dollar-quoted, so that they need no escaping.
 CREATE FUNCTION risk_alert.export_rules(stream text) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -131,8 +131,8 @@ COMMENT ON FUNCTION risk_alert.export_rules(text) IS
     'another database';
 REVOKE ALL ON FUNCTION risk_alert.export_rules(text) FROM PUBLIC;
 
--- Refuses what a person may have written wrong.  attributes: their types, by name; those in
--- capitals must be there.
+-- Checks the attributes of a hand-written JSON object.  "attributes" maps each allowed name to its JSON type, which
+-- is in capitals if the attribute is required.
 CREATE FUNCTION risk_alert_internal._check_attributes(kind text, object jsonb, attributes jsonb)
     RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -191,8 +191,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_names(text, text[], int) IS
     'internal: refuses imported objects that have the same name, or are too many';
 
--- What is imported as a definition.  A feature that is there already in the same words isn't
--- checked: it may be another role's.
+-- Converts an imported text to a definition.  A feature that already exists with the same text is not checked
+-- again, since it may belong to a role with other privileges than the caller.
 CREATE FUNCTION risk_alert_internal._imported(s risk_alert.stream, rules jsonb, caller regrole)
     RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -250,7 +250,8 @@ BEGIN
             IF NOT (x ? 'last' OR rules ? 'references') THEN
                 RAISE;
             END IF;
-            -- it may use a reference or feature that is imported with it: _apply_definition() checks it
+            -- Leave the check to _apply_definition(), since the feature may use a reference or feature that is
+            -- imported with it
             x := (x - '{entity,lookup}'::text[]) || jsonb_build_object(
                 'name', risk_alert_internal._identifier('feature', x ->> 'name'),
                 'entity_sql', x -> 'entity', 'lookup_sql', COALESCE(x -> 'lookup', x -> 'entity'));

@@ -1,10 +1,10 @@
 -- What stored expressions and reasons use.  Ask these functions, and do not match patterns against
 -- the texts.  They look nothing up and take no locks; see src/rules/text/scanner.c.
 
--- kind: column (also for a feature or model), call, cast, collation, operator, string or other
--- written: the term's text.  That of a call includes the arguments, whose terms follow it.
--- qualifier, name: the last two parts of a name, without quotes; for a string, name is its value
--- arguments, parameters: the texts of a call's arguments, and their names or ''
+-- Returns the terms of an expression.  "kind" is column (also for a feature or model), call, cast, collation,
+-- operator, string or other.  "written" is the term's text; that of a call includes the arguments, whose terms
+-- follow it.  "qualifier" and "name" are the last two parts of a name, without quotes; for a string, "name" is its
+-- value.  "arguments" has the texts of a call's arguments, and "parameters" their names or empty strings.
 CREATE FUNCTION risk_alert_internal._expression_terms(expression text)
     RETURNS TABLE (place int, kind text, written text, qualifier text, name text, arguments text[],
                    parameters text[])

@@ -3,8 +3,9 @@
 -- Whatever else the statements change would be lost, so it is refused.  PostgreSQL's counters of the rows that the
 -- transaction has written show such changes.
 
--- The result shows only this transaction's work, so concurrent changes do not disturb it.  Changes of rules write the
--- catalogs of triggers, dependencies and tables too, so those are not counted.  New tables and columns show in pg_attribute.
+-- Returns a summary of what this transaction has written outside the rule set, to be compared before and after a trial.
+-- Concurrent changes do not affect it.  The catalogs of triggers, dependencies and tables are left out, since changes
+-- of rules write them too; new tables and columns still show in pg_attribute.
 CREATE FUNCTION risk_alert_internal._outside_state(s risk_alert.stream) RETURNS jsonb
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -54,7 +55,8 @@ CREATE FUNCTION risk_alert_internal._check_proposed_statements(change text) RETU
 COMMENT ON FUNCTION risk_alert_internal._check_proposed_statements(text) IS
     'internal: refuses commands that a proposal cannot hold, such as TRUNCATE and GRANT';
 
--- The lock keeps others from changing the rule set under the statements.  It ends with the trial.
+-- Returns the state before a trial.  It locks the stream, so that others cannot change the rule set until the trial
+-- is rolled back.
 CREATE FUNCTION risk_alert_internal._begin_trial(stream_name text) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -120,8 +122,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._try_for_analyst(text, text, text, bigint) IS
     'internal: _try_statements() for a role that may not change rules';
 
--- An administrator's statements run like any that the administrator types.  Their effects and the search_path end with
--- the block.
+-- Runs the statements of a proposal, and returns their result after rolling them back.  An administrator's statements
+-- run unrestricted, as if typed.  The rollback also restores the search_path.
 CREATE FUNCTION risk_alert_internal._try_statements(stream text, change text, path text) RETURNS jsonb
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -5,7 +5,8 @@ CREATE FUNCTION risk_alert_internal._query_within(query text, ms int) RETURNS js
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_within';
 COMMENT ON FUNCTION risk_alert_internal._query_within(text, int) IS 'internal: the jsonb value of a query; NULL if it fails or takes longer';
 
--- The query also collects the values of a currency column that the limit ignores.
+-- Builds the query that tries a limit on the latest rows.  It also collects the values of a currency column that
+-- the limit ignores.
 CREATE FUNCTION risk_alert_internal._trial_query(stream_name text, limit_name text) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -28,7 +29,8 @@ BEGIN
        AND l.amount !~ '[a-z_"][.][a-z_"]'      -- a reference may convert it
      ORDER BY t.name NULLS FIRST, length(a.attname) LIMIT 1;
 
-    -- a reference that another role has written may call its functions, which must not run with the caller's privileges
+    -- Skip the trial if a reference calls user-defined code, which may be another role's and must not run with the
+    -- caller's privileges
     IF EXISTS (SELECT FROM risk_alert.reference r, risk_alert_internal._expression_terms(concat_ws(', ', r.match, r.order_by)) t
                 WHERE r.stream_id = s.stream_id AND t.kind IN ('call', 'cast', 'operator') AND t.qualifier <> 'risk_alert') THEN
         RETURN NULL;

@@ -1,6 +1,6 @@
 -- Earlier versions of rule sets: comparing two versions, and reverting to one.
 
--- A version of the present stream of that name: there may have been others before it
+-- Returns the definition of a version of the stream.  Earlier streams of the same name are not considered.
 CREATE FUNCTION risk_alert_internal._version(stream_name text, of_version bigint) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -17,14 +17,14 @@ BEGIN
             HINT = format('SELECT version, made_at, made_by FROM risk_alert.rule_set_history '
                           'WHERE stream = %L', s.name);
     END IF;
-    -- NULL: it is being made
+    -- the stored definition is NULL while this transaction is still making the version
     RETURN COALESCE(r.definition, risk_alert_internal._definition(s.stream_id));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._version(text, bigint) IS
     'internal: the definition of a version';
 
--- The attributes of all that a definition has, one a row
+-- Flattens a definition into one row for each attribute of each object.
 CREATE FUNCTION risk_alert_internal._attributes(definition jsonb)
     RETURNS TABLE (kind text, name text, attribute text, value text)
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -76,7 +76,8 @@ COMMENT ON FUNCTION risk_alert.rule_set_diff(text, bigint, bigint) IS
     'feature or attribute does not exist in that version';
 REVOKE ALL ON FUNCTION risk_alert.rule_set_diff(text, bigint, bigint) FROM PUBLIC;
 
--- A rule whose list is gone would fail for each event
+-- Reverts a stream to an earlier version.  It checks that the lists still exist, since a rule whose list is gone
+-- would fail for each event.
 CREATE FUNCTION risk_alert_internal._restore_rule_set(stream_name text, of_version bigint,
                                                       ticket bigint) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -94,7 +95,7 @@ BEGIN
                          WHERE v.stream_id = (risk_alert_internal._find_stream(stream_name)).stream_id
                            AND v.version = of_version), wanted);
 
-    -- a referenced table may have been renamed since
+    -- use the present names of referenced tables, which may have been renamed since
     wanted := wanted || jsonb_strip_nulls(jsonb_build_object('references', (
         SELECT jsonb_agg(x.r || jsonb_build_object('table', COALESCE(
                    risk_alert_internal._qualified(COALESCE(to_regclass(x.r ->> 'table'), p.relation)), x.r ->> 'table'))

@@ -1,9 +1,9 @@
 -- Comparing a party's date of birth, country and identifier with those of a listed entry.  A comparison is false only
 -- if both sides are known and cannot be the same.
 
--- The first of January often stands for an unknown day, and 1900, 9999 or 1970-01-01 for an unknown date.  A listed
--- year may be off by one, since many were converted from another calendar.  A time after midnight may have been
--- converted from another time zone, so only its year counts.
+-- Dates are compared leniently.  The first of January often stands for an unknown day, and 1900, 9999 or 1970-01-01
+-- for an unknown date.  A listed year may be off by one, since many were converted from another calendar.  A time
+-- after midnight may have been converted from another time zone, so only its year counts.
 CREATE FUNCTION risk_alert.birth_date_agrees(birth_date text, listed text[]) RETURNS bool
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -23,7 +23,7 @@ COMMENT ON FUNCTION risk_alert.birth_date_agrees(text, text[]) IS
     'contradicts all; NULL if either side is unknown';
 REVOKE ALL ON FUNCTION risk_alert.birth_date_agrees(text, text[]) FROM PUBLIC;
 
--- to_char() is immutable for this format
+-- This can be IMMUTABLE, since the result of to_char() with this format depends on no setting.
 CREATE FUNCTION risk_alert.birth_date_agrees(birth_date timestamp, listed text[]) RETURNS bool
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN risk_alert.birth_date_agrees(pg_catalog.to_char(birth_date, 'YYYY-MM-DD'), listed);
@@ -40,7 +40,8 @@ COMMENT ON FUNCTION risk_alert.country_agrees(text, text[]) IS
     'returns true if a country is one of an entry''s `countries`; false if it is none of them; NULL if either side is unknown';
 REVOKE ALL ON FUNCTION risk_alert.country_agrees(text, text[]) FROM PUBLIC;
 
--- Pasted text brings invisible characters, other dashes and full-width digits
+-- The text is normalized first, since pasted text can have invisible characters, other dashes and full-width
+-- digits.
 CREATE FUNCTION risk_alert.identifier_key(identifier text) RETURNS text
     LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -59,7 +60,8 @@ COMMENT ON FUNCTION risk_alert.identifier_key(text) IS
     'the IMO before a ship''s number and the XXX after a BIC';
 REVOKE ALL ON FUNCTION risk_alert.identifier_key(text) FROM PUBLIC;
 
--- SWIFT's own addresses have a further character before the branch
+-- Returns the bank's part of a BIC.  Twelve characters are accepted too, since SWIFT terminal addresses have an
+-- extra one before the branch code.
 CREATE FUNCTION risk_alert_internal._bic_key(identifier text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN pg_catalog.substring(

@@ -1,6 +1,7 @@
 -- Codes of countries.  OFAC and the UN write English names, and users have codes of two or three letters.
 
--- Each code of ISO 3166 follows its spellings, which are reduced as the argument of country_code() is.
+-- Returns a comma-separated table in which each ISO 3166 code, in capitals, follows the spellings of its country.
+-- These are normalized as country_code() normalizes its argument.
 CREATE FUNCTION risk_alert_internal._country_spellings() RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN
@@ -66,7 +67,7 @@ CREATE FUNCTION risk_alert_internal._country_code(country text, spellings text) 
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    -- "Korea, North" is North Korea
+    -- swap the parts around a comma, so that "Korea, North" becomes "North Korea"
     words text := regexp_replace(replace(lower(country COLLATE "C"), 'saint ', 'st '), '^([^,]*),(.*)', E'\\2 \\1');
     reduced text := regexp_replace(regexp_replace(words, E'(?!^and$)\\m(the|of|and|region)\\M', '', 'g'), '[^a-z]', '', 'g');
     place int := strpos(spellings COLLATE "C", ',' || reduced || ',');
@@ -81,7 +82,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._country_code(text, text) IS 'internal: see country_code()';
 
--- This body is parsed now, so callers need not be allowed to use the internal schema.
+-- The body is parsed at creation, so callers need no USAGE on the internal schema.
 CREATE FUNCTION risk_alert.country_code(country text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN risk_alert_internal._country_code(country, risk_alert_internal._country_spellings());
@@ -90,8 +91,9 @@ COMMENT ON FUNCTION risk_alert.country_code(text) IS
     'NULL if it is not known';
 REVOKE ALL ON FUNCTION risk_alert.country_code(text) FROM PUBLIC;
 
--- A name of up to four words counts unless a longer one contains it, as "South Sudan" does "Sudan".  Codes are too short to tell
--- from words, except in line 3 of a SWIFT field.  A few capitals stand for their countries, since addresses often end with them.
+-- Returns the codes of the countries that a text names.  A name of up to four words counts unless a longer one contains
+-- it, as "South Sudan" contains "Sudan".  Codes are too short to tell from words, and count only in line 3 of a SWIFT
+-- field.  A few capitals stand for their countries, since addresses often end with them.
 CREATE FUNCTION risk_alert_internal._countries_in(field text, spellings text) RETURNS text[]
     LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

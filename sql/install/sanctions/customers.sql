@@ -25,7 +25,8 @@ CREATE VIEW risk_alert_internal._customer_references AS
      CROSS JOIN LATERAL (
             SELECT pg_catalog.encode(pg_catalog.sha256(pg_catalog.textsend(
                        pg_catalog.concat(EXTRACT(epoch FROM r.created_at), r.match, u.conditions, (
-                           -- the countries of an embargo are part of its definition
+                           -- include an embargo's countries in the digest, so that a change of that list starts a
+                           -- new comparison
                            SELECT pg_catalog.string_agg(e.value, ' ' ORDER BY e.value COLLATE "C")
                              FROM risk_alert.list l JOIN risk_alert.list_entry e USING (list_id)
                             WHERE r.relation = 'risk_alert.sanctions_cause'::regclass
@@ -36,7 +37,8 @@ CREATE VIEW risk_alert_internal._customer_references AS
 COMMENT ON VIEW risk_alert_internal._customer_references IS
     'internal: the references of active rules whose stored rows are compared after a load, and how far that has got';
 
--- Planning a query can run functions of the table's indexes, so only its owner may read the customers
+-- Runs a query as a table's owner.  Reading customers needs this, because even planning a query can run functions
+-- of the table's indexes, which must not get other privileges.
 CREATE FUNCTION risk_alert_internal._query_as_owner(relation regclass, query text, as_feed bool DEFAULT false) RETURNS text
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_as_owner';
 COMMENT ON FUNCTION risk_alert_internal._query_as_owner(regclass, text, bool) IS 'internal: the one value of a query that a table''s owner runs';
@@ -114,7 +116,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._find_customers(risk_alert.stream, risk_alert.reference, bigint, text) IS
     'internal: the stored rows that changes of the sanctions lists concern';
 
--- A failure is recorded instead of raised, so that the view protection can show it.
+-- Compares the stored customers of one reference with the lists.  A failure is recorded instead of raised, so that
+-- view "protection" can show it.
 CREATE FUNCTION risk_alert_internal._compare_reference(of_stream int, of_reference name, whole bool,
                                                        OUT matched bigint, OUT raised bigint, OUT failure text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -147,10 +150,11 @@ BEGIN
     BEGIN
         PERFORM set_config('lock_timeout', '10s', true);
 
-        -- a screen may have passed their rows before the load
+        -- wait for open transactions, whose rows a screen may have checked against the lists from before the load
         PERFORM risk_alert_internal._await_writers(s.relation);
 
-        -- a row without an event time cannot have an alert, and has missed the comparisons until it gets one
+        -- Are there rows without an event time?  They cannot get an alert, so once there are none, all customers
+        -- are compared again.
         untimed := risk_alert_internal._query_as_owner(s.relation, format(
             'SELECT EXISTS (SELECT FROM %s t WHERE isfinite(t.%I) IS NOT TRUE)', risk_alert_internal._qualified(s.relation), s.event_time));
         IF whole OR due.has_new_trigger OR (due.failure = '22004' AND NOT untimed) THEN
@@ -164,7 +168,8 @@ BEGIN
         IF customers -> 'keys' = '[]' THEN
             SELECT 0, 0 INTO matched, raised;
         ELSE
-            -- a review leaves out rows that are dated later, as local times can be
+            -- Rescan as of the latest event time, since a rescan leaves out later rows, and local times can lie in
+            -- the future
             latest := risk_alert_internal._query_as_owner(s.relation, format(
                 'SELECT COALESCE(max(t.%1$I), now()) FROM %2$s t WHERE isfinite(t.%1$I) AND %3$s', s.event_time,
                 risk_alert_internal._qualified(s.relation), filter));
@@ -224,8 +229,9 @@ COMMENT ON FUNCTION risk_alert.compare_customers(bool) IS
     'Returns for each comparison that was due how many rows it scored, how many alerts it raised, and any failure';
 REVOKE ALL ON FUNCTION risk_alert.compare_customers(bool) FROM PUBLIC;
 
--- Chooses the comparison that has waited longest.  A failed one is due again after a minute, and one that has only left out
--- some rows after an hour.  The records of inactive rules are deleted, since customers arrive unchecked meanwhile.
+-- Chooses the comparison that has waited longest.  A failed one is due again after a minute, and one that has only left
+-- out some rows after an hour.  The records of inactive rules are deleted, so that the customers who arrive meanwhile
+-- are compared when the rules are active again.
 CREATE FUNCTION risk_alert_internal._next_comparison(run bool) RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

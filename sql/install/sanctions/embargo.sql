@@ -13,8 +13,9 @@ CREATE FUNCTION risk_alert.bic_country(bic text) RETURNS text
 COMMENT ON FUNCTION risk_alert.bic_country(text) IS 'returns the two-letter code of a BIC''s country; NULL if the text is no BIC';
 REVOKE ALL ON FUNCTION risk_alert.bic_country(text) FROM PUBLIC;
 
--- A list compares texts exactly, so "Iran" or "ir" would silently match nothing.  Returns SQL that corrects the entries.
--- An entry whose country is not known is not removed, since that would end its embargo unnoticed.
+-- Returns the entries of a list that are not country codes, and SQL that corrects them.  A list compares texts exactly,
+-- so "Iran" or "ir" would silently match nothing.  An entry whose country is not known is not removed, since that would
+-- end its embargo unnoticed.
 CREATE FUNCTION risk_alert_internal._uncoded_countries(list text, OUT entries text, OUT remedy text)
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -39,7 +40,7 @@ DECLARE
     wrong record := risk_alert_internal._uncoded_countries(embargo);
     functions CONSTANT text[] := '{iban_country,bic_country,country_code}';
     operands CONSTANT text[] := ARRAY(SELECT risk_alert_internal._event_operand(a) || '::text' FROM unnest(ARRAY[iban, bic, country]) a);
-    -- a hit's name begins with who is paid, and cannot be cleared if that part is empty
+    -- a hit's name begins with the payee or the account, since a hit cannot be cleared if that part is empty
     payee CONSTANT text := format('concat_ws('', '', %s, %s)', COALESCE('NULLIF(' || party || ', '''')', 'NULL::text'),
                                   COALESCE('NULLIF(' || operands[1] || ', '''')', 'NULL::text'));
 BEGIN
@@ -70,7 +71,8 @@ BEGIN
 
     PERFORM risk_alert_internal._add_cause_reference(stream, id || '_embargo_unknown', 'country', party || operands, customers, path);
 
-    -- the first two columns may also hold domestic account numbers and bank codes, which have no country
+    -- Review payments whose country cannot be determined.  Domestic account numbers and bank codes in the IBAN and
+    -- BIC columns are exempt, since they have no country.
     RETURN NEXT risk_alert_internal._add_sanctions_rule(stream, id || '_embargo_unknown', NULL,
         (SELECT '(' || string_agg(format('(%1$s ~ %2$L AND risk_alert.%3$s(%1$s) IS NULL)', p.operand, p.pattern, p.code), ' OR ') || ')'
            FROM unnest(functions, operands, ARRAY['[^ -~]|(^|[^A-Za-z0-9])[A-Za-z]{2}[0-9]{2} ?[A-Za-z0-9]{4}',

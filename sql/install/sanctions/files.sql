@@ -15,7 +15,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._bad_file(text, text, text) IS 'internal: refuses a file of a sanctions list';
 
--- A user's table of that name could have triggers, which would run as the extension's owner
+-- Does our temporary table of files exist?  Its owner is checked, since a user's table of that name could have
+-- triggers, which would run as the extension's owner.
 CREATE FUNCTION risk_alert_internal._has_sanctions_files() RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -85,9 +86,10 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._decode_file(text, bytea, text, text) IS 'internal: bytes as text, without a byte order mark';
 
--- COPY would need a file on the server, and the number of columns.  So the text is split at its quotes: every second
--- piece is outside them, and there commas and line ends become control characters that separate fields and records.
--- This is done for about a part at a time, up to a line end outside quotes.
+-- Parses a file as CSV.  COPY would need a file on the server, and the number of columns.  So the text is split at
+-- its quotes: every second piece is outside them, and there commas and line ends become control characters that
+-- separate fields and records.  This is done for about one part of the file at a time, up to a line end outside
+-- quotes.
 CREATE FUNCTION risk_alert_internal._csv_records(of_file text, fallback_encoding text DEFAULT NULL) RETURNS SETOF text[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -127,7 +129,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._csv_records(text, text) IS 'internal: the records of a CSV file that are not empty';
 
--- A DOCTYPE can declare entities that expand without bound or name other files.  No list has one.
+-- Parses a file as XML.  A DOCTYPE is refused, since it can declare entities that expand without bound or read
+-- other files, and no list has one.
 CREATE FUNCTION risk_alert_internal._xml_document(of_file text) RETURNS xml
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -165,7 +168,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._xml_values(xml, text, text) IS
     'internal: an XPath expression''s value for each node at a path, unless it is empty';
 
--- A number may have a series of letters before it, and spaces in it, as in "issued as RL 0123 456 (Lebanon)"
+-- Extracts the numbers of documents from a text.  A number may have a series of letters before it, and spaces in
+-- it, as in "issued as RL 0123 456 (Lebanon)".
 CREATE FUNCTION risk_alert_internal._numbers_in(words text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

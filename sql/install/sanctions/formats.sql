@@ -65,7 +65,8 @@ DECLARE
     whole_name CONSTANT text := 'concat(@wholeName, @firstName[../@wholeName = "" or not(../@wholeName)], " ", '
                                 '@middleName[../@wholeName = "" or not(../@wholeName)], " ", '
                                 '@lastName[../@wholeName = "" or not(../@wholeName)])';
-    -- "strong" stays true for an alias whose remark says "low quality" or, by a typing error, "lo quality"
+    -- Check the remark too: the EU leaves strong="true" on aliases whose remark says "low quality" or, by a typing
+    -- error, "lo quality"
     remark CONSTANT text := 'translate(normalize-space(), "LOWQUAITYGD-", "lowquaitygd ")';
     is_weak CONSTANT text := format('@strong = "false" or eu:remark[(contains(%1$s, "low quality") or contains(%1$s, "lo quality")) '
                                     'and not(contains(%1$s, "good quality"))]', remark);
@@ -97,7 +98,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._read_eu(xml) IS 'internal: the entries of the EU''s consolidated list';
 
--- Such a field is itself a record of CSV, with semicolons.  Without a SET clause, the function is inlined.
+-- Splits a field with several values, which is itself a CSV record with semicolons.  There is no SET clause, so
+-- that the function can be inlined.
 CREATE FUNCTION risk_alert_internal._field_values(field text) RETURNS SETOF text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE ROWS 3
 BEGIN ATOMIC

@@ -23,7 +23,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._sanctions_format(text) IS 'internal: the format of a list''s files; NULL if no list can have that name';
 
--- A stored match has "list IN (...)" as "list = ANY (...)"
+-- Returns the sanctions lists that a match restricts itself to.  PostgreSQL stores "list IN (...)" as "list = ANY
+-- (...)", so that is what it looks for.
 CREATE FUNCTION risk_alert_internal._named_lists(match text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -72,7 +73,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_delisting(regrole) IS 'internal: refuses to let one person empty a list under approval';
 
--- Only a long name is tried, since that takes a subtransaction.  Outside ASCII, a character can be several words.
+-- Shortens a name until name_score() accepts it.  Short names are not tried, since each try takes a subtransaction.
+-- The bound is lower outside ASCII, where one character can become several words.
 CREATE FUNCTION risk_alert_internal._scorable_name(name text) RETURNS text
     LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -106,8 +108,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._tidy_values(text[]) IS 'internal: the values that are not empty, sorted, each once';
 
--- Creates the temporary table sanctions_entry, and returns the publisher's time if the file has one.  A place of birth
--- alone does not say where somebody lives, so it counts only beside other countries.
+-- Reads the files into the temporary table sanctions_entry, and returns the publisher's time if the file has one.  The
+-- country of birth is added only to an entry that has other countries, since alone it does not say where somebody
+-- lives.
 CREATE FUNCTION risk_alert_internal._read_sanctions(list text, force bool) RETURNS timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -148,7 +151,7 @@ BEGIN
                 UNION ALL SELECT * FROM risk_alert_internal._read_opensanctions(files[1])
                            WHERE risk_alert_internal._sanctions_format(list) = 'opensanctions') e,
                LATERAL (SELECT btrim((array_remove(e.names || e.weak_names, ''))[1])) m (main_name),
-               -- a few characters, such as a house number, would match by chance
+               -- leave out identifiers of a few characters, such as a house number, which would match by chance
                LATERAL (SELECT array_agg(w), array_agg(k) FILTER (WHERE length(k) BETWEEN 5 AND 200)
                           FROM unnest(e.identifiers) w, risk_alert.identifier_key(substr(w, strpos(w, ': ') + 2)) k
                          WHERE k <> '') i (identifiers, keys);
@@ -164,7 +167,7 @@ BEGIN
           WHERE document IS NOT NULL;
         PERFORM risk_alert_internal._bad_file(files[1], 'has no entries');
     END IF;
-    -- the lists in CSV must load on a server that was built without XML
+    -- return before any XML function is called, so that CSV lists load on a server that was built without XML
     IF document IS NULL THEN
         RETURN NULL;
     ELSIF list = 'uk' THEN
@@ -175,8 +178,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._read_sanctions(text, bool) IS 'internal: reads the received files of a list';
 
--- Creates the temporary table sanctions_change.  A new name has no listed_at there, and one that goes no main_name.
--- A name that becomes weak, or stops being so, is delisted and added again.
+-- Compares the new edition with the loaded one, into the temporary table sanctions_change.  There, listed_at is
+-- NULL for a new name, and main_name is NULL for a removed one.  A name that becomes weak, or stops being so, is
+-- delisted and added again.
 CREATE FUNCTION risk_alert_internal._find_sanctions_changes(of_list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -239,7 +243,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_sanctions_changes(risk_alert.sanctions_list, timestamptz) IS
     'internal: refuses changes that suggest a wrong file';
 
--- A dataset may list parties that must not be stopped, such as politically exposed persons or the targets of export controls
+-- Warns of the streams that will screen against a new dataset automatically.  It may list parties that must not be
+-- stopped, such as politically exposed persons or the targets of export controls.
 CREATE FUNCTION risk_alert_internal._warn_of_new_dataset(list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -394,7 +399,7 @@ COMMENT ON FUNCTION risk_alert.alter_sanctions(text, interval, interval) IS
     'or has not changed for `unchanged_after` (at first 90 days). 0 switches a limit off';
 REVOKE ALL ON FUNCTION risk_alert.alter_sanctions(text, interval, interval) FROM PUBLIC;
 
--- The list's row stays, since editions must not be numbered again
+-- Delists all names of a list.  Its row in sanctions_list stays, so that edition numbers are not reused.
 CREATE FUNCTION risk_alert_internal._drop_sanctions(of_list text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp

@@ -40,7 +40,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._ofac_identifier(text) IS 'internal: the identifier in one of OFAC''s remarks, or NULL';
 
--- Some numbers have words or parentheses in them, such as "7/ABC(N)001234", which _numbers_in() takes for their end
+-- Returns a document's whole number, for numbers with words or parentheses in them, such as "7/ABC(N)001234", which
+-- _numbers_in() cuts short.
 CREATE FUNCTION risk_alert_internal._ofac_whole_number(remark text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -54,7 +55,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._ofac_whole_number(text) IS
     'internal: a document''s number as it is published, if _ofac_identifier() returns something else';
 
--- Nothing in the files names their edition or length, so they are compared with each other, and with the loaded list
+-- Checks that OFAC's files are complete and of one edition.  They state neither edition nor length, so they are
+-- compared with each other, and with the loaded list.
 CREATE FUNCTION risk_alert_internal._check_ofac_files(force bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -101,7 +103,8 @@ BEGIN
                                               'SDN.CSV is cut short, or the files are from two editions.');
     END IF;
 
-    -- Every entry has an address, if only an empty one.  Some hundred ships in a row may have no alias.
+    -- Detect truncated files by their last entry.  Every entry has an address, if only an empty one, but some
+    -- hundred ships in a row may have no alias.
     FOR bad IN
         SELECT r.file, r.columns, max(r.entry) AS last FROM pg_temp.ofac_record r
          WHERE r.columns <> 2 AND NOT force GROUP BY 1, 2 ORDER BY 1

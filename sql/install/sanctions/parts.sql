@@ -1,9 +1,9 @@
 -- The rules of a sanctions check that look at parts of a field: the name before an address, rare words, and the identifiers and
 -- countries that it mentions.  The field's own reference still compares all of it, so a wrong split loses no hit.
 
--- A word is rare if few entries of its list have it, and no listed person's name has it.  That leaves out "zavod" or
--- "comercializadora" without a list of such words.  The count is relative, since a group has many companies in a long list.
--- "edition" is NULL outside a load.
+-- Stores the rare words of each company's name.  A word is rare if few entries of its list have it, and no listed
+-- person's name has it.  That leaves out "zavod" or "comercializadora" without a list of such words.  The threshold
+-- grows with the list, since a long list has many companies of one group.  "edition" is NULL outside a load.
 CREATE FUNCTION risk_alert_internal._find_rare_words(of_list text, edition bigint) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -102,7 +102,8 @@ BEGIN
         nothing_yet := nothing_yet || format(' AND %I.entry IS NULL', f.id || '_part');
     END IF;
 
-    -- In an address, a rare word is the town.  In a name, another rare word suggests another company, unless the listed ones are long.
+    -- Add the rule for rare words, except for an address, where a rare word would be the town.  A name with further
+    -- rare words is probably another company, and matches only if the entry has a long rare word or several.
     IF f.kind <> 'address' THEN
         RETURN QUERY SELECT * FROM risk_alert_internal._add_part_rule(f, '_word',
             concat(format('@.rare_words && %1$s AND %2$s AND @.rare_words <@ %1$s AND (%3$s < %4$s OR NOT %5$s)', words, f.listed, score, f.threshold, is_hit),
@@ -120,7 +121,7 @@ BEGIN
             f.operand, NULL, 'mentions an identifier of %s');
     END IF;
 
-    -- they treat a hit as the field's own rules treat an uncertain one
+    -- give the rules for parts and rare words the decision that the field's own rules give to an uncertain hit
     PERFORM risk_alert.alter_rule(t.stream, t.rule, decision => d.decision)
        FROM risk_alert.rules t,
             LATERAL (SELECT p.decision FROM risk_alert.rules p WHERE p.stream = f.stream AND p.rule IN (f.id, f.id || '_possible')

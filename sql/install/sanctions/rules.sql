@@ -9,7 +9,7 @@ COMMENT ON FUNCTION risk_alert.rescan_on_load() IS
     'change of the lists';
 REVOKE ALL ON FUNCTION risk_alert.rescan_on_load() FROM PUBLIC;
 
--- src/rules/load/ruleset.c looks for its call in the stored condition
+-- This is only a marker: src/rules/load/ruleset.c looks for a call of it in a rule's condition.
 CREATE FUNCTION risk_alert.at_least() RETURNS bool
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
     RETURN true;
@@ -18,7 +18,8 @@ COMMENT ON FUNCTION risk_alert.at_least() IS
     'its priority';
 REVOKE ALL ON FUNCTION risk_alert.at_least() FROM PUBLIC;
 
--- In a match, a bare column could also be one of sanctioned_names
+-- Prepares an argument for use in a match.  A bare column is qualified with "event", since it could otherwise mean
+-- a column of sanctioned_names.
 CREATE FUNCTION risk_alert_internal._event_operand(argument text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -40,7 +41,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_columns(regclass, text, text) IS 'internal: the event''s columns that a reference reads';
 
--- Only a bare column's type is known here; the match refuses a wrong expression by itself
+-- Checks the type of an argument that is a bare column.  Other expressions are checked later, when the match is
+-- created.
 CREATE FUNCTION risk_alert_internal._check_operand(relation regclass, parameter text, argument text) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -66,7 +68,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_operand(regclass, text, text) IS
     'internal: refuses an argument of create_sanctions_rules() that would match nothing';
 
--- All of these rules outrank rules that approve.  One that asks for a review must not outrank a denial.
+-- Creates a sanctions rule, with a priority above rules that approve.  A rule that asks for a review gets
+-- at_least(), so that it does not override a denial.
 CREATE FUNCTION risk_alert_internal._add_sanctions_rule(stream text, name text, reference text, condition text, decision text,
                                                         severity text, reason text, status text, entity text, path text)
     RETURNS text
@@ -94,7 +97,8 @@ CREATE FUNCTION risk_alert_internal._is_hit(operand text, reference text, field 
     RETURN pg_catalog.format('risk_alert.name_grade(%s, %2$I.name, %2$I.kind, %3$L) <> ''none''', operand, reference, field);
 COMMENT ON FUNCTION risk_alert_internal._is_hit(text, text, text) IS 'internal: the condition that a match in a name or a text is not dismissed';
 
--- OFAC calls a company's short names weak, such as "NPP Klass".  An acronym alone is too common.
+-- Returns the condition that a listed name is enough for a hit.  Weak aliases are not, except a company's short
+-- name of several words, such as "NPP Klass", which OFAC calls weak.  An acronym alone is too common.
 CREATE FUNCTION risk_alert_internal._strong_alias(party text, reference text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN pg_catalog.format('NOT %2$I.weak OR %2$I.kind = ''organisation'' AND %2$I.name LIKE ''%% %%'' '
@@ -227,7 +231,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._notice_unless_held(text) IS 'internal: says so if a screened stream cannot hold a payment';
 
--- The reference always finds its row.  "operands" are the expressions whose values make up the name of a hit.
+-- Creates a reference to sanctions_cause, which always finds its row, so that a rule which compares no names still
+-- has hits.  "operands" are the expressions whose values make up the name of a hit.
 CREATE FUNCTION risk_alert_internal._add_cause_reference(stream text, id text, cause text, operands text[], customers bool, path text)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -269,7 +274,7 @@ DECLARE
     ref CONSTANT text := quote_ident(f.id);
     score CONSTANT text := format('risk_alert.name_score_in_text(%s, %s.name)', f.operand, ref);
 BEGIN
-    -- many ships are called by a first name, which resembles a word of many texts
+    -- a ship's name of one word must match exactly, since many are first names that resemble a word of many texts
     PERFORM risk_alert_internal._create_reference(f.stream, ref, 'risk_alert.sanctioned_names',
         format('%s >= %s AND %s AND NOT %4$s.weak '
                'AND (%4$s.kind IS DISTINCT FROM ''vessel'' OR %4$s.name LIKE ''%% %%'' OR %1$s = 1) AND %5$s',
@@ -284,7 +289,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_text_rules(risk_alert_internal._checked_field) IS
     'internal: creates the rules that search free text or an address, and returns their names';
 
--- An UPDATE can put a listed name into a row that has passed, or give a cleared name to another entity
+-- Has rows scored again when a column changes that sanctions checks read.  Otherwise an UPDATE could put a listed
+-- name into a row that has passed, or give a cleared name to another entity.
 CREATE FUNCTION risk_alert_internal._rescore_checked_columns(stream text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -304,7 +310,7 @@ CREATE FUNCTION risk_alert_internal._warn_of_screen(stream text, relation regcla
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    -- its arguments, of which the second is the decision column
+    -- the arguments of the table's screen, of which the second is the decision column
     screen CONSTANT text := (SELECT encode(g.tgargs, 'escape') FROM pg_trigger g
                               WHERE g.tgrelid = relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure LIMIT 1);
 BEGIN
@@ -335,7 +341,7 @@ CREATE FUNCTION risk_alert_internal._create_sanctions_rules(stream text, party t
 AS $$
 DECLARE
     names CONSTANT regclass := 'risk_alert.sanctioned_names';
-    -- @ stands for the reference
+    -- the condition on list entries, in which @ will be replaced by the reference's name
     listed text := concat('@.delisted_at IS NULL', CASE WHEN customers THEN ' AND risk_alert.rescan_on_load()' END,
                           risk_alert_internal._only_lists('@', lists));
     who CONSTANT text := risk_alert_internal._event_operand(party) || '::text';
@@ -343,10 +349,12 @@ DECLARE
                        || format(', %I.birth_dates)', id);
     same_country text := 'risk_alert.country_agrees(' || risk_alert_internal._event_operand(country)
                          || format('::text, %I.countries)', id);
-    -- people move, so an agreeing date of birth outweighs the country
+    -- a hit is doubtful if the date of birth differs, or if the country does and no date of birth agrees, since
+    -- people move
     doubt text := NULLIF(concat_ws(' OR ', same_birth || ' IS FALSE',
                                    same_country || concat(' IS FALSE', ' AND ' || same_birth || ' IS NOT TRUE')), '');
-    -- a hit is cleared only for the name, the date of birth and the country that were checked
+    -- make the date of birth and the country part of the hit, so that a clearance covers only the values that were
+    -- checked
     detail CONSTANT text := ' AND risk_alert.part_of_hit(concat_ws('', ''%s))';
     details text := concat(', NULLIF(to_jsonb(' || risk_alert_internal._event_operand(birth_date) || ') #>> ''{}'', '''')',
                            ', NULLIF(' || risk_alert_internal._event_operand(country) || '::text, '''')');

@@ -42,7 +42,8 @@ COMMENT ON COLUMN risk_alert.sanctioned_names.rare_words IS
     'the one or two words that identify a company by themselves, as rare_words() returns them; otherwise NULL';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.sanctioned_names', '');
 
--- pg_dump leaves out the triggers of an extension's table, so this one does not come and go with the references
+-- This trigger is permanent, unlike those on other referenced tables, because pg_dump would leave out a trigger
+-- that was added to an extension's table later.
 CREATE TRIGGER risk_alert_reference AFTER INSERT OR UPDATE OR DELETE ON risk_alert.sanctioned_names
     FOR EACH ROW EXECUTE FUNCTION risk_alert.follow_reference();
 COMMENT ON TRIGGER risk_alert_reference ON risk_alert.sanctioned_names IS 'reports changes to the references that read the table';
@@ -118,7 +119,8 @@ COMMENT ON COLUMN risk_alert.sanctions_lists.stale_after IS 'the list is stale i
 COMMENT ON COLUMN risk_alert.sanctions_lists.unchanged_after IS
     'the list is also stale if changed_at or published_at is this long ago; 0: never';
 
--- See customers.sql.  It is not dumped: a dump lacks the queued events, so all customers are compared after a restore.
+-- See customers.sql.  The table is left out of dumps on purpose: a dump lacks the queued events, so all customers must
+-- be compared after a restore.
 CREATE TABLE risk_alert.sanctions_comparison (
     stream_id   int,
     reference   name,

@@ -59,7 +59,7 @@ CREATE FUNCTION risk_alert_internal._read_uk(document xml) RETURNS SETOF risk_al
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    -- of Ethereum, Bitcoin or Tron
+    -- matches an address of Ethereum, Bitcoin or Tron
     crypto_address CONSTANT text := E'\\m(0x[0-9a-fA-F]{40}|bc1[a-z0-9]{39,59}|[13T][1-9A-HJ-NP-Za-km-z]{26,34})\\M';
 BEGIN
     RETURN QUERY
@@ -79,7 +79,7 @@ BEGIN
                         COLUMNS node xml PATH '.', entry text PATH 'normalize-space(UniqueID)',
                                 kind text PATH 'normalize-space(IndividualEntityShip)', regime text PATH 'normalize-space(RegimeName)',
                                 remarks text PATH 'normalize-space(OtherInformation)') e,
-               -- the primary name need not come first
+               -- sort the primary name first, since the file does not always do so
                LATERAL (SELECT array_agg(x.name ORDER BY x.type !~* '^primary name$', x.number) FILTER (WHERE NOT is_weak),
                                array_agg(x.name ORDER BY x.number) FILTER (WHERE is_weak)
                           FROM XMLTABLE('/*/Names/Name' PASSING e.node
@@ -103,7 +103,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._read_uk(xml) IS 'internal: the entries of the UK Sanctions List';
 
--- A cast would read the date by the session's DateStyle
+-- Returns the file's date of generation.  It is parsed with to_date(), since a cast would depend on the session's
+-- DateStyle.
 CREATE FUNCTION risk_alert_internal._uk_generated_at(file text, document xml) RETURNS timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

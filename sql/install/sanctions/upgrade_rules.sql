@@ -2,8 +2,8 @@
 --
 -- The references and rules are altered in place, so they keep their clearances, their statistics and what users have changed.
 
--- Returns the status for a new rule beside the reference's rule "u".  If users have restricted that to some rows, the new one
--- would hold the others too, so it begins in shadow.
+-- Returns the status for a new rule that complements the reference's rule "u".  If users have restricted u to some
+-- rows, the new rule begins in shadow, since it would otherwise hold the other rows too.
 CREATE FUNCTION risk_alert_internal._status_beside(r risk_alert.stream_references, u risk_alert.rules, new_rule text) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -30,8 +30,9 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._us_csl_names(text) IS 'internal: the names within a name of the Consolidated Screening List';
 
--- An item is "type, number, country, dates", with the unknown parts left out.  In 2019 it was "country, dates, number, type".
--- Its type and number are read as one of OFAC's remarks, which leaves out notes such as "Secondary sanctions risk".
+-- Parses the column "ids".  An item is "type, number, country, dates", with the unknown parts left out; in 2019 it was
+-- "country, dates, number, type".  Its type and number are read like one of OFAC's remarks, which leaves out notes such
+-- as "Secondary sanctions risk".
 CREATE FUNCTION risk_alert_internal._us_csl_identifiers(ids text, OUT identifiers text[], OUT countries text[])
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -53,7 +54,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._us_csl_identifiers(text) IS
     'internal: the identifiers in the column "ids", as "type: value", and the countries that issued them';
 
--- The column _id is of no use as an entry: outside the Treasury's lists it is random, or changes when an order is amended.
+-- Reads the records of the file.  Column _id is not used to identify an entry, because outside the Treasury's lists it
+-- is random, or changes when an order is amended.
 CREATE FUNCTION risk_alert_internal._us_csl_records(file text)
     RETURNS TABLE (number bigint, entry text, source text, type text, name text, aliases text, programmes text, addresses text,
                    countries text, birth_dates text, birthplaces text, ids text, call_sign text)
@@ -87,7 +89,7 @@ BEGIN
         f := ARRAY(SELECT btrim(regexp_replace(f[p] COLLATE "C", E'[[:space:]\\u00A0]+', ' ', 'g')) FROM unnest(place) p);
         SELECT f[1], f[2], lower(f[3] COLLATE "C"), f[4], f[5], f[6], f[7], array_to_string(f[8:10], ';'), f[11], f[12], f[13], f[14], f[15]
           INTO source, entry, type, name, aliases, programmes, addresses, countries, birth_dates, birthplaces, ids, call_sign, end_date;
-        -- a spreadsheet rewrites numbers and dates, and may swap day and month
+        -- Detect a file that a spreadsheet has saved, which rewrites numbers and dates, and may swap day and month
         fault := CASE WHEN source = '' THEN 'source' WHEN name = '' THEN 'name' WHEN entry !~ '^[0-9]*$' THEN 'entity_number'
                       WHEN type NOT IN ('', 'individual', 'entity', 'vessel', 'aircraft') THEN 'type'
                       WHEN birth_dates ~ '[0-9][/.:][0-9]|[0-9]{5}|(^|; ?)[0-9]{1,2}-' THEN 'dates_of_birth'
@@ -102,7 +104,8 @@ BEGIN
             entry := concat(risk_alert_internal._us_csl_source(source) || '-',
                             left(encode(sha256(convert_to(upper(translate(name, ' .,', '') COLLATE "C"), 'UTF8')), 'hex'), 12));
         END IF;
-        -- this list has commas between its aliases, which also occur in "SURNAME, Given Name" and before a legal form
+        -- The ISN list separates aliases by commas.  Turn them into semicolons, except in "SURNAME, Given Name" and
+        -- before a legal form.
         IF source LIKE '%(ISN)%' AND aliases !~ ';|^[-A-Z]+, [^ ,]+( [^ ,]+)?$' THEN
             aliases := regexp_replace(aliases, ', (?!(Ltd|Limited|Inc|LLC|Co|Corp|Jr|Sr|[A-Z][.][A-Z.]*)[.]?(,|$))', ';', 'gi');
         END IF;
@@ -126,14 +129,15 @@ AS $$
            string_to_array(e.programmes, ';'), i.identifiers || ('Call Sign: ' || e.call_sign),
            ARRAY(SELECT risk_alert.country_code(substring(b FROM '[^,]*$')) FROM string_to_table(e.birthplaces, ';') b)
       FROM (SELECT r.entry, min(r.number) AS number, max(r.type) AS type, max(r.call_sign) AS call_sign,
-                   -- the main name must not depend on the order of the records
+                   -- sort the names, so that the main name does not depend on the order of the records
                    array_agg(r.name ORDER BY r.source NOT LIKE '%(SDN)%', r.name COLLATE "C") AS names,
                    string_agg(r.aliases, ';') AS aliases, string_agg(r.addresses, ';') AS addresses,
                    string_agg(r.countries, ';') AS countries, string_agg(r.birth_dates, ';') AS birth_dates,
                    string_agg(r.birthplaces, ';') AS birthplaces, string_agg(r.ids, ';') AS ids,
                    string_agg(concat_ws(';', risk_alert_internal._us_csl_source(r.source), r.source, r.programmes), ';') AS programmes
               FROM risk_alert_internal._us_csl_records(file) r GROUP BY r.entry) e,
-           -- The file has the Treasury's weak aliases, but does not mark them.  Nearly every person's alias of one word is one.
+           -- Treat a person's alias of one word as weak.  The file does not mark the Treasury's weak aliases, but
+           -- nearly all such aliases are weak.
            LATERAL (SELECT array_agg(alias) FILTER (WHERE NOT is_weak), array_agg(alias) FILTER (WHERE is_weak)
                       FROM string_to_table(e.aliases, ';') a,
                            regexp_replace(btrim(a), '^(and (the )?|[aAfF][.][kK][.][aA][.]?,? )', '') alias,
@@ -147,7 +151,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._read_us_csl(text) IS 'internal: the entries of the Consolidated Screening List';
 
--- trade.gov has published editions that lacked a source.  Most sources are far smaller than a tenth of the whole.
+-- Checks that no source list has lost more than half of its entries, since trade.gov has published editions that
+-- lacked one.  The check of the total would miss that, because most sources are far smaller than a tenth of it.
 CREATE FUNCTION risk_alert_internal._check_us_csl_sources() RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
