@@ -88,6 +88,8 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	RaRow		rows[2];
 
 	screen->has_lifecycle = true;
+	if (old == NULL)
+		ra_held_note_insert();
 	if ((screen->rs = ra_assess_ruleset_ready(screen->stream_id)) == NULL)
 		ra_screen_describe(screen, load_rules, screen);
 

@@ -288,6 +288,18 @@ SELECT bill_and_settle(), risk_alert.drain();
 SELECT risk_alert.approve_event('bills', '4');
 SELECT bill_and_settle();
 
+-- An earlier UPDATE in the transaction, as by an ORM, changes none of that
+INSERT INTO bills (id, customer, amount, status) SELECT n, 3, 900, 'draft' FROM generate_series(1001, 1003) n;
+CREATE FUNCTION save_and_settle(id int) RETURNS text LANGUAGE sql
+BEGIN ATOMIC
+    UPDATE bills b SET customer = 3 WHERE b.id = $1;
+    SELECT settle($1, 900);
+END;
+SELECT save_and_settle(1001), save_and_settle(1002), settle(1003, 900), risk_alert.drain();
+SELECT risk_alert.approve_event('bills', '1001'), risk_alert.deny_event('bills', '1002'), risk_alert.approve_event('bills', '1003');
+SELECT save_and_settle(1002), try($$UPDATE bills SET id = 1004, amount = 1, status = 'paid' WHERE id = 1002$$), settle(1001, 900);
+SELECT try($$INSERT INTO bills (id, status) VALUES (1005, 'draft')$$), save_and_settle(1003);
+
 -- A condition "paid" that matches no row is warned of
 INSERT INTO bills (customer, amount, status) SELECT n, 1, 'paid' FROM generate_series(100, 200) n;
 SELECT risk_alert.set_lifecycle('bills', draft => $$status = 'draft'$$, paid => $$status = 'PAID'$$);
@@ -297,12 +309,13 @@ SET client_min_messages = error;
 CREATE INDEX ON bills (customer, at);
 SELECT risk_alert.set_lifecycle('bills', draft => $$status = 'draft'$$, paid => $$status = 'paid'$$),
        risk_alert.create_limit('bills', 'daily', 'customer', 'amount', '1 day', 2000, filter => 'customer IS NOT NULL');
-SELECT try('UPDATE bills SET customer = NULL WHERE customer = 100'), risk_alert.drain();
+SELECT try('UPDATE bills SET customer = NULL WHERE customer = 100');
+SELECT risk_alert.drain();
 SELECT reason FROM risk_alert.open_alerts WHERE stream = 'bills' AND reason ~ 'frees';
 
 SELECT risk_alert.drain();
 SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures,bills}'::text[]) s;
 DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
 DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
-DROP FUNCTION settle, bill_and_settle, capture, put, change, room, transfer, try, pay_noted;
+DROP FUNCTION save_and_settle, settle, bill_and_settle, capture, put, change, room, transfer, try, pay_noted;
 DROP TABLE pay, transfers, payouts, accounts, quotes, captures, bills;

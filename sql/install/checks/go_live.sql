@@ -66,7 +66,7 @@ AS $$
           FROM (SELECT false AS last, * FROM risk_alert_internal._check_setup(ticket) WITH ORDINALITY
                  UNION ALL
                 SELECT true, * FROM risk_alert_internal._check_reach(without_delivery) WITH ORDINALITY) f
-         WHERE f.level IN ('error', 'warning') OR f.name IN ('streams', 'table_lock')    -- then checks were left out
+         WHERE f.level IN ('error', 'warning') OR f.name IN ('streams', 'table_lock')    -- these two mean that some checks did not run
     )
     SELECT DISTINCT ON (n) i.item, f.name IS NULL,
            ARRAY(SELECT DISTINCT o.name FROM finding o WHERE o.n = i.n ORDER BY 1),

@@ -37,13 +37,13 @@ typedef struct RaTransition
 	RaAction	action;
 	bool		forced;			/* true if the new row reports what has already happened, so is not judged */
 	bool		new_terms;		/* with RA_STAY or RA_PAY: true if the amount rises or a party changes */
-	bool		leaves_limit;	/* true if a paid row loses the entity of a limit in whose window it is */
+	bool		leaves_limit;	/* true if a paid row's entity becomes NULL, so a limit stops counting it */
 } RaTransition;
 
 /* What ra_terms_digest() covers besides the parties */
 typedef enum RaTermsKind
 {
-	RA_TERMS_JOINED,			/* the amount, if it is in a referenced table */
+	RA_TERMS_OF_PARTIES,		/* the amount, if it is in a referenced table */
 	RA_TERMS_OF_ATTEMPT,		/* the amount, and the key unless a retry may have another one */
 	RA_TERMS_OF_ROW				/* the amount and the key */
 } RaTermsKind;

@@ -11,8 +11,8 @@
  * transaction.  A verdict lasts for as long as the payment could have waited.
  *
  * If the attempt is an UPDATE, as when a draft is paid, the row outlives the rollback.  Its review is
- * then tied to the row: it holds or denies the row whatever the new terms are, and no other row can
- * use its approval.
+ * then tied to the row: once the worker has opened it, it holds or denies the row whatever the new terms
+ * are, and no other row can use its approval.
  */
 #include "postgres.h"
 
@@ -38,6 +38,9 @@
 #include "screen/refusal/held.h"
 #include "screen/refusal/review.h"
 
+/* The latest transaction that has called ra_held_note_insert() */
+static FullTransactionId inserting = {0};
+
 static char *find_by_terms(int32 stream_id, Datum terms, char **key);
 static char *find_by_key(int32 stream_id, char **key);
 static char *read_review(Relation rel, SysScanDesc scan, int32 stream_id, char **key);
@@ -45,17 +48,28 @@ static Datum column_value(HeapTuple tuple, TupleDesc desc, const char *name);
 static bool use_approval(const RaScreen *screen, const char *key, Datum terms);
 
 
+void
+ra_held_note_insert(void)
+{
+	inserting = GetTopFullTransactionId();
+}
+
 RaTermsKind
 ra_held_terms_kind(const RaScreen *screen)
 {
+	TupleTableSlot *old = screen->replaced;
 	bool		isnull;
 
-	/* a row that this transaction has written may be rolled back, and come again with another key */
-	if (screen->replaced == NULL || screen->replaced == screen->slot || !TTS_IS_BUFFERTUPLE(screen->replaced) ||
-		TransactionIdIsCurrentTransactionId(DatumGetTransactionId(
-			slot_getsysattr(screen->replaced, MinTransactionIdAttributeNumber, &isnull))))
+	if (old == NULL)
 		return RA_TERMS_OF_ATTEMPT;
-	return RA_TERMS_OF_ROW;
+	if (!FullTransactionIdEquals(inserting, GetTopFullTransactionId()))
+		return RA_TERMS_OF_ROW;
+
+	/* this transaction may have inserted the row, which then comes again with another key */
+	return old == screen->slot || !TTS_IS_BUFFERTUPLE(old) ||
+		TransactionIdIsCurrentTransactionId(DatumGetTransactionId(
+			slot_getsysattr(old, MinTransactionIdAttributeNumber, &isnull))) ?
+		RA_TERMS_OF_ATTEMPT : RA_TERMS_OF_ROW;
 }
 
 void
@@ -63,20 +77,26 @@ ra_held_apply_review(RaScreen *screen)
 {
 	int			level = ra_ruleset_settings(screen->rs);
 	Datum		terms = ra_terms_digest(screen->rs, &screen->row, ra_held_terms_kind(screen));
-	char	   *key;
-	const char *state;
+	Datum		row_terms = ra_terms_digest(screen->rs, &screen->row, RA_TERMS_OF_ROW);
+	char	   *key = NULL;
+	const char *state = NULL;
 
 	ra_settings_leave(level);
-	state = find_by_terms(screen->stream_id, terms, &key);
-	if (state == NULL && screen->replaced != NULL)
+	if (screen->replaced != NULL)
 	{
 		level = ra_settings_enter();
-		key = ra_key_text(&screen->rs->fs, &screen->row);
+		key = ra_key_text(&screen->rs->fs, &screen->old_row);
 		ra_settings_leave(level);
+	}
 
-		/* an approval of other terms does not count */
-		if (key != NULL && (state = find_by_key(screen->stream_id, &key)) != NULL && strcmp(state, "approved") == 0)
-			return;
+	/* the updated row's own review comes first; if it is an approval, the terms must still match */
+	if (key != NULL)
+		state = find_by_key(screen->stream_id, &key);
+	if (state == NULL || strcmp(state, "approved") == 0)
+	{
+		if (state != NULL && find_by_terms(screen->stream_id, row_terms, &key) != NULL)
+			terms = row_terms;
+		state = find_by_terms(screen->stream_id, terms, &key);
 	}
 	if (state == NULL)
 		return;

@@ -12,6 +12,9 @@
 /* Bytes of the terms that a held refusal carries: a digest from ra_terms_digest() */
 #define RA_TERMS_SIZE 32
 
+/* Record that this transaction inserts a payment */
+extern void ra_held_note_insert(void);
+
 /* Return what identifies a retry of the screened row */
 extern RaTermsKind ra_held_terms_kind(const RaScreen *screen);
 

@@ -241,7 +241,7 @@ static Datum
 parties_digest(const RaRuleSet *rs, const RaRow *row)
 {
 	int			level = ra_ruleset_settings(rs);
-	Datum		digest = ra_terms_digest(rs, row, RA_TERMS_JOINED);
+	Datum		digest = ra_terms_digest(rs, row, RA_TERMS_OF_PARTIES);
 
 	ra_settings_leave(level);
 	return digest;
