@@ -60,10 +60,25 @@ SELECT change, pg_temp.reach_with(change)
 BEGIN;
 LOCK TABLE gl_pay;
 PREPARE TRANSACTION 'gl';
-SET statement_timeout = '1min';
+SET statement_timeout = '20s';
 SELECT * FROM open_items;
-RESET statement_timeout;
 ROLLBACK PREPARED 'gl';
+
+-- claim: nor for a watched table that another stream reads
+CREATE TABLE gl_login (id int PRIMARY KEY, at timestamptz NOT NULL DEFAULT now());
+CREATE INDEX ON gl_login (id, at);
+SELECT risk_alert.watch('gl_login', event_time => 'at');
+SELECT risk_alert.create_feature('gl_pay', 'logins', source => 'gl_login', entity => 'id', aggregate => 'count(*)', within => '1 day');
+SELECT risk_alert.create_reference('gl_pay', 'login', 'gl_login', 'login.id = event.id');
+SELECT risk_alert.create_list('gl_ids');
+SELECT risk_alert.create_rule('gl_pay', 'often', $$logins > 3 AND risk_alert.in_list('gl_ids', login.id)$$, points => 10);
+SELECT risk_alert.drain();
+BEGIN;
+LOCK TABLE gl_login;
+PREPARE TRANSACTION 'gl';
+SELECT * FROM open_items;
+ROLLBACK PREPARED 'gl';
+RESET statement_timeout;
 
 -- claim: causes of protection keep their item open, and a finding that no item names keeps the last one open
 ALTER TABLE gl_pay DISABLE TRIGGER risk_alert_capture;
@@ -80,5 +95,7 @@ RESET ROLE;
 
 SELECT risk_alert.drop_destination('gl');
 SELECT risk_alert.unwatch('gl_pay');
-DROP TABLE gl_pay;
+SELECT risk_alert.unwatch('gl_login');
+SELECT risk_alert.drop_list('gl_ids');
+DROP TABLE gl_pay, gl_login;
 DROP ROLE gl_ann, gl_team, gl_other;

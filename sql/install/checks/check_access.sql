@@ -1,27 +1,45 @@
--- check_setup(): can a stream's table be read, and by whom?  Locks, its owner, row-level security.
+-- check_setup(): can a stream's table be read, and by whom?  Locks and row-level security.
 
--- Who keeps others from reading a stream's table, or NULL.  If nobody does, it can't be locked until we are done: what
--- checks features and rules opens the table, and would wait.
-CREATE FUNCTION risk_alert_internal._check_lock(s risk_alert.stream, st risk_alert.stat_streams) RETURNS risk_alert_internal._finding
+-- Returns a table that the stream reads and another session has locked.  If there is none, it locks them all, since the
+-- checks of features and rules open them, and would wait.
+CREATE FUNCTION risk_alert_internal._locked_table(s risk_alert.stream) RETURNS regclass
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET citus.enable_ddl_propagation = off      -- or Citus would lock the table on all nodes
 AS $$
 DECLARE
-    fullname text := risk_alert_internal._qualified(s.relation);
-    readable bool := true;
+    used regclass;
+BEGIN
+    FOR used IN
+        WITH read AS (SELECT s.stream_id UNION SELECT f.source_id FROM risk_alert.feature f WHERE f.stream_id = s.stream_id)
+        SELECT t.relation FROM (SELECT x.relation FROM risk_alert.stream x JOIN read USING (stream_id)
+                                 UNION SELECT r.relation FROM risk_alert.reference r JOIN read USING (stream_id)) t
+         WHERE (SELECT c.relkind IN ('r', 'p') FROM pg_class c WHERE c.oid = t.relation) ORDER BY t.relation <> s.relation
+    LOOP
+        EXECUTE format('LOCK TABLE ONLY %s IN ACCESS SHARE MODE NOWAIT', used);
+    END LOOP;
+    RETURN NULL;
+EXCEPTION WHEN lock_not_available THEN
+    RETURN used;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._locked_table(risk_alert.stream) IS 'internal: a locked table that a stream reads, or NULL';
+
+CREATE FUNCTION risk_alert_internal._check_lock(s risk_alert.stream, st risk_alert.stat_streams) RETURNS risk_alert_internal._finding
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    locked CONSTANT regclass := risk_alert_internal._locked_table(s);
+    readable CONSTANT bool := locked IS NULL;
+    fullname CONSTANT text := risk_alert_internal._qualified(COALESCE(locked, s.relation));
     b record;
 BEGIN
-    BEGIN
-        EXECUTE pg_catalog.format('LOCK TABLE ONLY %s IN ACCESS SHARE MODE NOWAIT', fullname);
-    EXCEPTION WHEN lock_not_available THEN
-        readable := false;
-    END;
     -- the lock may be one of an index
     IF readable AND st.state <> 'table locked' THEN
         RETURN NULL;
     END IF;
-    SELECT * INTO b FROM risk_alert_internal._blockers(ARRAY(SELECT t.pid FROM risk_alert_internal._table_locks t WHERE t.relation = s.relation));
+    SELECT * INTO b FROM risk_alert_internal._blockers(ARRAY(SELECT t.pid FROM risk_alert_internal._table_locks t WHERE t.relation = COALESCE(locked, s.relation)));
     IF readable AND b.detail IS NULL THEN
         RETURN NULL;
     END IF;
@@ -32,45 +50,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_lock(risk_alert.stream, risk_alert.stat_streams) IS 'internal: who keeps a stream''s table locked, or NULL';
-
--- May the owner of a stream's table read it?  Windows are read with his rights.
-CREATE FUNCTION risk_alert_internal._check_owner(s risk_alert.stream, st risk_alert.stat_streams)
-    RETURNS SETOF risk_alert_internal._finding
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    fullname text := risk_alert_internal._qualified(s.relation);
-    owner oid := (SELECT c.relowner FROM pg_catalog.pg_class c WHERE c.oid = s.relation);
-    d record := risk_alert_internal._denied(s);
-    needed bool := EXISTS (SELECT FROM risk_alert.feature f WHERE f.stream_id = s.stream_id);
-BEGIN
-    IF d.reason IS NOT NULL THEN
-        RETURN NEXT ROW('table_owner',
-            CASE WHEN needed OR st.queued > 0 THEN 'error' ELSE 'warning' END, s.name,
-            'the owner of the table may not read it',
-            pg_catalog.format('Features of table %s are computed with his rights: %s. '
-                              '%s events wait.', fullname, d.reason, st.queued),
-            COALESCE(d.remedy, pg_catalog.format('Give role %I the right.',
-                                                 pg_catalog.pg_get_userbyid(owner)))
-            )::risk_alert_internal._finding;
-    ELSIF st.state = 'permission denied' THEN
-        RETURN NEXT ROW('table_owner', 'warning', s.name,
-            'events wait since the owner of the table could not read it',
-            pg_catalog.concat_ws(' ', 'The last time: ' || st.problem || '.',
-                                 pg_catalog.format('%s events wait.', st.queued)),
-            pg_catalog.format('Wait ten seconds. If it is still so, give role %I the right.',
-                              pg_catalog.pg_get_userbyid(owner)))::risk_alert_internal._finding;
-    ELSIF NOT risk_alert_internal._role_exists(owner) THEN
-        RETURN NEXT ROW('table_owner', 'warning', s.name, 'the owner of the table no longer exists',
-            pg_catalog.format('Table %s belongs to the role with OID %s.', fullname, owner),
-            pg_catalog.format('ALTER TABLE %s OWNER TO CURRENT_USER', fullname)
-            )::risk_alert_internal._finding;
-    END IF;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._check_owner(risk_alert.stream, risk_alert.stat_streams) IS
-    'internal: findings about the owner of a stream''s table';
 
 -- Row-level security may have been switched on after watch().  Then there can be features and rules
 -- of roles that could not make them now.

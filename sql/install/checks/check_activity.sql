@@ -106,7 +106,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._activity_finding(risk_alert.stream, risk_alert.stat_streams) IS
     'internal: the finding "activity" of a stream';
 
--- A stream's events: their progress, those that were skipped, their times, and the cache
+-- A stream's events: their progress, their times, and the cache
 CREATE FUNCTION risk_alert_internal._check_activity(s risk_alert.stream, st risk_alert.stat_streams) RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -114,10 +114,6 @@ AS $$
 BEGIN
     RETURN NEXT risk_alert_internal._activity_finding(s, st);
 
-    IF st.skipped > 0 AND st.scored > 0 THEN
-        RETURN NEXT ROW('skipped', CASE WHEN st.skipped > st.scored / 100 THEN 'warning' ELSE 'info' END, s.name, 'some events could not be scored',
-            pg_catalog.format('%s events, the last one because: %s', st.skipped, st.last_skip), NULL)::risk_alert_internal._finding;
-    END IF;
     IF st.last_event_time > pg_catalog.clock_timestamp() + interval '5 minutes' THEN
         RETURN NEXT ROW('clock', 'warning', s.name, 'events come from the future',
             pg_catalog.format('The latest is of %s, the server''s clock says %s. A window ends at the event''s own time.',

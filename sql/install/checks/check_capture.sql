@@ -63,23 +63,15 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_row_triggers(risk_alert.stream, text, bool, text, text) IS
     'internal: findings about the triggers that capture rows';
 
--- Does the table have the key and the event time, and a unique index on the key?
+-- Does the table have a unique index on the key?
 CREATE FUNCTION risk_alert_internal._check_key_columns(s risk_alert.stream)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    missing name[];
 BEGIN
-    SELECT pg_catalog.array_agg(k ORDER BY k) INTO missing
-      FROM pg_catalog.unnest(s.key || s.event_time) k
-     WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_attribute a
-                        WHERE a.attrelid = s.relation AND a.attname = k AND NOT a.attisdropped);
-    IF missing IS NOT NULL THEN
-        RETURN NEXT ROW('columns', 'error', s.name, 'the table lacks columns that the stream needs',
-            pg_catalog.format('Key or event time: %s.', risk_alert_internal._column_list(missing)),
-            pg_catalog.format('SELECT risk_alert.unwatch(%L) -- then watch the table with other columns', s.name))::risk_alert_internal._finding;
+    IF risk_alert_internal._missing_columns(s) IS NOT NULL THEN
+        RETURN;     -- see _unusable_problems()
     ELSIF risk_alert_internal._key_index(s.relation, s.key) IS NULL THEN
         RETURN NEXT ROW('key', 'error', s.name, 'nothing keeps the key of the table unique',
             'Events are told apart by it: of two with the same key one counts.',

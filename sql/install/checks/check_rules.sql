@@ -128,20 +128,10 @@ BEGIN
       FROM risk_alert.rule u
      WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.suspended_at IS NULL AND u.name <> ALL (broken);
     SELECT pg_catalog.count(*) FILTER (WHERE u.status = 'active') AS active,
-           pg_catalog.count(*) FILTER (WHERE u.status = 'shadow') AS shadow,
-           pg_catalog.count(*) FILTER (WHERE u.status = 'draft') AS draft,
-           pg_catalog.count(*) FILTER (WHERE u.status = 'retired') AS retired INTO r
+           pg_catalog.bool_or(u.status = 'active' AND (u.rollout > 0 OR u.former_condition IS NOT NULL)) AS in_use INTO r
       FROM risk_alert.rule u WHERE u.stream_id = s.stream_id;
-    IF r.active + r.shadow + r.draft = 0 AND EXISTS (SELECT FROM risk_alert.feature f WHERE f.source_id = s.stream_id) THEN
-        RETURN NEXT ROW('rules', 'ok', s.name, 'the stream is a source of features, and has no rules', NULL, NULL
-            )::risk_alert_internal._finding;
-    ELSIF r.active = 0 THEN
-        RETURN NEXT ROW('rules', 'warning', s.name, 'no rule is active, so every score is 0',
-            pg_catalog.format('Rules: %s shadow, %s draft, %s retired.', r.shadow, r.draft, r.retired),
-            CASE WHEN r.shadow + r.draft + r.retired > 0
-                 THEN pg_catalog.format('SELECT risk_alert.alter_rule(stream, rule, status => ''active'') FROM risk_alert.rules WHERE stream = %L AND status = %L', s.name,
-                                        CASE WHEN r.shadow > 0 THEN 'shadow' WHEN r.draft > 0 THEN 'draft' ELSE 'retired' END)
-                 ELSE 'Make one with risk_alert.create_rule().' END)::risk_alert_internal._finding;
+    IF r.active = 0 THEN
+        RETURN;     -- see _no_rule_problems()
     ELSIF reachable < s.review_at THEN
         RETURN NEXT ROW('thresholds', 'warning', s.name, 'no score can reach review_at, so there will be no alerts',
             pg_catalog.format('The active rules add up to %s points at most; review_at is %s.', reachable, s.review_at),
@@ -149,9 +139,10 @@ BEGIN
             ELSE pg_catalog.format('SELECT risk_alert.alter_stream(%L, review_at => %s) -- or give rules more points', s.name, reachable)
             END)::risk_alert_internal._finding;
     ELSE
-        RETURN NEXT ROW('rules', 'ok', s.name, pg_catalog.format('active rules: %s', r.active),
-            pg_catalog.format('They add up to %s points at most; review_at is %s, deny_at is %s.', reachable, s.review_at, s.deny_at),
-            NULL)::risk_alert_internal._finding;
+        RETURN QUERY
+            SELECT 'rules', 'ok', s.name, format('active rules: %s', r.active),
+                   format('They add up to %s points at most; review_at is %s, deny_at is %s.', reachable, s.review_at, s.deny_at), NULL
+             WHERE r.in_use;
         IF reachable < s.deny_at THEN
             RETURN NEXT ROW('thresholds', 'info', s.name, 'no score can reach deny_at',
                 pg_catalog.format('The active rules add up to %s points at most; deny_at is %s.', reachable, s.deny_at), NULL)::risk_alert_internal._finding;
@@ -177,7 +168,6 @@ DECLARE
                    'detail', CASE WHEN sees_values THEN p.message ELSE 'SQLSTATE ' || p.code END,
                    'remedy', CASE WHEN p.code = '42501' THEN NULLIF(p.hint, '') END))
           FROM risk_alert_internal._load_problems(s.stream_id) p);
-    problem jsonb;
     broken text[] := '{}';
 BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._check_references(s, problems);
@@ -186,65 +176,29 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._check_models(s, problems);
 
     FOR r IN
-        SELECT u.*, st.errors, st.errors_in_row, st.last_error, st.last_error_at,
-               st.last_error_plain, pg_catalog.concat_ws(' ', u.condition, u.former_condition) AS conditions,
-               st.last_error LIKE 'feature "%" exceeded its budget of %' AS over_budget
-          FROM risk_alert.rule u LEFT JOIN risk_alert.rule_stat st USING (rule_id)
-         WHERE u.stream_id = s.stream_id AND u.status <> 'retired'
-         ORDER BY u.name
+        SELECT u.name, u.status, format('%s.%s', s.name, u.name) AS object, problems -> ('rule ' || u.name) AS problem,
+               problems -> ('former condition of rule ' || u.name) AS former, problems -> ('reason of rule ' || u.name) AS reason,
+               CASE WHEN strpos(conditions, 'in_list') > 0 THEN risk_alert_internal._missing_lists(conditions) END AS missing
+          FROM risk_alert.rule u, concat_ws(' ', u.condition, u.former_condition) conditions
+         WHERE u.stream_id = s.stream_id AND u.status <> 'retired' ORDER BY u.name
     LOOP
-        IF NOT sees_values THEN
-            r.suspended_for := r.suspended_for_plain;
-            r.last_error := r.last_error_plain;
-        END IF;
         RETURN QUERY
-            SELECT 'rule', 'error', format('%s.%s', s.name, r.name), format('a rule''s %s cannot be used', c.part), p ->> 'detail',
-                   format('SELECT risk_alert.alter_rule(%L, %L, %s', s.name, r.name, c.remedy)
-              FROM (VALUES ('former condition', 'rollout => 100) -- this gives all entities the new condition'),
-                           ('reason', format('reason => %L) -- or give it another one', translate(r.name, '{}', '()')))
-                   ) c (part, remedy),
-                   jsonb_extract_path(problems, format('%s of rule %s', c.part, r.name)) p
-             WHERE p IS NOT NULL;
-        problem := problems -> ('rule ' || r.name);
-        IF problem IS NOT NULL THEN
+            SELECT 'rule', 'error', r.object, 'a rule''s reason cannot be used', r.reason ->> 'detail',
+                   format('SELECT risk_alert.alter_rule(%L, %L, reason => %L) -- or give it another one',
+                          s.name, r.name, translate(r.name, '{}', '()'))
+             WHERE r.reason IS NOT NULL
+             UNION ALL
+            -- an active one is a cause of protection; see _unusable_problems()
+            SELECT 'rule', CASE WHEN r.status = 'draft' AND r.former IS NULL THEN 'warning' ELSE 'error' END, r.object,
+                   'a rule cannot be evaluated', COALESCE(r.problem, r.former) ->> 'detail', risk_alert_internal._repair_rule(s, r.name)
+             WHERE r.status <> 'active' AND COALESCE(r.problem, r.former) IS NOT NULL
+             UNION ALL
+            SELECT 'rule', 'error', r.object, 'a rule looks up a list that does not exist',
+                   CASE WHEN sees_values THEN format('Lists: %s.', array_to_string(r.missing, ', ')) END,
+                   (SELECT string_agg(format('SELECT risk_alert.create_list(%L)', l), '; ' ORDER BY l) FROM unnest(r.missing) l)
+             WHERE r.problem IS NULL AND r.missing IS NOT NULL;
+        IF r.problem IS NOT NULL OR r.missing IS NOT NULL THEN
             broken := broken || r.name;
-            RETURN NEXT ROW('rule', CASE r.status WHEN 'draft' THEN 'warning' ELSE 'error' END,
-                pg_catalog.format('%s.%s', s.name, r.name), 'a rule cannot be evaluated', problem ->> 'detail',
-                CASE WHEN NOT risk_alert_internal._role_exists(r.owner)
-                     THEN risk_alert_internal._take_rule(s.name, r.name, r.condition)
-                     ELSE COALESCE(problem ->> 'remedy',
-                                   'Put right what it uses, or correct its condition with risk_alert.alter_rule().') END
-                )::risk_alert_internal._finding;
-        ELSIF pg_catalog.strpos(r.conditions, 'in_list') > 0 AND risk_alert_internal._missing_lists(r.conditions) IS NOT NULL THEN
-            broken := broken || r.name;
-            RETURN NEXT ROW('rule', 'error', pg_catalog.format('%s.%s', s.name, r.name), 'a rule looks up a list that does not exist',
-                CASE WHEN sees_values THEN
-                    'Lists: ' || pg_catalog.array_to_string(
-                        risk_alert_internal._missing_lists(r.conditions), ', ') || '.' END,
-                (SELECT pg_catalog.string_agg(pg_catalog.format('SELECT risk_alert.create_list(%L)', l), '; ' ORDER BY l)
-                   FROM pg_catalog.unnest(risk_alert_internal._missing_lists(r.conditions)) l))::risk_alert_internal._finding;
-        ELSIF r.suspended_at IS NOT NULL THEN
-            RETURN NEXT ROW('rule', 'error', pg_catalog.format('%s.%s', s.name, r.name), 'a rule is suspended after repeated errors',
-                r.suspended_for,
-                pg_catalog.format('SELECT risk_alert.alter_rule(%L, %L, status => %L) -- once its condition is correct', s.name, r.name, r.status))::risk_alert_internal._finding;
-        ELSIF r.tripped_at IS NOT NULL THEN
-            RETURN NEXT ROW('rule', 'warning', pg_catalog.format('%s.%s', s.name, r.name),
-                'a rule fired for far more events than usual, and is shadow now',
-                pg_catalog.format('Its breaker did that at %s.', pg_catalog.date_trunc('second', r.tripped_at)),
-                pg_catalog.format('SELECT risk_alert.alter_rule(%L, %L, status => ''active'') -- or ''shadow'', if it is to stay so', s.name, r.name))::risk_alert_internal._finding;
-        ELSIF r.errors_in_row > 0 OR r.last_error_at > pg_catalog.clock_timestamp() - interval '1 day' THEN
-            RETURN NEXT ROW('rule',
-                CASE WHEN r.errors_in_row > 0
-                          OR r.status = 'active' AND r.last_error_at > pg_catalog.clock_timestamp() - interval '1 minute'
-                     THEN 'warning' ELSE 'info' END,
-                pg_catalog.format('%s.%s', s.name, r.name),
-                CASE WHEN r.errors_in_row > 0 THEN 'a rule fails' ELSE 'a rule has failed for some events' END,
-                pg_catalog.format('%s times, the last time with: %s', r.errors, r.last_error),
-                CASE WHEN r.over_budget
-                     THEN 'With risk_alert.alter_feature(), pass a larger budget as the fourth argument of hops(), '
-                          'or filter out hubs. risk_alert.failed_evaluations lists the events.'
-                     ELSE 'Put right what it uses, or correct its condition with risk_alert.alter_rule().'
-                END)::risk_alert_internal._finding;
         END IF;
     END LOOP;
 

@@ -1,6 +1,6 @@
 -- check_setup(): diagnoses why the extension does not work.
 --
--- There is one function per subject, each returning findings; check_setup() sorts the worst first.
+-- There is one function per subject, each returning findings.  _checks() in ../protection/protection.sql lists them.
 -- A finding has a name that programs can rely on, a level (error: it cannot work; warning: it is
 -- degraded; info; ok), and a remediation.  The remediation is either statements that can be pasted
 -- as they are, with further steps or choices in a trailing comment, or a sentence if only the
@@ -59,67 +59,28 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._setting_hint(text, text) IS 'internal: how to change a setting that takes a restart';
 
--- Does this database's worker run, and are there enough worker processes?
-CREATE FUNCTION risk_alert_internal._check_worker_process(reader name, preloaded bool)
-    RETURNS SETOF risk_alert_internal._finding
+CREATE FUNCTION risk_alert_internal._used_worker_slots() RETURNS bigint
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT count(*) FROM pg_stat_activity a
+     WHERE a.backend_type NOT IN ('client backend', 'autovacuum launcher', 'autovacuum worker', 'background writer',
+                                  'checkpointer', 'walwriter', 'walsender', 'walreceiver', 'startup', 'archiver',
+                                  'standalone backend', 'walsummarizer', 'slotsync worker', 'io worker')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._used_worker_slots() IS 'internal: how many of max_worker_processes are in use';
+
+CREATE FUNCTION risk_alert_internal._check_worker_slots(reader name) RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     database name := pg_catalog.current_database();
-    w record;
     slots int := pg_catalog.current_setting('max_worker_processes')::int;
-    used bigint;
-    r record;
+    used bigint := risk_alert_internal._used_worker_slots();
+    w record;
 BEGIN
-    SELECT pg_catalog.count(*) INTO used FROM pg_catalog.pg_stat_activity a
-     WHERE a.backend_type NOT IN ('client backend', 'autovacuum launcher', 'autovacuum worker', 'background writer',
-                                  'checkpointer', 'walwriter', 'walsender', 'walreceiver', 'startup', 'archiver',
-                                  'standalone backend', 'walsummarizer', 'slotsync worker', 'io worker');
-    SELECT * INTO w FROM risk_alert_internal._worker_status_for(reader) k
-     WHERE k.database = pg_catalog.current_database();
-    IF pg_catalog.pg_is_in_recovery() THEN
-        RETURN NEXT ROW('worker', 'info', database, 'this server is a standby',
-            'Its worker starts when it is promoted. '
-            'Streams, features and rules are changed on the primary server.', NULL)::risk_alert_internal._finding;
-    ELSIF w.state IN ('running', 'rebuilding') THEN
-        -- a lock that somebody keeps, on a table of the worker's or a watched one
-        SELECT l.locktype, l.relation, l.waitstart, b.detail, b.remediation INTO r
-          FROM pg_catalog.pg_locks l CROSS JOIN LATERAL risk_alert_internal._blockers(pg_catalog.pg_blocking_pids(l.pid)) b
-         WHERE l.pid = w.pid AND NOT l.granted
-           AND l.waitstart < pg_catalog.clock_timestamp() - interval '1 second'
-           AND b.detail IS NOT NULL;
-        IF FOUND THEN
-            RETURN NEXT ROW('worker', 'warning', database, 'the worker waits for a lock that another transaction holds',
-                pg_catalog.format('It waits for %s since %s. %s', COALESCE(risk_alert_internal._qualified(r.relation), r.locktype),
-                                  pg_catalog.date_trunc('second', r.waitstart), r.detail),
-                r.remediation)::risk_alert_internal._finding;
-        ELSE
-            RETURN NEXT ROW('worker', 'ok', database, 'the worker is running',
-                pg_catalog.format('Its process is %s, since %s.', w.pid, pg_catalog.date_trunc('second', w.started_at)),
-                NULL)::risk_alert_internal._finding;
-        END IF;
-    ELSIF preloaded THEN
-        SELECT d.datallowconn, d.datistemplate INTO r FROM pg_catalog.pg_database d WHERE d.datname = database;
-        RETURN NEXT ROW('worker',
-            CASE WHEN w.state IN ('starting', 'paused') OR (w.state = 'waiting' AND used < slots) THEN 'warning' ELSE 'error' END, database,
-            CASE w.state WHEN 'starting' THEN 'the worker is starting'
-                         WHEN 'waiting' THEN 'the worker waits to be started'
-                         WHEN 'paused' THEN 'the worker is paused for a command that needs the database for itself'
-                         WHEN 'failed' THEN 'the worker has failed and is tried again after a pause'
-                         WHEN 'waiting for ALTER EXTENSION risk_alert UPDATE'
-                             THEN 'the worker waits until extension and library have the same version'
-                         ELSE 'no worker runs for this database' END,
-            CASE WHEN w.last_error IS NOT NULL THEN pg_catalog.format('Its last error was: %s', w.last_error)
-                 WHEN r.datistemplate THEN 'Template databases get no worker.'
-                 WHEN NOT r.datallowconn THEN 'The database allows no connections.'
-                 WHEN used >= slots THEN pg_catalog.format('All %s of max_worker_processes are in use.', slots)
-                 ELSE 'The server log may tell why.' END,
-            CASE WHEN r.datistemplate THEN pg_catalog.format('ALTER DATABASE %I IS_TEMPLATE false', database)
-                 WHEN used >= slots AND w.last_error IS NULL
-                     THEN risk_alert_internal._setting_hint('max_worker_processes', (slots + 8)::text)
-                 END)::risk_alert_internal._finding;
-    END IF;
+    SELECT * INTO w FROM risk_alert_internal._worker_status_for(reader) k WHERE k.database = current_database();
     IF w.workers_missing THEN
         RETURN NEXT ROW('workers', 'warning', database, 'there is no room for further workers',
             pg_catalog.format('%s of %s share the streams (risk_alert.workers), so a slow one delays more of the others.',
@@ -133,8 +94,7 @@ BEGIN
              THEN risk_alert_internal._setting_hint('max_worker_processes', (slots + 8)::text) END)::risk_alert_internal._finding;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._check_worker_process(name, bool) IS
-    'internal: findings about the worker process';
+COMMENT ON FUNCTION risk_alert_internal._check_worker_slots(name) IS 'internal: are there enough worker processes?';
 
 -- Sessions that write without triggers.  View protection reports the rows that they store.
 CREATE FUNCTION risk_alert_internal._check_replication_role()
@@ -284,7 +244,7 @@ BEGIN
             'ALTER EXTENSION risk_alert UPDATE -- or restart the server, if the library is the older one')::risk_alert_internal._finding;
     END IF;
 
-    RETURN QUERY SELECT * FROM risk_alert_internal._check_worker_process(reader, preloaded);
+    RETURN QUERY SELECT * FROM risk_alert_internal._check_worker_slots(reader);
 
     SELECT p.used, p.places INTO r FROM risk_alert_internal._cache_places() p;
     IF preloaded AND r.used >= r.places THEN

@@ -70,71 +70,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_lists(name) IS 'internal: see check_setup()';
 
--- Destinations that fail, and those that no sender serves while alerts wait.  A standby reports nothing: it cannot
--- read the feed, it may lag behind the sender's heartbeat, and the remedies write.
-CREATE FUNCTION risk_alert_internal._check_deliveries()
-    RETURNS SETOF risk_alert_internal._finding
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    horizon CONSTANT int := 1000;   -- with this many unread events, some are assumed to be for the destination
-    s record;
-    retry text;
-BEGIN
-    IF pg_is_in_recovery() THEN
-        RETURN;
-    END IF;
-    FOR s IN
-        SELECT v.*, d AS stored
-          FROM risk_alert.stat_deliveries v JOIN risk_alert.destination d ON d.name = v.destination
-         ORDER BY v.destination
-    LOOP
-        retry := format('SELECT risk_alert.retry_deliveries(%L)', s.destination);
-        IF s.sender_seen_at < clock_timestamp() - interval '2 minutes'
-           AND (s.pending > 0 OR s.failed > 0
-                OR (SELECT bool_or(f.is_routed) OR count(*) = horizon
-                      FROM risk_alert_internal._destination_feed(s.stored, horizon) f)) THEN
-            RETURN NEXT ROW('delivery', 'error', s.destination, 'alerts wait, but no sender serves their destination',
-                format('A sender last served it at %s.', date_trunc('second', s.sender_seen_at)),
-                format('Start "risk-alert-console deliver". If the destination was removed from its file, run: '
-                       'SELECT risk_alert.drop_destination(%L)', s.destination))::risk_alert_internal._finding;
-        ELSIF s.state = 'disabled' THEN
-            RETURN NEXT ROW('delivery', 'error', s.destination, 'a destination is disabled',
-                format('Its receiver answered 410 Gone. Deliveries that wait: %s.', s.pending),
-                retry || ' -- after correcting its url and restarting the sender')::risk_alert_internal._finding;
-        ELSIF s.state = 'failing' OR s.failed > 0 THEN
-            RETURN NEXT ROW('delivery', 'warning', s.destination,
-                CASE s.state WHEN 'failing' THEN 'deliveries to a destination fail'
-                             ELSE 'deliveries to a destination were given up' END,
-                format('Last error, at %s: %s. Deliveries that wait: %s; given up: %s.',
-                       date_trunc('second', s.last_error_at), s.last_error, s.pending, s.failed),
-                retry || ' -- once the receiver works')::risk_alert_internal._finding;
-        END IF;
-    END LOOP;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._check_deliveries() IS 'internal: see check_setup()';
-
--- The problems of view protection as findings.  _check_deliveries() reports a destination once, not for each stream.
--- _check_key_columns() reports the loss of a stream's own key.
-CREATE FUNCTION risk_alert_internal._check_protection(reader name) RETURNS SETOF risk_alert_internal._finding
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT p.name, CASE WHEN p.accepted_by IS NULL THEN p.level ELSE 'info' END, concat_ws('.', s.name, p.object),
-           p.description, concat_ws(' ', p.detail, 'Accepted by ' || p.accepted_by || '.'),
-           CASE WHEN p.accepted_by IS NULL THEN p.remedy END
-      FROM risk_alert_internal._problems(reader) WITH ORDINALITY p JOIN risk_alert.stream s USING (stream_id)
-     WHERE p.name <> 'delivery'
-       AND NOT (p.name = 'lost_key' AND p.object IS NOT DISTINCT FROM risk_alert_internal._qualified(s.relation)
-                AND risk_alert_internal._key_index(s.relation, s.key) IS NULL)
-     ORDER BY s.name, p.ordinality
-$$;
-COMMENT ON FUNCTION risk_alert_internal._check_protection(name) IS 'internal: see check_setup()';
-
--- The checks of view protection must be cheap.  Of workers, rules, columns, owners and skipped events, the functions here
--- find out more, such as who holds a lock or which privilege is missing.  Where they do, their finding is shown instead.
+-- The checks are listed in _checks().  The script of the finding "tuning" is made from their remedies.
 CREATE FUNCTION risk_alert_internal._check_setup(ticket bigint)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -143,52 +79,24 @@ CREATE FUNCTION risk_alert_internal._check_setup(ticket bigint)
 AS $$
 DECLARE
     reader name := pg_catalog.pg_get_userbyid(risk_alert_internal._caller(ticket));
-    protection CONSTANT numeric := 2.5;     -- its part: after the server and the cluster, before the streams
 BEGIN
     RETURN QUERY
         WITH checked AS MATERIALIZED (
-                SELECT 1 AS part, a.*
-                  FROM risk_alert_internal._check_server(reader) WITH ORDINALITY a
+            SELECT ROW(p.name, CASE WHEN p.accepted_by IS NULL THEN p.level ELSE 'info' END,
+                       concat_ws('.', s.name, p.object), p.description,
+                       NULLIF(concat_ws(' ', p.detail, 'Accepted by ' || p.accepted_by || '.'), ''),
+                       CASE WHEN p.accepted_by IS NULL THEN p.remedy END)::risk_alert_internal._finding AS finding,
+                   -- the causes of protection stay together, sorted by stream
+                   CASE WHEN s.name IS NULL THEN p.ordinality
+                        ELSE min(p.ordinality) OVER (PARTITION BY s.name IS NULL) END AS part, s.name, p.ordinality
+              FROM risk_alert_internal._problems(reader, thorough => true) WITH ORDINALITY p
+              LEFT JOIN risk_alert.stream s USING (stream_id))
+        SELECT (f.finding).*
+          FROM (TABLE checked
                  UNION ALL
-                SELECT 1.5, e.* FROM risk_alert_internal._check_files() WITH ORDINALITY e
-                 UNION ALL
-                SELECT 2, b.* FROM risk_alert_internal._check_cluster() WITH ORDINALITY b
-                 UNION ALL
-                SELECT 2, p.* FROM risk_alert_internal._check_parts() WITH ORDINALITY p
-                 UNION ALL
-                SELECT protection, q.* FROM risk_alert_internal._check_protection(reader) WITH ORDINALITY q
-                 UNION ALL
-                SELECT 3, c.* FROM risk_alert_internal._check_streams(reader) WITH ORDINALITY c
-                 UNION ALL
-                SELECT 3, x.* FROM (SELECT s FROM risk_alert.stream s WHERE risk_alert_internal._is_spread(s) OFFSET 0) t,
-                                   risk_alert_internal._check_scale(t.s) WITH ORDINALITY x
-                 UNION ALL
-                SELECT 3, y.* FROM risk_alert_internal._check_citus() WITH ORDINALITY y
-                 UNION ALL
-                SELECT 3, z.* FROM risk_alert_internal._check_citus_nodes() WITH ORDINALITY z
-                 UNION ALL
-                SELECT 4, l.* FROM risk_alert_internal._check_lists(reader) WITH ORDINALITY l
-                 UNION ALL
-                SELECT 4, o.* FROM risk_alert_internal._check_deliveries() WITH ORDINALITY o
-                 UNION ALL
-                SELECT 5, d.* FROM risk_alert_internal._check_elsewhere() WITH ORDINALITY d),
-             finding AS MATERIALIZED (
-                SELECT * FROM checked
-                 UNION ALL
-                SELECT 6, t.* FROM risk_alert_internal._check_tuning(ARRAY(
-                                   SELECT ROW(c.name, c.level, c.object, c.description, c.detail,
-                                              c.remediation)::risk_alert_internal._finding FROM checked c)) WITH ORDINALITY t)
-        SELECT f.name, f.level, f.object, f.description, f.detail, f.remediation
-          FROM finding f
-         WHERE f.name NOT IN ('worker', 'rule', 'rules', 'columns', 'table_owner', 'skipped', 'unpublished', 'unpublished_list')
-            OR NOT EXISTS (SELECT FROM finding o
-                            WHERE o.name = f.name
-                               AND (o.object = f.object OR f.name = 'worker'
-                                    OR (f.name = 'unpublished_list' AND pg_catalog.split_part(f.object, '.', -1) = o.object))
-                              AND CASE WHEN f.part = protection THEN o.part <> protection AND o.level IN ('error', 'warning')
-                                       ELSE o.part = protection AND f.level IN ('info', 'ok') END)
-         ORDER BY pg_catalog.array_position('{error,warning,info,ok}'::text[], f.level),
-                  f.part, f.ordinality;
+                SELECT t, NULL, t.object, NULL
+                  FROM risk_alert_internal._check_tuning(ARRAY(SELECT c.finding FROM checked c)) t) f
+         ORDER BY array_position('{error,warning,info,ok}'::text[], (f.finding).level), f.part, f.name, f.ordinality;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_setup(bigint) IS 'internal: see check_setup()';

@@ -31,10 +31,6 @@ BEGIN
         IF locked.name IS NOT NULL THEN
             RETURN NEXT locked;
         ELSE
-            IF NOT sees_values THEN
-                activity.problem := NULL;
-            END IF;
-            RETURN QUERY SELECT * FROM risk_alert_internal._check_owner(s, activity);
             RETURN QUERY SELECT * FROM risk_alert_internal._check_row_security(s);
             RETURN QUERY SELECT * FROM risk_alert_internal._check_capture(s);
             RETURN QUERY SELECT * FROM risk_alert_internal._check_screens(s);

@@ -1,41 +1,57 @@
 -- Checks of view protection: has a stream lost its active rules, or a list its entries?
 
 -- The text names the version, so that accepting the cause does not cover a later loss.  _suspended_problems() reports a
--- rule that its circuit breaker has made shadow.
-CREATE FUNCTION risk_alert_internal._no_rule_problems() RETURNS SETOF risk_alert_internal._problem
+-- rule that its circuit breaker has made shadow.  A thorough check reports every stream without an active rule.
+CREATE FUNCTION risk_alert_internal._no_rule_problems(thorough bool) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     RETURN QUERY
-        SELECT s.stream_id, 'rules', NULL, 'off', 'warning', 'no rule is active any more',
-               format('Version %s was the last with an active rule.', v.version),
-               format('SELECT risk_alert.restore_rule_set(%L, %s) -- which also undoes all later changes; '
-                      'or, if this is intended: %s', s.name, v.version,
-                      risk_alert_internal._accept_call(s.name, 'rules', NULL))
-          FROM risk_alert.stream s,
-               LATERAL (SELECT x.version FROM risk_alert.rule_set x     -- by index rule_set_active
+        SELECT s.stream_id, 'rules', NULL, 'off', f.level, f.description, f.detail, f.remedy
+          FROM risk_alert.stream s LEFT JOIN risk_alert.known_table k USING (stream_id, relation)
+         CROSS JOIN LATERAL (
+                SELECT count(*) FILTER (WHERE r.status = 'active') AS active, count(*) FILTER (WHERE r.status = 'shadow') AS shadow,
+                       count(*) FILTER (WHERE r.status = 'draft') AS draft, count(*) FILTER (WHERE r.status = 'retired') AS retired,
+                       bool_or(r.status = 'shadow' AND r.tripped_at IS NOT NULL) AS tripped
+                  FROM risk_alert.rule r WHERE r.stream_id = s.stream_id) n
+         CROSS JOIN LATERAL (
+                SELECT n.active + n.shadow + n.draft = 0 AND EXISTS (SELECT FROM risk_alert.feature u WHERE u.source_id = s.stream_id),
+                       (SELECT x.version FROM risk_alert.rule_set x     -- by index rule_set_active
                          WHERE x.stream_id = s.stream_id AND x.definition @> '{"rules": [{"status": "active"}]}'
                            AND x.definition @? '$.rules[*] ? (@.status == "active" && !(@.rollout == 0))'
-                         ORDER BY x.version DESC LIMIT 1) v
+                         ORDER BY x.version DESC LIMIT 1),
+                       'or, if this is intended: ' || risk_alert_internal._accept_call(s.name, 'rules', NULL)
+                ) c (is_source, version, accept)
+         CROSS JOIN LATERAL (
+                SELECT * FROM (VALUES
+                    (1, thorough AND n.active = 0 AND NOT c.is_source, 'warning', 'no rule is active, so every score is 0',
+                     format('Rules: %s shadow, %s draft, %s retired.', n.shadow, n.draft, n.retired),
+                     CASE WHEN n.shadow + n.draft + n.retired = 0 THEN 'Make one with risk_alert.create_rule().'
+                          ELSE format('SELECT risk_alert.alter_rule(stream, rule, status => ''active'') FROM risk_alert.rules '
+                                      'WHERE stream = %L AND status = %L', s.name,
+                                      CASE WHEN n.shadow > 0 THEN 'shadow' WHEN n.draft > 0 THEN 'draft' ELSE 'retired' END) END),
+                    (2, c.version IS NOT NULL AND n.tripped IS NOT TRUE, 'warning', 'no rule is active any more',
+                     format('Version %s was the last with an active rule.', c.version),
+                     format('SELECT risk_alert.restore_rule_set(%L, %s) -- which also undoes all later changes; %s',
+                            s.name, c.version, c.accept)),
+                    -- whoever has chosen a fail-closed screen expects it to refuse something
+                    (3, k.screen::text LIKE '%''on_failure=closed''%' AND n.active = 0
+                        AND NOT EXISTS (SELECT FROM risk_alert.rule_set x
+                                         WHERE x.stream_id = s.stream_id AND x.definition @> '{"rules": [{"status": "active"}]}'),
+                     'warning', 'the screen has no active rule', 'It approves every row.',
+                     format('SELECT rule, status FROM risk_alert.rules WHERE stream = %L -- and activate a rule, or call '
+                            'create_limit(); %s', s.name, c.accept)),
+                    (4, thorough AND c.is_source, 'ok', 'the stream is a source of features, and has no rules', NULL, NULL)
+                    ) v (n, holds, level, description, detail, remedy)
+                 WHERE v.holds ORDER BY v.n LIMIT 1) f
          WHERE NOT EXISTS (SELECT FROM risk_alert.rule r
-                            WHERE r.stream_id = s.stream_id
-                              AND ((r.status = 'active' AND (r.rollout > 0 OR r.former_condition IS NOT NULL))
-                                   OR (r.status = 'shadow' AND r.tripped_at IS NOT NULL)) OFFSET 0);
-
-    -- whoever has chosen a fail-closed screen expects it to refuse something
-    RETURN QUERY
-        SELECT s.stream_id, 'rules', NULL, 'off', 'warning', 'the screen has no active rule', 'It approves every row.',
-               format('SELECT rule, status FROM risk_alert.rules WHERE stream = %L -- and activate a rule, or call '
-                      'create_limit(); or, if this is intended: %s', s.name, risk_alert_internal._accept_call(s.name, 'rules', NULL))
-          FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
-         WHERE k.screen::text LIKE '%''on_failure=closed''%'
-           AND NOT EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active' OFFSET 0)
-           AND NOT EXISTS (SELECT FROM risk_alert.rule_set x
-                            WHERE x.stream_id = s.stream_id AND x.definition @> '{"rules": [{"status": "active"}]}');
+                            WHERE r.stream_id = s.stream_id AND r.status = 'active'
+                              AND (r.rollout > 0 OR r.former_condition IS NOT NULL) OFFSET 0)
+           AND (f.n > 1 OR risk_alert_internal._table_exists(s.relation) OR c.version IS NOT NULL);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._no_rule_problems() IS
+COMMENT ON FUNCTION risk_alert_internal._no_rule_problems(bool) IS
     'internal: streams that have no active rule, but had some or have a fail-closed screen';
 
 -- A list is not empty if the DELETE left an entry that was live then.  ORDER BY makes the search use the index.

@@ -6,7 +6,35 @@ CREATE FUNCTION risk_alert_internal._unusable_rules(stream_id int, OUT rule text
 COMMENT ON FUNCTION risk_alert_internal._unusable_rules(int) IS
     'internal: the active rules of a stream that cannot be loaded; see src/worker/protection/unusable.c';
 
-CREATE FUNCTION risk_alert_internal._unusable_problems(reader name) RETURNS SETOF risk_alert_internal._problem
+CREATE FUNCTION risk_alert_internal._missing_columns(s risk_alert.stream) RETURNS name[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT array_agg(k ORDER BY k) FROM unnest(s.key || s.event_time) k
+     WHERE NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = s.relation AND a.attname = k AND NOT a.attisdropped)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._missing_columns(risk_alert.stream) IS
+    'internal: the columns of key and event time that a stream''s table lacks, or NULL';
+
+-- This loads the rule set, to find the GRANT that is missing.
+CREATE FUNCTION risk_alert_internal._repair_rule(s risk_alert.stream, rule text) RETURNS text
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN NOT risk_alert_internal._role_exists(r.owner) THEN risk_alert_internal._take_rule(s.name, r.name, r.condition)
+                WHEN p.kind = 'former condition of rule'
+                THEN format('SELECT risk_alert.alter_rule(%L, %L, rollout => 100) -- this gives all entities the new condition', s.name, r.name)
+                WHEN p.code = '42501' AND p.hint <> '' THEN p.hint
+                ELSE 'Put right what it uses, or correct its condition with risk_alert.alter_rule().' END
+      FROM risk_alert.rule r LEFT JOIN risk_alert_internal._load_problems(s.stream_id) p
+             ON p.name = r.name AND p.kind IN ('rule', 'former condition of rule')
+     WHERE (r.stream_id, r.name) = (s.stream_id, $2) ORDER BY p.kind = 'rule' DESC LIMIT 1
+$$;
+COMMENT ON FUNCTION risk_alert_internal._repair_rule(risk_alert.stream, text) IS
+    'internal: the remedy for a rule that cannot be loaded';
+
+CREATE FUNCTION risk_alert_internal._unusable_problems(reader name, thorough bool)
+    RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET lock_timeout = '100ms'
@@ -16,7 +44,7 @@ DECLARE
 BEGIN
     FOR s IN
         SELECT * FROM risk_alert.stream t
-         WHERE risk_alert_internal._table_exists(t.relation) AND risk_alert_internal._preloaded()
+         WHERE risk_alert_internal._table_exists(t.relation) AND (thorough OR risk_alert_internal._preloaded())
     LOOP
         BEGIN
             RETURN QUERY
@@ -30,6 +58,11 @@ BEGIN
                        CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN u.error ELSE u.plain END,
                        COALESCE((SELECT risk_alert_internal._repoint_call(r) FROM risk_alert_internal._lost_references() r
                                   WHERE r.stream_id = s.stream_id ORDER BY r.reference_id LIMIT 1),
+                                CASE WHEN u.error IS NULL THEN NULL
+                                     WHEN risk_alert_internal._missing_columns(s) IS NOT NULL
+                                     THEN format('SELECT risk_alert.unwatch(%L) -- then watch the table with other columns', s.name)
+                                     WHEN thorough AND risk_alert_internal._sees_values(s.relation, reader)
+                                     THEN risk_alert_internal._repair_rule(s, u.rule) END,
                                 'SELECT object, detail, remediation FROM risk_alert.check_setup() WHERE level = ''error''')
                   FROM risk_alert_internal._unusable_rules(s.stream_id) u;
         EXCEPTION WHEN lock_not_available THEN
@@ -38,32 +71,35 @@ BEGIN
     END LOOP;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._unusable_problems(name) IS
+COMMENT ON FUNCTION risk_alert_internal._unusable_problems(name, bool) IS
     'internal: streams and active rules that cannot be loaded';
 
-CREATE FUNCTION risk_alert_internal._suspended_problems(reader name) RETURNS SETOF risk_alert_internal._problem
+CREATE FUNCTION risk_alert_internal._suspended_problems(reader name, thorough bool)
+    RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'rule', r.name,
-               CASE WHEN EXISTS (SELECT FROM risk_alert.rule o
-                                  WHERE o.stream_id = s.stream_id AND o.status = 'active' AND o.suspended_at IS NULL)
+               CASE WHEN NOT c.is_cause OR EXISTS (SELECT FROM risk_alert.rule o
+                                                    WHERE o.stream_id = s.stream_id AND o.status = 'active' AND o.suspended_at IS NULL)
                     THEN 'degraded' ELSE 'off' END,
-               CASE WHEN r.status = 'active' THEN 'error' ELSE 'warning' END,
-               CASE WHEN r.status = 'active' THEN 'a rule is suspended after repeated errors'
+               CASE WHEN c.suspended THEN 'error' ELSE 'warning' END,
+               CASE WHEN c.suspended THEN 'a rule is suspended after repeated errors'
                     ELSE 'a rule fired for far more events than usual, and is shadow now' END,
-               CASE WHEN r.status <> 'active' THEN 'Its circuit breaker has tripped.'
+               CASE WHEN NOT c.suspended THEN 'Its circuit breaker has tripped.'
                     WHEN risk_alert_internal._sees_values(s.relation, reader) THEN r.suspended_for
                     ELSE r.suspended_for_plain END,
-               format('SELECT risk_alert.alter_rule(%L, %L, status => ''active'') -- once it is correct; or ''shadow''',
-                      s.name, r.name)
-          FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
-         WHERE (r.status = 'active' AND r.suspended_at IS NOT NULL) OR (r.status = 'shadow' AND r.tripped_at IS NOT NULL);
+               format('SELECT risk_alert.alter_rule(%L, %L, status => %L) -- once it is correct; or ''shadow''',
+                      s.name, r.name, CASE WHEN c.is_cause THEN 'active' ELSE r.status END)
+          FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id),
+               LATERAL (SELECT r.suspended_at IS NOT NULL AND (r.status = 'active' OR thorough AND r.status <> 'retired'),
+                               r.status = 'active' OR (r.status = 'shadow' AND r.tripped_at IS NOT NULL)) c (suspended, is_cause)
+         WHERE c.suspended OR (r.status = 'shadow' AND r.tripped_at IS NOT NULL);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._suspended_problems(name) IS
+COMMENT ON FUNCTION risk_alert_internal._suspended_problems(name, bool) IS
     'internal: active rules that errors or a circuit breaker have taken out of use';
 
 CREATE FUNCTION risk_alert_internal._screen_failed_again(stream_id int) RETURNS timestamptz
@@ -83,7 +119,9 @@ COMMENT ON FUNCTION risk_alert_internal._fails_repeatedly(bool, int) IS 'interna
 
 -- A repeated failure counts for a minute, that of a rule also until its next success.  A change of the rule set ends it.
 -- Unless the rule can raise an alert by itself, the level is info, and the alert about it has a medium severity.
-CREATE FUNCTION risk_alert_internal._failure_problems(reader name) RETURNS SETOF risk_alert_internal._problem
+-- A thorough check reports every failure of the last day, also of rules that are not active.
+CREATE FUNCTION risk_alert_internal._failure_problems(reader name, thorough bool)
+    RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -92,21 +130,30 @@ DECLARE
 BEGIN
     RETURN QUERY
         SELECT s.stream_id, 'rule', r.name, 'degraded',
-               CASE WHEN r.decision IS NOT NULL OR abs(r.points) >= s.review_at THEN 'warning' ELSE 'info' END, 'a rule fails',
-               CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN t.last_error ELSE t.last_error_plain END,
-               format('SELECT * FROM risk_alert.failed_evaluations WHERE stream = %L AND rule = %L '
-                      '-- then remove the cause, or correct the rule with alter_rule()', s.name, r.name)
-          FROM risk_alert.rule_stat t JOIN risk_alert.rule r USING (rule_id) JOIN risk_alert.stream s USING (stream_id)
-         WHERE r.status = 'active' AND r.suspended_at IS NULL AND t.last_error_at IS NOT NULL
-           -- events wait for the rule, and the worker keeps trying it; see RA_OWED in src/worker/owed.h
-           AND CASE WHEN (SELECT min(w.event_time) FROM risk_alert.timer w
+               CASE WHEN thorough AND (t.errors_in_row > 0 OR r.status = 'active' AND t.last_error_at > recently) THEN 'warning'
+                    WHEN c.is_cause AND (r.decision IS NOT NULL OR abs(r.points) >= s.review_at) THEN 'warning' ELSE 'info' END,
+               CASE WHEN c.is_cause OR t.errors_in_row > 0 THEN 'a rule fails' ELSE 'a rule has failed for some events' END,
+               CASE WHEN thorough THEN t.errors || ' times, the last time with: ' ELSE '' END
+               || CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN t.last_error ELSE t.last_error_plain END,
+               format('SELECT * FROM risk_alert.failed_evaluations WHERE stream = %L AND rule = %L -- then %s', s.name, r.name,
+                      CASE WHEN t.last_error LIKE 'feature "%" exceeded its budget of %'
+                           THEN 'pass hops() a larger budget as its fourth argument, or filter out hubs, with alter_feature()'
+                           ELSE 'remove the cause, or correct the rule with alter_rule()' END)
+          FROM risk_alert.rule_stat t JOIN risk_alert.rule r USING (rule_id) JOIN risk_alert.stream s USING (stream_id),
+               LATERAL (SELECT
+               CASE WHEN r.status <> 'active' THEN false
+                    -- events wait for the rule, and the worker keeps trying it; see RA_OWED in src/worker/owed.h
+                    WHEN (SELECT min(w.event_time) FROM risk_alert.timer w
                            WHERE (w.stream_id, w.waited) = (s.stream_id, 9000000000000000000 + r.rule_id)) IS NOT NULL
                     THEN EXISTS (SELECT FROM risk_alert.failed_evaluation e
                                   WHERE (e.is_feature, e.id) = (false, r.rule_id) AND e.failed_at > recently)
                     WHEN (t.errors_in_row > 0 OR t.last_error_at > recently)
                      AND t.last_error_at > (SELECT v.made_at FROM risk_alert.rule_set v
                                              WHERE v.stream_id = s.stream_id AND v.version = s.version)
-                    THEN t.errors_in_row > 1 OR risk_alert_internal._fails_repeatedly(false, r.rule_id) END;
+                    THEN t.errors_in_row > 1 OR risk_alert_internal._fails_repeatedly(false, r.rule_id) END) c (is_cause)
+         WHERE r.status <> 'retired' AND r.suspended_at IS NULL AND t.last_error_at IS NOT NULL
+           AND (c.is_cause OR thorough AND r.tripped_at IS NULL AND risk_alert_internal._table_exists(s.relation)
+                                       AND (t.errors_in_row > 0 OR t.last_error_at > clock_timestamp() - interval '1 day'));
 
     RETURN QUERY
         SELECT s.stream_id, 'feature', f.name::text, 'degraded',
@@ -142,7 +189,7 @@ BEGIN
                                       WHERE v.stream_id = s.stream_id AND v.version = s.version));
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._failure_problems(name) IS
+COMMENT ON FUNCTION risk_alert_internal._failure_problems(name, bool) IS
     'internal: active rules and their features that have failed lately, in the worker or in a screen';
 
 CREATE FUNCTION risk_alert_internal._screening_now(OUT stream_id int, OUT since timestamptz) RETURNS SETOF record

@@ -111,7 +111,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._watch_again(risk_alert.stream, text) IS
     'internal: a statement that watches another table with the rules and screens of a stream';
 
-CREATE FUNCTION risk_alert_internal._table_problems() RETURNS SETOF risk_alert_internal._problem
+CREATE FUNCTION risk_alert_internal._table_problems(thorough bool) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -155,10 +155,12 @@ BEGIN
                            AND (present = '{}' OR array_remove(columns, NULL)
                                     <@ ARRAY(SELECT a.attname FROM pg_attribute a WHERE a.attrelid = k.relation))
                            AND (columns @> s.key AND columns <@ s.key OR referenced.valid_from IS NOT NULL)) lost (keys)
-         WHERE lost.keys IS NOT NULL AND fullname IS NOT NULL;
+         WHERE lost.keys IS NOT NULL AND fullname IS NOT NULL
+           -- in check_setup(), a stream without a unique key is the error "key", whether it ever had one or not
+           AND NOT (thorough AND k.relation = s.relation AND risk_alert_internal._key_index(s.relation, s.key) IS NULL);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._table_problems() IS 'internal: tables that are gone, or have lost their name or key';
+COMMENT ON FUNCTION risk_alert_internal._table_problems(bool) IS 'internal: tables that are gone, or have lost their name or key';
 
 CREATE FUNCTION risk_alert_internal._capture_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

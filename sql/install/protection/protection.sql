@@ -10,34 +10,46 @@
 --   * Its texts have no times or counts, since a round writes them whenever they change.
 --   * It shows values, conditions and error messages only if _sees_values(relation, reader).  For alerts, the reader is
 --     NULL.
+--
+-- check_setup() passes "thorough".  A check may then take longer and show counts, and also reports what is too slight to
+-- be a cause.  Such a row may have no stream.  The checks in ../checks/ run only then.
 
--- Causes come before their effects, since the view shows the first of the worst.
-CREATE FUNCTION risk_alert_internal._checks(reader name) RETURNS SETOF risk_alert_internal._problem
+-- Causes come before their effects, since the view and check_setup() show the first of the worst.
+CREATE FUNCTION risk_alert_internal._checks(reader name, thorough bool) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET plan_cache_mode = force_generic_plan
     SET jit = off
 AS $$
 BEGIN
-    RETURN QUERY SELECT * FROM risk_alert_internal._table_problems();
+    IF thorough THEN
+        RETURN QUERY
+            SELECT NULL::int, f.name, f.object, 'off', f.level, f.description, f.detail, f.remediation
+              FROM (SELECT * FROM risk_alert_internal._check_server(reader)
+                    UNION ALL SELECT * FROM risk_alert_internal._check_files()
+                    UNION ALL SELECT * FROM risk_alert_internal._check_cluster()
+                    UNION ALL SELECT * FROM risk_alert_internal._check_parts()) f;
+    END IF;
+    RETURN QUERY SELECT * FROM risk_alert_internal._table_problems(thorough);
     RETURN QUERY SELECT * FROM risk_alert_internal._capture_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._screen_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._inheritance_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._feed_problems();
-    RETURN QUERY SELECT * FROM risk_alert_internal._worker_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._worker_problems(reader, thorough);
     RETURN QUERY SELECT * FROM risk_alert_internal._stale_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._node_problems(reader);
-    RETURN QUERY SELECT * FROM risk_alert_internal._unpublished_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._unpublished_problems(thorough);
+    RETURN QUERY SELECT * FROM risk_alert_internal._owner_problems(reader, thorough);
     RETURN QUERY SELECT * FROM risk_alert_internal._held_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._referenced_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._column_problems(reader);
-    RETURN QUERY SELECT * FROM risk_alert_internal._unusable_problems(reader);
-    RETURN QUERY SELECT * FROM risk_alert_internal._no_rule_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._unusable_problems(reader, thorough);
+    RETURN QUERY SELECT * FROM risk_alert_internal._no_rule_problems(thorough);
     RETURN QUERY SELECT * FROM risk_alert_internal._limit_problems();
-    RETURN QUERY SELECT * FROM risk_alert_internal._suspended_problems(reader);
-    RETURN QUERY SELECT * FROM risk_alert_internal._failure_problems(reader);
+    RETURN QUERY SELECT * FROM risk_alert_internal._suspended_problems(reader, thorough);
+    RETURN QUERY SELECT * FROM risk_alert_internal._failure_problems(reader, thorough);
     RETURN QUERY SELECT * FROM risk_alert_internal._stall_problems();
-    RETURN QUERY SELECT * FROM risk_alert_internal._skip_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._skip_problems(reader, thorough);
     RETURN QUERY SELECT * FROM risk_alert_internal._row_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._list_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._sanctions_problems();
@@ -47,12 +59,22 @@ BEGIN
     RETURN QUERY SELECT * FROM risk_alert_internal._challenge_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._local_time_problems();
     RETURN QUERY SELECT * FROM risk_alert_internal._wait_problems(reader);
-    RETURN QUERY SELECT * FROM risk_alert_internal._delivery_problems();
+    RETURN QUERY SELECT * FROM risk_alert_internal._delivery_problems(thorough);
     RETURN QUERY SELECT * FROM risk_alert_internal._outcome_problems(reader);
     RETURN QUERY SELECT * FROM risk_alert_internal._refusal_problems();
+    IF thorough THEN
+        RETURN QUERY
+            SELECT NULL::int, f.name, f.object, 'degraded', f.level, f.description, f.detail, f.remediation
+              FROM (SELECT * FROM risk_alert_internal._check_streams(reader)
+                    UNION ALL SELECT * FROM risk_alert_internal._check_scale()
+                    UNION ALL SELECT * FROM risk_alert_internal._check_citus()
+                    UNION ALL SELECT * FROM risk_alert_internal._check_citus_nodes()
+                    UNION ALL SELECT * FROM risk_alert_internal._check_lists(reader)
+                    UNION ALL SELECT * FROM risk_alert_internal._check_elsewhere()) f;
+    END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._checks(name) IS 'internal: runs all checks of view protection';
+COMMENT ON FUNCTION risk_alert_internal._checks(name, bool) IS 'internal: runs all checks';
 
 CREATE FUNCTION risk_alert_internal._cause(description text, object text, detail text) RETURNS text
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -61,7 +83,7 @@ COMMENT ON FUNCTION risk_alert_internal._cause(text, text, text) IS 'internal: a
 
 -- A source that is off degrades the streams whose active rules read it.  That is decided here, since it depends on the
 -- results of the checks and on what is accepted.  Each stream reports its worker itself, and a source needs no rules.
-CREATE FUNCTION risk_alert_internal._problems(reader name)
+CREATE FUNCTION risk_alert_internal._problems(reader name, thorough bool DEFAULT false)
     RETURNS TABLE (stream_id int, name text, object text, state text, level text, description text, detail text,
                    remedy text, since timestamptz, accepted_by name)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -72,7 +94,7 @@ AS $$
 BEGIN
     RETURN QUERY
         WITH checked AS MATERIALIZED (
-            SELECT * FROM risk_alert_internal._checks(reader) WITH ORDINALITY c
+            SELECT * FROM risk_alert_internal._checks(reader, thorough) WITH ORDINALITY c
         ), present AS (
             SELECT * FROM checked c WHERE c.state IS NOT NULL
              UNION ALL
@@ -108,7 +130,7 @@ BEGIN
          ORDER BY p.state = 'off' DESC, p.ordinality;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._problems(name) IS 'internal: the present problems of all streams, worst first';
+COMMENT ON FUNCTION risk_alert_internal._problems(name, bool) IS 'internal: the present problems of all streams, worst first';
 
 -- A table with our triggers but no stream appears under its own name.  It raises no alert, since alerts belong to streams.
 CREATE FUNCTION risk_alert_internal._protection(ticket bigint)
