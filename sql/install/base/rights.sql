@@ -59,8 +59,8 @@ DECLARE
       _certain_hit() _add_embargo_rules() _uncoded_countries() _only_lists() _named_lists() _sanctions_format()
       _add_cause_reference() _add_script_rule() _notice_unless_held() _upgrade_reference() _warn_of_screen()
       _rescore_checked_columns() _status_beside() _add_text_rules() _is_hit() _strong_alias()
-      _add_part_rules() _add_part_rule() _is_part_reference() _add_country_rules() _add_missing_rare_words()
-      _calls() _requires_certain_hit() _sanctions_comparison() _without_lists()'],
+      _add_part_rules() _add_part_rule() _add_country_rules() _add_missing_rare_words()
+      _sanctions_parts _without_lists()'],
     ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() identifier_forms() '
                'part_of_hit() rescan_on_load() at_least() fixed_thresholds() iban_country() bic_country() name_grade() name_part() address_part() rare_words() identifiers_in() countries_in() '
                '_country_spellings() _country_code() _countries_in() '
@@ -200,7 +200,7 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst', '_approval_required() _database_requires_approval()'],
     ['risk_alert_admin risk_alert_analyst',
      'tune_rules() _tune_rules() _rules_to_tune() _tuning_periods() _fit_conditions() _fit_rules() _warn_of_tuning() _apply_tuning()
-      _tuning_inputs() _as_fitted() _why_not_tunable() _bears_on_denials() _has_screen() _thresholds() _threshold_of() _split_at() _number_in()'],
+      _tuning_inputs() _as_fitted() _why_not_tunable() _bears_on_denials() _calls() _has_screen() _thresholds() _threshold_of() _split_at() _number_in()'],
     ['risk_alert_admin risk_alert_analyst', 'withdraw_clearance() _withdraw_clearance() _withdraw_copy() _act_on_nodes()'],
 
     -- cases, and the audit log

@@ -15,8 +15,7 @@ BEGIN
                    format('SELECT risk_alert.upgrade_sanctions_rules(%L, name => %L)', s.name, u.name)
               FROM risk_alert.reference r JOIN risk_alert.rule u USING (stream_id, name) JOIN risk_alert.stream s USING (stream_id)
               LEFT JOIN risk_alert.rule p ON (p.stream_id, p.name::text) = (u.stream_id, u.name || '_possible')
-             WHERE CASE WHEN u.status <> 'active' OR u.decision IS DISTINCT FROM 'deny' THEN false
-                        WHEN NOT risk_alert_internal._requires_certain_hit(u.condition) THEN false
+             WHERE CASE WHEN (u.status, u.decision, u.kind) IS DISTINCT FROM ('active', 'deny', 'certain hit') THEN false
                         WHEN p.status IS DISTINCT FROM 'active' THEN true
                         ELSE p.decision = 'review' AND NOT risk_alert_internal._holds_payments(s.name)
                              AND (NOT risk_alert_internal._calls(r.match, 'rescan_on_load')

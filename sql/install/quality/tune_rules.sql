@@ -55,7 +55,7 @@ CREATE FUNCTION risk_alert_internal._bears_on_denials(s risk_alert.streams, r ri
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT (r.points <> 0 AND sum(GREATEST(o.points, 0)) FILTER (WHERE o.decision IS DISTINCT FROM 'deny') >= s.deny_at)
-           OR (r.decision = 'review' AND strpos(r.condition, 'risk_alert.at_least()') = 0
+           OR (r.decision = 'review' AND NOT risk_alert_internal._calls(r.condition, 'at_least')
                AND r.priority > LEAST(min(o.priority) FILTER (WHERE o.decision = 'deny'), CASE WHEN sum(GREATEST(o.points, 0)) >= s.deny_at THEN 0 END))
       FROM risk_alert.rules o WHERE o.stream = s.stream AND o.status IN ('active', 'shadow')
 $$;
@@ -73,12 +73,13 @@ AS $$
                WHEN r.rule IN (SELECT l.name FROM risk_alert.limits l WHERE l.stream = s.stream) THEN 'it is a limit'
                WHEN EXISTS (SELECT FROM risk_alert.stream_references f, risk_alert_internal._expression_terms(r.condition) t
                              WHERE (f.stream, f.reference) = (s.stream, t.qualifier)
-                               AND (f.table_name IN ('risk_alert.sanctioned_names', 'risk_alert.sanctions_cause') OR f.match ~ 'name_score'))
+                               AND (f.table_name IN ('risk_alert.sanctioned_names', 'risk_alert.sanctions_cause')
+                                    OR risk_alert_internal._calls(f.match, 'name_score', 'name_score_in_text')))
                    THEN 'it is a sanctions check'
-               WHEN strpos(r.condition, 'risk_alert.fixed_thresholds()') > 0
+               WHEN risk_alert_internal._calls(r.condition, 'fixed_thresholds')
                     OR r.rule IN (SELECT p.rule FROM risk_alert.pack_rules p WHERE strpos(p.condition, 'risk_alert.fixed_thresholds()') > 0)
                    THEN 'a law or a scheme sets its thresholds'
-               WHEN r.condition ~ 'risk_alert[.](in_list|is_blocked)[(]' AND NOT EXISTS (
+               WHEN risk_alert_internal._calls(r.condition, 'in_list', 'is_blocked') AND NOT EXISTS (
                         SELECT FROM risk_alert_internal._thresholds(r.condition) t WHERE t.number <> 0) THEN 'it checks a list'
                WHEN r.decision = 'deny' OR (r.decision IS NULL AND r.points >= s.deny_at) THEN 'it refuses payments'
                WHEN r.decision <> 'review' OR (r.decision IS NULL AND r.points < s.review_at) THEN 'it raises no alert by itself'

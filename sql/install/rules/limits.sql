@@ -1,6 +1,6 @@
 -- Limits.  A limit is a sum or count, and a denying rule of the same name whose condition is a call of over_limit().
--- Nothing else is stored, so versions, approval, publishing and dumps treat it like other rules.  src/screen/limits.c
--- says how it is enforced.
+-- Versions, approval, publishing and dumps treat it like other rules, and kinds.sql marks it.  src/screen/limits.c says
+-- how it is enforced.
 
 CREATE FUNCTION risk_alert.over_limit(used numeric, maximum numeric, filter bool, adds bool, complete bool) RETURNS bool
     LANGUAGE sql IMMUTABLE PARALLEL SAFE
@@ -19,7 +19,7 @@ CREATE VIEW risk_alert_internal._limits AS
       FROM risk_alert.rule r
       LEFT JOIN risk_alert_internal._expression_terms(r.condition) c
              ON c.written = r.condition AND c.parameters[2:] = '{maximum,filter,adds,complete}'
-     WHERE pg_catalog.starts_with(r.condition, 'risk_alert.over_limit(');
+     WHERE r.kind = 'limit';
 COMMENT ON VIEW risk_alert_internal._limits IS 'internal: the rules that are limits, with the parts of their conditions';
 
 CREATE VIEW risk_alert.limits AS

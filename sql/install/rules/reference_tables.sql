@@ -10,6 +10,7 @@ CREATE TABLE risk_alert.reference (
     valid_from  name,
     owner       risk_alert_internal._role NOT NULL,
     created_at  timestamptz NOT NULL DEFAULT now(),
+    comparison  jsonb,
     UNIQUE (stream_id, name)
 );
 COMMENT ON TABLE risk_alert.reference IS 'rows of other tables that are looked up for events; see view stream_references';
@@ -22,6 +23,7 @@ COMMENT ON COLUMN risk_alert.reference.order_by IS 'canonical sort order of matc
 COMMENT ON COLUMN risk_alert.reference.valid_from IS 'column with the time from which a row applies, or NULL';
 COMMENT ON COLUMN risk_alert.reference.owner IS 'role whose privileges it is evaluated with';
 COMMENT ON COLUMN risk_alert.reference.created_at IS 'when it was created';
+COMMENT ON COLUMN risk_alert.reference.comparison IS 'what it compares, if it is part of a sanctions check; see view _sanctions_parts';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.reference', '');
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.reference_reference_id_seq', '');
 

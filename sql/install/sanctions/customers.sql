@@ -64,7 +64,7 @@ CREATE FUNCTION risk_alert_internal._find_customers(s risk_alert.stream, r risk_
     SET row_security = off
 AS $$
 DECLARE
-    comparison CONSTANT record := risk_alert_internal._sanctions_comparison(r.name, r.match);
+    comparison CONSTANT record := jsonb_populate_record(NULL::risk_alert_internal._sanctions_parts, COALESCE(r.comparison, '{}'));
     by_name CONSTANT bool := comparison.function = 'name_score';
     expression CONSTANT text := CASE WHEN by_name AND comparison.version IN ('2', '3') AND comparison.threshold IS NOT NULL
                                           OR comparison.function IN ('identifier_forms', 'rare_words') THEN comparison.operand END;

@@ -73,14 +73,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_part_rule(risk_alert_internal._checked_field, text, text, text, text, text) IS
     'internal: see _add_part_rules()';
 
-CREATE FUNCTION risk_alert_internal._is_part_reference(r risk_alert.stream_references) RETURNS bool
-    LANGUAGE sql STABLE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT r.order_by = format('%1$I.name <> %1$I.main_name', r.reference) AND r.reference ~ '_(part|word|mention|dismissed)$'
-$$;
-COMMENT ON FUNCTION risk_alert_internal._is_part_reference(risk_alert.stream_references) IS 'internal: has _add_part_rule() made this reference?';
-
 -- Adds the rules that a field lacks, and returns their names.  Each fires only if those before it have found nothing.
 CREATE FUNCTION risk_alert_internal._add_part_rules(f risk_alert_internal._checked_field) RETURNS SETOF text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -150,8 +142,8 @@ BEGIN
         SELECT r.reference || '_country' AS id, c.operand, format('risk_alert.countries_in(%s)', c.operand) AS found, u.entity,
                risk_alert_internal._calls(r.match, 'rescan_on_load') AS customers,
                CASE status WHEN 'active' THEN risk_alert_internal._status_beside(r, u, r.reference || '_country') ELSE status END AS status
-          FROM risk_alert.stream_references r JOIN risk_alert.rules u ON (u.stream, u.rule) = (r.stream, r.reference),
-               risk_alert_internal._sanctions_comparison(r.reference, r.match) c
+          FROM risk_alert.stream_references r JOIN risk_alert.rules u ON (u.stream, u.rule) = (r.stream, r.reference)
+          JOIN risk_alert_internal._sanctions_parts c ON (c.stream, c.reference) = (r.stream, r.reference)
          WHERE r.stream = $1 AND r.reference IN (id, id || '_text', id || '_address') AND c.threshold IS NOT NULL AND embargo IS NOT NULL
            AND NOT (r.reference = id AND risk_alert_internal._calls(r.match, 'rescan_on_load'))
            AND NOT EXISTS (SELECT FROM risk_alert.stream_references e WHERE (e.stream, e.reference) = ($1, r.reference || '_country'))

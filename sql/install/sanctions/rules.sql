@@ -110,38 +110,15 @@ CREATE FUNCTION risk_alert_internal._certain_hit(party text, reference text) RET
     RETURN pg_catalog.format('(NOT %I.weak AND %s = ''certain'')', reference, risk_alert_internal._grade_call(party, reference));
 COMMENT ON FUNCTION risk_alert_internal._certain_hit(text, text) IS 'internal: the condition that a hit of a reference is certain';
 
-CREATE FUNCTION risk_alert_internal._requires_certain_hit(condition text) RETURNS bool
-    LANGUAGE sql IMMUTABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT EXISTS (SELECT FROM risk_alert_internal._expression_terms(condition) t
-                    WHERE (t.kind, t.qualifier, t.name) = ('call', 'risk_alert', 'name_grade')
-                      AND strpos(condition, t.written || ' = ''certain''::text') > 0)
-$$;
-COMMENT ON FUNCTION risk_alert_internal._requires_certain_hit(text) IS 'internal: does a stored condition have the test of _certain_hit()?';
-
--- Recognizes the comparison with which create_sanctions_rules() begins a match, and returns its parts, or NULLs for any other
--- match.  "function" is name_score, name_score_in_text, identifier_forms or rare_words, and "operand" is what it gets of the event.
-CREATE FUNCTION risk_alert_internal._sanctions_comparison(reference name, match text, OUT function text, OUT operand text,
-                                                          OUT version text, OUT threshold text)
-    LANGUAGE sql IMMUTABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT min(c.name), min(c.arguments[1]), min(c.arguments[3]), min(n.written)    -- always one row
-      FROM risk_alert_internal._expression_terms(match) c
-      LEFT JOIN risk_alert_internal._expression_terms(match) n
-             ON n.kind = 'other' AND starts_with(match, format('(%s >= (%s)::double precision) AND ', c.written, n.written))
-     WHERE c.kind = 'call' AND c.qualifier = 'risk_alert' AND c.place <= 4
-       AND CASE WHEN c.name IN ('name_score', 'name_score_in_text')
-                THEN starts_with(match, format('(%s >= ', c.written)) AND c.arguments[2] = format('%I.name', reference)
-                     AND '' = ALL (c.parameters)
-                WHEN c.name IN ('identifier_forms', 'rare_words') AND cardinality(c.arguments) = 1
-                THEN starts_with(match, format('(%1$I.%3$s && %2$s) AND (%1$I.delisted_at IS NULL)', reference, c.written,
-                                               CASE c.name WHEN 'rare_words' THEN 'rare_words' ELSE 'identifier_keys' END))
-           END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._sanctions_comparison(name, text) IS
-    'internal: what the match of a sanctions reference compares with the lists, and how';
+-- "function" is name_score, name_score_in_text, identifier_forms or rare_words, and "operand" is what it gets of the event.
+-- "field" is name, address or text.  "part" is set if _add_part_rule() has made the reference.  A check "is_split" if its
+-- main rule leaves the uncertain hits to another one.  See ../rules/kinds.sql.
+CREATE VIEW risk_alert_internal._sanctions_parts AS
+    SELECT s.name AS stream, r.name AS reference, c.*, u.kind IS NOT DISTINCT FROM 'certain hit' AS is_split
+      FROM risk_alert.reference r JOIN risk_alert.stream s USING (stream_id)
+      LEFT JOIN risk_alert.rule u ON (u.stream_id, u.name) = (r.stream_id, r.name::text),
+           pg_catalog.jsonb_to_record(r.comparison) c (function text, operand text, version text, threshold text, field text, part text);
+COMMENT ON VIEW risk_alert_internal._sanctions_parts IS 'internal: what each reference compares with the sanctions lists, if anything';
 
 -- Returns a text such as " AND sanctions.list IN ('ofac', 'uk')", or NULL if "lists" is NULL
 CREATE FUNCTION risk_alert_internal._only_lists(reference text, lists text) RETURNS text
@@ -195,7 +172,7 @@ DECLARE
     decision CONSTANT text := CASE WHEN holds THEN 'review' ELSE 'deny' END;
     main risk_alert.rules := (SELECT r FROM risk_alert.rules r WHERE (r.stream, r.rule) = ($1, id));
     other risk_alert.rules := (SELECT r FROM risk_alert.rules r WHERE (r.stream, r.rule) = ($1, id || '_possible'));
-    is_split CONSTANT bool := risk_alert_internal._requires_certain_hit(main.condition);
+    is_split CONSTANT bool := (SELECT p.is_split FROM risk_alert_internal._sanctions_parts p WHERE (p.stream, p.reference) = ($1, id));
 BEGIN
     IF main.decision IS DISTINCT FROM 'deny' OR NOT (holds OR is_split) THEN
         RETURN;

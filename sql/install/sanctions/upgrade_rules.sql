@@ -63,16 +63,16 @@ DECLARE
     end_of_call CONSTANT text := format(', %I.name, 3)', r.reference);
     match text := replace(r.match, end_of_old_call, end_of_call);
     order_by text := replace(r.order_by, end_of_old_call, end_of_call);
-    comparison CONSTANT record := risk_alert_internal._sanctions_comparison(r.reference, match);
+    comparison CONSTANT risk_alert_internal._sanctions_parts :=
+        (SELECT p FROM risk_alert_internal._sanctions_parts p WHERE (p.stream, p.reference) = (r.stream, r.reference));
     party CONSTANT text := comparison.operand;
     customers CONSTANT bool := risk_alert_internal._calls(match, 'rescan_on_load');
-    by_name CONSTANT bool := (comparison.function = 'name_score' AND comparison.version = '3') IS TRUE;
-    by_text CONSTANT bool := (comparison.function = 'name_score_in_text') IS TRUE;
-    kind CONSTANT text := CASE WHEN by_name THEN 'name' WHEN strpos(match, '.kind, ''address''::text)') > 0 THEN 'address' WHEN by_text THEN 'text' END;
+    kind CONSTANT text := comparison.field;
+    by_name CONSTANT bool := kind IS NOT DISTINCT FROM 'name';
     u risk_alert.rules := (SELECT t FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference));
     entity CONSTANT text := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k);
 BEGIN
-    IF risk_alert_internal._is_part_reference(r) THEN
+    IF comparison.part IS NOT NULL THEN
         PERFORM risk_alert.alter_reference(r.stream, quote_ident(r.reference), match => risk_alert_internal._without_lists(r.reference, match)
                                                                                         || risk_alert_internal._only_lists(quote_ident(r.reference), lists))
           WHERE lists IS NOT NULL;
@@ -103,7 +103,7 @@ BEGIN
         RETURN QUERY SELECT * FROM risk_alert_internal._route_uncertain_hits(r.stream, r.reference, party, customers, 'pg_catalog');
     END IF;
     IF kind IS NOT NULL AND NOT EXISTS (SELECT FROM risk_alert.rules t WHERE (t.stream, t.rule) = (r.stream, r.reference || '_script')) THEN
-        RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, party, by_text, customers,
+        RETURN NEXT risk_alert_internal._add_script_rule(r.stream, r.reference, party, NOT by_name, customers,
                         risk_alert_internal._status_beside(r, u, r.reference || '_script'), entity, 'pg_catalog');
     END IF;
     IF kind IS NOT NULL AND comparison.threshold IS NOT NULL THEN

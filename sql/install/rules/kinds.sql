@@ -1,0 +1,59 @@
+-- Records what a rule or a reference is, in the columns rule.kind and reference.comparison.  Read those, not the texts.
+--
+-- This is the only SQL that tells it from the text, once for each write.  No caller could pass it instead: exports,
+-- versions, proposals, publications and the dumps of 0.4 and 0.5 have only the text, and users may edit that.
+-- src/capture/stream.c repeats the test for a limit, since the library also runs on tables that are not yet upgraded.
+
+CREATE FUNCTION risk_alert_internal._record_kind() RETURNS trigger
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF TG_TABLE_NAME = 'rule' THEN
+        NEW.kind := CASE WHEN starts_with(NEW.condition, 'risk_alert.over_limit(') THEN 'limit'
+                         WHEN strpos(NEW.condition, 'name_grade') = 0 THEN NULL
+                         WHEN EXISTS (SELECT FROM risk_alert_internal._expression_terms(NEW.condition) t      -- see _certain_hit()
+                                       WHERE (t.kind, t.qualifier, t.name) = ('call', 'risk_alert', 'name_grade')
+                                         AND strpos(NEW.condition, t.written || ' = ''certain''::text') > 0) THEN 'certain hit' END;
+        RETURN NEW;
+    END IF;
+
+    -- the comparison with which create_sanctions_rules() begins a match
+    SELECT NULLIF(jsonb_strip_nulls(jsonb_build_object(
+               'function', min(c.name), 'operand', min(c.arguments[1]), 'version', min(c.arguments[3]), 'threshold', min(n.written),
+               'field', CASE WHEN min(c.name) = 'name_score' THEN CASE WHEN min(c.arguments[3]) IN ('2', '3') THEN 'name' END
+                             WHEN strpos(NEW.match, '.kind, ''address''::text)') > 0 THEN 'address'
+                             WHEN min(c.name) = 'name_score_in_text' THEN 'text' END,
+               'part', CASE WHEN NEW.order_by = format('%1$I.name <> %1$I.main_name', NEW.name)
+                            THEN substring(NEW.name, '_(part|word|mention|dismissed)$') END)), '{}')
+      INTO NEW.comparison
+      FROM risk_alert_internal._expression_terms(NEW.match) c
+      LEFT JOIN risk_alert_internal._expression_terms(NEW.match) n
+             ON n.kind = 'other' AND starts_with(NEW.match, format('(%s >= (%s)::double precision) AND ', c.written, n.written))
+     WHERE c.kind = 'call' AND c.qualifier = 'risk_alert' AND c.place <= 4
+       AND CASE WHEN c.name IN ('name_score', 'name_score_in_text')
+                THEN starts_with(NEW.match, format('(%s >= ', c.written)) AND c.arguments[2] = format('%I.name', NEW.name)
+                     AND '' = ALL (c.parameters)
+                WHEN c.name IN ('identifier_forms', 'rare_words') AND cardinality(c.arguments) = 1
+                THEN starts_with(NEW.match, format('(%1$I.%3$s && %2$s) AND (%1$I.delisted_at IS NULL)', NEW.name, c.written,
+                                                   CASE c.name WHEN 'rare_words' THEN 'rare_words' ELSE 'identifier_keys' END))
+           END;
+    RETURN NEW;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._record_kind() IS 'internal: sets rule.kind or reference.comparison';
+
+CREATE TRIGGER record_kind BEFORE INSERT OR UPDATE OF condition ON risk_alert.rule
+    FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._record_kind();
+CREATE TRIGGER record_kind BEFORE INSERT OR UPDATE OF name, match, order_by ON risk_alert.reference
+    FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._record_kind();
+
+-- A restore may run with session_replication_role = replica.  The updates are for an upgrade.
+DO $$
+BEGIN
+    ALTER TABLE risk_alert.rule ENABLE ALWAYS TRIGGER record_kind;
+    ALTER TABLE risk_alert.reference ENABLE ALWAYS TRIGGER record_kind;
+    UPDATE risk_alert.rule SET condition = condition;
+    UPDATE risk_alert.reference SET match = match;
+END
+$$;
