@@ -57,12 +57,13 @@ sub one_of
 }
 
 # Findings are recognised by their shape, in whichever function or file they are.  The name is followed by
-# a level, or in a check of protection by an object and a state.  Or it begins a ROW, or is assigned to a field.
+# a level, or in a check of protection by an object and a state.  Or it begins a ROW, is assigned to a field,
+# or is chosen by a CASE after the stream.
 my $checks = join("\n", map { slurp_file($_) } glob('sql/install/{checks,protection}/*.sql')) =~ s/^\s*--.*//mgr;
 my ($level, $state) = (one_of(qw(error warning info ok)), one_of(qw(degraded off)));
 my $object = qr/(?:[\w.:]|\([^()]*\))+/;
 my %findings = map { $_ => 1 } $checks =~ /'(\w+)'(?=(?:::text)?,\s*(?:$level|$object,\s*$state))/g,
-  $checks =~ /(?:\bROW\(\s*|\.name := )'(\w+)'/g;
+  $checks =~ /(?:\bROW\(\s*|\.name := |\.stream_id, CASE WHEN [^']* THEN )'(\w+)'/g;
 delete @findings{qw(error warning info ok degraded off)};
 
 my ($tables) = slurp_file('doc/errors.md') =~ /^## Findings\n(.*)/ms;
