@@ -35,7 +35,7 @@ DECLARE
     fullname CONSTANT text := risk_alert_internal._qualified(COALESCE(locked, s.relation));
     b record;
 BEGIN
-    -- the lock may be one of an index
+    -- Go on if the worker reports a lock although we got ours, since the lock may be on one of the table's indexes
     IF readable AND st.state <> 'table locked' THEN
         RETURN NULL;
     END IF;
@@ -51,8 +51,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_lock(risk_alert.stream, risk_alert.stat_streams) IS 'internal: who keeps a stream''s table locked, or NULL';
 
--- Row-level security may have been switched on after watch().  Then there can be features and rules
--- of roles that could not make them now.
+-- Checks the effects of row-level security.  It may have been enabled after watch(), so features and rules can
+-- belong to roles that could not create them now.
 CREATE FUNCTION risk_alert_internal._check_row_security(s risk_alert.stream)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -63,7 +63,8 @@ DECLARE
     visible text := 'Features count all rows. Members of risk_alert_admin and risk_alert_analyst '
                     'see them, and the reasons and features of alerts.';
 BEGIN
-    -- which tables a trigger writes is unknown, so all of the owner's count; 16 is UPDATE
+    -- Which tables a trigger writes is unknown, so consider all tables of the same owner.  Bit 16 of tgtype means
+    -- UPDATE.
     RETURN QUERY
         SELECT 'row_security', 'warning', s.name, 'policies may hide rows from the triggers that a verdict fires',
                format('Table %s has forced row-level security, and these triggers do not see the caller''s settings.', min(c.relname)),

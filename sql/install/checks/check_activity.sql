@@ -1,7 +1,7 @@
 -- check_setup(): what happens with a stream's events, and what makes them slow or inexact?
 
--- What happens with a stream's events, and if nothing does, the first reason on their way from the table to
--- an alert.
+-- Reports what happens with a stream's events.  If they lead to no alerts, it names the first obstacle on their way
+-- from the table.
 CREATE FUNCTION risk_alert_internal._activity_finding(s risk_alert.stream, st risk_alert.stat_streams)
     RETURNS risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -20,8 +20,8 @@ BEGIN
     f.name := 'activity';
     f.object := s.name;
     f.level := 'warning';
-    -- A standby processes nothing.  Only the primary server can tell whether its worker does: what
-    -- waits here, and for how long, also depends on replication.
+    -- Do not report queued events on a standby.  It processes nothing, and its queue also depends on replication,
+    -- so only the primary can tell whether the worker is stuck.
     IF st.state NOT IN ('running', 'rebuilding', 'table locked', 'standby') AND st.queued > 0
        AND (SELECT c.problem FROM risk_alert_internal._captures c WHERE c.relation = s.relation) IS NULL THEN
         f.level := 'error';
@@ -51,7 +51,8 @@ BEGIN
         f.remediation := 'SELECT * FROM risk_alert.cluster_health WHERE name = ''activity''';
     ELSIF st.scored = 0 AND (SELECT v.xid::xid <> v.xmin FROM risk_alert.rule_set v
                               WHERE v.stream_id = s.stream_id ORDER BY v.version LIMIT 1) THEN
-        -- the first version names a transaction of another server; statistics are not dumped
+        -- The stream was restored: its first version names a transaction of another server, and statistics are not
+        -- dumped
         f.level := 'info';
         f.description := 'no row has been inserted since the restore';
         f.detail := 'The stream comes from a dump. Features count the restored rows, but these are '
@@ -134,10 +135,11 @@ CREATE FUNCTION risk_alert_internal._late_events(
 COMMENT ON FUNCTION risk_alert_internal._late_events() IS
     'internal: how many events arrived after a later one of their entity, and the largest delay';
 
--- Do event times arrive out of order?  See src/features/update/disorder.c.  Screens with
--- concurrency pending or serial keep their limits in any order.  Concurrent sessions often commit a
--- few milliseconds out of order, so for the worker a delay of less than a second is no warning.
--- Citus writes one statement's rows shard by shard, so there the order within a shared entity tells nothing.
+-- Do event times arrive out of order?  See src/features/update/disorder.c.  Screens with concurrency pending or
+-- serial are not affected, since they keep their limits in any order.  For the worker, a delay of less than a
+-- second is only info, since concurrent sessions often commit a few milliseconds out of order.
+--
+-- On Citus, entities that span shards are ignored, because one statement's rows are written shard by shard.
 CREATE FUNCTION risk_alert_internal._check_event_order(s risk_alert.stream)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -193,7 +195,7 @@ AS $$
       CROSS JOIN LATERAL (SELECT * FROM risk_alert.feature g
                            WHERE g.stream_id = s.stream_id AND g.result_type = 'numeric'::regtype AND g.function NOT IN ('lag', 'first')
                              AND g.counts = 'stored' AND num_nonnulls(g.delay, g.source_id, g.last, g.entity_sql) = 0
-                             -- (shared memory has the first 127 bytes of a long one)
+                             -- compare a long entity by prefix, since shared memory keeps only its first 127 bytes
                              AND CASE WHEN pg_catalog.octet_length(c.entity) < 127 THEN pg_catalog.array_to_string(g.entity, ', ') = c.entity
                                       ELSE pg_catalog.starts_with(pg_catalog.array_to_string(g.entity, ', '), c.entity) END
                            ORDER BY g.feature_id LIMIT 1) f

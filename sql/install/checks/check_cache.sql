@@ -9,9 +9,10 @@ CREATE FUNCTION risk_alert_internal._window_columns(stream_id int,
 COMMENT ON FUNCTION risk_alert_internal._window_columns(int) IS
     'internal: the columns that a stream''s windows are built from, and their length and size';
 
--- Only the statistics of ANALYZE are used, so this is fast on any table.  Autovacuum analyzes partitions, but not their
--- parent.  The events are those of the busiest period as long as the window, by the histograms of the event time.  They
--- are assumed to fall on the entities at random.
+-- Estimates the number and size of a stream's windows.  It uses only the statistics of ANALYZE, so it is fast on any
+-- table.  They are read for each partition, since autovacuum does not analyze the parent.  The events are those of the
+-- busiest period as long as the window, by the histograms of the event time, and are assumed to fall on the entities at
+-- random.
 CREATE FUNCTION risk_alert_internal._expected_windows(s risk_alert.stream)
     RETURNS TABLE (entity text, seconds float8, entities float8, events float8, bytes float8)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -55,7 +56,8 @@ AS $$
                       FROM (SELECT sum(b.events * w.seconds / GREATEST(b.width, w.seconds))
                                        OVER (ORDER BY b.ends RANGE w.seconds PRECEDING) AS events
                               FROM bucket b) p) e,
-           -- a computed entity has no statistics, so only its events count
+           -- a computed entity has no statistics, so estimate the number of entities from the number of events
+           -- alone
            LEAST(d.different, 1e6 * e.events) possible,
            float8(possible * (1 - exp(-LEAST(e.events / NULLIF(possible, 0), 50)))) entities
      WHERE e.events > 0
@@ -63,10 +65,10 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._expected_windows(risk_alert.stream) IS
     'internal: for each entity of stat_features, estimates of the windows that have events; none without statistics';
 
--- Covering indexes for the given entities of stat_features.  All windows with the same entity
--- columns share one index.  None is advised that would include a column that is set after the
--- INSERT, since that UPDATE could not be HOT and would write to every index.  Such a column is one
--- that the stream rescores or has seen updated lately, or a nullable boolean or enum.
+-- Advises covering indexes for the given entities of stat_features.  All windows with the same entity columns share
+-- one index.  No index is advised that would include a column that is set after the INSERT, since that UPDATE could
+-- not be HOT and would write to every index.  A column counts as such if the stream rescores it or has seen it
+-- updated lately, or if it is a nullable boolean or enum.
 CREATE FUNCTION risk_alert_internal._check_covering(s risk_alert.stream, entities text[])
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -110,7 +112,8 @@ AS $$
                      WHERE a.attrelid = s.relation AND a.attnum = ANY (n.attnums)
                        AND a.attname <> ALL (n.entity || s.event_time)) c
      WHERE c.virtual = 0 AND c.is_set_later IS NOT TRUE AND c.width <= current_setting('max_index_keys')::int
-       -- the index could not be built if a value is long, and such a value is in a TOAST table
+       -- Advise no index on a column of unbounded length if the TOAST table is in use, since a long value would
+       -- make the build fail
        AND (c.unbounded IS NULL OR NOT EXISTS (
                 SELECT FROM pg_class
                  WHERE oid IN (SELECT s.relation UNION SELECT relid FROM risk_alert_internal._partitions(s.relation))
@@ -136,8 +139,9 @@ DECLARE
     missed text[];
     r record;
 BEGIN
-    -- Room for the windows that this database has lost to eviction, and for these and the cached ones to
-    -- grow.  Where all windows of an entity are evicted, assume that they are as large as the others.
+    -- Compute the memory to advise: room for the windows that this database has lost to eviction, and for these and
+    -- the cached ones to grow.  If all windows of an entity are evicted, assume that they are as large as the
+    -- others.
     SELECT GREATEST(sum(GREATEST(1.5 * c.seen - c.entities, 0) * c.each), present / 4) + present
       INTO enough
       FROM (SELECT seen, entities, evictions,
@@ -146,12 +150,14 @@ BEGIN
               FROM risk_alert_internal._cache_status()) c
      WHERE c.evictions > 0;
 
-    -- A window that was read from the table is then found in memory, which counts as a hit
+    -- Find the entities with more misses than hits.  Each rebuild is subtracted from the hits, since the lookup
+    -- after it counts as one.
     FOR r IN
         SELECT * FROM risk_alert_internal._cache_status() c
          WHERE c.stream_id = s.stream_id AND c.rebuilds > c.hits - c.rebuilds
     LOOP
-        -- No amount of memory saves an entity's first read.  The margin covers the error of "seen".
+        -- Blame memory only if there are more reads than entities, since each must be read once anyway.  The factor
+        -- covers the error of the estimate "seen".
         IF r.evictions > 0 AND r.rebuilds > 1.25 * r.seen THEN
             RETURN NEXT ROW('feature_memory', 'warning', s.name,
                 'there is too little memory for features',
@@ -162,13 +168,14 @@ BEGIN
                        '-- if the machine can spare it; then restart the server',
                        ceil(enough / 1048576)))::risk_alert_internal._finding;
         END IF;
-        -- fewer reads take less than a second in all
+        -- advise an index only from 10,000 reads on, since fewer take less than a second in all
         IF r.rebuilds >= 10000 THEN
             missed := missed || r.entity;
         END IF;
     END LOOP;
 
-    -- Rows of the last day or two are seldom vacuumed, and a few rows are read fast anyway
+    -- Also advise an index for long windows with many events.  It would not help short ones, whose recent rows are
+    -- seldom vacuumed, and a few rows are read fast anyway.
     missed := missed || ARRAY(SELECT e.entity FROM risk_alert_internal._expected_windows(s) e
                                WHERE e.seconds > 86400 * 2 AND e.events >= GREATEST(100000, 4 * e.entities));
     IF missed <> '{}' THEN

@@ -147,7 +147,7 @@ BEGIN
             'The triggers come from a dump, or were made by hand after watch().', repair)::risk_alert_internal._finding;
     END IF;
 
-    -- rows that a subscription brings, at first by copying the table
+    -- Check whether the trigger would capture the rows of a subscription's initial copy of the table
     SELECT pg_catalog.string_agg(pg_catalog.format('ALTER TABLE %s ENABLE TRIGGER %I', fullname, g.tgname), '; ' ORDER BY g.tgname)
                FILTER (WHERE g.tgenabled IN ('A', 'R')) AS not_always
       INTO r

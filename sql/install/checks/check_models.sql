@@ -1,6 +1,7 @@
 -- check_setup(): can the inputs of a stream's models be computed?
 
--- "problems" comes from _check_rules().  There, the version that rules read has the model's name alone.
+-- Reports the models that cannot be computed.  "problems" comes from _check_rules().  Its key for the version that
+-- rules read is "model name", and for other versions "model name@version".
 CREATE FUNCTION risk_alert_internal._check_models(s risk_alert.stream, problems jsonb)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE

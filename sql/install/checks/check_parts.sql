@@ -9,7 +9,7 @@ DECLARE
     r record;
     slots text;
 BEGIN
-    -- a standby has its primary's tables, and nobody can settle anything here
+    -- Skip this on a standby, which only has copies of its primary's tables, and cannot settle anything
     IF pg_is_in_recovery() THEN
         RETURN;
     END IF;
@@ -67,7 +67,7 @@ BEGIN
       FROM pg_stat_replication a LEFT JOIN pg_replication_slots s ON s.active_pid = a.pid
      WHERE a.state IN ('streaming', 'catchup') AND s.slot_type IS DISTINCT FROM 'logical'
        AND a.application_name NOT IN ('pg_receivewal', 'pg_basebackup');
-    -- only its slot tells of a standby that is not connected
+    -- a standby that is not connected shows only as an inactive slot
     SELECT string_agg(s.slot_name, ', ' ORDER BY s.slot_name) INTO slots
       FROM pg_replication_slots s WHERE s.slot_type = 'physical' AND NOT s.active;
     IF r.names IS NULL AND slots IS NULL AND current_setting('synchronous_standby_names') = '' THEN

@@ -14,7 +14,7 @@ BEGIN
     FOR r IN SELECT * FROM risk_alert.reference t WHERE t.stream_id = s.stream_id ORDER BY t.name LOOP
         fullname := risk_alert_internal._qualified(r.relation);
         problem := problems -> ('reference ' || r.name);
-        -- _referenced_problems() reports a dropped table that active rules need
+        -- skip a dropped table that active rules need, since _referenced_problems() reports it
         CONTINUE WHEN CASE WHEN fullname IS NULL THEN risk_alert_internal._reference_matters(r) END;
         IF problem IS NOT NULL THEN
             RETURN NEXT ROW('reference', 'error', format('%s.%s', s.name, r.name), 'a reference cannot be read',
@@ -27,7 +27,8 @@ BEGIN
                 )::risk_alert_internal._finding;
         END IF;
 
-        -- a hit's version is made from all rows of its entry; see src/features/reference/entries.c
+        -- Advise an index on "entry", since each hit reads all rows of its entry to compute their digest; see
+        -- src/features/reference/entries.c
         RETURN QUERY
             SELECT (ROW('index', 'warning', format('%s.%s', s.name, r.name), 'each hit reads the whole list of names',
                         'It looks for the other names of its entry.',

@@ -14,8 +14,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fails(text, bool) IS 'internal: the error of a check, or NULL';
 
--- The entity, amount and label of a stream, and the entities of its rules.  They have no owner, and are checked with
--- the privileges of the extension's owner.
+-- Checks the entity, amount and label of a stream, and the entities of its rules.  They have no owner, and are
+-- checked with the privileges of the extension's owner.
 CREATE FUNCTION risk_alert_internal._check_options(s risk_alert.stream, sees_values bool)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -153,8 +153,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_reachable_score(risk_alert.stream, text[]) IS
     'internal: findings about a stream''s highest score';
 
--- A stream's features and rules: can each be evaluated?  _check_streams() keeps from
--- those who don't see values what findings say about thresholds, and all remediations but indexes.
+-- Can each feature and rule of a stream be evaluated?  For callers who may not see values, _check_streams() later
+-- removes what the findings say about thresholds, and all remediations except indexes.
 CREATE FUNCTION risk_alert_internal._check_rules(s risk_alert.stream, sees_values bool)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -162,7 +162,7 @@ CREATE FUNCTION risk_alert_internal._check_rules(s risk_alert.stream, sees_value
 AS $$
 DECLARE
     r record;
-    -- by kind and name: why it cannot be loaded, and the GRANT that is missing
+    -- for each object that cannot be loaded, keyed by kind and name: the error, and the GRANT that is missing
     problems CONSTANT jsonb := (
         SELECT jsonb_object_agg(p.kind || ' ' || p.name, jsonb_build_object(
                    'detail', CASE WHEN sees_values THEN p.message ELSE 'SQLSTATE ' || p.code END,

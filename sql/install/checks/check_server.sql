@@ -20,7 +20,8 @@ CREATE TYPE risk_alert_internal._finding AS (
 );
 COMMENT ON TYPE risk_alert_internal._finding IS 'internal: a row of check_setup()';
 
--- Who is in the way of somebody that waits for a lock: not those who wait themselves, but whom they wait for
+-- Describes the sessions at the end of the chains of lock waits that start at "pids": those that block others
+-- without waiting themselves.
 CREATE FUNCTION risk_alert_internal._blockers(pids int[], OUT detail text, OUT remediation text) RETURNS record
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -46,7 +47,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._blockers(int[]) IS 'internal: the sessions that those of the processes wait for in the end, and how to end them';
 
--- How to change a setting that takes a restart.  What stands on the command line outdoes ALTER SYSTEM.
+-- Returns the remediation for a setting that needs a restart.  ALTER SYSTEM does not help if the setting is on the
+-- server's command line, which takes precedence.
 CREATE FUNCTION risk_alert_internal._setting_hint(wanted text, value text) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -96,7 +98,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_worker_slots(name) IS 'internal: are there enough worker processes?';
 
--- Sessions that write without triggers.  View protection reports the rows that they store.
+-- Reports sessions whose session_replication_role keeps triggers from firing.  View "protection" reports the rows
+-- that they store.
 CREATE FUNCTION risk_alert_internal._check_replication_role()
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -127,7 +130,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_replication_role() IS
     'internal: findings about session_replication_role';
 
--- Transactions that do not end, and global ones that have ended differently on two nodes
+-- Reports transactions that stay open for long, and global ones that have ended differently on two nodes.
 CREATE FUNCTION risk_alert_internal._check_transactions(reader name)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -136,8 +139,8 @@ AS $$
 DECLARE
     r record;
 BEGIN
-    -- Events become visible when their transaction commits.  Who has written
-    -- events holds a lock on a queue table.
+    -- Find long transactions that have written events, which the worker cannot see until they commit.  They are
+    -- recognized by their lock on a queue table.
     FOR r IN
         SELECT DISTINCT a.pid, a.usename, a.application_name, a.state, a.xact_start
           FROM pg_catalog.pg_locks l JOIN pg_catalog.pg_stat_activity a ON a.pid = l.pid
@@ -161,7 +164,8 @@ BEGIN
                - COALESCE(pg_catalog.current_setting('risk_alert.prepared_warning', true), '5min')::interval
          ORDER BY p.prepared, p.gid
     LOOP
-        -- by hand it might be finished otherwise than on the other nodes
+        -- For a branch of a global transaction, advise against ROLLBACK PREPARED, which could contradict the other
+        -- nodes
         IF r.transaction IS NOT NULL THEN
             RETURN NEXT ROW('global_transaction', 'warning', r.gid, 'a branch of a global transaction waits for its outcome',
                 pg_catalog.concat_ws(' ',
@@ -194,7 +198,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_transactions(name) IS
     'internal: findings about transactions';
 
--- Configuration files are not replicated.  A standby has a copy of them as they were when it was made.
+-- Warns of settings that a standby may lack.  Configuration files are not replicated, so a standby has them as they
+-- were when it was made.
 CREATE FUNCTION risk_alert_internal._check_standby_settings() RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -218,7 +223,7 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_standby_settings() IS 'internal: findings about settings that a failover can lose';
 
--- The server: library, worker, transactions that hold things up
+-- Checks the server as a whole: the library, the worker, and transactions that hold things up.
 CREATE FUNCTION risk_alert_internal._check_server(reader name)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -293,7 +298,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_server(name) IS
     'internal: findings about the server';
 
--- This node's part in the cluster: its session at the coordination service, its vote
+-- Checks this node's part in the cluster: its session at the coordination service, and its admission as a Paxos
+-- acceptor.
 CREATE FUNCTION risk_alert_internal._check_cluster() RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -336,7 +342,7 @@ BEGIN
             'Bring it back; advisory locks wait or time out meanwhile.')::risk_alert_internal._finding;
     END IF;
 
-    -- who knows other nodes commits with them, or publishes to them
+    -- A node that knows other nodes needs prepared transactions, to commit with them and to publish rules
     IF pg_catalog.current_setting('max_prepared_transactions') = '0'
        AND EXISTS (SELECT FROM pg_catalog.pg_foreign_server s JOIN pg_catalog.pg_foreign_data_wrapper w ON w.oid = s.srvfdw
                     WHERE w.fdwname = 'risk_alert_node' AND s.srvname <> node) THEN
@@ -345,7 +351,7 @@ BEGIN
             risk_alert_internal._setting_hint('max_prepared_transactions', '100'))::risk_alert_internal._finding;
     END IF;
 
-    -- whatever this session's own setting is: an acceptor once admitted is counted on
+    -- Check an admitted acceptor even if this session uses another register, since other nodes rely on its vote
     IF pg_catalog.pg_is_in_recovery()
        OR (pg_catalog.current_setting('risk_alert.commit_register') <> 'paxos'
            AND NOT EXISTS (SELECT FROM risk_alert_internal._paxos_admission())) THEN

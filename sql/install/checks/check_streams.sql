@@ -16,7 +16,7 @@ BEGIN
         RETURN NEXT ROW('streams', 'info', pg_catalog.current_database(), 'no table is watched', NULL,
                         'Watch one with risk_alert.watch().')::risk_alert_internal._finding;
     END IF;
-    -- stat_streams reads the whole queue: once, not for each stream
+    -- join stat_streams once rather than query it for each stream, since it reads the whole queue
     FOR r IN
         SELECT t AS stream, v AS activity
           FROM risk_alert.stream t JOIN risk_alert.stat_streams v ON v.stream = t.name

@@ -1,7 +1,8 @@
 -- check_setup() and install_pack(): one script for each stream, with its indexes and the memory for its windows
 
--- A partitioned table cannot be indexed concurrently, but its partitions can.  The statement for the whole table then
--- only attaches their indexes.  A partition that has its index from an interrupted run is left out.
+-- Returns the statements that create an index without blocking writes.  A partitioned table cannot be indexed
+-- concurrently, but its partitions can.  The statement for the whole table then only attaches their indexes.  A
+-- partition that has its index from an interrupted run is left out.
 CREATE FUNCTION risk_alert_internal._index_script(statement text, part text[]) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -19,10 +20,13 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._index_script(text, text[]) IS
     'internal: statements that create an index without blocking writes; "part" has UNIQUE, table, columns and INCLUDE';
 
--- A finding belongs to the stream that its object is named after.  An index that several streams need is in one script
--- only, so that all scripts can be run in turn.  The memory is for all streams together, and is set by the scripts of
--- those that need most.  It is limited to half of effective_cache_size, which stands for the machine's memory.
--- With far fewer shared_buffers than that, payments would wait for the disk to write the pages that their reads evict.
+-- Merges the findings about indexes and memory into one script for each stream.  A finding belongs to the stream that
+-- its object is named after.  An index that several streams need is in one script only, so that all scripts can be run
+-- in turn.
+--
+-- The memory is for all streams together, and is set by the scripts of those that need most.  It is limited to half of
+-- effective_cache_size, which stands for the machine's memory.  shared_buffers must not be far smaller, or payments
+-- would wait for the disk to write the pages that their reads evict.
 CREATE FUNCTION risk_alert_internal._check_tuning(findings risk_alert_internal._finding[])
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -37,13 +41,14 @@ AS $$
                row_number() OVER (ORDER BY part[1] IS NULL, part[4] IS NULL, cardinality(key) DESC, f.stream,
                                            statement COLLATE "C") AS rank
           FROM found f,
-               -- up to a semicolon or comment
+               -- extract the CREATE INDEX statement, up to a semicolon or comment
                rtrim(substring(f.remediation, $re$^CREATE (?:UNIQUE )?INDEX (?:"[^"]*"|'[^']*'|-(?!-)|[^"';-])*$re$)) statement,
                regexp_match(statement, '^CREATE (UNIQUE )?INDEX (?:CONCURRENTLY )?ON ((?:"[^"]*"|[^"( ])+) '
                                        '[(]((?:"[^"]*"|[^"()])+)[)]( INCLUDE .*)?$') part,
                string_to_array(part[3], ', ') key
          WHERE f.stream IS NOT NULL AND statement IS NOT NULL),
-    -- All columns of an index but the last are compared for equality, so their order does not matter
+    -- Leave out an index that another one covers.  All columns but the last are compared for equality, so their
+    -- order does not matter.
     indexes AS (
         SELECT w.stream,
                string_agg(risk_alert_internal._index_script(w.statement, w.part), E'\n' ORDER BY w.rank) AS script,
@@ -55,7 +60,8 @@ AS $$
                                    OR num_nonnulls(w.part[1], w.part[4]) = 0 AND o.part[2] = w.part[2]
                                       AND o.key[:n - 1] @> w.key[:n - 1] AND o.key[n] = w.key[n]))
          GROUP BY w.stream),
-    -- A stream whose table is locked has no finding about its key, and is left alone
+    -- Memory needed by each stream.  One without a finding about its key is skipped, since that means that its
+    -- table is locked.
     need AS (
         SELECT s.name AS stream, (SELECT sum(e.bytes) FROM risk_alert_internal._expected_windows(s) e) / 1048576 AS estimated,
                (SELECT max(substring(f.remediation, $re$feature_memory = '([0-9]+)MB'$re$)::float8)

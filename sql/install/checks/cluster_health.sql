@@ -51,7 +51,8 @@ SELECT pg_catalog.jsonb_build_object(
     ), answer AS MATERIALIZED (
         SELECT a.node, n.self, a.said, a.said ->> 'extension' AS extension, a.said ->> 'postgres' AS postgres,
                a.said -> 'settings' AS settings,
-               -- the clock there: certainly so many seconds ahead, or behind; both less than zero: it can't be told
+               -- Lower bounds, in seconds, on how far that node's clock is ahead or behind.  If both are negative,
+               -- the difference is too small to measure.
                date_part('epoch', (a.said ->> 'ended')::timestamptz - a.answered_at) AS ahead,
                date_part('epoch', a.asked_at - (a.said ->> 'began')::timestamptz) AS behind
           FROM asked a JOIN node n ON n.name = a.node
@@ -61,7 +62,8 @@ SELECT pg_catalog.jsonb_build_object(
     ), members_known AS (
         SELECT o.provider <> 'local' AND COALESCE((SELECT n.live FROM node n WHERE n.self), false) AS known FROM own o
     ), citus AS (
-        -- Citus takes a table off the other nodes when it is undistributed or dropped, though its stream was published
+        -- Is Citus in use?  Then a published stream may rightly be missing on other nodes, since Citus removes a table
+        -- from them when it is undistributed or dropped.
         SELECT EXISTS (SELECT FROM pg_foreign_server s WHERE 'citus_group=0' = ANY (s.srvoptions)) AS used
     ), epoch AS (
         SELECT a.node, r ->> 'stream' AS stream, COALESCE((r ->> 'epoch')::bigint, 0) AS epoch,
@@ -91,7 +93,7 @@ SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
                                               'SELECT risk_alert_internal._shared_actions()') a
          WHERE a.answer IS NOT NULL
     ), finding (node, part, number, name, level, object, description, detail, remediation) AS (
-        -- who does not answer
+        -- nodes that do not answer
         SELECT a.node, 1, 1, 'connection', CASE WHEN a.denied IS NULL THEN 'error' ELSE 'warning' END, a.node,
                CASE WHEN a.denied IS NULL THEN 'the node cannot be asked'
                     ELSE 'the node answers, but does not tell you how it is' END,
@@ -101,7 +103,7 @@ SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
                     ELSE format('GRANT risk_alert_monitor TO %I -- on that server', a.denied) END
           FROM asked a WHERE a.said IS NULL
          UNION ALL
-        -- who is a member, answering or not
+        -- each node's membership at the coordination service, whether or not it answers
         SELECT n.name, 1, 2, 'member'::text, CASE WHEN n.live THEN 'ok' ELSE 'warning' END, n.name,
                CASE WHEN n.leader THEN 'the node leads the cluster' WHEN n.live THEN 'the node is a live member of the cluster'
                     ELSE 'the node is no live member of the cluster' END,
@@ -148,7 +150,7 @@ SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
           FROM answer a CROSS JOIN here h CROSS JOIN LATERAL jsonb_each_text(a.settings) s
          WHERE s.value <> h.settings ->> s.key AND s.key <> 'risk_alert.paxos_acceptors'
          UNION ALL
-        -- who decides with the others
+        -- whether each node knows the same Paxos acceptors
         SELECT a.node, 2, 2, 'acceptors'::text, CASE WHEN k.acceptors = k.of_here THEN 'ok' ELSE 'error' END, a.node,
                CASE WHEN k.acceptors = k.of_here THEN 'the node knows the same acceptors of the Paxos register'
                     ELSE 'the node knows other acceptors of the Paxos register' END,
@@ -168,14 +170,14 @@ SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
                          GROUP BY x.there) v) k (acceptors, of_here)
          WHERE 'paxos' IN (a.settings ->> 'risk_alert.commit_register', h.settings ->> 'risk_alert.commit_register')
          UNION ALL
-        -- who knows whom
+        -- nodes that lack a foreign server for another node
         SELECT a.node, 2, 3, 'servers'::text, 'info'::text, a.node, 'the node has no server for others'::text,
                format('There is none for %s.', string_agg(format('%I', n.name), ', ' ORDER BY n.name)),
                'Make one there with CREATE SERVER, as doc/exact/clusters.md shows.'::text
           FROM answer a JOIN node n ON n.name <> a.node AND NOT COALESCE(a.said -> 'servers' ? n.name, false)
          GROUP BY a.node
          UNION ALL
-        -- rule sets that were published
+        -- whether each node has the latest published rule sets
         SELECT e.node, 3, 1, 'rule_set'::text, CASE WHEN e.epoch < l.epoch THEN 'warning' ELSE 'ok' END, e.stream,
                CASE WHEN e.epoch < l.epoch THEN 'the node lacks what was published last' ELSE 'the node has what was published last' END,
                format(CASE WHEN e.epoch < l.epoch THEN 'It has publication %s, and node %s has %s.' ELSE 'It is publication %s.' END,
@@ -206,7 +208,8 @@ SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
          WHERE e.screens IS DISTINCT FROM o.screens
            AND (o.scope = 'cluster' OR o.epoch > 0 AND NOT (SELECT c.used FROM citus c))
          UNION ALL
-        -- lists that were published; check_setup() reports local changes of the shared ones
+        -- nodes that lack the latest state of a published list; check_setup() reports local changes of the shared
+        -- ones
         SELECT a.node, 3, 4, 'list'::text, 'warning'::text, n.list,
                CASE WHEN l.list IS NULL THEN 'the node lacks a published list'
                     WHEN l.epoch < n.epoch THEN 'the node lacks the latest changes of a list'
@@ -240,7 +243,7 @@ SELECT ARRAY(SELECT d.destination FROM risk_alert.stat_deliveries d
           FROM sender_answer a, sender_answer o, unnest(o.served) d (name)
          WHERE d.name <> ALL (a.served) GROUP BY a.node, d.name
          UNION ALL
-        -- what the node finds itself
+        -- the findings of each node's own check_setup()
         SELECT a.node, 4, c.ordinality, c.finding ->> 'name', c.finding ->> 'level', c.finding ->> 'object',
                c.finding ->> 'description', c.finding ->> 'detail', c.finding ->> 'remediation'
           FROM answer a CROSS JOIN LATERAL jsonb_array_elements(NULLIF(a.said -> 'findings', 'null')) WITH ORDINALITY c (finding)

@@ -1,7 +1,8 @@
 -- go_live(): the findings of check_setup() as a checklist.  See doc/go-live.md.
 
--- An analyst's role alone tells nobody of an alert, so it is enough only if the caller says so.  A destination counts
--- once it has delivered something, since nothing else shows that its address is right.
+-- Checks that alerts can reach a person.  An analyst's role alone notifies nobody, so it is enough only with
+-- without_delivery.  A destination counts once it has delivered something, since nothing else shows that its address
+-- is right.
 CREATE FUNCTION risk_alert_internal._check_reach(without_delivery bool) RETURNS SETOF risk_alert_internal._finding
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -36,7 +37,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_reach(bool) IS 'internal: why alerts would not reach a person';
 
--- The last item takes the findings that no other one names.  test/tap/project/009_documents.pl checks the names.
+-- Groups the findings into the items of the checklist.  The last item takes the findings that no other one names.
+-- test/tap/project/009_documents.pl checks the names.
 CREATE FUNCTION risk_alert_internal._go_live(without_delivery bool, ticket bigint)
     RETURNS TABLE (item text, ticked bool, findings text[], cause text, remedy text)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

@@ -7,7 +7,7 @@
 -- A round that has nothing to write takes no lock on lapse and no transaction ID.  One that has locks the table, or is
 -- skipped if another process is in a round.  No round waits for an analyst.
 
--- An alert that an analyst has reopened stays open.
+-- An alert that an analyst has reopened is left out, so that it is not resolved automatically.
 CREATE VIEW risk_alert_internal._protection_alerts AS
     SELECT a.alert_id, a.stream_id FROM risk_alert.alert a
      WHERE pg_catalog.hashtextextended(a.entity, 0) IS NULL AND a.lead_rule = 'protection' AND a.status <> 'resolved'
@@ -15,8 +15,9 @@ CREATE VIEW risk_alert_internal._protection_alerts AS
        AND NOT EXISTS (SELECT FROM risk_alert.alert_change c WHERE c.alert_id = a.alert_id AND c.action = 'reopened' OFFSET 0);
 COMMENT ON VIEW risk_alert_internal._protection_alerts IS 'internal: the open alerts about protection';
 
--- A restore brings triggers last, and an alert raised before it ends could take the number of one in the dump.  A stream
--- has no layout until its trigger is there, and pg_restore may still be loading other tables then.
+-- Returns the streams to check, leaving out those that are being restored: an alert raised during a restore could take
+-- the id of one in the dump.  A restored stream has no capture layout until its trigger is created, and even then
+-- pg_restore may still be loading other tables.
 CREATE FUNCTION risk_alert_internal._judged_streams() RETURNS int[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -97,7 +98,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_lapse(bigint) IS
     'internal: resolves an alert about protection, unless an analyst has locked it';
 
--- Returns when the next problem will have lasted for the delay, or NULL.
+-- Runs one round of checks.  Returns the time at which the next problem will have lasted for the delay, or NULL.
 CREATE FUNCTION risk_alert_internal._judge_protection() RETURNS timestamptz
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -127,7 +128,8 @@ BEGIN
          ORDER BY p.stream_id, p.name, p.object, p.ordinality);
     moment := clock_timestamp();
 
-    -- A problem must have lasted since the server started.  A time in the future means that the clock was set back.
+    -- Report only problems that have lasted for the whole delay since the server started.  A start time in the
+    -- future is ignored, since it means that the clock was set back.
     due := moment - delay;
     IF pg_postmaster_start_time() BETWEEN due AND moment THEN
         due := '-infinity';
@@ -144,7 +146,8 @@ BEGIN
            SET state = excluded.state, level = excluded.level, description = excluded.description,
                detail = excluded.detail, remedy = excluded.remedy, since = LEAST(l.since, moment), over_at = NULL;
 
-        -- what was never reported is forgotten at once, so that short problems do not add up
+        -- Mark the problems that have ended.  One that was never reported is deleted at once, so that short
+        -- problems do not add up.
         WITH gone AS (
             SELECT l.ctid, l.reported IS NULL OR l.over_at NOT BETWEEN moment - delay AND moment AS forget
               FROM risk_alert.lapse l
@@ -169,7 +172,7 @@ BEGIN
     RETURN (SELECT GREATEST(min(l.since), pg_postmaster_start_time()) + delay FROM risk_alert.lapse l
              WHERE l.over_at IS NULL AND l.since > due AND l.state > COALESCE(l.reported, '') HAVING count(*) > 0);
 EXCEPTION WHEN lock_not_available THEN
-    -- No alert can be raised now, so the log must tell of a lock that lasts.
+    -- No alert can be raised while our tables are locked, so log a lock that lasts
     SELECT string_agg(DISTINCT l.relation::regclass::text, ', ') INTO locked
       FROM pg_locks l JOIN pg_database d ON d.oid = l.database
      WHERE d.datname = current_database() AND l.waitstart < clock_timestamp() - interval '2 seconds'
@@ -190,8 +193,8 @@ CREATE FUNCTION risk_alert_internal._protection_overdue() RETURNS bool
 COMMENT ON FUNCTION risk_alert_internal._protection_overdue() IS
     'internal: has the worker missed its rounds of checks, so that this session should run one?';
 
--- Senders call this, since they are there even if the server can start no background process.  An error must not
--- hold up deliveries.
+-- Runs an overdue round of checks in place of the worker.  Senders of deliveries call this, since they run even if
+-- the server can start no background process.  An error becomes a warning, so that it does not hold up deliveries.
 CREATE FUNCTION risk_alert_internal._stand_in_for_worker() RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -3,8 +3,9 @@
 -- Rules follow a column through a rename.  If another column then takes its name, as in an online change of its type,
 -- they go on reading the old one.
 
--- The expressions that active rules depend on, each as the argument of the function that changes it.  "of_stream" is
--- the stream whose columns and references the expression names.  What no function can change has no argument.
+-- Returns the expressions that active rules depend on.  "argument" is the argument of the alter function that
+-- changes the expression, or NULL if none does.  of_stream is the stream whose columns and references the expression
+-- names.
 CREATE FUNCTION risk_alert_internal._needed_expressions(containing text)
     RETURNS TABLE (stream_id int, kind text, name text, argument text, of_stream int, expression text)
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
@@ -36,7 +37,7 @@ BEGIN
                                ('since', l.since)) e (argument, expression)
          WHERE l.status = 'active' AND strpos(e.expression, containing) > 0
          UNION ALL
-        -- limits read the screen's decision, and follow it to another column
+        -- include the screen's decision columns, since limits read them
         SELECT s.stream_id, 'screen', s.name, o.key, s.stream_id, o.value
           FROM risk_alert.stream s, jsonb_each_text(risk_alert_internal._screen_options(s)) o
          WHERE o.key IN ('decision_column', 'result_column') AND o.value = containing
@@ -94,7 +95,8 @@ BEGIN
             WITH changed AS (
                 SELECT e.*, t.translated
                   FROM risk_alert_internal._needed_expressions(quote_ident(c.latest_name)) e,
-                       -- in a rule, a feature hides the column of its name
+                       -- in a rule, an unqualified name means the feature of that name if there is one, so do not
+                       -- translate it then
                        risk_alert_internal._translate_expression(e.expression, columns || CASE
                            WHEN c.reference IS NOT NULL OR (e.kind = 'rule' AND c.latest_name = ANY (features)) THEN '{}'
                            ELSE jsonb_build_object(

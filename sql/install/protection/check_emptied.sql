@@ -54,7 +54,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._no_rule_problems(bool) IS
     'internal: streams that have no active rule, but had some or have a fail-closed screen';
 
--- A list is not empty if the DELETE left an entry that was live then.  ORDER BY makes the search use the index.
+-- Reports lists that a DELETE has left without any entry that was unexpired at that time.  ORDER BY makes the
+-- search use the index.
 CREATE FUNCTION risk_alert_internal._list_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -8,7 +8,8 @@ AS $$
 DECLARE
     fullname text := risk_alert_internal._qualified(s.relation);
 BEGIN
-    -- ENABLE TRIGGER with a name leaves an ordinary trigger, on the table or on one partition
+    -- Find triggers that no longer fire for replicated rows, as after ENABLE TRIGGER without ALWAYS on the table or
+    -- on one partition
     RETURN QUERY
         SELECT s.stream_id, 'feed_trigger', part, 'degraded', 'error',
                CASE WHEN confirms THEN 'replicated payments do not replace their reservations'

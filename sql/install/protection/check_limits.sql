@@ -1,7 +1,8 @@
 -- A check of view protection: does each active limit count the rows that it is meant for?
 
--- The worker counts these under the keys FILTER_OF_LIMIT, LATE_FOR_LIMIT and AMOUNTS_OF_LIMIT of src/worker/stats/inputs.c.
--- A filter that used to match is reported only after an hour, since a batch of other rows makes a long run of misses too.
+-- Reports limits that do not count the rows that they should.  The worker keeps the counts in input_stat, under the
+-- keys FILTER_OF_LIMIT, LATE_FOR_LIMIT and AMOUNTS_OF_LIMIT of src/worker/stats/inputs.c.  A filter that used to match
+-- is reported only after an hour, since a batch of other rows makes a long run of misses too.
 CREATE FUNCTION risk_alert_internal._limit_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -1,6 +1,7 @@
 -- Checks of view protection: do all nodes of a spread stream take part?
 
--- The reason can quote an error message, so it is shown only to those who may see values.
+-- Reports problems with the other nodes of a stream.  The reason can quote an error message, so it is shown only to
+-- readers who may see values.
 CREATE FUNCTION risk_alert_internal._node_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

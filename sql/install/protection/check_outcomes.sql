@@ -1,6 +1,6 @@
 -- Checks of view protection that look at what has become of the rows, whatever the cause.  See src/worker/outcomes.c.
 
--- There is no key, so that the worker never waits for a transaction that has closed a gap.
+-- The table has no primary key, so that the worker's INSERT never waits for a transaction that has deleted a gap.
 CREATE TABLE risk_alert.gap (
     stream_id   int NOT NULL,
     first_at    timestamptz NOT NULL,
@@ -14,7 +14,9 @@ COMMENT ON COLUMN risk_alert.gap.first_at IS 'when the first such transaction be
 COMMENT ON COLUMN risk_alert.gap.last_at IS 'when the latest one committed';
 COMMENT ON COLUMN risk_alert.gap.rows IS 'the most rows that one of them has inserted, and at least 1';
 
--- Rows that are loaded before there are rules, or before watch() in the same transaction, are history.
+-- Records that a transaction has stored rows without firing our triggers.  Rows that are loaded before there are
+-- active rules, or before watch() in the same transaction, are history and need no scoring, so they are not
+-- recorded.
 CREATE FUNCTION risk_alert_internal._note_gap(of_stream int, began timestamptz, ended timestamptz, missed bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -31,13 +33,14 @@ BEGIN
                             WHERE r.stream_id = of_stream AND r.status = 'active' AND r.created_at < ended);
     END IF;
 
-    -- the rows may be those of a partition that was detached while they got their verdicts
+    -- Retry the verdicts whose row was gone, since the missed rows may be those of a detached partition that has
+    -- come back
     UPDATE risk_alert.review r SET (due_at, obstacle) = (clock_timestamp(), NULL)
      WHERE r.ctid = ANY (ARRAY(SELECT t.ctid FROM risk_alert.review t
                                 WHERE t.stream_id = of_stream AND t.obstacle = 'The row is gone' AND t.due_at IS NULL
                                   FOR UPDATE SKIP LOCKED));
 
-    -- if somebody has resolved the alert about earlier rows, these need a new one
+    -- if somebody has resolved the alert about earlier missed rows, have a new alert raised for these
     UPDATE risk_alert.lapse l SET reported = NULL
      WHERE (l.stream_id, l.name) = (of_stream, 'missed_rows') AND l.reported IS NOT NULL
        AND NOT EXISTS (SELECT FROM risk_alert_internal._protection_alerts p WHERE p.stream_id = of_stream);
@@ -46,8 +49,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._note_gap(int, timestamptz, timestamptz, bigint) IS
     'internal: records a transaction whose rows got past the triggers';
 
--- A table that has replaced a watched one has rows that nobody has scored: those stored since, and those that were still
--- queued.  unwatch() notes the table for the rest of the transaction, and watch() then begins the new stream with a gap.
+-- Notes, for the rest of the transaction, the table that has replaced a stream's table; called by unwatch().  watch()
+-- then begins the new stream with a gap, because that table has rows that nobody has scored: those stored since, and
+-- those that were still queued.
 CREATE FUNCTION risk_alert_internal._note_successor(of_stream int) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -78,7 +82,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._inherit_gap(int, regclass) IS
     'internal: records a gap for a new stream whose table has replaced a watched one, unless it is empty';
 
--- A rescan with a filter that has scored fewer rows than were missed cannot have covered them.
+-- Deletes a stream's record of missed rows, as after a rescan.  The record stays if a rescan with a filter has
+-- scored fewer rows than were missed, since it cannot have covered them.
 CREATE FUNCTION risk_alert_internal._close_gap(of_stream int, scored bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -89,7 +94,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._close_gap(int, bigint) IS 'internal: forgets the rows that were missed before this statement';
 
--- What the worker has counted holds for one version of the rules.
+-- Reports problems with what has become of rows.  Worker statistics from before the current rule set are ignored,
+-- since they hold for one version only.
 CREATE FUNCTION risk_alert_internal._outcome_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -137,7 +143,8 @@ BEGIN
           FROM risk_alert.stream s
           JOIN (SELECT DISTINCT ON (t.stream_id) t.* FROM risk_alert.review t
                  WHERE (t.state = 'waiting' AND t.deadline < now() - interval '30 seconds')
-                    -- a verdict that must be written again; its next attempt is never further away
+                    -- or a verdict whose write has failed and is being retried; retries are never more than 3
+                    -- minutes apart
                     OR (t.state <> 'waiting' AND t.due_at < now() + interval '3 minutes' AND t.obstacle <> 'A row cannot be locked')
                  ORDER BY t.stream_id, t.obstacle IS NULL, t.deadline, t.event_id) r USING (stream_id)
          UNION ALL
@@ -152,7 +159,8 @@ BEGIN
                        < now() - interval '15 seconds'
                  ORDER BY t.stream_id, t.error IS NULL, t.decided_at, t.event_id) r USING (stream_id)
          UNION ALL
-        -- a run of NULLs that has a chance of less than one in a billion; a longer one if NULL has occurred before
+        -- Report a run of NULLs that chance would give less than once in a billion times.  It must be at least 20
+        -- long, or 100 if the column has been NULL before.
         SELECT c.stream_id, 'null_input', a.attname::text, 'degraded', 'warning', 'a column has turned NULL',
                'An active rule reads it, and it used to have values.',
                'Have the application fill it in again, or change the rules. If this is intended: '

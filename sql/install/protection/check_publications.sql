@@ -14,7 +14,8 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._active_lists(int) IS 'internal: the lists that the active rules of a stream name';
 
--- src/rules/load/published.c makes the same choice of streams.
+-- Reports the streams for which this node may lack the latest rules.  The choice of streams must agree with
+-- src/rules/load/published.c.
 CREATE FUNCTION risk_alert_internal._stale_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -36,7 +37,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stale_problems() IS 'internal: the streams for which this node may lack a publication';
 
--- New features, references and models count once an active rule reads them, and that is a change of the rule.
+-- Could two definitions lead to different decisions?  New features, references and models are ignored: they matter
+-- only once an active rule reads them, which shows as a change of that rule.
 CREATE FUNCTION risk_alert_internal._decides_differently(published jsonb, present jsonb) RETURNS bool
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -38,8 +38,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._referenced_problems() IS
     'internal: referenced tables that were replaced or dropped, or whose trigger is disabled or gone';
 
--- Many references rarely find a row, such as a list of sanctions.  So a run of misses counts only if most lookups
--- used to find one, and if chance would give so long a run less than once in a billion times.
+-- Reports references that have stopped finding rows.  Many references rarely find one, such as a list of sanctions.
+-- So a run of misses counts only if most lookups used to find a row, and if chance would give so long a run less
+-- than once in a billion times.
 CREATE FUNCTION risk_alert_internal._row_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -99,7 +100,9 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._row_problems() IS 'internal: references that lack rows';
 
--- That is so for a table of exceptions, as in COALESCE(raised.maximum, 1000).  A default of false is that of a block list.
+-- Do active rules give a default to every column of the reference that they read?  Then missing rows are normal, as for
+-- a table of exceptions in COALESCE(raised.maximum, 1000).  A default of false does not count, since that is how a
+-- block list is read.
 CREATE FUNCTION risk_alert_internal._has_defaults(r risk_alert.reference) RETURNS bool
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -118,9 +121,10 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._has_defaults(risk_alert.reference) IS
     'internal: do active rules give a default to every column of the reference that they read?';
 
--- A wrong match looks like a block list without hits, and only a person can tell them apart.  Name screening is exempt,
--- since it rarely finds a row, and so is a table that has always been empty.  The text has a hash of the match, so that
--- accepting it covers no other match, and monitoring roles see no literals.
+-- Reports references that have never found a row.  A wrong match looks like a block list without hits, and only a
+-- person can tell them apart.  Name screening is exempt, since it rarely finds a row, and so is a table that has always
+-- been empty.  The text has a hash of the match, so that accepting it covers no other match, and monitoring roles see
+-- no literals.
 CREATE FUNCTION risk_alert_internal._unmatched_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -142,9 +146,10 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._unmatched_problems() IS 'internal: references in use that have never found a row';
 
--- The trigger of the table reports an UPDATE that raises valid_from, and the worker finds rows that were deleted and
--- inserted with a later one (src/worker/protection/versions.c).  A unique key can tell before that happens: if the
--- match names all its columns, and it lacks valid_from, a new version can only replace the old one.
+-- Reports tables with valid_from that lose former versions of their rows.  The table's trigger detects an UPDATE
+-- that raises valid_from, and the worker finds rows that were deleted and inserted with a later one
+-- (src/worker/protection/versions.c).  A unique key can show the problem before it happens: if the match names all
+-- its columns, and it lacks valid_from, a new version can only replace the old one.
 CREATE FUNCTION risk_alert_internal._history_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

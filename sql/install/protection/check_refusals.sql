@@ -18,7 +18,7 @@ BEGIN
                'They wait in the directory risk_alert_refusals.', 'Correct the error that the server''s log shows.'
           FROM file f WHERE NOT f.damaged AND f.utc AT TIME ZONE 'UTC' < now() - interval '30 seconds'
          UNION ALL
-        -- the text changes with each further file, which ends an acceptance
+        -- the text changes with each further damaged file, so that accepting the problem does not cover later ones
         SELECT f.stream_id, 'damaged_refusal', NULL, 'degraded', 'error', 'refused rows have lost their alerts',
                format('Damaged files in the directory risk_alert_refusals: %s. The last is %s, for a refusal at %s UTC.',
                       count(*), max(f.name), to_char(max(f.utc), 'YYYY-MM-DD HH24:MI:SS')),

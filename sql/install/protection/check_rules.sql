@@ -175,8 +175,8 @@ BEGIN
                     THEN risk_alert_internal._fails_repeatedly(true, e.id)
                          AND risk_alert_internal._rules_read(s.stream_id, f.name) END;
 
-    -- The worker does not see a screen's timeouts, nor the failures for rows that were refused.  Only those count that
-    -- could have changed the decision.
+    -- Report the screen's own failures, since the worker sees neither its timeouts nor the failures for refused rows.
+    -- Only failures that could have changed the decision count.
     RETURN QUERY
         SELECT s.stream_id, 'screen_failure', NULL, 'degraded', 'warning', 'the screen could not evaluate all rules',
                CASE WHEN risk_alert_internal._sees_values(s.relation, reader) THEN c.last_error ELSE c.last_error_plain END,
@@ -216,8 +216,9 @@ BEGIN
           FROM risk_alert_internal._screening_now() n
          WHERE n.since < clock_timestamp() - interval '2 seconds';
 
-    -- The timeout covers neither the wait for the watched table, nor what follows a decision.  Read pg_locks only if a
-    -- session may have waited that long, since reading it briefly blocks all sessions.
+    -- Report rows that wait for a lock, since the screen's timeout covers neither the wait for the watched table nor
+    -- what follows a decision.  Read pg_locks only if a session may have waited that long, since reading it briefly
+    -- blocks all sessions.
     IF EXISTS (SELECT FROM pg_stat_get_activity(NULL) a
                 WHERE a.wait_event_type = 'Lock' AND (a.query_start < clock_timestamp() - interval '2 seconds') IS NOT FALSE) THEN
         RETURN QUERY
@@ -233,7 +234,8 @@ BEGIN
               JOIN risk_alert.stream s
                 ON (l.locktype, l.mode) = ('relation', 'RowExclusiveLock') AND s.relation IN (l.relation, pg_partition_root(l.relation))
 
-                -- ledgers lock the accounts before they insert a transfer; whoever waits for a row has or wants its tuple lock
+                -- Include row locks in tables that a foreign key refers to, since ledgers lock the accounts before they
+                -- insert a transfer.  A session that waits for a row holds or awaits its tuple lock.
                 OR (l.locktype = 'tuple' OR NOT l.granted) AND EXISTS (
                        SELECT FROM pg_constraint k WHERE (k.conrelid, k.confrelid) = (s.relation, l.relation))
              WHERE awaited.waitstart < clock_timestamp() - interval '2 seconds'
@@ -277,7 +279,8 @@ BEGIN
                           COALESCE(a.arguments[2], '') DESC, x.tgname LIMIT 1) g
          WHERE r.status = 'active' AND r.decision = 'challenge' AND COALESCE(g.arguments[2], '') = '';
 
-    -- see src/rules/score/decision.c; a rule that denies by itself cannot lead to review
+    -- Report challenge rules that a review can override (see src/rules/score/decision.c).  Rules that deny by
+    -- themselves are ignored, since they cannot lead to a review.
     RETURN QUERY
         SELECT s.stream_id, 'hidden_challenge', r.name, 'degraded', 'warning', 'review can hide a challenge',
                'If other rules send the same event to review, its decision is review instead of challenge.',

@@ -1,6 +1,7 @@
 -- Checks of view protection: are the lists of names there and fresh, and do their hits count?
 
--- create_sanctions_rules() gives a reference's main rule the same name
+-- Reports sanctions checks whose rules are inactive or only partly rolled out.  A reference's main rule is found by
+-- name, since create_sanctions_rules() gives both the same one.
 CREATE FUNCTION risk_alert_internal._partial_sanctions(r risk_alert.reference, stream text) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE sql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -28,7 +29,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._partial_sanctions(risk_alert.reference, text) IS
     'internal: rules on a sanctions list that check only some events, and customers whose updates are not checked';
 
--- _row_problems() reports a table that has had rows before.
+-- Reports sanctions lists that are empty, missing or stale.  A table that has had rows before is reported by
+-- _row_problems() instead.
 CREATE FUNCTION risk_alert_internal._sanctions_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -84,7 +86,7 @@ BEGIN
                              AND NOT risk_alert_internal._mentions_reference(r.name, o.condition) END
              ORDER BY o.name, u.name;
 
-        -- once for each stream
+        -- report a stale list once for each stream, not for each of its references
         RETURN QUERY
             SELECT r.stream_id, 'stale_sanctions', l.list, 'degraded', 'warning', 'a sanctions list is stale',
                    CASE WHEN a.is_late THEN 'It was not loaded in time.' ELSE 'Its loads bring an old edition.' END,
@@ -104,7 +106,8 @@ BEGIN
 
         RETURN QUERY SELECT * FROM risk_alert_internal._partial_sanctions(r, stream);
 
-        -- the comparison that follows a load gets some time, or each daily load would raise an alert
+        -- Report customers that are not yet compared, but allow some time after a load, or each daily load would
+        -- raise an alert
         CONTINUE WHEN NOT risk_alert_internal._calls(r.match, 'rescan_on_load');
         RETURN QUERY
             SELECT r.stream_id, 'customers', r.name::text, 'degraded', CASE WHEN c.failure IS NULL THEN 'warning' ELSE 'error' END,

@@ -11,8 +11,8 @@ CREATE VIEW risk_alert_internal._taken_names AS
 COMMENT ON VIEW risk_alert_internal._taken_names IS
     'internal: former names of watched and referenced tables that other tables have now';
 
--- The row triggers of ours that do not fire in ordinary sessions, except a partition's copy of such a trigger.  That of
--- a referenced table must fire for replicated rows too.
+-- Our row triggers that do not fire in ordinary sessions, leaving out a partition's copy of a disabled trigger.  The
+-- trigger of a referenced table is also listed if it does not fire for replicated rows.
 CREATE VIEW risk_alert_internal._disabled_triggers AS
     SELECT COALESCE(pg_catalog.pg_partition_root(g.tgrelid), g.tgrelid::regclass) AS relation,
            g.tgrelid::regclass AS on_table, g.tgname, g.tgfoid, g.tgenabled
@@ -25,7 +25,8 @@ CREATE VIEW risk_alert_internal._disabled_triggers AS
                         WHERE p.oid = g.tgparentid AND p.tgenabled IN ('D', 'R', g.tgenabled));
 COMMENT ON VIEW risk_alert_internal._disabled_triggers IS 'internal: our triggers that are disabled, by root table';
 
--- A table that was restored on its own is a new table with the old name.  pg_restore --table omits its triggers.
+-- "restored" says that an unwatched table has the dropped one's name, as after pg_restore --table, which omits the
+-- triggers.
 CREATE VIEW risk_alert_internal._lost_tables AS
     SELECT s.stream_id, former.name,
            EXISTS (SELECT FROM pg_catalog.pg_class c
@@ -38,8 +39,8 @@ CREATE VIEW risk_alert_internal._lost_tables AS
      WHERE NOT risk_alert_internal._table_exists(s.relation);
 COMMENT ON VIEW risk_alert_internal._lost_tables IS 'internal: streams whose table was dropped, with its last name';
 
--- A copy of the schema alone has the triggers, but not the streams, which are data.  This reads all of pg_trigger, and
--- is not among the periodic checks.
+-- Finds our triggers on tables that have no stream, as after restoring only the schema, since streams are data.  This
+-- reads all of pg_trigger, and so is not among the periodic checks.
 CREATE FUNCTION risk_alert_internal._triggers_without_stream()
     RETURNS TABLE (table_name text, trigger_name text, screens bool, description text, detail text, remedy text)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -60,9 +61,10 @@ BEGIN
           FROM unwatched u JOIN pg_class c ON c.oid = u.tgrelid, risk_alert_internal._qualified(u.tgrelid) fullname
          WHERE fullname IS NOT NULL AND fullname NOT IN (SELECT l.name FROM risk_alert_internal._lost_tables l WHERE l.restored)
            AND NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.relation = pg_partition_root(u.tgrelid))
-           -- _check_citus() reports a worker node that has not fetched the stream yet
+           -- skip a Citus worker's table whose stream is not fetched yet, since _check_citus() reports that
            AND NOT risk_alert_internal._is_citus_copy(u.tgrelid)
-           -- A shard that a split has left behind is unknown to Citus, but it and its triggers end in the shard's id.
+           -- Skip a shard that a split has left behind.  Citus no longer knows it, but its name and those of its
+           -- triggers end in the shard's id.
            AND (to_regclass('pg_catalog.pg_dist_shard') IS NOT NULL
                 AND substring(u.tgname, '_[0-9]+$') = substring(c.relname, '_[0-9]+$')) IS NOT TRUE
          ORDER BY u.tgrelid, u.screens DESC, u.tgname;
@@ -71,7 +73,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._triggers_without_stream() IS
     'internal: capture triggers and screens on tables that are not watched';
 
--- unwatch() refuses a source, so a remedy that calls it must wait until the features of other streams are dropped.
+-- Returns the step that must precede a remedy with unwatch(), or NULL.  unwatch() refuses a stream that features of
+-- other streams read, so these must be dropped first.
 CREATE FUNCTION risk_alert_internal._release_source(s risk_alert.stream) RETURNS text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -94,7 +97,8 @@ DECLARE
         COALESCE(risk_alert_internal._screen_templates(s.relation),
                  (SELECT min(k.screen) FROM risk_alert.known_table k WHERE k.stream_id = s.stream_id)));
 
-    -- the key of a table that has become partitioned includes the partitioning columns
+    -- look for a unique index that contains the old key, since a table that has become partitioned adds the
+    -- partitioning columns
     key CONSTANT name[] := (SELECT risk_alert_internal._index_columns(i.indexrelid) FROM pg_index i
                              WHERE i.indrelid = to_regclass(successor) AND i.indisunique AND i.indpred IS NULL
                                AND risk_alert_internal._index_columns(i.indexrelid) @> s.key
@@ -134,9 +138,9 @@ BEGIN
           FROM risk_alert.stream s JOIN risk_alert_internal._taken_names t USING (stream_id, relation)
          WHERE NOT EXISTS (SELECT FROM risk_alert.stream o WHERE o.relation = t.successor);
 
-    -- A restore with --clean drops the key.  If it then cannot drop the table, it loads all rows a second time.
-    -- For a table that is watched but not referenced, only the stream's key matters.  A key is not lost if a stricter
-    -- one replaces it, if it gains the column valid_from, or if its column is renamed.
+    -- Report a lost unique index.  A restore with --clean drops it, and if it then cannot drop the table, loads all
+    -- rows a second time.  For a table that is watched but not referenced, only the stream's key matters.  A key is
+    -- not lost if a stricter one replaces it, if it gains the column valid_from, or if its column is renamed.
     RETURN QUERY
         SELECT s.stream_id, 'lost_key', fullname, 'degraded', 'warning', 'a table has lost its unique index',
                format('It was on %s. With duplicate rows, features and references can give wrong values.', lost.keys),
@@ -171,7 +175,8 @@ DECLARE
     problem text;
     remedy text;
 BEGIN
-    -- view _captures would read the triggers of all partitions; 28 is INSERT, UPDATE and DELETE
+    -- Read pg_trigger directly, since view _captures would read the triggers of all partitions.  In tgtype, 28
+    -- means INSERT, UPDATE and DELETE.
     RETURN QUERY
         SELECT s.stream_id, 'trigger', NULL, 'off', 'error',
                CASE WHEN c.events IS NULL THEN 'no trigger captures the rows of the table'
@@ -233,7 +238,7 @@ BEGIN
           FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
          WHERE risk_alert_internal._screens_lost(k.relation, k.screen);
 
-    -- A limit can come by import_rules(), and a screen can be dropped.  A trigger for INSERT has 4 in its type.
+    -- Report limits without a screen, as after import_rules() or a dropped screen.  Bit 4 of tgtype means INSERT.
     RETURN QUERY
         SELECT s.stream_id, 'limit', NULL, 'off', 'error', 'no screen enforces the limits',
                'Rows that exceed a limit are stored, and only raise an alert.',
@@ -279,7 +284,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._inheritance_problems() IS 'internal: inheritance children, whose rows fire no trigger';
 
--- src/rules/ddl/enabled.c calls this after ENABLE TRIGGER ALL.
+-- Restores the firing modes of our triggers.  src/rules/ddl/enabled.c calls this after ENABLE TRIGGER ALL, which
+-- resets them.
 CREATE FUNCTION risk_alert_internal._repair_triggers(relation regclass) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

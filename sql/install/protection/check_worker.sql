@@ -56,7 +56,7 @@ DECLARE
     w record;
     a record;
 BEGIN
-    -- only the primary can tell, and its last round is replicated
+    -- A standby has no worker.  The NULL state keeps the result of the primary's last round, which is replicated.
     IF pg_is_in_recovery() THEN
         RETURN QUERY SELECT s.stream_id, 'worker', NULL, NULL, NULL, NULL, NULL, NULL FROM risk_alert.stream s;
         RETURN QUERY
@@ -160,7 +160,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._owner_problems(name, bool) IS 'internal: streams whose table its owner may not read';
 
--- While the watched table itself is locked, as by a migration, no new row can pass unscored.
+-- Reports streams whose events the worker has had to set aside.  A lock on the watched table itself, as by a
+-- migration, is not reported, since no new row can pass unscored meanwhile.
 CREATE FUNCTION risk_alert_internal._held_problems(reader name) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

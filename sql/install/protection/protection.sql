@@ -132,7 +132,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._problems(name, bool) IS 'internal: the present problems of all streams, worst first';
 
--- A table with our triggers but no stream appears under its own name.  It raises no alert, since alerts belong to streams.
+-- Returns the rows of view "protection".  A table with our triggers but no stream appears under its own name.  It
+-- raises no alert, since alerts belong to streams.
 CREATE FUNCTION risk_alert_internal._protection(ticket bigint)
     RETURNS TABLE (stream text, name text, object text, state text, cause text, since timestamptz, remedy text,
                    accepted_by name, rank bigint)
@@ -232,11 +233,12 @@ BEGIN
             MESSAGE = format('stream "%s" has no cause "%s"%s', s.name, wanted, ' for "' || of_object || '"'),
             HINT = format('SELECT name, object FROM risk_alert.protection_causes WHERE stream = %L', s.name);
     ELSIF wanted = 'missed_rows' THEN
-        -- the gap is forgotten instead, so that the next one is a cause again
+        -- delete the gap rather than keep an acceptance, so that the next gap is reported again
         DELETE FROM risk_alert.accepted_cause a WHERE (a.stream_id, a.name) = (s.stream_id, wanted);
         PERFORM risk_alert_internal._close_gap(s.stream_id, NULL);
     ELSIF wanted IN ('feed_dropped', 'feed_gap') THEN
-        -- the interruption is forgotten instead, so that the next one is a cause again
+        -- reset the record of the interruption rather than keep an acceptance, so that the next one is reported
+        -- again
         DELETE FROM risk_alert.accepted_cause a WHERE (a.stream_id, a.name) = (s.stream_id, wanted);
         UPDATE risk_alert.known_table k
            SET subscriptions = risk_alert_internal._count_subscriptions(k.relation), dropped_at = NULL, gap = NULL,

@@ -7,7 +7,8 @@ CREATE FUNCTION risk_alert_internal._trigger_definition(trigger oid, relation re
 COMMENT ON FUNCTION risk_alert_internal._trigger_definition(oid, regclass) IS
     'internal: the statement that creates a trigger; NULL if its table is locked';
 
--- The table's name follows the first ON outside quotes.
+-- Returns the templates of a table's screens.  The table's name, which becomes %s, is what follows the first ON
+-- outside quotes.
 CREATE FUNCTION risk_alert_internal._screen_templates(relation regclass) RETURNS text[]
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -24,7 +25,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_templates(regclass) IS
     'internal: the templates of a table''s own screens; NULL if it has none, or is locked';
 
--- Screens are lost if none remains, or if the last one for INSERT is gone.  Dropping another one counts as intended.
+-- Has a table lost its screens?  It has if none remains, or if the last one for INSERT is gone.  Dropping another
+-- one counts as intended.
 CREATE FUNCTION risk_alert_internal._screens_lost(relation regclass, templates text[]) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -34,7 +36,7 @@ DECLARE
     for_insert CONSTANT int := 4;       -- in tgtype
     had_insert bool;
 BEGIN
-    -- the usual case, which need not read the partitions
+    -- fast path: the table itself has a screen for INSERT, so the partitions need not be read
     IF EXISTS (SELECT FROM pg_trigger g WHERE g.tgrelid = relation AND g.tgfoid = screen AND g.tgtype & for_insert <> 0) THEN
         RETURN false;
     END IF;
@@ -62,7 +64,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._recreate_screens(regclass, text[]) IS
     'internal: the statements that create those of these screens that a table lacks';
 
--- A definition ends with its arguments, which are all literals.
+-- Returns the statements that re-create a screen with other arguments.  The old ones are cut from the end of its
+-- definition, where they are a list of literals.
 CREATE FUNCTION risk_alert_internal._replace_screen(trigger oid, arguments text[]) RETURNS text
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

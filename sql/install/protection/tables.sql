@@ -12,7 +12,7 @@ CREATE TYPE risk_alert_internal._problem AS (
 );
 COMMENT ON TYPE risk_alert_internal._problem IS 'internal: a reason why a stream is not fully protected';
 
--- Not dumped: the first round after a restore finds the problems again, and their open alert.
+-- Not included in dumps: the first round of checks after a restore finds the problems again, and their open alert.
 CREATE TABLE risk_alert.lapse (
     stream_id   int,
     name        text,
@@ -84,8 +84,9 @@ COMMENT ON COLUMN risk_alert.known_table.gap IS
 COMMENT ON COLUMN risk_alert.known_table.keys IS 'the unique keys that it was seen with; see _unique_keys()';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.known_table', '');
 
--- A reload of a list begins with a DELETE on view list_entries, so only that can leave it empty by accident.  The next
--- change of the list removes the row.  There is no key, so that concurrent deletions do not wait for each other.
+-- Only a DELETE on view list_entries is recorded, since a reload begins with one, and so only that can leave a list
+-- empty by accident.  The next change of the list removes the row.  There is no primary key, so that concurrent
+-- deletions do not wait for each other.
 CREATE TABLE risk_alert.list_deletion (
     list_id     int NOT NULL,
     deleted_at  timestamptz NOT NULL
@@ -128,7 +129,8 @@ COMMENT ON COLUMN risk_alert.input_stat.misses_in_row IS 'those after the latest
 COMMENT ON COLUMN risk_alert.input_stat.missing_at IS 'when it was last missing; NULL if it was supplied since';
 COMMENT ON COLUMN risk_alert.input_stat.definition IS 'hash of the reference''s match and table when counting began';
 
--- A long run of misses counts as 100, so that an outage does not make misses look usual afterwards.
+-- Adds the worker's latest counts to input_stat.  A run of misses adds at most 100, so that an outage does not make
+-- misses look usual afterwards.
 CREATE FUNCTION risk_alert_internal._count_input(of_stream int, of_reference int, of_attnum int, new_hits bigint,
                                                  new_misses bigint, latest_misses bigint, missed bool, supplied bool)
     RETURNS void
@@ -139,7 +141,8 @@ DECLARE
     present CONSTANT bigint := (SELECT hashtextextended(r.match, r.relation::oid::bigint) FROM risk_alert.reference r
                                  WHERE r.reference_id = of_reference);
 BEGIN
-    -- A changed reference starts again.  One that usually found a row keeps its counts, which reveal a wrong match sooner.
+    -- Reset the counts of a reference whose match has changed, unless it usually found a row: then the old counts
+    -- reveal a wrong new match sooner
     DELETE FROM risk_alert.input_stat t
      WHERE (t.stream_id, t.reference_id, t.attnum) = (of_stream, of_reference, 0) AND t.definition <> present
        AND t.hits < GREATEST(t.misses, 5);
@@ -161,7 +164,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._count_input(int, int, int, bigint, bigint, bigint, bool, bool) IS
     'internal: adds counts of the worker to input_stat';
 
--- A join with pg_class may scan all of it, which is slow with thousands of partitions.  This is a lookup in the cache.
+-- pg_table_is_visible() is a lookup in the catalog cache.  A join with pg_class might scan all of it, which is slow
+-- with thousands of partitions.
 CREATE FUNCTION risk_alert_internal._table_exists(relation regclass) RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
     RETURN pg_catalog.pg_table_is_visible(relation) IS NOT NULL;
@@ -171,8 +175,8 @@ CREATE FUNCTION risk_alert_internal._has_rows(relation regclass) RETURNS bool
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_has_rows';
 COMMENT ON FUNCTION risk_alert_internal._has_rows(regclass) IS 'internal: has the table a row?  NULL if it is locked';
 
--- Each key is the text of a sorted array of column names, since a restore changes the numbers of columns.  NULL stands
--- for an expression or a predicate.
+-- Returns a table's unique keys, each as the text of a sorted array of column names, since a restore changes the
+-- numbers of columns.  NULL in an array stands for an expression or a predicate.
 CREATE FUNCTION risk_alert_internal._unique_keys(relation regclass) RETURNS text[]
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -213,13 +217,14 @@ BEGIN
                       FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = u.relation) AS name,
                    CASE WHEN k.had_rows OR NOT u.referenced THEN COALESCE(k.had_rows, false)
                         ELSE risk_alert_internal._has_rows(u.relation) IS TRUE END AS has_rows,
-                   -- the templates of lost screens are kept for the remedy
+                   -- do not overwrite the templates of lost screens, which the remedy needs
                    CASE WHEN u.watched AND risk_alert_internal._screens_lost(u.relation, k.screen) IS NOT TRUE
                         THEN risk_alert_internal._screen_templates(u.relation) END AS screen
               FROM used u FULL JOIN (SELECT x.xmin, x.* FROM risk_alert.known_table x WHERE x.stream_id = ANY (streams)) k
                    USING (stream_id, relation)
         )
-        -- The first branch keeps the row of a dropped table that had a screen.
+        -- Select the rows that have changed.  The first branch skips a dropped table that had a screen, so that its
+        -- row is kept.
         SELECT * FROM compared c
          WHERE CASE WHEN c.name IS NULL AND c.watched AND c.known_screen IS NOT NULL THEN false
                     WHEN c.name IS NULL OR c.names IS NULL THEN num_nonnulls(c.name, c.names) = 1
@@ -257,7 +262,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._note_tables(int[]) IS
     'internal: records the names, rows, keys and screens of the tables that these streams read';
 
--- for an upgrade
+-- Fill known_table for the streams that exist at an upgrade.
 DO $$
 BEGIN
     PERFORM risk_alert_internal._note_tables(ARRAY(SELECT s.stream_id FROM risk_alert.stream s));
