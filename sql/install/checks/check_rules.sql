@@ -188,7 +188,7 @@ BEGIN
                           s.name, r.name, translate(r.name, '{}', '()'))
              WHERE r.reason IS NOT NULL
              UNION ALL
-            -- an active one is a cause of protection; see _unusable_problems()
+            -- skip active rules, which _unusable_problems() reports for view "protection"
             SELECT 'rule', CASE WHEN r.status = 'draft' AND r.former IS NULL THEN 'warning' ELSE 'error' END, r.object,
                    'a rule cannot be evaluated', COALESCE(r.problem, r.former) ->> 'detail', risk_alert_internal._repair_rule(s, r.name)
              WHERE r.status <> 'active' AND COALESCE(r.problem, r.former) IS NOT NULL

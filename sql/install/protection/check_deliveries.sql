@@ -1,10 +1,11 @@
 -- Check of view protection: do a stream's alerts reach their destinations?
 
--- Twelve times retry_wait is a minute by default, and allows for four retries.  A receiver that is merely restarted
--- is back by then.  ORDER BY makes the searches use the indexes.
+-- Reports destinations that keep failing for 12 times retry_wait.  That is a minute by default, and allows for four
+-- retries, so a receiver that is merely restarted is back by then.  ORDER BY makes the searches use the indexes.
 --
--- A thorough check reports each destination once, at its first failure, and also if no sender serves it.  On a standby it
--- reports nothing: it cannot read the feed, it may lag behind the sender's heartbeat, and the remedies write.
+-- A thorough check reports each destination once, at its first failure, and also if no sender serves it.  On a standby
+-- it reports nothing, since a standby cannot read the feed, may lag behind the sender's heartbeat, and cannot run the
+-- remedies.
 CREATE FUNCTION risk_alert_internal._delivery_problems(thorough bool) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -1,7 +1,8 @@
 -- Checks of view protection: has a stream lost its active rules, or a list its entries?
 
--- The text names the version, so that accepting the cause does not cover a later loss.  _suspended_problems() reports a
--- rule that its circuit breaker has made shadow.  A thorough check reports every stream without an active rule.
+-- Reports streams that have lost their last active rule.  The text names the version, so that accepting the problem
+-- does not cover a later loss.  A rule that its circuit breaker has made shadow is reported by _suspended_problems()
+-- instead.  A thorough check reports every stream without an active rule.
 CREATE FUNCTION risk_alert_internal._no_rule_problems(thorough bool) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -35,7 +36,8 @@ BEGIN
                      format('Version %s was the last with an active rule.', c.version),
                      format('SELECT risk_alert.restore_rule_set(%L, %s) -- which also undoes all later changes; %s',
                             s.name, c.version, c.accept)),
-                    -- whoever has chosen a fail-closed screen expects it to refuse something
+                    -- also report a fail-closed screen that has never had an active rule, since it is evidently
+                    -- meant to refuse something
                     (3, k.screen::text LIKE '%''on_failure=closed''%' AND n.active = 0
                         AND NOT EXISTS (SELECT FROM risk_alert.rule_set x
                                          WHERE x.stream_id = s.stream_id AND x.definition @> '{"rules": [{"status": "active"}]}'),

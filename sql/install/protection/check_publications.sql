@@ -51,7 +51,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._decides_differently(jsonb, jsonb) IS
     'internal: whether two definitions of a stream differ in more than drafts and shadow rules';
 
--- For a stream over several nodes, a thorough check reports every change, also one that no active rule depends on.
+-- Reports changes of rules that the other nodes lack because they were not published.  For a stream over several
+-- nodes, a thorough check reports every change, also one that no active rule depends on.
 CREATE FUNCTION risk_alert_internal._unpublished_problems(thorough bool) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

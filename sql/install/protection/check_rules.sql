@@ -16,7 +16,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._missing_columns(risk_alert.stream) IS
     'internal: the columns of key and event time that a stream''s table lacks, or NULL';
 
--- This loads the rule set, to find the GRANT that is missing.
+-- Returns the remedy for a rule that cannot be evaluated.  It loads the rule set, to find out whether a GRANT is
+-- missing.
 CREATE FUNCTION risk_alert_internal._repair_rule(s risk_alert.stream, rule text) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -117,8 +118,10 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._fails_repeatedly(bool, int) IS 'internal: is a failure more than a single one?';
 
--- A repeated failure counts for a minute, that of a rule also until its next success.  A change of the rule set ends it.
--- Unless the rule can raise an alert by itself, the level is info, and the alert about it has a medium severity.
+-- Reports rules and features that fail repeatedly.  A failure is reported for a minute, and that of a rule also until
+-- its next success.  A change of the rule set ends the report.  If the rule cannot raise an alert by itself, the level
+-- is only info, which gives the alert about it a medium severity.
+--
 -- A thorough check reports every failure of the last day, also of rules that are not active.
 CREATE FUNCTION risk_alert_internal._failure_problems(reader name, thorough bool)
     RETURNS SETOF risk_alert_internal._problem
@@ -142,7 +145,8 @@ BEGIN
           FROM risk_alert.rule_stat t JOIN risk_alert.rule r USING (rule_id) JOIN risk_alert.stream s USING (stream_id),
                LATERAL (SELECT
                CASE WHEN r.status <> 'active' THEN false
-                    -- events wait for the rule, and the worker keeps trying it; see RA_OWED in src/worker/owed.h
+                    -- if events are waiting for the worker to retry the rule (RA_OWED in src/worker/owed.h), report
+                    -- it while the retries fail
                     WHEN (SELECT min(w.event_time) FROM risk_alert.timer w
                            WHERE (w.stream_id, w.waited) = (s.stream_id, 9000000000000000000 + r.rule_id)) IS NOT NULL
                     THEN EXISTS (SELECT FROM risk_alert.failed_evaluation e

@@ -12,7 +12,7 @@ CREATE FUNCTION risk_alert_internal._protection_delay() RETURNS interval
     RETURN COALESCE(pg_catalog.current_setting('risk_alert.protection_delay', true), '5s')::interval;
 COMMENT ON FUNCTION risk_alert_internal._protection_delay() IS 'internal: setting risk_alert.protection_delay';
 
--- Why the worker, which is in this state, does not run
+-- Explains why the worker does not run, given its state.
 CREATE FUNCTION risk_alert_internal._worker_absence(state text, last_error text,
                                                     OUT level text, OUT description text, OUT detail text, OUT remedy text)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -41,8 +41,9 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._worker_absence(text, text) IS 'internal: see _worker_problems()';
 
--- The queue is not read, since that takes longest when the worker is behind.  A batch that rebuilds windows may be long.
--- check_setup() gets one row for the database if the worker is absent, waits for a lock, or is well.
+-- Reports a worker that is missing, stuck or behind.  It does not read the queue, since that takes longest just when
+-- the worker is behind.  A batch that rebuilds windows is allowed to take long.  A thorough check returns one row for
+-- the whole database if the worker is absent, waits for a lock, or is well.
 CREATE FUNCTION risk_alert_internal._worker_problems(reader name, thorough bool)
     RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -119,8 +120,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._worker_problems(name, bool) IS
     'internal: streams whose worker is absent, stuck or far behind';
 
--- Features are computed with the privileges of the table's owner.  The worker notes in queue_lane when they do not suffice.
--- A thorough check tests them itself, so it also finds a fault before the first event, and knows the remedy.
+-- Reports streams whose table's owner lacks the privileges to compute the features.  The worker notes that in
+-- queue_lane.  A thorough check tests the privileges itself, so it also finds a fault before the first event, and knows
+-- the remedy.
 CREATE FUNCTION risk_alert_internal._owner_problems(reader name, thorough bool) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -188,8 +190,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._held_problems(name) IS
     'internal: streams whose events the worker has set aside';
 
--- No skip is ordinary: a row without an event time is not scored later either.  The detail of the cause has no values
--- for any reader, so that an accepted reason is the same for all.  A thorough check also reports earlier skips.
+-- Reports events that the worker has skipped.  Every skip counts, even that of a row without an event time, which is
+-- not scored later either.  In view "protection" the detail never has values, so that an accepted reason is the same
+-- for all readers.  A thorough check also reports earlier skips.
 CREATE FUNCTION risk_alert_internal._skip_problems(reader name, thorough bool)
     RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -14,7 +14,8 @@
 -- check_setup() passes "thorough".  A check may then take longer and show counts, and also reports what is too slight to
 -- be a cause.  Such a row may have no stream.  The checks in ../checks/ run only then.
 
--- Causes come before their effects, since the view and check_setup() show the first of the worst.
+-- Runs all checks.  Causes are listed before their effects, since the view and check_setup() show the first of the
+-- worst problems.
 CREATE FUNCTION risk_alert_internal._checks(reader name, thorough bool) RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -81,8 +82,10 @@ CREATE FUNCTION risk_alert_internal._cause(description text, object text, detail
     RETURN description || COALESCE(' (' || NULLIF(object, '') || ')', '') || COALESCE(': ' || detail, '');
 COMMENT ON FUNCTION risk_alert_internal._cause(text, text, text) IS 'internal: a problem as one text';
 
--- A source that is off degrades the streams whose active rules read it.  That is decided here, since it depends on the
--- results of the checks and on what is accepted.  Each stream reports its worker itself, and a source needs no rules.
+-- Returns the results of the checks, with who has accepted each.  It adds a problem for each stream whose active rules
+-- read a source stream that is off, which depends on the other results and on what is accepted.  Two problems of a
+-- source are not passed on: the worker, which each stream reports itself, and the lack of rules, which a source does
+-- not need.
 CREATE FUNCTION risk_alert_internal._problems(reader name, thorough bool DEFAULT false)
     RETURNS TABLE (stream_id int, name text, object text, state text, level text, description text, detail text,
                    remedy text, since timestamptz, accepted_by name)

@@ -48,7 +48,8 @@ CREATE TRIGGER record_kind BEFORE INSERT OR UPDATE OF condition ON risk_alert.ru
 CREATE TRIGGER record_kind BEFORE INSERT OR UPDATE OF name, match, order_by ON risk_alert.reference
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._record_kind();
 
--- A restore may run with session_replication_role = replica.  The updates are for an upgrade.
+-- Enable the triggers ALWAYS, since a restore may run with session_replication_role = replica.  The no-op updates
+-- fill the columns for the rows that exist at an upgrade.
 DO $$
 BEGIN
     ALTER TABLE risk_alert.rule ENABLE ALWAYS TRIGGER record_kind;
