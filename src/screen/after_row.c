@@ -105,7 +105,8 @@ static CommandId latest_command = FirstCommandId;
 
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *ruling_len);
-static void check_limits(const Change *change, char op, TupleTableSlot *old);
+static bool check_limits(const Change *change, char op, TupleTableSlot *old, bool forced);
+static bool may_precede_others(const Change *change, const RaTransition *transition);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
 static RaDecided *take_recorded(Change *change);
@@ -197,9 +198,13 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		found = ra_payment_stored(stream_id, rel, old, op == RA_OP_UPDATE ? new_row : row);
 		transition = &found;
 	}
-	if (ra_capture_has_limits(RelationGetRelid(rel)) &&
-		(transition == NULL || (transition->to >= RA_OPEN && !transition->forced)))
-		check_limits(&change, op, old);
+	if (ra_capture_has_limits(RelationGetRelid(rel)) && (transition == NULL || transition->to >= RA_OPEN))
+	{
+		if (transition == NULL || !transition->forced)
+			(void) check_limits(&change, op, old, false);
+		else if (may_precede_others(&change, transition))
+			found.exceeds_limit = check_limits(&change, op, old, true);
+	}
 	if (decided != NULL)
 	{
 		ruling = judge_insert(&change, decided);
@@ -217,25 +222,41 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	return pack_if_needed(&ruling, ruling_len);
 }
 
-/* Raise an error if the stored row exceeds a limit, unless that has been ruled out already */
-static void
-check_limits(const Change *change, char op, TupleTableSlot *old)
+/* Raise an error if the stored row exceeds a limit, unless that has been ruled out already.  See ra_screen_stored(). */
+static bool
+check_limits(const Change *change, char op, TupleTableSlot *old, bool forced)
 {
 	int			stored = op == RA_OP_UPDATE ? 1 : 0;
 	const Trigger *trigger;
 
 	if (change->measured && (ra_limits_have_passed(change->rs, &change->rows[stored]) ||
 							 (op == RA_OP_UPDATE && !change->raises_limit)))
-		return;
+		return false;
 
 	/* measuring may have failed because of another rule, so compare just the columns that limits read */
 	if (!change->measured && op == RA_OP_UPDATE && change->rs != NULL && !change->rs->stale &&
 		change->rs->has_limits && !ra_screen_computes(change->rel) &&
 		leaves_limits_alone(change))
-		return;
+		return false;
 	trigger = ra_screen_trigger(change->rel);
-	if (trigger != NULL)
-		ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored]);
+	return trigger != NULL &&
+		ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored], forced);
+}
+
+/*
+ * Does a forced row take room at a time that other payments may have followed, as when a failed payment
+ * succeeds after all?  The worker compares a row only with earlier ones, and would miss that it exceeds a limit.
+ */
+static bool
+may_precede_others(const Change *change, const RaTransition *transition)
+{
+	const RaRow *row = &change->rows[change->slots[1] != NULL ? 1 : 0];
+
+	if (!change->measured || !row->timed || (transition->action != RA_RELEASE && !transition->new_terms))
+		return false;
+	if (transition->from == RA_ABSENT && row->time > GetCurrentTransactionStartTimestamp() - USECS_PER_MINUTE)
+		return false;
+	return !ra_is_history(change->rs, row);
 }
 
 /* Does an update keep the values of all columns that limits read? */

@@ -124,7 +124,7 @@ typedef struct Row
 
 PG_FUNCTION_INFO_V1(ra_screen);
 
-static void check_stored(RaScreen *screen, const Trigger *trigger);
+static bool check_stored(RaScreen *screen, const Trigger *trigger);
 static RowKind classify(Row *row);
 static bool keeps_reviewed(Row *row, RaDecision decision);
 static bool changes_no_input(RaScreen *screen, const TriggerData *call);
@@ -221,27 +221,29 @@ ra_screen_trigger(Relation rel)
 	return NULL;
 }
 
-void
+bool
 ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-				 TupleTableSlot *stored)
+				 TupleTableSlot *stored, bool forced)
 {
-	check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true, .slot = stored,
-							  .overwritten = old, .question.limits = RA_LIMITS_ONLY}, trigger);
+	return check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true, .slot = stored,
+									 .overwritten = old, .question.limits = RA_LIMITS_ONLY,
+									 .transition.forced = forced}, trigger);
 }
 
 void
 ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *stored,
 					   const RaTransition *transition)
 {
-	check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .slot = stored, .has_lifecycle = true,
-							  .transition = *transition, .question.limits = RA_LIMITS_LATER}, trigger);
+	(void) check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .slot = stored, .has_lifecycle = true,
+									 .transition = *transition, .question.limits = RA_LIMITS_LATER}, trigger);
 }
 
 /*
  * Score a stored row like an update that replaces it by itself, and raise an error unless it
- * passes.  The trigger's columns and its option on_deny do not apply.
+ * passes.  The trigger's columns and its option on_deny do not apply.  A forced row is never refused;
+ * the result is true if a limit would have refused it.
  */
-static void
+static bool
 check_stored(RaScreen *stored, const Trigger *trigger)
 {
 	RaScreening statement = {0};
@@ -268,7 +270,7 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 		ra_payment_conclude(screen, trigger);
 
 	/* the limits may have been dropped since the statement began */
-	if (screen->rs == NULL || screen->rs->has_limits || screen->has_lifecycle)
+	if (!screen->transition.forced && (screen->rs == NULL || screen->rs->has_limits || screen->has_lifecycle))
 	{
 		ra_screen_report_failure(screen, &statement.told_unguarded);
 		if (screen->held)
@@ -282,6 +284,7 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
 		ra_owner_hooks->settle(true);
+	return screen->transition.forced && screen->scored && screen->score.decision == RA_DENY;
 }
 
 

@@ -313,9 +313,23 @@ SELECT try('UPDATE bills SET customer = NULL WHERE customer = 100');
 SELECT risk_alert.drain();
 SELECT reason FROM risk_alert.open_alerts WHERE stream = 'bills' AND reason ~ 'frees';
 
+-- A forced row that exceeds a limit together with later payments raises an alert: a failed one that succeeds after all (card 1),
+-- or one that is reported late (card 2).  One that fits (card 3) raises none.
+CREATE TABLE debits (id int PRIMARY KEY, card int, amount int, status text, at timestamptz DEFAULT now());
+CREATE INDEX ON debits (card, at);
+SELECT risk_alert.watch('debits', 'at', amount => 'amount'), risk_alert.create_limit('debits', 'daily', 'card', 'amount', '1 day', 1000),
+       risk_alert.set_lifecycle('debits', paid => $$status <> 'failed'$$, void => $$status = 'failed'$$, forced => $$status = 'done'$$);
+INSERT INTO debits VALUES (1, 1, 450, 'failed'), (3, 3, 100, 'failed');
+INSERT INTO debits SELECT 10 + card, card, 900, 'sent' FROM generate_series(1, 3) card;
 SELECT risk_alert.drain();
-SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures,bills}'::text[]) s;
-DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
-DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
+UPDATE debits SET status = 'done';
+INSERT INTO debits VALUES (2, 2, 450, 'done', now() - interval '1 hour');
+SELECT risk_alert.drain();
+SELECT event_key, reason FROM risk_alert.open_alerts WHERE stream = 'debits' ORDER BY 1;
+
+SELECT risk_alert.drain();
+SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures,bills,debits}'::text[]) s;
+DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills', 'debits');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills', 'debits');
 DROP FUNCTION save_and_settle, settle, bill_and_settle, capture, put, change, room, transfer, try, pay_noted;
-DROP TABLE pay, transfers, payouts, accounts, quotes, captures, bills;
+DROP TABLE pay, transfers, payouts, accounts, quotes, captures, bills, debits;

@@ -38,6 +38,7 @@ typedef struct RaTransition
 	bool		forced;			/* true if the new row reports what has already happened, so is not judged */
 	bool		new_terms;		/* with RA_STAY or RA_PAY: true if the amount rises or a party changes */
 	bool		leaves_limit;	/* true if a paid row's entity becomes NULL, so a limit stops counting it */
+	bool		exceeds_limit;	/* true if a forced row is over a limit; set once the row is stored */
 } RaTransition;
 
 /* What ra_terms_digest() covers besides the parties */
