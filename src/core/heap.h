@@ -46,10 +46,13 @@ extern bool ra_heap_is_pinned(const void *p);
 /* Return the next allocation from the hand on.  At the heap's end, start over and return NULL. */
 extern void *ra_heap_next(RaHeap *heap);
 
-/* Move the hand past that allocation, which stays where it is */
+/* Move the hand past the allocation that ra_heap_next() has returned, which stays where it is */
 extern void ra_heap_skip(RaHeap *heap);
 
-/* Move that allocation to the start of the gap, and the hand past it.  Returns its new address. */
+/*
+ * Move the allocation that ra_heap_next() has returned to the start of the gap, and the hand past it.  Returns
+ * the allocation's new address.
+ */
 extern void *ra_heap_slide(RaHeap *heap);
 
 #endif							/* RA_CORE_HEAP_H */

@@ -41,7 +41,7 @@ ra_read_calibration(const RaModelReader *r, const char *object)
 		return ra_read_refuse(r, RA_MODEL_DAMAGED, HINT,
 							  "The calibration's \"of\" must be margin or probability.");
 
-	/* a misspelled "of" would change every score */
+	/* refuse unknown members, since ignoring a misspelled "of" would silently change every score */
 	for (const char *at = object; ra_json_next(&at, &name); at = ra_json_skip(at))
 		if (at != members[METHOD] && at != members[OF] && at != members[sigmoid ? A : X] &&
 			at != members[sigmoid ? B : Y])

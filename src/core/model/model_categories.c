@@ -140,7 +140,7 @@ write_categories(const RaModelReader *r, const RaCategoryList *list, RaCategory 
 	qsort(order, list->n, sizeof(void *), compare);
 	for (uint32_t i = 0; i < list->n; i++)
 	{
-		/* such as two integers beyond 2^53 */
+		/* refuse categories that compare equal, such as two integers beyond 2^53 that round to the same double */
 		if (i > 0 && compare(&order[i - 1], &order[i]) == 0)
 			return ra_read_refuse(r, RA_MODEL_UNSUPPORTED, "Train it with these values as text.",
 								  "Two categories of an input cannot be told apart.");

@@ -274,7 +274,7 @@ assign_lists(const RaModelReader *r, Seen *seen, const RaCategoryList *lists, si
 	{
 		disputed = search(seen, ninputs, lists, nlists, rate_reach, best, by_reach);
 
-		/* every list has its own array "numbers", also a list of strings */
+		/* compare lists by their "numbers" pointers: every list has its own array, even a list of strings */
 		for (size_t i = 0; disputed == 0 && i < ninputs; i++)
 			if (!seen[i].useless && by_reach[i].numbers != by_input[i].numbers)
 				disputed = (int) i + 1;

@@ -30,7 +30,7 @@ typedef struct RaCategory
 	uint32_t	code;
 } RaCategory;
 
-/* "encodings" has one for each input */
+/* How one input is encoded; RaCompiledModel.encodings is the offset of an array with one per input */
 typedef struct RaEncoding
 {
 	RaInputKind kind;

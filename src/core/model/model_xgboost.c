@@ -11,7 +11,7 @@
 
 #define VERSION(major, minor, patch) (((uint64_t) (major) * 1000 + (minor)) * 1000 + (patch))
 
-/* The first version that keeps base_score this far away from 0 and 1 */
+/* The first XGBoost version that keeps base_score at least CLAMP away from 0 and 1 */
 #define CLAMPS_SINCE VERSION(3, 2, 0)
 #define CLAMP 1e-6f
 
@@ -340,7 +340,7 @@ read_categories(const RaModelReader *r, const char *array)
 			!ra_read_category_list(r, "values", members[1], list))
 			return false;
 
-		/* version 0.2 accepted files without categorical splits, with a number for such an input */
+		/* in a file without categorical splits, ignore an input's categories; version 0.2 accepted a number for it */
 		if (*r->ncodes == 0 && list->n > 0)
 			*list = (RaCategoryList) {.kind = RA_INPUT_IGNORED};
 	}

@@ -215,7 +215,10 @@ sweep_tree(const RaTrees *t, const Tree *tree, const int16_t *columns, double *m
 #pragma GCC unroll 4
 		for (size_t v = 0; v < VECTORS; v++)
 		{
-			/* true is -1, and children have higher numbers than their parents */
+			/*
+			 * A true comparison yields -1, so subtracting it selects the right child.  Children have higher
+			 * numbers than their parents, so the maximum advances only the rows that are at this node.
+			 */
 			__m256i		ranks = _mm256_loadu_si256((const void *) (column + 16 * v));
 			__m256i		child = _mm256_sub_epi16(left, _mm256_cmpgt_epi16(ranks, rank));
 			__m256i		here = _mm256_cmpeq_epi16(at[v], node);

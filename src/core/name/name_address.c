@@ -98,7 +98,7 @@ ra_is_street(const RaName *text, uint64_t words)
 	int			first = ra_first_word(words);
 	int			last = ra_last_word(words);
 
-	/* "12 Mill Road", or "Calle Mayor 12"; the words may include that for the street */
+	/* match "12 Mill Road" here and "Calle Mayor 12" below; "Road" or "Calle" may be among "words" or next to them */
 	for (int i = last; i <= last + 1 && i < text->nwords && first > 0 && ra_has_word(text->numbers, first - 1); i++)
 	{
 		if (i > first && names_street(after_street, text, i) && (i == last || !text->words[last].ends_part))
@@ -162,7 +162,10 @@ find_address(const Token *tokens, int first, int end)
 		bool		number = is_house_number(&tokens[i]);
 		bool		street = is_one_of(before_street, &tokens[i]) || has_street_ending(&tokens[i]);
 
-		/* such a number belongs to the name: "Ji Song 6, 12 Mill Road" or "Branch 1 of the Court" */
+		/*
+		 * A number before another number or "of" belongs to the name: "Ji Song 6, 12 Mill Road", "Branch 1 of
+		 * the Court".
+		 */
 		if (number && i + 1 < end && (is_house_number(&tokens[i + 1]) || is_one_of(" of ", &tokens[i + 1])))
 			continue;
 		for (int k = i + 1; k < end && found < 0; k++)
@@ -180,7 +183,7 @@ find_address(const Token *tokens, int first, int end)
 	while (found > first + 1 && is_one_of(before_number, &tokens[found - 1]))
 		found--;
 
-	/* "CO 80002" is in Colorado */
+	/* a legal form shows that this is a company's name, unless a postcode follows: "CO 80002" is in Colorado */
 	for (int i = found; i >= 0 && i < end; i++)
 	{
 		if (is_one_of(legal_forms, &tokens[i]) && (i + 1 == end || tokens[i + 1].digits < POSTCODE_DIGITS))

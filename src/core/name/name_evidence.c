@@ -198,7 +198,7 @@ ra_has_evidence(const RaPairing *pairing)
 		((match->unpaired[0] | match->unpaired[1]) & 1) == 0)
 		points += CONTAINED_POINTS;
 
-	/* a person's name must be spelled right to be that of a company */
+	/* if only one name is a company's and the other looks like a person's, edits count double */
 	if (is_company[0] != is_company[1] &&
 		ra_is_person(match->names[is_company[0]], pairing->compared[is_company[0]]))
 	{

@@ -97,7 +97,7 @@ typedef void (*Visit) (RaNameIndex *index, const Term *term);
 /* Call a function for each term of a name */
 extern void ra_visit_terms(RaNameIndex *index, const RaName *name, Visit visit);
 
-/* Return an array that has an element number n */
+/* Enlarge an array if necessary, so that index n is valid.  Returns the array, and updates its capacity *room. */
 extern void *ra_index_room(RaNameIndex *index, void *array, size_t n, size_t *room, size_t size);
 
 static inline uint32_t
@@ -134,7 +134,7 @@ letter_bitmap(const uint8_t *letters, int length)
 	return bitmap;
 }
 
-/* The same for the first letters of some words */
+/* Like letter_bitmap(), for the first letters of a set of words */
 static inline uint32_t
 first_letters(const RaName *name, uint64_t words)
 {

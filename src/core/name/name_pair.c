@@ -157,7 +157,7 @@ count_joined(const RaPairing *pairing, int side, int first, int whole)
 		int			last = split->words[first + count - 1].length;
 		RaLetter	key[RA_LONGEST_WORD];
 
-		/* a key may shorten the words, but must not swallow the first or the last */
+		/* compare keys only if the lengths differ by less than the first and the last word, so neither can vanish */
 		length += last;
 		if (abs(length - word->length) < last &&
 			abs(length - word->length) < split->words[first].length &&
@@ -249,7 +249,10 @@ pair_misjoined(RaPairing *pairing, int side)
 	}
 }
 
-/* Has a separator replaced a letter of the whole word, or is that long and has another edit? */
+/*
+ * Is the other name's word "whole" these words written as one, with one error?  The error is either a letter
+ * that a separator has replaced or, in a long word, any single edit.
+ */
 static bool
 is_misjoined(const RaName *split, int first, int count, const RaName *other, int whole)
 {
@@ -439,7 +442,7 @@ pair_shortened(RaPairing *pairing, int side)
 			pairing->abbreviated[side]++;
 			pairing->firm[side] |= pair.words[side] & own->initials;
 
-			/* most of what a field has left of a word is as good as a word */
+			/* a word that a field's width has cut short counts as a full word, if enough of it is left */
 			if (ra_is_open(own, i) && !word->exact && !ra_has_word(other->minor, j) &&
 				word->length >= (own->fills_field ? RA_SHORT_FORM_MIN : RA_SHORT_FORM_MAX + 1))
 			{

@@ -21,7 +21,7 @@
 /* Digits after this many letters are a word of their own */
 #define LETTERS_BEFORE_NUMBER 4
 
-/* In version 2, so are this many letters after two digits */
+/* In version 2, this many letters after two digits are a word of their own */
 #define LETTERS_AFTER_NUMBER 3
 
 typedef enum Role
@@ -181,7 +181,7 @@ end_window(const char *text, size_t length, int most_words, int most_characters)
 	return length;
 }
 
-/* Note whether a field may have cut a name short, also just after a space.  It has a word. */
+/* Note whether a field's width may have cut a name short, even just after a space.  The name must have a word. */
 static void
 note_length(RaName *name, const char *text, size_t length)
 {
@@ -375,7 +375,7 @@ role_of(UChar32 c, RaLetter previous)
 	return (category & (U_GC_L_MASK | U_GC_N_MASK)) != 0 ? LETTER : SEPARATOR;
 }
 
-/* Set a word's key, and decide whether it is a number.  A word such as "ig0r" is none. */
+/* Set a word's key, and decide whether it is a number.  A word such as "ig0r" is not a number. */
 static void
 finish_word(RaName *name, RaWord *word)
 {
@@ -384,7 +384,7 @@ finish_word(RaName *name, RaWord *word)
 	RaLetter	spoken[RA_NAME_MAX_LETTERS];
 	int			digits = 0;
 
-	/* the key of "dj" is "j" */
+	/* RA_LETTER_DJ becomes "d" in the word's letters, but "j" in its key, like the spelling "dj" */
 	for (int i = 0; i < word->length; i++)
 	{
 		spoken[i] = letters[i] == RA_LETTER_DJ ? 'j' : letters[i];

@@ -35,7 +35,7 @@
 /* Paired letters with which optional words may be missing although unknown words are added */
 #define LEAST_WITHOUT_OPTIONAL 8
 
-/* In version 2, pairs of this weight outweigh different numbers, as those of sister ships */
+/* In version 2, pairs of this total weight make up for numbers that differ, as in the names of sister ships */
 #define OUTWEIGHS_NUMBERS 2
 
 /* A passage has at most this many words more than the name that it is compared with */
@@ -245,7 +245,10 @@ find_starts(const RaName *text, const RaName *name)
 	return starts & (related | anchors);
 }
 
-/* Return the words of a text whose letters are nearly those of a word, or of a part, or more */
+/*
+ * Return the words of a text whose set of letters suggests that they are this word of the name: misspelled,
+ * joined to another word, or only its beginning.
+ */
 static uint64_t
 find_similar(const RaName *text, const RaName *name, int word)
 {
@@ -392,12 +395,12 @@ score_passage(const RaPairing *pairing, int side)
 	if (!in_text)
 		return similarity(pairing, weigh_unpaired(pairing) + REST_WEIGHT);
 
-	/* one word may stand between those of the name, but not after an initial */
+	/* one extra word may stand between the name's words in the text, unless the text abbreviates one of them */
 	if (ra_count_words(more) > (pairing->abbreviated[side] == 0) ||
 		ra_count_words(ra_required_words(other) & ~firm) > 1)
 		return 0;
 
-	/* that word uses up an edit, and the vowels of a single long word use up none */
+	/* an extra word between the name's words counts as an edit; wrong vowels in a single long word do not count */
 	if (pairing->edits > 0 && (match->npairs > 1 || pairing->differences != RA_IN_VOWELS) &&
 		pairing->edits + (more != 0) > pairing->letters / TEXT_LETTERS_PER_EDIT - 1)
 		return 0;
@@ -415,14 +418,14 @@ agrees_by_chance(const RaPairing *pairing)
 		uint64_t	paired = ra_ordinary_words(name) & pairing->compared[side] &
 			~pairing->match->unpaired[side];
 
-		/* "Tesco" and "Teaco", unless a particle or a legal form agrees too */
+		/* one short, misspelled word is too little ("Tesco", "Teaco"), unless a particle or a legal form agrees too */
 		if (pairing->differences != 0 && pairing->match->npairs == 1 &&
 			ra_count_letters(name, pairing->firm[side]) < SHORT_WORD)
 			return true;
 		if (more == 0 || name->optional == 0 || ra_count_words(paired) > 2)
 			continue;
 
-		/* "Maria Garcia" and "GARCIA RUIZ, Marta" */
+		/* a short name with a wrong consonant and a missing word is too little: "Maria Garcia", "GARCIA RUIZ, Marta" */
 		if ((pairing->differences & RA_IN_CONSONANTS) != 0 && pairing->letters < SHORT_NAME)
 			return true;
 
@@ -449,7 +452,7 @@ is_long_word(const RaPairing *pairing, int side)
 		ra_count_letters(pairing->match->names[!side], pairing->firm[!side]) >= RA_LONE_ANYWHERE;
 }
 
-/* Does the one word that a passage shares with the other name identify that? */
+/* A passage shares only one word with the other name.  Is that word enough to identify the other name? */
 static bool
 suffices_alone(const RaPairing *pairing, int side)
 {
@@ -530,7 +533,10 @@ is_contained(const RaPairing *pairing, int side)
 	return true;
 }
 
-/* Does an unpaired word of the other side follow the partner of the word before a missing one? */
+/*
+ * Does the other side have an unpaired word in the place of this side's missing word?  That place is just after
+ * the partner of the word that precedes the missing one.
+ */
 static bool
 has_rival(const RaPairing *pairing, int side, int missing)
 {

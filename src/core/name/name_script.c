@@ -441,7 +441,7 @@ guess_language(const UChar *text, int32_t n)
 		if (is_vowel_yer(text, at, n))
 			return BULGARIAN;
 
-		/* Turkish letters, and a surname in -ov or -ev */
+		/* letters of the Turkish alphabet together with a surname in -ov or -ev indicate Azerbaijani */
 		if (end <= n && (text[at] == 'o' || text[at] == 'e') && text[at + 1] == 'v' &&
 			(end == n || !u_isalpha(text[end])) && has_any(text, n, u"ışğç"))
 			return AZERBAIJANI;

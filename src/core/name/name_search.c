@@ -27,7 +27,7 @@
 /* Arrays of a search with more elements than this are freed by the next search */
 #define USUAL_ROOM 16384
 
-/* Beside the bits of postings: the term may be all that a passage needs */
+/* A flag in addition to the bits of a Posting: the term may be all that a passage needs */
 #define UNEDITED 0x100
 
 /* What postings have shown about a name */
@@ -69,7 +69,7 @@ static uint64_t usable_initials(const RaName *name, const Cover *cover);
 static double most_weight(const RaName *name, const Listed *listed, const Cover *cover);
 static void remove_duplicates(Search *search);
 
-/* Of the letters that are stored like this one, the one that is allowed the most edits */
+/* Convert a stored five-bit letter back.  Of the letters with that code, return the one that allows the most edits. */
 static inline RaLetter
 letter_of(int stored)
 {
@@ -221,7 +221,10 @@ seek_edited(RaNameIndex *index, const Term *term, int positions, int least_lette
 	}
 }
 
-/* Return which bitmaps of a block lack at most some bits of one, and have at most some others */
+/*
+ * Return a bit for each bitmap of a block that lacks at most "may_lose" of the bits in "bitmap", and has at most
+ * "may_gain" of the bits in "others".
+ */
 static inline uint32_t
 test_block(const uint32_t *bitmaps, uint32_t bitmap, int may_lose, uint32_t others, int may_gain)
 {
@@ -311,7 +314,7 @@ seek_longer(RaNameIndex *index, const Term *term)
 
 		for (size_t start = 0; start < shelf->n; start += BLOCK)
 		{
-			/* the padding has no letters */
+			/* the padding at the end of the shelf has empty bitmaps, so it never passes this test */
 			for (uint32_t possible = test_block(shelf->bitmaps + start, bitmap, 0, 0, 0);
 				 possible != 0; possible &= possible - 1)
 			{
@@ -486,14 +489,14 @@ may_match(const RaName *name, const Listed *listed, const Cover *cover)
 		missing += initials == 0 ||
 			(initials >> (listed->required >> 5 * ra_first_word(rest)) % ALPHABET & 1) == 0;
 
-	/* so can the last word of each name */
+	/* the last word of each name can be paired without being covered, since more edits are allowed there */
 	if (!in_text && missing <= 1 && ra_count_words(ra_ordinary_words(name) & ~cover->words) <= 1 &&
 		ra_precede_last(name, name->method == RA_NAME_V1 ? cover->words : cover->firm))
 		return true;
 	if (!own && missing > 0)
 		return false;
 
-	/* the exceptions to the weight that is needed; joined words may have any weight */
+	/* accept the cases that need no minimum weight of pairs (name_words.h); joined words may have any weight */
 	if ((own && (missing == 0 || name->fills_field || listed->has_passages)) ||
 		(cover->bits & JOINED) != 0)
 		return true;
@@ -555,7 +558,7 @@ compare_numbers(const void *a, const void *b)
 		(*(const uint32_t *) a < *(const uint32_t *) b);
 }
 
-/* Keep each name of a result that is not empty once */
+/* Sort search->found, which must not be empty, and remove its duplicates */
 static void
 remove_duplicates(Search *search)
 {

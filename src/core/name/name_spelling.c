@@ -37,7 +37,10 @@ static const Variant variants[26][5] = {
 	['z' - 'a'] = {{"zh", "j"}},
 };
 
-/* From 1 on.  The Roman numerals "i", "v" and "vi" are more often initials or names. */
+/*
+ * The spellings of the numbers from 1 on.  The Roman "i", "v" and "vi" are left out: they are more often
+ * initials or names.
+ */
 static const char numerals[][3][8] = {
 	{"one", "first", ""}, {"two", "second", "ii"}, {"three", "third", "iii"},
 	{"four", "fourth", "iv"}, {"five", "fifth", ""}, {"six", "sixth", ""},

@@ -39,7 +39,7 @@ ra_window_append_folding(RaWindow *window, const RaWindowSpec *spec, const RaEve
 			return window;
 	}
 
-	/* a window for the cache grows by an eighth, since its unused room is cached with it */
+	/* A window that is meant for the cache grows by only an eighth, because its unused room would be cached too. */
 	if (ra_past_grow(window, spec, folding, event, folding != NULL && window->past == 0 ? 8 : 2,
 					 PG_INT64_MIN, &growth) == 0)
 		return NULL;

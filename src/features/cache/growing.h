@@ -13,12 +13,12 @@
 extern RaWindow *ra_window_empty(const RaWindowSpec *spec, int64 complete_from);
 
 /*
- * Add an event to a window in our own memory.  Returns the window, which is another one if it had
- * to grow; NULL: the numbers don't fit one, and it is as it was.
+ * Add an event to a window in this process's memory.  Returns the window, which has moved if it had to grow.
+ * Returns NULL, and leaves the window unchanged, if the numbers do not fit a window.
  */
 extern RaWindow *ra_window_append(RaWindow *window, const RaWindowSpec *spec, const RaEvent *event);
 
-/* The same, but old events may be aggregated into buckets, unless "folding" is NULL */
+/* Like ra_window_append(), but old events may be aggregated into buckets, unless "folding" is NULL */
 extern RaWindow *ra_window_append_folding(RaWindow *window, const RaWindowSpec *spec,
 										  const RaEvent *event, const RaFolding *folding);
 

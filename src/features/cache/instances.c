@@ -345,7 +345,7 @@ ra_cache_note_late(RaInstance instance, bool screened, int64 by)
 	if (!ra_cache_instance_live(instance))
 		return;
 
-	/* only the stream's worker writes these */
+	/* only the stream's worker writes the statistics of late events, so no lock is needed */
 	slot = &ra_cache_shared->instances[instance.slot];
 	if ((uint64) by > pg_atomic_read_u64(&slot->late_by[screened]))
 		pg_atomic_write_u64(&slot->late_by[screened], by);

@@ -14,7 +14,7 @@
 
 #ifdef USE_ASSERT_CHECKING
 
-/* So many of the latest events are checked when a window is unlocked */
+/* Number of a window's latest events that are checked when it is unlocked */
 #define CHECKED_EVENTS 16
 
 /* The window that this process has locked, and what it held at that time */
@@ -51,7 +51,7 @@ ra_holds_at_most_zone_lock(void)
 		!ra_recent_holds_lock() && !ra_outdated_holds_lock();
 }
 
-/* The writers of an instance with a stamp take turns under a lock of scale/owner.c */
+/* Any process may write to an instance that has a stamp, because a lock in scale/owner.c serializes its writers */
 bool
 ra_cache_may_write(RaInstance instance)
 {
@@ -63,7 +63,7 @@ ra_cache_may_write(RaInstance instance)
 	if (slot->stamp != 0 || ra_is_worker_of(slot->stream_id))
 		return true;
 
-	/* if the instance has ended, those fields may have been its successor's */
+	/* if the instance has ended, the stamp and stream_id just read may belong to the slot's next instance */
 	pg_read_barrier();
 	return !ra_cache_instance_live(instance);
 }
@@ -82,7 +82,10 @@ is_valid_from(const RaWindow *window, uint32 first)
 		window->bytes_live > window->bytes_used || window->bytes_used > window->bytes_capacity)
 		return false;
 
-	/* a window of the first events keeps the others when the removal of one makes it useless */
+	/*
+	 * Events must be later than complete_from.  The exception is a window of an entity's earliest events:
+	 * removing one of them invalidates it (PG_INT64_MAX), but the other events stay in it.
+	 */
 	if (window->count > 0 && window->complete_from != PG_INT64_MAX &&
 		ra_window_time(window, 0) <= window->complete_from)
 		return false;
@@ -131,8 +134,8 @@ ra_cache_is_watching(void)
 }
 
 /*
- * Only the instance's writer may leave a window with other events than it has found.  A session
- * must take back what it has lent (overlay/replay.c), or else empty the window.
+ * Only the instance's writer may change a window's events between locking and unlocking it.  A session must undo
+ * its temporary changes (overlay/replay.c) before it unlocks, or else empty the window.
  */
 bool
 ra_cache_watched_is_intact(RaInstance instance)

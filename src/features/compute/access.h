@@ -92,8 +92,9 @@ typedef struct RaWindowMethods
 							   RaLack *lack, bool borrow);
 
 	/*
-	 * Called when such a merge has reallocated "window", which load() may have returned, as "next".
-	 * Only a caller that has this method merges into cached windows: the worker, or an owner.
+	 * Called when merging a range from load_range() has reallocated "window", which load() may have returned, as
+	 * "next".  Only a caller that has this method merges into cached windows: the worker, or the owner of a
+	 * shared window.
 	 */
 	void		(*moved) (const RaWindowAccess *look, int lookup, const RaWindow *window,
 						  RaWindow *next);
@@ -198,7 +199,7 @@ ra_look_wants(const RaWindowAccess *look, int feature)
 	return look->only == NULL || look->only[feature];
 }
 
-/* Does the row belong to the window that it reads through this lookup? */
+/* Does the row being scored (look->row) belong to the window that it reads through this lookup? */
 static inline bool
 ra_look_is_own(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup)
 {

@@ -66,8 +66,9 @@ extern bool ra_remove_own_row(const RaFeatureSet *fs, const RaWindowAccess *look
 							  RaWindow *window);
 
 /*
- * Return true if the cached window of a lookup may have peers in another order than the row needs.  No position in
- * such a window separates the peers that arrived earlier from the later ones.
+ * Return true if the cached window of a lookup may hold the row's peers (events of the same time) in an order
+ * other than the one that the row needs.  No position in such a window separates the peers that arrived earlier
+ * from the later ones.
  */
 extern bool ra_has_sorted_peers(const RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 

@@ -33,13 +33,13 @@ typedef struct RaHops
 	TupleTableSlot *event;		/* the inner slot, from which the filter reads event.x */
 } RaHops;
 
-/* Compute the one feature of a lookup whose entity has "hops" into fs->values */
+/* Compute a hops() feature and store it in fs->values.  The lookup's entity must have "hops" set. */
 extern void ra_hops_compute(RaFeatureSet *fs, const RaWindowAccess *look, int lookup);
 
 /* Return the first of these features whose value in fs->values is RA_HOPS_UNKNOWN, or -1 */
 extern int	ra_hops_unknown(const RaFeatureSet *fs, const Bitmapset *features);
 
-/* Raise an error if there is such a feature */
+/* Raise an error if one of these features is a hops() search that has exceeded its budget */
 extern void ra_hops_require(const RaFeatureSet *fs, const Bitmapset *features);
 
 /* Is feature f a search that has exceeded its budget, according to fs->values? */

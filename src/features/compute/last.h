@@ -23,7 +23,7 @@ extern bool ra_last_read(const RaEntity *entity, const RaFeature *feature, const
 extern void ra_last_from_result(RaFeatureSet *fs, const RaWindowAccess *look, int feature,
 								const RaFeatureResult *result);
 
-/* The same from n packed rows in order of time, which may be more than the feature needs */
+/* Like ra_last_from_result(), but from n packed rows in order of time, which may be more than the feature needs */
 extern void ra_last_from_rows(RaFeatureSet *fs, const RaWindowAccess *look, int feature,
 							  const Datum *rows, int64 n);
 

@@ -21,7 +21,7 @@ extern int64 ra_look_upper(const RaWindowAccess *look, const RaEntity *entity);
 /* The exclusive lower bound of the window of a feature without a delay, for an event at "time" */
 extern int64 ra_feature_lower(const RaFeature *feature, int64 time);
 
-/* The same for a window that ends at "end", taking look->closed_at into account */
+/* Like ra_feature_lower(), for a window that ends at "end", taking look->closed_at into account */
 extern int64 ra_look_lower(const RaWindowAccess *look, const RaFeature *feature, int64 end);
 
 /* Allocate raw results for all features of fs in the current memory context */
@@ -36,17 +36,17 @@ extern void ra_lookup_compute(RaFeatureSet *fs, const RaWindowAccess *look, int 
 							  RaFeatureResult *results);
 
 /*
- * The same for those that look->only wants, but from the cache alone.  Returns false if the cache
- * cannot supply them all.
+ * Like ra_lookup_compute(), but only for the features in look->only, and from the cache alone.  Returns false if
+ * the cache cannot supply them all.
  */
 extern bool ra_lookup_cached(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							 RaFeatureResult *results);
 
-/* Like ra_lookup_compute(), but return false instead of computing them from the table row by row */
+/* Like ra_lookup_compute(), but return false instead of computing the features from the table row by row */
 extern bool ra_lookup_from_windows(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 								   RaFeatureResult *results);
 
-/* The same, but leave the raw results in "results" and evaluate no expression */
+/* Like ra_lookup_from_windows(), but leave the raw results in "results" and evaluate no expression */
 extern bool ra_lookup_read(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 						   RaFeatureResult *results);
 

@@ -11,10 +11,10 @@
 
 #include "features/compute/access.h"
 
-/* The usual memory limit of a set */
+/* The usual memory limit of an RaPrivateWindows */
 #define RA_PRIVATE_BYTES ((Size) 64 << 20)
 
-/* A set of windows.  All are discarded when one is to be read and they exceed the limit. */
+/* A set of windows.  If they exceed the memory limit, all are discarded before another window is read. */
 typedef struct RaPrivateWindows
 {
 	MemoryContext cxt;			/* holds the table and its windows */
@@ -43,7 +43,7 @@ typedef struct RaPrivateWindow
 /* Create an empty set that lasts as long as the current memory context */
 extern RaPrivateWindows *ra_private_windows(Size limit);
 
-/* Return the entry of a window.  A new one covers no time. */
+/* Find or create the set's entry for a window.  A new entry covers no range of time. */
 extern RaPrivateWindow *ra_private_find(RaPrivateWindows *set, const RaEntity *entity,
 										RaEntityHash hash, int64 ahead);
 

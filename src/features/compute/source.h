@@ -44,8 +44,8 @@ extern void ra_source_prefetch(RaFeatureSet *fs, RaSourceWindows *windows, List 
 extern void ra_source_store(RaFeed *feed);
 
 /*
- * Compute the features of a lookup whose entity has a source into fs->values, as of the time of
- * look->row.  The window is the one that "row" looks up.
+ * Compute the features of a lookup and store them in fs->values.  The lookup's entity must have a source.  "row"
+ * selects the window, and the features are as of the time of look->row.
  */
 extern void ra_source_compute(RaFeatureSet *fs, const RaWindowAccess *look, int lookup,
 							  const RaRow *row);

@@ -59,7 +59,7 @@ static Datum discrete_exact(const RaMeasure *measure, RaExactState *state);
 static Datum mode_exact(const RaMeasure *measure, RaExactState *state);
 static Datum found_exact(const RaMeasure *measure, RaExactState *state);
 
-/* Columns as in RaAggregateKind */
+/* The table of aggregates; RaAggregateKind describes the fields of an entry */
 const RaAggregateKind ra_aggregates[] = {
 	[RA_AGG_COUNT] = {
 		"count", "count", NULL,

@@ -17,10 +17,13 @@
  */
 extern pg_tz *ra_calendar_zone(const char *since);
 
-/* The same, but return the name of the zone, without looking it up */
+/* Like ra_calendar_zone(), but return the name of the zone, without looking it up */
 extern const char *ra_calendar_zone_name(const char *since);
 
-/* Return the last microsecond before the feature's day, week, month or year that contains "time" */
+/*
+ * Return the last microsecond before the start of the period that contains "time".  The period is the feature's
+ * day, week, month or year.
+ */
 extern int64 ra_calendar_begin(const RaFeature *feature, int64 time);
 
 #endif							/* RA_CALENDAR_H */

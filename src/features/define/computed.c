@@ -58,11 +58,11 @@ evaluate_safely(RaFeatureSet *fs, RaComputed *computed, bool *isnull)
 	{
 		RaFailure	failure;
 
-		/* in parallel mode this throws, with a message that has no values */
+		/* in parallel mode ra_trial_failed() throws, with a message that contains none of the row's values */
 		if (IsInParallelMode())
 			ra_trial_failed(&failure, trial.cxt);
 
-		/* this ends the trial, because after a rethrow there may be no outer trial to clean up */
+		/* ra_trial_caught() also ends our trial, because if it rethrows, there may be no outer trial to clean up */
 		failure = ra_trial_caught(&trial);
 		ra_trial_begin(&trial);
 		*isnull = true;

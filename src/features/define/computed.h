@@ -11,7 +11,7 @@
 
 #include "features/define/feature.h"
 
-/* In RaColumns, this number and the following ones stand for RaFeatureSet.computed */
+/* In RaColumns.attnos, numbers from this one on refer to the elements of RaFeatureSet.computed */
 #define RA_FIRST_COMPUTED 2000
 
 typedef struct RaComputed

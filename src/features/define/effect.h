@@ -24,7 +24,7 @@ typedef struct RaEffect
  */
 extern bool ra_is_cumulative(const RaFeature *feature);
 
-/* Is it a sum or count of all rows of the row's own entity, up to and including the row? */
+/* Is the feature a sum or count of all rows of the scored row's own entity, up to and including that row? */
 extern bool ra_is_plain_total(const RaFeatureSet *fs, const RaFeature *feature);
 
 /* Return the measure that a feature with windows reads */
@@ -34,10 +34,13 @@ ra_feature_measure(const RaFeatureSet *fs, const RaFeature *feature)
 	return &fs->entities[fs->lookups[feature->lookup].entity].measures[feature->measure];
 }
 
-/* "before" is the row's former version if that had the same entity and time, otherwise NULL */
+/*
+ * Compute the effect of a row with these values on the entity's measures.  "before" has the values of the row's
+ * former version if that version had the same entity and time; otherwise it is NULL.
+ */
 extern RaEffect ra_effect(const RaEntity *entity, const RaValue *values, const RaValue *before);
 
-/* Are two values of measure m equal?  All values that do not count are. */
+/* Are two values of measure m equal?  Values that do not count (see ra_value_counts()) all equal each other. */
 extern bool ra_values_equal(const RaEntity *entity, int m, const RaValue *a, const RaValue *b);
 
 /*

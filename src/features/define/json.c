@@ -197,7 +197,10 @@ ra_clipped_columns(const RaFeatureSet *fs, Jsonb *json, int max)
 												 fs->captured[i] - 1)->attname);
 		JsonbValue	v;
 
-		/* clipping at a character boundary drops at most as many bytes as the dots add */
+		/*
+		 * A clipped string ends in "..." and has at least "max" bytes: clipping at a character boundary drops at
+		 * most as many bytes as the dots add.
+		 */
 		if (getKeyJsonValueFromContainer(&json->root, name, strlen(name), &v) == NULL ||
 			(v.type == jbvString && v.val.string.len >= Max(max, 3) &&
 			 memcmp(v.val.string.val + v.val.string.len - 3, "...", 3) == 0))

@@ -165,7 +165,7 @@ append_numeric(StringInfo buf, Numeric number)
 		buf->data[i] = ~buf->data[i];
 }
 
-/* Append a string so that it sorts before its extensions, whatever column follows */
+/* Append a string so that it sorts before all longer strings that begin with it, whatever column follows */
 static void
 append_bytes(StringInfo buf, const char *bytes, Size len)
 {

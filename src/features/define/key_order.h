@@ -18,7 +18,7 @@ extern bool ra_key_order_is_word(const RaFeatureSet *fs);
  */
 extern void ra_key_order_value(const RaFeatureSet *fs, const RaRow *row, RaValue *value);
 
-/* Compare two such values; the result is negative, zero or positive */
+/* Compare two results of ra_key_order_value(); the result is negative, zero or positive */
 extern int	ra_key_order_compare(const RaFeatureSet *fs, const RaValue *a, const RaValue *b);
 
 #endif							/* RA_KEY_ORDER_H */

@@ -40,7 +40,7 @@
 #include "base/compat.h"
 #include "features/define/owner.h"
 
-/* How long a look at the table may wait for a lock: who has it may keep it */
+/* lock_timeout for the query that tests the owner's privileges, since another session may hold its lock for long */
 #define LOCK_TIMEOUT "50ms"
 
 PG_FUNCTION_INFO_V1(ra_owner_denial);
@@ -96,7 +96,7 @@ ra_owner_denied(const RaFeatureSet *fs, RaDenial *denial)
 	}
 	PG_CATCH();
 	{
-		/* if there are more partitions than can be locked, say, it is not for us to tell */
+		/* a lack of resources, such as too many partitions to lock, says nothing about privileges: report no denial */
 		if (ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_INSUFFICIENT_RESOURCES)
 			PG_RE_THROW();
 		MemoryContextSwitchTo(cxt);
@@ -338,6 +338,6 @@ read_nothing(void *arg)
 	SPI_connect();
 	(void) SPI_execute_with_args(sql, 1, &type, &time, NULL, true, 0);
 
-	/* an error, for partitions that we have locked are free again then */
+	/* report success by an error, because the rollback releases the locks that the query took on partitions */
 	ereport(ERROR, (errcode(ERRCODE_NO_DATA), errmsg_internal("it can be read")));
 }

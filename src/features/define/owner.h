@@ -39,7 +39,7 @@ extern Oid	ra_owner_of(Oid relid);
  */
 extern void ra_owner_become(Oid owner, RaIdentity *save);
 
-/* Likewise, but opens a level of settings only if nature->by_settings is set */
+/* Like ra_owner_become(), but opens a GUC nest level only if nature->by_settings is set */
 extern void ra_owner_become_to_evaluate(Oid owner, const RaNature *nature, RaIdentity *save);
 
 #endif							/* RA_OWNER_H */

@@ -212,7 +212,7 @@ ra_nodes_deadline(void)
 	if (ra_nodes_patience == 0)
 		return PG_INT64_MAX;
 
-	/* a row that has used up the time waiting for a lock still gets a little */
+	/* the first request to other nodes gets at least a quarter of the time limit, even if a lock wait has used it up */
 	if (!nodes_asked)
 	{
 		TimestampTz least = GetCurrentTimestamp() + (int64) ra_nodes_patience * 250;

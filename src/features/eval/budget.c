@@ -46,7 +46,7 @@
 /* Minimum budget for loading a rule, in us */
 #define LOADING_US INT64CONST(2000000)
 
-/* After ra_budget_relax(), CPU time counts this many times less */
+/* While ra_budget_relax() is in effect, the CPU time charged to an evaluation is divided by this factor */
 #define RELAXED_BY 100
 
 /* Minimum waiting time before the first cancellation, in us */

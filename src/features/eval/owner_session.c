@@ -47,7 +47,7 @@ static void set_constraints(bool deferred);
 void
 ra_in_owner_session(Relation rel, void (*step) (void *arg), void *arg)
 {
-	/* the latest transaction whose constraints were made immediate here */
+	/* the latest transaction in which this function has made all constraints immediate */
 	static FullTransactionId immediate = {0};
 	RaIdentity	caller;
 
@@ -74,7 +74,10 @@ ra_owner_session_command(RaCommand *command)
 	bool		restricts = deferring && !InSecurityRestrictedOperation() &&
 		!IsA(statement, CallStmt) && !IsA(statement, DoStmt);
 
-	/* this could fire the caller's deferred triggers as the owner, so it needs phase 1 */
+	/*
+	 * SET CONSTRAINTS could fire the caller's deferred triggers as the owner.  Fail, so that the statement is
+	 * repeated after those triggers have been fired (phase 1 in the file header).
+	 */
 	if (restricting && IsA(statement, ConstraintsSetStmt))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),

@@ -92,7 +92,7 @@ ra_settings_restore(int *nestlevel, bool placeholders)
 			continue;
 		value = setting->reset_source >= PGC_S_USER ? shared_value(setting) : NULL;
 
-		/* the worker has set some of these, usually to the same value */
+		/* skip a setting that already has the wanted value, as is usual for those that the worker itself has set */
 		if (value != NULL && (setting->vartype == PGC_BOOL || setting->vartype == PGC_ENUM) &&
 			strcmp(value, GetConfigOption(setting->name, false, false)) == 0)
 			continue;

@@ -213,7 +213,10 @@ settle_unclear(RaExpression *culprit, int errcode)
 {
 	TimestampTz before;
 
-	/* a rule's function may call a service, and the rule can wait without holding up the stream */
+	/*
+	 * A rule's function may have failed to reach an external service.  Retry later, since a rule, unlike a
+	 * feature, can wait without holding up the stream.
+	 */
 	if (culprit != NULL && !culprit->is_feature &&
 		ERRCODE_TO_CATEGORY(errcode) == ERRCODE_EXTERNAL_ROUTINE_EXCEPTION)
 		return RA_ERROR_NOT_NOW;

@@ -14,7 +14,7 @@
 
 typedef struct RaEntityFilter
 {
-	/* conditions on table "t", each after AND, that all rows of the entities meet */
+	/* SQL conditions on table "t", each preceded by AND, that all rows of the entities meet */
 	StringInfoData sql;
 	int			nargs;
 	Oid		   *types;

@@ -139,12 +139,12 @@ ra_latest_pick(const RaFeatureSet *fs, Snapshot snapshot, RaRow *row)
 	bool		found = false;
 	int			rows = 0;
 
-	/* every second time the latest table, every fourth time the one before it */
+	/* pick the latest table or partition with probability 1/2, the one before it with 1/4, and so on */
 	while (open_table(latest) && latest->tables != NIL && pg_prng_bool(&pg_global_prng_state))
 		;
 	if (latest->rel != NULL && latest->blocks > 0)
 	{
-		/* the last block is as probable as the two before it, or the four before these */
+		/* prefer recent blocks: the last one is as likely as the two before it together, or the four before those */
 		double		distance = exp(pg_prng_double(&pg_global_prng_state) *
 								   log((double) latest->blocks + 1)) - 1;
 
@@ -152,7 +152,7 @@ ra_latest_pick(const RaFeatureSet *fs, Snapshot snapshot, RaRow *row)
 					Min((BlockNumber) distance, latest->blocks - 1));
 		while (next_of_block(latest))
 		{
-			/* each row of the block has the same chance to be the one that stays */
+			/* reservoir sampling: each row of the block is equally likely to be returned */
 			if (pg_prng_uint64_range(&pg_global_prng_state, 0, rows++) == 0)
 				take_row(latest, row);
 			found = true;

@@ -30,7 +30,7 @@ extern RaLatestRows *ra_latest_begin(const RaFeatureSet *fs, Snapshot snapshot);
  */
 extern bool ra_latest_next(RaLatestRows *latest, RaRow *row);
 
-/* The same in two loops, over the blocks and over the rows of each */
+/* Like ra_latest_next(), for a caller with two nested loops: over the blocks, and over the rows of each block */
 extern bool ra_latest_next_block(RaLatestRows *latest);
 extern bool ra_latest_next_in_block(RaLatestRows *latest, RaRow *row);
 

@@ -419,7 +419,10 @@ prepare_read(void)
 		" WHERE risk_alert_internal._refused_keys("
 		"r.stream_id, r.refused_at, r.event) OPERATOR(pg_catalog.@>)"
 		" (risk_alert_internal._refused_keys($3, w.week, f.event))[$6:]"
-	/* streams can share the key that all their rows have; IS TRUE rules out other indexes */
+	/*
+	 * Test stream_id too, because the index key for a stream and week is a hash, which can collide.  IS TRUE
+	 * keeps the planner from using other indexes for these conditions.
+	 */
 		" AND (r.stream_id = $3 AND r.refused_at > p.since AND r.refused_at <= p.until"
 		" AND r.event_time OPERATOR(pg_catalog.>) $4"
 		" AND r.event_time OPERATOR(pg_catalog.<=) $5) IS TRUE OFFSET 0) AS r"

@@ -68,13 +68,13 @@
 #include "features/table/large_reads.h"
 #include "features/table/unlocked.h"
 
-/* So many rows are read at a time */
+/* Number of rows that are read at a time */
 #define PORTION 1000
 
-/* The same from each node, if there are several; a multiple of PORTION */
+/* Number of rows that are read at a time from each node, if there are several; a multiple of PORTION */
 #define NODE_PORTION 4000
 
-/* Rows that are read for a window of the first events; some may have to be left out */
+/* Number of rows read for a window of an entity's earliest events; some of these rows may have to be left out */
 #define EARLIEST_ROWS 10
 
 /* Prefetch after a read that took at least one page from storage per this many entities */
@@ -188,7 +188,7 @@ struct RaTableRows
 	bool		refused_taken;	/* true if "refused" is the current row */
 };
 
-/* What a caller gets back when he has read a table */
+/* The caller's state, which begin_reading() saves so that it can be restored after the table has been read */
 typedef struct Reader
 {
 	RaIdentity	caller;
@@ -277,7 +277,7 @@ ra_table_rows_open_narrow(RaFeatureSet *fs, int entity_no, int n, const RaRebuil
 					 !fs->entities[entity_no].columns.computed, skips);
 }
 
-/* Begin reading; see the two functions above */
+/* Common code of ra_table_rows_open() and ra_table_rows_open_narrow() */
 static RaTableRows *
 open_rows(RaFeatureSet *fs, int entity_no, int n, const RaRebuild *rebuilds, int64 upper,
 		  Snapshot snapshot, bool narrow, bool skips)
@@ -384,7 +384,7 @@ ra_table_rows_close(RaTableRows *rows)
 const RaRow *
 ra_table_rows_next(RaTableRows *rows, int *entity)
 {
-	/* the one that was returned last has had its time */
+	/* if the previous call returned a refused row, advance to the next refused row */
 	if (rows->refused_taken)
 		rows->refused = ra_refused_rows_next(rows->reader, &rows->refused_entity);
 	rows->refused_taken = false;
@@ -392,7 +392,7 @@ ra_table_rows_next(RaTableRows *rows, int *entity)
 		(has_more(rows) ||
 		 (rows->series.rebuilds != NULL && rows->series.first < rows->nentities)))
 	{
-		/* what an expression's error undoes must not be a part of reading */
+		/* read outside the trial, so that rolling it back after an expression's error does not affect our scans */
 		ra_trial_end(&rows->trial);
 		if (has_more(rows))
 			read_portion(rows);
@@ -923,8 +923,9 @@ read_series(RaTableRows *rows)
 				rows->nready++;
 
 			/*
-			 * A node may have more rows of one time than a portion holds.  Without an index, each
-			 * query may read the whole table, so there must be few.
+			 * Double the portion if it did not get past one event time, since a node may have more rows of that
+			 * time than it holds.  Also double it if there is no index: each query may then read the whole
+			 * table, so there must be few queries.
 			 */
 			if (series->cut - 1 <= series->from ||
 				(!rows->entity->has_index && series->portion < 64 * NODE_PORTION))
@@ -1109,7 +1110,7 @@ compare_entities(const void *a, const void *b)
 	return (x->row.time > y->row.time) - (x->row.time < y->row.time);
 }
 
-/* Called before each portion, and after planning, whose pages must not count */
+/* DestReceiver callback: start counting page accesses for a portion.  It runs after planning, which must not count. */
 static void
 begin_receiving(DestReceiver *self, int operation, TupleDesc desc)
 {
@@ -1155,7 +1156,7 @@ receive_row(TupleTableSlot *slot, DestReceiver *self)
 	return true;
 }
 
-/* Called after each portion */
+/* DestReceiver callback, called at the end of each portion */
 static void
 end_receiving(DestReceiver *self)
 {
@@ -1252,7 +1253,7 @@ plans_get(RaFeatureSet *fs)
 			return plans;
 	}
 
-	/* whatever can fail comes before the entry is listed */
+	/* opening the table can fail, so do it before the new entry is added to plan_cache */
 	rel = table_open(fs->relid, AccessShareLock);
 	owner = rel->rd_rel->relowner;
 	table_close(rel, AccessShareLock);
@@ -1444,11 +1445,11 @@ entities_query(RaFeatureSet *fs, int entity_no, int shard, Datum *args, bool nar
 					 time, entity->columns.n + 2);
 	append_floor(&sql, fs, floor);
 
-	/* the common bounds remain, since they exclude partitions before the scan begins */
+	/* hops() also tests each entity's own bounds; the common ones are still needed, to prune partitions early */
 	if (entity->hops != NULL)
 		appendStringInfo(&sql, " AND t.%s > e.lower AND t.%s <= e.upper", time, time);
 
-	/* order_ties() does what the index doesn't: a sort would double the cost of a row */
+	/* order by time only, as the index does; order_ties() sorts equal times, since a Sort would double a row's cost */
 	if (entity->has_index)
 		appendStringInfo(&sql, " ORDER BY t.%s%s) AS t", time,
 						 entity->spec.earliest > 0 ?
@@ -1578,7 +1579,7 @@ ra_time_datum(const RaFeatureSet *fs, int64 time)
 	return TimestampGetDatum(time);
 }
 
-/* The rows of the stream's table */
+/* Open a cursor for the rows of n entities in the stream's table, with lower < time <= upper */
 static Portal
 open_entities(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, int64 upper)
 {
@@ -1692,8 +1693,8 @@ open_cursor(RaTableRows *rows, int shard, Datum *args, int64 lower)
 }
 
 /*
- * The same for a computed entity.  The rows come in order of time and may be of other entities, so
- * those of several entities are all read at once, and sorted.
+ * Like open_entities(), for a computed entity.  The query returns rows in order of time, and may include rows of
+ * other entities.  So if several entities are wanted, all their rows are read at once, and sorted.
  */
 static Portal
 open_computed(RaTableRows *rows, int n, const RaRebuild *rebuilds, int64 lower, int64 upper)

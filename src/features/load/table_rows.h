@@ -26,8 +26,8 @@ extern RaTableRows *ra_table_rows_open(RaFeatureSet *fs, int entity, int n,
 extern void ra_table_rows_close(RaTableRows *rows);
 
 /*
- * The same for building windows, which an index-only scan can serve.  Columns that are not among
- * ra_window_columns() may be NULL, and ra_table_rows_version() must not be called.  Nor must
+ * Like ra_table_rows_open(), but for building windows, which an index-only scan can serve.  Columns that are not
+ * among ra_window_columns() may be NULL, and ra_table_rows_version() must not be called.  Nor must
  * ra_table_rows_skipped() be given a callback, unless "skips" is true.
  */
 extern RaTableRows *ra_table_rows_open_narrow(RaFeatureSet *fs, int entity, int n,
@@ -70,7 +70,7 @@ extern Datum ra_time_datum(const RaFeatureSet *fs, int64 time);
  */
 extern bool ra_reread_row(RaFeatureSet *fs, RaRow *row, Snapshot snapshot);
 
-/* The same, but a key that contains NULLs finds a row with these NULLs and the time row->time */
+/* Like ra_reread_row(), but a key that contains NULLs finds a row with these NULLs and the time row->time */
 extern bool ra_reread_event(RaFeatureSet *fs, RaRow *row, Snapshot snapshot);
 
 /*

@@ -74,7 +74,7 @@ ra_open_rows_prepare(const RaFeatureSet *fs, const RaEntity *entity, RaOpenPolic
 	}
 	recent->nopen = n;
 
-	/* if all are new rows, replay.c takes the events as they are */
+	/* if no open event replaces a stored row, compute the final values here; replay.c then uses them unchanged */
 	for (int i = 0; i < n && !recent->unknown && !recent->open_stored; i++)
 		ra_open_row_values(entity, recent, &events[i], NULL,
 						   unconstify(RaValue *, events[i].values));
@@ -107,7 +107,7 @@ classify_measures(const RaFeatureSet *fs, const RaEntity *entity, RaRecent *rece
 	}
 	recent->restarting = recent->since & ~aggregated;
 
-	/* lag would still take the row for the previous one, and find it without a value */
+	/* never omit a value that lag() reads: lag() would still take that row as the previous one, and find no value */
 	recent->applicable.omitted &= ~lagged;
 }
 
@@ -198,7 +198,7 @@ ra_open_row_values(const RaEntity *entity, const RaRecent *recent, const RaEvent
 			if ((recent->policy.lowering & RA_MEASURE_BIT(m)) != 0 ? order > 0 : order < 0)
 				value = old;
 
-			/* the row still counts as a row */
+			/* for a count, the row must still be counted, so give it the value zero */
 			if (counts && !ra_value_counts(&value) && !omitted)
 				value = (RaValue) {.state = RA_VALUE_FINITE};
 		}

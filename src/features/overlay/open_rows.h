@@ -40,7 +40,7 @@ extern List *ra_open_row_alternatives(const RaEntity *entity, const RaRecent *re
  */
 extern RaWindow *ra_open_rows_add(RaWindow *window, const RaEntity *entity, const RaRecent *recent);
 
-/* The same for the events of a range that has been read for a bucketed history */
+/* Like ra_open_rows_add(), for the events of a range that has been read for a bucketed history */
 extern RaWindow *ra_open_rows_add_range(RaWindow *events, const RaEntity *entity,
 										const RaRecent *recent, const RaLack *lack);
 

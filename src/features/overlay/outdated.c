@@ -2,11 +2,11 @@
  * outdated.c
  *	  Ranges of event time in which cached windows may differ from the table.
  *
- * Some changes are not recorded row by row (unapplied.c): a new exchange rate, a purge, a backlog or
- * whatever finds no room.  The transaction only notes which event times they concern.  Until the worker has
- * processed it, a screen takes the events from the start of that range on from the table, and the
- * earlier ones from the cache.  So a new rate costs only the rows since it came into force, and a
- * purge of rows that are older than a window makes nobody read that window.
+ * Some changes are not recorded row by row (unapplied.c): a new exchange rate, a purge, a backlog or whatever
+ * finds no room.  The transaction only notes which event times they affect.  Until the worker has processed it,
+ * a screen takes the events from the start of that range on from the table, and the earlier ones from the cache.
+ * So a new rate costs only the rows since it came into force, and a purge of rows that are older than a window
+ * makes nobody read that window.
  *
  * Other sessions cannot see the changes before they are committed, so the ranges are published just
  * before COMMIT or PREPARE.  A range is not narrowed again by ROLLBACK TO SAVEPOINT.
@@ -205,7 +205,10 @@ occupy_slot(Slot new, const RaXidSet *ended)
 	else
 		ra_recent_lose(new.xid);
 
-	/* ranges of ended transactions are not counted: a window that a transaction keeps has their rows */
+	/*
+	 * Advancing the counter invalidates the windows that transactions cache locally (xact_cache.c).  That is
+	 * unnecessary for a range of ended transactions, whose rows are in those windows already.
+	 */
 	if (ended != NULL)
 		pg_atomic_fetch_add_u32(&shared->count, 1);
 	LWLockRelease(&shared->lock);

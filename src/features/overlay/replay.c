@@ -148,7 +148,7 @@ ra_overlay_take_back(RaWindow *window, RaLoan *loan)
 		else
 			result = ra_window_add(window, spec, held);
 
-		/* the window may have taken another form meanwhile; the worker then reads it again */
+		/* if the window has changed its form and cannot take the event back, empty it; the worker reads it again */
 		if (result != RA_WINDOW_OK && result != RA_WINDOW_REPLACED)
 			(void) ra_window_trim(window, spec, PG_INT64_MAX);
 	}

@@ -175,7 +175,7 @@ ra_source_changed(Oid root, const TriggerData *call)
 		followed = *entry;
 		pg_read_barrier();
 
-		/* no window is cached until the transactions before "since" have ended */
+		/* ignore transactions before "since": no window is cached until they have all ended */
 		if (ra_cache_instance_live(instance) && ra_writer_self().top >= followed.since &&
 			(call == NULL || !note_row(&followed, instance, call->tg_relation, call->tg_trigslot) ||
 			 (TRIGGER_FIRED_BY_UPDATE(call->tg_event) &&

@@ -25,8 +25,8 @@ extern bool (*ra_source_changing_hook) (const RaFeatureSet *source);
 extern const RaShmemArea ra_source_shmem;
 
 /*
- * In the worker: have the changes recorded that concern "own", an entity of the stream that stands
- * for one of a source.  Returns whether windows that were read with this snapshot may be cached.
+ * In the worker: make writers record their changes to the source entity for which "own", an entity of this
+ * stream, stands.  Returns whether windows that were read with this snapshot may be cached.
  */
 extern bool ra_source_follow(int32 stream_id, const RaEntity *own, RaInstance instance,
 							 Snapshot snapshot);

@@ -352,7 +352,7 @@ ra_proposed_note(RaFeatureSet *fs, const RaEntityId *lookups, bool all)
 	bool		concerned;
 	bool		any_left = false;
 
-	/* the bits are for the latest row's rule set, which lives as long as the transaction */
+	/* entity_bits was computed with the latest row's rule set, so with another rule set all rows must be looked up */
 	if (latest != NULL && latest->stream_id == fs->stream_id && latest->fs != fs)
 		all = true;
 	concerned = all;

@@ -442,8 +442,8 @@ has_bytes(const RaEntity *entity, int m, const RaValue *value)
 }
 
 /*
- * Must other transactions count the change for a limit to hold?  An UPDATE is held to limits only
- * if it is screened, and then has a reservation too.
+ * Must other transactions count this uncommitted change to enforce a limit?  True for reservations and new rows.
+ * An UPDATE is checked against limits only if it is screened, and in that case it also has a reservation.
  */
 static bool
 is_addition(const Change *change)
@@ -452,9 +452,9 @@ is_addition(const Change *change)
 }
 
 /*
- * Is there memory for the change?  Updates, deletions and changes of sources leave a quarter free
- * for new payments.  One transaction's new rows leave as much for others, and its other changes
- * leave half, so that payments can be updated beside a backfill.
+ * Is there memory for the change?  Updates, deletions and changes of sources leave a quarter free for new
+ * payments.  One transaction's new rows leave a quarter for other transactions, and its other changes leave
+ * half, so that payments can be updated beside a backfill.
  */
 static bool
 has_room(const Change *change)
@@ -652,7 +652,10 @@ ra_recent_collect(const RaEntity *entity, RaEntityHash hash, bool open_too,
 
 		change = (Change *) (copy + at);
 
-		/* a short and a long window share their chain, and each has a change of its own */
+		/*
+		 * A short and a long window share a chain; skip the change that was recorded for the other window of the
+		 * pair.
+		 */
 		if (change->sibling_layout == entity->values_hash)
 			continue;
 		if (previous == NULL || change->xid != previous->xid || change->top != previous->top)
@@ -770,7 +773,10 @@ find_latest(const RaEntity *entity, Change **changes, int n, RaUnappliedRow **ro
 		RaValue    *values = CHANGE_VALUES(change);
 		RaValue    *before = change->nbefore >= 0 ? values + Max(change->nvalues, 0) : NULL;
 
-		/* a reference may have had another row when the window got the old version */
+		/*
+		 * The old values are unreliable with references: the window may have computed them from another
+		 * referenced row.
+		 */
 		bool		exact = only && entity->references == 0 &&
 			(before == NULL || ra_values_fit(entity, before));
 
@@ -815,7 +821,7 @@ change_state(const Change *change, Snapshot snapshot, uint64 next)
 	if (next - change->top >= ANCIENT)
 		return CHANGE_FORGOTTEN;
 
-	/* in this order, or a transaction that commits meanwhile is missed */
+	/* test for "in progress" before reading pg_xact, or a transaction that commits in between would be missed */
 	if (TransactionIdIsCurrentTransactionId(change->xid))
 		return CHANGE_OWN;
 	running = XidInMVCCSnapshot((TransactionId) change->top, snapshot);
@@ -1110,7 +1116,7 @@ ra_recent_forget(const RaXidSet *processed, const RaXidSet *ended, bool (*waits)
 	chains = pg_atomic_read_u64(&recent_shared->bytes) > 0 ? CHAINS : 0;
 	for (uint32 chain = 0; chain < chains; chain++)
 	{
-		/* tested without the lock: a change that is being added would stay anyway */
+		/* no lock is needed for this test: a change that is being added right now would not be removed anyway */
 		if (recent_shared->chains[chain] == 0)
 			continue;
 		if (ra_source_any_followed())

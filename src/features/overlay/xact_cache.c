@@ -7,9 +7,9 @@
  * the entity's window from the table, keeps it in local memory, and appends each further row that
  * it stores.
  *
- * Rows that other sessions commit meanwhile are not appended.  Their changes and outdated ranges
- * are counted before they commit, and if that count has grown, the window is read again.
- * So it is when a transaction ends that had uncommitted changes when the window was read.
+ * Rows that other sessions commit meanwhile are not appended.  Their changes and outdated ranges are counted
+ * before they commit, and if that count has grown, the window is read again.  It is also read again after the
+ * end of any transaction that had uncommitted changes when it was read.
  *
  * Uncommitted rows of others can count in several ways (open_rows.c), so an entity can have several
  * windows, one for each policy.

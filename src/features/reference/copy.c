@@ -290,7 +290,7 @@ load(RaFeatureSet *fs, RaReference *reference, RaReferenceCopy *copy)
 				 errdetail("It reads reference \"%s\" from its table for each event.",
 						   reference->name)));
 
-	/* writers from before changes were tracked have left no mark */
+	/* discard a copy that is too large, or that may miss writers that began before changes were marked (marks.c) */
 	if (loading.too_large || copy->xmin < since)
 	{
 		MemoryContextDelete(loading.cxt);

@@ -25,10 +25,10 @@ extern uint64 ra_reference_changed(const struct RaReference *reference, uint32 k
 /* May a running statement of ours have changed the table, with the trigger yet to fire? */
 extern bool ra_reference_unreported(const struct RaReference *reference);
 
-/* The same for any reference that windows depend on */
+/* Like ra_reference_unreported(), for any of the references that the feature set's windows depend on */
 extern bool ra_references_unreported(const struct RaFeatureSet *fs);
 
-/* Changes of transactions before this one may be unknown. */
+/* Return the transaction ID from which on all changes have left marks; earlier changes may be unknown */
 extern uint64 ra_reference_changes_since(void);
 
 /* Note that this transaction writes a row with this key.  Column 0 stands for any change. */

@@ -194,7 +194,7 @@ look_up(RaFeatureSet *fs, RaReference *reference)
 	const RaReferenceRow *row;
 	bool		observed = ra_reference_observer != NULL && reference->time_attno != 0;
 
-	/* payments do without xmin, which rules out index-only scans and needs more privileges */
+	/* read xmin only for an observer, not for payments: it rules out index-only scans and needs more privileges */
 	if (observed != reference->observed)
 	{
 		reference->reads_xmin = observed &&

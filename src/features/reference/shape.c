@@ -172,7 +172,7 @@ add_key(RaShape *shape, const Part *part, TupleDesc desc)
 	if (shape->key_attno != 0 || !IsA(row, Param))
 		return;
 
-	/* the table's trigger hashes the column by its type */
+	/* the table's trigger marks changes with the hash function of the column's type, so the key must hash alike */
 	att = TupleDescAttr(desc, ra_paramid_attno(((Param *) row)->paramid) - 1);
 	if (lookup_type_cache(att->atttypid, TYPECACHE_HASH_PROC)->hash_proc != key->row_hash.fn_oid ||
 		!collations_agree(att->attcollation, part->collation))

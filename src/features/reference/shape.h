@@ -70,11 +70,14 @@ typedef struct RaShape
 	/* A column of the table that keys[0] compares, and whose changes are marked; or 0 */
 	AttrNumber	key_attno;
 
-	/* The column of the event that equals it by this operator, with the event on the left; or 0 */
+	/* The column of the event that equals key_attno by event_operator, with the event on the left; or 0 */
 	AttrNumber	event_attno;
 	Oid			event_operator;
 
-	/* Or else the Param ID of an earlier reference's column of the same type that equals it; or 0 */
+	/*
+	 * If no event column does: the Param ID of an earlier reference's column of the same type that equals
+	 * key_attno; or 0.
+	 */
 	int			earlier_paramid;
 } RaShape;
 

@@ -225,7 +225,7 @@ await_index(const RaFeatureSet *fs, const RaReference *reference, View *view)
 	{
 		bool		usable = is_usable(view);
 
-		/* do not wait for one builder after another, if changes outrun them */
+		/* give up after a few builds, since concurrent changes may make each new index unusable before it is ready */
 		first = first != 0 ? first : view->state.builds + 1;
 		if (!usable && (view->state.builds > first + 1 || is_overdue(&view->state)))
 			break;
@@ -337,7 +337,7 @@ look(const RaFeatureSet *fs, const RaReference *reference, bool searched, View *
 			};
 		state->several |= state->reference_id != reference->id;
 
-		/* the reference that has taken the slot may be gone when the next builder starts */
+		/* name our reference for the next builder, since the one that first took the slot may have been dropped */
 		if (!is_building(state, now))
 		{
 			state->stream_id = fs->stream_id;
@@ -543,7 +543,7 @@ await_own_rows(View *view)
 	{
 		uint32		tried = view->state.builds - first.builds;
 
-		/* the cause of a failure before our own attempts may have been removed */
+		/* ignore the pause after an earlier builder's failure, whose cause may have been removed since */
 		view->state.pause_until = 0;
 		if (!is_building(&view->state, GetCurrentTimestamp()) &&
 			(tried >= COMMIT_BUILDS || (tried > 0 && view->state.failed) ||
@@ -633,7 +633,7 @@ ra_shared_indexes_note(Oid relid, ItemPointer tid)
 		Change		change;
 		const Change *last;
 
-		/* without the lock: the builder of a slot that is taken later will see the row */
+		/* no lock is needed for this test: if the slot is taken for our table later, its builder will see the row */
 		if (state->relid != relid || state->dboid != MyDatabaseId)
 			continue;
 		change = (Change) {U64FromFullTransactionId(GetTopFullTransactionId()), *tid};

@@ -35,7 +35,7 @@ extern bool ra_plan_probes(const RaReference *reference, const Plan *plan, bool 
 /* Return what follows the table's name in CREATE INDEX for the match, or NULL if that is unknown */
 extern char *ra_index_definition(const RaReference *reference);
 
-/* Can the stream's rows that a new version of a referenced row concerns be found by an index? */
+/* Can an index find the stream's rows that are affected by a new version of a referenced row? */
 extern bool ra_has_time_index(const RaFeatureSet *fs, const RaReference *reference);
 
 #endif							/* RA_REFERENCE_TABLE_INDEX_H */

@@ -135,7 +135,10 @@ ra_reference_uses_store(const RaFeatureSet *fs)
 	SPI_finish();
 }
 
-/* A source's windows are not cached if they use a reference, so only our own ones need notices */
+/*
+ * Store a reference's row of reference_use.  "own" is false for a reference of a source.  Its in_windows stays
+ * empty: a source's windows are not cached if they use a reference, so they need no notice of changes.
+ */
 static void
 store_use(const RaFeatureSet *fs, const RaReference *reference, bool own)
 {
@@ -148,7 +151,7 @@ store_use(const RaFeatureSet *fs, const RaReference *reference, bool own)
 		Int16GetDatum(reference->shape.key_attno), Int16GetDatum(reference->time_attno)
 	};
 
-	/* what is stored about a broken reference holds again once it is repaired */
+	/* leave a broken reference's stored row as it is; it applies again once the reference is repaired */
 	if (reference->error != NULL)
 		return;
 	if (SPI_execute_with_args("INSERT INTO risk_alert.reference_use AS u"

@@ -10,7 +10,7 @@
 /* Return the type's equality operator, as in OPERATOR(pg_catalog.=).  ERROR if it has none. */
 extern const char *ra_equality_operator(Oid type);
 
-/* The same form of any operator */
+/* Return any operator in the form OPERATOR(schema.name) */
 extern const char *ra_operator_text(Oid operator);
 
 #endif							/* RA_EQUALITY_H */

@@ -634,7 +634,7 @@ take_from_heap(const RaIndexScan *scan, Leaf *leaf)
 	version->table = RelationGetRelid(leaf->table);
 	version->ctid = slot->tts_tid;
 
-	/* this saves a second fetch for most rows of a long backlog */
+	/* note now whether an INSERT wrote this version, which saves a second fetch for most rows of a long backlog */
 	if (TTS_IS_BUFFERTUPLE(slot))
 	{
 		HeapTupleHeader header = ExecFetchSlotHeapTuple(slot, false, NULL)->t_data;

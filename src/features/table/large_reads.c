@@ -28,7 +28,7 @@ ra_pages_accessed(void)
 void
 ra_check_read(const char *kind, const char *name, int64 rows, int64 pages)
 {
-	/* an index scan may need a page for each row, and another for an outdated version of it */
+	/* allow two pages per row: an index scan may need one for the row, and another for an outdated version of it */
 	if (rows >= MANY_ROWS || pages - 2 * rows >= MANY_PAGES)
 		snprintf(ra_large_read, sizeof(ra_large_read), "%s%.*s", kind,
 				 pg_mbcliplen(name, (int) strlen(name), NAMEDATALEN), name);

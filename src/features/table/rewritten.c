@@ -47,7 +47,10 @@ ra_rewritten_after(Oid relid, Snapshot snapshot)
 		!TransactionIdIsCurrentTransactionId(xmin) && XidInMVCCSnapshot(xmin, snapshot);
 }
 
-/* If a partitioned partition is locked, it is being changed right now, and reading it will wait */
+/*
+ * Like ra_rewritten_after(), for the partitions of a table.  Returns false if the table cannot be locked at
+ * once: it is being changed right now, and reading it will wait.
+ */
 static bool
 partition_rewritten_after(Oid relid, Snapshot snapshot)
 {
@@ -76,7 +79,10 @@ partition_rewritten_after(Oid relid, Snapshot snapshot)
 Snapshot
 ra_snapshot_for_table(Oid relid, Snapshot snapshot)
 {
-	/* the worker has checked its tables (rules/load/locks.c), and a parallel query has no choice */
+	/*
+	 * Keep the snapshot: the worker has checked its tables (rules/load/locks.c), and a parallel query cannot
+	 * take another.
+	 */
 	if (ra_budget_in_worker() || IsInParallelMode())
 		return snapshot;
 	LockRelationOid(relid, AccessShareLock);

@@ -38,10 +38,10 @@
 /* An entity's indexes may be this many times as large as risk_alert.feature_memory */
 #define INDEX_FACTOR 8
 
-/* A step reads this many entries, or up to the end of a value of the index's first column ... */
+/* A step reads this many entries, and more while the index's first column has the value at which it began */
 #define STEP_ENTRIES 500
 
-/* ... but no more than this */
+/* The census is given up if one step has to read this many entries */
 #define MOST_ENTRIES 1000000
 
 typedef enum Progress

@@ -84,7 +84,7 @@ ra_preload(RaFeed *feed, TimestampTz until, bool *found)
 	newer = list_nth(sample, SAMPLE_ROWS / 4);
 	older = list_nth(sample, SAMPLE_ROWS * 3 / 4);
 
-	/* the first call for an instance returns false; make it here, so that no payment does */
+	/* ra_recent_suffices() returns false on its first call for an instance; make that call here, not in a payment */
 	for (int n = 0; n < feed->nentities; n++)
 	{
 		if (ra_entity_has_windows(&feed->fs->entities[n]) && !feed->fs->entities[n].apart)

@@ -2,11 +2,11 @@
  * warm.c
  *	  Loads the windows of all recently active entities in the background.
  *
- * Without this, each card's first payment after a restart would read its windows from the table.
- * The worker reads the table backwards, a block at a time, and loads the windows that these rows
- * are still in.  It stops when the rows get too old, or when the cache is two thirds full, so that
- * no window that a payment has used is evicted.  It starts over when the stream's instances change.
- * If all windows have fitted, census.c finds those that this has missed.
+ * Without this, each card's first payment after a restart would read its windows from the table.  The worker
+ * reads the table backwards, a block at a time, and loads the windows that these rows are still in.  It stops
+ * when the rows get too old, or when the cache is two thirds full, so that no window that a payment has used is
+ * evicted.  It starts over when the stream's instances change.  If all windows have fitted, census.c finds the
+ * entities that this scan has missed.
  */
 #include "postgres.h"
 
@@ -51,7 +51,7 @@ ra_warm(RaFeed *feed, TimestampTz until)
 	if (warming->done || !ra_warm_cache)
 		return false;
 
-	/* an error fails the batch too, so it must end the loading instead of being repeated */
+	/* set "done" in advance: an error here also fails the batch, so the loading must not be retried after one */
 	warming->done = true;
 	warming->ended_at = DT_NOEND;
 	if (warming->loaded)
