@@ -42,7 +42,7 @@ ra_amount_negate(Datum amount)
 	return amount == (Datum) 0 ? amount : DirectFunctionCall1(numeric_uminus, amount);
 }
 
-/* Returns 0 if the column has been changed to a type that is no number */
+/* Convert an amount to numeric.  Returns 0 if the column has been changed to a type that is not a number. */
 static Datum
 to_numeric(Datum value, Oid type)
 {

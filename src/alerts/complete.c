@@ -53,13 +53,13 @@ ra_alert_note_features(RaRuleSet *rs, const RaRow *row)
 	{
 		RaFailure	failure;
 
-		/* a type's output function has failed, and the alert keeps what it has */
+		/* a type's output function has failed, so the alert keeps only the screen's features */
 		ra_trial_failed(&failure, cxt);
 	}
 	PG_END_TRY();
 }
 
-/* Each alert takes the features of its first event with the same score and rules */
+/* Each alert gets the features of the first of its events that has the alert's score and rules */
 void
 ra_alert_complete_features(void)
 {

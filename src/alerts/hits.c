@@ -5,8 +5,8 @@
  * An event has hits if a rule that counts against the event uses a reference that matches by name, and
  * the reference has found a row.  Each hit is a JSON object, called a line here.  It has a digest of
  * the reference, the name, the entity and the entry's version (features/reference/entries.c).
- * Deduplication (alert.c) and snoozes (snooze.c) cover an event only if they have all its digests.
- * Entries past the limit, and entries that could not be read, get a line and a digest too, so that
+ * Deduplication (alert.c) and snoozes (snooze.c) cover an event only if the earlier alert or the snooze has all of the
+ * event's digests.  Entries past the limit, and entries that could not be read, get a line and a digest too, so that
  * they cannot be hidden either.
  *
  * A clearance (sql/install/alerts/hits.sql) makes rules skip an entry for one name.  The line for
@@ -208,7 +208,7 @@ add_entries(Collecting *hits)
 	int			shown = 0;
 	ListCell   *lc;
 
-	/* a screen that has run out of time leaves further lookups to the worker */
+	/* a screen that has run out of time leaves further lookups of references to the worker */
 	if ((hits->score->partial && reference->row_serial != fs->row_serial) ||
 		ra_reference_current(fs, reference) == NULL)
 		return;

@@ -24,7 +24,7 @@
 /* The number of hexadecimal digits in an ending */
 #define ENDING_DIGITS 9
 
-/* The key of texts with other than ASCII characters; _search_queries() knows it too */
+/* The key of all texts that have non-ASCII characters; _search_queries() uses the same value */
 #define NOT_ASCII_KEY 0
 
 typedef struct Keys
@@ -178,7 +178,7 @@ add_text(Keys *keys, const char *s, int len)
 		add_key(keys, NOT_ASCII_KEY);
 }
 
-/* Add the key of a word, its FNV-1a hash.  Zeros have none, since IPv6 addresses may omit them. */
+/* Add the key of a word, its FNV-1a hash.  A word of only zeros gets no key, since IPv6 addresses may omit them. */
 static void
 add_word(Keys *keys, const char *word, int len)
 {
@@ -207,7 +207,7 @@ add_key(Keys *keys, int32 key)
 	keys->keys[keys->n++] = Int32GetDatum(key);
 }
 
-/* Append a letter or digit to an ending.  A letter after f begins a new one. */
+/* Append a letter or digit to an ending.  A letter that is not a hexadecimal digit empties the ending. */
 static void
 extend_ending(Ending *ending, char c)
 {

@@ -8,9 +8,9 @@
  * decision do not change.
  *
  * A snooze covers all of its rules for its entity, whichever rule leads the next event.  So each
- * entity that the stream's alerts can be about is looked up.  But two of them can read the same, as
- * account=7 does for a payer and for a payee.  So besides the entity that the event's alert would
- * show and the stream's, only those of the snooze's own rules count.
+ * entity that the stream's alerts can be about is looked up.  But two entities can have the same text, as account=7
+ * does for a payer and for a payee.  So a snooze applies only through the entity that the event's alert would show, the
+ * stream's entity, or the entity of one of the snooze's own rules.
  *
  * A snooze has the pairs of its alert's hits (hits.c), and silences no event with another pair.
  *
@@ -154,7 +154,7 @@ check_for_snoozes(void)
 	known = !changed;
 }
 
-/* Apply the snoozes in effect that an index on (a hash, until) has under this hash */
+/* Apply the unexpired snoozes that have this hash.  The named index is on (hash, until). */
 static void
 scan_snoozes(Search *search, const char *index_name, Datum hash)
 {
@@ -240,7 +240,7 @@ remove_covered(Search *search, TupleTableSlot *slot)
 	}
 }
 
-/* Are the columns that are searched for the entity of one of the rules with these names? */
+/* Is search->columns the entity of one of the rules with these names? */
 static bool
 has_entity_of(const Search *search, const List *names)
 {

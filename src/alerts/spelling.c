@@ -100,7 +100,7 @@ ra_alerts_respell(RaAlertDraft *const *drafts, int ndrafts)
 		if (!found)
 			spelling->text = open_spelling(draft);
 
-		/* a screen's draft outlives the batch */
+		/* copy the text into the draft's memory context, since a screen's draft outlives the batch */
 		MemoryContextSwitchTo(GetMemoryChunkContext(draft));
 		draft->entity = datumCopy(spelling->text, false, -1);
 		MemoryContextSwitchTo(old);
@@ -136,8 +136,8 @@ hash_cstring(const char *string, uint64 seed)
 }
 
 /*
- * Return the entity of an open alert with the draft's hash, or else the draft's own.  SnapshotSelf
- * shows what is committed now, and takes no predicate locks.
+ * Return the entity of an open alert with the draft's hash, or else the draft's own entity.  SnapshotSelf shows what is
+ * committed now, and takes no predicate locks.
  */
 static Datum
 open_spelling(const RaAlertDraft *draft)

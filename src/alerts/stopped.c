@@ -19,7 +19,7 @@ static Datum parse_json(const char *json);
 void
 ra_alert_of_refusal(RaAlertDraft *draft, Datum event)
 {
-	/* view refused_events computes the same number */
+	/* identify the refusal by a negative hash of its event, kept in "wait"; view refused_events computes the same */
 	draft->wait = event == (Datum) 0 ? -1 :
 		DatumGetInt64(DirectFunctionCall2(jsonb_hash_extended, event, Int64GetDatum(0))) |
 		PG_INT64_MIN;

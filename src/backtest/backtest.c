@@ -146,7 +146,7 @@ count_event(const RaRow *row, const RaScore *score, void *arg)
 		count_found(test, found_by(summary, score->fired[rs->nrules - 1 - f]), score, label);
 }
 
-/* Return a rule's counters, which its former condition shares */
+/* Return a rule's counters.  While a rule is being changed, its former condition shares these counters. */
 static Found *
 found_by(const Summary *summary, int rule)
 {

@@ -128,7 +128,10 @@ ra_backtest_proposal(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* Run a query of a stream and its changed definition, with the call's first arguments */
+/*
+ * Run a query that returns a stream's name and its changed definition.  The query's parameters are the first nargs
+ * arguments of the SQL function.
+ */
 static Datum
 fetch_change(const char *query, int nargs, Oid *types, FunctionCallInfo fcinfo, char **stream)
 {
@@ -203,7 +206,7 @@ compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int perio
 	comparison.hits = hash_create("risk_alert alerting events", 1024, &ctl,
 								  HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 
-	/* load the changed rules first, so that their errors come at once */
+	/* load the changed rules first, so that an error in them is raised before any replay */
 	ra_backtest_begin(test, fcinfo, stream, period);
 	ra_backtest_use_kept(test, fcinfo, period, period + 5);
 	ra_backtest_read_label(test, fcinfo, period + 2);
@@ -226,7 +229,10 @@ compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int perio
 		put_item(&comparison, item);
 }
 
-/* Refused rows are not in the table, so a rule that refuses would seem safe to drop */
+/*
+ * Warn if payments were refused in the period.  They are not in the table, so a rule that refuses payments would seem
+ * safe to drop.
+ */
 static void
 warn_of_refusals(const char *stream, const RaHistory *history)
 {
@@ -251,7 +257,10 @@ warn_of_refusals(const char *stream, const RaHistory *history)
 	ra_settings_leave(level);
 }
 
-/* Lists count as they were at each event, so a rule on a newly filled list would seem harmless */
+/*
+ * Warn if a changed rule reads a list that has changed.  A backtest uses lists as they were at each event, so a rule on
+ * a newly filled list would seem harmless.
+ */
 static void
 warn_of_changed_lists(const Comparison *comparison, Datum definition)
 {
@@ -321,8 +330,8 @@ run_pass(Comparison *comparison, RaReplayed count)
 }
 
 /*
- * Count an event under its worst decision; rules that wait give it further results.  Returns true
- * if this is its first result that alerts.  A decision that comes only from on_failure does not.
+ * Count an event under its worst decision.  An event has one further result for each wait that rules have.  Returns
+ * true for the event's first result that alerts; a decision that comes only from on_failure does not alert.
  */
 static bool
 count_decision(Comparison *comparison, Line item, const RaScore *score)
@@ -465,7 +474,7 @@ put_item(const Comparison *comparison, Line item)
 	tuplestore_putvalues(test->result->setResult, test->result->setDesc, values, nulls);
 }
 
-/* The amount is a string, which keeps all its digits in any client */
+/* Return example events as a JSON array.  An amount is written as a string, so that no client loses digits. */
 static Datum
 examples_json(const List *hits)
 {

@@ -276,7 +276,7 @@ report_references(RaDoubts *doubts, const RaFeatureSet *fs, uint32 used)
 	for (int r = 0; r < fs->nreferences; r++)
 	{
 		if (fs->references[r].relid == ra_extension_relid("sanctions_cause"))
-			continue;			/* its rows never change */
+			continue;			/* this table's rows never change */
 		if ((used & (1U << r)) != 0 && fs->references[r].time_attno == 0)
 			ereport(WARNING,
 					(errmsg("reference \"%s\" has no valid_from", fs->references[r].name),
@@ -528,7 +528,7 @@ report_order(RaDoubts *doubts)
 						   "when they were scored.")));
 }
 
-/* Warn of events that a screen may have seen differently */
+/* Warn of events for which a screen may have seen other rows than the backtest did */
 static void
 report_screened(RaDoubts *doubts)
 {

@@ -9,7 +9,7 @@
  * values that it has recorded.  The row and its references are read as they are now.
  *
  * An event that row-level security hides from the caller does not exist here.  A feature such as
- * lag() shows other rows, so features and models are withheld if one of these may be hidden.
+ * lag() shows other rows, so features and models are withheld if any of those rows may be hidden.
  */
 #include "postgres.h"
 
@@ -186,7 +186,7 @@ ra_explain_as_of(PG_FUNCTION_ARGS)
 				 errmsg("the features of an alert must be a JSON object")));
 	ra_clock_set(PG_GETARG_TIMESTAMPTZ(3));
 
-	/* the session keeps windows by the address of their rule set, which may be reused */
+	/* forget the session's windows: they are keyed by their rule set's address, which may be reused */
 	ra_session_windows_forget();
 	ra_lists_forget_past();
 	PG_TRY();
@@ -235,7 +235,7 @@ score_event(Explanation *explanation, char *key, List *features)
 	explanation->withheld = !ra_entities_are_visible(fs, &row) ||
 		(screened != NULL && !ra_entities_are_visible(fs, screened));
 
-	/* which of the two results is shown would tell something about withheld features */
+	/* if features are withheld, ignore the row as screened: which version scores worse would reveal something */
 	ra_assess_stored(explanation->rs, &row, explanation->withheld ? NULL : screened, &score);
 
 	ra_names_load(ra_read_stream(fs->stream_id, NULL), features, &explanation->names);
@@ -344,7 +344,7 @@ row_as_screened(const RaFeatureSet *fs, const RaRow *row)
 	return ra_hide(&outputs, fs, row);
 }
 
-/* Explain those of the RaRuleRows that run and have this wait, by the features in the slot */
+/* Explain each RaRuleRow in "rules" that runs and has this wait, using the feature values in the rule set's slot */
 static void
 explain_rules(Explanation *explanation, const List *rules, int64 wait)
 {
@@ -433,7 +433,7 @@ evaluate(void *arg)
 		state = ra_inputs_add(explanation->inputs, explanation->rs, state, "the condition");
 	part->holds = ra_condition_holds(explanation->rs, state, &part->isnull);
 
-	/* ra_nearest() would compute a threshold with the present clock */
+	/* skip a part that reads the clock, since ra_nearest() would compute its threshold with the present time */
 	if (state == compiled)
 		ra_nearest(explanation->rs, &explanation->names, part->expr, part->holds, &part->nearest);
 	ra_settings_leave(level);

@@ -55,7 +55,7 @@ ra_list_frauds(PG_FUNCTION_ARGS)
 	ra_backtest_read_label(test, fcinfo, 3);
 	if (test->label_text == NULL)
 		PG_RETURN_NULL();
-	test->delay = NULL;			/* no rule could see the label */
+	test->delay = NULL;			/* there are no rules to hide the label from */
 	ra_backtest_use_definition(test, no_rules);
 	ra_backtest_prepare(test);
 	ra_backtest_compile_label(test);
@@ -91,7 +91,7 @@ put_others(Listing *listing)
 	listing->others = 0;
 }
 
-/* The amount is null only if the backtest has none, so that sums tell that from zero */
+/* Emit a row.  Its amount is NULL only if the backtest has no amount, so that a sum can tell that case from zero. */
 static void
 put_row(const Listing *listing, const char *key, int64 time, Datum amount, int64 n)
 {

@@ -5,7 +5,7 @@
  * There are three kinds.  A label is filled in days later.  screen() writes the score and the
  * decision into the row after it has scored the row.  And the application may set an outcome, such
  * as "declined", a moment later.  The earlier values are not stored anywhere, so they are taken to
- * be what an application inserts when it has nothing to say yet.
+ * be what an application inserts for a value that it does not know yet, such as the column's default.
  */
 #include "postgres.h"
 
@@ -71,8 +71,8 @@ ra_hidden_columns(const RaFeatureSet *fs, const Bitmapset *columns)
 }
 
 /*
- * Evaluate a column's default as the table's owner, whose functions it may call.  Returns false if
- * there is none, or if it had another value at the time.
+ * Evaluate a column's default as the table's owner, whose functions it may call.  Returns false if there is no default,
+ * or if it is not constant, so that its past value is unknown.
  */
 static bool
 evaluate_default(Relation rel, AttrNumber attno, Datum *value, bool *isnull)

@@ -26,7 +26,7 @@
 #define COLUMNS 11				/* result columns of rule_variants(); rule_impact() lacks the first */
 #define MAX_VARIANTS 200
 
-/* More conditions go through the predicate index */
+/* With more conditions than this, the predicate index is used instead of the sieve */
 #define MOST_SIEVED 16
 
 typedef struct Candidate
@@ -190,7 +190,10 @@ try_conditions(const RaRow *row, const RaScore *score, void *arg)
 
 			ra_trial_failed(&failure, cxt);
 
-			/* if the index cannot read a value, each condition finds out for itself */
+			/*
+			 * If the error came from the predicate index, evaluate all conditions; otherwise count it for the current
+			 * one.
+			 */
 			if (impact->possible == NULL)
 				impact->possible = ra_guard_all(&impact->index, &impact->nwords);
 			else

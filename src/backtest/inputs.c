@@ -269,7 +269,7 @@ is_clock(const Node *node)
 			function == F_STATEMENT_TIMESTAMP;
 	}
 
-	/* the others, such as CURRENT_USER, return names */
+	/* an SQLValueFunction reads the clock unless it returns a name, as CURRENT_USER does */
 	return IsA(node, SQLValueFunction) && exprType(node) != NAMEOID;
 }
 
@@ -293,7 +293,10 @@ is_clock_cast(const Node *node)
 		strstr(value, YESTERDAY);
 }
 
-/* Compile an expression again with the parameter.  That checks the owner's right to call it. */
+/*
+ * Compile an expression again, with clock_param in place of the clock.  This is done as the expression's owner, because
+ * compiling checks the privilege to call its functions.
+ */
 static ExprState *
 replace_clock(RaRuleSet *rs, const ExprState *expr, Oid owner)
 {

@@ -3,9 +3,9 @@
  *	  Keeps rules and features from seeing a label before it was known.
  *
  * A label may mix columns that are filled in late with others, as "chargeback AND amount > 100"
- * does.  The event time and the key are known at once.  So is a NOT NULL column without a default,
- * unless it is boolean or the label has nothing else that could come late: an ORM such as Django
- * keeps its defaults to itself.
+ * does.  The event time and the key are known at once.  So is a NOT NULL column without a default, unless it is boolean
+ * or the label has no other column that could come late.  These exceptions exist because an ORM such as Django supplies
+ * defaults without declaring them in the table.
  */
 #include "postgres.h"
 
@@ -73,7 +73,10 @@ ra_label_apply(RaHistory *history, Node *label, const Interval *delay)
 	table_close(rel, NoLock);
 }
 
-/* Warn of a label's references that see only the rows that were there before each event */
+/*
+ * Warn if the label reads a reference that has valid_from.  Such a reference does not see rows that are later than the
+ * event, and so misses chargebacks.
+ */
 static void
 warn_of_valid_from(const RaFeatureSet *fs, List *params)
 {

@@ -8,8 +8,8 @@
  *
  * An event that was updated, or is on one of several nodes, has no known arrival.  It counts as
  * having arrived on time, that is, no earlier than the preceding event whose arrival is known.
- * History from before watch() was never scored.  Like the rows before the period, it matters only
- * through the windows of events that were.
+ * History from before watch() was never scored.  Like the rows before the period, it matters only through the windows
+ * of scored events.
  */
 #include "postgres.h"
 
@@ -20,7 +20,7 @@
 #include "base/guc.h"
 #include "capture/xidset.h"
 
-/* The last arrival among a reference's rows that were found too early */
+/* The latest arrival among the rows that a reference has found for events that arrived before those rows */
 typedef struct LateRow
 {
 	Oid			relid;			/* the referenced table; "name" is the reference's name */

@@ -11,9 +11,9 @@
  * - The record contradicts the backtest.  That is certain.
  * - The backtest alerts, and there is no record.  The event may also have been snoozed or skipped,
  *	 it may still be queued, or its record may have been deleted or renamed by forget().  It is not
- *	 known which events these are, but the stream's counters tell how many.  So only the number of
- *	 missing records beyond that counts.  Even then, earlier rules may have scored the event while
- *	 the replayed ones were being committed or were prepared, so the warning does not say which did.
+ *	  known which events these are, but the stream's counters tell how many.  So only the missing records in excess of
+ *	  that number count as differences.  Even then, earlier rules may have scored the event while the replayed ones were
+ *	  being committed or were prepared, so the warning does not say which rules scored it.
  *
  * All queries use the snapshot with which the stream's table is read.  They run as superuser,
  * because only the extension's owner may read its tables.
@@ -107,7 +107,10 @@ static const char *const version_query =
 " FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)" \
 " WHERE e.stream_id = $1 AND e.wait = 0 AND a.decision <> 'approve' AND e.rules <> '{}'"
 
-/* An alert names the version of one of its events; the others came after it was raised */
+/*
+ * Returns the period's records, and whether each was certainly scored by one of the versions $2 to $3.  An alert names
+ * the version of only one of its events; its other events came after it was raised.
+ */
 static const char *const records_query =
 "SELECT e.event_time, e.event_key, e.score,"
 " a.rule_set_version BETWEEN $2 AND $3 AND (a.events = 1 OR a.raised_at >= $4)"
@@ -359,7 +362,7 @@ count_excused(const RaRecorded *recorded)
 {
 	int64		kept = recorded->matched;
 
-	/* a dump has the records but not the counters, so it would hide deletions from this count */
+	/* skip this after a restore: a dump has the records but not the counters, so the count would hide deletions */
 	if (!recorded->restored)
 	{
 		run_query("SELECT count(*)" FROM_RECORDS, recorded->fs);

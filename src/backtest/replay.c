@@ -384,7 +384,7 @@ score_row(Replay *replay, const RaRow *now)
 		score_waits(replay, now);
 }
 
-/* Keep the features of the current row, and also those of its version "screened" unless that is NULL */
+/* Save the features of the current row.  Unless "screened" is NULL, also save those of the row as the screen saw it. */
 static void
 keep_features(Replay *replay, const RaRow *row, const RaRow *screened)
 {

@@ -393,7 +393,7 @@ read_rows(Rescan *rescan, RowCallback callback)
 	if (rescan->as_owner)
 		ra_unbecome(&caller);
 
-	/* a filter can close its parenthesis, and add a UNION with rows of other types */
+	/* check the column types, since a filter could close its parenthesis and add a UNION with other types */
 	for (int c = 0; c < fs->ncaptured; c++)
 	{
 		if (getBaseType(TupleDescAttr(portal->tupDesc, c + 1)->atttypid) !=
@@ -524,7 +524,7 @@ warn_of_changed_lists(const Rescan *rescan)
 	int			level = ra_settings_enter();
 	RaIdentity	caller;
 
-	/* without named rules, a resolved alert with the same decision would hide the row */
+	/* suggest naming the rules, since otherwise a resolved alert with the same decision would hide the row */
 	const char *argument = rescan->named ? "" :
 		psprintf(" with \"rules => ARRAY(SELECT rule FROM risk_alert.rules WHERE stream = %s AND "
 				 "status = 'active')\"", quote_literal_cstr(rs->fs.name));

@@ -111,7 +111,7 @@ new_node(RaSieveNode node)
 	return memcpy(palloc(sizeof(node)), &node, sizeof(node));
 }
 
-/* Return a condition whose outcomes for true, false and NULL are these */
+/* Wrap a condition in a node that maps its true, false and NULL results to the given outcomes */
 static inline RaSieveNode *
 map(RaSieveNode *condition, int if_true, int if_false, int if_null)
 {
@@ -206,7 +206,7 @@ translate_junction(RaSieve *sieve, const BoolExpr *expr)
 	return expr->boolop == AND_EXPR ? rest : negate(rest);
 }
 
-/* Returns NULL unless it compares numbers */
+/* Translate a comparison of two numbers.  Returns NULL for any other operator. */
 static RaSieveNode *
 translate_comparison(RaSieve *sieve, const OpExpr *op)
 {
@@ -222,7 +222,7 @@ translate_comparison(RaSieve *sieve, const OpExpr *op)
 	return node;
 }
 
-/* Returns NULL if the expression is not known here */
+/* Translate a numeric expression.  Returns NULL if the sieve does not support it. */
 static RaSieveNode *
 translate_number(RaSieve *sieve, Node *expr)
 {
@@ -291,7 +291,7 @@ translate_variable(RaSieve *sieve, const Var *var)
 }
 
 /*
- * If it is a built-in operator on two numbers with one of n names, return a node with its operands,
+ * If "op" is a built-in operator on two numbers, and its name is among the n "names", return a node with its operands,
  * and set *found to the index of the name.  Otherwise return NULL.
  */
 static RaSieveNode *

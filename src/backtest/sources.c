@@ -152,7 +152,7 @@ ra_sources_report(const RaSourceWindows *windows, const RaFeatureSet *fs, const 
 	}
 }
 
-/* Were rows deleted that lay in a window of an event in this period? */
+/* Were any of the source's rows deleted that an event in this period would have had in its window? */
 static bool
 has_lost_rows(const RaFeatureSet *fs, int64 from, int64 to)
 {
@@ -173,7 +173,10 @@ has_lost_rows(const RaFeatureSet *fs, int64 from, int64 to)
 	return SPI_processed > 0;
 }
 
-/* Warn if features read a source's label before it is known, since only the stream's is hidden */
+/*
+ * Warn if a feature reads the label of a source stream before it would have been known.  A backtest hides only the
+ * label of the stream being tested.
+ */
 static void
 report_label(const RaFeatureSet *fs)
 {

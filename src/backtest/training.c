@@ -84,7 +84,7 @@ ra_training_data(PG_FUNCTION_ARGS)
 	compile_inputs(&training, PG_GETARG_ARRAYTYPE_P(1));
 	ra_backtest_compile_label(test);
 
-	/* the labels of later events are not known yet */
+	/* end the period one label delay before now, since the labels of later events are not known yet */
 	if (history->delay > 0)
 		history->to = Min(history->to, GetCurrentTransactionStartTimestamp() - history->delay + 1);
 	history->to = Max(history->to, MIN_TIMESTAMP);

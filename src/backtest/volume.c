@@ -115,8 +115,8 @@ ra_alert_volume(PG_FUNCTION_ARGS)
 }
 
 /*
- * Call _try_pack() with our arguments; returns false if there is nothing to test.  The definition
- * cannot be an argument of ours: it names the roles that its rules run as.
+ * Call _try_pack() with our arguments; returns false if there is nothing to test.  The caller must not be able to pass
+ * a rule set's definition directly, because a definition names the roles that its rules run as.
  */
 static bool
 try_pack(FunctionCallInfo fcinfo, Datum *tried)
@@ -175,7 +175,7 @@ count_event(const RaRow *row, const RaScore *score, void *arg)
 	{
 		const RaRule *fired = ra_score_fired(rs, score, f);
 
-		/* a former condition follows its rule, and counts for it */
+		/* a changed rule's former condition is the next element of rs->rules, and is counted as that rule */
 		int			rule = (int) (fired - rs->rules) - (fired->former ? 1 : 0);
 
 		volume->fired[rule]++;

@@ -91,7 +91,7 @@ check_login(void)
 	CatCList   *memberships;
 	bool		has_rights = superuser();
 
-	/* the end of a subtransaction or of a SECURITY DEFINER function would undo the change */
+	/* refuse a subtransaction or SECURITY DEFINER function, since its end would undo the change of user */
 	GetUserIdAndSecContext(&user, &context);
 	if (context != 0 || user != GetSessionUserId() || IsSubTransaction())
 		ereport(ERROR,

@@ -5,7 +5,7 @@
  * A table that Citus manages is empty on every node.  Its rows are in shards: ordinary tables whose
  * names end in the shard's ID.  A moved shard stays on its old node for a while, so only
  * pg_dist_placement tells which ones count.  Citus invalidates the table's relcache entry whenever
- * its shards change, so callers can keep results as they keep anything else about the table.
+ * its shards change, so callers can cache the results until that invalidation.
  */
 #include "postgres.h"
 

@@ -2,7 +2,7 @@
  * stop_point.c
  *	  Named points at which a test can stop a process, so that it need not race it.
  *
- * Files choose the points of background processes, because a file takes effect at once, whereas a
+ * For background processes, a test enables a point by creating a file, because a file takes effect at once, whereas a
  * test cannot tell when such a process has reloaded a setting.  test/README.md lists the points.
  */
 #include "postgres.h"
@@ -37,7 +37,7 @@ ra_stop_while_exists(const char *point, const char *file)
 	ereport(LOG, (errmsg("stopped at \"%s\"", point)));
 	while (access(file, F_OK) == 0)
 	{
-		/* the latch is left alone: its wake-ups are for the caller */
+		/* neither wait for the latch nor reset it, so that the caller misses no wake-up */
 		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS, WAIT_EVENT_PG_SLEEP);
 		CHECK_FOR_INTERRUPTS();
 	}

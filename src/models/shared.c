@@ -9,8 +9,8 @@
  * The lock protects the table of slots ("places"), and is never held while compiling or attaching.
  * A process that does not find a model claims a slot, so that hundreds of sessions do not all
  * compile the same file.  The others wait, but only for CLAIM_MS, because the claimant may be
- * stopped.  Normally the worker is first (worker/jobs/ahead.c).  It does not wait for a session, whose
- * timeout may be too short to ever finish.
+ * stopped.  Normally the worker is first (worker/jobs/ahead.c).  The worker does not wait for a session's claim, since
+ * the session's timeout may be too short for it ever to finish compiling.
  *
  * A rule set is freed before its next version is loaded.  A process therefore keeps unused models
  * until it needs one that it does not have.
@@ -203,7 +203,7 @@ find_place(const char *digest, Place *state, bool *claimed)
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
 	for (Place *place = shared->places; place < shared->places + PLACES; place++)
 	{
-		/* the clock may have been set back */
+		/* llabs(), since the clock may have been set back */
 		bool		vacant = place->users == 0 && llabs(now - place->claimed_at) / 1000 > CLAIM_MS;
 
 		if (strcmp(place->digest, digest) == 0)

@@ -135,7 +135,7 @@ ra_process_skip_audit(void)
 						PGC_SUSET, PGC_S_OVERRIDE);
 }
 
-/* The entries are read without a lock, so the result is an estimate */
+/* The PGPROC entries are read without a lock, so the result is an estimate */
 int
 ra_spare_processes(void)
 {

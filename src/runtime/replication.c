@@ -62,7 +62,7 @@
 /* The name of the server's output plugin and of ours, which is in a directory beside our library */
 #define PLUGIN_FILE "pgoutput" DLSUFFIX
 
-/* What a query has to do with publications */
+/* What a query asks about publications, and where it reads pg_class */
 typedef struct Survey
 {
 	bool		lists_tables;	/* true if the query asks which tables publications have */
@@ -112,11 +112,9 @@ ra_replication_xact(XactEvent event)
 }
 
 /*
- * Does pg_extension have a row of ours with this OID (InvalidOid: with any)?
- *
- * Every row counts that VACUUM could not remove.  That includes the row of a CREATE EXTENSION in
- * progress, and that of a dropped extension until the catalog_xmin of all slots has passed the
- * DROP.
+ * Does pg_extension have a row for risk_alert with this OID, or with any OID if InvalidOid is passed?  Every row that
+ * VACUUM could not yet remove counts.  That includes the row of a CREATE EXTENSION in progress, and that of a dropped
+ * extension until the catalog_xmin of all slots has passed the DROP.
  */
 static bool
 find_extension_row(Oid extension)
@@ -191,8 +189,8 @@ end_walsenders(void)
 }
 
 /*
- * Put the directory of our output plugin before that of the server's.  False: the server will find
- * another one nonetheless, since ours isn't there, or somebody's own comes first.
+ * Put the directory of our output plugin before the server's directory in dynamic_library_path.  Returns false if the
+ * server would still find another plugin, because ours is missing or a third one comes first.
  */
 static bool
 find_plugin_first(void)
@@ -207,7 +205,7 @@ find_plugin_first(void)
 	if (!find_plugin(our_directory, &ours) || !find_plugin("$libdir", &servers))
 		return false;
 
-	/* where will the server find one? */
+	/* find the first directory of the path that has a pgoutput library */
 	for (;;)
 	{
 		size_t		len = strcspn(directory, ":");
@@ -228,7 +226,7 @@ find_plugin_first(void)
 							 GUC_ACTION_SET, true, LOG, false) > 0;
 }
 
-/* Is there a plugin of that name in a directory of dynamic_library_path? */
+/* Does this directory of dynamic_library_path have a file PLUGIN_FILE?  If so, fill in *file. */
 static bool
 find_plugin(const char *directory, struct stat *file)
 {
@@ -254,7 +252,7 @@ plan(RA_PLANNER_PARAMS)
 		ListCell   *class;
 		ListCell   *varno;
 
-		/* as row-level security does it */
+		/* hide our tables by adding a security qual to each use of pg_class, as row-level security would */
 		forboth(class, found.classes, varno, found.varnos)
 		{
 			RangeTblEntry *rte = lfirst_node(RangeTblEntry, class);
@@ -303,7 +301,7 @@ survey(Node *node, Survey *found)
 	return expression_tree_walker(node, survey, found);
 }
 
-/* Tables and sequences that are kept from a subscriber to these publications, as oid[], or NULL */
+/* Return our tables and sequences that are hidden from a subscriber to these publications, as oid[], or NULL */
 static Const *
 kept_tables(List *names)
 {

@@ -3,9 +3,9 @@
  *	  Delays new connections after a restart until their database is ready for payments.
  *
  * They wait first for the extension's update (worker/update.c), and then for large windows.  If the
- * update takes long, it may need a prepared transaction to end, which takes a session.  So
- * connections are let in after some seconds, and then only their payments wait.  So do those of
- * sessions that were opened on a standby before its promotion.
+ * update takes long, it may be waiting for a prepared transaction, which only a session can end.  So connections are
+ * let in after some seconds, and then only their payments wait.  Payments also wait in sessions that were opened on a
+ * standby before its promotion.
  *
  * After a restart all clients come back at once.  Each payment of a large merchant would read the
  * same weeks of rows, take CPU time from the worker that is loading them, and exceed the screen's
@@ -44,7 +44,7 @@
 
 #define POLL_MS 10
 
-/* Until when, after the first of them, connections and payments wait for the update */
+/* How long connections and payments wait for the extension's update, counted from the first one that waits */
 #define CONNECTION_WAIT_MS 5000
 #define PAYMENT_WAIT_MS 60000
 
@@ -105,7 +105,7 @@ ra_warm_start_xact(XactEvent event)
 		first_connection == NULL || RecoveryInProgress())
 		return;
 
-	/* shared windows are loaded over the connections of the cluster's nodes */
+	/* connections from other nodes must not wait, since shared windows are loaded over them */
 	if (strncmp(application_name, NODE_APPLICATION, strlen(NODE_APPLICATION)) == 0)
 		return;
 	until = TimestampTzPlusMilliseconds(await_update(CONNECTION_WAIT_MS), ra_startup_wait);
@@ -121,7 +121,7 @@ ra_warm_start_xact(XactEvent event)
 		while (is_loading(path) && GetCurrentTimestamp() < until)
 			pause_briefly();
 
-		/* its worker may be gone for good; if it is only slow, it creates the file again */
+		/* remove the file, since its worker may be gone for good; a worker that is only slow creates it again */
 		if (is_loading(path))
 			(void) unlink(path);
 	}
@@ -135,7 +135,10 @@ ra_await_update(void)
 		(void) await_update(PAYMENT_WAIT_MS);
 }
 
-/* Wait for the update, until so long after the first caller's arrival.  Returns that arrival. */
+/*
+ * Wait for the extension's update, until at most "ms" after the first call in any process.  Returns the time of that
+ * first call.
+ */
 static TimestampTz
 await_update(int ms)
 {

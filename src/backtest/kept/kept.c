@@ -124,7 +124,7 @@ store_set(const RaKept *kept, Datum expires)
 	memset(nulls, ' ', sizeof(nulls));
 	nulls[4] = test->history.delay > 0 ? ' ' : 'n';
 
-	/* with the snapshot of the rows, so that a later call of forget() does not count */
+	/* count erasures under the snapshot that read the rows, so that a later forget() is not taken as applied */
 	ra_kept_query(psprintf("SELECT ids, risk_alert_internal._count_erasures(ids)"
 						   " FROM array_cat('{%s}', ARRAY(SELECT s.stream_id"
 						   " FROM risk_alert.stream s JOIN risk_alert.reference r USING (relation)"
@@ -225,7 +225,7 @@ ra_kept_is_fresh(RaKept *kept)
 	return cause == NULL;
 }
 
-/* Return what has made the set stale for all callers, or NULL */
+/* Return why the kept features are stale, or NULL.  This checks only the causes that apply to every caller. */
 static const char *
 find_change(RaKept *kept)
 {
@@ -245,7 +245,10 @@ find_change(RaKept *kept)
 	return NULL;
 }
 
-/* _kept_staleness(stream text, name text).  What would make a backtest fail is a cause too. */
+/*
+ * _kept_staleness(stream text, name text).  Returns why the set is stale.  An error that would make a backtest fail
+ * also counts as a cause.
+ */
 Datum
 ra_kept_staleness(PG_FUNCTION_ARGS)
 {
@@ -257,7 +260,7 @@ ra_kept_staleness(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(error != NULL ? error : check.cause));
 }
 
-/* ra_attempt() callback */
+/* Find out why a set is stale, for _kept_staleness(); a callback of ra_attempt() */
 static void
 check_for_view(void *arg)
 {

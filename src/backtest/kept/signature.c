@@ -131,7 +131,7 @@ hash_code(const RaFeatureSet *fs)
 		calls_users |= fs->references[r].calls_users;
 	}
 
-	/* nothing records which functions a user's function calls, or which enums it reads as text */
+	/* hash all user-defined functions and enums, since nothing records which of them a user's function uses */
 	for (int i = 0; calls_users && i < lengthof(catalogs); i++)
 		sum += hash_rows(BOOTSTRAP_SUPERUSERID, catalogs[i],
 						 psprintf("oid >= %d", FirstNormalObjectId), 0, 0);
@@ -140,7 +140,10 @@ hash_code(const RaFeatureSet *fs)
 	return sum;
 }
 
-/* Clear the numbers of nested features, which follow the columns, since they depend on the order */
+/*
+ * Clear the attribute numbers of nested features, which follow those of the columns.  They depend on the order in which
+ * features were loaded, and so must not be hashed.
+ */
 static bool
 unnumber_features(Node *node, void *natts)
 {

@@ -176,8 +176,8 @@ ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place, TransactionId 
 }
 
 /*
- * Tell what the rows that xmin wrote to a table have in common.  Sets their *number if they have
- * one, and arrivals->inserter if it is certain.
+ * Return how the rows that transaction xmin wrote to a table have arrived.  Sets *number to their arrival number,
+ * unless they were written before the table was watched.  Sets arrivals->inserter if the arrival is certain.
  */
 static RaArrivalKind
 classify_transaction(RaArrivals *arrivals, int table, TransactionId xmin, uint64 *number)
@@ -226,7 +226,7 @@ describe_inserter(RaArrivals *arrivals, uint64 xid, bool timed, RaInserter *inse
 	inserter->step = record->in_order ? xid : 0;
 	inserter->prepared = record->prepared && (screened || !timed);
 
-	/* the transactions that committed while it was open, less those that the worker had taken */
+	/* in doubt are the commits while the inserter was open, except those that the worker had already taken */
 	from = screened ? record->began : Max(record->began, record->taken + 1);
 	until = inserter->prepared ? PG_UINT64_MAX : record->preceding;
 	if (!timed)
@@ -259,7 +259,7 @@ find_record(RaArrivals *arrivals, uint64 xid)
 	return xid >= record->first_xid && record->position != 0 ? record : NULL;
 }
 
-/* An attempt counts from when the worker has written it to refused_event */
+/* A refused payment counts as having arrived when the worker wrote it to refused_event */
 uint64
 ra_arrival_of_refusal(RaArrivals *arrivals, ItemPointer place, TransactionId xmin)
 {
@@ -323,8 +323,8 @@ ra_arrival_time(const RaArrival *arrival)
  */
 
 /*
- * Return the transaction that stored the stream's first layout, or 0.  A restore does that when it
- * has both the stream and its trigger, so rows of the dump may have been loaded until then.
+ * Return the transaction that stored the stream's first layout, or 0.  A restore stores the layout once both the stream
+ * and its trigger exist, so rows of the dump may have been loaded until then.
  */
 static uint64
 first_layout(int32 stream_id, uint64 next)
@@ -380,7 +380,7 @@ find_table(RaArrivals *arrivals, Oid relid)
 		if (arrivals->watched != PG_UINT64_MAX)
 			*watched = Min(*watched, arrivals->watched);
 		else if (*watched != PG_UINT64_MAX)
-			*watched = Max(*watched, arrivals->ready) + 1;	/* rows may share that transaction */
+			*watched = Max(*watched, arrivals->ready) + 1;	/* that xid may have loaded rows too */
 	}
 	read_rewrites(arrivals, &arrivals->tables[n]);
 	read_reordering(arrivals, &arrivals->tables[n]);
@@ -447,7 +447,7 @@ creator_of_trigger(Oid trigger)
 	scan = systable_beginscan(depend, DependDependerIndexId, true, NULL, 2, keys);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		/* the dependencies on what the rules use are rewritten with each version */
+		/* use only the dependency on the table; those on what the rules use are rewritten with each version */
 		if (((Form_pg_depend) GETSTRUCT(tuple))->deptype == DEPENDENCY_AUTO &&
 			((Form_pg_depend) GETSTRUCT(tuple))->refclassid == RelationRelationId &&
 			((Form_pg_depend) GETSTRUCT(tuple))->refobjsubid == 0)
@@ -483,7 +483,10 @@ read_rewrites(const RaArrivals *arrivals, RaArrivalTable *table)
 	table_close(attributes, AccessShareLock);
 }
 
-/* Find numbers no lower than those of the table's last CLUSTER and VACUUM FULL, if it had any */
+/*
+ * Set table->clustered and table->repacked to upper bounds for the arrival numbers of the table's last CLUSTER and
+ * VACUUM FULL, if it had any.
+ */
 static void
 read_reordering(RaArrivals *arrivals, RaArrivalTable *table)
 {

@@ -94,7 +94,7 @@ static Signs
 read_signs(const RaArrivals *arrivals, const RaStoredRow *rows, Size n)
 {
 	Signs		signs = {0};
-	bool		zero_follows = false;	/* command 0 lies behind a later one */
+	bool		zero_follows = false;	/* true if command 0 is stored after a later command */
 	bool		has_second = false;
 	Size		zeros = 0;
 
@@ -114,11 +114,11 @@ read_signs(const RaArrivals *arrivals, const RaStoredRow *rows, Size n)
 			continue;
 		zero_follows |= command == FirstCommandId;
 
-		/* on an undisturbed page, a command can fall only if one of the two was overwritten */
+		/* on an undisturbed page, command numbers can decrease only if one of the two was overwritten */
 		signs.commands_lost |= same_page && (command == FirstCommandId || !signs.moved);
 	}
 
-	/* believe a command 0 behind a later one only if it begins a series of single-row commands */
+	/* if command 0 is stored after a later command, trust the numbers only if one row has 0 and another has 1 */
 	signs.commands_lost |= zero_follows && (zeros > 1 || !has_second);
 	return signs;
 }

@@ -344,7 +344,7 @@ ra_stored_rows_next(RaStoredRows *rows, Size *n)
 	return rows->rows;
 }
 
-/* Free the rows that the last call returned.  The remaining ones are all in the last table. */
+/* Free the rows that the last call returned.  The remaining rows are all in the last SPI tuple table. */
 static void
 discard_returned(RaStoredRows *rows)
 {
@@ -413,7 +413,7 @@ add_row(RaStoredRows *rows, HeapTuple tuple, Datum *values, bool *nulls)
 	rows->n++;
 }
 
-/* Return RaStoredRow.updated */
+/* Has an UPDATE written this version of the row? */
 static bool
 is_updated(const RaStoredRows *rows, const RaStoredRow *row)
 {
@@ -434,7 +434,7 @@ static void
 order_ties(const RaStoredRows *reader, RaStoredRow *rows, Size n)
 {
 	uint64		latest = 0;
-	uint64		last_step = 0;	/* highest step among the rows with that number */
+	uint64		last_step = 0;	/* highest step among the rows whose number is "latest" */
 
 	for (Size i = 0; i < n; i++)
 	{
@@ -509,7 +509,7 @@ ra_stored_row_save(const RaStoredRow *row, uint64 number, RaSpool *spool)
 	memcpy(saved->tuple, row->tuple->t_data, row->tuple->t_len);
 }
 
-/* The rows are those of one block of the spool, and point into it */
+/* Each call returns the rows of one block of the spool, and their values point into that block */
 const RaStoredRow *
 ra_stored_rows_restore(RaStoredRows *rows, RaSpool *spool, Size *n)
 {

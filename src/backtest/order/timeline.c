@@ -8,8 +8,8 @@
  *
  * A landmark is a transaction whose ID and time are both on record: one that changed a list, or the
  * stream's rule set.  A row arrived after the landmarks with lower arrival numbers, and before
- * those with higher ones.  Since each change of a list is a landmark, the estimate is always on the
- * right side of it.  Only the expiry of an entry, which is no transaction, remains in doubt.
+ * those with higher ones.  Since each change of a list is a landmark, the estimate always tells correctly whether a row
+ * arrived before or after such a change.  Only the expiry of an entry, which is no transaction, remains in doubt.
  *
  * A screen scores a row before its commit.  So it may or may not have seen the changes of lists
  * that its own transaction made, or that committed while that was open.
@@ -128,7 +128,7 @@ ra_timeline_moment(const RaTimeline *timeline, const RaArrival *arrival, RaArriv
 	moment.misleading = arrival->time < moment.clock - TOLERANCE ||
 		arrival->time > moment.clock + TOLERANCE;
 
-	/* a landmark's transaction began before an earlier one's, so no time is on the right side */
+	/* the next landmark began before the previous one, so no time lies between them and the estimate is doubtful */
 	if (not_after < moment.earliest)
 	{
 		moment.earliest = not_after;
@@ -147,7 +147,7 @@ ra_timeline_moment(const RaTimeline *timeline, const RaArrival *arrival, RaArriv
 		}
 	}
 
-	/* a screen may have scored the row before changes that count as earlier */
+	/* a screen may have scored the row before list changes that committed while its transaction was open */
 	if (inserter->opened != 0)
 	{
 		Size		first = first_list_change(timeline, inserter->opened);
@@ -217,7 +217,10 @@ read_list_changes(RaTimeline *timeline, RaArrivals *arrivals)
 	table_close(rel, AccessShareLock);
 }
 
-/* Find the first version of the stream's rule set, and add all to the timeline if there is one */
+/*
+ * Return when the first version of the stream's rule set was made.  Unless "timeline" is NULL, also add the versions to
+ * it as landmarks.
+ */
 static RaStreamStart
 read_versions(int32 stream_id, RaTimeline *timeline, RaArrivals *arrivals)
 {

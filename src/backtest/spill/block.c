@@ -15,7 +15,7 @@
 #include "backtest/spill/block.h"
 #include "base/compat.h"
 
-/* The structs' own fields have other types */
+/* may_alias, because the structs are accessed as words although their fields have other types */
 typedef uint64 Word __attribute__((may_alias));
 
 /* Run a statement for each struct i, with "column" as an array of the type that has this width */

@@ -19,7 +19,7 @@
 
 #include "backtest/spill/files.h"
 
-/* The start of a file is left to the kernel, so that a small file need never reach the disk */
+/* Writeback is not forced for the first bytes of a file, so that a small file need never reach the disk */
 #define SMALL_FILE_BYTES ((off_t) 2 * 1024 * 1024)
 
 #define WRITE_STEP_BYTES ((off_t) 256 * 1024)

@@ -17,7 +17,7 @@
 #include "base/compat.h"
 #include "base/guc.h"
 
-/* More memory gains nothing */
+/* Upper limit for the sorter's memory, since more would not make it faster */
 #define MOST_KILOBYTES (256 * 1024)
 
 #define DIGIT_BITS 10

@@ -2,9 +2,8 @@
  * spool.c
  *	  A sequence of records that is written once and then read once.
  *
- * Records are collected in blocks, and each block goes to a temporary file after its size.  So
- * records are written and read in place, which a tuplestore does not allow.  A spool of one block
- * needs no file.
+ * Records are collected in blocks, and each block is written to a temporary file, preceded by its size.  So records are
+ * written and read in place, which a tuplestore does not allow.  A spool of one block needs no file.
  */
 #include "postgres.h"
 
@@ -75,7 +74,7 @@ ra_spool_put(RaSpool *spool, const void *record)
 		   VARSIZE(record) - VARHDRSZ);
 }
 
-/* Enlarge the block if necessary.  That is an error if a varlena cannot be so large. */
+/* Enlarge the block if necessary.  Raises an error if the size exceeds that of the largest varlena. */
 static void
 make_room(RaSpool *spool, Size size)
 {

@@ -145,7 +145,7 @@ ra_as_of_add(RaAsOfWindow *as_of, const RaVisit *visit)
 	bool		corrects = (visit->flags & RA_VISIT_CORRECTS) != 0;
 	RaValue    *measures = ra_visit_measures(visit);
 
-	/* the rows of a source have no part in the floors */
+	/* job->floors covers only the stream's own rows, so a source's window has no floor */
 	uint64		floor = as_of->job->fs->entities[visit->entity].source != NULL ? 0 :
 		as_of->job->floors[visit->row / RA_FLOOR_ROWS];
 	MemoryContext caller;
@@ -159,7 +159,9 @@ ra_as_of_add(RaAsOfWindow *as_of, const RaVisit *visit)
 	else
 		put_event(as_of, &(RaEvent) {visit->arrival.time, visit->key, measures});
 
-	/* a window of the earliest events cannot give one up, and its stack would never shrink */
+	/*
+	 * Push the event, unless the window keeps the earliest events: it cannot remove one, so its stack would only grow.
+	 */
 	if (!corrects && measures != NULL && ra_visit_is_certain(visit) &&
 		visit->arrival.number > floor && entity->spec.earliest == 0)
 	{
@@ -184,7 +186,7 @@ queue_correction(RaAsOfWindow *as_of, const RaVisit *visit)
 	as_of->last_correction = correction;
 }
 
-/* Apply the first correction of the queue.  No event must be on the stack "late". */
+/* Apply the first correction of the queue.  The stack "late" must be empty. */
 static void
 apply_correction(RaAsOfWindow *as_of)
 {

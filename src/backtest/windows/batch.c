@@ -67,7 +67,7 @@ ra_batch(RaWindowJob *job, FileSet *files, RaSpool *partitions[RA_PARTITIONS])
 											  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(cxt);
 	RaBatch    *batch = palloc(sizeof(RaBatch));
-	Size		row_size = 1;	/* of a row's cells in the third pass */
+	Size		row_size = 1;	/* bytes of a row's cells in the third pass */
 
 	*batch = (RaBatch) {job, files, partitions, caller, CurrentResourceOwner, cxt};
 	batch->bytes_cxt = AllocSetContextCreate(cxt, "risk_alert bytes of visits",

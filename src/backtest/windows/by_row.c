@@ -79,7 +79,7 @@ ra_by_row(const RaWindowJob *job, RaFindings *findings, RaSorter *results)
 {
 	const RaFeatureSet *fs = job->fs;
 	RaByRow    *state = palloc(sizeof(RaByRow));
-	int			most = fs->nfeatures;	/* no set has more entities or lookups than features */
+	int			most = fs->nfeatures;	/* also an upper bound for entities and lookups */
 	RaFeatureResult *own = ra_feature_results(fs);
 
 	*state = (RaByRow) {job, findings, results, ra_sorter(POSITION_BITS), .row.timed = true};
@@ -132,7 +132,7 @@ ra_by_row_window(RaByRow *state, const RaWindowVisits *visits)
 	uint32		added = 0;
 	Window	   *window;
 
-	/* history that was never captured causes no doubts by itself */
+	/* skip the window if no visit needs features or an order check; rows that were never captured need no check */
 	for (uint32 i = 0; i < visits->n; i++)
 	{
 		const RaVisit *visit = ra_visit_at(visits, i);
@@ -205,7 +205,7 @@ ra_by_row_sorted(RaByRow *state)
 	ra_sorter_shrink(state->visits);
 }
 
-/* Forget the windows so far */
+/* Begin a new group, and free the windows of the previous one */
 static void
 begin_group(RaByRow *state)
 {
@@ -239,7 +239,7 @@ find_window(RaByRow *state, const RaVisit *visit)
 	return window;
 }
 
-/* Look for doubts about what the visit's row has seen of the stream's other rows */
+/* Record a finding if it is uncertain which of the stream's other rows the visit's row has seen */
 static void
 check_visit(RaByRow *state, const Window *window, const RaVisit *visit)
 {

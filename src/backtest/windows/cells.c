@@ -42,7 +42,7 @@ ra_cell_size(const RaFeature *feature, const RaMeasure *measure)
 		kind->look == RA_READ_SAME || feature->function == RA_AGG_COUNT)
 		return sizeof(RaCell);
 
-	/* a window sums doubles without rounding, which takes much more than a cell */
+	/* doubles get no cell: a window sums them without rounding, which needs much more room than a cell has */
 	if (kind->look != RA_READ_SUMMARY || measure->value_class == RA_CLASS_FLOAT8)
 		return 0;
 	return sizeof(RaCell) + ((kind->want & RA_WANT_SUMSQ) != 0 ? sizeof(ra_uint128) : 0);

@@ -19,7 +19,7 @@
 
 #define BLOCK_EDGES 1024
 
-/* Expired accounts are removed when there are more than this, and twice as many as last time */
+/* Expired accounts are removed when the number of accounts exceeds this, and has doubled since the last removal */
 #define MIN_FORGET 1000
 
 typedef struct Account
@@ -28,7 +28,7 @@ typedef struct Account
 	RaEdgeLink	latest;
 } Account;
 
-/* Lies in a memory context of its own, with the values of its rows */
+/* A block of edges.  It has a memory context of its own, which also holds the values of the edges' rows. */
 typedef struct EdgeBlock
 {
 	int			n;

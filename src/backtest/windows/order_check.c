@@ -1,6 +1,6 @@
 /*
  * order_check.c
- *	  Finds the rows of a window for which it is not known whether they have counted each other.
+ *	  Finds the rows of a window for which it is not known whether one was in the window when the other was scored.
  *
  * Rows come in the order of the replay.  Each is compared with a summary of the earlier ones, which
  * has a fixed size.
@@ -128,7 +128,7 @@ note_reader(RaOrderCheck *check, const RaVisit *row)
 
 /*
  * Is there a sign that the row was inserted before order->last, by the same transaction and with
- * the same event time?  Across pages, a key from a sequence tells, or else the order of the pages.
+ * the same event time?  For rows on different pages, a key from a sequence decides, or else the order of the pages.
  */
 static bool
 may_precede(const RaOrderCheck *check, const RaVisit *row, const Order *order, bool clustered)
@@ -179,7 +179,7 @@ check_rows(const RaOrderCheck *check, Rows *rows, const RaVisit *row, int64 orde
 	}
 }
 
-/* Return RaOrderDoubt.blame */
+/* Return the RaArrivalKind that hides the order of this row and an earlier one, or -1 if their order is known */
 static int
 check_order(const RaOrderCheck *check, Order *order, const RaVisit *row, int64 expired)
 {
@@ -216,7 +216,7 @@ check_order(const RaOrderCheck *check, Order *order, const RaVisit *row, int64 e
 	return blame;
 }
 
-/* Return RaOrderDoubt.overlaps */
+/* Did the row's transaction overlap that of an earlier row?  *prepared tells whether one of them was prepared. */
 static bool
 check_overlap(Overlap *seen, const RaVisit *row, int64 expired, bool *prepared)
 {

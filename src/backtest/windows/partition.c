@@ -6,7 +6,7 @@
  * in the order of their windows.  sliding.c computes the common aggregates of a window by column,
  * and by_row.c does what remains.  The cells go back into blocks, in the order of the rows.
  *
- * If the visits need too much memory for that, they are sorted on disk, and by_row.c does all.
+ * If the visits need too much memory for that, they are sorted on disk, and by_row.c computes all features.
  */
 #include "postgres.h"
 
@@ -222,7 +222,10 @@ compute_entity(RaPartitions *state, int entity)
 	return true;
 }
 
-/* Set the places of the visits and the ends of the windows.  This overwrites the visits. */
+/*
+ * Compute each visit's position when the visits are grouped by window, and where each window's visits end.  The array
+ * of visits is used as scratch space.
+ */
 static void
 find_places(const RaPartitions *state, Unpacked *unpacked)
 {

@@ -135,7 +135,7 @@ ra_past_features(RaDoubts *doubts, const RaNeeded *needed, RaSourceWindows *sour
 	past->doubts = doubts;
 	past->files = ra_backtest_files();
 
-	/* of a period with a beginning, most rows are probably those before it */
+	/* for the progress estimate, assume that half of the rows are not scored if reading starts before the period */
 	*split = ra_split_rows(&past->job, doubts, sources, past->files.files,
 						   reading / (reading + features +
 									  scoring / (doubts->first < doubts->history->from ? 2 : 1)));
@@ -148,8 +148,8 @@ ra_past_features(RaDoubts *doubts, const RaNeeded *needed, RaSourceWindows *sour
 }
 
 /*
- * Return roughly how many microseconds a row takes in the first pass, and set those of the other
- * two.  This serves only to report progress.
+ * Return roughly how many microseconds a row takes in the first pass, and set *features and *scoring to the same
+ * estimate for the second and third pass.  This serves only to report progress.
  */
 static double
 estimate_costs(const RaHistory *history, const RaNeeded *needed, double *features, double *scoring)
@@ -172,7 +172,10 @@ estimate_costs(const RaHistory *history, const RaNeeded *needed, double *feature
 	return reading;
 }
 
-/* The second pass.  Takes the findings that name no row, and the first record of each partition. */
+/*
+ * Run the second pass.  Then report the findings that are not tied to a row, and read the first result of each
+ * partition.
+ */
 static void
 compute_partitions(RaPastFeatures *past, double share)
 {
@@ -301,7 +304,7 @@ ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *stored, const RaR
 		take_records(past);
 }
 
-/* Pass on the findings that name the current row */
+/* Report the second pass's findings about the current row as doubts */
 static void
 note_findings(RaPastFeatures *past, const RaRow *row)
 {
@@ -319,7 +322,7 @@ note_findings(RaPastFeatures *past, const RaRow *row)
 	}
 }
 
-/* Remember the key of the current row, until a later time comes */
+/* Remember the current row's key for is_earlier_peer(), until a row with a later event time comes */
 static void
 note_peer(RaPastFeatures *past, const RaRow *row)
 {
@@ -436,7 +439,7 @@ ra_past_features_store(RaPastFeatures *past, const RaRow *row, bool screened, Ra
 	}
 	ExecStoreVirtualTuple(fs->values);
 
-	/* the next row may not identify its windows, and must then find none */
+	/* clear the lookups, so that a later row that skips identify_windows() does not find this row's windows */
 	if (identifies)
 		memset(past->lookups, 0, fs->nlookups * sizeof(RaEntityId));
 }
@@ -490,7 +493,7 @@ identify_windows(RaPastFeatures *past, const RaRow *row)
 		past->lookups[l] = ra_look_lookup_id(fs, &past->look, l);
 }
 
-/* Store a feature from an RaResult.  For one with "last", that aggregates the rows. */
+/* Store a feature from an RaResult.  For a feature with "last", the result has rows, which are aggregated here. */
 static void
 store_result(RaPastFeatures *past, const Results *results, int f)
 {
@@ -544,7 +547,7 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	return ra_as_of_load(as_of, fs, look, lookup, needed);
 }
 
-/* load_window() serves the windows of nested features as it is */
+/* Nothing to do, since load_window() needs no preparation for the windows of nested features */
 static void
 begin_nested(RaWindowAccess *look, int feature)
 {
@@ -593,7 +596,7 @@ row_as_of(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *othe
 	return as_seen(past, other, arrival.number);
 }
 
-/* Has a stored row with the current row's time been passed before it? */
+/* Was "other", a stored row with the current row's event time, replayed before the current row? */
 static bool
 is_earlier_peer(RaPastFeatures *past, const RaRow *other)
 {

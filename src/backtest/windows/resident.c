@@ -11,7 +11,7 @@
 
 #include "backtest/windows/resident.h"
 
-/* Expired windows are removed when there are more than this, and twice as many as last time */
+/* Expired windows are removed when the number of windows exceeds this, and has doubled since the last removal */
 #define MIN_FORGET 1000
 
 /* The most visits in one call of ra_resident_advance() */

@@ -24,7 +24,7 @@
 #include "backtest/windows/screened.h"
 #include "features/define/effect.h"
 
-/* Expired entries are removed when there are more than this, and twice as many as last time */
+/* Expired entries are removed when the number of entries exceeds this, and has doubled since the last removal */
 #define MIN_FORGET 1000
 
 /* What tells when a row was inserted.  It is all zero if there is no row. */
@@ -184,7 +184,7 @@ read_window(RaScreened *screened, const RaLookup *lookup, const RaVisit *visit,
 	const Insert *added = &all->added;
 	uint64		opened = visit->inserter.opened;
 
-	/* the positions differ only if something else may have committed during the transaction */
+	/* look for an attempt recorded while the row's transaction was open; that requires another commit in that time */
 	if (opened < insert->transaction && all->highest_attempt > opened &&
 		all->lowest_attempt < insert->transaction)
 		note_doubt(screened, RA_SCREEN_ATTEMPT, visit);
@@ -299,7 +299,7 @@ may_follow(const RaScreened *screened, const Insert *a, const Insert *b)
 	return !placed && a->row != b->row;
 }
 
-/* Keep the one of two rows that was inserted last, for as long as either is in the window */
+/* Keep in *last whichever of the two rows was inserted last, for as long as either row is in the window */
 static void
 keep_last(const RaScreened *screened, Insert *last, const Insert *insert)
 {

@@ -301,7 +301,7 @@ find_ranges(Sliding *s, const RaFeature *feature)
 	bool		fixed = feature->zone == NULL && feature->span_months == 0;
 	uint32		lo = 0;
 	uint32		restart = 0;	/* index after the last event that matches "since" */
-	uint32		seen = 0;		/* how many events were checked for that */
+	uint32		seen = 0;		/* number of events checked for "since" */
 
 	for (Reader *reader = s->readers; reader < s->readers + s->nreaders; reader++)
 	{
@@ -454,7 +454,10 @@ slide_sums(Sliding *s, const RaFeature *feature, int lookup, Size cell_at)
 	}
 }
 
-/* Does visit a replace the earlier visit b as the extremum?  On a tie it does, for its dscale. */
+/*
+ * Does visit a replace the earlier visit b as the extremum?  On a tie it does, so that the result has the later value's
+ * display scale.
+ */
 static inline bool
 supersedes(const Sliding *s, const RaFeature *feature, uint32 a, uint32 b)
 {
@@ -557,7 +560,7 @@ slide_distinct(Sliding *s, const RaFeature *feature, int lookup, Size cell_at)
 static void
 slide_lag(Sliding *s, const RaFeature *feature, int lookup, Size cell_at)
 {
-	uint32		end = 0;		/* follows the last event that passes the filter */
+	uint32		end = 0;		/* index after the last event that passes the filter */
 	uint32		hi = 0;
 
 	for (const Reader *reader = s->readers; reader < s->readers + s->nreaders; reader++)

@@ -3,7 +3,7 @@
  *	  Scans each source of a backtest once, and turns its rows into visits.
  *
  * A row of a source enters the windows of the entities that stand for that source, and the stream's
- * rows read them.  Both come in time order, and the source's first among equal times.  A row that
+ * rows read them.  Both kinds of rows come in time order; among equal times, the source's rows come first.  A row that
  * counts for no feature is left out.
  */
 #include "postgres.h"
@@ -58,7 +58,7 @@ ra_source_scans(const RaWindowJob *job, RaSourceWindows *sources)
 	return scans;
 }
 
-/* Returns NULL if no partition needs the source */
+/* Begin a scan of a source's rows.  Returns NULL if no partition needs the source. */
 static SourceScan *
 open_scan(const RaWindowJob *job, RaSourceWindows *sources, RaFeatureSet *source)
 {

@@ -183,7 +183,7 @@ add_target(Splitter *splitter, int index, RaSieve *sieve)
 	const RaNeededEntity *needed = &splitter->job->needed.entities[index];
 	Target	   *target = palloc(sizeof(Target));
 	bool	   *varies = &splitter->split.varies[index];
-	bool		label_is_read = false;	/* does a row need it to read a window? */
+	bool		label_is_read = false;	/* true if a lookup reads one of the label's columns */
 
 	*target = (Target) {index, entity, needed, history->from,
 		.visit = palloc0(ra_visit_size(&ra_window_entity(fs, index)->spec))};
@@ -282,8 +282,9 @@ split_portion(Splitter *splitter, const RaStoredRow *rows, Size n)
 }
 
 /*
- * Split n stored rows, and the refused ones and those of sources before them.  If n is 0, take all
- * refused rows.  Returns how many are done, which is less than n if a source must fetch more rows.
+ * Write the visits of n stored rows, and of the refused rows and source rows that precede them.  If n is 0, write those
+ * of all remaining refused rows.  Returns the number of stored rows done, which is less than n if a source must fetch
+ * more rows.
  */
 static Size
 split_rows(Splitter *splitter, const RaStoredRow *rows, Size n)
@@ -382,7 +383,7 @@ visit_versions(Splitter *splitter, const Target *target, const RaRow *now, const
 	visit_windows(splitter, target, now, false);
 }
 
-/* Return RaVisit.serial */
+/* Return the value of the key's integer column for RaVisit.serial, or a falling counter if there is none */
 static int64
 serial_of(const Splitter *splitter, const RaRow *row)
 {
@@ -431,7 +432,7 @@ split_refused(Splitter *splitter, int64 until)
 	}
 }
 
-/* Switch to an empty context, number the visit's row, and take its arrival into the floors */
+/* Begin a row: switch to an empty memory context, number the row, and update job->floors with its arrival */
 static void
 begin_row(Splitter *splitter, RaVisit *visit)
 {
@@ -510,7 +511,7 @@ visit_windows(Splitter *splitter, const Target *target, const RaRow *row, bool r
 		write_visit(splitter, target, own_lookup, own.hash, flags | RA_VISIT_OWN);
 }
 
-/* Identify the window that a row reads.  That of a source is hashed as its own rows are. */
+/* Identify the window that a row reads.  For a source's window, the values are hashed like the source's own rows. */
 static RaEntityId
 lookup_id(const RaFeatureSet *fs, const RaLookup *lookup, const RaRow *row)
 {

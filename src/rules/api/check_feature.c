@@ -56,9 +56,9 @@ static void emit_row(RaRuleSet *rs, const RaRow *row, const RaCheck *check, Retu
 
 
 /*
- * check_feature(stream text, feature text, sample int, all_compared bool): one row for each
- * difference, or for all entities that were compared (entity text, event_key text, event_time
- * timestamptz, value text, expected text)
+ * check_feature(stream text, feature text, sample int, all_compared bool): return a row for each difference or, with
+ * all_compared, for each compared entity (entity text, event_key text, event_time timestamptz, value text, expected
+ * text)
  */
 Datum
 ra_check_feature_fn(PG_FUNCTION_ARGS)

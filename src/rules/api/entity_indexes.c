@@ -132,7 +132,10 @@ add_index(ReturnSetInfo *result, Oid relid, const char *columns)
 						 (bool[]) {!OidIsValid(relid), !OidIsValid(relid)});
 }
 
-/* Does the tree call a user-defined function?  In an index, that would run with the privileges of any writer. */
+/*
+ * Does the tree call a user-defined function?  In an index, such a function would run with the privileges of any
+ * writer.
+ */
 static bool
 calls_users(Node *node, void *unused)
 {

@@ -119,7 +119,7 @@ ra_event_row(const RaFeatureSet *fs, Jsonb *event, RaRow *row)
 	tuple.t_data = header;
 	heap_deform_tuple(&tuple, desc, values, nulls);
 
-	/* generated columns can read the time, or the time can be one of them */
+	/* default the event time before generating columns, which may read it, and after, since it may be generated */
 	if (!TupleDescAttr(desc, time)->attgenerated)
 		default_to_now(fs, &values[time], &nulls[time]);
 	ra_generate_columns(fs, desc, values, nulls, named);
@@ -440,7 +440,7 @@ apply_aliases(Names *names, Oid relid)
 		Column	   *column = alias->attno > 0 && alias->attno <= names->ncolumns ?
 			&names->columns[alias->attno - 1] : NULL;
 
-		/* since the latest check, somebody may have added or dropped the column */
+		/* skip an outdated alias, whose column has since been added or dropped */
 		if (alias->attno == 0 ? get_attnum(relid, name) != InvalidAttrNumber :
 			column == NULL || column->name == NULL)
 			continue;
@@ -608,7 +608,7 @@ read_value(Form_pg_attribute att, JsonbValue value, bool *isnull)
 	bool		is_json = type == JSONOID || type == JSONBOID;
 	Datum		datum;
 
-	/* as a time, 20260101 could be a date or a number of seconds */
+	/* refuse JSON of the wrong kind; for a time column, the number 20260101 could be a date or seconds */
 	if ((value.type == jbvNumeric &&
 		 (category == TYPCATEGORY_DATETIME || category == TYPCATEGORY_TIMESPAN)) ||
 		(value.type == jbvBinary && !is_json && category != TYPCATEGORY_ARRAY &&
@@ -736,7 +736,7 @@ convert_to_utc(JsonbValue *value, Oid type)
 	if (strpbrk(string, "Tt ") == NULL)
 		return false;
 
-	/* an error about the syntax should name the column's type */
+	/* parse as the column's type first, so that a syntax error names that type */
 	(void) OidInputFunctionCall(type == DATEOID ? F_DATE_IN : F_TIMESTAMP_IN, string, type, -1);
 
 	/* a time without a zone stays as it is */

@@ -268,8 +268,8 @@ find_override(const Inquiry *inquiry)
 }
 
 /*
- * Set the row's column that joins the entity's references to a value that leads to the requested entity.  This is
- * needed if the limit's maximum reads these references.
+ * Set the row's join column to a value from which the references lead to the requested entity.  This is needed if the
+ * limit's maximum reads those references.
  */
 static void
 link_row(Inquiry *inquiry, Snapshot snapshot)

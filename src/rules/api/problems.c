@@ -14,8 +14,8 @@
 PG_FUNCTION_INFO_V1(ra_load_problems);
 
 /*
- * risk_alert_internal._load_problems(stream_id int): kind, name, SQLSTATE, message and hint for
- * each reference, feature, model and rule of any status, as this transaction has left them
+ * risk_alert_internal._load_problems(stream_id int): kind, name, SQLSTATE, message and hint for each reference,
+ * feature, model and rule that cannot be loaded, whatever its status.  The current transaction's changes are included.
  */
 Datum
 ra_load_problems(PG_FUNCTION_ARGS)

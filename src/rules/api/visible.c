@@ -7,12 +7,12 @@
  * snapshot: as the current user, and as the owner.
  *
  * A policy cannot be applied to a refused row, of which only some columns are kept.  So such rows
- * count as hidden from every role that policies restrict.  So do the rows of an entity whose
- * columns the role may not read, since it cannot count them, and those of computed entities, of
- * nested features, of hops() and of other streams.
+ * count as hidden from every role that policies restrict.  The rows of an entity also count as hidden if the role may
+ * not read the entity's columns, since it cannot count them.  So do the rows of computed entities, of nested features,
+ * of hops() and of other streams.
  *
  * The same holds for all entities of a cluster-wide stream or a table of Citus.  The counts would
- * miss the rows of other plain nodes, and Citus applies FORCE ROW LEVEL SECURITY to the owner's.
+ * miss the rows of other plain nodes, and Citus applies FORCE ROW LEVEL SECURITY to the owner's count too.
  */
 #include "postgres.h"
 

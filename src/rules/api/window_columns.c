@@ -127,8 +127,8 @@ ra_computed_index(PG_FUNCTION_ARGS)
 }
 
 /*
- * Return the index on the parts by which features/load/entity_filter.c can find an entity's rows,
- * or NULL if one of them has an index
+ * Return the definition of an index with which features/load/entity_filter.c could find an entity's rows.  Returns NULL
+ * if a usable part of the entity is already indexed.
  */
 static char *
 missing_index(const RaFeatureSet *fs, const RaEntity *entity)
@@ -162,7 +162,7 @@ missing_index(const RaFeatureSet *fs, const RaEntity *entity)
 }
 
 /*
- * Must the table's owner vet an expression before indexing it?  One that fails would fail the
+ * Must the table's owner vet an expression before indexing it?  An index expression that raises an error would fail the
  * INSERT, and a user's function would run with the owner's rights.
  */
 static bool
@@ -182,7 +182,10 @@ is_risky(Node *node, void *unused)
 	return !known || expression_tree_walker(node, is_risky, unused);
 }
 
-/* Return the column that a part of an entity is, or by which its reference is matched; else 0 */
+/*
+ * If a part of an entity is a column of the stream's table, return that column.  If it is a column of a reference,
+ * return the event's column by which the reference is matched.  Otherwise return 0.
+ */
 static AttrNumber
 narrowing_column(const RaFeatureSet *fs, AttrNumber part)
 {

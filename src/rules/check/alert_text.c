@@ -20,7 +20,7 @@
 #include "rules/parse/references.h"
 #include "rules/trust/trust.h"
 
-/* Checks something of a rule, and returns its canonical text or NULL */
+/* A function that checks a rule's entity or an expression of its reason, and returns the canonical text or NULL */
 typedef char *(*Check) (const RaNames *names, const char *text, Oid author);
 
 PG_FUNCTION_INFO_V1(ra_entity_expressions);
@@ -63,7 +63,7 @@ ra_check_reason_expressions(int32 stream_id, List *pieces, const char *search_pa
 	}
 }
 
-/* Run a check as the author, who is restricted to code that superusers own meanwhile */
+/* Run a check as the expression's author, allowing only code that superusers own */
 static char *
 check_restricted(Check check, int32 stream_id, const char *text, const char *search_path,
 				 Oid author)

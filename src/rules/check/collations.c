@@ -50,7 +50,7 @@ ra_feature_collation(const RaNames *names, const RaFeatureRow *row)
 	return argument.collation;
 }
 
-/* A step of ra_attempt() */
+/* Parse a feature's argument to find its collation; a callback of ra_attempt() */
 static void
 parse_argument(void *arg)
 {
@@ -115,7 +115,10 @@ is_comparison(Oid opno)
 	return get_op_btree_interpretation(opno) != NIL;
 }
 
-/* The collation of the first argument that is a feature with one of its own; else the default */
+/*
+ * Return the collation of the first argument that is a feature with a collation of its own.  Returns the default
+ * collation if there is no such argument, or if any argument has a COLLATE clause.
+ */
 static Oid
 collation_of(const RaNames *names, List *args)
 {

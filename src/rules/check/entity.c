@@ -41,7 +41,7 @@ ra_entity_parse(const RaNames *names, const char *text, const char *what, Oid ow
 	return ra_entity_stored(names, columns, NULL, owner);
 }
 
-/* In a list of columns, names such as user or e-mail need no quotes */
+/* Is the text a plain list of column names?  In such a list, names like user or e-mail need no quotes. */
 static bool
 is_column_list(const RaNames *names, const char *text)
 {
@@ -132,7 +132,7 @@ ra_entity_canonical(const RaNames *names, List *parts, Oid owner)
 	return computed ? ra_expr_canonical(names, (Node *) items, RA_EXPR_ENTITY, owner) : NULL;
 }
 
-/* Alerts separate an entity's names and values by commas and equals signs, so a label has none */
+/* A label has no commas or equals signs, since alerts use those to separate an entity's names and values */
 char *
 ra_entity_label(const RaNames *names, Node *part)
 {
@@ -168,8 +168,9 @@ ra_entity_check(const RaNames *entity_names, List *entity, const RaNames *lookup
 }
 
 /*
- * Two columns of one table must have the same type and collation.  Otherwise the lookup is
- * converted, if that cannot make different values equal.
+ * Return a part of a lookup in the type of the entity's part.  If both are columns of one table, they must have the
+ * same type and collation.  Otherwise the lookup is converted, provided that the conversion cannot make different
+ * values equal.
  */
 static Node *
 fit_lookup(const RaNames *entity_names, Node *entity, const RaNames *lookup_names, Node *lookup)

@@ -71,7 +71,7 @@ ra_check_feature(PG_FUNCTION_ARGS)
 	int64		span;
 	int32		span_months;
 
-	/* until ALTER EXTENSION UPDATE, the function has no source, last and computed entities */
+	/* an older SQL declaration, in use until ALTER EXTENSION UPDATE, allows no source, "last" or computed entity */
 	bool		released = PG_NARGS() == ARG_SOURCE;
 
 	for (int i = 0; i < ARG_SOURCE; i++)
@@ -116,7 +116,7 @@ ra_check_feature(PG_FUNCTION_ARGS)
 					PG_ARGISNULL(ARG_FILTER) ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(ARG_FILTER)));
 	if (source != NULL)
 	{
-		/* even a feature that names no column tells how many rows the source has, and when */
+		/* any feature reveals the number and times of the source's rows, so require the right to read their time */
 		AttrNumber	time_attno = ra_column_by_name(feature.window.rel, source->event_time);
 
 		if (time_attno != 0)
@@ -185,7 +185,7 @@ check_aggregate(Feature *feature, const char *aggregate, const char *filter_text
 	set_text(feature, OUT_VALUE,
 			 value != NULL ? ra_expr_canonical(names, value, RA_EXPR_VALUE, feature->owner) : NULL);
 
-	/* in SQL, such a clause would apply after the last events are chosen */
+	/* refuse FILTER, which by SQL's rules would apply only after the last events have been chosen */
 	if (filter != NULL && feature->last > 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -210,7 +210,7 @@ check_aggregate(Feature *feature, const char *aggregate, const char *filter_text
 			 filter != NULL ? ra_expr_canonical(names, filter, RA_EXPR_FILTER, feature->owner) : NULL);
 }
 
-/* Refuse aggregates that have no meaning with "last" or a source, or without them */
+/* Refuse an aggregate that conflicts with the feature's source or "last", or that needs "last" and lacks it */
 static void
 check_function(const Feature *feature, RaAggregateFunction function, double offset)
 {

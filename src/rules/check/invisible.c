@@ -103,7 +103,7 @@ ra_show_invisible(PG_FUNCTION_ARGS)
 	pg_wchar	before = 0;
 	StringInfoData shown;
 
-	/* without an encoding, characters beyond ASCII are just bytes */
+	/* convert to UTF-8, except from SQL_ASCII, where characters beyond ASCII are just bytes */
 	if (GetDatabaseEncoding() != PG_SQL_ASCII)
 		name = pg_server_to_any(name, strlen(name), PG_UTF8);
 	initStringInfo(&shown);

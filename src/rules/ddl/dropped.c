@@ -1,10 +1,10 @@
 /*
  * dropped.c
- *	  Keeps the stream of a dropped table from naming another table.
+ *	  Keeps a stream whose table was dropped from pointing to another table that reuses the OID.
  *
- * The stream outlives its table.  A dump has the table's OID as a number then, and the server that
- * restores it may give that OID to any table.  So the OID is replaced with one from the very end of
- * the range, which a new server does not reach.  The upgrade from 0.2 does the same.
+ * The stream outlives its table.  A dump then has the dropped table's OID as a plain number, and the server that
+ * restores it may give that OID to any table.  So the OID is replaced with one from the very end of the range, which a
+ * new server does not reach.  The upgrade from 0.2 does the same.
  */
 #include "postgres.h"
 
@@ -43,7 +43,8 @@ ra_dropped_command(RaCommand *command)
 
 /*
  * Replace the stream's table with the placeholder, whatever the caller's privileges and snapshot.
- * Whoever has locked the stream may be waiting for the table, so it is then left to a later DROP.
+ * If another transaction has locked the stream's row, it may be waiting for the table.  To avoid a deadlock, the row is
+ * then skipped, and left to a later DROP.
  */
 static void
 detach(int32 stream_id, Oid placeholder)

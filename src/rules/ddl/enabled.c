@@ -2,8 +2,8 @@
  * enabled.c
  *	  Keeps our triggers firing for replicated rows after ENABLE TRIGGER ALL.
  *
- * Loaders and pg_restore put DISABLE TRIGGER ALL and ENABLE TRIGGER ALL around their work.  That
- * leaves ordinary triggers, where some of ours were enabled ALWAYS or for replicas only.
+ * Loaders and pg_restore put DISABLE TRIGGER ALL and ENABLE TRIGGER ALL around their work.  Afterwards all triggers
+ * fire in the default mode, although some of ours were enabled ALWAYS or for replicas only.
  */
 #include "postgres.h"
 
@@ -25,7 +25,7 @@ ra_enabled_command(RaCommand *command)
 	const Node *statement = command->pstmt->utilityStmt;
 	RangeVar   *table = NULL;
 
-	/* the statement may be gone after the command */
+	/* copy the table's name, since the command may free the statement */
 	if (enables_all(statement) && ra_extension_concerned())
 		table = copyObject(((const AlterTableStmt *) statement)->relation);
 	ra_command_run(command);
@@ -49,7 +49,10 @@ enables_all(const Node *statement)
 	return false;
 }
 
-/* Call _repair_triggers(), which is missing until ALTER EXTENSION UPDATE, as our owner */
+/*
+ * Call _repair_triggers() as the extension's owner.  Does nothing while ALTER EXTENSION UPDATE is pending, since the
+ * function may be missing.
+ */
 static void
 repair_triggers(Oid relid)
 {

@@ -3,9 +3,9 @@
  *	  Records the former names of enum labels and of the columns of referenced tables.
  *
  * Earlier versions of a rule set and their alerts keep the names of their time, and are translated
- * when they are used (sql/install/rules/former_names.sql).  A record must be later than the version
- * that rename.c makes for the same command, so this hook encloses that one.  rename.c itself
- * records the columns of watched tables.
+ * when they are used (sql/install/rules/former_names.sql).  A former name must be recorded after rename.c has made a
+ * new version for the same command, so this file's hook wraps the hook of rename.c.  rename.c itself records the
+ * columns of watched tables.
  */
 #include "postgres.h"
 
@@ -55,7 +55,7 @@ ra_former_names_command(RaCommand *command)
 	}
 }
 
-/* Does the database have the table for the records?  Before the update to 0.4 it does not. */
+/* Does table renamed_member exist?  It is missing before the update to 0.4. */
 static bool
 has_record_table(void)
 {

@@ -5,9 +5,9 @@
  * While such a command waits for a long reader, such as pg_dump, payments queue up behind it.
  * Payments cannot give up instead: without the configuration and the queue, a row can be neither
  * scored nor captured.  So a command without a lock_timeout is cancelled when it has waited too
- * long for one of our tables.  A timer looks at what it waits for, since lock_timeout would also
- * apply to the other tables of the database.  An explicit LOCK only gets a warning, since a timeout
- * would not limit how long it is held.
+ * long for one of our tables.  A timer checks which lock the command is waiting for, because setting lock_timeout would
+ * also apply to the other tables of the database.  An explicit LOCK only gets a warning, since a timeout would not
+ * limit how long it is held.
  */
 #include "postgres.h"
 
@@ -67,7 +67,7 @@ ra_maintenance_command(RaCommand *command)
 
 	if (timer == MAX_TIMEOUTS)
 		timer = RegisterTimeout(USER_TIMEOUT, look_at_wait);
-	disable_timeout(timer, false);	/* an index's function may run such a command too */
+	disable_timeout(timer, false);	/* already running if called from an index's function */
 	list_our_relations();
 	gave_up = false;
 	enable_timeout_every(timer, GetCurrentTimestamp(), LOOK_MS);
@@ -126,7 +126,10 @@ look_at_wait(void)
 	kill(MyProcPid, SIGINT);
 }
 
-/* Warn of a lock on the configuration, which view protection cannot report since it waits too */
+/*
+ * Warn of an exclusive LOCK on a configuration table.  The view risk_alert.protection cannot report that lock, because
+ * the view would have to wait for it too.
+ */
 static void
 warn_of_lock(const LockStmt *lock)
 {

@@ -144,7 +144,7 @@ find_object(ObjectType type, Node *name)
 	return object;
 }
 
-/* Add the object's name as expressions have it, or the names of an extension's members */
+/* Add the object's name, as stored expressions spell it, to the search.  For an extension, add its members' names. */
 static void
 add_object(Search *search, ObjectAddress object)
 {

@@ -2,10 +2,10 @@
  * referenced.c
  *	  Protects the tables and columns that references and features over other streams use.
  *
- * The server's dependencies would have to belong to the stream's capture trigger, and then CASCADE
- * would stop all scoring.  So the columns in use are noted before a command, and compared after it.
- * With CASCADE a drop succeeds, and only the reference and what uses it stop working.  A column can
- * get another type if the rules and features that worked before still work with it.
+ * Entries in pg_depend would have to belong to the stream's capture trigger, so CASCADE would drop that trigger and
+ * stop all scoring.  So the columns in use are noted before a command, and compared after it.  With CASCADE a drop
+ * succeeds, and only the reference and what uses it stop working.  A column can get another type if the rules and
+ * features that worked before still work with it.
  */
 #include "postgres.h"
 
@@ -253,7 +253,7 @@ is_retyped(const Column *column)
 		 now.attcollation != column->before.attcollation);
 }
 
-/* If the statement changes column types, return what is already broken in the table's readers */
+/* If the statement changes column types, return the problems that the streams reading the table already have */
 static List *
 note_problems(Node *stmt, const List *columns)
 {
@@ -280,8 +280,8 @@ note_problems(Node *stmt, const List *columns)
 		return NIL;
 
 	/*
-	 * Loading keeps a weak lock on a referenced table, and upgrading that could deadlock.  A
-	 * watched table is left to rename.c, which must lock the stream first.
+	 * Take ALTER TABLE's lock now.  Loading a rule set would take a weak lock on the referenced table, and upgrading
+	 * that lock could deadlock.  A watched table is left to rename.c, which must lock the stream first.
 	 */
 	if (ra_stream_by_relid(relid) == 0)
 		(void) AlterTableLookupRelation((AlterTableStmt *) stmt, AccessExclusiveLock);
@@ -319,7 +319,7 @@ follow_types(const List *columns, const List *known)
 		if (column->use->in_windows != NIL)
 			ra_capture_truncate(stream->relid);
 
-		/* a reference's own stream comes before those that have this stream as a source */
+		/* streams with a reference to the table are adapted first, then the streams that use them as a source */
 		streams = list_delete_int(streams, stream->stream_id);
 		streams = reference_name(column->use) != NULL ? lcons_int(stream->stream_id, streams) :
 			lappend_int(streams, stream->stream_id);

@@ -73,7 +73,7 @@ ra_repack_command(RaCommand *command)
 	ra_command_run(command);
 }
 
-/* Raise an error if scoring depends on the table.  Takes REPACK's lock, which keeps watch() out. */
+/* Raise an error if scoring depends on the table.  Takes REPACK's lock, so that watch() cannot run meanwhile. */
 static void
 check_table(const RangeVar *table)
 {

@@ -8,10 +8,11 @@
  * it creates the capture trigger, everything that the refresh needs exists, and no row can have
  * been captured yet.  Only the privileges of the rules' authors come later still, so the stream is
  * refreshed again when these are granted.  A parallel restore may also fill our tables after it has
- * created a trigger, so streams that have their trigger are refreshed after each of these tables.
+ * created a trigger, so the streams whose trigger exists are refreshed each time that one of our tables has been
+ * loaded.
  *
  * Timers may be due as soon as they are restored, but their rows or the authors' privileges can come
- * later.  So a session that restores timers holds a lock that defers them until it ends.
+ * later.  So a session that restores timers holds a lock that defers the timers until the session ends.
  *
  * pg_upgrade creates the triggers while our tables are empty, and transfers the data files
  * afterwards.  Columns and types are unchanged, but the dependencies that prevent dropping them are
@@ -141,7 +142,10 @@ take_turn(void)
 	LockDatabaseObject(ExtensionRelationId, ra_extension_oid(&version), 1, ExclusiveLock);
 }
 
-/* It is an advisory lock, since an error in the restore would release any other */
+/*
+ * Return the tag of the lock that defers timers.  It is an advisory lock, since an error during the restore would
+ * release any other kind.
+ */
 static LOCKTAG
 timers_lock(void)
 {
@@ -183,7 +187,7 @@ is_grant(const Node *statement)
 		(grant->objtype == OBJECT_TABLE || grant->objtype == OBJECT_SCHEMA);
 }
 
-/* Refresh the streams that read the table concerned; for a schema, all streams */
+/* After a GRANT on a table, refresh the streams that read the table.  After a GRANT on a schema, refresh all. */
 static void
 granted(const GrantStmt *grant)
 {

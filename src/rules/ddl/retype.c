@@ -143,7 +143,7 @@ adapt_node(Node *node, Retyping *retyping)
 	{
 		ListCell   *lc;
 
-		/* elements without a type would all be text */
+		/* cast the elements to the new type, since an array of untyped literals would be text[] */
 		foreach(lc, ((A_ArrayExpr *) node)->elements)
 		{
 			Node	   *element = lfirst(lc);

@@ -9,7 +9,7 @@
  * The record is therefore neither dumped nor removed by DROP OWNED, and a restore makes it again
  * when it refreshes the stream.
  *
- * REASSIGN OWNED passes rules, features, models and references on like other objects.
+ * REASSIGN OWNED gives rules, features, models and references to the new owner, as it does other objects.
  */
 #include "postgres.h"
 
@@ -59,7 +59,10 @@ ra_pin_roles(int32 stream_id, const List *roles)
 	CommandCounterIncrement();
 }
 
-/* risk_alert_internal._rules_run_as_this_role(stream_id int): pin those that it needs now */
+/*
+ * risk_alert_internal._rules_run_as_this_role(stream_id int): record in pg_shdepend the roles that the stream needs
+ * now, so that they cannot be dropped.
+ */
 Datum
 ra_repin_roles(PG_FUNCTION_ARGS)
 {
@@ -72,7 +75,7 @@ ra_repin_roles(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
-/* Return the function that the records name; InvalidOid before the extension is updated to 0.4 */
+/* Return the function to which our pg_shdepend rows refer; InvalidOid before the extension is updated to 0.4 */
 static Oid
 pinning_function(void)
 {
@@ -97,7 +100,7 @@ ra_roles_command(RaCommand *command)
 		return;
 	}
 
-	/* the server would refuse too, but without saying what to do */
+	/* refuse to drop a role that rules need; the server would refuse too, but without saying what to do */
 	if (IsA(stmt, DropRoleStmt))
 	{
 		args[0] = role_array(((DropRoleStmt *) stmt)->roles);

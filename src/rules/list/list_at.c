@@ -281,7 +281,7 @@ read_versions(PastList *list, const char *table, Oid index, ScanKey key, bool en
 
 		/*
 		 * The transaction that removed the value may be the one that added it, or have begun
-		 * earlier.  Such a version matches at no time, but is kept as a reason for doubt.
+		 * earlier.  Such a version matches at no time, but is kept so that was_listed() can mark the list as doubtful.
 		 */
 		if (ended)
 			until = Min(until, time_of(tuple, desc, Anum_past_ended_at));

@@ -35,7 +35,7 @@ ra_file_lines(PG_FUNCTION_ARGS)
 	const char *s = VARDATA_ANY(file);
 	const unsigned char *bytes = (const unsigned char *) s;
 	bool		big_endian = is_utf16(bytes, len, true);
-	bool		truncated = false;	/* UTF-16 that ends with something else */
+	bool		truncated = false;	/* true if UTF-16 ends in half a character or in UTF-8 */
 	ArrayBuildState *lines = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 	const char *end;
 
@@ -67,8 +67,8 @@ ra_file_lines(PG_FUNCTION_ARGS)
 
 /*
  * Is the file UTF-16 in the given byte order?  Without a byte-order mark, most bytes 0x0A must be
- * line feeds in that order.  If there is none, most characters must be in Latin-1.  A stray zero
- * byte in a UTF-8 file passes neither test, and is reported later.
+ * line feeds in that order.  If the file has no byte 0x0A, most characters must be in Latin-1.  A stray zero byte in a
+ * UTF-8 file passes neither test, and is reported later.
  */
 static bool
 is_utf16(const unsigned char *bytes, int len, bool big_endian)

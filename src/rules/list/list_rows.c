@@ -252,7 +252,7 @@ new_value(Changes *changes, ChangedList *list, Datum value)
 				 errmsg("a value for list \"%s\" is empty", list->name),
 				 errdetail("It is that of row " UINT64_FORMAT ".", changes->row)));
 
-	/* COPY removes quotes only in CSV format */
+	/* refuse a value that is still in quotes; COPY removes them only in CSV format */
 	len = VARSIZE_ANY_EXHDR(result);
 	if (ra_list_is_textual(list->form) && len > 1 && VARDATA_ANY(result)[0] == '"' &&
 		VARDATA_ANY(result)[len - 1] == '"')
@@ -277,7 +277,7 @@ take_new_row(Changes *changes, HeapTuple tuple, HeapTuple old, TupleDesc desc)
 	if (old != NULL)
 		heap_deform_tuple(old, desc, before, was_null);
 
-	/* a spreadsheet writes rows that were emptied: ,,, */
+	/* skip an empty row, which a spreadsheet exports as ",,," */
 	if (changes->is_copy && nulls[COL_LIST] && nulls[COL_VALUE] && nulls[COL_EXPIRES] &&
 		nulls[COL_NOTE])
 		return NULL;

@@ -40,7 +40,7 @@ ra_list_scan_save(SysScanDesc scan, HeapTuple tuple, RaListProgress *progress, M
 	bool		isnull;
 	MemoryContext old;
 
-	/* without the index, entries come in no order */
+	/* without the index, entries come in no order, so the scan cannot be continued from a value */
 	if (scan->irel == NULL)
 		return;
 

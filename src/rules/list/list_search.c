@@ -127,7 +127,7 @@ ra_typed_phrases(PG_FUNCTION_ARGS)
 				accumArrayResult(found, CStringGetTextDatum(phrase), false, TEXTOID,
 								 CurrentMemoryContext);
 			else if (valid && type.category == TYPCATEGORY_DATETIME)
-				break;			/* the start of another time, as 10:00 is of 10:00+02 */
+				break;			/* a shorter phrase would cut this time, as 10:00 cuts 10:00+02 */
 			pfree(phrase);
 		}
 	}

@@ -122,7 +122,7 @@ ra_spellings_get(List **indexes, MemoryContext cxt, int32 list_id, const RaListT
 	}
 	if (index == NULL)
 	{
-		/* keep it from the start, so that an interrupted read can be continued */
+		/* store the index before filling it, so that an interrupted read can be continued */
 		index = create_index(type);
 		keep_index(indexes, cxt, index);
 	}
@@ -178,7 +178,7 @@ ra_spellings_with_history(const text *name, const RaListType *type)
 	ra_budget_pause();
 	PG_TRY();
 	{
-		/* in this order, an entry that is removed in between is found twice and not missed */
+		/* read current entries before past ones, so that an entry removed in between is found twice, not missed */
 		index = create_index(type);
 		read_entries(index, ra_list_id(VARDATA_ANY(name), len));
 		read_history(index, name);
@@ -324,7 +324,7 @@ is_usual_spelling(RaListType *type, const char *entry, Datum value)
 	return strncmp(entry, usual, len) == 0 && entry[len] == '\0';
 }
 
-/* Index an entry that was parsed to the value, unless a lookup by text finds it */
+/* Index an entry under its parsed value, unless a lookup by the value's text would find the entry anyway */
 static void
 add_entry(RaSpellings *index, const char *entry, Datum value)
 {
@@ -368,7 +368,7 @@ add_entry(RaSpellings *index, const char *entry, Datum value)
 	bucket->first = spelling;
 }
 
-/* Hand an index over to its owner.  Until then, it is in the caller's memory. */
+/* Append an index to *indexes, and move it from the caller's memory context to cxt */
 static void
 keep_index(List **indexes, MemoryContext cxt, RaSpellings *index)
 {
@@ -424,7 +424,10 @@ ra_spellings_find(RaSpellings *index, Datum value, bool networks)
 	return found;
 }
 
-/* Return a list of the plain entry that would equal the value, unless it is the usual spelling */
+/*
+ * Return a list with the plain entry that would equal the value.  Returns NIL for most integers and other values whose
+ * only plain entry is their usual text, which a lookup tries anyway.
+ */
 static List *
 plain_spelling(const RaSpellings *index, Datum value)
 {
@@ -441,7 +444,7 @@ plain_spelling(const RaSpellings *index, Datum value)
 		return list_make1(DatumGetCString(DirectFunctionCall1(numeric_out, value)));
 	}
 
-	/* 1.234.567.890 has the form of an address */
+	/* an integer written as 1.234.567.890 looks like an IPv4 address, and so counts as a plain entry */
 	if (n >= 1000000000 && n < INT64CONST(1000000000000))
 		return list_make1(psprintf("%d.%03d.%03d.%03d", (int) (n / 1000000000),
 								   (int) (n / 1000000 % 1000), (int) (n / 1000 % 1000),

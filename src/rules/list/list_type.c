@@ -106,7 +106,7 @@ ra_list_type_init(RaListType *type, Oid oid, Oid collation, MemoryContext cxt)
 	Oid			function;
 	bool		ignored;
 
-	/* the functions that take these OIDs can be called from SQL */
+	/* check the OIDs, since a caller in SQL can pass any number */
 	if (!get_typisdefined(oid) ||
 		(OidIsValid(collation) && !SearchSysCacheExists1(COLLOID, ObjectIdGetDatum(collation))))
 		ereport(ERROR,
@@ -285,7 +285,7 @@ ra_list_type_is_ambiguous(RaListType *type, const char *entry)
 	Datum		usual;
 	bool		valid;
 
-	/* Save the parsing where no setting applies, and for dates that begin with a full year */
+	/* no need to parse if no setting affects the type, or if a date begins with a full year */
 	if (!type->needs_settings || type->category == TYPCATEGORY_ENUM ||
 		(type->category == TYPCATEGORY_DATETIME && strspn(entry, "0123456789") == 4 &&
 		 entry[4] == '-'))
@@ -334,7 +334,10 @@ is_relative_time(const char *entry)
 	return false;
 }
 
-/* Is the error about the entry?  Input functions use many codes, so the others are listed. */
+/*
+ * Does the error mean that the entry is invalid?  Input functions use many SQLSTATEs, so this lists the ones that have
+ * other causes.
+ */
 static bool
 rejects_input(int sqlerrcode)
 {
@@ -420,7 +423,7 @@ ra_list_type_hash(RaListType *type, Datum value)
 	if (OidIsValid(type->hash.fn_oid))
 		return DatumGetUInt32(FunctionCall1Coll(&type->hash, type->collation, value));
 
-	/* types such as money and bit have only a B-tree operator class */
+	/* hash the value's text, since types such as money and bit have no hash function */
 	level = type->needs_settings ? ra_settings_enter() : -1;
 	string = OutputFunctionCall(&type->output, value);
 	ra_settings_leave(level);

@@ -434,7 +434,7 @@ ra_list_integer(const char *entry, Oid type, int64 *n)
 		if (!read_number(VARDATA_ANY(trimmed), VARSIZE_ANY_EXHDR(trimmed), &number))
 			return false;
 
-		/* 4.711 may be meant as a fraction, for a rule that compares the list with one */
+		/* do not read 4.711 as 4711, since another rule may compare the same list with fractions */
 		if (number.grouped != NULL && number.nruns == 2 && strchr(",.", number.separator[1]))
 			return false;
 		digits = number.grouped != NULL ? number.grouped : number.decimal;
@@ -604,7 +604,7 @@ check_network(RaListForm *form, const char *s, uint64 row)
 					   "Write networks as 192.0.2.0/24.");
 }
 
-/* Reject the traces of a file that was read in another encoding than it has */
+/* Reject a value that shows signs of a file that was read in the wrong encoding */
 static void
 check_encoding(RaListForm *form, const char *s, int len, uint64 row)
 {

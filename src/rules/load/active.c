@@ -3,8 +3,8 @@
  *	  Finds the features and columns on which the result of screening a row depends.
  *
  * These are the ones that active rules without a wait read, directly or through models and other
- * features.  Events carry more: what shadow rules, unused features and reasons read.  A change of
- * those must not turn the retry of a stored row into a new payment.
+ * features.  Events carry more: what shadow rules, unused features and reasons read.  If only those other values
+ * change, the retry of a stored row must not count as a new payment.
  */
 #include "postgres.h"
 

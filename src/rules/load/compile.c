@@ -111,7 +111,7 @@ ra_split_condition(RaLoader *loader, RaRule *rule)
 	List	   *conjuncts = make_ands_implicit(rule->condition->expr);
 	List	   *gate = NIL;
 	List	   *pending = NIL;
-	Bitmapset  *features = bms_copy(rule->hops);	/* a failed search fails the whole rule */
+	Bitmapset  *features = bms_copy(rule->hops);	/* in the first part, so that a failed hops() fails the rule */
 	Bitmapset  *limited = NULL;
 	RaIdentity	caller;
 	ListCell   *lc;

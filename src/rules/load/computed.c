@@ -37,7 +37,7 @@ ra_load_parts_of(RaLoader *loader, const RaExpression *user, Oid owner, List *pa
 	return attnos;
 }
 
-/* Return the number of a part that is an expression, compiling it if it is new */
+/* Return the number that stands for an expression in an entity or lookup, compiling the expression if it is new */
 static AttrNumber
 find_computed(RaLoader *loader, const RaExpression *user, Oid owner, Node *part)
 {

@@ -63,7 +63,10 @@ ra_load_hops(RaLoader *loader, RaFeatureDraft *draft, List *entity, List *lookup
 	fs->nature.may_fail = true;
 }
 
-/* _spread_problem() refuses such a definition, but a table can be distributed afterwards */
+/*
+ * Refuse hops() if the stream's rows are on several nodes.  _spread_problem() checks that when the feature is defined,
+ * but the table can be distributed afterwards.
+ */
 static void
 check_placement(const RaFeatureSet *fs)
 {

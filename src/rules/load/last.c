@@ -146,7 +146,7 @@ compile_value(RaLoader *loader, RaAggregateFunction function, Node *value, RaMea
 	measure->value = ra_compile(loader, value, &fs->nature);
 }
 
-/* Features whose packed rows have the same description share a measure */
+/* Return a text that describes the columns to pack.  Features with the same text share a measure. */
 static char *
 describe_columns(const RaFeatureSet *fs, const Bitmapset *columns)
 {

@@ -104,7 +104,7 @@ ra_load_lifecycle(RaLoader *loader)
 	foreach(lc, parties)
 		life->joins_terms |= lfirst_int(lc) >= RA_FIRST_COMPUTED;
 
-	/* without parties, only the key tells two customers' payments apart */
+	/* note if the key is generated, unless there are no parties: then only the key tells customers' payments apart */
 	for (int k = 0; has_parties && k < rs->fs.key.n; k++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, rs->fs.key.attnos[k] - 1);

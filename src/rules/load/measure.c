@@ -135,7 +135,7 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 	{
 		NullTest   *test;
 
-		/* a measure over the same values knows how many there are */
+		/* count(x) can share an existing measure of x, which also counts its values */
 		foreach(lc, loader->measure_keys[entity])
 		{
 			m = &e->measures[foreach_current_index(lc)];
@@ -146,7 +146,7 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 				return foreach_current_index(lc);
 		}
 
-		/* else it is count(*) with one more condition */
+		/* otherwise treat count(x) as count(*) with the additional filter "x IS NOT NULL" */
 		if (new.attno > 0 &&
 			ra_attribute_is_not_null(RelationGetDescr(loader->names.rel), new.attno))
 		{
@@ -172,7 +172,7 @@ ra_find_measure(RaLoader *loader, int entity, const RaFeatureRow *row,
 		new.collation = InvalidOid;
 	}
 
-	/* find it, or make it */
+	/* reuse the measure that has the same key and class, or else add one */
 	foreach(lc, loader->measure_keys[entity])
 	{
 		if (e->measures[foreach_current_index(lc)].value_class == new.value_class &&

@@ -202,7 +202,7 @@ ra_link_models(RaRuleSet *rs)
 		}
 	}
 
-	/* if a model's own rule reports the contributing inputs, other rules need not */
+	/* a rule that uses one model reports the contributing inputs, unless the rule named after the model does so */
 	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
 		int			m;

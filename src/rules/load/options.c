@@ -146,7 +146,7 @@ ra_load_lookup_entity(RaLoader *loader, int lookup)
 	if (lookup < 0)
 		return NULL;
 
-	/* hops() passes through many entities, so use the name of the event's own column */
+	/* a hops() feature passes through many entities, so name the entity after the lookup's column in the event */
 	if (fs->entities[fs->lookups[lookup].entity].hops != NULL)
 		return ra_keep_entity(loader->rs, &fs->lookups[lookup].columns,
 							  fs->lookups[lookup].columns.names);

@@ -82,7 +82,7 @@ ra_add_party_rules(RaLoader *loader, RaVersion *config)
 	}
 }
 
-/* Return a Party for each column whose kind of party has ever been the subject of this action */
+/* Return a Party for each column whose kind of party has ever been the subject of this action, "block" or "trust" */
 static List *
 find_parties(const RaLoader *loader, const RaVersion *config, const char *action)
 {

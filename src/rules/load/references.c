@@ -176,7 +176,7 @@ load_reference(void *arg)
 
 /*
  * Return the role that reads the referenced table: the reference's owner if that role can read all of the table, or
- * else the table's owner.  A match that can only run as its own owner never gets the table owner's privileges.
+ * else the table's owner.  A match that must run as the reference's owner never gets the table owner's privileges.
  */
 static Oid
 choose_reader(const Draft *draft, const RaReference *reference, Node *exprs)
@@ -498,7 +498,7 @@ hash_definition(const RaReference *reference, const StringInfoData *identity)
 		hash_operand(&hash, shape->keys[i].row);
 	hash_operand(&hash, shape->low);
 
-	/* after columns have swapped their names, the same text reads other values */
+	/* hash the columns too, since the same text reads other values after two columns have swapped names */
 	for (int attno = -1; (attno = bms_next_member(reference->deciding, attno)) >= 0;)
 	{
 		const char *column = get_attname(reference->relid, (AttrNumber) attno, false);

@@ -12,7 +12,8 @@
  * As a result, adding such a feature does not invalidate the windows that payments read either.
  *
  * Uses are found by the names in the stored texts, because analyzing a text would lock the tables
- * that it mentions.  A name that happens to mean something else only makes a screen load more.
+ * that it mentions.  A false match, such as a column that is named like a feature, only makes a screen load more than
+ * it needs.
  */
 #include "postgres.h"
 
@@ -183,7 +184,7 @@ ra_find_screens(Relation rel, RaRuleSet *rs)
 	SysScanDesc scan;
 	HeapTuple	tuple;
 
-	/* a partition can have a screen of its own; reading the whole catalog is the quickest search */
+	/* a partition can have a screen of its own, so for a partitioned table scan all of pg_trigger */
 	ScanKeyInit(&key, Anum_pg_trigger_tgrelid, BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(RelationGetRelid(rel)));
 	scan = systable_beginscan(triggers, TriggerRelidNameIndexId, !partitioned, NULL,

@@ -6,8 +6,8 @@
  * Beside a feature over 30 days, the position of a card's previous payment would be kept for 30
  * days too.  So an entity that has long features gets a second window for its short ones.
  *
- * That window costs a lookup and a few hundred bytes, so it is made only if it takes a value out of
- * the long one.  Moving a count saves little, and moving what a long feature needs too, nothing.
+ * That window costs a lookup and a few hundred bytes, so it is made only if the long window then stores one value less
+ * for each event.  Moving a count saves little, and moving a value that a long feature also needs saves nothing.
  *
  * The choice is made from the stored texts, before a screen's rule set is reduced to what it needs.
  */
@@ -70,7 +70,10 @@ ra_mark_short(List *rows, bool by_screened)
 	}
 }
 
-/* Is the feature short, beside a long one, and does no longer feature need its measure? */
+/*
+ * Can the feature move to a short window?  It must be short and share its entity with a long feature, and its measure
+ * must not be needed by a feature with a longer window.
+ */
 static bool
 can_move(const RaFeatureRow *row, const List *rows, bool by_screened)
 {
@@ -93,7 +96,7 @@ can_move(const RaFeatureRow *row, const List *rows, bool by_screened)
 	return beside_long;
 }
 
-/* Would two features otherwise share their windows? */
+/* Would the two features share their windows, if neither were moved to a short window? */
 static bool
 same_entity(const RaFeatureRow *a, const RaFeatureRow *b, bool by_screened)
 {

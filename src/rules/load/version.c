@@ -9,9 +9,9 @@
  * An expression runs with the privileges of its author, the role that owned it in that version.
  * Running it as the caller would hand the caller's privileges to the author's functions.  If no
  * role has the author's name any more, the owner of a current rule or feature with the same text
- * takes its place.  Failing that the caller does, but the expression may then run only code that
- * superusers own (rules/trust/trust.c).  Code that has taken over a name since the version was made
- * is refused (rules/trust/reused.c).
+ * takes the author's place.  Failing that, the caller takes it, but the expression may then run only code that
+ * superusers own (rules/trust/trust.c).  Code that has taken over a name since the version was made is refused
+ * (rules/trust/reused.c).
  */
 #include "postgres.h"
 
@@ -44,7 +44,10 @@
 
 #define DEFINITION " FROM (VALUES ($1, $2)) v (stream_id, definition)"
 
-/* A table that was renamed is that of the present reference; one that is gone has the OID 0 */
+/*
+ * Returns a version's references.  If a table's name no longer resolves, as after a rename, the table of the present
+ * reference with the same name is used.  Failing that, the OID is 0.
+ */
 static const char references_query[] =
 "SELECT r.name, COALESCE(pg_catalog.to_regclass(r.table)::pg_catalog.oid,"
 " (SELECT p.relation::pg_catalog.oid FROM risk_alert.reference p WHERE p.stream_id = v.stream_id"

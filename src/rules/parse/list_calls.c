@@ -9,8 +9,8 @@
  * compares by the type of its argument.
  *
  * Version 0.2 stored the parser's cast: risk_alert.in_list('l'::text, (mail)::text).  In a call of
- * that form, with a cast on the list's name too, the cast counts as the parser's.  One that the
- * user wrote is stored with a further cast to varchar, so that it is not mistaken for it.
+ * that form, with a cast on the list's name too, the cast counts as the parser's.  A cast that the user wrote is stored
+ * with a further cast to varchar, so that it is not mistaken for the parser's cast.
  */
 #include "postgres.h"
 
@@ -90,8 +90,8 @@ is_list_call(const FuncExpr *call)
 }
 
 /*
- * Is the value text or varchar, also below its casts?  The call can then stay as it is, for an
- * owner who has the privilege on that variant only.
+ * Is the value text or varchar, also below its casts?  The call can then stay in_list(text, text), which matters if the
+ * rule's owner may execute only that variant.
  */
 static bool
 is_plain_text(Node *value)
@@ -116,7 +116,7 @@ compared_value(Node *argument, bool old_form)
 	Node	   *operand = optional_cast_operand(value);
 	Oid			type;
 
-	/* the parser puts its cast below these two */
+	/* the parser puts its cast below a NamedArgExpr or CollateExpr, so look inside those */
 	if (IsA(argument, NamedArgExpr))
 	{
 		NamedArgExpr *named = (NamedArgExpr *) argument;

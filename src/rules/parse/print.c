@@ -107,9 +107,9 @@ ra_expr_canonical(const RaNames *names, Node *expr, RaExprKind kind, Oid owner)
 	ra_settings_leave(nestlevel);
 
 	/*
-	 * Text that is read differently would make the rule mean something else
-	 * than its author wrote.  Trees may differ in harmless ways, such as in how
-	 * ANDs are nested or where a constant is converted, but not in what they use.
+	 * The printed text must parse back to the same expression, or the stored rule would not mean what its author wrote.
+	 * The two trees may differ in harmless ways, such as in how ANDs are nested or where a constant is converted, but
+	 * not in what they use.
 	 */
 	if (!equal(expr, again) && strcmp(used_objects(expr), used_objects(again)) != 0)
 		ereport(ERROR,
@@ -136,7 +136,7 @@ name_operators_mutator(Node *node, void *context)
 		Node	   *left = linitial(equal->args);
 		Node	   *right = lsecond(equal->args);
 
-		/* these and OpExpr are one struct */
+		/* DistinctExpr and NullIfExpr have the same struct as OpExpr, so changing the tag converts them */
 		NodeSetTag(equal, T_OpExpr);
 		equal->opresulttype = BOOLOID;
 		equal->opcollid = InvalidOid;

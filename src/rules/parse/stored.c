@@ -72,12 +72,12 @@ ra_attempt_stored(RaStored *stored, Oid owner, void (*step) (void *arg), void *a
 	if (attempt_as_stand_in(stored, step, arg) == NULL)
 		return NULL;
 
-	/* the owner's error tells which privilege is missing */
+	/* try again as the owner, to get the error that tells which privilege is missing */
 	*stored = (RaStored) {owner};
 	return ra_attempt(owner, step, arg);
 }
 
-/* Run the step as a superuser, and refuse whatever needs a role */
+/* Run the step as a superuser, and refuse any expression that must run as its own owner */
 static char *
 attempt_as_stand_in(RaStored *stored, void (*step) (void *arg), void *arg)
 {
@@ -103,7 +103,7 @@ ra_stored_role(const RaStored *stored)
 	if (stored->needs_role || (!stored->stand_in && may_call_ours(stored->owner)))
 		return stored->owner;
 
-	/* if that role was dropped, take one that may read nothing */
+	/* use risk_alert_reader; if it was dropped, use pg_checkpoint, which may read nothing */
 	return OidIsValid(reader_role()) ? reader_role() : ROLE_PG_CHECKPOINT;
 }
 
@@ -203,7 +203,10 @@ is_time_type(Oid type)
 	return category == TYPCATEGORY_DATETIME || category == TYPCATEGORY_TIMESPAN;
 }
 
-/* The owner of a domain, composite type or range can make a conversion run code at any time */
+/*
+ * A conversion to a user's domain, composite type or range must run as the expression's owner, because the type's owner
+ * can attach code to the conversion at any time.
+ */
 void
 ra_stored_converts_to(RaStored *stored, Oid type)
 {
@@ -214,7 +217,10 @@ ra_stored_converts_to(RaStored *stored, Oid type)
 		require_role(stored, psprintf("makes a value of type %s", format_type_be(type)));
 }
 
-/* The planner may replace an operator by its negator or commutator, which its owner chooses */
+/*
+ * An expression with an ordinary role's operator must run as the expression's owner.  The planner may replace the
+ * operator by its negator or commutator, and the operator's owner chooses those.
+ */
 void
 ra_stored_has_node(RaStored *stored, const Node *node, Oid opno)
 {
@@ -232,7 +238,10 @@ ra_stored_has_node(RaStored *stored, const Node *node, Oid opno)
 #endif
 }
 
-/* Note that the expression needs its role, because of what it does.  A stand-in must refuse it. */
+/*
+ * Record that the expression must run as its owner; "what" gives the reason.  Raises an error if a superuser is
+ * standing in for the owner.
+ */
 static void
 require_role(RaStored *stored, const char *what)
 {

@@ -1,6 +1,6 @@
 /*
  * flow.c
- *	  Tells which columns can reach the result of a stored expression, and how.  For forget().
+ *	  Tells which columns can reach the result of a stored expression, and how.  forget() uses this.
  *
  * The expression may be from an earlier version of a rule set, whose columns and functions no
  * longer exist.  So only its raw parse tree is used, and no name is looked up.
@@ -235,7 +235,8 @@ is_built_in(List *name, const char *const *names)
 }
 
 /*
- * Return the expression with "input" in place of each column.  It is not computable if one is left.
+ * Return the expression with "input" in place of each column.  If a column cannot be replaced, the expression is marked
+ * as not computable.
  */
 static char *
 make_formula(const char *source, Flow *flow)

@@ -59,7 +59,7 @@ ra_scan_tokens(const char *text)
 	RaToken    *first = palloc0(sizeof(RaToken));
 	int			level = client_min_messages;
 
-	/* the text may be prose, whose long words deserve no notice about truncated identifiers */
+	/* suppress notices about truncated identifiers, since the text may be prose with long words */
 	client_min_messages = Max(level, WARNING);
 
 	/* the lexer holds nothing but memory, so its errors need no subtransaction */
@@ -134,7 +134,7 @@ ra_scan_identifiers(const char *expression, const char *reason)
 	{
 		char	   *inside = pnstrdup(open + 1, reason - open - 1);
 
-		/* a name alone needs no quotes there */
+		/* a placeholder may be a single name without quotes, so add its whole text as a name too */
 		names = list_concat(lappend(names, inside), ra_scan_identifiers(inside, NULL));
 	}
 	return names;
@@ -360,7 +360,7 @@ find_placeholder(const char *reason, const char **close)
 	return NULL;
 }
 
-/* Return the next brace outside these quotes if it is a closing one, or else NULL */
+/* Find the next brace after "open" that is not enclosed in any of "quotes".  Return it if it is "}", or else NULL. */
 static const char *
 find_brace(const char *open, const char *quotes)
 {

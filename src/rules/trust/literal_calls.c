@@ -43,7 +43,7 @@ ra_run_literal_calls(PG_FUNCTION_ARGS)
 	RaProxy		before = ra_ticket_proxy;
 	int			level = NewGUCNestLevel();
 
-	/* the functions resolve the names in conditions by it; the calls themselves are qualified */
+	/* the called functions resolve the names in conditions by this search_path; the calls themselves are qualified */
 	(void) set_config_option("search_path", text_to_cstring(PG_GETARG_TEXT_PP(2)), PGC_USERSET,
 							 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 	SPI_connect();

@@ -1,6 +1,6 @@
 /*
  * proposed_statements.c
- *	  Refuses commands in an administrator's proposal whose effect the proposal would lose.
+ *	  Refuses a command in an administrator's proposal if the proposal cannot record the command's effect.
  *
  * Queries and procedural code pass, because _end_trial() notices the rows that they write.
  */

@@ -105,7 +105,10 @@ is_older(HeapTuple tuple)
 	return state.xid != 0 && ra_widen_xid(HeapTupleHeaderGetRawXmin(tuple->t_data)) <= state.xid;
 }
 
-/* Only its owner can rename a schema, so that of a trusted role may have changed, as by GRANT */
+/*
+ * Can we rule out that an untrusted role has renamed the object's schema since the version was made?  Only a schema's
+ * owner can rename it.  So if that owner is trusted, a newer pg_namespace row, as after GRANT, is accepted.
+ */
 static bool
 has_same_schema(const ObjectAddress *address)
 {
