@@ -2,11 +2,11 @@
  * lookup.c
  *	  Asynchronous host name resolution.
  *
- * Each name is resolved by its own thread, with at most one query per name at a time.  The thread
- * blocks all signals, since the process's handlers must not run in it, and does nothing but resolve
- * the name and store the answer.  Addresses are cached for the life of the process: if the name
- * server fails or does not answer, the latest ones remain in use.  The thread keeps waiting
- * meanwhile, so that a slow answer still serves the next connection attempt.
+ * Each name is resolved by its own thread, with at most one query per name at a time.  The thread blocks all
+ * signals, since the process's handlers must not run in it, and does nothing but resolve the name and store the
+ * answer.  Addresses are cached for the life of the process: if the name server fails or does not answer, the
+ * latest known addresses remain in use.  The thread keeps waiting meanwhile, so that a slow answer still serves the
+ * next connection attempt.
  *
  * The descriptor of a lookup is a timerfd, which the thread expires immediately when it has the
  * answer.

@@ -48,8 +48,8 @@ wait_for_any(ZkHost *hosts, struct pollfd *fds, int n, int timeout, char *proble
 /*
  * Build the malloc'd list of address:port pairs.
  *
- * After a failure the library (3.8) skips the next server, so with an even number of servers it
- * would never try half of them.  In that case the first server is listed a second time.
+ * After a failure the library (3.8) skips the next server, so with an even number of servers it would never try
+ * half of them.  To make the number odd, the first server is then listed a second time.
  */
 static char *
 build_server_list(const ZkHost *hosts, int n)

@@ -2,9 +2,8 @@
  * zookeeper_hosts.c
  *	  Parsing the ZooKeeper connection string: "host:port,[address]:port/path".
  *
- * The client library expects IPv6 addresses without brackets.  The path is not passed to the
- * library as a chroot: the library would prefix it to every node name, including the path's own, so
- * the path itself could not be created.
+ * The client library expects IPv6 addresses without brackets.  The path is not passed to the library as a chroot:
+ * the library would prefix the path to every znode name, so the znodes of the path itself could not be created.
  */
 #include <ctype.h>
 #include <stdlib.h>

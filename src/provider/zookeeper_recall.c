@@ -2,10 +2,9 @@
  * zookeeper_recall.c
  *	  recall(): list the decision registers that were set to a given value since a given time.
  *
- * Registers are distributed over buckets by name, and only a register's own node has its creation
- * time.  So this scans all registers, one bucket at a time.  The scan begins with a sync, since a
- * follower may lag behind.  Any unanswered request ends the scan with an error, and the caller
- * starts over.
+ * Registers are distributed over buckets by name, and a register's creation time is found only in its own znode.
+ * So this scans all registers, one bucket at a time.  The scan begins with a sync, since a follower may lag behind.
+ * Any unanswered request ends the scan with an error, and the caller starts over.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,8 +41,8 @@ end_recall(RaProvider *p, const char *error)
 }
 
 /*
- * Account for a finished request; after the last one of a bucket, continue with the next bucket.  A
- * node that was deleted or never created is not an error.
+ * Account for a finished request; after the last one of a bucket, continue with the next bucket.  A znode that was
+ * deleted or never created is not an error.
  */
 static void
 finish_call(RaProvider *p, const ZkCall *call)

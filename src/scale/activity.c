@@ -2,17 +2,17 @@
  * activity.c
  *	  Lets an owner know without a query that an entity has no rows in a window.
  *
- * Many payments come from a new address or device.  Reading their empty windows would make every
- * node work for them.  But an owner gets all changes of its entities, so it can keep an upper bound
- * of each one's latest event time.  If that lies before the window, the window is empty.
+ * Many payments come from a new address or device.  Reading their empty windows would make every node work for
+ * them.  But an owner gets all changes of its entities, so it can keep an upper bound on the latest event time of
+ * each entity.  If the bound lies before the window's start, the window is empty.
  *
  * The bounds are kept in an array of fixed size, as in a count-min sketch: a window raises two
  * slots, and the lower of them is its bound.  A collision only causes an unnecessary query.
  *
- * For the rows that the owner has not been sent, each origin reports a bound when it gets in sync.
- * So the shortcut begins to work one window length after that.  While a node is down, it is the
- * only way to decide about a new entity.  For that case, a census (owner_census.c) notes the stored
- * rows too.
+ * For the rows that the owner has not been sent, each origin reports a bound when it gets in sync.  So a window can
+ * be known to be empty only from one window length after that sync.  While a node is down, no query can read all
+ * rows, and these bounds are the only way to decide about a new entity.  For that case, a census (owner_census.c)
+ * enters the stored rows into the array too.
  */
 #include "postgres.h"
 
@@ -31,7 +31,7 @@
 /* The array of slots takes 1/MEMORY_SHARE of risk_alert.feature_memory, on top of that budget */
 #define MEMORY_SHARE 32
 
-/* A slot counts seconds from 1970 on.  The highest number stands for any time. */
+/* A slot counts seconds from 1970 on.  PG_UINT32_MAX means that the time has no upper bound. */
 #define FIRST_TIME ((UNIX_EPOCH_JDATE - POSTGRES_EPOCH_JDATE) * USECS_PER_DAY)
 #define LAST_TIME (FIRST_TIME + (int64) (PG_UINT32_MAX - 1) * USECS_PER_SEC)
 
@@ -104,7 +104,7 @@ ra_activity_bound(RaFeatureSet *fs)
 		Max(bounding.latest, GetCurrentTimestamp());
 }
 
-/* Run read_bound() without waiting for locks, which would hold up all streams' changes; a step for ra_try() */
+/* A step for ra_try(): run read_bound() without waiting for locks, since a wait would delay all streams' changes */
 static void
 read_without_waiting(void *arg)
 {
@@ -133,7 +133,7 @@ ra_activity_set_reported(RaActivity *activity, int64 time)
 	activity->census_due = 0;
 }
 
-/* Allocate the array, but never try again after a failure */
+/* Allocate the array of slots.  After a failure, nslots stays 0 until the activity record is reset. */
 static void
 allocate_slots(RaActivity *activity)
 {
@@ -188,7 +188,7 @@ ra_activity_census_is_due(const RaActivity *activity)
 	TimestampTz due = *(const volatile TimestampTz *) &activity->census_due;
 	RaInstance	loaded = activity->loaded;
 
-	/* a worker that starts, for example, discards all windows */
+	/* repeat a finished census if the windows that it loaded were discarded, as happens when a worker starts */
 	if (due == DT_NOEND)
 		return loaded.serial != 0 && !ra_cache_instance_live(loaded);
 	return due != 0 && due <= GetCurrentTimestamp();

@@ -26,7 +26,7 @@ extern void ra_activity_reset(RaActivity *activity, uint64 features);
 /* Return the hash that was passed to ra_activity_reset(), or 0.  This needs no lock. */
 extern uint64 ra_activity_features(const RaActivity *activity);
 
-/* In an origin: return an upper bound on its rows' event times, or PG_INT64_MAX if finding one is costly */
+/* In an origin: return an upper bound on its rows' event times, or PG_INT64_MAX if none is cheap to find */
 extern int64 ra_activity_bound(RaFeatureSet *fs);
 
 /* Set the highest of the bounds that the origins have reported */
@@ -37,7 +37,7 @@ extern void ra_activity_note(RaActivity *activity, RaWindowId window, int64 time
 
 /*
  * Return an upper bound on the event times of a window's rows.  All origins must be in sync.  With "by_census",
- * also trust the census, which lacks any rows that have been loaded without triggers since.
+ * also rely on the census, although it misses rows that were loaded without triggers after it was taken.
  */
 extern int64 ra_activity_latest(const RaActivity *activity, RaWindowId window, bool by_census);
 

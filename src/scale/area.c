@@ -2,8 +2,8 @@
  * area.c
  *	  Dynamic shared memory and background processes of this module.
  *
- * Most servers have no spread stream, and the others need memory in proportion to their nodes and
- * open transactions.  So the memory is a DSA area, and the processes start on demand.
+ * Most servers have no spread stream, and those that have one need memory in proportion to their nodes and open
+ * transactions.  So the memory is a DSA area, and the processes start on demand.
  */
 #include "postgres.h"
 
@@ -76,7 +76,7 @@ first_segment(void)
 	return (char *) shared + MAXALIGN(sizeof(AreaShared));
 }
 
-/* The header of the record that has this data */
+/* Return the header of a record, given the address of its data */
 static inline const Record *
 header_of(const void *data)
 {
@@ -235,7 +235,7 @@ ra_area_copy(const void *data, Size size)
 	return copy;
 }
 
-/* While the process does not run, RaShare.wakes_at is the time at which it was last started */
+/* While the process does not run, RaShare.wakes_at is the time of the latest attempt to start it */
 bool
 ra_process_wake(RaShare *share, const char *name, const char *function)
 {
@@ -252,7 +252,7 @@ ra_process_wake(RaShare *share, const char *name, const char *function)
 	if (RecoveryInProgress() || *(volatile int *) &ra_my_database()->holds > 0)
 		return false;
 
-	/* if every waiting session started one, they would use up the server's background workers */
+	/* try only once in START_MS: if every waiting session started a process, background workers would run out */
 	started = pg_atomic_read_u64(&share->wakes_at);
 	now = GetCurrentTimestamp();
 	if ((now >= (TimestampTz) started &&
@@ -296,7 +296,7 @@ ra_process_attach(Oid dboid, Size offset, const char *name)
 	return my_slot;
 }
 
-/* Exit callback: give up the place in the database's slot */
+/* Exit callback: clear this process's RaShare in the database's slot, so that a new process can start */
 static void
 leave_slot(int code, Datum arg)
 {

@@ -45,7 +45,7 @@ extern List *ra_area_records(RaRecordKind kind);
 extern int32 ra_record_stream(const void *record);
 extern const char *ra_record_name(const void *record);
 
-/* A growing array in the area.  Zeros are an empty one. */
+/* A growing array in the area.  A struct filled with zeros is an empty array. */
 typedef struct RaVector
 {
 	dsa_pointer items;
@@ -70,18 +70,19 @@ extern void ra_vector_truncate(RaVector *vector, int n);
 extern dsa_pointer ra_area_copy(const void *data, Size size);
 
 /*
- * Wake a process of this database, or start it.  "share" is its place in the database's slot.
- * Returns false if it does not run and cannot be started.
+ * Wake a process of this database, or start it.  "share" is the process's entry in the database's slot
+ * (RaDatabase).  Returns false if the process does not run and cannot be started.
  */
 extern bool ra_process_wake(RaShare *share, const char *name, const char *function);
 
 /*
- * In such a process: take the place at this offset of the slot, and connect to the database.  Exits
- * if there is such a process already, or if the database is about to be dropped.
+ * In a process that ra_process_wake() has started: claim the RaShare at "offset" within the database's slot, and
+ * connect to the database.  Exits if another process has claimed that RaShare, or if the database is about to be
+ * dropped.
  */
 extern RaDatabase *ra_process_attach(Oid dboid, Size offset, const char *name);
 
-/* In such a process: handle signals.  Returns false if it must leave the database. */
+/* After ra_process_attach(): handle signals.  Returns false if the process must leave the database. */
 extern bool ra_process_may_stay(RaDatabase *db);
 
 #endif							/* RA_SCALE_AREA_H */

@@ -5,8 +5,8 @@
  * An answer must count all committed rows.  Either each of them was reserved at the owner before
  * its commit, or the asker first passes a barrier: every node sends its changes to the owners.
  *
- * Usually one round is enough.  Further ones follow if an owner must load a window, or has lost
- * track of an origin.  Requests that no owner answers are left to the caller, who reads the tables.
+ * Usually one round is enough.  Further rounds follow if an owner must load a window, or has lost track of an
+ * origin.  Requests that no owner answers are left to the caller, who reads the tables.
  */
 #include "postgres.h"
 
@@ -190,7 +190,10 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 List *
 ra_call_barrier(const RaFeatureSet *fs, const RaRouting *routing, List *nodes, int flags)
 {
-	/* for the group that is kept apart, nodes load all rules, which would delay other barriers */
+	/*
+	 * Slow barriers use the batch channel, so as not to delay other barriers.  A barrier is slow if it waits for
+	 * prepared transactions, or is for the group that is kept apart, for which nodes must load all rules.
+	 */
 	bool		slow = (flags & RA_BARRIER_PREPARED) != 0 ||
 		(routing->apart && ra_budget_in_worker());
 	RaChannel	channel = slow ? RA_CHANNEL_BATCH : RA_CHANNEL_BARRIER;
@@ -212,7 +215,10 @@ ra_call_barrier(const RaFeatureSet *fs, const RaRouting *routing, List *nodes, i
 	return calls;
 }
 
-/* Pass a barrier, and note what it has not achieved.  A reserved row still tries its owners. */
+/*
+ * Have "nodes" (all, if NIL) send their changes to the owners, and note which nodes have failed and which owners
+ * are out of sync.  For a reserved row, the owners are asked even if a node has failed.
+ */
 static void
 pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
 {
@@ -240,7 +246,7 @@ pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
 	}
 }
 
-/* Divide the open requests into Parcels.  Those that no owner can take get their final status. */
+/* Divide the open requests into Parcels.  Requests that no owner can take are marked as failed. */
 static List *
 make_parcels(Asking *asking, List *requests)
 {
@@ -389,9 +395,9 @@ take_results(Asking *asking, const Parcel *parcel, RaMessage *reply)
 }
 
 /*
- * Should an owner that has not taken a parcel be brought in sync and asked again?  That is tried
- * once.  Reserved rows go on trying, since nodes disagree for a moment whenever features are
- * published.  But if that lasts, only the payments of its first RA_DOWN_MS wait.
+ * Should an owner that has not taken a parcel be brought in sync and asked again?  Normally that is tried once.  A
+ * reserved row keeps trying, since nodes disagree for a moment whenever features are published.  But once the owner
+ * has been failing for RA_DOWN_MS, reserved rows also try only once, so that not every payment waits.
  */
 static bool
 may_try_again(Asking *asking, const Parcel *parcel)

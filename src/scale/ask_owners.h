@@ -34,12 +34,12 @@ typedef struct RaInquiry
  */
 extern void ra_inquire(RaInquiry *inquiry, List *requests);
 
-/* Run the calls of a barrier with RA_BARRIER flags, at the named nodes or else at all */
+/* Run the calls of a barrier with RA_BARRIER flags, at the named nodes, or at all nodes if "nodes" is NIL */
 extern List *ra_call_barrier(const RaFeatureSet *fs, const RaRouting *routing, List *nodes,
 							 int flags);
 
 /*
- * Run a step that converts texts of a reply to values, as the table's owner.  Returns false if a
+ * As the role that owns the table, run a step that converts the texts of a reply to values.  Returns false if a
  * value is not valid on this node yet, such as a new label of an enum.
  */
 extern bool ra_decode(const RaFeatureSet *fs, void (*step) (void *arg), void *arg);

@@ -24,7 +24,7 @@
 /* How often a waiting caller checks that the relay is still there */
 #define CHECK_MS 100
 
-/* Time within which other nodes notice that we answer again; their probes and retries are more frequent */
+/* Time within which other nodes notice that we answer again; it exceeds the intervals of their probes and retries */
 #define RECOVERY_MS 3000
 
 /* The longest sleep of ra_back_off() */
@@ -213,7 +213,7 @@ deadline_of(const RaCall *call, TimestampTz now)
 	{
 		TimestampTz since = state->busy_since[channels[i]];
 
-		/* a large window must be requested even if nobody can wait for it */
+		/* send a request for a large window even if that channel is busy, so that the owner loads it for later */
 		if (since != 0 && channels[i] != RA_CHANNEL_LARGE)
 			deadline = Min(deadline, TimestampTzPlusMilliseconds(since, ra_nodes_patience));
 	}
@@ -293,7 +293,7 @@ ra_relayed_leave(RaRelayed *call, RaRelayedState state)
 	return false;
 }
 
-/* Run calls over this session's connections.  They must be of one query, on different nodes. */
+/* Run calls over this session's connections.  All calls must have the same query, and go to different nodes. */
 static void
 run_directly(List *calls)
 {

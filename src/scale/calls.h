@@ -11,9 +11,9 @@
 #include "features/eval/identity.h"
 
 /*
- * The relay has one connection to each node for each channel, so that slow calls do not delay quick
- * ones.  Queries wait for no other call.  Messages may wait for queries, and for the channels that
- * come earlier in this list.  Add new channels at the end, since messages contain these numbers.
+ * The relay has one connection to each node for each channel, so that slow calls do not delay quick ones.  A node
+ * that serves a query makes no calls of its own.  One that serves a message may wait for queries, and for messages
+ * on channels that come earlier in this list.  Add new channels at the end, since messages contain these numbers.
  */
 typedef enum RaChannel
 {
@@ -64,8 +64,8 @@ typedef struct RaCall
 extern RaCall *ra_call(const char *node, RaChannel channel, const char *sql, List *params);
 
 /*
- * Run a list of calls in parallel.  Those of a node that is down fail at once.  The others fail
- * after risk_alert.node_timeout, or earlier within a screen's timeout (ra_nodes_deadline()).
+ * Run a list of calls in parallel.  Calls to a node that is down fail at once.  The others fail after
+ * risk_alert.node_timeout, or earlier within a screen's timeout (ra_nodes_deadline()).
  */
 extern void ra_calls_run(List *calls);
 
@@ -91,17 +91,17 @@ ra_node_is_down(const char *node)
 extern bool ra_node_disowns(const char *node);
 
 /*
- * Has this node recently hung, or recently seen another node come back?  Then other nodes may have considered it
- * down, and may not have told it yet that it has missed changes.
+ * Has this node recently hung, or recently seen another node come back?  Then other nodes may have considered this
+ * node down, and may not have told it yet that it has missed changes.
  */
 extern bool ra_just_recovered(void);
 
-/* Sleep, but not beyond ra_nodes_deadline().  Each call doubles *ms, which starts at 0. */
+/* Sleep for *ms milliseconds, but not beyond ra_nodes_deadline().  Pass 0 at first; each call raises *ms. */
 extern void ra_back_off(int *ms);
 
 extern Oid	ra_extension_owner(void);
 
-/* Become the extension's owner, whose user mappings these calls use */
+/* Become the extension's owner, whose user mappings are used for all calls to nodes */
 extern void ra_become_extension_owner(RaIdentity *save);
 
 #endif							/* RA_CALLS_H */

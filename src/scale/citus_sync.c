@@ -51,7 +51,8 @@ is_citus_loaded(void)
 }
 
 /*
- * Nodes need names, and a new node of Citus should work as it is.  Its standbys get the same name.
+ * With Citus, derive a default name from the system identifier, so that a new node works without configuration.  A
+ * node's standbys share its system identifier, and so get the same name.
  */
 char *
 ra_default_node_name(void)
@@ -81,7 +82,7 @@ ra_citus_tick(void)
 		return;
 	checked_at = now;
 	changed = false;
-	pause = Min(2 * pause, MAX_PAUSE_MS);	/* stays so after a failure */
+	pause = Min(2 * pause, MAX_PAUSE_MS);	/* reset below if all steps succeed */
 	complete = run_step("SELECT WHERE risk_alert_internal._sync_citus_nodes(true)");
 	complete = run_step("SELECT WHERE risk_alert_internal._fetch_citus_streams()") && complete;
 	if (run_step("SELECT WHERE risk_alert_internal._compare_new_citus_nodes()") && complete)
@@ -131,8 +132,8 @@ ra_citus_command(RaCommand *command)
 }
 
 /*
- * Before the coordinator commits the removal of a node, rescue or name what that node still has.
- * Citus fires no trigger for a removal, but it holds an exclusive lock on pg_dist_node.
+ * Before the coordinator commits the removal of a node, drain that node and move its timers, or warn of what stays
+ * there.  Citus fires no trigger for a removal, so we look for the exclusive lock that it takes on pg_dist_node.
  */
 void
 ra_citus_xact(XactEvent event)

@@ -2,12 +2,12 @@
  * consult.c
  *	  The screen's side of shared entities: reserves a new row, and gets its features step by step.
  *
- * The code that scores a new row (rules/newrow) computes a lookup's features for several times and
- * outcomes.  For a shared entity, each such computation is a step that the owner takes (steps.c).
- * The first reply has the steps that are likely to be needed, and any other costs a round trip.
+ * The code that scores a new row (rules/newrow) computes a lookup's features for several times and outcomes.  For a
+ * shared entity, each such computation is a step that the owner takes (steps.c).  The first reply has the steps
+ * that are likely to be needed, and each other step costs a round trip.
  *
- * If the owner cannot answer, the tables are read as usual.  They have all committed rows, so that
- * is exact if the owner has reserved the row and had no earlier reservation for its window.
+ * If the owner cannot answer, the tables are read as usual.  They have all committed rows, so the result is exact
+ * if the owner has reserved the row and had no earlier reservation for the row's window.
  */
 #include "postgres.h"
 
@@ -23,7 +23,7 @@
 #include "scale/scale.h"
 #include "scale/steps.h"
 
-/* With concurrency=committed, a transaction sends this many own rows, and then reads the tables */
+/* With concurrency=committed, a transaction with more own rows than this in a window reads the tables instead */
 #define MOST_OWN_UNRESERVED 64
 
 /* The result of a step; arrays are in the order of RaRouting.features */
@@ -117,7 +117,7 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 		reserve_first |= request != NULL && !ra_look_is_own(fs, look, l);
 	}
 
-	/* two rows that read each other's windows must not both miss the other's reservation */
+	/* reserve at all owners before asking any, or two rows that read each other's windows could miss each other */
 	if (reserve_first && reservations != NIL)
 		ra_inquire(&consultation->inquiry, reservations);
 	if (questions != NIL || reservations != NIL)
@@ -135,9 +135,9 @@ consult(RaFeatureSet *fs, const RaWindowAccess *look, RaNewRow *new, const RaCac
 }
 
 /*
- * Note the other nodes as missing if they have removed this one, or may have done so because it is
- * cut off from at least half of all nodes.  They then own its entities, so its own windows prove
- * nothing.  Of two nodes, each goes on with its share.
+ * Note the other nodes as missing if they have removed this node, or may have done so because it is cut off from at
+ * least half of all nodes.  They then own this node's entities, so the windows here may lack their payments.  If
+ * there are only two nodes and they are merely cut off, each goes on with the entities that it owns.
  */
 static void
 note_separation(RaFeatureSet *fs)
@@ -186,8 +186,8 @@ reserve(Consultation *consultation, const RaWindowAccess *look)
 	}
 
 	/*
-	 * Each owner has its own order of reservations.  So for a limit on several entities, the row
-	 * counts the later ones too.  Of two rows, at least one then counts the other everywhere.
+	 * Each owner has its own order of reservations.  So for a limit on several entities, the row also counts
+	 * reservations that came after its own.  Of two rows, at least one then counts the other at every owner.
 	 */
 	consultation->screened.reservation = new->question->combined ?
 		(RaReservation) {.xid = reservation->xid} : *reservation;
@@ -196,7 +196,7 @@ reserve(Consultation *consultation, const RaWindowAccess *look)
 	return reserving_requests(fs, row, look->ids, reservation);
 }
 
-/* Return a request for each shared entity of a reserved row.  "ids" is by entity. */
+/* Return a request for each shared entity of a reserved row.  "ids" is indexed by entity. */
 static List *
 reserving_requests(RaFeatureSet *fs, const RaRow *row, const RaEntityId *ids,
 				   const RaReservation *reservation)
@@ -270,7 +270,7 @@ set_step(const Consultation *consultation, RaRequest *request, const RaStep *ste
 	request->reply = NIL;
 }
 
-/* Take the result of a lookup's latest request.  Without one, the tables are read from now on. */
+/* Take the result of a lookup's latest request.  If the owner could not answer, the lookup reads the tables. */
 static void
 take_answer(Consultation *consultation, int lookup)
 {
@@ -303,7 +303,7 @@ take_open_rows(Consultation *consultation, int lookup)
 	shared->undecided |= reply_number(request, RA_REPLY_UNDECIDED) != 0;
 	if (consulted->version >= 0)
 	{
-		/* a row that counts later reservations too can see their number grow */
+		/* compare with the first reply; new reservations change the number of open rows, but not the version */
 		shared->drifted |= consulted->version != reply_number(request, RA_REPLY_VERSION) ||
 			consulted->nopen != reply_number(request, RA_REPLY_OPEN);
 		return;
@@ -403,7 +403,7 @@ step_for(const Consultation *consultation, const RaWindowAccess *look, int featu
 			 look->row->values == new->question->replaced->values)
 		step.version = RA_REPLACED_ROW;
 
-	/* without open rows, all outcomes are the same as the one that was asked for first */
+	/* without open rows, all outcomes are equal, so use RA_OUTCOME_MOST, which was asked for first */
 	if (consultation->inquiry.reservation != 0 && consultation->lookups[it->lookup].nopen == 0)
 		return step;
 	if (consultation->inquiry.reservation == 0 || !new->outcome.open_too)

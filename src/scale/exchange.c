@@ -10,8 +10,8 @@
  * (send.c).  A new process begins with a gap, which covers crashes and restarts.  While an owner is
  * out of sync or reservations are open, there is also a round every second.
  *
- * Whoever needs the process starts it.  It exits when it has been idle for long, or after an error
- * that does not concern a single stream.
+ * A session or worker that needs the process starts it.  The process exits when it has been idle for IDLE_MS, or
+ * after an error that does not concern a single stream.
  */
 #include "postgres.h"
 
@@ -50,7 +50,7 @@
 /* How often a waiting session checks that the process is still there */
 #define CHECK_MS 100
 
-/* If two prepared transactions fall into one slot, the earlier one does not wait for the owners */
+/* Size of Exchange.prepared.  If two transactions fall into one slot, the earlier one commits without waiting. */
 #define PREPARED_SLOTS 64
 
 /* Shared state of the exchange process, for each element of RaShared.databases */
@@ -79,7 +79,7 @@ typedef struct Task
 
 static Exchange *exchanges = NULL;
 
-/* In a worker: the streams for which ra_exchange_release() has failed the last time */
+/* In a worker: the streams for which ra_exchange_release() has failed in its latest call */
 static uint64 unreleased = 0;
 
 /* The state of the process itself */
@@ -133,7 +133,7 @@ ra_exchange_send(RaOrigin *origin, bool verify)
 		return false;
 	ra_origin_request(origin, verify);
 
-	/* the node that asks must not give up on us meanwhile */
+	/* wait for only half of node_timeout, so that the node that asks gets our reply before it gives up */
 	return await_round(db, ra_node_timeout / 2);
 }
 
@@ -142,7 +142,7 @@ ra_exchange_release(int32 stream_id)
 {
 	Exchange   *exchange = exchange_of(ra_my_database());
 
-	/* if the bit is still set, the next round records a gap, which covers these events too */
+	/* if the stream's bit in "discarded" is still set, the next round records a gap, which covers these events too */
 	if ((pg_atomic_read_u64(&exchange->discarded) & RA_STREAM_BIT(stream_id)) == 0 &&
 		ra_exchange_send(ra_origin(stream_id, false), false))
 	{
@@ -210,7 +210,10 @@ ra_exchange_before_prepare(bool bulk)
 	return exchange != NULL;
 }
 
-/* Wait for the owners after COMMIT PREPARED.  The command lacks the xid, so check which transaction has ended. */
+/*
+ * After COMMIT PREPARED, wait until the transaction's changes are sent to the owners.  The command does not name
+ * the xid, so check which transactions of Exchange.prepared end while it runs.
+ */
 void
 ra_exchange_command(RaCommand *command)
 {
@@ -376,7 +379,7 @@ read_queue(Exchange *exchange, List *origins)
 	if (position != NULL && range.exchanged != 0)
 		items = ra_queue_collect(reader, GetActiveSnapshot(), &range, &nitems);
 
-	/* after collecting: the worker sets a bit before it can discard events */
+	/* read "discarded" after collecting: the worker sets a stream's bit before it discards events, so we miss no gap */
 	skipped = pg_atomic_exchange_u64(&exchange->discarded, 0);
 	if (position == NULL || range.cut != PG_UINT64_MAX || range.nlarge > 0)
 		skipped = PG_UINT64_MAX;
@@ -456,7 +459,7 @@ run_strictly(void *task)
 	ra_evaluate_strictly(run_task, task);
 }
 
-/* Send a stream's changes and news, unless it is locked or cannot be loaded */
+/* Send a stream's changes and RaNews to the owners, unless the stream is locked or its rules cannot be loaded */
 static void
 run_task(void *arg)
 {

@@ -13,8 +13,8 @@
 #include "scale/origin.h"
 
 /*
- * Have the changes sent that are committed by now; for "verify", see RA_BARRIER_VERIFY.
- * Waits for a limited time, and returns false if the round has not ended by then.
+ * Have the exchange process send all changes that are committed by now; for "verify", see RA_BARRIER_VERIFY.  Waits
+ * for a limited time, and returns false if the round has not ended by then.
  */
 extern bool ra_exchange_send(RaOrigin *origin, bool verify);
 
@@ -28,10 +28,10 @@ extern bool ra_exchange_released(int32 stream_id);
 extern void ra_exchange_wake(void);
 
 /*
- * A screen that reserves rows passes no barrier.  So where there are such screens, a transaction
- * with changes that were not reserved, such as a DELETE, waits until they are sent: briefly, unless
- * it is a bulk change.  If it is prepared, COMMIT PREPARED waits; the last function returns whether
- * it will.
+ * A screen that reserves rows does not first have all nodes send their changes.  So once
+ * ra_exchange_note_reserving() was called, a transaction with changes that were not reserved, such as a DELETE,
+ * waits after its commit until they are sent: briefly, unless it is a bulk change.  For a prepared transaction,
+ * COMMIT PREPARED waits; ra_exchange_before_prepare() returns whether it will.
  */
 extern void ra_exchange_note_reserving(void);
 extern void ra_exchange_after_commit(bool bulk);

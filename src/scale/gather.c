@@ -2,9 +2,9 @@
  * gather.c
  *	  Reads rows of a stream's table from other nodes.
  *
- * The asking node writes the query, with the shards that its own catalog assigns to each node.  So
- * every shard is read exactly once even while it moves, and features need not be published before
- * they can be tried.  read_rows.c is the other side.
+ * The asking node writes the query, with the shards that its own catalog assigns to each node.  So every shard is
+ * read exactly once even while it moves, and features need not be published before they can be tried.  The other
+ * node runs the query in read_rows.c.
  */
 #include "postgres.h"
 
@@ -27,7 +27,7 @@
 #include "scale/message.h"
 #include "scale/scale.h"
 
-/* How long another node may wait for a lock on a connection that other queries need too */
+/* lock_timeout for a query on another node; it is short, because other queries share the connection */
 #define LOCK_MS 1
 
 /* Zero-based positions of xmin and tableoid among the columns of an RaTableQuery */
@@ -88,7 +88,7 @@ ra_gather(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc desc, DestRecei
 	appendStringInfoChar(sql, ')');
 	gathering.sql = sql->data;
 
-	/* a parallel query cannot catch errors */
+	/* read_at_once() catches errors, which is not possible in a parallel query */
 	if (!ra_budget_in_worker() &&
 		(query->complete || fs->placement->purpose == RA_FOR_HISTORY || IsInParallelMode()))
 		read_in_turn(&gathering);
@@ -138,7 +138,7 @@ make_calls(Gathering *gathering, int lock_timeout)
 	}
 }
 
-/* Read any number of rows, node by node and without a time limit.  Failures are errors. */
+/* Read any number of rows, node by node and without a time limit.  A node's failure raises an error. */
 static void
 read_in_turn(Gathering *gathering)
 {
@@ -324,8 +324,8 @@ pass_rows(Gathering *gathering, const char *node)
 }
 
 /*
- * The worker's stream waits for risk_alert.node_timeout, in case the node is only restarting.  The
- * error gives the stream a lane of its own, as a local lock does.
+ * In the worker, raise an error for the first risk_alert.node_timeout, in case the node is only restarting.  The
+ * error makes the stream wait in a lane of its own (lane.c), as a locked local table does.
  */
 void
 ra_node_is_missing(RaFeatureSet *fs, const char *node, const char *reason, bool needed)

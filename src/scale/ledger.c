@@ -2,8 +2,9 @@
  * ledger.c
  *	  What an owner keeps about a stream besides windows: origins, reservations and running loads.
  *
- * Most reservations last for milliseconds, so they are simply searched in an array.  Those of a
- * bulk load are limited (origin.c).  Payments are held to a limit in the order of their arrival.
+ * Most reservations last for milliseconds, so they are simply searched in an array.  Even a bulk load makes only a
+ * limited number of them (origin.c).  A payment counts the reservations that arrived before its own, so limits
+ * apply in order of arrival.
  */
 #include "postgres.h"
 
@@ -18,7 +19,7 @@
 /* Field 4 of the advisory lock that shows a loading process to be alive */
 #define LOADER_LOCK_KIND 0x726c
 
-/* Windows share this many change counters */
+/* Number of change counters (RaLedger.versions); windows are mapped to them by hash */
 #define VERSIONS 256
 
 typedef struct Origin
@@ -28,7 +29,7 @@ typedef struct Origin
 	int64		bound;			/* the origin's ra_activity_bound() when it got in sync */
 } Origin;
 
-/* A reservation, a window that is being loaded, or a logged change of one */
+/* A reservation, a window that is being loaded, or a logged change of such a window */
 typedef struct Entry
 {
 	RaWindowId	window;
@@ -329,7 +330,7 @@ find_load(RaLedger *ledger, RaWindowId window)
 			!lock_loader(ledger, entry->who, ShareLock, false))
 			return entry;
 
-		/* the loader has failed */
+		/* the loading process no longer holds its lock, so it has failed */
 		drop_loads(ledger, entry->who, NULL);
 		break;
 	}

@@ -38,8 +38,8 @@ extern bool ra_ledger_has_state(const RaLedger *ledger, uint64 state);
 extern uint64 ra_ledger_offer(RaLedger *ledger, int origin);
 
 /*
- * If that ticket is on offer, remove the origin's reservations and abandon all loads, and return
- * true.  The origin is in sync after ra_ledger_synced().
+ * If "ticket" is the one that ra_ledger_offer() has offered to the origin, remove the origin's reservations and
+ * abandon all loads, and return true.  The origin is in sync after ra_ledger_synced().
  */
 extern bool ra_ledger_redeem(RaLedger *ledger, int origin, uint64 ticket);
 
@@ -66,8 +66,8 @@ typedef struct RaOpenRow
 } RaOpenRow;
 
 /*
- * Return the RaOpenRows of a window that count for an origin's question: those of other
- * transactions that came before its own reservation, or all of them if it has none here.
+ * Return the RaOpenRows of a window that count for an origin's question: the reservations of other transactions
+ * that came before "own", or all of them if "own" is not in this ledger.
  */
 extern List *ra_ledger_open_rows(RaLedger *ledger, RaWindowId window, const RaEntity *entity,
 								 int origin, const RaReservation *own);
@@ -76,8 +76,8 @@ extern List *ra_ledger_open_rows(RaLedger *ledger, RaWindowId window, const RaEn
 extern uint32 ra_ledger_version(const RaLedger *ledger, RaWindowId window);
 
 /*
- * Between ra_ledger_begin_load() and ra_ledger_end_loads(), a window's changes are logged
- * for this process.  The former returns false if another process is loading the window.
+ * Between ra_ledger_begin_load() and ra_ledger_end_loads(), a window's changes are logged for this process.
+ * ra_ledger_begin_load() returns false if another process is loading the window.
  */
 extern bool ra_ledger_begin_load(RaLedger *ledger, RaWindowId window);
 extern void ra_ledger_end_loads(RaLedger *ledger);

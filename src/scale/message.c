@@ -6,8 +6,8 @@
  * request is a tag (the kind's letter, whether it is for a substitute, and the lookup's position in
  * RaRouting.lookups), its note, the row's columns, the number of its parts, and these parts.
  *
- * Reading a composite or an array can run the constraints of a domain inside it.  So values are
- * read as the table's owner, like the table itself.
+ * Reading a composite or an array can run the constraints of a domain inside it.  So values are read as the role
+ * that owns the table, just as the table itself is.
  */
 #include "postgres.h"
 

@@ -22,7 +22,7 @@ typedef struct RaCodec
 
 extern void ra_codec_init(RaCodec *codec, Oid type);
 
-/* NULL stands for the null value */
+/* Convert a value to text, and back.  A NULL pointer stands for an SQL null. */
 static inline char *
 ra_codec_write(RaCodec *codec, Datum value, bool isnull)
 {
@@ -49,7 +49,7 @@ typedef enum RaMessageKind
 #define RA_BARRIER_PREPARED 1	/* wait for transactions that are committing on several nodes */
 #define RA_BARRIER_VERIFY 2		/* call every owner, to find out if it has restarted */
 
-/* A reply begins with one of these letters.  That to questions goes on with two lists of names. */
+/* A reply begins with one of these letters.  RA_REPLY_OK to questions goes on with two lists of node names. */
 typedef enum RaReplyKind
 {
 	RA_REPLY_OK = 'k',			/* success; the lists name the nodes that are down, and those with reservations */
@@ -88,15 +88,15 @@ extern int64 ra_message_number(RaMessage *message);
 extern List *ra_message_names(RaMessage *message);
 extern void ra_message_require(bool valid);
 
-/* Open the reply to a call.  If the call has failed, it is RA_REPLY_DECLINED with that reason. */
+/* Open the reply to a call.  For a failed call, return RA_REPLY_DECLINED with the call's error as the reason. */
 extern RaMessage ra_reply_open(const RaCall *call);
 
-/* Requests end a message.  "origin" is the node that has the rows. */
+/* Write or read the requests, which are the last part of a message.  "origin" is the node that has the rows. */
 extern void ra_write_requests(StringInfo message, const RaRouting *routing, List *requests);
 extern List *ra_read_requests(RaMessage *message, const RaFeatureSet *fs, const RaRouting *routing,
 							  const char *origin);
 
-/* The results of requests end a reply: RaRequest.status, partial and reply */
+/* Write or read the last part of a reply: the fields "status", "partial" and "reply" of each RaRequest */
 extern void ra_write_results(StringInfo reply, List *requests);
 extern void ra_read_results(RaMessage *reply, List *requests);
 

@@ -2,8 +2,8 @@
  * origin.c
  *	  What a node keeps about a stream as the origin of rows: reservations, and owners' tickets.
  *
- * A reservation is registered here before an owner hears of it, and stays until its transaction has
- * ended.  So an owner that has lost its state, or is new, can be given all open ones (send.c).
+ * A reservation is registered here before an owner hears of it, and stays until its transaction has ended.  So an
+ * owner that has lost its state, or is new, can be given all open reservations (send.c).
  *
  * A ticket is dropped before the open reservations are listed for its owner, and a session reads
  * the ticket after registering.  So a reservation is either in that list, or is sent by its session
@@ -19,7 +19,7 @@
 #include "scale/area.h"
 #include "scale/origin.h"
 
-/* The reservations of a stream may take this share of risk_alert.feature_memory */
+/* The reservations of a stream may take 1/MEMORY_SHARE of risk_alert.feature_memory */
 #define MEMORY_SHARE 8
 
 typedef struct Reserved
@@ -88,7 +88,7 @@ ra_reservation_from_note(const char *note, char **end)
 	return reservation;
 }
 
-/* Each value follows its column's number, since features may change while the row is reserved */
+/* Each value follows its column's number, since the captured columns may change while the row is reserved */
 StringInfo
 ra_pack_row(const RaFeatureSet *fs, const RaRow *row)
 {
@@ -187,7 +187,7 @@ compare_id(const void *id, const void *reserved)
 	return (a > b) - (a < b);
 }
 
-/* Return the state of an owner, or NULL if the tickets are of another routing */
+/* Return the state of an owner, or NULL if the tickets were issued under different nodes or owners */
 static OwnerState *
 owner_state(RaOrigin *origin, const RaRouting *routing, int owner)
 {

@@ -12,7 +12,7 @@
 
 typedef struct RaOrigin RaOrigin;
 
-/* There is one for each RaSharedGroup.  Only that of screens has reservations. */
+/* Return the RaOrigin of a stream's RaSharedGroup.  Only the group that screens use has reservations. */
 extern RaOrigin *ra_origin(int32 stream_id, bool apart);
 extern bool ra_origin_is_apart(const RaOrigin *origin);
 
@@ -30,10 +30,10 @@ typedef struct RaReservation
 
 #define RA_OWNER_BIT(owner) (UINT64CONST(1) << ((owner) % 64))
 
-/* The note of a request RA_RESERVE_ROW */
+/* Format a reservation as text, for RaRequest.note of an RA_RESERVE_ROW request */
 extern char *ra_reservation_note(const RaReservation *reservation);
 
-/* The reverse.  Unless "end" is NULL, it is set to the text that follows. */
+/* Parse the result of ra_reservation_note().  Unless "end" is NULL, it is set to the text that follows. */
 extern RaReservation ra_reservation_from_note(const char *note, char **end);
 
 /* For sessions: serialize the columns that owners get */
@@ -53,15 +53,15 @@ extern void ra_origin_settle(RaOrigin *origin, uint64 id, bool accepted);
 extern uint64 ra_origin_ticket(RaOrigin *origin, const RaRouting *routing, int owner, uint64 id);
 
 /*
- * Report whether an owner has taken a reservation.  Returns for how many milliseconds it has been
- * failing to.
+ * Report whether an owner has taken a reservation.  Returns for how many milliseconds the owner has been failing to
+ * take reservations, or 0 if it has taken this one.
  */
 extern long ra_origin_trouble(RaOrigin *origin, const RaRouting *routing, int owner, bool failed);
 
-/* Have the next round of the exchange process look at the stream, and perhaps call all owners */
+/* Have the next round of the exchange process look at the stream and, with "verify", call all owners */
 extern void ra_origin_request(RaOrigin *origin, bool verify);
 
-/* Was the stream last sent under this ra_shared_state()? */
+/* Was ra_shared_state() equal to "state" when the stream's changes were last sent? */
 extern bool ra_origin_has_state(RaOrigin *origin, uint64 state);
 
 /* For the exchange process: what a round has to tell the owners */
@@ -74,7 +74,7 @@ typedef struct RaNews
 	List	   *settled;		/* the RaReservations that were accepted or have ended since the last round */
 } RaNews;
 
-/* Take the news, and remove the reservations that have ended by these transactions' end */
+/* Collect the news, and remove the reservations that have ended, including those of the transactions in "ended" */
 extern RaNews ra_origin_news(RaOrigin *origin, const RaXidSet *ended);
 
 /* Give up all tickets.  Without a routing, the stream has no owners any more. */
@@ -91,7 +91,7 @@ extern void ra_origin_note_refusal(RaOrigin *origin, int owner, const char *reas
 /* Return why an owner has been out of reach for this many milliseconds, or NULL if it has not */
 extern char *ra_origin_refusal(RaOrigin *origin, const char *node, int ms);
 
-/* Return the names of the peers under which the stream was last sent */
+/* Return the names of the nodes that were the stream's peers when its changes were last sent */
 extern List *ra_origin_peers(RaOrigin *origin);
 
 /* Return all open RaReservations with their rows.  Every owner is told later of their end. */

@@ -2,14 +2,14 @@
  * owner.c
  *	  The windows of shared entities that this node owns.
  *
- * They are a cache of all nodes' tables, in the same shared memory as the worker's windows but in
- * instances of their own.  Nothing is stored on disk.  A lock on the stream's windows makes one
- * process at a time their writer.  It is never held while rows are read.
+ * They are a cache of all nodes' tables, in the same shared memory as the worker's windows but in instances of
+ * their own.  Nothing is stored on disk.  A lock on the stream's windows makes one process at a time their writer.
+ * The lock is never held while rows are read from the tables.
  *
- * A change is ignored if its window is not cached, and applying it twice does no harm.  While a
- * window or one of its buckets is read, its changes are logged, and then replayed on the result.
- * Transaction IDs cannot tell whether a bucket has a change of another node, so such a change just
- * marks the bucket to be read again.
+ * A change is ignored if its window is not cached, and applying it twice does no harm.  While a window or one of
+ * its buckets is read, its changes are logged, and then replayed on the result.  Transaction IDs cannot tell
+ * whether a bucket already includes a change from another node, so a change that falls into a bucket just marks the
+ * bucket to be read again.
  *
  * Windows that are read while a node is down lack its rows.  They are kept in separate instances,
  * which serve only for that outage.
@@ -28,7 +28,7 @@
 /* Field 4 of the advisory lock; PostgreSQL's own functions use 1 and 2 */
 #define WINDOWS_LOCK_KIND 0x726f
 
-/* Reading an event from another node takes about as long as moving this many within a window */
+/* Reading one event from another node takes about as long as moving this many events within a window */
 #define MOVES_PER_READ 400
 
 /* Bit in an instance's stamp that is set for the RaSharedGroup that is kept apart */
@@ -79,7 +79,7 @@ id_of(const RaOwned *owned, const RaRequestGroup *group)
 	return (RaWindowId) {owned->fs->entities[entity_of(owned, group)].layout_hash, group->hash};
 }
 
-/* Return the layout hash of an owned instance; the plain hash names the worker's instance, which stays empty */
+/* Return the layout hash of an owned instance; it must differ from layout_hash, which names the worker's instance */
 static inline uint64
 owned_layout(const RaEntity *entity, bool partial)
 {
@@ -93,7 +93,10 @@ stamp_of(const RaOwned *owned)
 	return owned->outage << 2 | (owned->routing->apart ? APART_BIT : 0) | 1;
 }
 
-/* Take or release the windows' lock.  The top transaction owns the lock, since a failure rolls back the trial. */
+/*
+ * Take or release the windows' lock.  The top transaction owns the lock, because an error in an expression rolls
+ * back the current subtransaction (trial.h), and must not release the lock.
+ */
 static void
 set_lock(const RaOwned *owned, bool locked)
 {
@@ -196,7 +199,7 @@ writable_instance(RaOwned *owned, int entity, bool partial)
 	return *instance;
 }
 
-/* Return the event of a request's row.  It has no values for a removal, or if they do not fit. */
+/* Return the event of a request's row.  Its "values" is NULL for a removal, or if they do not fit a window. */
 static RaEvent
 measure_request(RaOwned *owned, const RaRequest *request)
 {
@@ -339,8 +342,8 @@ change_event(const RaEntity *entity, const RaRequestGroup *group, RaInstance ins
 }
 
 /*
- * Return whether an instance has the group's window.  A "wide" entry only records, in complete_from,
- * a time at which the window did not fit.  It is tried again when that time has left the window.
+ * Return whether an instance has the group's window.  A "wide" entry only records, in complete_from, a time at
+ * which the window did not fit.  Loading is tried again once that time is before the window's start.
  */
 static Presence
 presence(const RaOwned *owned, const RaRequestGroup *group, const RaInstance *instances)
@@ -372,7 +375,7 @@ ra_owned_window(RaOwned *owned, const RaRequestGroup *group)
 		found = presence(owned, group, owned->partial);
 	}
 
-	/* unless we too see the owner as down, other nodes may not be sending us its changes */
+	/* a substitute must itself see an outage; otherwise nodes may still be sending changes to the usual owner */
 	if (found == TOO_WIDE ||
 		(owned->outage == 0 && ((RaRequest *) linitial(group->requests))->substitute))
 		window.status = RA_REQUEST_UNABLE;
@@ -387,8 +390,8 @@ ra_owned_window(RaOwned *owned, const RaRequestGroup *group)
 }
 
 /*
- * Cache an empty window for a group, if its entity is known to have no rows in that time.  That
- * holds during an outage too, but a substitute knows nothing of the entity's past.
+ * Cache an empty window for a group, if its entity is known to have no rows in the period that the group needs.
+ * This works during an outage too, but not on a substitute for the owner, which knows nothing of the entity's past.
  */
 static bool
 cache_if_empty(RaOwned *owned, const RaRequestGroup *group)
@@ -439,7 +442,10 @@ ra_owned_load(RaOwned *owned, List *groups)
 	ra_ledger_end_loads(owned->ledger);
 }
 
-/* Release the lock for reading rows.  The snapshot sees every change that was ignored before. */
+/*
+ * Release the lock, and prepare to read rows from the tables.  The new snapshot sees every change that was ignored
+ * so far because its window was not cached.
+ */
 static Loading
 begin_reading(RaOwned *owned)
 {
@@ -451,8 +457,8 @@ begin_reading(RaOwned *owned)
 }
 
 /*
- * Take the lock again, and replay the logged changes up to a time on what has been read.  Returns
- * RA_REQUEST_DONE if the result may be cached.
+ * Take the lock again, and apply the logged changes with event times up to "upper" to the window that has been
+ * read.  Returns RA_REQUEST_DONE if the result may be cached.
  */
 static RaRequestStatus
 end_reading(Loading *loading, const RaRequestGroup *group, RaWindow **window, int64 upper)
@@ -541,7 +547,7 @@ read_bucket(RaWindowSource *source, const RaLack *lack)
 	return window->status == RA_REQUEST_DONE && !rebuild.wide ? rebuild.window : NULL;
 }
 
-/* Move a whole window to the partial ones, since a bucket of it must be read during an outage */
+/* Move a window to the instance for partial windows, since a bucket that is read during an outage lacks rows */
 static void
 make_partial(RaOwned *owned, const RaRequestGroup *group)
 {

@@ -2,7 +2,8 @@
  * owner.h
  *	  The windows of shared entities that this node owns.
  *
- * All functions must be called in a trial, and between ra_owned_lock() and ra_owned_unlock().
+ * All functions must be called in a trial (features/eval/trial.h), and between ra_owned_lock() and
+ * ra_owned_unlock().
  */
 #ifndef RA_SCALE_OWNER_H
 #define RA_SCALE_OWNER_H
@@ -58,13 +59,14 @@ extern void ra_owned_discard(const RaOwned *owned);
 /* Record that a group's entity has rows, without changing its window */
 extern void ra_owned_note(RaOwned *owned, const RaRequestGroup *group);
 
-/* Apply lists of RaRequestGroups: changes, to the windows that are cached; and reservations */
+/* Apply changes to the cached windows, or add reservations to the ledger.  "groups" is a list of RaRequestGroups. */
 extern void ra_owned_change(RaOwned *owned, List *groups);
 extern void ra_owned_reserve(RaOwned *owned, List *groups, bool inherited);
 
 /*
- * Load the windows that are missing for RaRequestGroups of questions, as far as the channel allows.
- * The lock is released meanwhile.  Requests that need not try again here get their status.
+ * Load the windows that are missing for RaRequestGroups of questions, as far as the channel allows.  The lock is
+ * released meanwhile.  If a window was read but cannot be cached, its requests get the status RA_REQUEST_WAIT or
+ * RA_REQUEST_UNABLE.
  */
 extern void ra_owned_load(RaOwned *owned, List *groups);
 

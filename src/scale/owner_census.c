@@ -8,8 +8,8 @@
  * this node owns, it notes that they have rows (activity.c), and loads their windows while the cache
  * has room.  Afterwards an entity without a note is known to be new.
  *
- * The census misses no row, since each origin sends the changes that follow its sync, and all
- * earlier ones are committed before the reading begins.  A further sync makes it start over.
+ * The census misses no row, since each origin sends the changes that follow its sync, and all earlier changes are
+ * committed before the reading begins.  If an origin gets in sync anew, the census starts over.
  */
 #include "postgres.h"
 
@@ -121,7 +121,7 @@ take_census(int32 stream_id)
 {
 	Census		census = {stream_id, .portion = PORTION};
 
-	/* unless the census comes to an end, it is tried again later */
+	/* schedule a retry in advance; a census that reaches its end cancels it */
 	ra_activity_put_off_census(ra_activity(stream_id, false), RETRY_MS);
 	while (!census.over)
 	{
@@ -153,7 +153,7 @@ try_step(void *census)
 	ra_evaluate_strictly(run_step, census);
 }
 
-/* Load the rules, and count a portion in a trial */
+/* Load the rules, and run count_portion() in a trial (trial.h), which catches errors of expressions */
 static void
 run_step(void *arg)
 {
@@ -250,7 +250,7 @@ begin_census(Census *census)
 	return false;
 }
 
-/* Return the next RaRows of all nodes.  If a node has more, lower *cut to the time of its last one. */
+/* Return the next RaRows of all nodes.  If a node has more, lower *cut to the time of the last row that it sent. */
 static List *
 read_portion(const Census *census, int64 *cut)
 {
@@ -345,7 +345,7 @@ load_windows(Census *census, List *groups)
 		if (list_length(batch) < LOADED_AT_ONCE && lnext(groups, lc) != NULL)
 			continue;
 
-		/* each load releases the lock, and a window of the former members would lack rows */
+		/* check before each load: the nodes may change while the lock is released, and windows would then lack rows */
 		if (!is_undisturbed(census) || ra_cache_fullness() > 2.0 / 3)
 			return;
 		ra_owned_load(owned, batch);
@@ -365,7 +365,7 @@ choose_next(Census *census, int64 cut)
 	RaActivity *activity = census->owned.activity;
 	bool		indexed = census->mark.reported != PG_INT64_MAX;
 
-	/* rows after the reported time have come as changes */
+	/* rows later than the origins' reported bound have arrived as changes, so they need not be read */
 	if (cut == PG_INT64_MAX || cut > census->mark.reported)
 	{
 		ra_activity_end_census(activity, census->from, census->loaded);

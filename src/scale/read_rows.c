@@ -2,8 +2,8 @@
  * read_rows.c
  *	  Runs another node's query of a watched table; see gather.c.
  *
- * The caller gains no privilege.  The function exists to apply the fixed settings, to keep the
- * plans of queries over many shards, and to keep a superuser from running the table owner's code.
+ * The caller gains no privilege.  The function exists to apply the fixed settings, to cache the plans of queries
+ * over many shards, and to prevent the table owner's code from running as a superuser.
  */
 #include "postgres.h"
 
@@ -68,7 +68,7 @@ ra_read_rows(PG_FUNCTION_ARGS)
 	else
 		ra_become(GetUserId(), &caller);
 
-	/* ra_unbecome() undoes these */
+	/* ra_unbecome() restores these settings */
 	set_option("row_security", "off");
 	set_option("jit", "off");
 	set_option("lock_timeout", psprintf("%d", PG_GETARG_INT32(5)));

@@ -6,12 +6,11 @@
  * messages that wait for a connection go out in one statement, so a message costs less as the load
  * rises.  The process never blocks, and evaluates nothing: it only moves texts.
  *
- * It also probes the nodes in use, so that a failure is usually known before a payment meets it.  A
- * node is down from when it cannot be reached, or owes an answer on the quick channel for
- * RA_DOWN_MS, until it answers there again.  Meanwhile all its calls fail at once.  A connection
- * that owes an answer stays open for risk_alert.node_timeout, since the node may only be slow.
- * If the node comes back on a new connection, the other ones are replaced too: they may lead to a
- * frozen primary whose standby has taken over.
+ * It also probes the nodes in use, so that a failure is usually known before a payment meets it.  A node is down
+ * from when it cannot be reached, or owes an answer on the quick channel for RA_DOWN_MS, until it answers there
+ * again.  Meanwhile all its calls fail at once.  A connection that owes an answer stays open for
+ * risk_alert.node_timeout, since the node may only be slow.  If the node comes back on a new connection, its other
+ * connections are replaced too: they may lead to a frozen primary whose standby has taken over.
  *
  * A probe also asks whether the node still has a foreign server for this one.  That is how a node
  * learns that it was removed from the cluster while it was cut off.
@@ -44,10 +43,13 @@
 #define MIN_PAUSE_MS 20
 #define MAX_PAUSE_MS 500
 
-/* A node that nobody has used for this long is left alone.  Without nodes, the process exits. */
+/* A node that nobody has used for this long is disconnected and not probed.  Without nodes, the process exits. */
 #define UNUSED_MS 600000
 
-/* Returns no row if the other node has removed node $1.  A node that has left has no server for itself. */
+/*
+ * PROBE returns no row if the other node has removed node $1.  If the other node has left the cluster instead, it
+ * has no foreign server for itself either, and PROBE returns a row.
+ */
 #define HAS_SERVER(name) "EXISTS (SELECT FROM pg_catalog.pg_foreign_server WHERE srvname OPERATOR(pg_catalog.=) " name ")"
 #define PROBE "SELECT WHERE " HAS_SERVER("$1") " OR NOT " HAS_SERVER("pg_catalog.current_setting('risk_alert.node_name', true)")
 
@@ -162,7 +164,7 @@ ra_relay_main(Datum main_arg)
 	proc_exit(0);
 }
 
-/* Set "now", and record whether this process has been kept from running */
+/* Set "now".  If this process has not run for RA_HANG_MS, record the end of that hang (ra_just_recovered()). */
 static void
 read_clock(void)
 {
@@ -309,7 +311,7 @@ set_down(Peer *node, const char *reason)
 	if (reason == NULL)
 	{
 		ereport(LOG, (errmsg("node \"%s\" answers again", node->name)));
-		ra_catch_up_again();	/* the node may have blocked a party meanwhile */
+		ra_catch_up_again();	/* it may have published list entries meanwhile */
 	}
 	else if (!is_down(node))
 		ereport(LOG,
@@ -454,7 +456,7 @@ send_statement(Link *link, const char *sql, int n, const char *const *params)
 		fail_link(link, "the connection was lost");
 }
 
-/* Write what the socket takes of the statement */
+/* Write as much of the statement as the socket accepts without blocking */
 static void
 flush_link(Link *link)
 {
@@ -544,7 +546,7 @@ read_link(Link *link)
 	}
 }
 
-/* Give the calls of a statement that has ended their results: each message gets one row */
+/* Distribute a finished statement's result to its calls: a query gets all rows, and each message one row */
 static void
 end_statement(Link *link)
 {
@@ -648,7 +650,7 @@ close_link(Link *link, const char *reason)
 	fail_calls(&link->sent, ra_pack_error(ERRCODE_CONNECTION_FAILURE, reason));
 }
 
-/* Record since when a link owes an answer, also for callers */
+/* Record since when a link owes an answer (0 if idle), both here and in shared memory for deadline_of() */
 static void
 set_busy(Link *link, TimestampTz since)
 {
@@ -666,7 +668,7 @@ fail_calls(dlist_head *calls, const RaPackedResult *error)
 		finish_call(dlist_container(RaRelayed, list, dlist_pop_head_node(calls)), error);
 }
 
-/* Hand a call that is in no list back to its caller, with a copy of the result if there is one */
+/* Hand a call back to its caller, with a copy of "result" unless that is NULL.  The call must be in no list. */
 static void
 finish_call(RaRelayed *call, const RaPackedResult *result)
 {

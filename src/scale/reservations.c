@@ -2,8 +2,8 @@
  * reservations.c
  *	  The rows that the current transaction has reserved at owners.
  *
- * The exchange process finds out by itself when a transaction has ended, and is only woken for
- * that.  What it cannot see is recorded here: whether a row is refused, and savepoints.
+ * The exchange process finds out by itself when a transaction has ended, and only has to be woken then.  What it
+ * cannot see is recorded here: whether a screen has refused a row, and whether a savepoint was rolled back.
  */
 #include "postgres.h"
 
@@ -16,7 +16,7 @@
 #include "scale/reservations.h"
 #include "scale/scale.h"
 
-/* A transaction reserves at most this many rows that pass no screen */
+/* A transaction reserves at most this many rows that are stored without being screened */
 #define MOST_UNSCREENED 100
 
 typedef struct Made
@@ -29,7 +29,10 @@ typedef struct Made
 	bool		screened;
 } Made;
 
-/* In TopTransactionContext, in order.  Only those of the current row are not accepted yet. */
+/*
+ * The transaction's reservations (Made), oldest first, in TopTransactionContext.  All are accepted, except those
+ * for the row that is being screened.
+ */
 static List *made = NIL;
 
 /* How many unscreened rows the transaction has offered to ra_reserve_stored() */
@@ -90,7 +93,7 @@ ra_reserve_stored(const RaFeatureSet *fs, const RaRow *row, bool replaces,
 		return NULL;
 	hash = hash_row(ra_pack_row(fs, row));
 
-	/* a statement's rows arrive here in the order in which they were screened */
+	/* search from the previous match, since a statement's rows arrive here in the order of their screening */
 	for (int i = 0; i < list_length(made); i++)
 	{
 		const Made *one = list_nth(made, (next + i) % list_length(made));
@@ -163,7 +166,7 @@ ra_reservations_xact(XactEvent event)
 	int			unreserved = event == XACT_EVENT_COMMIT || event == XACT_EVENT_PRE_PREPARE ?
 		ra_own_rows_count() - count_screened() : 0;
 
-	/* an updated row counts twice */
+	/* an updated row counts twice in "unreserved", so double the threshold */
 	bool		bulk = unreserved > 2 * MOST_UNSCREENED;
 
 	if (event == XACT_EVENT_PRE_PREPARE && unreserved > 0 && ra_exchange_before_prepare(bulk) &&

@@ -19,7 +19,10 @@ extern const RaReservation *ra_reserve_screened(const RaFeatureSet *fs, const Ra
 /* See RaOwnerHooks.settle */
 extern void ra_reservations_settle(bool accepted);
 
-/* Register a row that is stored.  Returns NULL if it is reserved already, or in a bulk change. */
+/*
+ * Register a row that is stored.  Returns NULL if the row is reserved already, if there is no room, or if the
+ * transaction has stored too many unscreened rows.
+ */
 extern const RaReservation *ra_reserve_stored(const RaFeatureSet *fs, const RaRow *row,
 											  bool replaces, SubTransactionId subxact);
 

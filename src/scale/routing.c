@@ -2,9 +2,9 @@
  * routing.c
  *	  The nodes of a spread stream, and which of them owns a shared window.
  *
- * Each node works this out for itself, from its foreign servers or Citus' catalog.  Every message
- * carries a signature of the result, and a node that has another one declines.  So nodes need no
- * protocol to change owners or features: while they disagree, windows are read from the tables.
+ * Each node works this out for itself, from its foreign servers or Citus' catalog.  Every message carries a
+ * signature of the result, and a node with a different signature declines the message.  So nodes need no protocol
+ * to change owners or features: while they disagree, windows are read from the tables.
  */
 #include "postgres.h"
 
@@ -107,8 +107,9 @@ is_unset_or(const ForeignServer *server, const char *option, const char *value)
 }
 
 /*
- * Return RaPeers for this node and the stream's other members.  Second names of a node and other
- * clusters' nodes are left out.  A node that was added after the last publication is no member yet.
+ * Return RaPeers for this node and the stream's other members.  Foreign servers that are only a second name for a
+ * node, or lead to another cluster, are left out.  A node that was added after the last publication is no member
+ * yet.
  */
 static List *
 plain_peers(const RaFeatureSet *fs)

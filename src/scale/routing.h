@@ -75,8 +75,8 @@ extern int	ra_peer_position(const RaRouting *routing, const char *node);
 extern Oid	ra_node_salt(const RaFeatureSet *fs, const char *node);
 
 /*
- * Return a number that changes with the signature, and whenever this node's rows may have changed
- * for shared windows without an event
+ * Return a number that changes when the routing's signature does, and whenever what this node's rows contribute to
+ * shared windows may have changed without a queued event.
  */
 extern uint64 ra_shared_state(const RaFeatureSet *fs, const RaRouting *routing);
 

@@ -18,8 +18,8 @@ extern void ra_gather(RaFeatureSet *fs, const RaTableQuery *query, TupleDesc des
 					  DestReceiver *dest);
 
 /*
- * Note that features lack a node's rows.  In the worker, this may raise an error that makes the
- * stream wait for the node: always if it is "needed", and otherwise for a while.
+ * Note that features lack a node's rows.  In the worker, this may raise an error that makes the stream wait for the
+ * node: always if "needed" is set, and otherwise for up to risk_alert.node_timeout.
  */
 extern void ra_node_is_missing(RaFeatureSet *fs, const char *node, const char *reason, bool needed);
 

@@ -2,15 +2,14 @@
  * send.c
  *	  Turns a stream's queued events into changes of shared windows, and sends these to the owners.
  *
- * The order of one row's events is not always known, so the result does not depend on it.  First
- * all inserted rows are added.  Then every version that an UPDATE or DELETE has replaced is
- * removed.  Finally the rows that these have touched are read from the table, and added as they are
- * now.
+ * The order of one row's events is not always known, so the result does not depend on it.  First all inserted rows
+ * are added.  Then every version that an UPDATE or DELETE has replaced is removed.  Finally the rows that an UPDATE
+ * or DELETE has touched are read from the table, and added as they are now.
  *
- * Nothing is retried or stored.  An owner that may have missed a change loses its ticket, and is
- * brought in sync: it discards its windows, and gets this node's open reservations.  That takes two
- * messages.  The first asks the owner for a new ticket, so that a delayed copy of the second, with
- * outdated reservations, cannot be accepted later.
+ * Nothing is retried or stored.  An owner that may have missed a change loses its ticket, and is brought in sync:
+ * it discards its windows, and gets this node's open reservations.  That takes two messages.  The first asks the
+ * owner for a new ticket, so that a delayed second message of an earlier attempt, with outdated reservations,
+ * cannot be accepted later.
  */
 #include "postgres.h"
 
@@ -28,7 +27,7 @@
 #include "scale/message.h"
 #include "scale/send.h"
 
-/* A message has about this many changes, since payments' questions wait behind it */
+/* A message is limited to about this many changes, since the questions of payments wait behind it */
 #define CHUNK 500
 
 /* What a round sends to one owner */
@@ -237,7 +236,7 @@ use_layout(Changes *changes, int32 layout_id)
 }
 
 /*
- * Unpack the next image.  Returns NULL if a value that owners get may have been too large for it.
+ * Unpack an event's next row image.  Returns NULL if a value that owners need may have been omitted as too large.
  */
 static RaRow *
 unpack_row(const Changes *changes, const char **data, const char *end)
@@ -324,7 +323,7 @@ add_requests(List *requests, List *lookups, RaRequestKind kind, List *rows)
 	return requests;
 }
 
-/* Return a Delivery for each owner.  The changes for one that is down go to its substitutes. */
+/* Return a Delivery for each owner.  The changes for an owner that is down go to its substitutes. */
 static Delivery *
 plan_deliveries(const RaFeatureSet *fs, RaRouting *routing, List *requests, const RaNews *news)
 {
@@ -394,7 +393,10 @@ send_chunks(const RaFeatureSet *fs, const RaRouting *routing, Delivery *deliveri
 	return calls != NIL;
 }
 
-/* Make an owner's next message.  The last one ends reservations, by their negated ids. */
+/*
+ * Make the next message for an owner.  The last message of a round also lists the ids of the settled reservations:
+ * positive if the reservation was accepted, and negated if it has ended.
+ */
 static StringInfo
 next_chunk(const RaFeatureSet *fs, const RaRouting *routing, Delivery *delivery, const RaNews *news)
 {
@@ -480,7 +482,7 @@ bring_in_sync(RaFeatureSet *fs, RaRouting *routing, Delivery *deliveries)
 		if (routing->apart)
 			continue;
 
-		/* the owner has discarded its windows, so have the large ones loaded again */
+		/* the owner has discarded its windows, so wake our workers to have the large windows loaded again */
 		pg_atomic_fetch_add_u32(&ra_my_database()->syncs, 1);
 		ra_wake_workers_of(RA_STREAM_BIT(fs->stream_id));
 	}

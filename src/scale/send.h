@@ -10,9 +10,9 @@
 #include "scale/origin.h"
 
 /*
- * Send the news of reservations, and a list of RaQueueEvents: all of the stream that the active
- * snapshot sees and that were not sent before.  Owners that may lack something are brought in sync.
- * Returns false if that has failed for some.  Call in a trial.
+ * Send the news of reservations, and a list of RaQueueEvents: all of the stream's events that the active snapshot
+ * sees and that were not sent before.  Owners that may have missed a change are brought in sync.  Returns false if
+ * an owner is still out of sync.  Call in a trial (trial.h).
  */
 extern bool ra_send_events(RaFeatureSet *fs, RaRouting *routing, List *events, const RaNews *news);
 

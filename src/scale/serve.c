@@ -51,7 +51,10 @@ typedef struct Serving
 
 PG_FUNCTION_INFO_V1(ra_serve);
 
-/* Stubs for functions that the scripts of version 0.3 name.  A node of that version then reads the tables. */
+/*
+ * Stubs for functions that the scripts of version 0.3 name.  They return NULL, so a node of that version reads the
+ * tables instead.
+ */
 PG_FUNCTION_INFO_V1(ra_send_changes);
 PG_FUNCTION_INFO_V1(ra_take_changes);
 PG_FUNCTION_INFO_V1(ra_answer_requests);
@@ -107,7 +110,7 @@ ra_serve(PG_FUNCTION_ARGS)
 	level = ra_settings_enter_scoring();
 	for (int i = 0; i < n; i++)
 	{
-		/* one barrier serves all payments that have asked for it meanwhile */
+		/* a message that equals the previous one gets the same reply, so one barrier serves many payments */
 		if (i == 0 || strcmp(messages[i], messages[i - 1]) != 0)
 		{
 			MemoryContext caller = MemoryContextSwitchTo(cxt);
@@ -196,7 +199,10 @@ agree(Serving *serving)
 	owned->origin = ra_peer_position(owned->routing, serving->sender);
 }
 
-/* Require the TRIGGER privilege, which can drop a screen, because forged changes could defeat a screen too */
+/*
+ * Require the TRIGGER privilege on the table.  Forged changes could defeat a screen, so they are accepted only from
+ * a role that could drop the screen anyway.
+ */
 static void
 require_trigger_privilege(const RaFeatureSet *fs)
 {
@@ -232,8 +238,8 @@ pass_barrier(Serving *serving)
 }
 
 /*
- * Wait briefly for transactions of Citus or ours that have just been prepared.  The worker that
- * asks may be scoring rows of one that has committed on its node, but not yet on this one.
+ * Wait briefly for transactions of Citus or ours that have just been prepared.  The worker that asks may be scoring
+ * rows of such a transaction, which has committed on the worker's node but not yet here.
  */
 static void
 await_prepared(void)
@@ -372,7 +378,7 @@ answer_questions(Serving *serving)
 	ra_owned_load(owned, groups);
 	foreach(lc, groups)
 	{
-		/* let other messages in between those of a batch; they may put an origin out of sync */
+		/* release the lock between groups, so that other messages are served; they may put an origin out of sync */
 		if (channel != RA_CHANNEL_QUICK)
 		{
 			ra_owned_unlock(owned);
@@ -462,7 +468,7 @@ answer_group(RaOwned *owned, RaRequestGroup *group, bool lacking)
 	RaOwnedWindow window = ra_owned_window(owned, group);
 	ListCell   *lc;
 
-	/* a window that could not be loaded, or was evicted at once, would be requested forever */
+	/* give up on a window that could not be loaded or was evicted at once, or the asker would retry forever */
 	if (first->status == RA_REQUEST_UNABLE ||
 		(window.status == RA_REQUEST_LOAD && owned->channel >= RA_CHANNEL_LOAD))
 		window.status = RA_REQUEST_UNABLE;

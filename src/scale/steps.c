@@ -2,10 +2,10 @@
  * steps.c
  *	  The owner's side of screening a row: computes its features for several times and outcomes.
  *
- * On one server, a screen reads a window once for each outcome of the open transactions, and again
- * at the time of each later event (rules/newrow).  The rules run on the asking node, so the owner
- * cannot know which of these steps they will need.  It computes the usual ones ahead, which makes
- * one round trip enough for nearly every row.  consult.c is the other side.
+ * On one server, a screen reads a window once for each outcome of the open transactions, and again at the time of
+ * each later event (rules/newrow).  The rules run on the asking node, so the owner cannot know which of these steps
+ * they will need.  It computes the usual ones ahead, which makes one round trip enough for nearly every row.  The
+ * asking node's side is in consult.c.
  */
 #include "postgres.h"
 
@@ -19,7 +19,7 @@
 #include "scale/message.h"
 #include "scale/steps.h"
 
-/* The most later events for which steps are computed ahead: in the first reply, and in others */
+/* Maximum number of later events for which steps are computed ahead: in the first reply, and in further replies */
 #define FIRST_STEPS 32
 #define FURTHER_STEPS 512
 
@@ -131,7 +131,7 @@ ra_answer_screened(RaOwnedWindow *window, RaRequest *request)
 	able = take_parts(&answering) && !is_in_buckets(&answering);
 	answering.look = ra_shared_look(&window->source, request->row, request->lookup);
 
-	/* buckets are added to the cached window only if it is read without a private copy */
+	/* read the cached window itself first, so that it gets any missing buckets; steps may use private copies */
 	if (able && owned->channel >= RA_CHANNEL_LOAD)
 		(void) ra_lookup_from_windows(fs, &answering.look, request->lookup, answering.results);
 	able = able && window->status == RA_REQUEST_DONE && answer_outcome(&answering, *step);
@@ -166,7 +166,7 @@ describe_open(Answering *answering)
 		if (list_length(writers) <= RA_MAX_WRITERS)
 			writers = list_append_unique_oid(writers, writer_of(answering, row));
 
-		/* it is no use waiting for a node that is down */
+		/* skip rows of a node that is down, so that the asker does not wait for their outcome */
 		if (ra_has_name(owned->down, origin->name))
 			continue;
 		undecided |= !row->reservation.accepted;
@@ -181,7 +181,7 @@ describe_open(Answering *answering)
 		reply_number(request, lfirst_oid(lc));
 }
 
-/* Identify the transaction of an open row.  On the asking node itself, that is its ID. */
+/* Return a number that identifies an open row's transaction.  For the asking node's own rows, it is the xid. */
 static Oid
 writer_of(const Answering *answering, const RaOpenRow *row)
 {
@@ -189,7 +189,10 @@ writer_of(const Answering *answering, const RaOpenRow *row)
 		((Oid) (row->origin ^ answering->window->owned->origin) * 0x9e3779b1);
 }
 
-/* Take the further rows of the request.  Returns false if a number does not fit a window. */
+/*
+ * Take the rows in RaRequest.parts: the asking transaction's own changes, and the marked and replaced versions of
+ * the screened row.  Returns false if a value of an own or open row does not fit a window.
+ */
 static bool
 take_parts(Answering *answering)
 {
@@ -250,8 +253,9 @@ measure(Answering *answering, const RaRow *row)
 }
 
 /*
- * Does one of the asker's own changes fall into a bucket?  When a bucket is read, only open rows
- * are added to it (source_range() in compute/shared.c), and only if the window has no delay.
+ * Does a change that we cannot apply fall into a bucket of the window?  The request then cannot be answered.
+ * Reading a bucket never adds the asker's own changes to it, and adds open rows only if the window has no delay
+ * (source_range() in compute/shared.c).
  */
 static bool
 is_in_buckets(const Answering *answering)
@@ -289,7 +293,7 @@ recent_for(const Answering *answering, const RaStep *step)
 	recent.open = palloc(list_length(answering->open) * sizeof(RaEvent));
 	values = palloc(list_length(answering->open) * size);
 
-	/* open_rows.c tells the versions of a row apart by their addresses, the latest first */
+	/* copy the values latest first, since open_rows.c orders the versions of a row by their addresses */
 	for (int i = list_length(answering->open) - 1; i >= 0; i--, values += size)
 	{
 		const RaOpenRow *row = list_nth(answering->open, i);
@@ -307,7 +311,7 @@ recent_for(const Answering *answering, const RaStep *step)
 	return recent;
 }
 
-/* Answer a step, and those at the next events.  Returns false if the first cannot be answered. */
+/* Answer step "first", and the steps at the window's next events.  Returns false if "first" cannot be answered. */
 static bool
 answer_outcome(Answering *answering, RaStep first)
 {

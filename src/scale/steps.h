@@ -60,7 +60,10 @@ typedef enum RaReplyField
 	RA_REPLY_FIELDS
 } RaReplyField;
 
-/* RaLast.taken, and whether the feature's bit is set in RaLaterEvents.resets; NULL stands for 0 */
+/*
+ * Pack two results of a feature into one number: RaLast.taken, and whether the feature's bit is set in
+ * RaLaterEvents.resets.  A reply has NULL instead of 0.
+ */
 #define RA_STEP_EXTRA(taken, resets) (2 * (int64) (taken) + (resets))
 
 /* Answer a request RA_SCORE_SCREENED.  Without a usable window, the reply has no steps. */

@@ -2,7 +2,8 @@
  * troubles.c
  *	  Tells SQL what this node knows of a stream's other nodes.
  *
- * The check of view protection waits for no node.  It runs every second, and so keeps the relay watching them.
+ * These functions wait for no node.  The checks of view "protection" call _node_troubles() every second, which
+ * keeps the relay probing the nodes.
  */
 #include "postgres.h"
 
@@ -78,9 +79,10 @@ ra_node_troubles(PG_FUNCTION_ARGS)
 }
 
 /*
- * _node_needed_for_change(stream_id): if this transaction has changed the shared features of a
- * stream with limits, return a node that is down.  Owners would discard their windows, and could
- * not load any without that node.  A node that catches up has no choice.
+ * _node_needed_for_change(stream_id): if this transaction has changed the shared features of a stream with limits,
+ * return a node that is down.  After such a change, owners would discard their windows, and could not load any
+ * without that node.  In a background worker the result is NULL, since a node that catches up must accept what was
+ * published.
  */
 Datum
 ra_node_needed_for_change(PG_FUNCTION_ARGS)

@@ -9,9 +9,9 @@
  * repeatedly is looked up each time, but may never have a stored row that would make the worker
  * build its window.  Each attempt would then read the card's history from the table.
  *
- * A screen does not evaluate shadow rules.  Their counters must include the rows that it refuses,
- * so that is done here.  The log and the windows have long texts in clipped form, so the rules get
- * the whole row if the screen could pass it on.  A rule that would read a clipped value fails.
+ * A screen does not evaluate shadow rules.  Their counters must include the rows that it refuses, so they are
+ * evaluated for these rows here.  Long texts are clipped in the table of refused rows and in the windows, so the
+ * rules get the original row instead if the screen could pass it on.  A rule that would read a clipped value fails.
  *
  * If the rows cannot be added, the windows that count refused rows are invalidated, and later
  * rebuilt from the tables.  The usual cause is a locked table.  The rows then wait in memory until

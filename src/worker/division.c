@@ -2,16 +2,16 @@
  * division.c
  *	  The stored assignment of streams to workers, and the position of each worker.
  *
- * The first worker's position is in risk_alert.queue_position, and it has all streams that are not
- * assigned to another worker.  Each other worker has a row in queue_share with its position and its
- * streams, given as remainders of the stream ID modulo RA_STREAM_GROUPS.  A worker's position says
- * nothing about other workers' streams, because it skips their events.
+ * The first worker keeps its position in risk_alert.queue_position, and processes all streams that are not assigned
+ * to another worker.  Each other worker has a row in queue_share with its position and its streams, given as
+ * remainders of the stream ID modulo RA_STREAM_GROUPS.  A worker's position says nothing about other workers'
+ * streams, because it skips their events.
  *
- * To divide the streams again, we first determine each stream's own position.  All workers then
- * start from one common position.  A stream whose position differs gets a lane that takes it there
- * (lane.c), as if it had been held up.  Progress within a large transaction is known for each
- * stream that the transaction wrote to, and moves with the stream.  A worker that had not reached
- * that transaction, or that did not treat it as large, has not processed it for any of its streams.
+ * To divide the streams again, we first determine each stream's own position.  All workers then start from one
+ * common position.  A stream whose position differs gets a lane (lane.c) that takes it to the common position, as
+ * if it had been held up.  Progress within a large transaction is known for each stream that the transaction wrote
+ * to, and moves with the stream.  A worker that had not reached that transaction, or that did not treat it as
+ * large, has not processed it for any of its streams.
  */
 #include "postgres.h"
 

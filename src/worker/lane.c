@@ -3,11 +3,11 @@
  *	  The worker's positions in the queue: overall, for streams that are held up, and within large
  *	  transactions.
  *
- * The main lane is stored in risk_alert.queue_position for the first worker, and in queue_share for
- * the others.  Side lanes are stored in queue_lane.  The main lane's position holds for all
- * streams, except that a stream with a held lane is processed only as far as that lane says.  The
- * main lane treats a large transaction as still running until the last of its lanes is done.  A
- * stream that the transaction wrote to, and that has no lane for it any more, is done with it.
+ * The main lane is stored in risk_alert.queue_position for the first worker, and in queue_share for the others.
+ * Side lanes are stored in queue_lane.  The main lane's position holds for all streams, except that a stream with a
+ * held lane is processed only as far as that lane says.  The main lane treats a large transaction as still running
+ * until the last of that transaction's lanes is done.  If a stream has no lane left for the transaction, all of its
+ * events from that transaction have been processed.
  *
  * We remember the TID of the main lane's row and update the row by TID, because an old snapshot can
  * keep a million versions of it alive.

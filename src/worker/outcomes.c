@@ -5,13 +5,13 @@
  * These checks need not know how a bad payment got stored:
  *
  * 1. Was every stored row seen?  Sessions report those that were not (capture/bypass/missed.c).
- * 2. Is a row stored, and not denied, that a denying rule fires on?  A screened row is scored again
- *	  if it differs from what the screen saw (rulings.c), if an UPDATE raises it
- *	  (rules/newrow/raised.c), or if it arrives after a later payment that did not count it.  Each
- *	  such row raises an ordinary alert.  Several in a minute are also a cause.
+ * 2. Is a row stored, and not denied, that a denying rule fires on?  A screened row is scored again if it differs
+ *	  from what the screen saw (rulings.c), if an UPDATE raises it (rules/newrow/raised.c), or if it arrives after a
+ *	  later payment that did not count it.  Each such row raises an ordinary alert.  Several in a minute are also
+ *	  reported as a problem in view "protection".
  * 3. Does a rule that approves take nearly all rows, and so override the others?
- * 4. Does a limit count the rows?  Its filter may match none, their amounts may have the wrong sign,
- *	  or they may begin to count only after their window has passed.
+ * 4. Does a limit count the rows?  Its filter may match no row, the amounts may have the wrong sign, or the rows
+ *    may begin to count only after their window has passed.
  *
  * stats/inputs.c checks that the rules still get their inputs.
  */

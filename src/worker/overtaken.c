@@ -9,9 +9,9 @@
  * differs, an extra event is added to the batch to correct the windows.  The row is still scored as
  * it was inserted.
  *
- * The latest arrival times are kept in an array that is indexed by a part of the row's hash.  Rows
- * that share an element are read needlessly, and may get their next values slightly early.  For the
- * events of an earlier worker, only the latest arrival times are known, not the rows.
+ * The latest arrival times are kept in an array that is indexed by a part of the row's hash.  Rows that share an
+ * element are read needlessly, and may get their next values slightly early.  For the events that an earlier worker
+ * has processed, only the latest arrival times are known, not the rows.
  */
 #include "postgres.h"
 

@@ -8,8 +8,8 @@
  * again, as of its own time, once the rule works.  The timers are deleted if the rule is no longer
  * active.
  *
- * While a node may lack rules or lists that were published without it, each event gets a timer for
- * all rules.  Once the node has caught up, the event is scored again if anything has arrived.
+ * While a node may lack rules or lists that were published without it, each event gets a timer for all rules.  Once
+ * the node has caught up, the event is scored again if any rules or lists have arrived.
  */
 #include "postgres.h"
 

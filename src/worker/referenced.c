@@ -2,10 +2,10 @@
  * referenced.c
  *	  Applies changes of referenced tables to the windows.
  *
- * A window holds values that were computed from references, such as amount * fx.usd.  When a row of
- * such a table changes, the stream's rows that can match it are found by its key and its valid_from.
- * Each is applied to the windows again, like an UPDATE.  So a new card concerns no window, and
- * today's rate only today's payments.
+ * A window holds values that were computed from references, such as amount * fx.usd.  When a row of such a table
+ * changes, the stream's rows that can match it are found by the changed row's key and valid_from.  Each of these
+ * rows is applied to the windows again, like an UPDATE.  So a new card concerns no window, and today's rate only
+ * today's payments.
  *
  * All windows that use the reference are invalidated instead if those rows are too many, cannot be
  * found through an index, or may now belong to another entity.  In the last case, as when an order

@@ -2,8 +2,8 @@
  * rulings.c
  *	  Finds the screened rows of a batch whose rulings stand, and spares them a second scoring.
  *
- * A screen cannot see concurrent payments, or what happens to the row afterwards, so it may have
- * missed an alert.  Its ruling stands if all of this holds:
+ * A screen cannot see concurrent payments, or what happens to the row afterwards, so it may have missed an alert.
+ * Its ruling (its result for the row) stands if all of this holds:
  *
  * 1. The rules are of the same version.
  * 2. The row is as it was screened, or differs only in columns that cannot make a rule fire.  That
@@ -11,11 +11,11 @@
  * 3. The features that the screen has used still have the same values (rules/score/basis.h).  They
  *	  are computed only from the windows that another row may have changed meanwhile
  *	  (features/update/overlap.c), so most payments make the worker read no window.
- * 4. The transaction has not gone on to change a list, source or reference, or stayed open for so
- *	  long that others may have (capture/later_changes.c).
+ * 4. The transaction has not gone on to change a list, source or reference, or stayed open for so long that other
+ *    transactions may have changed one (capture/later_changes.c).
  *
- * The active rules, their sources and their references are then not evaluated.  Shadow rules are,
- * since no screen has them.  Windows that are shared between nodes are always scored again.
+ * The active rules, their sources and their references are then not evaluated.  Shadow rules are still evaluated,
+ * since screens skip them.  Rows that use windows shared between nodes are always scored again.
  */
 #include "postgres.h"
 

@@ -3,11 +3,11 @@
  *	  The worker's state for each stream: its rule set, its windows, and the rule counters of the
  *	  current batch.
  *
- * A batch must read a table with a snapshot that is newer than the table's storage, since the rows of
- * a rewritten table look deleted to an older one.  But only the snapshot tells which streams have
- * events, so it comes before the locks.  ra_stream() therefore takes the locks, and leaves the stream
- * to the next snapshot if its storage has changed in between.  A stream's partitions can be too many
- * to lock, so their stamp is compared once more before the batch commits.
+ * A batch must read a table with a snapshot that is newer than the table's storage, since the rows of a rewritten
+ * table look deleted to an older snapshot.  But only the snapshot tells which streams have events, so it is taken
+ * before their tables are locked.  ra_stream() therefore takes the locks, and leaves the stream to the next
+ * snapshot if its storage has changed in between.  A stream's partitions can be too many to lock, so the worker
+ * checks before the batch commits that they have not changed.
  */
 #include "postgres.h"
 

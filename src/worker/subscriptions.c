@@ -6,22 +6,21 @@
  * must not get ahead of the feed.  A subscriber is not told how much WAL its source has left to
  * send.  We infer it from the keepalive messages that pg_stat_subscription shows:
  *
- * - A walsender sends a keepalive when it has reached the end of WAL that it knew, and then looks
- *	 for the new end.  So a keepalive proves that all before the previous one is applied.  The first
- *	 of a connection proves nothing.
- * - It also sends one to a subscriber that is too busy to answer.  Data follows at once then, so we
- *	 count only keepalives that we find to be the latest message.
- * - It also answers the ping of a subscriber that has heard nothing for half of
- *	 wal_receiver_timeout.  The source is idle then, or the walsender is decoding the changes of
- *	 other tables.  It is idle if its position has not moved.
+ * - A walsender sends a keepalive when it has reached the end of WAL that it knew, and then looks for the new end.
+ *	 So a keepalive proves that all changes from before the previous keepalive are applied.  The first keepalive of
+ *	 a connection proves nothing.
+ * - A walsender also sends a keepalive to a subscriber that is too busy to answer.  Data follows at once then, so
+ *	 we count only keepalives that we find to be the latest message.
+ * - It also answers the ping of a subscriber that has heard nothing for half of wal_receiver_timeout.  The source
+ *	 is idle then, or the walsender is decoding the changes of other tables.  The source is idle if its WAL position
+ *	 has not moved.
  *
  * Times are those of the source's clock.  Whoever reads _feeds() contributes an observation, and the
  * worker does so every second.  RaShared.lock protects the entries.
  *
- * A subscription stops when the source sends a name that is unknown here, or a number that does not
- * fit.  Its error is kept for the process that applies migrations (publications.c), since the name
- * may be gone again by then.  That pause does not count as a failure while the subscription is due
- * to restart.
+ * A subscription stops when the source sends a name, such as that of a new column, that is unknown here, or a
+ * number that does not fit.  Its error is kept for the process that applies migrations (publications.c), since the
+ * name may be gone again by then.  That pause does not count as a failure while the subscription is due to restart.
  */
 #include "postgres.h"
 

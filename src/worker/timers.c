@@ -2,26 +2,25 @@
  * timers.c
  *	  Events for which rules with a wait are still to be evaluated.
  *
- * Table risk_alert.timer has one row for each such event.  The row holds the longest wait that the
- * event has been evaluated for, not the time when it is due, so it follows changes of the rules.
- * Timers are written in the transaction that moves the queue position or raises their alerts.  So
- * each is evaluated once, also across crashes.  Events also wait for drafts, since a rule's status
- * counts only when the wait ends.
+ * Table risk_alert.timer has one row for each such event.  The row holds the longest wait that the event has been
+ * evaluated for, not the time when it is due, so a timer stays valid when the rules' waits change.  Timers are
+ * written in the transaction that moves the queue position or raises their alerts.  So each is evaluated once, also
+ * across crashes.  Events also wait for drafts, since a rule's status counts only when the wait ends.
  *
- * A wait that is new for its stream also applies to stored events.  The change of the rule leaves a
- * request for that in the same table (see _cover_wait()): a row without a key, whose "waited" is
- * the negated wait.  It asks for timers for the events after its event_time.  The worker creates
- * them in portions, in order of time, and advances the request.  Meanwhile it evaluates none of the
- * stream's timers, since an event whose timer is gone would get another one.
+ * A wait that is new for its stream also applies to stored events.  The change of the rule leaves a request for
+ * that in the same table (see _cover_wait()): a row without a key, whose "waited" is the negated wait.  The request
+ * asks for timers for all events that are later than the request's event_time.  The worker creates them in
+ * portions, in order of time, and advances the request.  Meanwhile it evaluates none of the stream's timers, since
+ * an event whose timer is gone would get another one.
  *
  * An event that a rule has missed has a timer for that rule too; see owed.c.  While the rule still
  * fails, one of its timers is tried from time to time, each in turn.
  *
- * If subscriptions feed the stream, a wait ends only when they have brought all rows until then.
+ * If subscriptions feed the stream, a wait ends only when they have delivered all rows up to the end of the wait.
  *
- * The worker remembers when each stream's next timer is due, and reads the table only then.  It
- * also remembers that timer's key, and starts its index scans there.  While an old snapshot is
- * open, as during pg_dump, they would otherwise pass all timers that were deleted since.
+ * The worker remembers when each stream's next timer is due, and reads the table only then.  It also remembers that
+ * timer's key, and starts its index scans there.  While an old snapshot is open, as during pg_dump, the scans would
+ * otherwise step over all timers that were deleted since that snapshot.
  */
 #include "postgres.h"
 

@@ -6,9 +6,9 @@
  * features of its entity with what SQL computes from the table (features/compute/cache_check.c).  A window
  * that differs is dropped, to be rebuilt when it is needed, and a warning is logged.
  *
- * A difference counts only after the worker has processed everything that was committed at the
- * time, so it is confirmed later.  To learn when, we make a request as drain() does, but do not
- * wait.
+ * A difference may be due to events that are still queued.  So it is confirmed later, once the worker has processed
+ * everything that was committed at the time of the check.  To learn when that is, we make a request as drain()
+ * does, but do not wait.
  *
  * Events have priority.  A check ends after MAX_MS, does not wait for locks, and is followed by a
  * pause a hundred times as long as it took.  So checks use at most 1% of a processor.

@@ -9,9 +9,9 @@
 #include "cluster/broker/broker_report.h"
 
 /*
- * Log a message from a callback without throwing.  Even a plain message can throw: when memory runs
- * out, in another library's hook, or in the check for interrupts at its end.  The caller may hold
- * an LWLock on the lock table, so InterruptHoldoffCount, which an error resets, is restored.
+ * Log a message from a callback without throwing.  Even a plain message can throw: when memory runs out, in another
+ * library's hook, or in the check for interrupts at its end.  An error resets InterruptHoldoffCount.  We restore
+ * it, because the caller may hold an LWLock on the lock table.
  */
 void
 ra_broker_report(int level, const char *message, const char *detail, const char *hint)

@@ -18,7 +18,7 @@
 #include "cluster/lock/locktable.h"
 #include "core/gid.h"
 
-/* Base backups leave this directory out */
+/* The list is kept in pg_stat_tmp, because base backups leave that directory out */
 #define LIST_FILE "pg_stat_tmp/risk_alert.commits"
 
 #define RETRY_NS UINT64CONST(5000000000)
@@ -89,7 +89,7 @@ ra_decision_list_serve(const RaProviderOps *ops, RaProvider *provider)
 	static const char *logged = NULL;
 	TimestampTz since;
 
-	/* no lock needed: a process that asks right now sets our latch afterwards */
+	/* no lock needed: if we miss a request that is just being made, its process sets our latch afterwards */
 	if (list.file != NULL ||
 		*(volatile uint64 *) &ra_cluster->commits_asked == ra_cluster->commits_listed)
 		return;

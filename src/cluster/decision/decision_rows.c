@@ -2,9 +2,9 @@
  * decision_rows.c
  *	  Cleans up the decision rows of register "local", as part of recovery.
  *
- * A row of global_commit is needed while a branch of its transaction is prepared on any node, and
- * for decision_retention after that.  Finished transactions are stored as ranges of numbers.
- * Recovery has only pg_catalog in its search_path.
+ * A row of global_commit is needed while a branch of its transaction is prepared on any node, and for
+ * decision_retention after that.  Finished transactions are stored as ranges of numbers.  The queries need not
+ * qualify built-in names, since recovery has only pg_catalog in its search_path.
  */
 #include "postgres.h"
 
@@ -117,9 +117,9 @@ ra_decision_rows_done(void)
 	"   (now() - current_setting('risk_alert.decision_retention')::interval)"
 
 /*
- * Delete the expired rows that one round marked as finished.  The same statement advances
- * removed_to, so no reader can find a row missing without seeing that it was removed.  Returns true
- * if more rows have expired.
+ * Delete the decision rows that the oldest expired row of global_finished lists.  The same statement advances
+ * global_epoch.removed_to, so a reader that misses a row also sees that it may have been removed.  Returns true if
+ * more rows have expired.
  */
 bool
 ra_decision_rows_expire(void)
@@ -234,8 +234,8 @@ ra_decision_rows_sweep(void)
 }
 
 /*
- * Add the numbers that never had a row here to the finished ranges.  They belong to transactions of
- * other databases, to those of other registers, and to aborted ones.
+ * Add the transaction numbers that never had a decision row here to the finished ranges.  These numbers belong to
+ * transactions of other databases, to those of other registers, and to aborted ones.
  *
  * Earlier server runs cannot add rows any more.  In the current run, a transaction may have its
  * number but no row yet.  It takes its advisory lock just after getting the number, so it should
@@ -290,7 +290,7 @@ ra_decision_rows_close_gaps(void)
 							  3, types, values, NULL, false, 0) != SPI_OK_UPDATE)
 		elog(ERROR, "could not write risk_alert.global_over");
 
-	/* earlier runs of which no row is left */
+	/* delete the finished ranges of earlier server runs that have no decision row left */
 	if (SPI_execute_with_args("DELETE FROM risk_alert.global_over o WHERE o.epoch <> $1"
 							  "   AND NOT EXISTS (SELECT FROM risk_alert.global_commit c"
 							  "     WHERE c.epoch = o.epoch)",

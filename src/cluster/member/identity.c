@@ -2,11 +2,10 @@
  * identity.c
  *	  Decides whether this server is the node that risk_alert.node_name names.
  *
- * A standby has its primary's node name, and a copy has its original's.  To prevent split brain, a
- * server that was a standby, or whose data directory has moved (place.c), starts passive.  It
- * becomes the node as soon as it is known that no other server has the name.  The broker decides
- * that from the member list.  Without a coordination service the launcher decides, from what other
- * nodes report (witness.c).
+ * A standby has the same node name as its primary, and a copy the same as its original.  To prevent split brain, a
+ * server that was a standby, or whose data directory has moved (place.c), starts passive.  It becomes the node as
+ * soon as it is known that no other server has the name.  The broker decides that from the member list.  Without a
+ * coordination service the launcher decides, from what other nodes report (witness.c).
  *
  * If another server keeps the name for longer than a dead server could, a server that has moved is
  * a copy, and stays passive until it is given its own name.

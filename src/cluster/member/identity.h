@@ -13,8 +13,8 @@
 extern bool ra_identity_in_doubt(void);
 
 /*
- * The remaining functions are for the one process that decides, the broker or the launcher.  It
- * calls this one first, which returns true if local information says that the server is the node.
+ * The remaining functions are for the one process that decides, the broker or the launcher.  That process first
+ * calls ra_identity_begin(), which returns true if local information says that the server is the node.
  */
 extern bool ra_identity_begin(void);
 

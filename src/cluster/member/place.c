@@ -8,8 +8,8 @@
  * may also mean that the node has moved; only other servers know whether the original is alive
  * (identity.c).
  *
- * Without the file, nothing is known, as before the first start.  A damaged one may have said that
- * this is a copy, so that is assumed until an administrator removes it.
+ * Without the file, nothing is known, as before the first start.  A damaged file may have marked this server as a
+ * copy, so the server counts as a copy until an administrator removes the file.
  */
 #include "postgres.h"
 

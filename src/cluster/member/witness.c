@@ -37,8 +37,8 @@
 PG_FUNCTION_INFO_V1(ra_node_answers_fn);
 
 /*
- * Does the query return true on that node?  Nodes of other clusters, whose names may clash, don't
- * count.
+ * Does the query return true on "node", with "name" as its parameter?  Always false for a node of another cluster,
+ * since that cluster may use the same node names as ours.
  */
 static bool
 says_true(const char *node, const char *sql, const char *name)
@@ -55,8 +55,8 @@ says_true(const char *node, const char *sql, const char *name)
 }
 
 /*
- * Does an active server answer as this node?  The greeting does not prove that: it accepts standbys
- * and unnamed servers, and may have run long ago.
+ * Does an active server answer as node "name"?  The connection's greeting (greeting.c) does not prove that: it
+ * accepts standbys and unnamed servers, and may have run long ago.
  */
 static bool
 node_answers(const char *name)
@@ -141,8 +141,8 @@ ra_witness_ask(void)
 }
 
 /*
- * Return true if all databases have asked.  If "late", ignore those that have not started.  Sets
- * *taken if any of them has found another server with our name.
+ * Return true if the recovery processes of all databases have asked the other nodes.  If "late", ignore databases
+ * whose process has not started.  Sets *taken if any process has found another server with our name.
  */
 static bool
 all_have_asked(bool late, bool *taken)

@@ -2,11 +2,10 @@
  * connection_abort.c
  *	  Cancels statements on node connections, and releases the connections at transaction end.
  *
- * When a (sub)transaction that has taken a connection aborts, its statement is cancelled
- * (clean_up()).  This must neither throw nor take long, so it uses poll(2) with a
- * deadline.  A connection that is known not to be clean by then is closed, as is one that turns out
- * not to be when it is next taken.  If the cancel request does not reach the node, the statement
- * may keep running there for a while.
+ * When a (sub)transaction that has taken a connection aborts, its statement is cancelled (clean_up()).  This must
+ * neither throw nor take long, so it uses poll(2) with a deadline.  A connection whose statement has not ended by
+ * the deadline is closed.  So is one that turns out to be unusable when it is next taken.  If the cancel request
+ * does not reach the node, the statement may keep running there for a while.
  */
 #include "postgres.h"
 
@@ -109,8 +108,8 @@ end_cancelling(RaConn *conn, instr_time start, int seconds)
 /*
  * Discard a cancelled statement's remaining results; return false if their end is not reached.
  *
- * The request is repeated while the statement goes on, because a server ignores one that is still
- * pending when it reads the statement's next protocol message.
+ * The cancel request is repeated while the statement goes on, because a server drops a pending cancel request when
+ * it reads the statement's next protocol message.
  */
 static bool
 drain_results(RaConn *conn, instr_time start, int seconds)

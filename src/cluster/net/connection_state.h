@@ -63,8 +63,9 @@ extern dlist_head ra_connections;
 extern bool ra_conn_result_ready(RaConn *conn);
 
 /*
- * Fetch a result that is ready.  *res is the statement's next result, or NULL if what arrived was
- * something else.  Returns true if no more results follow.
+ * Fetch a result that is ready.  *res is the statement's next result, or the greeting's error.  It is NULL for the
+ * results of a successful greeting, for pipeline markers, and at the end of the results.  Returns true if no more
+ * results follow.
  */
 extern bool ra_conn_take_result(RaConn *conn, PGresult **res);
 

@@ -2,10 +2,10 @@
  * deadlines.c
  *	  Makes both ends of a node connection notice when the other one has vanished.
  *
- * A machine that loses power or its network closes no connection.  With the kernel's defaults, the
- * caller then waits for a quarter of an hour, and the node keeps the caller's transaction open for
- * two hours, with its locks.  So both ends use TCP keepalives and a user timeout.  The kernel
- * answers these, so a statement may still run for as long as it needs.
+ * A machine that loses power or its network closes no connection.  With the kernel's defaults, the caller then
+ * waits for a quarter of an hour, and the node keeps the caller's transaction open for two hours, with its locks.
+ * So both ends use TCP keepalives and a user timeout.  The other end's kernel answers keepalives even while its
+ * process is busy, so a statement may still run for as long as it needs.
  *
  * When the node's end expires, its backend exits, which rolls back an unprepared branch.  A backend
  * that is busy or waits for a lock notices that through client_connection_check_interval.
@@ -38,8 +38,8 @@ ra_deadline_parameters(const char **keywords, const char **values)
 }
 
 /*
- * The foreign server's options apply to both ends, and the node's own configuration wins over
- * them.  Going through pg_settings also leaves out what an older server does not have.
+ * The foreign server's keepalive options apply to the node's end too, but only to settings that are still at their
+ * default there.  The join with pg_settings checks that, and also skips settings that an older server lacks.
  */
 void
 ra_append_deadlines(StringInfo sql, const ForeignServer *server)
@@ -56,7 +56,7 @@ ra_append_deadlines(StringInfo sql, const ForeignServer *server)
 						 Max(atoi(given != NULL ? given : defaults[i].value), 0));
 	}
 
-	/* servers on Windows reject this setting */
+	/* enable client_connection_check_interval only on Linux, since servers on Windows reject it */
 	appendStringInfoString(sql, " ('client_connection_check_interval',"
 						   " CASE WHEN pg_catalog.version() OPERATOR(pg_catalog.~) 'linux' THEN '1000' ELSE '0' END))"
 						   " d (name, value) ON d.name OPERATOR(pg_catalog.=) s.name"

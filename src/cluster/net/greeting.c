@@ -9,15 +9,15 @@
  * An address may lead to the wrong server, because it was mistyped or reassigned.  Nothing must be
  * read or written there.  So the greeting checks the node name, the cluster name and the system
  * identifier, which initdb assigns and standbys share.
- *	- The expected name is the foreign server's name, or its option node_name.  A database may have
- *	  foreign servers for several databases of one node, and only one can bear the node's name.  So
- *	  a foreign server may also lead to a node whose own foreign server here names a different
- *	  database.  This exception never applies to a foreign server with a live member's name.
+ *	- The expected name is the foreign server's name, or its option node_name.  A database may have foreign servers
+ *	  for several databases of one node, and only one of these servers can bear the node's name.  So any foreign
+ *	  server may also lead to node N, if foreign server N is for a different database.  This exception never applies
+ *	  to a foreign server with a live member's name.
  *	- A server without a node name is accepted, since on_node() can query any PostgreSQL server, but
  *	  not in place of a live member.
- *	- The system identifier is compared with the one that the live member of that name publishes, or
- *	  with option system_identifier.  Nothing is stored that would have to be reset when a node
- *	  moves to a new server.
+ *	- The system identifier is compared with the one that the live member of that name publishes, or with option
+ *	  system_identifier.  It is not remembered from earlier connections, because it would then have to be reset when
+ *	  a node moves to a new server.
  *	- A copy of the node passes all three checks, but knows that it is passive (identity.c) and
  *	  reports that.  A standby is not passive, and can be read.
  *

@@ -28,7 +28,7 @@
 	"pg_catalog.set_config('extra_float_digits', '3', false), " \
 	"pg_catalog.set_config('bytea_output', 'hex', false)"
 
-/* A branch must receive warnings, the only sign that it was not replicated */
+/* The connection of a branch must receive warnings: only a warning tells that the branch was not replicated */
 #define RA_GREETING_BRANCH \
 	RA_GREETING_QUERY ", pg_catalog.set_config('client_min_messages', 'warning', false)"
 

@@ -41,7 +41,7 @@ ra_session_kind(List *options)
 	return RA_SESSION_ANY;
 }
 
-/* The node reports both parameters when a session begins, and after a statement changes them */
+/* This needs no query: the node reports both parameters below when a session begins, and when they change */
 bool
 ra_session_is(PGconn *pg, RaSessionKind kind)
 {

@@ -25,7 +25,7 @@ typedef enum RaSessionKind
 
 extern RaSessionKind ra_session_kind(List *options);
 
-/* Is an open connection still of that kind, according to the parameters that the node reports? */
+/* Is an open connection still of the given kind, according to the parameters that the node reports? */
 extern bool ra_session_is(PGconn *pg, RaSessionKind kind);
 
 #endif							/* RA_HOSTS_H */

@@ -42,7 +42,7 @@ ra_resolver_start(RaResolver *resolver, char **names, int n)
 	sigset_t	before;
 	int			error;
 
-	/* pipe writes up to this size are atomic */
+	/* pipe writes of up to 4096 bytes are atomic, so the parent never reads a partial answer */
 	StaticAssertStmt(sizeof(RaAnswer) <= 4096, "an answer must fit into a pipe at once");
 
 	resolver->pid = 0;

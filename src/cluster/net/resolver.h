@@ -26,7 +26,7 @@ typedef struct RaAnswer
 extern bool ra_resolver_start(RaResolver *resolver, char **names, int n);
 
 /*
- * Fetch the next answer without blocking.  Returns 1, 0 if none is ready, or -1 if none will come.
+ * Fetch the next answer without blocking.  Returns 1 on success, 0 if no answer is ready, or -1 if none will come.
  */
 extern int	ra_resolver_next(RaResolver *resolver, RaAnswer *answer);
 

@@ -30,9 +30,9 @@ typedef struct RaAsked
 } RaAsked;
 
 /*
- * Query the nodes in parallel, with the current user's privileges on each.  Connecting may take
- * connect_ms for all nodes together, and answering another answer_ms.  Statements that are still
- * running are then cancelled, within a second.  Raises an ERROR only if the caller is cancelled.
+ * Query the nodes in parallel, with the current user's privileges on each node.  Connecting may take connect_ms for
+ * all nodes together, and answering another answer_ms.  Statements that are still running are then cancelled,
+ * within a second.  Raises an ERROR only if the caller is cancelled.
  */
 extern void ra_ask_all(RaAsked **asked, int n, const char *sql, int connect_ms, int answer_ms);
 

@@ -2,13 +2,14 @@
  * stale_rules.c
  *	  Knows since when this node may lack rules or lists that were published without it.
  *
- * A publication goes to all members, if they are more than half of the nodes.  So a node has
- * everything while its lease at the coordination service is valid, provided that it has caught up
- * in this session (catchup.c) with so many nodes that the rest are no majority.  The lease ends
- * before the service drops the member.  Of two nodes, neither can publish without the other.
+ * A publication goes to all members of the cluster, and needs more than half of the nodes to be members.  A node's
+ * lease at the coordination service ends before the service drops it as a member.  So a node misses no publication
+ * while its lease is valid.  It has the earlier ones too once it has caught up (catchup.c), in its current session
+ * at the service, with so many nodes that the rest are no majority.  With only two nodes, neither can publish
+ * without the other, so neither is ever stale.
  *
- * ra_stale_period() also records when the state has changed.  The checks of view protection call it
- * every second.
+ * ra_stale_period() also records when the state has changed.  The checks of view "protection" call it every second,
+ * which keeps the recorded times accurate.
  */
 #include "postgres.h"
 
@@ -58,7 +59,7 @@ ra_stale_period(void)
 	if (stale == ra_is_stale(period))
 		return period;
 
-	/* processes that notice the change at the same moment write nearly the same times */
+	/* no lock needed: processes that notice the change at the same moment write nearly the same times */
 	if (stale)
 	{
 		period = (RaStalePeriod) {GetCurrentTimestamp(), DT_NOEND};

@@ -7,11 +7,11 @@
  * the opposite decision.  Therefore:
  *	1. before a node follows its operator, it asks the other nodes what they have done;
  *	2. the decision is recorded in table global_by_hand;
- *	3. recovery sends the decision to all other nodes, and each of them asks the register.
+ *	3. recovery sends the decision to all other nodes, and each of them asks the register for the decision that it
+ *	   holds.
  *
- * Every node that can know of a contradiction then has all the facts in that table, where
- * check_setup() finds them.  Unreachable nodes and registers are retried, but only for as long as
- * registers remember transactions.
+ * Every node that can know of a contradiction then has all the facts in global_by_hand, where check_setup() finds
+ * them.  Unreachable nodes and registers are retried, but only for as long as registers remember transactions.
  *
  * A branch stays finished if the operator's transaction rolls back, so the record must survive too.
  * A background worker therefore commits the record first.  If that fails, the operator's
@@ -41,7 +41,7 @@
 #include "core/gid.h"
 #include "runtime/process.h"
 
-/* a register that takes this long without answering is skipped for the rest of the round */
+/* a register that fails to answer after this many nanoseconds is skipped for the rest of the round */
 #define MUTE_NS UINT64CONST(1000000000)
 
 /* SQL fragments that select the decisions still to be compared */
@@ -138,7 +138,7 @@ ra_by_hand_check(const char *gid, const RaWish *wish)
 			without = node;
 	}
 
-	/* if any node committed, all had prepared, so a missing part was lost in a failover */
+	/* a node without its part has rolled it back, unless another has committed: then a failover lost the part */
 	if (without && !committed)
 		report_contradiction(gid, wish, without);
 	if (unasked.len > 0)
@@ -219,10 +219,10 @@ ra_by_hand_main(Datum main_arg)
 
 	ra_process_connect(note->database, "risk_alert decision");
 
-	/* the operator may hold a lock that we need, and that deadlock would go undetected */
+	/* the operator's session waits for us and may hold a lock that we need; that deadlock would go undetected */
 	SetConfigOption("lock_timeout", "1s", PGC_SUSET, PGC_S_OVERRIDE);
 
-	/* no need to wait for standbys: the branch's end comes later in the WAL, and does wait */
+	/* no need to wait for standbys: finishing the branch does wait, and its WAL record comes after ours */
 	SetConfigOption("synchronous_commit", "local", PGC_SUSET, PGC_S_OVERRIDE);
 
 	SetCurrentStatementStartTimestamp();

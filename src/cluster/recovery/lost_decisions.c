@@ -5,16 +5,15 @@
  * Other nodes tell a promoted node what it has lost, provided that they still have their own parts
  * (part.c).  If all participants have failed over, as when a site is lost, only the register knows
  * that a client was told "committed".  So after the nodes have been asked:
- *	1. The commit decisions of that period are fetched into table global_recalled, from ZooKeeper
+ *	1. The commit decisions from the time around the failover are fetched into table global_recalled, from ZooKeeper
  *	   and from the Paxos acceptors.
- *	2. They are passed from database to database in batches.  Each database removes those of which
- *	   it has, or may have had, a part, searching only its records from around that time.  The
- *	   remainder makes a second pass that searches all records, so that a wrong clock raises no
- *	   false alarm.
+ *	2. They are passed from database to database in batches.  Each database removes the transactions of which it
+ *	   has, or may have had, a part, searching only its records from around the time of each decision.  The
+ *	   remainder makes a second pass that searches all records, so that a wrong clock raises no false alarm.
  *
- * A transaction that remains is lost, unless its coordinator knows nodes that are unknown here.  A
- * commit is proposed only after all branches are prepared, so no branch can appear later.  A
- * register does not record the participants, so every promoted node lists such a transaction.
+ * A transaction that remains is lost, unless its coordinator knows nodes that are unknown here, and so were not
+ * asked.  A commit is proposed only after all branches are prepared, so no branch can appear later.  A register
+ * does not record the participants, so every promoted node lists such a transaction.
  */
 #include "postgres.h"
 
@@ -85,7 +84,7 @@ query_texts(const char *sql, const char *param)
 	return result;
 }
 
-/* Return "answered", and update "silence": clear it, or prefix the reason with the node's name */
+/* If the node has answered, clear "silence"; otherwise prefix it with the node's name.  Returns "answered". */
 static bool
 heard(const char *server, bool answered)
 {
@@ -129,7 +128,10 @@ list_databases(void)
 	return result;
 }
 
-/* Store decisions in global_recalled and free the string; return true if some were too recent */
+/*
+ * Store a JSON object of decisions in global_recalled, and free the string.  Decisions that are later than the
+ * period being compared are left out; returns true if there were any.
+ */
 static bool
 recall(char *decisions)
 {

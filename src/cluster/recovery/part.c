@@ -20,24 +20,22 @@
  *	   asks every other node for the transactions that committed there and that it took part in, and
  *	   lists those that it does not know in table global_lost.  Coordinators that use register
  *	   "local" also report their decisions (global_commit).
- *	3. It repeats the comparison for transactions that were in progress at the failover.  These
- *	   prepared their other branches within commit_timeout, so it waits for that long, and then
- *	   until the other node has finished everything that it had prepared by then.
+ *	3. The server repeats the comparison for transactions that were in progress at the failover.  These prepared
+ *	   their other branches within commit_timeout.  So the server waits for commit_timeout, and then until the other
+ *	   node has finished all branches that were prepared there by then.
  *	4. Finally it looks for transactions of which no node has a part (lost_decisions.c).
  *
- * A transaction that is still to be finished here is never listed.  If another node has committed
- * it, it was prepared here before that node was asked.  After the answer, this node checks its
- * prepared transactions first and its notes second, so a transaction that commits in between is not
- * missed.
+ * A transaction that is still to be finished here is never listed.  If another node has committed its part, ours
+ * was prepared before that node was asked.  After the answer, this node checks its prepared transactions first and
+ * its notes second, so a transaction that commits in between is not missed.
  *
  * The notes also resolve prepared branches whose decision is no longer available: if another node
  * has committed its part, the decision was to commit.
  *
- * How far back to compare: a lost part was prepared here after the last commit that the standby
- * received, and elsewhere at most commit_timeout before that.  Clocks may differ by a minute.  The
- * comparison never covers a period for which this node may have deleted its notes.  Such a period
- * is recorded in table global_gap for check_setup(), as is one that another node has forgotten by
- * the time it answers.
+ * How far back to compare: a lost part was prepared here after the last commit that the standby received, and
+ * elsewhere at most commit_timeout before that.  Clocks may differ by a minute.  The comparison never covers a
+ * period for which this node may have deleted its notes.  Such a period is recorded in table global_gap for
+ * check_setup(), as is a period whose notes another node has deleted by the time it answers.
  */
 #include "postgres.h"
 
@@ -86,7 +84,7 @@
 	"SELECT risk_alert_internal._part_committed(pg_catalog.split_part($1, ' ', 1)," \
 	" pg_catalog.split_part($1, ' ', 2)::pg_catalog.int8)"
 
-/* The note of the branch that is being prepared, in TopTransactionContext; no gid: there is none */
+/* The note of the branch that is being prepared, in TopTransactionContext; pending_gid is NULL if there is none */
 static char *pending_gid = NULL;
 static char *pending_participants = NULL;
 
@@ -117,8 +115,8 @@ ra_part_command(RaCommand *command)
 }
 
 /*
- * A branch's note is written only now, when deferred triggers have run and all savepoints are
- * released.  So it belongs to the top-level transaction, and no subtransaction is missed.
+ * Write a branch's note just before it is prepared, when deferred triggers have run and all savepoints are
+ * released.  So the note belongs to the top-level transaction, and no subtransaction is missed.
  */
 void
 ra_part_xact(XactEvent event)
@@ -142,7 +140,7 @@ note_branch(const char *branch, const char *query)
 		strcmp(gid.cluster, ra_cluster_name) != 0)
 		return;
 
-	/* an older coordinator does not check the node's identity, so check here */
+	/* a coordinator of an older version does not check that this server is the active node, so check here */
 	ra_refuse_passive();
 	gid.branch = 0;
 	if (!ra_gid_format(&gid, name))
@@ -235,7 +233,7 @@ write_note(const char *table, const char *gid, Datum content, TimestampTz at)
 	if (!OidIsValid(relid))
 		return;					/* no extension, or an older one */
 
-	/* a long list may be stored out of line, which takes a snapshot */
+	/* a long list may be stored out of line, which requires an active snapshot */
 	PushActiveSnapshot(GetTransactionSnapshot());
 	rel = table_open(relid, RowExclusiveLock);
 	values[0] = CStringGetTextDatum(gid);
@@ -323,7 +321,7 @@ ra_part_compare(bool *silent)
 	return (int) n;
 }
 
-/* Start the second comparison, unless the node still has a branch that is at least this old */
+/* Start the second comparison (step 3), unless the node still has a branch prepared "seconds_ago" or earlier */
 static void
 begin_second_pass(const char *node, const char *seconds_ago, bool *silent)
 {
@@ -396,7 +394,10 @@ compare_with(const char *node, const char *since, bool *silent)
 		elog(ERROR, "could not compare with node \"%s\"", node);
 }
 
-/* Record how much of the period just asked for is older than the node's retention (in seconds) */
+/*
+ * Record in global_gap the part of the compared period for which the node may have deleted its notes.  "retention"
+ * is that node's decision_retention, in seconds.
+ */
 static void
 note_gap(const char *node, const char *retention)
 {
@@ -412,7 +413,10 @@ note_gap(const char *node, const char *retention)
 		elog(ERROR, "could not write risk_alert.global_gap");
 }
 
-/* The greeting has verified the node's identity, but it accepts standbys and unnamed servers */
+/*
+ * The greeting has verified the node's identity, but accepts standbys and unnamed servers.  These return no row
+ * here, and count as having the extension, since they prove nothing about the node.
+ */
 bool
 ra_part_ask_installed(const char *node, bool *installed, char **reason)
 {
@@ -429,7 +433,7 @@ ra_part_ask_installed(const char *node, bool *installed, char **reason)
 	return true;
 }
 
-/* Fetch a node's two results of _parts_with() and its retention; false if there is no answer */
+/* Set answers[] to "parts" and "next" of a node's _parts_with(), and its retention; false if it does not answer */
 static bool
 ask_for_parts(const char *node, const char *since, char **answers)
 {
@@ -502,9 +506,9 @@ ra_part_committed(const char *gid, char **why)
 }
 
 /*
- * Ask a node whether it has committed its part, for the part's name, and for its retention.
- * Returns false if there is no answer.  A node that was slow to fail is skipped for a while, since
- * there may be many branches to ask about.
+ * Ask a node for three answers: whether it has committed its part, its part name, and its decision_retention.
+ * Returns false if there is no answer.  A node that was slow to fail is skipped for a while, since there may be
+ * many branches to ask about.
  */
 static bool
 ask_committed(const char *node, const char *param, char **answers)
@@ -546,7 +550,7 @@ ra_part_participants(const char *gid)
 	int			sec;
 	char	   *later;
 
-	/* the caller has no privileges on the table */
+	/* read global_part_later as a superuser, since the caller has no privileges on it */
 	GetUserIdAndSecContext(&userid, &sec);
 	SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID, sec | SECURITY_LOCAL_USERID_CHANGE);
 	later = query_text("SELECT l.participants FROM risk_alert.global_part_later l"

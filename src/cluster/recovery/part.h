@@ -70,8 +70,8 @@ extern bool ra_part_ask_installed(const char *node, bool *installed, char **reas
 extern bool ra_part_committed(const char *gid, char **why);
 
 /*
- * Return the part names of a transaction that has a branch prepared here, or NIL if the coordinator
- * did not send them.
+ * Return the part names of a transaction that has a branch prepared here, or NIL if the coordinator did not send
+ * the names.
  */
 extern List *ra_part_participants(const char *gid);
 

@@ -2,11 +2,11 @@
  * ahead.c
  *	  Builds what payments will need before they need it: compiled models, and indexes in memory.
  *
- * When it starts and after each change of the configuration, the first worker loads the rule sets
- * that have models or references.  That compiles the models for all processes, and keeping the rule
- * sets keeps them in shared memory (models/shared.c).
+ * When it starts and after each change of the configuration, the first worker loads the rule sets that have models
+ * or references.  That compiles the models for all processes, and the compiled models stay in shared memory for as
+ * long as the worker keeps the rule sets (models/shared.c).
  *
- * An index can take seconds, so the worker only requests it, and a process of its own builds it
+ * Building an index can take seconds, so the worker only requests it, and a separate process builds it
  * (features/reference/shared_index.c).  The requests are repeated, since unused indexes expire.
  */
 #include "postgres.h"

@@ -7,7 +7,8 @@
  * wait for a network, so it leaves these questions to this process.  The checks are written in SQL
  * (sql/install/streams/publications.sql and feed_rows.sql), and reach the source by _ask_source().
  *
- * Each check has its own transaction and timeout, so a source that hangs hides no other's answer.
+ * Each check has its own transaction and timeout, so a source that hangs does not prevent the checks of other
+ * sources.
  */
 #include "postgres.h"
 

@@ -2,14 +2,14 @@
  * stepwise.c
  *	  Short-lived processes for the jobs that the worker must not wait for.
  *
- * Comparing customers can take minutes, ending a review runs the triggers of the application's table,
- * and writing a verdict back waits for the source.  So the worker only notices that such a job is due (periodic.c),
- * and starts a process.  That process calls an SQL function in one transaction after another, until it returns false.
+ * Comparing customers can take minutes, ending a review runs the triggers of the application's table, and writing a
+ * verdict back waits for the source.  So the worker only notices that such a job is due (periodic.c), and starts a
+ * process.  That process calls an SQL function in one transaction after another, until the function returns false.
  * If no process is free, view protection reports the job as overdue.
  *
- * A trigger can hang, catch a cancellation, or end its process.  So an attempt to end a review is
- * recorded in a transaction before it, and the process is terminated when the attempt's time is up.
- * Such a review is then left to a second process, which allows it more time unless it blocks others.
+ * A trigger can hang, catch a cancellation, or end its process.  So an attempt to end a review is recorded
+ * beforehand, in a separate transaction, and the process is terminated when the attempt's time is up.  Such a
+ * review is then left to a second process, which allows the attempt more time unless it blocks other sessions.
  */
 #include "postgres.h"
 

@@ -8,7 +8,7 @@
  *	1. All its events are read, and distributed over temporary files by the hash of their row.
  *	2. Each file is sorted by row (stream, hash of the key) and arrival.  For each row we decide
  *	   which event represents its final state, and which events are void.
- *	3. Fates other than "keep" are distributed over files by arrival time.  Each of these is
+ *	3. These decisions ("fates"), except for "keep", are distributed over files by arrival time.  Each file is
  *	   sorted when it is needed.
  *
  * The files are small enough that no step takes long, and other streams' events are processed

@@ -2,11 +2,11 @@
  * survey.c
  *	  Decides in which order the events of a large transaction are processed.
  *
- * A transaction of ordinary size is applied to the windows as a whole before any row is scored, so
- * each row sees all rows with earlier times, and all changes to older rows.  A large transaction is
- * processed in portions.  It gives the same values if its changes to older rows come first, and its
- * new rows follow in order of event time.  Usually that is the order of arrival.  If it is not, as
- * with an unsorted file, the events are sorted (time_order.c).
+ * A transaction of ordinary size is applied to the windows as a whole before any row is scored, so each row sees
+ * all rows with earlier times, and all changes to older rows.  A large transaction is processed in portions.  Its
+ * rows get the same feature values if its changes to older rows come first, and its new rows follow in order of
+ * event time.  Usually that is the order of arrival.  If it is not, as with an unsorted file, the events are sorted
+ * (time_order.c).
  *
  * The survey has up to four phases:
  *	1. CHECK reads the events until one is out of order, and notes the places of rows by arrival.

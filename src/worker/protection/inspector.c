@@ -1,13 +1,13 @@
 /*
  * inspector.c
- *	  A short-lived process that checks the protection of a database whose worker does not.
+ *	  A short-lived process that runs the checks of view "protection" if a database's worker fails to run them.
  *
- * A worker that is stuck, or fails again and again, cannot raise the alert about itself.  So the
- * launcher starts an inspector, which runs one round (rounds.c) and exits.  A healthy database thus
- * needs no further process.  If the server has no room for one, a sender of alerts runs the round.
+ * A worker that is stuck, or fails again and again, cannot raise the alert about itself.  So the launcher starts an
+ * inspector, which runs one round (rounds.c) and exits.  A healthy database thus needs no further process.  If no
+ * background worker is free for an inspector, a process that sends alerts runs the round.
  *
- * The launcher postpones the next inspector by RETRY_MS, and one that succeeds shortens that time.
- * So inspectors that hang or fail neither pile up nor flood the log.
+ * The launcher postpones the next inspector by RETRY_MS, and an inspector that succeeds shortens that delay.  So
+ * inspectors that hang or fail neither pile up nor flood the log.
  */
 #include "postgres.h"
 

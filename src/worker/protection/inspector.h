@@ -1,6 +1,6 @@
 /*
  * inspector.h
- *	  A short-lived process that checks the protection of a database whose worker does not.
+ *	  A short-lived process that runs the checks of view "protection" if a database's worker fails to run them.
  */
 #ifndef RA_PROTECTION_INSPECTOR_H
 #define RA_PROTECTION_INSPECTOR_H

@@ -1,12 +1,12 @@
 /*
  * local_time.c
- *	  Recognizes local times in an event time without a zone.
+ *	  Detects local times in an event time column that has no time zone.
  *
- * Such a column is read as UTC.  A local time differs from the event's arrival by a zone's offset,
- * which is a multiple of 15 minutes.  Loaded history, or a feed that catches up, passes through
- * these offsets too, but quickly, and most of its events lie between them.  So a zone must be seen
- * several times, and events that fit a zone must outnumber those that are off by other times.
- * Events near the clock do not count, since only some sessions may write local times.
+ * Such a column is read as UTC.  A local time differs from the event's arrival by a zone's offset, which is a
+ * multiple of 15 minutes.  Loaded history, or a feed that catches up, passes through these offsets too, but
+ * quickly, and most of its events lie between them.  So a zone must be seen several times, and events that fit a
+ * zone must outnumber those that are off by other times.  Events whose time is close to their arrival are no
+ * evidence against a zone, since perhaps only some sessions write local times.
  */
 #include "postgres.h"
 

@@ -1,6 +1,6 @@
 /*
  * local_time.h
- *	  Recognizes local times in an event time without a zone.
+ *	  Detects local times in an event time column that has no time zone.
  */
 #ifndef RA_LOCAL_TIME_H
 #define RA_LOCAL_TIME_H

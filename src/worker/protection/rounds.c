@@ -2,10 +2,10 @@
  * rounds.c
  *	  Runs the checks of view protection periodically, and tracks the progress of workers.
  *
- * A round calls _judge_protection() (sql/install/protection/alerts.sql), which records problems and
- * raises or resolves their alerts.  The first worker of a database runs the rounds between its
- * batches.  If it misses them, an inspector (inspector.c) or a sender of alerts runs them instead.
- * All that decides about alerts is in tables, so it does not matter which process runs a round.
+ * A round calls _judge_protection() (sql/install/protection/alerts.sql), which records problems and raises or
+ * resolves their alerts.  The first worker of a database runs the rounds between its batches.  If it misses them,
+ * an inspector (inspector.c) or a sender of alerts runs them instead.  All state on which these alerts depend is in
+ * tables, so it does not matter which process runs a round.
  */
 #include "postgres.h"
 

@@ -2,9 +2,11 @@
  * unusable.c
  *	  Finds the active rules of a stream that cannot be loaded.
  *
- * The stream's rule set is loaded just as for scoring, so the answer is right for every cause, and
- * also while no event arrives.  Only the errors are kept, until an invalidation concerns them.
- * rulecache.c cannot keep them: the worker relies on being the only one to replace its rule sets.
+ * The stream's rule set is loaded just as for scoring, so every cause of failure is found, even while no event
+ * arrives.  The rule set is then freed, and its errors are cached until an object that it may depend on changes.
+ * We do not get the rule set from rulecache.c: this check also runs in the worker's process, where it could then
+ * replace a cached rule set, and the worker relies on its rule sets being replaced only when it asks for them
+ * itself.
  */
 #include "postgres.h"
 

@@ -2,10 +2,10 @@
  * versions.c
  *	  Notices that rows of a table with valid_from were replaced by later versions.
  *
- * A DELETE alone may be a purge, and TRUNCATE fires no trigger of ours.  So the worker remembers
- * the range of valid_from for each key, and reads the table again after it has changed.  Rows were
- * replaced if a key had a version in force, and now has only versions that are later than all it
- * had.  A purge keeps the latest version, so it does not count.
+ * A DELETE alone may be a purge, and TRUNCATE fires no trigger of ours.  So the worker remembers the range of
+ * valid_from for each key, and reads the table again after it has changed.  Rows were replaced if a key had a
+ * version in force, and all of its present versions are later than all of its previous ones.  A purge keeps the
+ * latest version, so it does not count.
  *
  * The key is RaShape.key_attno; without one, all rows count as versions of one key.  Reading delays
  * scoring, so larger tables are read less often, and very large ones not at all.

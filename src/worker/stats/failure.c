@@ -2,8 +2,8 @@
  * failure.c
  *	  Collects failures of rules and features for table failed_evaluation.
  *
- * An expression that fails for one event often fails for many.  The table keeps the latest
- * KEPT failures of each; stat_rules has their number.
+ * An expression that fails for one event often fails for many.  The table keeps the latest KEPT failures of each
+ * expression; stat_rules counts all failures.
  */
 #include "postgres.h"
 

@@ -2,14 +2,13 @@
  * inputs.c
  *	  Counts the inputs that rules do not get, for view protection.
  *
- * These are NULLs in a column, references that find no row, and events that arrive after their wait.
- * None is an error, but a long run of them means that rules no longer see what they should.  They
- * are called misses, and the opposite hits.  The counts need not be exact: a batch that is repeated
- * counts twice.
+ * These are NULLs in a column, references that find no row, and events that arrive after their wait.  None is an
+ * error, but a long run of them means that rules no longer see what they should.  They are called misses, and
+ * inputs that are present are called hits.  The counts need not be exact: a batch that is repeated counts twice.
  *
- * A reference also remembers the values for which it last found no row, as a hash and only in this
- * process.  When the same values find a row, the missing one has been supplied.  The same is
- * remembered for each column in use that was NULL in a row that was found.
+ * A reference also remembers the values for which it last found no row, as a hash and only in this process.  When
+ * the same values find a row, the missing row has been supplied.  The same is remembered for each column in use
+ * that was NULL in a row that was found.
  */
 #include "postgres.h"
 
