@@ -746,7 +746,7 @@ carry_out(Row *row)
 		return apply_decision(row);
 	if (row->duplicate == RA_RETRY_VIOLATION)
 	{
-		/* a later trigger may skip the row; if not, the index or the guard raises the error */
+		/* a later trigger may skip the duplicate; if not, the unique index or ra_retry_check_stored() rejects it */
 		if (statement->later_triggers && !conflict->deferrable && ra_screening_guard(statement))
 			return pass_unscored(row, ra_mark_as_approved(screen));
 		ra_unique_violation(screen->rel, conflict, row->retry.row);

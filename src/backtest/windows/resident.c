@@ -14,7 +14,7 @@
 /* Expired windows are removed when the number of windows exceeds this, and has doubled since the last removal */
 #define MIN_FORGET 1000
 
-/* The most visits in one call of ra_resident_advance() */
+/* ra_resident_advance() adds at most this many rows to windows, so that its caller can check memory use */
 #define PORTION 1000
 
 typedef struct Entry

@@ -50,7 +50,7 @@ typedef struct Making
 	RaReading  *reading;
 	bool	   *wide;			/* by lookup: true if the numbers did not fit a window; or NULL */
 	bool		charged;		/* true if the last score counts, and was not excused */
-	bool		may_pass;		/* true if the row has passed in at least one outcome so far */
+	bool		may_pass;		/* true if the row passes in some way that concurrent transactions can end */
 	int64		recent;			/* the latest time as of which delayed features are computed */
 	RaCacheTrust trust;			/* zero unless the row is about to be stored */
 	const RaKnownFeatures *shared;	/* for such a row, from the owners; NULL until asked */

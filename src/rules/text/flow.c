@@ -116,7 +116,7 @@ follow(Node *node, void *context)
 			{
 				A_Const    *constant = (A_Const *) node;
 
-				/* a regular expression with a wildcard cuts off a part */
+				/* a string with .* or .+ may be a regular expression that keeps only part of the value */
 				if (flow->in_result && !constant->isnull && IsA(&constant->val, String) &&
 					(strstr(constant->val.sval.sval, ".*") ||
 					 strstr(constant->val.sval.sval, ".+")))
