@@ -18,7 +18,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         review: event_id event_key; timer: event_id key; kept_chunk: data; kept_set: name findings'),
     ('discarded afterwards', 'queue_0: data; queue_1: data; queue_2: data'),
     ('exempt: configuration and its history', 'feature: value filter since entity_sql lookup_sql;
-        reference: match order_by;
+        reference: match order_by comparison;
         model: inputs; model_file: content names; proposal: change base definition screens;
         dropped_screen: screens; stream_option: label amount_sql parties party_kinds draft paid void forced;
         rule: condition former_condition reason entity_sql;
@@ -46,7 +46,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         alert_change: action old_status new_status outcome old_decision new_decision old_severity
         new_severity; alert_deadline: severity; failed_evaluation: sqlstate;
         feature: function counts; fence: key_type; model: status digest; model_file: digest format;
-        rule: severity status decision; alert_event: decision; cluster_stream: scope;
+        rule: severity status decision kind; alert_event: decision; cluster_stream: scope;
         accepted_cause: name; lapse: name state level reported; api_key: hash;
         clearance: version; snooze: pairs; case_file: outcome; case_change: action;
         review: state on_timeout parties terms; stream_option: on_review_timeout; confirmed_event: key_digest'),

@@ -47,6 +47,8 @@ CREATE TRIGGER record_kind BEFORE INSERT OR UPDATE OF condition ON risk_alert.ru
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._record_kind();
 CREATE TRIGGER record_kind BEFORE INSERT OR UPDATE OF name, match, order_by ON risk_alert.reference
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._record_kind();
+COMMENT ON TRIGGER record_kind ON risk_alert.rule IS 'sets column kind';
+COMMENT ON TRIGGER record_kind ON risk_alert.reference IS 'sets column comparison';
 
 -- Enable the triggers ALWAYS, since a restore may run with session_replication_role = replica.  The no-op updates
 -- fill the columns for the rows that exist at an upgrade.
