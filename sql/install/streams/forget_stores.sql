@@ -296,7 +296,7 @@ BEGIN
                replace(regexp_replace(m.placeholder, '^(event[.])?"?|"$', '', 'g'),
                        '""', '"') p (name)
     )
-    -- the pattern for what follows also allows ": ...", which a model appends to list its inputs
+    -- the pattern for what follows also allows a colon and more text, which a model appends to list its inputs
     SELECT p.name, p.placeholder, COALESCE(string_agg(p.pattern, '') OVER before, ''), p.pattern,
            COALESCE(string_agg(p.pattern, '') OVER after, '') || '(?:: .*)?'
       FROM piece p

@@ -66,9 +66,10 @@ load_file($node, 'transfers.csv.gz', q{tx_id int, ts timestamptz, step int, type
 	is_flagged int});
 measure('PaySim', 'transfers', '{}', '0', qw(payer payee));
 
-SKIP:
+# Sparkov's output differs from run to run, so it is only measured, and its absence is no skipped test
+note('Sparkov is not measured, since RISK_ALERT_SPARKOV is not set') unless $ENV{RISK_ALERT_SPARKOV};
+if ($ENV{RISK_ALERT_SPARKOV})
 {
-	skip 'the output of Sparkov is not there (RISK_ALERT_SPARKOV)', 1 unless $ENV{RISK_ALERT_SPARKOV};
 	$node->safe_psql('postgres', qq{
 CREATE TEMP TABLE raw (line text);
 COPY raw FROM PROGRAM 'cat "$ENV{RISK_ALERT_SPARKOV}"/*adults*.csv' (DELIMITER E'\\x01');
