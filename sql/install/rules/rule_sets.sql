@@ -209,7 +209,7 @@ DECLARE
     features jsonb[] := '{}';
     conditions jsonb[] := '{}';
     x jsonb;
-    what text;                      -- is being looked at
+    what text;                      -- the object that is being read
     message text;
     detail text;
     hint text;
@@ -250,8 +250,7 @@ BEGIN
             IF NOT (x ? 'last' OR rules ? 'references') THEN
                 RAISE;
             END IF;
-            -- Leave the check to _apply_definition(), since the feature may use a reference or feature that is
-            -- imported with it
+            -- _apply_definition() checks it, since it may use a reference or feature that is imported with it
             x := (x - '{entity,lookup}'::text[]) || jsonb_build_object(
                 'name', risk_alert_internal._identifier('feature', x ->> 'name'),
                 'entity_sql', x -> 'entity', 'lookup_sql', COALESCE(x -> 'lookup', x -> 'entity'));
