@@ -66,9 +66,9 @@ ORACLES = {
 ALL_DONE = """SELECT NOT EXISTS (SELECT FROM risk_alert.reviews WHERE state = 'waiting' AND stream <> 'payouts')
                  AND NOT EXISTS (SELECT FROM risk_alert.timer)"""
 
-# Signal 9 is the disturbance "crash"
-BROKEN = re.compile(r'TRAP:|PANIC:|by signal (?!9)|\[XX00\d\] (ERROR|FATAL|WARNING)|Sanitizer|runtime error:'
-                    r'|was wrong in memory')
+# Signal 9 is the disturbance "crash".  PostgreSQL reports what an interrupted REINDEX has left as corruption.
+BROKEN = re.compile(r'TRAP:|PANIC:|by signal (?!9)|Sanitizer|runtime error:|was wrong in memory'
+                    r'|\[XX00\d\] (ERROR|FATAL|WARNING)(?!: +cannot reindex invalid index)')
 WORKER_COMPLAINS = re.compile(r'^risk_alert.* (ERROR|WARNING): (?!.*user request)')
 
 
