@@ -313,6 +313,13 @@ SELECT try('UPDATE bills SET customer = NULL WHERE customer = 100');
 SELECT risk_alert.drain();
 SELECT reason FROM risk_alert.open_alerts WHERE stream = 'bills' AND reason ~ 'frees';
 
+-- A draft whose denial has lapsed gets a review of its own when it is released
+ALTER TABLE bills ADD decision text;
+SELECT risk_alert.alter_screen('bills', decision_column => 'decision') IS NOT NULL;
+UPDATE risk_alert.review SET in_force_until = now() - interval '1 second' WHERE event_key = '1002';
+SELECT try($$UPDATE bills SET status = 'new', customer = 4 WHERE id = 1002$$);
+SELECT state, refused FROM risk_alert.reviews WHERE (stream, event_key) = ('bills', '1002');
+
 -- A forced row that exceeds a limit together with later payments raises an alert: a failed one that succeeds after all (card 1),
 -- or one that is reported late (card 2).  One that fits (card 3) raises none.
 CREATE TABLE debits (id int PRIMARY KEY, card int, amount int, status text, at timestamptz DEFAULT now());

@@ -28,7 +28,7 @@ BEGIN
            SET (event_time, state, waiting_since, deadline, on_timeout, due_at, wait, terms, in_force_until) =
                (at, 'waiting', now(), excluded.deadline, excluded.on_timeout, excluded.due_at, event, digest, 'infinity'),
                (revision, decided_by, decided_at, change_id, unfinished, obstacle, error) = (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL)
-         WHERE t.state <> 'waiting';
+         WHERE t.state <> 'waiting' AND (t.wait < 0 OR t.waiting_since < refused_at);     -- keep a later review of the stored row
     RETURN true;
 END
 $$;

@@ -236,7 +236,7 @@ BEGIN
                    SELECT k.waiting_since, k.deadline, k.due_at, k.unfinished, k.obstacle, k.error
                      FROM unnest(ARRAY[CASE t.state WHEN 'waiting' THEN t ELSE excluded END]) k),
                on_timeout = CASE WHEN t.state = 'waiting' AND NOT unscored_change THEN t.on_timeout ELSE excluded.on_timeout END
-         WHERE NOT (t.state = 'denied' AND is_update)
+         WHERE NOT (t.state = 'denied' AND is_update AND t.wait = 0)
         RETURNING t.revision > 0 INTO had;
     IF NOT FOUND THEN
         PERFORM risk_alert_internal._repeat_verdict(of_stream, key);
