@@ -80,7 +80,8 @@ class Administrator(Actor):
 
     def may_get(self, sqlstate):
         """Administrators also meet each other's half-done work, such as a renamed column or a pending detach"""
-        return super().may_get(sqlstate) or sqlstate in ('42703', '42P01', '42704', '55000', '55006', '55P03')
+        # 42804: a column was renamed between the creation of a partition and its ATTACH
+        return super().may_get(sqlstate) or sqlstate in ('42703', '42804', '42P01', '42704', '55000', '55006', '55P03')
 
     def do(self, statement, **more):
         with self.bank.locking() if isinstance(statement, Locking) else contextlib.nullcontext():
