@@ -9,7 +9,7 @@
  * has room.  Afterwards an entity without a note is known to be new.
  *
  * The census misses no row, since each origin sends the changes that follow its sync, and all earlier changes are
- * committed before the reading begins.  If an origin gets in sync anew, the census starts over.
+ * committed before the reading begins.  If an origin gets in sync again, the census starts over.
  */
 #include "postgres.h"
 

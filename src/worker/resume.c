@@ -169,7 +169,7 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 
 	if (stream->rs != NULL && !stream->rs->broken)
 	{
-		/* if the batch had events, do not begin scoring anew: their failures are yet to be written */
+		/* if the batch had events, do not restart scoring: their failures are yet to be written */
 		if (any_event)
 			ra_budget_begin();
 		else

@@ -25,7 +25,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._options(text[]) IS
     'internal: the options of a server or user mapping as an object';
 
--- Changes the options of a server or user mapping to the wanted ones.  An error is caught and raised anew, because
+-- Changes the options of a server or user mapping to the wanted ones.  An error is caught and raised again, because
 -- its context would quote the statement with the password.
 CREATE FUNCTION risk_alert_internal._set_options(object text, present text[], wanted jsonb) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -76,7 +76,7 @@ BEGIN
     step := power(10, floor(log(highest)));
     step := greatest(1, step * CASE WHEN highest / step < 2 THEN 0.2 WHEN highest / step < 5 THEN 0.5 ELSE 1 END);
     highest := ceil(highest / step) * step;
-    -- label only every so many bars, since a label needs 52 units of width
+    -- label only every nth bar, since a label needs 52 units of width
     every := ceil(n * 52 / width);
 
     svg := format(E'<svg viewBox="0 0 %s %s" role="img" aria-label="%s">\n', width + 52, height + 32,

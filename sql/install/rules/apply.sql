@@ -112,7 +112,7 @@ AS $$
 DECLARE
     removed bool;
 BEGIN
-    -- delete the features that have changed, and those that use them; they are created anew later
+    -- delete the features that have changed, and those that use them; they are re-created later
     DELETE FROM risk_alert.feature f
      WHERE f.stream_id = s.stream_id
        AND NOT EXISTS (SELECT FROM jsonb_array_elements(here -> 'features') x

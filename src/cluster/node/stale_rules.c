@@ -5,7 +5,7 @@
  * A publication goes to all members of the cluster, and needs more than half of the nodes to be members.  A node's
  * lease at the coordination service ends before the service drops it as a member.  So a node misses no publication
  * while its lease is valid.  It has the earlier ones too once it has caught up (catchup.c), in its current session
- * at the service, with so many nodes that the rest are no majority.  With only two nodes, neither can publish
+ * at the service, with enough nodes that the rest are not a majority.  With only two nodes, neither can publish
  * without the other, so neither is ever stale.
  *
  * ra_stale_period() also records when the state has changed.  The checks of view "protection" call it every second,
