@@ -105,7 +105,7 @@ static CommandId latest_command = FirstCommandId;
 
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *ruling_len);
-static bool check_limits(const Change *change, char op, TupleTableSlot *old, bool forced);
+static RaLimitCheck check_limits(const Change *change, char op, TupleTableSlot *old, bool forced);
 static bool may_precede_others(const Change *change, const RaTransition *transition);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
@@ -203,7 +203,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		if (transition == NULL || !transition->forced)
 			(void) check_limits(&change, op, old, false);
 		else if (may_precede_others(&change, transition))
-			found.exceeds_limit = check_limits(&change, op, old, true);
+			found.limits = check_limits(&change, op, old, true);
 	}
 	if (decided != NULL)
 	{
@@ -223,7 +223,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 }
 
 /* Raise an error if the stored row exceeds a limit, unless that has been ruled out already.  See ra_screen_stored(). */
-static bool
+static RaLimitCheck
 check_limits(const Change *change, char op, TupleTableSlot *old, bool forced)
 {
 	int			stored = op == RA_OP_UPDATE ? 1 : 0;
@@ -231,16 +231,16 @@ check_limits(const Change *change, char op, TupleTableSlot *old, bool forced)
 
 	if (change->measured && (ra_limits_have_passed(change->rs, &change->rows[stored]) ||
 							 (op == RA_OP_UPDATE && !change->raises_limit)))
-		return false;
+		return RA_LIMITS_KEPT;
 
 	/* measuring may have failed because of another rule, so compare just the columns that limits read */
 	if (!change->measured && op == RA_OP_UPDATE && change->rs != NULL && !change->rs->stale &&
 		change->rs->has_limits && !ra_screen_computes(change->rel) &&
 		leaves_limits_alone(change))
-		return false;
-	trigger = ra_screen_trigger(change->rel);
-	return trigger != NULL &&
-		ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored], forced);
+		return RA_LIMITS_KEPT;
+	if ((trigger = ra_screen_trigger(change->rel)) == NULL)
+		return RA_LIMITS_KEPT;
+	return ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored], forced);
 }
 
 /*
@@ -252,7 +252,13 @@ may_precede_others(const Change *change, const RaTransition *transition)
 {
 	const RaRow *row = &change->rows[change->slots[1] != NULL ? 1 : 0];
 
-	if (!change->measured || !row->timed || (transition->action != RA_RELEASE && !transition->new_terms))
+	if (transition->action != RA_RELEASE && !transition->new_terms)
+		return false;
+
+	/* the event time is unknown; assume that only an updated row can be old */
+	if (!change->measured)
+		return transition->from != RA_ABSENT;
+	if (!row->timed)
 		return false;
 	if (transition->from == RA_ABSENT && row->time > GetCurrentTransactionStartTimestamp() - USECS_PER_MINUTE)
 		return false;

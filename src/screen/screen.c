@@ -124,7 +124,7 @@ typedef struct Row
 
 PG_FUNCTION_INFO_V1(ra_screen);
 
-static bool check_stored(RaScreen *screen, const Trigger *trigger);
+static RaLimitCheck check_stored(RaScreen *screen, const Trigger *trigger);
 static RowKind classify(Row *row);
 static bool keeps_reviewed(Row *row, RaDecision decision);
 static bool changes_no_input(RaScreen *screen, const TriggerData *call);
@@ -221,7 +221,7 @@ ra_screen_trigger(Relation rel)
 	return NULL;
 }
 
-bool
+RaLimitCheck
 ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 				 TupleTableSlot *stored, bool forced)
 {
@@ -241,9 +241,9 @@ ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, Tu
 /*
  * Score a stored row like an update that replaces it by itself, and raise an error unless it
  * passes.  The trigger's columns and its option on_deny do not apply.  A forced row is never refused;
- * the result is true if a limit would have refused it.
+ * the result says whether a limit would have refused it.
  */
-static bool
+static RaLimitCheck
 check_stored(RaScreen *stored, const Trigger *trigger)
 {
 	RaScreening statement = {0};
@@ -284,7 +284,9 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
 		ra_owner_hooks->settle(true);
-	return screen->transition.forced && screen->scored && screen->score.decision == RA_DENY;
+	if (screen->failure != NULL)
+		return RA_LIMITS_UNCHECKED;
+	return screen->scored && screen->score.decision == RA_DENY ? RA_LIMITS_EXCEEDED : RA_LIMITS_KEPT;
 }
 
 

@@ -334,9 +334,20 @@ INSERT INTO debits VALUES (2, 2, 450, 'done', now() - interval '1 hour');
 SELECT risk_alert.drain();
 SELECT event_key, reason FROM risk_alert.open_alerts WHERE stream = 'debits' ORDER BY 1;
 
+-- So does one whose comparison with the limits times out
+CREATE FUNCTION slow_for_card_4(card int, status text) RETURNS bool LANGUAGE plpgsql IMMUTABLE
+    AS $$ BEGIN PERFORM pg_sleep(0.3) WHERE (card, status) = (4, 'done'); RETURN true; END $$;
+SELECT risk_alert.alter_limit('debits', 'daily', filter => 'slow_for_card_4(card, status)');
+INSERT INTO debits VALUES (4, 4, 450, 'failed'), (14, 4, 900, 'sent');
+SELECT risk_alert.alter_screen('debits', timeout => '100ms') IS NOT NULL;
+UPDATE debits SET status = 'done' WHERE id = 4;
+SELECT risk_alert.drain();
+SELECT reason FROM risk_alert.open_alerts WHERE (stream, event_key) = ('debits', '4');
+
 SELECT risk_alert.drain();
 SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures,bills,debits}'::text[]) s;
 DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills', 'debits');
 DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills', 'debits');
 DROP FUNCTION save_and_settle, settle, bill_and_settle, capture, put, change, room, transfer, try, pay_noted;
+DROP FUNCTION slow_for_card_4;
 DROP TABLE pay, transfers, payouts, accounts, quotes, captures, bills, debits;
