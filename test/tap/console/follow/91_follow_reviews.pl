@@ -133,6 +133,7 @@ $source->start;
 ok(reaches_source(13, 'approve'), 'it arrives after an outage of both servers');
 
 # The amount rises at the source while the feed is behind, so the analyst approves the earlier one
+caught_up($source, $risk);
 my $feed = sql('SELECT pid FROM pg_stat_subscription WHERE relid IS NULL');
 kill('STOP', $feed);
 at_source(q{UPDATE payments SET amount = 990 WHERE id = '14'});
