@@ -30,7 +30,7 @@ SELECT s.stream,
         FROM risk_alert.stream_references f
         WHERE f.stream = s.stream AND f.table_name = 'risk_alert.sanctioned_names') AS references,
        (SELECT COALESCE(jsonb_agg(to_jsonb(r) ORDER BY r.decision, r.rule), '[]')
-        FROM (SELECT rule, condition, status, rollout, decision, points FROM risk_alert.rules r
+        FROM (SELECT rule, condition, kind, status, rollout, decision, points FROM risk_alert.rules r
               WHERE r.stream = s.stream AND r.status <> 'retired'
                 AND EXISTS (SELECT FROM risk_alert.stream_references f
                             WHERE f.stream = s.stream

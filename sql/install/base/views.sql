@@ -216,7 +216,8 @@ CREATE VIEW risk_alert.rules AS
                SELECT FROM risk_alert.reference f
                 WHERE f.stream_id = r.stream_id AND f.relation = pg_catalog.to_regclass('risk_alert.sanctioned_names')
                   AND f.name IN (SELECT t.qualifier FROM risk_alert_internal._expression_terms(r.condition) t
-                                  WHERE t.kind = 'column'))) AS alert_on_refusal
+                                  WHERE t.kind = 'column'))) AS alert_on_refusal,
+           r.kind
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.rules IS 'the rules of all streams';
 COMMENT ON COLUMN risk_alert.rules.stream IS 'name of the stream';
@@ -249,6 +250,8 @@ COMMENT ON COLUMN risk_alert.rules.entity_sql IS 'what its alerts are about, if 
 COMMENT ON COLUMN risk_alert.rules.former_condition IS
     'while a change is rolled out, the condition that the entities outside the rollout keep; otherwise NULL';
 COMMENT ON COLUMN risk_alert.rules.former_points IS 'points of the former condition';
+COMMENT ON COLUMN risk_alert.rules.kind IS
+    'limit for the rule of a limit, certain hit for one that fires only for certain sanctions hits, otherwise NULL';
 
 CREATE VIEW risk_alert.lists AS
     SELECT l.name AS list,

@@ -77,7 +77,7 @@ AS $$
                                     OR risk_alert_internal._calls(f.match, 'name_score', 'name_score_in_text')))
                    THEN 'it is a sanctions check'
                WHEN risk_alert_internal._calls(r.condition, 'fixed_thresholds')
-                    OR r.rule IN (SELECT p.rule FROM risk_alert.pack_rules p WHERE strpos(p.condition, 'risk_alert.fixed_thresholds()') > 0)
+                    OR r.rule IN (SELECT p.rule FROM risk_alert.pack_rules p WHERE risk_alert_internal._calls(p.condition, 'fixed_thresholds'))
                    THEN 'a law or a scheme sets its thresholds'
                WHEN risk_alert_internal._calls(r.condition, 'in_list', 'is_blocked') AND NOT EXISTS (
                         SELECT FROM risk_alert_internal._thresholds(r.condition) t WHERE t.number <> 0) THEN 'it checks a list'

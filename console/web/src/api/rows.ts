@@ -203,6 +203,7 @@ export interface Rule {
   wait: string | null;
   entity: string[] | null;
   former_condition: string | null;
+  kind: 'limit' | 'certain hit' | null;
   /** Of the rule set that this was read from */
   version: Num;
 }

@@ -34,7 +34,7 @@ export interface SanctionsCheck {
   /** Do its payments wait for a verdict? */
   holds: boolean;
   references: { reference: string; match: string }[];
-  rules: Pick<Rule, 'rule' | 'condition' | 'status' | 'rollout' | 'decision' | 'points'>[];
+  rules: Pick<Rule, 'rule' | 'condition' | 'kind' | 'status' | 'rollout' | 'decision' | 'points'>[];
 }
 
 export interface SanctionsRows {

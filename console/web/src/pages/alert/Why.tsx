@@ -88,11 +88,21 @@ function Reading({ part }: { part: Part }) {
 const isGuard = ({ holds, condition }: Part) =>
   holds === true && /^\(*[\w."]+ (IS NOT NULL|(>|<>) \(?0\)?(::[a-z ]+)?)\)*$/.test(condition);
 
-/** Limits, blocks and trust are rules of our own making.  Their reasons say all, and their conditions are not shown. */
-export const isBuiltIn = (condition: string) => /risk_alert\.(over_limit|is_blocked|is_trusted)\(/.test(condition);
+/**
+ * Returns a function that tells whether a rule is a limit, a block or trust.  The extension writes these rules, so pages
+ * show their reasons and not their conditions.
+ */
+export function useIsBuiltIn(stream: string | undefined) {
+  const rules = useRoute('rules', stream ? { stream } : null).data?.rows;
+
+  return (name: string) =>
+    ['blocked_party', 'trusted_party'].includes(name) ||
+    (rules ?? []).some(({ rule, kind }) => rule === name && kind === 'limit');
+}
 
 /** Shows the parts of one rule's condition.  A condition without AND or OR is its own only part. */
 export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
+  const isBuiltIn = useIsBuiltIn(stream);
   const all = parts.filter(
     ({ part }) => parts.length === 1 || (part !== '' && !parts.some((other) => other.part?.startsWith(`${part}.`))),
   );
@@ -102,7 +112,7 @@ export function Parts({ stream, parts }: { stream: string; parts: Part[] }) {
   // The list reads as "all of these", so any other structure is shown too.
   const isNested = parts.length > 1 && /\b(OR|NOT)\b/.test(whole?.condition.replaceAll('IS NOT NULL', '') ?? '');
 
-  if (whole && !whole.error && isBuiltIn(whole.condition)) return null;
+  if (whole && !whole.error && isBuiltIn(whole.rule)) return null;
   return (
     <>
       {isNested && whole && (
@@ -146,7 +156,8 @@ export function Why({ alert, isOther }: { alert: Alert; isOther?: boolean }) {
   const reasons = alert.reasons ?? [];
   const partsOf = (rule: string) => parts.filter((part) => part.rule === rule);
   const others = [...new Set(parts.map((part) => part.rule))].filter((rule) => !reasons.some((r) => r.rule === rule));
-  const isOwn = (rule: string) => partsOf(rule).length > 0 && !partsOf(rule).some((part) => isBuiltIn(part.condition));
+  const isBuiltIn = useIsBuiltIn(stream?.stream);
+  const isOwn = (rule: string) => partsOf(rule).length > 0 && !isBuiltIn(rule);
   const tunable = (rule: string) => !cannotRead(stream) && isOwn(rule);
   const rules = useRoute('rules', stream ? { stream: stream.stream } : null);
   const descriptionOf = (name: string) => describe(rules.data?.rows.find(({ rule }) => rule === name));

@@ -15,7 +15,7 @@ import { Panel, Rows } from '../../ui/Panel';
 import { Condition } from '../../ui/Sql';
 import { Badge, Time } from '../../ui/values';
 import { Hits } from '../alert/Hits';
-import { isBuiltIn, Parts } from '../alert/Why';
+import { Parts, useIsBuiltIn } from '../alert/Why';
 import { AddToCase } from '../cases/OfAlert';
 import { describeAction } from '../party/actions';
 import { PassOnce, ReportFraud } from '../party/dialogs';
@@ -45,6 +45,7 @@ function Reasons({
 }) {
   const version = event.rule_set_version;
   const rules = useRoute('rules_of_version', version ? { stream, version } : null);
+  const isBuiltIn = useIsBuiltIn(stream);
   const ruleOf = (name: string) => rules.data?.rows.find((other) => other.name === name);
   const isByPoints =
     !rules.isLoading && !event.rules?.some((name) => name === 'blocked_party' || ruleOf(name)?.decision);
@@ -64,7 +65,7 @@ function Reasons({
       {event.rules?.map((name) => {
         const reason = event.reasons?.find((other) => other.rule === name);
         const rule = reason && ruleOf(name);
-        const condition = rule && !isBuiltIn(rule.condition) && rule.condition;
+        const condition = rule && !isBuiltIn(name) && rule.condition;
         const read = values.filter(([key]) => condition && namesIn(condition).includes(key));
 
         return (
@@ -104,10 +105,8 @@ function Fate({ stream, event }: { stream: Stream; event: FoundEvent | Refusal }
   const [fate] = useRoute('payment_fate', stream.readable && event.event_key ? payment : null).data?.rows ?? [];
   const actions = useRoute('payment_actions', payment).data?.rows ?? [];
   const isReported = actions.some(({ action, state }) => action === 'fraud' && state === 'active');
-  const rules = useRoute('rules', { stream: stream.stream }).data?.rows;
-  const isBound = event.rules?.some(
-    (name) => name === 'blocked_party' || isBuiltIn(rules?.find(({ rule }) => rule === name)?.condition ?? ''),
-  );
+  const isBuiltIn = useIsBuiltIn(stream.stream);
+  const isBound = event.rules?.some((name) => name !== 'trusted_party' && isBuiltIn(name));
   const isStopped = fate ? ['refused', 'denied', 'expired'].includes(fate.fate ?? '') : event.source === 'refused';
 
   if (event.event_key === null) return null;

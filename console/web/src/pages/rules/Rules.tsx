@@ -27,7 +27,7 @@ import { Versions } from './Versions';
 
 const TABS = ['rules', 'features', 'versions', 'packs', 'settings'];
 
-const isLimit = (rule: Rule) => rule.condition.startsWith('risk_alert.over_limit(');
+const isLimit = (rule: Rule) => rule.kind === 'limit';
 
 function Sparkline({ values }: { values: number[] }) {
   const top = Math.max(1, ...values);

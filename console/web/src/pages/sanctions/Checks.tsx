@@ -47,7 +47,7 @@ const isPart = (reference: string) => /_(part|word|mention|dismissed)$/.test(ref
 
 const isMainRule = (check: SanctionsCheck, { rule }: CheckRule) =>
   check.references.some(({ reference, match }) => reference === rule && match.includes('name_score(')) && !isPart(rule);
-const isGraded = (rule: CheckRule) => rule.condition.includes('name_grade(');
+const isGraded = (rule: CheckRule) => rule.kind === 'certain hit';
 const captured = (text: string, pattern: RegExp) => [...new Set([...text.matchAll(pattern)].map(([, part]) => part))];
 
 /** Returns nothing for a rule that somebody has written by hand. */
