@@ -105,7 +105,7 @@ static CommandId latest_command = FirstCommandId;
 
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *ruling_len);
-static RaLimitCheck check_limits(const Change *change, char op, TupleTableSlot *old, bool forced);
+static const char *check_limits(const Change *change, char op, TupleTableSlot *old, bool forced);
 static bool may_precede_others(const Change *change, const RaTransition *transition);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
@@ -203,7 +203,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		if (transition == NULL || !transition->forced)
 			(void) check_limits(&change, op, old, false);
 		else if (may_precede_others(&change, transition))
-			found.limits = check_limits(&change, op, old, true);
+			found.limit_alert = check_limits(&change, op, old, true);
 	}
 	if (decided != NULL)
 	{
@@ -223,7 +223,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 }
 
 /* Raise an error if the stored row exceeds a limit, unless that has been ruled out already.  See ra_screen_stored(). */
-static RaLimitCheck
+static const char *
 check_limits(const Change *change, char op, TupleTableSlot *old, bool forced)
 {
 	int			stored = op == RA_OP_UPDATE ? 1 : 0;
@@ -231,21 +231,22 @@ check_limits(const Change *change, char op, TupleTableSlot *old, bool forced)
 
 	if (change->measured && (ra_limits_have_passed(change->rs, &change->rows[stored]) ||
 							 (op == RA_OP_UPDATE && !change->raises_limit)))
-		return RA_LIMITS_KEPT;
+		return NULL;
 
 	/* measuring may have failed because of another rule, so compare just the columns that limits read */
 	if (!change->measured && op == RA_OP_UPDATE && change->rs != NULL && !change->rs->stale &&
 		change->rs->has_limits && !ra_screen_computes(change->rel) &&
 		leaves_limits_alone(change))
-		return RA_LIMITS_KEPT;
+		return NULL;
 	if ((trigger = ra_screen_trigger(change->rel)) == NULL)
-		return RA_LIMITS_KEPT;
+		return NULL;
 	return ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored], forced);
 }
 
 /*
- * Does a forced row take room at a time that other payments may have followed, as when a failed payment
- * succeeds after all?  The worker compares a row only with earlier ones, and would miss that it exceeds a limit.
+ * Must a forced row be compared with later payments here, as when a failed payment succeeds after all?  The worker
+ * makes that comparison too, but only for an entity that is in its memory, and not for shared ones.  So a new row
+ * is left to it if it is less than a minute old or, in a stream with shared entities, not dated back at all.
  */
 static bool
 may_precede_others(const Change *change, const RaTransition *transition)
@@ -260,7 +261,8 @@ may_precede_others(const Change *change, const RaTransition *transition)
 		return transition->from != RA_ABSENT;
 	if (!row->timed)
 		return false;
-	if (transition->from == RA_ABSENT && row->time > GetCurrentTransactionStartTimestamp() - USECS_PER_MINUTE)
+	if (transition->from == RA_ABSENT &&
+		row->time >= GetCurrentTransactionStartTimestamp() - (ra_has_shared(&change->rs->fs) ? 0 : USECS_PER_MINUTE))
 		return false;
 	return !ra_is_history(change->rs, row);
 }

@@ -48,6 +48,7 @@
 #include "features/table/large_reads.h"
 #include "rules/newrow/owners.h"
 #include "runtime/warm_start.h"
+#include "rules/score/unknown.h"
 #include "screen/after_row.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
@@ -124,7 +125,7 @@ typedef struct Row
 
 PG_FUNCTION_INFO_V1(ra_screen);
 
-static RaLimitCheck check_stored(RaScreen *screen, const Trigger *trigger);
+static const char *check_stored(RaScreen *screen, const Trigger *trigger);
 static RowKind classify(Row *row);
 static bool keeps_reviewed(Row *row, RaDecision decision);
 static bool changes_no_input(RaScreen *screen, const TriggerData *call);
@@ -221,7 +222,7 @@ ra_screen_trigger(Relation rel)
 	return NULL;
 }
 
-RaLimitCheck
+const char *
 ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 				 TupleTableSlot *stored, bool forced)
 {
@@ -241,9 +242,9 @@ ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, Tu
 /*
  * Score a stored row like an update that replaces it by itself, and raise an error unless it
  * passes.  The trigger's columns and its option on_deny do not apply.  A forced row is never refused;
- * the result says whether a limit would have refused it.
+ * the result is the reason for its alert if it would have been, and otherwise NULL.
  */
-static RaLimitCheck
+static const char *
 check_stored(RaScreen *stored, const Trigger *trigger)
 {
 	RaScreening statement = {0};
@@ -251,6 +252,7 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	Row			row = {*stored, &statement, .kind = ROW_CHANGED, .locks = ra_screen_locks()};
 	RaScreen   *screen = &row.screen;
 	RaScreenOptions given;
+	const char *limit;
 
 	ra_screen_options(screen->rel, trigger->tgnargs, trigger->tgargs, &given);
 	statement.patience = ra_screening_patience(&given);
@@ -284,9 +286,13 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
 		ra_owner_hooks->settle(true);
-	if (screen->failure != NULL)
-		return RA_LIMITS_UNCHECKED;
-	return screen->scored && screen->score.decision == RA_DENY ? RA_LIMITS_EXCEEDED : RA_LIMITS_KEPT;
+	if (!screen->transition.forced)
+		return NULL;
+	if (screen->failure != NULL || (screen->scored && ra_unknown_limit(screen->rs, &screen->score) != NULL))
+		return "a payment that could not be stopped could not be compared with the limits";
+	if ((limit = ra_limits_refusing(screen)) == NULL)
+		return NULL;
+	return psprintf("a payment that could not be stopped exceeds limit \"%s\"", limit);
 }
 
 

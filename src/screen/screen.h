@@ -22,10 +22,10 @@ extern const Trigger *ra_screen_trigger(Relation rel);
 /*
  * Raise an error if a row that was just stored is over a limit, or cannot be checked.  "old" is the
  * version that an UPDATE has overwritten, or NULL.  A forced row raises no error, and the result
- * says what the check has found.
+ * is the reason for an alert instead.  In all other cases the result is NULL.
  */
-extern RaLimitCheck ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger,
-									 TupleTableSlot *old, TupleTableSlot *stored, bool forced);
+extern const char *ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger,
+									TupleTableSlot *old, TupleTableSlot *stored, bool forced);
 
 /* Raise an error unless the other rules approve a payment that was stored without being judged */
 extern void ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger,

@@ -32,6 +32,7 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "rules/load/condition.h"
+#include "rules/score/lifecycle.h"
 #include "worker/outcomes.h"
 #include "worker/stats/inputs.h"
 
@@ -102,7 +103,7 @@ ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *r
 	RaRuleSet  *rs = stream->rs;
 	int64		times[MAX_LATER];
 
-	if (event->ruling->denied)
+	if (event->ruling != NULL ? event->ruling->denied : !rs->has_limits || ra_is_history(rs, &event->row))
 		return;
 
 	/* the row has only just got its entity, so no payment up to the present has counted it */
@@ -159,14 +160,18 @@ find_later_times(const RaFeed *feed, const RaRule *rule, const RaBatchEvent *eve
 	return n;
 }
 
-/* Return true for a denying rule on sums and counts, one of whose windows at "time" contains the event's row */
+/*
+ * Return true for a denying rule on sums and counts, one of whose windows at "time" contains the event's row.
+ * A row that no screen has compared with the limits tries only limits.  Other rows try only the other rules.
+ */
 static bool
 reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time)
 {
 	const RaFeatureSet *fs = &rs->fs;
+	bool		needs_limits = event->relinked || event->ruling == NULL;
 	bool		reaches = false;
 
-	if (!ra_rule_denies(rs, rule) || rule->is_limit != event->relinked || rule->models != NULL || rule->changing)
+	if (!ra_rule_denies(rs, rule) || rule->is_limit != needs_limits || rule->models != NULL || rule->changing)
 		return false;
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 	{

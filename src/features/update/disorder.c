@@ -3,11 +3,12 @@
  *	  Notices events that arrive after a later event of their entity.
  *
  * An event does not see events with later times, and scores are not revised.  So if two events of
- * an entity arrive in the wrong order, neither may count the other.  check_setup() reports that.
+ * an entity arrive in the wrong order, neither may count the other.  check_setup() reports that,
+ * and worker/outcomes.c tries limits and denying rules again at the later time.
  *
  * The worker remembers the latest event of recently active entities in a table that is
  * indexed by the entity's hash.  For other entities it asks the cached window.  If there is none,
- * the event is not counted: the numbers are a lower bound, and serve only as a diagnosis.
+ * the event is not noticed, so the numbers are a lower bound.
  *
  * The worker scores the rows of one transaction together, so their order matters only if screen()
  * has scored them one by one.
@@ -33,7 +34,7 @@ static Latest *slots = NULL;
 
 /*
  * noted_through is the latest arrival time of a noted event. repeated_through is its value when a batch last failed;
- * events up to that time are being repeated, and are not noted again.
+ * events up to that time are being repeated, and are not counted again.
  */
 static int64 noted_through = PG_INT64_MIN;
 static int64 repeated_through = PG_INT64_MIN;
@@ -52,7 +53,8 @@ ra_disorder_note(RaFeed *feed)
 	{
 		RaBatchEvent *event = &feed->events[e];
 
-		if (!event->score || event->refused || event->came <= repeated_through)
+		/* only the worker compares an unscreened row with limits, so a repeated batch must do that again */
+		if (!event->score || event->refused || (event->came <= repeated_through && event->ruling != NULL))
 			continue;
 		noted_through = Max(noted_through, event->came);
 		newest = Max(newest, event->row.time);
@@ -67,7 +69,7 @@ ra_disorder_note(RaFeed *feed)
 	feed->newest = newest;
 }
 
-/* Transaction callback.  A failed batch is repeated, and its events must not be compared with their own successors. */
+/* Transaction callback.  A failed batch is repeated, and its events must not count as late for their successors. */
 void
 ra_disorder_xact(XactEvent event)
 {
@@ -95,13 +97,14 @@ note_event(RaFeed *feed, int n, RaBatchEvent *event)
 		*latest = (Latest) {entity, time, event->xid};
 		return;
 	}
-	if (event->ruling != NULL)
+	if (event->ruling != NULL || (latest->xid != event->xid && (event->released || !event->rescores)))
 	{
 		event->overtaken_at = event->overtaken ? Max(event->overtaken_at, latest->time) :
 			latest->time;
 		event->overtaken = true;
 	}
-	if (event->ruling != NULL ? !event->ruling->raised : latest->xid != event->xid)
+	if (event->came > repeated_through &&
+		(event->ruling != NULL ? !event->ruling->raised : latest->xid != event->xid))
 		ra_cache_note_late(instance, event->ruling != NULL,
 						   (int64) Min((uint64) latest->time - (uint64) time, RA_FOREVER));
 }

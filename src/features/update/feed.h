@@ -36,8 +36,8 @@ typedef struct RaBatchEvent
 	bool		again;			/* true if it changes or corrects a row that this batch has inserted */
 	bool		rescores;		/* true for an UPDATE of one of the stream's "rescore" columns */
 	bool		refused;		/* true if screen() has refused the row */
-	bool		overtaken;		/* true if the row was screened, but an event of one of its entities with a later
-								 * time arrived first; see disorder.c */
+	bool		overtaken;		/* true if an event of one of its entities with a later time arrived first; see
+								 * disorder.c */
 	int64		overtaken_at;	/* the time of that event */
 	uint64		xid;			/* the transaction that wrote it */
 	int64		came;			/* when it arrived in the queue */

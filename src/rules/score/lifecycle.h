@@ -30,14 +30,6 @@ typedef enum RaAction
 	RA_END						/* the row stops being a payment, and its review ends */
 } RaAction;
 
-/* The result of comparing a stored, forced row with the limits */
-typedef enum RaLimitCheck
-{
-	RA_LIMITS_KEPT,
-	RA_LIMITS_EXCEEDED,
-	RA_LIMITS_UNCHECKED			/* the comparison has failed or timed out */
-} RaLimitCheck;
-
 typedef struct RaTransition
 {
 	RaPaymentState from;
@@ -46,7 +38,7 @@ typedef struct RaTransition
 	bool		forced;			/* true if the new row reports what has already happened, so is not judged */
 	bool		new_terms;		/* with RA_STAY or RA_PAY: true if the amount rises or a party changes */
 	bool		leaves_limit;	/* true if a paid row's entity becomes NULL, so a limit stops counting it */
-	RaLimitCheck limits;		/* for a forced row; set once the row is stored */
+	const char *limit_alert;	/* for a stored, forced row: why the limits call for an alert, or NULL */
 } RaTransition;
 
 /* What ra_terms_digest() covers besides the parties */

@@ -107,11 +107,8 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		renew_alert(stream_id, row, "source", fed.reason, screened);
 	else if (fed.new_terms)
 		screened->rescore = screened->raised = true;
-	if (transition != NULL && transition->limits != RA_LIMITS_KEPT)
-		renew_alert(stream_id, row, "limit", transition->limits == RA_LIMITS_EXCEEDED ?
-					"a payment that could not be stopped exceeds a limit" :
-					"a payment that could not be stopped could not be compared with the limits",
-					screened);
+	if (transition != NULL && transition->limit_alert != NULL)
+		renew_alert(stream_id, row, "limit", transition->limit_alert, screened);
 
 	/* besides the screen, an UPDATE can set the mark, or change a row that has it */
 	if ((!expected && old == NULL) || (trigger = ra_screen_trigger(rel)) == NULL)

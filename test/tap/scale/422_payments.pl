@@ -38,6 +38,31 @@ is(run($node_a, q{CREATE ROLE blind IN ROLE risk_alert_reader; SET ROLE blind;
 	SELECT risk_alert_internal._status_on_nodes('pay', '(2,3)', NULL, risk_alert_internal._ticket()) IS NULL}), 't',
 	'rows of other nodes need the privilege to read the table');
 
+# ---- a held UPDATE, and forced rows ----
+
+sub revive { return errors($node_b, "SET ROLE app; UPDATE pay SET status = 'paid', amount = $_[1] WHERE (card, id) = (40, $_[0])"); }
+
+run($node_a, q{SET client_min_messages = error;
+SELECT risk_alert.set_lifecycle('pay', paid => $$status IN ('paid', 'done')$$, void => $$status = 'void'$$, forced => $$status = 'done'$$);
+SELECT risk_alert.publish_cluster('pay')});
+$pay->($_, 40, 40, 1, 'void') foreach 1, 2;
+like(revive(1, 600), qr/RA003/, 'an UPDATE that pays a void row is held');
+drain($node_b);
+like(revive(1, 400), qr/RA003/, '  also with a lower amount');
+is($ann->(q{SELECT risk_alert.approve_event('pay', '(40,1)')}), 't', '  and is approved on another node');
+like(revive(2, 600), qr/RA003/, 'no other row can use the approval');
+is(revive(1, 600), '', '  but the row itself can');
+
+$pay->(1, $_, 50, 400, 'paid') foreach 50 .. 53;
+foreach my $amount (200, 1)
+{
+	run($node_a, "INSERT INTO pay VALUES ($amount, 54, 50, $amount, 'done', NULL, now() - interval '50 seconds')");
+	drain($node_a);
+}
+is(run($node_a, q{SELECT event_key, reason FROM risk_alert.open_alerts WHERE event_key LIKE '(54,%'}),
+	'(54,1)|a payment that could not be stopped exceeds limit "by_shop"',
+	'a late forced row raises an alert if it exceeds a shared limit together with the payments of other nodes');
+
 # ---- a removed node ----
 
 my $removed = q{SELECT count(*) FROM risk_alert.protection_causes WHERE name = 'removed_node'};

@@ -123,6 +123,11 @@ is(alerts_of(q{UPDATE payments SET status = 'paid', n = 1 WHERE id = 'held'}), '
 change(q{INSERT INTO payments (id, card, amount, status, risk_decision) VALUES ('forged', 20, 5, 'open', 'approve')});
 is(sql(q{SELECT risk_decision FROM payments WHERE id = 'forged'}), '', 'a row without a reservation brings no decision');
 
+change(q{INSERT INTO payments (id, card, amount, status) VALUES ('early 1', 21, 400, 'paid'), ('early 2', 21, 400, 'paid')});
+my $late = q{INSERT INTO payments (id, card, amount, status, created_at) VALUES ('late %1$d', 21, %1$d, 'paid', now() - interval '1 hour')};
+is(alerts_of(sprintf $late, 200), '', 'a row that is dated back raises no alert if it fits');
+like(alerts_of(sprintf $late, 1), qr/1001/, '... and one if it exceeds a limit together with later payments');
+
 # ---- outages ----
 
 $source->stop;
