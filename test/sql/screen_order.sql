@@ -277,6 +277,9 @@ SELECT sum(amount) FROM o_copy;
 CALL make('o_again', 'committed', 'sum(amount)', 'f > 1000', '1 day');
 INSERT INTO o_again (card, amount, at) SELECT 1, 1, timestamptz '2026-03-01Z' + n * interval '1 s' FROM generate_series(1, 900) n;
 SELECT risk_alert.drain();
+-- Screens use the cache only after the first of them has asked, and the worker has caught up; see ra_recent_suffices()
+INSERT INTO o_again (card, amount) VALUES (2, 1);
+SELECT risk_alert.drain();
 BEGIN;
 SELECT pg_stat_get_xact_tuples_returned('o_again_card_at_idx'::regclass) AS before \gset
 INSERT INTO o_again SELECT * FROM o_again ON CONFLICT DO NOTHING;
