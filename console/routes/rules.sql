@@ -48,7 +48,9 @@ SELECT version, made_at, made_at::date AS day, made_by, features, rules FROM ris
 WHERE stream = $1 ORDER BY version DESC LIMIT 200;
 
 -- route: read version_diff(stream, from_version, to_version)
-SELECT * FROM risk_alert.rule_set_diff($1, $2, $3);
+SELECT *, CASE WHEN (kind, attribute) = ('rule', 'condition') THEN risk_alert_internal._limit_maximum(old) END AS old_maximum,
+       CASE WHEN (kind, attribute) = ('rule', 'condition') THEN risk_alert_internal._limit_maximum(new) END AS new_maximum
+FROM risk_alert.rule_set_diff($1, $2, $3);
 
 -- route: write restore_version(stream, version)
 SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.restore_rule_set(%L, %L)', $1::text, $2::bigint)) AS version;

@@ -30,8 +30,10 @@
 #define RULE_STREAM_ID		2
 #define RULE_CONDITION		4
 #define RULE_STATUS			8
+#define RULE_KIND			28
 
-#define LIMIT_CALL "risk_alert.over_limit("
+/* Until ALTER EXTENSION UPDATE adds rule.kind, only the start of its condition marks a limit */
+#define LIMIT_OF_0_5 "risk_alert.over_limit("
 
 static int32 read_stream_column(ScanKey key, AttrNumber column);
 
@@ -98,9 +100,11 @@ ra_stream_relation(int32 stream_id)
 }
 
 bool
-ra_is_limit_condition(const char *condition)
+ra_is_limit(const char *kind, const char *condition)
 {
-	return strncmp(condition, LIMIT_CALL, strlen(LIMIT_CALL)) == 0;
+	if (get_attnum(ra_extension_relid("rule"), "kind") == InvalidAttrNumber)
+		return strncmp(condition, LIMIT_OF_0_5, strlen(LIMIT_OF_0_5)) == 0;
+	return kind != NULL && strcmp(kind, "limit") == 0;
 }
 
 bool
@@ -114,8 +118,12 @@ ra_stream_has_limits(int32 stream_id)
 	ScanKeyInit(&keys[0], RULE_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], RULE_STATUS, BTEqualStrategyNumber, F_TEXTEQ,
 				CStringGetTextDatum("active"));
-	ScanKeyInit(&keys[2], RULE_CONDITION, InvalidStrategy, F_STARTS_WITH,
-				CStringGetTextDatum(LIMIT_CALL));
+	if (RelationGetNumberOfAttributes(rel) >= RULE_KIND)
+		ScanKeyInit(&keys[2], RULE_KIND, BTEqualStrategyNumber, F_TEXTEQ,
+					CStringGetTextDatum("limit"));
+	else
+		ScanKeyInit(&keys[2], RULE_CONDITION, InvalidStrategy, F_STARTS_WITH,
+					CStringGetTextDatum(LIMIT_OF_0_5));
 	scan = systable_beginscan(rel, InvalidOid, false, NULL, lengthof(keys), keys);
 	found = HeapTupleIsValid(systable_getnext(scan));
 	systable_endscan(scan);

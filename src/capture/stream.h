@@ -27,8 +27,8 @@ extern int32 ra_stream_layout(int32 stream_id);
 /* The low 32 bits of the version of the stream's rule set */
 extern int32 ra_stream_version(int32 stream_id);
 
-/* Is this stored condition that of a limit? */
-extern bool ra_is_limit_condition(const char *condition);
+/* Is a rule a limit?  The arguments are its columns; the condition matters only in tables of 0.5. */
+extern bool ra_is_limit(const char *kind, const char *condition);
 
 /* Has the stream an active limit?  This is known even if its rules cannot be loaded. */
 extern bool ra_stream_has_limits(int32 stream_id);

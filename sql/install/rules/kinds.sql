@@ -1,8 +1,19 @@
 -- Records what a rule or a reference is, in the columns rule.kind and reference.comparison.  Read those, not the texts.
 --
--- This is the only SQL that tells it from the text, once for each write.  No caller could pass it instead: exports,
--- versions, proposals, publications and the dumps of 0.4 and 0.5 have only the text, and users may edit that.
--- src/capture/stream.c repeats the test for a limit, since the library also runs on tables that are not yet upgraded.
+-- The columns are derived here when a definition is stored.  No caller could pass them instead: exports, versions,
+-- proposals, publications and the dumps of 0.4 and 0.5 have only the text, and users may edit that.
+
+CREATE FUNCTION risk_alert_internal._rule_kind(condition text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN starts_with(condition, 'risk_alert.over_limit(') THEN 'limit'
+                WHEN strpos(condition, 'name_grade') = 0 THEN NULL
+                WHEN EXISTS (SELECT FROM risk_alert_internal._expression_terms(condition) t      -- see _certain_hit()
+                              WHERE (t.kind, t.qualifier, t.name) = ('call', 'risk_alert', 'name_grade')
+                                AND strpos(condition, t.written || ' = ''certain''::text') > 0) THEN 'certain hit' END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._rule_kind(text) IS 'internal: the kind that a rule with this condition gets';
 
 CREATE FUNCTION risk_alert_internal._record_kind() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -10,11 +21,7 @@ CREATE FUNCTION risk_alert_internal._record_kind() RETURNS trigger
 AS $$
 BEGIN
     IF TG_TABLE_NAME = 'rule' THEN
-        NEW.kind := CASE WHEN starts_with(NEW.condition, 'risk_alert.over_limit(') THEN 'limit'
-                         WHEN strpos(NEW.condition, 'name_grade') = 0 THEN NULL
-                         WHEN EXISTS (SELECT FROM risk_alert_internal._expression_terms(NEW.condition) t      -- see _certain_hit()
-                                       WHERE (t.kind, t.qualifier, t.name) = ('call', 'risk_alert', 'name_grade')
-                                         AND strpos(NEW.condition, t.written || ' = ''certain''::text') > 0) THEN 'certain hit' END;
+        NEW.kind := risk_alert_internal._rule_kind(NEW.condition);
         RETURN NEW;
     END IF;
 

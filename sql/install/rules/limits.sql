@@ -22,13 +22,23 @@ CREATE VIEW risk_alert_internal._limits AS
      WHERE r.kind = 'limit';
 COMMENT ON VIEW risk_alert_internal._limits IS 'internal: the rules that are limits, with the parts of their conditions';
 
+-- Returns NULL for the condition of any other rule.  A number is returned without its cast.
+CREATE FUNCTION risk_alert_internal._limit_maximum(condition text) RETURNS text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN (SELECT COALESCE((SELECT t.written FROM risk_alert_internal._expression_terms(c.arguments[2]) t
+                              WHERE t.kind = 'other'
+                                AND c.arguments[2] IN (t.written || '::numeric', '(' || t.written || ')::numeric')),
+                            c.arguments[2])
+              FROM risk_alert_internal._expression_terms(condition) c
+             WHERE risk_alert_internal._rule_kind(condition) = 'limit' AND c.written = condition);
+COMMENT ON FUNCTION risk_alert_internal._limit_maximum(text) IS 'internal: the maximum in the condition of a limit';
+
 CREATE VIEW risk_alert.limits AS
     SELECT s.name AS stream, l.name, COALESCE(f.entity_sql, e.columns, '') AS entity, f.value AS amount, f.within,
-           COALESCE((SELECT t.written FROM risk_alert_internal._expression_terms(l.maximum) t    -- a number, without its cast
-                      WHERE t.kind = 'other' AND l.maximum IN (t.written || '::numeric', '(' || t.written || ')::numeric')),
-                    l.maximum) AS maximum,
+           risk_alert_internal._limit_maximum(r.condition) AS maximum,
            f.since, NULLIF(l.filter, 'true') AS filter, l.status
       FROM risk_alert_internal._limits l
+      JOIN risk_alert.rule r USING (stream_id, rule_id)
       JOIN risk_alert.stream s USING (stream_id)
       JOIN risk_alert.feature f ON (f.stream_id, f.name::text) = (l.stream_id, l.name)
      CROSS JOIN LATERAL (SELECT pg_catalog.string_agg(pg_catalog.quote_ident(c.name), ', ' ORDER BY c.n)

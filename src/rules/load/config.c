@@ -37,6 +37,7 @@
 
 #include "base/extension.h"
 #include "capture/queue.h"
+#include "capture/stream.h"
 #include "rules/load/config.h"
 #include "rules/load/ruleset.h"
 
@@ -71,8 +72,8 @@ enum
 	RULE_SEVERITY, RULE_REASON, RULE_STATUS, RULE_OWNER, RULE_SUSPENDED_AT,
 	RULE_ROLLOUT = 17, RULE_DECISION, RULE_PRIORITY, RULE_WAIT, RULE_ENTITY,
 	RULE_FORMER_CONDITION, RULE_FORMER_POINTS, RULE_FORMER_OWNER, RULE_FORMER_SUSPENDED,
-	RULE_ENTITY_SQL, RULE_ALERT_ON_REFUSAL,
-	RULE_COLUMNS = RULE_ALERT_ON_REFUSAL
+	RULE_ENTITY_SQL, RULE_ALERT_ON_REFUSAL, RULE_KIND,
+	RULE_COLUMNS = RULE_KIND
 };
 
 enum
@@ -575,6 +576,7 @@ read_rule_row(const Datum *values, const bool *nulls)
 	row->rule_id = DatumGetInt32(values[RULE_ID - 1]);
 	row->name = text_value(values, nulls, RULE_NAME);
 	row->condition = text_value(values, nulls, RULE_CONDITION);
+	row->is_limit = ra_is_limit(text_value(values, nulls, RULE_KIND), row->condition);
 	row->points = DatumGetInt32(values[RULE_POINTS - 1]);
 	row->severity = text_value(values, nulls, RULE_SEVERITY);
 	row->reason = text_value(values, nulls, RULE_REASON);

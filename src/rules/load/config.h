@@ -109,6 +109,7 @@ typedef struct RaRuleRow
 	int32		rule_id;
 	char	   *name;
 	char	   *condition;
+	bool		is_limit;
 	int			points;
 	char	   *severity;
 	char	   *reason;

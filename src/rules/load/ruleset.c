@@ -41,7 +41,6 @@
 
 #include "base/compat.h"
 #include "base/readers.h"
-#include "capture/stream.h"
 #include "features/compute/last.h"
 #include "features/define/calendar.h"
 #include "features/define/computed.h"
@@ -1008,7 +1007,7 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 	draft.rule.rollout = row->rollout;
 	draft.rule.changing = row->former_condition != NULL;
 	draft.rule.former = former;
-	draft.rule.is_limit = ra_is_limit_condition(row->condition);
+	draft.rule.is_limit = row->is_limit;
 	rs->reads_lists |= ra_scan_calls(row->condition, "in_list");
 
 	draft.error = ra_load_object(loader, row->owner, draft.rule.status != RA_RULE_RETIRED, load_rule,

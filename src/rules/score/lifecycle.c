@@ -139,11 +139,14 @@ loses_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 		return false;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		for (int i = 0; rule->is_limit && ra_rule_is_screened(rule) && rule->entity != NULL && i < rule->entity->n; i++)
+		if (!rule->is_limit || !ra_rule_is_screened(rule) || rule->entity == NULL)
+			continue;
+		for (int i = 0; i < rule->entity->n; i++)
 		{
 			AttrNumber	attno = rule->entity->attnos[i];
 
-			if (reads_any(fs, attno, changed) && value_text(fs, new, attno) == NULL && value_text(fs, old, attno) != NULL)
+			if (reads_any(fs, attno, changed) && value_text(fs, new, attno) == NULL &&
+				value_text(fs, old, attno) != NULL)
 				return true;
 		}
 	}

@@ -119,10 +119,12 @@ static char *
 find_by_terms(int32 stream_id, Datum terms, char **key)
 {
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
+	Oid			index = ra_extension_relid("review_terms");
 	ScanKeyData by_terms;
 
-	ScanKeyInit(&by_terms, (AttrNumber) SPI_fnumber(rel->rd_att, "terms"), BTEqualStrategyNumber, F_BYTEAEQ, terms);
-	return read_review(rel, systable_beginscan(rel, ra_extension_relid("review_terms"), true, SnapshotSelf, 1, &by_terms),
+	ScanKeyInit(&by_terms, (AttrNumber) SPI_fnumber(rel->rd_att, "terms"), BTEqualStrategyNumber,
+				F_BYTEAEQ, terms);
+	return read_review(rel, systable_beginscan(rel, index, true, SnapshotSelf, 1, &by_terms),
 					   stream_id, key);
 }
 

@@ -202,7 +202,8 @@ ra_screen_hold(RaScreen *screen)
 	ra_result_record_refusal(screen, key);
 	raise_held(screen->stream_id, table_name(screen), key,
 			   screen->rs->lifecycle.generates_keys || screen->replaced != NULL ?
-			   "Repeat the statement once it is approved" : "Repeat the statement with the same key once it is approved");
+			   "Repeat the statement once it is approved" :
+			   "Repeat the statement with the same key once it is approved");
 }
 
 void

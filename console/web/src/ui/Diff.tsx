@@ -39,18 +39,13 @@ function Changed({ before, after }: { before: string | null; after: string | nul
 
 /** The rule of a limit is of our own making, so only its maximum is shown.  Its feature has the other options. */
 function withPlainLimits(rows: Difference[]): Difference[] {
-  const maximumOf = (text: string | null) =>
-    /^risk_alert\.over_limit\(.*?maximum => (?:\(([^()]*)\)::numeric|(.*)), filter => /s
-      .exec(text ?? '')
-      ?.slice(1)
-      .join('') ?? null;
-  const isCondition = (row: Difference) => row.attribute === 'condition' && maximumOf(row.old ?? row.new) !== null;
-  const limits = rows.filter((row) => isCondition(row) && maximumOf(row.old) !== maximumOf(row.new));
+  const isOrdinary = (row: Difference) => (row.old && !row.old_maximum) || (row.new && !row.new_maximum);
+  const limits = rows.filter((row) => row.old_maximum !== row.new_maximum && !isOrdinary(row));
 
   return rows.flatMap((row) => {
     if (!limits.some(({ kind, name }) => kind === row.kind && name === row.name)) return row;
     if (row.attribute !== 'condition') return row.attribute === 'status' ? { ...row, kind: 'limit' } : [];
-    return { ...row, kind: 'limit', attribute: 'maximum', old: maximumOf(row.old), new: maximumOf(row.new) };
+    return { ...row, kind: 'limit', attribute: 'maximum', old: row.old_maximum, new: row.new_maximum };
   });
 }
 
