@@ -29,6 +29,7 @@ SET ROLE ra_rc_analyst;
 SELECT event_key, r.* FROM rc_alert, risk_alert.recheck(alert_id) r WHERE event_key = '33' ORDER BY item;
 RESET ROLE;
 DELETE FROM rc_pay WHERE id = 34;
+SELECT FROM risk_alert.drain();
 SELECT risk_alert.alter_rule('rc_pay', 'often', 'n > 200');
 SELECT risk_alert.drop_rule('rc_pay', 'shop');
 SELECT risk_alert.create_feature('rc_pay', 'most', 'card', 'max(amount)', '2 days');
@@ -46,6 +47,7 @@ SELECT risk_alert.list_remove('rc_shops', 'bad');
 SELECT risk_alert.drain();
 SELECT event_key, r.* FROM rc_alert, risk_alert.recheck(alert_id) r ORDER BY event_key, item;
 DELETE FROM rc_pay WHERE id = 13;
+SELECT FROM risk_alert.drain();
 SELECT r.* FROM rc_alert, risk_alert.recheck(alert_id) r WHERE event_key = '13';
 
 SELECT * FROM risk_alert.recheck(-1);
