@@ -25,6 +25,7 @@
 
 #include "alerts/alert.h"
 #include "base/extension.h"
+#include "capture/bypass/replicated.h"
 #include "capture/capture.h"
 #include "capture/ruling.h"
 #include "capture/waking.h"
@@ -106,7 +107,7 @@ static CommandId latest_command = FirstCommandId;
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *ruling_len);
 static const char *check_limits(const Change *change, char op, TupleTableSlot *old, bool forced);
-static bool may_precede_others(const Change *change, const RaTransition *transition);
+static bool may_exceed_shared(const Change *change, const RaTransition *transition);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
 static RaDecided *take_recorded(Change *change);
@@ -198,11 +199,12 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		found = ra_payment_stored(stream_id, rel, old, op == RA_OP_UPDATE ? new_row : row);
 		transition = &found;
 	}
-	if (ra_capture_has_limits(RelationGetRelid(rel)) && (transition == NULL || transition->to >= RA_OPEN))
+	if (ra_capture_has_limits(RelationGetRelid(rel)) &&
+		(transition == NULL || transition->to >= RA_OPEN))
 	{
 		if (transition == NULL || !transition->forced)
 			(void) check_limits(&change, op, old, false);
-		else if (may_precede_others(&change, transition))
+		else if (may_exceed_shared(&change, transition))
 			found.limit_alert = check_limits(&change, op, old, true);
 	}
 	if (decided != NULL)
@@ -215,6 +217,10 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	/* an UPDATE that moves a row to another partition is captured as DELETE and INSERT */
 	raised = op == RA_OP_UPDATE && (change.raises_rule || !change.measured) &&
 		(trigger = ra_screen_trigger(rel)) != NULL && !ra_is_marked(rel, trigger, new_row, RA_DENY);
+
+	/* a forced or replicated UPDATE cannot be refused, so the worker must compare it with the limits */
+	raised |= change.raises_limit &&
+		(ra_replicated_is_settled() || (transition != NULL && transition->forced));
 	raises_number = raised && (change.raises_number || !change.measured);
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	ruling = judge_update(&change, raised);
@@ -222,7 +228,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	return pack_if_needed(&ruling, ruling_len);
 }
 
-/* Raise an error if the stored row exceeds a limit, unless that has been ruled out already.  See ra_screen_stored(). */
+/* Call ra_screen_stored() and return its result, or return NULL if the stored row cannot exceed a limit */
 static const char *
 check_limits(const Change *change, char op, TupleTableSlot *old, bool forced)
 {
@@ -240,31 +246,22 @@ check_limits(const Change *change, char op, TupleTableSlot *old, bool forced)
 		return NULL;
 	if ((trigger = ra_screen_trigger(change->rel)) == NULL)
 		return NULL;
-	return ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored], forced);
+	return ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored],
+							forced);
 }
 
 /*
- * Must a forced row be compared with later payments here, as when a failed payment succeeds after all?  The worker
- * makes that comparison too, but only for an entity that is in its memory, and not for shared ones.  So a new row
- * is left to it if it is less than a minute old or, in a stream with shared entities, not dated back at all.
+ * Must a forced row be compared with the limits here?  The worker does that (worker/protection/late_rows.c), but for
+ * shared entities it sees only earlier payments.  So their rows are checked here if they are updated or dated back.
  */
 static bool
-may_precede_others(const Change *change, const RaTransition *transition)
+may_exceed_shared(const Change *change, const RaTransition *transition)
 {
-	const RaRow *row = &change->rows[change->slots[1] != NULL ? 1 : 0];
-
-	if (transition->action != RA_RELEASE && !transition->new_terms)
+	if (change->rs != NULL && !ra_has_shared(&change->rs->fs))
 		return false;
-
-	/* the event time is unknown; assume that only an updated row can be old */
-	if (!change->measured)
-		return transition->from != RA_ABSENT;
-	if (!row->timed)
-		return false;
-	if (transition->from == RA_ABSENT &&
-		row->time >= GetCurrentTransactionStartTimestamp() - (ra_has_shared(&change->rs->fs) ? 0 : USECS_PER_MINUTE))
-		return false;
-	return !ra_is_history(change->rs, row);
+	return transition->from != RA_ABSENT ||
+		(change->measured && change->rows[0].timed &&
+		 change->rows[0].time < GetCurrentTransactionStartTimestamp());
 }
 
 /* Does an update keep the values of all columns that limits read? */

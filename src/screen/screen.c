@@ -226,8 +226,9 @@ const char *
 ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 				 TupleTableSlot *stored, bool forced)
 {
-	return check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true, .slot = stored,
-									 .overwritten = old, .question.limits = RA_LIMITS_ONLY,
+	return check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true,
+									 .slot = stored, .overwritten = old,
+									 .question.limits = RA_LIMITS_ONLY,
 									 .transition.forced = forced}, trigger);
 }
 
@@ -235,14 +236,15 @@ void
 ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *stored,
 					   const RaTransition *transition)
 {
-	(void) check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .slot = stored, .has_lifecycle = true,
-									 .transition = *transition, .question.limits = RA_LIMITS_LATER}, trigger);
+	(void) check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .slot = stored,
+									 .has_lifecycle = true, .transition = *transition,
+									 .question.limits = RA_LIMITS_LATER}, trigger);
 }
 
 /*
  * Score a stored row like an update that replaces it by itself, and raise an error unless it
- * passes.  The trigger's columns and its option on_deny do not apply.  A forced row is never refused;
- * the result is the reason for its alert if it would have been, and otherwise NULL.
+ * passes.  The trigger's columns and its option on_deny do not apply.  A forced row is never refused.
+ * Returns the reason for an alert if a forced row exceeds a limit or cannot be checked, or else NULL.
  */
 static const char *
 check_stored(RaScreen *stored, const Trigger *trigger)
@@ -272,7 +274,8 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 		ra_payment_conclude(screen, trigger);
 
 	/* the limits may have been dropped since the statement began */
-	if (!screen->transition.forced && (screen->rs == NULL || screen->rs->has_limits || screen->has_lifecycle))
+	if (!screen->transition.forced &&
+		(screen->rs == NULL || screen->rs->has_limits || screen->has_lifecycle))
 	{
 		ra_screen_report_failure(screen, &statement.told_unguarded);
 		if (screen->held)
@@ -288,7 +291,8 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 		ra_owner_hooks->settle(true);
 	if (!screen->transition.forced)
 		return NULL;
-	if (screen->failure != NULL || (screen->scored && ra_unknown_limit(screen->rs, &screen->score) != NULL))
+	if (screen->failure != NULL ||
+		(screen->scored && ra_unknown_limit(screen->rs, &screen->score) != NULL))
 		return "a payment that could not be stopped could not be compared with the limits";
 	if ((limit = ra_limits_refusing(screen)) == NULL)
 		return NULL;

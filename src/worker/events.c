@@ -41,6 +41,7 @@ typedef struct LayoutMap
 static MemoryContext kept_cxt;	/* lives as long as the worker */
 static HTAB *layouts;
 
+static bool is_unchecked(const RaBatchEvent *event);
 static bool changes_rescored(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
 static bool differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, const RaRow *row);
 static void outdate_verdict(RaBatchEvent *event);
@@ -208,6 +209,7 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	if (event->ruling != NULL && event->ruling->confirms)
 		event->ruling->rescore = !old_known || image != RA_IMAGE_COMPLETE ||
 			differs_from_reservation(&rs->fs, &event->old, &event->row);
+	event->unchecked = is_unchecked(event);
 	event->rescores = queued->op == RA_OP_UPDATE && rs->rescored != NIL &&
 		(!old_known || image != RA_IMAGE_COMPLETE || changes_rescored(rs, &event->old, &event->row));
 	if (event->rescores && event->ruling != NULL && event->ruling->raised)
@@ -236,6 +238,17 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 		else
 			event->usable = false;
 	}
+}
+
+/* May a queued row add to a limit unchecked?  A forced or replicated row has no ruling, or a "raised" one. */
+static bool
+is_unchecked(const RaBatchEvent *event)
+{
+	const RaRuling *ruling = event->ruling;
+
+	if (ruling == NULL)
+		return event->op == RA_OP_INSERT;
+	return ruling->raised || (ruling->confirms && ruling->rescore);
 }
 
 /* Do two versions of a row differ in a column that the stream scores anew for? */
@@ -293,6 +306,7 @@ ra_events_follow_lifecycle(RaStream *stream)
 			if (event->ruling != NULL && event->ruling->raised)
 				event->ruling = NULL;
 			event->score = true;
+			event->unchecked |= event->ruling == NULL;
 			if (event->ruling != NULL)
 				event->ruling->rescore = true;
 		}
@@ -364,6 +378,7 @@ ra_events_settle(RaStream *stream)
 		{
 			stream->feed.events[at->rescored].score = false;
 			event->score |= event->op == RA_OP_UPDATE;
+			event->unchecked |= stream->feed.events[at->rescored].unchecked;
 			event->rescores |= event->op == RA_OP_UPDATE &&
 				stream->feed.events[at->rescored].rescores;
 		}
@@ -379,6 +394,9 @@ ra_events_settle(RaStream *stream)
 				{
 					event->rescores = changes_rescored(stream->rs, at->deleted_row, &event->row);
 					event->score = ra_needs_rescoring(event) || event->rescores;
+					event->limits_only = !event->score && stream->rs->has_limits &&
+						event->unchecked && at->deleted_row->time != event->row.time;
+					event->score |= event->limits_only;
 					event->arrived = false;
 					at->rescored = event->score ? e : -1;
 					at->event = at->deleted;
@@ -396,6 +414,7 @@ ra_events_settle(RaStream *stream)
 				if (merges)
 				{
 					stream->feed.events[inserted].scored_row = &event->row;
+					stream->feed.events[inserted].unchecked |= event->unchecked;
 					event->score &= !stream->feed.events[inserted].score;
 				}
 				else if (inserted >= 0)

@@ -7,8 +7,8 @@
  * 1. Was every stored row seen?  Sessions report those that were not (capture/bypass/missed.c).
  * 2. Is a row stored, and not denied, that a denying rule fires on?  A screened row is scored again if it differs
  *	  from what the screen saw (rulings.c), if an UPDATE raises it (rules/newrow/raised.c), or if it arrives after a
- *	  later payment that did not count it.  Each such row raises an ordinary alert.  Several in a minute are also
- *	  reported as a problem in view "protection".
+ *	  later payment that did not count it (protection/late_rows.c).  Each such row raises an ordinary alert.  Several
+ *	  in a minute are also reported as a problem in view "protection".
  * 3. Does a rule that approves take nearly all rows, and so override the others?
  * 4. Does a limit count the rows?  Its filter may match no row, the amounts may have the wrong sign, or the rows
  *    may begin to count only after their window has passed.
@@ -22,17 +22,13 @@
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
-#include "utils/datum.h"
 #include "utils/timestamp.h"
 
 #include "base/kept_plan.h"
 #include "capture/bypass/missed.h"
-#include "features/compute/batch_look.h"
-#include "features/define/effect.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "rules/load/condition.h"
-#include "rules/score/lifecycle.h"
 #include "worker/outcomes.h"
 #include "worker/stats/inputs.h"
 
@@ -45,17 +41,6 @@
 #define APPROVED_SHARE 0.95
 #define APPROVED_HALF_LIFE (4.0 * USECS_PER_HOUR)
 
-/* Maximum number of later event times at which a rule is evaluated again for one row */
-#define MAX_LATER 17
-
-static int	find_later_times(const RaFeed *feed, const RaRule *rule, const RaBatchEvent *event,
-							 int64 *times);
-static bool reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event,
-						  int64 time);
-static bool fires_later(RaStream *stream, const RaBatchEvent *event, int r, int64 time,
-						RaFeatureResult *results);
-static void keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
-						  RaFeatureResult *results);
 static RaLimitRow classify_row(const RaRuleSet *rs, const RaRule *rule);
 static bool is_approved_by_rule(const RaRuleSet *rs, const RaBatchEvent *event,
 								const RaScore *score);
@@ -98,160 +83,6 @@ ra_outcomes_note_missed(const RaQueueEvent *queued)
 }
 
 void
-ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
-{
-	RaRuleSet  *rs = stream->rs;
-	int64		times[MAX_LATER];
-
-	if (event->ruling != NULL ? event->ruling->denied : !rs->has_limits || ra_is_history(rs, &event->row))
-		return;
-
-	/* the row has only just got its entity, so no payment up to the present has counted it */
-	if (event->relinked)
-		event->overtaken_at = Max(event->row.time, GetCurrentTimestamp());
-	for (int r = 0; r < rs->nrules; r++)
-	{
-		const RaRule *rule = &rs->rules[r];
-
-		if (!reaches_later(rs, rule, event, event->row.time))
-			continue;
-		for (int i = find_later_times(&stream->feed, rule, event, times); --i >= 0;)
-		{
-			if (reaches_later(rs, rule, event, times[i]) &&
-				fires_later(stream, event, r, times[i], results))
-			{
-				keep_features(stream, event, rule->features, results);
-				return;
-			}
-		}
-	}
-}
-
-/*
- * Find the times as of which a rule is tried again, and return their number.  The last is that of
- * the latest event.  If the screen may have missed a payment, the row's next events come before it.
- */
-static int
-find_later_times(const RaFeed *feed, const RaRule *rule, const RaBatchEvent *event, int64 *times)
-{
-	Bitmapset  *lookups = NULL;
-	int			n = 0;
-
-	for (int f = -1; !event->relinked && (f = bms_next_member(rule->features, f)) >= 0;)
-		lookups = bms_add_member(lookups, feed->fs->features[f].lookup);
-	for (int l = -1; (l = bms_next_member(lookups, l)) >= 0;)
-	{
-		RaInstance	instance = feed->instances[feed->fs->lookups[l].entity];
-		int			end = n + (MAX_LATER - 1) / bms_num_members(lookups);
-		int64		time = event->row.time;
-		const RaWindow *window;
-		bool		wide;
-
-		if (!event->lookups[l].present || (event->wanted != NULL && !event->compared[l]))
-			continue;
-		window = ra_cache_lock(instance, event->lookups[l].hash, RA_CACHE_PEEK, &wide);
-		for (uint32 i; window != NULL && n < end &&
-			 (i = ra_window_bound(window, time)) < window->count &&
-			 (time = ra_window_time(window, i)) < event->overtaken_at;)
-			times[n++] = time;
-		ra_cache_unlock(instance, event->lookups[l].hash);
-	}
-	times[n++] = event->overtaken_at;
-	return n;
-}
-
-/*
- * Return true for a denying rule on sums and counts, one of whose windows at "time" contains the event's row.
- * A row that no screen has compared with the limits tries only limits.  Other rows try only the other rules.
- */
-static bool
-reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time)
-{
-	const RaFeatureSet *fs = &rs->fs;
-	bool		needs_limits = event->relinked || event->ruling == NULL;
-	bool		reaches = false;
-
-	if (!ra_rule_denies(rs, rule) || rule->is_limit != needs_limits || rule->models != NULL || rule->changing)
-		return false;
-	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
-	{
-		const RaFeature *feature = &fs->features[f];
-		int			e = fs->lookups[feature->lookup].entity;
-		RaEffect	effect;
-
-		if (!ra_is_plain_total(fs, feature) || fs->entities[e].shared || event->measures[e] == NULL)
-			return false;
-		effect = ra_effect(&fs->entities[e], event->measures[e], NULL);
-		reaches |= (effect.changed & ~effect.lowered & RA_MEASURE_BIT(feature->measure)) != 0 &&
-			feature->since < 0 && ra_feature_lower(feature, time) < event->row.time;
-	}
-	return reaches;
-}
-
-/* Compute a rule's features as of an event that has overtaken this one, and evaluate the rule */
-static bool
-fires_later(RaStream *stream, const RaBatchEvent *event, int r, int64 time,
-			RaFeatureResult *results)
-{
-	RaRuleSet  *rs = stream->rs;
-	RaRule	   *rule = &rs->rules[r];
-	RaBatchEvent observer = *event;
-	bool	   *wanted = palloc0(rs->fs.nfeatures);
-	RaScore		score = {.fired = palloc(rs->nrules * sizeof(int))};
-	uint64		evaluated = rule->evaluated;
-	uint64		fired = rule->fired;
-
-	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
-		wanted[f] = wanted[rs->fs.features[f].answer] = true;
-
-	/* the observer is a copy of the event at the later time; it is in no window, but counts the row like any other */
-	observer.row.time = time;
-	observer.ids = palloc0(rs->fs.nentities * sizeof(RaEntityId));
-	observer.rescores = true;
-	observer.wanted = wanted;
-	observer.features = NULL;
-	ra_row_store(&rs->fs, &observer.row);
-	ra_batch_features(&stream->feed, &observer, results);
-	ra_score_begin(&score);
-	ra_score_chosen(rs, bms_make_singleton(r), &score);
-	rule->evaluated = evaluated;
-	rule->fired = fired;
-	return score.nfired > 0;
-}
-
-/* Give the event its own features, except for the "later" ones, which have just been computed */
-static void
-keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
-			  RaFeatureResult *results)
-{
-	RaFeatureSet *fs = &stream->rs->fs;
-	MemoryContext caller = MemoryContextSwitchTo(stream->feed.cxt);
-	Datum	   *values = palloc0(fs->nfeatures * (sizeof(Datum) + sizeof(bool)));
-	bool	   *nulls = (bool *) (values + fs->nfeatures);
-
-	for (int pass = 0; pass < 2; pass++)
-	{
-		if (pass == 1)
-		{
-			event->wanted = NULL;
-			event->reads = NULL;
-			event->features = NULL;
-			ra_row_store(fs, &event->row);
-			ra_batch_features(&stream->feed, event, results);
-		}
-		for (int f = 0; f < fs->nfeatures; f++)
-		{
-			if (bms_is_member(f, later) != (pass == 0) || (nulls[f] = fs->values->tts_isnull[f]))
-				continue;
-			values[f] = datumCopy(fs->values->tts_values[f], fs->features[f].result_typbyval,
-								  fs->features[f].result_typlen);
-		}
-	}
-	event->features = values;
-	MemoryContextSwitchTo(caller);
-}
-
-void
 ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *score)
 {
 	const RaRuleSet *rs = stream->rs;
@@ -259,7 +90,7 @@ ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *sc
 
 	counts->scored++;
 	counts->passed += score != NULL && score->decision == RA_DENY && event->ruling != NULL &&
-		!event->ruling->denied && !event->ruling->confirms && !event->relinked &&
+		!event->ruling->denied && !event->ruling->confirms && !event->limits_only &&
 		event->ruling->alert != RA_RULING_PASSED;
 	counts->weight++;
 	counts->approved += is_approved_by_rule(rs, event, score);

@@ -13,12 +13,6 @@
 /* Record the rows that an RA_OP_FORGET event reports as missed (capture/bypass/missed.h), if any */
 extern void ra_outcomes_note_missed(const RaQueueEvent *queued);
 
-/*
- * If a denying rule fires for the later window that contains an overtaken event, have the event
- * scored with the sums and counts of that window.  Call in a trial.
- */
-extern void ra_outcomes_look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results);
-
 /* Count the stored event; its score is NULL if the screen's ruling stands.  Call in a trial. */
 extern void ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *score);
 

@@ -200,8 +200,8 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 		event->usable = event->again = true;
 		event->op = RA_OP_UPDATE;
 		event->old = event->row = *row;
-		event->score = event->relinked = is_limited;
-		if (!event->relinked)
+		event->score = event->unchecked = event->limits_only = is_limited;
+		if (!event->limits_only)
 			continue;
 		event->ruling = palloc(sizeof(RaRuling));
 		*event->ruling = (RaRuling) {.rescore = true, .raised = true};

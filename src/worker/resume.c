@@ -181,7 +181,8 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 			feed->skip = ra_tick_skip(ra_main_lane, stream->stream_id);
 
 		if (list_member_int(unloaded, stream->stream_id))
-			preloading = ra_preload(feed, TimestampTzPlusMilliseconds(began, PRELOAD_MS), &any_large);
+			preloading = ra_preload(feed, TimestampTzPlusMilliseconds(began, PRELOAD_MS),
+									&any_large);
 		if (list_member_int(cold, stream->stream_id))
 			warming = preloading || ra_warm(feed, TimestampTzPlusMilliseconds(began, TURN_MS));
 		ra_scoring_end();

@@ -39,6 +39,7 @@
 #include "rules/score/lifecycle.h"
 #include "worker/batch.h"
 #include "worker/outcomes.h"
+#include "worker/protection/late_rows.h"
 #include "worker/referenced.h"
 #include "worker/rulings.h"
 #include "worker/stats/failure.h"
@@ -132,6 +133,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 		ra_events_follow_lifecycle(stream);
 	ra_inputs_count_nulls(rs, &stream->feed);
 	ra_outcomes_begin(stream);
+	ra_late_rows_begin();
 	ra_events_settle(stream);
 	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
 	ra_referenced_mend(rs, &stream->feed, snapshot, skip);
@@ -162,7 +164,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 			ra_apply_prefetch(&stream->feed, e);
 		if (group.n == 0)
 			MemoryContextReset(event_cxt);
-		if (stream->feed.events[e].overtaken || stream->feed.events[e].relinked)
+		if (stream->feed.events[e].overtaken || (rs->has_limits && stream->feed.events[e].unchecked))
 			look_later(stream, &stream->feed.events[e], results);
 		if (keep_ruling(stream, &rulings, &stream->feed.events[e], results, &score) ||
 			!add_event(stream, &group, &stream->feed.events[e], results))
@@ -285,14 +287,14 @@ take_screened_alerts(RaStream *stream)
 	return written;
 }
 
-/* Call ra_outcomes_look_later() in the per-event memory context */
+/* Call ra_late_rows_compare() in the per-event memory context */
 static void
 look_later(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
 {
 	MemoryContext old = MemoryContextSwitchTo(event_cxt);
 
 	ResetExprContext(stream->rs->fs.econtext);
-	ra_outcomes_look_later(stream, event, results);
+	ra_late_rows_compare(stream, event, results);
 	MemoryContextSwitchTo(old);
 }
 
@@ -379,11 +381,12 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 
 	/* skip the limits for a row that passed them in the screen, since a maximum may have been lowered since */
 	ra_idle_limits(rs, event->ruling != NULL && !event->ruling->denied &&
-				   !event->ruling->confirms && !event->ruling->raised);
+				   !event->ruling->confirms && !event->unchecked);
 
 	/* but do evaluate limits that use a reference, which may have supplied the row's entity after it was screened */
 	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
-		rule->idle = event->relinked ? !rule->is_limit : rule->idle && !ra_limit_is_joined(rs, rule, PG_UINT32_MAX);
+		rule->idle = event->limits_only ? !rule->is_limit :
+			rule->idle && !ra_limit_is_joined(rs, rule, PG_UINT32_MAX);
 	ra_score_predicted(rs, score);
 	ra_timers_owe(rs, &event->row, score);
 	ra_idle_limits(rs, false);
@@ -394,7 +397,8 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	if (event->ruling != NULL && event->ruling->alert == RA_RULING_APPROVED &&
 		score->decision != RA_DENY)
 		return;
-	if (event->ruling != NULL && event->ruling->alert == RA_RULING_PASSED && !ra_is_binding(rs, score))
+	if (event->ruling != NULL && event->ruling->alert == RA_RULING_PASSED &&
+		!ra_is_binding(rs, score))
 		return;
 	if (event->ruling != NULL && !event->ruling->rescore)
 		may_be_higher = compare_with_screen(rs, event->ruling, score);

@@ -45,6 +45,11 @@ ORACLES = {
         FULL JOIN (SELECT * FROM risk_alert.reviews WHERE stream = 'payouts' AND state = 'waiting' AND NOT refused) r
           ON event_key = id::text
         WHERE (id IS NULL OR event_key IS NULL) AND skipped IS NULL""",
+    'a late forced payout has an alert if and only if its card is over the limit': f"""
+        SELECT id, card FROM life.payouts p
+        WHERE payee = 'late'
+          AND ((SELECT sum(amount) FROM life.payouts WHERE card = p.card) > {LIMIT})
+              <> (id::text IN (SELECT event_key FROM risk_alert.alerts WHERE (stream, lead_rule) = ('payouts', 'daily')))""",
 }
 
 
@@ -98,12 +103,24 @@ def predict(old, new, room):
 
 class Walker(Actor):
     def act(self):
-        if self.chance(0.5):
+        if self.chance(0.2):
+            self.report_late()
+        elif self.chance(0.5):
             self.walk()
         else:
             for _ in range(10):
                 self.race()
         self.run.stop.wait(0.1)
+
+    def report_late(self):
+        """Pay out most of a new card's limit, and then report an earlier payout that fits exactly, or just does not"""
+        card = NEW_CARDS + next(ids)
+        insert = 'INSERT INTO life.payouts (id, card, payee, amount, status, forced, sent_at) VALUES '
+        for _ in range(2):
+            self.attempt(insert + f"({next(ids)}, {card}, 'shop', {LIMIT // 2 - 50}, 'sent', false, NULL)")
+        ago = self.dice.choice(['5 seconds', '1 hour', '23 hours'])
+        self.attempt(insert + f"({next(ids)}, {card}, 'late', {self.dice.choice([100, 101])}, 'sent', true, now() - '{ago}'::interval)")
+        self.report.counts['late payouts'] += 1
 
     def walk(self):
         """Change three payouts of a new card.  An error that a disturbance explains ends the walk."""

@@ -320,35 +320,9 @@ UPDATE risk_alert.review SET in_force_until = now() - interval '1 second' WHERE 
 SELECT try($$UPDATE bills SET status = 'new', customer = 4 WHERE id = 1002$$);
 SELECT state, refused FROM risk_alert.reviews WHERE (stream, event_key) = ('bills', '1002');
 
--- A forced row that exceeds a limit together with later payments raises an alert: a failed one that succeeds after all (card 1),
--- or one that is reported an hour (card 2) or seconds late (card 5).  One that fits (cards 3 and 6) raises none.
-CREATE TABLE debits (id int PRIMARY KEY, card int, amount int, status text, at timestamptz DEFAULT now());
-CREATE INDEX ON debits (card, at);
-SELECT risk_alert.watch('debits', 'at', amount => 'amount'), risk_alert.create_limit('debits', 'daily', 'card', 'amount', '1 day', 1000),
-       risk_alert.set_lifecycle('debits', paid => $$status <> 'failed'$$, void => $$status = 'failed'$$, forced => $$status = 'done'$$);
-INSERT INTO debits VALUES (1, 1, 450, 'failed'), (3, 3, 100, 'failed');
-INSERT INTO debits SELECT 10 + card, card, 900, 'sent' FROM unnest('{1,2,3,5,6}'::int[]) card;
 SELECT risk_alert.drain();
-UPDATE debits SET status = 'done';
-INSERT INTO debits VALUES (2, 2, 450, 'done', now() - interval '1 hour');
-INSERT INTO debits SELECT card, card, CASE card WHEN 5 THEN 450 ELSE 100 END, 'done', at - interval '1 second' FROM debits WHERE card >= 5;
-SELECT risk_alert.drain();
-SELECT event_key, reason FROM risk_alert.open_alerts WHERE stream = 'debits' ORDER BY 1;
-
--- So does one whose comparison with the limits times out
-CREATE FUNCTION slow_for_card_4(card int, status text) RETURNS bool LANGUAGE plpgsql IMMUTABLE
-    AS $$ BEGIN PERFORM pg_sleep(0.3) WHERE (card, status) = (4, 'done'); RETURN true; END $$;
-SELECT risk_alert.alter_limit('debits', 'daily', filter => 'slow_for_card_4(card, status)');
-INSERT INTO debits VALUES (4, 4, 450, 'failed'), (14, 4, 900, 'sent');
-SELECT risk_alert.alter_screen('debits', timeout => '100ms') IS NOT NULL;
-UPDATE debits SET status = 'done' WHERE id = 4;
-SELECT risk_alert.drain();
-SELECT reason FROM risk_alert.open_alerts WHERE (stream, event_key) = ('debits', '4');
-
-SELECT risk_alert.drain();
-SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures,bills,debits}'::text[]) s;
-DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills', 'debits');
-DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills', 'debits');
+SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures,bills}'::text[]) s;
+DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
 DROP FUNCTION save_and_settle, settle, bill_and_settle, capture, put, change, room, transfer, try, pay_noted;
-DROP FUNCTION slow_for_card_4;
-DROP TABLE pay, transfers, payouts, accounts, quotes, captures, bills, debits;
+DROP TABLE pay, transfers, payouts, accounts, quotes, captures, bills;

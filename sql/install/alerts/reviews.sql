@@ -212,7 +212,7 @@ COMMENT ON FUNCTION risk_alert_internal._change_reviews(risk_alert.stream, inter
     'internal: sets how long payments wait for a verdict, and what happens then';
 
 -- Opens the review of a payment.  A payment that is screened again keeps its deadline while it waits.  After an
--- approval it gets a new review, but a denial stays.
+-- approval it gets a new review, but the denial of a stored row stays.
 --
 -- An existing review is found by ON CONFLICT, which unlike a query takes no predicate lock.  So SERIALIZABLE
 -- transactions that only insert do not conflict here.

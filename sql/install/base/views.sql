@@ -251,7 +251,7 @@ COMMENT ON COLUMN risk_alert.rules.former_condition IS
     'while a change is rolled out, the condition that the entities outside the rollout keep; otherwise NULL';
 COMMENT ON COLUMN risk_alert.rules.former_points IS 'points of the former condition';
 COMMENT ON COLUMN risk_alert.rules.kind IS
-    'limit for the rule of a limit, certain hit for one that fires only for certain sanctions hits, otherwise NULL';
+    '`limit` for the rule of a limit, `certain hit` for one that fires only for certain sanctions hits, otherwise NULL';
 
 CREATE VIEW risk_alert.lists AS
     SELECT l.name AS list,

@@ -39,6 +39,7 @@ typedef struct Looking
 } Looking;
 
 static void begin_looking(Looking *looking, RaFeed *feed, RaBatchEvent *event);
+static int	sample_times(const RaWindow *window, int64 from, int64 until, int64 *times, int room);
 static void correct_for_peers(RaFeed *feed, RaBatchEvent *event, int lookup,
 							  RaFeatureResult *results);
 static bool is_ahead_cheaper(RaFeed *feed);
@@ -86,6 +87,48 @@ ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
 	memcpy(fs->values->tts_values, event->features, fs->nfeatures * sizeof(Datum));
 	memcpy(fs->values->tts_isnull, event->features + fs->nfeatures, fs->nfeatures * sizeof(bool));
 	ExecStoreVirtualTuple(fs->values);
+}
+
+int
+ra_batch_later_times(RaFeed *feed, RaBatchEvent *event, int lookup, int64 until, bool may_read,
+					 int64 *times, int room)
+{
+	RaInstance	instance = feed->instances[feed->fs->lookups[lookup].entity];
+	RaEntityHash hash = event->lookups[lookup].hash;
+	int64		from = event->row.time;
+	Looking		looking;
+	RaWindow   *window;
+	bool		wide;
+	int			n = -1;
+
+	if (!event->lookups[lookup].present)
+		return 0;
+	window = ra_cache_lock(instance, hash, RA_CACHE_PEEK, &wide);
+	if (window != NULL && (!may_read || (!wide && window->complete_from <= from)))
+		n = sample_times(window, from, until, times, room);
+	ra_cache_unlock(instance, hash);
+	if (n >= 0 || !may_read)
+		return Max(n, 0);
+	begin_looking(&looking, feed, event);
+	window = read_each(&looking.look, lookup, &(RaLack) {.from = from, .to = until});
+	return window != NULL ? sample_times(window, from, until, times, room) : 0;
+}
+
+/* Take up to "room" evenly spaced event times in (from, until], among them the last.  Returns their number. */
+static int
+sample_times(const RaWindow *window, int64 from, int64 until, int64 *times, int room)
+{
+	int64		first = ra_window_bound(window, from);
+	int64		count = ra_window_bound(window, until) - first;
+	int64		steps = Min(count, room);
+	int			n = 0;
+
+	for (int64 step = 1; step <= steps; step++)
+	{
+		times[n] = ra_window_time(window, first + step * count / steps - 1);
+		n += n == 0 || times[n] != times[n - 1];
+	}
+	return n;
 }
 
 void

@@ -4,7 +4,7 @@
  *
  * An event does not see events with later times, and scores are not revised.  So if two events of
  * an entity arrive in the wrong order, neither may count the other.  check_setup() reports that,
- * and worker/outcomes.c tries limits and denying rules again at the later time.
+ * and worker/protection/late_rows.c tries denying rules again for a screened row.
  *
  * The worker remembers the latest event of recently active entities in a table that is
  * indexed by the entity's hash.  For other entities it asks the cached window.  If there is none,
@@ -34,11 +34,12 @@ static Latest *slots = NULL;
 
 /*
  * noted_through is the latest arrival time of a noted event. repeated_through is its value when a batch last failed;
- * events up to that time are being repeated, and are not counted again.
+ * events up to that time are being repeated, and are not noted again.
  */
 static int64 noted_through = PG_INT64_MIN;
 static int64 repeated_through = PG_INT64_MIN;
 
+static bool counts_in_window(const RaEntity *entity, const RaValue *measures);
 static void note_event(RaFeed *feed, int n, RaBatchEvent *event);
 static int64 latest_cached(RaInstance instance, RaEntityHash hash);
 
@@ -53,8 +54,7 @@ ra_disorder_note(RaFeed *feed)
 	{
 		RaBatchEvent *event = &feed->events[e];
 
-		/* only the worker compares an unscreened row with limits, so a repeated batch must do that again */
-		if (!event->score || event->refused || (event->came <= repeated_through && event->ruling != NULL))
+		if (!event->score || event->refused || event->came <= repeated_through)
 			continue;
 		noted_through = Max(noted_through, event->came);
 		newest = Max(newest, event->row.time);
@@ -62,19 +62,32 @@ ra_disorder_note(RaFeed *feed)
 		{
 			const RaEntity *entity = &feed->fs->entities[n];
 
-			if (event->ids[n].present && entity->delay == 0 && entity->spec.earliest == 0)
+			if (event->ids[n].present && entity->delay == 0 && entity->spec.earliest == 0 &&
+				counts_in_window(entity, event->measures[n]))
 				note_event(feed, n, event);
 		}
 	}
 	feed->newest = newest;
 }
 
-/* Transaction callback.  A failed batch is repeated, and its events must not count as late for their successors. */
+/* Transaction callback.  A failed batch is repeated, and its events must not be compared with their own successors. */
 void
 ra_disorder_xact(XactEvent event)
 {
 	if (event == XACT_EVENT_ABORT)
 		repeated_through = noted_through;
+}
+
+/* Does any feature count the row?  The order of other rows, such as void ones, does not matter. */
+static bool
+counts_in_window(const RaEntity *entity, const RaValue *measures)
+{
+	for (int m = 0; m < entity->spec.nmeasures; m++)
+	{
+		if (measures == NULL || ra_value_counts(&measures[m]))
+			return true;
+	}
+	return false;
 }
 
 static void
@@ -97,14 +110,13 @@ note_event(RaFeed *feed, int n, RaBatchEvent *event)
 		*latest = (Latest) {entity, time, event->xid};
 		return;
 	}
-	if (event->ruling != NULL || (latest->xid != event->xid && (event->released || !event->rescores)))
+	if (event->ruling != NULL)
 	{
 		event->overtaken_at = event->overtaken ? Max(event->overtaken_at, latest->time) :
 			latest->time;
 		event->overtaken = true;
 	}
-	if (event->came > repeated_through &&
-		(event->ruling != NULL ? !event->ruling->raised : latest->xid != event->xid))
+	if (event->ruling != NULL ? !event->ruling->raised : latest->xid != event->xid)
 		ra_cache_note_late(instance, event->ruling != NULL,
 						   (int64) Min((uint64) latest->time - (uint64) time, RA_FOREVER));
 }

@@ -28,7 +28,8 @@ typedef struct RaBatchEvent
 	bool		score;			/* true if the event is to be scored */
 	RaRuling   *ruling;			/* what a screen has decided about the row, or NULL */
 	bool		usable;			/* true if "row" is valid */
-	bool		relinked;		/* true if a referenced row has changed, which may give this row another entity */
+	bool		unchecked;		/* true if the row may add to a limit that no screen has checked it against */
+	bool		limits_only;	/* true if only the limits score it, as its entity or time may have changed */
 	bool		released;		/* true for an UPDATE that turns a draft or void row into a payment */
 	bool		arrived;		/* true for an INSERT of a new row, which goes behind all rows of equal time */
 	bool		gone;			/* true if a later event of the batch deletes the row, or corrects it
@@ -36,8 +37,8 @@ typedef struct RaBatchEvent
 	bool		again;			/* true if it changes or corrects a row that this batch has inserted */
 	bool		rescores;		/* true for an UPDATE of one of the stream's "rescore" columns */
 	bool		refused;		/* true if screen() has refused the row */
-	bool		overtaken;		/* true if an event of one of its entities with a later time arrived first; see
-								 * disorder.c */
+	bool		overtaken;		/* true if the row was screened, but a later event of one of its entities
+								 * arrived first; see disorder.c */
 	int64		overtaken_at;	/* the time of that event */
 	uint64		xid;			/* the transaction that wrote it */
 	int64		came;			/* when it arrived in the queue */

@@ -210,7 +210,8 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind)
 {
 	const RaLifecycle *life = &rs->lifecycle;
 	bool		has_amount = kind != RA_TERMS_OF_PARTIES || life->joins_amount;
-	bool		has_key = kind == RA_TERMS_OF_ROW || (kind == RA_TERMS_OF_ATTEMPT && !life->generates_keys);
+	bool		has_key = kind == RA_TERMS_OF_ROW ||
+		(kind == RA_TERMS_OF_ATTEMPT && !life->generates_keys);
 	StringInfoData buf;
 	ListCell   *lc;
 

@@ -136,12 +136,13 @@ find_by_key(int32 stream_id, char **key)
 	AttrNumber	id = (AttrNumber) SPI_fnumber(rel->rd_att, "event_id");
 	ScanKeyData keys[2];
 
-	ScanKeyInit(&keys[0], (AttrNumber) SPI_fnumber(rel->rd_att, "stream_id"), BTEqualStrategyNumber, F_INT4EQ,
-				Int32GetDatum(stream_id));
+	ScanKeyInit(&keys[0], (AttrNumber) SPI_fnumber(rel->rd_att, "stream_id"), BTEqualStrategyNumber,
+				F_INT4EQ, Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], id, BTEqualStrategyNumber, F_TEXTEQ,
 				DirectFunctionCall1(ra_event_id_fn, CStringGetTextDatum(*key)));
 	keys[1].sk_collation = TupleDescAttr(rel->rd_att, id - 1)->attcollation;
-	return read_review(rel, systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys),
+	return read_review(rel,
+					   systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys),
 					   stream_id, key);
 }
 

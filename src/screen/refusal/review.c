@@ -202,8 +202,8 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 	if (transition->from == RA_PAID && transition->to == RA_DRAFT)
 		renew_alert(stream_id, old, "draft", "a paid row has become a draft again, which frees its room", screened);
 	if (transition->leaves_limit)
-		renew_alert(stream_id, row, "limit", "a paid row has lost the entity of a limit, which frees its room",
-					screened);
+		renew_alert(stream_id, row, "limit",
+					"a paid row has lost the entity of a limit, which frees its room", screened);
 	return ra_is_judged(transition) || (has_moved && transition->to >= RA_OPEN);
 }
 

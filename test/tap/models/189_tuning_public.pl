@@ -66,7 +66,7 @@ load_file($node, 'transfers.csv.gz', q{tx_id int, ts timestamptz, step int, type
 	is_flagged int});
 measure('PaySim', 'transfers', '{}', '0', qw(payer payee));
 
-# Sparkov's output differs from run to run, so it is only measured, and its absence is no skipped test
+# Sparkov's output differs from run to run, so it is only measured, and its absence is not reported as a skip
 note('Sparkov is not measured, since RISK_ALERT_SPARKOV is not set') unless $ENV{RISK_ALERT_SPARKOV};
 if ($ENV{RISK_ALERT_SPARKOV})
 {

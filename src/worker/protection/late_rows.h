@@ -1,0 +1,22 @@
+/*
+ * late_rows.h
+ *	  Compares a late row with the later payments that were accepted without it.
+ */
+#ifndef RA_LATE_ROWS_H
+#define RA_LATE_ROWS_H
+
+#include "postgres.h"
+
+#include "features/compute/look.h"
+#include "worker/batch.h"
+
+/* Call once for each batch of a stream, before ra_late_rows_compare() */
+extern void ra_late_rows_begin(void);
+
+/*
+ * If a limit or a denying rule fires for a later window that contains the event's row, have the
+ * event scored with the sums and counts of that window.  Call in a trial.
+ */
+extern void ra_late_rows_compare(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results);
+
+#endif							/* RA_LATE_ROWS_H */
