@@ -46,9 +46,9 @@ ORACLES = {
           ON event_key = id::text
         WHERE (id IS NULL OR event_key IS NULL) AND skipped IS NULL""",
     'a late forced payout has an alert if and only if its card is over the limit': f"""
-        SELECT id, card FROM life.payouts p
+        SELECT id, card FROM life.payouts
         WHERE payee = 'late'
-          AND ((SELECT sum(amount) FROM life.payouts WHERE card = p.card) > {LIMIT})
+          AND (card IN (SELECT card FROM life.payouts GROUP BY card HAVING sum(amount) > {LIMIT}))
               <> (id::text IN (SELECT event_key FROM risk_alert.alerts WHERE (stream, lead_rule) = ('payouts', 'daily')))""",
 }
 
