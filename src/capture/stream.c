@@ -100,9 +100,15 @@ ra_stream_relation(int32 stream_id)
 }
 
 bool
+ra_rules_have_kinds(void)
+{
+	return get_attnum(ra_extension_relid("rule"), "kind") != InvalidAttrNumber;
+}
+
+bool
 ra_is_limit(const char *kind, const char *condition)
 {
-	if (get_attnum(ra_extension_relid("rule"), "kind") == InvalidAttrNumber)
+	if (!ra_rules_have_kinds())
 		return strncmp(condition, LIMIT_OF_0_5, strlen(LIMIT_OF_0_5)) == 0;
 	return kind != NULL && strcmp(kind, "limit") == 0;
 }
@@ -118,7 +124,7 @@ ra_stream_has_limits(int32 stream_id)
 	ScanKeyInit(&keys[0], RULE_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], RULE_STATUS, BTEqualStrategyNumber, F_TEXTEQ,
 				CStringGetTextDatum("active"));
-	if (RelationGetNumberOfAttributes(rel) >= RULE_KIND)
+	if (ra_rules_have_kinds())
 		ScanKeyInit(&keys[2], RULE_KIND, BTEqualStrategyNumber, F_TEXTEQ,
 					CStringGetTextDatum("limit"));
 	else

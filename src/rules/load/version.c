@@ -29,6 +29,7 @@
 #include "utils/rls.h"
 #include "utils/timestamp.h"
 
+#include "capture/stream.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
 #include "features/reference/reference.h"
@@ -95,7 +96,7 @@ DEFINITION
 " CROSS JOIN LATERAL pg_catalog.unnest(m.inputs) WITH ORDINALITY i (input, n)"
 " ORDER BY m.name, m.status, i.n";
 
-/* Rules fire in the order of their IDs.  Reason texts are not needed here. */
+/* Rules fire in the order of their IDs.  Reason texts are not needed here.  %s stands for the kind. */
 static const char rules_query[] =
 "SELECT COALESCE(same.rule_id,"
 " 2147483647 - pg_catalog.row_number() OVER (ORDER BY r.name DESC)) AS id,"
@@ -104,7 +105,7 @@ static const char rules_query[] =
 " (risk_alert_internal._missing_lists(concat_ws(' ', r.condition, r.former_condition)))[1],"
 " COALESCE(r.rollout, 100), r.decision, COALESCE(r.priority, 0), COALESCE(r.wait, '0'),"
 " r.entity, r.former_condition, r.former_points,"
-" (SELECT u.oid FROM pg_catalog.pg_roles u WHERE u.rolname = r.former_owner)"
+" (SELECT u.oid FROM pg_catalog.pg_roles u WHERE u.rolname = r.former_owner), %s"
 DEFINITION
 " CROSS JOIN LATERAL pg_catalog.jsonb_to_recordset(v.definition -> 'rules') r"
 " (name text, condition text, points int, severity text, status text, rollout int, owner text,"
@@ -379,7 +380,8 @@ read_version(const RaRuleSet *present, const Source *source, RaVersion *version)
 	read_models(source, version, &user);
 	MemoryContextSwitchTo(spi);
 
-	run_query(present, source, rules_query);
+	run_query(present, source, psprintf(rules_query, ra_rules_have_kinds() ?
+										"risk_alert_internal._rule_kind(r.condition)" : "NULL"));
 	spi = MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
@@ -394,6 +396,7 @@ read_version(const RaRuleSet *present, const Source *source, RaVersion *version)
 					 errmsg("%s cannot be used", source->name),
 					 errdetail("rule \"%s\": list \"%s\" does not exist", row->name, missing)));
 		row->condition = text_at(i, 3);
+		row->is_limit = ra_is_limit(text_at(i, 18), row->condition);
 		row->points = DatumGetInt32(value_at(i, 4));
 		row->severity = text_at(i, 5);
 		row->reason = "";
