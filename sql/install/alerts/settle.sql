@@ -167,16 +167,31 @@ COMMENT ON FUNCTION risk_alert.skip_review(text, text) IS
 REVOKE ALL ON FUNCTION risk_alert.skip_review(text, text) FROM PUBLIC;
 
 -- Resolves the alert of a payment that has been settled.  The alert stays open while another of its payments waits,
--- or has a hit on a list that no analyst has judged.
+-- or has a hit on a list that no analyst has judged.  It also stays open if it has a forced row that its rules would
+-- have stopped, since that money has moved without a verdict.
 CREATE FUNCTION risk_alert_internal._resolve_settled(wanted bigint, remark text, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    unstopped text;
 BEGIN
     -- Lock the alert, so that if two analysts settle its last payments at once, the second sees the verdict of the
     -- first
     PERFORM FROM risk_alert.alert a WHERE a.alert_id = wanted AND a.status <> 'resolved' FOR NO KEY UPDATE;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    SELECT e.event_key INTO unstopped
+      FROM risk_alert.alert_event e JOIN risk_alert.stream_option o USING (stream_id)
+     WHERE e.alert_id = wanted AND e.wait >= 0 AND e.decision IN ('review', 'deny') AND o.forced IS NOT NULL
+       AND NOT EXISTS (SELECT FROM risk_alert.review r WHERE (r.stream_id, r.event_id) = (e.stream_id, e.event_id))
+     ORDER BY e.event_time LIMIT 1;
     IF FOUND THEN
+        RAISE WARNING 'alert % stays open', wanted
+            USING DETAIL = format('Its event "%s" was not held, and may have been paid.', unstopped),
+                  HINT = format('SELECT * FROM risk_alert.alert_events WHERE alert_id = %s', wanted);
+    ELSE
         PERFORM risk_alert_internal._close_alerts(ARRAY[wanted], CASE WHEN v.is_fraud THEN 'true_positive' ELSE 'false_positive' END,
                                                   remark, caller)
            FROM (SELECT bool_or(r.state = 'denied' AND r.decided_by IS NOT NULL) AS is_fraud,
