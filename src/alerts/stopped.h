@@ -16,7 +16,7 @@
  */
 extern void ra_alert_of_refusal(RaAlertDraft *draft, Datum event);
 
-/* Treat the event of an unpacked draft as new, even if it has had an alert */
+/* Treat the event of a draft as new, even if it has had an alert */
 extern void ra_alert_renew(RaAlertDraft *draft);
 
 /* Let the draft raise an alert even if its rules are snoozed */

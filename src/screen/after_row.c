@@ -251,8 +251,8 @@ check_limits(const Change *change, char op, TupleTableSlot *old, bool forced)
 }
 
 /*
- * Must a forced row be compared with the limits here?  The worker does that (worker/protection/late_rows.c), but for
- * shared entities it sees only earlier payments.  So their rows are checked here if they are updated or dated back.
+ * Return true if a forced row must be checked here.  The worker cannot compare shared entities with later payments
+ * (worker/protection/late_rows.c), so updated or backdated rows of such streams are checked now.
  */
 static bool
 may_exceed_shared(const Change *change, const RaTransition *transition)

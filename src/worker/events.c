@@ -240,7 +240,10 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	}
 }
 
-/* May a queued row add to a limit unchecked?  A forced or replicated row has no ruling, or a "raised" one. */
+/*
+ * Return true if no screen has checked a queued row against the limits: an INSERT without a ruling,
+ * an UPDATE that has raised a value, or a confirmation that differs from its reservation.
+ */
 static bool
 is_unchecked(const RaBatchEvent *event)
 {
@@ -263,6 +266,13 @@ changes_rescored(const RaRuleSet *rs, const RaRow *old, const RaRow *row)
 			return true;
 	}
 	return false;
+}
+
+/* Do two versions of a row differ in a column that a limit reads? */
+static bool
+changes_limited(const RaRuleSet *rs, const RaRow *old, const RaRow *row)
+{
+	return rs->has_limits && bms_overlap(ra_changed_columns(&rs->fs, old, row), rs->limit_columns);
 }
 
 /* Does the payment differ from its reservation?  The time does not count, and 250 is 250.00. */
@@ -394,8 +404,8 @@ ra_events_settle(RaStream *stream)
 				{
 					event->rescores = changes_rescored(stream->rs, at->deleted_row, &event->row);
 					event->score = ra_needs_rescoring(event) || event->rescores;
-					event->limits_only = !event->score && stream->rs->has_limits &&
-						event->unchecked && at->deleted_row->time != event->row.time;
+					event->limits_only = !event->score && event->unchecked &&
+						changes_limited(stream->rs, at->deleted_row, &event->row);
 					event->score |= event->limits_only;
 					event->arrived = false;
 					at->rescored = event->score ? e : -1;

@@ -97,7 +97,7 @@ may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 	const RaRuling *ruling = event->ruling;
 
 	if (!event->score || event->op != RA_OP_INSERT || !event->arrived || ruling == NULL ||
-		ruling->basis == NULL || ruling->basis->version != rs->fs.version)
+		event->unchecked || ruling->basis == NULL || ruling->basis->version != rs->fs.version)
 		return false;
 
 	/* an alerted row is scored again if its alert needs unscreened features or updated values */

@@ -40,6 +40,7 @@
 #include "worker/batch.h"
 #include "worker/outcomes.h"
 #include "worker/protection/late_rows.h"
+#include "worker/protection/unchecked.h"
 #include "worker/referenced.h"
 #include "worker/rulings.h"
 #include "worker/stats/failure.h"
@@ -138,6 +139,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
 	ra_referenced_mend(rs, &stream->feed, snapshot, skip);
 	ra_scoring_identify(stream);
+	ra_unchecked_mark_concurrent(stream);
 	ra_overlap_note(&stream->feed, snapshot);
 	ra_rulings_begin(&rulings, stream);
 	ra_apply(&stream->feed, snapshot, skip);
@@ -507,6 +509,8 @@ ra_scoring_draft(RaStream *stream, const RaBatchEvent *event, const RaScore *sco
 				ra_alert_may_escalate(draft);
 			else if (event->ruling != NULL || event->op == RA_OP_UPDATE)
 				ra_alert_may_revise(draft);
+			if (!has_screened_alert(event) && ra_unchecked_raises_limit(stream->rs, event, score))
+				ra_alert_renew(draft);
 
 			/* identify the row as the screen's alert does, since an UPDATE may have changed its key or time */
 			if (has_screened_alert(event) && event->op == RA_OP_INSERT)

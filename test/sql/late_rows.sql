@@ -4,7 +4,7 @@
 \pset tuples_only on
 \pset format unaligned
 SET client_min_messages = error;
-CREATE TABLE debits (id int PRIMARY KEY, card int, amount int, status text, at timestamptz DEFAULT now(), decision text);
+CREATE TABLE debits (id int PRIMARY KEY, card int, amount numeric, status text, at timestamptz DEFAULT now(), decision text);
 CREATE INDEX ON debits (card, at);
 SELECT FROM risk_alert.watch('debits', 'at', entity => 'card', amount => 'amount', suppress => '0');
 SELECT FROM risk_alert.add_screen('debits', decision_column => 'decision');
@@ -12,7 +12,7 @@ SELECT FROM risk_alert.create_limit('debits', 'daily', 'card', 'amount', '1 day'
 SELECT FROM risk_alert.set_lifecycle('debits', paid => $$status IN ('sent', 'done')$$, void => $$status = 'failed'$$,
                                      forced => $$status = 'done'$$);
 CREATE SEQUENCE debit_ids;
-CREATE PROCEDURE debit(card int, amount int, status text, ago interval DEFAULT '0') LANGUAGE sql
+CREATE PROCEDURE debit(card int, amount numeric, status text, ago interval DEFAULT '0') LANGUAGE sql
     AS $$ INSERT INTO debits VALUES (nextval('debit_ids'), card, amount, status, now() - ago) $$;
 CREATE FUNCTION alerts_of(card int) RETURNS text LANGUAGE sql AS $$
     SELECT risk_alert.drain();
@@ -76,9 +76,82 @@ INSERT INTO debits SELECT nextval('debit_ids'), 10, 1, 'sent', now() - interval 
 CALL debit(10, 201, 'done', '20 hours');
 SELECT alerts_of(10);
 
+-- Nor does a row hide it that has the later payment's time: a forced one before it, or a void, empty or negative one
+BEGIN;
+CALL debit(11, 1, 'done');
+INSERT INTO debits SELECT nextval('debit_ids'), card, 900, 'sent' FROM generate_series(11, 14) card;
+CALL debit(12, 5, 'failed');
+CALL debit(13, 0, 'done');
+CALL debit(14, -5, 'done');
+INSERT INTO debits SELECT nextval('debit_ids'), card, 450, 'done', now() - interval '20 s' FROM generate_series(11, 14) card;
+COMMIT;
+SELECT alerts_of(card) FROM generate_series(11, 14) card;
+
+-- Numbers with more digits than a window holds, in the later payment and in the late row
+CALL debit(15, 2700.01 / 3.0, 'sent');
+CALL debit(15, 450, 'done', '20 seconds');
+CALL debit(16, 900, 'sent');
+CALL debit(16, 450.1234567890123456789012345, 'done', '20 seconds');
+SELECT alerts_of(15), alerts_of(16);
+
+-- A DELETE and an INSERT keep the time, but raise the amount (card 17) or reopen the row (card 18)
+CALL debit(17, 50, 'done', '1 hour');
+CALL debit(18, 450, 'failed', '1 hour');
+INSERT INTO debits SELECT nextval('debit_ids'), card, 900, 'sent' FROM generate_series(17, 18) card;
+SELECT alerts_of(17), alerts_of(18);
+WITH old AS (DELETE FROM debits WHERE card IN (17, 18) AND amount < 900 RETURNING *)
+    INSERT INTO debits SELECT id, card, 450, 'done', at FROM old;
+SELECT alerts_of(17), alerts_of(18);
+
 -- Plain SQL finds the same cards
 SELECT string_agg(DISTINCT lpad(card::text, 2), ',') FROM debits d
  WHERE (SELECT sum(amount) FROM debits WHERE card = d.card AND status <> 'failed' AND at <= d.at AND at > d.at - interval '1 day') > 1000;
+
+-- A calendar day of 25 hours (card 21), and one whose last payment is among many of the next day (card 22)
+SELECT FROM risk_alert.create_limit('debits', 'calendar', 'card', 'amount', since => 'day in Europe/Berlin', maximum => 500);
+INSERT INTO debits VALUES (-1, 21, 400, 'done', '2025-10-26 23:50 Europe/Berlin'), (-2, 22, 400, 'done', '2025-11-05 23:50 Europe/Berlin');
+INSERT INTO debits SELECT -10 - n, 22, 0.01, 'done', timestamptz '2025-11-06 00:00 Europe/Berlin' + n * interval '1 minute'
+  FROM generate_series(1, 1200) n;
+SELECT alerts_of(21), alerts_of(22);
+INSERT INTO debits VALUES (-3, 21, 101, 'done', '2025-10-26 00:10 Europe/Berlin'), (-4, 22, 101, 'done', '2025-11-05 23:00 Europe/Berlin');
+SELECT alerts_of(21), alerts_of(22);
+SELECT FROM risk_alert.drop_limit('debits', 'calendar');
+
+-- A late row names every limit that it exceeds, so that a snooze of one cannot hide another
+SELECT FROM risk_alert.create_limit('debits', 'weekly', 'card', 'amount', '7 days', 1500);
+CALL debit(25, 600, 'sent', '60 hours');
+CALL debit(25, 900, 'sent', '1 hour');
+CALL debit(25, 200, 'done', '3 hours');
+SELECT FROM risk_alert.drain();
+SELECT rules FROM risk_alert.alerts WHERE (stream, entity) = ('debits', 'card=25');
+SELECT FROM risk_alert.drop_limit('debits', 'weekly');
+
+-- Once its alert is resolved, a forced row raises another if its amount rises, but not if it falls
+CALL debit(26, 1100, 'done');
+SELECT alerts_of(26);
+SELECT count(risk_alert.resolve(alert_id, 'false_positive')) FROM risk_alert.alerts WHERE (stream, entity) = ('debits', 'card=26');
+UPDATE debits SET amount = 1050 WHERE card = 26;
+SELECT alerts_of(26);
+UPDATE debits SET amount = 9900 WHERE card = 26;
+SELECT alerts_of(26);
+
+-- A limit of an earlier version is a limit too: it follows a customer's own maximum
+SELECT FROM risk_alert.override_limit('debits', 'daily', '{"card": 23}', 5000, note => 'a kitchen');
+SELECT version FROM risk_alert.streams WHERE stream = 'debits' \gset
+CALL debit(23, 2000, 'sent');
+SELECT FROM risk_alert.create_rule('debits', 'large', 'card = 24 AND amount > 500', decision => 'review');
+SELECT b.decision FROM debits d, risk_alert.backtest_events('debits', d.at, version => :version) b
+ WHERE d.card = 23 AND b.event_key = d.id::text;
+
+-- A verdict does not resolve an alert that a forced row has joined
+SELECT FROM risk_alert.alter_stream('debits', review_within => '4 hours', suppress => '1 hour');
+INSERT INTO debits VALUES (-5, 24, 501, 'new');
+SELECT FROM risk_alert.drain();
+UPDATE debits SET amount = 0 WHERE id = -5;
+INSERT INTO debits VALUES (-6, 24, 501, 'done');
+SELECT FROM risk_alert.drain();
+SELECT risk_alert.settle_review('debits', '-5', 'deny');
+SELECT status, events FROM risk_alert.alerts WHERE (stream, entity) = ('debits', 'card=24');
 
 -- The library reads the rule's kind, and does not take a rule for a limit because of its text
 BEGIN;

@@ -39,7 +39,8 @@ typedef struct Looking
 } Looking;
 
 static void begin_looking(Looking *looking, RaFeed *feed, RaBatchEvent *event);
-static int	sample_times(const RaWindow *window, int64 from, int64 until, int64 *times, int room);
+static int	sample_window(const RaWindow *window, int64 from, int64 until, int64 *times, int room);
+static int	sample_table(const RaWindowAccess *look, int lookup, int64 until, int64 *times, int room);
 static void correct_for_peers(RaFeed *feed, RaBatchEvent *event, int lookup,
 							  RaFeatureResult *results);
 static bool is_ahead_cheaper(RaFeed *feed);
@@ -90,9 +91,10 @@ ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
 }
 
 int
-ra_batch_later_times(RaFeed *feed, RaBatchEvent *event, int lookup, int64 until, bool may_read,
-					 int64 *times, int room)
+ra_batch_later_times(RaFeed *feed, RaBatchEvent *event, const RaFeature *feature, int64 until,
+					 bool may_read, int64 *times, int room)
 {
+	int			lookup = feature->lookup;
 	RaInstance	instance = feed->instances[feed->fs->lookups[lookup].entity];
 	RaEntityHash hash = event->lookups[lookup].hash;
 	int64		from = event->row.time;
@@ -105,18 +107,22 @@ ra_batch_later_times(RaFeed *feed, RaBatchEvent *event, int lookup, int64 until,
 		return 0;
 	window = ra_cache_lock(instance, hash, RA_CACHE_PEEK, &wide);
 	if (window != NULL && (!may_read || (!wide && window->complete_from <= from)))
-		n = sample_times(window, from, until, times, room);
+		n = sample_window(window, from, until, times, room);
 	ra_cache_unlock(instance, hash);
 	if (n >= 0 || !may_read)
 		return Max(n, 0);
+
+	/* read the earlier events too, so that the windows at these times need no further read */
 	begin_looking(&looking, feed, event);
-	window = read_each(&looking.look, lookup, &(RaLack) {.from = from, .to = until});
-	return window != NULL ? sample_times(window, from, until, times, room) : 0;
+	window = read_each(&looking.look, lookup,
+					   &(RaLack) {.from = ra_feature_lower(feature, from), .to = until});
+	return window != NULL ? sample_window(window, from, until, times, room) :
+		sample_table(&looking.look, lookup, until, times, room);
 }
 
 /* Take up to "room" evenly spaced event times in (from, until], among them the last.  Returns their number. */
 static int
-sample_times(const RaWindow *window, int64 from, int64 until, int64 *times, int room)
+sample_window(const RaWindow *window, int64 from, int64 until, int64 *times, int room)
 {
 	int64		first = ra_window_bound(window, from);
 	int64		count = ra_window_bound(window, until) - first;
@@ -129,6 +135,42 @@ sample_times(const RaWindow *window, int64 from, int64 until, int64 *times, int 
 		n += n == 0 || times[n] != times[n - 1];
 	}
 	return n;
+}
+
+/* Like sample_window(), for an entity whose numbers do not fit into a window */
+static int
+sample_table(const RaWindowAccess *look, int lookup, int64 until, int64 *times, int room)
+{
+	RaFeed	   *feed = ((const Looking *) look->arg)->feed;
+	RaFeatureSet *fs = feed->fs;
+	RaRebuild	range = {.values = ra_look_values(fs, look, lookup), .lower = look->row->time};
+	int64		size = room;
+	int64	   *all = palloc(size * sizeof(int64));
+	int64		count = 0;
+	int64		steps;
+	RaTableRows *rows;
+	const RaRow *row;
+	int			entity;
+
+	rows = ra_table_rows_open(fs, fs->lookups[lookup].entity, 1, &range, until, feed->snapshot);
+	while ((row = ra_table_rows_next(rows, &entity)) != NULL)
+	{
+		if (row->time <= range.lower || (count > 0 && row->time == all[count - 1]))
+			continue;
+		if (count == size)
+		{
+			size *= 2;
+			all = repalloc_huge(all, size * sizeof(int64));
+		}
+		all[count++] = row->time;
+	}
+	ra_table_rows_close(rows);
+	ra_row_store(fs, look->row);
+	steps = Min(count, room);
+	for (int64 step = 1; step <= steps; step++)
+		times[step - 1] = all[step * count / steps - 1];
+	pfree(all);
+	return (int) steps;
 }
 
 void

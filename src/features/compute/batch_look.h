@@ -17,11 +17,11 @@ extern void ra_batch_read_sources(RaFeed *feed);
 extern void ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results);
 
 /*
- * Find the times after the event's own, up to "until", at which the entity that it looks up has events.  Stores at most
- * "room" of them in ascending order, and returns their number.  Without may_read, only the cache is used.
+ * Store up to "room" event times of the feature's entity, after the event's own and up to "until".  They are ascending
+ * and evenly sampled.  Returns their number.  Without may_read, only the cache is used.
  */
-extern int	ra_batch_later_times(RaFeed *feed, RaBatchEvent *event, int lookup, int64 until,
-								 bool may_read, int64 *times, int room);
+extern int	ra_batch_later_times(RaFeed *feed, RaBatchEvent *event, const RaFeature *feature,
+								 int64 until, bool may_read, int64 *times, int room);
 
 /*
  * Compute the features of events in advance, if another order is much cheaper than the batch's.

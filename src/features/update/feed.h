@@ -29,7 +29,7 @@ typedef struct RaBatchEvent
 	RaRuling   *ruling;			/* what a screen has decided about the row, or NULL */
 	bool		usable;			/* true if "row" is valid */
 	bool		unchecked;		/* true if the row may add to a limit that no screen has checked it against */
-	bool		limits_only;	/* true if only the limits score it, as its entity or time may have changed */
+	bool		limits_only;	/* true if only limits are evaluated, since what they count may have changed */
 	bool		released;		/* true for an UPDATE that turns a draft or void row into a payment */
 	bool		arrived;		/* true for an INSERT of a new row, which goes behind all rows of equal time */
 	bool		gone;			/* true if a later event of the batch deletes the row, or corrects it

@@ -10,13 +10,15 @@
  * Other denying rules are compared for a screened row that a concurrent payment has overtaken
  * (features/update/disorder.c).  Shared entities are left to the screen (screen/after_row.c).
  *
- * Nothing is remembered between batches, so a restart or a repeated batch gives the same result.
+ * The comparison with limits keeps no state between batches.
  */
 #include "postgres.h"
 
 #include "common/hashfn.h"
 #include "common/int.h"
+#include "miscadmin.h"
 #include "utils/datum.h"
+#include "utils/memutils.h"
 
 #include "features/compute/batch_look.h"
 #include "features/define/effect.h"
@@ -26,20 +28,38 @@
 #define LIMIT_TIMES 256
 #define RULE_TIMES 16
 
-/* Sorted hashes of the batch's unchecked events, from hash_moment(); NULL until they are needed */
-static uint64 *moments = NULL;
+/* The comparison of one event */
+typedef struct Comparison
+{
+	RaStream   *stream;
+	RaBatchEvent *event;
+	RaFeatureResult *results;
+	Datum	   *values;			/* becomes the event's "features"; NULL until a rule fires */
+} Comparison;
+
+/* An event of the batch, under the hash of one of its entities and its time */
+typedef struct Moment
+{
+	uint64		hash;
+	const RaBatchEvent *event;
+} Moment;
+
+/* The batch's scored events, sorted by hash and then by arrival; NULL until they are needed */
+static Moment *moments = NULL;
 static Size nmoments;
 
-static bool compare_limit(RaStream *stream, RaBatchEvent *event, int r, RaFeatureResult *results);
-static bool compare_rule(RaStream *stream, RaBatchEvent *event, int r, RaFeatureResult *results);
-static bool checks_itself(RaFeed *feed, int lookup, RaEntityHash hash, int64 time);
-static int	compare_hashes(const void *a, const void *b);
-static bool reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event,
-						  int64 time);
-static bool fires_later(RaStream *stream, RaBatchEvent *event, int r, int64 time,
-						RaFeatureResult *results);
-static void keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
-						  RaFeatureResult *results);
+/* Is reset for each evaluation at a later time */
+static MemoryContext step_cxt = NULL;
+
+static bool compare_limit(Comparison *comparison, int r);
+static bool compare_rule(Comparison *comparison, int r);
+static int64 last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond);
+static bool checks_itself(RaStream *stream, const RaRule *rule, RaEntityHash hash, int64 time);
+static void sort_moments(RaFeed *feed);
+static int	compare_moments(const void *a, const void *b);
+static bool adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time);
+static bool fires_later(Comparison *comparison, int r, int64 time);
+static void copy_features(Comparison *comparison, const Bitmapset *features, bool members);
 
 static inline uint64
 hash_moment(int lookup, RaEntityHash hash, int64 time)
@@ -51,122 +71,199 @@ void
 ra_late_rows_begin(void)
 {
 	moments = NULL;
+	if (step_cxt == NULL)
+		step_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert late rows",
+										 ALLOCSET_DEFAULT_SIZES);
+	MemoryContextReset(step_cxt);
 }
 
 void
 ra_late_rows_compare(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results)
 {
 	RaRuleSet  *rs = stream->rs;
+	Comparison	comparison = {stream, event, results};
+	Bitmapset  *later = NULL;	/* the features that are taken from later times */
 
 	if (!event->row.timed || (event->ruling != NULL && event->ruling->denied))
 		return;
+
+	/* find every limit that fires, since a snooze may hide some; one other rule is enough */
 	for (int r = 0; r < rs->nrules; r++)
 	{
 		const RaRule *rule = &rs->rules[r];
+		bool		fires;
 
-		if (!(rule->is_limit ? event->unchecked : event->overtaken && !event->limits_only) ||
-			!reaches_later(rs, rule, event, event->row.time))
-			continue;
-		if (rule->is_limit ? compare_limit(stream, event, r, results) :
-			compare_rule(stream, event, r, results))
-			return;
+		if (rule->is_limit)
+			fires = event->unchecked && !bms_overlap(rule->features, later) &&
+				compare_limit(&comparison, r);
+		else
+			fires = event->overtaken && !event->limits_only && later == NULL &&
+				compare_rule(&comparison, r);
+		if (fires)
+			later = bms_add_members(later, rule->features);
 	}
+	if (later == NULL)
+		return;
+
+	/* the other features are as of the event's own time */
+	event->wanted = NULL;
+	event->reads = NULL;
+	event->features = NULL;
+	ra_row_store(&rs->fs, &event->row);
+	ra_batch_features(&stream->feed, event, results);
+	copy_features(&comparison, later, false);
+	event->features = comparison.values;
 }
 
 /* Return true if a limit fires at the time of a later payment whose window contains the row */
 static bool
-compare_limit(RaStream *stream, RaBatchEvent *event, int r, RaFeatureResult *results)
+compare_limit(Comparison *comparison, int r)
 {
-	const RaFeature *feature = stream->rs->rules[r].limit.feature;
+	RaStream   *stream = comparison->stream;
+	RaBatchEvent *event = comparison->event;
+	const RaRule *rule = &stream->rs->rules[r];
+	const RaFeature *feature = rule->limit.feature;
+	RaFeed	   *feed = &stream->feed;
+	int64		time = event->row.time;
 	int64		times[LIMIT_TIMES];
 	int64		until;
 	int			n;
 
-	if (feature == NULL)
+	if (feature == NULL || !adds_to_rule(stream->rs, rule, event, time))
 		return false;
-	if (pg_add_s64_overflow(event->row.time, feature->span, &until) ||
-		pg_add_s64_overflow(until, feature->span_months * 31 * USECS_PER_DAY, &until))
+
+	/* begin with a cheap bound: a month has at most 31 days, and a change of clocks adds at most one */
+	if (pg_add_s64_overflow(time, feature->span, &until) ||
+		pg_add_s64_overflow(until, (feature->span_months * INT64CONST(31) + (feature->zone != NULL)) *
+							USECS_PER_DAY, &until))
 		until = PG_INT64_MAX - 1;
-	n = ra_batch_later_times(&stream->feed, event, feature->lookup, until, true, times, LIMIT_TIMES);
+	n = ra_batch_later_times(feed, event, feature, until, true, times, LIMIT_TIMES);
+	if (n > 0 && ra_feature_lower(feature, times[n - 1]) >= time)
+		n = ra_batch_later_times(feed, event, feature, last_time_in_reach(feature, time, times[n - 1]),
+								 true, times, LIMIT_TIMES);
 	while (--n >= 0)
 	{
-		if (!checks_itself(&stream->feed, feature->lookup, event->lookups[feature->lookup].hash,
-						   times[n]) &&
-			fires_later(stream, event, r, times[n], results))
+		if (!checks_itself(stream, rule, event->lookups[feature->lookup].hash, times[n]) &&
+			fires_later(comparison, r, times[n]))
 			return true;
 	}
 	return false;
 }
 
-/* Return true if a rule fires at the time of the event that has overtaken this one, or of one in between */
+/* Return true if a rule fires at the overtaking event's time, or at an event time between the two */
 static bool
-compare_rule(RaStream *stream, RaBatchEvent *event, int r, RaFeatureResult *results)
+compare_rule(Comparison *comparison, int r)
 {
-	const RaFeatureSet *fs = &stream->rs->fs;
-	Bitmapset  *lookups = NULL;
+	RaStream   *stream = comparison->stream;
+	RaBatchEvent *event = comparison->event;
+	RaRuleSet  *rs = stream->rs;
+	Bitmapset  *done = NULL;
 	int64		times[RULE_TIMES];
 
-	if (fires_later(stream, event, r, event->overtaken_at, results))
+	if (!adds_to_rule(rs, &rs->rules[r], event, event->row.time))
+		return false;
+	if (fires_later(comparison, r, event->overtaken_at))
 		return true;
-	for (int f = -1; (f = bms_next_member(stream->rs->rules[r].features, f)) >= 0;)
-		lookups = bms_add_member(lookups, fs->features[f].lookup);
-	for (int l = -1; (l = bms_next_member(lookups, l)) >= 0;)
+	for (int f = -1; (f = bms_next_member(rs->rules[r].features, f)) >= 0;)
 	{
+		const RaFeature *feature = &rs->fs.features[f];
+
 		/* the times in between matter only if the screen may have missed a payment */
-		if (event->wanted != NULL && !event->compared[l])
+		if (bms_is_member(feature->lookup, done) ||
+			(event->wanted != NULL && !event->compared[feature->lookup]))
 			continue;
-		for (int n = ra_batch_later_times(&stream->feed, event, l, event->overtaken_at - 1, false,
-										  times, RULE_TIMES); --n >= 0;)
+		done = bms_add_member(done, feature->lookup);
+		for (int n = ra_batch_later_times(&stream->feed, event, feature, event->overtaken_at - 1,
+										  false, times, RULE_TIMES); --n >= 0;)
 		{
-			if (fires_later(stream, event, r, times[n], results))
+			if (fires_later(comparison, r, times[n]))
 				return true;
 		}
 	}
 	return false;
 }
 
+/* Return the last time whose window contains "time", by bisection.  The window of "beyond" does not. */
+static int64
+last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
+{
+	int64		last = time;
+
+	while (beyond - 1 > last)
+	{
+		int64		middle = last + (int64) (((uint64) beyond - last) / 2);
+
+		if (ra_feature_lower(feature, middle) < time)
+			last = middle;
+		else
+			beyond = middle;
+	}
+	return last;
+}
+
 /*
- * Does the batch have an unchecked event of this entity and time?  That event counts the earlier
- * rows when it is scored, and so gets the alert in their place.
+ * Of the batch's events that add to a limit at this entity and time, is the last one unchecked?  It
+ * then counts all earlier rows when it is scored, and so gets the alert in their place.
  */
 static bool
-checks_itself(RaFeed *feed, int lookup, RaEntityHash hash, int64 time)
+checks_itself(RaStream *stream, const RaRule *rule, RaEntityHash hash, int64 time)
 {
-	uint64		wanted = hash_moment(lookup, hash, time);
+	uint64		wanted = hash_moment(rule->limit.feature->lookup, hash, time);
+	Size		end = 0;
 
 	if (moments == NULL)
+		sort_moments(&stream->feed);
+	for (Size high = nmoments; end < high;)
 	{
-		moments = MemoryContextAllocHuge(feed->cxt,
-										 sizeof(uint64) * feed->nevents * feed->fs->nlookups);
-		nmoments = 0;
-		for (const RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
-		{
-			for (int l = 0; event->score && event->unchecked && l < feed->fs->nlookups; l++)
-			{
-				if (event->lookups[l].present)
-					moments[nmoments++] = hash_moment(l, event->lookups[l].hash, event->row.time);
-			}
-		}
-		qsort(moments, nmoments, sizeof(uint64), compare_hashes);
+		Size		middle = end + (high - end) / 2;
+
+		if (moments[middle].hash <= wanted)
+			end = middle + 1;
+		else
+			high = middle;
 	}
-	return bsearch(&wanted, moments, nmoments, sizeof(uint64), compare_hashes) != NULL;
+	while (end-- > 0 && moments[end].hash == wanted)
+	{
+		if (adds_to_rule(stream->rs, rule, moments[end].event, time))
+			return moments[end].event->unchecked;
+	}
+	return false;
+}
+
+static void
+sort_moments(RaFeed *feed)
+{
+	moments = MemoryContextAllocHuge(feed->cxt, sizeof(Moment) * feed->nevents * feed->fs->nlookups);
+	nmoments = 0;
+	for (const RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
+	{
+		for (int l = 0; event->score && l < feed->fs->nlookups; l++)
+		{
+			if (event->lookups[l].present)
+				moments[nmoments++] =
+					(Moment) {hash_moment(l, event->lookups[l].hash, event->row.time), event};
+		}
+	}
+	qsort(moments, nmoments, sizeof(Moment), compare_moments);
 }
 
 static int
-compare_hashes(const void *a, const void *b)
+compare_moments(const void *a, const void *b)
 {
-	uint64		x = *(const uint64 *) a;
-	uint64		y = *(const uint64 *) b;
+	const Moment *x = a;
+	const Moment *y = b;
 
-	return (x > y) - (x < y);
+	if (x->hash != y->hash)
+		return x->hash > y->hash ? 1 : -1;
+	return (x->event > y->event) - (x->event < y->event);
 }
 
 /* Return true for a denying rule on sums and counts, if the row adds to one of its windows at "time" */
 static bool
-reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time)
+adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time)
 {
-	const RaFeatureSet *fs = &rs->fs;
-	bool		reaches = false;
+	RaFeatureSet *fs = &rs->fs;
+	bool		adds = false;
 
 	if (!ra_rule_denies(rs, rule) || rule->models != NULL || rule->changing)
 		return false;
@@ -174,33 +271,51 @@ reaches_later(const RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event
 	{
 		const RaFeature *feature = &fs->features[f];
 		int			e = fs->lookups[feature->lookup].entity;
-		RaEffect	effect;
+		RaEntityId *ids = event->ids;
+		RaValue   **measures = event->measures;
+		const RaValue *value;
 
-		if (!ra_is_plain_total(fs, feature) || fs->entities[e].shared || event->measures[e] == NULL)
+		if (!ra_is_plain_total(fs, feature) || fs->entities[e].shared)
 			return false;
-		effect = ra_effect(&fs->entities[e], event->measures[e], NULL);
-		reaches |= (effect.changed & ~effect.lowered & RA_MEASURE_BIT(feature->measure)) != 0 &&
+		if (!ids[e].present)
+			continue;
+
+		/* the batch has no values for a row whose number does not fit into a window */
+		if (measures[e] == NULL)
+			ra_measure_entities_wide(fs, &event->row, &ids, &measures);
+		value = &measures[e][feature->measure];
+		adds |= ra_value_counts(value) &&
+			(feature->written != RA_AGG_SUM ||
+			 ra_summand_compare(ra_feature_measure(fs, feature), value, NULL) > 0) &&
 			(feature->since < 0 || rule->is_limit) &&
 			ra_feature_lower(feature, time) < event->row.time;
 	}
-	return reaches;
+	return adds;
 }
 
-/* Evaluate a rule with its features as of a later time.  If it fires, the event keeps these features. */
+/* Evaluate a rule with its features as of a later time.  If it fires, these features are kept. */
 static bool
-fires_later(RaStream *stream, RaBatchEvent *event, int r, int64 time,
-			RaFeatureResult *results)
+fires_later(Comparison *comparison, int r, int64 time)
 {
+	RaStream   *stream = comparison->stream;
+	RaBatchEvent *event = comparison->event;
 	RaRuleSet  *rs = stream->rs;
 	RaRule	   *rule = &rs->rules[r];
 	RaBatchEvent observer = *event;
-	bool	   *wanted = palloc0(rs->fs.nfeatures);
-	RaScore		score = {.fired = palloc(rs->nrules * sizeof(int))};
 	uint64		evaluated = rule->evaluated;
 	uint64		fired = rule->fired;
+	MemoryContext caller;
+	RaScore		score = {0};
+	bool	   *wanted;
 
-	if (!reaches_later(rs, rule, event, time))
+	CHECK_FOR_INTERRUPTS();
+	if (!adds_to_rule(rs, rule, event, time))
 		return false;
+	ResetExprContext(rs->fs.econtext);
+	MemoryContextReset(step_cxt);
+	caller = MemoryContextSwitchTo(step_cxt);
+	score.fired = palloc(rs->nrules * sizeof(int));
+	wanted = palloc0(rs->fs.nfeatures);
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 		wanted[f] = wanted[rs->fs.features[f].answer] = true;
 
@@ -211,44 +326,37 @@ fires_later(RaStream *stream, RaBatchEvent *event, int r, int64 time,
 	observer.wanted = wanted;
 	observer.features = NULL;
 	ra_row_store(&rs->fs, &observer.row);
-	ra_batch_features(&stream->feed, &observer, results);
+	ra_batch_features(&stream->feed, &observer, comparison->results);
 	ra_score_begin(&score);
 	ra_score_chosen(rs, bms_make_singleton(r), &score);
 	rule->evaluated = evaluated;
 	rule->fired = fired;
 	if (score.nfired > 0)
-		keep_features(stream, event, rule->features, results);
+		copy_features(comparison, rule->features, true);
+	MemoryContextSwitchTo(caller);
 	return score.nfired > 0;
 }
 
-/* Give the event its own features, except for the "later" ones, which have just been computed */
+/* Copy the features that have just been computed: the members of a set, or else all others */
 static void
-keep_features(RaStream *stream, RaBatchEvent *event, const Bitmapset *later,
-			  RaFeatureResult *results)
+copy_features(Comparison *comparison, const Bitmapset *features, bool members)
 {
-	RaFeatureSet *fs = &stream->rs->fs;
-	MemoryContext caller = MemoryContextSwitchTo(stream->feed.cxt);
-	Datum	   *values = palloc0(fs->nfeatures * (sizeof(Datum) + sizeof(bool)));
-	bool	   *nulls = (bool *) (values + fs->nfeatures);
+	const RaFeatureSet *fs = &comparison->stream->rs->fs;
+	MemoryContext caller = MemoryContextSwitchTo(comparison->stream->feed.cxt);
+	bool	   *nulls;
 
-	for (int pass = 0; pass < 2; pass++)
+	if (comparison->values == NULL)
+		comparison->values = palloc0(fs->nfeatures * (sizeof(Datum) + sizeof(bool)));
+	nulls = (bool *) (comparison->values + fs->nfeatures);
+	for (int f = 0; f < fs->nfeatures; f++)
 	{
-		if (pass == 1)
-		{
-			event->wanted = NULL;
-			event->reads = NULL;
-			event->features = NULL;
-			ra_row_store(fs, &event->row);
-			ra_batch_features(&stream->feed, event, results);
-		}
-		for (int f = 0; f < fs->nfeatures; f++)
-		{
-			if (bms_is_member(f, later) != (pass == 0) || (nulls[f] = fs->values->tts_isnull[f]))
-				continue;
-			values[f] = datumCopy(fs->values->tts_values[f], fs->features[f].result_typbyval,
-								  fs->features[f].result_typlen);
-		}
+		if (bms_is_member(f, features) != members)
+			continue;
+		nulls[f] = fs->values->tts_isnull[f];
+		if (!nulls[f])
+			comparison->values[f] = datumCopy(fs->values->tts_values[f],
+											  fs->features[f].result_typbyval,
+											  fs->features[f].result_typlen);
 	}
-	event->features = values;
 	MemoryContextSwitchTo(caller);
 }

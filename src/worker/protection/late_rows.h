@@ -15,7 +15,7 @@ extern void ra_late_rows_begin(void);
 
 /*
  * If a limit or a denying rule fires for a later window that contains the event's row, have the
- * event scored with the sums and counts of that window.  Call in a trial.
+ * event scored with the sums and counts of that window.  Call after ra_trial_begin().
  */
 extern void ra_late_rows_compare(RaStream *stream, RaBatchEvent *event, RaFeatureResult *results);
 

@@ -1,0 +1,102 @@
+/*
+ * unchecked.c
+ *	  Makes sure that forced and replicated rows cannot exceed a limit without an alert.
+ *
+ * No screen checks such a row, so the worker compares it with the committed payments (late_rows.c).
+ * That misses a payment which passed its screen before the row was written, and commits after the
+ * row is scored.  So the worker remembers, by entity, which transactions had begun when it last
+ * scored an unchecked row, and compares their payments with the limits again.  This is kept in
+ * the worker's memory, and is lost if the worker restarts between the two.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "utils/memutils.h"
+
+#include "rules/newrow/raised.h"
+#include "worker/protection/unchecked.h"
+
+#define SLOTS 131072
+
+/*
+ * By the hash of an entity: the next transaction ID when an unchecked row of it was last scored.
+ * Entities that share a slot cause only needless comparisons.
+ */
+static uint64 *horizons = NULL;
+
+/* Return the slot of the event's entity for a rule, or NULL if the rule is no limit that applies to it */
+static uint64 *
+horizon_of(const RaStream *stream, const RaRule *rule, const RaBatchEvent *event)
+{
+	const RaEntityId *id;
+
+	if (!rule->is_limit || rule->limit.feature == NULL)
+		return NULL;
+	id = &event->lookups[rule->limit.feature->lookup];
+	return id->present ? &horizons[(id->hash.h[0] + stream->stream_id) % SLOTS] : NULL;
+}
+
+void
+ra_unchecked_mark_concurrent(RaStream *stream)
+{
+	const RaRuleSet *rs = stream->rs;
+	RaFeed	   *feed = &stream->feed;
+	uint64		next_xid;
+	List	   *unchecked = NIL;
+	uint64	   *horizon;
+	ListCell   *lc;
+
+	if (!rs->has_limits)
+		return;
+	for (RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
+	{
+		if (!event->score || event->refused || (event->ruling != NULL && event->ruling->denied))
+			continue;
+		if (event->unchecked)
+			unchecked = lappend(unchecked, event);
+		for (int r = 0; horizons != NULL && event->ruling != NULL && r < rs->nrules; r++)
+		{
+			if ((horizon = horizon_of(stream, &rs->rules[r], event)) != NULL)
+				event->unchecked |= event->xid < *horizon;
+		}
+	}
+	if (unchecked == NIL)
+		return;
+
+	/* this comes second, because an unchecked row counts the payments of its own batch */
+	if (horizons == NULL)
+		horizons = MemoryContextAllocZero(TopMemoryContext, SLOTS * sizeof(uint64));
+	next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
+	foreach(lc, unchecked)
+	{
+		for (int r = 0; r < rs->nrules; r++)
+		{
+			if ((horizon = horizon_of(stream, &rs->rules[r], lfirst(lc))) != NULL)
+				*horizon = next_xid;
+		}
+	}
+	list_free(unchecked);
+}
+
+bool
+ra_unchecked_raises_limit(RaRuleSet *rs, const RaBatchEvent *event, const RaScore *score)
+{
+	RaFeatureSet *fs = &rs->fs;
+
+	for (int i = 0; event->unchecked && event->op == RA_OP_UPDATE && i < score->nfired; i++)
+	{
+		const RaRule *rule = ra_score_fired(rs, score, i);
+		RaEntityId *ids[2];
+		RaValue   **measures[2];
+
+		if (!rule->is_limit)
+			continue;
+		ra_measure_entities_wide(fs, &event->old, &ids[0], &measures[0]);
+		ra_measure_entities_wide(fs, &event->row, &ids[1], &measures[1]);
+		if (ra_update_raises(rs, rule, ra_changed_columns(fs, &event->old, &event->row),
+							 &(RaMeasured) {&event->old, ids[0], measures[0]},
+							 &(RaMeasured) {&event->row, ids[1], measures[1]}))
+			return true;
+	}
+	return false;
+}
