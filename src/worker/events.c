@@ -386,11 +386,14 @@ ra_events_settle(RaStream *stream)
 		if (at->rescored >= 0 &&
 			(!each_version || stream->feed.events[at->rescored].xid == event->xid))
 		{
-			stream->feed.events[at->rescored].score = false;
+			RaBatchEvent *earlier = &stream->feed.events[at->rescored];
+
+			earlier->score = false;
 			event->score |= event->op == RA_OP_UPDATE;
-			event->unchecked |= stream->feed.events[at->rescored].unchecked;
-			event->rescores |= event->op == RA_OP_UPDATE &&
-				stream->feed.events[at->rescored].rescores;
+			event->unchecked |= earlier->unchecked;
+			event->rescores |= event->op == RA_OP_UPDATE && earlier->rescores;
+			if (earlier->unchecked && earlier->op == RA_OP_UPDATE)
+				event->first_update = e - at->rescored + earlier->first_update;
 		}
 		at->rescored = -1;
 		event->again = event->op != RA_OP_INSERT && at->event >= 0;

@@ -132,7 +132,10 @@ SELECT alerts_of(26);
 SELECT count(risk_alert.resolve(alert_id, 'false_positive')) FROM risk_alert.alerts WHERE (stream, entity) = ('debits', 'card=26');
 UPDATE debits SET amount = 1050 WHERE card = 26;
 SELECT alerts_of(26);
+BEGIN;
+UPDATE debits SET amount = 9901 WHERE card = 26;
 UPDATE debits SET amount = 9900 WHERE card = 26;
+COMMIT;
 SELECT alerts_of(26);
 
 -- A limit of an earlier version is a limit too: it follows a customer's own maximum
@@ -152,6 +155,14 @@ INSERT INTO debits VALUES (-6, 24, 501, 'done');
 SELECT FROM risk_alert.drain();
 SELECT risk_alert.settle_review('debits', '-5', 'deny');
 SELECT status, events FROM risk_alert.alerts WHERE (stream, entity) = ('debits', 'card=24');
+
+-- But it resolves one that has a row which was stored as denied
+SELECT FROM risk_alert.create_rule('debits', 'main', 'card = 27', 60);
+SELECT FROM risk_alert.create_rule('debits', 'more', 'amount = 66', 45);
+INSERT INTO debits VALUES (-7, 27, 66, 'new'), (-8, 27, 60, 'new') RETURNING decision;
+SELECT FROM risk_alert.drain();
+SELECT risk_alert.settle_review('debits', '-8', 'approve');
+SELECT status, events FROM risk_alert.alerts WHERE (stream, entity) = ('debits', 'card=27');
 
 -- The library reads the rule's kind, and does not take a rule for a limit because of its text
 BEGIN;

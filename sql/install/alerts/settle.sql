@@ -174,6 +174,8 @@ CREATE FUNCTION risk_alert_internal._resolve_settled(wanted bigint, remark text,
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
+    is_fraud bool;
+    is_open bool;
     unstopped text;
 BEGIN
     -- Lock the alert, so that if two analysts settle its last payments at once, the second sees the verdict of the
@@ -182,23 +184,28 @@ BEGIN
     IF NOT FOUND THEN
         RETURN;
     END IF;
+    SELECT bool_or(r.state = 'denied' AND r.decided_by IS NOT NULL),
+           bool_or(r.state = 'waiting' OR (e.pairs <> '{}' AND r.decided_by IS NULL)) INTO is_fraud, is_open
+      FROM risk_alert.alert_event e LEFT JOIN risk_alert.review r USING (stream_id, event_id, event_time, wait)
+     WHERE e.alert_id = wanted;
+    IF is_open THEN
+        RETURN;
+    END IF;
+
+    -- A screen that marks denied rows stores them too, so there a denial is no sign of a forced row
     SELECT e.event_key INTO unstopped
-      FROM risk_alert.alert_event e JOIN risk_alert.stream_option o USING (stream_id)
-     WHERE e.alert_id = wanted AND e.wait >= 0 AND e.decision IN ('review', 'deny') AND o.forced IS NOT NULL
+      FROM risk_alert.alert_event e JOIN risk_alert.stream_option o USING (stream_id) JOIN risk_alert.stream s USING (stream_id)
+     WHERE e.alert_id = wanted AND e.wait >= 0 AND o.forced IS NOT NULL
        AND NOT EXISTS (SELECT FROM risk_alert.review r WHERE (r.stream_id, r.event_id) = (e.stream_id, e.event_id))
+       AND (e.decision = 'review' OR (e.decision = 'deny' AND risk_alert_internal._screen_options(s) ->> 'on_deny' <> 'mark'))
      ORDER BY e.event_time LIMIT 1;
     IF FOUND THEN
         RAISE WARNING 'alert % stays open', wanted
             USING DETAIL = format('Its event "%s" was not held, and may have been paid.', unstopped),
                   HINT = format('SELECT * FROM risk_alert.alert_events WHERE alert_id = %s', wanted);
     ELSE
-        PERFORM risk_alert_internal._close_alerts(ARRAY[wanted], CASE WHEN v.is_fraud THEN 'true_positive' ELSE 'false_positive' END,
-                                                  remark, caller)
-           FROM (SELECT bool_or(r.state = 'denied' AND r.decided_by IS NOT NULL) AS is_fraud,
-                        bool_or(r.state = 'waiting' OR (e.pairs <> '{}' AND r.decided_by IS NULL)) AS is_open
-                   FROM risk_alert.alert_event e LEFT JOIN risk_alert.review r USING (stream_id, event_id, event_time, wait)
-                  WHERE e.alert_id = wanted) v
-          WHERE v.is_open IS NOT TRUE;
+        PERFORM risk_alert_internal._close_alerts(ARRAY[wanted], CASE WHEN is_fraud THEN 'true_positive' ELSE 'false_positive' END,
+                                                  remark, caller);
     END IF;
 END
 $$;

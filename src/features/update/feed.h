@@ -28,7 +28,8 @@ typedef struct RaBatchEvent
 	bool		score;			/* true if the event is to be scored */
 	RaRuling   *ruling;			/* what a screen has decided about the row, or NULL */
 	bool		usable;			/* true if "row" is valid */
-	bool		unchecked;		/* true if the row may add to a limit that no screen has checked it against */
+	bool		unchecked;		/* true if the row may add to a limit that no screen has checked it against, or if its
+								 * screen may have missed such a row (worker/protection/unchecked.c) */
 	bool		limits_only;	/* true if only limits are evaluated, since what they count may have changed */
 	bool		released;		/* true for an UPDATE that turns a draft or void row into a payment */
 	bool		arrived;		/* true for an INSERT of a new row, which goes behind all rows of equal time */
@@ -45,6 +46,8 @@ typedef struct RaBatchEvent
 	RaRow		row;			/* the new row; for a DELETE, the old one */
 	RaRow		old;			/* the old row of an UPDATE; for a screened INSERT, the row as it was
 								 * inserted */
+	int			first_update;	/* if the event is scored in place of earlier unchecked UPDATEs, how many events
+								 * back the first of them is; or 0 */
 	RaRow	   *scored_row;		/* the row of a later UPDATE that replaces "row", or NULL */
 	int			updated_by;		/* index of a later UPDATE that is scored separately, or 0 */
 	RaEntityId *ids;			/* the entities of "row", by entity definition */

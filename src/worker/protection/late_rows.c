@@ -48,7 +48,7 @@ typedef struct Moment
 static Moment *moments = NULL;
 static Size nmoments;
 
-/* Is reset for each evaluation at a later time */
+/* Memory for one call of fires_later() */
 static MemoryContext step_cxt = NULL;
 
 static bool compare_limit(Comparison *comparison, int r);
@@ -87,7 +87,7 @@ ra_late_rows_compare(RaStream *stream, RaBatchEvent *event, RaFeatureResult *res
 	if (!event->row.timed || (event->ruling != NULL && event->ruling->denied))
 		return;
 
-	/* find every limit that fires, since a snooze may hide some; one other rule is enough */
+	/* compare every limit, because one that fires may be snoozed; of the other rules, stop at the first that fires */
 	for (int r = 0; r < rs->nrules; r++)
 	{
 		const RaRule *rule = &rs->rules[r];
@@ -183,7 +183,7 @@ compare_rule(Comparison *comparison, int r)
 	return false;
 }
 
-/* Return the last time whose window contains "time", by bisection.  The window of "beyond" does not. */
+/* Return the last time whose window contains "time", by bisection.  "beyond" is a later time whose window does not. */
 static int64
 last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
 {
@@ -202,8 +202,8 @@ last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
 }
 
 /*
- * Of the batch's events that add to a limit at this entity and time, is the last one unchecked?  It
- * then counts all earlier rows when it is scored, and so gets the alert in their place.
+ * Return true if the batch's last event that adds to the limit at this entity and time is
+ * unchecked.  That event counts the late row, and raises the alert itself.
  */
 static bool
 checks_itself(RaStream *stream, const RaRule *rule, RaEntityHash hash, int64 time)
@@ -337,7 +337,7 @@ fires_later(Comparison *comparison, int r, int64 time)
 	return score.nfired > 0;
 }
 
-/* Copy the features that have just been computed: the members of a set, or else all others */
+/* Save the current values of the features in a set or, if "members" is false, of those outside it */
 static void
 copy_features(Comparison *comparison, const Bitmapset *features, bool members)
 {

@@ -6,7 +6,7 @@
  * That misses a payment which passed its screen before the row was written, and commits after the
  * row is scored.  So the worker remembers, by entity, which transactions had begun when it last
  * scored an unchecked row, and compares their payments with the limits again.  This is kept in
- * the worker's memory, and is lost if the worker restarts between the two.
+ * the worker's memory, and is lost if the worker restarts before such a payment is scored.
  */
 #include "postgres.h"
 
@@ -19,8 +19,9 @@
 #define SLOTS 131072
 
 /*
- * By the hash of an entity: the next transaction ID when an unchecked row of it was last scored.
- * Entities that share a slot cause only needless comparisons.
+ * For each entity, by hash: the next transaction ID at the time when its last unchecked row was
+ * scored.  A payment with a lower ID may have missed that row.  Entities that share a slot cause
+ * only needless comparisons.
  */
 static uint64 *horizons = NULL;
 
@@ -63,7 +64,7 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 	if (unchecked == NIL)
 		return;
 
-	/* this comes second, because an unchecked row counts the payments of its own batch */
+	/* set the horizons only now: the unchecked rows count this batch's payments, which need no second comparison */
 	if (horizons == NULL)
 		horizons = MemoryContextAllocZero(TopMemoryContext, SLOTS * sizeof(uint64));
 	next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
@@ -81,20 +82,22 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 bool
 ra_unchecked_raises_limit(RaRuleSet *rs, const RaBatchEvent *event, const RaScore *score)
 {
-	RaFeatureSet *fs = &rs->fs;
+	const RaRow *old = &(event - event->first_update)->old;
+	RaEntityId *ids[2];
+	RaValue   **measures[2];
+	const Bitmapset *changed;
 
-	for (int i = 0; event->unchecked && event->op == RA_OP_UPDATE && i < score->nfired; i++)
+	if (!event->unchecked || event->op != RA_OP_UPDATE || !rs->has_limits)
+		return false;
+	ra_measure_entities_wide(&rs->fs, old, &ids[0], &measures[0]);
+	ra_measure_entities_wide(&rs->fs, &event->row, &ids[1], &measures[1]);
+	changed = ra_changed_columns(&rs->fs, old, &event->row);
+	for (int i = 0; i < score->nfired; i++)
 	{
 		const RaRule *rule = ra_score_fired(rs, score, i);
-		RaEntityId *ids[2];
-		RaValue   **measures[2];
 
-		if (!rule->is_limit)
-			continue;
-		ra_measure_entities_wide(fs, &event->old, &ids[0], &measures[0]);
-		ra_measure_entities_wide(fs, &event->row, &ids[1], &measures[1]);
-		if (ra_update_raises(rs, rule, ra_changed_columns(fs, &event->old, &event->row),
-							 &(RaMeasured) {&event->old, ids[0], measures[0]},
+		if (rule->is_limit &&
+			ra_update_raises(rs, rule, changed, &(RaMeasured) {old, ids[0], measures[0]},
 							 &(RaMeasured) {&event->row, ids[1], measures[1]}))
 			return true;
 	}
