@@ -5,14 +5,11 @@
 
 CREATE FUNCTION risk_alert_internal._rule_kind(condition text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT CASE WHEN starts_with(condition, 'risk_alert.over_limit(') THEN 'limit'
-                WHEN strpos(condition, 'name_grade') = 0 THEN NULL
+    RETURN CASE WHEN pg_catalog.starts_with(condition, 'risk_alert.over_limit(') THEN 'limit'
+                WHEN pg_catalog.strpos(condition, 'name_grade') = 0 THEN NULL
                 WHEN EXISTS (SELECT FROM risk_alert_internal._expression_terms(condition) t      -- see _certain_hit()
                               WHERE (t.kind, t.qualifier, t.name) = ('call', 'risk_alert', 'name_grade')
-                                AND strpos(condition, t.written || ' = ''certain''::text') > 0) THEN 'certain hit' END
-$$;
+                                AND pg_catalog.strpos(condition, t.written || ' = ''certain''::text') > 0) THEN 'certain hit' END;
 COMMENT ON FUNCTION risk_alert_internal._rule_kind(text) IS 'internal: the kind that a rule with this condition gets';
 
 CREATE FUNCTION risk_alert_internal._record_kind() RETURNS trigger
