@@ -49,7 +49,7 @@ ORACLES = {
         SELECT id, card FROM life.payouts
         WHERE payee = 'late'
           AND (card IN (SELECT card FROM life.payouts GROUP BY card HAVING sum(amount) > {LIMIT}))
-              <> (id::text IN (SELECT event_key FROM risk_alert.alerts WHERE (stream, lead_rule) = ('payouts', 'daily')))""",
+              <> (id::text IN (SELECT event_key FROM risk_alert.alert_events WHERE stream = 'payouts' AND 'daily' = ANY (rules)))""",
 }
 
 

@@ -204,7 +204,8 @@ last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
 
 /*
  * Return true if the batch's last event that adds to the limit at this entity and time is
- * unchecked.  That event counts the late row, and raises the alert itself.
+ * unchecked.  That event counts the late row, and raises the alert itself.  A payment that has
+ * passed its screen never takes the alert from the late row.
  */
 static bool
 checks_itself(RaStream *stream, const RaRule *rule, RaEntityHash hash, int64 time)
@@ -226,7 +227,7 @@ checks_itself(RaStream *stream, const RaRule *rule, RaEntityHash hash, int64 tim
 	while (end-- > 0 && moments[end].hash == wanted)
 	{
 		if (adds_to_rule(stream->rs, rule, moments[end].event, time))
-			return moments[end].event->unchecked;
+			return moments[end].event->unchecked && !moments[end].event->concurrent;
 	}
 	return false;
 }

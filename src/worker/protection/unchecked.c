@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "access/transam.h"
+#include "access/xact.h"
 #include "utils/memutils.h"
 
 #include "rules/newrow/raised.h"
@@ -24,6 +25,27 @@
  * only needless comparisons.
  */
 static uint64 *horizons = NULL;
+
+/*
+ * The slots that get "pending_horizon" when the batch commits.  Its own payments need no second
+ * comparison, even if it fails and is repeated, because its unchecked rows count them.
+ */
+static List *pending_slots = NIL;
+static uint64 pending_horizon;
+
+static void
+end_transaction(XactEvent event, void *arg)
+{
+	ListCell   *lc;
+
+	if (event == XACT_EVENT_COMMIT)
+	{
+		foreach(lc, pending_slots)
+			*(uint64 *) lfirst(lc) = pending_horizon;
+	}
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT)
+		pending_slots = NIL;
+}
 
 /* Return the slot of the event's entity for a rule, or NULL if the rule is no limit that applies to it */
 static uint64 *
@@ -42,7 +64,7 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 {
 	const RaRuleSet *rs = stream->rs;
 	RaFeed	   *feed = &stream->feed;
-	uint64		next_xid;
+	MemoryContext caller;
 	List	   *unchecked = NIL;
 	uint64	   *horizon;
 	ListCell   *lc;
@@ -58,24 +80,29 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 		for (int r = 0; horizons != NULL && event->ruling != NULL && r < rs->nrules; r++)
 		{
 			if ((horizon = horizon_of(stream, &rs->rules[r], event)) != NULL)
-				event->unchecked |= event->xid < *horizon;
+				event->concurrent |= !event->unchecked && event->xid < *horizon;
 		}
+		event->unchecked |= event->concurrent;
 	}
 	if (unchecked == NIL)
 		return;
 
-	/* set the horizons only now: the unchecked rows count this batch's payments, which need no second comparison */
 	if (horizons == NULL)
+	{
 		horizons = MemoryContextAllocZero(TopMemoryContext, SLOTS * sizeof(uint64));
-	next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
+		RegisterXactCallback(end_transaction, NULL);
+	}
+	pending_horizon = U64FromFullTransactionId(ReadNextFullTransactionId());
+	caller = MemoryContextSwitchTo(TopTransactionContext);
 	foreach(lc, unchecked)
 	{
 		for (int r = 0; r < rs->nrules; r++)
 		{
 			if ((horizon = horizon_of(stream, &rs->rules[r], lfirst(lc))) != NULL)
-				*horizon = next_xid;
+				pending_slots = lappend(pending_slots, horizon);
 		}
 	}
+	MemoryContextSwitchTo(caller);
 	list_free(unchecked);
 }
 

@@ -1,0 +1,49 @@
+# A late forced row raises its own alert, also if the worker repeats a batch or works off a backlog.
+# test/sql/late_rows.sql and the isolation test forced-concurrent have the other cases.
+
+use strict;
+use warnings FATAL => 'all';
+
+use RiskAlert;
+use Test::More;
+
+my $node = new_node('main', conf => 'risk_alert.batch_size = 2');
+
+sub sql { return $node->safe_psql('postgres', "SET client_min_messages = error; $_[0]"); }
+
+sub paid { return "INSERT INTO pay VALUES ($_[0], $_[1], $_[2], 'paid');"; }
+
+sub forced { return "INSERT INTO pay VALUES ($_[0], $_[1], $_[2], 'offline', now() - interval '1 hour');"; }
+
+# Writes rows while the worker is stopped, waits until they are scored, and returns the keys of the card's alerts
+sub alerts_after
+{
+	my ($card, @statements) = @_;
+	my $worker = stop_worker($node);
+
+	sql(join '', @statements);
+	kill('CONT', $worker);
+	drain($node);
+	return one_line(sql("SELECT event_key FROM risk_alert.alerts WHERE entity = 'card=$card' ORDER BY 1"));
+}
+
+sql(q{CREATE TABLE pay (id int PRIMARY KEY, card int, amount int, status text, at timestamptz DEFAULT now());
+	CREATE INDEX ON pay (card, at);
+	SELECT risk_alert.watch('pay', 'at', amount => 'amount', suppress => '0');
+	SELECT risk_alert.set_lifecycle('pay', paid => $$status IN ('paid', 'offline')$$, forced => $$status = 'offline'$$);
+	SELECT risk_alert.create_limit('pay', 'daily', 'card', 'amount', '1 day', 1000)});
+drain($node);
+
+# After the first batch, the worker cannot tell whether the screen of row 13 has seen the forced rows
+like(alerts_after(1, forced(11, 1, 10), forced(12, 1, 10), paid(13, 1, 900), forced(14, 1, 81)),
+	qr/\b14$/, 'in a backlog, the row that exceeds the limit has an alert');
+
+# The batch fails once, when it writes its alert
+sql(q{CREATE SEQUENCE tries; GRANT ALL ON tries TO PUBLIC;
+	CREATE FUNCTION fail_once() RETURNS trigger LANGUAGE plpgsql AS $$
+		BEGIN IF nextval('public.tries') = 1 THEN RAISE serialization_failure; END IF; RETURN NEW; END $$;
+	CREATE TRIGGER fail_once BEFORE INSERT ON risk_alert.alert FOR EACH ROW EXECUTE FUNCTION fail_once()});
+is(alerts_after(2, paid(21, 2, 900), forced(22, 2, 101)), '22', 'a repeated batch blames no payment that was in order');
+is(sql('SELECT last_value FROM tries'), 2, '  and the batch was repeated');
+
+done_testing();
