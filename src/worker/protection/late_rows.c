@@ -55,7 +55,7 @@ static MemoryContext step_cxt = NULL;
 static bool compare_limit(Comparison *comparison, int r);
 static bool compare_rule(Comparison *comparison, int r);
 static int64 last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond);
-static bool checks_itself(RaStream *stream, const RaRule *rule, RaEntityHash hash, int64 time);
+static bool is_covered(const Comparison *comparison, const RaRule *rule, int64 time);
 static void sort_moments(RaFeed *feed);
 static int	compare_moments(const void *a, const void *b);
 static bool adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time);
@@ -144,8 +144,7 @@ compare_limit(Comparison *comparison, int r)
 								 true, times, LIMIT_TIMES);
 	while (--n >= 0)
 	{
-		if (!checks_itself(stream, rule, event->lookups[feature->lookup].hash, times[n]) &&
-			fires_later(comparison, r, times[n]))
+		if (!is_covered(comparison, rule, times[n]) && fires_later(comparison, r, times[n]))
 			return true;
 	}
 	return false;
@@ -203,14 +202,16 @@ last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
 }
 
 /*
- * Return true if the batch's last event that adds to the limit at this entity and time is
- * unchecked.  That event counts the late row, and raises the alert itself.  A payment that has
- * passed its screen never takes the alert from the late row.
+ * Return true if the total at this time needs no comparison, because the batch's last event at that
+ * time is unchecked too, and raises the alert itself.  A screened payment stands in like this only
+ * for another screened payment, so that a forced row keeps its own alert.
  */
 static bool
-checks_itself(RaStream *stream, const RaRule *rule, RaEntityHash hash, int64 time)
+is_covered(const Comparison *comparison, const RaRule *rule, int64 time)
 {
-	uint64		wanted = hash_moment(rule->limit.feature->lookup, hash, time);
+	RaStream   *stream = comparison->stream;
+	int			lookup = rule->limit.feature->lookup;
+	uint64		wanted = hash_moment(lookup, comparison->event->lookups[lookup].hash, time);
 	Size		end = 0;
 
 	if (moments == NULL)
@@ -226,8 +227,10 @@ checks_itself(RaStream *stream, const RaRule *rule, RaEntityHash hash, int64 tim
 	}
 	while (end-- > 0 && moments[end].hash == wanted)
 	{
-		if (adds_to_rule(stream->rs, rule, moments[end].event, time))
-			return moments[end].event->unchecked && !moments[end].event->concurrent;
+		const RaBatchEvent *last = moments[end].event;
+
+		if (adds_to_rule(stream->rs, rule, last, time))
+			return last->unchecked && (!last->concurrent || comparison->event->concurrent);
 	}
 	return false;
 }

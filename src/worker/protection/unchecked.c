@@ -27,8 +27,8 @@
 static uint64 *horizons = NULL;
 
 /*
- * The slots that get "pending_horizon" when the batch commits.  Its own payments need no second
- * comparison, even if it fails and is repeated, because its unchecked rows count them.
+ * The slots to set to "pending_horizon" when the batch commits.  If they were set earlier, a
+ * repeated batch would take its own payments for concurrent ones.
  */
 static List *pending_slots = NIL;
 static uint64 pending_horizon;
@@ -89,8 +89,8 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 
 	if (horizons == NULL)
 	{
-		horizons = MemoryContextAllocZero(TopMemoryContext, SLOTS * sizeof(uint64));
 		RegisterXactCallback(end_transaction, NULL);
+		horizons = MemoryContextAllocZero(TopMemoryContext, SLOTS * sizeof(uint64));
 	}
 	pending_horizon = U64FromFullTransactionId(ReadNextFullTransactionId());
 	caller = MemoryContextSwitchTo(TopTransactionContext);

@@ -5,6 +5,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use RiskAlert;
+use Session;
 use Test::More;
 
 my $node = new_node('main', conf => 'risk_alert.batch_size = 2');
@@ -37,6 +38,23 @@ drain($node);
 # After the first batch, the worker cannot tell whether the screen of row 13 has seen the forced rows
 like(alerts_after(1, forced(11, 1, 10), forced(12, 1, 10), paid(13, 1, 900), forced(14, 1, 81)),
 	qr/\b14$/, 'in a backlog, the row that exceeds the limit has an alert');
+
+# Two payments are still uncommitted when the forced row is scored
+my $session = session($node);
+$session->query_safe(q{BEGIN; INSERT INTO pay VALUES (31, 3, 450, 'paid', clock_timestamp()), (32, 3, 450, 'paid', clock_timestamp())});
+is(alerts_after(3, forced(33, 3, 101)), '', 'a forced row raises no alert while it fits');
+$session->query_safe('COMMIT');
+is(alerts_after(3, 'SELECT'), '32', '  and of the payments that commit later, only the one that exceeds the limit does');
+
+# A concurrent payment has the same time as the forced row, and both are in one batch
+my $time = $session->query_safe(q{BEGIN; INSERT INTO pay VALUES (41, 4, 900, 'paid') RETURNING at});
+my $worker = stop_worker($node);
+sql("INSERT INTO pay VALUES (42, 4, 101, 'offline', '$time')");
+$session->query_safe('COMMIT');
+kill('CONT', $worker);
+drain($node);
+is(alerts_after(4, 'SELECT'), '42', 'rows with equal times raise an alert when they exceed the limit together');
+$session->quit;
 
 # The batch fails once, when it writes its alert
 sql(q{CREATE SEQUENCE tries; GRANT ALL ON tries TO PUBLIC;
