@@ -250,6 +250,24 @@ sub signal
 	return;
 }
 
+# Stop servers, and wait for all of their threads.  On a busy machine, these keep running for a while after the signal.
+sub pause
+{
+	my ($self, @which) = @_;
+	my $deadline = time + $timeout;
+
+	$self->signal('STOP', @which);
+	for my $pid (grep { defined } map { $self->pid($_) } $self->which(@which))
+	{
+		while (grep { slurp($_) =~ /^State:\s+[RSD]/m } glob("/proc/$pid/task/*/status"))
+		{
+			croak "process $pid does not stop" if time > $deadline;
+			sleep 0.005;
+		}
+	}
+	return;
+}
+
 # Until that server has found out that it has no majority
 sub wait_until_idle
 {
@@ -283,7 +301,6 @@ sub wait_until_gone
 
 sub stop { my ($self, @which) = @_; $self->signal('CONT', @which); $self->signal('TERM', @which); $self->wait_until_gone(@which); return; }
 sub kill9 { my ($self, @which) = @_; $self->signal('KILL', @which); $self->wait_until_gone(@which); return; }
-sub pause { my ($self, @which) = @_; $self->signal('STOP', @which); return; }
 sub resume { my ($self, @which) = @_; $self->signal('CONT', @which); return; }
 sub restart { my ($self, @which) = @_; $self->stop(@which); $self->start(@which); return; }
 
