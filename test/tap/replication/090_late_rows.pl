@@ -5,6 +5,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use RiskAlert;
+use Session;
 use Test::More;
 
 my $source = new_node('source', conf => "wal_level = logical\nmax_wal_senders = 4\nmax_replication_slots = 4", extension => 0);
@@ -43,6 +44,19 @@ alerts_after(4, late(14, 4, 50));
 is(alerts_after(4, 'UPDATE pay SET amount = 450 WHERE id = 14'), '14: 1350 is over the limit of 1000', 'so does an earlier row whose amount rises');
 alerts_after(5, q{INSERT INTO pay VALUES (15, 5, 200, now() - interval '2 days')});
 is(alerts_after(5, 'UPDATE pay SET at = now() WHERE id = 15'), '15: 1100 is over the limit of 1000', '  or that gets a new time');
+
+like(alerts_after(7, 'INSERT INTO pay VALUES (71, 7, 400), (72, 7, 500); UPDATE pay SET amount = 600 WHERE id = 71'),
+	qr/1100 is over the limit of 1000/, '  or one of two rows with equal times');
+
+# A local UPDATE is still uncommitted when a replicated row is scored
+my $session = session($node);
+alerts_after(8, 'INSERT INTO pay VALUES (81, 8, 50)');
+$session->query_safe('BEGIN; UPDATE pay SET amount = 900 WHERE id = 81');
+alerts_after(8, 'INSERT INTO pay VALUES (82, 8, 200)');
+$session->query_safe('COMMIT');
+$session->quit;
+is(sql(q{SELECT used FROM risk_alert.check_limits('pay') WHERE event_key = '82'}), 1100,
+	'check_limits finds a replicated row that exceeds the limit together with a concurrent UPDATE');
 
 # The batch fails once, when it writes its last alert
 sql(q{CREATE SEQUENCE tries; GRANT ALL ON tries TO PUBLIC;

@@ -46,7 +46,7 @@ is(alerts_after(3, forced(33, 3, 101)), '', 'a forced row raises no alert while 
 $session->query_safe('COMMIT');
 is(alerts_after(3, 'SELECT'), '32', '  and of the payments that commit later, only the one that exceeds the limit does');
 
-# A concurrent payment has the same time as the forced row, and both are in one batch
+# A payment commits just after a forced row with the same time, and both are in one batch
 my $time = $session->query_safe(q{BEGIN; INSERT INTO pay VALUES (41, 4, 900, 'paid') RETURNING at});
 my $worker = stop_worker($node);
 sql("INSERT INTO pay VALUES (42, 4, 101, 'offline', '$time')");
@@ -55,6 +55,12 @@ kill('CONT', $worker);
 drain($node);
 is(alerts_after(4, 'SELECT'), '42', 'rows with equal times raise an alert when they exceed the limit together');
 $session->quit;
+
+# A forced UPDATE is in one batch with a screened payment that has the same time
+alerts_after(5, q{INSERT INTO pay VALUES (51, 5, 400, 'open'), (52, 5, 500, 'open');},
+	q{UPDATE pay SET amount = 600, status = 'offline' WHERE id = 51;});
+is(one_line(sql(q{SELECT used FROM risk_alert.check_limits('pay') WHERE event_key = '51'})), 1100,
+	'check_limits finds a forced UPDATE that exceeds the limit together with a payment of the same time');
 
 # The batch fails once, when it writes its alert
 sql(q{CREATE SEQUENCE tries; GRANT ALL ON tries TO PUBLIC;
