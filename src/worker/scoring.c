@@ -138,6 +138,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	ra_events_settle(stream);
 	ra_overtaken_mend(&stream->order, &stream->feed, snapshot);
 	ra_referenced_mend(rs, &stream->feed, snapshot, skip);
+	ra_unchecked_score_updates(stream);
 	ra_scoring_identify(stream);
 	ra_unchecked_mark_concurrent(stream);
 	ra_overlap_note(&stream->feed, snapshot);

@@ -14,6 +14,7 @@
 #include "access/xact.h"
 #include "utils/memutils.h"
 
+#include "features/eval/trial.h"
 #include "rules/newrow/raised.h"
 #include "worker/protection/unchecked.h"
 
@@ -27,8 +28,9 @@
 static uint64 *horizons = NULL;
 
 /*
- * The slots to set to "pending_horizon" when the batch commits.  If they were set earlier, a
- * repeated batch would take its own payments for concurrent ones.
+ * Pointers to the horizons that become "pending_horizon" when the batch commits.  If they were set
+ * earlier, a repeated batch would take its own payments for concurrent ones.  These need no mark,
+ * because the batch's unchecked rows count them.
  */
 static List *pending_slots = NIL;
 static uint64 pending_horizon;
@@ -47,16 +49,77 @@ end_transaction(XactEvent event, void *arg)
 		pending_slots = NIL;
 }
 
+static uint64 *
+slot_of(const RaStream *stream, RaEntityId id)
+{
+	return id.present ? &horizons[(id.hash.h[0] + stream->stream_id) % SLOTS] : NULL;
+}
+
 /* Return the slot of the event's entity for a rule, or NULL if the rule is no limit that applies to it */
 static uint64 *
 horizon_of(const RaStream *stream, const RaRule *rule, const RaBatchEvent *event)
 {
-	const RaEntityId *id;
-
 	if (!rule->is_limit || rule->limit.feature == NULL)
 		return NULL;
-	id = &event->lookups[rule->limit.feature->lookup];
-	return id->present ? &horizons[(id->hash.h[0] + stream->stream_id) % SLOTS] : NULL;
+	return slot_of(stream, event->lookups[rule->limit.feature->lookup]);
+}
+
+/* Does the change from "old" to "row" add to a limit? */
+static bool
+raises_limit(RaRuleSet *rs, const RaRule *rule, const RaRow *old, const RaRow *row)
+{
+	RaEntityId *ids[2];
+	RaValue   **measures[2];
+
+	ra_measure_entities_wide(&rs->fs, old, &ids[0], &measures[0]);
+	ra_measure_entities_wide(&rs->fs, row, &ids[1], &measures[1]);
+	return ra_update_raises(rs, rule, ra_changed_columns(&rs->fs, old, row),
+							&(RaMeasured) {old, ids[0], measures[0]},
+							&(RaMeasured) {row, ids[1], measures[1]});
+}
+
+/* Does an UPDATE add to a limit of an entity whose unchecked row it may have missed? */
+static bool
+is_concurrent_update(RaStream *stream, const RaBatchEvent *event)
+{
+	RaRuleSet  *rs = stream->rs;
+	RaFeatureSet *fs = &rs->fs;
+
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		const uint64 *horizon;
+
+		if (!rule->is_limit || rule->limit.feature == NULL)
+			continue;
+		horizon = slot_of(stream, ra_entity_id(fs, &fs->lookups[rule->limit.feature->lookup].columns,
+											   &event->row));
+		if (horizon != NULL && event->xid < *horizon &&
+			raises_limit(rs, rule, &event->old, &event->row))
+			return true;
+	}
+	return false;
+}
+
+void
+ra_unchecked_score_updates(RaStream *stream)
+{
+	RaFeed	   *feed = &stream->feed;
+	bool		may_fail = stream->rs->fs.nature.may_fail;
+	RaTrial		trial;
+
+	if (horizons == NULL || !stream->rs->has_limits)
+		return;
+	if (may_fail)
+		ra_trial_begin(&trial);
+	for (RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
+	{
+		if (event->op == RA_OP_UPDATE && event->usable && event->row.timed && !event->score &&
+			!event->unchecked && !event->refused && !event->again && event->ruling == NULL &&
+			is_concurrent_update(stream, event))
+			event->score = event->limits_only = event->unchecked = event->concurrent = true;
+	}
+	if (may_fail)
+		ra_trial_end(&trial);
 }
 
 void
@@ -75,7 +138,7 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 	{
 		if (!event->score || event->refused || (event->ruling != NULL && event->ruling->denied))
 			continue;
-		if (event->unchecked)
+		if (event->unchecked && !event->concurrent)
 			unchecked = lappend(unchecked, event);
 		for (int r = 0; horizons != NULL && event->ruling != NULL && r < rs->nrules; r++)
 		{
@@ -110,22 +173,14 @@ bool
 ra_unchecked_raises_limit(RaRuleSet *rs, const RaBatchEvent *event, const RaScore *score)
 {
 	const RaRow *old = &(event - event->first_update)->old;
-	RaEntityId *ids[2];
-	RaValue   **measures[2];
-	const Bitmapset *changed;
 
 	if (!event->unchecked || event->op != RA_OP_UPDATE || !rs->has_limits)
 		return false;
-	ra_measure_entities_wide(&rs->fs, old, &ids[0], &measures[0]);
-	ra_measure_entities_wide(&rs->fs, &event->row, &ids[1], &measures[1]);
-	changed = ra_changed_columns(&rs->fs, old, &event->row);
 	for (int i = 0; i < score->nfired; i++)
 	{
 		const RaRule *rule = ra_score_fired(rs, score, i);
 
-		if (rule->is_limit &&
-			ra_update_raises(rs, rule, changed, &(RaMeasured) {old, ids[0], measures[0]},
-							 &(RaMeasured) {&event->row, ids[1], measures[1]}))
+		if (rule->is_limit && raises_limit(rs, rule, old, &event->row))
 			return true;
 	}
 	return false;

@@ -10,6 +10,12 @@
 #include "worker/batch.h"
 
 /*
+ * Have the limits evaluated for screened UPDATEs that add to them, and were uncommitted while an
+ * unchecked row of their entity was scored.  Call before the batch's entities are computed.
+ */
+extern void ra_unchecked_score_updates(RaStream *stream);
+
+/*
  * Mark the screened events that were uncommitted while an unchecked row of their entity was scored,
  * so that they are compared with the limits again.  Call once the batch's entities are known.
  */

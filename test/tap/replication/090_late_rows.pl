@@ -48,15 +48,15 @@ is(alerts_after(5, 'UPDATE pay SET at = now() WHERE id = 15'), '15: 1100 is over
 like(alerts_after(7, 'INSERT INTO pay VALUES (71, 7, 400), (72, 7, 500); UPDATE pay SET amount = 600 WHERE id = 71'),
 	qr/1100 is over the limit of 1000/, '  or one of two rows with equal times');
 
-# A local UPDATE is still uncommitted when a replicated row is scored
+# A local UPDATE is still uncommitted when a replicated row is scored.  It is scored only for the limit's sake.
+sql(q{SELECT risk_alert.alter_stream('pay', rescore => '')});
 my $session = session($node);
 alerts_after(8, 'INSERT INTO pay VALUES (81, 8, 50)');
 $session->query_safe('BEGIN; UPDATE pay SET amount = 900 WHERE id = 81');
 alerts_after(8, 'INSERT INTO pay VALUES (82, 8, 200)');
 $session->query_safe('COMMIT');
 $session->quit;
-is(sql(q{SELECT used FROM risk_alert.check_limits('pay') WHERE event_key = '82'}), 1100,
-	'check_limits finds a replicated row that exceeds the limit together with a concurrent UPDATE');
+is(alerts_after(8, 'SELECT'), '81: 1100 is over the limit of 1000', 'an UPDATE that was concurrent with a replicated row raises the alert');
 
 # The batch fails once, when it writes its last alert
 sql(q{CREATE SEQUENCE tries; GRANT ALL ON tries TO PUBLIC;

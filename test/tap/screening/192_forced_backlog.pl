@@ -16,6 +16,8 @@ sub paid { return "INSERT INTO pay VALUES ($_[0], $_[1], $_[2], 'paid');"; }
 
 sub forced { return "INSERT INTO pay VALUES ($_[0], $_[1], $_[2], 'offline', now() - interval '1 hour');"; }
 
+sub force { return "UPDATE pay SET amount = $_[1], status = 'offline' WHERE id = $_[0];"; }
+
 # Writes rows while the worker is stopped, waits until they are scored, and returns the keys of the card's alerts
 sub alerts_after
 {
@@ -28,7 +30,7 @@ sub alerts_after
 	return one_line(sql("SELECT event_key FROM risk_alert.alerts WHERE entity = 'card=$card' ORDER BY 1"));
 }
 
-sql(q{CREATE TABLE pay (id int PRIMARY KEY, card int, amount int, status text, at timestamptz DEFAULT now());
+sql(q{CREATE TABLE pay (id int PRIMARY KEY, card int, amount int, status text, at timestamptz DEFAULT now(), kind text);
 	CREATE INDEX ON pay (card, at);
 	SELECT risk_alert.watch('pay', 'at', amount => 'amount', suppress => '0');
 	SELECT risk_alert.set_lifecycle('pay', paid => $$status IN ('paid', 'offline')$$, forced => $$status = 'offline'$$);
@@ -57,10 +59,33 @@ is(alerts_after(4, 'SELECT'), '42', 'rows with equal times raise an alert when t
 $session->quit;
 
 # A forced UPDATE is in one batch with a screened payment that has the same time
-alerts_after(5, q{INSERT INTO pay VALUES (51, 5, 400, 'open'), (52, 5, 500, 'open');},
-	q{UPDATE pay SET amount = 600, status = 'offline' WHERE id = 51;});
-is(one_line(sql(q{SELECT used FROM risk_alert.check_limits('pay') WHERE event_key = '51'})), 1100,
-	'check_limits finds a forced UPDATE that exceeds the limit together with a payment of the same time');
+$node->append_conf('postgresql.conf', 'risk_alert.batch_size = 100');
+$node->restart;
+is(alerts_after(5, q{INSERT INTO pay VALUES (51, 5, 400, 'open'), (52, 5, 500, 'open');}, force(51, 600)),
+	'51', 'a forced UPDATE raises an alert together with a new payment of the same time');
+alerts_after(6, q{INSERT INTO pay VALUES (61, 6, 400, 'open');});
+is(alerts_after(6, q{INSERT INTO pay SELECT 62, 6, 500, 'open', at FROM pay WHERE id = 61;}, force(61, 600)),
+	'61', '  also if its row is from an earlier batch');
+is(alerts_after(7, q{INSERT INTO pay VALUES (71, 7, 400, 'open'), (72, 7, 500, 'open');}, force(71, 500)),
+	'', '  but not if they fit');
+
+# An UPDATE that keeps the payment's terms is uncommitted while a forced row is scored
+sub alerts_after_race
+{
+	my ($card, $amount, $change) = @_;
+	my $other = session($node);
+
+	alerts_after($card, "INSERT INTO pay VALUES (${card}1, $card, 900, 'open', now(), 'shop');");
+	$other->query_safe("BEGIN; UPDATE pay SET $change WHERE id = ${card}1");
+	alerts_after($card, "INSERT INTO pay VALUES (${card}2, $card, $amount, 'offline', now(), 'cash');");
+	$other->query_safe('COMMIT');
+	$other->quit;
+	return alerts_after($card, 'SELECT');
+}
+sql(q{SELECT risk_alert.alter_limit('pay', 'daily', filter => $$kind IS DISTINCT FROM 'shop'$$)});
+is(alerts_after_race(8, 101, q{kind = 'cash'}), '81', 'a concurrent UPDATE that makes its row count raises the alert');
+is(alerts_after_race(9, 100, q{kind = 'cash'}), '', '  but not if it fits');
+is(alerts_after_race(10, 1001, q{status = 'paid'}), '102', '  nor if it adds nothing');
 
 # The batch fails once, when it writes its alert
 sql(q{CREATE SEQUENCE tries; GRANT ALL ON tries TO PUBLIC;
