@@ -44,6 +44,7 @@ static HTAB *layouts;
 static bool is_unchecked(const RaBatchEvent *event);
 static bool changes_rescored(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
 static bool differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, const RaRow *row);
+static void merge_unchecked(RaBatchEvent *event, const RaBatchEvent *other);
 static void outdate_verdict(RaBatchEvent *event);
 static LayoutMap *layout_get(int32 layout_id, RaRuleSet *rs);
 static void forget_windows(RaStream *stream);
@@ -389,8 +390,10 @@ ra_events_settle(RaStream *stream)
 			RaBatchEvent *earlier = &stream->feed.events[at->rescored];
 
 			earlier->score = false;
+			event->limits_only = earlier->limits_only && earlier->op == RA_OP_UPDATE &&
+				(event->limits_only || !event->score);
 			event->score |= event->op == RA_OP_UPDATE;
-			event->unchecked |= earlier->unchecked;
+			merge_unchecked(event, earlier);
 			event->rescores |= event->op == RA_OP_UPDATE && earlier->rescores;
 			if (earlier->unchecked && earlier->op == RA_OP_UPDATE)
 				event->first_update = e - at->rescored + earlier->first_update;
@@ -427,7 +430,7 @@ ra_events_settle(RaStream *stream)
 				if (merges)
 				{
 					stream->feed.events[inserted].scored_row = &event->row;
-					stream->feed.events[inserted].unchecked |= event->unchecked;
+					merge_unchecked(&stream->feed.events[inserted], event);
 					event->score &= !stream->feed.events[inserted].score;
 				}
 				else if (inserted >= 0)
@@ -479,6 +482,17 @@ ra_events_settle(RaStream *stream)
 			outdate_verdict(event);
 		}
 	}
+}
+
+/* "event" is scored in place of another change of its row.  If either was forced, it counts as forced. */
+static void
+merge_unchecked(RaBatchEvent *event, const RaBatchEvent *other)
+{
+	bool		forced = (event->unchecked && !event->concurrent) ||
+		(other->unchecked && !other->concurrent);
+
+	event->unchecked |= other->unchecked;
+	event->concurrent = event->unchecked && !forced;
 }
 
 /* The row has changed since it was screened.  Its alert stands, but not its fired rules. */

@@ -38,7 +38,7 @@ typedef struct Comparison
 	Datum	   *values;			/* becomes the event's "features"; NULL until a rule fires */
 } Comparison;
 
-/* An event of the batch, under the hash of one of its entities and its time.  A checked event has a second hash. */
+/* An event of the batch, under the hash of one of its entities and its time */
 typedef struct Moment
 {
 	uint64		hash;
@@ -56,8 +56,6 @@ static bool compare_limit(Comparison *comparison, int r);
 static bool compare_rule(Comparison *comparison, int r);
 static int64 last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond);
 static bool is_covered(const Comparison *comparison, const RaRule *rule, int64 time);
-static const RaBatchEvent *last_event_at(const Comparison *comparison, const RaRule *rule,
-										 int64 time, bool checked);
 static void sort_moments(RaFeed *feed);
 static int	compare_moments(const void *a, const void *b);
 static bool adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time);
@@ -65,9 +63,9 @@ static bool fires_later(Comparison *comparison, int r, int64 time);
 static void copy_features(Comparison *comparison, const Bitmapset *features, bool members);
 
 static inline uint64
-hash_moment(int lookup, RaEntityHash hash, int64 time, bool checked)
+hash_moment(int lookup, RaEntityHash hash, int64 time)
 {
-	return hash_combine64(hash.h[0] + lookup, (uint64) time) ^ checked;
+	return hash_combine64(hash.h[0] + lookup, (uint64) time);
 }
 
 void
@@ -150,9 +148,9 @@ compare_limit(Comparison *comparison, int r)
 			return true;
 	}
 
-	/* a screened payment of the same time may be behind the row, and its limits are not evaluated again */
-	return !event->concurrent && last_event_at(comparison, rule, time, true) != NULL &&
-		fires_later(comparison, r, time);
+	/* the batch may have put payments of the same time behind an updated row, where it does not see them */
+	return (event->op == RA_OP_UPDATE || event->scored_row != NULL) &&
+		!is_covered(comparison, rule, time) && fires_later(comparison, r, time);
 }
 
 /* Return true if a rule fires at the overtaking event's time, or at an event time between the two */
@@ -207,28 +205,16 @@ last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
 }
 
 /*
- * Return true if the batch's last event at this time raises the alert itself.  A forced row does so
- * for any row.  A concurrent payment does so only for another one, so that a forced row keeps its
- * own alert.
+ * Return true if the batch's last event at this time is another one, and raises the alert itself.  A
+ * forced row does so for any row.  A concurrent payment does so only for another concurrent payment,
+ * so that a forced row keeps its own alert.
  */
 static bool
 is_covered(const Comparison *comparison, const RaRule *rule, int64 time)
 {
-	const RaBatchEvent *last = last_event_at(comparison, rule, time, false);
-
-	return last != NULL && last->unchecked && (!last->concurrent || comparison->event->concurrent);
-}
-
-/*
- * Return the batch's last event at this time that adds to the same total of a limit, or NULL.  With
- * "checked", only events that a screen has checked are considered.
- */
-static const RaBatchEvent *
-last_event_at(const Comparison *comparison, const RaRule *rule, int64 time, bool checked)
-{
 	RaStream   *stream = comparison->stream;
 	int			lookup = rule->limit.feature->lookup;
-	uint64		wanted = hash_moment(lookup, comparison->event->lookups[lookup].hash, time, checked);
+	uint64		wanted = hash_moment(lookup, comparison->event->lookups[lookup].hash, time);
 	Size		end = 0;
 
 	if (moments == NULL)
@@ -247,27 +233,24 @@ last_event_at(const Comparison *comparison, const RaRule *rule, int64 time, bool
 		const RaBatchEvent *last = moments[end].event;
 
 		if (adds_to_rule(stream->rs, rule, last, time))
-			return last;
+			return last != comparison->event && last->unchecked &&
+				(!last->concurrent || comparison->event->concurrent);
 	}
-	return NULL;
+	return false;
 }
 
 static void
 sort_moments(RaFeed *feed)
 {
-	moments = MemoryContextAllocHuge(feed->cxt, 2 * sizeof(Moment) * feed->nevents * feed->fs->nlookups);
+	moments = MemoryContextAllocHuge(feed->cxt, sizeof(Moment) * feed->nevents * feed->fs->nlookups);
 	nmoments = 0;
 	for (const RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
 	{
 		for (int l = 0; event->score && l < feed->fs->nlookups; l++)
 		{
-			RaEntityHash hash = event->lookups[l].hash;
-
-			if (!event->lookups[l].present)
-				continue;
-			moments[nmoments++] = (Moment) {hash_moment(l, hash, event->row.time, false), event};
-			if (!event->unchecked)
-				moments[nmoments++] = (Moment) {hash_moment(l, hash, event->row.time, true), event};
+			if (event->lookups[l].present)
+				moments[nmoments++] =
+					(Moment) {hash_moment(l, event->lookups[l].hash, event->row.time), event};
 		}
 	}
 	qsort(moments, nmoments, sizeof(Moment), compare_moments);

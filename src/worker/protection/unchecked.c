@@ -29,8 +29,8 @@ static uint64 *horizons = NULL;
 
 /*
  * Pointers to the horizons that become "pending_horizon" when the batch commits.  If they were set
- * earlier, a repeated batch would take its own payments for concurrent ones.  These need no mark,
- * because the batch's unchecked rows count them.
+ * earlier, a repeated batch would take its own payments for concurrent ones.  The batch's own payments
+ * need no mark, because its unchecked rows count them.
  */
 static List *pending_slots = NIL;
 static uint64 pending_horizon;
@@ -113,10 +113,12 @@ ra_unchecked_score_updates(RaStream *stream)
 		ra_trial_begin(&trial);
 	for (RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
 	{
-		if (event->op == RA_OP_UPDATE && event->usable && event->row.timed && !event->score &&
-			!event->unchecked && !event->refused && !event->again && event->ruling == NULL &&
-			is_concurrent_update(stream, event))
-			event->score = event->limits_only = event->unchecked = event->concurrent = true;
+		/* ra_unchecked_mark_concurrent() takes the events that have a ruling */
+		if (event->op != RA_OP_UPDATE || !event->usable || !event->row.timed || event->refused ||
+			event->unchecked || event->ruling != NULL || !is_concurrent_update(stream, event))
+			continue;
+		event->limits_only = !event->score;
+		event->score = event->unchecked = event->concurrent = true;
 	}
 	if (may_fail)
 		ra_trial_end(&trial);

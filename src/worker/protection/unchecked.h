@@ -11,7 +11,7 @@
 
 /*
  * Have the limits evaluated for screened UPDATEs that add to them, and were uncommitted while an
- * unchecked row of their entity was scored.  Call before the batch's entities are computed.
+ * unchecked row of their entity was scored.  Call before ra_events_settle().
  */
 extern void ra_unchecked_score_updates(RaStream *stream);
 

@@ -48,15 +48,21 @@ is(alerts_after(5, 'UPDATE pay SET at = now() WHERE id = 15'), '15: 1100 is over
 like(alerts_after(7, 'INSERT INTO pay VALUES (71, 7, 400), (72, 7, 500); UPDATE pay SET amount = 600 WHERE id = 71'),
 	qr/1100 is over the limit of 1000/, '  or one of two rows with equal times');
 
-# A local UPDATE is still uncommitted when a replicated row is scored.  It is scored only for the limit's sake.
-sql(q{SELECT risk_alert.alter_stream('pay', rescore => '')});
-my $session = session($node);
-alerts_after(8, 'INSERT INTO pay VALUES (81, 8, 50)');
-$session->query_safe('BEGIN; UPDATE pay SET amount = 900 WHERE id = 81');
-alerts_after(8, 'INSERT INTO pay VALUES (82, 8, 200)');
-$session->query_safe('COMMIT');
-$session->quit;
-is(alerts_after(8, 'SELECT'), '81: 1100 is over the limit of 1000', 'an UPDATE that was concurrent with a replicated row raises the alert');
+# A local UPDATE is still uncommitted when a replicated row with a later time is scored
+for my $case ([ 8, 'amount' ], [ 9, '' ])
+{
+	my ($card, $rescore) = @$case;
+	my $session = session($node);
+
+	sql("SELECT risk_alert.alter_stream('pay', rescore => '$rescore')");
+	alerts_after($card, "INSERT INTO pay VALUES (${card}1, $card, 50)");
+	$session->query_safe("BEGIN; UPDATE pay SET amount = 900 WHERE id = ${card}1");
+	alerts_after($card, "INSERT INTO pay VALUES (${card}2, $card, 200)");
+	$session->query_safe('COMMIT');
+	$session->quit;
+	is(alerts_after($card, 'SELECT'), "${card}1: 1100 is over the limit of 1000",
+		"an UPDATE that was concurrent with a replicated row raises the alert, with rescore => '$rescore'");
+}
 
 # The batch fails once, when it writes its last alert
 sql(q{CREATE SEQUENCE tries; GRANT ALL ON tries TO PUBLIC;

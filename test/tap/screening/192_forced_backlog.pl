@@ -68,23 +68,30 @@ is(alerts_after(6, q{INSERT INTO pay SELECT 62, 6, 500, 'open', at FROM pay WHER
 	'61', '  also if its row is from an earlier batch');
 is(alerts_after(7, q{INSERT INTO pay VALUES (71, 7, 400, 'open'), (72, 7, 500, 'open');}, force(71, 500)),
 	'', '  but not if they fit');
+alerts_after(11, q{INSERT INTO pay VALUES (111, 11, 400, 'open'), (112, 11, 500, 'open');});
+is(alerts_after(11, force(111, 600), 'UPDATE pay SET amount = 450 WHERE id = 112;'),
+	'111', '  and also if the other payment is updated after it');
+is(alerts_after(12, q{INSERT INTO pay SELECT 120 + n, 12, 300, CASE n WHEN 0 THEN 'paid' ELSE 'offline' END FROM generate_series(0, 3) n;}),
+	'123', 'of forced rows with equal times, those that fit raise no alert');
 
 # An UPDATE that keeps the payment's terms is uncommitted while a forced row is scored
 sub alerts_after_race
 {
-	my ($card, $amount, $change) = @_;
+	my ($card, $amount, $change, $then) = @_;
 	my $other = session($node);
 
 	alerts_after($card, "INSERT INTO pay VALUES (${card}1, $card, 900, 'open', now(), 'shop');");
 	$other->query_safe("BEGIN; UPDATE pay SET $change WHERE id = ${card}1");
-	alerts_after($card, "INSERT INTO pay VALUES (${card}2, $card, $amount, 'offline', now(), 'cash');");
-	$other->query_safe('COMMIT');
+	alerts_after($card, "INSERT INTO pay VALUES (${card}2, $card, $amount, 'offline', now() - interval '1 hour', 'cash');");
+	$other->query_safe(($then // '') . 'COMMIT');
 	$other->quit;
 	return alerts_after($card, 'SELECT');
 }
 sql(q{SELECT risk_alert.alter_limit('pay', 'daily', filter => $$kind IS DISTINCT FROM 'shop'$$)});
 is(alerts_after_race(8, 101, q{kind = 'cash'}), '81', 'a concurrent UPDATE that makes its row count raises the alert');
 is(alerts_after_race(9, 100, q{kind = 'cash'}), '', '  but not if it fits');
+is(alerts_after_race(13, 101, q{kind = 'cash'}, q{UPDATE pay SET kind = 'shop' WHERE id = 131;}), '', '  nor if it is undone');
+is(alerts_after_race(14, 101, q{kind = 'cash'}, 'DELETE FROM pay WHERE id = 141;'), '', '  nor if the row is deleted');
 is(alerts_after_race(10, 1001, q{status = 'paid'}), '102', '  nor if it adds nothing');
 
 # The batch fails once, when it writes its alert
