@@ -84,6 +84,9 @@ SELECT risk_alert.advisory_lock('account:42') AS token \gset
 		for my $key (q{'7'}, '7')
 		{
 			my ($other_key) = grep { $_ ne $key } q{'7'}, '7';
+
+			# psql exits before its backend has released the locks of the previous round
+			wait_until($b, 'SELECT count(*) = 0 FROM risk_alert.advisory_locks') or die 'a lock is still held';
 			$one->query_safe("BEGIN; SELECT risk_alert.$function($key), risk_alert.$function($key)");
 			# with session level, one unlock is not enough; a COMMIT is for transaction level
 			$one->query_safe('COMMIT; SELECT risk_alert.advisory_unlock' . ($shared ? '_shared' : '') . "($key)") unless $xact;
