@@ -26,7 +26,7 @@ BEGIN
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
                        risk_alert.stream_option, risk_alert.clearance, risk_alert.followed, risk_alert.review,
                        risk_alert.refused_event, risk_alert.cluster_stream, risk_alert.sanctioned_names, risk_alert.reference,
-                       risk_alert.window_summary, risk_alert.window_journal;
+                       risk_alert.stream_stat, risk_alert.window_summary, risk_alert.window_journal;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -43,6 +43,7 @@ ALTER TABLE risk_alert.review ADD COLUMN revision int NOT NULL DEFAULT 0, ADD CO
     ADD COLUMN in_force_until timestamptz, ADD COLUMN parties bytea, ADD COLUMN claimed_by name, ADD COLUMN claimed_at timestamptz,
     ADD COLUMN skipped_by name[], ADD COLUMN skipped_at timestamptz, ADD COLUMN send_at timestamptz;
 ALTER TABLE risk_alert.rule ADD COLUMN kind text;
+ALTER TABLE risk_alert.stream_stat ADD COLUMN horizon xid8;
 ALTER TABLE risk_alert.reference ADD COLUMN comparison jsonb;
 ALTER TABLE risk_alert.followed ADD COLUMN write_back name;
 ALTER TABLE risk_alert.stream_option ADD COLUMN amount_sql text, ADD COLUMN parties text, ADD COLUMN party_kinds text[],

@@ -25,7 +25,8 @@
 #define RULING_RESERVED 0x40
 #define RULING_CONFIRMS 0x20
 #define RULING_BASIS 0x10
-#define RULING_FLAGS 0xF0
+#define RULING_WITHIN_LIMITS 0x08
+#define RULING_FLAGS 0xF8
 
 typedef struct RulingHead
 {
@@ -44,7 +45,7 @@ ra_ruling_pack(const RaRuling *ruling, Size *len)
 		(ruling->raised ? RULING_RAISED : 0) | (ruling->renews ? RULING_RENEWS : 0),
 		.alert = (uint8) ruling->alert | (ruling->rescore ? RULING_RESCORE : 0) |
 		(ruling->reserved ? RULING_RESERVED : 0) | (ruling->confirms ? RULING_CONFIRMS : 0) |
-		(ruling->basis != NULL ? RULING_BASIS : 0),
+		(ruling->basis != NULL ? RULING_BASIS : 0) | (ruling->within_limits ? RULING_WITHIN_LIMITS : 0),
 		.notification = ruling->notification ? (uint16) (strlen(ruling->notification) + 1) : 0,
 		.nfired = ruling->nfired
 	};
@@ -113,6 +114,7 @@ ra_ruling_unpack(const char *data, Size len)
 	ruling->raised = (head.format & RULING_RAISED) != 0;
 	ruling->renews = (head.format & RULING_RENEWS) != 0;
 	ruling->confirms = (head.alert & RULING_CONFIRMS) != 0;
+	ruling->within_limits = (head.alert & RULING_WITHIN_LIMITS) != 0;
 	ruling->reserved = (head.alert & RULING_RESERVED) != 0;
 	ruling->rescore = (head.alert & RULING_RESCORE) != 0;
 	ruling->basis = basis > 0 && (head.format & RULING_BY_WINDOW) != 0 ?

@@ -30,6 +30,7 @@ typedef struct RaRuling
 	bool		denied;			/* true if the screen has denied the row, but stored it (on_deny=mark) */
 	bool		raised;			/* true for an UPDATE that no screen has checked; only a decision that stops the
 								 * payment raises an alert */
+	bool		within_limits;	/* with "raised": true if the stored row has passed the limits all the same */
 	bool		renews;			/* true if the deferred alert always replaces the row's earlier alert */
 	int			nfired;			/* number of fired rules, including shadow rules */
 	const int32 *fired;			/* their rule_ids */

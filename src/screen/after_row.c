@@ -182,6 +182,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	const Trigger *trigger;
 	bool		raised;
 	bool		raises_number;
+	bool		within_limits = false;
 	RaTransition found;
 	const RaTransition *transition = NULL;
 	RaRuling	ruling;
@@ -203,7 +204,14 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		(transition == NULL || transition->to >= RA_OPEN))
 	{
 		if (transition == NULL || !transition->forced)
+		{
 			(void) check_limits(&change, op, old, false);
+
+			/* a row that could not be measured, as during a lock, has now passed the limits all the same */
+			within_limits = !change.measured && (op == RA_OP_UPDATE || old == NULL) &&
+				(trigger = ra_screen_trigger(rel)) != NULL &&
+				!ra_is_marked(rel, trigger, op == RA_OP_UPDATE ? new_row : row, RA_DENY);
+		}
 		else if (may_exceed_shared(&change, transition))
 			found.limit_alert = check_limits(&change, op, old, true);
 	}
@@ -225,6 +233,8 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	ruling = judge_update(&change, raised);
 	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, transition, &ruling);
+	ruling.within_limits = within_limits && ruling.raised;
+	ruling.rescore |= ruling.within_limits;
 	return pack_if_needed(&ruling, ruling_len);
 }
 

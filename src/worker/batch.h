@@ -53,6 +53,8 @@ typedef struct RaStream
 	uint64		generation;		/* of the configuration when rs was fetched */
 	RaFeed		feed;			/* its windows, and the events of the batch at hand */
 	RaOrder		order;
+	bool		has_inherited;	/* true once inherited_horizon has been read */
+	uint64		inherited_horizon;	/* stream_stat.horizon as an earlier worker left it, or 0 */
 	uint64		locked_in;		/* the batch for which we have locked its table ... */
 	uint64		ready_in;		/* ... and for which nothing else holds its events up */
 	uint64		blocked_in;		/* the batch in which we did not get its locks ... */

@@ -42,6 +42,7 @@ static MemoryContext kept_cxt;	/* lives as long as the worker */
 static HTAB *layouts;
 
 static bool is_unchecked(const RaBatchEvent *event);
+static bool changes_maximum(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
 static bool changes_rescored(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
 static bool differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, const RaRow *row);
 static void merge_unchecked(RaBatchEvent *event, const RaBatchEvent *other);
@@ -210,7 +211,17 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	if (event->ruling != NULL && event->ruling->confirms)
 		event->ruling->rescore = !old_known || image != RA_IMAGE_COMPLETE ||
 			differs_from_reservation(&rs->fs, &event->old, &event->row);
-	event->unchecked = is_unchecked(event);
+	if (event->ruling != NULL && event->ruling->within_limits)
+	{
+		/* the check of the stored row does not refuse an UPDATE that only changes its maximum */
+		event->within_limits = old_known && image == RA_IMAGE_COMPLETE &&
+			(queued->op == RA_OP_INSERT || !changes_maximum(rs, &event->old, &event->row));
+
+		/* such an INSERT's ruling says nothing else, and every decision must raise an alert */
+		if (queued->op == RA_OP_INSERT && event->ruling->alert == RA_RULING_NONE)
+			event->ruling = NULL;
+	}
+	event->unchecked = !event->within_limits && is_unchecked(event);
 	event->rescores = queued->op == RA_OP_UPDATE && rs->rescored != NIL &&
 		(!old_known || image != RA_IMAGE_COMPLETE || changes_rescored(rs, &event->old, &event->row));
 	if (event->rescores && event->ruling != NULL && event->ruling->raised)
@@ -253,6 +264,20 @@ is_unchecked(const RaBatchEvent *event)
 	if (ruling == NULL)
 		return event->op == RA_OP_INSERT;
 	return ruling->raised || (ruling->confirms && ruling->rescore);
+}
+
+/* Do two versions of a row differ in a column that the maximum of a limit reads? */
+static bool
+changes_maximum(const RaRuleSet *rs, const RaRow *old, const RaRow *row)
+{
+	const Bitmapset *changed = ra_changed_columns(&rs->fs, old, row);
+
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit && bms_overlap(rule->limit.maximum_columns, changed))
+			return true;
+	}
+	return false;
 }
 
 /* Do two versions of a row differ in a column that the stream scores anew for? */
@@ -339,7 +364,7 @@ typedef struct Settled
 	uint64		deleted_by;		/* transaction that deleted the key last, if it had not inserted it */
 	int			deleted;		/* what was the event then */
 	uint64		entered_by;		/* transaction whose UPDATE gave a row this key */
-	const RaRow *deleted_row;
+	const RaBatchEvent *removal;	/* that transaction's DELETE */
 	int			rescored;		/* last UPDATE, if it is to be scored; else -1 */
 } Settled;
 
@@ -390,6 +415,8 @@ ra_events_settle(RaStream *stream)
 			RaBatchEvent *earlier = &stream->feed.events[at->rescored];
 
 			earlier->score = false;
+
+			/* only limits are evaluated, unless one of the merged changes needs all rules */
 			event->limits_only = earlier->limits_only && earlier->op == RA_OP_UPDATE &&
 				(event->limits_only || !event->score);
 			event->score |= event->op == RA_OP_UPDATE;
@@ -408,10 +435,14 @@ ra_events_settle(RaStream *stream)
 				at->event = e;
 				if (at->deleted_by == event->xid)
 				{
-					event->rescores = changes_rescored(stream->rs, at->deleted_row, &event->row);
+					event->rescores = changes_rescored(stream->rs, &at->removal->row, &event->row);
 					event->score = ra_needs_rescoring(event) || event->rescores;
-					event->limits_only = !event->score && event->unchecked &&
-						changes_limited(stream->rs, at->deleted_row, &event->row);
+
+					/* the DELETE is unchecked if it has taken the place of an unchecked UPDATE */
+					event->limits_only = !event->score &&
+						(at->removal->unchecked ||
+						 (event->unchecked && changes_limited(stream->rs, &at->removal->row, &event->row)));
+					merge_unchecked(event, at->removal);
 					event->score |= event->limits_only;
 					event->arrived = false;
 					at->rescored = event->score ? e : -1;
@@ -460,7 +491,7 @@ ra_events_settle(RaStream *stream)
 				if (at->entered_by != event->xid)
 				{
 					at->deleted = at->event;
-					at->deleted_row = &event->row;
+					at->removal = event;
 					at->deleted_by = row != NULL && row->xid == event->xid ? 0 : event->xid;
 				}
 				at->entered_by = 0;

@@ -383,8 +383,9 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	bool		may_be_higher = true;
 
 	/* skip the limits for a row that passed them in the screen, since a maximum may have been lowered since */
-	ra_idle_limits(rs, event->ruling != NULL && !event->ruling->denied &&
-				   !event->ruling->confirms && !event->unchecked);
+	ra_idle_limits(rs, !event->unchecked &&
+				   (event->ruling != NULL ? !event->ruling->denied && !event->ruling->confirms :
+					event->within_limits));
 
 	/* but do evaluate limits that use a reference, which may have supplied the row's entity after it was screened */
 	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)

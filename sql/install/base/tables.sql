@@ -455,7 +455,9 @@ CREATE TABLE risk_alert.stream_stat (
     snoozed     bigint NOT NULL DEFAULT 0,   -- events that raised no alert because of a snooze
     last_arrival timestamptz,                -- no processed event has arrived later, ...
     last_change timestamptz,                 -- ... nor one that is no INSERT: worker/overtaken.c
-    skipped_at  timestamptz                  -- when "skipped" last grew
+    skipped_at  timestamptz,                 -- when "skipped" last grew
+    horizon     xid8                         -- a payment with a lower transaction ID may have missed a forced
+                                             -- or replicated row; 0 if there was none (unchecked.c)
 ) WITH (fillfactor = 50);
 COMMENT ON TABLE risk_alert.stream_stat IS 'what was done for each stream; see view stat_streams';
 

@@ -55,7 +55,8 @@ static MemoryContext step_cxt = NULL;
 static bool compare_limit(Comparison *comparison, int r);
 static bool compare_rule(Comparison *comparison, int r);
 static int64 last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond);
-static bool is_covered(const Comparison *comparison, const RaRule *rule, int64 time);
+static bool is_covered(const RaBatchEvent *event, const RaBatchEvent *last);
+static const RaBatchEvent *last_event_at(const Comparison *comparison, const RaRule *rule, int64 time);
 static void sort_moments(RaFeed *feed);
 static int	compare_moments(const void *a, const void *b);
 static bool adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time);
@@ -127,6 +128,7 @@ compare_limit(Comparison *comparison, int r)
 	RaFeed	   *feed = &stream->feed;
 	int64		time = event->row.time;
 	int64		times[LIMIT_TIMES];
+	const RaBatchEvent *last;
 	int64		until;
 	int			n;
 
@@ -144,13 +146,18 @@ compare_limit(Comparison *comparison, int r)
 								 true, times, LIMIT_TIMES);
 	while (--n >= 0)
 	{
-		if (!is_covered(comparison, rule, times[n]) && fires_later(comparison, r, times[n]))
+		if (!is_covered(event, last_event_at(comparison, rule, times[n])) &&
+			fires_later(comparison, r, times[n]))
 			return true;
 	}
 
-	/* the batch may have put payments of the same time behind an updated row, where it does not see them */
-	return (event->op == RA_OP_UPDATE || event->scored_row != NULL) &&
-		!is_covered(comparison, rule, time) && fires_later(comparison, r, time);
+	/*
+	 * The row does not see payments of its own time that are behind it.  That matters if it was
+	 * updated, or if such a payment is from another transaction, whose screen may have missed it.
+	 */
+	last = last_event_at(comparison, rule, time);
+	return (!event->arrived || event->scored_row != NULL || (last != NULL && last->xid != event->xid)) &&
+		!is_covered(event, last) && fires_later(comparison, r, time);
 }
 
 /* Return true if a rule fires at the overtaking event's time, or at an event time between the two */
@@ -205,12 +212,19 @@ last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
 }
 
 /*
- * Return true if the batch's last event at this time is another one, and raises the alert itself.  A
- * forced row does so for any row.  A concurrent payment does so only for another concurrent payment,
- * so that a forced row keeps its own alert.
+ * Return true if "last", the batch's last event at some time, raises the alert for that time instead
+ * of "event".  A forced row does so for any row.  A concurrent payment does so only for another
+ * concurrent payment, so that a forced row keeps its own alert.
  */
 static bool
-is_covered(const Comparison *comparison, const RaRule *rule, int64 time)
+is_covered(const RaBatchEvent *event, const RaBatchEvent *last)
+{
+	return last != NULL && last != event && last->unchecked && (!last->concurrent || event->concurrent);
+}
+
+/* Return the batch's last scored event at this time that adds to the limit for the same entity, or NULL */
+static const RaBatchEvent *
+last_event_at(const Comparison *comparison, const RaRule *rule, int64 time)
 {
 	RaStream   *stream = comparison->stream;
 	int			lookup = rule->limit.feature->lookup;
@@ -233,10 +247,9 @@ is_covered(const Comparison *comparison, const RaRule *rule, int64 time)
 		const RaBatchEvent *last = moments[end].event;
 
 		if (adds_to_rule(stream->rs, rule, last, time))
-			return last != comparison->event && last->unchecked &&
-				(!last->concurrent || comparison->event->concurrent);
+			return last;
 	}
-	return false;
+	return NULL;
 }
 
 static void

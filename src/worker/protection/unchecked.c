@@ -5,14 +5,19 @@
  * No screen checks such a row, so the worker compares it with the committed payments (late_rows.c).
  * That misses a payment which passed its screen before the row was written, and commits after the
  * row is scored.  So the worker remembers, by entity, which transactions had begun when it last
- * scored an unchecked row, and compares their payments with the limits again.  This is kept in
- * the worker's memory, and is lost if the worker restarts before such a payment is scored.
+ * scored an unchecked row, and compares their payments with the limits again.
+ *
+ * Only the stream's latest horizon is stored, in stream_stat, together with the worker's position
+ * in the queue.  A new worker applies that horizon to all entities of the stream.
  */
 #include "postgres.h"
 
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
 #include "utils/memutils.h"
+#include "utils/xid8.h"
 
 #include "features/eval/trial.h"
 #include "rules/newrow/raised.h"
@@ -49,19 +54,46 @@ end_transaction(XactEvent event, void *arg)
 		pending_slots = NIL;
 }
 
+/* Read the horizon that an earlier worker has stored for the stream */
+static void
+inherit_horizon(RaStream *stream)
+{
+	bool		isnull = true;
+	Datum		stored = (Datum) 0;
+
+	SPI_connect();
+	if (SPI_execute_with_args("SELECT horizon FROM risk_alert.stream_stat WHERE stream_id = $1",
+							  1, (Oid[]) {INT4OID}, (Datum[]) {Int32GetDatum(stream->stream_id)},
+							  NULL, true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not read statistics of stream %d", stream->stream_id);
+	if (SPI_processed == 1)
+		stored = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
+	stream->inherited_horizon = isnull ? 0 : U64FromFullTransactionId(DatumGetFullTransactionId(stored));
+	stream->has_inherited = true;
+	SPI_finish();
+}
+
 static uint64 *
 slot_of(const RaStream *stream, RaEntityId id)
 {
-	return id.present ? &horizons[(id.hash.h[0] + stream->stream_id) % SLOTS] : NULL;
+	return &horizons[(id.hash.h[0] + stream->stream_id) % SLOTS];
 }
 
-/* Return the slot of the event's entity for a rule, or NULL if the rule is no limit that applies to it */
-static uint64 *
-horizon_of(const RaStream *stream, const RaRule *rule, const RaBatchEvent *event)
+/* May the event's screen have missed an unchecked row of this entity? */
+static bool
+may_have_missed(const RaStream *stream, const RaBatchEvent *event, RaEntityId id)
+{
+	return id.present && (event->xid < stream->inherited_horizon ||
+						  (horizons != NULL && event->xid < *slot_of(stream, id)));
+}
+
+/* Return the event's entity for a limit.  It is absent for other rules. */
+static RaEntityId
+limited_entity(const RaRule *rule, const RaBatchEvent *event)
 {
 	if (!rule->is_limit || rule->limit.feature == NULL)
-		return NULL;
-	return slot_of(stream, event->lookups[rule->limit.feature->lookup]);
+		return (RaEntityId) {false};
+	return event->lookups[rule->limit.feature->lookup];
 }
 
 /* Does the change from "old" to "row" add to a limit? */
@@ -87,14 +119,12 @@ is_concurrent_update(RaStream *stream, const RaBatchEvent *event)
 
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		const uint64 *horizon;
+		RaEntityId	id;
 
 		if (!rule->is_limit || rule->limit.feature == NULL)
 			continue;
-		horizon = slot_of(stream, ra_entity_id(fs, &fs->lookups[rule->limit.feature->lookup].columns,
-											   &event->row));
-		if (horizon != NULL && event->xid < *horizon &&
-			raises_limit(rs, rule, &event->old, &event->row))
+		id = ra_entity_id(fs, &fs->lookups[rule->limit.feature->lookup].columns, &event->row);
+		if (may_have_missed(stream, event, id) && raises_limit(rs, rule, &event->old, &event->row))
 			return true;
 	}
 	return false;
@@ -107,15 +137,19 @@ ra_unchecked_score_updates(RaStream *stream)
 	bool		may_fail = stream->rs->fs.nature.may_fail;
 	RaTrial		trial;
 
-	if (horizons == NULL || !stream->rs->has_limits)
+	if (!stream->rs->has_limits)
 		return;
+	if (!stream->has_inherited)
+		inherit_horizon(stream);
 	if (may_fail)
 		ra_trial_begin(&trial);
 	for (RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
 	{
 		/* ra_unchecked_mark_concurrent() takes the events that have a ruling */
 		if (event->op != RA_OP_UPDATE || !event->usable || !event->row.timed || event->refused ||
-			event->unchecked || event->ruling != NULL || !is_concurrent_update(stream, event))
+			event->unchecked || event->ruling != NULL ||
+			(horizons == NULL && event->xid >= stream->inherited_horizon) ||
+			!is_concurrent_update(stream, event))
 			continue;
 		event->limits_only = !event->score;
 		event->score = event->unchecked = event->concurrent = true;
@@ -131,7 +165,6 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 	RaFeed	   *feed = &stream->feed;
 	MemoryContext caller;
 	List	   *unchecked = NIL;
-	uint64	   *horizon;
 	ListCell   *lc;
 
 	if (!rs->has_limits)
@@ -142,11 +175,8 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 			continue;
 		if (event->unchecked && !event->concurrent)
 			unchecked = lappend(unchecked, event);
-		for (int r = 0; horizons != NULL && event->ruling != NULL && r < rs->nrules; r++)
-		{
-			if ((horizon = horizon_of(stream, &rs->rules[r], event)) != NULL)
-				event->concurrent |= !event->unchecked && event->xid < *horizon;
-		}
+		for (int r = 0; (event->ruling != NULL || event->within_limits) && !event->unchecked && r < rs->nrules; r++)
+			event->concurrent |= may_have_missed(stream, event, limited_entity(&rs->rules[r], event));
 		event->unchecked |= event->concurrent;
 	}
 	if (unchecked == NIL)
@@ -157,14 +187,16 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 		RegisterXactCallback(end_transaction, NULL);
 		horizons = MemoryContextAllocZero(TopMemoryContext, SLOTS * sizeof(uint64));
 	}
-	pending_horizon = U64FromFullTransactionId(ReadNextFullTransactionId());
+	stream->batch.horizon = pending_horizon = U64FromFullTransactionId(ReadNextFullTransactionId());
 	caller = MemoryContextSwitchTo(TopTransactionContext);
 	foreach(lc, unchecked)
 	{
 		for (int r = 0; r < rs->nrules; r++)
 		{
-			if ((horizon = horizon_of(stream, &rs->rules[r], lfirst(lc))) != NULL)
-				pending_slots = lappend(pending_slots, horizon);
+			RaEntityId	id = limited_entity(&rs->rules[r], lfirst(lc));
+
+			if (id.present)
+				pending_slots = lappend(pending_slots, slot_of(stream, id));
 		}
 	}
 	MemoryContextSwitchTo(caller);

@@ -20,6 +20,7 @@
 #include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
+#include "utils/xid8.h"
 
 #include "alerts/rows.h"
 #include "base/kept_plan.h"
@@ -120,6 +121,7 @@ ra_statistics_written(HTAB *streams, bool written, bool rules)
 			stream->total.skipped += stream->batch.skipped;
 			stream->total.repeated += stream->batch.repeated;
 			stream->total.snoozed += stream->batch.snoozed;
+			stream->total.horizon = Max(stream->total.horizon, stream->batch.horizon);
 		}
 		memset(&stream->batch, 0, sizeof(stream->batch));
 		stream->feed.events = NULL;
@@ -231,11 +233,11 @@ flush_streams(HTAB *streams)
 	hash_seq_init(&seq, streams);
 	while ((stream = hash_seq_search(&seq)) != NULL)
 	{
-		Oid			types[17] = {INT4OID, INT8OID, INT8OID, INT8OID, INT8OID, INT8OID, TEXTOID,
+		Oid			types[18] = {INT4OID, INT8OID, INT8OID, INT8OID, INT8OID, INT8OID, TEXTOID,
 		TIMESTAMPTZOID, TIMESTAMPTZOID, TEXTOID, INT8OID, TEXTOID, TEXTOID, INT8OID,
-		TIMESTAMPTZOID, TIMESTAMPTZOID, TIDOID};
-		Datum		values[17];
-		char		nulls[18] = "                 ";
+		TIMESTAMPTZOID, TIMESTAMPTZOID, XID8OID, TIDOID};
+		Datum		values[18];
+		char		nulls[19] = "                  ";
 		char	   *problem = stream->rs != NULL ? ra_ruleset_problem(stream->rs, false) : NULL;
 		ItemPointer place = &stream->stat_place;
 
@@ -272,7 +274,9 @@ flush_streams(HTAB *streams)
 		values[13] = Int64GetDatum(stream->total.snoozed + stream->batch.snoozed);
 		values[14] = TimestampTzGetDatum(stream->order.ours.any);
 		values[15] = TimestampTzGetDatum(stream->order.ours.change);
-		values[16] = PointerGetDatum(place);
+		values[16] = FullTransactionIdGetDatum(FullTransactionIdFromU64(Max(stream->total.horizon,
+																			stream->batch.horizon)));
+		values[17] = PointerGetDatum(place);
 
 		if (ItemPointerIsValid(place) &&
 			ra_update_at(place,
@@ -287,9 +291,10 @@ flush_streams(HTAB *streams)
 									  " last_skip_plain = coalesce($12, last_skip_plain),"
 									  " problem_plain = $13, snoozed = snoozed + $14,"
 									  " last_arrival = greatest($15, last_arrival),"
-									  " last_change = greatest($16, last_change)"
-									  " WHERE ctid = $17 AND stream_id = $1 RETURNING ctid",
-									  17, types), values, nulls))
+									  " last_change = greatest($16, last_change),"
+									  " horizon = greatest($17, horizon)"
+									  " WHERE ctid = $18 AND stream_id = $1 RETURNING ctid",
+									  18, types), values, nulls))
 			continue;
 
 		/* its first row, or VACUUM FULL has moved it */
@@ -298,9 +303,9 @@ flush_streams(HTAB *streams)
 										  " processed, scored, alerts, folded, skipped, last_skip,"
 										  " last_event_time, last_processed_at, problem, repeated,"
 										  " last_skip_plain, problem_plain, snoozed,"
-										  " last_arrival, last_change, skipped_at)"
+										  " last_arrival, last_change, skipped_at, horizon)"
 										  " SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11,"
-										  " $12, $13, $14, $15, $16, CASE WHEN $6 > 0 THEN $9 END"
+										  " $12, $13, $14, $15, $16, CASE WHEN $6 > 0 THEN $9 END, $17"
 										  " WHERE EXISTS (SELECT FROM risk_alert.stream WHERE stream_id = $1)"
 										  " ON CONFLICT (stream_id) DO UPDATE SET"
 										  " processed = s.processed + EXCLUDED.processed,"
@@ -319,8 +324,9 @@ flush_streams(HTAB *streams)
 										  " problem_plain = EXCLUDED.problem_plain,"
 										  " snoozed = s.snoozed + EXCLUDED.snoozed,"
 										  " last_arrival = greatest($15, s.last_arrival),"
-										  " last_change = greatest($16, s.last_change)"
-										  " RETURNING ctid", 16, types),
+										  " last_change = greatest($16, s.last_change),"
+										  " horizon = greatest($17, s.horizon)"
+										  " RETURNING ctid", 17, types),
 							 values, nulls, false, 0) != SPI_OK_INSERT_RETURNING)
 			elog(ERROR, "could not write statistics of stream %d", stream->stream_id);
 		if (SPI_processed == 1)

@@ -8,7 +8,7 @@ use RiskAlert;
 use Session;
 use Test::More;
 
-my $node = new_node('main', conf => 'risk_alert.batch_size = 2');
+my $node = new_node('main', conf => "risk_alert.batch_size = 2\nmax_prepared_transactions = 2");
 
 sub sql { return $node->safe_psql('postgres', "SET client_min_messages = error; $_[0]"); }
 
@@ -73,6 +73,30 @@ is(alerts_after(11, force(111, 600), 'UPDATE pay SET amount = 450 WHERE id = 112
 	'111', '  and also if the other payment is updated after it');
 is(alerts_after(12, q{INSERT INTO pay SELECT 120 + n, 12, 300, CASE n WHEN 0 THEN 'paid' ELSE 'offline' END FROM generate_series(0, 3) n;}),
 	'123', 'of forced rows with equal times, those that fit raise no alert');
+is(alerts_after(15, q{INSERT INTO pay VALUES (151, 15, 400, 'open'), (152, 15, 700, 'offline');},
+		'UPDATE pay SET amount = 399 WHERE id = 151;'),
+	'152', 'a forced INSERT counts a payment of the same time that is updated after it');
+alerts_after(16, q{INSERT INTO pay VALUES (161, 16, 400, 'open');});
+is(alerts_after(16, q{INSERT INTO pay SELECT 162, 16, 700, 'offline', at FROM pay WHERE id = 161;},
+		'UPDATE pay SET amount = 399 WHERE id = 161;'),
+	'162', '  also if that payment is from an earlier batch');
+
+# A forced row of the same time is stored between a payment's screen and the end of its statement
+sql(q{CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
+	CREATE TRIGGER "0_pause" AFTER INSERT ON pay FOR EACH ROW WHEN (NEW.id = 211) EXECUTE FUNCTION pause()});
+my $payer = session($node);
+$session = session($node);
+$session->query_safe('SELECT pg_advisory_lock(1)');
+$worker = stop_worker($node);
+$payer->query_until(qr/begun/, "\\echo begun\nINSERT INTO pay VALUES (211, 21, 900, 'paid', current_date);\n");
+wait_until($node, q{SELECT count(*) = 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted});
+sql(q{INSERT INTO pay VALUES (212, 21, 101, 'offline', current_date)});
+$session->quit;
+$payer->query_safe('DROP TRIGGER "0_pause" ON pay');
+$payer->quit;
+kill('CONT', $worker);
+drain($node);
+is(alerts_after(21, 'SELECT'), '212', 'a forced INSERT counts a payment of the same time that arrives after it');
 
 # An UPDATE that keeps the payment's terms is uncommitted while a forced row is scored
 sub alerts_after_race
@@ -92,7 +116,24 @@ is(alerts_after_race(8, 101, q{kind = 'cash'}), '81', 'a concurrent UPDATE that 
 is(alerts_after_race(9, 100, q{kind = 'cash'}), '', '  but not if it fits');
 is(alerts_after_race(13, 101, q{kind = 'cash'}, q{UPDATE pay SET kind = 'shop' WHERE id = 131;}), '', '  nor if it is undone');
 is(alerts_after_race(14, 101, q{kind = 'cash'}, 'DELETE FROM pay WHERE id = 141;'), '', '  nor if the row is deleted');
-is(alerts_after_race(10, 1001, q{status = 'paid'}), '102', '  nor if it adds nothing');
+is(alerts_after_race(22, 101, q{kind = 'cash'},
+		'WITH gone AS (DELETE FROM pay WHERE id = 221 RETURNING *) INSERT INTO pay TABLE gone;'),
+	'221', '  unless it is inserted again');
+is(alerts_after_race(10, 1001, q{status = 'paid'}), '102', 'a concurrent UPDATE that adds nothing raises no alert');
+
+# The server crashes after the forced rows are scored, and before the payments that missed them commit
+sql(q{INSERT INTO pay VALUES (191, 19, 900, 'open', now(), 'shop')});
+sql('BEGIN;' . paid(171, 17, 900) . paid(181, 18, 900) . "PREPARE TRANSACTION 'inserts'");
+sql(q{BEGIN; UPDATE pay SET kind = 'cash' WHERE id = 191; PREPARE TRANSACTION 'update'});
+is(alerts_after(17, forced(172, 17, 101), forced(182, 18, 100), forced(192, 19, 101)), '', 'the forced rows fit');
+sql(paid(201, 20, 1) . "UPDATE pay SET amount = 1001, status = 'offline' WHERE id = 201");
+drain($node);	# an alert makes the worker's position durable, so the forced rows are not scored again
+$node->stop('immediate');
+$node->start;
+is(alerts_after(17, q{COMMIT PREPARED 'inserts'; COMMIT PREPARED 'update'}), '171',
+	'after a restart, a payment that missed a forced row raises the alert');
+is(alerts_after(19, 'SELECT'), '191', '  and so does an UPDATE');
+is(alerts_after(18, 'SELECT'), '', '  but not a payment that fits');
 
 # The batch fails once, when it writes its alert
 sql(q{CREATE SEQUENCE tries; GRANT ALL ON tries TO PUBLIC;
@@ -101,5 +142,40 @@ sql(q{CREATE SEQUENCE tries; GRANT ALL ON tries TO PUBLIC;
 	CREATE TRIGGER fail_once BEFORE INSERT ON risk_alert.alert FOR EACH ROW EXECUTE FUNCTION fail_once()});
 is(alerts_after(2, paid(21, 2, 900), forced(22, 2, 101)), '22', 'a repeated batch blames no payment that was in order');
 is(sql('SELECT last_value FROM tries'), 2, '  and the batch was repeated');
+
+# An UPDATE that meets a locked reference is left to the worker.  The lowered maximum shows if it evaluates the limit.
+sql(q{CREATE TABLE rates (currency text PRIMARY KEY, rate int);
+	INSERT INTO rates VALUES ('EUR', 1);
+	CREATE TABLE wires (id int PRIMARY KEY, account int, amount int, currency text, cap int, decision text,
+		at timestamptz DEFAULT now());
+	CREATE INDEX ON wires (account, at);
+	SELECT risk_alert.watch('wires', 'at');
+	SELECT risk_alert.create_reference('wires', 'fx', 'rates', 'fx.currency = event.currency');
+	SELECT risk_alert.add_screen('wires', decision_column => 'decision');
+	SELECT risk_alert.create_limit('wires', 'daily', 'account', 'amount * fx.rate', '1 day', 'coalesce(cap, 1000)'::text);
+	SELECT risk_alert.create_rule('wires', 'large', 'amount > 800', decision => 'review');
+	SELECT risk_alert.alter_stream('wires', review_within => '1 day')});
+sql(q{INSERT INTO wires VALUES (1, 1, 900, 'EUR'), (2, 2, 100, 'EUR')});
+drain($node);
+sql(q{SELECT risk_alert.alter_limit('wires', 'daily', maximum => 'coalesce(cap, 500)'::text)});
+
+# Runs a statement that has to wait for the referenced table, and returns the rules of a row's alert
+sub rules_after_lock
+{
+	my ($id, $statement) = @_;
+	my ($locker, $writer) = (session($node), session($node));
+
+	$locker->query_safe('BEGIN; LOCK rates');
+	$writer->query_until(qr/begun/, "\\echo begun\n$statement;\n");
+	wait_until($node, q{SELECT count(*) = 1 FROM pg_stat_activity WHERE backend_type = 'client backend' AND wait_event_type = 'Lock'});
+	$locker->query_safe('COMMIT');
+	$writer->query_safe('SELECT');
+	$_->quit for $locker, $writer;
+	drain($node);
+	return sql("SELECT rules FROM risk_alert.alert_events WHERE stream = 'wires' AND event_key = '$id'");
+}
+is(rules_after_lock(1, q{SELECT risk_alert.approve_event('wires', '1')}), '{large}',
+	'a verdict during a lock is not compared with the limit again');
+is(rules_after_lock(2, 'UPDATE wires SET cap = 50 WHERE id = 2'), '{daily}', '  but an UPDATE of the maximum is');
 
 done_testing();
