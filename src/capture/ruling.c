@@ -28,6 +28,8 @@
 #define RULING_WITHIN_LIMITS 0x08
 #define RULING_FLAGS 0xF8
 
+StaticAssertDecl((RA_RULING_PASSED & RULING_FLAGS) == 0, "RaRulingAlert overlaps the flags");
+
 typedef struct RulingHead
 {
 	uint8		format;

@@ -53,6 +53,7 @@
 #include "screen/refusal/refused.h"
 #include "worker/batch.h"
 #include "worker/lane.h"
+#include "worker/protection/unchecked.h"
 #include "worker/share.h"
 #include "worker/stats/statistics.h"
 #include "worker/tick.h"
@@ -1001,6 +1002,9 @@ process_batch(RaLane *lane, Snapshot snapshot)
 					/* the old version is not at hand, so any column may have changed */
 					event->rescores = stream->rs != NULL && stream->rs->rescored != NIL;
 					event->score = ra_needs_rescoring(event) || event->rescores;
+					event->limits_only = !event->score && event->unchecked && stream->rs != NULL &&
+						ra_unchecked_is_current(stream->rs, &event->row);
+					event->score |= event->limits_only;
 					event->arrived = false;
 					break;
 				case RA_NET_IMAGE:

@@ -43,6 +43,7 @@ static HTAB *layouts;
 
 static bool is_unchecked(const RaBatchEvent *event);
 static bool changes_maximum(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
+static bool changes_limited(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
 static bool changes_rescored(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
 static bool differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, const RaRow *row);
 static void merge_unchecked(RaBatchEvent *event, const RaBatchEvent *other);
@@ -118,6 +119,7 @@ ra_events_replace(RaStream *stream, const RaQueueEvent *queued, Snapshot snapsho
 	RaBatchEvent *event = &stream->feed.events[stream->feed.nevents - 1];
 	const char *data = queued->data;
 	const char *end = queued->data + queued->len;
+	RaRow		inserted = event->row;
 
 	outdate_verdict(event);
 	if (event->ruling != NULL)
@@ -129,6 +131,9 @@ ra_events_replace(RaStream *stream, const RaQueueEvent *queued, Snapshot snapsho
 	if (unpack_row(stream, map, &data, end, &event->row) != RA_IMAGE_COMPLETE)
 		(void) ra_reread_row(&stream->rs->fs, &event->row, snapshot);
 	event->usable = true;
+
+	/* the rulings of the UPDATEs in between are not known, and one of them may have been forced */
+	event->unchecked |= changes_limited(stream->rs, &inserted, &event->row);
 }
 
 void
@@ -213,11 +218,11 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 			differs_from_reservation(&rs->fs, &event->old, &event->row);
 	if (event->ruling != NULL && event->ruling->within_limits)
 	{
-		/* the check of the stored row does not refuse an UPDATE that only changes its maximum */
+		/* an UPDATE that lowers the row's maximum is never refused, so the worker must check it */
 		event->within_limits = old_known && image == RA_IMAGE_COMPLETE &&
 			(queued->op == RA_OP_INSERT || !changes_maximum(rs, &event->old, &event->row));
 
-		/* such an INSERT's ruling says nothing else, and every decision must raise an alert */
+		/* drop an INSERT's ruling, since "raised" would suppress alerts that do not stop the payment */
 		if (queued->op == RA_OP_INSERT && event->ruling->alert == RA_RULING_NONE)
 			event->ruling = NULL;
 	}
@@ -254,7 +259,8 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 
 /*
  * Return true if no screen has checked a queued row against the limits: an INSERT without a ruling,
- * an UPDATE that has raised a value, or a confirmation that differs from its reservation.
+ * an UPDATE that has raised a value, or a confirmation that differs from its reservation.  The caller
+ * makes an exception for "within_limits".
  */
 static bool
 is_unchecked(const RaBatchEvent *event)
@@ -438,10 +444,10 @@ ra_events_settle(RaStream *stream)
 					event->rescores = changes_rescored(stream->rs, &at->removal->row, &event->row);
 					event->score = ra_needs_rescoring(event) || event->rescores;
 
-					/* the DELETE is unchecked if it has taken the place of an unchecked UPDATE */
+					/* the limits also matter if an UPDATE that had to be scored was merged into the DELETE */
 					event->limits_only = !event->score &&
-						(at->removal->unchecked ||
-						 (event->unchecked && changes_limited(stream->rs, &at->removal->row, &event->row)));
+						(at->removal->unchecked || at->removal->within_limits ||
+						 changes_limited(stream->rs, &at->removal->row, &event->row));
 					merge_unchecked(event, at->removal);
 					event->score |= event->limits_only;
 					event->arrived = false;
@@ -523,6 +529,7 @@ merge_unchecked(RaBatchEvent *event, const RaBatchEvent *other)
 		(other->unchecked && !other->concurrent);
 
 	event->unchecked |= other->unchecked;
+	event->within_limits |= other->within_limits;
 	event->concurrent = event->unchecked && !forced;
 }
 

@@ -389,8 +389,8 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 
 	/* but do evaluate limits that use a reference, which may have supplied the row's entity after it was screened */
 	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
-		rule->idle = event->limits_only ? !rule->is_limit :
-			rule->idle && !ra_limit_is_joined(rs, rule, PG_UINT32_MAX);
+		rule->idle = (event->limits_only && !rule->is_limit) ||
+			(rule->idle && !ra_limit_is_joined(rs, rule, PG_UINT32_MAX));
 	ra_score_predicted(rs, score);
 	ra_timers_owe(rs, &event->row, score);
 	ra_idle_limits(rs, false);

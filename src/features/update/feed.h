@@ -31,8 +31,7 @@ typedef struct RaBatchEvent
 	bool		unchecked;		/* true if the row may add to a limit that no screen has checked it against, or if its
 								 * screen may have missed such a row (worker/protection/unchecked.c) */
 	bool		concurrent;		/* true if it is unchecked only because its screen may have missed such a row */
-	bool		within_limits;	/* true if the row has passed the limits as it was stored, although no screen's
-								 * result is known */
+	bool		within_limits;	/* true if the row could not be measured, but passed the limits once it was stored */
 	bool		limits_only;	/* true if only limits are evaluated, since what they count may have changed */
 	bool		released;		/* true for an UPDATE that turns a draft or void row into a payment */
 	bool		arrived;		/* true for an INSERT of a new row, which goes behind all rows of equal time */

@@ -152,7 +152,7 @@ compare_limit(Comparison *comparison, int r)
 	}
 
 	/*
-	 * The row does not see payments of its own time that are behind it.  That matters if it was
+	 * The row does not see payments of its own time that arrived after it.  That matters if it was
 	 * updated, or if such a payment is from another transaction, whose screen may have missed it.
 	 */
 	last = last_event_at(comparison, rule, time);

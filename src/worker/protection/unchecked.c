@@ -19,6 +19,7 @@
 #include "utils/memutils.h"
 #include "utils/xid8.h"
 
+#include "features/compute/look.h"
 #include "features/eval/trial.h"
 #include "rules/newrow/raised.h"
 #include "worker/protection/unchecked.h"
@@ -201,6 +202,18 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 	}
 	MemoryContextSwitchTo(caller);
 	list_free(unchecked);
+}
+
+bool
+ra_unchecked_is_current(const RaRuleSet *rs, const RaRow *row)
+{
+	for (const RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit && rule->limit.feature != NULL && row->timed &&
+			row->time > ra_feature_lower(rule->limit.feature, GetCurrentTransactionStartTimestamp()))
+			return true;
+	}
+	return false;
 }
 
 bool

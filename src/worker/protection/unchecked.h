@@ -21,6 +21,9 @@ extern void ra_unchecked_score_updates(RaStream *stream);
  */
 extern void ra_unchecked_mark_concurrent(RaStream *stream);
 
+/* Is the row in the present window of any limit? */
+extern bool ra_unchecked_is_current(const RaRuleSet *rs, const RaRow *row);
+
 /*
  * Is this an unchecked UPDATE that adds to a limit which has fired for it?  It deserves a new alert
  * even if the row has had one.  Call after ra_trial_begin().

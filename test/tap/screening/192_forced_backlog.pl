@@ -121,6 +121,22 @@ is(alerts_after_race(22, 101, q{kind = 'cash'},
 	'221', '  unless it is inserted again');
 is(alerts_after_race(10, 1001, q{status = 'paid'}), '102', 'a concurrent UPDATE that adds nothing raises no alert');
 
+alerts_after(23, q{INSERT INTO pay VALUES (231, 23, 100, 'open');});
+$session = session($node);
+$session->query_safe(q{BEGIN; DELETE FROM pay WHERE id = 231; INSERT INTO pay VALUES (231, 23, 900, 'open')});
+alerts_after(23, forced(232, 23, 101));
+$session->query_safe('COMMIT');
+$session->quit;
+is(alerts_after(23, 'SELECT'), '231', 'a concurrent DELETE and INSERT that raise an amount raise the alert');
+
+# In a transaction of more than ten batches, the worker scores only the last version of each row
+is(alerts_after(24, 'BEGIN;', q{INSERT INTO pay SELECT n, n, 1, 'open' FROM generate_series(10000, 11100) n;},
+		q{INSERT INTO pay VALUES (241, 24, 100, 'open');}, force(241, 1001), 'COMMIT'),
+	'241', 'a row that a large transaction inserts and then forces raises an alert');
+alerts_after(25, q{INSERT INTO pay VALUES (251, 25, 100, 'open');});
+is(alerts_after(25, 'BEGIN; DELETE FROM pay WHERE id = 251 OR id >= 10000;', forced(251, 25, 1001), 'COMMIT'),
+	'251', '  and so does one that it deletes and inserts as forced');
+
 # The server crashes after the forced rows are scored, and before the payments that missed them commit
 sql(q{INSERT INTO pay VALUES (191, 19, 900, 'open', now(), 'shop')});
 sql('BEGIN;' . paid(171, 17, 900) . paid(181, 18, 900) . "PREPARE TRANSACTION 'inserts'");
@@ -176,6 +192,8 @@ sub rules_after_lock
 }
 is(rules_after_lock(1, q{SELECT risk_alert.approve_event('wires', '1')}), '{large}',
 	'a verdict during a lock is not compared with the limit again');
+unlike(rules_after_lock(1, 'BEGIN; UPDATE wires SET amount = 899 WHERE id = 1; UPDATE wires SET amount = 898 WHERE id = 1; COMMIT'),
+	qr/daily/, '  nor are two UPDATEs that add nothing');
 is(rules_after_lock(2, 'UPDATE wires SET cap = 50 WHERE id = 2'), '{daily}', '  but an UPDATE of the maximum is');
 
 done_testing();
