@@ -76,4 +76,11 @@ kill('CONT', $worker);
 is(alerts_after(6, 'SELECT'), '64: 1200 is over the limit of 1000', 'a repeated batch blames no payment that was in order');
 is(sql('SELECT last_value FROM tries'), 2, '  and the batch was repeated');
 
+# A transaction of more than ten batches deletes a row, and inserts it with a higher amount in a later batch
+$node->append_conf('postgresql.conf', 'risk_alert.batch_size = 2');
+$node->restart;
+alerts_after(10, 'INSERT INTO pay VALUES (101, 10, 100); INSERT INTO pay SELECT n, n, 1 FROM generate_series(1000, 1100) n');
+is(alerts_after(10, 'BEGIN; DELETE FROM pay WHERE id = 101; DELETE FROM pay WHERE id >= 1000; INSERT INTO pay VALUES (101, 10, 1001); COMMIT'),
+	'101: 1001 is over the limit of 1000', 'a row that a large transaction replaces raises an alert');
+
 done_testing();

@@ -133,9 +133,6 @@ is(alerts_after(23, 'SELECT'), '231', 'a concurrent DELETE and INSERT that raise
 is(alerts_after(24, 'BEGIN;', q{INSERT INTO pay SELECT n, n, 1, 'open' FROM generate_series(10000, 11100) n;},
 		q{INSERT INTO pay VALUES (241, 24, 100, 'open');}, force(241, 1001), 'COMMIT'),
 	'241', 'a row that a large transaction inserts and then forces raises an alert');
-alerts_after(25, q{INSERT INTO pay VALUES (251, 25, 100, 'open');});
-is(alerts_after(25, 'BEGIN; DELETE FROM pay WHERE id = 251 OR id >= 10000;', forced(251, 25, 1001), 'COMMIT'),
-	'251', '  and so does one that it deletes and inserts as forced');
 
 # The server crashes after the forced rows are scored, and before the payments that missed them commit
 sql(q{INSERT INTO pay VALUES (191, 19, 900, 'open', now(), 'shop')});
