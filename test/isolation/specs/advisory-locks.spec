@@ -76,5 +76,5 @@ permutation alock ashared abegin axact aunlock bshared(*) acommit aunshare bunsh
 permutation abegin axact ashared alock acommit bshared aunlock aunshare bunshare
 # both kinds: the transaction's stays, and nothing after it
 permutation abegin alock axact aall btry acommit centries bshared bunshare
-# a deadlock: the session that looks for one first is the one to fail
-permutation bbegin cbegin bother cxact bxact cother(bxact) bcommit ccommit
+# a deadlock: the session that looks for one first is the one to fail.  ccommit waits for that failure.
+permutation bbegin cbegin bother cxact bxact cother(bxact) ccommit bcommit
