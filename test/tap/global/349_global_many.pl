@@ -7,6 +7,7 @@ use warnings FATAL => 'all';
 use GlobalCluster;
 use PostgreSQL::Test::Utils;
 use RiskAlert;
+use Session;
 use Test::More;
 use ZooKeeper;
 
@@ -37,6 +38,7 @@ append_to_file($script, q{\set id :client_id + 1
 BEGIN;
 SELECT risk_alert.global_execute('node_b', 'UPDATE account SET balance = balance - 1 WHERE id = $1::int', ARRAY[:id::text]);
 SELECT risk_alert.global_execute('node_c', 'UPDATE account SET balance = balance + 1 WHERE id = $1::int', ARRAY[:id::text]);
+SELECT pg_advisory_lock_shared(1), pg_advisory_unlock_shared(1);
 COMMIT;
 });
 
@@ -68,13 +70,18 @@ sub moved
 	return join(' ', map { $_->safe_psql('postgres', 'SELECT abs(sum(balance) - 200 * 1000) FROM account') } ($node_b, $node_c));
 }
 
-# ZooKeeper pauses until all of them wait for it
+# ZooKeeper pauses until all of them wait for it.  They connect first, since on a busy machine that
+# takes longer than ZooKeeper's session lasts.
 sub pile_up
 {
+	my $gate = session($node_a);
 	my $run;
 
-	$zookeeper->pause;
+	$gate->query_safe('SELECT pg_advisory_lock(1)');
 	$run = pgbench(1);
+	wait_until($node_a, q{SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted}, $sessions);
+	$zookeeper->pause;
+	$gate->quit;
 	ok(wait_until($node_a, $waiting, $sessions), "$sessions sessions wait for the decision");
 	return $run;
 }
