@@ -220,7 +220,12 @@ def failover(c):
         check(wait_for(lambda: address() == [(c.net.ip[new],)], 120) is not None, 'Patroni promotes the standby')
         check(wait_for(lambda: c.attempt('a', "SELECT * FROM risk_alert.on_node('node_c', 'SELECT 1') t (one int)")[0] == [(1,)], 120)
               is not None, 'the other nodes reach it')
-    under_load(c, lambda: c.net.drop(c.net.split([old], c.beside([old]))), await_promotion, recovery=180)
+
+    def heal():
+        """Patroni restarts the old primary, and libpq tries no further host if one closes a connection as it opens"""
+        c.net.drop([])
+        check(wait_for(lambda: c.has_standby('c'), 180) is not None, 'the old primary becomes a standby')
+    under_load(c, lambda: c.net.drop(c.net.split([old], c.beside([old]))), await_promotion, heal, recovery=180)
 
 
 def forgotten(c):
