@@ -551,7 +551,8 @@ SELECT format('PREPARE TRANSACTION %L', :'one' || ':1') AS prepare \gset
 DO $$
 BEGIN
     FOR i IN 1..1000 LOOP
-        EXIT WHEN NOT EXISTS (SELECT FROM pg_prepared_xacts WHERE gid LIKE 'ra:risk_alert:%');
+        EXIT WHEN NOT EXISTS (SELECT FROM pg_prepared_xacts WHERE gid LIKE 'ra:risk_alert:%')
+            AND (SELECT aborted > 0 FROM risk_alert.stat_recovery);
         PERFORM pg_sleep(0.05);
     END LOOP;
 END
