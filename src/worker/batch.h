@@ -53,8 +53,6 @@ typedef struct RaStream
 	uint64		generation;		/* of the configuration when rs was fetched */
 	RaFeed		feed;			/* its windows, and the events of the batch at hand */
 	RaOrder		order;
-	int64		earliest_unchecked; /* earliest event time of the unchecked rows that were scored
-									 * during the present large transaction, or 0 */
 	uint64		locked_in;		/* the batch for which we have locked its table ... */
 	uint64		ready_in;		/* ... and for which nothing else holds its events up */
 	uint64		blocked_in;		/* the batch in which we did not get its locks ... */

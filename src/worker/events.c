@@ -23,6 +23,7 @@
 #include "rules/score/lifecycle.h"
 #include "worker/batch.h"
 #include "worker/outcomes.h"
+#include "worker/protection/unchecked.h"
 #include "worker/stats/inputs.h"
 
 /* A layout of captured rows, and where its columns go in a rule set */
@@ -477,6 +478,8 @@ ra_events_settle(RaStream *stream)
 					merge_unchecked(event, at->removal);
 					event->score |= event->limits_only;
 					event->arrived = false;
+					event->reinserted = true;
+					ra_unchecked_score_change(stream, event);
 					at->rescored = event->score ? e : -1;
 					at->event = at->deleted;
 					if (at->event >= 0)

@@ -37,8 +37,8 @@ typedef struct RaBatchEvent
 	bool		limits_only;	/* true if only limits are evaluated, since what they count may have changed */
 	bool		released;		/* true for an UPDATE that turns a draft or void row into a payment */
 	bool		arrived;		/* true for an INSERT of a new row, which goes behind all rows of equal time */
-	bool		reinserted;		/* true for an INSERT of a row that its large transaction has
-								 * deleted, perhaps in an earlier batch */
+	bool		reinserted;		/* true for an INSERT of a row that its transaction has deleted,
+								 * as when the row moves to another partition */
 	bool		reread;			/* true if the queue lacked values, so "row" is from the table */
 	bool		gone;			/* true if a later event of the batch deletes the row, or corrects it
 								 * (worker/overtaken.c) */

@@ -7,8 +7,13 @@
  * row is scored.  So the worker remembers, by entity, which transactions had begun when it last
  * scored an unchecked row, and compares their payments with the limits again.
  *
- * Only the stream's latest horizon is stored, in stream_stat, together with the worker's position
- * in the queue.  A new worker applies that horizon to all entities of the stream.
+ * A comparison can also miss a row that a transaction deletes and inserts again, as when it moves
+ * to another partition: windows may lack the row from that commit until its INSERT is processed.
+ * So such a row is compared too, if it could have counted in a comparison made meanwhile.
+ *
+ * All this is kept in memory.  Only the stream's latest horizon (see Slot) is stored, in
+ * stream_stat, together with the worker's position in the queue.  A new worker applies that horizon
+ * to all entities of the stream, and to rows of any age.
  */
 #include "postgres.h"
 
@@ -25,38 +30,86 @@
 #define SLOTS 131072
 
 /*
- * For each entity, by hash: the next transaction ID at the time when its last unchecked row was
- * scored.  A payment with a lower ID may have missed that row.  Entities that share a slot cause
- * only needless comparisons.
+ * What is known about the comparisons for the entities with one hash.  A horizon is the next
+ * transaction ID at some moment, so a transaction with a lower ID had begun by then.  Entities that
+ * share a slot cause only needless comparisons.
  */
-static uint64 *horizons = NULL;
+typedef struct Slot
+{
+	uint64		unchecked;		/* horizon when the last forced or replicated row was compared */
+	uint64		compared;		/* the same, but concurrent payments count too */
+	int64		earliest;		/* earliest event time among the compared rows that an unprocessed
+								 * transaction may have overlapped */
+} Slot;
+
+static Slot *slots = NULL;
+
+/* A comparison of this batch */
+typedef struct Pending
+{
+	Slot	   *slot;
+	int64		time;
+	bool		concurrent;
+} Pending;
 
 /*
- * Pointers to the horizons that become "pending_horizon" when the batch commits.  If they were set
- * earlier, a repeated batch would take its own payments for concurrent ones.  The batch's own
- * payments need no mark, because its unchecked rows count them.
+ * The comparisons are noted in their slots when the batch commits.  Otherwise a repeated batch
+ * would take its own payments for concurrent ones.  The batch's own payments need no mark, because
+ * its unchecked rows count them.
  */
-static List *pending_slots = NIL;
-static uint64 pending_horizon;
+static List *pending = NIL;
+
+/* The horizon of the last batch with a comparison; 0 until "slots" is allocated */
+static uint64 latest_horizon = 0;
+
+/* Return an ID such that the worker has processed all transactions before it */
+static uint64
+processed_before(void)
+{
+	uint64		xid = ra_main_lane->low->xmin;
+	ListCell   *lc;
+
+	foreach(lc, ra_side_lanes)
+	{
+		const RaLane *lane = lfirst(lc);
+
+		xid = Min(xid, lane->kind == RA_LANE_LARGE ? lane->xid : lane->low->xmin);
+	}
+	return xid;
+}
+
+static void
+note_comparisons(void)
+{
+	uint64		processed = processed_before();
+	ListCell   *lc;
+
+	foreach(lc, pending)
+	{
+		const Pending *comparison = lfirst(lc);
+		Slot	   *slot = comparison->slot;
+
+		if (slot->compared <= processed || comparison->time < slot->earliest)
+			slot->earliest = comparison->time;
+		slot->compared = latest_horizon;
+		if (!comparison->concurrent)
+			slot->unchecked = latest_horizon;
+	}
+}
 
 static void
 end_transaction(XactEvent event, void *arg)
 {
-	ListCell   *lc;
-
-	if (event == XACT_EVENT_COMMIT)
-	{
-		foreach(lc, pending_slots)
-			*(uint64 *) lfirst(lc) = pending_horizon;
-	}
+	if (event == XACT_EVENT_COMMIT && pending != NIL)
+		note_comparisons();
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT)
-		pending_slots = NIL;
+		pending = NIL;
 }
 
-static uint64 *
+static Slot *
 slot_of(const RaStream *stream, RaEntityId id)
 {
-	return &horizons[(id.hash.h[0] + stream->stream_id) % SLOTS];
+	return &slots[(id.hash.h[0] + stream->stream_id) % SLOTS];
 }
 
 /* May the event's screen have missed an unchecked row of this entity? */
@@ -64,7 +117,26 @@ static bool
 may_have_missed(const RaStream *stream, const RaBatchEvent *event, RaEntityId id)
 {
 	return id.present && (event->xid < stream->order.earlier_horizon ||
-						  (horizons != NULL && event->xid < *slot_of(stream, id)));
+						  (slots != NULL && event->xid < slot_of(stream, id)->unchecked));
+}
+
+/*
+ * May a comparison for this entity have missed the reinserted row?  The row must be recent enough
+ * to count for it, so that moving history raises no alerts for old excesses.
+ */
+static bool
+may_be_missed(const RaStream *stream, const RaBatchEvent *event, const RaFeature *feature,
+			  RaEntityId id)
+{
+	const Slot *slot;
+
+	if (!id.present)
+		return false;
+	if (event->xid < stream->order.earlier_horizon)
+		return true;
+	slot = slot_of(stream, id);
+	return event->xid < slot->compared &&
+		event->row.time > ra_feature_lower(feature, slot->earliest);
 }
 
 /* Return the event's entity for a limit.  It is absent for other rules. */
@@ -90,21 +162,7 @@ raises_limit(RaRuleSet *rs, const RaRule *rule, const RaRow *old, const RaRow *r
 							&(RaMeasured) {row, ids[1], measures[1]});
 }
 
-/*
- * The windows have lacked a reinserted row since its DELETE.  Is the row recent enough to count for
- * an unchecked row that was scored meanwhile?  If not, moving history must not raise alerts for it.
- */
-static bool
-is_in_reach(const RaStream *stream, const RaFeature *feature, const RaBatchEvent *event)
-{
-	int64		earliest = stream->earliest_unchecked;
-
-	if (earliest == 0 || earliest > event->came)
-		earliest = event->came;
-	return event->row.time > ra_feature_lower(feature, earliest);
-}
-
-/* Does a change add to a limit of an entity whose unchecked row it may have missed? */
+/* May a change and an unchecked row have exceeded a limit together, each unaware of the other? */
 static bool
 is_concurrent_change(RaStream *stream, const RaBatchEvent *event)
 {
@@ -118,42 +176,61 @@ is_concurrent_change(RaStream *stream, const RaBatchEvent *event)
 		if (!rule->is_limit || rule->limit.feature == NULL)
 			continue;
 		id = ra_entity_id(fs, &fs->lookups[rule->limit.feature->lookup].columns, &event->row);
-		if (may_have_missed(stream, event, id) &&
-			(event->reinserted ? is_in_reach(stream, rule->limit.feature, event) :
-			 raises_limit(rs, rule, &event->old, &event->row)))
+		if (event->reinserted ? may_be_missed(stream, event, rule->limit.feature, id) :
+			may_have_missed(stream, event, id) && raises_limit(rs, rule, &event->old, &event->row))
 			return true;
 	}
 	return false;
 }
 
-void
-ra_unchecked_score_changes(RaStream *stream)
+/* Apply the cheap tests that precede is_concurrent_change() */
+static bool
+is_candidate(const RaStream *stream, const RaBatchEvent *event)
 {
-	RaFeed	   *feed = &stream->feed;
-	bool		may_fail = stream->rs->fs.nature.may_fail;
+	if (!stream->rs->has_limits || !event->usable || !event->row.timed || event->refused ||
+		event->xid >= Max(latest_horizon, stream->order.earlier_horizon))
+		return false;
+
+	/* the other scored events are marked by ra_unchecked_mark_concurrent() */
+	return event->reinserted ? !event->score :
+		event->op == RA_OP_UPDATE && !event->unchecked && event->ruling == NULL;
+}
+
+static void
+score_changes(RaStream *stream, RaBatchEvent *events, int n)
+{
+	bool		in_trial = false;
 	RaTrial		trial;
 
-	if (!stream->rs->has_limits)
-		return;
-	if (ra_lane_active(stream->stream_id) == NULL)
-		stream->earliest_unchecked = 0;
-	if (may_fail)
-		ra_trial_begin(&trial);
-	for (RaBatchEvent *event = feed->events; event < feed->events + feed->nevents; event++)
+	for (RaBatchEvent *event = events; event < events + n; event++)
 	{
-		/* the other scored events are marked by ra_unchecked_mark_concurrent() */
-		bool		is_candidate = event->reinserted ? !event->score :
-			event->op == RA_OP_UPDATE && !event->unchecked && event->ruling == NULL;
-
-		if (!is_candidate || !event->usable || !event->row.timed || event->refused ||
-			(horizons == NULL && event->xid >= stream->order.earlier_horizon) ||
-			!is_concurrent_change(stream, event))
+		if (!is_candidate(stream, event))
+			continue;
+		if (!in_trial && stream->rs->fs.nature.may_fail)
+		{
+			ra_trial_begin(&trial);
+			in_trial = true;
+		}
+		if (!is_concurrent_change(stream, event))
 			continue;
 		event->limits_only = !event->score;
 		event->score = event->unchecked = event->concurrent = true;
 	}
-	if (may_fail)
+	if (in_trial)
 		ra_trial_end(&trial);
+}
+
+void
+ra_unchecked_score_changes(RaStream *stream)
+{
+	if (stream->rs->has_limits)
+		score_changes(stream, stream->feed.events, stream->feed.nevents);
+}
+
+void
+ra_unchecked_score_change(RaStream *stream, RaBatchEvent *event)
+{
+	score_changes(stream, event, 1);
 }
 
 void
@@ -162,7 +239,7 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 	const RaRuleSet *rs = stream->rs;
 	RaFeed	   *feed = &stream->feed;
 	MemoryContext caller;
-	List	   *unchecked = NIL;
+	List	   *compared = NIL;
 	ListCell   *lc;
 
 	if (!rs->has_limits)
@@ -171,41 +248,45 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 	{
 		if (!event->score || event->refused || (event->ruling != NULL && event->ruling->denied))
 			continue;
-		if (event->unchecked && !event->concurrent)
-			unchecked = lappend(unchecked, event);
-		if (event->unchecked)
-			continue;
-		for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
-			event->concurrent |= may_have_missed(stream, event, limited_entity(rule, event));
-		event->unchecked = event->concurrent;
+		if (!event->unchecked)
+		{
+			for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+				event->concurrent |= may_have_missed(stream, event, limited_entity(rule, event));
+			event->unchecked = event->concurrent;
+		}
+
+		/* if moved rows counted, each would bring still older ones into reach */
+		if (event->unchecked && event->row.timed && !(event->reinserted && event->concurrent))
+			compared = lappend(compared, event);
 	}
-	if (unchecked == NIL)
+	if (compared == NIL)
 		return;
 
-	if (horizons == NULL)
+	if (slots == NULL)
 	{
+		slots = MemoryContextAllocZero(TopMemoryContext, SLOTS * sizeof(Slot));
 		RegisterXactCallback(end_transaction, NULL);
-		horizons = MemoryContextAllocZero(TopMemoryContext, SLOTS * sizeof(uint64));
 	}
-	stream->batch.horizon = pending_horizon = U64FromFullTransactionId(ReadNextFullTransactionId());
+	stream->batch.horizon = latest_horizon = U64FromFullTransactionId(ReadNextFullTransactionId());
 	caller = MemoryContextSwitchTo(TopTransactionContext);
-	foreach(lc, unchecked)
+	foreach(lc, compared)
 	{
 		const RaBatchEvent *event = lfirst(lc);
 
-		if (event->row.timed &&
-			(stream->earliest_unchecked == 0 || event->row.time < stream->earliest_unchecked))
-			stream->earliest_unchecked = event->row.time;
 		for (int r = 0; r < rs->nrules; r++)
 		{
 			RaEntityId	id = limited_entity(&rs->rules[r], event);
+			Pending    *comparison;
 
-			if (id.present)
-				pending_slots = lappend(pending_slots, slot_of(stream, id));
+			if (!id.present)
+				continue;
+			comparison = palloc(sizeof(Pending));
+			*comparison = (Pending) {slot_of(stream, id), event->row.time, event->concurrent};
+			pending = lappend(pending, comparison);
 		}
 	}
 	MemoryContextSwitchTo(caller);
-	list_free(unchecked);
+	list_free(compared);
 }
 
 bool

@@ -15,6 +15,9 @@
  */
 extern void ra_unchecked_score_changes(RaStream *stream);
 
+/* Do the same for one event, which ra_events_settle() has found to reinsert its row */
+extern void ra_unchecked_score_change(RaStream *stream, RaBatchEvent *event);
+
 /*
  * Mark the screened events that were uncommitted while an unchecked row of their entity was scored,
  * so that they are compared with the limits again.  Call once the batch's entities are known.

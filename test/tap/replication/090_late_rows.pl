@@ -84,7 +84,7 @@ is(alerts_after(10, 'BEGIN; DELETE FROM pay WHERE id = 101; DELETE FROM pay WHER
 	'101: 1001 is over the limit of 1000', 'a row that a large transaction replaces raises an alert');
 
 # Rows that are older than the limit's present window are compared if they change, but not if they only move
-my $past = q{current_date - 30};
+my $past = q{timestamptz '2020-01-15 12:00+00'};
 my $others = 'INSERT INTO pay SELECT n, n, 1 FROM generate_series(1000, 1100) n;';
 alerts_after(12, "INSERT INTO pay VALUES (121, 12, 100, $past), (131, 13, 900, $past); $others");
 sql(q{SELECT risk_alert.alter_limit('pay', 'daily', maximum => 500)});
@@ -93,24 +93,83 @@ is(alerts_after(12, "BEGIN; DELETE FROM pay WHERE id IN (121, 131); DELETE FROM 
 	'121: 501 is over the limit of 500', '  however old it is');
 is(alerts_after(13, 'SELECT'), '', '  but not if it is inserted as it was');
 
-# The rows of the move are in its first and last portions, so the rows between them are scored without them
-alerts_after(14, "INSERT INTO pay VALUES (141, 14, 400, $past), (151, 15, 400, $past)");
-sql(q{SELECT risk_alert.alter_limit('pay', 'daily', maximum => 300)});
+# A large transaction deletes an old row at its start, and inserts it again at its end.  Late rows of the same card
+# are scored in between.  The transaction also raises two unrelated alerts: the worker waits at the first until the
+# late rows have arrived, and may be terminated at the second.
+alerts_after(14, "INSERT INTO pay SELECT 10 * n + 1, n, 400, $past FROM generate_series(14, 18) n;
+	INSERT INTO pay SELECT n, n, 1 FROM generate_series(2000, 2200) n");
+sql(q{SELECT risk_alert.alter_limit('pay', 'daily', maximum => 300);
+	DROP TRIGGER fail_once ON risk_alert.alert;
+	CREATE FUNCTION interrupt() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
+		BEGIN
+			IF NEW.event_key = '2010' THEN
+				PERFORM pg_advisory_xact_lock(1);
+			ELSIF NEW.event_key = '2190' AND nextval('public.tries') = 1 THEN
+				PERFORM pg_terminate_backend(pg_backend_pid());
+			END IF;
+			RETURN NEW;
+		END $$;
+	CREATE TRIGGER interrupt BEFORE INSERT ON risk_alert.alert FOR EACH ROW EXECUTE FUNCTION interrupt()});
 
 sub alerts_after_move
 {
-	my ($card, $time) = @_;
-	my $worker = stop_worker($node);
+	my ($card, $terminate, $meanwhile) = @_;
+	my $session = session($node);
+	my $updates = join '', map { sprintf 'UPDATE pay SET amount = amount + %d WHERE id = %d;', $_ == 2010 || $_ == 2190 ? 301 : 1, $_ } 2000 .. 2200;
 
-	$source->safe_psql('postgres', "BEGIN; DELETE FROM pay WHERE id = ${card}1;
-		@{[ 'UPDATE pay SET amount = amount WHERE id = 121;' x 200 ]}
-		INSERT INTO pay VALUES (${card}1, $card, 400, $past); COMMIT;
-		INSERT INTO pay SELECT ${card}0 + n, $card, 1, $time FROM generate_series(2, 9) n");
+	sql("SELECT setval('tries', 1, " . ($terminate ? 'false' : 'true') . ')');
+	$session->query_safe('SELECT pg_advisory_lock(1)');
+	$source->safe_psql('postgres', "CREATE TEMP TABLE moved AS SELECT * FROM pay WHERE id = ${card}1;
+		BEGIN; DELETE FROM pay WHERE id = ${card}1; $updates INSERT INTO pay TABLE moved; COMMIT");
+	wait_until($node, q{SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = 1 AND NOT granted}, 1);
+	my $worker = worker_pid($node);
+	$meanwhile->();
+	$session->quit;
+
+	my $alerts = alerts_after($card, 'SELECT');
+	wait_until($node, "SELECT count(*) FROM pg_stat_activity WHERE pid = $worker", $terminate ? 0 : 1);
+	return $alerts;
+}
+
+# The alert of another card makes the worker store its position, so the late rows are not scored again after a restart
+sub late_rows
+{
+	my ($card, $time) = @_;
+
+	return sub {
+		$source->safe_psql('postgres', "BEGIN; INSERT INTO pay SELECT ${card}0 + n, $card, 1, $time FROM generate_series(2, 9) n;
+			INSERT INTO pay VALUES (${card}000, ${card}000, 301); COMMIT");
+		$source->wait_for_catchup('feed');
+	};
+}
+my $same_day = "$past + interval '1 hour'";
+is(alerts_after_move(14, 0, late_rows(14, 'now()')), '', 'an old row that moves is not compared because of new rows of its card');
+is(alerts_after_move(15, 0, late_rows(15, $same_day)), '151: 408 is over the limit of 300', '  but it counts for those of its own day');
+is(alerts_after_move(16, 1, late_rows(16, $same_day)), '161: 408 is over the limit of 300', '  even if the worker restarts during the move');
+
+# A late row is scored after a move has committed, but before it is processed.  The card's window is not cached, and
+# is loaded without the moved row.  The late row's transaction fills a batch, so the move is in a later one.
+for my $case ([ 17, 'an ordinary', 2 ], [ 18, 'a large', 100 ])
+{
+	my ($card, $size, $rows) = @$case;
+
+	$node->restart;
+	my $worker = stop_worker($node);
+	$source->safe_psql('postgres', "INSERT INTO pay VALUES (${card}2, $card, 1, $same_day), (${card}000, ${card}000, 1, now());
+		BEGIN; DELETE FROM pay WHERE id = ${card}1; INSERT INTO pay VALUES (${card}1, $card, 400, $past);
+		UPDATE pay SET amount = amount WHERE id BETWEEN 2020 AND 2020 + $rows; COMMIT");
 	$source->wait_for_catchup('feed');
 	kill('CONT', $worker);
-	return alerts_after($card, 'SELECT');
+	is(alerts_after($card, 'SELECT'), "${card}1: 401 is over the limit of 300", "a row that $size transaction has just moved counts for a late row");
 }
-is(alerts_after_move(14, 'now()'), '', 'an old row that moves is not compared because of new rows of its card');
-like(alerts_after_move(15, "$past + interval '1 hour'"), qr/408 is over the limit of 300/, '  but it counts for those of its own day');
+
+# Three payments exceed the limit together.  The local one passes its screen before the replicated one arrives, and
+# commits while the first one moves.
+alerts_after(20, 'INSERT INTO pay VALUES (201, 20, 150)');
+my $session = session($node);
+$session->query_safe('BEGIN; INSERT INTO pay VALUES (202, 20, 100, clock_timestamp())');
+is(alerts_after(20, 'INSERT INTO pay VALUES (203, 20, 100)'), '', 'a replicated row fits without an uncommitted payment');
+is(alerts_after_move(20, 0, sub { $session->query_safe('COMMIT'); $session->quit; }),
+	'201: 350 is over the limit of 300', '  and a row that moves counts when that payment is compared');
 
 done_testing();
