@@ -451,8 +451,10 @@ ra_events_settle(RaStream *stream)
 			earlier->score = false;
 
 			/* only limits are evaluated, unless one of the merged changes needs all rules */
-			event->limits_only = earlier->limits_only && earlier->op == RA_OP_UPDATE &&
+			event->limits_only = earlier->limits_only &&
+				(earlier->op == RA_OP_UPDATE || earlier->only_moved) &&
 				(event->limits_only || !event->score);
+			event->only_moved = earlier->only_moved && !event->score;
 			event->score |= event->op == RA_OP_UPDATE;
 			merge_unchecked(event, earlier);
 			event->rescores |= event->op == RA_OP_UPDATE && earlier->rescores;
@@ -479,7 +481,7 @@ ra_events_settle(RaStream *stream)
 					event->score |= event->limits_only;
 					event->arrived = false;
 					event->reinserted = true;
-					ra_unchecked_score_change(stream, event);
+					ra_unchecked_score_reinserted(stream, event);
 					at->rescored = event->score ? e : -1;
 					at->event = at->deleted;
 					if (at->event >= 0)

@@ -39,6 +39,8 @@ typedef struct RaBatchEvent
 	bool		arrived;		/* true for an INSERT of a new row, which goes behind all rows of equal time */
 	bool		reinserted;		/* true for an INSERT of a row that its transaction has deleted,
 								 * as when the row moves to another partition */
+	bool		only_moved;		/* true if it is scored only because its row was reinserted, and a
+								 * comparison with the limits may have lacked that row */
 	bool		reread;			/* true if the queue lacked values, so "row" is from the table */
 	bool		gone;			/* true if a later event of the batch deletes the row, or corrects it
 								 * (worker/overtaken.c) */

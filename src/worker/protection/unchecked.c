@@ -30,16 +30,24 @@
 #define SLOTS 131072
 
 /*
- * What is known about the comparisons for the entities with one hash.  A horizon is the next
- * transaction ID at some moment, so a transaction with a lower ID had begun by then.  Entities that
- * share a slot cause only needless comparisons.
+ * Some comparisons of rows with the limits.  A horizon is the next transaction ID at some moment,
+ * so a transaction with a lower ID had begun by then.
+ */
+typedef struct Generation
+{
+	uint64		horizon;		/* at the last comparison; 0 if there was none */
+	int64		earliest;		/* earliest event time of the compared rows */
+} Generation;
+
+/*
+ * What is known about the comparisons for the entities with one hash.  Entities that share a slot
+ * cause needless comparisons, but miss none.
  */
 typedef struct Slot
 {
 	uint64		unchecked;		/* horizon when the last forced or replicated row was compared */
-	uint64		compared;		/* the same, but concurrent payments count too */
-	int64		earliest;		/* earliest event time among the compared rows that an unprocessed
-								 * transaction may have overlapped */
+	Generation	newer;			/* the latest comparisons, also of concurrent payments */
+	Generation	older;			/* those before them; closed, so that its horizon can pass */
 } Slot;
 
 static Slot *slots = NULL;
@@ -59,7 +67,7 @@ typedef struct Pending
  */
 static List *pending = NIL;
 
-/* The horizon of the last batch with a comparison; 0 until "slots" is allocated */
+/* The horizon of the last batch with a comparison, committed or not; 0 while "slots" is NULL */
 static uint64 latest_horizon = 0;
 
 /* Return an ID such that the worker has processed all transactions before it */
@@ -78,6 +86,7 @@ processed_before(void)
 	return xid;
 }
 
+/* Add the batch's comparisons to their slots, and drop those that no transaction needs any more */
 static void
 note_comparisons(void)
 {
@@ -89,9 +98,13 @@ note_comparisons(void)
 		const Pending *comparison = lfirst(lc);
 		Slot	   *slot = comparison->slot;
 
-		if (slot->compared <= processed || comparison->time < slot->earliest)
-			slot->earliest = comparison->time;
-		slot->compared = latest_horizon;
+		if (slot->older.horizon <= processed)
+		{
+			slot->older = slot->newer;
+			slot->newer.earliest = comparison->time;
+		}
+		slot->newer.earliest = Min(slot->newer.earliest, comparison->time);
+		slot->newer.horizon = latest_horizon;
 		if (!comparison->concurrent)
 			slot->unchecked = latest_horizon;
 	}
@@ -121,22 +134,25 @@ may_have_missed(const RaStream *stream, const RaBatchEvent *event, RaEntityId id
 }
 
 /*
- * May a comparison for this entity have missed the reinserted row?  The row must be recent enough
- * to count for it, so that moving history raises no alerts for old excesses.
+ * Could the reinserted row have counted in one of these comparisons?  If it is too old for that,
+ * it is not compared, so that moving history raises no alerts for old excesses.
  */
 static bool
-may_be_missed(const RaStream *stream, const RaBatchEvent *event, const RaFeature *feature,
-			  RaEntityId id)
+is_in_reach(const Generation *generation, const RaFeature *feature, const RaBatchEvent *event)
 {
-	const Slot *slot;
+	return event->xid < generation->horizon &&
+		event->row.time > ra_feature_lower(feature, generation->earliest);
+}
 
-	if (!id.present)
-		return false;
-	if (event->xid < stream->order.earlier_horizon)
-		return true;
-	slot = slot_of(stream, id);
-	return event->xid < slot->compared &&
-		event->row.time > ra_feature_lower(feature, slot->earliest);
+/* May a comparison for this entity have lacked the reinserted row? */
+static bool
+was_needed(const RaStream *stream, const RaBatchEvent *event, const RaFeature *feature,
+		   RaEntityId id)
+{
+	return id.present &&
+		(event->xid < stream->order.earlier_horizon ||
+		 (slots != NULL && (is_in_reach(&slot_of(stream, id)->newer, feature, event) ||
+							is_in_reach(&slot_of(stream, id)->older, feature, event))));
 }
 
 /* Return the event's entity for a limit.  It is absent for other rules. */
@@ -176,7 +192,7 @@ is_concurrent_change(RaStream *stream, const RaBatchEvent *event)
 		if (!rule->is_limit || rule->limit.feature == NULL)
 			continue;
 		id = ra_entity_id(fs, &fs->lookups[rule->limit.feature->lookup].columns, &event->row);
-		if (event->reinserted ? may_be_missed(stream, event, rule->limit.feature, id) :
+		if (event->reinserted ? was_needed(stream, event, rule->limit.feature, id) :
 			may_have_missed(stream, event, id) && raises_limit(rs, rule, &event->old, &event->row))
 			return true;
 	}
@@ -196,6 +212,7 @@ is_candidate(const RaStream *stream, const RaBatchEvent *event)
 		event->op == RA_OP_UPDATE && !event->unchecked && event->ruling == NULL;
 }
 
+/* Mark those of the events for which is_concurrent_change() holds */
 static void
 score_changes(RaStream *stream, RaBatchEvent *events, int n)
 {
@@ -214,6 +231,7 @@ score_changes(RaStream *stream, RaBatchEvent *events, int n)
 		if (!is_concurrent_change(stream, event))
 			continue;
 		event->limits_only = !event->score;
+		event->only_moved = event->reinserted;
 		event->score = event->unchecked = event->concurrent = true;
 	}
 	if (in_trial)
@@ -228,7 +246,7 @@ ra_unchecked_score_changes(RaStream *stream)
 }
 
 void
-ra_unchecked_score_change(RaStream *stream, RaBatchEvent *event)
+ra_unchecked_score_reinserted(RaStream *stream, RaBatchEvent *event)
 {
 	score_changes(stream, event, 1);
 }
@@ -255,8 +273,8 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 			event->unchecked = event->concurrent;
 		}
 
-		/* if moved rows counted, each would bring still older ones into reach */
-		if (event->unchecked && event->row.timed && !(event->reinserted && event->concurrent))
+		/* leave out a row that only moved: its time would bring ever older rows into reach */
+		if (event->unchecked && event->row.timed && !event->only_moved)
 			compared = lappend(compared, event);
 	}
 	if (compared == NIL)
@@ -293,14 +311,15 @@ bool
 ra_unchecked_raises_limit(RaRuleSet *rs, const RaBatchEvent *event, const RaScore *score)
 {
 	const RaRow *old = &(event - event->first_update)->old;
+	bool		is_reinserted = event->only_moved || (event->reinserted && event->limits_only);
 
-	if (!event->unchecked || event->op != RA_OP_UPDATE || !rs->has_limits)
+	if (!event->unchecked || (event->op != RA_OP_UPDATE && !is_reinserted) || !rs->has_limits)
 		return false;
 	for (int i = 0; i < score->nfired; i++)
 	{
 		const RaRule *rule = ra_score_fired(rs, score, i);
 
-		if (rule->is_limit && raises_limit(rs, rule, old, &event->row))
+		if (rule->is_limit && (is_reinserted || raises_limit(rs, rule, old, &event->row)))
 			return true;
 	}
 	return false;

@@ -16,7 +16,7 @@
 extern void ra_unchecked_score_changes(RaStream *stream);
 
 /* Do the same for one event, which ra_events_settle() has found to reinsert its row */
-extern void ra_unchecked_score_change(RaStream *stream, RaBatchEvent *event);
+extern void ra_unchecked_score_reinserted(RaStream *stream, RaBatchEvent *event);
 
 /*
  * Mark the screened events that were uncommitted while an unchecked row of their entity was scored,
@@ -25,8 +25,8 @@ extern void ra_unchecked_score_change(RaStream *stream, RaBatchEvent *event);
 extern void ra_unchecked_mark_concurrent(RaStream *stream);
 
 /*
- * Is this an unchecked UPDATE that adds to a limit which has fired for it?  It deserves a new alert
- * even if the row has had one.  Call after ra_trial_begin().
+ * Is this an unchecked UPDATE or reinserted row that may add to a limit which has fired for it?  It
+ * deserves a new alert even if the row has had one.  Call after ra_trial_begin().
  */
 extern bool ra_unchecked_raises_limit(RaRuleSet *rs, const RaBatchEvent *event,
 									  const RaScore *score);

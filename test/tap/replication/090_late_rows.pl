@@ -96,7 +96,7 @@ is(alerts_after(13, 'SELECT'), '', '  but not if it is inserted as it was');
 # A large transaction deletes an old row at its start, and inserts it again at its end.  Late rows of the same card
 # are scored in between.  The transaction also raises two unrelated alerts: the worker waits at the first until the
 # late rows have arrived, and may be terminated at the second.
-alerts_after(14, "INSERT INTO pay SELECT 10 * n + 1, n, 400, $past FROM generate_series(14, 18) n;
+alerts_after(14, "INSERT INTO pay SELECT 10 * n + 1, n, 400, $past FROM generate_series(14, 19) n;
 	INSERT INTO pay SELECT n, n, 1 FROM generate_series(2000, 2200) n");
 sql(q{SELECT risk_alert.alter_limit('pay', 'daily', maximum => 300);
 	DROP TRIGGER fail_once ON risk_alert.alert;
@@ -147,6 +147,16 @@ is(alerts_after_move(14, 0, late_rows(14, 'now()')), '', 'an old row that moves 
 is(alerts_after_move(15, 0, late_rows(15, $same_day)), '151: 408 is over the limit of 300', '  but it counts for those of its own day');
 is(alerts_after_move(16, 1, late_rows(16, $same_day)), '161: 408 is over the limit of 300', '  even if the worker restarts during the move');
 
+# Card 19 is never at rest: whenever one of its rows is scored, a transaction is open that overlapped the previous one
+my @open = map { session($node) } 1, 2;
+$open[0]->query_safe('BEGIN; SELECT pg_current_xact_id()');
+alerts_after(19, "INSERT INTO pay VALUES (19001, 19, 1, $past - interval '1 year')");
+$open[1]->query_safe('BEGIN; SELECT pg_current_xact_id()');
+alerts_after(19, 'INSERT INTO pay VALUES (19002, 19, 1)');
+$open[0]->query_safe('COMMIT');
+is(alerts_after_move(19, 0, late_rows(19, 'now()')), '', 'a late row that was scored before a move does not matter, however busy its card is');
+$_->quit for @open;
+
 # A late row is scored after a move has committed, but before it is processed.  The card's window is not cached, and
 # is loaded without the moved row.  The late row's transaction fills a batch, so the move is in a later one.
 for my $case ([ 17, 'an ordinary', 2 ], [ 18, 'a large', 100 ])
@@ -162,6 +172,15 @@ for my $case ([ 17, 'an ordinary', 2 ], [ 18, 'a large', 100 ])
 	kill('CONT', $worker);
 	is(alerts_after($card, 'SELECT'), "${card}1: 401 is over the limit of 300", "a row that $size transaction has just moved counts for a late row");
 }
+
+# Rows that have had an alert
+alerts_after(21, "INSERT INTO pay VALUES (211, 21, 301, $past), (221, 22, 301, $past)");
+sql(q{SELECT risk_alert.alter_limit('pay', 'daily', maximum => 305)});
+is(alerts_after_move(21, 0, late_rows(21, $same_day)), '211: 301 is over the limit of 300 211: 309 is over the limit of 305',
+	'a moved row raises an alert although it has had one');
+is(alerts_after(22, "BEGIN; DELETE FROM pay WHERE id = 221; INSERT INTO pay VALUES (221, 22, 900, $past); COMMIT"),
+	'221: 301 is over the limit of 300 221: 900 is over the limit of 305', '  and so does one that is replaced');
+sql(q{SELECT risk_alert.alter_limit('pay', 'daily', maximum => 300)});
 
 # Three payments exceed the limit together.  The local one passes its screen before the replicated one arrives, and
 # commits while the first one moves.
