@@ -389,6 +389,7 @@ wait_for_service(RaLockEntry *entry, Held *held, const RaLockRequest *wanted)
 	LWLock	   *partition = ra_lock_partition(&held->key);
 	uint32		refusals = entry->refusals;
 	uint32		no_room = entry->no_room;
+	bool		asked_earlier = entry->state == RA_ENTRY_WAITING;
 	bool		woken = false;
 
 	ra_entry_enqueue(entry);
@@ -398,6 +399,13 @@ wait_for_service(RaLockEntry *entry, Held *held, const RaLockRequest *wanted)
 		long		left = -1;
 		bool		refused = entry->no_room != no_room;
 
+		/* a request from before this call may have had another mode, or met a former holder */
+		if (asked_earlier && entry->refusals != refusals)
+		{
+			asked_earlier = woken = false;
+			refusals = entry->refusals;
+			ra_entry_enqueue(entry);
+		}
 		if (wanted->nowait && (entry->refusals != refusals || ra_entry_taken(entry)))
 		{
 			ConditionVariableCancelSleep();

@@ -82,6 +82,23 @@ for my $provider (qw(zookeeper redis))
 	kill 'CONT', $broker;
 	ask($second, q{SELECT risk_alert.advisory_unlock('other')});
 
+	# A shared try_ begins while the server's request for an exclusive one is still unanswered
+	ask($far, q{SELECT risk_alert.advisory_lock_shared('read')});
+	my ($pid) = ask($first, 'SELECT pg_backend_pid()');
+	$requests = status($a, 'requests');
+	$cluster->{service}->pause;
+	start($first, q{SELECT risk_alert.try_advisory_lock('read')});
+	wait_for { status($a, 'requests') > $requests } 'the request';
+	kill 'STOP', $broker;
+	$a->safe_psql('postgres', "SELECT pg_cancel_backend($pid)");
+	finish($first);
+	start($first, q{SELECT risk_alert.try_advisory_lock_shared('read') IS NOT NULL});
+	wait_until($a, "SELECT query ~ 'shared' AND wait_event_type = 'Extension' FROM pg_stat_activity WHERE pid = $pid");
+	$cluster->{service}->resume;
+	kill 'CONT', $broker;
+	like((finish($first))[0], qr/^t$/, "$provider: the refusal of an earlier request does not count for a later try_");
+	ask($_, q{SELECT risk_alert.advisory_unlock_all()}) for $first, $far;
+
 	# with a limit of 0 it goes back each time
 	$a->append_conf('postgresql.conf', 'risk_alert.lock_cohort_limit = 0');
 	$a->reload;
