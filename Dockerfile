@@ -7,6 +7,11 @@
 
 ARG PG_MAJOR=15
 
+FROM node:26 AS pages
+COPY console/web /usr/src/web
+WORKDIR /usr/src/web
+RUN npm ci --ignore-scripts --no-audit --no-fund && npm run build
+
 FROM postgres:${PG_MAJOR}-bookworm AS server
 
 FROM server AS build
@@ -25,17 +30,17 @@ RUN set -eux; \
 		libssl-dev \
 		libzookeeper-mt-dev \
 		make \
-		npm \
 		"postgresql-server-dev-$PG_MAJOR=$PG_VERSION" \
 		zlib1g-dev \
 	; \
 	rm -rf /var/lib/apt/lists/*
 COPY . /usr/src/risk_alert
+COPY --from=pages /usr/src/web/dist /usr/src/risk_alert/console/web/dist
 WORKDIR /usr/src/risk_alert
 RUN set -eux; \
 	make -j "$(nproc)" with_llvm=no; \
 	make with_llvm=no DESTDIR=/installed install; \
-	make -j "$(nproc)" -C console DESTDIR=/installed install; \
+	make -j "$(nproc)" -C console PAGES=built DESTDIR=/installed install; \
 	install -D docker/risk-alert-service /installed/usr/local/bin/risk-alert-service; \
 	install -D docker/init-services.sh /installed/docker-entrypoint-initdb.d/11_risk_alert_services.sh
 

@@ -52,8 +52,8 @@ web/dist/index.html: web/node_modules/.package-lock.json \
 
 web/node_modules/.package-lock.json: web/package-lock.json
 	@command -v $(NPM) >/dev/null || { \
-		echo 'Building the pages needs Node and npm (Debian: apt-get install nodejs npm).' >&2; exit 1; }
-	cd web && $(NPM) ci --ignore-scripts --no-audit --no-fund
+		echo 'Building the pages needs Node.js 26 or later, with npm.' >&2; exit 1; }
+	cd web && $(NPM) ci --engine-strict --ignore-scripts --no-audit --no-fund
 
 install: $(PROGRAM)
 	install -D -m 755 $(PROGRAM) '$(DESTDIR)$(prefix)/bin/risk-alert-console'

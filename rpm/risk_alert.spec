@@ -46,7 +46,7 @@ The library has to be named in the server's shared_preload_libraries.
 %package -n risk-alert-console
 Summary:	Web console, HTTP API and alert delivery for risk_alert
 BuildRequires:	libcurl-devel libmicrohttpd-devel systemd-rpm-macros zlib-devel
-BuildRequires:	nodejs >= 1:18.18, npm
+BuildRequires:	nodejs >= 1:26, npm
 Requires(post):	systemd
 Recommends:	ca-certificates
 

@@ -39,6 +39,9 @@ jobs:
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates dpkg-dev git
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - name: Compare the tag with the version
         run: grep -qxF "default_version = '${GITHUB_REF_NAME#v}'" risk_alert.control
       - name: Build the packages

@@ -2,7 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import type { Page } from 'playwright-core';
-import { button, submitDialog } from './harness';
+import { button, submitDialog } from './harness.ts';
 
 /** Exports the case that the page shows, and returns the file's text. */
 export async function exportCase(page: Page): Promise<string> {

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { alertToExportedCase, exportCase } from './case-steps';
-import { button, eventually, goTo, literal, logIn, panel, run, sql, submitDialog } from './harness';
-import { checkAccessibility, checkBothLooks } from './looks';
+import { alertToExportedCase, exportCase } from './case-steps.ts';
+import { button, eventually, goTo, literal, logIn, panel, run, sql, submitDialog } from './harness.ts';
+import { checkAccessibility, checkBothLooks } from './looks.ts';
 
 const MARKUP = `<img src=x class=injected onerror=alert(1)>"'&amp; Zoë`;
 

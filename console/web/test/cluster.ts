@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import type { Page } from 'playwright-core';
-import { alertToExportedCase } from './case-steps';
-import { button, goTo, literal, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+import { alertToExportedCase } from './case-steps.ts';
+import { button, goTo, literal, logIn, panel, run, shownAlert, sql, submitDialog } from './harness.ts';
 
 let ann: Page;
 let id: string;

@@ -1,8 +1,8 @@
 // The readable form of conditions, with PostgreSQL's parser as the judge.
 
 import assert from 'node:assert/strict';
-import { candidates, readable, thresholds } from '../src/lib/condition';
-import { literal, sql } from './harness';
+import { candidates, readable, thresholds } from '../src/lib/condition.ts';
+import { literal, sql } from './harness.ts';
 
 /** Written as the console should show them */
 const PLAIN = [

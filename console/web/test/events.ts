@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import type { Locator, Page } from 'playwright-core';
-import { button, chooseInMenu, eventually, literal, logIn, panel, run, sql, submitDialog } from './harness';
+import { button, chooseInMenu, eventually, literal, logIn, panel, run, sql, submitDialog } from './harness.ts';
 
 const SHOPS = ['=1+1', ' @SUM(1)', '-2+3', 'a;=b', 'x\n+y', 'say "hi", Zoë'];
 const DEFUSED = ["'=1+1", " '@SUM(1)", "'-2+3", "a;'=b", "x\n'+y", 'say "hi", Zoë'];

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import type { Page } from 'playwright-core';
-import { alertToExportedCase } from './case-steps';
-import { button, chooseInMenu, goTo, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
-import { checkBothLooks } from './looks';
+import { alertToExportedCase } from './case-steps.ts';
+import { button, chooseInMenu, goTo, logIn, panel, run, shownAlert, sql, submitDialog } from './harness.ts';
+import { checkBothLooks } from './looks.ts';
 
 let ada: Page;
 let ann: Page;

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, eventually, holdRequest, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+import { button, eventually, holdRequest, logIn, panel, run, shownAlert, sql, submitDialog } from './harness.ts';
 
 let ann: Page;
 

@@ -3,7 +3,7 @@
 import axe from 'axe-core';
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { eventually } from './harness';
+import { eventually } from './harness.ts';
 
 export async function settled(page: Page) {
   await eventually(() => page.locator('.loading, .spinner, .chart:not(:has(canvas))').count(), 0);

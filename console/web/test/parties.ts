@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, eventually, goTo, holdRequest, logIn, panel, run, sql, submitDialog } from './harness';
-import { checkBothLooks } from './looks';
+import { button, eventually, goTo, holdRequest, logIn, panel, run, sql, submitDialog } from './harness.ts';
+import { checkBothLooks } from './looks.ts';
 
 const SETUP = `
 CREATE TABLE holders (card int PRIMARY KEY, full_name text);

@@ -15,7 +15,7 @@ import {
   sql,
   submitDialog,
   submitLogin,
-} from './harness';
+} from './harness.ts';
 
 let ann: Page;
 let bob: Page;

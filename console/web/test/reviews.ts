@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, eventually, holdRequest, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
-import { checkBothLooks } from './looks';
+import { button, eventually, holdRequest, logIn, panel, run, shownAlert, sql, submitDialog } from './harness.ts';
+import { checkBothLooks } from './looks.ts';
 
 // Money goes round m1 to m5.  Each of them also pays a shop with many customers, and a friend who pays somebody else.
 const SETUP = `

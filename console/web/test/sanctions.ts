@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, eventually, literal, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
-import { checkBothLooks } from './looks';
+import { button, eventually, literal, logIn, panel, run, shownAlert, sql, submitDialog } from './harness.ts';
+import { checkBothLooks } from './looks.ts';
 
 const TAG = '<img src=x class=injected onerror=alert(1)>';
 

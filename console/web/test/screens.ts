@@ -15,8 +15,8 @@ import {
   sql,
   submitDialog,
   submitLogin,
-} from './harness';
-import { checkAccessibility, checkLooks, settled } from './looks';
+} from './harness.ts';
+import { checkAccessibility, checkLooks, settled } from './looks.ts';
 
 const TAG = '<img src=x class=injected onerror=alert(1)>';
 const MARKUP = `${TAG}"'&amp; %25 #?=`;

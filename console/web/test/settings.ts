@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, eventually, logIn, panel, run, sql, submitDialog } from './harness';
-import { checkBothLooks } from './looks';
+import { button, eventually, logIn, panel, run, sql, submitDialog } from './harness.ts';
+import { checkBothLooks } from './looks.ts';
 
 const ODD = `<b class=injected>"It's"`;
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { button, open, run } from './harness';
+import { button, open, run } from './harness.ts';
 
 let page: Page;
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import type { Page } from 'playwright-core';
-import { checkConditions } from './conditions';
-import { button, eventually, logIn, panel, run, shownAlert, sql, submitDialog } from './harness';
+import { checkConditions } from './conditions.ts';
+import { button, eventually, logIn, panel, run, shownAlert, sql, submitDialog } from './harness.ts';
 
 let ann: Page;
 let ada: Page;

@@ -23,7 +23,6 @@ use Test::More;
 our @EXPORT = qw(browser_node run_in_browser);
 
 my $web = 'console/web';
-my $esbuild = File::Spec->rel2abs("$web/node_modules/.bin/esbuild");
 
 sub find_program
 {
@@ -55,7 +54,7 @@ sub run_in_browser
 {
 	my ($node, $name, @options) = @_;
 	my $console = start_console($node, @options);
-	my ($script, $output, $errors) = ('', '', '');
+	my ($output, $errors) = ('', '');
 	my @in_web = (init => sub { chdir $web or die "could not enter $web: $!" });
 
 	local @ENV{qw(PGHOST PGPORT PGDATABASE)} = ($node->host, $node->port, 'postgres');
@@ -63,12 +62,7 @@ sub run_in_browser
 	local $ENV{TIMEOUT_SECONDS} = $PostgreSQL::Test::Utils::timeout_default;
 	local $ENV{HOME} = File::Spec->rel2abs(PostgreSQL::Test::Utils::tempdir);
 
-	# Node 18 and 20 cannot run TypeScript
-	IPC::Run::run(
-		[ $esbuild, "test/$name.ts", qw(--bundle --platform=node --format=esm --packages=external) ],
-		'>', \$script, @in_web)
-	  or die "could not compile $name.ts";
-	my $succeeded = IPC::Run::run([qw(node --input-type=module)], \$script, \$output, \$errors, @in_web);
+	my $succeeded = IPC::Run::run([ 'node', "test/$name.ts" ], \undef, \$output, \$errors, @in_web);
 
 	foreach my $step (map { decode_json($_) } split(/\n/, $output))
 	{

@@ -72,7 +72,7 @@ export function Builder({ words, condition, onChange, onUnadded }: Props) {
   const chosen = comparable.find((word) => word.name === name);
   const kind = (chosen && kindOf(chosen)) ?? 'number';
   const offered = COMPARISONS.filter(({ kinds }) => kinds.includes(kind));
-  const comparison = offered.find((other) => other.label === label) ?? (offered[0] as Comparison);
+  const comparison = offered.find((other) => other.label === label) ?? offered[0]!;
   const { takes } = comparison;
   const lists = words.filter((word) => word.kind === 'list').map((word) => word.name);
   const values =
