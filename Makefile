@@ -97,12 +97,15 @@ endif
 # Where built files go
 FOLDERS = $(SERVER_FOLDERS) $(CORE_FOLDERS) src/provider src/output sql
 
+# The dialect is C23, under the name that gcc 12 and clang 14 know too.  The headers of PostgreSQL 15
+# declare callbacks without prototypes, which C23 has removed.
+DIALECT = $(if $(filter 15,$(MAJORVERSION)),gnu17,gnu2x)
+
 # Of -Wextra, three warnings do not fit the server's own idioms: functions of
 # a fixed signature leave arguments unused, its macros compare int with Size,
-# and structs are initialised by their first members.  The headers of PostgreSQL 15 are not
-# C23, which is gcc's default from 15 on.  Those of 19 need the dialect of the server's build.
+# and structs are initialised by their first members.
 PG_CPPFLAGS = -I$(top)/src -I$(libpq_srcdir)
-PG_CFLAGS = $(if $(filter 15 16 17 18,$(MAJORVERSION)),-std=gnu17) -Wall -Wextra -Wno-unused-parameter -Wno-sign-compare \
+PG_CFLAGS = -std=$(DIALECT) -Wall -Wextra -Wno-unused-parameter -Wno-sign-compare \
 	-Wno-missing-field-initializers $(WERROR)
 
 # test/build sets it to -Werror: a user's newer compiler may warn of more than ours do

@@ -24,7 +24,7 @@ sources := $(sort $(wildcard *.c api/*.c serve/*.c serve/*/*.c deliver/*.c follo
 objects := $(sources:%.c=$(BUILD)/%.o) $(BUILD)/embedded.o
 
 override CPPFLAGS += -I. -isystem $(shell $(PG_CONFIG) --includedir) -D_GNU_SOURCE -DRA_CONSOLE_VERSION='"$(version)"'
-override CFLAGS += -std=gnu17 -pthread -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers \
+override CFLAGS += -std=gnu2x -pthread -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers \
 	-Wmissing-prototypes -Wformat-security $(WERROR)
 override LDFLAGS += -Wl,-z,relro,-z,now
 override LDLIBS += -L$(shell $(PG_CONFIG) --libdir) -lpq -lmicrohttpd -lcurl -lcrypto -lz

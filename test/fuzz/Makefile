@@ -10,7 +10,7 @@ srcdir := ../../src/core
 out := build
 
 FUZZ_CC = $(if $(filter command% environment%,$(origin CC)),$(CC),clang)
-FUZZ_CFLAGS = -std=c11 -ffp-contract=off -I../../src -I../../console -D_GNU_SOURCE \
+FUZZ_CFLAGS = -std=c2x -ffp-contract=off -I../../src -I../../console -D_GNU_SOURCE \
 	-Wall -Wextra -Wno-missing-field-initializers -Werror -fsanitize=fuzzer,address,undefined \
 	-fno-sanitize-recover=all -g -O1
 

@@ -9,12 +9,12 @@ out := build
 
 CHECK_CC = $(if $(filter command% environment%,$(origin CC)),$(CC),gcc clang)
 # (cmocka 2 has other names for some macros, which older versions lack)
-CHECK_CFLAGS = -std=c11 -ffp-contract=off -I../../src -Wall -Wextra -Werror -Wno-deprecated-declarations -g
+CHECK_CFLAGS = -std=c2x -ffp-contract=off -I../../src -Wall -Wextra -Werror -Wno-deprecated-declarations -g
 # test/arm64 names an emulator, and gets the code as it is optimized for the server
 CHECK_CFLAGS += $(if $(EMULATOR),-O2 -ftree-vectorize,-O1 -fsanitize=address,undefined -fno-sanitize-recover=all)
 # (few values are remembered near a percentile, so that they run out)
 CHECK_CFLAGS += -DNEAR_FROM=32 -DNEAR_LEAST=12 -DNEAR_SHARE=16 -DNEAR_MOST=16
-BENCH_CFLAGS = -std=c11 -ffp-contract=off -I../../src -Wall -Wextra -Werror -O2 -g
+BENCH_CFLAGS = -std=c2x -ffp-contract=off -I../../src -Wall -Wextra -Werror -O2 -g
 
 # The slowest come first, so that "make -j" keeps all cores busy
 tests = test_window_values test_window_past test_window_large test_window_random test_paxos_schedules \

@@ -24,7 +24,7 @@ my $dir = PostgreSQL::Test::Utils::tempdir;
 my $pg_config = $ENV{PG_CONFIG} // 'pg_config';
 my ($include, $lib) = split /\n/, (run_command([ $pg_config, '--includedir', '--libdir' ]))[0];
 
-system_or_bail('cc', '-std=gnu11', '-O2', "-I$include", '-o', "$dir/bank_client", 'bench/bank_client.c', "-L$lib",
+system_or_bail('cc', '-std=gnu2x', '-O2', "-I$include", '-o', "$dir/bank_client", 'bench/bank_client.c', "-L$lib",
 	qw(-lpq -lpthread -lm));
 
 sub run_quietly { my ($node, $sql) = @_; return run($node, "SET client_min_messages = error; $sql"); }
