@@ -13,8 +13,8 @@
 # and work before PostgreSQL's build files are there; so they do without PGXS.
 # console, dist, reference and site do not need it either.
 
-THIS = 0.6
-RELEASED = 0.5
+THIS = 0.7
+RELEASED = 0.6
 
 # The source tree.  In a VPATH build it is not the current directory.
 top := $(or $(VPATH),$(patsubst %/,%,$(dir $(firstword $(MAKEFILE_LIST)))))

@@ -23,7 +23,7 @@
 %global services risk-alert-api.service risk-alert-console.service risk-alert-deliver.service
 
 Name:		%{sname}_%{pgmajorversion}
-Version:	0.6
+Version:	0.7
 Release:	1%{?dist}
 Summary:	Real-time risk control inside PostgreSQL
 License:	PostgreSQL
@@ -119,6 +119,9 @@ done
 %{pgsharedir}/%{sname}/
 
 %changelog
+* Fri Jan 08 2027 risk_alert developers <noreply@risk-alert.invalid> - 0.7-1
+- New upstream version; see CHANGELOG.md.
+
 * Sun Jan 03 2027 risk_alert developers <noreply@risk-alert.invalid> - 0.6-1
 - New upstream version; see CHANGELOG.md.
 

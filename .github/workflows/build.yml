@@ -1,4 +1,4 @@
-# Builds and tests each commit.  For a tag such as v0.6, it also publishes the images and the Debian packages.
+# Builds and tests each commit.  For a tag such as v0.7, it also publishes the images and the Debian packages.
 name: build
 
 on:

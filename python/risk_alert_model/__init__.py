@@ -1,3 +1,3 @@
 """Trains models on the features of a risk_alert stream, loads them, and suggests rules."""
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"

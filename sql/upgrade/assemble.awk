@@ -1,9 +1,9 @@
 # Makes the step that upgrades the extension from the latest release; chain.awk completes the script:
 #
 #	awk -f sql/upgrade/assemble.awk \
-#		part=released sql/released/risk_alert--0.5.sql \
+#		part=released sql/released/risk_alert--0.6.sql \
 #		part=upgrade sql/upgrade/begin.sql part=install sql/install/base/schema.sql \
-#		part=upgrade sql/upgrade/0.5--0.6.sql \
+#		part=upgrade sql/upgrade/0.6--0.7.sql \
 #		part=install (the other files of sql/install/order)
 #
 # The statements of the install script are compared with those of the released one:

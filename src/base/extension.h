@@ -10,7 +10,7 @@
 #define RA_EXTENSION "risk_alert"
 
 /* The extension version that this library goes with */
-#define RA_VERSION "0.6"
+#define RA_VERSION "0.7"
 
 /*
  * The extension's OID in this database, or InvalidOid; *version, if wanted: the
