@@ -143,7 +143,7 @@ ra_unseen(const RaRuleSet *rs, const Bitmapset *used, const List *of_pack)
 	unseen.later = bms_add_members(maybe_updated(fs, unseen.later), set_later);
 	foreach(lc, rs->rescored)
 		unseen.rescored = bms_add_member(unseen.rescored, lfirst_int(lc));
-	unseen.rescored = bms_intersect(unseen.rescored, unseen.later);
+	unseen.rescored = rs->rescored != NIL ? bms_intersect(unseen.rescored, unseen.later) : unseen.later;
 	unseen.updated = ra_hidden_columns(fs, bms_union(unseen.outputs, unseen.later));
 	unseen.inserted = ra_hidden_columns(fs, bms_union(unseen.outputs, set_later));
 	return unseen;

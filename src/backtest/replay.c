@@ -17,7 +17,7 @@
  * screen() scores a row before it fills in the score and the decision.  If rules or features read
  * those columns, the row is scored without them, as it was live.  The worker then scores the stored
  * row as well, so the worker's result is used if it is worse and raises an alert.  The same applies to
- * a column that the application sets later, but the worker sees such a column only with "rescore".
+ * a column that the application sets later, unless the option "rescore" leaves it out.
  *
  * A rule is evaluated only for the rows for which it may fire (sieve.c).
  *

@@ -24,6 +24,7 @@
 #include "worker/batch.h"
 #include "worker/outcomes.h"
 #include "worker/protection/unchecked.h"
+#include "worker/rescoring.h"
 #include "worker/stats/inputs.h"
 
 /* A layout of captured rows, and where its columns go in a rule set */
@@ -47,6 +48,7 @@ static bool changes_maximum(const RaRuleSet *rs, const RaRow *old, const RaRow *
 static bool changes_limited(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
 static bool changes_rescored(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
 static bool differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, const RaRow *row);
+static bool is_scored_fully(const RaBatchEvent *event);
 static void merge_unchecked(RaBatchEvent *event, const RaBatchEvent *other);
 static void outdate_verdict(RaBatchEvent *event);
 static LayoutMap *layout_get(int32 layout_id, RaRuleSet *rs);
@@ -153,14 +155,16 @@ ra_events_reinsert(RaStream *stream, const RaQueueEvent *first)
 	event->reinserted = true;
 	event->rescores = rs->rescored != NIL;
 	event->score = ra_needs_rescoring(event) || event->rescores;
-	if (event->score || !event->unchecked || !rs->has_limits)
+	if (event->rescores)
 		return;
-
-	/* a row that only moves, as to a new partition, is not compared with the limits again */
 	if (map->layout != NULL)
 		(void) unpack_row(stream, map, &data, data + first->len, &old);
-	event->limits_only = map->layout == NULL || changes_limited(rs, &old, &event->row);
-	event->score = event->limits_only;
+
+	/* a row that only moves, as to a new partition, is not compared with the limits again */
+	if (!event->score && event->unchecked && rs->has_limits)
+		event->score = event->limits_only = map->layout == NULL || changes_limited(rs, &old, &event->row);
+	if (map->layout != NULL)
+		ra_rescoring_consider(rs, event, &old);
 }
 
 void
@@ -388,7 +392,7 @@ ra_events_follow_lifecycle(RaStream *stream)
  * existed, and DELETE and INSERT of a key in one transaction (a row that moves to
  * another partition) is an update, not a new event, if the row was there before.
  *
- * With "rescore", every committed version counts, so only events of one transaction are merged.
+ * With the option "rescore", every committed version counts, so only events of one transaction are merged.
  */
 typedef struct Settled
 {
@@ -443,12 +447,17 @@ ra_events_settle(RaStream *stream)
 			at->deleted_by = at->entered_by = 0;
 		}
 
+		/* an UPDATE that is merged with the INSERT of its row needs no reason to be scored */
+		if (event->op == RA_OP_UPDATE && (at->event < 0 || !is_scored_fully(&stream->feed.events[at->event])))
+			ra_rescoring_consider(stream->rs, event, &event->old);
+
 		/* a screened UPDATE that needs scoring is scored as the row is now, if it still exists */
 		if (at->rescored >= 0 &&
 			(!each_version || stream->feed.events[at->rescored].xid == event->xid))
 		{
 			earlier = &stream->feed.events[at->rescored];
 			earlier->score = false;
+			ra_rescoring_merge(event, earlier);
 
 			/* only limits are evaluated, unless one of the merged changes needs all rules */
 			event->limits_only = earlier->limits_only &&
@@ -482,6 +491,8 @@ ra_events_settle(RaStream *stream)
 					event->arrived = false;
 					event->reinserted = true;
 					ra_unchecked_score_reinserted(stream, event);
+					event->affected = NULL;
+					ra_rescoring_consider(stream->rs, event, &at->removal->row);
 					at->rescored = event->score ? e : -1;
 					at->event = at->deleted;
 					if (at->event >= 0)
@@ -559,6 +570,13 @@ ra_events_settle(RaStream *stream)
 			outdate_verdict(event);
 		}
 	}
+}
+
+/* Is the event scored with all rules, and may any of them raise its alert? */
+static bool
+is_scored_fully(const RaBatchEvent *event)
+{
+	return event->score && !event->limits_only && event->affected == NULL;
 }
 
 /* "event" is scored in place of another change of its row.  It counts as forced if either was. */

@@ -42,6 +42,7 @@
 #include "worker/protection/late_rows.h"
 #include "worker/protection/unchecked.h"
 #include "worker/referenced.h"
+#include "worker/rescoring.h"
 #include "worker/rulings.h"
 #include "worker/stats/failure.h"
 #include "worker/stats/inputs.h"
@@ -134,7 +135,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 		ra_events_follow_lifecycle(stream);
 	ra_inputs_count_nulls(rs, &stream->feed);
 	ra_outcomes_begin(stream);
-	ra_late_rows_begin();
+	ra_late_rows_begin(&stream->feed);
 	ra_overtaken_begin(&stream->order, stream->stream_id);
 	ra_unchecked_score_changes(stream);
 	ra_events_settle(stream);
@@ -168,7 +169,7 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 			ra_apply_prefetch(&stream->feed, e);
 		if (group.n == 0)
 			MemoryContextReset(event_cxt);
-		if (stream->feed.events[e].overtaken || (rs->has_limits && stream->feed.events[e].unchecked))
+		if (ra_late_rows_wanted(rs, &stream->feed.events[e]))
 			look_later(stream, &stream->feed.events[e], results);
 		if (keep_ruling(stream, &rulings, &stream->feed.events[e], results, &score) ||
 			!add_event(stream, &group, &stream->feed.events[e], results))
@@ -194,7 +195,10 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 	return alerts + write_alerts();
 }
 
-/* Return the kinds of events that cannot raise an alert or start a wait; see capture/waking.h */
+/*
+ * Return the kinds of events that cannot raise an alert or start a wait; see capture/waking.h.  An UPDATE that
+ * rescoring.c may choose counts among them: few raise an alert, and a batch for each would double the worker's cost.
+ */
 static int
 find_quiet_events(const RaRuleSet *rs)
 {
@@ -409,7 +413,7 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 		may_be_higher = compare_with_screen(rs, event->ruling, score);
 	if (has_screened_alert(event) && rs->screens_less && event->op == RA_OP_INSERT)
 		ra_alert_note_features(rs, &event->old);
-	if (has_screened_alert(event) && !may_be_higher)
+	if ((has_screened_alert(event) && !may_be_higher) || !ra_rescoring_may_alert(rs, event, score))
 		return;
 	if (ra_is_alert(score->decision) && score->lead >= 0)
 		ra_scoring_draft(stream, event, score);

@@ -6,7 +6,7 @@ SET timezone = 'UTC';
 CREATE FUNCTION lv_watch(stream text, event_time text DEFAULT 'at') RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     PERFORM risk_alert.watch(stream::regclass, event_time, review_at => 1, suppress => '0');
-    PERFORM risk_alert.create_rule(stream, 'always', 'true', 1);
+    PERFORM risk_alert.create_rule(stream, 'always', 'true', 1, alert_on_refusal => false);
 END $$;
 -- Runs each statement in a transaction of its own, and lets the worker see it by itself
 CREATE PROCEDURE lv_steps(VARIADIC statements text[]) LANGUAGE plpgsql AS $$
@@ -73,7 +73,7 @@ CREATE INDEX ON lv_tried (card, at);
 SELECT lv_watch('lv_tried') \gset
 SELECT risk_alert.create_feature('lv_tried', 'refused', 'card', 'count(*)', '9 days', counts => 'refused'),
        risk_alert.create_feature('lv_tried', 'asked', 'card', 'sum(amount)', '9 days', counts => 'all'),
-       risk_alert.create_rule('lv_tried', 'too_much', 'amount > 50', 100) \gset
+       risk_alert.create_rule('lv_tried', 'too_much', 'amount > 50', 100, alert_on_refusal => false) \gset
 SELECT risk_alert.add_screen('lv_tried', on_deny => 'skip') \gset
 CREATE PROCEDURE lv_refuse(day date) LANGUAGE plpgsql AS $$
 DECLARE

@@ -57,7 +57,7 @@ SELECT fired FROM risk_alert.backtest('br_bypass') WHERE rule IS NULL;
 RESET ROLE;
 
 -- claim: an UPDATE has hidden that a row came late
-CALL br_watch('br_late', 'spent > 25');
+CALL br_watch('br_late', 'spent > 25 AND id = 8');
 INSERT INTO br_late VALUES (8, 1, 20);
 SELECT risk_alert.drain();
 INSERT INTO br_late (id, card, amount, at) VALUES (7, 1, 20, now() - interval '1 hour');

@@ -55,7 +55,7 @@ SELECT action FROM audit_log('alert', current_user::text, max_rows => 1);
 SELECT FROM retry_on_lock($$SELECT risk_alert.configure('dk_cards', '[{"kind": "screen", "name": "", "set": {"timeout": "200 ms"}}]')$$);
 SELECT action FROM audit_log('screen') WHERE object = 'dk_cards';
 
--- claim: a refusal raises an alert if it takes the points of several rules, but not if one rule denies
+-- claim: a refusal raises an alert whether it takes the points of several rules or one rule denies
 CREATE TABLE dk_moves (id serial PRIMARY KEY, giver text, taker text, counterparty text, amount int, at timestamptz DEFAULT now());
 SELECT FROM watch('dk_moves', 'at', name => 'dk_moves', entity => 'giver') stream,
        (VALUES ('large', 'amount > 500', 40), ('round', 'amount % 100 = 0', 40), ('huge', 'amount > 5000', 80)) v (name, condition, points),

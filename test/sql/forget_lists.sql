@@ -94,7 +94,7 @@ CALL start();
 CALL look_up('fl_cards', 'card', '8128');
 SELECT FROM risk_alert.create_feature('fl', 'prior', 'till', 'lag(card)', '1 day');
 SELECT FROM risk_alert.create_rule('fl', 'second', 'id = 2', 60, reason => 'after {prior}');
-SELECT FROM risk_alert.create_rule('fl', 'refuse', 'shop = 496', 100);
+SELECT FROM risk_alert.create_rule('fl', 'refuse', 'shop = 496', 100, alert_on_refusal => false);
 SELECT FROM risk_alert.add_screen('fl', on_deny => 'skip');
 INSERT INTO fl (id, card) VALUES (1, 8128), (2, 9000);
 INSERT INTO fl (id, card, shop) VALUES (3, 8128, 496);

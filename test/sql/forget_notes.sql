@@ -44,7 +44,7 @@ SELECT pg_temp.noted('tags', '{10,20}', 'has {10, 020}', '{10, 20, 30} 10, 20');
 -- claim: the result names another column that has the value, and refused rows without the column
 CREATE INDEX ON fn (payee, at);
 SELECT FROM risk_alert.create_feature('fn', 'paid', 'payee', 'sum(amount)', '1 day');
-SELECT FROM risk_alert.create_rule('fn', 'large', 'paid > 100', 100);
+SELECT FROM risk_alert.create_rule('fn', 'large', 'paid > 100', 100, alert_on_refusal => false);
 SELECT FROM risk_alert.add_screen('fn', on_deny => 'skip');
 INSERT INTO fn (id, mail, payee, amount) VALUES (1, 'leo@a.test', 'mia@a.test', 500);
 SELECT * FROM risk_alert.forget('fn', 'mail', 'mia@a.test') WHERE removed > 0 OR kind LIKE 'kept:%';

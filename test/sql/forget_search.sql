@@ -12,7 +12,7 @@ DO $$ BEGIN
     PERFORM risk_alert.watch('fs', 'at', suppress => '0');
     PERFORM risk_alert.create_feature('fs', 'n', 'mail', 'count(*)', '1 day');
     PERFORM risk_alert.create_feature('fs', 'prior', 'shop', 'lag(mail)', '1 day');
-    PERFORM risk_alert.create_rule('fs', 'any', 'n > 0', 60, reason => '{mail} after {prior}: {memo}');
+    PERFORM risk_alert.create_rule('fs', 'any', 'n > 0', 60, reason => '{mail} after {prior}: {memo}', alert_on_refusal => false);
     PERFORM risk_alert.create_rule('fs', 'refuse', 'amount > 1', 40, alert_on_refusal => false);
     PERFORM risk_alert.add_screen('fs', on_deny => 'skip');
 END $$;

@@ -8,7 +8,7 @@ CREATE INDEX ON pay (card, created_at);
 SELECT risk_alert.watch('pay', 'created_at', amount => 'amount', suppress => '0');
 SELECT risk_alert.create_limit('pay', 'daily', 'card', 'amount', '1 day', 1000);
 SELECT risk_alert.create_rule('pay', 'large', 'amount > 500', decision => 'review');
-SELECT risk_alert.create_rule('pay', 'blocked', $$payee = 'thief'$$, 100);
+SELECT risk_alert.create_rule('pay', 'blocked', $$payee = 'thief'$$, 100, alert_on_refusal => false);
 SELECT risk_alert.create_feature('pay', 'tries', 'card', 'count(*)', '1 day');
 SELECT risk_alert.alter_screen('pay', decision_column => 'decision', on_deny => 'mark');
 

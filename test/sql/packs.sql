@@ -148,15 +148,13 @@ SELECT count(*) FROM risk_alert.install_pack('kinds', :'bare', '{"amount": "cent
 SELECT count(*) FROM risk_alert.install_pack('kinds', :'bare', '{"amount": "cents/100"}');
 SELECT count(*) FROM risk_alert.install_pack('kinds', :'bare', '{"amount": "cents / 100.0"}');
 
--- claim: with the notice's rescore, rows that are declined by an UPDATE raise the alert that the estimate counts
+-- claim: rows that are declined by an UPDATE raise the alert that the estimate counts
 CREATE INDEX ON kinds (payer, at);
-SELECT risk_alert.alter_stream('kinds', rescore => 'amount');
 SELECT count(*) FROM risk_alert.install_pack('kinds', 'card_payments', backtest => '0',
     columns => '{"card": "payer", "declined": "NULLIF(status, ''pending'') = ''failed''"}') WHERE added;
-SELECT risk_alert.alter_stream('kinds', rescore => 'amount, status');
 SELECT risk_alert.alter_rule('kinds', 'cards_declines_in_a_row', status => 'active');
 INSERT INTO kinds (id, payer, amount, status, at)
-    SELECT n, 1, 20, 'pending', timestamptz '2020-01-01' + n * interval '1 minute' FROM generate_series(1, 4) n;
+    SELECT n, 1, 20, 'pending', now() - (5 - n) * interval '1 minute' FROM generate_series(1, 4) n;
 SELECT risk_alert.drain();
 UPDATE kinds SET status = 'failed';
 SELECT risk_alert.drain();

@@ -26,7 +26,7 @@ SET client_min_messages = error;
 SELECT FROM watch('pt_cards', 'at', name => 'pt_cards', entity => 'card', amount => 'amount') s,
        add_screen(s, decision_column => 'decision', on_deny => 'error') a,
        create_limit(s, 'daily', 'card', 'amount', '1 day', 1000) l,
-       create_rule(s, 'casino', 'shop = ''casino''', decision => 'deny', points => 0) c,
+       create_rule(s, 'casino', 'shop = ''casino''', decision => 'deny', points => 0, alert_on_refusal => false) c,
        create_rule(s, 'jeweller', 'shop = ''jeweller''', decision => 'review', points => 0) j,
        create_reference(s, 'holder', 'pt_holders', 'holder.card = event.card') r;
 SELECT FROM watch('pt_refunds', 'at', name => 'pt_refunds') s;
@@ -93,7 +93,7 @@ SELECT is_blocked('shop', 'shop 2'::text), is_blocked('shop', 'Shop 2'::char(9))
 SELECT trust_party('card', 12, note => 'known for years');
 SELECT pay(12, 1, 'jeweller'), pay(13, 1, 'jeweller'), pay(12, 1, 'casino'), pay(12, 2000, 'jeweller');
 SELECT drain();
-SELECT entity FROM alerts WHERE stream = 'pt_cards';
+SELECT entity FROM alerts WHERE (stream, decision) = ('pt_cards', 'review');
 
 -- claim: a pass lets the same payment through once, even if it is given twice, and a rollback does not use it up
 SELECT pay(14, 50, 'casino');

@@ -5,8 +5,8 @@ CREATE INDEX ON rr (card, at);
 SELECT FROM risk_alert.watch('rr', event_time => 'at', suppress => '0');
 SELECT FROM risk_alert.create_feature('rr', 'tried', 'card', 'sum(amount)', '1 day',
                                       counts => 'refused');
-SELECT FROM risk_alert.create_rule('rr', 'show', 'tried >= 0', 50);
-SELECT FROM risk_alert.create_rule('rr', 'deny', 'amount >= 100 AND shop > 0', 100);
+SELECT FROM risk_alert.create_rule('rr', 'show', 'tried >= 0', 50, alert_on_refusal => false);
+SELECT FROM risk_alert.create_rule('rr', 'deny', 'amount >= 100 AND shop > 0', 100, alert_on_refusal => false);
 SELECT FROM risk_alert.add_screen('rr', on_deny => 'skip');
 INSERT INTO rr VALUES (1, 1, 2, 100), (2, 2, 1, 1000);
 SELECT risk_alert.drain();

@@ -370,10 +370,10 @@ SELECT drain();
 SELECT r.event_key, r.state, a.decision, a.lead_rule, a.entity, a.reason
   FROM reviews r JOIN alerts a USING (alert_id) WHERE r.stream = 'rv_fail' ORDER BY 1;
 
--- claim: only a refusal by a rule with alert_on_refusal raises an alert, which has the row and can join a case
+-- claim: a refusal raises an alert unless alert_on_refusal is off; the alert has the row and can join a case
 CALL make('rv_refuse');
-SELECT create_rule('rv_refuse', 'huge', 'amount > 9000', decision => 'deny', alert_on_refusal => true);
-SELECT create_rule('rv_refuse', 'empty', 'items = 0', decision => 'deny');
+SELECT create_rule('rv_refuse', 'huge', 'amount > 9000', decision => 'deny');
+SELECT create_rule('rv_refuse', 'empty', 'items = 0', decision => 'deny', alert_on_refusal => false);
 SELECT add_screen('rv_refuse', on_deny => 'skip') IS NOT NULL;
 BEGIN;
 INSERT INTO rv_refuse VALUES (1, 1, 9500, 1), (2, 1, 9600, 1), (3, 2, 5, 0);

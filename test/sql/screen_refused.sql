@@ -48,7 +48,7 @@ INSERT INTO sr_pay (card, amount, at) VALUES (10, 1, NULL);
 INSERT INTO sr_pay (card, amount, note) VALUES (11, 111, repeat('x', 100000));
 SELECT risk_alert.drain();
 SELECT entity, event_time, score, rules, reasons, features, event - 'note' AS event, length(event->>'note') AS note, error
-  FROM risk_alert.refused_events WHERE stream = 'sr_pay' ORDER BY refused_id DESC LIMIT 2;
+  FROM risk_alert.refused_events WHERE stream = 'sr_pay' ORDER BY refused_at DESC LIMIT 2;
 -- claim: all of that is counted
 SELECT screened, approved, review, denied, skipped, refused, failed, timed_out, unrecorded, last_error, last_error_at > now() - interval '1 hour' AS lately,
        mean_time > 0 AND max_time >= mean_time AS timed

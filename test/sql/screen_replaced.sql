@@ -10,7 +10,7 @@ CREATE TABLE rp_old PARTITION OF rp_pay DEFAULT;
 CREATE UNIQUE INDEX ON rp_old (card, lower(request));
 CREATE INDEX ON rp_pay (card, at);
 SELECT risk_alert.watch('rp_pay', 'at');
-SELECT risk_alert.create_rule('rp_pay', 'large', 'amount > 1000', points => 100);
+SELECT risk_alert.create_rule('rp_pay', 'large', 'amount > 1000', points => 100, alert_on_refusal => false);
 SELECT risk_alert.add_screen('rp_pay', on_deny => 'skip');
 INSERT INTO rp_pay (request, card, amount, at) VALUES ('a', 1, 600, '2026-01-01');
 

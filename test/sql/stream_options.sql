@@ -21,7 +21,7 @@ TABLE options;
 
 -- claim: an alert is about its rule's own entity, else that of its first feature, else the stream's
 SELECT risk_alert.create_feature('so', 'n', entity => 'device', aggregate => 'count(*)', within => '1 hour'),
-       risk_alert.create_rule('so', 'large', 'amount > 1000', 60),
+       risk_alert.create_rule('so', 'large', 'amount > 1000', 60, alert_on_refusal => false),
        risk_alert.create_rule('so', 'busy', 'n >= 2 OR amount = 13', 55),
        risk_alert.create_rule('so', 'odd', 'n >= 1 AND amount = 7', 70, entity => '"Shop", card');
 INSERT INTO so (id, card, "Shop", device, amount) VALUES

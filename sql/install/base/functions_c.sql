@@ -203,11 +203,6 @@ CREATE FUNCTION risk_alert_internal._uses_feature(stream_id int, feature name, c
 COMMENT ON FUNCTION risk_alert_internal._uses_feature(int, name, text, text, oid) IS
     'internal: does a rule with this condition and reason use the feature?';
 
-CREATE FUNCTION risk_alert_internal._uses_column(stream_id int, column_name name, condition text, owner oid) RETURNS bool
-    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_uses_column';
-COMMENT ON FUNCTION risk_alert_internal._uses_column(int, name, text, oid) IS
-    'internal: does a rule with this condition read the column of its own row?';
-
 CREATE FUNCTION risk_alert_internal._refresh_stream(stream_id int) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_refresh_stream';
 COMMENT ON FUNCTION risk_alert_internal._refresh_stream(int) IS

@@ -698,7 +698,6 @@ BEGIN
         PERFORM risk_alert_internal._refresh_rule(of_stream, r.former_condition, '', r.status, r.former_owner, NULL);
     END IF;
     PERFORM risk_alert_internal._renew_definition(of_stream);
-    PERFORM risk_alert_internal._warn_of_late_columns(of_stream, rule_name);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._end_change(int, text) IS 'internal: makes a change of one rule known';

@@ -218,7 +218,7 @@ COMMENT ON COLUMN risk_alert.rule.usual_since IS 'events since then tell its usu
 COMMENT ON COLUMN risk_alert.rule.tripped_at IS 'when it became shadow because of that';
 COMMENT ON COLUMN risk_alert.rule.decision IS 'what it decides when it fires; NULL: it only has points';
 COMMENT ON COLUMN risk_alert.rule.priority IS 'of its decision; the highest wins';
-COMMENT ON COLUMN risk_alert.rule.alert_on_refusal IS 'whether its refusals raise alerts; NULL: if it reads the sanctions lists';
+COMMENT ON COLUMN risk_alert.rule.alert_on_refusal IS 'whether its refusals raise alerts; NULL: unless it is a limit';
 COMMENT ON COLUMN risk_alert.rule.kind IS 'limit; certain hit, if it fires only for certain hits of a sanctions check; or NULL';
 COMMENT ON COLUMN risk_alert.rule.wait IS 'it is evaluated so long after the event; NULL: at once';
 COMMENT ON COLUMN risk_alert.rule.rollout IS 'for how many percent of the entities it counts; see src/rules/score/rollout.c';

@@ -120,7 +120,7 @@ COMMENT ON COLUMN risk_alert.streams.audit_share IS
     'share of approved events that is sent to review as an audit sample; NULL if none is';
 COMMENT ON COLUMN risk_alert.streams.modified IS
     'true if the rule set was changed on this node after its latest publication';
-COMMENT ON COLUMN risk_alert.streams.rescore IS 'columns whose UPDATE has a row scored again';
+COMMENT ON COLUMN risk_alert.streams.rescore IS 'columns whose UPDATE has a row scored again; NULL for those that active rules read';
 COMMENT ON COLUMN risk_alert.streams.scope IS 'node, or cluster if features count the rows of all nodes';
 COMMENT ON COLUMN risk_alert.streams.distributed_by IS 'column that decides which node has a row';
 COMMENT ON COLUMN risk_alert.streams.owners IS 'nodes that keep the windows of shared entities; NULL for all';
@@ -212,11 +212,7 @@ CREATE VIEW risk_alert.rules AS
            r.former_condition,
            r.former_points,
            r.entity_sql,
-           COALESCE(r.alert_on_refusal, EXISTS (
-               SELECT FROM risk_alert.reference f
-                WHERE f.stream_id = r.stream_id AND f.relation = pg_catalog.to_regclass('risk_alert.sanctioned_names')
-                  AND f.name IN (SELECT t.qualifier FROM risk_alert_internal._expression_terms(r.condition) t
-                                  WHERE t.kind = 'column'))) AS alert_on_refusal,
+           COALESCE(r.alert_on_refusal, r.kind IS DISTINCT FROM 'limit') AS alert_on_refusal,
            r.kind
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.rules IS 'the rules of all streams';

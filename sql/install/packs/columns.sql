@@ -183,24 +183,14 @@ CREATE FUNCTION risk_alert_internal._note_late_columns(s risk_alert.stream, pack
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    rescored CONSTANT name[] := COALESCE((SELECT r.columns FROM risk_alert.rescore r WHERE r.stream_id = s.stream_id),
-                                         '{}');
     late CONSTANT name[] := ARRAY(
         SELECT p.name::name
           FROM jsonb_array_elements(pack -> 'columns') c,
                risk_alert_internal._split_expression(mapping ->> (c ->> 'name')) p
          WHERE p.name IS NOT NULL AND p.qualifier IS NULL AND p.name <> ALL (s.key || s.event_time)
          GROUP BY 1 HAVING bool_and(c @> '{"late": true}') ORDER BY 1);
-    unscored CONSTANT name[] := ARRAY(SELECT c FROM unnest(late) c WHERE c <> ALL (rescored));
     o risk_alert.stream_option;
 BEGIN
-    IF unscored <> '{}' THEN
-        RAISE NOTICE USING
-            MESSAGE = format('an UPDATE of %s raises no alert', risk_alert_internal._column_list(unscored)),
-            DETAIL = 'A row is scored when it is inserted, and backtests score it likewise.',
-            HINT = format('If rows get their outcome later, run: SELECT risk_alert.alter_stream(%L, rescore => %L);',
-                          s.name, risk_alert_internal._column_list(rescored || unscored));
-    END IF;
     DELETE FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id RETURNING t.* INTO o;
     o.stream_id := s.stream_id;
     o.late_in_packs := (SELECT array_agg(DISTINCT c) FROM unnest(o.late_in_packs || late) c);
@@ -209,4 +199,4 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_late_columns(risk_alert.stream, jsonb, jsonb) IS
-    'internal: records the columns that a pack expects to be set later, and suggests the option rescore';
+    'internal: records the columns that a pack expects to be set later';

@@ -21,10 +21,10 @@ AS $$
             SELECT r.name || ', rescore', 'A customer is not checked again when its columns are updated.',
                    format('SELECT risk_alert.alter_stream(%L, rescore => %L)', stream,
                           (SELECT string_agg(DISTINCT quote_ident(c), ', ') FROM unnest(e.columns::name[] || used) c))
-              FROM risk_alert.stream s LEFT JOIN risk_alert.rescore e USING (stream_id),
+              FROM risk_alert.stream s JOIN risk_alert.rescore e USING (stream_id),
                    risk_alert_internal._event_columns(s.relation, r.match, r.order_by) used
              WHERE s.stream_id = r.stream_id AND risk_alert_internal._calls(r.match, 'rescan_on_load')
-               AND NOT used <@ COALESCE(e.columns::name[], '{}')) p (object, detail, remedy)
+               AND NOT used <@ e.columns::name[]) p (object, detail, remedy)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._partial_sanctions(risk_alert.reference, text) IS
     'internal: rules on a sanctions list that check only some events, and customers whose updates are not checked';

@@ -681,8 +681,8 @@ COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, te
     'counts. `decision` (approve, challenge, review or deny) lets the rule decide regardless of the score; the highest '
     '`priority` wins. `points` defaults to 50, or to 0 with a decision. With `wait`, the rule is evaluated that long '
     'after the event. `entity` has the columns or expressions that its alerts are about, by default those of its first '
-    'feature or else the stream''s. With `alert_on_refusal`, a refused row for which it fires raises an alert; that is the '
-    'default for rules on sanctions lists. See doc/rules.md';
+    'feature or else the stream''s. A refused row for which it fires raises an alert, unless `alert_on_refusal` '
+    'is false. See doc/rules.md';
 REVOKE ALL ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool) FROM PUBLIC;
 
 -- Who writes a condition owns the rule from then on: nobody gains another's

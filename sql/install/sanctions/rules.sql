@@ -266,7 +266,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._add_text_rules(risk_alert_internal._checked_field) IS
     'internal: creates the rules that search free text or an address, and returns their names';
 
--- Has rows scored again when a column changes that sanctions checks read.  Otherwise an UPDATE could put a listed
+-- Adds the columns that sanctions checks read to the option "rescore", if it is set.  Otherwise an UPDATE could put a listed
 -- name into a row that has passed, or give a cleared name to another entity.
 CREATE FUNCTION risk_alert_internal._rescore_checked_columns(stream text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
@@ -277,7 +277,8 @@ AS $$
            unnest(s.rescore::name[] || risk_alert_internal._event_columns(s.table_name::regclass, r.match, r.order_by)
                   || ARRAY(SELECT a.attname FROM pg_attribute a
                             WHERE a.attrelid = s.table_name::regclass AND a.attname = ANY (s.entity::name[]))) c
-     WHERE s.stream = $1 AND r.table_name IN ('risk_alert.sanctioned_names', 'risk_alert.sanctions_cause')
+     WHERE s.stream = $1 AND s.rescore IS NOT NULL AND r.table_name IN ('risk_alert.sanctioned_names', 'risk_alert.sanctions_cause')
+    HAVING count(*) > 0
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rescore_checked_columns(text) IS
     'internal: has a stream''s rows scored again when a column changes that its sanctions checks read';

@@ -879,7 +879,7 @@ COMMENT ON FUNCTION risk_alert.unwatch(text) IS
     'alerts are kept';
 REVOKE ALL ON FUNCTION risk_alert.unwatch(text) FROM PUBLIC;
 
--- Within a change of a stream.  An empty list switches rescoring off.
+-- Within a change of a stream.  An empty list restores the default; see src/worker/rescoring.c.
 CREATE FUNCTION risk_alert_internal._change_rescore(s risk_alert.stream, list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -1013,7 +1013,7 @@ CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL,
 COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
                                             text, text, text, text, text, jsonb) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
-    'whose UPDATE has a row scored again; an empty list switches that off. The other arguments are as in '
+    'whose UPDATE has a row scored again; an empty list restores the default, those that active rules read. The other arguments are as in '
     'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0. '
     'With `review_within`, a row that the screen marks for review waits that long for a verdict, and then gets '
     '`on_review_timeout`: deny (the default) or approve. A length of 0 switches that off. `set_later` names the '

@@ -45,7 +45,8 @@ typedef struct RaBatchEvent
 	bool		gone;			/* true if a later event of the batch deletes the row, or corrects it
 								 * (worker/overtaken.c) */
 	bool		again;			/* true if it changes or corrects a row that this batch has inserted */
-	bool		rescores;		/* true for an UPDATE of one of the stream's "rescore" columns */
+	bool		rescores;		/* true for an UPDATE that is scored because of the columns it changes */
+	Bitmapset  *affected;		/* unless NULL, an alert needs one of these rules; see worker/rescoring.c */
 	bool		refused;		/* true if screen() has refused the row */
 	bool		overtaken;		/* true if the row was screened, but a later event of one of its entities
 								 * arrived first; see disorder.c */

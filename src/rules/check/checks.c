@@ -319,6 +319,7 @@ find_use(void *arg)
  * risk_alert_internal._uses_column(stream_id int, column_name name, condition text, owner oid)
  *
  * Does a stored condition read the column of its own row?  False if it cannot be parsed now.
+ * Only the scripts of released versions name this function.
  */
 Datum
 ra_uses_column(PG_FUNCTION_ARGS)

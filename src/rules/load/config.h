@@ -126,7 +126,7 @@ typedef struct RaRuleRow
 	int			former_points;		/* these two are set if that is */
 	Oid			former_owner;
 	bool		alert_on_refusal;
-	bool		alerts_by_default;	/* alert_on_refusal is NULL: only sanctions rules alert */
+	bool		alerts_by_default;	/* alert_on_refusal is NULL: all rules but limits alert */
 	bool		former_suspended;	/* the former condition is suspended too */
 } RaRuleRow;
 

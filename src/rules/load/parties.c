@@ -228,7 +228,7 @@ make_rule(const List *parties, const char *standing)
 	*rule = (RaRuleRow) {
 		.name = psprintf("%s_party", standing), .condition = condition.data, .severity = "low",
 		.reason = psprintf("a party of the payment is %s", standing), .status = "active",
-		.owner = BOOTSTRAP_SUPERUSERID, .rollout = 100
+		.owner = BOOTSTRAP_SUPERUSERID, .rollout = 100, .alerts_by_default = true
 	};
 	return rule;
 }

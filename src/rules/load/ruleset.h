@@ -93,8 +93,8 @@ typedef struct RaRule
 	RaDecision	decision;
 	int			priority;
 	bool		at_least;		/* it overrides no stricter decision */
-	bool		alert_on_refusal;
-	bool		refuses_quietly;	/* alert_on_refusal was set to false */
+	bool		alert_on_refusal;	/* a refused row raises an alert for it, however few its points */
+	bool		refuses_quietly;	/* it does not count towards the alert of a refused row */
 	bool		is_limit;
 	RaLimit		limit;
 	bool		is_binding;		/* a limit, block or check of names: no trust or pass lifts it */
@@ -236,7 +236,8 @@ typedef struct RaRuleSet
 	bool		active_only;	/* for the present event, other rules are not evaluated */
 	bool		screens_less;	/* screens leave out some of its features or models */
 	List	   *feature_entities;	/* for screens: the column names of all features' entities */
-	List	   *rescored;		/* columns whose change is scored anew, by number */
+	List	   *rescored;		/* the columns in the option "rescore", by number; or NIL ... */
+	struct RaRescoring *rescoring;	/* ... and then worker/rescoring.c makes this when first needed */
 	struct RaGuards *guards;	/* made by guard.c when first needed */
 	struct RaLazy *lazy;		/* likewise by lazy.c */
 	int			deny_points;	/* likewise by deny.c */

@@ -192,7 +192,7 @@ blocks_of(const Note *note)
 
 static bool retry_needs_worker(const RaRefusal *refusal);
 static void describe(void *arg);
-static bool is_refused_by_sum(const RaRuleSet *rs, const RaScore *score);
+static bool deserves_alert(const RaRuleSet *rs, const RaScore *score);
 static RaAlertDraft *draft_alert(const Description *description, const Note *note);
 static bool keep_in_file(RaDatabase *db, const Description *description);
 static List *raise_from_files(RaDatabase *db, List **paths);
@@ -323,34 +323,37 @@ describe(void *arg)
 	description->note = note;
 }
 
-/* Is a row refused only because points add up, and has none of its rules ruled out an alert? */
+/* Would the rules that have fired raise an alert without the quiet ones, such as limits? */
 static bool
-is_refused_by_sum(const RaRuleSet *rs, const RaScore *score)
+deserves_alert(const RaRuleSet *rs, const RaScore *score)
 {
+	int			points = 0;
+
 	for (int i = 0; i < score->nfired; i++)
 	{
-		const RaRule *rule = &rs->rules[score->fired[i]];
+		const RaRule *rule = ra_score_fired(rs, score, i);
 
-		if (ra_rule_denies(rs, rule) || rule->refuses_quietly)
-			return false;
+		if (rule->refuses_quietly)
+			continue;
+		if (rule->alert_on_refusal || (rule->decides && ra_is_alert(rule->decision)))
+			return true;
+		points += rule->worth;
 	}
-	return score->decision == RA_DENY;
+	return points > 0 && points >= Min(rs->review_at, rs->deny_at);
 }
 
-/* Return the alert of a refusal, if the row is held, is refused by a sum, or a rule asks for one */
+/* Return the alert of a refusal, if the row is held or its rules call for one */
 static RaAlertDraft *
 draft_alert(const Description *description, const Note *note)
 {
 	const RaRefusal *refusal = description->refusal;
 	const RaScore *score = refusal->score;
 	bool		wanted = refusal->held ||
-		(score != NULL && score->lead >= 0 && is_refused_by_sum(refusal->rs, score));
+		(score != NULL && score->lead >= 0 && (refusal->alerts || deserves_alert(refusal->rs, score)));
 	RaScore		stopped;
 	RaRow		row;
 	RaAlertDraft *draft;
 
-	for (int i = 0; score != NULL && score->lead >= 0 && i < score->nfired; i++)
-		wanted |= refusal->alerts || refusal->rs->rules[score->fired[i]].alert_on_refusal;
 	if (!wanted)
 		return NULL;
 	row = *refusal->row;

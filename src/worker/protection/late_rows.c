@@ -6,9 +6,17 @@
  * one of their windows over a limit.  So a rule is evaluated again at the times of these payments,
  * and if it fires, the row's alert shows that window's total.
  *
- * Limits are compared for each row that no screen has checked, such as a forced or replicated one.
- * Other denying rules are compared for a screened row that a concurrent payment has overtaken
- * (features/update/disorder.c).  Shared entities are left to the screen (screen/after_row.c).
+ * Three kinds of rules are compared:
+ *
+ * - Limits, for each row that no screen has checked, such as a forced or replicated one.  A limit
+ *	 whose entity or amount is in a referenced table is compared for every late row, since the row
+ *	 may have been linked after it was screened.
+ * - Other denying rules, for a screened row that a concurrent payment has overtaken
+ *	 (features/update/disorder.c).
+ * - All rules that raise an alert by themselves, for a recent row.  The later payments of the same
+ *	 batch have counted the row, so only those of earlier batches matter.
+ *
+ * Shared entities are left to the screen (screen/after_row.c).
  *
  * The comparison with limits keeps no state between batches.
  */
@@ -23,7 +31,9 @@
 
 #include "features/compute/batch_look.h"
 #include "features/define/effect.h"
+#include "rules/newrow/raised.h"
 #include "worker/protection/late_rows.h"
+#include "worker/rescoring.h"
 
 /* Maximum number of later times for one row and window; if there are more, they are sampled evenly */
 #define LIMIT_TIMES 256
@@ -49,15 +59,19 @@ typedef struct Moment
 static Moment *moments = NULL;
 static Size nmoments;
 
+/* No event of an earlier batch is known to have a later time than this */
+static int64 scored_until;
+
 /* Memory for one call of fires_later() */
 static MemoryContext step_cxt = NULL;
 
 static bool compare_limit(Comparison *comparison, int r);
 static bool compare_rule(Comparison *comparison, int r);
+static bool compare_with_scored(Comparison *comparison, int r);
 static int64 last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond);
 static bool is_covered(const RaBatchEvent *event, const RaBatchEvent *last);
 static const RaBatchEvent *last_event_at(const Comparison *comparison, const RaRule *rule,
-										 int64 time);
+										 int lookup, int64 time);
 static void sort_moments(RaFeed *feed);
 static int	compare_moments(const void *a, const void *b);
 static bool adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time);
@@ -70,14 +84,38 @@ hash_moment(int lookup, RaEntityHash hash, int64 time)
 	return hash_combine64(hash.h[0] + lookup, (uint64) time);
 }
 
-void
-ra_late_rows_begin(void)
+/* Does the rule raise an alert by itself, unless another rule overrides it? */
+static inline bool
+raises_alert(const RaRuleSet *rs, const RaRule *rule)
 {
+	return ra_rule_is_screened(rule) &&
+		((rule->decides && ra_is_alert(rule->decision)) || rule->points >= Min(rs->review_at, rs->deny_at));
+}
+
+/* May an earlier batch have scored a later payment without this row? */
+static inline bool
+may_be_late(const RaBatchEvent *event)
+{
+	return event->row.time < scored_until && ra_is_recent(event);
+}
+
+void
+ra_late_rows_begin(const RaFeed *feed)
+{
+	/* what the worker before this one has scored is not known */
+	scored_until = Max(feed->newest, MyStartTimestamp);
 	moments = NULL;
 	if (step_cxt == NULL)
 		step_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert late rows",
 										 ALLOCSET_DEFAULT_SIZES);
 	MemoryContextReset(step_cxt);
+}
+
+bool
+ra_late_rows_wanted(const RaRuleSet *rs, const RaBatchEvent *event)
+{
+	return event->overtaken || (rs->has_limits && event->unchecked) ||
+		(may_be_late(event) && (event->ruling == NULL || (rs->has_limits && rs->fs.nreferences > 0)));
 }
 
 void
@@ -97,11 +135,17 @@ ra_late_rows_compare(RaStream *stream, RaBatchEvent *event, RaFeatureResult *res
 		bool		fires;
 
 		if (rule->is_limit)
-			fires = event->unchecked && !bms_overlap(rule->features, later) &&
-				compare_limit(&comparison, r);
+			fires = (event->unchecked ||
+					 (event->arrived && may_be_late(event) && ra_limit_is_joined(rs, rule, PG_UINT32_MAX))) &&
+				!bms_overlap(rule->features, later) && compare_limit(&comparison, r);
+		else if (event->limits_only || later != NULL || !raises_alert(rs, rule) ||
+				 (event->affected != NULL && !bms_is_member(r, event->affected)))
+			fires = false;
+		else if (event->overtaken && ra_rule_denies(rs, rule))
+			fires = compare_rule(&comparison, r);
 		else
-			fires = event->overtaken && !event->limits_only && later == NULL &&
-				compare_rule(&comparison, r);
+			fires = (event->overtaken || event->ruling == NULL) && may_be_late(event) &&
+				compare_with_scored(&comparison, r);
 		if (fires)
 			later = bms_add_members(later, rule->features);
 	}
@@ -147,7 +191,7 @@ compare_limit(Comparison *comparison, int r)
 								 true, times, LIMIT_TIMES);
 	while (--n >= 0)
 	{
-		if (!is_covered(event, last_event_at(comparison, rule, times[n])) &&
+		if (!is_covered(event, last_event_at(comparison, rule, feature->lookup, times[n])) &&
 			fires_later(comparison, r, times[n]))
 			return true;
 	}
@@ -156,7 +200,7 @@ compare_limit(Comparison *comparison, int r)
 	 * The row does not see payments of its own time that arrived after it.  That matters if it was
 	 * updated, or if such a payment is from another transaction, whose screen may have missed it.
 	 */
-	last = last_event_at(comparison, rule, time);
+	last = last_event_at(comparison, rule, feature->lookup, time);
 	return (!event->arrived || event->scored_row != NULL ||
 			(last != NULL && last->xid != event->xid)) &&
 		!is_covered(event, last) && fires_later(comparison, r, time);
@@ -195,6 +239,37 @@ compare_rule(Comparison *comparison, int r)
 	return false;
 }
 
+/* Return true if a rule fires at the time of a later payment that an earlier batch has scored */
+static bool
+compare_with_scored(Comparison *comparison, int r)
+{
+	RaStream   *stream = comparison->stream;
+	RaBatchEvent *event = comparison->event;
+	const RaRule *rule = &stream->rs->rules[r];
+	int64		times[RULE_TIMES];
+
+	if (!adds_to_rule(stream->rs, rule, event, event->row.time))
+		return false;
+	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
+	{
+		const RaFeature *feature = &stream->rs->fs.features[f];
+		int			n = ra_batch_later_times(&stream->feed, event, feature, scored_until, true, times, RULE_TIMES);
+
+		/* a short window ends before the last of these payments, so sample those that it reaches */
+		if (n > 0 && ra_feature_lower(feature, times[n - 1]) >= event->row.time)
+			n = ra_batch_later_times(&stream->feed, event, feature,
+									 last_time_in_reach(feature, event->row.time, times[n - 1]),
+									 true, times, RULE_TIMES);
+		while (--n >= 0)
+		{
+			if (last_event_at(comparison, rule, feature->lookup, times[n]) == NULL &&
+				fires_later(comparison, r, times[n]))
+				return true;
+		}
+	}
+	return false;
+}
+
 /* Return the last time whose window contains "time", by bisection.  "beyond" is a later time whose window does not. */
 static int64
 last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
@@ -225,12 +300,11 @@ is_covered(const RaBatchEvent *event, const RaBatchEvent *last)
 		(!last->concurrent || event->concurrent);
 }
 
-/* Return the batch's last scored event at this time that adds to the entity's limit, or NULL */
+/* Return the batch's last scored event of the same entity at this time, or NULL.  For a limit, it must add to it. */
 static const RaBatchEvent *
-last_event_at(const Comparison *comparison, const RaRule *rule, int64 time)
+last_event_at(const Comparison *comparison, const RaRule *rule, int lookup, int64 time)
 {
 	RaStream   *stream = comparison->stream;
-	int			lookup = rule->limit.feature->lookup;
 	uint64		wanted = hash_moment(lookup, comparison->event->lookups[lookup].hash, time);
 	Size		end = 0;
 
@@ -249,7 +323,7 @@ last_event_at(const Comparison *comparison, const RaRule *rule, int64 time)
 	{
 		const RaBatchEvent *last = moments[end].event;
 
-		if (adds_to_rule(stream->rs, rule, last, time))
+		if (!rule->is_limit || adds_to_rule(stream->rs, rule, last, time))
 			return last;
 	}
 	return NULL;
@@ -283,14 +357,14 @@ compare_moments(const void *a, const void *b)
 	return (x->event > y->event) - (x->event < y->event);
 }
 
-/* Return true for a denying rule on sums and counts, if the row adds to one of its windows at "time" */
+/* Return true for an alerting rule on sums and counts, if the row adds to one of its windows at "time" */
 static bool
 adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time)
 {
 	RaFeatureSet *fs = &rs->fs;
 	bool		adds = false;
 
-	if (!ra_rule_denies(rs, rule) || rule->models != NULL || rule->changing)
+	if (!raises_alert(rs, rule) || rule->models != NULL || rule->changing)
 		return false;
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 	{

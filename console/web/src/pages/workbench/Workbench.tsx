@@ -152,7 +152,7 @@ function Bench({ stream, rules, rule, words }: { stream: Stream; rules: Rule[]; 
           name: undefined,
           reason: of.reason || undefined,
           decision: of.decision || undefined,
-          alert_on_refusal: of.alert_on_refusal === 'true' ? 'true' : undefined,
+          alert_on_refusal: of.alert_on_refusal === 'false' ? 'false' : undefined,
         };
   const problem = !draft.condition.trim()
     ? 'Write a condition first.'

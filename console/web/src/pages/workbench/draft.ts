@@ -30,7 +30,7 @@ export const NEW_RULE: Draft = {
   status: 'active',
   rollout: '100',
   decision: '',
-  alert_on_refusal: 'false',
+  alert_on_refusal: 'true',
 };
 
 /** Longer texts are not put into the URL, since servers limit its length. */

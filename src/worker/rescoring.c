@@ -1,0 +1,262 @@
+/*
+ * rescoring.c
+ *	  Chooses the UPDATEs that are scored again in a stream without the option "rescore".
+ *
+ * A row is scored again if an UPDATE affects an active rule: it changes a column that the rule or
+ * one of its models reads, gives the row another entity, or adds to one of the rule's features.
+ * Most UPDATEs only record a good outcome, and do none of this.  Limits are left out, since
+ * protection/unchecked.c decides which changes are compared with them.
+ *
+ * Two restrictions keep a bulk UPDATE from raising alerts for history:
+ *
+ * - Of a row that is not recent, only the terms count: amounts, entities, and what is checked
+ *	 against sanctions lists and blocks.  Labels and the columns that are set later are no terms.
+ * - An alert needs an affected rule to fire.  The others have had their turn.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "executor/executor.h"
+#include "parser/parse_coerce.h"
+#include "utils/lsyscache.h"
+
+#include "features/define/computed.h"
+#include "features/define/effect.h"
+#include "features/eval/trial.h"
+#include "rules/load/config.h"
+#include "rules/load/models.h"
+#include "rules/score/lifecycle.h"
+#include "rules/text/scanner.h"
+#include "worker/rescoring.h"
+
+/* What an active rule reads */
+typedef struct Inputs
+{
+	Bitmapset  *columns;		/* the columns that it reads without a feature */
+	Bitmapset  *features;		/* also those of its models */
+} Inputs;
+
+/* What the active rules of a rule set read */
+typedef struct RaRescoring
+{
+	Bitmapset  *columns;		/* all columns, also through features */
+	Bitmapset  *terms;			/* those of them that count for a row of any age */
+	Bitmapset  *states;			/* those that the conditions of the life cycle read */
+	Bitmapset **entities;		/* by lookup: the columns of its entity */
+	Inputs		any;			/* the union of "rules" */
+	Inputs	   *rules;			/* by rule; empty for a rule that is left out */
+} RaRescoring;
+
+static RaRescoring *find_inputs(RaRuleSet *rs);
+static void find_terms(const RaRuleSet *rs, RaRescoring *inputs);
+static Bitmapset *add_columns(const RaFeatureSet *fs, Bitmapset *columns, AttrNumber attno);
+static Bitmapset *affected_features(RaRuleSet *rs, const Bitmapset *changed, const RaRow *old, const RaRow *row);
+static uint64 added_measures(RaFeatureSet *fs, RaEntity *entity, const RaRow *old, const RaRow *row);
+
+
+void
+ra_rescoring_consider(RaRuleSet *rs, RaBatchEvent *event, const RaRow *old)
+{
+	const RaRuling *ruling = event->ruling;
+	const RaRescoring *inputs;
+	Bitmapset  *changed;
+	Bitmapset  *features;
+	Bitmapset  *rules = NULL;
+	bool		lenient = false;
+
+	/* nothing is left to do if a screen has judged the change, or if all rules are evaluated anyway */
+	if (rs->rescored != NIL || !event->usable || event->refused || !event->row.timed ||
+		(ruling != NULL ? !ruling->raised || ruling->alert != RA_RULING_NONE : event->score && !event->limits_only))
+		return;
+	inputs = rs->rescoring != NULL ? rs->rescoring : find_inputs(rs);
+	changed = bms_int_members(ra_changed_columns(&rs->fs, old, &event->row),
+							  ra_is_recent(event) ? inputs->columns : inputs->terms);
+	if (bms_is_empty(changed))
+		return;
+	features = affected_features(rs, changed, old, &event->row);
+	if ((features == NULL && !bms_overlap(inputs->any.columns, changed)) || ra_is_draft(rs, old) ||
+		ra_is_draft(rs, &event->row))
+		return;
+
+	ResetExprContext(rs->fs.econtext);
+	ra_row_store(&rs->fs, &event->row);
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		const RaRule *rule = &rs->rules[r];
+
+		if (!bms_overlap(inputs->rules[r].columns, changed) && !bms_overlap(inputs->rules[r].features, features))
+			continue;
+
+		/* a rule that speaks for the row makes the result worse when it stops firing */
+		if (rule->points < 0 || (rule->decides && !ra_is_alert(rule->decision)))
+			lenient = true;
+		else if (ra_gate_is_open(rs, rule))
+			rules = bms_add_member(rules, r);
+	}
+	if (rules == NULL && !lenient)
+		return;
+	event->affected = lenient || event->score ? NULL : rules;
+	event->score = event->rescores = true;
+	event->limits_only = event->only_moved = false;
+	event->within_limits |= !event->unchecked;
+	event->ruling = NULL;
+}
+
+void
+ra_rescoring_merge(RaBatchEvent *event, const RaBatchEvent *earlier)
+{
+	event->affected = earlier->affected == NULL || (event->score && event->affected == NULL) ? NULL :
+		bms_union(event->affected, earlier->affected);
+}
+
+bool
+ra_rescoring_may_alert(const RaRuleSet *rs, const RaBatchEvent *event, const RaScore *score)
+{
+	if (event->affected == NULL)
+		return true;
+	for (int i = 0; i < score->nfired; i++)
+	{
+		if (bms_is_member(score->fired[i], event->affected) ||
+			(event->unchecked && rs->rules[score->fired[i]].is_limit))
+			return true;
+	}
+	return false;
+}
+
+/* Set and return rs->rescoring */
+static RaRescoring *
+find_inputs(RaRuleSet *rs)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	MemoryContext caller = MemoryContextSwitchTo(fs->cxt);
+	RaRescoring *inputs = palloc0(sizeof(RaRescoring));
+	ListCell   *lc;
+
+	inputs->rules = palloc0(rs->nrules * sizeof(Inputs));
+	for (int r = 0; r < rs->nrules; r++)
+	{
+		const RaRule *rule = &rs->rules[r];
+		Inputs	   *own = &inputs->rules[r];
+
+		if (!ra_rule_is_screened(rule) || rule->is_limit)
+			continue;
+		ra_add_rule_inputs(rs, rule, &inputs->columns, &own->features);
+		own->columns = bms_copy(rule->columns);
+		for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
+			own->columns = bms_add_members(own->columns, rs->models[m].columns);
+
+		/* a name that was cleared for one entity is a hit for another */
+		foreach(lc, rule->hit_entities)
+			own->columns = ra_columns_read(fs, lfirst(lc), own->columns);
+		if (rule->is_binding)
+			inputs->terms = bms_add_members(inputs->terms, own->columns);
+		inputs->any.columns = bms_add_members(inputs->any.columns, own->columns);
+		inputs->any.features = bms_add_members(inputs->any.features, own->features);
+	}
+	inputs->columns = bms_add_members(inputs->columns, inputs->any.columns);
+	inputs->entities = palloc(fs->nlookups * sizeof(Bitmapset *));
+	for (int l = 0; l < fs->nlookups; l++)
+		inputs->entities[l] = ra_columns_read(fs, &fs->lookups[l].columns, NULL);
+	for (int i = 0; i < RA_LIFE_CONDITIONS; i++)
+		inputs->states = add_columns(fs, inputs->states, rs->lifecycle.conditions[i]);
+	find_terms(rs, inputs);
+	MemoryContextSwitchTo(caller);
+	return rs->rescoring = inputs;
+}
+
+/* Add the amount and the entities to inputs->terms.  If the stream has no amount, any number can be one. */
+static void
+find_terms(const RaRuleSet *rs, RaRescoring *inputs)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	RaOptionsRow options = ra_read_options(fs->stream_id, NULL);
+	List	   *outcomes = list_concat_copy(options.set_later, options.late_in_packs);
+	Bitmapset  *numbers = NULL;
+	ListCell   *lc;
+
+	for (int attno = -1; rs->amount == 0 && (attno = bms_next_member(inputs->columns, attno)) >= 0;)
+	{
+		if (TypeCategory(get_atttype(fs->relid, (AttrNumber) attno)) == TYPCATEGORY_NUMERIC)
+			numbers = bms_add_member(numbers, attno);
+	}
+	foreach(lc, list_concat(outcomes, ra_scan_identifiers(options.label, NULL)))
+		numbers = bms_del_member(numbers, Max(get_attnum(fs->relid, lfirst(lc)), 0));
+	inputs->terms = add_columns(fs, bms_join(inputs->terms, bms_difference(numbers, inputs->states)), rs->amount);
+	for (int l = 0; l < fs->nlookups; l++)
+		inputs->terms = bms_add_members(inputs->terms, inputs->entities[l]);
+	inputs->terms = bms_int_members(inputs->terms, inputs->columns);
+}
+
+/* Add a column, or the columns of an expression.  A number below 1 stands for none. */
+static Bitmapset *
+add_columns(const RaFeatureSet *fs, Bitmapset *columns, AttrNumber attno)
+{
+	return attno > 0 ? ra_columns_read(fs, &(RaColumns) {.n = 1, .attnos = &attno}, columns) : columns;
+}
+
+/* Return the features of active rules whose values for this row the change can have made worse */
+static Bitmapset *
+affected_features(RaRuleSet *rs, const Bitmapset *changed, const RaRow *old, const RaRow *row)
+{
+	RaFeatureSet *fs = &rs->fs;
+	const RaRescoring *inputs = rs->rescoring;
+	Bitmapset  *features = NULL;
+	Bitmapset  *measured = NULL;
+	uint64	   *added = palloc(fs->nentities * sizeof(uint64));
+
+	for (int f = -1; (f = bms_next_member(inputs->any.features, f)) >= 0;)
+	{
+		const RaFeature *feature = &fs->features[f];
+		int			e = fs->lookups[feature->lookup].entity;
+		RaEntity   *entity = &fs->entities[e];
+		bool		affected;
+
+		if (!bms_overlap(rs->feature_columns[f], changed))
+			continue;
+		if (bms_overlap(inputs->entities[feature->lookup], changed))
+			affected = true;
+		else if (feature->last != NULL || feature->since >= 0 || !ra_entity_has_windows(entity))
+			affected = !bms_is_subset(bms_intersect(rs->feature_columns[f], changed), inputs->states);
+		else if (feature->function != RA_AGG_COUNT_SAME &&
+				 (!fs->lookups[feature->lookup].own || !feature->include_current || entity->delay != 0))
+			affected = false;	/* the row is not in the window that it reads */
+		else
+		{
+			if (!bms_is_member(e, measured))
+				added[e] = added_measures(fs, entity, old, row);
+			measured = bms_add_member(measured, e);
+			affected = (added[e] & RA_MEASURE_BIT(feature->measure)) != 0;
+		}
+		if (affected)
+			features = bms_add_member(features, f);
+	}
+	return features;
+}
+
+/* Return the measures in which the row counts, and has not counted with the same value before */
+static uint64
+added_measures(RaFeatureSet *fs, RaEntity *entity, const RaRow *old, const RaRow *row)
+{
+	int			n = entity->spec.nmeasures;
+	RaValue    *after = palloc(2 * n * sizeof(RaValue));
+	RaValue    *before = after + n;
+	uint64		added = 0;
+	bool		fits;
+	RaTrial		trial;
+
+	if (fs->nature.may_fail)
+		ra_trial_begin(&trial);
+	ResetExprContext(fs->econtext);
+	ra_row_store(fs, old);
+	fits = ra_measure_row(fs, entity, before);
+	ra_row_store(fs, row);
+	fits = fits && ra_measure_row(fs, entity, after);
+	for (int m = 0; m < n; m++)
+	{
+		if (!fits || (ra_value_counts(&after[m]) && !ra_values_equal(entity, m, &after[m], &before[m])))
+			added |= RA_MEASURE_BIT(m);
+	}
+	if (fs->nature.may_fail)
+		ra_trial_end(&trial);
+	return added;
+}
