@@ -75,7 +75,7 @@ BEGIN
             END IF;
             -- the value with which an alter function removes the option
             o.value := CASE WHEN o.key IN ('delay', 'label_delay', 'last', 'review_within', 'wait') THEN '0'
-                            WHEN o.key = 'alert_on_refusal' THEN 'false' WHEN o.key = 'on_review_timeout' THEN 'deny'
+                            WHEN o.key = 'alert_on_refusal' THEN 'true' WHEN o.key = 'on_review_timeout' THEN 'deny'
                             WHEN o.key = 'lookup' THEN (present || options) ->> 'entity' ELSE '' END;
         END IF;
         arguments := concat(arguments, format(', %I => %L', o.key, o.value));

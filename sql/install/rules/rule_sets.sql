@@ -80,7 +80,6 @@ BEGIN
         PERFORM risk_alert_internal._apply_definition(s, wanted, caller);
         PERFORM risk_alert_internal._end_change(s.stream_id);
         PERFORM risk_alert_internal._warn_of_owner(s.stream_id);
-        PERFORM risk_alert_internal._warn_of_late_columns(s.stream_id, NULL);
     END IF;
     RETURN s.version;
 END
