@@ -40,10 +40,10 @@ FROM risk_alert.alerts_since(NULLIF($1, ''), LEAST($2, 1000), COALESCE($3, false
 SELECT '{"resolved": true}' FROM risk_alert.resolve($1::bigint, $2, $3, $4, COALESCE($5, false));
 
 -- route: write list_add(list, value, expires, note, cluster)
-SELECT json_build_object('added', risk_alert.list_add($1, $2, $3, $4, COALESCE($5, false)));
+SELECT json_build_object('added', risk_alert.list_add($1, $2, $3, $4, $5));
 
 -- route: write list_remove(list, value, cluster)
-SELECT json_build_object('removed', risk_alert.list_remove($1, $2, COALESCE($3, false)));
+SELECT json_build_object('removed', risk_alert.list_remove($1, $2, $3));
 
 -- For webhook.c: the signature of the only item in Adyen's message, and the text that it signs
 -- route: read adyen_signature(body)

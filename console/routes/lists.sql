@@ -35,17 +35,16 @@ SELECT * FROM risk_alert.list_diff($1, risk_alert.file_lines(decode($2, 'base64'
 -- route: write create_list(list, cluster)
 SELECT risk_alert.create_list($1, cluster => $2);
 
--- route: write list_add(list, value, duration, note, cluster, exact)
-SELECT value, risk_alert.list_add($1, value, expires => now() + $3::interval, note => $4, cluster => $5) AS added
-FROM (SELECT CASE WHEN $6 THEN $2 ELSE risk_alert.list_value($1, $2) END) given (value);
+-- route: write list_add(list, value, duration, note, exact)
+SELECT value, risk_alert.list_add($1, value, expires => now() + $3::interval, note => $4) AS added
+FROM (SELECT CASE WHEN $5 THEN $2 ELSE risk_alert.list_value($1, $2) END) given (value);
 
--- route: write list_remove(list, value, cluster)
-SELECT risk_alert.list_remove($1, $2, cluster => $3) AS removed;
+-- route: write list_remove(list, value)
+SELECT risk_alert.list_remove($1, $2) AS removed;
 
--- route: write replace_list(list, file, duration, note, cluster, only_add, max_removed)
+-- route: write replace_list(list, file, duration, note, only_add, max_removed)
 SELECT * FROM risk_alert.replace_list($1, risk_alert.file_lines(decode($2, 'base64')),
-                                      expires => now() + $3::interval, note => $4, cluster => $5, only_add => $6,
-                                      max_removed => $7);
+                                      expires => now() + $3::interval, note => $4, only_add => $5, max_removed => $6);
 
 -- route: write grant_list(list, role)
 SELECT risk_alert.grant_list($1, $2);

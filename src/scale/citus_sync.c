@@ -38,6 +38,8 @@ PG_FUNCTION_INFO_V1(ra_citus_kind);
 
 static void table_changed(Oid relid);
 static bool run_step(const char *sql);
+static bool has_locked(const char *catalog, LOCKMODE mode);
+static void call_if_exists(const char *function);
 static bool run_as_owner(const char *sql);
 
 static inline bool
@@ -132,29 +134,43 @@ ra_citus_command(RaCommand *command)
 }
 
 /*
- * Before the coordinator commits the removal of a node, drain that node and move its timers, or warn of what stays
- * there.  Citus fires no trigger for a removal, so we look for the exclusive lock that it takes on pg_dist_node.
+ * Citus fires no trigger when it changes its catalog, so before a commit we look for the locks that it takes there.
+ *
+ * A move or split of a shard changes pg_dist_placement on every node, while writes to the shard are blocked.  A node
+ * refuses that if payments of the shard wait for their verdicts there.
+ *
+ * Before the coordinator commits the removal of a node, it drains that node and moves its timers, or warns of what
+ * stays there.
  */
 void
 ra_citus_xact(XactEvent event)
 {
+	if ((event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE) ||
+		!TransactionIdIsValid(GetTopTransactionIdIfAny()) || !OidIsValid(MyDatabaseId) || !is_citus_loaded())
+		return;
+	if (has_locked("pg_dist_placement", RowExclusiveLock))
+		call_if_exists("_refuse_moved_reviews");
+	if (event == XACT_EVENT_PRE_COMMIT && has_locked("pg_dist_node", ExclusiveLock) && ra_citus_own_group() == 0)
+		call_if_exists("_release_citus_nodes");
+}
+
+/* Does this transaction have such a lock on a catalog of Citus, in a database with our extension? */
+static bool
+has_locked(const char *catalog, LOCKMODE mode)
+{
 	LOCKTAG		tag;
 
-	if (event != XACT_EVENT_PRE_COMMIT || !TransactionIdIsValid(GetTopTransactionIdIfAny()) ||
-		!OidIsValid(MyDatabaseId) || !is_citus_loaded())
-		return;
-	SET_LOCKTAG_RELATION(tag, MyDatabaseId,
-						 get_relname_relid("pg_dist_node", PG_CATALOG_NAMESPACE));
-	if (!ra_lock_held_by_me(&tag, ExclusiveLock) || !ra_extension_concerned() ||
-		ra_citus_own_group() != 0)
-		return;
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId, get_relname_relid(catalog, PG_CATALOG_NAMESPACE));
+	return ra_lock_held_by_me(&tag, mode) && ra_extension_concerned();
+}
 
-	/* the function is missing until the extension has been updated */
+/* Call an internal function, which is missing until the extension has been updated */
+static void
+call_if_exists(const char *function)
+{
 	PushActiveSnapshot(GetTransactionSnapshot());
-	if (run_as_owner("SELECT WHERE "
-					 "pg_catalog.to_regproc('risk_alert_internal._release_citus_nodes')"
-					 " IS NOT NULL"))
-		run_as_owner("SELECT risk_alert_internal._release_citus_nodes()");
+	if (run_as_owner(psprintf("SELECT WHERE pg_catalog.to_regproc('risk_alert_internal.%s') IS NOT NULL", function)))
+		run_as_owner(psprintf("SELECT risk_alert_internal.%s()", function));
 	PopActiveSnapshot();
 }
 

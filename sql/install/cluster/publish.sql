@@ -290,6 +290,31 @@ CREATE FUNCTION risk_alert_internal._publish_apply(stream text, epoch bigint, de
 COMMENT ON FUNCTION risk_alert_internal._publish_apply(text, bigint, jsonb, bigint) IS
     'internal: puts a published rule set into use on this node; new rules and features are the caller''s';
 
+-- Gives a stream that is published to other nodes the scope cluster, unless its scope was chosen.  Otherwise each node
+-- would count only its own rows, and allow the whole maximum of a limit.
+CREATE FUNCTION risk_alert_internal._choose_scope(stream_name text) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    detail text;
+    hint text;
+BEGIN
+    IF NOT EXISTS (SELECT FROM risk_alert.nodes n WHERE n.added AND NOT n.self)
+       OR (risk_alert_internal._current_rule_set(stream_name)).definition ? 'scope' THEN
+        RETURN;
+    END IF;
+    PERFORM risk_alert.alter_stream(stream_name, scope => 'cluster');
+EXCEPTION WHEN feature_not_supported THEN
+    GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
+    RAISE feature_not_supported USING MESSAGE = SQLERRM, DETAIL = concat_ws(' ', detail, hint),
+        HINT = format('SELECT risk_alert.alter_stream(%L, scope => ''node'') -- if each node is to count only its own rows',
+                      stream_name);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._choose_scope(text) IS
+    'internal: gives a stream that has no scope yet the scope cluster, if there are other nodes';
+
 CREATE FUNCTION risk_alert.publish_cluster(stream text) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -310,8 +335,12 @@ DECLARE
     all_numbered bool := true;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream', stream);
-    PERFORM risk_alert_internal._publish_check();
     setup := risk_alert_internal._stream_setup(stream);
+    IF setup ->> 'table' IS NOT NULL AND risk_alert_internal._citus_kind((setup ->> 'table')::regclass) IS NULL THEN
+        PERFORM risk_alert_internal._choose_scope(stream);
+        setup := risk_alert_internal._stream_setup(stream);
+    END IF;
+    PERFORM risk_alert_internal._publish_check();
     IF setup ->> 'table' IS NULL THEN
         RAISE undefined_table USING MESSAGE = format('the table of stream "%s" no longer exists', stream),
             HINT = format('SELECT risk_alert.unwatch(%L)', stream);
@@ -382,7 +411,7 @@ $$;
 COMMENT ON FUNCTION risk_alert.publish_cluster(text) IS
     'installs this node''s rule set of a stream (thresholds, references, features, models and rules) on all live '
     'nodes, atomically at commit, and creates the stream and its screens where they are missing; returns the epoch, '
-    'which identifies the publication in alerts';
+    'which identifies the publication in alerts. The stream gets the scope cluster, unless it was given a scope';
 REVOKE ALL ON FUNCTION risk_alert.publish_cluster(text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.pull_cluster(stream text, node text) RETURNS bigint
@@ -423,6 +452,25 @@ COMMENT ON FUNCTION risk_alert.pull_cluster(text, text) IS
 REVOKE ALL ON FUNCTION risk_alert.pull_cluster(text, text) FROM PUBLIC;
 
 -- Lists
+
+-- A list is published once it was changed on all nodes, or the published rules of a stream use it.  A database that is
+-- no node, such as a copy of one, changes only its own lists.
+CREATE FUNCTION risk_alert_internal._is_published_list(list_name text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF NOT EXISTS (SELECT FROM risk_alert.list_epoch p WHERE p.name = list_name AND p.epoch > 0 AND NOT p.dropped)
+       AND NOT EXISTS (
+           SELECT FROM risk_alert.stream s JOIN risk_alert.rule_set r ON (r.stream_id, r.version) = (s.stream_id, s.epoch_version)
+            WHERE list_name = ANY (risk_alert_internal._lists_of(r.definition))) THEN
+        RETURN false;
+    END IF;
+    RETURN (risk_alert_internal._own_node_problem()).message IS NULL
+       AND EXISTS (SELECT FROM risk_alert.nodes n WHERE n.added AND NOT n.self);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._is_published_list(text) IS 'internal: do changes of a list go to all nodes by default?';
 
 CREATE FUNCTION risk_alert_internal._list_lock(list_name text, wait bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -486,14 +534,13 @@ BEGIN
     IF checksum IS NOT NULL THEN
         modified := modified OR checksum <> risk_alert_internal._list_checksum(list);
     END IF;
-    PERFORM set_config('risk_alert_list.changed', list, true);
     CASE action
         WHEN 'create' THEN
             PERFORM risk_alert.create_list(list);
         WHEN 'drop' THEN
-            PERFORM risk_alert.drop_list(list);
+            PERFORM risk_alert.drop_list(list, cluster => false);
         WHEN 'add' THEN
-            PERFORM risk_alert.list_add(list, value, expires, note);
+            PERFORM risk_alert.list_add(list, value, expires, note, cluster => false);
         WHEN 'remove' THEN
             -- which spellings are equal depends on the rules, and those of the publisher decide
             PERFORM risk_alert_internal._list_remove(list, value, spellings, risk_alert_internal._ticket());
@@ -621,17 +668,6 @@ BEGIN
             NULL;       -- another transaction has removed the row since our snapshot
         END;
     END IF;
-
-    -- once per transaction; _list_apply() sets the same mark
-    IF current_setting('risk_alert_list.changed', true) IS DISTINCT FROM list_name THEN
-        IF list_name IN (SELECT risk_alert_internal._shared_lists()) THEN
-            RAISE WARNING 'list "%" is changed on this node only', list_name USING
-                DETAIL = 'Other nodes score their rows with their own copies of it.',
-                HINT = format('SELECT risk_alert.publish_list(%L) -- or pass cluster => true to list_add(), '
-                              'list_remove() and replace_list()', list_name);
-        END IF;
-        PERFORM set_config('risk_alert_list.changed', list_name, true);
-    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_changed(text) IS 'internal: notes that a list was changed on this node';
@@ -750,7 +786,7 @@ BEGIN
         -- content is NULL on the source node
         PERFORM risk_alert_internal._set_list_as(list, content, risk_alert_internal._ticket()) WHERE content IS NOT NULL;
     ELSIF EXISTS (SELECT FROM risk_alert.lists l WHERE l.list = _adopt_list.list) THEN
-        PERFORM risk_alert.drop_list(list);
+        PERFORM risk_alert.drop_list(list, cluster => false);
     END IF;
     PERFORM risk_alert_internal._note_list_epoch(list, epoch, dropped, false, risk_alert_internal._ticket());
 END

@@ -2,7 +2,7 @@
 -- src/rules/list/list_rows.c validates the rows and passes them in batches to the two functions
 -- here, which nothing else may call.
 
--- Lock the lists against drop_list(), and note the change
+-- Lock the lists against drop_list(), note the change, and leave the published ones for _publish_rows()
 CREATE FUNCTION risk_alert_internal._hold_lists(list_ids int[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -18,6 +18,10 @@ BEGIN
                 MESSAGE = 'a list was dropped while values were put on it';
         END IF;
         PERFORM risk_alert_internal._list_changed(list_name);
+        IF risk_alert_internal._is_published_list(list_name) THEN
+            PERFORM set_config('risk_alert_list.to_publish',
+                               (NULLIF(current_setting('risk_alert_list.to_publish', true), '')::text[] || list_name)::text, true);
+        END IF;
     END LOOP;
 END
 $$;
@@ -102,12 +106,38 @@ CREATE FUNCTION risk_alert_internal._list_rows() RETURNS trigger
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_list_rows';
 COMMENT ON FUNCTION risk_alert_internal._list_rows() IS 'internal: trigger function that changes lists through view list_entries';
 
+-- Publishes the lists that a statement on the view has changed.  If the nodes' copies differed before, that fails.
+CREATE FUNCTION risk_alert_internal._publish_rows() RETURNS trigger
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    lists CONSTANT text[] := NULLIF(current_setting('risk_alert_list.to_publish', true), '');
+    list text;
+BEGIN
+    FOR list IN SELECT DISTINCT unnest(lists) ORDER BY 1 LOOP
+        PERFORM set_config('risk_alert_list.to_publish', '', true), risk_alert_internal._publish_check();
+        PERFORM risk_alert_internal._share_list(list, false);
+        IF risk_alert_internal._is_unpublished(list) THEN
+            RAISE object_not_in_prerequisite_state USING MESSAGE = format('the change of list "%s" cannot be published', list),
+                DETAIL = 'Other nodes have changes of it that this node lacks.',
+                HINT = format('SELECT risk_alert.publish_list(%L) -- on the node whose copy is right; then try again', list);
+        END IF;
+    END LOOP;
+    RETURN NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._publish_rows() IS 'internal: trigger function that takes changes of view list_entries to all nodes';
+
 CREATE TRIGGER change_begins BEFORE INSERT OR UPDATE OR DELETE ON risk_alert.list_entries
     FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._list_rows();
 CREATE TRIGGER change_row INSTEAD OF INSERT OR UPDATE OR DELETE ON risk_alert.list_entries
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._list_rows();
 CREATE TRIGGER change_ends AFTER INSERT OR UPDATE OR DELETE ON risk_alert.list_entries
     FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._list_rows();
+CREATE TRIGGER change_is_published AFTER INSERT OR UPDATE OR DELETE ON risk_alert.list_entries
+    FOR EACH STATEMENT EXECUTE FUNCTION risk_alert_internal._publish_rows();
+COMMENT ON TRIGGER change_is_published ON risk_alert.list_entries IS 'publishes the change; its name sorts after change_ends';
 COMMENT ON TRIGGER change_begins ON risk_alert.list_entries IS 'begins to collect rows';
 COMMENT ON TRIGGER change_row ON risk_alert.list_entries IS 'checks and collects a row';
 COMMENT ON TRIGGER change_ends ON risk_alert.list_entries IS 'writes what was collected';

@@ -197,12 +197,14 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_list(text, bigint) IS 'internal: see drop_list()';
 
-CREATE FUNCTION risk_alert.drop_list(name text, cluster bool DEFAULT false) RETURNS void
+CREATE FUNCTION risk_alert.drop_list(name text, cluster bool DEFAULT NULL) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_list('drop', name)
+    RETURN CASE WHEN COALESCE(cluster, risk_alert_internal._is_published_list(name))
+                THEN risk_alert_internal._publish_list('drop', name)
                 ELSE risk_alert_internal._drop_list(name, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.drop_list(text, bool) IS
-    'drops a list and its values, unless a rule uses it; with `cluster => true`, atomically on all live nodes';
+    'drops a list and its values, unless a rule uses it. '
+    'With `cluster => true`, the default for a published list, the change is made atomically on all live nodes';
 REVOKE ALL ON FUNCTION risk_alert.drop_list(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._list_add(list_name text, new_value text, expiry timestamptz, remark text, ticket bigint)
@@ -241,13 +243,14 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._list_add(text, text, timestamptz, text, bigint) IS 'internal: see list_add()';
 
 CREATE FUNCTION risk_alert.list_add(list text, value text, expires timestamptz DEFAULT NULL, note text DEFAULT NULL,
-                                    cluster bool DEFAULT false) RETURNS bool
+                                    cluster bool DEFAULT NULL) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_entries('add', list, value, expires, note)
+    RETURN CASE WHEN COALESCE(cluster, risk_alert_internal._is_published_list(list))
+                THEN risk_alert_internal._publish_entries('add', list, value, expires, note)
                 ELSE risk_alert_internal._list_add(list, value, expires, note, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.list_add(text, text, timestamptz, text, bool) IS
     'adds a value to a list and returns true; if the value is there already, sets its expiry and note and returns '
-    'false. With `cluster => true`, the change is made atomically on all live nodes';
+    'false. With `cluster => true`, the default for a published list, the change is made atomically on all live nodes';
 REVOKE ALL ON FUNCTION risk_alert.list_add(text, text, timestamptz, text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._list_spellings(list text, value text, type oid,
@@ -298,11 +301,12 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_remove(text, text, text[], bigint) IS 'internal: see list_remove()';
 
-CREATE FUNCTION risk_alert.list_remove(list text, value text, cluster bool DEFAULT false) RETURNS bool
+CREATE FUNCTION risk_alert.list_remove(list text, value text, cluster bool DEFAULT NULL) RETURNS bool
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN cluster THEN risk_alert_internal._publish_entries('remove', list, value, NULL, NULL)
+    RETURN CASE WHEN COALESCE(cluster, risk_alert_internal._is_published_list(list))
+                THEN risk_alert_internal._publish_entries('remove', list, value, NULL, NULL)
                 ELSE risk_alert_internal._list_remove(list, value, NULL, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.list_remove(text, text, bool) IS
     'removes a value from a list, in all its spellings; returns false if it was not there. '
-    'With `cluster => true`, the change is made atomically on all live nodes';
+    'With `cluster => true`, the default for a published list, the change is made atomically on all live nodes';
 REVOKE ALL ON FUNCTION risk_alert.list_remove(text, text, bool) FROM PUBLIC;

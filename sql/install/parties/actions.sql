@@ -40,7 +40,7 @@ COMMENT ON COLUMN risk_alert.party_action.key IS 'hash of subject and parts, by 
 COMMENT ON COLUMN risk_alert.party_action.action IS 'what was done';
 COMMENT ON COLUMN risk_alert.party_action.stream IS 'the stream of a limit or payment; NULL for a party';
 COMMENT ON COLUMN risk_alert.party_action.subject IS 'the party''s kind, the limit''s name, or the payment''s stream';
-COMMENT ON COLUMN risk_alert.party_action.parts IS 'the party''s value, the parts of the limit''s entity, or the payment''s key';
+COMMENT ON COLUMN risk_alert.party_action.parts IS 'the party''s value, the parts of the limit''s entity, or the payment''s key; in the copy of a pass, also the node that has the pass';
 COMMENT ON COLUMN risk_alert.party_action.maximum IS 'the entity''s maximum under the limit; NULL for the usual one';
 COMMENT ON COLUMN risk_alert.party_action.began_at IS 'when it took effect; NULL if it has not been approved';
 COMMENT ON COLUMN risk_alert.party_action.until IS 'when it expires, or NULL';
@@ -64,7 +64,8 @@ CREATE VIEW risk_alert.party_actions AS
     SELECT a.action_id, a.action::text COLLATE "default", a.stream,
            CASE WHEN a.action NOT IN ('pass', 'fraud', 'no fraud') THEN a.subject COLLATE "default" END AS name,
            pg_catalog.array_to_string(a.parts, ', ') AS value, a.maximum, a.until,
-           CASE WHEN a.began_at IS NULL AND a.decided_at IS NOT NULL THEN 'rejected'
+           CASE WHEN a.action = 'pass' AND pg_catalog.cardinality(a.parts) > 1 THEN 'copy'
+                WHEN a.began_at IS NULL AND a.decided_at IS NOT NULL THEN 'rejected'
                 WHEN a.used_at IS NOT NULL THEN 'used'
                 WHEN a.until <= pg_catalog.statement_timestamp() THEN 'expired'
                 WHEN a.action NOT IN ('note', 'pass') AND EXISTS (
@@ -83,7 +84,7 @@ COMMENT ON COLUMN risk_alert.party_actions.name IS 'the party''s kind, or the li
 COMMENT ON COLUMN risk_alert.party_actions.value IS 'the party, the limit''s entity, or the payment''s key';
 COMMENT ON COLUMN risk_alert.party_actions.maximum IS 'the entity''s own maximum; NULL if it gets the usual one back';
 COMMENT ON COLUMN risk_alert.party_actions.until IS 'when it expires, or NULL';
-COMMENT ON COLUMN risk_alert.party_actions.state IS 'pending, rejected, active, replaced while a later action applies, expired, or used';
+COMMENT ON COLUMN risk_alert.party_actions.state IS 'pending, rejected, active, replaced while a later action applies, expired, or used; copy for a pass of another node, whose name follows the key in `value`';
 COMMENT ON COLUMN risk_alert.party_actions.note IS 'the reason';
 COMMENT ON COLUMN risk_alert.party_actions.made_by IS 'who asked for it';
 COMMENT ON COLUMN risk_alert.party_actions.made_at IS 'when that was';
@@ -180,7 +181,7 @@ CREATE FUNCTION risk_alert_internal._nodes_of_action(action text, stream text, s
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT CASE WHEN action IN ('pass', 'fraud', 'no fraud') THEN '{}'
+    SELECT CASE WHEN action IN ('fraud', 'no fraud') THEN '{}'
                 WHEN risk_alert_internal._spans_nodes($2)
                      OR EXISTS (SELECT FROM risk_alert_internal._party_columns(subject) c
                                  WHERE $2 IS NULL AND risk_alert_internal._spans_nodes(c.stream))
@@ -269,9 +270,11 @@ DECLARE
         'action_id', gen_random_uuid(), 'action', action, 'stream', stream, 'subject', subject, 'parts', parts,
         'until', NULLIF(until, 'infinity'), 'note', note, 'maximum', maximum, 'terms', terms);
     state CONSTANT text := risk_alert_internal._record_action(given, false, risk_alert_internal._ticket());
+    copy CONSTANT jsonb := CASE WHEN action <> 'pass' THEN given        -- see scale/retries.sql
+                                ELSE given || jsonb_build_object('parts', parts || risk_alert_internal._this_node()) END;
 BEGIN
     PERFORM risk_alert_internal._act_on_nodes(
-        risk_alert_internal._nodes_of_action(action, stream, subject), '_record_action', ARRAY[given::text, (state = 'pending')::text],
+        risk_alert_internal._nodes_of_action(action, stream, subject), '_record_action', ARRAY[copy::text, (state = 'pending')::text],
         'the action does not apply on node "%s"', 'With a coordination service, the node copies it when it is back. Otherwise repeat the call. cluster_health reports a difference.');
     IF state = 'pending' THEN
         RAISE NOTICE 'the action takes effect once another analyst or administrator approves it'
@@ -325,7 +328,7 @@ BEGIN
     PERFORM risk_alert_internal._act_on_nodes(
                 risk_alert_internal._nodes_of_action(a.action, a.stream, a.name), '_decide_action', ARRAY[wanted::text, approves::text],
                 'the action is not decided on node "%s"', 'Repeat the call once that node answers.')
-       FROM risk_alert.party_actions a WHERE a.action_id = wanted;
+       FROM risk_alert.party_actions a WHERE a.action_id = wanted AND a.action <> 'pass';
     RETURN changed;
 END
 $$;

@@ -48,6 +48,14 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pass_terms(text, jsonb, text[]) IS 'internal: what a pass for a refused row covers';
 
+-- Returns the latest event with this key.  find_events() warns that it covers one node, but _give_pass() asks the others.
+CREATE FUNCTION risk_alert_internal._latest_event(stream text, key text) RETURNS risk_alert_internal._event_row
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET client_min_messages = error
+AS $$ SELECT e FROM risk_alert.find_events($1, event_key => $2, max_rows => 1) e $$;
+COMMENT ON FUNCTION risk_alert_internal._latest_event(text, text) IS 'internal: the event to which pass_once() applies, or NULL';
+
 CREATE FUNCTION risk_alert_internal._give_pass(stream text, e risk_alert_internal._event_row, key text, until timestamptz, note text)
     RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -58,9 +66,16 @@ DECLARE
     review CONSTANT text := (SELECT r.state FROM risk_alert_internal._own_reviews r WHERE (r.stream, r.event_key) = (_give_pass.stream, e.event_key));
     wanted jsonb;
     earlier text;
-    node CONSTANT text := risk_alert_internal._node_of_row(stream, e.event_key, e.event);
+    node text := risk_alert_internal._node_of_row(stream, e.event_key, e.event);
 BEGIN
     PERFORM risk_alert_internal._not_null('event_key,until', key, until::text);
+    IF e.event_key IS NULL AND risk_alert_internal._spans_nodes(stream) THEN
+        SELECT g.node INTO node
+          FROM risk_alert_internal._gather(risk_alert_internal._other_nodes(true),
+                                           format('SELECT e.event_key FROM risk_alert_internal._latest_event(%L, %L) e', stream, key),
+                                           'the refused payments of node "%s" are missing') g
+         WHERE g.result ->> 'event_key' IS NOT NULL ORDER BY g.node;
+    END IF;
     IF node IS NOT NULL THEN
         RETURN risk_alert_internal._call_on(node, 'pass_once', stream, key, to_jsonb(until) #>> '{}', note) #>> '{}';
     ELSIF review = 'waiting' THEN
@@ -84,8 +99,7 @@ COMMENT ON FUNCTION risk_alert_internal._give_pass(text, risk_alert_internal._ev
 CREATE FUNCTION risk_alert.pass_once(stream text, event_key text, until timestamptz DEFAULT now() + interval '1 day',
                                      note text DEFAULT NULL) RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._give_pass(stream, (SELECT e FROM risk_alert.find_events(stream, event_key => event_key, max_rows => 1) e),
-                                          event_key, until, note);
+    RETURN risk_alert_internal._give_pass(stream, risk_alert_internal._latest_event(stream, event_key), event_key, until, note);
 COMMENT ON FUNCTION risk_alert.pass_once(text, text, timestamptz, text) IS
     'lets a refused or denied payment pass once if it is tried again before `until`, also under another key. Limits, '
     'blocks and sanctions hits still apply. `note` is required. Returns active, or pending if it needs approval';
@@ -100,7 +114,7 @@ BEGIN
     UPDATE risk_alert.party_action t SET used_at = clock_timestamp()
      WHERE t.action_id = (SELECT a.action_id FROM risk_alert.party_action a
                            WHERE (a.action, a.subject) = ('pass', stream_name) AND a.until > statement_timestamp()
-                             AND a.began_at IS NOT NULL AND a.used_at IS NULL AND event || a.terms = event
+                             AND a.began_at IS NOT NULL AND a.used_at IS NULL AND cardinality(a.parts) = 1 AND event || a.terms = event
                            ORDER BY a.until LIMIT 1 FOR UPDATE SKIP LOCKED);
     RETURN FOUND;
 END

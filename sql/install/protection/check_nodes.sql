@@ -14,15 +14,6 @@ BEGIN
         RETURN;
     END IF;
     FOR s IN SELECT * FROM risk_alert.stream x WHERE risk_alert_internal._is_spread(x) LOOP
-        -- finding a shard is slow, so only the reviews with the nearest deadlines are looked at
-        RETURN QUERY
-            SELECT s.stream_id, 'moved_review', NULL, 'degraded', 'error', 'a shard has moved while its payments wait for a verdict',
-                   'Their reviews are on this node, and can be ended neither by an analyst nor by the deadline.',
-                   'Move the shard back, and give the verdicts before you move it again.'
-              FROM (SELECT r.event_key FROM risk_alert.review r
-                     WHERE risk_alert_internal._citus_kind(s.relation) IS NOT NULL AND (r.stream_id, r.state) = (s.stream_id, 'waiting')
-                       AND r.wait >= 0 ORDER BY r.deadline LIMIT 30) w
-             WHERE risk_alert_internal._node_of_shard(s.name, w.event_key, NULL) IS NOT NULL LIMIT 1;
         SELECT string_agg(f.name, ', ' ORDER BY f.name) INTO features FROM risk_alert_internal._shared_features(s) f;
         CONTINUE WHEN features IS NULL;
         RETURN QUERY

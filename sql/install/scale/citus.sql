@@ -494,3 +494,37 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_citus_publication(text) IS
     'internal: refuses a publication that would wait for its own transaction';
+
+-- Reviews do not move with a shard.  So this fails if the transaction has placed a shard on another node while one of
+-- its stored payments waits for a verdict here.  The review of a held payment is found from any node (retries.sql).
+CREATE FUNCTION risk_alert_internal._refuse_moved_reviews() RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s risk_alert.stream;
+    moved record;
+BEGIN
+    FOR s IN SELECT t.* FROM risk_alert.stream t
+              WHERE t.relation IN (SELECT h.logicalrelid FROM pg_dist_shard h JOIN pg_dist_placement p USING (shardid)
+                                    WHERE age(p.xmin) <= 0)
+    LOOP
+        WITH waiting AS MATERIALIZED (
+            SELECT r.event_key, r.deadline, risk_alert_internal._shard_of(s, r.event_key, NULL) AS shardid
+              FROM risk_alert.review r WHERE (r.stream_id, r.state, r.wait) = (s.stream_id, 'waiting', 0))
+        SELECT w.event_key, count(*) OVER () AS payments, max(w.deadline) OVER () AS deadline INTO moved
+          FROM waiting w JOIN pg_dist_placement p USING (shardid), pg_dist_local_group g
+         WHERE age(p.xmin) <= 0 AND p.groupid <> g.groupid ORDER BY w.deadline;
+        IF FOUND THEN
+            RAISE object_in_use USING
+                MESSAGE = format('cannot move a shard of stream "%s" while its payments wait for a verdict', s.name),
+                DETAIL = format('Their reviews would stay on node "%s". Waiting payments: %s. The last deadline is %s.',
+                                current_setting('risk_alert.node_name'), moved.payments, moved.deadline),
+                HINT = format('SELECT risk_alert.approve_event(%L, %L) -- or deny_event, for each of them; then move it again',
+                              s.name, moved.event_key);
+        END IF;
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refuse_moved_reviews() IS
+    'internal: refuses to commit the move or split of a shard whose payments wait for a verdict on this node';

@@ -87,27 +87,39 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._on_plain_nodes(text, anyelement) IS
     'internal: the rows of a query here, and for streams with the scope cluster on the other nodes, with the type of `result`';
 
--- Returns the Citus node that has a row's shard, or NULL if that is this node.  The distribution value comes from
--- the key, or else from "event", which has the row's columns that the caller may read.
+-- The distribution value comes from the key, or else from "event", which has the row's columns that the caller may read.
+CREATE FUNCTION risk_alert_internal._shard_of(s risk_alert.stream, event_key text, event jsonb) RETURNS bigint
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    column_name CONSTANT name := risk_alert_internal._distribution_column(s.relation);
+    shard bigint;
+BEGIN
+    EXECUTE format('SELECT get_shard_id_for_distribution_column($1, risk_alert_internal._fixed_input($2, NULL::%s))',
+                   format_type(COALESCE(risk_alert_internal._column_base_type(s.relation, column_name), 'text'::regtype), -1))
+       INTO shard USING s.relation, COALESCE((risk_alert_internal._key_values(event_key, cardinality(s.key)))[array_position(s.key, column_name)],
+                                             event ->> column_name);
+    RETURN shard;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._shard_of(risk_alert.stream, text, jsonb) IS 'internal: the shard of a row of a distributed table';
+
 CREATE FUNCTION risk_alert_internal._node_of_shard(stream_name text, event_key text, event jsonb) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     s CONSTANT risk_alert.stream := risk_alert_internal._find_stream(stream_name);
-    column_name name;
-    node text;
+    shard bigint;
 BEGIN
     IF event_key IS NULL OR NOT risk_alert_internal._is_distributed(s.name) THEN
         RETURN NULL;
     END IF;
-    column_name := risk_alert_internal._distribution_column(s.relation);
-    EXECUTE format('SELECT v.srvname FROM pg_dist_placement p JOIN pg_foreign_server v ON ''citus_group='' || p.groupid = ANY (v.srvoptions)'
-                   ' WHERE p.shardid = get_shard_id_for_distribution_column($1, risk_alert_internal._fixed_input($2, NULL::%s))',
-                   format_type(COALESCE(risk_alert_internal._column_base_type(s.relation, column_name), 'text'::regtype), -1))
-       INTO node USING s.relation, COALESCE((risk_alert_internal._key_values(event_key, cardinality(s.key)))[array_position(s.key, column_name)],
-                                            event ->> column_name);
-    RETURN NULLIF(node, current_setting('risk_alert.node_name'));
+    shard := risk_alert_internal._shard_of(s, event_key, event);
+    RETURN (SELECT NULLIF(v.srvname, current_setting('risk_alert.node_name'))
+              FROM pg_dist_placement p JOIN pg_foreign_server v ON 'citus_group=' || p.groupid = ANY (v.srvoptions)
+             WHERE p.shardid = shard LIMIT 1);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._node_of_shard(text, text, jsonb) IS

@@ -70,7 +70,7 @@ BEGIN
     IF FOUND THEN
         message := format('feature "%s" cannot count the confirmed frauds of several nodes', feature);
         detail := 'Each node keeps the verdicts on its own alerts.';
-        hint := 'Put the entities of frauds on a list, and pass cluster => true to risk_alert.list_add().';
+        hint := 'Put the entities of frauds on a list with risk_alert.list_add().';
         RETURN;
     END IF;
     SELECT f.name INTO feature FROM risk_alert.feature f WHERE f.stream_id = s.stream_id AND f.counts <> 'stored';

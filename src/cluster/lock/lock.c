@@ -9,7 +9,7 @@
  * has the lock at the coordination service.  If it was left there by the
  * session before, that costs nothing; else the broker is asked for it.  Without a
  * service (provider "local") there is nothing to do in the second step but to
- * draw a token.
+ * draw a token, and so a database that has other nodes gets no locks.
  *
  * A session that lets go of the lock leaves it with the server if another session of
  * this server queues for it, but not more than lock_cohort_limit times in a
@@ -80,6 +80,7 @@ static Held *acquiring = NULL;	/* waits for the local lock */
 static RaLockEntry *awaited = NULL; /* waits for the service, as one of its waiters ... */
 static bool awaited_nowait;			/* ... of this kind */
 
+static void refuse_uncoordinated(void);
 static bool obtain(Held *held, const RaLockRequest *wanted);
 static bool lock_locally(Held *held, LOCKMODE mode, const RaLockRequest *wanted);
 static bool enter(Held *held, const RaLockRequest *wanted);
@@ -132,8 +133,12 @@ ra_lock_acquire(const RaLockName *name, const RaLockKey *key, const RaLockReques
 				 errhint("Take the lock on the primary server, or promote this one.")));
 	if (ra_lock_provider != RA_LOCK_PROVIDER_LOCAL)
 		ra_refuse_passive();
-	else if (pg_atomic_read_u64(&ra_cluster->generation) == 0)
-		ra_generation_unknown();
+	else
+	{
+		refuse_uncoordinated();
+		if (pg_atomic_read_u64(&ra_cluster->generation) == 0)
+			ra_generation_unknown();
+	}
 	init_session();
 	reconcile();
 
@@ -218,6 +223,22 @@ ra_lock_acquire(const RaLockName *name, const RaLockKey *key, const RaLockReques
 	}
 	PG_END_TRY();
 	return true;
+}
+
+/* Raise an error if the database has other nodes, since without a service each of them would grant the lock too */
+static void
+refuse_uncoordinated(void)
+{
+	const char *peer = ra_uncoordinated_peer();
+
+	if (peer != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("an advisory lock needs a coordination service in a cluster"),
+				 errdetail("With risk_alert.lock_provider = local, node \"%s\" could hold it at the same time.",
+						   peer),
+				 errhint("Set risk_alert.lock_provider to zookeeper or redis on all nodes. "
+						 "For a lock on this server alone, call pg_advisory_lock().")));
 }
 
 /* A lock that the session does not have yet; forgotten if it can't be had */

@@ -13,6 +13,9 @@
  * If the attempt is an UPDATE, as when a draft is paid, the row outlives the rollback.  Its review is
  * then tied to the row: once the worker has opened it, it holds or denies the row whatever the new terms
  * are, and no other row can use its approval.
+ *
+ * In a stream over several nodes, a payment that the rules send to review and that has none here may
+ * have one on another node; see sql/install/scale/retries.sql.
  */
 #include "postgres.h"
 
@@ -25,6 +28,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/guc.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
@@ -33,6 +37,9 @@
 #include "alerts/stopped.h"
 #include "base/compat.h"
 #include "base/extension.h"
+#include "base/kept_plan.h"
+#include "features/define/owner.h"
+#include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "screen/refusal/held.h"
@@ -45,7 +52,9 @@ static char *find_by_terms(int32 stream_id, Datum terms, char **key);
 static char *find_by_key(int32 stream_id, char **key);
 static char *read_review(Relation rel, SysScanDesc scan, int32 stream_id, char **key);
 static Datum column_value(HeapTuple tuple, TupleDesc desc, const char *name);
+static char *find_elsewhere(const RaScreen *screen, Datum terms, char **key);
 static bool use_approval(const RaScreen *screen, const char *key, Datum terms);
+static Datum rules_with_hits(const RaScreen *screen);
 
 
 void
@@ -80,6 +89,7 @@ ra_held_apply_review(RaScreen *screen)
 	Datum		row_terms = ra_terms_digest(screen->rs, &screen->row, RA_TERMS_OF_ROW);
 	char	   *key = NULL;
 	const char *state = NULL;
+	bool		is_used = false;
 
 	ra_settings_leave(level);
 	if (screen->replaced != NULL)
@@ -98,11 +108,19 @@ ra_held_apply_review(RaScreen *screen)
 			terms = row_terms;
 		state = find_by_terms(screen->stream_id, terms, &key);
 	}
+
+	/* on plain nodes, the same key on another node is another row, whose own review does not count here */
+	if (state == NULL && screen->decision == RA_REVIEW && ra_held_may_ask_nodes(screen) &&
+		(ra_held_terms_kind(screen) == RA_TERMS_OF_ATTEMPT || screen->rs->fs.placement->citus != NULL))
+	{
+		state = find_elsewhere(screen, terms, &key);
+		is_used = true;
+	}
 	if (state == NULL)
 		return;
 	if (strcmp(state, "approved") == 0)
 	{
-		if (use_approval(screen, key, terms) && screen->decision == RA_REVIEW)
+		if ((is_used || use_approval(screen, key, terms)) && screen->decision == RA_REVIEW)
 		{
 			screen->excuse = RA_RULING_APPROVED;
 			screen->decision = RA_APPROVE;
@@ -112,6 +130,48 @@ ra_held_apply_review(RaScreen *screen)
 	screen->review_key = key;
 	screen->held = strcmp(state, "waiting") == 0;
 	screen->decision = screen->held ? RA_REVIEW : RA_DENY;
+}
+
+bool
+ra_held_may_ask_nodes(const RaScreen *screen)
+{
+	/* the functions are missing until the extension has been updated */
+	return screen->rs->fs.placement != NULL && !ra_extension_is_older();
+}
+
+void
+ra_held_note_branch(void)
+{
+	(void) set_config_option("risk_alert.commit_register", "local", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_LOCAL,
+							 true, 0, false);
+}
+
+/* Call _review_elsewhere(), which uses up an approval.  Returns the review's state and sets *key, or returns NULL. */
+static char *
+find_elsewhere(const RaScreen *screen, Datum terms, char **key)
+{
+	static SPIPlanPtr plan = NULL;
+	const char *sql = "SELECT state, event_key FROM risk_alert_internal._review_elsewhere($1, $2, $3) WHERE state IS NOT NULL";
+	Datum		values[] = {CStringGetTextDatum(screen->rs->fs.name), terms, rules_with_hits(screen)};
+	MemoryContext cxt = CurrentMemoryContext;
+	char	   *state = NULL;
+	RaIdentity	caller;
+
+	ra_become(ra_owner_of(ra_extension_relid("review")), &caller);
+	SPI_connect();
+	if (SPI_execute_plan(ra_kept_plan(&plan, sql, 3, (Oid[]) {TEXTOID, BYTEAOID, TEXTARRAYOID}), values, NULL,
+						 false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not execute %s", sql);
+	if (SPI_processed > 0)
+	{
+		state = MemoryContextStrdup(cxt, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
+		*key = MemoryContextStrdup(cxt, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2));
+	}
+	SPI_finish();
+	ra_unbecome(&caller);
+	if (state != NULL && strcmp(state, "approved") == 0)
+		ra_held_note_branch();
+	return state;
 }
 
 /* Return the state of the review that has these terms and is in force, and set *key; or return NULL */
@@ -185,6 +245,17 @@ static bool
 use_approval(const RaScreen *screen, const char *key, Datum terms)
 {
 	static SPIPlanPtr plan = NULL;
+
+	return ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4)", 4,
+						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID},
+						  (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(key), terms,
+									 rules_with_hits(screen)});
+}
+
+/* Return the names of the rules that have found the row on a list, as a text array */
+static Datum
+rules_with_hits(const RaScreen *screen)
+{
 	ArrayBuildState *hits = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 
 	for (int i = 0; screen->scored && i < screen->score.nfired; i++)
@@ -195,10 +266,7 @@ use_approval(const RaScreen *screen, const char *key, Datum terms)
 			(void) accumArrayResult(hits, CStringGetTextDatum(rule->expr.name), false, TEXTOID,
 									CurrentMemoryContext);
 	}
-	return ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4)", 4,
-						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID},
-						  (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(key), terms,
-									 makeArrayResult(hits, CurrentMemoryContext)});
+	return makeArrayResult(hits, CurrentMemoryContext);
 }
 
 bool

@@ -21,6 +21,12 @@ extern RaTermsKind ra_held_terms_kind(const RaScreen *screen);
 /* If an earlier attempt with the row's terms, or to update the same row, has a review, let that decide */
 extern void ra_held_apply_review(RaScreen *screen);
 
+/* May another node have a review or a pass for the row? */
+extern bool ra_held_may_ask_nodes(const RaScreen *screen);
+
+/* Call after using up either there: lets this transaction, which writes, commit together with that branch */
+extern void ra_held_note_branch(void);
+
 /*
  * In the worker, open the review of a held refusal whose alert is about to be written.  Returns
  * false if an earlier attempt has one.

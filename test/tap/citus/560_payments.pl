@@ -26,12 +26,12 @@ like($ann->(q{BEGIN READ ONLY; SELECT * FROM risk_alert.check_limits('pay')}),
 	qr/cannot check the limits of distributed table.*temporary table/s, 'check_limits() says so if it cannot copy the rows');
 
 
-# ---- a new worker, and a shard that moves there while a payment waits ----
+# ---- a new worker, and a shard that is to move there while a payment waits ----
 
 my $new = citus_add($coordinator, citus_node('three'));
 my $move = sub {
-	return run($coordinator, sprintf q{SELECT citus_move_shard_placement(shardid, nodename, nodeport, '127.0.0.1', %d, 'block_writes')
-		FROM pg_dist_shard_placement WHERE shardid = get_shard_id_for_distribution_column('pay', 20)}, $_[0]);
+	return errors($coordinator, sprintf q{SELECT citus_move_shard_placement(shardid, nodename, nodeport, '127.0.0.1', %d, '%s')
+		FROM pg_dist_shard_placement WHERE shardid = get_shard_id_for_distribution_column('pay', 20)}, @_);
 };
 my $home = run($coordinator, q{SELECT nodeport FROM pg_dist_shard_placement WHERE shardid = get_shard_id_for_distribution_column('pay', 20)});
 my $card = run($coordinator, q{SELECT min(c) FROM generate_series(100, 200) c
@@ -40,13 +40,19 @@ my ($former) = grep { $_->port == $home } @nodes;
 
 wait_until($new, q{SELECT count(*) FROM risk_alert.streams WHERE epoch IS NOT NULL}, 1);
 wait_for { $pay->(30, $card, 30, 600) eq '' } 'a payment to be held';
+like($pay->(32, $card, 31, 13), qr/RA001/, 'another is refused');
 drain($former);
-$move->($new->port);
+like($move->($new->port, $_), qr/cannot move a shard.*wait for a verdict.*approve_event\('pay', '\($card,30\)'\)/s,
+	"the move is refused, with $_") foreach qw(block_writes force_logical);
+is($ann->("SELECT risk_alert.approve_event('pay', '($card,30)')"), 't', 'the verdict is given');
+is($ann->("SELECT risk_alert.pass_once('pay', '($card,32)', note => 'he has called')"), 'active', 'the refused payment gets a pass');
+run($coordinator, q{SELECT risk_alert.deny_event(stream, event_key) FROM risk_alert.reviews WHERE state = 'waiting' AND NOT refused;
+	SET client_min_messages = error; CALL citus_cleanup_orphaned_resources()});
+unlike($move->($new->port, 'block_writes'), qr/ERROR/, 'then the shard moves');
 like($pay->(31, 20, 8, 10), qr/RA001.*blocked_party/s, 'a new worker has the blocks');
-ok(wait_until($former, q{SELECT count(*) = 1 FROM risk_alert.protection_causes WHERE name = 'moved_review'}), 'a review that stays behind is reported');
-like($ann->("SELECT risk_alert.approve_event('pay', '($card,30)')"), qr/has moved while it waited.*Move the shard back/s, '  and its verdict says what to do');
-$move->($home);
-is($ann->("SELECT risk_alert.approve_event('pay', '($card,30)')"), 't', '  which works');
+is(run($coordinator, "SELECT risk_alert.event_status('pay', '($card,30)') #>> '{review,state}'"), 'approved', 'the verdict is still found');
+is(errors($coordinator, "UPDATE pay SET status = 'paid' WHERE (card, id) = ($card, 30)"), '', '  and the payment can be paid out');
+is($pay->(34, $card, 31, 13), '', 'the pass counts on the new node');
 
 is(errors($coordinator, q{CREATE ROLE shop LOGIN; GRANT CREATE ON SCHEMA public TO shop; SET ROLE shop;
 CREATE TABLE orders (id int PRIMARY KEY, amount int, verdict text, at timestamptz); SELECT create_distributed_table('orders', 'id'); RESET ROLE;

@@ -18,7 +18,7 @@ import type { Subject } from '../alert/subjects';
 export const DURATIONS = ['1 day', '7 days', '30 days', '90 days', '1 year'];
 
 /** Returns the arguments that name a list.  A list that was published is changed on all nodes. */
-const target = (list: List | undefined) => ({ list: list?.list, cluster: list?.epoch != null });
+const target = (list: List | undefined) => ({ list: list?.list });
 
 function ExpiryAndNote({ note }: { note?: string }) {
   return (
