@@ -78,7 +78,7 @@ DECLARE
      'propose_changes() reject_changes() backtest_changes() _try_changes() _propose_for_analyst() _reject_changes()
       _try_statements() _try_for_analyst() _changed_rule_set()
       list_add() list_remove() replace_list() file_lines() _list_add() _list_remove() _replace_list()
-      _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied() _limit_removals()
+      _is_published_list() _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied() _limit_removals()
       list_value() list_diff() _count_changes()'],
 
     -- keep features for backtests
@@ -192,7 +192,7 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst',
      'block_party() unblock_party() trust_party() add_party_note() override_limit() approve_action() reject_action()
       _act_on_party() _take_action() _record_action() _nodes_of_action() _decide_action() _decide_everywhere()'],
-    ['risk_alert_analyst', 'pass_once() _give_pass() _pass_terms() report_fraud() _report_fraud()'],
+    ['risk_alert_analyst', 'pass_once() _latest_event() _give_pass() _pass_terms() report_fraud() _report_fraud()'],
     ['pg_database_owner', 'party_action'],
 
     -- hits; an administrator may withdraw a clearance too, since that only leads to more alerts
@@ -274,7 +274,7 @@ DECLARE
 
     -- publish over the cluster; nodes do their shares as a member of risk_alert_admin, too
     ['risk_alert_admin',
-     'publish_cluster() pull_cluster() _publish_nodes() _publish_check() _publish_run()
+     'publish_cluster() _choose_scope() pull_cluster() _publish_nodes() _publish_check() _publish_run()
       _publish_lock_all() _publish_lock() _publish_state() _current_rule_set() _published_rule_set()
       _publish_apply() _publish_apply_as() _list_contents() _list_lock() _list_state()
       _note_list_epoch() _list_apply() _publish_list() _publications() _actions_to_copy() _published()
@@ -287,6 +287,9 @@ DECLARE
 
     -- nodes ask each other for rows and features, which also takes SELECT on the table
     ['risk_alert_admin', '_read_rows() _serve()'],
+
+    -- nodes ask each other for the approval or the pass of a repeated payment
+    ['risk_alert_admin', '_review_for_node() _pass_for_node()'],
 
     -- ranges of alert ids, and alerts of other nodes
     ['risk_alert_admin', '_number_nodes() _store_alert_ranges()'],

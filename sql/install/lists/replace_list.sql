@@ -269,16 +269,17 @@ COMMENT ON FUNCTION risk_alert_internal._publish_replacement(text, text[], times
     'internal: replaces a list on all live nodes, or on none';
 
 CREATE FUNCTION risk_alert.replace_list(list text, entries text[], expires timestamptz DEFAULT NULL, note text DEFAULT NULL,
-                                        cluster bool DEFAULT false, only_add bool DEFAULT false,
+                                        cluster bool DEFAULT NULL, only_add bool DEFAULT false,
                                         max_removed bigint DEFAULT NULL, OUT added bigint, OUT removed bigint)
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN cluster
+    RETURN CASE WHEN COALESCE(cluster, risk_alert_internal._is_published_list(list))
                 THEN risk_alert_internal._publish_replacement(list, entries, expires, note, only_add, max_removed)
                 ELSE risk_alert_internal._replace_list(list, entries, expires, note, true, only_add, max_removed,
                                                        risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool, bigint) IS
     'replaces the contents of a list with the given values in one step, and returns how many were added and removed. '
-    'With `cluster => true`, the change is made atomically on all live nodes. With `only_add => true`, no value is '
+    'With `cluster => true`, the default for a published list, the change is made atomically on all live nodes. '
+    'With `only_add => true`, no value is '
     'removed, and one that is there already changes only if it would expire sooner than `expires`. If more than '
     '`max_removed` values would be removed, nothing is changed';
 REVOKE ALL ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool, bigint) FROM PUBLIC;
