@@ -53,6 +53,7 @@
 #include "models/shared.h"
 #include "rules/load/ruleset.h"
 #include "runtime/launcher.h"
+#include "runtime/migration.h"
 #include "runtime/process.h"
 #include "runtime/replication.h"
 #include "runtime/shmem.h"
@@ -793,7 +794,7 @@ check_node_name(char **newval, void **extra, GucSource source)
 
 /* The fixed areas of shared memory, in the order in which they are initialized */
 static const RaShmemArea *const areas[] = {
-	&ra_main_shmem, &ra_warm_start_shmem, &ra_commit_order_shmem,
+	&ra_main_shmem, &ra_warm_start_shmem, &ra_migration_shmem, &ra_commit_order_shmem,
 	&ra_cache_shmem, &ra_reference_shmem, &ra_shared_index_shmem,
 	&ra_recent_shmem, &ra_running_shmem, &ra_source_shmem, &ra_outdated_shmem, &ra_unrecorded_shmem,
 	&ra_model_shmem, &ra_counters_shmem, &ra_stalls_shmem, &ra_refused_shmem,

@@ -1,4 +1,5 @@
 -- BEGIN once: adjusts users' functions to the columns that our views and functions have gained, or warns.
+-- Then converts the streams.
 
 -- Returns the views and functions that have gained columns, with their former columns
 CREATE FUNCTION risk_alert_upgrade.grown() RETURNS TABLE (name name, row_type oid, columns text[])
@@ -140,4 +141,8 @@ DROP FUNCTION risk_alert_upgrade.may_fail, risk_alert_upgrade.users_functions, r
               risk_alert_upgrade.retire, risk_alert_upgrade.wrap, risk_alert_upgrade.copy_privileges,
               risk_alert_upgrade.public_columns, risk_alert_upgrade.result_columns;
 DROP SCHEMA risk_alert_upgrade;
+
+-- Do not wait for a user's table: a payment that has locked it may be waiting for this transaction.  The worker
+-- converts such a stream after the update.
+SELECT risk_alert_internal._migrate('1ms');
 -- END once

@@ -5,7 +5,8 @@
  * They wait first for the extension's update (worker/update.c), and then for large windows.  If the
  * update takes long, it may be waiting for a prepared transaction, which only a session can end.  So connections are
  * let in after some seconds, and then only their payments wait.  Payments also wait in sessions that were opened on a
- * standby before its promotion.
+ * standby before its promotion.  After the restore of an earlier version's dump, connections wait in the same way
+ * for the conversion of its streams (migration.c).
  *
  * After a restart all clients come back at once.  Each payment of a large merchant would read the
  * same weeks of rows, take CPU time from the worker that is loading them, and exceed the screen's
@@ -39,6 +40,7 @@
 
 #include "base/extension.h"
 #include "base/guc.h"
+#include "runtime/migration.h"
 #include "runtime/shmem.h"
 #include "runtime/warm_start.h"
 
@@ -48,6 +50,9 @@
 #define CONNECTION_WAIT_MS 5000
 #define PAYMENT_WAIT_MS 60000
 
+/* How long a connection waits for the sessions of a restore to end, which outlive their client by a moment */
+#define RESTORE_WAIT_MS 1000
+
 /* How the application_name of a node's connection begins (cluster/net/connect.c) */
 #define NODE_APPLICATION "risk_alert "
 
@@ -56,6 +61,7 @@ static pg_atomic_uint64 *first_connection = NULL;	/* time of the first connectio
 
 static TimestampTz await_update(int ms);
 static bool is_updating(void);
+static void await_migration(void);
 static void pause_briefly(void);
 static bool is_loading(const char *path);
 static char *file_name(int share);
@@ -108,6 +114,7 @@ ra_warm_start_xact(XactEvent event)
 	/* connections from other nodes must not wait, since shared windows are loaded over them */
 	if (strncmp(application_name, NODE_APPLICATION, strlen(NODE_APPLICATION)) == 0)
 		return;
+	await_migration();
 	until = TimestampTzPlusMilliseconds(await_update(CONNECTION_WAIT_MS), ra_startup_wait);
 	now = GetCurrentTimestamp();
 
@@ -172,6 +179,24 @@ is_updating(void)
 	AcceptInvalidationMessages();
 	InvalidateCatalogSnapshot();
 	return !given_up && ra_extension_is_older();
+}
+
+/* Wait for the worker to convert the streams that a restore has loaded, unless the restore is still running */
+static void
+await_migration(void)
+{
+	for (int waited = 0; ra_migration_is_due(); waited += POLL_MS)
+	{
+		if (!ra_migration_is_deferred())
+			ra_wake_first_worker();
+		else if (waited >= RESTORE_WAIT_MS)
+			return;
+
+		/* there may be no worker, so spare later connections the wait */
+		if (waited >= CONNECTION_WAIT_MS)
+			ra_migration_set_due(false);
+		pause_briefly();
+	}
 }
 
 /* Wait for one interval of polling */

@@ -18,6 +18,7 @@
 #include "base/guc.h"
 #include "capture/bypass/migrations.h"
 #include "rules/load/ruleset.h"
+#include "runtime/migration.h"
 #include "worker/jobs/publications.h"
 #include "worker/jobs/stepwise.h"
 #include "worker/stats/statistics.h"
@@ -28,6 +29,10 @@
 #define RETRY_MS 10000
 
 #define ALARMS_MS 60000
+
+/* Interval between checks for streams of an earlier version, and the shorter one while a lock is in the way */
+#define MIGRATE_MS 60000
+#define MIGRATE_AGAIN_MS 1000
 
 /* Interval between checks for expired records, and pause between two portions of deleting them */
 #define PRUNE_MS 60000
@@ -49,6 +54,25 @@
 static bool is_due(TimestampTz *next, int pause);
 static bool run_job(const char *sql, void (*then) (void));
 
+
+void
+ra_migration_tick(void)
+{
+	static TimestampTz next = 0;
+
+	if (ra_migration_is_deferred() || !(is_due(&next, MIGRATE_MS) || ra_migration_is_due()))
+		return;
+	PG_TRY();
+	{
+		if (run_job("SELECT risk_alert_internal._migrate()", NULL))
+			next = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), MIGRATE_AGAIN_MS);
+	}
+	PG_FINALLY();
+	{
+		ra_migration_set_due(false);
+	}
+	PG_END_TRY();
+}
 
 void
 ra_breaker_tick(void)

@@ -643,6 +643,7 @@ may_process(void)
 static bool
 look_after_duties(void)
 {
+	static const RaWorkerDuties migration = {.tick = ra_migration_tick};
 	static const RaWorkerDuties breakers = {.tick = ra_breaker_tick};
 	static const RaWorkerDuties alarms = {.tick = ra_alarm_tick};
 	static const RaWorkerDuties pruning = {.tick = ra_prune_tick};
@@ -654,7 +655,8 @@ look_after_duties(void)
 
 	if (ra_my_share == 0)
 	{
-		hold = look_after(&breakers);
+		hold = look_after(&migration);
+		hold = look_after(&breakers) || hold;
 		hold = look_after(&alarms) || hold;
 		hold = look_after(&pruning) || hold;
 		hold = look_after(&feeds) || hold;

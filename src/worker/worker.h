@@ -41,6 +41,9 @@ extern void ra_prune_tick(void);
 /* Between batches: observe the subscriptions, and void expired reservations */
 extern void ra_feeds_tick(void);
 
+/* Between batches: convert the streams that an earlier version has stored */
+extern void ra_migration_tick(void);
+
 /* Between batches: have customers compared with the sanctions lists, if that is due */
 extern void ra_customers_tick(void);
 

@@ -14,6 +14,8 @@
  * Timers may be due as soon as they are restored, but their rows or the authors' privileges can come
  * later.  So a session that restores timers holds a lock that defers the timers until the session ends.
  *
+ * The streams of an earlier version are converted when the restore has ended; see runtime/migration.c.
+ *
  * pg_upgrade creates the triggers while our tables are empty, and transfers the data files
  * afterwards.  Columns and types are unchanged, but the dependencies that prevent dropping them are
  * missing.  The first worker that the new server starts recreates them.
@@ -22,6 +24,7 @@
 
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_extension.h"
@@ -41,6 +44,7 @@
 #include "features/eval/identity.h"
 #include "rules/ddl/depend.h"
 #include "rules/ddl/restore.h"
+#include "runtime/migration.h"
 
 /* Selects the IDs of the streams whose table has a capture trigger */
 #define TRIGGERED_STREAMS \
@@ -56,6 +60,7 @@ static bool loads_our_table(const Node *statement);
 static void take_turn(void);
 static LOCKTAG timers_lock(void);
 static void hold_timers(void);
+static void note_old_streams(void);
 static bool is_grant(const Node *statement);
 static void granted(const GrantStmt *grant);
 static List *select_streams(const char *query);
@@ -72,6 +77,8 @@ ra_restore_command(RaCommand *command)
 	/* ignore triggers created by watch(), which refreshes the stream itself */
 	bool		top_level = command->context == PROCESS_UTILITY_TOPLEVEL;
 
+	if (top_level && IsTransactionState() && ra_is_restore_session())
+		ra_migration_defer();
 	if (top_level && IsA(statement, CreateTrigStmt) && ra_extension_concerned())
 		create_trigger(command);
 	else if (top_level && is_grant(statement) && ra_is_restore_session() &&
@@ -89,6 +96,7 @@ ra_restore_command(RaCommand *command)
 		ra_command_run(command);
 		take_turn();
 		hold_timers();
+		note_old_streams();
 		refresh_all(select_streams(TRIGGERED_STREAMS));
 	}
 	else
@@ -117,7 +125,10 @@ create_trigger(RaCommand *command)
 	if (stream_id == 0 || ra_stream_layout(stream_id) != 0 || !is_up_to_date())
 		return;
 	if (restored)
+	{
 		hold_timers();
+		note_old_streams();
+	}
 	try_refresh(stream_id, relation->relname);
 }
 
@@ -165,6 +176,14 @@ hold_timers(void)
 	if (RelationGetNumberOfBlocks(rel) > 0)
 		(void) LockAcquire(&tag, RowExclusiveLock, true, false);
 	table_close(rel, AccessShareLock);
+}
+
+/* If a stream of an earlier version has its trigger by now, have it converted as soon as the restore has ended */
+static void
+note_old_streams(void)
+{
+	if (select_streams(TRIGGERED_STREAMS " EXCEPT SELECT stream_id FROM risk_alert.migrated_stream") != NIL)
+		ra_migration_set_due(true);
 }
 
 bool
