@@ -155,7 +155,7 @@ DECLARE
     ['risk_alert_admin', 'accept_cause() _accept_cause()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor',
      'protection protection_causes _protection()'],
-    ['pg_database_owner', 'accepted_cause followed known_table list_deletion'],
+    ['pg_database_owner', 'accepted_cause followed known_table list_deletion migrated_stream'],
 
     -- alarms
     ['risk_alert_admin', 'set_rule_alarm() set_null_alarm() set_list_alarm()'],

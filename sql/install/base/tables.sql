@@ -867,6 +867,7 @@ BEGIN
             DELETE FROM risk_alert.alarm a USING gone g WHERE a.stream_id = g.stream_id;
             DELETE FROM risk_alert.accepted_cause a USING gone g WHERE a.stream_id = g.stream_id;
             DELETE FROM risk_alert.sanctions_comparison c USING gone g WHERE c.stream_id = g.stream_id;
+            DELETE FROM risk_alert.migrated_stream m USING gone g WHERE m.stream_id = g.stream_id;
             DELETE FROM risk_alert.known_table k USING gone g WHERE k.stream_id = g.stream_id;
             DELETE FROM risk_alert.gap t USING gone g WHERE t.stream_id = g.stream_id;
             DELETE FROM risk_alert.review r USING gone g WHERE r.stream_id = g.stream_id;
@@ -896,7 +897,7 @@ BEGIN
                      risk_alert.reference, risk_alert.reference_use, risk_alert.rescore, risk_alert.timer,
                      risk_alert.cluster_stream, risk_alert.stream_option, risk_alert.accepted_cause,
                      risk_alert.known_table, risk_alert.input_stat, risk_alert.gap, risk_alert.review,
-                     risk_alert.confirmed_event;
+                     risk_alert.confirmed_event, risk_alert.migrated_stream;
         WHEN 'list TRUNCATE' THEN
             TRUNCATE risk_alert.list_entry, risk_alert.list_deletion;
         WHEN 'alert TRUNCATE' THEN

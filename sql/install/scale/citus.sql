@@ -290,6 +290,7 @@ BEGIN
                     (risk_alert_internal._columns(wanted, setup ->> 'event_time'))[1],
                     50, 80, '1 hour', caller, created);
         s := risk_alert_internal._begin_change(setup ->> 'stream', caller);
+        INSERT INTO risk_alert.migrated_stream (stream_id) VALUES (s.stream_id);
         PERFORM risk_alert_internal._end_change(s.stream_id);
     ELSIF risk_alert_internal._qualified(s.relation) IS NULL THEN
         PERFORM risk_alert_internal._check_access(wanted, caller, true);

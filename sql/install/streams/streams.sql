@@ -772,6 +772,7 @@ BEGIN
         VALUES (stream_name, table_name, risk_alert_internal._check_key(table_name, key_columns, time_column, named),
                 risk_alert_internal._check_event_time(table_name, time_column, key_columns, named), review, deny, fold_within, 1, caller)
         RETURNING stream_id INTO new_id;
+    INSERT INTO risk_alert.migrated_stream (stream_id) VALUES (new_id);
     INSERT INTO risk_alert.rule_set (stream_id, stream, version, made_by)
         VALUES (new_id, stream_name, 1, pg_catalog.pg_get_userbyid(caller));
 
