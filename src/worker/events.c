@@ -392,7 +392,8 @@ ra_events_follow_lifecycle(RaStream *stream)
  * existed, and DELETE and INSERT of a key in one transaction (a row that moves to
  * another partition) is an update, not a new event, if the row was there before.
  *
- * With the option "rescore", every committed version counts, so only events of one transaction are merged.
+ * With the option "rescore" or a check of names, every committed version counts, so only events of
+ * one transaction are merged.
  */
 typedef struct Settled
 {
@@ -419,6 +420,8 @@ ra_events_settle(RaStream *stream)
 		inserts_only = stream->feed.events[e].op == RA_OP_INSERT;
 	if (inserts_only)
 		return;
+	for (int r = 0; r < stream->rs->nrules; r++)
+		each_version |= stream->rs->rules[r].hit_references != 0;
 
 	memset(&ctl, 0, sizeof(ctl));
 	ctl.keysize = sizeof(uint64);
@@ -448,7 +451,9 @@ ra_events_settle(RaStream *stream)
 		}
 
 		/* an UPDATE that is merged with the INSERT of its row needs no reason to be scored */
-		if (event->op == RA_OP_UPDATE && (at->event < 0 || !is_scored_fully(&stream->feed.events[at->event])))
+		merges = at->event >= 0 &&
+			(!each_version || stream->feed.events[at->event].xid == event->xid);
+		if (event->op == RA_OP_UPDATE && !(merges && is_scored_fully(&stream->feed.events[at->event])))
 			ra_rescoring_consider(stream->rs, event, &event->old);
 
 		/* a screened UPDATE that needs scoring is scored as the row is now, if it still exists */
@@ -472,8 +477,6 @@ ra_events_settle(RaStream *stream)
 		}
 		at->rescored = -1;
 		event->again = event->op != RA_OP_INSERT && at->event >= 0;
-		merges = at->event >= 0 &&
-			(!each_version || stream->feed.events[at->event].xid == event->xid);
 		switch (event->op)
 		{
 			case RA_OP_INSERT:

@@ -122,10 +122,9 @@ foreach my $how ('', ", rules => '{sanctioned}'", ', as_of => now()')
 }
 
 stream('renamed');
-query(q{SELECT alter_stream('renamed', rescore => 'payee')});
 pay('renamed', 1, 'Timur Weldanow');
 query(q{UPDATE renamed SET payee = 'Northwind Shipping'; SELECT drain()});
-is(alerts('renamed'), '0:1 1:2', 'with rescore, a new name raises an alert');
+is(alerts('renamed'), '0:1 1:2', 'a new name raises an alert');
 my $worker = stop_worker($node);
 query(q{INSERT INTO renamed (id, customer, payee) VALUES (9, 2, 'Timur Weldanow');
 	UPDATE renamed SET payee = 'Ivan Petrov' WHERE id = 9; UPDATE renamed SET payee = 'Northwind Shipping' WHERE id = 9});
@@ -143,7 +142,8 @@ drain($node);
 is(alerts('held'), '2:1 2:3,4', 'a screen deduplicates by pair too');
 
 stream('wires', decision => 'deny');
-query(q{SELECT add_screen('wires', on_deny => 'error', on_failure => 'closed')});
+query(q{SELECT alter_rule('wires', 'sanctioned', alert_on_refusal => false);
+	SELECT add_screen('wires', on_deny => 'error', on_failure => 'closed')});
 my $wire = q{INSERT INTO wires (customer, payee) VALUES (7, 'Ivan Petrov')};
 like(said($wire), qr/is refused.*like Ivan Petrov/s, 'a namesake is refused');
 drain($node);

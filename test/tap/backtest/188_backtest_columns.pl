@@ -134,6 +134,7 @@ ask(q{
 CREATE TABLE cards (id int PRIMARY KEY, at timestamptz DEFAULT clock_timestamp(), card int, amount int,
 	declined bool DEFAULT false);
 SELECT risk_alert.watch('cards', 'at');
+SELECT risk_alert.alter_stream('cards', rescore => 'id');
 SELECT risk_alert.create_feature('cards', 'declines', 'card', 'count(*)', '1 hour', filter => 'declined');
 SELECT risk_alert.create_rule('cards', 'again', 'declines >= 1', points => 60)});
 for my $id (1, 2)
@@ -142,13 +143,13 @@ for my $id (1, 2)
 		UPDATE cards SET declined = true WHERE id = $id; SELECT risk_alert.drain()");
 }
 my $alerting = q{SELECT string_agg(event_key, ' ') FROM risk_alert.backtest_events('cards') WHERE score > 0};
-is(ask(q{SELECT event_key FROM risk_alert.alerts WHERE stream = 'cards'}), 2, 'live, a payment does not see its own outcome');
+is(ask(q{SELECT event_key FROM risk_alert.alerts WHERE stream = 'cards'}), 2, 'live, a payment that is not scored again does not see its own outcome');
 like(with_messages('', $alerting), qr/^1 2\n.*differs from the live alerts in at least 1 event/s, 'a backtest does, and says so');
 ask(q{SELECT risk_alert.alter_stream('cards', set_later => 'declined'); ALTER TABLE cards RENAME declined TO refused});
 is(ask($alerting), 2, '  unless the stream names the column, which may then be renamed');
-like(with_messages('', q{SELECT risk_alert.create_rule('cards', 'own', 'refused AND amount > 1')}),
-	qr/WARNING: +column "refused" is set later.*: own\./s, 'a rule that reads it of its own row is warned of');
-ask(q{SELECT risk_alert.drop_rule('cards', 'own'), risk_alert.alter_stream('cards', set_later => '')});
+ask(q{SELECT risk_alert.alter_stream('cards', rescore => '')});
+is(ask($alerting), '1 2', 'by default, a backtest scores the row again with that column');
+ask(q{SELECT risk_alert.alter_stream('cards', set_later => '', rescore => 'id')});
 is(ask($alerting), '1 2', 'an empty list hides nothing');
 ask(q{SELECT risk_alert.install_pack('cards', 'card_payments', '{"declined": "refused AND amount > 0 AND id > 0"}')});
 is(ask(q{SELECT late_in_packs FROM risk_alert.streams WHERE stream = 'cards'}), '{refused}', 'only an outcome is late');
