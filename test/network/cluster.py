@@ -164,6 +164,7 @@ class Cluster:
         self.sql('a', f'''
             SELECT risk_alert.watch(t::regclass, event_time => 'created_at') FROM unnest('{{payments,cash,logins}}'::text[]) t;
             SELECT risk_alert.alter_stream('payments', scope => 'cluster', distributed_by => 'card_id');
+            SELECT risk_alert.alter_stream('logins', scope => 'node');
             SELECT risk_alert.alter_stream('cash', scope => 'cluster', distributed_by => 'card_id');
             SELECT risk_alert.create_limit('payments', 'shop_day', 'shop', 'amount', '1 day', 1000000000);
             SELECT risk_alert.create_limit('payments', 'shop_burst', 'shop', 'amount', '{HOT_SECONDS} s', {HOT_MAX},

@@ -495,7 +495,8 @@ SELECT risk_alert.global_execute('node_a', 'UPDATE account SET balance = 0 WHERE
 PREPARE TRANSACTION 'x';
 SELECT balance FROM account WHERE id = 5;
 
--- claim: a lock of the transaction is good for branches, too
+-- claim: a lock of the transaction is good for branches, too; without a service, it takes a database with no other node
+DROP SERVER node_x CASCADE;
 BEGIN;
 SELECT risk_alert.advisory_xact_lock('account') > 0;
 SELECT risk_alert.global_execute('node_a', 'UPDATE account SET balance = 61 WHERE id = 5');
@@ -593,5 +594,4 @@ SELECT risk_alert_internal._paxos_acceptors();
 
 DROP SERVER node_a CASCADE;
 DROP SERVER node_b CASCADE;
-DROP SERVER node_x CASCADE;
 DROP TABLE account;

@@ -183,6 +183,8 @@ CREATE FUNCTION risk_alert_internal._nodes_of_action(action text, stream text, s
 AS $$
     SELECT CASE WHEN action IN ('fraud', 'no fraud') THEN '{}'
                 WHEN risk_alert_internal._spans_nodes($2)
+                     -- pass_once() is forwarded to the payment's node, which then makes the copies
+                     OR (action = 'pass' AND EXISTS (SELECT FROM risk_alert.streams s WHERE (s.stream, s.scope) = ($2, 'cluster')))
                      OR EXISTS (SELECT FROM risk_alert_internal._party_columns(subject) c
                                  WHERE $2 IS NULL AND risk_alert_internal._spans_nodes(c.stream))
                 THEN risk_alert_internal._other_nodes(true) ELSE '{}' END

@@ -65,9 +65,7 @@ like(run($coordinator, q{SELECT e FROM risk_alert.explain_event('payments', '(a,
 	'explain_event finds a row on another node');
 run($coordinator, "ALTER TABLE $long RENAME amount TO total; INSERT INTO $long VALUES (4, 'a', 1, 10)");
 like(features(4), qr/"by_card": 120, "by_shop": 150/, 'all nodes follow a renamed column');
-like(errors($coordinator, q{SELECT risk_alert.list_add('shops', '7')}), qr/WARNING.*on this node only/,
-	'a list that is changed on one node says so');
-is(errors($coordinator, q{SELECT risk_alert.list_add('shops', '8', cluster => true)}), '', 'unless all nodes get it');
+is(errors($coordinator, q{SELECT risk_alert.list_add('shops', '8')}), '', 'a published list is changed on all nodes');
 is(run($coordinator, q{SET ROLE app; SELECT FROM risk_alert.backtest('payments');
 	SELECT * FROM risk_alert.on_node('one', 'SELECT current_user::text') t (name text)}), 'app',
 	'a role does not get the connection that scoring has made');

@@ -113,7 +113,7 @@ foreach my $name (@names)
 {
 	my $server = $server{$name};
 
-	create_payments($server);
+	create_payments($server, 'postgres', 'node');
 	$server->safe_psql('postgres', qq{
 ALTER TABLE payments ADD merchant_id int;
 ALTER TABLE transfer ADD at timestamptz DEFAULT now();

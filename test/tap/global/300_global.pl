@@ -336,20 +336,6 @@ CREATE CONSTRAINT TRIGGER slow AFTER INSERT ON slow DEFERRABLE INITIALLY DEFERRE
 	$session->quit;
 }
 
-# The lock of the transaction outlives its branches
-{
-	my $session = session($node_a);
-
-	$id++;
-	commit_until($session, 'commit 2', q{SELECT risk_alert.advisory_xact_lock('account')}, on('node_b', take($id)), on('node_c', give($id)));
-	is($node_a->safe_psql('postgres', q{SELECT risk_alert.try_advisory_lock('account') IS NULL}), 't', 'a lock is held while branches are committed');
-	go();
-	is(outcome($session), '', 'it commits');
-	is($node_a->safe_psql('postgres', q{SELECT risk_alert.try_advisory_lock('account') IS NULL}), 'f', 'and is free afterwards');
-	is(balances($id), '1000 990 1010', 'when all is committed');
-	$session->quit;
-}
-
 # Who may, and what nodes must have
 {
 	my $session = session($node_a, 'operator');

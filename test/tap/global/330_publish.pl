@@ -24,7 +24,7 @@ my $members = 'SELECT string_agg(name, \' \' ORDER BY name) FROM risk_alert.node
 
 foreach my $node (@nodes)
 {
-	create_payments($node);
+	create_payments($node, 'postgres', 'node');
 	$node->safe_psql('postgres', q{
 SELECT risk_alert.drop_rule('payments', 'large');
 SELECT risk_alert.drop_rule('payments', 'velocity');
@@ -262,7 +262,7 @@ my $waited = q{SELECT epoch, reasons->0->>'text' FROM risk_alert.alerts WHERE ev
 	is($node_c->safe_psql('postgres', q{SELECT epoch FROM risk_alert.lists WHERE list = 'old'}), 1, 'a list is made on all nodes');
 	is($node_a->safe_psql('postgres', q{SELECT risk_alert.list_add('bad', '13', cluster => true)}), 't', 'and a value put on one');
 	is($node_b->safe_psql('postgres', q{SELECT epoch, entries FROM risk_alert.lists WHERE list = 'bad'}), '1|2', 'which all nodes have');
-	$node_c->safe_psql('postgres', q{SELECT risk_alert.drop_list('old')});
+	$node_c->safe_psql('postgres', q{SELECT risk_alert.drop_list('old', cluster => false)});
 	my ($rc, $out, $err) = $node_a->psql('postgres', q{SELECT risk_alert.list_add('old', 'x', cluster => true)});
 	like($err, qr/list "old" does not exist.*statement on node "node_c"/s, 'a node lacks the list: its error is told');
 	is($node_b->safe_psql('postgres', q{SELECT entries FROM risk_alert.lists WHERE list = 'old'}), 0, 'a node lacks the list: no node has the value');
@@ -287,7 +287,7 @@ my $waited = q{SELECT epoch, reasons->0->>'text' FROM risk_alert.alerts WHERE ev
 	$node_a->safe_psql('postgres', q{SELECT risk_alert.drop_list('old', cluster => true)});
 	my ($epoch) = epochs($node_a);
 	my $idle = session($node_b);
-	answer($idle, q{BEGIN; SELECT risk_alert.alter_rule('payments', 'first', points => 1); SELECT risk_alert.list_add('made', '3')});
+	answer($idle, q{BEGIN; SELECT risk_alert.alter_rule('payments', 'first', points => 1); SELECT risk_alert.list_add('made', '3', cluster => false)});
 	$node_c->start;
 	drain($node_c);
 	answer($idle, 'ROLLBACK');

@@ -24,7 +24,7 @@ my $members = 'SELECT string_agg(name, \' \' ORDER BY name) FROM risk_alert.node
 
 foreach my $node (@nodes)
 {
-	create_payments($node);
+	create_payments($node, 'postgres', 'node');
 	$node->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)');
 }
 wait_until($_, $members, 'node_a node_b node_c') foreach @nodes;
@@ -60,7 +60,7 @@ is(answer($session, q{SELECT risk_alert.list_remove('bad', '1', cluster => true)
 is(values_of('bad'), '2 2 2', 'on all nodes');
 
 # None: a node refuses
-$node_c->safe_psql('postgres', q{SELECT risk_alert.drop_list('bad')});
+$node_c->safe_psql('postgres', q{SELECT risk_alert.drop_list('bad', cluster => false)});
 like(answer($session, q{SELECT risk_alert.list_add('bad', '3', cluster => true)}), qr/list "bad" does not exist.*statement on node "node_c"/s, 'a node lacks the list');
 is(values_of('bad'), '2 2 -', 'then no node has the value');
 $node_c->safe_psql('postgres', q{SELECT risk_alert.create_list('bad')});
@@ -140,7 +140,7 @@ CREATE TABLE cards AS SELECT 1 AS id, $i AS risk;
 CREATE TABLE logins (id int PRIMARY KEY, card_id int, at timestamptz);
 CREATE INDEX ON logins (card_id, at);
 GRANT SELECT, TRIGGER ON payments, cards, logins TO operator, remote;
-SELECT risk_alert.watch('logins', 'at');});
+SELECT risk_alert.watch('logins', 'at', scope => 'node');});
 }
 $node_a->safe_psql('postgres', q{
 SELECT risk_alert.create_reference('payments', 'card', 'cards', 'card.id = event.card_id');

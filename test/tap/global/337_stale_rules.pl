@@ -54,7 +54,7 @@ foreach my $table (sort keys %on_failure)
 	run($_, "CREATE TABLE $table (id serial PRIMARY KEY, card int, amount int, decision text, skipped text, at timestamptz DEFAULT now())")
 	  foreach @nodes;
 	run($table eq 'own' ? $node_c : $node_a, qq{
-SELECT risk_alert.watch('$table', 'at', suppress => '0');
+SELECT risk_alert.watch('$table', 'at', suppress => '0', scope => 'node');
 SELECT risk_alert.create_rule('$table', 'large', 'amount > 1000', decision => 'deny');
 SELECT risk_alert.add_screen('$table', decision_column => 'decision', skipped_column => 'skipped', on_failure => '$on_failure{$table}')});
 }
@@ -148,7 +148,7 @@ wait_until($_, $members, 'node_a node_b node_c') foreach @nodes;
 run($node_a, q{SELECT risk_alert.create_feature('closed', 'n', 'card', 'count(*)', '1 hour');
 SELECT risk_alert.create_rule('closed', 'often', 'n > 5', decision => 'deny', status => 'shadow')});
 is(run($node_a, causes('unpublished')), '', 'a new feature and a shadow rule need no publication');
-run($node_a, q{SELECT risk_alert.alter_rule('closed', 'often', status => 'active'); SELECT risk_alert.list_add('bad', '9')});
+run($node_a, q{SELECT risk_alert.alter_rule('closed', 'often', status => 'active'); SELECT risk_alert.list_add('bad', '9', cluster => false)});
 is(run($node_a, causes('unpublished')), 'closed open.bad', 'an active rule and a list do');
 run($node_a, q{SELECT risk_alert.publish_cluster('closed'); SELECT risk_alert.publish_list('bad')});
 is(run($node_a, causes('unpublished')), '', '  until they are published');

@@ -42,7 +42,7 @@ foreach my $provider ('local', 'zookeeper')
 		($node_a, $node_b, $node_c) = @nodes;
 		foreach my $node (@nodes)
 		{
-			create_payments($node);
+			create_payments($node, 'postgres', 'node');
 			$node->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)');
 		}
 		foreach my $register ('local', 'paxos')

@@ -72,15 +72,15 @@ unlike(errors($node_b, "SET risk_alert.backtest_by_time = on; $backtest"), qr/WA
 like(errors($node_b, q{SELECT risk_alert.keep_features('payments', 'all')}), qr/0A000.*cannot be kept/,
 	'its features cannot be kept');
 
-like(errors($node_b, q{SELECT risk_alert.list_add('blocked', '3')}), qr/on this node only/, 'a local change warns');
-is(run($node_b, 'SELECT modified FROM risk_alert.lists'), 't', 'and marks a list that a publication has copied');
+run($node_b, q{SELECT risk_alert.list_add('blocked', '3', cluster => false)});
+is(run($node_b, 'SELECT modified FROM risk_alert.lists'), 't', 'a local change marks a list that a publication has copied');
 is(run($node_a, "SELECT node, object $findings"), 'node_b|blocked', 'cluster_health reports it');
 like(errors($node_a, $publish), qr/WARNING: .*list "blocked" differs.*changes on node_b/s, 'so does a publication');
 is(run($node_b, $entries), '1 3', 'which discards nothing');
 run($node_b, run($node_a, "SELECT remediation $findings"));
 is(run($node_a, "$entries; SELECT description $findings"), '1 3', 'the remediation publishes the change');
 
-run($node_a, qq{SELECT risk_alert.list_remove('blocked', '3'); $publish});
+run($node_a, qq{SELECT risk_alert.list_remove('blocked', '3', cluster => false); $publish});
 is(run($node_b, "$entries; SELECT description $findings"), '1', "a publication includes the publisher's own changes");
 
 run($node_a, q{SELECT risk_alert.remove_node('node_b'); SELECT risk_alert.list_remove('blocked', '1', cluster => true);}
@@ -93,7 +93,7 @@ is(run($node_b, "$entries; SELECT description $findings"), '', 'and catches up, 
 is(run($node_b, $backtest), '11 13 20', 'its backtests know when the changes were made');
 is(run($node_b, $history), run($node_a, $history), 'and no change is recorded twice');
 
-run($node_b, q{SELECT risk_alert.list_add('blocked', '9')});
+run($node_b, q{SELECT risk_alert.list_add('blocked', '9', cluster => false)});
 run($node_a, q{SELECT risk_alert.publish_list('blocked')});
 is(run($node_b, $entries), '', 'publish_list() discards the changes of other nodes');
 like(run($node_b, $history), qr/9 added, 9 removed/, 'but they stay in the audit trail');
@@ -101,7 +101,7 @@ like(run($node_b, $history), qr/9 added, 9 removed/, 'but they stay in the audit
 my $changes = 'SELECT md5(array_agg(h ORDER BY h)::text) FROM risk_alert.list_history h';
 my $publish_list = q{SELECT risk_alert.publish_list('blocked')};
 run($node_a, q{SELECT risk_alert.list_add('blocked', '5', cluster => true)});
-run($node_b, q{SELECT risk_alert.list_remove('blocked', '5')});
+run($node_b, q{SELECT risk_alert.list_remove('blocked', '5', cluster => false)});
 like(errors($node_a, $publish_list), qr/WARNING: .*on node_b are discarded/, 'a discarded change is told');
 run($node_b, $publish_list);
 my $merged = run($node_a, $changes);
@@ -113,15 +113,15 @@ run($node_a, q{SELECT risk_alert.remove_node('node_b'); SELECT risk_alert.list_a
 like(run($node_a, "SELECT object, description $findings"), qr/later\|the node lacks a published list/,
 	'a list that a node lacks is reported');
 run($node_a, q{SELECT risk_alert.publish_list('later')});
-run($node_b, q{SELECT risk_alert.list_add('blocked', '7')});
+run($node_b, q{SELECT risk_alert.list_add('blocked', '7', cluster => false)});
 like(errors($_, $publish), qr/WARNING: .*differs.*changes on node_b/s, 'changes of a node that is behind stop a copy from '
 	  . $_->name) foreach $node_a, $node_b;
 is(run($node_b, $entries), '5 7', 'and are kept');
 
 my $session = session($node_a);
-run($node_a, q{SELECT risk_alert.list_add('blocked', '7')});
+run($node_a, q{SELECT risk_alert.list_add('blocked', '7', cluster => false)});
 answer($session, 'BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
-run($node_a, q{SELECT risk_alert.list_add('blocked', '8')});
+run($node_a, q{SELECT risk_alert.list_add('blocked', '8', cluster => false)});
 like(answer($session, $publish_list), qr/could not serialize/, 'an outdated snapshot of a list is not published');
 answer($session, q{ROLLBACK; BEGIN; SELECT risk_alert.list_add('blocked', '9', cluster => false)});
 like(errors($node_b, $publish_list), qr/55P03: cannot publish list/, 'an open change cannot cause a deadlock');

@@ -35,7 +35,7 @@ sub approve_all
 my $table = 'CREATE TABLE transfers (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), payer int, amount int, name text,
 	at timestamptz NOT NULL DEFAULT now()); CREATE INDEX ON transfers (payer, at)';
 sql($table, $_) foreach @nodes;
-sql(q{SELECT watch('transfers', 'at', amount => 'amount');
+sql(q{SELECT watch('transfers', 'at', amount => 'amount', scope => 'node');
 SELECT set_lifecycle('transfers', paid => 'true');
 SELECT create_limit('transfers', 'daily', 'payer', 'amount', '1 day', 5000);
 SELECT create_rule('transfers', 'large', 'amount > 500', decision => 'review');
