@@ -121,17 +121,17 @@ CREATE USER MAPPING FOR operator SERVER $name OPTIONS ("user" 'remote', password
 	return @nodes;
 }
 
-# create_payments(node, db): a small stream that most tests can use.  Rule
+# create_payments(node, db, scope): a small stream that most tests can use.  Rule
 # "large" alerts on every payment above 1000, "velocity" on a card's fourth
 # payment within an hour; a card's alerts fold only when they are of one instant.
 sub create_payments
 {
-	my ($node, $db) = @_;
+	my ($node, $db, $scope) = @_;
 	$node->safe_psql($db // 'postgres', q{
 CREATE TABLE payments (payment_id bigint PRIMARY KEY, card_id int,
 	amount numeric(12,2), created_at timestamptz);
 CREATE INDEX ON payments (card_id, created_at);
-SELECT risk_alert.watch('payments', event_time => 'created_at', suppress => '0');
+SELECT risk_alert.watch('payments', event_time => 'created_at', suppress => '0'} . ($scope ? ", scope => '$scope'" : '') . q{);
 SELECT risk_alert.create_feature('payments', 'card_n', entity => 'card_id',
 	aggregate => 'count(*)', within => '1 hour');
 SELECT risk_alert.create_feature('payments', 'card_sum', entity => 'card_id',
