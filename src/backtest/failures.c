@@ -17,6 +17,7 @@
 #include "backtest/failures.h"
 #include "features/eval/trial.h"
 #include "rules/score/score.h"
+#include "rules/score/unknown.h"
 
 /* The errors of one rule or feature with one SQLSTATE */
 typedef struct Failed
@@ -134,9 +135,9 @@ ra_backtest_failures_restore(RaFailures *failures, const List *saved)
 void
 ra_backtest_failures_report(const RaFailures *failures, const RaRuleSet *rs)
 {
-	const char *live = rs->on_failure == RA_APPROVE ? "" :
+	const char *live = rs->on_failure == RA_FAIL_OPEN ? "" :
 		psprintf(" Live, the screen's on_failure can give such a payment the decision \"%s\".",
-				 ra_decision_names[rs->on_failure]);
+				 ra_decision_names[ra_failure_decision(rs->on_failure, RA_DENY, ra_can_hold(rs))]);
 	ListCell   *lc;
 
 	foreach(lc, failures->failed)

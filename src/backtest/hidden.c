@@ -276,8 +276,7 @@ ra_screen_checks_later(Oid root)
 
 	foreach(lc, screen_arguments(root, true))
 	{
-		if (list_member(lfirst(lc), makeString("concurrency=pending")) ||
-			list_member(lfirst(lc), makeString("concurrency=serial")))
+		if (!list_member(lfirst(lc), makeString("concurrency=committed")))
 			return true;
 	}
 	return false;

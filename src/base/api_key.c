@@ -71,6 +71,12 @@ ra_end_api_request(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
+bool
+ra_serves_api_request(void)
+{
+	return OidIsValid(login);
+}
+
 void
 ra_api_key_xact(XactEvent event)
 {

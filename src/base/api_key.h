@@ -9,6 +9,9 @@
 
 #include "access/xact.h"
 
+/* Does this transaction run for the holder of an API key? */
+extern bool ra_serves_api_request(void);
+
 /* Return to the login's role when the transaction of a request has ended */
 extern void ra_api_key_xact(XactEvent event);
 

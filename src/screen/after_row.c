@@ -46,6 +46,7 @@
 #include "rules/newrow/owners.h"
 #include "rules/newrow/raised.h"
 #include "screen/after_row.h"
+#include "screen/event_time.h"
 #include "screen/limits.h"
 #include "screen/mark.h"
 #include "screen/payment.h"
@@ -83,7 +84,9 @@ typedef struct Change
 	bool		measured;		/* true if rs, rows, ids and measures are valid */
 	bool		as_scored;		/* true if the row is stored as it was scored; see take_recorded() */
 	bool		raises_limit;	/* true if an UPDATE may exceed a limit */
+	const RaRule *raises_past;	/* a limit whose window the row has left, and for which the UPDATE raises its amount */
 	bool		raises_rule;	/* true if it may make another rule deny or hold the row */
+	bool		moves_maximum;	/* true if it changes what the maximum of a limit reads */
 	bool		raises_number;	/* true if it also changes a number that such a rule reads */
 	RaAlertDraft *draft;		/* for identify_alert() */
 	RaEntityId *announced;		/* these two are for announce() */
@@ -106,7 +109,8 @@ static CommandId latest_command = FirstCommandId;
 
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *ruling_len);
-static const char *check_limits(const Change *change, char op, TupleTableSlot *old, bool forced);
+static void check_time(const Change *change, TupleTableSlot *old, const RaTransition *transition, const RaDecided *decided);
+static const char *check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransition *transition);
 static bool may_exceed_shared(const Change *change, const RaTransition *transition);
 static bool leaves_limits_alone(const Change *change);
 static bool record_rows(Change *change, char op, void **decided);
@@ -182,6 +186,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	const Trigger *trigger;
 	bool		raised;
 	bool		raises_number;
+	bool		moves_maximum;
 	bool		within_limits = false;
 	RaTransition found;
 	const RaTransition *transition = NULL;
@@ -205,15 +210,16 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	{
 		if (transition == NULL || !transition->forced)
 		{
-			(void) check_limits(&change, op, old, false);
+			check_time(&change, old, transition, decided);
+			(void) check_limits(&change, op, old, transition);
 
 			/* a row that could not be measured, as during a lock, has now passed the limits */
 			within_limits = !change.measured && (op == RA_OP_UPDATE || old == NULL) &&
 				(trigger = ra_screen_trigger(rel)) != NULL &&
 				!ra_is_marked(rel, trigger, op == RA_OP_UPDATE ? new_row : row, RA_DENY);
 		}
-		else if (may_exceed_shared(&change, transition))
-			found.limit_alert = check_limits(&change, op, old, true);
+		else if (found.limit_alert == NULL && may_exceed_shared(&change, transition))
+			found.limit_alert = check_limits(&change, op, old, transition);
 	}
 	if (decided != NULL)
 	{
@@ -230,34 +236,57 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	raised |= change.raises_limit &&
 		(ra_replicated_is_settled() || (transition != NULL && transition->forced));
 	raises_number = raised && (change.raises_number || !change.measured);
+	moves_maximum = raised && change.moves_maximum;
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	ruling = judge_update(&change, raised);
+
+	/* the screen leaves out a limit to which an update adds nothing */
+	if (moves_maximum)
+		ruling.rescore = ruling.raised = true;
 	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, transition, &ruling);
 	ruling.within_limits = within_limits && ruling.raised;
 	ruling.rescore |= ruling.within_limits;
 	return pack_if_needed(&ruling, ruling_len);
 }
 
+/* Check the event time of a row that is stored under a limit.  The repetition of an approved attempt has its old time. */
+static void
+check_time(const Change *change, TupleTableSlot *old, const RaTransition *transition, const RaDecided *decided)
+{
+	const RaRuleSet *rs = change->rs != NULL ? change->rs : ra_ruleset_known(change->stream_id, RA_FOR_SCREENS);
+	TupleTableSlot *row = change->slots[change->slots[1] != NULL];
+
+	if (rs == NULL || rs->broken != NULL || ra_replicated_is_settled() || (decided != NULL && decided->excuse != RA_RULING_NONE))
+		return;
+	if (transition == NULL && change->raises_past != NULL)
+		ra_check_old_rise(rs, change->raises_past, row, change->rows[1].time);
+	ra_check_event_time(rs, transition == NULL || transition->from >= RA_OPEN ? old : NULL, row,
+						transition != NULL && !ra_may_be_paid(transition->from));
+}
+
 /* Call ra_screen_stored() and return its result, or return NULL if the stored row cannot exceed a limit */
 static const char *
-check_limits(const Change *change, char op, TupleTableSlot *old, bool forced)
+check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransition *transition)
 {
 	int			stored = op == RA_OP_UPDATE ? 1 : 0;
 	const Trigger *trigger;
 
+	/* a referenced row may have changed what the payment adds to a limit since it was accepted */
+	bool		pays_joined = transition != NULL && transition->action == RA_PAY && !transition->forced &&
+		(change->rs == NULL || change->rs->lifecycle.joins_limits);
+
 	if (change->measured && (ra_limits_have_passed(change->rs, &change->rows[stored]) ||
-							 (op == RA_OP_UPDATE && !change->raises_limit)))
+							 (op == RA_OP_UPDATE && !change->raises_limit)) && !pays_joined)
 		return NULL;
 
 	/* measuring may have failed because of another rule, so compare just the columns that limits read */
 	if (!change->measured && op == RA_OP_UPDATE && change->rs != NULL && !change->rs->stale &&
-		change->rs->has_limits && !ra_screen_computes(change->rel) &&
+		change->rs->has_limits && !ra_screen_computes(change->rel) && !pays_joined &&
 		leaves_limits_alone(change))
 		return NULL;
 	if ((trigger = ra_screen_trigger(change->rel)) == NULL)
 		return NULL;
-	return ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored],
-							forced);
+	return ra_screen_stored(change->stream_id, change->rel, trigger, old, change->slots[stored], transition);
 }
 
 /*
@@ -636,10 +665,13 @@ measure_rows(Change *change)
 							 &(RaMeasured) {&change->rows[1], change->ids[1], change->measures[1]}))
 		{
 			*(rule->is_limit ? &change->raises_limit : &change->raises_rule) = true;
+			if (rule->is_limit && bms_overlap(rule->limit.amount_columns, changed) && change->rows[1].timed &&
+				ra_has_left_window(rule, change->rows[1].time))
+				change->raises_past = rule;
 			change->raises_number |= !rule->is_limit && reads_number(rs, rule, changed);
 		}
 		else if (rule->is_limit && bms_overlap(rule->limit.maximum_columns, changed))
-			change->raises_rule = true; /* it adds nothing, so it can only raise an alert */
+			change->raises_rule = change->moves_maximum = true; /* it adds nothing, so it can only raise an alert */
 	}
 }
 

@@ -9,10 +9,13 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/table.h"
 #include "common/pg_prng.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 
 #include "alerts/stopped.h"
 #include "base/extension.h"
@@ -66,6 +69,9 @@ static void try_reading(void *arg);
 static void try_awaiting(void *arg);
 static void await_transaction(void *xid);
 static char *attempt(RaScreen *screen, void (*step) (void *arg));
+static bool has_sanctions_list(void);
+static void note_missing_lists(RaScreen *screen);
+static RaDecision decide_unscored(const RaScreen *screen);
 static bool misses_limits(const RaScreen *screen);
 static void read_row(void *arg);
 static bool needs_alert(const RaScreen *screen);
@@ -307,26 +313,64 @@ try_reading(void *arg)
 void
 ra_screen_conclude(RaScreen *screen)
 {
-	static const RaDecision decisions[] = {RA_APPROVE, RA_REVIEW, RA_DENY};
-	RaDecision	on_failure = decisions[screen->options.on_failure];
-
 	if (screen->scored && screen->answer.missing_nodes != NULL)
 		ra_note_missing_nodes(screen->rs, &screen->score);
 	if (screen->scored && screen->unguarded)
 		ra_note_missing_payments(screen->rs, &screen->score,
 								 !(screen->score.partial && screen->checked_later));
+	if (screen->scored && screen->rs->sanctions_rules != NULL && !has_sanctions_list())
+		note_missing_lists(screen);
 	if (screen->scored)
-		screen->decision = ra_decision_or(screen->rs, &screen->score, on_failure);
+		screen->decision = ra_decision_or(screen->rs, &screen->score, screen->options.on_failure);
 	else
-		screen->decision = misses_limits(screen) ? RA_DENY : on_failure;
-	screen->overdue = screen->scored && screen->decision < on_failure && ra_rules_are_overdue(screen->rs);
+		screen->decision = misses_limits(screen) ? RA_DENY : decide_unscored(screen);
+	screen->overdue = screen->scored && screen->options.on_failure != RA_FAIL_OPEN && ra_rules_are_overdue(screen->rs) &&
+		screen->decision < decide_unscored(screen);
 	if (screen->overdue)
-		screen->decision = on_failure;
+		screen->decision = decide_unscored(screen);
 
 	/* a row without a complete score has a failure to report, and no other row has one yet */
 	Assert(ra_screen_is_complete(screen) == (screen->failure == NULL));
 	Assert(!screen->scored || (screen->readable && is_valid_score(screen->rs, &screen->score)));
 	Assert(is_valid_decision(screen));
+}
+
+/* Is any sanctions list loaded? */
+static bool
+has_sanctions_list(void)
+{
+	Relation	rel = table_open(ra_extension_relid("sanctions_list"), AccessShareLock);
+	SysScanDesc scan = systable_beginscan(rel, InvalidOid, false, SnapshotSelf, 0, NULL);
+	bool		found = systable_getnext(scan) != NULL;
+
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return found;
+}
+
+/* Make the rules unknown that have compared the row with sanctions lists although there are none */
+static void
+note_missing_lists(RaScreen *screen)
+{
+	for (int r = -1; (r = bms_next_member(screen->rs->sanctions_rules, r)) >= 0;)
+		ra_note_unknown(screen->rs, &screen->score, r, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+						"no sanctions list is loaded");
+}
+
+/* Return the decision of on_failure for a row about which the rules have said nothing that can be trusted */
+static RaDecision
+decide_unscored(const RaScreen *screen)
+{
+	RaDecision	worst = RA_DENY;
+	bool		can_hold = screen->has_lifecycle || ra_screen_marks(&screen->options);
+
+	/* a table without a stream has no rules, and after a salvage it is known which ones might have fired */
+	if (screen->stream_id == 0)
+		worst = RA_APPROVE;
+	else if (screen->readable && !screen->scored)
+		worst = ra_worst_decision(screen->rs, &screen->score);
+	return ra_failure_decision(screen->options.on_failure, worst,
+							   worst == RA_DENY && can_hold && ra_has_reviews(screen->stream_id));
 }
 
 /*
@@ -659,15 +703,12 @@ is_valid_score(const RaRuleSet *rs, const RaScore *score)
 static bool
 is_valid_decision(const RaScreen *screen)
 {
-	int			option = screen->options.on_failure;
-	RaDecision	on_failure = option == 0 ? RA_APPROVE : option == 1 ? RA_REVIEW : RA_DENY;
-
 	if (!screen->scored)
-		return screen->decision == (misses_limits(screen) ? RA_DENY : on_failure);
+		return screen->decision == (misses_limits(screen) ? RA_DENY : decide_unscored(screen));
 	if (ra_unknown_limit(screen->rs, &screen->score) != NULL)
 		return screen->decision == RA_DENY;
 	return screen->decision == screen->score.decision ||
-		(screen->decision == on_failure && on_failure > screen->score.decision &&
+		(screen->options.on_failure != RA_FAIL_OPEN && screen->decision > screen->score.decision &&
 		 (screen->overdue || !bms_is_empty(screen->score.unknown)));
 }
 #endif

@@ -24,7 +24,7 @@
 #include "base/compat.h"
 #include "features/cache/invariants.h"
 #include "features/define/placement.h"
-#include "rules/newrow/deny.h"
+#include "rules/newrow/stopping.h"
 #include "rules/score/score.h"
 #include "screen/entities.h"
 
@@ -63,8 +63,8 @@ static int	taken_before(const HeldLocks *held, int level);
 
 /*
  * Compute the keys that a row must lock: those of the entities whose windows the rules read, and those of the entities
- * to whose windows it adds, so that readers and writers of a window wait for each other.  Only rules that can deny are
- * considered or, if entities are chosen, all rules with points.  Windows of refused rows need no lock, because storing
+ * to whose windows it adds, so that readers and writers of a window wait for each other.  Only rules that can deny or hold
+ * are considered or, if entities are chosen, all rules with points.  Windows of refused rows need no lock, because storing
  * a row does not change them, and neither do those of other streams.  The entities of limits are locked whether or not
  * they are chosen.
  */
@@ -72,7 +72,7 @@ void
 ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pending,
 				   RaScreenEntities *entities)
 {
-	int			least = chosen != NIL ? 1 : ra_deny_points(rs);
+	int			least = chosen != NIL ? 1 : ra_stopping_points(rs);
 	Bitmapset  *lookups = NULL;
 	Bitmapset  *limited = NULL;
 	int			l = -1;
@@ -88,7 +88,7 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 			continue;
 		if (ra_rule_weight(rule) >= least)
 			lookups = bms_add_members(lookups, rule->lookups);
-		if (pending && ra_has_shared(&rs->fs) && ra_rule_weight(rule) >= ra_deny_points(rs))
+		if (pending && ra_has_shared(&rs->fs) && ra_rule_weight(rule) >= ra_stopping_points(rs))
 			entities->combined |= has_several_shared(&rs->fs, rule->lookups);
 	}
 	entities->reserved = false;
@@ -130,12 +130,12 @@ ra_screen_sums_owners(RaRuleSet *rs, const RaScore *score)
 	{
 		const RaRule *rule = &rs->rules[score->fired[i]];
 
-		if (ra_rule_weight(rule) >= ra_deny_points(rs))
+		if (ra_rule_weight(rule) >= ra_stopping_points(rs))
 			against = bms_add_members(against, rule->lookups);
 	}
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (ra_rule_weight(rule) < ra_deny_points(rs))
+		if (ra_rule_weight(rule) < ra_stopping_points(rs))
 			continue;
 		summed = bms_add_members(summed, rule->lookups);
 		if (rule->points < 0)

@@ -68,6 +68,8 @@ ra_limits_strengthen(RaScreen *screen)
 {
 	const RaRuleSet *rs = screen->rs;
 
+	if (screen->question.at_payout && screen->question.limits != RA_LIMITS_ONLY)
+		return;
 	for (const RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
 	{
 		if (rule->is_limit &&
@@ -150,8 +152,7 @@ ra_limits_are_settled(const RaScreen *screen)
 
 	/* a denied row may be stored only if it says that it is denied */
 	if (screen->decision == RA_DENY)
-		return screen->options.decision_attno != InvalidAttrNumber ||
-			screen->options.result_attno != InvalidAttrNumber;
+		return ra_screen_marks(&screen->options);
 	if (!ra_screen_is_complete(screen) || screen->question.limits != RA_LIMITS_TOO)
 		return false;
 

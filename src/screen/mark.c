@@ -40,7 +40,7 @@ ra_mark(const RaScreen *screen)
 				   nulls);
 	if (screen->options.decision_attno != InvalidAttrNumber)
 		set_column(screen, screen->options.decision_attno,
-				   screen->scored || screen->decision != RA_APPROVE ?
+				   screen->scored || screen->decision != RA_APPROVE || screen->options.on_failure != RA_FAIL_OPEN ?
 				   pstrdup(ra_decision_names[screen->decision]) : NULL, &n, attnos, values, nulls);
 	if (screen->options.skipped_attno != InvalidAttrNumber)
 		set_column(screen, screen->options.skipped_attno, ra_screen_skipped(screen), &n, attnos,

@@ -32,7 +32,7 @@ typedef struct Option
 
 static const char *const deny_values[] = {"mark", "skip", "error", NULL};
 static const char *const concurrency_values[] = {"committed", "pending", "serial", NULL};
-static const char *const failure_values[] = {"open", "review", "closed", NULL};
+static const char *const failure_values[] = {"open", "review", "safe", "closed", NULL};
 static const char *const boolean_values[] = {"false", "true", NULL};
 
 static const Option options[] = {
@@ -68,7 +68,8 @@ static void hold_values(void *arg);
 void
 ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found)
 {
-	memset(found, 0, sizeof(RaScreenOptions));
+	*found = (RaScreenOptions) {.on_deny = -1, .concurrency = RA_CONCURRENCY_PENDING, .updates = true,
+								.on_failure = RA_FAIL_SAFE};
 	if (n < 2)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -80,6 +81,8 @@ ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found)
 	found->decision_attno = find_column(rel, given[1], "text");
 	for (int i = 2; i < n; i++)
 		read_option(rel, given[i], found);
+	if (found->on_deny < 0)
+		found->on_deny = ra_screen_marks(found) ? RA_DENY_MARK : RA_DENY_ERROR;
 	if (found->skipped_attno != InvalidAttrNumber &&
 		(found->skipped_attno == found->score_attno ||
 		 found->skipped_attno == found->decision_attno))
@@ -176,8 +179,8 @@ read_option(Relation rel, const char *argument, RaScreenOptions *found)
 			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 			 errmsg("risk_alert.screen() has no option \"%s\"", argument),
 			 errhint("There are on_deny=mark|skip|error, concurrency=committed|pending|serial, "
-					 "entity=card_id, timeout=50ms, on_failure=open|review|closed, "
-					 "updates=true, skipped_column=risk_skipped and result_column=risk.")));
+					 "entity=card_id, timeout=50ms, on_failure=safe|open|review|closed, "
+					 "updates=false, skipped_column=risk_skipped and result_column=risk.")));
 }
 
 /* Parse the option "entity", a list of columns as in create_feature(), into a list of names */
@@ -263,7 +266,7 @@ ra_check_screen(PG_FUNCTION_ARGS)
 	check_column(rel, found.score_attno, add_column(rel, "risk_score", "int"), scores,
 				 "cannot be scored");
 	check_column(rel, found.decision_attno, add_column(rel, "risk_decision", "text"), decisions,
-				 found.on_failure == 0 ? "cannot be scored" : NULL);
+				 found.on_failure == RA_FAIL_OPEN ? "cannot be scored" : NULL);
 	check_column(rel, found.skipped_attno, add_column(rel, "risk_skipped", "text"), skipped,
 				 "are scored in full");
 	check_column(rel, found.result_attno, add_column(rel, "risk", "jsonb"), results,

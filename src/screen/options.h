@@ -29,12 +29,19 @@ typedef struct RaScreenOptions
 	int			on_deny;		/* RaOnDeny */
 	int			concurrency;	/* RaConcurrency */
 	List	   *entities;		/* the entities to lock, each a list of column names; NIL for those
-								 * of all rules that can deny */
+								 * of all rules that can deny or hold */
 	int			timeout;		/* in ms; 0 for no limit */
 	int			updates;		/* if 1, do not score an update that changes nothing that the rules
 								 * read */
-	int			on_failure;		/* 0, 1 or 2 for open, review or closed */
+	int			on_failure;		/* RaOnFailure */
 } RaScreenOptions;
+
+/* Does the screen write its decision into the row? */
+static inline bool
+ra_screen_marks(const RaScreenOptions *options)
+{
+	return options->decision_attno != InvalidAttrNumber || options->result_attno != InvalidAttrNumber;
+}
 
 /* Prefix of the option that chooses an entity to lock; the entity's columns follow */
 #define RA_SCREEN_ENTITY "entity="

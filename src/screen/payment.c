@@ -2,9 +2,10 @@
  * payment.c
  *	  Enforces a stream's life cycle for the rows of a screened table.
  *
- * rules/score/lifecycle.c classifies a change.  The screen judges a row that is released or gets
- * new terms.  Any other change keeps the decision of the stored row, whatever the statement has
- * written to the screen's columns.  A row whose decision is review or deny cannot become paid.
+ * rules/score/lifecycle.c classifies a change.  The screen judges a row that is released or gets new terms.  It also
+ * judges an unpaid row in which a rule's input changes, which keeps its decision unless the new one is worse.  Any other
+ * change keeps the decision of the stored row, whatever the statement has written to the screen's columns.  A row whose
+ * decision is review or deny cannot become paid, and payout.c checks the others once more.
  *
  * Later BEFORE triggers may still change the row, so like a constraint, it is checked again once it
  * is stored.  The screen leaves a hash of the state and terms that it has judged.  A stored row
@@ -12,21 +13,20 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "utils/hsearch.h"
-#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
-#include "utils/timestamp.h"
 
 #include "capture/bypass/replicated.h"
 #include "features/eval/identity.h"
-#include "features/load/table_rows.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
 #include "screen/decide.h"
+#include "screen/details.h"
+#include "screen/event_time.h"
 #include "screen/mark.h"
 #include "screen/payment.h"
+#include "screen/payout.h"
 #include "screen/refusal/held.h"
 #include "screen/refusal/outcome.h"
 #include "screen/refusal/refused.h"
@@ -47,12 +47,9 @@ static HTAB *judged = NULL;
 static void load_rules(void *screen);
 static RaTransition find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old,
 									TupleTableSlot *slot, bool stored, RaRow rows[2]);
-static void set_event_time(RaScreen *screen, RaRow rows[2]);
-static int64 time_within_limits(const RaScreen *screen, int64 time, bool may_change);
-static void store_time(RaScreen *screen, const int64 *time);
 static void keep_decision(RaScreen *screen, const Trigger *trigger);
 static RaDecision find_hold(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row);
-static uint64 hash_payment(const RaRuleSet *rs, const RaRow *row);
+static uint64 hash_payment(const RaRuleSet *rs, const RaRow *row, const RaTransition *transition);
 static bool take_judged(uint64 hash);
 static void forget_judged(void *arg);
 
@@ -101,14 +98,22 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */
 	transition->forced |= ra_replicated_is_settled();
+	if (screen->rs != NULL && old != NULL && transition->from != RA_PAID && !transition->forced &&
+		(ra_is_judged(transition) || transition->action == RA_PAY))
+		ra_refuse_fraud(screen, &rows[0]);
 	if (screen->rs != NULL)
-		set_event_time(screen, rows);
+		ra_set_event_time(screen, rows);
+
+	if (screen->rs != NULL && old != NULL && transition->from != RA_PAID && !transition->forced &&
+		(transition->action == RA_STAY || transition->action == RA_PAY))
+		screen->changed_detail = ra_changed_detail(screen);
+	transition->new_inputs = !transition->forced && (transition->new_inputs || screen->changed_detail != NULL);
 
 	if (old != NULL && !transition->forced && transition->to >= RA_OPEN)
 	{
 		if (transition->action == RA_RELEASE)
 			hold = ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_DENY) ? RA_DENY : RA_APPROVE;
-		else if (transition->action == RA_PAY || transition->new_terms)
+		else if (transition->action == RA_PAY || transition->new_terms || transition->new_inputs)
 			hold = find_hold(screen->stream_id, screen->rel, trigger, old);
 	}
 
@@ -124,16 +129,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 			(screen->rs->lifecycle.joins_amount &&
 			 !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_APPROVE));
 
-	/* judge the row again if a party is blocked, so that a block stops the payout of a row approved earlier */
-	if (transition->action == RA_PAY && !transition->new_terms && !transition->forced &&
-		screen->rs->lifecycle.blockable != NIL)
-	{
-		int			level = ra_ruleset_settings(screen->rs);
-
-		transition->new_terms = ra_has_blocked_party(screen->rs, &rows[1]);
-		ra_settings_leave(level);
-	}
-	if (ra_is_judged(transition) &&
+	if ((ra_is_judged(transition) || transition->new_inputs) &&
 		!(hold == RA_DENY && ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_DENY)))
 		return true;
 	keep_decision(screen, trigger);
@@ -162,95 +158,6 @@ find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old, TupleTab
 	transition = ra_transition(rs, old != NULL ? &rows[0] : NULL, &rows[1]);
 	ra_settings_leave(level);
 	return transition;
-}
-
-/*
- * Set the row's event time to the moment when the payment is released.  A time that is not NULL is replaced by that
- * only in a stream with drafts, since elsewhere the column may mean something else.
- */
-static void
-set_event_time(RaScreen *screen, RaRow rows[2])
-{
-	/* the time given to the last new row, which ON CONFLICT DO UPDATE may copy from EXCLUDED */
-	static int64 proposed = DT_NOBEGIN;
-	const RaFeatureSet *fs = &screen->rs->fs;
-	const RaTransition *transition = &screen->transition;
-	bool		has_drafts = screen->rs->lifecycle.conditions[RA_IF_DRAFT] != 0;
-	bool		begins = transition->action == RA_RELEASE ||
-		(transition->from == RA_ABSENT && transition->to == RA_VOID);
-	int64		times[2] = {0};
-	bool		timed[2] = {false};
-	bool		isnull = false;
-	int64		time;
-
-	for (int i = screen->replaced != NULL ? 0 : 1; i < 2; i++)
-	{
-		Datum		value = ra_row_value(fs, &rows[i], fs->time_attno, &isnull);
-
-		timed[i] = !isnull && ra_time_value(fs, value, &times[i]);
-	}
-	if (transition->from == RA_DRAFT && transition->to == RA_VOID && !isnull)
-	{
-		store_time(screen, NULL);	/* a voided draft has never been an event */
-		return;
-	}
-
-	if (begins && (isnull || (has_drafts && timed[0] && times[0] == times[1])))
-		time = GetCurrentTimestamp();
-	else if (transition->from >= RA_OPEN && transition->to != RA_DRAFT && timed[0] &&
-			 (isnull || times[1] == proposed || (has_drafts && times[1] < times[0])))
-		time = times[0];		/* the application saves a copy from before the time was filled in */
-	else if (timed[1])
-		time = times[1];
-	else
-		return;
-
-	if (screen->replaced != NULL && !ra_may_be_paid(transition->from) && ra_is_judged(transition))
-		time = time_within_limits(screen, time, has_drafts);
-	if (timed[1] && time == times[1])
-		return;
-	store_time(screen, &time);
-	if (screen->replaced == NULL)
-		proposed = time;
-}
-
-/*
- * Return the event time for an unpaid row with new terms, or a void one that comes back, which must count against the
- * present limits.  If "time" has left a limit's window, return the present time if may_change.  Otherwise refuse the
- * row, unless it is less than a day old, since a limit per minute would refuse most retries.
- */
-static int64
-time_within_limits(const RaScreen *screen, int64 time, bool may_change)
-{
-	for (const RaRule *rule = screen->rs->rules; rule < screen->rs->rules + screen->rs->nrules; rule++)
-	{
-		if (!rule->is_limit || !ra_has_left_window(rule, time))
-			continue;
-		if (may_change)
-			return GetCurrentTimestamp();
-		if (time <= GetCurrentTimestamp() - USECS_PER_DAY)
-			ereport(ERROR,
-					(errcode(RA_ERRCODE_REFUSED),
-					 errmsg("a row of table \"%s\" is refused", get_rel_name(screen->rs->fs.relid)),
-					 errdetail("It %s, and its event time lies before the window of limit \"%s\".",
-							   screen->transition.new_terms ? "has new terms" : "was void", rule->expr.name),
-					 errhint("Set its event time to now() in the same UPDATE, or insert a new payment."),
-					 err_generic_string(PG_DIAG_CONSTRAINT_NAME, rule->expr.name)));
-	}
-	return time;
-}
-
-/* Write the event time, or NULL, into the screened row */
-static void
-store_time(RaScreen *screen, const int64 *time)
-{
-	const RaFeatureSet *fs = &screen->rs->fs;
-	int			attno = get_attnum(RelationGetRelid(screen->rel), get_attname(fs->relid, fs->time_attno, false));
-	Datum		value = time != NULL ? ra_time_datum(fs, *time) : (Datum) 0;
-
-	screen->tuple = heap_modify_tuple_by_cols(screen->tuple, RelationGetDescr(screen->rel), 1, &attno,
-											  &value, &(bool) {time == NULL});
-	screen->slot = ra_screen_slot(screen->rel, screen->tuple);
 }
 
 /* Give a row that is not judged the decision that it had.  A forced payment without one is approved. */
@@ -285,9 +192,7 @@ void
 ra_payment_conclude(RaScreen *screen, const Trigger *trigger)
 {
 	bool		has_reviews = screen->readable ? screen->rs->has_reviews : ra_has_reviews(screen->stream_id);
-	bool		can_wait = !ra_may_be_paid(screen->transition.to) &&
-		(screen->options.decision_attno != InvalidAttrNumber ||
-		 screen->options.result_attno != InvalidAttrNumber);
+	bool		can_wait = !ra_may_be_paid(screen->transition.to) && ra_screen_marks(&screen->options);
 
 	if (has_reviews && screen->readable && screen->decision != RA_DENY)
 		ra_held_apply_review(screen);
@@ -299,6 +204,8 @@ ra_payment_conclude(RaScreen *screen, const Trigger *trigger)
 	}
 
 	/* fail instead of marking the row if it is paid at once, or waits for a verdict */
+	if (screen->decision == RA_DENY && screen->question.at_payout)
+		screen->options.on_deny = RA_DENY_ERROR;
 	if (screen->decision == RA_DENY && screen->options.on_deny == RA_DENY_MARK &&
 		(!can_wait || (screen->replaced != NULL &&
 					   ra_review_holds(screen->stream_id, screen->rel, trigger, screen->replaced, RA_REVIEW))))
@@ -323,16 +230,17 @@ ra_payment_pass(const RaScreen *screen)
 							 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 		MemoryContextRegisterResetCallback(TopTransactionContext, &ended);
 	}
-	hash = hash_payment(screen->rs, &screen->row);
+	hash = hash_payment(screen->rs, &screen->row, &screen->transition);
 	entry = hash_search(judged, &hash, HASH_ENTER, &found);
 	entry->rows = found ? entry->rows + 1 : 1;
 }
 
-/* Hash the columns that decide a row's state and terms */
+/* Hash the columns that decide a row's state and terms, and at its payout those that are checked then */
 static uint64
-hash_payment(const RaRuleSet *rs, const RaRow *row)
+hash_payment(const RaRuleSet *rs, const RaRow *row, const RaTransition *transition)
 {
-	return ra_screen_fingerprint_of(&rs->fs, row, rs->lifecycle.columns) + rs->fs.stream_id;
+	return ra_screen_fingerprint_of(&rs->fs, row, transition->action == RA_PAY ? rs->lifecycle.payout_columns :
+									rs->lifecycle.columns) + rs->fs.stream_id;
 }
 
 /* Has the screen judged a row with this hash?  Each call of ra_payment_pass() counts once. */
@@ -374,8 +282,10 @@ ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTable
 		rs = ra_assess_ruleset(stream_id, RA_FOR_SCREENS, RelationGetRelationName(rel));
 	}
 	transition = find_transition(rs, rel, old, row, true, rows);
+	if (transition.forced && transition.from >= RA_OPEN && transition.new_terms && ra_rises_too_late(rs, rows))
+		transition.limit_alert = "the amount of a payment that has left the window of a limit was raised";
 	if ((!ra_is_judged(&transition) && !moves_money(&transition)) ||
-		take_judged(hash_payment(rs, &rows[1])) || (trigger = ra_screen_trigger(rel)) == NULL)
+		take_judged(hash_payment(rs, &rows[1], &transition)) || (trigger = ra_screen_trigger(rel)) == NULL)
 		return transition;
 
 	hold = find_hold(stream_id, rel, trigger, row);
@@ -383,7 +293,7 @@ ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTable
 		hold = Max(hold, find_hold(stream_id, rel, trigger, old));
 	if (hold != RA_APPROVE && moves_money(&transition))
 		ra_refuse_payout(stream_id, rel, row, hold);
-	if (hold == RA_APPROVE && ra_is_judged(&transition))
+	if (hold == RA_APPROVE && (ra_is_judged(&transition) || ra_payout_is_checked(rs, &transition)))
 		ra_screen_judge_stored(stream_id, rel, trigger, row, &transition);
 	return transition;
 }

@@ -8,8 +8,8 @@
  * 1. classify() finds out what kind of row it is.  An INSERT trigger also fires for rows that are
  *	  already stored, and these keep their decision (stored/).  In a stream with a life cycle, the
  *	  change of the row's state says whether it is judged (payment.c).
- * 2. decide() scores it.  That is a loop over the steps of decide.c, and choose_step() is the only
- *	  place that has a row scored again.  An ordinary payment takes one step.
+ * 2. decide() scores it.  That is a loop over the steps of decide.c, which choose_step() orders.  An
+ *	  ordinary payment takes one step.  A row that only becomes paid gets some of the rules (payout.c).
  * 3. carry_out() refuses the row (outcome.c), or fills in its columns (mark.c).  The alert is
  *	  written once the row is stored (after_row.c).
  *
@@ -46,6 +46,7 @@
 #include "capture/capture.h"
 #include "features/overlay/running.h"
 #include "features/table/large_reads.h"
+#include "rules/newrow/assumed.h"
 #include "rules/newrow/owners.h"
 #include "runtime/warm_start.h"
 #include "rules/score/unknown.h"
@@ -55,6 +56,7 @@
 #include "screen/limits.h"
 #include "screen/mark.h"
 #include "screen/payment.h"
+#include "screen/payout.h"
 #include "screen/refusal/outcome.h"
 #include "screen/refusal/passes.h"
 #include "screen/refusal/review.h"
@@ -78,7 +80,8 @@ typedef enum RowKind
 								 * the rules, or an earlier trigger or a review has decided it */
 	ROW_RETURNING,				/* the transaction has deleted it, and puts it back */
 	ROW_DUPLICATE,				/* a unique index has it already; see Row.duplicate */
-	ROW_RETRY					/* an upsert's update that repeats the stored row */
+	ROW_RETRY,					/* an update that repeats the stored row, or is no worse */
+	ROW_PAID					/* it becomes paid with the decision that it has, and has passed payout.c */
 } RowKind;
 
 typedef enum Step
@@ -90,7 +93,7 @@ typedef enum Step
 	STEP_AWAIT_STATEMENTS,		/* the same for running statements of this node */
 	STEP_AWAIT_UNCOUNTED,		/* wait for a transaction whose rows cannot be counted */
 	STEP_AWAIT_DUPLICATE,		/* wait for the transaction that stores a row with the same key */
-	STEP_COMPARE,				/* score the stored version of an upserted row */
+	STEP_COMPARE,				/* score the stored version of an updated row */
 	STEP_DONE
 } Step;
 
@@ -119,15 +122,19 @@ typedef struct Row
 	int			approved_rank;	/* ra_score_rank() of the result under ASSUME_APPROVED */
 	int			reloads;
 	int			node_waits;
+	bool		compared;		/* true after STEP_COMPARE */
 	bool		awaited_statements;
 	bool		gave_up;		/* true if STEP_AWAIT_UNCOUNTED has timed out */
 } Row;
 
 PG_FUNCTION_INFO_V1(ra_screen);
 
+static void judge(Row *row, const Trigger *trigger);
+static void stop_if_due(RaScreen *screen, RaScreening *statement);
 static const char *check_stored(RaScreen *screen, const Trigger *trigger);
 static RowKind classify(Row *row);
 static bool keeps_reviewed(Row *row, RaDecision decision);
+static bool keeps_stricter(Row *row);
 static bool changes_no_input(RaScreen *screen, const TriggerData *call);
 static bool records_outcome(Row *row);
 static TupleTableSlot *find_original(RaScreen *screen, const TriggerData *call);
@@ -169,16 +176,14 @@ ra_screen(PG_FUNCTION_ARGS)
 		return PointerGetDatum(call->tg_trigtuple);
 
 	row.kind = classify(&row);
-	if (row.kind == ROW_NEW || row.kind == ROW_CHANGED)
-		decide(&row);
-	if ((row.kind == ROW_NEW || row.kind == ROW_CHANGED) && row.screen.has_lifecycle)
-		ra_payment_conclude(&row.screen, call->tg_trigger);
-	if (row.kind == ROW_NEW || (row.kind == ROW_CHANGED && row.screen.has_lifecycle))
-		ra_apply_pass(&row.screen);
+	judge(&row, call->tg_trigger);
 
 	/* only a verdict releases a payment that waits for one */
 	if (row.kind == ROW_CHANGED && row.screen.decision < RA_REVIEW &&
 		keeps_reviewed(&row, RA_REVIEW))
+		row.kind = ROW_SETTLED;
+
+	if (row.kind == ROW_CHANGED && keeps_stricter(&row))
 		row.kind = ROW_SETTLED;
 
 	/* recording an outcome does not make an approved payment wait again */
@@ -188,13 +193,41 @@ ra_screen(PG_FUNCTION_ARGS)
 	result = carry_out(&row);
 	if (result != NULL && row.screen.has_limits && needs_no_check(&row))
 		ra_limits_pass(&row.screen, result);
-	if (result != NULL && (row.kind == ROW_NEW || row.kind == ROW_CHANGED || row.kind == ROW_RETURNING))
+	if (result != NULL && row.kind != ROW_SETTLED && row.kind != ROW_DUPLICATE)
 		ra_payment_pass(&row.screen);
 
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
 		ra_owner_hooks->settle(result != NULL);
 	return PointerGetDatum(result);
+}
+
+/* Give a classified row its decision.  A row that becomes paid without one is checked against today's data. */
+static void
+judge(Row *row, const Trigger *trigger)
+{
+	RaScreen   *screen = &row->screen;
+
+	if (row->kind == ROW_NEW || row->kind == ROW_CHANGED)
+		decide(row);
+	if ((row->kind == ROW_SETTLED || row->kind == ROW_RETRY) && screen->has_lifecycle &&
+		ra_payout_is_checked(screen->rs, &screen->transition))
+	{
+		start_over(row);
+		row->kind = ROW_CHANGED;
+		ra_payout_begin(screen);
+		decide(row);
+	}
+	if (row->kind != ROW_NEW && row->kind != ROW_CHANGED)
+		return;
+	if (screen->question.at_payout)
+		ra_payout_conclude(screen);
+	if (screen->has_lifecycle)
+		ra_payment_conclude(screen, trigger);
+	if (row->kind == ROW_NEW || screen->has_lifecycle)
+		ra_apply_pass(screen);
+	if (screen->question.at_payout && screen->decision == RA_APPROVE)
+		row->kind = ROW_PAID;
 }
 
 /* Is the trigger enabled in this session? */
@@ -224,11 +257,14 @@ ra_screen_trigger(Relation rel)
 
 const char *
 ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
-				 TupleTableSlot *stored, bool forced)
+				 TupleTableSlot *stored, const RaTransition *transition)
 {
+	bool		forced = transition != NULL && transition->forced;
+
 	return check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true,
 									 .slot = stored, .overwritten = old,
 									 .question.limits = RA_LIMITS_ONLY,
+									 .question.at_payout = transition != NULL && transition->action == RA_PAY && !forced,
 									 .transition.forced = forced}, trigger);
 }
 
@@ -238,7 +274,55 @@ ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, Tu
 {
 	(void) check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .slot = stored,
 									 .has_lifecycle = true, .transition = *transition,
-									 .question.limits = RA_LIMITS_LATER}, trigger);
+									 .question.limits = RA_LIMITS_LATER,
+									 .question.at_payout = !ra_is_judged(transition)}, trigger);
+}
+
+void
+ra_screen_try_update(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+					 TupleTableSlot *new, HTAB *assumed)
+{
+	RaScreening statement = {0};
+	RaStatementRows rows = {0};
+	Row			row = {.statement = &statement, .locks = ra_screen_locks()};
+	RaScreen   *screen = &row.screen;
+
+	statement.screen = (RaScreen) {
+		.stream_id = stream_id, .rel = rel, .has_limits = ra_capture_has_limits(RelationGetRelid(rel)),
+		.cxt = CurrentMemoryContext, .subxact = GetCurrentSubTransactionId(), .patience = &statement.patience,
+		.rows = &rows, .tuple = ExecCopySlotHeapTuple(new), .slot = new, .replaced = old, .dry_run = true,
+		.question.assumed = assumed
+	};
+	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &statement.screen.options);
+	statement.screen.options.on_deny = RA_DENY_ERROR;
+	statement.patience = ra_screening_patience(&statement.screen.options);
+	*screen = statement.screen;
+	row.kind = ra_payment_prepare(screen, trigger) ? ROW_CHANGED : ROW_SETTLED;
+	judge(&row, trigger);
+	if (row.kind == ROW_CHANGED)
+		stop_if_due(screen, &statement);
+	if (row.kind == ROW_CHANGED && !screen->question.at_payout && ra_screen_is_complete(screen))
+		ra_assume_stored(assumed, &screen->rs->fs, &screen->row, &screen->answer);
+	ra_screen_unlock(row.locks);
+	if (ra_owner_hooks != NULL)
+		ra_owner_hooks->settle(false);
+
+	/* as after the UPDATE, check the limits that the row enters or that read a referenced table */
+	if (screen->has_limits && screen->transition.action == RA_PAY && !screen->transition.forced)
+		(void) check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true, .slot = screen->slot,
+										 .overwritten = old, .dry_run = true, .question.limits = RA_LIMITS_ONLY,
+										 .question.at_payout = true, .question.assumed = assumed}, trigger);
+}
+
+/* Raise the error for a row that is held or denied */
+static void
+stop_if_due(RaScreen *screen, RaScreening *statement)
+{
+	ra_screen_report_failure(screen, &statement->told_unguarded);
+	if (screen->held)
+		ra_screen_hold(screen);
+	if (ra_screen_refuses(screen))
+		ra_screen_refuse(screen);
 }
 
 /*
@@ -269,7 +353,11 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	screen->replaced = screen->slot;
 	screen->would_mark = screen->overwritten == NULL && given.on_deny == RA_DENY_MARK;
 	screen->no_wait = ra_after_row_is_limited(screen->stream_id);
+	if (screen->has_lifecycle && screen->question.at_payout)
+		ra_payout_begin(screen);
 	decide(&row);
+	if (screen->has_lifecycle && screen->question.at_payout)
+		ra_payout_conclude(screen);
 	if (screen->has_lifecycle)
 		ra_payment_conclude(screen, trigger);
 
@@ -277,18 +365,16 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	if (!screen->transition.forced &&
 		(screen->rs == NULL || screen->rs->has_limits || screen->has_lifecycle))
 	{
-		ra_screen_report_failure(screen, &statement.told_unguarded);
-		if (screen->held)
-			ra_screen_hold(screen);
-		if (ra_screen_refuses(screen))
-			ra_screen_refuse(screen);
-		if (screen->has_limits && ra_screen_is_complete(screen) &&
-			screen->options.concurrency == RA_CONCURRENCY_PENDING)
+		stop_if_due(screen, &statement);
+		if (screen->dry_run && ra_screen_is_complete(screen))
+			ra_assume_stored(screen->question.assumed, &screen->rs->fs, &screen->row, &screen->answer);
+		else if (screen->has_limits && ra_screen_is_complete(screen) &&
+				 screen->options.concurrency == RA_CONCURRENCY_PENDING)
 			ra_reserve(&screen->rs->fs, &screen->row, &screen->answer, true, false);
 	}
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
-		ra_owner_hooks->settle(true);
+		ra_owner_hooks->settle(!screen->dry_run);
 	if (!screen->transition.forced)
 		return NULL;
 	if (screen->failure != NULL ||
@@ -354,6 +440,36 @@ keeps_reviewed(Row *row, RaDecision decision)
 
 	if (!ra_review_holds(screen->stream_id, screen->rel, row->call->tg_trigger, screen->replaced,
 						 decision))
+		return false;
+	screen->tuple = ra_mark_as_stored(screen, screen->replaced);
+	return true;
+}
+
+/*
+ * If the stored row has a stricter decision than its new version, let that keep its marks.  A denied row that the
+ * application cancels may fire no rule any more, but has not been approved.  Only new terms earn a milder decision, or
+ * without a life cycle, another number or an upsert.
+ */
+static bool
+keeps_stricter(Row *row)
+{
+	RaScreen   *screen = &row->screen;
+	const RaFeatureSet *fs;
+	const char *mark;
+	Bitmapset  *changed;
+	bool		is_stricter = false;
+
+	if (!screen->readable || screen->held || (mark = ra_stored_mark(screen->rel, row->call->tg_trigger, screen->replaced)) == NULL)
+		return false;
+	for (int decision = screen->decision + 1; decision <= RA_DENY; decision++)
+		is_stricter |= ra_names_decision(mark, (RaDecision) decision);
+	if (!is_stricter)
+		return false;
+	fs = &screen->rs->fs;
+	changed = bms_intersect(ra_changed_columns(fs, &screen->old_row, &screen->row), screen->rs->active_columns);
+	if (screen->has_lifecycle ? ra_is_judged(&screen->transition) :
+		ra_statement_is_upsert(row->statement->target) || ra_any_number_rises(fs, &screen->old_row, &screen->row, changed) ||
+		ra_any_number_rises(fs, &screen->row, &screen->old_row, changed))
 		return false;
 	screen->tuple = ra_mark_as_stored(screen, screen->replaced);
 	return true;
@@ -530,11 +646,9 @@ choose_step(Row *row, Step last)
 		if (row->duplicate != RA_RETRY_NONE)
 			row->kind = ROW_DUPLICATE;
 	}
-	else if (screen->has_lifecycle)
-		return STEP_DONE;		/* the transition has shown that it is no retry */
-	else if (screen->decision != RA_APPROVE && screen->answer.adds_nothing && !screen->unguarded)
+	else if (!row->compared && ra_update_may_be_no_worse(screen))
 		return STEP_COMPARE;
-	else if (screen->decision == RA_APPROVE && screen->rs == NULL &&
+	else if (screen->decision == RA_APPROVE && screen->rs == NULL && !screen->has_lifecycle &&
 			 ra_statement_is_upsert(row->statement->target))
 		row->kind = ROW_RETRY;	/* it may be a retry, so fail-open keeps the stored decision */
 	return STEP_DONE;
@@ -610,7 +724,7 @@ postpones_limits(const Row *row)
 {
 	const RaScreen *screen = &row->screen;
 
-	if (!screen->has_limits || screen->failure != NULL || screen->baseline ||
+	if (!screen->has_limits || screen->failure != NULL || screen->baseline || screen->dry_run ||
 		screen->question.limits != RA_LIMITS_TOO || !ra_limits_postpone(screen))
 		return false;
 	if (screen->replaced != NULL ? !ra_has_later_triggers(row->call, TRIGGER_TYPE_UPDATE) :
@@ -685,15 +799,15 @@ examine_duplicate(Row *row)
 }
 
 /*
- * Score the stored version of an upserted row that only has a new time or key, and is not approved.  The upsert is a
- * retry if the stored row fires the same rules.  Only committed rows count for that, since others may only seem to
- * exceed a limit.
+ * Score the stored version of an updated row that is not approved.  The row keeps its decision if the stored version
+ * fires the same rules.  Only committed rows count for that, since others may only seem to exceed a limit.
  */
 static void
 compare_with_stored(Row *row)
 {
 	Row			stored = *row;
 
+	row->compared = true;
 	start_over(&stored);
 	stored.locks = ra_screen_locks();
 	stored.screen.slot = stored.screen.replaced;
@@ -718,6 +832,7 @@ start_over(Row *row)
 	fresh.takes_deleted = row->screen.takes_deleted;
 	fresh.has_lifecycle = row->screen.has_lifecycle;
 	fresh.transition = row->screen.transition;
+	fresh.changed_detail = row->screen.changed_detail;
 	row->screen = fresh;
 	row->reloads = row->node_waits = 0;
 	row->awaited_statements = false;
@@ -743,6 +858,8 @@ carry_out(Row *row)
 			return apply_decision(row);
 		case ROW_SETTLED:
 			return pass_unscored(row, screen->tuple);
+		case ROW_PAID:
+			return pass_unscored(row, ra_mark_generated(screen, ra_mark_as_stored(screen, screen->replaced)));
 		case ROW_RETURNING:
 			return pass_unscored(row, ra_mark_as_stored(screen, row->original));
 		case ROW_RETRY:
@@ -778,7 +895,7 @@ needs_no_check(const Row *row)
 	/* a retry with a new time may be over a limit, but adds nothing */
 	if (row->kind == ROW_RETRY)
 		return ra_screen_is_complete(&row->screen);
-	return row->kind != ROW_SETTLED && ra_limits_are_settled(&row->screen);
+	return row->kind != ROW_SETTLED && row->kind != ROW_PAID && ra_limits_are_settled(&row->screen);
 }
 
 /* Return the tuple without a new decision, and note that the statement's further rows must find it in the table */

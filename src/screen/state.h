@@ -44,6 +44,8 @@ typedef struct RaScreen
 	bool		takes_deleted;	/* true if the row may have the key of a row from "sources" */
 	bool		likely_duplicate;	/* true if ON CONFLICT will apply, unless a later trigger changes the row */
 	bool		baseline;		/* true for a stored row, scored only for comparison with its update */
+	bool		dry_run;		/* true if payable() only asks, so that no refusal is recorded */
+	const char *changed_detail; /* a column that an approval covers and that has another value now; see details.c */
 	bool		would_mark;		/* true if on_deny=mark, but the new row is already stored, so a denial refuses it
 								 * and raises an alert */
 

@@ -525,6 +525,30 @@ ra_canonical_key(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(text));
 }
 
+TupleTableSlot *
+ra_select_event(FunctionCallInfo fcinfo, Relation rel, char *key)
+{
+	Target		target = open_target(fcinfo);
+	TupleTableSlot *row = MakeSingleTupleTableSlot(CreateTupleDescCopyConstr(RelationGetDescr(rel)), &TTSOpsVirtual);
+	Statement	select = {0};
+	bool		isnull;
+	bool		found;
+
+	initStringInfo(&select.sql);
+	appendStringInfo(&select.sql, "SELECT COALESCE(event.*) FROM %s event", target.table);
+	append_key_condition(&target, &select, key_from_text(&target, key));
+	SPI_connect();
+	found = run(&target, &select) > 0;
+	if (found)
+	{
+		ExecStoreHeapTupleDatum(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull), row);
+		ExecMaterializeSlot(row);
+	}
+	SPI_finish();
+	table_close(target.rel, NoLock);
+	return found ? row : NULL;
+}
+
 /* Select the columns from STORED_RESULT on; false if no row has this key */
 static bool
 select_answer(const Target *target, List *key, const char *locking)
@@ -796,8 +820,7 @@ require_marking_screen(const Target *target)
 			 errdetail("decide() needs an enabled screen with on_deny => 'mark', and with a "
 					   "result_column or a decision_column."),
 			 target->screened ? errhint("Replace its screen with drop_screen() and add_screen().") :
-			 errhint("%sSELECT risk_alert.add_screen(%s, result_column => 'risk', "
-					 "concurrency => 'serial')",
+			 errhint("%sSELECT risk_alert.add_screen(%s, result_column => 'risk')",
 					 has_column ? "" :
 					 psprintf("ALTER TABLE %s ADD COLUMN risk jsonb; ", target->table),
 					 quote_literal_cstr(target->name))));
@@ -1145,7 +1168,7 @@ make_answer(const Target *target, TupleDesc desc, const char *result, bool dupli
 
 	/* a screen that fails open leaves its decision column NULL; any other NULL is no approval */
 	if (texts[OUT_DECISION] == NULL && target->screen.result_attno == 0 &&
-		target->screen.on_failure == 0)
+		target->screen.on_failure == RA_FAIL_OPEN)
 		texts[OUT_DECISION] = "approve";
 	if (texts[OUT_DECISION] == NULL && !target->has_lifecycle)
 		ereport(ERROR,

@@ -8,6 +8,8 @@
 #include "postgres.h"
 
 #include "executor/tuptable.h"
+#include "fmgr.h"
+#include "utils/relcache.h"
 
 #include "rules/load/config.h"
 
@@ -16,5 +18,11 @@ extern bool ra_is_writing_verdict(int32 stream_id);
 
 /* Return the key of a row of the stream's table, or of a partition, as alerts show it */
 extern char *ra_stored_key(const RaStreamRow *stream, TupleTableSlot *row);
+
+/*
+ * Return the row of a stream's table that has this key, or NULL.  It is read with the caller's privileges.  "stream" is
+ * the first argument of the function that fcinfo describes.
+ */
+extern TupleTableSlot *ra_select_event(FunctionCallInfo fcinfo, Relation rel, char *key);
 
 #endif							/* RA_SCREEN_STORE_H */

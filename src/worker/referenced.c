@@ -28,6 +28,7 @@
 #include "features/reference/table_index.h"
 #include "features/update/apply.h"
 #include "features/update/overlap.h"
+#include "rules/load/limits.h"
 #include "rules/newrow/raised.h"
 #include "worker/referenced.h"
 

@@ -32,6 +32,7 @@
 #include "features/eval/trial.h"
 #include "features/update/overlap.h"
 #include "features/warm/warm.h"
+#include "rules/load/limits.h"
 #include "rules/load/models.h"
 #include "rules/newrow/raised.h"
 #include "rules/score/decision.h"

@@ -132,7 +132,7 @@ SELECT * FROM al_worse_now;
 INSERT INTO al_worse VALUES (11, 2, 10, '2020-01-01 10:00'), (12, 2, 2000, '2020-01-01 10:01');
 SELECT risk_alert.drain();
 -- claim: rows that are scored before they are stored make alerts worse in the same way, in the same transaction
-SELECT risk_alert.add_screen('al_worse') IS NOT NULL AS screened;
+SELECT risk_alert.add_screen('al_worse', on_deny => 'mark') IS NOT NULL AS screened;
 INSERT INTO al_worse VALUES (21, 3, 10, '2020-01-01 10:00');
 BEGIN;
 INSERT INTO al_worse VALUES (22, 3, 6000, '2020-01-01 10:01');

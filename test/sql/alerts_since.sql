@@ -9,7 +9,7 @@ SELECT risk_alert.watch('sn_pay', event_time => 'at', suppress => '10 minutes');
 SELECT risk_alert.create_feature('sn_pay', 'n', entity => 'card', aggregate => 'count(*)', within => '1 hour');
 SELECT risk_alert.create_rule('sn_pay', 'any', 'n > 0', points => 55, severity => 'medium');
 SELECT risk_alert.create_rule('sn_pay', 'large', 'amount > 1000', points => 30, severity => 'high');
-SELECT risk_alert.add_screen('sn_pay') IS NOT NULL AS screened;
+SELECT risk_alert.add_screen('sn_pay', on_deny => 'mark') IS NOT NULL AS screened;
 -- what a reader does: the cursor moves with what it has read
 CREATE TABLE sn_reader (cursor text);
 INSERT INTO sn_reader SELECT risk_alert.alerts_cursor();

@@ -14,7 +14,7 @@ SELECT FROM risk_alert.create_feature('fv', 'odd', 'card', 'count(*)', '1 day', 
 SELECT FROM risk_alert.create_feature('fv', 'previous', 'card', 'lag(amount / rate)', '1 day');
 SELECT FROM risk_alert.create_rule('fv', 'much', 'spent >= 30 AND odd >= 0', points => 60);
 SELECT FROM risk_alert.create_rule('fv', 'broken', 'amount / rate < 0');
-SELECT FROM risk_alert.add_screen('fv', 'score', concurrency => 'pending');
+SELECT FROM risk_alert.add_screen('fv', 'score', concurrency => 'pending', on_deny => 'mark', on_failure => 'open');
 
 -- Card 2 has an amount that is too long for a window, so its features are computed from the table
 INSERT INTO fv SELECT card * 10 + n, card, CASE WHEN card = 2 AND n = 1 THEN 10 + 1e-40 ELSE 10 END,

@@ -117,7 +117,7 @@ SELECT reason FROM risk_alert.open_alerts WHERE stream = 'jp' AND features ->> '
 ALTER TABLE pay ADD skipped text;
 ALTER TABLE account DISABLE ROW LEVEL SECURITY;
 GRANT risk_alert_admin TO regress_jp;
-DO $$ BEGIN PERFORM risk_alert.drop_screen('jp'), risk_alert.add_screen('jp', skipped_column => 'skipped'); END $$;
+DO $$ BEGIN PERFORM risk_alert.drop_screen('jp'), risk_alert.add_screen('jp', skipped_column => 'skipped', on_failure => 'open'); END $$;
 SET ROLE regress_jp;
 SELECT risk_alert.create_rule('jp', 'blocked', 'account.most = 0', decision => 'deny');
 RESET ROLE;

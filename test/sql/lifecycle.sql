@@ -248,9 +248,9 @@ SELECT risk_alert.create_reference('payouts', 'q', 'quotes', 'q.id = event.id'),
 CREATE INDEX ON payouts (account, at);
 SET client_min_messages = warning;
 SELECT risk_alert.alter_stream('payouts', amount => 'q.total'),
-       risk_alert.create_limit('payouts', 'daily', 'account', 'q.total', '1 day', 2000, filter => 'id > 10');
+       risk_alert.create_limit('payouts', 'daily', 'account', 'q.total', '1 day', 1500, filter => 'id > 10');
 RESET client_min_messages;
-SELECT try('INSERT INTO payouts (id, account, sent) SELECT id, 3, false FROM quotes ORDER BY id'), risk_alert.drain();
+SELECT try('INSERT INTO payouts (id, account, sent) SELECT id, 3 + id / 13, false FROM quotes ORDER BY id'), risk_alert.drain();
 SELECT risk_alert.approve_event('payouts', '12'), risk_alert.approve_event('payouts', '14');
 UPDATE quotes SET total = total + 450 WHERE id <= 12;
 SELECT try(format('UPDATE payouts SET sent = true WHERE id = %s', id)) FROM generate_series(11, 14) id;

@@ -82,7 +82,8 @@ SELECT event_key, rules FROM alert_events WHERE stream = 'lm';
 SELECT used FROM limit_status('lm', 'daily', '{"o.customer": "ann"}');
 
 -- claim: a reissued card is no new payment
-UPDATE lj SET at = now() - interval '3 days' WHERE account = 5;
+WITH gone AS (DELETE FROM lj WHERE account = 5 RETURNING *)
+INSERT INTO lj (account, amount, at) SELECT account, amount, now() - interval '3 days' FROM gone;
 INSERT INTO lj (account, amount, at) VALUES (29, 1000, now() - interval '3 days');
 UPDATE lj SET account = 29 WHERE account = 5;
 

@@ -37,7 +37,7 @@ SELECT create_reference('rs_pay', 'w', 'rs_net', 'event.ip <<= w.net', 'masklen(
 SELECT create_reference('rs_pay', 'a', 'rs_area', 'starts_with(event.phone, a.prefix)', 'length(a.prefix) DESC');
 SELECT create_reference('rs_pay', 'p', 'rs_part', 'p.id = event.k::numeric', 'p.n');
 SELECT create_rule('rs_pay', 'all', 'num_nulls(c.n, fx.n, g.n, w.n, a.n, p.n) >= 0');
-SELECT FROM add_screen('rs_pay', score_column => 'score');
+SELECT FROM add_screen('rs_pay', score_column => 'score', on_deny => 'mark');
 
 CREATE FUNCTION rs_read(tables text) RETURNS numeric LANGUAGE sql
     RETURN (SELECT sum(pg_stat_get_xact_tuples_returned(oid)) FROM pg_class WHERE relname ~ tables);

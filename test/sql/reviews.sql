@@ -24,7 +24,7 @@ SELECT create_rule('rv_main', 'large', 'amount > 100', decision => 'review');
 SELECT alter_stream('rv_main', on_review_timeout => 'deny');
 SELECT alter_stream('rv_main', review_within => '4 hours', on_review_timeout => 'refuse');
 SELECT alter_stream('rv_main', review_within => '4 hours');
-SELECT add_screen('rv_main', decision_column => 'decision', result_column => 'risk') IS NOT NULL;
+SELECT add_screen('rv_main', decision_column => 'decision', result_column => 'risk', updates => false) IS NOT NULL;
 SELECT create_limit('rv_main', 'daily', 'card', 'amount', '1 day', 1000);
 SELECT review_within, on_review_timeout FROM streams WHERE stream = 'rv_main';
 
@@ -159,7 +159,7 @@ CREATE TABLE rv_done (decision text, at timestamptz, amount int, status text NOT
 ALTER TABLE rv_parts ATTACH PARTITION rv_done DEFAULT;
 SELECT FROM watch('rv_parts', 'at', name => 'rv_parts');
 SELECT FROM create_rule('rv_parts', 'large', 'amount > 100', decision => 'review');
-SELECT FROM add_screen('rv_parts', decision_column => 'decision');
+SELECT FROM add_screen('rv_parts', decision_column => 'decision', updates => false);
 SELECT FROM alter_stream('rv_parts', review_within => '4 hours');
 INSERT INTO rv_parts (id, amount) VALUES (1, 200), (2, 200);
 SELECT deny_event('rv_parts', '(2,new)');
@@ -256,7 +256,7 @@ CREATE TABLE rv_bare (id int PRIMARY KEY, amount numeric, tries int, note text, 
 SELECT FROM watch('rv_bare', 'at', name => 'rv_bare');
 SELECT FROM create_rule('rv_bare', 'large', 'amount > 100 OR note = ''odd''', decision => 'review');
 SELECT FROM create_rule('rv_bare', 'huge', 'amount > 5000', decision => 'deny');
-SELECT FROM add_screen('rv_bare', decision_column => 'decision');
+SELECT FROM add_screen('rv_bare', decision_column => 'decision', updates => false);
 CREATE VIEW bare_alerts AS SELECT event_key FROM alerts WHERE stream = 'rv_bare' AND status = 'open' GROUP BY 1 ORDER BY 1;
 INSERT INTO rv_bare VALUES (0, 9000), (1, 9000), (2, 9000) RETURNING decision;
 SELECT drain();

@@ -52,7 +52,7 @@ DROP TRIGGER screen ON sc_pay;
 CREATE TRIGGER screen BEFORE INSERT ON sc_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'risk_decision', 'on_deny=skip');
 INSERT INTO sc_pay SELECT g, 30, 1 FROM generate_series(31, 35) g RETURNING id, risk_score, risk_decision;
 DROP TRIGGER screen ON sc_pay;
-CREATE TRIGGER screen BEFORE INSERT ON sc_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'concurrency=serial');
+CREATE TRIGGER screen BEFORE INSERT ON sc_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'concurrency=serial', 'on_failure=open');
 INSERT INTO sc_pay VALUES (41, 40, 1), (42, 40, 1);
 INSERT INTO sc_pay VALUES (43, 40, 5000);
 DO $$ BEGIN

@@ -16,12 +16,12 @@ SELECT risk_alert.add_screen('sa_pay', '"Score"', 'risk_decision');
 SELECT risk_alert.add_screen('sa_pay', decision_column => 'amount');
 SELECT risk_alert.add_screen('sa_pay', decision_column => 'short');
 SELECT risk_alert.add_screen('sa_pay', score_column => 'made');
-SELECT risk_alert.add_screen('sa_pay', decision_column => 'must');
+SELECT risk_alert.add_screen('sa_pay', decision_column => 'must', on_failure => 'open');
 SELECT risk_alert.add_screen('sa_pay', 'a b');
 
 -- claim: so must options
 SELECT risk_alert.add_screen('sa_pay', on_deny => 'ignore');
-SELECT risk_alert.add_screen('sa_pay', on_deny => NULL);
+SELECT risk_alert.add_screen('sa_pay', concurrency => NULL);
 SELECT risk_alert.add_screen('sa_pay', concurrency => 'none');
 SELECT risk_alert.add_screen('sa_pay', on_failure => 'error');
 SELECT risk_alert.add_screen('sa_pay', timeout => '-1s');

@@ -15,7 +15,7 @@ SELECT risk_alert.create_feature('sl_pay', 'spent', entity => 'card', aggregate 
 SELECT risk_alert.create_rule('sl_pay', 'much', 'spent > 500', points => 60) \gset x_
 SELECT risk_alert.create_rule('sl_pay', 'fee', 'fee > 100', points => 85) \gset x_
 SELECT risk_alert.create_rule('sl_pay', 'watched', $$in_list('sl_watched', card)$$, points => 55) \gset x_
-CREATE TRIGGER screen BEFORE INSERT OR UPDATE ON sl_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision');
+CREATE TRIGGER screen BEFORE INSERT OR UPDATE ON sl_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision', 'concurrency=committed', 'updates=false');
 CREATE FUNCTION sl_fee() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     NEW.fee := CASE NEW.note WHEN 'express' THEN 200 WHEN 'free' THEN 0 ELSE NEW.fee END;
@@ -72,7 +72,7 @@ SELECT * FROM sl_alerts(41);
 
 -- claim: a row whose transaction corrects its key or time is one event, also if its score rises
 ALTER TABLE sl_pay DISABLE TRIGGER screen;
-CREATE TRIGGER screen_new BEFORE INSERT ON sl_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision');
+CREATE TRIGGER screen_new BEFORE INSERT ON sl_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision', 'concurrency=committed');
 BEGIN;
 INSERT INTO sl_pay (id, card, amount) SELECT i, i + 20, 600 FROM generate_series(51, 53) i;
 UPDATE sl_pay SET at = at + interval '1 second' WHERE id = 51;

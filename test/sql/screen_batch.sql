@@ -37,7 +37,7 @@ SELECT risk_alert.create_feature('sb_sent', 'sent', entity => 'payer', aggregate
 SELECT risk_alert.create_feature('sb_sent', 'sent_by_payee', entity => 'payer', lookup => 'payee', aggregate => 'count(*)', within => '1 day');
 SELECT risk_alert.create_rule('sb_sent', 'wrong', 'sent <> n', points => 1);
 SELECT risk_alert.create_rule('sb_sent', 'wrong too', 'sent_by_payee > n OR sent_by_payee < 1', points => 1);
-SELECT risk_alert.add_screen('sb_sent', 'score');
+SELECT risk_alert.add_screen('sb_sent', 'score', concurrency => 'committed');
 CREATE PROCEDURE sb_send(i int, new timestamptz) LANGUAGE sql AS $$
     INSERT INTO sb_sent SELECT i, 1, 1, new, 1 + (SELECT count(*) FROM sb_sent WHERE at > new - interval '720 hours' AND at <= new)
 $$;

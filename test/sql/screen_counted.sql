@@ -18,7 +18,7 @@ SELECT object, level, detail FROM risk_alert.check_setup() WHERE name = 'index' 
 
 -- claim: where nothing is refused, check_setup() says so
 SELECT level, description, detail, remediation FROM risk_alert.check_setup() WHERE name = 'screen' AND object = 'counted';
-SELECT risk_alert.add_screen('counted');
+SELECT risk_alert.add_screen('counted', on_deny => 'mark');
 SELECT remediation FROM risk_alert.check_setup() WHERE name = 'screen' AND object = 'counted';
 SELECT risk_alert.drop_screen('counted');
 

@@ -57,7 +57,7 @@ SELECT risk_alert.drop_screen('se_pay');
 ALTER TABLE se_pay DROP COLUMN "Score";
 
 -- claim: add_screen() refuses what cannot be meant
-SELECT risk_alert.add_screen('se_pay', entities => '{card}');
+SELECT risk_alert.add_screen('se_pay', entities => '{card}', concurrency => 'committed');
 SELECT risk_alert.add_screen('se_pay', concurrency => 'serial', entities => '{}');
 SELECT risk_alert.add_screen('se_pay', concurrency => 'serial', entities => '{card,NULL}');
 SELECT risk_alert.add_screen('se_pay', concurrency => 'serial', entities => '{amount}');
@@ -68,7 +68,7 @@ CREATE TRIGGER mine BEFORE INSERT ON se_pay FOR EACH ROW EXECUTE FUNCTION risk_a
 INSERT INTO se_pay (card) VALUES (1);
 CREATE OR REPLACE TRIGGER mine BEFORE INSERT ON se_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'concurrency=serial', 'entity=');
 INSERT INTO se_pay (card) VALUES (1);
-CREATE OR REPLACE TRIGGER mine BEFORE INSERT ON se_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'entity=card');
+CREATE OR REPLACE TRIGGER mine BEFORE INSERT ON se_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'entity=card', 'concurrency=committed');
 INSERT INTO se_pay (card) VALUES (1);
 CREATE OR REPLACE TRIGGER mine BEFORE INSERT ON se_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'concurrency=serial', 'entity=amount');
 SELECT se_locked(1, 1);

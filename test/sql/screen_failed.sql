@@ -9,7 +9,7 @@ SELECT risk_alert.create_rule('sf_pay', 'large', 'amount > 1000', points => 80);
 SELECT risk_alert.create_rule('sf_pay', 'medium', 'amount > 500', points => 10);
 
 -- claim: the others decide, and on_failure: the worse decision counts
-SELECT risk_alert.add_screen('sf_pay', 'score', 'decision');
+SELECT risk_alert.add_screen('sf_pay', 'score', 'decision', on_failure => 'open');
 INSERT INTO sf_pay VALUES (1, 10, 1), (2, 10, 0), (3, 600, 0), (4, 2000, 0) RETURNING id, score, decision;
 SELECT risk_alert.drop_screen('sf_pay');
 SELECT risk_alert.add_screen('sf_pay', 'score', 'decision', on_failure => 'review');

@@ -9,7 +9,7 @@ SELECT risk_alert.watch('sr_pay', event_time => 'at') \gset x_
 SELECT risk_alert.create_rule('sr_pay', 'large', 'amount > 1000', points => 100) \gset x_
 SELECT risk_alert.create_rule('sr_pay', 'sanction', $$country = 'KP'$$, points => 100, severity => 'critical') \gset x_
 SELECT risk_alert.create_rule('sr_pay', 'unknown', $$country = 'XX'$$, points => 100) \gset x_
-SELECT risk_alert.add_screen('sr_pay') \gset x_
+SELECT risk_alert.add_screen('sr_pay', on_deny => 'mark', updates => false) \gset x_
 PREPARE sr_alerts(int) AS
     SELECT event_key, rules, severity, status, events,
            (SELECT count(*) FROM risk_alert.alert_history h WHERE h.alert_id = a.alert_id AND action = 'escalated')
@@ -24,7 +24,7 @@ SELECT risk_alert.drain();
 EXECUTE sr_alerts(1);
 
 -- claim: so it is for screened updates, also two in one batch, and after the alert was resolved
-CREATE TRIGGER screen_update BEFORE UPDATE ON sr_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '');
+CREATE TRIGGER screen_update BEFORE UPDATE ON sr_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=mark', 'updates=false');
 INSERT INTO sr_pay (id, amount) VALUES (11, 2000), (12, 2000), (13, 2000), (14, 1);
 SELECT risk_alert.drain();
 SELECT count(risk_alert.resolve(alert_id, 'false_positive')) FROM risk_alert.alerts

@@ -20,7 +20,7 @@ SELECT risk_alert.create_list('sm_blocked') \gset x_
 SELECT risk_alert.create_feature('sm_pay', 'spent', entity => 'card', aggregate => 'sum(amount)', within => '1 day') \gset x_
 SELECT risk_alert.create_rule('sm_pay', 'blocked', $$in_list('sm_blocked', card)$$, points => 100) \gset x_
 SELECT risk_alert.create_rule('sm_pay', 'limit', 'spent > 1000', points => 100) \gset x_
-SELECT risk_alert.add_screen('sm_pay', decision_column => 'decision', on_deny => 'skip', concurrency => 'serial') \gset x_
+SELECT risk_alert.add_screen('sm_pay', decision_column => 'decision', on_deny => 'skip', concurrency => 'serial', updates => false) \gset x_
 CREATE VIEW sm_rows AS SELECT id, tableoid::regclass AS stored_in, card, amount, decision FROM sm_pay ORDER BY id;
 INSERT INTO sm_pay (id, card, amount) VALUES (1, 7, 10), (2, 7, 20), (3, 8, 600);
 SELECT risk_alert.list_add('sm_blocked', '7') \gset x_

@@ -100,7 +100,7 @@ DROP TABLE sr_long;
 
 -- claim: a row that is marked is stored, and so not refused
 DROP TRIGGER screen ON sr_pay;
-CREATE TRIGGER screen BEFORE INSERT ON sr_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '');
+CREATE TRIGGER screen BEFORE INSERT ON sr_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=mark');
 INSERT INTO sr_pay (card, amount) VALUES (12, 120);
 SELECT risk_alert.drain();
 SELECT count(*) FROM risk_alert.refused_events WHERE stream = 'sr_pay' AND entity = 'card=12';

@@ -8,7 +8,7 @@ SELECT risk_alert.watch('sv_pay', event_time => 'at') \gset x_
 SELECT risk_alert.create_feature('sv_pay', 'spent', entity => 'card', aggregate => 'sum(amount)', within => '1 day') \gset x_
 SELECT risk_alert.create_feature('sv_pay', 'amounts', entity => 'card', aggregate => 'count(DISTINCT amount)', within => '1 day') \gset x_
 SELECT risk_alert.create_rule('sv_pay', 'wrong', 'spent <> total OR amounts <> kinds', points => 1) \gset x_
-SELECT risk_alert.add_screen('sv_pay', 'score') \gset x_
+SELECT risk_alert.add_screen('sv_pay', 'score', on_deny => 'mark', concurrency => 'committed', updates => false) \gset x_
 
 -- Do random things, partly in nested savepoints.  Each new row brings its features according to plain SQL.
 CREATE PROCEDURE sv_work(steps int, depth int) LANGUAGE plpgsql AS $$

@@ -7,7 +7,7 @@ CREATE TABLE ss_pay (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, at timesta
     opened timestamptz DEFAULT '2026-02-28 20:00Z', closed timestamptz DEFAULT '2026-03-31 20:00Z', word text DEFAULT 'word');
 SELECT risk_alert.watch('ss_pay', event_time => 'at');
 SELECT risk_alert.create_rule('ss_pay', 'tried', 'true', points => 100);
-CREATE TRIGGER screen BEFORE INSERT ON ss_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('score', '');
+CREATE TRIGGER screen BEFORE INSERT ON ss_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('score', '', 'on_deny=mark');
 
 CREATE FUNCTION ss_far(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN abs($1) = 1; END';
 CREATE SCHEMA ss_other;
@@ -54,7 +54,7 @@ INSERT INTO ss_parts VALUES (1, 'here', 1), (2, 'there', 1);
 SELECT risk_alert.watch('ss_parts', event_time => 'at');
 SELECT risk_alert.create_feature('ss_parts', 'n', entity => 'card', aggregate => 'count(*)', within => '1 day');
 SELECT risk_alert.create_rule('ss_parts', 'many', 'n > 2', points => 100);
-SELECT risk_alert.add_screen('ss_parts', 'score');
+SELECT risk_alert.add_screen('ss_parts', 'score', on_failure => 'open');
 BEGIN;
 LOCK TABLE ss_there;
 PREPARE TRANSACTION 'ss_lock';

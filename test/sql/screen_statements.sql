@@ -17,7 +17,7 @@ BEGIN
 END
 $$;
 CREATE TRIGGER count BEFORE INSERT ON ss_pay FOR EACH ROW EXECUTE FUNCTION ss_count();
-SELECT risk_alert.add_screen('ss_pay', 'wrong');
+SELECT risk_alert.add_screen('ss_pay', 'wrong', concurrency => 'committed', updates => false);
 -- so that the worker has the card's window
 CREATE PROCEDURE ss_begin() LANGUAGE plpgsql AS $$
 BEGIN
@@ -100,7 +100,7 @@ DROP TRIGGER then_change ON ss_pay;
 -- claim: rows that the trigger's condition lets pass
 CALL ss_begin();
 SELECT risk_alert.drop_screen('ss_pay');
-CREATE TRIGGER screen BEFORE INSERT ON ss_pay FOR EACH ROW WHEN (NEW.amount >= 10) EXECUTE FUNCTION risk_alert.screen('wrong', '');
+CREATE TRIGGER screen BEFORE INSERT ON ss_pay FOR EACH ROW WHEN (NEW.amount >= 10) EXECUTE FUNCTION risk_alert.screen('wrong', '', 'concurrency=committed');
 INSERT INTO ss_pay (id, card, amount, wrong) VALUES (5, 1, 5, 0), (6, 1, 60, 0), (7, 1, 7, 0), (8, 1, 80, 0);
 SELECT * FROM ss_result;
 CALL ss_begin();
@@ -112,7 +112,7 @@ COPY ss_pay (id, card, amount, wrong) FROM stdin;
 \.
 SELECT * FROM ss_result;
 DROP TRIGGER screen ON ss_pay;
-CREATE TRIGGER screen BEFORE INSERT ON ss_pay FOR EACH ROW WHEN (NEW.amount <> 5) EXECUTE FUNCTION risk_alert.screen('wrong', '');
+CREATE TRIGGER screen BEFORE INSERT ON ss_pay FOR EACH ROW WHEN (NEW.amount <> 5) EXECUTE FUNCTION risk_alert.screen('wrong', '', 'concurrency=committed');
 CREATE TRIGGER correct AFTER INSERT ON ss_pay FOR EACH ROW WHEN (NEW.amount = 5) EXECUTE FUNCTION ss_correct();
 CALL ss_begin();
 INSERT INTO ss_pay (id, card, amount, wrong) VALUES (5, 1, 5, 0), (6, 1, 5, 0);
@@ -130,7 +130,7 @@ CREATE INDEX ON ss_part (card, at);
 SELECT risk_alert.watch('ss_part', event_time => 'at');
 SELECT risk_alert.create_feature('ss_part', 'f_n', entity => 'card', aggregate => 'count(*)', within => '1 day');
 SELECT count(risk_alert.create_rule('ss_part', 'from_' || i, 'f_n >= ' || i, points => 1)) FROM generate_series(1, 9) i;
-SELECT risk_alert.add_screen('ss_part', 'n');
+SELECT risk_alert.add_screen('ss_part', 'n', concurrency => 'committed', updates => false);
 INSERT INTO ss_part VALUES (1, 1, 1);
 SELECT risk_alert.drain();
 INSERT INTO ss_part VALUES (2, 1, 1);

@@ -11,7 +11,7 @@ INSERT INTO su_pay (request, card, amount) VALUES ('old', 9, 5000);
 SELECT risk_alert.watch('su_pay', event_time => 'at') \gset x_
 SELECT risk_alert.create_feature('su_pay', 'spent', entity => 'card', aggregate => 'sum(amount)', within => '1 day') \gset x_
 SELECT risk_alert.create_rule('su_pay', 'limit', 'spent > 1000', points => 100) \gset x_
-SELECT risk_alert.add_screen('su_pay', NULL, 'decision', 'error', 'serial') \gset x_
+SELECT risk_alert.add_screen('su_pay', NULL, 'decision', 'error', 'serial', updates => false) \gset x_
 INSERT INTO su_pay (request, amount, at) VALUES ('a', 600, '2026-01-10'), ('b', 600, '2026-01-20');
 \set retry 'INSERT INTO su_pay (request, amount) VALUES (''a'', 600) ON CONFLICT (request) DO UPDATE SET'
 

@@ -45,7 +45,7 @@ SELECT * FROM ut_try();
 DROP TRIGGER z ON ut_pay;
 
 -- claim: one that only marks rows does not lift the limit; if it fires first, both score the row
-CREATE TRIGGER z BEFORE UPDATE ON ut_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision');
+CREATE TRIGGER z BEFORE UPDATE ON ut_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision', 'concurrency=committed');
 SELECT * FROM ut_try();
 ALTER TRIGGER z ON ut_pay RENAME TO a;
 SELECT * FROM ut_try();

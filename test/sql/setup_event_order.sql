@@ -42,7 +42,7 @@ TABLE eo_finding;
 -- claim: with concurrency committed any delay is a warning, also within one statement
 TRUNCATE eo;
 SELECT risk_alert.drop_screen('eo');
-SELECT risk_alert.add_screen('eo') IS NOT NULL AS screened;
+SELECT risk_alert.add_screen('eo', concurrency => 'committed') IS NOT NULL AS screened;
 INSERT INTO eo (account, at) VALUES (5, '2026-01-03 12:00:00.002Z'), (5, '2026-01-03 12:00:00.001Z');
 SELECT risk_alert.drain();
 TABLE eo_finding;

@@ -35,20 +35,47 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz) IS
     'internal: opens the review of a payment that was held before it could be stored; false if these terms have one';
 
+-- An approval covers only the hits that the analyst has seen.  "rules" have found a payment on a list, and "pairs" are the
+-- digests of their hits.
+CREATE FUNCTION risk_alert_internal._has_shown_hits(r risk_alert.review, rules text[], pairs text[]) RETURNS bool
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN $2 = '{}' OR EXISTS (
+        SELECT FROM risk_alert.alert_event e
+         WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
+           AND $2 <@ e.rules AND $3 <@ COALESCE(e.pairs, '{}'));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._has_shown_hits(risk_alert.review, text[], text[]) IS
+    'internal: whether the alert of a review has shown these hits';
+
+CREATE FUNCTION risk_alert_internal._approval_covers(of_stream int, key text, rules text[], pairs text[]) RETURNS bool
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN EXISTS (SELECT FROM risk_alert.review r
+                    WHERE (r.stream_id, r.event_id, r.state) = (of_stream, risk_alert_internal._event_id(key), 'approved')
+                      AND risk_alert_internal._has_shown_hits(r, rules, pairs));
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._approval_covers(int, text, text[], text[]) IS
+    'internal: whether a stored payment has been approved with these hits';
+
 -- Uses up the approval of a held payment when it is retried.  Of two concurrent retries, the second waits for the
--- first, and finds the approval used.  "hits" are the rules that have found the payment on a list: the approval covers
--- only those that the analyst has seen.
-CREATE FUNCTION risk_alert_internal._use_approval(of_stream int, key text, digest bytea, hits text[]) RETURNS bool
+-- first, and finds the approval used.
+CREATE FUNCTION risk_alert_internal._use_approval(of_stream int, key text, digest bytea, rules text[], pairs text[]) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     UPDATE risk_alert.review r SET terms = NULL
      WHERE (r.stream_id, r.event_id, r.state, r.terms) = (of_stream, risk_alert_internal._event_id(key), 'approved', digest)
-       AND hits <@ (SELECT e.rules FROM risk_alert.alert_event e
-                     WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait));
+       AND risk_alert_internal._has_shown_hits(r, rules, pairs);
     RETURN FOUND;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._use_approval(int, text, bytea, text[]) IS
+COMMENT ON FUNCTION risk_alert_internal._use_approval(int, text, bytea, text[], text[]) IS
     'internal: lets the retry of an approved payment pass, once';

@@ -89,7 +89,7 @@ DECLARE
     ['risk_alert_admin risk_alert_scorer', 'decide() ingest() update_event()'],
 
     -- score; conditions call in_list() and the like with the rights of their owner
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess() limit_left() limit_status()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess() limit_left() limit_status() payable()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'limits check_limits() _limit_queries() _copy_for_limits()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() backtest() backtest_events() rule_impact() explain_event()
       explain_name_score() name_score_version() match_names()

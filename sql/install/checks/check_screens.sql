@@ -71,7 +71,7 @@ BEGIN
                           AND (GREATEST(u.points, u.former_points) >= s.deny_at OR u.decision = 'deny')
                           AND quote_ident(f.name) = ANY (risk_alert_internal._expression_names(u.condition, u.former_condition)))
            AND EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
-                        WHERE t.definition ~ 'concurrency=(pending|serial)')
+                        WHERE t.definition !~ 'concurrency=committed')
         HAVING count(*) > 0;
 
     RETURN QUERY
@@ -90,7 +90,7 @@ BEGIN
                                 WHERE f.stream_id = s.stream_id AND f.source_id IS NULL
                                   AND f.function IN ('sum', 'count', 'count_distinct', 'count_same'))
            AND EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
-                        WHERE t.definition ~ 'concurrency=(pending|serial)')
+                        WHERE t.definition !~ 'concurrency=committed')
         HAVING count(*) > 0;
 END
 $$;

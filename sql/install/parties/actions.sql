@@ -27,6 +27,7 @@ CREATE TABLE risk_alert.party_action (
     decided_at  timestamptz,
     decided_by  name,
     action_id   uuid PRIMARY KEY DEFAULT pg_catalog.gen_random_uuid(),
+    lifted      bytea[],
     CHECK ((stream IS NULL) = (action IN ('block', 'trust', 'unblock', 'note')))
 );
 CREATE INDEX party_action_key ON risk_alert.party_action (key);
@@ -46,6 +47,7 @@ COMMENT ON COLUMN risk_alert.party_action.began_at IS 'when it took effect; NULL
 COMMENT ON COLUMN risk_alert.party_action.until IS 'when it expires, or NULL';
 COMMENT ON COLUMN risk_alert.party_action.terms IS 'of a pass, the values that the retry must have';
 COMMENT ON COLUMN risk_alert.party_action.used_at IS 'when a retry used the pass';
+COMMENT ON COLUMN risk_alert.party_action.lifted IS 'of a used pass, a digest of the row''s key with each rule that it has lifted';
 COMMENT ON COLUMN risk_alert.party_action.note IS 'the reason';
 COMMENT ON COLUMN risk_alert.party_action.made_at IS 'when it was asked for';
 COMMENT ON COLUMN risk_alert.party_action.made_by IS 'the role that asked for it';

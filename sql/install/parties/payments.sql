@@ -91,13 +91,29 @@ COMMENT ON FUNCTION risk_alert.pass_once(text, text, timestamptz, text) IS
     'blocks and sanctions hits still apply. `note` is required. Returns active, or pending if it needs approval';
 REVOKE ALL ON FUNCTION risk_alert.pass_once(text, text, timestamptz, text) FROM PUBLIC;
 
+-- "lifted" has the key of a row, followed by the names of rules
+CREATE FUNCTION risk_alert_internal._lifted_digests(lifted text[]) RETURNS bytea[]
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$ SELECT ARRAY(SELECT risk_alert_internal._key_digest(ARRAY[lifted[1], rule]::text) FROM unnest(lifted[2:]) rule) $$;
+COMMENT ON FUNCTION risk_alert_internal._lifted_digests(text[]) IS 'internal: what a used pass records of a row and its rules';
+
+CREATE FUNCTION risk_alert_internal._pass_has_covered(stream_name text, lifted text[]) RETURNS bool
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert.party_action a, risk_alert_internal._lifted_digests($2) digests
+                    WHERE (a.action, a.subject) = ('pass', stream_name) AND digests <@ a.lifted)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._pass_has_covered(text, text[]) IS 'internal: whether a pass has lifted these rules for a row';
+
 -- Called by src/screen/refusal/passes.c.  Of two concurrent retries, the second skips the locked pass and is refused.
-CREATE FUNCTION risk_alert_internal._use_pass(stream_name text, event jsonb) RETURNS bool
+CREATE FUNCTION risk_alert_internal._use_pass(stream_name text, event jsonb, lifted text[]) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    UPDATE risk_alert.party_action t SET used_at = clock_timestamp()
+    UPDATE risk_alert.party_action t SET (used_at, lifted) = (clock_timestamp(), risk_alert_internal._lifted_digests($3))
      WHERE t.action_id = (SELECT a.action_id FROM risk_alert.party_action a
                            WHERE (a.action, a.subject) = ('pass', stream_name) AND a.until > statement_timestamp()
                              AND a.began_at IS NOT NULL AND a.used_at IS NULL AND event || a.terms = event
@@ -105,7 +121,7 @@ BEGIN
     RETURN FOUND;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._use_pass(text, jsonb) IS 'internal: uses up a pass that covers a row; false if there is none';
+COMMENT ON FUNCTION risk_alert_internal._use_pass(text, jsonb, text[]) IS 'internal: uses up a pass that covers a row; false if there is none';
 
 CREATE FUNCTION risk_alert_internal._is_reported(of_stream int, key text) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE

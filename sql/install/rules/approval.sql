@@ -224,7 +224,7 @@ AS $$
                    'arguments', a.arguments,
                    'other', CASE WHEN c.on_table <> s.relation OR c.trigger <> 'risk_alert_screen'
                                       -- tgtype 7 is BEFORE INSERT FOR EACH ROW, and 23 adds OR UPDATE
-                                      OR g.tgtype <> CASE WHEN 'updates=true' = ANY (a.arguments[3:]) THEN 23 ELSE 7 END
+                                      OR g.tgtype <> CASE WHEN 'updates=false' = ANY (a.arguments[3:]) THEN 7 ELSE 23 END
                                       OR g.tgqual IS NOT NULL OR g.tgenabled NOT IN ('O', 'A')
                                  THEN c.definition END)
           FROM risk_alert_internal._screens(s.relation) c

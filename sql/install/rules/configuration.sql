@@ -16,7 +16,8 @@ BEGIN
         RETURN jsonb_build_object('trigger', risk_alert_internal._screen_text(screens));
     END IF;
     arguments := ARRAY['score_column=' || arguments[1], 'decision_column=' || arguments[2],
-                       'on_deny=mark', 'concurrency=committed', 'on_failure=open'] || arguments[3:];
+                       'on_deny=' || CASE WHEN (risk_alert_internal._denial_marks(s)).decision IS NULL THEN 'error' ELSE 'mark' END,
+                       'concurrency=pending', 'on_failure=safe', 'updates=true'] || arguments[3:];
     RETURN (SELECT jsonb_object_agg(key, CASE WHEN key ~ '_column$' THEN quote_ident(NULLIF(value, ''))
                                               WHEN key = 'timeout' AND value !~ '[a-z] *$' THEN value || 'ms'
                                               ELSE value END ORDER BY a.n) - 'entity'

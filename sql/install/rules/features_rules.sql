@@ -262,6 +262,7 @@ BEGIN
         'lookup', lookup_columns, 'counts', counted, 'since', since_text,
         'delay', risk_alert_internal._interval_text(its_delay), 'source', source_name, 'last', last_events),
         search_path, caller);
+    PERFORM risk_alert_internal._leave_out_denied(s, risk_alert_internal._identifier('feature', feature_name), caller);
     PERFORM risk_alert_internal._end_change(s.stream_id);
 
     PERFORM risk_alert_internal._warn_of_owner(s.stream_id);

@@ -295,14 +295,6 @@ BEGIN
         RAISE NOTICE 'stream "%" has no screen, so a hit raises an alert but stops nothing', stream
             USING HINT = format('SELECT risk_alert.add_screen(%L, on_deny => ''error'', on_failure => ''closed'')', stream);
     END IF;
-    IF screen !~ E'on_deny *= *(error|skip)|result_column' AND split_part(screen, E'\\000', 2) = '' THEN
-        RAISE WARNING 'the screen of stream "%" stops no hit, since it neither refuses a row nor has a column for its decision', stream
-            USING HINT = format('SELECT risk_alert.alter_screen(%L, on_deny => ''error'')', stream);
-    END IF;
-    IF screen !~ 'on_failure *= *(closed|review)' THEN
-        RAISE WARNING 'the screen of stream "%" lets a row pass if its name cannot be compared', stream
-            USING HINT = format('SELECT risk_alert.alter_screen(%L, on_failure => ''closed'')', stream);
-    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_screen(text, regclass, bool) IS

@@ -92,7 +92,7 @@ BEGIN
      CROSS JOIN risk_alert_internal._trigger_arguments(c.on_table, c.trigger) a (arguments)
      CROSS JOIN risk_alert_internal._shared_features(s) f
      WHERE (a.arguments && '{concurrency=serial}'
-            OR (a.arguments && '{concurrency=pending}'
+            OR (NOT a.arguments && '{concurrency=committed}'
                 AND EXISTS (SELECT FROM risk_alert.feature o
                              WHERE o.stream_id = s.stream_id AND risk_alert_internal._feature_uses_feature(f, o))))
        AND (SELECT bool_or(f.entity <@ n.columns AND f.entity @> n.columns) IS NOT FALSE

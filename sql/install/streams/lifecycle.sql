@@ -91,11 +91,11 @@ BEGIN
             MESSAGE = format('the screen of stream "%s" was made or altered by hand', s.name),
             DETAIL = format('A life cycle needs a screen that sees every INSERT and UPDATE. It is: %s', options ->> 'trigger'),
             HINT = 'Call drop_screen() and add_screen() in one transaction.';
-    ELSIF options IS NOT NULL AND options ->> 'updates' IS DISTINCT FROM 'true' THEN
+    ELSIF options ->> 'updates' = 'false' THEN
         PERFORM risk_alert_internal._check_access(s.relation, caller, true);
         EXECUTE format('LOCK TABLE %s IN ACCESS EXCLUSIVE MODE', risk_alert_internal._qualified(s.relation));
         PERFORM risk_alert_internal._drop_screens(s.relation);
-        PERFORM risk_alert_internal._create_screen(s, arguments || 'updates=true'::text);
+        PERFORM risk_alert_internal._create_screen(s, array_remove(arguments, 'updates=false'));
     END IF;
 END
 $$;
@@ -226,3 +226,12 @@ COMMENT ON FUNCTION risk_alert.set_lifecycle(text, text, text, text, text) IS
     'happened already. Any other row is open. A call replaces all four, so one without conditions removes the life cycle. '
     'See doc/your-schema.md';
 REVOKE ALL ON FUNCTION risk_alert.set_lifecycle(text, text, text, text, text) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.payable(stream text, event_keys text[])
+    RETURNS TABLE (event_key text, payable bool, decision text, limit_name text, reason text)
+    LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_payable';
+COMMENT ON FUNCTION risk_alert.payable(text, text[]) IS
+    'tells for each key whether its row could become paid now, and otherwise the `decision`, limit and reason that would '
+    'stop it. The keys are taken in order, so that the rows count each other. Nothing is changed. Needs SELECT on the table. '
+    'See doc/your-schema.md';
+REVOKE ALL ON FUNCTION risk_alert.payable(text, text[]) FROM PUBLIC;

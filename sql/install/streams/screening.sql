@@ -159,7 +159,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._screened_entities(risk_alert.stream, text[]) IS
     'internal: entities whose payments wait for each other, as options of screen()';
 
-CREATE FUNCTION risk_alert_internal._create_screen(s risk_alert.stream, arguments text[]) RETURNS void
+-- Writes the trigger of add_screen().  Replacing an existing one in this way takes no exclusive lock.
+CREATE FUNCTION risk_alert_internal._write_screen(s risk_alert.stream, arguments text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET citus.enable_unsafe_triggers = on
@@ -167,42 +168,60 @@ AS $$
 DECLARE
     fullname text := risk_alert_internal._qualified(s.relation);
 BEGIN
-    PERFORM risk_alert_internal._check_screen(s.relation, arguments);
     EXECUTE pg_catalog.format(
-        'CREATE TRIGGER risk_alert_screen BEFORE INSERT%s ON %s FOR EACH ROW EXECUTE FUNCTION risk_alert.screen(%s)',
-        CASE WHEN 'updates=true' = ANY (arguments[3:]) THEN ' OR UPDATE' END, fullname,
+        'CREATE OR REPLACE TRIGGER risk_alert_screen BEFORE INSERT%s ON %s FOR EACH ROW EXECUTE FUNCTION risk_alert.screen(%s)',
+        CASE WHEN 'updates=false' <> ALL (arguments[3:]) THEN ' OR UPDATE' END, fullname,
         (SELECT pg_catalog.string_agg(pg_catalog.quote_literal(a.argument), ', ' ORDER BY a.n)
            FROM pg_catalog.unnest(arguments) WITH ORDINALITY a (argument, n)));
     EXECUTE pg_catalog.format('COMMENT ON TRIGGER risk_alert_screen ON %s IS %L', fullname,
                               'made by risk_alert: scores rows before they are stored');
-    PERFORM risk_alert_internal._check_spread(s.stream_id);
     PERFORM risk_alert_internal._note_tables(ARRAY[s.stream_id]);
-    PERFORM risk_alert_internal._remind_of_screens(s);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]) IS
-    'internal: creates the screening trigger with these arguments';
+COMMENT ON FUNCTION risk_alert_internal._write_screen(risk_alert.stream, text[]) IS
+    'internal: gives the screening trigger these arguments';
 
--- Creates a stream's screen trigger.  "given" has the arguments of add_screen() by name, as texts.  The caller must
--- have locked the table.
-CREATE FUNCTION risk_alert_internal._put_screen(s risk_alert.stream, given jsonb, caller regrole) RETURNS text
+CREATE FUNCTION risk_alert_internal._create_screen(s risk_alert.stream, arguments text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    -- options that have their default value are left out of the trigger's arguments
+    PERFORM risk_alert_internal._check_screen(s.relation, arguments);
+    PERFORM risk_alert_internal._write_screen(s, arguments);
+    PERFORM risk_alert_internal._check_spread(s.stream_id);
+    PERFORM risk_alert_internal._remind_of_screens(s);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._create_screen(risk_alert.stream, text[]) IS
+    'internal: checks these arguments, and creates the screening trigger with them';
+
+-- Creates a stream's screen trigger.  "given" has the arguments of add_screen() by name, as texts, and "has_marked"
+-- if it replaces a screen that has marked rows in the same columns, so that sums stay as they are.  The caller must have
+-- locked the table.
+CREATE FUNCTION risk_alert_internal._put_screen(s risk_alert.stream, given jsonb, caller regrole) RETURNS text
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    marks CONSTANT bool := given ->> 'decision_column' IS NOT NULL OR given ->> 'result_column' IS NOT NULL;
+BEGIN
+    -- Options that have their default value are left out of the trigger's arguments.  A screen that refuses always says so.
     PERFORM risk_alert_internal._create_screen(s, array_remove(
         ARRAY[COALESCE((parse_ident(given ->> 'score_column'))[1], ''),
               COALESCE((parse_ident(given ->> 'decision_column'))[1], '')]
-        || ('on_deny=' || NULLIF(given ->> 'on_deny', 'mark'))
-        || ('concurrency=' || NULLIF(given ->> 'concurrency', 'committed'))
+        || ('on_deny=' || CASE WHEN marks THEN NULLIF(given ->> 'on_deny', 'mark') ELSE COALESCE(given ->> 'on_deny', 'error') END)
+        || ('concurrency=' || NULLIF(given ->> 'concurrency', 'pending'))
         || risk_alert_internal._screened_entities(s, (given ->> 'entities')::text[])
         || ('timeout=' || ceil(EXTRACT(epoch FROM (given ->> 'timeout')::interval) * 1000) || 'ms')
-        || ('on_failure=' || NULLIF(given ->> 'on_failure', 'open'))
+        || ('on_failure=' || NULLIF(given ->> 'on_failure', 'safe'))
         || ('skipped_column=' || (parse_ident(given ->> 'skipped_column'))[1])
         || ('result_column=' || (parse_ident(given ->> 'result_column'))[1])
-        || CASE WHEN given ->> 'updates' = 'true' OR risk_alert_internal._has_lifecycle(s.stream_id) THEN 'updates=true' END, NULL));
+        || CASE WHEN given ->> 'updates' = 'false' AND NOT risk_alert_internal._has_lifecycle(s.stream_id) THEN 'updates=false' END, NULL));
     PERFORM risk_alert_internal._renew_limits(s, caller);
+    IF given ->> 'has_marked' IS NULL AND EXISTS (SELECT FROM risk_alert_internal._sums_with_denied(s)) THEN
+        PERFORM risk_alert_internal._leave_out_denied(risk_alert_internal._begin_change(s.name, caller), NULL, caller);
+        PERFORM risk_alert_internal._end_change(s.stream_id);
+    END IF;
     RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c
              WHERE (c.on_table, c.trigger) = (s.relation, 'risk_alert_screen'));
 END
@@ -266,23 +285,21 @@ DECLARE
     s risk_alert.stream := risk_alert_internal._lock_stream(stream_name);
     t record;
 BEGIN
-    PERFORM risk_alert_internal._not_null('on_deny,concurrency,on_failure,updates',
-                                          on_deny, concurrency, on_failure, updates::text);
+    PERFORM risk_alert_internal._not_null('concurrency,on_failure,updates', concurrency, on_failure, updates::text);
     PERFORM risk_alert_internal._lock_for_screen(s, caller);
     SELECT * INTO t FROM risk_alert_internal._screens(s.relation) LIMIT 1;
     IF FOUND THEN
         RAISE duplicate_object USING
             MESSAGE = pg_catalog.format('stream "%s" is screened already', s.name),
             DETAIL = pg_catalog.format('There is: %s', t.definition),
-            -- the hint leaves out arguments with default values, since they would weaken a screen that a limit has
-            -- added
+            -- the hint leaves out arguments with default values, which the caller may not have meant
             HINT = format('SELECT risk_alert.alter_screen(%L%s)', s.name, (
                 SELECT string_agg(format(', %s => %L', a.name, a.value), '')
                   FROM (VALUES ('score_column', score_column), ('decision_column', decision_column),
-                               ('on_deny', NULLIF(on_deny, 'mark')), ('concurrency', NULLIF(concurrency, 'committed')),
-                               ('timeout', time_limit::text), ('on_failure', NULLIF(on_failure, 'open')),
+                               ('on_deny', on_deny), ('concurrency', NULLIF(concurrency, 'pending')),
+                               ('timeout', time_limit::text), ('on_failure', NULLIF(on_failure, 'safe')),
                                ('entities', entities::text), ('skipped_column', skipped_column),
-                               ('result_column', result_column), ('updates', NULLIF(updates, false)::text)) a (name, value)
+                               ('result_column', result_column), ('updates', NULLIF(updates, true)::text)) a (name, value)
                  WHERE a.value IS NOT NULL));
     END IF;
     PERFORM risk_alert_internal._check_decision_column(s, decision_column);
@@ -298,10 +315,10 @@ COMMENT ON FUNCTION
 
 CREATE FUNCTION risk_alert.add_screen(
         stream text, score_column text DEFAULT NULL, decision_column text DEFAULT NULL,
-        on_deny text DEFAULT 'mark', concurrency text DEFAULT 'committed',
-        timeout interval DEFAULT NULL, on_failure text DEFAULT 'open',
+        on_deny text DEFAULT NULL, concurrency text DEFAULT 'pending',
+        timeout interval DEFAULT NULL, on_failure text DEFAULT 'safe',
         entities text[] DEFAULT NULL, skipped_column text DEFAULT NULL, result_column text DEFAULT NULL,
-        updates bool DEFAULT false)
+        updates bool DEFAULT true)
     RETURNS text
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._add_screen(stream, score_column, decision_column, on_deny,
@@ -309,11 +326,11 @@ CREATE FUNCTION risk_alert.add_screen(
                                            skipped_column, result_column, updates, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text, text, bool) IS
     'attaches a trigger that scores a stream''s rows before they are stored, and returns its definition. '
-    '`score_column` and `decision_column` receive the result. `on_deny` is mark, skip or error. `concurrency` is '
-    'committed, pending or serial, and `entities` says whose transactions wait for each other. `timeout` limits the '
-    'time per row. `on_failure` is open, review or closed, for rows that cannot be scored, and `skipped_column` '
-    'receives what was skipped. `result_column` receives the decision with its reasons and the version of the rules, '
-    'as jsonb. With `updates`, an UPDATE of a column that active rules read is screened too. See doc/screening.md';
+    '`score_column` and `decision_column` receive the result, and `result_column` the decision with its reasons and the '
+    'version of the rules, as jsonb. `on_deny` is mark, skip or error; the default is mark if a column receives the decision, '
+    'and else error. `concurrency` is pending, serial or committed, and `entities` says whose transactions count each '
+    'other. `timeout` limits the time per row. `on_failure` is safe, open, review or closed, for rows that cannot be scored, '
+    'and `skipped_column` receives what was skipped. Without `updates`, only limits check an UPDATE. See doc/screening.md';
 REVOKE ALL ON FUNCTION risk_alert.add_screen(text, text, text, text, text, interval, text, text[], text, text, bool)
     FROM PUBLIC;
 
@@ -354,6 +371,7 @@ BEGIN
     PERFORM risk_alert_internal._check_decision_column(s, NULLIF(decision_column, options ->> 'decision_column'))
       WHERE risk_alert_internal._citus_kind(s.relation) IS NULL;
     options := options || jsonb_strip_nulls(jsonb_build_object(
+        'has_marked', NULLIF(options ->> 'on_deny' = 'mark' AND num_nonnulls(decision_column, result_column) = 0, false),
         'score_column', score_column, 'decision_column', decision_column, 'on_deny', on_deny, 'concurrency', concurrency,
         'timeout', CASE WHEN time_limit = '0' THEN '' ELSE time_limit::text END, 'on_failure', on_failure,
         'entities', CASE WHEN entities = '{}' THEN '' ELSE entities::text END, 'skipped_column', skipped_column,

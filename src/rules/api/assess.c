@@ -208,7 +208,7 @@ ra_assess_stream(const char *name, const Jsonb *event)
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("stream \"%s\" does not exist", name),
 				 errhint("The view risk_alert.streams lists the streams.")));
-	if (!JB_ROOT_IS_OBJECT(event))
+	if (event != NULL && !JB_ROOT_IS_OBJECT(event))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("an event must be a JSON object with the columns of stream \"%s\"", name)));

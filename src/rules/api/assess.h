@@ -61,7 +61,7 @@ extern char *ra_assess_step(RaRuleSet *rs, void (*step) (RaReading *reading, voi
 /* After an abort, forget which expression was being evaluated */
 extern void ra_assess_xact(XactEvent event);
 
-/* Return the ID of a stream, after checking that it exists and that the event is a JSON object */
+/* Return the ID of a stream, after checking that it exists and that the event, if any, is a JSON object */
 extern int32 ra_assess_stream(const char *name, const Jsonb *event);
 
 #endif							/* RA_ASSESS_H */

@@ -8,11 +8,14 @@
  */
 #include "postgres.h"
 
+#include "base/extension.h"
 #include "features/compute/last.h"
 #include "features/define/computed.h"
+#include "features/reference/reference.h"
 #include "rules/load/loader.h"
 #include "rules/load/models.h"
 
+static bool reads_sanctioned_names(const RaFeatureSet *fs, const RaRule *rule);
 static void add_feature(const RaRuleSet *rs, int f, Bitmapset **columns, Bitmapset **features);
 
 
@@ -25,6 +28,8 @@ ra_find_active(RaLoader *loader)
 	rs->active_columns = bms_make_singleton(rs->fs.time_attno);
 	for (int k = 0; k < rs->fs.key.n; k++)
 		rs->active_columns = bms_add_member(rs->active_columns, rs->fs.key.attnos[k]);
+	if (rs->amount != 0)
+		rs->active_columns = ra_columns_read(&rs->fs, &(RaColumns) {.n = 1, .attnos = &rs->amount}, rs->active_columns);
 	rs->feature_columns = palloc0(rs->fs.nfeatures * sizeof(Bitmapset *));
 	for (int i = 0; i < loader->names.nfeatures; i++)
 	{
@@ -33,12 +38,29 @@ ra_find_active(RaLoader *loader)
 		if (f >= 0 && f < rs->fs.nfeatures)
 			rs->feature_columns[f] = bms_copy(loader->drafts[i].columns);
 	}
-	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (ra_rule_is_screened(rule))
-			ra_add_rule_inputs(rs, rule, &rs->active_columns, &rs->active_features);
+		rule->stops = rule->decides &&
+			(rule->decision == RA_DENY || rule->priority > 0 || (rule->decision != RA_APPROVE && ra_heeds_reviews(rs)));
+		if (!ra_rule_is_screened(rule))
+			continue;
+		ra_add_rule_inputs(rs, rule, &rs->active_columns, &rs->active_features);
+		if (reads_sanctioned_names(&rs->fs, rule))
+			rs->sanctions_rules = bms_add_member(rs->sanctions_rules, (int) (rule - rs->rules));
 	}
 	MemoryContextSwitchTo(caller);
+}
+
+/* Does the rule look for hits in table sanctioned_names? */
+static bool
+reads_sanctioned_names(const RaFeatureSet *fs, const RaRule *rule)
+{
+	for (int r = 0; r < fs->nreferences; r++)
+	{
+		if ((rule->hit_references & (1U << r)) != 0 && fs->references[r].relid == ra_extension_relid("sanctioned_names"))
+			return true;
+	}
+	return false;
 }
 
 void

@@ -15,10 +15,15 @@
 #include "features/define/calendar.h"
 #include "features/define/computed.h"
 #include "features/define/currency.h"
+#include "rules/load/limits.h"
 #include "rules/load/loader.h"
+#include "rules/score/score.h"
 
 const char *const ra_life_conditions[RA_LIFE_CONDITIONS] = {"draft", "paid", "void", "forced"};
 
+static void link_rules(const RaLoader *loader, const Bitmapset *state);
+static Bitmapset *late_columns(const RaLoader *loader);
+static List *detail_columns(const RaLoader *loader);
 static List *default_parties(const RaRuleSet *rs);
 static List *checked_columns(const RaRuleSet *rs);
 static List *default_amounts(const RaRuleSet *rs, const List *parties);
@@ -97,6 +102,9 @@ ra_load_lifecycle(RaLoader *loader)
 	life->amounts = rs->amount != 0 ? list_make1_int(rs->amount) : default_amounts(rs, life->parties);
 	life->term_columns = add_columns(&rs->fs, add_columns(&rs->fs, NULL, life->amounts), life->parties);
 	life->columns = add_columns(&rs->fs, bms_copy(life->term_columns), conditions);
+	link_rules(loader, add_columns(&rs->fs, NULL, conditions));
+	if (loader->options.parties == NULL && rs->has_reviews)
+		life->details = detail_columns(loader);
 	MemoryContextSwitchTo(caller);
 
 	life->joins_terms = life->joins_amount = rs->amount >= RA_FIRST_COMPUTED &&
@@ -111,6 +119,74 @@ ra_load_lifecycle(RaLoader *loader)
 
 		life->generates_keys |= (att->atthasdef && !att->attgenerated) || att->attidentity;
 	}
+}
+
+/* Find out what the active rules mean for later changes of a row, and for its payout.  "state" has the conditions' columns. */
+static void
+link_rules(const RaLoader *loader, const Bitmapset *state)
+{
+	RaRuleSet  *rs = loader->rs;
+	RaLifecycle *life = &rs->lifecycle;
+	Bitmapset  *ignored = bms_union(state, late_columns(loader));
+
+	life->payout_columns = bms_copy(life->columns);
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		Bitmapset  *inputs = NULL;
+		Bitmapset  *features = NULL;
+
+		if (ra_rule_weight(rule) == 0 && !(ra_rule_is_screened(rule) && rule->decides))
+			continue;
+		life->joins_limits |= ra_limit_is_joined(rs, rule, PG_UINT32_MAX);
+		if (rule->is_limit)
+			continue;
+
+		/* states and outcomes change all the time, so they matter only if the condition itself names them */
+		ra_add_rule_inputs(rs, rule, &inputs, &features);
+		inputs = bms_add_members(bms_del_members(inputs, ignored), rule->columns);
+		life->rule_columns = bms_add_members(life->rule_columns, inputs);
+		if (!ra_rule_checks_payout(rule))
+			continue;
+		life->payout_columns = bms_add_members(life->payout_columns, inputs);
+		life->checks_payout |= rule->points > 0 || rule->hit_references != 0 || (rule->decides && rule->decision == RA_DENY);
+	}
+}
+
+/* Return the columns that are declared to be set later */
+static Bitmapset *
+late_columns(const RaLoader *loader)
+{
+	Bitmapset  *columns = NULL;
+	ListCell   *lc;
+
+	foreach(lc, list_concat_copy(loader->options.set_later, loader->options.late_in_packs))
+		columns = bms_add_member(columns, Max(0, get_attnum(loader->rs->fs.relid, lfirst(lc))));
+	return columns;
+}
+
+/*
+ * Return the names of the columns that may say who is paid, in a stream that does not declare its parties: all but the
+ * terms, the key, times, states, outcomes, and columns that the table fills in itself.
+ */
+static List *
+detail_columns(const RaLoader *loader)
+{
+	const RaRuleSet *rs = loader->rs;
+	TupleDesc	desc = RelationGetDescr(loader->names.rel);
+	Bitmapset  *known = bms_join(late_columns(loader), bms_copy(rs->lifecycle.columns));
+	List	   *names = NIL;
+
+	for (int k = 0; k < rs->fs.key.n; k++)
+		known = bms_add_member(known, rs->fs.key.attnos[k]);
+	for (int i = 0; i < desc->natts; i++)
+	{
+		Form_pg_attribute att = TupleDescAttr(desc, i);
+
+		if (!att->attisdropped && !att->atthasdef && !att->attidentity && !bms_is_member(att->attnum, known) &&
+			TypeCategory(att->atttypid) != TYPCATEGORY_DATETIME)
+			names = lappend(names, pstrdup(NameStr(att->attname)));
+	}
+	return names;
 }
 
 /* Return the stream's entity, or else the columns that the entities of the active rules read */

@@ -107,6 +107,16 @@ ra_link_limits(RaRuleSet *rs)
 	MemoryContextSwitchTo(caller);
 }
 
+bool
+ra_limit_is_joined(const RaRuleSet *rs, const RaRule *rule, uint32 references)
+{
+	const RaFeature *feature = rule->is_limit ? rule->limit.feature : NULL;
+	const RaEntity *entity = feature != NULL ? &rs->fs.entities[rs->fs.lookups[feature->lookup].entity] : NULL;
+
+	return entity != NULL &&
+		(((entity->columns.computed ? entity->references : 0) | rule->limit.amount_references) & references) != 0;
+}
+
 /* Return an argument of a function call, without its name */
 static Node *
 argument(Node *call, int position)

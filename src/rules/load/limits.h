@@ -18,4 +18,7 @@ extern void ra_override_in_reason(RaLoader *loader, const RaRule *rule, Node *re
 /* Link the limits with their features, after ra_find_active() */
 extern void ra_link_limits(RaRuleSet *rs);
 
+/* Is the rule a limit whose entity or whole amount is in one of these references? */
+extern bool ra_limit_is_joined(const RaRuleSet *rs, const RaRule *rule, uint32 references);
+
 #endif							/* RA_LOAD_LIMITS_H */

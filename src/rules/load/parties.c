@@ -247,19 +247,9 @@ ra_link_party_rules(RaLoader *loader)
 	}
 	rs->reads_lists |= loader->overridden != NIL && rs->has_limits;
 
-	foreach(lc, loader->options.has_lifecycle || loader->uses != NULL ? loader->blocked : NIL)
-	{
-		const Party *party = lfirst(lc);
-		List	   *attnos = ra_load_option(loader, "parties", party->column, RA_EXPR_ENTITY);
-		MemoryContext caller = MemoryContextSwitchTo(rs->fs.cxt);
-
-		if (attnos != NIL)
-		{
-			rs->lifecycle.blockable = lappend_int(rs->lifecycle.blockable, linitial_int(attnos));
-			rs->lifecycle.blockable_kinds = lappend(rs->lifecycle.blockable_kinds, pstrdup(party->kind));
-		}
-		MemoryContextSwitchTo(caller);
-	}
+	/* record the dependency on the parties' columns */
+	foreach(lc, loader->uses != NULL ? loader->blocked : NIL)
+		(void) ra_load_option(loader, "parties", ((const Party *) lfirst(lc))->column, RA_EXPR_ENTITY);
 }
 
 Node *

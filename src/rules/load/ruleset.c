@@ -194,8 +194,8 @@ ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, Ra
 		ra_link_models(rs);
 		ra_find_active(&loader);
 		ra_link_limits(rs);
-		ra_load_lifecycle(&loader);
 		ra_link_party_rules(&loader);
+		ra_load_lifecycle(&loader);
 		finish_entities(&loader);
 		if (version == NULL)
 			load_rescored(&loader, ra_read_rescored_columns(stream_id, loader.snapshot));

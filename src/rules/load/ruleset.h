@@ -39,6 +39,15 @@ typedef enum RaDecision
 	RA_APPROVE, RA_CHALLENGE, RA_REVIEW, RA_DENY
 } RaDecision;
 
+/* A screen's option on_failure: what becomes of a row if unknown rules could have changed its decision */
+typedef enum RaOnFailure
+{
+	RA_FAIL_OPEN,				/* the other rules decide */
+	RA_FAIL_REVIEW,				/* it gets at least the decision review */
+	RA_FAIL_SAFE,				/* it is decided as if the unknown rules had fired; see ra_decision_or() */
+	RA_FAIL_CLOSED				/* it is denied */
+} RaOnFailure;
+
 /* A piece of a reason template: literal text, then perhaps a value */
 typedef struct RaReasonPart
 {
@@ -98,6 +107,7 @@ typedef struct RaRule
 	bool		is_limit;
 	RaLimit		limit;
 	bool		is_binding;		/* a limit, block or check of names: no trust or pass lifts it */
+	bool		stops;			/* its own decision keeps a payment from going on, or overrules one that does */
 	bool		trusts;			/* it is the built-in rule trusted_party */
 	bool		idle;			/* a screen leaves it out for the row at hand; see raised.c */
 	int64		wait;			/* microseconds from the event until it is evaluated */
@@ -164,8 +174,11 @@ typedef struct RaLifecycle
 	bool		generates_keys; /* a key column has a default, so a retry may have another key */
 	Bitmapset  *term_columns;	/* that the amounts and parties read */
 	Bitmapset  *columns;		/* these, and those that the conditions read */
-	List	   *blockable;		/* the parties of kinds that have had a block ... */
-	List	   *blockable_kinds;	/* ... and these kinds */
+	Bitmapset  *rule_columns;	/* other rules than limits judge an unpaid row again if one of these changes */
+	Bitmapset  *payout_columns; /* "columns", and those that the rules of a payout read */
+	bool		checks_payout;	/* a rule without a window can stop a row when it becomes paid */
+	bool		joins_limits;	/* the entity or amount of a limit is in a referenced table */
+	List	   *details;		/* names of the columns that an approval covers for want of declared parties */
 } RaLifecycle;
 
 /* How much of a stream's configuration a rule set has */
@@ -224,11 +237,14 @@ typedef struct RaRuleSet
 	int			nstages;
 	int64	   *stages;			/* the same including drafts, which may be active by then */
 	Bitmapset  *active_features;	/* that can affect the result of screening a row ... */
-	Bitmapset  *active_columns; /* ... and the columns that can, with the key and the time */
+	Bitmapset  *active_columns; /* ... and the columns that can, with the key, time and amount */
 	Bitmapset **feature_columns;	/* for each feature, the columns that it reads */
 	RaRuleSetKind kind;
-	RaDecision	on_failure;		/* the strictest option among the table's screens */
+	RaOnFailure on_failure;		/* the strictest option among the table's screens */
 	bool		pending;		/* one of them has concurrency=pending, or may be given it */
+	bool		marks;			/* one of them has a column for the decision */
+	bool		has_idle;		/* RaRule.idle may be set for a rule */
+	Bitmapset  *sanctions_rules;	/* indexes of the active rules that read the sanctions lists */
 	bool		has_reviews;	/* rows that are marked for review wait for a verdict */
 	bool		has_passes;		/* pass_once() has been used for the stream */
 	bool		has_limits;		/* an active rule is a limit ... */
@@ -239,7 +255,7 @@ typedef struct RaRuleSet
 	List	   *rescored;		/* columns whose change is scored anew, by number */
 	struct RaGuards *guards;	/* made by guard.c when first needed */
 	struct RaLazy *lazy;		/* likewise by lazy.c */
-	int			deny_points;	/* likewise by deny.c */
+	int			stopping_points;	/* likewise by stopping.c */
 	uint64		guard_events;	/* looked up since counters were settled */
 
 	int			nmodels;
@@ -260,6 +276,20 @@ typedef struct RaRuleSet
 	bool		check_storage;	/* one of these may have changed */
 	bool		stale;			/* configuration changed: reload */
 } RaRuleSet;
+
+/* Can a row be stored, or held, until an analyst has decided about it? */
+static inline bool
+ra_can_hold(const RaRuleSet *rs)
+{
+	return rs->has_reviews && (rs->marks || rs->lifecycle.declared);
+}
+
+/* Does the decision review have an effect on a payment, other than an alert? */
+static inline bool
+ra_heeds_reviews(const RaRuleSet *rs)
+{
+	return rs->has_reviews || rs->marks;
+}
 
 /* May its results depend on lists, references or sources? */
 static inline bool

@@ -36,7 +36,7 @@ static void mark_name(RaVersion *config, const char *name);
 static void mark_model(RaVersion *config, RaModelRow *model);
 static void mark_feature(RaVersion *config, RaFeatureRow *feature);
 static void mark_reference(RaVersion *config, RaReferenceDefinition *reference);
-static bool has_option(HeapTuple trigger, TupleDesc desc, const char *option);
+static void note_options(RaRuleSet *rs, HeapTuple trigger, TupleDesc desc);
 
 void
 ra_mark_screened(RaVersion *config, const RaOptionsRow *options)
@@ -189,7 +189,7 @@ ra_find_screens(Relation rel, RaRuleSet *rs)
 				ObjectIdGetDatum(RelationGetRelid(rel)));
 	scan = systable_beginscan(triggers, TriggerRelidNameIndexId, !partitioned, NULL,
 							  partitioned ? 0 : 1, &key);
-	rs->on_failure = RA_APPROVE;
+	rs->on_failure = RA_FAIL_OPEN;
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
 		Form_pg_trigger trigger = (Form_pg_trigger) GETSTRUCT(tuple);
@@ -200,32 +200,40 @@ ra_find_screens(Relation rel, RaRuleSet *rs)
 			  ra_root_table(trigger->tgrelid) != RelationGetRelid(rel))))
 			continue;
 		found = true;
-		if (has_option(tuple, RelationGetDescr(triggers), "on_failure=closed"))
-			rs->on_failure = RA_DENY;
-		if (has_option(tuple, RelationGetDescr(triggers), "on_failure=review"))
-			rs->on_failure = Max(rs->on_failure, RA_REVIEW);
-		rs->pending |= has_option(tuple, RelationGetDescr(triggers), "concurrency=pending");
+		note_options(rs, tuple, RelationGetDescr(triggers));
 	}
 	systable_endscan(scan);
 	table_close(triggers, AccessShareLock);
 	return found;
 }
 
-/* Does a screen's trigger have this option?  Options follow the first two arguments, which name columns. */
-static bool
-has_option(HeapTuple trigger, TupleDesc desc, const char *option)
+/* Add what a screen's options say to the rule set.  Options follow the first two arguments, which name columns. */
+static void
+note_options(RaRuleSet *rs, HeapTuple trigger, TupleDesc desc)
 {
 	bool		isnull;
 	Datum		arguments = heap_getattr(trigger, Anum_pg_trigger_tgargs, desc, &isnull);
 	const char *argument = VARDATA_ANY(DatumGetByteaPP(arguments));
+	RaOnFailure on_failure = RA_FAIL_SAFE;
+	bool		pending = true;
 
-	for (int a = 0; a < ((Form_pg_trigger) GETSTRUCT(trigger))->tgnargs; a++)
+	for (int a = 0; a < ((Form_pg_trigger) GETSTRUCT(trigger))->tgnargs; a++, argument += strlen(argument) + 1)
 	{
-		if (a >= 2 && strcmp(argument, option) == 0)
-			return true;
-		argument += strlen(argument) + 1;
+		if (a < 2)
+			rs->marks |= a == 1 && argument[0] != '\0';
+		else if (strncmp(argument, "result_column=", strlen("result_column=")) == 0)
+			rs->marks = true;
+		else if (strcmp(argument, "concurrency=committed") == 0 || strcmp(argument, "concurrency=serial") == 0)
+			pending = false;
+		else if (strcmp(argument, "on_failure=open") == 0)
+			on_failure = RA_FAIL_OPEN;
+		else if (strcmp(argument, "on_failure=review") == 0)
+			on_failure = RA_FAIL_REVIEW;
+		else if (strcmp(argument, "on_failure=closed") == 0)
+			on_failure = RA_FAIL_CLOSED;
 	}
-	return false;
+	rs->on_failure = Max(rs->on_failure, on_failure);
+	rs->pending |= pending;
 }
 
 Bitmapset *

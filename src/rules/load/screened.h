@@ -26,7 +26,7 @@ extern void ra_mark_screened(RaVersion *config, const RaOptionsRow *options);
 /* After ra_mark_screened(), remove all rows that screens do not need */
 extern void ra_keep_screened(RaVersion *config);
 
-/* Does the table, or a partition of it, have a screen?  Sets rs->on_failure and rs->pending. */
+/* Does the table, or a partition of it, have a screen?  Sets rs->on_failure, rs->pending and rs->marks. */
 extern bool ra_find_screens(Relation rel, RaRuleSet *rs);
 
 /* Add to "columns" those that captured events of this layout carry, unless they have been dropped */

@@ -26,7 +26,7 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "rules/newrow/blame.h"
-#include "rules/newrow/deny.h"
+#include "rules/newrow/stopping.h"
 
 /* The factor by which a row is magnified; for integers, the most that it may then add */
 #define MAGNIFICATION INT64CONST(1000000000000000)
@@ -64,7 +64,7 @@ ra_is_blameless(RaRuleSet *rs, const RaFeatureValues *with, const RaFeatureValue
 {
 	Bitmapset  *fired = fired_rules(rs, with, score);
 	RaDecision	decision = score->decision;
-	int			least = decision == RA_DENY ? ra_deny_points(rs) : 1;
+	int			least = decision == RA_DENY ? ra_stopping_points(rs) : 1;
 	Bitmapset  *anyway;
 	RaFeatureValues magnified = {0};
 	Probe		probe = {&rs->fs, NULL, with, without, NULL, influences};

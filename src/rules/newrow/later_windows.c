@@ -47,7 +47,7 @@
 #include "features/compute/last.h"
 #include "features/compute/source.h"
 #include "rules/newrow/blame.h"
-#include "rules/newrow/deny.h"
+#include "rules/newrow/stopping.h"
 #include "rules/newrow/highest.h"
 #include "rules/newrow/later_windows.h"
 
@@ -371,7 +371,7 @@ static void
 combine_rules(Walk *walk, RaRuleSet *rs)
 {
 	Bitmapset **jointly = palloc0(walk->fs->nlookups * sizeof(Bitmapset *));
-	int			least = ra_deny_points(rs);
+	int			least = ra_stopping_points(rs);
 
 	for (int r = 0; r < rs->nrules; r++)
 	{

@@ -37,6 +37,7 @@ typedef struct RaQuestion
 
 	/* What to evaluate */
 	RaLimitsMode limits;
+	bool		at_payout;		/* true if the row becomes paid with its terms unchanged; see ra_idle_reset() */
 	pg_tz	   *zone;			/* the session's time zone, before settings were switched */
 	bool		as_new;			/* true to judge all its values as added, even those that "replaced" has */
 	bool		later_too;		/* true if it must also fit the windows of all rows with later times */
@@ -52,6 +53,9 @@ typedef struct RaQuestion
 	bool		noted;
 	uint64		stored;			/* rows that the statement has stored; 0 if the screen saw them all */
 	const uint64 *found;		/* how many of them are accounted for; see ra_proposed_add() */
+
+	/* Rows that count as if they were stored, in windows that are read from the table; see assumed.h */
+	struct HTAB *assumed;
 
 	/* Concurrent rows */
 	bool		pending;		/* true to count other transactions' uncommitted rows too */
@@ -96,6 +100,7 @@ typedef struct RaAnswer
 	bool		read;			/* true if a window was read from the table */
 	bool		excused;		/* true if a window was ignored; see RaOpenOutcome.may_excuse */
 	bool		adds_nothing;	/* with check_move: true if the update adds to no sum or count (moved.h) */
+	Bitmapset  *aggravated;		/* indexes of the rules for which an update raises a number or a total */
 
 	/* Concurrent rows, and rows of other nodes */
 	bool		open_missing;	/* true if not all uncommitted rows could be counted */

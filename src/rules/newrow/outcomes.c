@@ -18,7 +18,7 @@
 #include "port/pg_bitutils.h"
 
 #include "features/define/effect.h"
-#include "rules/newrow/deny.h"
+#include "rules/newrow/stopping.h"
 #include "rules/newrow/outcomes.h"
 #include "rules/score/score.h"
 
@@ -90,7 +90,7 @@ combined_measures(RaRuleSet *rs, const uint64 *uncertain)
 	const RaFeatureSet *fs = &rs->fs;
 	uint64	   *combined = palloc0(fs->nentities * sizeof(uint64));
 	uint64	   *read = palloc(fs->nentities * sizeof(uint64));
-	int			least = ra_deny_points(rs);
+	int			least = ra_stopping_points(rs);
 
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{

@@ -8,7 +8,13 @@
  * adds nothing is "idle" for the row, and is not evaluated.  So is one whose window the row has
  * left, if the row only gets another entity, as the payments of a reissued card do.
  *
- * An ordinary rule is not enforced for updates, but the worker raises an alert if it now denies the
+ * An ordinary rule stops an update only if that makes the decision worse (screen/stored/upsert.c).  A rule that fires
+ * before and after counts as worse if the update raises the amount, or a number or total that the rule reads.
+ *
+ * When a row becomes paid, the rules that accuse it because of a window are idle, so that a payment is never refused
+ * for its successors.  Limits whose entity or amount is in a referenced table are checked again then.
+ *
+ * If no screen has judged an update, the worker raises an alert if a rule now denies the
  * row, or would hold it for a verdict (worker/outcomes.c).  That is tried if the update changes a
  * column that the rule reads, or takes one of its sums further from zero.  A count matters only if
  * the row moves: labels and outcomes pass the filters of counts all the time.
@@ -19,13 +25,17 @@
 
 #include "features/compute/look.h"
 #include "features/eval/trial.h"
+#include "rules/load/limits.h"
+#include "rules/load/models.h"
 #include "rules/newrow/raised.h"
+#include "rules/score/lifecycle.h"
 
 static bool adds_to_feature(const RaFeatureSet *fs, const RaFeature *feature, bool strict,
 							const RaMeasured *old, const RaMeasured *new);
 static bool reads_columns(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *columns);
-static bool keeps_time(int64 old, int64 new);
 static bool lacks_amount(RaFeatureSet *fs, const RaFeature *feature);
+static bool aggravates(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, const RaMeasured *old,
+					   const RaMeasured *new);
 
 bool
 ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, const RaMeasured *old,
@@ -84,7 +94,7 @@ adds_to_feature(const RaFeatureSet *fs, const RaFeature *feature, bool strict,
 		return false;
 
 	/* a row that loses its entity, as with ON DELETE SET NULL, enters no other window */
-	if (old->row->timed == new->row->timed && keeps_time(old->row->time, new->row->time) &&
+	if (old->row->timed == new->row->timed && ra_keeps_time(old->row->time, new->row->time) &&
 		(!new->ids[e].present ||
 		 (strict && new->row->time <= ra_feature_lower(feature, GetCurrentTimestamp())) ||
 		 (old->ids[e].present && ra_same_entity(old->ids[e].hash, new->ids[e].hash))))
@@ -95,15 +105,6 @@ adds_to_feature(const RaFeatureSet *fs, const RaFeature *feature, bool strict,
 	direction = ra_summand_compare(measure, after, before);
 	return direction > 0 ||
 		(!strict && direction < 0 && ra_summand_compare(measure, after, NULL) < 0);
-}
-
-/* Is the time the same, or only rounded to milliseconds or seconds, as many drivers return it? */
-static bool
-keeps_time(int64 old, int64 new)
-{
-	int64		unit = new % USECS_PER_SEC == 0 ? USECS_PER_SEC : new % 1000 == 0 ? 1000 : 1;
-
-	return old == new || (old > new ? (uint64) old - new : (uint64) new - old) < (uint64) unit;
 }
 
 /* Is the amount of the stored row NULL, or does computing it fail? */
@@ -131,11 +132,15 @@ void
 ra_idle_reset(RaRuleSet *rs, const RaQuestion *question)
 {
 	RaLimitsMode mode = question != NULL ? question->limits : RA_LIMITS_TOO;
+	bool		at_payout = question != NULL && question->at_payout;
 	bool		postponed = mode == RA_LIMITS_LATER ||
 		(mode == RA_LIMITS_TOO && question != NULL && former_version(question) != NULL);
 
-	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
-		rule->idle = rule->is_limit ? postponed : mode == RA_LIMITS_ONLY;
+	if (!rs->has_limits && !rs->has_idle && !at_payout)
+		return;
+	rs->has_idle = at_payout;
+	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+		rule->idle = rule->is_limit ? postponed : mode == RA_LIMITS_ONLY || (at_payout && !ra_rule_checks_payout(rule));
 }
 
 void
@@ -143,16 +148,6 @@ ra_idle_limits(RaRuleSet *rs, bool idle)
 {
 	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
 		rule->idle = idle && rule->is_limit && rule->status == RA_RULE_ACTIVE;
-}
-
-bool
-ra_limit_is_joined(const RaRuleSet *rs, const RaRule *rule, uint32 references)
-{
-	const RaFeature *feature = rule->is_limit ? rule->limit.feature : NULL;
-	const RaEntity *entity = feature != NULL ? &rs->fs.entities[rs->fs.lookups[feature->lookup].entity] : NULL;
-
-	return entity != NULL &&
-		(((entity->columns.computed ? entity->references : 0) | rule->limit.amount_references) & references) != 0;
 }
 
 void
@@ -163,18 +158,51 @@ ra_idle_select(RaRuleSet *rs, const RaRow *row, const RaNewRow *new)
 	RaEntityId *ids;
 	RaValue   **measures;
 	const Bitmapset *changed;
+	bool		rises;
 
 	ra_idle_reset(rs, new->question);
-	if (!rs->has_limits || former == NULL || new->question->limits == RA_LIMITS_LATER)
+	if (former == NULL || (new->question->at_payout && new->question->limits != RA_LIMITS_ONLY))
 		return;
 	changed = ra_changed_columns(fs, former, row);
+	rises = new->question->limits != RA_LIMITS_ONLY && ra_payment_rises(rs, former, row);
 	ra_measure_entities_wide(fs, former, &ids, &measures);
 	ra_row_store(fs, row);
 	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (rule->is_limit)
-			rule->idle = !ra_update_raises(rs, rule, changed, &(RaMeasured) {former, ids, measures},
-										   &(RaMeasured) {row, new->answer->ids,
-														  new->answer->measures});
+		RaMeasured	before = {former, ids, measures};
+		RaMeasured	after = {row, new->answer->ids, new->answer->measures};
+
+		if (rule->is_limit && new->question->limits != RA_LIMITS_LATER)
+			rule->idle = !ra_update_raises(rs, rule, changed, &before, &after) &&
+				!(new->question->at_payout && ra_limit_is_joined(rs, rule, PG_UINT32_MAX));
+		if (!rule->idle && (rule->is_limit || rises || aggravates(rs, rule, changed, &before, &after)))
+			new->answer->aggravated = bms_add_member(new->answer->aggravated, (int) (rule - rs->rules));
 	}
+	ra_row_store(fs, row);
+}
+
+/*
+ * Does an update add to a total that the rule reads, or take another number that it reads further from zero?  A rule that
+ * compares several totals, as in paid_out > paid_in, can get worse by a change of a number in either direction.
+ */
+static bool
+aggravates(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, const RaMeasured *old,
+		   const RaMeasured *new)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	Bitmapset  *columns = bms_copy(rule->columns);
+
+	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
+	{
+		if (!ra_is_plain_total(fs, &fs->features[f]))
+			columns = bms_add_members(columns, rs->feature_columns[f]);
+		else if (adds_to_feature(fs, &fs->features[f], false, old, new))
+			return true;
+		if (bms_membership(rule->features) == BMS_MULTIPLE &&
+			ra_any_number_rises(fs, new->row, old->row, bms_intersect(rs->feature_columns[f], changed)))
+			return true;
+	}
+	for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
+		columns = bms_add_members(columns, rs->models[m].columns);
+	return ra_any_number_rises(fs, old->row, new->row, bms_int_members(columns, changed));
 }

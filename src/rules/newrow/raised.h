@@ -21,15 +21,13 @@ extern bool ra_update_raises(RaRuleSet *rs, const RaRule *rule, const Bitmapset 
 
 /*
  * Set RaRule.idle for a row.  ra_idle_reset() assumes that an update adds to no limit, and
- * ra_idle_select() corrects that once the row is measured.  The question may be NULL.
+ * ra_idle_select() corrects that once the row is measured, and sets RaAnswer.aggravated.  The question may
+ * be NULL.
  */
 extern void ra_idle_reset(RaRuleSet *rs, const RaQuestion *question);
 extern void ra_idle_select(RaRuleSet *rs, const RaRow *row, const RaNewRow *new);
 
 /* Set RaRule.idle, which skips a rule, for all active limits if "idle" is true; clear it for all other rules */
 extern void ra_idle_limits(RaRuleSet *rs, bool idle);
-
-/* Is the rule a limit whose entity or whole amount is in one of these references? */
-extern bool ra_limit_is_joined(const RaRuleSet *rs, const RaRule *rule, uint32 references);
 
 #endif							/* RA_RAISED_H */

@@ -33,6 +33,7 @@
 #include "features/overlay/replay.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/xact_cache.h"
+#include "rules/newrow/assumed.h"
 #include "rules/newrow/cache_trust.h"
 #include "rules/newrow/highest.h"
 #include "rules/newrow/later_windows.h"
@@ -55,6 +56,7 @@ typedef struct Making
 	RaCacheTrust trust;			/* zero unless the row is about to be stored */
 	const RaKnownFeatures *shared;	/* for such a row, from the owners; NULL until asked */
 	const RaNewRow *consulted;	/* that row, once the owners have been asked; else NULL */
+	HTAB	   *assumed;		/* see RaQuestion */
 } Making;
 
 const RaOwnerHooks *ra_owner_hooks = NULL;
@@ -374,6 +376,7 @@ choose_sources(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 {
 	Making	   *making = look->arg;
 
+	making->assumed = new->question->assumed;
 	making->trust = ra_cache_trust(fs, look->row, new, look->instances, look->lookups);
 	making->wide = palloc0(Max(fs->nlookups, 1) * sizeof(bool));
 	look->instances = making->trust.instances;
@@ -689,6 +692,9 @@ read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upp
 	RaWindow   *window = ra_look_read(fs, look, lookup, &rebuild, upper, snapshot, NULL);
 
 	ra_settings_leave(level);
+	if (((const Making *) look->arg)->assumed != NULL)
+		window = ra_assumed_add(((const Making *) look->arg)->assumed, window, &fs->entities[fs->lookups[lookup].entity],
+								look->lookups[lookup].hash);
 	if (window != NULL && look->replaced != NULL && look->replaced->timed)
 		(void) ra_window_remove(window, &fs->entities[fs->lookups[lookup].entity].spec,
 								look->replaced->time, look->replaced->key);

@@ -147,12 +147,6 @@ ra_overridden_maximum(PG_FUNCTION_ARGS)
 	return maximum;
 }
 
-bool
-ra_party_is_blocked(const char *kind, const RaPartyValue *party)
-{
-	return strcmp(find_action(&(Question) {NULL, kind, 1, party}).action, "block") == 0;
-}
-
 Datum
 ra_limit_override(const char *stream, const char *name, int n, const RaPartyValue *entity)
 {

@@ -18,10 +18,10 @@ typedef struct RaPartyValue
 	Oid			collation;
 } RaPartyValue;
 
-/* Is the party blocked?  In a backtest, this and ra_limit_override() answer as of the event's time. */
-extern bool ra_party_is_blocked(const char *kind, const RaPartyValue *party);
-
-/* Return a limit's overridden maximum for an entity of n parts, as a numeric, or 0 if there is no override */
+/*
+ * Return a limit's overridden maximum for an entity of n parts, as a numeric, or 0 if there is no override.  In a backtest,
+ * this answers as of the event's time.
+ */
 extern Datum ra_limit_override(const char *stream, const char *name, int n, const RaPartyValue *entity);
 
 /* Return the distinct subjects (such as kinds of parties or names of limits) of all actions of this type */

@@ -19,7 +19,6 @@
 #include "features/compute/look.h"
 #include "features/define/computed.h"
 #include "features/eval/identity.h"
-#include "rules/party/actions.h"
 #include "rules/score/lifecycle.h"
 
 /* A paid row is history after this time, and once it has left the windows of all limits */
@@ -37,6 +36,7 @@ static const RaAction actions[RA_PAID + 1][RA_PAID + 1] = {
 };
 
 static bool is_true(const RaRuleSet *rs, const RaRow *row, RaLifeCondition which, bool *isnull);
+static bool gains_party(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 static bool loses_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 static bool reads_any(const RaFeatureSet *fs, AttrNumber attno, const Bitmapset *columns);
 static bool amount_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, AttrNumber attno);
@@ -94,8 +94,16 @@ ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY))
 		it.new_terms = (was_forced && !it.forced && it.from != RA_PAID) ||
 			ra_has_new_terms(rs, old, new, it.from == RA_PAID);
+	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY) && it.from != RA_PAID)
+		it.new_inputs = rs->lifecycle.rule_columns != NULL &&
+			bms_overlap(ra_changed_columns(&rs->fs, old, new), rs->lifecycle.rule_columns);
 	if (it.from == RA_PAID && it.action == RA_STAY && !it.new_terms)
+	{
 		it.leaves_limit = loses_entity(rs, old, new) && !ra_is_history(rs, new);
+
+		/* filling in a party only says who has been paid, so it is not refused */
+		it.forced |= gains_party(rs, old, new);
+	}
 	return it;
 }
 
@@ -122,10 +130,28 @@ ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool i
 			continue;
 		before = value_text(fs, old, lfirst_int(lc));
 		after = value_text(fs, new, lfirst_int(lc));
-		if (after == NULL ? !is_paid : before == NULL || strcmp(before, after) != 0)
+		if (after == NULL || before == NULL ? !is_paid : strcmp(before, after) != 0)
 			return true;
 	}
 	return false;
+}
+
+/* Is a party filled in, and does nothing else change that a limit reads? */
+static bool
+gains_party(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
+{
+	const RaFeatureSet *fs = &rs->fs;
+	const Bitmapset *changed = ra_changed_columns(fs, old, new);
+
+	if (!bms_overlap(changed, rs->lifecycle.term_columns))
+		return false;
+	for (int i = 0; i < fs->ncaptured; i++)
+	{
+		if (bms_is_member(fs->captured[i], changed) && !old->nulls[i] &&
+			(bms_is_member(fs->captured[i], rs->limit_columns) || bms_is_member(fs->captured[i], rs->lifecycle.term_columns)))
+			return false;
+	}
+	return true;
 }
 
 /* Does a part of the entity of an active limit become NULL? */
@@ -225,24 +251,43 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind)
 }
 
 bool
-ra_has_blocked_party(const RaRuleSet *rs, const RaRow *row)
+ra_any_number_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, const Bitmapset *columns)
 {
-	bool		blocked = false;
-	ListCell   *party;
-	ListCell   *kind;
-
-	forboth(party, rs->lifecycle.blockable, kind, rs->lifecycle.blockable_kinds)
+	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0;)
 	{
-		AttrNumber	attno = (AttrNumber) lfirst_int(party);
-		const RaComputed *computed = ra_computed(&rs->fs, attno);
-		bool		isnull;
-		RaPartyValue value = {ra_row_value(&rs->fs, row, attno, &isnull), type_of(&rs->fs, attno),
-			computed != NULL ? exprCollation(computed->parsed) :
-		TupleDescAttr(rs->fs.row->tts_tupleDescriptor, attno - 1)->attcollation};
+		Oid			type = type_of(fs, (AttrNumber) attno);
 
-		blocked = blocked || (!isnull && ra_party_is_blocked(lfirst(kind), &value));
+		if ((type == INT2OID || type == INT4OID || type == INT8OID || type == NUMERICOID || type == FLOAT4OID ||
+			 type == FLOAT8OID || type == MONEYOID) && amount_rises(fs, old, new, (AttrNumber) attno))
+			return true;
 	}
-	return blocked;
+	return false;
+}
+
+bool
+ra_payment_rises(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
+{
+	Bitmapset  *changed = bms_intersect(ra_changed_columns(&rs->fs, old, new), rs->active_columns);
+
+	if (rs->amount != 0)
+		return reads_any(&rs->fs, rs->amount, changed) && amount_rises(&rs->fs, old, new, rs->amount);
+	for (int k = 0; k < rs->fs.key.n; k++)
+		changed = bms_del_member(changed, rs->fs.key.attnos[k]);
+	return ra_any_number_rises(&rs->fs, old, new, changed);
+}
+
+bool
+ra_rises_under_limit(const RaRuleSet *rs, const RaRule *limit, const RaRow *old, const RaRow *new)
+{
+	Bitmapset  *changed = bms_intersect(ra_changed_columns(&rs->fs, old, new), limit->limit.amount_columns);
+	ListCell   *lc;
+
+	foreach(lc, rs->lifecycle.amounts)
+	{
+		if (reads_any(&rs->fs, lfirst_int(lc), changed) && amount_rises(&rs->fs, old, new, lfirst_int(lc)))
+			return true;
+	}
+	return false;
 }
 
 /* Append a value with its length in front, so that adjacent values cannot run together */

@@ -26,7 +26,7 @@ typedef enum RaAction
 	RA_IGNORE,					/* the row is no payment, and was none */
 	RA_RELEASE,					/* the row becomes a payment, and is judged */
 	RA_STAY,					/* it keeps its decision */
-	RA_PAY,						/* it keeps its decision, which must allow it to be paid */
+	RA_PAY,						/* it becomes paid, unless its decision or today's data forbid that */
 	RA_END						/* the row stops being a payment, and its review ends */
 } RaAction;
 
@@ -37,6 +37,7 @@ typedef struct RaTransition
 	RaAction	action;
 	bool		forced;			/* true if the new row reports what has already happened, so is not judged */
 	bool		new_terms;		/* with RA_STAY or RA_PAY: true if the amount rises or a party changes */
+	bool		new_inputs;		/* likewise: true if an unpaid row changes a column that a rule reads */
 	bool		leaves_limit;	/* true if a paid row's entity becomes NULL, so a limit stops counting it */
 	const char *limit_alert;	/* for a stored, forced row: why the limits call for an alert, or NULL */
 } RaTransition;
@@ -63,6 +64,15 @@ ra_may_be_paid(RaPaymentState state)
 	return state >= RA_UNCLEAR;
 }
 
+/* Is the time the same, or only rounded to milliseconds or seconds, as many drivers return it? */
+static inline bool
+ra_keeps_time(int64 old, int64 new)
+{
+	int64		unit = new % USECS_PER_SEC == 0 ? USECS_PER_SEC : new % 1000 == 0 ? 1000 : 1;
+
+	return old == new || (old > new ? (uint64) old - new : (uint64) new - old) < (uint64) unit;
+}
+
 /* Return the state of a row, or of the stored row if "row" is NULL */
 extern RaPaymentState ra_payment_state(const RaRuleSet *rs, const RaRow *row, bool *forced);
 
@@ -73,8 +83,8 @@ extern bool ra_is_draft(const RaRuleSet *rs, const RaRow *row);
 extern RaTransition ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 
 /*
- * Does the amount rise, or a party change?  For a paid row, a party that becomes NULL does not count, and no change of
- * a party counts once ra_is_history() is true.
+ * Does the amount rise, or a party change?  For a paid row, a party that becomes NULL or was NULL does not count, and
+ * no change of a party counts once ra_is_history() is true.
  */
 extern bool ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid);
 
@@ -87,7 +97,13 @@ extern bool ra_has_left_window(const RaRule *limit, int64 time);
 /* Return a digest of the row's terms as a bytea.  Digests are stored, so their form must not change. */
 extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind);
 
-/* Is one of the row's parties blocked? */
-extern bool ra_has_blocked_party(const RaRuleSet *rs, const RaRow *row);
+/* Does one of these columns hold a number that moves away from zero? */
+extern bool ra_any_number_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, const Bitmapset *columns);
+
+/* Does the stream's amount rise or, if it has none, any number that an active rule reads? */
+extern bool ra_payment_rises(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
+
+/* Does the payment's amount rise, and does the limit read it? */
+extern bool ra_rises_under_limit(const RaRuleSet *rs, const RaRule *limit, const RaRow *old, const RaRow *new);
 
 #endif							/* RA_LIFECYCLE_H */

@@ -79,16 +79,15 @@ ra_score_rank(const RaScore *score)
 }
 
 /*
- * How much the rule can change the decision that a row gets at once, in points.  One that can
- * deny, or overrule a denial, weighs as much as the largest.
+ * How much the rule can change the decision that a row gets at once, in points.  One that stops
+ * a payment by its own decision, or overrules such a decision, weighs as much as the largest.
  */
 static inline int
 ra_rule_weight(const RaRule *rule)
 {
 	if (rule->status != RA_RULE_ACTIVE || rule->wait != 0)
 		return 0;
-	return rule->decides && (rule->decision == RA_DENY || rule->priority > 0) ? 100 :
-		abs(rule->points);
+	return rule->stops ? 100 : abs(rule->points);
 }
 
 /* Does a screen deny a row for this rule alone, unless another rule overrides it? */
@@ -112,6 +111,13 @@ static inline bool
 ra_rule_accuses(const RaRule *rule)
 {
 	return rule->points > 0 || (rule->decides && ra_is_alert(rule->decision));
+}
+
+/* Is a rule other than a limit evaluated again when a row becomes paid?  One in the row's favour always is. */
+static inline bool
+ra_rule_checks_payout(const RaRule *rule)
+{
+	return bms_is_empty(rule->lookups) || rule->is_binding || !ra_rule_accuses(rule);
 }
 
 /*

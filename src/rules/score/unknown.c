@@ -14,6 +14,7 @@
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
+#include "port/pg_bitutils.h"
 #include "utils/datum.h"
 #include "utils/float.h"
 #include "utils/fmgrprotos.h"
@@ -58,7 +59,8 @@ static bool spoils_feature(const RaFeatureSet *fs, int f, const Failure *failure
 static void note_lacking(const RaRuleSet *rs, RaScore *score, const Bitmapset *lookups, bool limits_too);
 static bool is_in_doubt(const RaRuleSet *rs, const RaScore *score, int rule);
 static bool has_fired(const RaScore *score, int rule);
-static bool decides_otherwise(const RaRuleSet *rs, RaScore *assumed, int points, RaDecision actual);
+static uint32 possible_decisions(const RaRuleSet *rs, const RaScore *score);
+static uint32 decision_bit(const RaRuleSet *rs, RaScore *assumed, int points);
 
 /* Can the rule affect an event's score or decision? */
 static inline bool
@@ -409,12 +411,23 @@ ra_withdraw_unknown(const RaRuleSet *rs, RaScore *score)
 }
 
 RaDecision
-ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaDecision on_failure)
+ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaOnFailure on_failure)
 {
+	RaDecision	worst = ra_worst_decision(rs, score);
+
 	if (ra_unknown_limit(rs, score) != NULL)
 		return RA_DENY;
-	return on_failure > score->decision && ra_unknown_matters(rs, score) ? on_failure :
-		score->decision;
+	if (!ra_unknown_matters(rs, score))
+		return score->decision;
+	return Max(score->decision, ra_failure_decision(on_failure, worst, ra_can_hold(rs)));
+}
+
+RaDecision
+ra_failure_decision(RaOnFailure on_failure, RaDecision worst, bool can_hold)
+{
+	if (on_failure == RA_FAIL_SAFE)
+		return can_hold ? Min(worst, RA_REVIEW) : worst;
+	return on_failure == RA_FAIL_CLOSED ? RA_DENY : on_failure == RA_FAIL_REVIEW ? RA_REVIEW : RA_APPROVE;
 }
 
 /* Skip a limit whose conditions on the row alone (its gate) are false, as for a refund: it does not apply */
@@ -429,19 +442,33 @@ ra_unknown_limit(const RaRuleSet *rs, const RaScore *score)
 	return NULL;
 }
 
-/*
- * It is enough to try the lowest and the highest possible score, each without and with one unknown
- * rule that decides: of several such rules, only one wins.
- */
 bool
 ra_unknown_matters(const RaRuleSet *rs, const RaScore *score)
+{
+	return possible_decisions(rs, score) != 1U << score->decision;
+}
+
+RaDecision
+ra_worst_decision(const RaRuleSet *rs, const RaScore *score)
+{
+	return (RaDecision) pg_leftmost_one_pos32(possible_decisions(rs, score));
+}
+
+/*
+ * Return a bit for the score's decision, and for those that the unknown rules could have led to.  It is enough to try
+ * the lowest and the highest possible score, each without and with one unknown rule that decides: of several such
+ * rules, only one wins.
+ */
+static uint32
+possible_decisions(const RaRuleSet *rs, const RaScore *score)
 {
 	RaScore		assumed = {0};
 	int			lowest = score->total;
 	int			highest = score->total;
+	uint32		possible = 1U << score->decision;
 
 	if (bms_is_empty(score->unknown))
-		return false;
+		return possible;
 	assumed.fired = palloc((score->nfired + 1) * sizeof(int));
 	for (int i = 0; i < score->nfired; i++)
 	{
@@ -456,26 +483,22 @@ ra_unknown_matters(const RaRuleSet *rs, const RaScore *score)
 	for (int r = -1; (r = bms_next_member(score->unknown, r)) >= 0;)
 		*(rs->rules[r].points < 0 ? &lowest : &highest) += rs->rules[r].points;
 
-	if (decides_otherwise(rs, &assumed, lowest, score->decision) ||
-		decides_otherwise(rs, &assumed, highest, score->decision))
-		return true;
+	possible |= decision_bit(rs, &assumed, lowest) | decision_bit(rs, &assumed, highest);
 	assumed.nfired++;
 	for (int r = -1; (r = bms_next_member(score->unknown, r)) >= 0;)
 	{
 		assumed.fired[assumed.nfired - 1] = r;
-		if (decides_otherwise(rs, &assumed, lowest, score->decision) ||
-			decides_otherwise(rs, &assumed, highest, score->decision))
-			return true;
+		possible |= decision_bit(rs, &assumed, lowest) | decision_bit(rs, &assumed, highest);
 	}
-	return false;
+	return possible;
 }
 
-/* Would the rules in assumed->fired and this sum of points give another decision? */
-static bool
-decides_otherwise(const RaRuleSet *rs, RaScore *assumed, int points, RaDecision actual)
+/* Return the bit of the decision that the rules in assumed->fired and this sum of points give */
+static uint32
+decision_bit(const RaRuleSet *rs, RaScore *assumed, int points)
 {
 	assumed->score = Max(0, Min(100, points));
-	return ra_decision_of(rs, assumed) != actual;
+	return 1U << ra_decision_of(rs, assumed);
 }
 
 List *

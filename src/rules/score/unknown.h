@@ -38,8 +38,17 @@ extern void ra_note_missing_payments(const RaRuleSet *rs, RaScore *score, bool l
  */
 extern void ra_withdraw_unknown(const RaRuleSet *rs, RaScore *score);
 
-/* Return the score's decision, or on_failure if that is stricter and an unknown rule matters */
-extern RaDecision ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaDecision on_failure);
+/* Return the score's decision, or that of on_failure if it is stricter and an unknown rule matters */
+extern RaDecision ra_decision_or(const RaRuleSet *rs, const RaScore *score, RaOnFailure on_failure);
+
+/* Return the strictest decision that a row could have got if its unknown rules were known */
+extern RaDecision ra_worst_decision(const RaRuleSet *rs, const RaScore *score);
+
+/*
+ * Return the decision of on_failure for a row that could have got the decision "worst".  The default is that decision,
+ * but a review takes the place of a denial if the stream can hold the row.
+ */
+extern RaDecision ra_failure_decision(RaOnFailure on_failure, RaDecision worst, bool can_hold);
 
 /* Could the decision be another one if all rules were known? */
 extern bool ra_unknown_matters(const RaRuleSet *rs, const RaScore *score);

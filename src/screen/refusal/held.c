@@ -35,17 +35,33 @@
 #include "base/extension.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
+#include "screen/details.h"
 #include "screen/refusal/held.h"
 #include "screen/refusal/review.h"
+
+/* The hits that a screen has found.  An approval covers them if its alert has these rules and pairs. */
+typedef struct Hits
+{
+	const RaScreen *screen;
+	Datum		rules;			/* text[]: the names of the rules that have found them */
+	Datum		pairs;			/* text[]: see RaHits */
+	bool		known;			/* false if they could not be read */
+} Hits;
 
 /* The latest transaction that has called ra_held_note_insert() */
 static FullTransactionId inserting = {0};
 
-static char *find_by_terms(int32 stream_id, Datum terms, char **key);
+static Datum terms_of(const RaScreen *screen, RaTermsKind kind);
+static RaTermsKind terms_kind(const RaScreen *screen);
+static char *stored_key(const RaScreen *screen);
+static char *find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms);
 static char *find_by_key(int32 stream_id, char **key);
-static char *read_review(Relation rel, SysScanDesc scan, int32 stream_id, char **key);
+static HeapTuple next_in_force(Relation rel, SysScanDesc scan, int32 stream_id);
+static char *read_review(Relation rel, HeapTuple tuple, char **key);
 static Datum column_value(HeapTuple tuple, TupleDesc desc, const char *name);
 static bool use_approval(const RaScreen *screen, const char *key, Datum terms);
+static Hits find_hits(const RaScreen *screen);
+static void find_pairs(void *arg);
 
 
 void
@@ -54,8 +70,29 @@ ra_held_note_insert(void)
 	inserting = GetTopFullTransactionId();
 }
 
-RaTermsKind
-ra_held_terms_kind(const RaScreen *screen)
+Datum
+ra_held_terms(const RaScreen *screen)
+{
+	return terms_of(screen, terms_kind(screen));
+}
+
+/* Return the digest of the screened row's terms, followed by those of its details */
+static Datum
+terms_of(const RaScreen *screen, RaTermsKind kind)
+{
+	int			level = ra_ruleset_settings(screen->rs);
+	StringInfoData terms;
+
+	initStringInfo(&terms);
+	appendBinaryStringInfo(&terms, VARDATA(DatumGetPointer(ra_terms_digest(screen->rs, &screen->row, kind))), RA_TERMS_SIZE);
+	ra_settings_leave(level);
+	ra_append_details(screen, &terms);
+	return PointerGetDatum(cstring_to_text_with_len(terms.data, terms.len));
+}
+
+/* Is a retry of the screened row known by the row's key? */
+static RaTermsKind
+terms_kind(const RaScreen *screen)
 {
 	TupleTableSlot *old = screen->replaced;
 	bool		isnull;
@@ -75,29 +112,19 @@ ra_held_terms_kind(const RaScreen *screen)
 void
 ra_held_apply_review(RaScreen *screen)
 {
-	int			level = ra_ruleset_settings(screen->rs);
-	Datum		terms = ra_terms_digest(screen->rs, &screen->row, ra_held_terms_kind(screen));
-	Datum		row_terms = ra_terms_digest(screen->rs, &screen->row, RA_TERMS_OF_ROW);
-	char	   *key = NULL;
+	char	   *key = screen->replaced != NULL ? stored_key(screen) : NULL;
 	const char *state = NULL;
-
-	ra_settings_leave(level);
-	if (screen->replaced != NULL)
-	{
-		level = ra_settings_enter();
-		key = ra_key_text(&screen->rs->fs, &screen->old_row);
-		ra_settings_leave(level);
-	}
+	Datum		terms = (Datum) 0;
 
 	/* the updated row's own review comes first; if it is an approval, the terms must still match */
 	if (key != NULL)
 		state = find_by_key(screen->stream_id, &key);
-	if (state == NULL || strcmp(state, "approved") == 0)
-	{
-		if (state != NULL && find_by_terms(screen->stream_id, row_terms, &key) != NULL)
-			terms = row_terms;
-		state = find_by_terms(screen->stream_id, terms, &key);
-	}
+	if (screen->question.at_payout && screen->decision == RA_APPROVE && (state == NULL || strcmp(state, "approved") == 0))
+		return;
+	if (state != NULL && strcmp(state, "approved") == 0)
+		state = find_by_terms(screen, RA_TERMS_OF_ROW, &key, &terms);
+	if (state == NULL)
+		state = find_by_terms(screen, terms_kind(screen), &key, &terms);
 	if (state == NULL)
 		return;
 	if (strcmp(state, "approved") == 0)
@@ -114,18 +141,53 @@ ra_held_apply_review(RaScreen *screen)
 	screen->decision = screen->held ? RA_REVIEW : RA_DENY;
 }
 
-/* Return the state of the review that has these terms and is in force, and set *key; or return NULL */
+/* Return the key of the row that an UPDATE replaces */
 static char *
-find_by_terms(int32 stream_id, Datum terms, char **key)
+stored_key(const RaScreen *screen)
+{
+	int			level = ra_settings_enter();
+	char	   *key = ra_key_text(&screen->rs->fs, &screen->old_row);
+
+	ra_settings_leave(level);
+	return key;
+}
+
+/*
+ * Return the state of the review in force whose attempt the screened row repeats, and set *key and *terms to those of
+ * the review.  Returns NULL if there is none.  If a review differs only in a detail, screen->changed_detail names that.
+ */
+static char *
+find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
 {
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
-	Oid			index = ra_extension_relid("review_terms");
-	ScanKeyData by_terms;
+	AttrNumber	attno = (AttrNumber) SPI_fnumber(rel->rd_att, "terms");
+	int			level = ra_ruleset_settings(screen->rs);
+	Datum		lowest = ra_terms_digest(screen->rs, &screen->row, kind);
+	char		highest[RA_TERMS_SIZE + RA_DETAIL_SIZE];
+	Datum		own = (Datum) 0;
+	char	   *state = NULL;
+	ScanKeyData range[2];
+	SysScanDesc scan;
+	HeapTuple	tuple;
 
-	ScanKeyInit(&by_terms, (AttrNumber) SPI_fnumber(rel->rd_att, "terms"), BTEqualStrategyNumber,
-				F_BYTEAEQ, terms);
-	return read_review(rel, systable_beginscan(rel, index, true, SnapshotSelf, 1, &by_terms),
-					   stream_id, key);
+	ra_settings_leave(level);
+	memset(highest, 0xff, sizeof(highest));
+	memcpy(highest, VARDATA(DatumGetPointer(lowest)), RA_TERMS_SIZE);
+	ScanKeyInit(&range[0], attno, BTGreaterEqualStrategyNumber, F_BYTEAGE, lowest);
+	ScanKeyInit(&range[1], attno, BTLessEqualStrategyNumber, F_BYTEALE,
+				PointerGetDatum(cstring_to_text_with_len(highest, sizeof(highest))));
+	scan = systable_beginscan(rel, ra_extension_relid("review_terms"), true, SnapshotSelf, 2, range);
+	while (state == NULL && (tuple = next_in_force(rel, scan, screen->stream_id)) != NULL)
+	{
+		if (own == (Datum) 0)
+			own = terms_of(screen, kind);
+		*terms = PointerGetDatum(DatumGetByteaPCopy(column_value(tuple, rel->rd_att, "terms")));
+		if (ra_has_reviewed_details(screen, *terms, own, &screen->changed_detail))
+			state = read_review(rel, tuple, key);
+	}
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return state;
 }
 
 /* Return the state of the review of a held attempt with this key, or NULL if none is in force */
@@ -135,40 +197,49 @@ find_by_key(int32 stream_id, char **key)
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
 	AttrNumber	id = (AttrNumber) SPI_fnumber(rel->rd_att, "event_id");
 	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple	tuple;
+	char	   *state;
 
 	ScanKeyInit(&keys[0], (AttrNumber) SPI_fnumber(rel->rd_att, "stream_id"), BTEqualStrategyNumber,
 				F_INT4EQ, Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], id, BTEqualStrategyNumber, F_TEXTEQ,
 				DirectFunctionCall1(ra_event_id_fn, CStringGetTextDatum(*key)));
 	keys[1].sk_collation = TupleDescAttr(rel->rd_att, id - 1)->attcollation;
-	return read_review(rel,
-					   systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys),
-					   stream_id, key);
-}
-
-/*
- * Return the state of the first review of a held attempt that is in force, and end the scan.  With
- * SnapshotSelf, the scan sees the latest commits at any isolation level, and takes no predicate locks.
- */
-static char *
-read_review(Relation rel, SysScanDesc scan, int32 stream_id, char **key)
-{
-	TupleDesc	desc = RelationGetDescr(rel);
-	char	   *state = NULL;
-	HeapTuple	tuple;
-
-	while (state == NULL && (tuple = systable_getnext(scan)) != NULL)
-	{
-		if (DatumGetInt32(column_value(tuple, desc, "stream_id")) != stream_id ||
-			heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc) ||
-			DatumGetTimestampTz(column_value(tuple, desc, "in_force_until")) < GetCurrentTimestamp())
-			continue;
-		state = TextDatumGetCString(column_value(tuple, desc, "state"));
-		*key = TextDatumGetCString(column_value(tuple, desc, "event_key"));
-	}
+	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys);
+	tuple = next_in_force(rel, scan, stream_id);
+	state = tuple != NULL ? read_review(rel, tuple, key) : NULL;
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
 	return state;
+}
+
+/*
+ * Return the scan's next review of a held attempt that is in force, or NULL.  With SnapshotSelf, the scan sees the latest
+ * commits at any isolation level, and takes no predicate locks.
+ */
+static HeapTuple
+next_in_force(Relation rel, SysScanDesc scan, int32 stream_id)
+{
+	TupleDesc	desc = RelationGetDescr(rel);
+	HeapTuple	tuple;
+
+	while ((tuple = systable_getnext(scan)) != NULL)
+	{
+		if (DatumGetInt32(column_value(tuple, desc, "stream_id")) == stream_id &&
+			!heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc) &&
+			DatumGetTimestampTz(column_value(tuple, desc, "in_force_until")) >= GetCurrentTimestamp())
+			break;
+	}
+	return tuple;
+}
+
+/* Return the state of a review, and set *key */
+static char *
+read_review(Relation rel, HeapTuple tuple, char **key)
+{
+	*key = TextDatumGetCString(column_value(tuple, rel->rd_att, "event_key"));
+	return TextDatumGetCString(column_value(tuple, rel->rd_att, "state"));
 }
 
 /* Return a column of table review that is not NULL */
@@ -185,24 +256,61 @@ static bool
 use_approval(const RaScreen *screen, const char *key, Datum terms)
 {
 	static SPIPlanPtr plan = NULL;
-	ArrayBuildState *hits = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	Hits		hits = find_hits(screen);
+
+	return hits.known &&
+		ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4, $5)", 5,
+					   (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID},
+					   (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(key), terms, hits.rules, hits.pairs});
+}
+
+bool
+ra_approval_covers(const RaScreen *screen)
+{
+	static SPIPlanPtr plan = NULL;
+	Hits		hits = find_hits(screen);
+
+	return hits.known &&
+		ra_review_call(&plan, "SELECT risk_alert_internal._approval_covers($1, $2, $3, $4)", 4,
+					   (Oid[]) {INT4OID, TEXTOID, TEXTARRAYOID, TEXTARRAYOID},
+					   (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(stored_key(screen)), hits.rules,
+								  hits.pairs});
+}
+
+/* Return the screened row's hits on lists */
+static Hits
+find_hits(const RaScreen *screen)
+{
+	ArrayBuildState *rules = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	Hits		hits = {screen};
 
 	for (int i = 0; screen->scored && i < screen->score.nfired; i++)
 	{
 		const RaRule *rule = ra_score_fired(screen->rs, &screen->score, i);
 
 		if (rule->hit_references != 0)
-			(void) accumArrayResult(hits, CStringGetTextDatum(rule->expr.name), false, TEXTOID,
-									CurrentMemoryContext);
+			(void) accumArrayResult(rules, CStringGetTextDatum(rule->expr.name), false, TEXTOID, CurrentMemoryContext);
 	}
-	return ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4)", 4,
-						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID},
-						  (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(key), terms,
-									 makeArrayResult(hits, CurrentMemoryContext)});
+	hits.known = rules->nelems == 0 || ra_attempt(GetUserId(), find_pairs, &hits) == NULL;
+	hits.rules = makeArrayResult(rules, CurrentMemoryContext);
+	if (hits.pairs == (Datum) 0)
+		hits.pairs = PointerGetDatum(construct_empty_array(TEXTOID));
+	return hits;
+}
+
+/* A step of ra_attempt(): set Hits.pairs */
+static void
+find_pairs(void *arg)
+{
+	Hits	   *hits = arg;
+	int			level = ra_settings_enter_scoring();
+
+	hits->pairs = ra_hits(hits->screen->rs, &hits->screen->score, RA_MAX_HITS).pairs;
+	ra_settings_leave(level);
 }
 
 bool
-ra_held_open_review(RaAlertDraft *draft, const char *terms, TimestampTz refused_at)
+ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz refused_at)
 {
 	static SPIPlanPtr plan = NULL;
 
@@ -212,6 +320,6 @@ ra_held_open_review(RaAlertDraft *draft, const char *terms, TimestampTz refused_
 						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, BYTEAOID, TIMESTAMPTZOID},
 						  (Datum[]) {Int32GetDatum(draft->stream_id), draft->key,
 									 TimestampTzGetDatum(draft->time), Int64GetDatum(draft->wait),
-									 PointerGetDatum(cstring_to_text_with_len(terms, RA_TERMS_SIZE)),
+									 PointerGetDatum(cstring_to_text_with_len(terms, len)),
 									 TimestampTzGetDatum(refused_at)});
 }

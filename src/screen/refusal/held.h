@@ -9,14 +9,17 @@
 
 #include "screen/state.h"
 
-/* Bytes of the terms that a held refusal carries: a digest from ra_terms_digest() */
+/* Bytes with which the terms of a held refusal begin: a digest from ra_terms_digest().  See also details.c. */
 #define RA_TERMS_SIZE 32
 
 /* Record that this transaction inserts a payment */
 extern void ra_held_note_insert(void);
 
-/* Return what identifies a retry of the screened row */
-extern RaTermsKind ra_held_terms_kind(const RaScreen *screen);
+/* Return what identifies a retry of the screened row, as a bytea */
+extern Datum ra_held_terms(const RaScreen *screen);
+
+/* Has the stored row an approval, and has its analyst seen all hits that the screen has found now? */
+extern bool ra_approval_covers(const RaScreen *screen);
 
 /* If an earlier attempt with the row's terms, or to update the same row, has a review, let that decide */
 extern void ra_held_apply_review(RaScreen *screen);
@@ -25,6 +28,6 @@ extern void ra_held_apply_review(RaScreen *screen);
  * In the worker, open the review of a held refusal whose alert is about to be written.  Returns
  * false if an earlier attempt has one.
  */
-extern bool ra_held_open_review(RaAlertDraft *draft, const char *terms, TimestampTz refused_at);
+extern bool ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz refused_at);
 
 #endif							/* RA_SCREEN_HELD_H */

@@ -36,8 +36,10 @@ static const char *table_name(const RaScreen *screen);
 static const char *find_remedy(const RaScreen *screen);
 static void count_failure(RaScreen *screen);
 static bool may_lose_row(const RaScreen *screen);
+static char *name_row(const RaScreen *screen);
 static char *key_of(const RaScreen *screen);
 pg_noreturn static void raise_held(int32 stream_id, const char *table, const char *key, const char *then);
+static void record_refusal(RaScreen *screen, bool skip);
 static void log_refusal(void *arg);
 static void describe_reasons(void *arg);
 static void write_reasons(void *arg);
@@ -152,6 +154,8 @@ find_remedy(const RaScreen *screen)
 static void
 count_failure(RaScreen *screen)
 {
+	if (screen->dry_run)
+		return;
 	ra_screen_count(screen->stream_id, RA_SCREEN_FAILED);
 	ra_screen_error(screen->stream_id, screen->failure, screen->errcode,
 					!screen->scored || screen->overdue || ra_unknown_matters(screen->rs, &screen->score));
@@ -165,8 +169,7 @@ ra_screen_refuse(RaScreen *screen)
 	const char *limit = ra_limits_refusing(screen);
 
 	Assert(ra_screen_refuses(screen));
-	ra_screen_describe(screen, log_refusal, screen);
-	ra_screen_count(screen->stream_id, skip ? RA_SCREEN_SKIPPED : RA_SCREEN_REFUSED);
+	record_refusal(screen, skip);
 	if (skip)
 		return;
 	if (ra_awaited_result != NULL)
@@ -182,7 +185,7 @@ ra_screen_refuse(RaScreen *screen)
 	ereport(ERROR,
 			(errcode(RA_ERRCODE_REFUSED),
 			 errmsg("a row of table \"%s\" is refused", table_name(screen)),
-			 errdetail("%s", screen->reasons),
+			 errdetail("%s%s", screen->reasons, name_row(screen)),
 			 limit != NULL ? err_generic_string(PG_DIAG_CONSTRAINT_NAME, limit) : 0,
 			 screen->options.on_deny != RA_DENY_SKIP ?
 			 (screen->scored ? 0 : errhint("%s", remedy)) :
@@ -197,10 +200,17 @@ ra_screen_hold(RaScreen *screen)
 {
 	char	   *key = key_of(screen);
 
-	ra_screen_describe(screen, log_refusal, screen);
-	ra_screen_count(screen->stream_id, RA_SCREEN_REFUSED);
+	if (screen->dry_run && screen->review_key == NULL)
+		ereport(ERROR,
+				(errcode(RA_ERRCODE_HELD),
+				 errmsg("a row of table \"%s\" needs a review", table_name(screen)),
+				 errdetail("It needs a review, which opens when the payment is attempted.")));
+	record_refusal(screen, false);
 	ra_result_record_refusal(screen, key);
 	raise_held(screen->stream_id, table_name(screen), key,
+			   screen->changed_detail != NULL && screen->review_key == NULL ?
+			   psprintf("Column \"%s\" differs from the earlier version of this payment, so that it needs a review of its own. "
+						"If the column does not say who is paid, declare the stream's parties", screen->changed_detail) :
 			   screen->rs->lifecycle.generates_keys || screen->replaced != NULL ?
 			   "Repeat the statement once it is approved" :
 			   "Repeat the statement with the same key once it is approved");
@@ -217,8 +227,17 @@ ra_refuse_payout(int32 stream_id, Relation rel, TupleTableSlot *row, RaDecision 
 	ereport(ERROR,
 			(errcode(RA_ERRCODE_REFUSED),
 			 errmsg("a row of table \"%s\" is refused", table),
-			 errdetail("Event \"%s\" has been denied, and cannot be paid.", key),
+			 errdetail("It has been denied, and cannot be paid.\nEvent: %s", key),
 			 errhint("Make it void, and insert a new payment.")));
+}
+
+/* Return the last line of a refusal's detail, which names the row as the error for a held one does */
+static char *
+name_row(const RaScreen *screen)
+{
+	const RaStreamRow *stream = ra_read_stream(screen->stream_id, NULL);
+
+	return stream != NULL ? psprintf("\nEvent: %s", ra_stored_key(stream, screen->slot)) : "";
 }
 
 /* Return the key under which the row is reviewed or refused; NULL if the row could not be read */
@@ -248,6 +267,16 @@ raise_held(int32 stream_id, const char *table, const char *key, const char *then
 					 quote_literal_cstr(ra_read_stream(stream_id, NULL)->name), quote_literal_cstr(key), then)));
 }
 
+/* Log and count a row that is refused, held or skipped */
+static void
+record_refusal(RaScreen *screen, bool skip)
+{
+	if (screen->dry_run)
+		return;
+	ra_screen_describe(screen, log_refusal, screen);
+	ra_screen_count(screen->stream_id, skip ? RA_SCREEN_SKIPPED : RA_SCREEN_REFUSED);
+}
+
 /* Add the row to the log of refused rows */
 static void
 log_refusal(void *arg)
@@ -263,7 +292,7 @@ log_refusal(void *arg)
 		.read = screen->answer.read,
 		.alerts = screen->would_mark,
 		.held = screen->held && screen->review_key == NULL,
-		.terms_kind = ra_held_terms_kind(screen),
+		.terms = screen->held && screen->review_key == NULL ? ra_held_terms(screen) : (Datum) 0,
 		.repeated = screen->review_key != NULL,
 		.error = screen->failure
 	});

@@ -4,11 +4,13 @@
  *
  * pass_once() stores the values that the rules read of the refused row, except its key and its
  * times.  The next row with these values uses the pass, in its own transaction, so a rollback gives
- * the pass back.  Only rows that would be stopped look for one.
+ * the pass back.  Only rows that would be stopped look for one.  A used pass records the row and the rules that it
+ * has lifted, so that these do not stop the same row at its payout.
  */
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 
 #include "features/define/json.h"
@@ -17,6 +19,8 @@
 #include "rules/score/decision.h"
 #include "screen/refusal/passes.h"
 #include "screen/refusal/review.h"
+
+static Datum lifted_rules(const RaScreen *screen);
 
 void
 ra_apply_pass(RaScreen *screen)
@@ -36,8 +40,8 @@ ra_apply_pass(RaScreen *screen)
 	level = ra_settings_enter();
 	event = ra_with_currency(ra_row_json(&screen->rs->fs, &screen->row, RA_REFUSED_TEXT_MAX), screen->slot);
 	ra_settings_leave(level);
-	if (!ra_review_call(&plan, "SELECT risk_alert_internal._use_pass($1, $2)", 2, (Oid[]) {TEXTOID, JSONBOID},
-						(Datum[]) {CStringGetTextDatum(screen->rs->fs.name), JsonbPGetDatum(event)}))
+	if (!ra_review_call(&plan, "SELECT risk_alert_internal._use_pass($1, $2, $3)", 3, (Oid[]) {TEXTOID, JSONBOID, TEXTARRAYOID},
+						(Datum[]) {CStringGetTextDatum(screen->rs->fs.name), JsonbPGetDatum(event), lifted_rules(screen)}))
 		return;
 	screen->decision = RA_APPROVE;
 	screen->excuse = RA_RULING_PASSED;
@@ -46,4 +50,34 @@ ra_apply_pass(RaScreen *screen)
 
 	/* a denied row is not compared with later rows, so check the limits again once it is stored */
 	screen->question.limits = RA_LIMITS_LATER;
+}
+
+bool
+ra_pass_has_covered(const RaScreen *screen)
+{
+	static SPIPlanPtr plan = NULL;
+
+	return screen->rs->has_passes && screen->score.decision == RA_DENY && bms_is_empty(screen->score.unknown) &&
+		!ra_is_binding(screen->rs, &screen->score) &&
+		ra_review_call(&plan, "SELECT risk_alert_internal._pass_has_covered($1, $2)", 2, (Oid[]) {TEXTOID, TEXTARRAYOID},
+					   (Datum[]) {CStringGetTextDatum(screen->rs->fs.name), lifted_rules(screen)});
+}
+
+/* Return a text[] with the row's key, followed by the names of the rules that speak against the row */
+static Datum
+lifted_rules(const RaScreen *screen)
+{
+	int			level = ra_settings_enter();
+	ArrayBuildState *names = accumArrayResult(NULL, CStringGetTextDatum(ra_key_text(&screen->rs->fs, &screen->row)), false,
+											  TEXTOID, CurrentMemoryContext);
+
+	ra_settings_leave(level);
+	for (int i = 0; i < screen->score.nfired; i++)
+	{
+		const RaRule *rule = ra_score_fired(screen->rs, &screen->score, i);
+
+		if (ra_rule_accuses(rule))
+			(void) accumArrayResult(names, CStringGetTextDatum(rule->expr.name), false, TEXTOID, CurrentMemoryContext);
+	}
+	return makeArrayResult(names, CurrentMemoryContext);
 }

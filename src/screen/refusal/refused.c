@@ -51,6 +51,7 @@
 #include "rules/score/score.h"
 #include "runtime/shmem.h"
 #include "screen/counters.h"
+#include "screen/details.h"
 #include "screen/refusal/held.h"
 #include "screen/refusal/refusal_file.h"
 #include "screen/refusal/refused.h"
@@ -117,11 +118,18 @@ typedef struct Note
 {
 	uint32		size;			/* including the varlena values */
 	bool		read;			/* see RaRefusal */
-	bool		held;			/* see RaRefusal; this byte is zero in the files of 0.5 */
+	uint8		held;			/* 0 unless RaRefusal.held; else 1, plus the number of details in the terms */
 	int			text_max;		/* see RaRefusedEvent */
 	bool		isnull[FIELDS];
 	Datum		values[FIELDS]; /* for a varlena, its offset in the note */
 } Note;
+
+/* Return the bytes of the terms that follow a note in its file */
+static inline int
+terms_size(const Note *note)
+{
+	return note->held > 0 ? RA_TERMS_SIZE + (note->held - 1) * RA_DETAIL_SIZE : 0;
+}
 
 /* The argument and the results of describe() */
 typedef struct Description
@@ -130,7 +138,6 @@ typedef struct Description
 	bool		plain;			/* true to leave out the row's values */
 	Note	   *note;
 	RaAlertDraft *draft;		/* its alert, or NULL */
-	Datum		terms;			/* digest of a held payment's terms */
 } Description;
 
 /* A file that the worker is writing to the tables */
@@ -284,7 +291,7 @@ describe(void *arg)
 
 	note->size = MAXALIGN(sizeof(Note));
 	note->read = refusal->read;
-	note->held = refusal->held;
+	note->held = refusal->held ? 1 + (VARSIZE(DatumGetPointer(refusal->terms)) - VARHDRSZ - RA_TERMS_SIZE) / RA_DETAIL_SIZE : 0;
 	memset(note->isnull, true, sizeof(note->isnull));
 	put(note, STREAM_ID, Int32GetDatum(refusal->stream_id));
 	put(note, REFUSED_AT, TimestampTzGetDatum(GetCurrentTimestamp()));
@@ -316,8 +323,6 @@ describe(void *arg)
 	/* a text longer than NOTE_MAX makes the row too large, so put() omits it */
 	if (event != NULL && ra_clipped_columns(&rs->fs, event, note->text_max) != NULL)
 		put(note, WHOLE, JsonbPGetDatum(ra_with_currency(ra_row_json(&rs->fs, refusal->row, NOTE_MAX), refusal->slot)));
-	if (refusal->held)
-		description->terms = ra_terms_digest(rs, refusal->row, refusal->terms_kind);
 	description->draft = refusal->repeated ? NULL : draft_alert(description, note);
 	ra_settings_leave(level);
 	description->note = note;
@@ -383,7 +388,7 @@ keep_in_file(RaDatabase *db, const Description *description)
 	initStringInfo(&data);
 	appendBinaryStringInfo(&data, (const char *) description->note, (int) description->note->size);
 	if (description->note->held)
-		appendBinaryStringInfo(&data, VARDATA(DatumGetPointer(description->terms)), RA_TERMS_SIZE);
+		appendBinaryStringInfo(&data, VARDATA(DatumGetPointer(description->refusal->terms)), terms_size(description->note));
 	appendBinaryStringInfo(&data, alert, (int) len);
 	if (!ra_refusal_file_write(stream_id, &data))
 		ereport(ERROR,
@@ -826,12 +831,12 @@ raise_alert(void *arg)
 	if (SPI_processed > 0)
 		return;
 	ra_alert_begin();
-	alert_at = note->size + (note->held ? RA_TERMS_SIZE : 0);
+	alert_at = note->size + terms_size(note);
 	draft = ra_alert_unpack(data->data + alert_at, data->len - alert_at, &counters);
 	ra_alert_of_refusal(draft, note->isnull[EVENT] ? (Datum) 0 :
 						PointerGetDatum(data->data + note->values[EVENT]));
 	if (!note->held ||
-		ra_held_open_review(draft, data->data + note->size, DatumGetTimestampTz(note->values[REFUSED_AT])))
+		ra_held_open_review(draft, data->data + note->size, terms_size(note), DatumGetTimestampTz(note->values[REFUSED_AT])))
 		ra_alert_add(draft);
 	(void) ra_alert_write(true);
 	file->note = note;

@@ -35,7 +35,7 @@ typedef struct RaRefusal
 	bool		read;			/* true if some of its windows were not in the cache */
 	bool		alerts;			/* raise an alert even without alert_on_refusal */
 	bool		held;			/* true to open a review of the row; rs must be set */
-	RaTermsKind terms_kind;		/* what identifies a retry, if "held" is set */
+	Datum		terms;			/* what identifies a retry, if "held" is set; see ra_held_terms() */
 	bool		repeated;		/* true if an earlier attempt has a review, so raise no alert */
 	const char *error;			/* why scoring or a rule failed, or NULL */
 } RaRefusal;

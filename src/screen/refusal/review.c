@@ -101,6 +101,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	bool		waits;
 	bool		has_moved = false;
 	bool		unscored_change = false;
+	bool		judged = screened->alert != RA_RULING_NONE;
 	RaFedChange fed = ra_fed_change_take();
 
 	if (fed.reason != NULL)
@@ -115,8 +116,12 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		return;
 	if (transition != NULL)
 	{
-		if (ra_is_writing_verdict(stream_id) ||
-			!follow_transition(stream_id, rel, trigger, old, row, transition, screened))
+		if (ra_is_writing_verdict(stream_id))
+			return;
+
+		/* the screen may have stopped the row for a change that is no part of its terms */
+		judged |= expected && old != NULL && !ra_is_marked(rel, trigger, old, RA_REVIEW);
+		if (!follow_transition(stream_id, rel, trigger, old, row, transition, screened) && !judged)
 			return;
 	}
 	else if (old != NULL && !ra_is_writing_verdict(stream_id))

@@ -1,11 +1,14 @@
 /*
  * upsert.c
- *	  Tells the retry of an INSERT ... ON CONFLICT from a new payment.
+ *	  Tells the retry of an INSERT ... ON CONFLICT, and other harmless updates, from a new payment.
  *
  * If ON CONFLICT DO UPDATE changes a stored row, that change is screened as an update, by an INSERT
  * trigger too.  It is a retry, and keeps its decision, if it changes nothing that active rules
  * read, or only brings a new event time or key that does no harm.  If further screens fire for the
  * update, each accepts the decision of an earlier one that is at least as strict.
+ *
+ * Any update that the rules would stop keeps its decision too, if they would stop the stored row for the same reasons,
+ * and the update adds nothing to these.
  */
 #include "postgres.h"
 
@@ -88,7 +91,8 @@ ra_upsert_is_screened(RaScreen *screen, const RaScreening *statement, const Trig
 static bool
 is_as_strict(const RaScreenOptions *a, const RaScreenOptions *b)
 {
-	return a->on_deny >= b->on_deny && a->on_failure >= b->on_failure &&
+	return a->on_deny >= b->on_deny && (a->on_failure == b->on_failure || a->on_failure == RA_FAIL_CLOSED ||
+										b->on_failure == RA_FAIL_OPEN) &&
 		(b->concurrency == RA_CONCURRENCY_COMMITTED ||
 		 (a->concurrency == b->concurrency && same_entities(a->entities, b->entities))) &&
 		(b->score_attno == 0 || a->score_attno == b->score_attno) &&
@@ -179,6 +183,33 @@ identifying_columns(const RaScreen *screen)
 }
 
 bool
+ra_update_may_be_no_worse(const RaScreen *screen)
+{
+	const RaScore *score = &screen->score;
+
+	if (screen->decision == RA_APPROVE || screen->unguarded || !ra_screen_is_complete(screen) ||
+		screen->slot == screen->replaced || screen->question.at_payout ||
+		(screen->has_lifecycle && ra_is_judged(&screen->transition)))
+		return false;
+	if (screen->answer.adds_nothing)
+		return true;
+	for (int i = 0; i < score->nfired; i++)
+	{
+		const RaRule *rule = ra_score_fired(screen->rs, score, i);
+
+		if (rule->points >= 0 && bms_is_member(score->fired[i], screen->answer.aggravated) &&
+			(rule->points > 0 || rule->decision != RA_APPROVE))
+			return false;
+
+		/* the row may owe its decision to an approval that no longer covers it */
+		if (screen->changed_detail != NULL && !ra_rule_denies(screen->rs, rule) && ra_rule_accuses(rule))
+			return false;
+	}
+	return !bms_overlap(score->unknown, screen->answer.aggravated) &&
+		(screen->changed_detail == NULL || bms_is_empty(score->unknown));
+}
+
+bool
 ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored)
 {
 	bool		attempts = false;
@@ -192,7 +223,7 @@ ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored)
 	fired = fired_rules(screen, &attempts);
 	before = fired_rules(stored, &unused);
 	if (stored->decision >= screen->decision)
-		return bms_is_subset(fired, before);
+		return bms_is_subset(fired, before) && bms_is_subset(screen->score.unknown, stored->score.unknown);
 
 	/* a rule that has failed, or that no longer subtracts points, may be the cause too */
 	return attempts && screen->score.failed < 0 && bms_equal(fired, before);
@@ -229,7 +260,7 @@ reads_only_attempts(const RaFeatureSet *fs, const RaRule *rule)
 HeapTuple
 ra_upsert_pass_retry(RaScreen *screen, const RaScreening *statement, const TriggerData *call)
 {
-	if (blanks_result(screen))
+	if (screen->has_lifecycle || blanks_result(screen))
 	{
 		screen->tuple = ra_mark_generated(screen, ra_mark_as_stored(screen, screen->replaced));
 		screen->slot = ra_screen_slot(screen->rel, screen->tuple);

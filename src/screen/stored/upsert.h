@@ -31,8 +31,11 @@ extern void ra_upsert_remember(RaScreening *statement, const TriggerData *call, 
  */
 extern bool ra_upsert_is_unchanged(RaScreen *screen, const TriggerData *call);
 
+/* Is a scored update not approved, although it adds nothing to what speaks against it? */
+extern bool ra_update_may_be_no_worse(const RaScreen *screen);
+
 /*
- * Is the result of an upserted row with a new time or key no worse than that of the stored row?  Rules over refused
+ * Is the result of such an update no worse than that of the stored row?  Rules over refused
  * attempts are left out: the retry of a stored payment is no further attempt, however many were made since.
  */
 extern bool ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored);

@@ -55,7 +55,7 @@ step cmany
 }
 
 session owner
-step committed	{ DO $$ BEGIN PERFORM risk_alert.add_screen('overlap', on_deny => 'skip'); END $$; }
+step committed	{ DO $$ BEGIN PERFORM risk_alert.add_screen('overlap', on_deny => 'skip', concurrency => 'committed'); END $$; }
 step pending	{ DO $$ BEGIN PERFORM risk_alert.add_screen('overlap', on_deny => 'skip', concurrency => 'pending'); END $$; }
 step share
 {

@@ -13,7 +13,7 @@ setup
 	SELECT risk_alert.create_feature('iso', 'spent', entity => 'card', aggregate => 'sum(amount)', within => '1 day');
 	SELECT risk_alert.create_rule('iso', 'much', 'spent > 500', points => 60);
 	SELECT risk_alert.create_rule('iso', 'limit', 'spent > 2000', points => 40);
-	SELECT risk_alert.add_screen('iso', decision_column => 'decision', on_deny => 'skip');
+	SELECT risk_alert.add_screen('iso', decision_column => 'decision', on_deny => 'skip', concurrency => 'committed');
 }
 teardown
 {

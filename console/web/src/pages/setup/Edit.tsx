@@ -35,7 +35,7 @@ function findProblem(kind: Target['kind'], saved: Options | null, set: Options):
   if (saved && Object.keys(set).length === 0) return 'Change something first.';
   if (hasWindow(kind) && !saved && !set.within && !set.since && !/first_seen/i.test(set.aggregate ?? ''))
     return 'Fill in “Within”, the length of the window.';
-  if (kind === 'screen' && (on_deny ?? 'mark') === 'mark' && !decision_column && !result_column && !score_column)
+  if (kind === 'screen' && on_deny === 'mark' && !decision_column && !result_column && !score_column)
     return 'This screen would neither refuse nor mark a denied row. Choose a column for the decision, or an error.';
   return undefined;
 }

@@ -108,6 +108,7 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       key: 'on_deny',
       label: 'A denied row',
       choices: [
+        ['', 'Is stored if a column gets its decision, and otherwise fails'],
         ['mark', 'Is stored with its decision'],
         ['error', 'Fails with an error'],
         ['skip', 'Is silently left out'],
@@ -117,6 +118,7 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       key: 'on_failure',
       label: 'If a rule cannot be evaluated',
       choices: [
+        ['safe', 'Decide as if it had fired'],
         ['open', 'The other rules decide'],
         ['review', 'Review the row'],
         ['closed', 'Deny the row'],
@@ -126,9 +128,9 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       key: 'concurrency',
       label: 'Concurrent rows',
       choices: [
-        ['committed', 'Are not seen'],
         ['pending', 'Count before they commit'],
         ['serial', 'Are waited for'],
+        ['committed', 'Are not seen'],
       ],
     },
     { key: 'timeout', label: 'Time limit per row', hint: 'Such as 50 ms' },
@@ -156,8 +158,8 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
       label: 'Updates',
       rare: true,
       choices: [
-        ['false', 'Are checked only against limits'],
         ['true', 'Are screened with all rules'],
+        ['false', 'Are checked only against limits'],
       ],
     },
     { key: 'skipped_column', label: 'Write skipped rules to', rare: true, among: outputs('S') },

@@ -1,17 +1,18 @@
 /*
- * deny.c
- *	  Determines which rules can affect whether an event is denied.
+ * stopping.c
+ *	  Determines which rules can affect whether a payment is denied or held.
  *
  * With deny_at 80, a rule of 100 points can affect the decision, and so can two rules of 40.  An
- * additional rule of 10 cannot, whichever of the others fire.
+ * additional rule of 10 cannot, whichever of the others fire.  The same goes for review_at, if a
+ * review does more than raise an alert.
  *
  * If a rule cannot affect the decision, no smaller rule can.  So rules are processed in descending
  * order of absolute points, tracking the set of possible sums.  A sum is dropped once the remaining
- * rules cannot move it across deny_at.  When no sum is left, the remaining rules are irrelevant.
+ * rules cannot move it across the threshold.  When no sum is left, the remaining rules are irrelevant.
  */
 #include "postgres.h"
 
-#include "rules/newrow/deny.h"
+#include "rules/newrow/stopping.h"
 #include "rules/score/score.h"
 
 #define MOST_POINTS 100
@@ -32,20 +33,27 @@ typedef struct Sums
 	int			take;
 } Sums;
 
-static int	find_points(const RaRuleSet *rs);
+static int	find_points(const RaRuleSet *rs, int threshold);
 static void add_rule(Sums *sums, const RaRule *rule);
-static bool drop_decided(Sums *sums, int deny_at);
+static bool drop_decided(Sums *sums, int threshold);
 
 int
-ra_deny_points(RaRuleSet *rs)
+ra_stopping_points(RaRuleSet *rs)
 {
-	if (rs->deny_points == 0)
-		rs->deny_points = find_points(rs);
-	return rs->deny_points;
+	if (rs->stopping_points == 0)
+	{
+		int			points = find_points(rs, rs->deny_at);
+
+		if (ra_heeds_reviews(rs))
+			points = Min(points, find_points(rs, rs->review_at));
+		rs->stopping_points = points > MOST_POINTS ? 1 : points;
+	}
+	return rs->stopping_points;
 }
 
+/* Return the least points of a rule that can move a score across the threshold; more than MOST_POINTS if none can */
 static int
-find_points(const RaRuleSet *rs)
+find_points(const RaRuleSet *rs, int threshold)
 {
 	Sums		sums = {0};
 	int			points = MOST_POINTS;
@@ -55,10 +63,12 @@ find_points(const RaRuleSet *rs)
 		if (ra_rule_weight(rule) > 0)
 			*(rule->points > 0 ? &sums.give : &sums.take) += abs(rule->points);
 	}
-	if (sums.give < rs->deny_at || rs->deny_at <= 0 || sums.take > MOST_TAKEN)
+	if (sums.give < threshold)
+		return MOST_POINTS + 1;
+	if (threshold <= 0 || sums.take > MOST_TAKEN)
 		return 1;
 	sums.least = -sums.take;
-	sums.n = rs->deny_at + 2 * sums.take;
+	sums.n = threshold + 2 * sums.take;
 	sums.possible = palloc0(sums.n * sizeof(bool));
 	sums.possible[-sums.least] = true;
 	for (; points > 1; points--)
@@ -68,7 +78,7 @@ find_points(const RaRuleSet *rs)
 			if (ra_rule_weight(rule) > 0 && abs(rule->points) == points)
 				add_rule(&sums, rule);
 		}
-		if (!drop_decided(&sums, rs->deny_at))
+		if (!drop_decided(&sums, threshold))
 			break;
 	}
 	pfree(sums.possible);
@@ -94,7 +104,7 @@ add_rule(Sums *sums, const RaRule *rule)
 
 /* Drop the sums whose outcome is already certain.  Returns true if any sum is left. */
 static bool
-drop_decided(Sums *sums, int deny_at)
+drop_decided(Sums *sums, int threshold)
 {
 	bool		any = false;
 
@@ -102,7 +112,7 @@ drop_decided(Sums *sums, int deny_at)
 	{
 		int			sum = sums->least + i;
 
-		sums->possible[i] &= sum + sums->give >= deny_at && sum - sums->take < deny_at;
+		sums->possible[i] &= sum + sums->give >= threshold && sum - sums->take < threshold;
 		any |= sums->possible[i];
 	}
 	return any;

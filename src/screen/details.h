@@ -1,0 +1,30 @@
+/*
+ * details.h
+ *	  What an approval covers in a stream that does not declare its parties.
+ */
+#ifndef RA_SCREEN_DETAILS_H
+#define RA_SCREEN_DETAILS_H
+
+#include "postgres.h"
+
+#include "lib/stringinfo.h"
+
+#include "screen/state.h"
+
+/* The bytes of one detail in the terms of a review, and how many details these can have */
+#define RA_DETAIL_SIZE 12
+#define RA_MOST_DETAILS 200
+
+/* Return the name of a detail that had a value and that the screened UPDATE changes, or NULL */
+extern const char *ra_changed_detail(const RaScreen *screen);
+
+/* Append a digest of each detail that the screened row has a value for.  "terms" must hold the digest of its terms. */
+extern void ra_append_details(const RaScreen *screen, StringInfo terms);
+
+/*
+ * Does an attempt repeat the one whose review has the terms "reviewed"?  Both are bytea from ra_append_details() with
+ * the same beginning.  If not, *differing is set to the name of a column that differs, if that is known.
+ */
+extern bool ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, const char **differing);
+
+#endif							/* RA_SCREEN_DETAILS_H */

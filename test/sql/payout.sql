@@ -1,0 +1,234 @@
+-- A payment is judged again when it becomes paid, or when an input of its rules changes
+\set VERBOSITY terse
+\pset tuples_only on
+\pset format unaligned
+SET client_min_messages = error;
+CREATE TABLE payees (id int PRIMARY KEY, name text, frozen bool NOT NULL DEFAULT false);
+INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 30) n;
+CREATE TABLE payouts (id int PRIMARY KEY, customer int, payee int, iban text, country text, reference text, amount numeric,
+                      status text NOT NULL DEFAULT 'new', origin text, decision text, at timestamptz NOT NULL DEFAULT now());
+CREATE INDEX ON payouts (customer, at);
+CREATE FUNCTION load_names(VARIADIC names text[]) RETURNS void LANGUAGE sql AS $$
+    SELECT risk_alert.add_sanctions_file('targets.simple.csv', convert_to(E'id,schema,name,aliases,birth_date,countries,identifiers\n' ||
+               string_agg(format('%s,Person,%s,,,pa,', i, name), E'\n'), 'UTF8')) FROM unnest(names) WITH ORDINALITY n (name, i);
+    SELECT risk_alert.load_sanctions('opensanctions') $$;
+
+-- Returns the decisions that a statement leaves, or its SQLSTATE, its limit, and the column that its hint names
+CREATE FUNCTION try(statement text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    result text;
+    hint text;
+BEGIN
+    EXECUTE format('WITH r AS (%s RETURNING *) SELECT string_agg(COALESCE(to_jsonb(r) ->> ''decision'', ''stored''), '' '') FROM r',
+                   statement) INTO result;
+    RETURN result;
+EXCEPTION WHEN OTHERS THEN
+    GET STACKED DIAGNOSTICS result = CONSTRAINT_NAME, hint = PG_EXCEPTION_HINT;
+    RETURN concat_ws(' ', SQLSTATE, NULLIF(result, ''), substring(hint, 'Column "\w+"'), CASE WHEN SQLSTATE NOT LIKE 'RA%' THEN SQLERRM END);
+END $$;
+CREATE FUNCTION accept(id int, amount numeric, customer int DEFAULT NULL) RETURNS text LANGUAGE sql
+    RETURN try(format('INSERT INTO payouts (id, customer, payee, iban, country, amount) VALUES (%s, %s, %1$s, ''XX%1$s'', ''DE'', %3$s)',
+                      id, COALESCE(customer, id), amount));
+CREATE FUNCTION change(id int, assignments text) RETURNS text LANGUAGE sql
+    RETURN try(format('UPDATE payouts SET %s WHERE id = %s', assignments, id));
+CREATE FUNCTION pay(id int) RETURNS text LANGUAGE sql RETURN change(id, 'status = ''sent''');
+CREATE FUNCTION approve(id int) RETURNS bool LANGUAGE sql AS $$
+    SELECT risk_alert.drain();
+    SELECT risk_alert.approve_event('payouts', id::text) $$;
+
+\o /dev/null
+SELECT risk_alert.watch('payouts', 'at', amount => 'amount', entity => 'customer');
+SELECT risk_alert.add_screen('payouts', decision_column => 'decision');
+SELECT risk_alert.set_lifecycle('payouts', paid => $$status IN ('sent', 'settled')$$, void => $$status = 'failed'$$,
+                                forced => $$origin = 'bank'$$);
+SELECT risk_alert.alter_stream('payouts', review_within => '1 day');
+SELECT risk_alert.create_reference('payouts', 'p', 'payees', 'p.id = event.payee');
+SELECT risk_alert.create_sanctions_rules('payouts', 'p.name');
+\o
+
+-- Without any sanctions list, a name cannot be checked
+SELECT accept(30, 5);
+SELECT load_names('Quorvane Metals');
+
+\o /dev/null
+SELECT risk_alert.create_list('mules');
+SELECT risk_alert.create_rule('payouts', 'mule', $$in_list('mules', iban)$$, decision => 'deny');
+SELECT risk_alert.create_rule('payouts', 'frozen', 'p.frozen', decision => 'deny');
+SELECT risk_alert.create_rule('payouts', 'closed', $$country = 'AQ'$$, decision => 'deny');
+SELECT risk_alert.create_rule('payouts', 'large', $$amount > 500 AND status <> 'failed'$$, decision => 'review');
+SELECT risk_alert.create_feature('payouts', 'payments', 'customer', 'count(*)', '1 day');
+SELECT risk_alert.create_rule('payouts', 'many', 'payments > 2', decision => 'deny');
+SELECT risk_alert.create_limit('payouts', 'daily', 'customer', 'amount', '1 day', 1000);
+\o
+
+-- A list, a referenced row, a block, a sanction and a confirmed fraud each stop an accepted payment
+SELECT string_agg(accept(n, 10), ' ') FROM generate_series(1, 7) n;
+\o /dev/null
+SELECT risk_alert.list_add('mules', 'XX1');
+UPDATE payees SET frozen = true WHERE id = 2;
+SELECT risk_alert.block_party('customer', 3, note => 'stolen');
+UPDATE payees SET name = 'Quorvane Metals' WHERE id = 4;
+SELECT risk_alert.report_fraud('payouts', '5', note => 'reported by the customer');
+UPDATE payees SET name = 'Oswin Tarnovek' WHERE id = 6;
+SELECT load_names('Quorvane Metals', 'Oswin Tarnovek');
+\o
+SELECT event_key, payable, decision, limit_name, replace(reason, E'\n', ' ') FROM risk_alert.payable('payouts', '{1,2,3,5,7,99}');
+SELECT event_key, payable, decision FROM risk_alert.payable('payouts', '{4,6}');
+SELECT risk_alert.drain();
+SELECT 'recorded by payable()', count(*) FROM risk_alert.refused_events WHERE stream = 'payouts';
+SELECT n, pay(n) FROM generate_series(1, 7) n;
+SELECT change(5, $$status = 'failed'$$), pay(5);
+SELECT * FROM risk_alert.payable('payouts', '{7}');
+
+-- A forced payout is never refused, and one that is allowed again passes
+SELECT change(2, $$status = 'sent', origin = 'bank'$$);
+SELECT risk_alert.list_remove('mules', 'XX1'), pay(1);
+
+-- An approval lifts the hits that its analyst has seen, and no later one
+UPDATE payees SET name = 'Oswin Tarnovik' WHERE id IN (8, 9);
+SELECT accept(8, 10), accept(9, 10);
+SELECT approve(8), approve(9), pay(8);
+SELECT load_names('Quorvane Metals', 'Oswin Tarnovek', 'Oswin Darnovik');
+SELECT * FROM risk_alert.payable('payouts', '{9}');
+SELECT pay(9), risk_alert.drain(), pay(9);
+SELECT * FROM risk_alert.payable('payouts', '{9}');
+SELECT approve(9);
+SELECT * FROM risk_alert.payable('payouts', '{9}');
+SELECT pay(9);
+
+-- A payment is not refused for its successors, nor asked for its review again
+SELECT accept(10, 10), accept(11, 10, 10), accept(12, 10, 10);
+UPDATE payouts SET origin = 'bank' WHERE id = 12;
+SELECT pay(10), pay(11), accept(13, 800);
+SELECT approve(13), change(13, $$status = 'sending'$$), change(13, 'amount = 700'), pay(13);
+
+-- A pass that has lifted a rule also lifts it at the payout, and no other rule
+SELECT risk_alert.list_add('mules', value) FROM unnest('{XX14,XX15}'::text[]) value;
+SELECT accept(14, 10), accept(15, 10), risk_alert.drain();
+SELECT risk_alert.pass_once('payouts', key, note => 'known to us') FROM unnest('{14,15}'::text[]) key;
+DELETE FROM payouts WHERE id IN (14, 15);
+SELECT accept(14, 10), accept(15, 10);
+UPDATE payees SET frozen = true WHERE id = 15;
+SELECT pay(14), pay(15);
+
+-- A rule's input is judged until the row is paid
+SELECT accept(16, 10), change(16, $$country = 'FR'$$), change(16, $$country = 'AQ'$$), pay(16);
+SELECT change(7, $$country = 'AQ'$$);
+
+-- Without declared parties, an approval covers the columns that had a value
+SELECT accept(17, 800), accept(18, 800);
+UPDATE payouts SET reference = 'first' WHERE id = 18;
+SELECT approve(17), approve(18);
+SELECT change(17, $$reference = 'filled in later'$$), pay(17);
+SELECT change(18, $$reference = 'other', status = 'sent'$$), risk_alert.drain(), approve(18);
+SELECT change(18, $$reference = 'third', status = 'sent'$$), change(18, $$reference = 'other', status = 'sent'$$);
+CREATE FUNCTION pay_at_once(reference text, origin text DEFAULT NULL) RETURNS text LANGUAGE sql
+    RETURN try(format('INSERT INTO payouts (id, customer, payee, amount, status, reference, origin) VALUES (19, 19, 19, 800, ''sent'', %L, %L)',
+                      reference, origin));
+SELECT pay_at_once('rent'), approve(19);
+SELECT pay_at_once(NULL), risk_alert.drain(), approve(19);
+SELECT pay_at_once('filled in', 'web');
+SELECT accept(20, 800), approve(20), change(20, $$iban = 'XX99'$$), pay(20);
+SELECT state, revision FROM risk_alert.reviews WHERE (stream, event_key) = ('payouts', '20');
+SELECT risk_alert.alter_stream('payouts', parties => '{"customer": "customer", "iban": "account"}');
+SELECT accept(21, 800), change(21, $$reference = 'first'$$), approve(21), change(21, $$reference = 'other'$$), pay(21);
+
+-- An old row that brings new money counts at the present
+INSERT INTO payouts (id, customer, payee, amount, status, at) VALUES
+    (22, 22, 22, 1, 'sent', now() - interval '2 days'), (23, 22, 22, 1, 'sent', now() - interval '4 days'),
+    (24, 22, 22, 300, 'failed', now() - interval '6 days'), (25, 22, 22, 1, 'sent', now() - interval '40 days');
+SELECT risk_alert.alter_rule('payouts', 'many', status => 'retired');
+SELECT change(22, 'amount = 400'), change(24, $$status = 'new'$$), change(23, 'amount = 400'), change(25, 'amount = 2');
+SELECT id, amount, at > now() - interval '1 hour' FROM payouts WHERE customer = 22 ORDER BY id;
+SELECT change(23, $$amount = 400, origin = 'bank'$$), risk_alert.drain();
+SELECT a.reasons -> 0 ->> 'text' FROM risk_alert.alerts a JOIN risk_alert.alert_events e USING (alert_id)
+ WHERE (a.stream, e.event_key) = ('payouts', '23');
+
+-- A row that takes room keeps its time
+SELECT change(22, $$at = now() - interval '2 days'$$), change(24, $$at = now() - interval '6 days', status = 'sent'$$),
+       change(22, $$at = now() + interval '2 days'$$);
+SELECT risk_alert.limit_left('payouts', 'daily', '{"customer": 22}');
+
+-- Filling in the party of a paid row only raises an alert
+SELECT try($$INSERT INTO payouts (id, customer, payee, amount, status) VALUES (26, 26, 26, 5, 'sent')$$);
+SELECT change(26, $$iban = 'XX14'$$), risk_alert.drain();
+SELECT rules FROM risk_alert.alert_events e JOIN risk_alert.alerts a USING (alert_id, rules) WHERE (a.stream, e.event_key) = ('payouts', '26');
+
+-- A later trigger that changes the payee of a payout is no way round the check
+CREATE FUNCTION redirect() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.payee := 15; RETURN NEW; END $$;
+SELECT accept(27, 10);
+CREATE TRIGGER zz_redirect BEFORE UPDATE ON payouts FOR EACH ROW EXECUTE FUNCTION redirect();
+SELECT pay(27);
+DROP TRIGGER zz_redirect ON payouts;
+
+-- The drafts of one call of payable() count each other, and an error names its row
+CREATE TYPE bill_state AS ENUM ('draft', 'open', 'done');
+CREATE TABLE bills (id int PRIMARY KEY, account int, amount numeric, state bill_state DEFAULT 'draft', done_by text, released timestamptz);
+CREATE INDEX ON bills (account, released);
+\o /dev/null
+SELECT risk_alert.watch('bills', 'released');
+SELECT risk_alert.create_limit('bills', 'daily', 'account', 'amount', '1 day', 1000);
+\o
+SELECT * FROM risk_alert.payable('bills', '{1}');
+SELECT risk_alert.set_lifecycle('bills', draft => $$state = 'draft'$$, paid => $$state = 'done' AND done_by IS NOT NULL$$);
+INSERT INTO bills VALUES (1, 1, 600), (2, 1, 600), (3, 1, 400), (4, 1, 1), (5, 2, 600);
+SELECT event_key, payable, decision, limit_name, replace(reason, E'\n', ' ') FROM risk_alert.payable('bills', '{1,2,3,4,5}');
+SELECT string_agg(event_key, ' ') FILTER (WHERE payable) FROM risk_alert.payable('bills', '{4,3,2,1}');
+SELECT count(*) FILTER (WHERE state = 'draft'), risk_alert.limit_left('bills', 'daily', '{"account": 1}') FROM bills;
+\set VERBOSITY default
+UPDATE bills SET state = 'done', done_by = 'run' WHERE id IN (1, 2);
+\set VERBOSITY terse
+UPDATE bills SET state = 'done', done_by = 'run'
+ WHERE id::text IN (SELECT event_key FROM risk_alert.payable('bills', '{1,2,3,4,5}') WHERE payable) RETURNING id;
+
+-- A limit that reads a referenced row is checked again
+CREATE TABLE orders (id int PRIMARY KEY, customer int, total numeric);
+CREATE TABLE charges (id int PRIMARY KEY, order_id int, paid bool NOT NULL DEFAULT false, at timestamptz NOT NULL DEFAULT now());
+CREATE INDEX ON orders (customer);
+CREATE INDEX ON charges (order_id, at);
+INSERT INTO orders VALUES (1, 1, 10), (2, 1, 900), (3, 2, 10), (4, 2, 900);
+\o /dev/null
+SELECT risk_alert.watch('charges', 'at');
+SELECT risk_alert.create_reference('charges', 'o', 'orders', 'o.id = event.order_id');
+SELECT risk_alert.set_lifecycle('charges', paid => 'paid');
+SELECT risk_alert.create_limit('charges', 'daily', 'o.customer', 'o.total', '1 day', 1000);
+\o
+INSERT INTO charges VALUES (1, 1, false), (3, 3, false);
+INSERT INTO charges VALUES (2, 2, true), (4, 4, true);
+UPDATE orders SET total = 200 WHERE id = 1;
+SELECT event_key, payable, limit_name FROM risk_alert.payable('charges', '{1,3}');
+SELECT try('UPDATE charges SET paid = true WHERE id = ' || id) FROM unnest('{1,3}'::int[]) id;
+
+-- A role under row-level security does not choose the time, and nobody moves a payment out of its window
+CREATE TABLE spends (id int PRIMARY KEY, card int, amount numeric, at timestamptz NOT NULL DEFAULT now());
+CREATE INDEX ON spends (card, at);
+\o /dev/null
+SELECT risk_alert.watch('spends', 'at');
+SELECT risk_alert.create_limit('spends', 'daily', 'card', 'amount', '1 day', 1000);
+\o
+CREATE ROLE regress_payer;
+GRANT ALL ON spends TO regress_payer;
+CREATE POLICY own ON spends USING (true);
+ALTER TABLE spends ENABLE ROW LEVEL SECURITY;
+SELECT try($$INSERT INTO spends VALUES (1, 1, 900, now() - interval '3 days')$$);
+SET ROLE regress_payer;
+SELECT try(format('INSERT INTO spends VALUES (%s, 1, 100, now() + %L)', n + 1, shift))
+  FROM unnest('{0,-1 minute,1 minute,-5 days,5 days}'::interval[]) WITH ORDINALITY s (shift, n);
+SELECT try($$UPDATE spends SET amount = 800 WHERE id = 1$$), try($$UPDATE spends SET amount = 950 WHERE id = 1$$);
+RESET ROLE;
+SELECT try($$UPDATE spends SET amount = 850 WHERE id = 1$$), try($$UPDATE spends SET amount = 650, at = now() WHERE id = 1$$);
+SELECT try(format('UPDATE spends SET at = %s WHERE id = 2', at))
+  FROM unnest(ARRAY[$$at - interval '2 days'$$, $$at + interval '2 days'$$, $$date_trunc('second', at)$$, 'now()']) at;
+
+SELECT risk_alert.drain();
+SELECT count(risk_alert.settle_review(stream, event_key, 'deny')) > 0 FROM risk_alert.reviews WHERE (stream, state) = ('payouts', 'waiting');
+DROP TABLE payouts, bills, charges, spends, orders, payees CASCADE;
+SELECT count(risk_alert.unwatch(stream)) FROM risk_alert.streams WHERE stream IN ('payouts', 'bills', 'charges', 'spends');
+DELETE FROM risk_alert.alert WHERE stream IN ('payouts', 'bills', 'charges', 'spends');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('payouts', 'bills', 'charges', 'spends');
+DELETE FROM risk_alert.party_action WHERE stream = 'payouts' OR note = 'stolen';
+SELECT risk_alert.drop_sanctions('opensanctions'), risk_alert.drop_list('mules');
+DROP FUNCTION pay, pay_at_once, accept, change, approve, try, load_names, redirect;
+DROP TYPE bill_state;
+DROP ROLE regress_payer;
+RESET client_min_messages;
