@@ -67,7 +67,6 @@ COPY --from=build /installed /
 # The settings of new data directories, what is run in their first database, and a user for each service
 RUN set -eux; \
 	echo "shared_preload_libraries = 'risk_alert'" >> /usr/share/postgresql/postgresql.conf.sample; \
-	echo 'risk_alert.update_at_start = on' >> /usr/share/postgresql/postgresql.conf.sample; \
 	echo 'CREATE EXTENSION risk_alert;' > /docker-entrypoint-initdb.d/10_risk_alert.sql; \
 	useradd --uid 8720 --shell /usr/sbin/nologin risk-alert-console; \
 	useradd --uid 8721 --shell /usr/sbin/nologin risk-alert-api; \

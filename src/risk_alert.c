@@ -118,7 +118,7 @@ int			ra_rule_error_limit = 100;
 int			ra_rule_timeout = 100;
 int			ra_session_timeout = 10000;
 int			ra_startup_wait = 10000;
-bool		ra_update_at_start = false;
+bool		ra_update_at_start = true;
 bool		ra_use_server_internals = true;
 bool		ra_warm_cache = true;
 int			ra_window_check_interval = 10000;
@@ -695,7 +695,7 @@ define_settings(void)
 							 "New connections wait for that, for up to a minute. When off, screens "
 							 "cannot score until a superuser has run ALTER EXTENSION.",
 							 &ra_update_at_start,
-							 false,
+							 true,
 							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 

@@ -4,9 +4,21 @@
 \set SHOW_CONTEXT never
 SET search_path = public, risk_alert;
 
+-- claim: a call without a version uses the latest, which finds a name beside an address
+SELECT split_part(name_score_version(), ' ', 1) AS version, name_score(a, b) = name_score(a, b, 3) AS same,
+       explain_name_score(a, b) = explain_name_score(a, b, 3) AS explained, name_score(a, b) >= 0.7 AS found,
+       name_score(a, b, 1) >= 0.7 AS by_one, (SELECT listed_name FROM match_names(ARRAY[a], ARRAY[b]))
+  FROM (VALUES ('Oswin Tarnovek, Hauptstrasse 12, 10115 Berlin, Germany', 'Oswin Tarnovek')) v (a, b);
+
+-- claim: the conversion of stored expressions adds version 1 to exactly the calls that have no version
+SELECT replace(risk_alert_internal._with_name_version(replace(e, 'f(', 'risk_alert.name_score(')), 'risk_alert.name_score(', 'f(')
+       AS converted
+  FROM unnest(ARRAY['f(a, b) > f(a, b, 2)', $$f(concat(a, ')', ''''), "b,)")$$, 'f((f(a, b))::text, (ARRAY[a, b])[1])',
+                    'f(b => x, a => y), f(x, y, version => 2)', 'my_name_score(a, b), f(a, b']) e;
+
 -- claim: these are the scores of version 1, which must never change
-SELECT split_part(name_score_version(), ' ', 1) AS version;
-SELECT a, b, name_score(a, b), explain_name_score(a, b) FROM (VALUES
+SELECT split_part(name_score_version(1), ' ', 1) AS version;
+SELECT a, b, name_score(a, b, 1), explain_name_score(a, b, 1) FROM (VALUES
 	('Ivan Petrov', 'PETROV, Ivan'), ('Ivan Petrov', 'Mr. Ivan Petrov'), ('Ivan Petrov', 'Ivan Ilyich Petrov'),
 	('Ivan Petrov', 'Ivan Petrof'), ('Ivan Petrov', 'Ivna Petrov'), ('Ivan Petrov', 'I. Petrov'),
 	('Ivan Petrov', 'Iv4n P3trov'), ('Ivan Petrov', 'IvanPetrov'), ('Alex Petrov', 'Alexander Petrov'),
@@ -20,15 +32,15 @@ SELECT a, b, name_score(a, b), explain_name_score(a, b) FROM (VALUES
 	('Sergey Zhukov', 'Sergej Joukov'), ('Bank of China', 'Sina Bank'), ('11420 Corp.', 'Acme Corp.'), ('', ''), ('-', 'Ivan')) v (a, b);
 
 -- claim: accents, scripts, compatibility forms and invisible characters do not hide a name
-SELECT b, name_score(a, b) FROM (VALUES
+SELECT b, name_score(a, b, 1) FROM (VALUES
 	(U&'Fran\00E7ois Wei\00DF', 'Francois Weiss'), (U&'Franc\0327ois \0141uk', 'Francois Luk'),
 	(U&'\042E\0440\0438\0439 \0429\0443\043A\0438\043D', 'Yuriy Shchukin'), (U&'\738B\4F1F', 'Wang Wei'),
 	(U&'\738B\4F1F', 'Wang Lei'), (U&'Alexandr Petrow \674E', 'Aleksandr Petrov'),
 	(U&'\FF29\FF56\FF41\FF4E Pe\200Btr\00ADov', 'Ivan Petrov'), (U&'Sean O\2019Hara', 'Sean OHara')) v (a, b);
 
 -- claim: each language reaches the spelling of its passports, and no word is cut in two
-SELECT name_score_version() ~ '^1 \(transliteration 2, ICU ' AS one, name_score_version(2) ~ '^2 ' AS two;
-SELECT b, name_score(a, b) >= 0.8 AS one, name_score(a, b, 2) >= 0.8 AS two FROM (VALUES
+SELECT name_score_version(1) ~ '^1 \(transliteration 2, ICU ' AS one, name_score_version(2) ~ '^2 ' AS two;
+SELECT b, name_score(a, b, 1) >= 0.8 AS one, name_score(a, b, 2) >= 0.8 AS two FROM (VALUES
 	('Общество с ограниченной ответственностью "Лазурь"', 'Lazur LLC'), ('Иван Подъячев', 'PODACHEV, Ivan'),
 	('Иван Мэйсон', 'MAYSON, Ivan'), ('Лазурэкспорт', 'LAZUREXPORTS'), ('Петър Първанов', 'Petar Parvanov'),
 	('Димитър Гълъбов', 'Dimitar Galabov'), ('Βασίλης Παπαδόπουλος', 'Vasilis Papadopoulos'),
@@ -36,10 +48,10 @@ SELECT b, name_score(a, b) >= 0.8 AS one, name_score(a, b, 2) >= 0.8 AS two FROM
 	('Јован Чуча', 'Jovan Cuca'), ('Rəşad Məmmədov', 'Rashad Mammadov'), ('Xalid Qasımov', 'Khalid Gasimov')) v (a, b);
 
 -- claim: Chinese syllables are not particles
-SELECT b, name_score(a, b) >= 0.7 AS one, name_score(a, b, 2) >= 0.7 AS two FROM (VALUES
+SELECT b, name_score(a, b, 1) >= 0.7 AS one, name_score(a, b, 2) >= 0.7 AS two FROM (VALUES
 	('王大明', 'Wang Da Ming'), ('王大明', 'Wang Ben Ming'), ('王德江', 'WANG, Jiang Min'), ('张彬伟', 'ZHANG, Wei Guo'),
 	('Wang Da Ming', 'Wang Xiao Ming')) v (a, b);
-SELECT name_score('王大明', '王本明') >= 0.7 AS same;
+SELECT name_score('王大明', '王本明', 1) >= 0.7 AS same;
 
 -- claim: these are the scores of version 2, which must never change; all are at least 0.7
 SELECT a, name_score(a, b, 2), explain_name_score(a, b, 2) FROM (VALUES

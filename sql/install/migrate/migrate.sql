@@ -21,6 +21,7 @@ CREATE FUNCTION risk_alert_internal._migrate_stream(s risk_alert.stream) RETURNS
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
+    PERFORM risk_alert_internal._migrate_names(s);
     PERFORM risk_alert_internal._invalidate_rules(s.stream_id);
 END
 $$;

@@ -1,17 +1,17 @@
 -- Comparing the names of people and organisations.  See doc/sanctions.md.
 
 CREATE FUNCTION risk_alert.name_score(a text, b text) RETURNS double precision
-    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_name_score_text';
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_name_score_latest';
 COMMENT ON FUNCTION risk_alert.name_score(text, text) IS
-    'returns the score of version 1. Superseded by name_score(a, b, 3)';
+    'returns how alike two names of people or organisations are, from 0 to 1; from 0.7 on, they may be the same. It uses '
+    'the latest version of the score, which is 3';
 REVOKE ALL ON FUNCTION risk_alert.name_score(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_score(a text, b text, version integer) RETURNS double precision
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_name_score_text';
 COMMENT ON FUNCTION risk_alert.name_score(text, text, integer) IS
-    'returns how alike two names of people or organisations are, from 0 to 1; from 0.7 on, they may be the same. Use '
-    '`version` 3. Version 2 does not weigh how rare the words are, and version 1 also misses a name that is damaged, cut '
-    'short or beside other words';
+    'returns the score of a given `version`. Version 2 does not weigh how rare the words are, and version 1 also misses a '
+    'name that is damaged, cut short or beside other words';
 REVOKE ALL ON FUNCTION risk_alert.name_score(text, text, integer) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_grade(name text, listed_name text, kind text DEFAULT NULL) RETURNS text
@@ -60,7 +60,7 @@ COMMENT ON FUNCTION risk_alert.name_score_in_text(text, text) IS
 REVOKE ALL ON FUNCTION risk_alert.name_score_in_text(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.explain_name_score(a text, b text) RETURNS text
-    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_explain_name_score';
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_explain_name_score_latest';
 COMMENT ON FUNCTION risk_alert.explain_name_score(text, text) IS
     'returns which words of two names name_score() has paired, and which are left';
 REVOKE ALL ON FUNCTION risk_alert.explain_name_score(text, text) FROM PUBLIC;
@@ -71,14 +71,14 @@ COMMENT ON FUNCTION risk_alert.explain_name_score(text, text, integer) IS
     'returns which words of two names a version of name_score() has paired, and which are left';
 REVOKE ALL ON FUNCTION risk_alert.explain_name_score(text, text, integer) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.name_score_version(version integer DEFAULT 1) RETURNS text
+CREATE FUNCTION risk_alert.name_score_version(version integer DEFAULT 3) RETURNS text
     LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_name_score_version';
 COMMENT ON FUNCTION risk_alert.name_score_version(integer) IS
     'returns a version of name_score() with those of its transliteration and of the ICU library';
 REVOKE ALL ON FUNCTION risk_alert.name_score_version(integer) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.match_names(names text[], listed text[], threshold double precision DEFAULT 0.7,
-                                       version integer DEFAULT 1)
+                                       version integer DEFAULT 3)
     RETURNS TABLE (name text, listed_name text, score double precision)
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_match_names';
 COMMENT ON FUNCTION risk_alert.match_names(text[], text[], double precision, integer) IS

@@ -36,11 +36,13 @@ volatile sig_atomic_t ra_names_prepared = false;
 /* Kept for the life of the process, since opening a transliterator takes 20 ms */
 static RaNameReader reader;
 
+PG_FUNCTION_INFO_V1(ra_name_score_latest);
 PG_FUNCTION_INFO_V1(ra_name_score_text);
 PG_FUNCTION_INFO_V1(ra_name_score_in_text);
 PG_FUNCTION_INFO_V1(ra_name_grade_text);
 PG_FUNCTION_INFO_V1(ra_name_is_comparable_text);
 PG_FUNCTION_INFO_V1(ra_name_key_text);
+PG_FUNCTION_INFO_V1(ra_explain_name_score_latest);
 PG_FUNCTION_INFO_V1(ra_explain_name_score);
 PG_FUNCTION_INFO_V1(ra_name_score_version);
 PG_FUNCTION_INFO_V1(ra_match_names);
@@ -94,7 +96,18 @@ ra_name_method(int32 version)
 	return (RaNameMethod) version;
 }
 
-/* risk_alert.name_score(a text, b text [, version integer]) returns double precision */
+/* risk_alert.name_score(a text, b text) returns double precision */
+Datum
+ra_name_score_latest(PG_FUNCTION_ARGS)
+{
+	PG_RETURN_FLOAT8(score_arguments(fcinfo, RA_NAME_V3));
+}
+
+/*
+ * risk_alert.name_score(a text, b text, version integer) returns double precision
+ *
+ * Until the extension is updated to 0.7, name_score(a, b) calls this too, and must keep version 1 for users' indexes.
+ */
 Datum
 ra_name_score_text(PG_FUNCTION_ARGS)
 {
@@ -345,7 +358,16 @@ check_interrupts(void)
 	CHECK_FOR_INTERRUPTS();
 }
 
-/* risk_alert.explain_name_score(a text, b text [, version integer]) returns text */
+/* risk_alert.explain_name_score(a text, b text) returns text */
+Datum
+ra_explain_name_score_latest(PG_FUNCTION_ARGS)
+{
+	double		score;
+
+	PG_RETURN_TEXT_P(cstring_to_text(ra_name_explain(PG_GETARG_DATUM(0), PG_GETARG_DATUM(1), RA_NAME_V3, &score)));
+}
+
+/* risk_alert.explain_name_score(a text, b text, version integer) returns text */
 Datum
 ra_explain_name_score(PG_FUNCTION_ARGS)
 {

@@ -95,7 +95,7 @@ find_method(const Node *call, RaNameMethod *method)
 {
 	Node	   *version = (Node *) argument(call, 2);
 
-	*method = is_call(call, "name_score") ? RA_NAME_V1 : RA_NAME_IN_TEXT;
+	*method = is_call(call, "name_score") ? RA_NAME_V3 : RA_NAME_IN_TEXT;
 	if (version == NULL)
 		return true;
 	if (!IsA(version, Const) || ((Const *) version)->constisnull)

@@ -384,7 +384,7 @@ take_name(Reading *reading, const RaReferenceRow *row, RaEntry *entry)
 	foreach(lc, reading->reference->name_calls)
 	{
 		const RaNameCall *call = lfirst(lc);
-		RaNameMethod method = call->in_text ? RA_NAME_IN_TEXT : RA_NAME_V1;
+		RaNameMethod method = call->in_text ? RA_NAME_IN_TEXT : RA_NAME_V3;
 		bool		isnull = false;
 		Datum		score = call->score != NULL ? ExecEvalExpr(call->score, econtext, &isnull) :
 			Float8GetDatum(1);

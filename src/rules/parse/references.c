@@ -275,7 +275,7 @@ check_name_match(const RaNames *names, int index, Datum match_text, Oid owner)
 			(errmsg("reference \"%s\" compares each event with every name in its table",
 					names->references[index].name),
 			 errdetail("The index of names needs a match such as name_score(event.name, "
-					   "%s.name, 3) >= 0.7, perhaps with further conditions after AND.",
+					   "%s.name) >= 0.7, perhaps with further conditions after AND.",
 					   quote_identifier(names->references[index].name)),
 			 errhint("For several names of an event, create one reference for each.")));
 }

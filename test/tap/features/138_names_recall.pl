@@ -39,7 +39,7 @@ load('unlisted_names', 'source text, name text', 'HEADER');
 load('addresses', 'entry int, number int, street text, town text, country text, remarks text', "NULL '-0- '", $addresses);
 query("\\set half 1\n" . PostgreSQL::Test::Utils::slurp_file('test/tap/features/name_changes.sql') . q{
 CREATE TABLE scores AS
-SELECT *, name_score(changed, listed) AS one,
+SELECT *, name_score(changed, listed, 1) AS one,
        CASE WHEN change ~ 'free text' THEN name_score_in_text(changed, listed) ELSE name_score(changed, listed, 2) END AS two,
        CASE WHEN change ~ 'free text' THEN name_score_in_text(changed, listed) ELSE name_score(changed, listed, 3) END AS three
   FROM changes;
@@ -116,7 +116,7 @@ SELECT scorer, round(hits / said, 2), round(hits / matches, 2), round(2 * hits /
   FROM (SELECT scorer, count(*) FILTER (WHERE hit AND is_match)::numeric, count(*) FILTER (WHERE hit),
                count(*) FILTER (WHERE is_match),
                2.0 * count(*) FILTER (WHERE hit AND is_match AND line % 2 = 0) / sum(hit::int + is_match::int) FILTER (WHERE line % 2 = 0)
-          FROM name_pairs, LATERAL (VALUES ('version 1', name_score(a, b) >= 0.7), ('version 2', name_score(a, b, 2) >= 0.7),
+          FROM name_pairs, LATERAL (VALUES ('version 1', name_score(a, b, 1) >= 0.7), ('version 2', name_score(a, b, 2) >= 0.7),
                                            ('version 3', name_score(a, b, 3) >= 0.7),
                                            ('OpenSanctions'' logic-v2', theirs >= 0.7)) s (scorer, hit)
          GROUP BY scorer) c (scorer, hits, said, matches, held_out)

@@ -117,7 +117,8 @@ sub _check_cases
 	is(_bank("SELECT risk_alert.add_case_note(1, 'The shop has answered.'); SELECT risk_alert.close_case(1, 'true_positive'); $members"),
 		'c21 resolved, c21b resolved', '  its assignee can close it');
 	like(_bank('SELECT risk_alert.case_evidence(1)'), qr/No answer yet\..*The shop has answered\./s, '  and its evidence has the old and new notes');
-	is(_bank(q{SELECT risk_alert.open_case(ARRAY[alert_id]) FROM risk_alert.alerts WHERE event_key = 'c26'}), 5, 'a new case gets the next number');
+	my $next = _bank('SELECT max(case_id) + 1 FROM risk_alert.cases');
+	is(_bank(q{SELECT risk_alert.open_case(ARRAY[alert_id]) FROM risk_alert.alerts WHERE event_key = 'c26'}), $next, 'a new case gets the next number');
 	is(_bank(q{SELECT object, changed_by, note FROM risk_alert.audit_log(of_kind => 'case') WHERE action = 'lifted hold'}),
 		'3|bank|The retention period is over.', 'the audit log has what was done in 0.4');
 	return;

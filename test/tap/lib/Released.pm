@@ -12,6 +12,7 @@ package Released;
 
 use strict;
 use warnings FATAL => 'all';
+use feature 'state';
 
 use ControlFile ();
 use Exporter 'import';
@@ -24,6 +25,12 @@ use Test::More;
 
 our @EXPORT = qw(released_versions sampled_versions is_since create_released released_node restore catalog same_catalog same_rows);
 
+# What _migrate() changes on purpose in the views of the released data: "view stream column".  The stream or
+# the column can be *.  If it is the column, the rows of that stream are not compared at all.
+my @converted = (
+	'rules guests condition', 'stream_references guests match', 'stream_references guests order_by',
+	'rule_set_history guests definition');
+
 # released_versions([first]): the released versions, oldest first
 sub released_versions
 {
@@ -31,13 +38,13 @@ sub released_versions
 	return grep { is_since($_, $first // '0.1') } map { /risk_alert--(\d+\.\d+)\.sql$/ } sort glob('sql/released/*.sql');
 }
 
-# sampled_versions(old): for tests that are expensive for each version.  Returns that old version, whose update runs
-# all later steps, and the latest release.  With RISK_ALERT_ALL_CASES, it returns all released versions.
+# sampled_versions(old, ...): for tests that are expensive for each version.  Returns these old versions, whose update
+# runs all later steps, and the latest release.  With RISK_ALERT_ALL_CASES, it returns all released versions.
 sub sampled_versions
 {
-	my ($old) = @_;
+	my @old = @_;
 	my @all = released_versions();
-	return $ENV{RISK_ALERT_ALL_CASES} ? @all : ($old, $all[-1]);
+	return $ENV{RISK_ALERT_ALL_CASES} ? @all : (@old, $all[-1]);
 }
 
 # is_since(version, first): is it that version or a later one?
@@ -118,7 +125,7 @@ sub same_catalog
 }
 
 # same_rows(found, version, name): a test that the views have the rows that they had in the released
-# version.  "found" is the output of test/tap/fixtures/shown.sql; new columns are ignored.
+# version.  "found" is the output of test/tap/fixtures/shown.sql; new columns and @converted are ignored.
 sub same_rows
 {
 	my ($found, $version, $name) = @_;
@@ -128,12 +135,21 @@ sub same_rows
 		my ($view, $row) = split(/\t/, $_[0], 2);
 		$row = $json->decode($row);
 		$columns{$view} //= [ keys %$row ];
-		return "$view " . $json->encode({ map { $_ => $row->{$_} } @{ $columns{$view} } });
+		my @compared = grep { !_is_converted($view, $row->{stream} // '', $_) } @{ $columns{$view} };
+		return @compared ? "$view " . $json->encode({ map { $_ => $row->{$_} } @compared }) : ();
 	};
 	my @expected = map { $normalize->($_) } split(/\n/, slurp_file("test/released/$version.shown"));
 	my @found = map { $normalize->($_) } split(/\n/, $found);
 
 	return is_deeply([ sort @found ], [ sort @expected ], $name);
+}
+
+sub _is_converted
+{
+	my ($view, $stream, $column) = @_;
+	state %listed = map { $_ => 1 } @converted;
+
+	return grep { $listed{"$view $_"} } "$stream $column", "$stream *", "* $column";
 }
 
 1;

@@ -72,6 +72,7 @@ datestyle = 'ISO, YMD'
 risk_alert.debug_stop_points = on
 risk_alert.preload_transliteration = off
 risk_alert.protection_delay = 0
+risk_alert.update_at_start = off
 risk_alert.workers = @{[ $ENV{RISK_ALERT_WORKERS} // 1 ]}
 });
 	$node->append_conf('postgresql.conf', $option{conf}) if defined $option{conf};

@@ -15,7 +15,7 @@ use Test::More;
 
 my $fresh;
 
-upgrade_from($_) foreach released_versions();
+upgrade_from($_) foreach sampled_versions('0.1', '0.2', '0.5');
 done_testing();
 
 sub upgrade_from
@@ -34,13 +34,14 @@ sub upgrade_from
 
 	# The server has been restarted with the new library
 	my $streams = q{risk_alert.stat_streams WHERE stream IN ('logins', 'payments')};
+	my $of_0_1 = q{WHERE stream IN ($$logins$$, $$payments$$)};	# 093_upgrade_data.pl compares the others
 	my @kept = (
-		'SELECT * FROM risk_alert.streams ORDER BY stream',
-		'SELECT * FROM risk_alert.features ORDER BY stream, feature',
-		'SELECT * FROM risk_alert.rules ORDER BY stream, rule',
+		"SELECT * FROM risk_alert.streams $of_0_1 ORDER BY stream",
+		"SELECT * FROM risk_alert.features $of_0_1 ORDER BY stream, feature",
+		"SELECT * FROM risk_alert.rules $of_0_1 ORDER BY stream, rule",
 		'SELECT * FROM risk_alert.lists ORDER BY list',
 		'SELECT * FROM risk_alert.list_entries ORDER BY list, value',
-		'SELECT * FROM risk_alert.rule_set_history ORDER BY stream, version',
+		"SELECT * FROM risk_alert.rule_set_history $of_0_1 ORDER BY stream, version",
 		'SELECT * FROM risk_alert.alerts ORDER BY alert_id',
 		'SELECT * FROM risk_alert.alert_events ORDER BY event_key',
 		'SELECT * FROM risk_alert.alert_history',
@@ -107,7 +108,7 @@ sub upgrade_from
 
 		answer($open, q{BEGIN; INSERT INTO logins VALUES ('d3', '2026-02-02', true)});
 		answer($reader, 'BEGIN; SELECT count(*) FROM risk_alert.stat_rules');
-		begin($upgrade, 'BEGIN; ALTER EXTENSION risk_alert UPDATE; ROLLBACK');
+		begin($upgrade, 'BEGIN; SET LOCAL client_min_messages = error; ALTER EXTENSION risk_alert UPDATE; ROLLBACK');
 		wait_until($node, "SELECT wait_event FROM pg_stat_activity WHERE pid = $pid", 'PgSleep', 'bank');
 		is(answer($reader, 'SELECT count(*) > 0 FROM risk_alert.streams; ROLLBACK'), 't',
 			'the upgrade waits for a transaction that has read a view, without a deadlock if that reads another');
@@ -118,7 +119,9 @@ sub upgrade_from
 
 	# in one transaction, so that the worker can't go on before we have looked
 	($rc, $out, $err) = $node->psql('bank', "BEGIN; ALTER EXTENSION risk_alert UPDATE; $stored; COMMIT");
-	is($err, '', 'ALTER EXTENSION risk_alert UPDATE');
+	like($err, qr/WARNING:  stream "guests" keeps version 1/, 'the update says how it converts a stream') if is_since($version, '0.6');
+	is(join("\n", grep { /(?:ERROR|WARNING): / && (!/WARNING: .*stream "/ || /could not be converted/) } split(/\n/, $err)),
+		'', 'ALTER EXTENSION risk_alert UPDATE has nothing else to say');
 	my @after = split(/^(?=  as before: )/m, "$out\n");
 	is(scalar(@after), scalar(@kept), '  everything that was stored is there');
 	is($after[$_] =~ s/\n\z//r, $before[$_] =~ s/\n\z//r, $after[$_] =~ s/\n.*//sr) foreach 0 .. $#after;

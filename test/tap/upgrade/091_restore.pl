@@ -6,6 +6,7 @@ use warnings FATAL => 'all';
 
 use Data_0_4;
 use Data_0_5;
+use Data_0_6;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Released;
@@ -58,12 +59,15 @@ is($node->safe_psql('bank', q{SELECT rules, features FROM risk_alert.alerts WHER
 # for the index, 0.5 had no life cycles, customers are compared after each restore, and the *.make.sql cause the other
 # findings on purpose.
 my $intended = q{('index', 'transfers.fx'), ('customers', 'clients.sanctions'),
+	('customers', 'clients.sanctions_word'), ('limit', 'topups'),
 	('delivery', 'desk'), ('empty_list', 'refunds.risky_shops'), ('feed', 'copies.public.copies'), ('rules', 'copies'),
 	('feed', 'bookings.public.bookings'), ('feed_label', 'bookings.phone'), ('reviews', 'payouts'), ('reviews', 'remittances')};
-foreach my $version (released_versions('0.2'))
+foreach my $version (grep { $_ ne '0.1' } sampled_versions('0.2', '0.5'))
 {
 	$node->safe_psql('postgres', 'CREATE DATABASE bank2');
 	restore($node, 'bank2', "test/released/$version.dump.sql");
+	is($node->safe_psql('bank2', 'SELECT stream_id FROM risk_alert.stream EXCEPT SELECT stream_id FROM risk_alert.migrated_stream'),
+		'', "the first connection after the restore finds the streams of $version converted");
 	same_rows($node->safe_psql('bank2', slurp_file('test/tap/fixtures/shown.sql')), $version, "a dump of $version restores, with all that it holds");
 	is($node->safe_psql('bank2', q{SELECT DISTINCT state FROM queue}), 'running', '  without a step by hand');
 	is($node->safe_psql('bank2', qq{SELECT string_agg(concat_ws(' ', name, object, description), '; ') FROM risk_alert.check_setup()
@@ -74,6 +78,7 @@ foreach my $version (released_versions('0.2'))
 	is($node->safe_psql('bank2', q{SELECT decision, features ->> 'usd_1d' FROM assessed WHERE id = 1}),
 		'deny|600.00', '  references and sources are read') if is_since($version, '0.3');
 	data_of_0_4_works($node, 'bank2') if is_since($version, '0.4');
+	data_of_0_6_works($node, 'bank2') if is_since($version, '0.6');
 	data_of_0_5_works($node, 'bank2') if is_since($version, '0.5');
 	$node->safe_psql('postgres', 'DROP DATABASE bank2');
 }

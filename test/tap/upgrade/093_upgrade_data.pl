@@ -7,6 +7,7 @@ use warnings FATAL => 'all';
 
 use Data_0_4;
 use Data_0_5;
+use Data_0_6;
 use PostgreSQL::Test::Utils;
 use Released;
 use RiskAlert;
@@ -21,7 +22,7 @@ sub bank
 	return $node->safe_psql('bank', $sql);
 }
 
-upgrade_from($_) foreach released_versions('0.2');
+upgrade_from($_) foreach grep { $_ ne '0.1' } sampled_versions('0.2', '0.5');
 done_testing();
 
 sub upgrade_from
@@ -64,6 +65,7 @@ sub upgrade_from
 			SELECT risk_alert.begin_api_request('')}))[2], $outdated, '  and so does a request of the API');
 	}
 	data_of_0_5_is_guarded($node, 'bank') if is_since($version, '0.5');
+	data_of_0_6_is_guarded($node, 'bank') if is_since($version, '0.6');
 
 	# ---- after the update ----
 
@@ -117,6 +119,7 @@ sub upgrade_from
 			'card=5|30.00 at a casino|casino', "a refusal that $version has left in a file is recorded once, with its alert");
 		is(bank(q{SELECT count(alert_id), count(refused_id) FROM risk_alert.hits WHERE entity = 'customer=50'}), '1|1', '  and its hits');
 		is_deeply([ glob($node->data_dir . '/risk_alert_refusals/*') ], [], '  and the files are removed');
+		data_of_0_6_works($node, 'bank') if is_since($version, '0.6');
 		data_of_0_5_works($node, 'bank');
 	}
 

@@ -22,14 +22,29 @@ my $query = slurp_file('test/tap/fixtures/interface.sql');
 my $today = $node->safe_psql('postgres', $query);
 my $released;
 
+# The defaults that were changed on purpose: [ function, argument, released default, today's default ].  A setting has
+# no argument.  The changelog must name each.
+my @changed_defaults = (
+	[ 'create_rule', 'points', '50', 'NULL::integer' ],
+	[ 'match_names', 'version', '1', '3' ],
+	[ 'name_score_version', 'version', '1', '3' ],
+	[ 'risk_alert.update_at_start', undef, 'off', 'on' ],
+);
+my %applied;
+
 foreach my $version (released_versions('0.2'))
 {
 	$released = slurp_file("test/released/$version.interface");
+	foreach my $change (@changed_defaults)
+	{
+		my ($name, $argument, $old, $new) = @$change;
+		my $place = defined $argument ? qq{.*"name": "$argument"} : '';
 
-	# Since 0.3 the default of create_rule()'s points is NULL, which means 50 unless the rule has a decision
-	$released =~ s/("name": "create_rule".*"name": "points", "type": "integer", "default": )"50"/$1"NULL::integer"/;
+		$applied{$change} = 1 if $released =~ s/("name": "\Q$name\E"${place}[^}\n]*"default": )"\Q$old\E"/$1"$new"/g;
+	}
 	is(join("\n", incompatibilities($released, $today)), '', "the interface is compatible with that of $version");
 }
+is(join(' ', map { $_->[0] } grep { !$applied{$_} } @changed_defaults), '', 'each changed default is that of a release');
 
 # The comparison itself, on objects of our own: what it allows, and what it finds
 my %sample = (

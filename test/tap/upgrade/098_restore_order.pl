@@ -23,6 +23,7 @@ SELECT risk_alert.list_add('blocked', '7');
 SELECT risk_alert.create_feature('pay', 'spent', 'card', 'sum(amount)', '1 day');
 SELECT risk_alert.create_rule('pay', 'limit', 'spent > 1000', points => 100);
 SELECT risk_alert.create_rule('pay', 'blocked', $$in_list('blocked', card)$$, points => 1);
+SELECT risk_alert.create_rule('pay', 'named', $$name_score(card::text, 'x') > 0.9$$, points => 1);
 SELECT risk_alert.add_screen('pay', on_deny => 'skip')});
 
 my $dump = $node->basedir . '/dump';
@@ -30,8 +31,10 @@ $node->command_ok([ 'pg_dump', '-Fc', '-f', $dump, $node->connstr('postgres') ],
 
 sub check_restored
 {
-	my ($db) = @_;
+	my ($db, $is_old) = @_;
 
+	is($node->safe_psql($db, q{SELECT condition LIKE '%, 1)%' FROM risk_alert.rules WHERE rule = 'named'}),
+		$is_old ? 't' : 'f', "$db: the stream is converted only if an earlier version has stored it");
 	is($node->safe_psql($db, q{
 		SELECT FROM risk_alert.drain();
 		SELECT count(*), (SELECT count(*) FROM risk_alert.alerts) FROM pay}),
@@ -58,13 +61,21 @@ for my $option ('--jobs=4', '--single-transaction')
 	check_restored($db);
 }
 
+# The dump of an earlier version lacks one table
+my ($contents) = run_command([ 'pg_restore', '--list', $dump ]);
+write_file("$dump.list", $contents =~ s/^.* TABLE DATA risk_alert migrated_stream .*$//mr);
+$node->safe_psql('postgres', 'CREATE DATABASE old');
+$node->command_ok([ 'pg_restore', '--jobs=4', '-L', "$dump.list", '-d', $node->connstr('old'), $dump ], 'an old dump');
+check_restored('old', 1);
+$node->safe_psql('postgres', 'DROP DATABASE old');
+
 # With the schema first, the rows come before their stream
 $node->safe_psql('postgres', 'CREATE DATABASE apart');
 $node->command_ok([ 'pg_restore', $_, '-d', $node->connstr('apart'), $dump ], $_)
   for '--schema-only', '--data-only';
 check_restored('apart');
 
-# Create the triggers first, as a parallel restore may
+# Create the triggers first, as a parallel restore may.  Its sessions stay connected until all of them have finished.
 my $section = sub {
 	my ($script) = run_command([ 'pg_restore', "--section=$_[0]", '-f', '-', $dump ]);
 	return $script;
@@ -77,9 +88,12 @@ my ($stream) = grep { /^COPY risk_alert\.stream / } @ours;
 
 $node->safe_psql('postgres', 'CREATE DATABASE late');
 $node->safe_psql('late', $section->('pre-data'));
+my $first = $node->background_psql('late');
+$first->query_safe("$settings SET row_security = off");
 $node->safe_psql('late', $settings . $stream);
 $node->safe_psql('late', $section->('post-data'));
-$node->safe_psql('late', $settings . $_) for @rows, grep { $_ ne $stream } @ours;
+$node->safe_psql('late', join '', $settings, @rows, grep { $_ ne $stream } @ours);
+$first->quit;
 check_restored('late');
 
 # The same in one session, with the stream first, as for a table whose schema sorts after ours
@@ -104,7 +118,7 @@ my ($orphan) = run_command([ 'pg_dump', $node->connstr('postgres') ]);
 like($orphan, qr/^1\tpay\t4294967294\t/m, 'the dump names no real OID');
 $node->safe_psql('postgres', 'CREATE DATABASE orphan');
 $node->safe_psql('orphan', $orphan);
-is($node->safe_psql('orphan', 'SELECT count(*) FROM risk_alert.rules'), 2, '  and has its rules');
+is($node->safe_psql('orphan', 'SELECT count(*) FROM risk_alert.rules'), 3, '  and has its rules');
 
 $node->stop;
 done_testing();

@@ -1,4 +1,4 @@
-# With risk_alert.update_at_start, the server updates the extension itself, and no payment is refused meanwhile.
+# By default, the server updates the extension itself, and no payment is refused meanwhile.
 
 use strict;
 use warnings FATAL => 'all';
@@ -21,12 +21,12 @@ foreach my $db (qw(good blocked prepared))
 		EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'on_failure=closed')});
 }
 like(($node->psql('good', $payment))[2], qr/ERROR: .* is refused\n.*\nHINT:  ALTER EXTENSION risk_alert UPDATE .*update_at_start/,
-	'without the setting, the refusal says what to do');
+	'with update_at_start off, the refusal says what to do');
 
 # a new table of 0.5 cannot be created here
 $node->safe_psql('blocked', 'CREATE TABLE risk_alert.review ()');
 $node->safe_psql('prepared', q{BEGIN; LOCK risk_alert.alert IN ROW EXCLUSIVE MODE; PREPARE TRANSACTION 'pay'});
-$node->append_conf('postgresql.conf', 'risk_alert.update_at_start = on');
+$node->adjust_conf('postgresql.conf', 'risk_alert.update_at_start', undef);
 $node->restart;
 
 my $script = $node->basedir . '/pay.sql';
