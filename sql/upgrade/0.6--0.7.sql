@@ -35,3 +35,39 @@ BEGIN
     PERFORM pg_catalog.set_config('lock_timeout', before, true);
 END
 $locks$;
+
+-- name_score(a, b) now means the latest version of the score.  Users' indexes, generated columns, constraints and views
+-- that call it keep version 1: the function that they depend on gets another name, and leaves the extension.
+DO $names$
+DECLARE
+    f record;
+BEGIN
+    FOR f IN
+        SELECT p.oid::regprocedure AS function, p.proname, p.prorettype::regtype AS result FROM pg_proc p
+         WHERE p.pronamespace = 'risk_alert'::regnamespace AND p.pronargs = 2
+           AND p.proname IN ('name_score', 'explain_name_score')
+           AND EXISTS (SELECT FROM pg_depend d WHERE d.refclassid = 'pg_proc'::regclass AND d.refobjid = p.oid
+                          AND d.classid <> 'pg_trigger'::regclass)
+    LOOP
+        EXECUTE format('CREATE OR REPLACE FUNCTION risk_alert.%1$I(a text, b text) RETURNS %2$s LANGUAGE sql'
+                       ' IMMUTABLE STRICT PARALLEL SAFE AS ''SELECT risk_alert.%1$I(a, b, 1)''', f.proname, f.result);
+        EXECUTE format('ALTER FUNCTION %s RENAME TO %I', f.function, f.proname || '_0_6');
+        EXECUTE format('COMMENT ON FUNCTION %s IS %L', f.function, format(
+            'version 1 of %s(), for objects that were created before 0.7; can be dropped when none of them is left',
+            f.proname));
+        EXECUTE format('ALTER EXTENSION risk_alert DROP FUNCTION %s', f.function);
+        EXECUTE format('ALTER FUNCTION %s DEPENDS ON EXTENSION risk_alert', f.function);
+    END LOOP;
+
+    -- PostgreSQL does not know what a body in a string calls
+    FOR f IN
+        SELECT p.oid::regprocedure AS function FROM pg_proc p
+         WHERE p.provolatile = 'i' AND p.prosrc ~* '(name_score|match_names)"?\s*\('
+           AND p.pronamespace NOT IN ('risk_alert'::regnamespace, 'risk_alert_internal'::regnamespace)
+    LOOP
+        RAISE WARNING 'function % may return other values from now on', f.function USING
+            DETAIL = 'Without a version, name_score() and match_names() now use version 3 instead of version 1.',
+            HINT = 'Name version 1 in its calls, or rebuild the indexes and generated columns that use it.';
+    END LOOP;
+END
+$names$;
