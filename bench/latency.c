@@ -176,9 +176,16 @@ listen_alerts(void *arg)
 		while ((n = PQnotifies(conn)) != NULL)
 		{
 			int64_t		at = now_ns();
-			const char *card = strstr(n->extra, "card_id=");
+			const char *payload = n->extra;
+
+			/* the extension's notification has only the alert's number */
+			PGresult   *alert = plpgsql ? NULL :
+				PQexecParams(conn, "SELECT entity FROM risk_alert.alert WHERE alert_id = ($1::json ->> 'alert_id')::bigint",
+							 1, NULL, &payload, NULL, NULL, 0);
+			const char *card = strstr(PQntuples(alert) == 1 ? PQgetvalue(alert, 0, 0) : payload, "card_id=");
 			long		i = card ? strtol(card + 8, NULL, 10) - first_card : -1;
 
+			PQclear(alert);
 			if (i >= 0 && i < nsamples && samples[i].received == 0)
 				samples[i].received = at;
 			PQfreemem(n);

@@ -176,7 +176,7 @@ sub check_notification
 
 	chomp(my $payload = $block->{text});
 	$payload =~ s/\n\s*/ /g;
-	$payload =~ s/\}$/, / if $released;
+	$payload =~ s/"severity".*// if $released;	# since 0.7, a notification only identifies the alert
 	ok(index($notifications, qq("risk_alert" with payload "$payload)) >= 0,
 		"$block->{where}: this notification has come")
 	  or diag($notifications);

@@ -16,6 +16,7 @@
 #include "outbox.h"
 #include "query.h"
 #include "text.h"
+#include "tls.h"
 
 /* A server that takes longer for a call may be frozen, so the primary is sought again */
 #define ANSWER_SECONDS 30
@@ -254,7 +255,7 @@ connect_database(DlOutbox *outbox)
 	};
 	const char *encoding;
 
-	outbox->connection = text_allocated(PQconnectdbParams(keys, values, 1));
+	outbox->connection = tls_connect(keys, values);
 	if (PQstatus(outbox->connection) != CONNECTION_OK)
 		return false;
 	PQsetNoticeReceiver(outbox->connection, log_notice, outbox);

@@ -14,6 +14,7 @@
 #include <openssl/evp.h>
 
 #include "ini.h"
+#include "tls.h"
 #include "values.h"
 
 #define ALPHANUMERIC	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
@@ -62,7 +63,7 @@ dl_parse_connection(char *value, void *field)
 	if (options == NULL)
 		return "must be a connection string, such as: host=db.example.com dbname=app user=sender";
 	PQconninfoFree(options);
-	return NULL;
+	return tls_need_of(*(char **) field) == TLS_TOO_WEAK ? "must have sslmode=verify-full for a database on another host" : NULL;
 }
 
 /* The characters that are allowed need no escaping in Slack's links. */

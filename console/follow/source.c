@@ -14,6 +14,7 @@
 
 #include "follow.h"
 #include "log.h"
+#include "tls.h"
 
 /* How the comment of our publications and subscriptions begins; a random part follows */
 #define MARK "made by risk-alert-console follow, "
@@ -177,8 +178,8 @@ fo_check_source(const char *conninfo)
 						   follow.unstarted ? "t" : "f", NULL));
 
 	/* each service grants this in its own way, so try it */
-	probe = PQconnectdbParams((const char *[]) {"connect_timeout", "dbname", "replication", NULL},
-							  (const char *[]) {"30", conninfo, "database", NULL}, 1);
+	probe = tls_connect((const char *[]) {"connect_timeout", "dbname", "replication", NULL},
+						(const char *[]) {"30", conninfo, "database", NULL});
 	if (PQstatus(probe) != CONNECTION_OK)
 		fo_obstacle(fo_format("could not connect to the source for replication: %s", PQerrorMessage(probe)),
 					fo_format(fo_exists(follow.source, "SELECT FROM pg_roles WHERE rolname = 'rds_replication'") ?

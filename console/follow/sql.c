@@ -9,6 +9,7 @@
 #include "follow.h"
 #include "log.h"
 #include "text.h"
+#include "tls.h"
 
 #define MAX_PARAMETERS 4
 
@@ -21,10 +22,13 @@ static _Noreturn void fail(PGconn *conn);
 PGconn *
 fo_connect(const char *conninfo, const char *what)
 {
-	PGconn	   *conn = PQconnectdbParams(
+	PGconn	   *conn;
+
+	tls_check(conninfo);
+	conn = tls_connect(
 		(const char *[]) {"connect_timeout", "target_session_attrs", "dbname", "client_encoding",
 		"fallback_application_name", NULL},
-		(const char *[]) {"30", strchr(conninfo, ',') != NULL ? "primary" : NULL, conninfo, "UTF8", "risk-alert-console follow", NULL}, 1);
+		(const char *[]) {"30", strchr(conninfo, ',') != NULL ? "primary" : NULL, conninfo, "UTF8", "risk-alert-console follow", NULL});
 
 	if (PQstatus(keep(conn)) != CONNECTION_OK)
 	{
@@ -157,6 +161,7 @@ fo_conninfo(const char *given, bool with_password)
 		const char *value = written != NULL && !strstr(" service passfile ", word) ? written[i].val : NULL;
 
 		if (strstr(" host hostaddr port user dbname sslmode ", word) ||
+			(strcmp(word, " gssencmode ") == 0 && tls_need_of(given) != TLS_NOT_NEEDED) ||
 			(strcmp(word, " target_session_attrs ") == 0 && strcmp(used[i].val, "any") != 0))
 			value = used[i].val;
 		else if (strcmp(word, " options ") == 0)

@@ -19,6 +19,7 @@
 #include "../commands.h"
 #include "log.h"
 #include "text.h"
+#include "tls.h"
 
 #define EXIT_MISTAKE	2
 
@@ -126,10 +127,11 @@ sanctions_main(int argc, char **argv)
 		return EXIT_MISTAKE;
 	}
 
-	conn = PQconnectdbParams(
+	tls_check(conninfo);
+	conn = tls_connect(
 		(const char *[]) {"connect_timeout", "target_session_attrs", "dbname", "client_encoding",
 		"fallback_application_name", NULL},
-		(const char *[]) {"30", "primary", conninfo, "UTF8", "risk-alert-console sanctions", NULL}, 1);
+		(const char *[]) {"30", "primary", conninfo, "UTF8", "risk-alert-console sanctions", NULL});
 	if (PQstatus(conn) != CONNECTION_OK)
 	{
 		log_line("could not connect to the database: %s", PQerrorMessage(conn));

@@ -14,6 +14,7 @@
 #include "serve/backend.h"
 #include "serve/serve.h"
 #include "text.h"
+#include "tls.h"
 
 /* More than libpq has keywords */
 #define MAX_PARAMETERS 128
@@ -36,7 +37,6 @@ static PQconninfoOption *volatile given;
 static void parse_database_option(void);
 static void configure_api(void);
 static void require_verified_tls(void);
-static bool names_remote_host(const char *hosts);
 static const char *get_parameter(const char *keyword, const char *variable);
 static void set_parameter(Parameters *parameters, const char *keyword, const char *value);
 static void set_default(const char *keyword, const char *variable, const char *value);
@@ -71,8 +71,7 @@ backend_configure(void)
 	/* On the Unix socket, libpq's own default, servers usually ask people for no password */
 	if (!serve_options.api && serve_options.user_header == NULL && get_parameter("hostaddr", "PGHOSTADDR") == NULL)
 		set_default("host", "PGHOST", "localhost");
-	if (names_remote_host(get_parameter("host", "PGHOST")) ||
-		names_remote_host(get_parameter("hostaddr", "PGHOSTADDR")))
+	if (tls_need(configured.keywords, configured.values, 0) != TLS_NOT_NEEDED)
 		require_verified_tls();
 
 	if (serve_options.api)
@@ -178,33 +177,17 @@ configure_api(void)
 	set_default("target_session_attrs", "PGTARGETSESSIONATTRS", "read-write");
 }
 
-/* Anything less than verify-full would give the passwords to whoever can pose as the server */
+/* Apply the rule of tls.c once, since the parameters are fixed at start-up */
 static void
 require_verified_tls(void)
 {
 	const char *mode = get_parameter("sslmode", "PGSSLMODE");
 
 	if (mode != NULL && strcmp(mode, "verify-full") != 0)
-		serve_refuse_start("Use sslmode=verify-full, and name the certificate authority's file with sslrootcert.",
-						   "sslmode \"%s\" is not safe for a database on another host", mode);
+		serve_refuse_start(TLS_HINT, "sslmode \"%s\" is not safe for a database on another host", mode);
 	set_parameter(&configured, "sslmode", "verify-full");
 	/* libpq prefers GSSAPI encryption, and then ignores sslmode */
 	set_parameter(&configured, "gssencmode", "disable");
-}
-
-/* Does this comma-separated list have an entry that is neither a Unix socket nor a loopback address? */
-static bool
-names_remote_host(const char *hosts)
-{
-	char	   *copy = text_copy(hosts != NULL ? hosts : "");
-	char	   *rest = copy;
-	bool		remote = false;
-
-	for (const char *host; (host = strsep(&rest, ",")) != NULL;)
-		if (host[0] != '\0' && host[0] != '/' && host[0] != '@' && !request_host_is_loopback(host))
-			remote = true;
-	free(copy);
-	return remote;
 }
 
 /* The value that libpq will use: the configured one, else that of the environment variable, else NULL */

@@ -316,3 +316,9 @@ DROP SERVER node_c CASCADE;
 DROP SERVER node_x CASCADE;
 DROP ROLE node_admin, node_analyst, node_nobody;
 SELECT * FROM risk_alert.nodes WHERE NOT self;
+
+-- claim: add_node() reaches another host only over verified TLS
+SELECT o, risk_alert_internal._with_verified_tls(o) - ARRAY(SELECT jsonb_object_keys(o)) AS added
+  FROM unnest(ARRAY['{"host": "/run/postgresql,LOCALHOST,127.0.0.2,::1", "sslmode": "disable"}', '{"host": "b.example"}',
+                    '{"host": "localhost,127.0.0.1.example"}', '{"host": "localhost", "hostaddr": "192.0.2.1"}']::jsonb[]) o;
+SELECT risk_alert_internal._with_verified_tls('{"host": "b.example", "sslmode": "require"}');

@@ -11,6 +11,29 @@ CREATE FUNCTION risk_alert_internal._parse_conninfo(conninfo text, OUT keyword t
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE ROWS 5 AS 'MODULE_PATHNAME', 'ra_parse_conninfo';
 COMMENT ON FUNCTION risk_alert_internal._parse_conninfo(text) IS 'internal: the options of a connection string';
 
+-- Makes a foreign server's options demand verified TLS, unless all its hosts are Unix sockets or loopback addresses.
+-- console/tls.c has the same rule.
+CREATE FUNCTION risk_alert_internal._with_verified_tls(options jsonb) RETURNS jsonb
+    LANGUAGE plpgsql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    IF NOT EXISTS (SELECT FROM string_to_table(concat_ws(',', options ->> 'host', options ->> 'hostaddr'), ',') host
+                    WHERE host !~* '^([/@].*|localhost|127(\.[0-9]{1,3}){3}|::1|)$') THEN
+        RETURN options;
+    ELSIF options ->> 'sslmode' <> 'verify-full' THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'this sslmode is not safe for a node on another host',
+            DETAIL = 'Whoever can pose as that node would get the password and the rows.',
+            HINT = 'Use sslmode=verify-full, and name the certificate authority''s file with sslrootcert.';
+    END IF;
+
+    -- libpq prefers GSSAPI encryption, and then ignores sslmode
+    RETURN options || '{"sslmode": "verify-full", "gssencmode": "disable"}';
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._with_verified_tls(jsonb) IS
+    'internal: requires verified TLS for a node on another host';
+
 CREATE FUNCTION risk_alert_internal._node_step(node text, sql text, argument jsonb DEFAULT NULL) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -196,6 +219,7 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = 'the connection string names no host',
             DETAIL = 'All nodes will connect with this string.', HINT = 'Add a host that they can reach.';
     END IF;
+    definitions := jsonb_set(definitions, '{server}', risk_alert_internal._with_verified_tls(definitions -> 'server'));
     users := COALESCE(users, '{}');
     PERFORM risk_alert_internal._define_nodes(jsonb_build_object(name, definitions), users);
     PERFORM risk_alert_internal._check_new_node(name);
@@ -232,7 +256,8 @@ $$;
 COMMENT ON FUNCTION risk_alert.add_node(text, text) IS
     'adds a node to the cluster, or changes its connection string: creates foreign servers, user mappings for the '
     'extension''s owner and Paxos votes on all nodes. Call it on one node for every node, including that one; '
-    '`conninfo` must name a superuser. If the node is a copy of another, it drops the alerts that both have';
+    '`conninfo` must name a superuser, and another host is reached only with sslmode=verify-full. If the node is a copy '
+    'of another, it drops the alerts that both have';
 REVOKE ALL ON FUNCTION risk_alert.add_node(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.add_node_user(role_name text, password text) RETURNS void

@@ -22,6 +22,7 @@ CREATE FUNCTION risk_alert_internal._migrate_stream(s risk_alert.stream) RETURNS
 AS $$
 BEGIN
     PERFORM risk_alert_internal._migrate_names(s);
+    PERFORM risk_alert_internal._rules_run_as_this_role(s.stream_id);   -- for _check_other_databases()
     PERFORM risk_alert_internal._invalidate_rules(s.stream_id);
 END
 $$;

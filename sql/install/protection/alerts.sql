@@ -75,7 +75,7 @@ BEGIN
             VALUES (open_alert, 'escalated', 'it was: ' || (a.reasons -> 0 ->> 'text'), a.status, a.status, 0, 0,
                     a.decision, a.decision, a.severity, new_severity);
     END IF;
-    PERFORM risk_alert_internal._notify_eventless(a.alert_id, s.name, new_severity, 0,
+    PERFORM risk_alert_internal._notify_eventless(a.alert_id, s.name,
                                                   CASE WHEN open_alert IS NULL THEN 'raised' ELSE 'escalated' END);
     UPDATE risk_alert.lapse l SET reported = GREATEST(l.reported, l.state)
      WHERE l.stream_id = of_stream AND l.over_at IS NULL AND l.since <= due;

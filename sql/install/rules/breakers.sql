@@ -70,16 +70,13 @@ COMMENT ON FUNCTION risk_alert.set_breaker(text, text, float8) IS
     'events; NULL removes the breaker';
 REVOKE ALL ON FUNCTION risk_alert.set_breaker(text, text, float8) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._notify_eventless(alert_id bigint, stream text, severity text, score int, event text)
-    RETURNS void
+CREATE FUNCTION risk_alert_internal._notify_eventless(alert_id bigint, stream text, event text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT pg_notify('risk_alert', format(
-        '{"alert_id": %s, "stream": %s, "severity": "%s", "score": %s, "entity": null, '
-        '"decision": "review", "event_key": null, "event": "%s"}', alert_id, to_json(stream), severity, score, event))
+    SELECT pg_notify('risk_alert', format('{"alert_id": %s, "stream": %s, "event": "%s"}', alert_id, to_json(stream), event))
 $$;
-COMMENT ON FUNCTION risk_alert_internal._notify_eventless(bigint, text, text, int, text) IS
+COMMENT ON FUNCTION risk_alert_internal._notify_eventless(bigint, text, text) IS
     'internal: notifies listeners of an alert that has no event';
 
 -- Raises an alert that has no event, such as one about a rule.
@@ -101,7 +98,7 @@ BEGIN
                     'rule', lead_rule, 'points', points, 'text', explanation)),
                 '{}', s.version)
         RETURNING alert_id INTO new_alert;
-    PERFORM risk_alert_internal._notify_eventless(new_alert, s.name, 'high', score, 'raised');
+    PERFORM risk_alert_internal._notify_eventless(new_alert, s.name, 'raised');
     RETURN new_alert;
 END
 $$;

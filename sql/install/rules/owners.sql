@@ -20,6 +20,36 @@ CREATE TRIGGER release_roles AFTER DELETE ON risk_alert.stream
     FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._release_roles();
 COMMENT ON TRIGGER release_roles ON risk_alert.stream IS 'lets the owners of its rules be dropped';
 
+-- The extension's roles belong to the whole server, so an analyst of one database reads the alerts of every database
+-- that they can connect to.  Another database has streams if pg_shdepend has their records (roles.c).
+CREATE FUNCTION risk_alert_internal._check_other_databases() RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    exposed record;
+BEGIN
+    SELECT min(other.datname::text) AS other, string_agg(DISTINCT quote_ident(b.datname), ', ') AS databases INTO exposed
+      FROM pg_database here
+      JOIN pg_database other ON other.datdba <> here.datdba AND other.datallowconn
+      JOIN pg_database b ON b.oid IN (here.oid, other.oid) AND has_database_privilege('public', b.oid, 'CONNECT')
+     WHERE here.datname = current_database()
+       AND other.oid IN (SELECT d.dbid FROM pg_shdepend d
+                          WHERE d.refclassid = 'pg_authid'::regclass AND d.refobjid = to_regrole('risk_alert_admin')
+                            AND d.classid = 'pg_proc'::regclass AND d.objsubid > 0);
+    IF exposed.other IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('database "%s" has streams too, and belongs to another owner', exposed.other),
+            DETAIL = 'The roles of risk_alert are the same in all databases, so the analysts of one database could '
+                     'connect to the other and read its alerts.',
+            HINT = format('REVOKE CONNECT ON DATABASE %s FROM PUBLIC -- as a superuser, after granting CONNECT to the '
+                          'roles that use each database', exposed.databases);
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_other_databases() IS
+    'internal: refuses a new stream while the streams of two owners are open to each other''s analysts';
+
 CREATE FUNCTION risk_alert_internal._check_roles_unused(roles oid[]) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

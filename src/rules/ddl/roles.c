@@ -9,6 +9,9 @@
  * The record is therefore neither dumped nor removed by DROP OWNED, and a restore makes it again
  * when it refreshes the stream.
  *
+ * Each stream also records role risk_alert_admin in this way, which tells watch() in other databases that this one has
+ * streams.
+ *
  * REASSIGN OWNED gives rules, features, models and references to the new owner, as it does other objects.
  */
 #include "postgres.h"
@@ -28,6 +31,7 @@
 #include "utils/syscache.h"
 
 #include "base/extension.h"
+#include "capture/stream.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/roles.h"
 #include "rules/load/load.h"
@@ -43,6 +47,7 @@ void
 ra_pin_roles(int32 stream_id, const List *roles)
 {
 	Oid			function = pinning_function();
+	Oid			admin = get_role_oid("risk_alert_admin", true);
 	Oid		   *members = palloc((list_length(roles) + 1) * sizeof(Oid));
 	int			n = 0;
 	ListCell   *lc;
@@ -51,6 +56,8 @@ ra_pin_roles(int32 stream_id, const List *roles)
 		return;
 	foreach(lc, roles)
 		members[n++] = lfirst_oid(lc);
+	if (OidIsValid(admin) && !list_member_oid(roles, admin) && OidIsValid(ra_stream_relation(stream_id)))
+		members[n++] = admin;
 	qsort(members, n, sizeof(Oid), oid_cmp);
 	deleteSharedDependencyRecordsFor(ProcedureRelationId, function, stream_id);
 	CommandCounterIncrement();

@@ -1,10 +1,14 @@
 /*
  * outcome.c
  *	  Tells the client of a screened row that could not be scored, is refused or is held.
+ *
+ * As with PostgreSQL's own constraints, a role sees values only if it may read them.  The server's log gets none of
+ * the values in reasons.
  */
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
 #include "utils/jsonb.h"
@@ -13,10 +17,12 @@
 
 #include "base/citus.h"
 #include "base/extension.h"
+#include "base/readers.h"
 #include "capture/bypass/untriggered.h"
 #include "capture/capture.h"
 #include "features/eval/identity.h"
 #include "features/overlay/own_rows.h"
+#include "rules/api/visible.h"
 #include "rules/score/unknown.h"
 #include "screen/counters.h"
 #include "screen/decide.h"
@@ -41,6 +47,10 @@ pg_noreturn static void raise_held(int32 stream_id, const char *table, const cha
 static void log_refusal(void *arg);
 static void describe_reasons(void *arg);
 static void write_reasons(void *arg);
+static char *format_reasons(const RaScreen *screen, Jsonb *reasons);
+static bool may_see_values(const RaScreen *screen);
+static bool role_may_see_values(const RaScreen *screen, Oid role);
+static const char *shown_key(int32 stream_id, const char *key);
 
 void
 ra_screen_report_failure(RaScreen *screen, bool *told_once)
@@ -57,7 +67,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 	if (screen->failure != NULL)
 	{
 		const char *remedy = find_remedy(screen);
-		bool		hidden = screen->rs != NULL && screen->rs->broken == NULL && ra_screen_hides_values(screen);
+		bool		hidden = screen->rs != NULL && screen->rs->broken == NULL && !may_see_values(screen);
 
 		count_failure(screen);
 		ereport(WARNING,
@@ -163,6 +173,7 @@ ra_screen_refuse(RaScreen *screen)
 	bool		skip = screen->options.on_deny == RA_DENY_SKIP && !may_lose_row(screen);
 	const char *remedy = find_remedy(screen);
 	const char *limit = ra_limits_refusing(screen);
+	const char *for_log = NULL;
 
 	Assert(ra_screen_refuses(screen));
 	ra_screen_describe(screen, log_refusal, screen);
@@ -172,17 +183,26 @@ ra_screen_refuse(RaScreen *screen)
 	if (ra_awaited_result != NULL)
 		ra_result_record_refusal(screen, key_of(screen));
 	if (screen->review_key != NULL)
-		screen->reasons = psprintf("A review has denied event \"%s\".", screen->review_key);
+		screen->reasons = psprintf("A review has denied event \"%s\".", screen->replaced == NULL ? screen->review_key :
+								   shown_key(screen->stream_id, screen->review_key));
 	else if (!screen->scored)
 		screen->reasons = "It could not be scored.";
-	else if (screen->logged_reasons != NULL)
-		write_reasons(screen);
-	else if (ra_attempt(GetUserId(), describe_reasons, screen) != NULL)
-		screen->reasons = psprintf("Score %d.", screen->score.score);
+	else
+	{
+		for_log = screen->reasons = format_reasons(screen, ra_score_reasons(screen->rs, &screen->score, true));
+		if (may_see_values(screen))
+		{
+			if (screen->logged_reasons != NULL)
+				write_reasons(screen);
+			else
+				(void) ra_attempt(GetUserId(), describe_reasons, screen);
+		}
+	}
 	ereport(ERROR,
 			(errcode(RA_ERRCODE_REFUSED),
 			 errmsg("a row of table \"%s\" is refused", table_name(screen)),
 			 errdetail("%s", screen->reasons),
+			 for_log != NULL ? errdetail_log("%s", for_log) : 0,
 			 limit != NULL ? err_generic_string(PG_DIAG_CONSTRAINT_NAME, limit) : 0,
 			 screen->options.on_deny != RA_DENY_SKIP ?
 			 (screen->scored ? 0 : errhint("%s", remedy)) :
@@ -200,7 +220,7 @@ ra_screen_hold(RaScreen *screen)
 	ra_screen_describe(screen, log_refusal, screen);
 	ra_screen_count(screen->stream_id, RA_SCREEN_REFUSED);
 	ra_result_record_refusal(screen, key);
-	raise_held(screen->stream_id, table_name(screen), key,
+	raise_held(screen->stream_id, table_name(screen), screen->replaced == NULL ? key : shown_key(screen->stream_id, key),
 			   screen->rs->lifecycle.generates_keys || screen->replaced != NULL ?
 			   "Repeat the statement once it is approved" :
 			   "Repeat the statement with the same key once it is approved");
@@ -210,7 +230,7 @@ void
 ra_refuse_payout(int32 stream_id, Relation rel, TupleTableSlot *row, RaDecision decision)
 {
 	const char *table = get_rel_name(ra_root_table(RelationGetRelid(rel)));
-	const char *key = ra_stored_key(ra_read_stream(stream_id, NULL), row);
+	const char *key = shown_key(stream_id, ra_stored_key(ra_read_stream(stream_id, NULL), row));
 
 	if (decision == RA_REVIEW)
 		raise_held(stream_id, table, key, "It can be paid once it is approved");
@@ -298,31 +318,37 @@ may_lose_row(const RaScreen *screen)
 							   &screen->row, ra_marked_columns(screen));
 }
 
-/* Build the error detail: the score, then a line "rule (points): reason" per fired rule */
+/* Set the error's detail to the reasons with their values */
 static void
 write_reasons(void *arg)
 {
 	RaScreen   *screen = arg;
-	const RaScore *score = &screen->score;
-	Datum		reasons = JsonbPGetDatum(screen->logged_reasons);
-	const RaRule *unchecked = ra_unknown_limit(screen->rs, score);
-	StringInfoData lines;
+	Jsonb	   *reasons = screen->logged_reasons;
 
-	if (ra_screen_hides_values(screen))
-		reasons = JsonbPGetDatum(ra_score_reasons(screen->rs, score, true));
-	else if (screen->logged_reasons == NULL)
+	if (reasons == NULL)
 	{
 		int			level = ra_settings_enter_scoring();
 
-		reasons = JsonbPGetDatum(ra_score_reasons(screen->rs, score, false));
+		reasons = ra_score_reasons(screen->rs, &screen->score, false);
 		ra_settings_leave(level);
 	}
+	screen->reasons = format_reasons(screen, reasons);
+}
+
+/* Build the error detail: the score, then a line "rule (points): reason" per fired rule */
+static char *
+format_reasons(const RaScreen *screen, Jsonb *reasons)
+{
+	const RaScore *score = &screen->score;
+	const RaRule *unchecked = ra_unknown_limit(screen->rs, score);
+	StringInfoData lines;
+
 	initStringInfo(&lines);
 	appendStringInfo(&lines, "Score %d.", score->score);
 	for (int i = 0; i < score->nfired; i++)
 	{
 		const RaRule *rule = &screen->rs->rules[score->fired[i]];
-		Datum		reason = DirectFunctionCall2(jsonb_array_element, reasons, Int32GetDatum(i));
+		Datum		reason = DirectFunctionCall2(jsonb_array_element, JsonbPGetDatum(reasons), Int32GetDatum(i));
 
 		appendStringInfo(&lines, "\n%s (%d): %s", rule->expr.name, rule->worth,
 						 TextDatumGetCString(DirectFunctionCall2(jsonb_object_field_text, reason,
@@ -345,5 +371,50 @@ write_reasons(void *arg)
 		appendStringInfo(&lines, "\nNo answer came from %s.", screen->answer.missing_nodes);
 	if (screen->overdue)
 		appendStringInfoString(&lines, "\nThis node may lack the latest rules or lists.");
-	screen->reasons = lines.data;
+	return lines.data;
+}
+
+/* May the client see the values that rules read?  The caller of a SECURITY DEFINER function sees its errors too. */
+static bool
+may_see_values(const RaScreen *screen)
+{
+	return !ra_screen_hides_values(screen) && role_may_see_values(screen, GetUserId()) &&
+		(GetOuterUserId() == GetUserId() || role_may_see_values(screen, GetOuterUserId()));
+}
+
+/* Can the role read all tables that the rules read, or get the reasons from risk_assess()? */
+static bool
+role_may_see_values(const RaScreen *screen, Oid role)
+{
+	Oid			scorer = get_role_oid("risk_alert_scorer", true);
+	ListCell   *lc;
+
+	if (OidIsValid(scorer) && has_privs_of_role(role, scorer))
+		return true;
+	foreach(lc, lappend_oid(ra_joined_tables(&screen->rs->fs), screen->rs->fs.relid))
+	{
+		if (!ra_sees_values(lfirst_oid(lc), role))
+			return false;
+	}
+	return true;
+}
+
+/* Return the key of an updated row, or "?" if the current user may not select it */
+static const char *
+shown_key(int32 stream_id, const char *key)
+{
+	const RaStreamRow *stream = ra_read_stream(stream_id, NULL);
+	ListCell   *lc;
+
+	if (pg_class_aclcheck(stream->relid, GetUserId(), ACL_SELECT) == ACLCHECK_OK)
+		return key;
+	foreach(lc, stream->key)
+	{
+		AttrNumber	attnum = get_attnum(stream->relid, lfirst(lc));
+
+		if (attnum == InvalidAttrNumber ||
+			pg_attribute_aclcheck(stream->relid, attnum, GetUserId(), ACL_SELECT) != ACLCHECK_OK)
+			return "?";
+	}
+	return key;
 }

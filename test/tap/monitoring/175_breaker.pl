@@ -98,7 +98,7 @@ is(value('INSERT INTO payments (amount) VALUES (2001) RETURNING amount'), 2001, 
 like(value(q{SELECT concat_ws(' ', stream, event_key, entity, lead_rule, severity, decision, reasons->0->>'text') FROM risk_alert.open_alerts WHERE event_key IS NULL}),
 	qr/^payments large high review rule "large" fired for \d+\.\d\d % of the latest \d+ events, and usually for \d\.\d\d %; its breaker has made it shadow$/,
 	'an alert tells why');
-like($listener->query('SELECT 1'), qr/"stream": "payments", "severity": "high", "score": 100, "entity": null/, 'and a notification');
+like($listener->query('SELECT 1'), qr/"stream": "payments", "event": "raised"/, 'and a notification');
 is(value(q{SELECT made_by, r->>'status' FROM risk_alert.rule_set_history, jsonb_array_elements(definition->'rules') r
 	WHERE r->>'name' = 'large' ORDER BY version DESC LIMIT 1}), 'risk_alert worker|shadow', 'so does the history of the rule set');
 is(value(q{SELECT count(*) FROM risk_alert.check_setup() WHERE name = 'rule' AND object = 'payments.large' AND remediation LIKE '%alter_rule%'}), 1, 'and check_setup()');

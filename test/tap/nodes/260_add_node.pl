@@ -48,6 +48,7 @@ foreach my $case (
 	[ add($node_b, 'password=hush-wrong'), qr/08001: could not connect.*authentication failed/s ],
 	[ add($node_b, 'hush-3'), qr/22023: invalid connection string/ ],
 	[ add($node_b, 'sslmode= password=hush-3'), qr/invalid value for option "sslmode"/ ],
+	[ add($node_b, 'host=db.example hostaddr=127.0.0.1 sslmode=require'), qr/22023: this sslmode is not safe/ ],
 	[ add($node_b, 'replication=1'), qr/invalid option "replication"/ ],
 	[ add($node_b, 'port=' . $node_c->port), qr/leads to another server.*That is node "node_c"/s ],
 	[ add($node_b, 'user=anna password=hush-2'), qr/42501: role "anna" is no superuser/ ],

@@ -53,7 +53,7 @@ $listener->query_safe('LISTEN risk_alert_changes');
 ask('INSERT INTO pay VALUES (1, 1, 500)');
 ok(wait_until($node, $decisions, 'approve'), 'at the deadline, the default is written to the row');
 is(ask('SELECT by FROM released'), 'app', '  and the application\'s trigger runs as the table\'s owner');
-like($listener->query_safe('SELECT 1'), qr/"event" : "approved", "by" : null, "event_key" : "\(1,/, '  listeners are told');
+like($listener->query_safe('SELECT 1'), qr/"event" : "approved", "by" : null\}/, '  listeners are told, without the key');
 $listener->quit;
 like(($node->psql('postgres', q{SELECT risk_alert.deny_event(stream, event_key) FROM risk_alert.reviews}))[2],
 	qr/has been approved already.*deadline has passed/s, '  and a late verdict is refused');

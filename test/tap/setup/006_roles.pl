@@ -270,5 +270,28 @@ foreach my $role ('public', @groups)
 	is("@helpers", $role eq 'risk_alert_analyst' ? 'resolve: _resolve_branches' : '', '  with the helpers that it takes');
 }
 
+# ---- the roles are the same in all databases ----
+
+my $watch = q{SELECT risk_alert.watch('pay', 'at')};
+$node->safe_psql('postgres', 'CREATE ROLE tenant; CREATE DATABASE "Tenant" OWNER tenant');
+$node->safe_psql('Tenant', 'CREATE EXTENSION risk_alert; CREATE TABLE pay (id int PRIMARY KEY, at timestamptz NOT NULL)');
+my $refusal = ($node->psql('Tenant', $watch))[2];
+like($refusal, qr/database "postgres" has streams too.*HINT:  REVOKE CONNECT ON DATABASE "Tenant", postgres FROM PUBLIC/s,
+	'watch() fails while a database of another owner has streams, and everybody may connect');
+is($node->psql('Tenant', 'BEGIN; ALTER DATABASE "Tenant" OWNER TO db_owner;' . "$watch; ROLLBACK"), 0, '  but not if the owner is the same');
+like(($node->psql('Tenant', qq{BEGIN; REVOKE CONNECT ON DATABASE "Tenant" FROM PUBLIC; $watch}))[2],
+	qr/HINT:  REVOKE CONNECT ON DATABASE postgres FROM/, '  it is not enough to close one of them');
+is($node->psql('Tenant', 'BEGIN;' . ($refusal =~ /HINT:  (.*)/)[0] . "\n; $watch; ROLLBACK"), 0, '  the hint works');
+$node->safe_psql('postgres', 'SELECT risk_alert.unwatch(stream) FROM risk_alert.streams');
+is($node->psql('Tenant', $watch), 0, '  and a database whose streams are gone does not count');
+
+# ---- the server's log ----
+
+$node->safe_psql('Tenant', q{SELECT risk_alert.create_rule('pay', 'odd', 'id % 2 = 1', decision => 'deny', reason => 'number {id}');
+	SELECT risk_alert.add_screen('pay', on_deny => 'error')});
+like(($node->psql('Tenant', 'INSERT INTO pay VALUES (4700 + 11, now())'))[2], qr/odd \(\d+\): number 4711/,
+	'a role that may read the table sees the values of a refusal');
+like(slurp_file($node->logfile), qr/odd \(\d+\): number \?$/m, '  and the log does not');
+
 $node->stop;
 done_testing();

@@ -268,7 +268,7 @@ sql(q{SELECT risk_alert.drop_rule('payments', 'shop_limit'); SELECT risk_alert.d
 my ($guide) = grep { $_->{text} =~ /CREATE FOREIGN TABLE/ } readme_blocks('doc/exact/feeds.md');
 sql('CREATE ROLE checkout LOGIN IN ROLE risk_alert_scorer; GRANT SELECT, INSERT ON payments TO checkout');
 $source->safe_psql('postgres', $guide->{text} =~ s/host '.*?'/host '@{[ $risk->host ]}', port '@{[ $risk->port ]}'/r
-	  =~ s/dbname 'risk'/dbname 'postgres'/r =~ s/sslmode 'require'/sslmode 'disable'/r
+	  =~ s/dbname 'risk'/dbname 'postgres'/r =~ s/sslmode 'verify-full'/sslmode 'disable'/r
 	  =~ s/password '.*?'/password_required 'false'/r =~ s/connect_timeout '2'/connect_timeout '60'/r);
 pay('f1', 20, 400);
 like(eval { pay('f2', 20, 601) } // $@, qr/payment denied/, 'through postgres_fdw, the source refuses a payment');

@@ -302,6 +302,32 @@ note('TLS');
 	like($console->logged, qr/does not match host name/, '  and the log says why');
 	$console->stop;
 
+	# The other commands have the same rule
+	my $login = "$remote user=ann password=" . password_of('ann');
+	my %commands = (
+		sanctions => sub { ('sanctions', '--database', $_[0], 'ofac', "$dir/missing.xml") },
+		follow => sub { ('follow', '--source', $_[0], '--drop', '--dry-run') },
+		deliver => sub {
+			write_file("$dir/deliver.conf", "[database]\nconnection = $_[0]\n[slack desk]\nurl = https://127.0.0.1:@{[ $node->port ]}/\n");
+			chmod(0600, "$dir/deliver.conf");
+			return ('deliver', '--config', "$dir/deliver.conf", '--check');
+		});
+	foreach my $name (sort keys %commands)
+	{
+		my $said = sub { join("\n", run_command([ console_program(), $commands{$name}->("$_[0] $login") ])) };
+
+		like($said->('host=db.example sslmode=require'), qr/sslmode=verify-full/, "$name refuses a weaker sslmode for another host");
+		like($said->('host=other.example'), qr/does not match host name/, '  verifies that host by default');
+		unlike($said->($_), qr/certificate|could not connect|sslmode|usage/i, "  and connects with $_")
+		  foreach 'host=db.example', 'host=localhost sslmode=disable';
+	}
+	{
+		local $ENV{PGSERVICEFILE} = "$dir/services";
+		write_file($ENV{PGSERVICEFILE}, "[far]\nhost=other.example\nsslmode=prefer\n");
+		like((run_command([ console_program(), $commands{follow}->("service=far $login") ]))[1], qr/does not match host name/,
+			'a host that a service file names is verified too');
+	}
+
 	# After a wrong password over TLS, libpq tries again without TLS.  There the server asks for no password.
 	write_file($node->data_dir . '/pg_hba.conf',
 		"local all all trust\nhostssl all all 127.0.0.1/32 scram-sha-256\nhostnossl all bob 127.0.0.1/32 trust\n");
