@@ -561,8 +561,7 @@ BEGIN
         PERFORM risk_alert_internal._confirm_events(ARRAY[of_alert], written = 'deny', key);
     END IF;
     PERFORM risk_alert_internal._notify_at_commit(json_build_object(
-        'alert_id', of_alert, 'stream', s.name, 'event', states ->> written, 'by', analyst,
-        'event_key', CASE WHEN octet_length(key) <= 1000 THEN key END)::text);
+        'alert_id', of_alert, 'stream', s.name, 'event', states ->> written, 'by', analyst)::text);
     RETURN true;
 END
 $$;

@@ -731,6 +731,7 @@ BEGIN
     named := pg_catalog.concat(other_arguments, ', name => ' || pg_catalog.quote_literal(stream_name));
     PERFORM risk_alert_internal._check_relation(table_name, time_column, key_columns, named);
     PERFORM risk_alert_internal._check_access(table_name, caller, true);
+    PERFORM risk_alert_internal._check_other_databases();
     PERFORM risk_alert_internal._check_thresholds(review, deny, fold_within);
 
     -- as CREATE TRIGGER will: from here on the table stays as it is checked
