@@ -24,8 +24,9 @@ CREATE TEMPORARY VIEW query AS
                 ELSE '* FROM ' || call END AS query
       FROM pg_proc p JOIN pg_type t ON t.oid = p.prorettype,
            LATERAL (SELECT format('risk_alert.%I(%s)', p.proname,
-                                  string_agg(CASE WHEN n = p.pronargs AND p.provariadic <> 0 THEN 'VARIADIC ' ELSE '' END || 'NULL::' ||
+                                  string_agg(CASE WHEN n = p.pronargs AND p.provariadic NOT IN (0, type) THEN 'VARIADIC ' ELSE '' END || 'NULL::' ||
                                              CASE type::regtype::text WHEN 'record' THEN 'pay' WHEN 'anyelement' THEN 'int'
+                                                                      WHEN '"any"' THEN 'int'
                                                                       ELSE type::regtype::text END, ', ' ORDER BY n))
                       FROM unnest(p.proargtypes::oid[]) WITH ORDINALITY a (type, n)) c (call)
      WHERE p.pronamespace = 'risk_alert'::regnamespace AND p.proname !~ '^_' AND p.prokind = 'f'
