@@ -23,8 +23,8 @@
 #include "base/api_key.h"
 #include "features/load/table_rows.h"
 #include "screen/event_time.h"
+#include "screen/refusal/outcome.h"
 #include "screen/refusal/refused.h"
-#include "screen/store.h"
 
 /* How far the time that an end user gives may be from the server's clock */
 #define CLOCK_TOLERANCE (5 * USECS_PER_MINUTE)
@@ -129,8 +129,8 @@ refuse_if_old(const RaRuleSet *rs, const RaRule *limit, TupleTableSlot *row, int
 		ereport(ERROR,
 				(errcode(RA_ERRCODE_REFUSED),
 				 errmsg("a row of table \"%s\" is refused", get_rel_name(rs->fs.relid)),
-				 errdetail("It %s, and its event time lies before the window of limit \"%s\".\nEvent: %s", change,
-						   limit->expr.name, ra_stored_key(ra_read_stream(rs->fs.stream_id, NULL), row)),
+				 errdetail("It %s, and its event time lies before the window of limit \"%s\".%s", change,
+						   limit->expr.name, ra_name_row(rs->fs.stream_id, row, true)),
 				 errhint("Set its event time to now() in the same UPDATE, or insert a new payment."),
 				 err_generic_string(PG_DIAG_CONSTRAINT_NAME, limit->expr.name)));
 }

@@ -21,10 +21,9 @@
 #include "rules/score/unknown.h"
 #include "screen/payout.h"
 #include "screen/refusal/held.h"
+#include "screen/refusal/outcome.h"
 #include "screen/refusal/passes.h"
 #include "screen/refusal/refused.h"
-#include "screen/refusal/review.h"
-#include "screen/store.h"
 
 static bool needs_review(const RaScreen *screen);
 
@@ -81,7 +80,6 @@ ra_refuse_fraud(const RaScreen *screen, const RaRow *stored)
 	ereport(ERROR,
 			(errcode(RA_ERRCODE_REFUSED),
 			 errmsg("a row of table \"%s\" is refused", get_rel_name(fs->relid)),
-			 errdetail("It is a confirmed fraud, and cannot be paid.\nEvent: %s",
-					   ra_stored_key(ra_read_stream(screen->stream_id, NULL), screen->replaced)),
+			 errdetail("It is a confirmed fraud, and cannot be paid.%s", ra_name_row(screen->stream_id, screen->replaced, true)),
 			 errhint("Make it void.")));
 }
