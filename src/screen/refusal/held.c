@@ -42,19 +42,34 @@
 #include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
+#include "screen/details.h"
 #include "screen/refusal/held.h"
 #include "screen/refusal/review.h"
+
+/* The hits that a screen has found.  An approval covers them if its alert has these rules and pairs. */
+typedef struct Hits
+{
+	const RaScreen *screen;
+	Datum		rules;			/* text[]: the names of the rules that have found them */
+	Datum		pairs;			/* text[]: see RaHits */
+	bool		known;			/* false if they could not be read */
+} Hits;
 
 /* The latest transaction that has called ra_held_note_insert() */
 static FullTransactionId inserting = {0};
 
-static char *find_by_terms(int32 stream_id, Datum terms, char **key);
+static Datum terms_of(const RaScreen *screen, RaTermsKind kind);
+static RaTermsKind terms_kind(const RaScreen *screen);
+static char *stored_key(const RaScreen *screen);
+static char *find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms);
 static char *find_by_key(int32 stream_id, char **key);
-static char *read_review(Relation rel, SysScanDesc scan, int32 stream_id, char **key);
+static HeapTuple next_in_force(Relation rel, SysScanDesc scan, int32 stream_id);
+static char *read_review(Relation rel, HeapTuple tuple, char **key);
 static Datum column_value(HeapTuple tuple, TupleDesc desc, const char *name);
-static char *find_elsewhere(const RaScreen *screen, Datum terms, char **key);
-static bool use_approval(const RaScreen *screen, const char *key, Datum terms);
-static Datum rules_with_hits(const RaScreen *screen);
+static char *find_elsewhere(RaScreen *screen, char **node, char **key, Datum *terms);
+static bool use_approval(const RaScreen *screen, const char *node, const char *key, Datum terms);
+static Hits find_hits(const RaScreen *screen);
+static void find_pairs(void *arg);
 
 
 void
@@ -63,8 +78,29 @@ ra_held_note_insert(void)
 	inserting = GetTopFullTransactionId();
 }
 
-RaTermsKind
-ra_held_terms_kind(const RaScreen *screen)
+Datum
+ra_held_terms(const RaScreen *screen)
+{
+	return terms_of(screen, terms_kind(screen));
+}
+
+/* Return the digest of the screened row's terms, followed by those of its details */
+static Datum
+terms_of(const RaScreen *screen, RaTermsKind kind)
+{
+	int			level = ra_ruleset_settings(screen->rs);
+	StringInfoData terms;
+
+	initStringInfo(&terms);
+	appendBinaryStringInfo(&terms, VARDATA(DatumGetPointer(ra_terms_digest(screen->rs, &screen->row, kind))), RA_TERMS_SIZE);
+	ra_settings_leave(level);
+	ra_append_details(screen, &terms);
+	return PointerGetDatum(cstring_to_text_with_len(terms.data, terms.len));
+}
+
+/* Is a retry of the screened row known by the row's key? */
+static RaTermsKind
+terms_kind(const RaScreen *screen)
 {
 	TupleTableSlot *old = screen->replaced;
 	bool		isnull;
@@ -84,43 +120,30 @@ ra_held_terms_kind(const RaScreen *screen)
 void
 ra_held_apply_review(RaScreen *screen)
 {
-	int			level = ra_ruleset_settings(screen->rs);
-	Datum		terms = ra_terms_digest(screen->rs, &screen->row, ra_held_terms_kind(screen));
-	Datum		row_terms = ra_terms_digest(screen->rs, &screen->row, RA_TERMS_OF_ROW);
-	char	   *key = NULL;
+	char	   *key = screen->replaced != NULL ? stored_key(screen) : NULL;
 	const char *state = NULL;
-	bool		is_used = false;
-
-	ra_settings_leave(level);
-	if (screen->replaced != NULL)
-	{
-		level = ra_settings_enter();
-		key = ra_key_text(&screen->rs->fs, &screen->old_row);
-		ra_settings_leave(level);
-	}
+	char	   *node = NULL;
+	Datum		terms = (Datum) 0;
 
 	/* the updated row's own review comes first; if it is an approval, the terms must still match */
 	if (key != NULL)
 		state = find_by_key(screen->stream_id, &key);
-	if (state == NULL || strcmp(state, "approved") == 0)
-	{
-		if (state != NULL && find_by_terms(screen->stream_id, row_terms, &key) != NULL)
-			terms = row_terms;
-		state = find_by_terms(screen->stream_id, terms, &key);
-	}
+	if (screen->question.at_payout && screen->decision == RA_APPROVE && (state == NULL || strcmp(state, "approved") == 0))
+		return;
+	if (state != NULL && strcmp(state, "approved") == 0)
+		state = find_by_terms(screen, RA_TERMS_OF_ROW, &key, &terms);
+	if (state == NULL)
+		state = find_by_terms(screen, terms_kind(screen), &key, &terms);
 
 	/* on plain nodes, the same key on another node is another row, whose own review does not count here */
 	if (state == NULL && screen->decision == RA_REVIEW && ra_held_may_ask_nodes(screen) &&
-		(ra_held_terms_kind(screen) == RA_TERMS_OF_ATTEMPT || screen->rs->fs.placement->citus != NULL))
-	{
-		state = find_elsewhere(screen, terms, &key);
-		is_used = true;
-	}
+		(terms_kind(screen) == RA_TERMS_OF_ATTEMPT || screen->rs->fs.placement->citus != NULL))
+		state = find_elsewhere(screen, &node, &key, &terms);
 	if (state == NULL)
 		return;
 	if (strcmp(state, "approved") == 0)
 	{
-		if ((is_used || use_approval(screen, key, terms)) && screen->decision == RA_REVIEW)
+		if (use_approval(screen, node, key, terms) && screen->decision == RA_REVIEW)
 		{
 			screen->excuse = RA_RULING_APPROVED;
 			screen->decision = RA_APPROVE;
@@ -146,46 +169,91 @@ ra_held_note_branch(void)
 							 true, 0, false);
 }
 
-/* Call _review_elsewhere(), which uses up an approval.  Returns the review's state and sets *key, or returns NULL. */
+/* Return the key of the row that an UPDATE replaces */
 static char *
-find_elsewhere(const RaScreen *screen, Datum terms, char **key)
+stored_key(const RaScreen *screen)
 {
-	static SPIPlanPtr plan = NULL;
-	const char *sql = "SELECT state, event_key FROM risk_alert_internal._review_elsewhere($1, $2, $3) WHERE state IS NOT NULL";
-	Datum		values[] = {CStringGetTextDatum(screen->rs->fs.name), terms, rules_with_hits(screen)};
-	MemoryContext cxt = CurrentMemoryContext;
-	char	   *state = NULL;
-	RaIdentity	caller;
+	int			level = ra_settings_enter();
+	char	   *key = ra_key_text(&screen->rs->fs, &screen->old_row);
 
-	ra_become(ra_owner_of(ra_extension_relid("review")), &caller);
-	SPI_connect();
-	if (SPI_execute_plan(ra_kept_plan(&plan, sql, 3, (Oid[]) {TEXTOID, BYTEAOID, TEXTARRAYOID}), values, NULL,
-						 false, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not execute %s", sql);
-	if (SPI_processed > 0)
+	ra_settings_leave(level);
+	return key;
+}
+
+/*
+ * Return the state of the review in force whose attempt the screened row repeats, and set *key and *terms to those of
+ * the review.  Returns NULL if there is none.  If a review differs only in a detail, screen->changed_detail names that.
+ */
+static char *
+find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
+{
+	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
+	AttrNumber	attno = (AttrNumber) SPI_fnumber(rel->rd_att, "terms");
+	int			level = ra_ruleset_settings(screen->rs);
+	Datum		lowest = ra_terms_digest(screen->rs, &screen->row, kind);
+	char		highest[RA_TERMS_SIZE + RA_DETAIL_SIZE];
+	Datum		own = (Datum) 0;
+	char	   *state = NULL;
+	ScanKeyData range[2];
+	SysScanDesc scan;
+	HeapTuple	tuple;
+
+	ra_settings_leave(level);
+	memset(highest, 0xff, sizeof(highest));
+	memcpy(highest, VARDATA(DatumGetPointer(lowest)), RA_TERMS_SIZE);
+	ScanKeyInit(&range[0], attno, BTGreaterEqualStrategyNumber, F_BYTEAGE, lowest);
+	ScanKeyInit(&range[1], attno, BTLessEqualStrategyNumber, F_BYTEALE,
+				PointerGetDatum(cstring_to_text_with_len(highest, sizeof(highest))));
+	scan = systable_beginscan(rel, ra_extension_relid("review_terms"), true, SnapshotSelf, 2, range);
+	while (state == NULL && (tuple = next_in_force(rel, scan, screen->stream_id)) != NULL)
 	{
-		state = MemoryContextStrdup(cxt, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
-		*key = MemoryContextStrdup(cxt, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2));
+		if (own == (Datum) 0)
+			own = terms_of(screen, kind);
+		*terms = PointerGetDatum(DatumGetByteaPCopy(column_value(tuple, rel->rd_att, "terms")));
+		if (ra_has_reviewed_details(screen, *terms, own, &screen->changed_detail))
+			state = read_review(rel, tuple, key);
 	}
-	SPI_finish();
-	ra_unbecome(&caller);
-	if (state != NULL && strcmp(state, "approved") == 0)
-		ra_held_note_branch();
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
 	return state;
 }
 
-/* Return the state of the review that has these terms and is in force, and set *key; or return NULL */
+/* Like find_by_terms(), for the reviews of the other nodes.  Also sets *node. */
 static char *
-find_by_terms(int32 stream_id, Datum terms, char **key)
+find_elsewhere(RaScreen *screen, char **node, char **key, Datum *terms)
 {
-	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
-	Oid			index = ra_extension_relid("review_terms");
-	ScanKeyData by_terms;
+	static SPIPlanPtr plan = NULL;
+	const char *sql = "SELECT node, state, event_key, terms FROM risk_alert_internal._reviews_elsewhere($1, $2)";
+	Datum		own = ra_held_terms(screen);
+	Datum		values[] = {CStringGetTextDatum(screen->rs->fs.name),
+		PointerGetDatum(cstring_to_text_with_len(VARDATA(DatumGetPointer(own)), RA_TERMS_SIZE))};
+	List	   *reviews = NIL;
+	TupleDesc	desc;
+	MemoryContext cxt = CurrentMemoryContext;
+	RaIdentity	caller;
+	ListCell   *lc;
 
-	ScanKeyInit(&by_terms, (AttrNumber) SPI_fnumber(rel->rd_att, "terms"), BTEqualStrategyNumber,
-				F_BYTEAEQ, terms);
-	return read_review(rel, systable_beginscan(rel, index, true, SnapshotSelf, 1, &by_terms),
-					   stream_id, key);
+	ra_become(ra_owner_of(ra_extension_relid("review")), &caller);
+	SPI_connect();
+	if (SPI_execute_plan(ra_kept_plan(&plan, sql, 2, (Oid[]) {TEXTOID, BYTEAOID}), values, NULL, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not execute %s", sql);
+	MemoryContextSwitchTo(cxt);
+	desc = CreateTupleDescCopy(SPI_tuptable->tupdesc);
+	for (uint64 i = 0; i < SPI_processed; i++)
+		reviews = lappend(reviews, heap_copytuple(SPI_tuptable->vals[i]));
+	SPI_finish();
+	ra_unbecome(&caller);
+
+	foreach(lc, reviews)
+	{
+		*terms = PointerGetDatum(DatumGetByteaPCopy(column_value(lfirst(lc), desc, "terms")));
+		if (!ra_has_reviewed_details(screen, *terms, own, &screen->changed_detail))
+			continue;
+		*node = TextDatumGetCString(column_value(lfirst(lc), desc, "node"));
+		*key = TextDatumGetCString(column_value(lfirst(lc), desc, "event_key"));
+		return TextDatumGetCString(column_value(lfirst(lc), desc, "state"));
+	}
+	return NULL;
 }
 
 /* Return the state of the review of a held attempt with this key, or NULL if none is in force */
@@ -195,40 +263,49 @@ find_by_key(int32 stream_id, char **key)
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
 	AttrNumber	id = (AttrNumber) SPI_fnumber(rel->rd_att, "event_id");
 	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple	tuple;
+	char	   *state;
 
 	ScanKeyInit(&keys[0], (AttrNumber) SPI_fnumber(rel->rd_att, "stream_id"), BTEqualStrategyNumber,
 				F_INT4EQ, Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], id, BTEqualStrategyNumber, F_TEXTEQ,
 				DirectFunctionCall1(ra_event_id_fn, CStringGetTextDatum(*key)));
 	keys[1].sk_collation = TupleDescAttr(rel->rd_att, id - 1)->attcollation;
-	return read_review(rel,
-					   systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys),
-					   stream_id, key);
-}
-
-/*
- * Return the state of the first review of a held attempt that is in force, and end the scan.  With
- * SnapshotSelf, the scan sees the latest commits at any isolation level, and takes no predicate locks.
- */
-static char *
-read_review(Relation rel, SysScanDesc scan, int32 stream_id, char **key)
-{
-	TupleDesc	desc = RelationGetDescr(rel);
-	char	   *state = NULL;
-	HeapTuple	tuple;
-
-	while (state == NULL && (tuple = systable_getnext(scan)) != NULL)
-	{
-		if (DatumGetInt32(column_value(tuple, desc, "stream_id")) != stream_id ||
-			heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc) ||
-			DatumGetTimestampTz(column_value(tuple, desc, "in_force_until")) < GetCurrentTimestamp())
-			continue;
-		state = TextDatumGetCString(column_value(tuple, desc, "state"));
-		*key = TextDatumGetCString(column_value(tuple, desc, "event_key"));
-	}
+	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys);
+	tuple = next_in_force(rel, scan, stream_id);
+	state = tuple != NULL ? read_review(rel, tuple, key) : NULL;
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
 	return state;
+}
+
+/*
+ * Return the scan's next review of a held attempt that is in force, or NULL.  With SnapshotSelf, the scan sees the latest
+ * commits at any isolation level, and takes no predicate locks.
+ */
+static HeapTuple
+next_in_force(Relation rel, SysScanDesc scan, int32 stream_id)
+{
+	TupleDesc	desc = RelationGetDescr(rel);
+	HeapTuple	tuple;
+
+	while ((tuple = systable_getnext(scan)) != NULL)
+	{
+		if (DatumGetInt32(column_value(tuple, desc, "stream_id")) == stream_id &&
+			!heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc) &&
+			DatumGetTimestampTz(column_value(tuple, desc, "in_force_until")) >= GetCurrentTimestamp())
+			break;
+	}
+	return tuple;
+}
+
+/* Return the state of a review, and set *key */
+static char *
+read_review(Relation rel, HeapTuple tuple, char **key)
+{
+	*key = TextDatumGetCString(column_value(tuple, rel->rd_att, "event_key"));
+	return TextDatumGetCString(column_value(tuple, rel->rd_att, "state"));
 }
 
 /* Return a column of table review that is not NULL */
@@ -240,37 +317,77 @@ column_value(HeapTuple tuple, TupleDesc desc, const char *name)
 	return heap_getattr(tuple, SPI_fnumber(desc, name), desc, &isnull);
 }
 
-/* Call _use_approval().  Returns false if another attempt was faster, or the row has a new hit on a list. */
+/*
+ * Use up an approval on "node", or here if that is NULL.  Returns false if another attempt was faster, or the row has a
+ * new hit on a list.
+ */
 static bool
-use_approval(const RaScreen *screen, const char *key, Datum terms)
+use_approval(const RaScreen *screen, const char *node, const char *key, Datum terms)
 {
 	static SPIPlanPtr plan = NULL;
+	static SPIPlanPtr elsewhere = NULL;
+	Hits		hits = find_hits(screen);
 
-	return ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4)", 4,
-						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID},
-						  (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(key), terms,
-									 rules_with_hits(screen)});
+	if (!hits.known)
+		return false;
+	if (node == NULL)
+		return ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4, $5)", 5,
+							  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID},
+							  (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(key), terms, hits.rules, hits.pairs});
+	ra_held_note_branch();
+	return ra_review_call(&elsewhere, "SELECT risk_alert_internal._use_approval_on($1, $2, $3, $4, $5, $6)", 6,
+						  (Oid[]) {TEXTOID, TEXTOID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID},
+						  (Datum[]) {CStringGetTextDatum(node), CStringGetTextDatum(screen->rs->fs.name),
+									 CStringGetTextDatum(key), terms, hits.rules, hits.pairs});
 }
 
-/* Return the names of the rules that have found the row on a list, as a text array */
-static Datum
-rules_with_hits(const RaScreen *screen)
+bool
+ra_approval_covers(const RaScreen *screen)
 {
-	ArrayBuildState *hits = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	static SPIPlanPtr plan = NULL;
+	Hits		hits = find_hits(screen);
+
+	return hits.known &&
+		ra_review_call(&plan, "SELECT risk_alert_internal._approval_covers($1, $2, $3, $4)", 4,
+					   (Oid[]) {INT4OID, TEXTOID, TEXTARRAYOID, TEXTARRAYOID},
+					   (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(stored_key(screen)), hits.rules,
+								  hits.pairs});
+}
+
+/* Return the screened row's hits on lists */
+static Hits
+find_hits(const RaScreen *screen)
+{
+	ArrayBuildState *rules = initArrayResult(TEXTOID, CurrentMemoryContext, false);
+	Hits		hits = {screen};
 
 	for (int i = 0; screen->scored && i < screen->score.nfired; i++)
 	{
 		const RaRule *rule = ra_score_fired(screen->rs, &screen->score, i);
 
 		if (rule->hit_references != 0)
-			(void) accumArrayResult(hits, CStringGetTextDatum(rule->expr.name), false, TEXTOID,
-									CurrentMemoryContext);
+			(void) accumArrayResult(rules, CStringGetTextDatum(rule->expr.name), false, TEXTOID, CurrentMemoryContext);
 	}
-	return makeArrayResult(hits, CurrentMemoryContext);
+	hits.known = rules->nelems == 0 || ra_attempt(GetUserId(), find_pairs, &hits) == NULL;
+	hits.rules = makeArrayResult(rules, CurrentMemoryContext);
+	if (hits.pairs == (Datum) 0)
+		hits.pairs = PointerGetDatum(construct_empty_array(TEXTOID));
+	return hits;
+}
+
+/* A step of ra_attempt(): set Hits.pairs */
+static void
+find_pairs(void *arg)
+{
+	Hits	   *hits = arg;
+	int			level = ra_settings_enter_scoring();
+
+	hits->pairs = ra_hits(hits->screen->rs, &hits->screen->score, RA_MAX_HITS).pairs;
+	ra_settings_leave(level);
 }
 
 bool
-ra_held_open_review(RaAlertDraft *draft, const char *terms, TimestampTz refused_at)
+ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz refused_at)
 {
 	static SPIPlanPtr plan = NULL;
 
@@ -280,6 +397,6 @@ ra_held_open_review(RaAlertDraft *draft, const char *terms, TimestampTz refused_
 						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, BYTEAOID, TIMESTAMPTZOID},
 						  (Datum[]) {Int32GetDatum(draft->stream_id), draft->key,
 									 TimestampTzGetDatum(draft->time), Int64GetDatum(draft->wait),
-									 PointerGetDatum(cstring_to_text_with_len(terms, RA_TERMS_SIZE)),
+									 PointerGetDatum(cstring_to_text_with_len(terms, len)),
 									 TimestampTzGetDatum(refused_at)});
 }

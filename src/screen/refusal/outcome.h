@@ -26,4 +26,10 @@ pg_noreturn extern void ra_screen_hold(RaScreen *screen);
 pg_noreturn extern void ra_refuse_payout(int32 stream_id, Relation rel, TupleTableSlot *row,
 										 RaDecision decision);
 
+/*
+ * Return the line with which the detail of a refusal ends, including its line break.  It names the row, as the error for a
+ * held one does.  The key of a row that is already stored is shown only to a role that may read it.
+ */
+extern char *ra_name_row(int32 stream_id, TupleTableSlot *row, bool is_stored);
+
 #endif							/* RA_SCREEN_OUTCOME_H */

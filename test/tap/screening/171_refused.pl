@@ -19,7 +19,7 @@ foreach my $db (@databases)
 	$node->safe_psql($db, q{
 CREATE TABLE payments (id int PRIMARY KEY, amount int, at timestamptz NOT NULL DEFAULT now());
 SELECT risk_alert.watch('payments', event_time => 'at');
-SELECT risk_alert.create_rule('payments', 'large', 'amount > 100', points => 100);
+SELECT risk_alert.create_rule('payments', 'large', 'amount > 100', points => 100, alert_on_refusal => false);
 SELECT risk_alert.add_screen('payments', on_deny => 'skip');
 });
 }
@@ -139,7 +139,7 @@ foreach my $db (@databases[ 0, 1 ])
 	$node->safe_psql('postgres', q{
 CREATE TABLE tried (LIKE payments INCLUDING ALL);
 SELECT risk_alert.watch('tried', event_time => 'at');
-SELECT risk_alert.create_rule('tried', 'large', 'amount > 100', points => 100);
+SELECT risk_alert.create_rule('tried', 'large', 'amount > 100', points => 100, alert_on_refusal => false);
 SELECT risk_alert.create_rule('tried', 'trial', 'amount > 500', status => 'shadow');
 SELECT risk_alert.add_screen('tried', on_deny => 'skip');});
 	my $worker = stop_worker($node);

@@ -24,7 +24,7 @@ my %helpers = (
 		  _paxos_learn _paxos_promise _paxos_votes _publications _published
 		  _node_answers _number_nodes _parts_missing _votes_to_commit _lift_hold
 		  _read_rows _serve _actions_to_copy _deliveries_of _items_of _changed_rule_set _scorable_name _withdraw_copy
-		  _try_pack), @backtest ],
+		  _reviews_for_node _approval_for_node _pass_for_node _try_pack), @backtest ],
 	# Functions of the alert queue call these on other nodes, as the same user.
 	risk_alert_analyst => [ qw(_claim_alert _clear_hits _withdraw_copy _changed_rule_set
 		  _open_case _add_to_case _remove_from_case _alter_case _add_case_note _close_case _close_case_alerts
@@ -269,6 +269,29 @@ foreach my $role ('public', @groups)
 	# an analyst may call resolve(text, text) for an alert, but not for a global transaction
 	is("@helpers", $role eq 'risk_alert_analyst' ? 'resolve: _resolve_branches' : '', '  with the helpers that it takes');
 }
+
+# ---- the roles are the same in all databases ----
+
+my $watch = q{SELECT risk_alert.watch('pay', 'at')};
+$node->safe_psql('postgres', 'CREATE ROLE tenant; CREATE DATABASE "Tenant" OWNER tenant');
+$node->safe_psql('Tenant', 'CREATE EXTENSION risk_alert; CREATE TABLE pay (id int PRIMARY KEY, at timestamptz NOT NULL)');
+my $refusal = ($node->psql('Tenant', $watch))[2];
+like($refusal, qr/database "postgres" has streams too.*HINT:  REVOKE CONNECT ON DATABASE "Tenant", postgres FROM PUBLIC/s,
+	'watch() fails while a database of another owner has streams, and everybody may connect');
+is($node->psql('Tenant', 'BEGIN; ALTER DATABASE "Tenant" OWNER TO db_owner;' . "$watch; ROLLBACK"), 0, '  but not if the owner is the same');
+like(($node->psql('Tenant', qq{BEGIN; REVOKE CONNECT ON DATABASE "Tenant" FROM PUBLIC; $watch}))[2],
+	qr/HINT:  REVOKE CONNECT ON DATABASE postgres FROM/, '  it is not enough to close one of them');
+is($node->psql('Tenant', 'BEGIN;' . ($refusal =~ /HINT:  (.*)/)[0] . "\n; $watch; ROLLBACK"), 0, '  the hint works');
+$node->safe_psql('postgres', 'SELECT risk_alert.unwatch(stream) FROM risk_alert.streams');
+is($node->psql('Tenant', $watch), 0, '  and a database whose streams are gone does not count');
+
+# ---- the server's log ----
+
+$node->safe_psql('Tenant', q{SELECT risk_alert.create_rule('pay', 'odd', 'id % 2 = 1', decision => 'deny', reason => 'number {id}');
+	SELECT risk_alert.add_screen('pay', on_deny => 'error')});
+like(($node->psql('Tenant', 'INSERT INTO pay VALUES (4700 + 11, now())'))[2], qr/odd \(\d+\): number 4711/,
+	'a role that may read the table sees the values of a refusal');
+like(slurp_file($node->logfile), qr/odd \(\d+\): number \?$/m, '  and the log does not');
 
 $node->stop;
 done_testing();
