@@ -68,7 +68,7 @@ is(compared(5), "$left|$left", 'rows see what their transaction changes after in
 	my $holder = session($node);
 	my $worker = stop_worker($node);
 	my $counted = q{SELECT scored, repeated, skipped FROM risk_alert.stat_streams};
-	my ($before) = split /\|/, run_sql($counted);
+	my ($before, $repeated) = split /\|/, run_sql($counted);
 
 	run_sql(rows(6, 40000, 'CASE WHEN i % 40 = 0 THEN i / 40 % 5 + 20 END'));
 	begin($holder, q{BEGIN;
@@ -84,7 +84,7 @@ LOCK TABLE pay});
 	answer($holder, 'COMMIT');
 	$holder->quit;
 	is(compared(6), '1000|1000', 'the next worker goes on in the same order');
-	is(run_sql($counted), ($before + 40000) . '|0|0', '  and each event is scored once');
+	is(run_sql($counted), ($before + 40000) . "|$repeated|0", '  and each event is scored once');
 }
 
 $node->stop;
