@@ -18,6 +18,7 @@
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
 #include "parser/parse_coerce.h"
+#include "utils/datum.h"
 #include "utils/lsyscache.h"
 
 #include "features/define/computed.h"
@@ -51,7 +52,7 @@ static RaRescoring *find_inputs(RaRuleSet *rs);
 static void find_terms(const RaRuleSet *rs, RaRescoring *inputs);
 static Bitmapset *add_columns(const RaFeatureSet *fs, Bitmapset *columns, AttrNumber attno);
 static Bitmapset *affected_features(RaRuleSet *rs, const Bitmapset *changed, const RaRow *old, const RaRow *row);
-static uint64 added_measures(RaFeatureSet *fs, RaEntity *entity, const RaRow *old, const RaRow *row);
+static bool adds_to_measure(RaFeatureSet *fs, RaMeasure *measure, const RaRow *old, const RaRow *row);
 
 
 void
@@ -201,62 +202,52 @@ affected_features(RaRuleSet *rs, const Bitmapset *changed, const RaRow *old, con
 	RaFeatureSet *fs = &rs->fs;
 	const RaRescoring *inputs = rs->rescoring;
 	Bitmapset  *features = NULL;
-	Bitmapset  *measured = NULL;
-	uint64	   *added = palloc(fs->nentities * sizeof(uint64));
+	RaTrial		trial;
 
+	if (fs->nature.may_fail)
+		ra_trial_begin(&trial);
+	ResetExprContext(fs->econtext);
 	for (int f = -1; (f = bms_next_member(inputs->any.features, f)) >= 0;)
 	{
 		const RaFeature *feature = &fs->features[f];
-		int			e = fs->lookups[feature->lookup].entity;
-		RaEntity   *entity = &fs->entities[e];
+		const RaLookup *lookup = &fs->lookups[feature->lookup];
+		const RaEntity *entity = &fs->entities[lookup->entity];
 		bool		affected;
 
 		if (!bms_overlap(rs->feature_columns[f], changed))
 			continue;
 		if (bms_overlap(inputs->entities[feature->lookup], changed))
 			affected = true;
-		else if (feature->last != NULL || feature->since >= 0 || !ra_entity_has_windows(entity))
+		else if (feature->last != NULL || feature->since >= 0 || feature->function == RA_AGG_COUNT_SAME ||
+				 !ra_entity_has_windows(entity))
 			affected = !bms_is_subset(bms_intersect(rs->feature_columns[f], changed), inputs->states);
-		else if (feature->function != RA_AGG_COUNT_SAME &&
-				 (!fs->lookups[feature->lookup].own || !feature->include_current || entity->delay != 0))
+		else if (!lookup->own || !feature->include_current || entity->delay != 0)
 			affected = false;	/* the row is not in the window that it reads */
 		else
-		{
-			if (!bms_is_member(e, measured))
-				added[e] = added_measures(fs, entity, old, row);
-			measured = bms_add_member(measured, e);
-			affected = (added[e] & RA_MEASURE_BIT(feature->measure)) != 0;
-		}
+			affected = adds_to_measure(fs, ra_feature_measure(fs, feature), old, row);
 		if (affected)
 			features = bms_add_member(features, f);
 	}
+	if (fs->nature.may_fail)
+		ra_trial_end(&trial);
 	return features;
 }
 
-/* Return the measures in which the row counts, and has not counted with the same value before */
-static uint64
-added_measures(RaFeatureSet *fs, RaEntity *entity, const RaRow *old, const RaRow *row)
+/* Does the row count in a measure, in which it has not counted with the same value before? */
+static bool
+adds_to_measure(RaFeatureSet *fs, RaMeasure *measure, const RaRow *old, const RaRow *row)
 {
-	int			n = entity->spec.nmeasures;
-	RaValue    *after = palloc(2 * n * sizeof(RaValue));
-	RaValue    *before = after + n;
-	uint64		added = 0;
-	bool		fits;
-	RaTrial		trial;
+	Datum		before = (Datum) 0;
+	Datum		after = (Datum) 0;
+	bool		was_null = true;
+	bool		is_null = true;
 
-	if (fs->nature.may_fail)
-		ra_trial_begin(&trial);
-	ResetExprContext(fs->econtext);
-	ra_row_store(fs, old);
-	fits = ra_measure_row(fs, entity, before);
 	ra_row_store(fs, row);
-	fits = fits && ra_measure_row(fs, entity, after);
-	for (int m = 0; m < n; m++)
-	{
-		if (!fits || (ra_value_counts(&after[m]) && !ra_values_equal(entity, m, &after[m], &before[m])))
-			added |= RA_MEASURE_BIT(m);
-	}
-	if (fs->nature.may_fail)
-		ra_trial_end(&trial);
-	return added;
+	if (!ra_measure_evaluate(fs, measure, &after, &is_null))
+		return false;
+	ra_row_store(fs, old);
+	if (!ra_measure_evaluate(fs, measure, &before, &was_null))
+		return true;
+	return (measure->attno > 0 || measure->value != NULL) && !is_null &&
+		(was_null || !datum_image_eq(before, after, measure->typbyval, measure->typlen));
 }
