@@ -585,6 +585,7 @@ SHOW risk_alert.debug_stop_at;
 SELECT count(*) FROM pg_settings WHERE name = 'risk_alert.debug_stop_at';
 
 -- claim: the acceptors are the servers that there are, though each transaction asks for them
+CREATE SERVER node_x FOREIGN DATA WRAPPER risk_alert_node OPTIONS (host 'localhost', port '1');
 SELECT risk_alert_internal._paxos_acceptors();
 BEGIN;
 CREATE SERVER node_y FOREIGN DATA WRAPPER risk_alert_node OPTIONS (host 'localhost');
@@ -594,4 +595,5 @@ SELECT risk_alert_internal._paxos_acceptors();
 
 DROP SERVER node_a CASCADE;
 DROP SERVER node_b CASCADE;
+DROP SERVER node_x CASCADE;
 DROP TABLE account;

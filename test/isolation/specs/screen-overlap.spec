@@ -12,7 +12,8 @@ setup
 		$$sum(CASE kind WHEN 'in' THEN amount ELSE 0 END)$$, '1 day');
 	SELECT risk_alert.create_feature('overlap', 'tries', 'account', 'count(*)', '1 day', filter => $$kind = 'try'$$);
 	SELECT risk_alert.create_feature('overlap', 'permits', 'account', 'count(*)', '1 day', filter => $$kind = 'permit'$$);
-	SELECT risk_alert.create_rule('overlap', 'overdraft', 'paid_out > paid_in OR tries > permits', points => 100);
+	SELECT risk_alert.create_rule('overlap', 'overdraft', 'paid_out > paid_in OR tries > permits', points => 100,
+								  alert_on_refusal => false);
 	INSERT INTO book (kind, amount) VALUES ('in', 600);
 }
 setup { SELECT risk_alert.drain(); }
