@@ -140,7 +140,7 @@ is(run($node_a, "SELECT node, object $findings"), "node_a|blocked\nnode_b|blocke
 	'forget() counts as a change on each node');
 is(errors($node_b, $publish_list), '', '  which can be published without a loss');
 
-run($node_a, q{SELECT risk_alert.create_list('other', cluster => true); SELECT risk_alert.list_add('other', 'x')});
+run($node_a, q{SELECT risk_alert.create_list('other', cluster => true); SELECT risk_alert.list_add('other', 'x', cluster => false)});
 is(run($node_b, "SELECT node, object $findings"), 'node_a|other', 'lists that no shared stream uses are compared too');
 
 run($node_a, q{SELECT risk_alert.publish_list('other'); SET datestyle = German; SET timezone = 'Asia/Kolkata';
