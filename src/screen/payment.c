@@ -98,9 +98,6 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */
 	transition->forced |= ra_replicated_is_settled();
-	if (screen->rs != NULL && old != NULL && transition->from != RA_PAID && !transition->forced &&
-		(ra_is_judged(transition) || transition->action == RA_PAY))
-		ra_refuse_fraud(screen, &rows[0]);
 	if (screen->rs != NULL)
 		ra_set_event_time(screen, rows);
 
@@ -116,6 +113,10 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 		else if (transition->action == RA_PAY || transition->new_terms || transition->new_inputs)
 			hold = find_hold(screen->stream_id, screen->rel, trigger, old);
 	}
+
+	if (hold != RA_DENY && screen->rs != NULL && old != NULL && transition->from != RA_PAID && !transition->forced &&
+		(ra_is_judged(transition) || transition->action == RA_PAY))
+		ra_refuse_fraud(screen, &rows[0]);
 
 	/* a row that was marked before reviews were switched on has no review; judge it again, so that it gets one */
 	if (hold == RA_REVIEW && !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_REVIEW))
