@@ -1,7 +1,8 @@
 """Payouts with a life cycle.  Walkers take them through random transitions, and compare each outcome with a model.
 
 The model is the table of transitions in doc/exact/payments.md.  Each walk has a new card, so that the model knows its
-room.  In between, all walkers change the same few rows, and plain SQL checks that no money has passed.
+room.  In between, all walkers change the same few rows, and plain SQL checks that no money has passed.  They also
+change lists and referenced rows between the acceptance of a payout and its payment.
 """
 import dataclasses
 import time
@@ -21,7 +22,8 @@ SETUP = f"""
 CREATE SCHEMA life;
 SET search_path = life, risk_alert;
 CREATE TABLE payouts (id bigint PRIMARY KEY, card int, payee text, amount int, status text, forced bool DEFAULT false,
-  decision text, skipped text, sent_at timestamptz);
+  decision text, skipped text, sent_at timestamptz, account int);
+CREATE TABLE accounts (id int PRIMARY KEY, frozen bool NOT NULL DEFAULT false);
 CREATE INDEX ON payouts (card, sent_at);
 SELECT watch('payouts', 'sent_at', amount => 'amount');
 SELECT add_screen('payouts', decision_column => 'decision', on_failure => 'closed', skipped_column => 'skipped');
@@ -29,6 +31,10 @@ SELECT set_lifecycle('payouts', $$status = 'draft'$$, $$status IN ('sending', 's
 SELECT create_limit('payouts', 'daily', 'card', 'amount', '1 day', {LIMIT});
 SELECT create_rule('payouts', 'large', 'amount > {LARGE}', decision => 'review');
 SELECT create_rule('payouts', 'thief', $$payee = 'thief'$$, 100);
+SELECT create_list('mules');
+SELECT create_rule('payouts', 'mule', $$in_list('mules', account)$$, decision => 'deny');
+SELECT create_reference('payouts', 'a', 'accounts', 'a.id = event.account');
+SELECT create_rule('payouts', 'frozen', 'a.frozen', decision => 'deny');
 SELECT alter_stream('payouts', review_within => '1 day', parties => '{{"card": "card", "payee": "account"}}')"""
 
 # Each promise has a query for the rows that break it
@@ -105,6 +111,8 @@ class Walker(Actor):
     def act(self):
         if self.chance(0.2):
             self.report_late()
+        elif self.chance(0.2):
+            self.change_before_payment()
         elif self.chance(0.5):
             self.walk()
         else:
@@ -121,6 +129,22 @@ class Walker(Actor):
         ago = self.dice.choice(['5 seconds', '1 hour', '23 hours'])
         self.attempt(insert + f"({next(ids)}, {card}, 'late', {self.dice.choice([100, 101])}, 'sent', true, now() - '{ago}'::interval)")
         self.report.counts['late payouts'] += 1
+
+    def change_before_payment(self):
+        """Accept a payout to a new account, and list or freeze that account, or undo this, before each attempt to pay"""
+        key = next(ids)
+        self.sql(f'INSERT INTO life.accounts VALUES ({key})')
+        statement = f"""INSERT INTO life.payouts (id, card, payee, amount, status, account)
+                        VALUES ({key}, {NEW_CARDS + key}, 'shop', 100, 'new', {key})"""
+        want = 'approve'
+        for listed, frozen in self.dice.sample([(True, False), (False, True), (True, True)], 2) + [(False, False)]:
+            if not self.has_outcome(statement, want, 'a payout to a changed account'):
+                return
+            self.sql(f"SELECT risk_alert.list_{'add' if listed else 'remove'}('mules', '{key}')")
+            self.sql(f'UPDATE life.accounts SET frozen = {frozen} WHERE id = {key}')
+            statement = f"UPDATE life.payouts SET status = 'sent' WHERE id = {key}"
+            want = REFUSED if listed or frozen else 'approve'
+        self.report.counts['payouts to changed accounts'] += self.has_outcome(statement, want, 'a payout to a cleared account')
 
     def walk(self):
         """Change three payouts of a new card.  An error that a disturbance explains ends the walk."""
@@ -181,13 +205,15 @@ class Walker(Actor):
             statement = f'INSERT INTO life.payouts (id, {columns}) VALUES ({new.id}, {values})'
         else:
             statement = f'UPDATE life.payouts SET ({columns}) = ({values}) WHERE id = {new.id}'
+        self.report.counts['transitions'] += 1
+        return self.has_outcome(statement, want, f'{old.state} ({old.decision}) to {new.state}', f'{old} {new}')
+
+    def has_outcome(self, statement, want, what, example=''):
         got, said = self.attempt(statement)
         if got != want and UNCHECKED.search(said):
             self.report.note(f'a payout could not be checked: {said}')
         elif got != want:
-            self.report.fail(FOLLOWS_MODEL, f'{old.state} ({old.decision}) to {new.state} got {got}, not {want}',
-                             f'{old} {new} {said}')
-        self.report.counts['transitions'] += 1
+            self.report.fail(FOLLOWS_MODEL, f'{what} got {got}, not {want}', f'{example} {said}')
         return got == want and not UNCHECKED.search(said)
 
     def attempt(self, statement):

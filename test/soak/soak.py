@@ -114,7 +114,8 @@ def play(run):
         play_round(run, number, min(ROUND_SECONDS, seconds - start))
         if run.report.failed():
             return
-    for what in ['payments with a known answer', 'logins', 'transitions'] + ['disturbances'] * bool(run.options.disturbances):
+    expected = ['payments with a known answer', 'logins', 'transitions', 'payouts to changed accounts']
+    for what in expected + ['disturbances'] * bool(run.options.disturbances):
         if not run.report.counts[what]:
             run.report.fail(Promise.PROGRESS, f'there were no {what}')
 
