@@ -26,6 +26,8 @@ sub data_of_0_6_is_guarded
 
 	like(_error(q{UPDATE wages SET status = 'sent' WHERE id = 1}), qr/ERROR: .* (is refused|waits for a verdict)/,
 		'before the update, a waiting payment cannot be paid');
+	is(_bank('BEGIN; INSERT INTO taps VALUES (10, 10, 5000) RETURNING decision; ROLLBACK'), 'deny',
+		'  a screen with the defaults lets no unscored row pass');
 	is(_bank(q{BEGIN; UPDATE guests SET name = name RETURNING likeness >= 0.7; ROLLBACK}), "t\nf",
 		'  and name_score() keeps version 1');
 	return;
@@ -37,6 +39,7 @@ sub data_of_0_6_works
 
 	is($node->safe_psql($db, 'SELECT count(*) FROM risk_alert.stream NATURAL LEFT JOIN risk_alert.migrated_stream WHERE format IS NULL'),
 		0, 'all streams of 0.6 are converted');
+	_check_screens();
 	_check_life_cycles();
 	_check_parties();
 	_check_files();
@@ -55,6 +58,14 @@ sub _error
 {
 	my ($sql) = @_;
 	return ($node->psql($db, "SET ROLE bank; $sql"))[2];
+}
+
+sub _check_screens
+{
+	is(_bank('UPDATE taps SET amount = 9000 WHERE id = 1 RETURNING decision'), 'deny',
+		'a screen with the defaults of 0.6 now judges an UPDATE');
+	like(_error('INSERT INTO tolls VALUES (2, 1, 401)'), qr/ERROR: .* is refused/, '  and refuses a row that it cannot mark');
+	return;
 }
 
 sub _check_life_cycles

@@ -38,6 +38,8 @@ sub upgrade_from
 	$node->command_ok([ 'pg_dump', '-f', $node->basedir . '/between.sql', $node->connstr('bank') ], 'pg_dump works');
 
 	# No row can be scored, so on_failure decides
+	bank(q{CREATE OR REPLACE TRIGGER risk_alert_screen BEFORE INSERT ON withdrawals FOR EACH ROW
+		EXECUTE FUNCTION risk_alert.screen('score', 'decision', 'on_deny=skip', 'concurrency=serial', 'on_failure=open')});
 	my ($rc, $out, $err) = $node->psql('bank',
 		q{INSERT INTO withdrawals VALUES (4, 4, 2000, '2026-01-01 12:00Z') RETURNING id, score, decision});
 	is($out, '4||', 'on_failure open: a row over the limit is stored without a score');

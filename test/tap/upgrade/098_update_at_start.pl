@@ -20,7 +20,7 @@ foreach my $db (qw(good blocked prepared))
 	$node->safe_psql($db, q{CREATE TRIGGER risk_alert_screen BEFORE INSERT ON payments FOR EACH ROW
 		EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'on_failure=closed')});
 }
-like(($node->psql('good', $payment))[2], qr/ERROR: .* is refused\n.*\nHINT:  ALTER EXTENSION risk_alert UPDATE .*update_at_start/,
+like(($node->psql('good', $payment))[2], qr/ERROR: .* is refused\n(?:.*\n)+HINT:  ALTER EXTENSION risk_alert UPDATE .*update_at_start/,
 	'with update_at_start off, the refusal says what to do');
 
 # a new table of 0.5 cannot be created here
