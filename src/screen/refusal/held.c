@@ -13,6 +13,9 @@
  * If the attempt is an UPDATE, as when a draft is paid, the row outlives the rollback.  Its review is
  * then tied to the row: once the worker has opened it, it holds or denies the row whatever the new terms
  * are, and no other row can use its approval.
+ *
+ * In a stream over several nodes, a payment that the rules send to review and that has none here may
+ * have one on another node; see sql/install/scale/retries.sql.
  */
 #include "postgres.h"
 
@@ -25,6 +28,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/guc.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/timestamp.h"
@@ -33,6 +37,9 @@
 #include "alerts/stopped.h"
 #include "base/compat.h"
 #include "base/extension.h"
+#include "base/kept_plan.h"
+#include "features/define/owner.h"
+#include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "screen/details.h"
@@ -59,7 +66,8 @@ static char *find_by_key(int32 stream_id, char **key);
 static HeapTuple next_in_force(Relation rel, SysScanDesc scan, int32 stream_id);
 static char *read_review(Relation rel, HeapTuple tuple, char **key);
 static Datum column_value(HeapTuple tuple, TupleDesc desc, const char *name);
-static bool use_approval(const RaScreen *screen, const char *key, Datum terms);
+static char *find_elsewhere(RaScreen *screen, char **node, char **key, Datum *terms);
+static bool use_approval(const RaScreen *screen, const char *node, const char *key, Datum terms);
 static Hits find_hits(const RaScreen *screen);
 static void find_pairs(void *arg);
 
@@ -114,6 +122,7 @@ ra_held_apply_review(RaScreen *screen)
 {
 	char	   *key = screen->replaced != NULL ? stored_key(screen) : NULL;
 	const char *state = NULL;
+	char	   *node = NULL;
 	Datum		terms = (Datum) 0;
 
 	/* the updated row's own review comes first; if it is an approval, the terms must still match */
@@ -125,11 +134,16 @@ ra_held_apply_review(RaScreen *screen)
 		state = find_by_terms(screen, RA_TERMS_OF_ROW, &key, &terms);
 	if (state == NULL)
 		state = find_by_terms(screen, terms_kind(screen), &key, &terms);
+
+	/* on plain nodes, the same key on another node is another row, whose own review does not count here */
+	if (state == NULL && screen->decision == RA_REVIEW && ra_held_may_ask_nodes(screen) &&
+		(terms_kind(screen) == RA_TERMS_OF_ATTEMPT || screen->rs->fs.placement->citus != NULL))
+		state = find_elsewhere(screen, &node, &key, &terms);
 	if (state == NULL)
 		return;
 	if (strcmp(state, "approved") == 0)
 	{
-		if (use_approval(screen, key, terms) && screen->decision == RA_REVIEW)
+		if (use_approval(screen, node, key, terms) && screen->decision == RA_REVIEW)
 		{
 			screen->excuse = RA_RULING_APPROVED;
 			screen->decision = RA_APPROVE;
@@ -139,6 +153,20 @@ ra_held_apply_review(RaScreen *screen)
 	screen->review_key = key;
 	screen->held = strcmp(state, "waiting") == 0;
 	screen->decision = screen->held ? RA_REVIEW : RA_DENY;
+}
+
+bool
+ra_held_may_ask_nodes(const RaScreen *screen)
+{
+	/* the functions are missing until the extension has been updated */
+	return screen->rs->fs.placement != NULL && !ra_extension_is_older();
+}
+
+void
+ra_held_note_branch(void)
+{
+	(void) set_config_option("risk_alert.commit_register", "local", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_LOCAL,
+							 true, 0, false);
 }
 
 /* Return the key of the row that an UPDATE replaces */
@@ -188,6 +216,44 @@ find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
 	return state;
+}
+
+/* Like find_by_terms(), for the reviews of the other nodes.  Also sets *node. */
+static char *
+find_elsewhere(RaScreen *screen, char **node, char **key, Datum *terms)
+{
+	static SPIPlanPtr plan = NULL;
+	const char *sql = "SELECT node, state, event_key, terms FROM risk_alert_internal._reviews_elsewhere($1, $2)";
+	Datum		own = ra_held_terms(screen);
+	Datum		values[] = {CStringGetTextDatum(screen->rs->fs.name),
+		PointerGetDatum(cstring_to_text_with_len(VARDATA(DatumGetPointer(own)), RA_TERMS_SIZE))};
+	List	   *reviews = NIL;
+	TupleDesc	desc;
+	MemoryContext cxt = CurrentMemoryContext;
+	RaIdentity	caller;
+	ListCell   *lc;
+
+	ra_become(ra_owner_of(ra_extension_relid("review")), &caller);
+	SPI_connect();
+	if (SPI_execute_plan(ra_kept_plan(&plan, sql, 2, (Oid[]) {TEXTOID, BYTEAOID}), values, NULL, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not execute %s", sql);
+	MemoryContextSwitchTo(cxt);
+	desc = CreateTupleDescCopy(SPI_tuptable->tupdesc);
+	for (uint64 i = 0; i < SPI_processed; i++)
+		reviews = lappend(reviews, heap_copytuple(SPI_tuptable->vals[i]));
+	SPI_finish();
+	ra_unbecome(&caller);
+
+	foreach(lc, reviews)
+	{
+		*terms = PointerGetDatum(DatumGetByteaPCopy(column_value(lfirst(lc), desc, "terms")));
+		if (!ra_has_reviewed_details(screen, *terms, own, &screen->changed_detail))
+			continue;
+		*node = TextDatumGetCString(column_value(lfirst(lc), desc, "node"));
+		*key = TextDatumGetCString(column_value(lfirst(lc), desc, "event_key"));
+		return TextDatumGetCString(column_value(lfirst(lc), desc, "state"));
+	}
+	return NULL;
 }
 
 /* Return the state of the review of a held attempt with this key, or NULL if none is in force */
@@ -251,17 +317,28 @@ column_value(HeapTuple tuple, TupleDesc desc, const char *name)
 	return heap_getattr(tuple, SPI_fnumber(desc, name), desc, &isnull);
 }
 
-/* Call _use_approval().  Returns false if another attempt was faster, or the row has a new hit on a list. */
+/*
+ * Use up an approval on "node", or here if that is NULL.  Returns false if another attempt was faster, or the row has a
+ * new hit on a list.
+ */
 static bool
-use_approval(const RaScreen *screen, const char *key, Datum terms)
+use_approval(const RaScreen *screen, const char *node, const char *key, Datum terms)
 {
 	static SPIPlanPtr plan = NULL;
+	static SPIPlanPtr elsewhere = NULL;
 	Hits		hits = find_hits(screen);
 
-	return hits.known &&
-		ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4, $5)", 5,
-					   (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID},
-					   (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(key), terms, hits.rules, hits.pairs});
+	if (!hits.known)
+		return false;
+	if (node == NULL)
+		return ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4, $5)", 5,
+							  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID},
+							  (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(key), terms, hits.rules, hits.pairs});
+	ra_held_note_branch();
+	return ra_review_call(&elsewhere, "SELECT risk_alert_internal._use_approval_on($1, $2, $3, $4, $5, $6)", 6,
+						  (Oid[]) {TEXTOID, TEXTOID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID},
+						  (Datum[]) {CStringGetTextDatum(node), CStringGetTextDatum(screen->rs->fs.name),
+									 CStringGetTextDatum(key), terms, hits.rules, hits.pairs});
 }
 
 bool

@@ -5,7 +5,8 @@
  * pass_once() stores the values that the rules read of the refused row, except its key and its
  * times.  The next row with these values uses the pass, in its own transaction, so a rollback gives
  * the pass back.  Only rows that would be stopped look for one.  A used pass records the row and the rules that it
- * has lifted, so that these do not stop the same row at its payout.
+ * has lifted, so that these do not stop the same row at its payout.  The pass may be on another node
+ * (sql/install/scale/retries.sql).
  */
 #include "postgres.h"
 
@@ -17,6 +18,7 @@
 #include "features/eval/identity.h"
 #include "features/load/refused_rows.h"
 #include "rules/score/decision.h"
+#include "screen/refusal/held.h"
 #include "screen/refusal/passes.h"
 #include "screen/refusal/review.h"
 
@@ -26,6 +28,9 @@ void
 ra_apply_pass(RaScreen *screen)
 {
 	static SPIPlanPtr plan = NULL;
+	static SPIPlanPtr elsewhere = NULL;
+	Oid			types[] = {TEXTOID, JSONBOID, TEXTARRAYOID};
+	Datum		values[3];
 	Jsonb	   *event;
 	int			level;
 
@@ -40,9 +45,16 @@ ra_apply_pass(RaScreen *screen)
 	level = ra_settings_enter();
 	event = ra_with_currency(ra_row_json(&screen->rs->fs, &screen->row, RA_REFUSED_TEXT_MAX), screen->slot);
 	ra_settings_leave(level);
-	if (!ra_review_call(&plan, "SELECT risk_alert_internal._use_pass($1, $2, $3)", 3, (Oid[]) {TEXTOID, JSONBOID, TEXTARRAYOID},
-						(Datum[]) {CStringGetTextDatum(screen->rs->fs.name), JsonbPGetDatum(event), lifted_rules(screen)}))
-		return;
+	values[0] = CStringGetTextDatum(screen->rs->fs.name);
+	values[1] = JsonbPGetDatum(event);
+	values[2] = lifted_rules(screen);
+	if (!ra_review_call(&plan, "SELECT risk_alert_internal._use_pass($1, $2, $3)", 3, types, values))
+	{
+		if (!ra_held_may_ask_nodes(screen) ||
+			!ra_review_call(&elsewhere, "SELECT risk_alert_internal._use_pass_elsewhere($1, $2, $3)", 3, types, values))
+			return;
+		ra_held_note_branch();
+	}
 	screen->decision = RA_APPROVE;
 	screen->excuse = RA_RULING_PASSED;
 	screen->held = false;

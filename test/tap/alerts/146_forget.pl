@@ -38,10 +38,10 @@ SELECT risk_alert.create_feature('orders', 'n', 'customer', 'count(*)', '1 day')
 SELECT risk_alert.create_feature('orders', 'shop_sum', 'shop', 'sum(amount)', '1 day');
 SELECT risk_alert.create_feature('orders', 'before', 'shop', 'lag(customer)', '1 day');
 SELECT risk_alert.create_list('watched');
-SELECT risk_alert.create_rule('orders', 'often', 'n > 1', 20, reason => '{customer} has bought {n} times');
+SELECT risk_alert.create_rule('orders', 'often', 'n > 1', 20, reason => '{customer} has bought {n} times', alert_on_refusal => false);
 SELECT risk_alert.create_rule('orders', 'watched', 'risk_alert.in_list(''watched'', customer)', 5);
-SELECT risk_alert.create_rule('orders', 'large', 'amount > 500', 30, reason => '{amount} after {before}');
-SELECT risk_alert.create_rule('orders', 'huge', 'amount > 5000', 100, reason => 'too much for {customer}');
+SELECT risk_alert.create_rule('orders', 'large', 'amount > 500', 30, reason => '{amount} after {before}', alert_on_refusal => false);
+SELECT risk_alert.create_rule('orders', 'huge', 'amount > 5000', 100, reason => 'too much for {customer}', alert_on_refusal => false);
 SELECT risk_alert.create_rule('orders', 'fails', 'customer::int = 0', 10);
 SELECT risk_alert.add_screen('orders', on_deny => 'skip');
 SELECT risk_alert.set_audit_sample('orders', 1);

@@ -30,6 +30,7 @@ my @changed_defaults = (
 	[ 'add_screen', 'on_failure', "'open'::text", "'safe'::text" ],
 	[ 'add_screen', 'updates', 'false', 'true' ],
 	[ 'create_rule', 'points', '50', 'NULL::integer' ],
+	(map { [ $_, 'cluster', 'false', 'NULL::boolean' ] } qw(drop_list list_add list_remove replace_list)),
 	[ 'match_names', 'version', '1', '3' ],
 	[ 'name_score_version', 'version', '1', '3' ],
 	[ 'risk_alert.update_at_start', undef, 'off', 'on' ],
