@@ -68,7 +68,7 @@ static void hold_values(void *arg);
 void
 ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found)
 {
-	*found = (RaScreenOptions) {.on_deny = -1, .concurrency = RA_CONCURRENCY_PENDING, .updates = true,
+	*found = (RaScreenOptions) {.on_deny = -1, .concurrency = RA_CONCURRENCY_PENDING, .updates = -1,
 								.on_failure = RA_FAIL_SAFE};
 	if (n < 2)
 		ereport(ERROR,
@@ -180,7 +180,7 @@ read_option(Relation rel, const char *argument, RaScreenOptions *found)
 			 errmsg("risk_alert.screen() has no option \"%s\"", argument),
 			 errhint("There are on_deny=mark|skip|error, concurrency=committed|pending|serial, "
 					 "entity=card_id, timeout=50ms, on_failure=safe|open|review|closed, "
-					 "updates=false, skipped_column=risk_skipped and result_column=risk.")));
+					 "updates=true, skipped_column=risk_skipped and result_column=risk.")));
 }
 
 /* Parse the option "entity", a list of columns as in create_feature(), into a list of names */

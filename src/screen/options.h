@@ -31,8 +31,8 @@ typedef struct RaScreenOptions
 	List	   *entities;		/* the entities to lock, each a list of column names; NIL for those
 								 * of all rules that can deny or hold */
 	int			timeout;		/* in ms; 0 for no limit */
-	int			updates;		/* if 1, do not score an update that changes nothing that the rules
-								 * read */
+	int			updates;		/* if 1, stop an update only if it makes the decision worse; -1 if not
+								 * given, which means 1 for the trigger of add_screen() and else 0 */
 	int			on_failure;		/* RaOnFailure */
 } RaScreenOptions;
 

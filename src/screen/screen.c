@@ -134,6 +134,7 @@ static void stop_if_due(RaScreen *screen, RaScreening *statement);
 static const char *check_stored(RaScreen *screen, const Trigger *trigger);
 static RowKind classify(Row *row);
 static bool keeps_reviewed(Row *row, RaDecision decision);
+static bool judges_only_change(const Row *row);
 static bool keeps_stricter(Row *row);
 static bool changes_no_input(RaScreen *screen, const TriggerData *call);
 static bool records_outcome(Row *row);
@@ -183,7 +184,7 @@ ra_screen(PG_FUNCTION_ARGS)
 		keeps_reviewed(&row, RA_REVIEW))
 		row.kind = ROW_SETTLED;
 
-	if (row.kind == ROW_CHANGED && keeps_stricter(&row))
+	if (row.kind == ROW_CHANGED && judges_only_change(&row) && keeps_stricter(&row))
 		row.kind = ROW_SETTLED;
 
 	/* recording an outcome does not make an approved payment wait again */
@@ -446,6 +447,16 @@ keeps_reviewed(Row *row, RaDecision decision)
 }
 
 /*
+ * Is an updated row judged by what the update changes?  Otherwise the trigger is the user's own, and each UPDATE that it
+ * fires for is judged like a new row.  Its condition may mean that a draft has become a payment.
+ */
+static bool
+judges_only_change(const Row *row)
+{
+	return row->screen.options.updates || row->screen.has_lifecycle || ra_statement_is_upsert(row->statement->target);
+}
+
+/*
  * If the stored row has a stricter decision than its new version, let that keep its marks.  A denied row that the
  * application cancels may fire no rule any more, but has not been approved.  Only new terms earn a milder decision, or
  * without a life cycle, another number or an upsert.
@@ -646,7 +657,7 @@ choose_step(Row *row, Step last)
 		if (row->duplicate != RA_RETRY_NONE)
 			row->kind = ROW_DUPLICATE;
 	}
-	else if (!row->compared && ra_update_may_be_no_worse(screen))
+	else if (!row->compared && judges_only_change(row) && ra_update_may_be_no_worse(screen))
 		return STEP_COMPARE;
 	else if (screen->decision == RA_APPROVE && screen->rs == NULL && !screen->has_lifecycle &&
 			 ra_statement_is_upsert(row->statement->target))

@@ -50,6 +50,8 @@ ra_screening_begin(FunctionCallInfo fcinfo)
 	old = MemoryContextSwitchTo(fcinfo->flinfo->fn_mcxt);
 	ra_screen_options(call->tg_relation, call->tg_trigger->tgnargs, call->tg_trigger->tgargs,
 						&statement->screen.options);
+	if (statement->screen.options.updates < 0)
+		statement->screen.options.updates = strcmp(call->tg_trigger->tgname, "risk_alert_screen") == 0;
 	statement->screen.stream_id = ra_capture_stream(RelationGetRelid(call->tg_relation),
 													&statement->screen.noted);
 	statement->screen.has_limits = ra_capture_has_limits(RelationGetRelid(call->tg_relation));

@@ -104,7 +104,8 @@ SELECT approve(13), change(13, $$status = 'sending'$$), change(13, 'amount = 700
 
 -- A pass that has lifted a rule also lifts it at the payout, and no other rule
 SELECT risk_alert.list_add('mules', value) FROM unnest('{XX14,XX15}'::text[]) value;
-SELECT accept(14, 10), accept(15, 10), risk_alert.drain();
+SELECT accept(14, 10), accept(15, 10);
+SELECT risk_alert.drain();
 SELECT risk_alert.pass_once('payouts', key, note => 'known to us') FROM unnest('{14,15}'::text[]) key;
 DELETE FROM payouts WHERE id IN (14, 15);
 SELECT accept(14, 10), accept(15, 10);
@@ -140,8 +141,9 @@ INSERT INTO payouts (id, customer, payee, amount, status, at) VALUES
 SELECT risk_alert.alter_rule('payouts', 'many', status => 'retired');
 SELECT change(22, 'amount = 400'), change(24, $$status = 'new'$$), change(23, 'amount = 400'), change(25, 'amount = 2');
 SELECT id, amount, at > now() - interval '1 hour' FROM payouts WHERE customer = 22 ORDER BY id;
-SELECT change(23, $$amount = 400, origin = 'bank'$$), risk_alert.drain();
-SELECT a.reasons -> 0 ->> 'text' FROM risk_alert.alerts a JOIN risk_alert.alert_events e USING (alert_id)
+SELECT change(23, $$amount = 400, origin = 'bank'$$);
+SELECT risk_alert.drain();
+SELECT a.reason FROM risk_alert.alerts a JOIN risk_alert.alert_events e USING (alert_id)
  WHERE (a.stream, e.event_key) = ('payouts', '23');
 
 -- A row that takes room keeps its time
@@ -151,7 +153,8 @@ SELECT risk_alert.limit_left('payouts', 'daily', '{"customer": 22}');
 
 -- Filling in the party of a paid row only raises an alert
 SELECT try($$INSERT INTO payouts (id, customer, payee, amount, status) VALUES (26, 26, 26, 5, 'sent')$$);
-SELECT change(26, $$iban = 'XX14'$$), risk_alert.drain();
+SELECT change(26, $$iban = 'XX14'$$);
+SELECT risk_alert.drain();
 SELECT rules FROM risk_alert.alert_events e JOIN risk_alert.alerts a USING (alert_id, rules) WHERE (a.stream, e.event_key) = ('payouts', '26');
 
 -- A later trigger that changes the payee of a payout is no way round the check

@@ -15,7 +15,7 @@ SELECT risk_alert.create_feature('sl_pay', 'spent', entity => 'card', aggregate 
 SELECT risk_alert.create_rule('sl_pay', 'much', 'spent > 500', points => 60) \gset x_
 SELECT risk_alert.create_rule('sl_pay', 'fee', 'fee > 100', points => 85) \gset x_
 SELECT risk_alert.create_rule('sl_pay', 'watched', $$in_list('sl_watched', card)$$, points => 55) \gset x_
-CREATE TRIGGER screen BEFORE INSERT OR UPDATE ON sl_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision', 'concurrency=committed', 'updates=false');
+CREATE TRIGGER screen BEFORE INSERT OR UPDATE ON sl_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', 'decision', 'concurrency=committed');
 CREATE FUNCTION sl_fee() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     NEW.fee := CASE NEW.note WHEN 'express' THEN 200 WHEN 'free' THEN 0 ELSE NEW.fee END;

@@ -38,6 +38,11 @@ SELECT sd_set(3, 'amount = 9000'), sd_set(3, 'card = 1'), sd_set(3, 'amount = 90
 SELECT sd_set(1, 'amount = 2500'), sd_set(1, 'amount = 2600'), sd_set(1, $$status = 'sent'$$), sd_set(1, $$status = 'cancelled'$$);
 SELECT sd_set(2, 'amount = 9'), sd_set(2, 'amount = 11');
 
+-- A trigger of the user's own judges each UPDATE that it fires for like a new row
+CREATE TRIGGER own BEFORE UPDATE ON sd_pay FOR EACH ROW WHEN (NEW.status = 'released') EXECUTE FUNCTION risk_alert.screen('', '');
+SELECT sd_set(2, $$status = 'noted'$$), sd_set(2, $$status = 'released'$$), sd_set(3, $$status = 'released'$$);
+DROP TRIGGER own ON sd_pay;
+
 -- With a column, it is marked, and cancelling it does not approve it
 SELECT FROM risk_alert.drop_screen('sd_pay');
 SELECT FROM risk_alert.add_screen('sd_pay', decision_column => 'decision');

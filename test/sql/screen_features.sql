@@ -42,7 +42,7 @@ SELECT risk_alert.drain();
 CREATE VIEW plain AS
 SELECT p.*, c.*, s.* FROM pay p,
 LATERAL (SELECT count(*) FILTER (WHERE h.at > p.at - interval '10 minutes') AS n,
-                sum(h.amount) FILTER (WHERE h.at > p.at - interval '1 hour') AS total,
+                sum(h.amount) FILTER (WHERE h.at > p.at - interval '1 hour' AND (h.decision <> 'deny' OR h.id = p.id)) AS total,
                 avg(h.amount) FILTER (WHERE h.at > p.at - interval '1 hour') AS mean, max(h.amount) AS most,
                 count(DISTINCT h.shop) FILTER (WHERE h.at > p.at - interval '20 minutes') AS shops,
                 (array_agg(h.note ORDER BY h.at DESC))[2] AS noted

@@ -24,7 +24,7 @@ SELECT risk_alert.drain();
 EXECUTE sr_alerts(1);
 
 -- claim: so it is for screened updates, also two in one batch, and after the alert was resolved
-CREATE TRIGGER screen_update BEFORE UPDATE ON sr_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=mark', 'updates=false');
+CREATE TRIGGER screen_update BEFORE UPDATE ON sr_pay FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=mark');
 INSERT INTO sr_pay (id, amount) VALUES (11, 2000), (12, 2000), (13, 2000), (14, 1);
 SELECT risk_alert.drain();
 SELECT count(risk_alert.resolve(alert_id, 'false_positive')) FROM risk_alert.alerts

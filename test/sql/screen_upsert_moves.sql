@@ -55,7 +55,7 @@ SELECT um_passes('c', 'tries = 2') AS shadow, um_passes('c', $$status = 'sent'$$
        um_passes('c', $$tries = 2, status = 'sent', at = '2026-03-10 12:01'$$) AS with_time,
        um_passes('e', $$at = '2026-03-15'$$) AS into_unused_window;
 
--- claim: it does once an active rule reads it
+-- claim: it does once an active rule reads it, unless it only takes the row out of a sum
 SELECT risk_alert.alter_rule('um_pay', 'tries', status => 'active') \gset x_
 SELECT risk_alert.create_rule('um_pay', 'month', 'monthly > 9000', points => 100) \gset x_
 SELECT um_passes('c', 'tries = 2') AS rule, um_passes('c', $$status = 'sent'$$) AS feature;

@@ -54,7 +54,7 @@ DROP TABLE ur, ur_rule;
 CREATE TABLE ur_pay (id serial PRIMARY KEY, card int, amount text, at timestamptz DEFAULT now(), decision text, skipped text);
 CREATE INDEX ON ur_pay (card, at);
 SELECT FROM risk_alert.watch('ur_pay', 'at', suppress => '0');
-SELECT FROM risk_alert.create_feature('ur_pay', 'spent', 'card', 'sum(amount::numeric)', '1 day');
+SELECT FROM risk_alert.create_feature('ur_pay', 'spent', 'card', 'sum(amount::numeric)', '1 day', filter => $$decision IS DISTINCT FROM 'void'$$);
 SELECT FROM risk_alert.create_rule('ur_pay', 'limit', 'spent > 1000', 100);
 SELECT FROM risk_alert.add_screen('ur_pay', decision_column => 'decision', skipped_column => 'skipped', on_failure => 'review');
 
