@@ -256,6 +256,11 @@ BEGIN
             PERFORM risk_alert_internal._set_list(w.name, w.contents, caller);
         END IF;
     END LOOP;
+
+    -- what an earlier version has published without a scope counts the rows of one node
+    PERFORM risk_alert_internal._change_scope(s, 'node', NULL)
+      WHERE expected IS NULL AND NOT wanted ? 'scope' AND risk_alert_internal._citus_kind(s.relation) IS NULL
+        AND NOT risk_alert_internal._is_spread(s);
     PERFORM risk_alert_internal._apply_definition(s, wanted, caller);
     UPDATE risk_alert.stream u
        SET epoch = new_epoch,

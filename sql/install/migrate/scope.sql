@@ -1,6 +1,6 @@
 -- Up to 0.6, a published stream without a scope counted only the rows of its own node.
 
--- Keeps that by giving the stream the scope node.  The publication gets it too, since a new node fetches that.
+-- Keeps that by giving the stream the scope node.  _install_publication() does the same on a node that fetches it later.
 CREATE FUNCTION risk_alert_internal._migrate_scope(s risk_alert.stream) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -11,8 +11,6 @@ BEGIN
         RETURN;
     END IF;
     PERFORM risk_alert_internal._change_scope(s, 'node', NULL);
-    UPDATE risk_alert.rule_set r SET definition = r.definition || '{"scope": "node", "distributed_by": ""}'
-     WHERE r.stream_id = s.stream_id AND r.version IN (s.version, s.epoch_version);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._migrate_scope(risk_alert.stream) IS

@@ -26,7 +26,7 @@ CREATE TABLE $table (id serial, card int, amount int, note text, at timestamptz 
 CREATE INDEX ON $table (card, at);
 SELECT risk_alert.watch('$table', 'at', suppress => '0');
 SELECT risk_alert.create_feature('$table', 'spent', 'card', 'sum(amount)', '1 day');
-SELECT risk_alert.create_rule('$table', 'too_much', 'spent > 1000', points => 100);
+SELECT risk_alert.create_rule('$table', 'too_much', 'spent > 1000', points => 100, alert_on_refusal => false);
 SELECT risk_alert.add_screen('$table', on_deny => 'error')});
 	return;
 }

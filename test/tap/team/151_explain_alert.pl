@@ -44,7 +44,7 @@ is(run($explanation), $then, 'changes of rules, lists and windows do not alter t
 is( run('SET ROLE ann; SELECT column_name, value, used FROM risk_alert.alert_row(1)'),
 	"shop|b, \"c\" \\|f\nid|2|f\ncard|7|t\namount|20|t", 'its row has the readable columns, and those in use are marked');
 
-run('UPDATE pay SET amount = 5000');
+run(q{SELECT risk_alert.alter_stream('pay', rescore => 'id'); UPDATE pay SET amount = 5000});
 like(run(q{SELECT error FROM risk_alert.explain_alert(1) WHERE rule = 'huge'}), qr/did not fire/,
 	'a rule that a change of the row would fire says so');
 
