@@ -88,8 +88,8 @@ ra_set_event_time(RaScreen *screen, RaRow rows[2])
 
 /*
  * Return the event time for a stored row that is judged again.  If it brings new money under a limit whose window it
- * has left, that is the present.  The row is refused instead if its time belongs to the key, or if it was paid so long
- * ago that the UPDATE must be a correction of history.
+ * has left, that is the present.  So it is whenever an end user reopens a row.  The row is refused instead if its time
+ * belongs to the key, or if it was paid so long ago that the UPDATE must be a correction of history.
  */
 static int64
 time_within_limits(const RaScreen *screen, RaRow rows[2], int64 time)
@@ -98,12 +98,13 @@ time_within_limits(const RaScreen *screen, RaRow rows[2], int64 time)
 	bool		is_paid = ra_may_be_paid(screen->transition.from);
 	TimestampTz now = GetCurrentTimestamp();
 	bool		in_key = false;
+	bool		is_retry = screen->transition.from == RA_VOID && time < now - CLOCK_TOLERANCE && is_end_user(&rs->fs);
 
 	for (int k = 0; k < rs->fs.key.n; k++)
 		in_key |= rs->fs.key.attnos[k] == rs->fs.time_attno;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		if (!rule->is_limit || !ra_has_left_window(rule, time) ||
+		if (!rule->is_limit || !(is_retry || ra_has_left_window(rule, time)) ||
 			(is_paid && !ra_rises_under_limit(rs, rule, &rows[0], &rows[1])))
 			continue;
 		if ((!in_key || rs->lifecycle.conditions[RA_IF_DRAFT] != 0) && !(is_paid && time <= now - LONGEST_AUTHORIZATION))

@@ -101,7 +101,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	if (screen->rs != NULL)
 		ra_set_event_time(screen, rows);
 
-	if (screen->rs != NULL && old != NULL && transition->from != RA_PAID && !transition->forced &&
+	if (screen->rs != NULL && old != NULL && (transition->from != RA_PAID || transition->to != RA_PAID) && !transition->forced &&
 		(transition->action == RA_STAY || transition->action == RA_PAY))
 		screen->changed_detail = ra_changed_detail(screen);
 	transition->new_inputs = !transition->forced && (transition->new_inputs || screen->changed_detail != NULL);
@@ -116,7 +116,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 
 	if (hold != RA_DENY && screen->rs != NULL && old != NULL && transition->from != RA_PAID && !transition->forced &&
 		(ra_is_judged(transition) || transition->action == RA_PAY))
-		ra_refuse_fraud(screen, &rows[0]);
+		ra_refuse_fraud(&screen->rs->fs, old, &rows[0]);
 
 	/* a row that was marked before reviews were switched on has no review; judge it again, so that it gets one */
 	if (hold == RA_REVIEW && !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_REVIEW))
@@ -294,6 +294,8 @@ ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTable
 		hold = Max(hold, find_hold(stream_id, rel, trigger, old));
 	if (hold != RA_APPROVE && moves_money(&transition))
 		ra_refuse_payout(stream_id, rel, row, hold);
+	if (old != NULL && transition.from != RA_PAID && moves_money(&transition))
+		ra_refuse_fraud(&rs->fs, old, &rows[0]);
 	if (hold == RA_APPROVE && (ra_is_judged(&transition) || ra_payout_is_checked(rs, &transition)))
 		ra_screen_judge_stored(stream_id, rel, trigger, row, &transition);
 	return transition;

@@ -67,9 +67,8 @@ needs_review(const RaScreen *screen)
 }
 
 void
-ra_refuse_fraud(const RaScreen *screen, const RaRow *stored)
+ra_refuse_fraud(RaFeatureSet *fs, TupleTableSlot *slot, const RaRow *stored)
 {
-	RaFeatureSet *fs = &screen->rs->fs;
 	bool		isnull;
 	Datum		value = ra_row_value(fs, stored, fs->time_attno, &isnull);
 	int64		time;
@@ -80,6 +79,6 @@ ra_refuse_fraud(const RaScreen *screen, const RaRow *stored)
 	ereport(ERROR,
 			(errcode(RA_ERRCODE_REFUSED),
 			 errmsg("a row of table \"%s\" is refused", get_rel_name(fs->relid)),
-			 errdetail("It is a confirmed fraud, and cannot be paid.%s", ra_name_row(screen->stream_id, screen->replaced, true)),
+			 errdetail("It is a confirmed fraud, and cannot be paid.%s", ra_name_row(fs->stream_id, slot, true)),
 			 errhint("Make it void.")));
 }

@@ -23,6 +23,6 @@ extern void ra_payout_begin(RaScreen *screen);
 extern void ra_payout_conclude(RaScreen *screen);
 
 /* Raise an error if the stored row, which an UPDATE would pay or give new terms, is a confirmed fraud */
-extern void ra_refuse_fraud(const RaScreen *screen, const RaRow *stored);
+extern void ra_refuse_fraud(RaFeatureSet *fs, TupleTableSlot *slot, const RaRow *stored);
 
 #endif							/* RA_SCREEN_PAYOUT_H */

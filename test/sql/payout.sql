@@ -112,6 +112,13 @@ SELECT accept(14, 10), accept(15, 10);
 UPDATE payees SET frozen = true WHERE id = 15;
 SELECT pay(14), pay(15);
 
+-- Nor does it cover another value on the list
+SELECT risk_alert.list_add('mules', 'XX28'), accept(28, 10);
+SELECT risk_alert.drain();
+SELECT risk_alert.pass_once('payouts', '28', note => 'known to us');
+DELETE FROM payouts WHERE id = 28;
+SELECT accept(28, 10), change(28, $$iban = 'XX14', status = 'sent'$$), pay(28);
+
 -- A rule's input is judged until the row is paid
 SELECT accept(16, 10), change(16, $$country = 'FR'$$), change(16, $$country = 'AQ'$$), pay(16);
 SELECT change(7, $$country = 'AQ'$$);
@@ -122,13 +129,14 @@ UPDATE payouts SET reference = 'first' WHERE id = 18;
 SELECT approve(17), approve(18);
 SELECT change(17, $$reference = 'filled in later'$$), pay(17);
 SELECT change(18, $$reference = 'other', status = 'sent'$$), risk_alert.drain(), approve(18);
-SELECT change(18, $$reference = 'third', status = 'sent'$$), change(18, $$reference = 'other', status = 'sent'$$);
+SELECT change(18, $$reference = 'third', status = 'sent'$$), approve(18), change(18, $$reference = 'third', status = 'sent'$$);
 CREATE FUNCTION pay_at_once(reference text, origin text DEFAULT NULL) RETURNS text LANGUAGE sql
     RETURN try(format('INSERT INTO payouts (id, customer, payee, amount, status, reference, origin) VALUES (19, 19, 19, 800, ''sent'', %L, %L)',
                       reference, origin));
 SELECT pay_at_once('rent'), approve(19);
 SELECT pay_at_once(NULL), risk_alert.drain(), approve(19);
 SELECT pay_at_once('filled in', 'web');
+SELECT accept(29, 800), approve(29), pay(29), change(29, $$status = 'new', iban = 'XX98'$$), pay(29);
 SELECT accept(20, 800), approve(20), change(20, $$iban = 'XX99'$$), pay(20);
 SELECT state, revision FROM risk_alert.reviews WHERE (stream, event_key) = ('payouts', '20');
 SELECT risk_alert.alter_stream('payouts', parties => '{"customer": "customer", "iban": "account"}');
@@ -162,6 +170,11 @@ CREATE FUNCTION redirect() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.paye
 SELECT accept(27, 10);
 CREATE TRIGGER zz_redirect BEFORE UPDATE ON payouts FOR EACH ROW EXECUTE FUNCTION redirect();
 SELECT pay(27);
+
+-- Nor is one that pays a confirmed fraud
+CREATE OR REPLACE FUNCTION redirect() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.status := 'sent'; RETURN NEW; END $$;
+SELECT FROM risk_alert.report_fraud('payouts', '27', note => 'reported by the customer');
+SELECT change(27, $$origin = 'web'$$);
 DROP TRIGGER zz_redirect ON payouts;
 
 -- The drafts of one call of payable() count each other, and an error names its row
@@ -223,15 +236,38 @@ SELECT try($$UPDATE spends SET amount = 850 WHERE id = 1$$), try($$UPDATE spends
 SELECT try(format('UPDATE spends SET at = %s WHERE id = 2', at))
   FROM unnest(ARRAY[$$at - interval '2 days'$$, $$at + interval '2 days'$$, $$date_trunc('second', at)$$, 'now()']) at;
 
+-- A failed row that such a role tries again counts at the present
+ALTER TABLE spends ADD failed bool NOT NULL DEFAULT false;
+SELECT FROM risk_alert.set_lifecycle('spends', void => 'failed');
+INSERT INTO spends VALUES (10, 10, 5, now() - interval '10 minutes', true);
+SET ROLE regress_payer;
+UPDATE spends SET failed = false WHERE id = 10 RETURNING at >= now();
+RESET ROLE;
+
+-- A denial outranks the approval of an attempt that has left the payee's column empty
+CREATE TABLE wires (id serial PRIMARY KEY, customer int, iban text, amount numeric, at timestamptz NOT NULL DEFAULT now());
+\o /dev/null
+SELECT risk_alert.watch('wires', 'at', amount => 'amount', entity => 'customer');
+SELECT risk_alert.create_rule('wires', 'large', 'amount > 500', decision => 'review');
+SELECT risk_alert.add_screen('wires');
+SELECT risk_alert.set_lifecycle('wires', paid => 'true');
+SELECT risk_alert.alter_stream('wires', review_within => '1 day');
+\o
+CREATE FUNCTION wire(iban text) RETURNS text LANGUAGE sql
+    RETURN try(format('INSERT INTO wires (customer, iban, amount) VALUES (1, %L, 900)', iban));
+SELECT wire('XX1'), risk_alert.drain(), risk_alert.deny_event('wires', '1');
+SELECT wire(NULL), risk_alert.drain(), risk_alert.approve_event('wires', '2');
+SELECT wire('XX1'), wire(NULL);
+
 SELECT risk_alert.drain();
 SELECT count(risk_alert.settle_review(stream, event_key, 'deny')) > 0 FROM risk_alert.reviews WHERE (stream, state) = ('payouts', 'waiting');
-DROP TABLE payouts, bills, charges, spends, orders, payees CASCADE;
-SELECT count(risk_alert.unwatch(stream)) FROM risk_alert.streams WHERE stream IN ('payouts', 'bills', 'charges', 'spends');
-DELETE FROM risk_alert.alert WHERE stream IN ('payouts', 'bills', 'charges', 'spends');
-DELETE FROM risk_alert.refused_event WHERE stream IN ('payouts', 'bills', 'charges', 'spends');
+DROP TABLE payouts, bills, charges, spends, wires, orders, payees CASCADE;
+SELECT count(risk_alert.unwatch(stream)) FROM risk_alert.streams WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires');
+DELETE FROM risk_alert.alert WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires');
 DELETE FROM risk_alert.party_action WHERE stream = 'payouts' OR note = 'stolen';
 SELECT risk_alert.drop_sanctions('opensanctions'), risk_alert.drop_list('mules');
-DROP FUNCTION pay, pay_at_once, accept, change, approve, try, load_names, redirect;
+DROP FUNCTION wire, pay, pay_at_once, accept, change, approve, try, load_names, redirect;
 DROP TYPE bill_state;
 DROP ROLE regress_payer;
 RESET client_min_messages;

@@ -105,7 +105,7 @@ COMMENT ON FUNCTION risk_alert.pass_once(text, text, timestamptz, text) IS
     'blocks and sanctions hits still apply. `note` is required. Returns active, or pending if it needs approval';
 REVOKE ALL ON FUNCTION risk_alert.pass_once(text, text, timestamptz, text) FROM PUBLIC;
 
--- "lifted" has the key of a row, followed by the names of rules
+-- "lifted" has the key of a row, followed by the names of rules, each with the values that it has read
 CREATE FUNCTION risk_alert_internal._lifted_digests(lifted text[]) RETURNS bytea[]
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

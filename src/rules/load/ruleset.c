@@ -1008,7 +1008,8 @@ add_rule(RaLoader *loader, const RaRuleRow *rule, bool former)
 	draft.rule.changing = row->former_condition != NULL;
 	draft.rule.former = former;
 	draft.rule.is_limit = row->is_limit;
-	rs->reads_lists |= ra_scan_calls(row->condition, "in_list");
+	draft.rule.reads_list = ra_scan_calls(row->condition, "in_list");
+	rs->reads_lists |= draft.rule.reads_list;
 
 	draft.error = ra_load_object(loader, row->owner, draft.rule.status != RA_RULE_RETIRED, load_rule,
 								 &draft);

@@ -127,6 +127,7 @@ typedef struct RaRule
 	struct RaModel *explained;	/* whose inputs the reason names, or NULL */
 	bool		may_wait;		/* it calls a user's function, or reads a reference */
 	bool		may_vary;		/* it reads the clock, or calls a user's stable function */
+	bool		reads_list;		/* it calls in_list() */
 	uint32		shown_names;	/* references whose matched words the reason shows */
 	uint32		hit_references; /* those by name that it uses; see alerts/hits.c */
 	Oid			hit_reader;		/* its hits show what this role may read ... */

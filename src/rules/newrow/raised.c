@@ -183,7 +183,8 @@ ra_idle_select(RaRuleSet *rs, const RaRow *row, const RaNewRow *new)
 
 /*
  * Does an update add to a total that the rule reads, or take another number that it reads further from zero?  A rule that
- * compares several totals, as in paid_out > paid_in, can get worse by a change of a number in either direction.
+ * compares several totals, as in paid_out > paid_in, can get worse by a change of a number in either direction.  Another
+ * value that is on a list is another hit.
  */
 static bool
 aggravates(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, const RaMeasured *old,
@@ -192,6 +193,8 @@ aggravates(const RaRuleSet *rs, const RaRule *rule, const Bitmapset *changed, co
 	const RaFeatureSet *fs = &rs->fs;
 	Bitmapset  *columns = bms_copy(rule->columns);
 
+	if ((rule->reads_list || rule->hit_references != 0) && bms_overlap(bms_difference(columns, rs->lifecycle.columns), changed))
+		return true;
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 	{
 		if (!ra_is_plain_total(fs, &fs->features[f]))

@@ -84,17 +84,19 @@ ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 {
 	RaTransition it = {RA_ABSENT};
 	bool		was_forced = false;
+	bool		stays_paid;
 
 	if (old != NULL)
 		it.from = ra_payment_state(rs, old, &was_forced);
 	it.to = ra_payment_state(rs, new, &it.forced);
 	it.action = actions[it.from][it.to];
+	stays_paid = it.from == RA_PAID && it.to == RA_PAID;
 
 	/* an unpaid row that stops being forced has never been judged, so treat it as having new terms */
 	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY))
 		it.new_terms = (was_forced && !it.forced && it.from != RA_PAID) ||
-			ra_has_new_terms(rs, old, new, it.from == RA_PAID);
-	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY) && it.from != RA_PAID)
+			ra_has_new_terms(rs, old, new, stays_paid);
+	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY) && !stays_paid)
 		it.new_inputs = rs->lifecycle.rule_columns != NULL &&
 			bms_overlap(ra_changed_columns(&rs->fs, old, new), rs->lifecycle.rule_columns);
 	if (it.from == RA_PAID && it.action == RA_STAY && !it.new_terms)
@@ -248,6 +250,19 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind)
 	for (int k = 0; has_key && k < rs->fs.key.n; k++)
 		append_value(&buf, &rs->fs, row, rs->fs.key.attnos[k]);
 	return DirectFunctionCall1(sha256_bytea, PointerGetDatum(cstring_to_text_with_len(buf.data, buf.len)));
+}
+
+char *
+ra_rule_with_inputs(const RaRuleSet *rs, const RaRule *rule, const RaRow *row)
+{
+	Bitmapset  *columns = bms_del_member(bms_difference(rule->columns, rs->lifecycle.columns), rs->fs.time_attno);
+	StringInfoData buf;
+
+	initStringInfo(&buf);
+	appendStringInfo(&buf, "%s ", rule->expr.name);
+	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0;)
+		append_value(&buf, &rs->fs, row, (AttrNumber) attno);
+	return buf.data;
 }
 
 bool

@@ -97,6 +97,9 @@ extern bool ra_has_left_window(const RaRule *limit, int64 time);
 /* Return a digest of the row's terms as a bytea.  Digests are stored, so their form must not change. */
 extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind);
 
+/* Return a rule's name, followed by the values that it reads of a row besides the row's state, terms and time */
+extern char *ra_rule_with_inputs(const RaRuleSet *rs, const RaRule *rule, const RaRow *row);
+
 /* Does one of these columns hold a number that moves away from zero? */
 extern bool ra_any_number_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, const Bitmapset *columns);
 

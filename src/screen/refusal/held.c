@@ -136,7 +136,7 @@ ra_held_apply_review(RaScreen *screen)
 		state = find_by_terms(screen, terms_kind(screen), &key, &terms);
 
 	/* on plain nodes, the same key on another node is another row, whose own review does not count here */
-	if (state == NULL && screen->decision == RA_REVIEW && ra_held_may_ask_nodes(screen) &&
+	if (state == NULL && screen->decision == RA_REVIEW && screen->rs->fs.placement != NULL &&
 		(terms_kind(screen) == RA_TERMS_OF_ATTEMPT || screen->rs->fs.placement->citus != NULL))
 		state = find_elsewhere(screen, &node, &key, &terms);
 	if (state == NULL)
@@ -153,13 +153,6 @@ ra_held_apply_review(RaScreen *screen)
 	screen->review_key = key;
 	screen->held = strcmp(state, "waiting") == 0;
 	screen->decision = screen->held ? RA_REVIEW : RA_DENY;
-}
-
-bool
-ra_held_may_ask_nodes(const RaScreen *screen)
-{
-	/* the functions are missing until the extension has been updated */
-	return screen->rs->fs.placement != NULL && !ra_extension_is_older();
 }
 
 void
@@ -182,7 +175,8 @@ stored_key(const RaScreen *screen)
 
 /*
  * Return the state of the review in force whose attempt the screened row repeats, and set *key and *terms to those of
- * the review.  Returns NULL if there is none.  If a review differs only in a detail, screen->changed_detail names that.
+ * the review.  Of several, a denial comes first, and then an approval.  Returns NULL if there is none.  If a review differs
+ * only in a detail, screen->changed_detail names that.
  */
 static char *
 find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
@@ -205,13 +199,21 @@ find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
 	ScanKeyInit(&range[1], attno, BTLessEqualStrategyNumber, F_BYTEALE,
 				PointerGetDatum(cstring_to_text_with_len(highest, sizeof(highest))));
 	scan = systable_beginscan(rel, ra_extension_relid("review_terms"), true, SnapshotSelf, 2, range);
-	while (state == NULL && (tuple = next_in_force(rel, scan, screen->stream_id)) != NULL)
+	while ((tuple = next_in_force(rel, scan, screen->stream_id)) != NULL)
 	{
+		Datum		its_terms = PointerGetDatum(DatumGetByteaPCopy(column_value(tuple, rel->rd_att, "terms")));
+		char	   *its_key;
+		char	   *its_state = read_review(rel, tuple, &its_key);
+
 		if (own == (Datum) 0)
 			own = terms_of(screen, kind);
-		*terms = PointerGetDatum(DatumGetByteaPCopy(column_value(tuple, rel->rd_att, "terms")));
-		if (ra_has_reviewed_details(screen, *terms, own, &screen->changed_detail))
-			state = read_review(rel, tuple, key);
+		if (ra_has_reviewed_details(screen, its_terms, own, &screen->changed_detail) &&
+			(state == NULL || strcmp(state, "waiting") == 0 || strcmp(its_state, "denied") == 0))
+		{
+			state = its_state;
+			*key = its_key;
+			*terms = its_terms;
+		}
 	}
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);

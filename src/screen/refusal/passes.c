@@ -18,6 +18,7 @@
 #include "features/eval/identity.h"
 #include "features/load/refused_rows.h"
 #include "rules/score/decision.h"
+#include "rules/score/lifecycle.h"
 #include "screen/refusal/held.h"
 #include "screen/refusal/passes.h"
 #include "screen/refusal/review.h"
@@ -50,7 +51,7 @@ ra_apply_pass(RaScreen *screen)
 	values[2] = lifted_rules(screen);
 	if (!ra_review_call(&plan, "SELECT risk_alert_internal._use_pass($1, $2, $3)", 3, types, values))
 	{
-		if (!ra_held_may_ask_nodes(screen) ||
+		if (screen->rs->fs.placement == NULL ||
 			!ra_review_call(&elsewhere, "SELECT risk_alert_internal._use_pass_elsewhere($1, $2, $3)", 3, types, values))
 			return;
 		ra_held_note_branch();
@@ -75,7 +76,7 @@ ra_pass_has_covered(const RaScreen *screen)
 					   (Datum[]) {CStringGetTextDatum(screen->rs->fs.name), lifted_rules(screen)});
 }
 
-/* Return a text[] with the row's key, followed by the names of the rules that speak against the row */
+/* Return a text[] with the row's key, followed by the rules that speak against the row, each with its inputs */
 static Datum
 lifted_rules(const RaScreen *screen)
 {
@@ -89,7 +90,8 @@ lifted_rules(const RaScreen *screen)
 		const RaRule *rule = ra_score_fired(screen->rs, &screen->score, i);
 
 		if (ra_rule_accuses(rule))
-			(void) accumArrayResult(names, CStringGetTextDatum(rule->expr.name), false, TEXTOID, CurrentMemoryContext);
+			(void) accumArrayResult(names, CStringGetTextDatum(ra_rule_with_inputs(screen->rs, rule, &screen->row)), false,
+									TEXTOID, CurrentMemoryContext);
 	}
 	return makeArrayResult(names, CurrentMemoryContext);
 }
