@@ -51,7 +51,8 @@ SELECT sd_put(6, 6, 1500), sd_set(6, $$status = 'cancelled'$$), sd_put(7, 7, 5, 
 -- A sum leaves out denied rows, whether it is older or newer than the screen, and a count keeps them
 SELECT FROM risk_alert.create_feature('sd_pay', 'weekly', 'card', 'sum(amount)', '7 days');
 SELECT FROM risk_alert.create_feature('sd_pay', 'denied', 'card', 'sum(amount)', '7 days', filter => $$decision = 'deny'$$);
-SELECT sd_put(8, 8, 1500), sd_put(9, 8, 5), risk_alert.drain();
+SELECT sd_put(8, 8, 1500), sd_put(9, 8, 5);
+SELECT risk_alert.drain();
 SELECT features FROM risk_alert.risk_assess('sd_pay', '{"id": 0, "card": 8, "amount": 1, "status": "new", "parts": 1}');
 
 -- If the stream can hold a row, an unknown rule has it reviewed instead
