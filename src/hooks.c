@@ -38,6 +38,7 @@
 #include "features/update/older.h"
 #include "hooks.h"
 #include "rules/api/assess.h"
+#include "rules/ddl/bypassing.h"
 #include "rules/ddl/depend.h"
 #include "rules/ddl/dropped.h"
 #include "rules/ddl/enabled.h"
@@ -85,6 +86,7 @@ static const RaCommandHandler command_handlers[] = {
 	ra_maintenance_command,		/* limit the wait of VACUUM FULL for our tables */
 	ra_rewrites_command,		/* record rewrites of watched tables for backtests */
 	ra_depend_command,			/* record deferred dependencies before DROP and ALTER TABLE */
+	ra_bypassing_command,		/* refuse changes that would let rows past the rules */
 	ra_roles_command,			/* refuse to drop, and reassign, the owners of rules */
 	ra_hint_command,			/* say what to do if these dependencies block the command */
 	ra_referenced_command,		/* guard and follow what references and sources use */

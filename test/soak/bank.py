@@ -70,7 +70,7 @@ SELECT create_rule('{pay}', 'odd', 'lands > 1 OR busy < 1', 1);
 SELECT create_rule('{pay}', 'held', $$kind = 'held'$$, decision => 'review');
 SELECT create_rule('{pay}', 'waits', $$kind = 'slow' AND ref.cap > 0$$, wait => '2 s');
 SELECT create_rule('{pay}', 'on_trial', 'rating.risky', status => 'shadow');
-SELECT alter_stream('{pay}', review_within => '3 s', on_review_timeout => '{deadline}', set_later => 'declined')"""
+SELECT alter_stream('{pay}', reads_decision => true, review_within => '3 s', on_review_timeout => '{deadline}', set_later => 'declined')"""
 
 
 @dataclasses.dataclass

@@ -17,7 +17,7 @@ SELECT create_feature('cf_pay', 'frauds', 'device', 'count(*)', '30 days', count
 SELECT create_feature('cf_pay', 'lost', 'merchant', 'sum(amount)', '30 days', filter => 'card <> 3', counts => 'confirmed');
 SELECT create_rule('cf_pay', 'bad_device', 'frauds > 0', decision => 'deny');
 SELECT add_screen('cf_pay', decision_column => 'decision') IS NOT NULL;
-SELECT alter_stream('cf_pay', review_within => '1 day');
+SELECT alter_stream('cf_pay', reads_decision => true, review_within => '1 day');
 CREATE FUNCTION known(device text, merchant int) RETURNS text LANGUAGE sql
     RETURN (SELECT features::text FROM risk_assess('cf_pay', jsonb_build_object('device', device, 'merchant', merchant, 'card', 0)));
 CREATE FUNCTION alert_of(key text) RETURNS bigint LANGUAGE sql
@@ -91,7 +91,7 @@ SELECT string_agg(value, ' ') FROM linked_entities('cf_move', 'payer', 'b');
 RESET ROLE;
 
 SELECT drain();
-SELECT count(unwatch(stream)) FROM streams WHERE stream LIKE 'cf\_%';
+SELECT count(unwatch(stream, force => true)) FROM streams WHERE stream LIKE 'cf\_%';
 DELETE FROM risk_alert.alert WHERE stream LIKE 'cf\_%';
 SET client_min_messages = warning;
 DROP SCHEMA taught CASCADE;

@@ -122,11 +122,11 @@ INSERT INTO cl_mark VALUES (10, 2, -5000, 1), (11, 2, 5900, 1) RETURNING id, dec
 SELECT alter_screen('cl_mark', decision_column => '', on_deny => 'error') IS NOT NULL;
 INSERT INTO cl_mark VALUES (12, 2, 1, 1);
 
--- claim: a limit on amounts that are mostly negative is warned of, and both remedies end that
+-- claim: a shadow limit on amounts that are mostly negative is warned of, and both remedies end that
 CALL make('cl_ledger');
 INSERT INTO cl_ledger SELECT i, i, CASE WHEN i % 10 = 0 THEN 2000 ELSE -i END FROM generate_series(1, 200) i;
-SELECT create_limit('cl_ledger', 'daily', 'card', 'amount', '1 day', 1000);
-SELECT risk_alert.alter_limit('cl_ledger', 'daily', amount => '-(amount)');
+SELECT create_limit('cl_ledger', 'daily', 'card', 'amount', '1 day', 1000, status => 'shadow');
+SELECT risk_alert.alter_limit('cl_ledger', 'daily', amount => '-(amount)', status => 'active');
 INSERT INTO cl_ledger VALUES (201, 201, -1001);
 SELECT alter_limit('cl_ledger', 'daily', amount => 'amount', filter => 'amount > 0');
 SELECT create_limit('cl_ledger', 'turnover', 'card', 'abs(amount)', '1 day', 5000);
@@ -154,7 +154,9 @@ INSERT INTO cl_shadow VALUES (1, 1, 50);
 SELECT alter_limit('cl_shadow', 'daily', status => 'active');
 INSERT INTO cl_shadow VALUES (2, 1, 50);
 SELECT drop_screen('cl_shadow');
-SELECT state, name, remedy FROM protection_causes WHERE stream = 'cl_shadow' AND name <> 'worker';
+DROP TRIGGER risk_alert_screen ON cl_shadow;
+SELECT alter_limit('cl_shadow', 'daily', maximum => 20);
+INSERT INTO cl_shadow VALUES (2, 1, 50);
 
 -- claim: exported rules bring their limits along, and drop_limit removes both parts
 CALL make('cl_copy');
@@ -216,10 +218,11 @@ UPDATE cl_pending SET shop = 1 WHERE id = 1;
 SELECT drain();
 SELECT event_key, reason FROM alerts WHERE stream = 'cl_pending' AND event_key IS NOT NULL;
 
--- claim: a limit on local times gets a warning
+-- claim: a limit on local times is refused
 CREATE TABLE cl_local (id int PRIMARY KEY, card int, at timestamp NOT NULL DEFAULT now());
 CREATE INDEX ON cl_local (card, at);
-SELECT create_limit('cl_local', 'daily', 'card', within => '1 day', maximum => 5) FROM watch('cl_local', 'at');
+SELECT watch('cl_local', 'at');
+SELECT create_limit('cl_local', 'daily', 'card', within => '1 day', maximum => 5);
 
 -- claim: with updates => true, all rules judge an update of a column that they read
 CALL make('cl_updates');
@@ -244,7 +247,7 @@ SET ROLE ra_limit_analyst;
 SELECT name, event_key, used, maximum, limit_left('cl_copy', 'weekly', '{"card": 2}') FROM check_limits('cl_copy');
 SELECT drop_limit('cl_copy', 'weekly');
 RESET ROLE;
-SELECT drop_screen('cl_copy');
+SELECT FROM alter_limit('cl_copy', 'weekly', status => 'shadow') l, drop_screen('cl_copy') d;
 
 -- claim: mistakes are refused
 SELECT create_limit('cl_pay', 'daily', 'card', 'amount', '1 day', 1);

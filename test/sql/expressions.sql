@@ -304,9 +304,11 @@ SELECT condition FROM texts WHERE name IN ('heavy', 'unlike');
 DROP OPERATOR > (weight, weight);
 DROP TYPE weight;
 
--- CASCADE drops the triggers that depend on what is dropped; what no longer works is told
+-- what is in use can be dropped only after the trigger; what no longer works then is told
 ALTER TABLE payment DROP COLUMN tags;
 ALTER TABLE payment DROP COLUMN tags CASCADE;
+DROP TRIGGER risk_alert_capture ON payment;
+ALTER TABLE payment DROP COLUMN tags;
 SELECT tgname FROM pg_trigger WHERE tgrelid = 'payment'::regclass AND NOT tgisinternal ORDER BY 1;
 SELECT risk_alert.alter_rule('expr', 'true', points => 7);
 SELECT risk_alert.alter_stream('expr');

@@ -313,7 +313,8 @@ CREATE FUNCTION doubled(amount numeric) RETURNS numeric LANGUAGE sql IMMUTABLE A
 SELECT risk_alert.create_feature('faulty', 'doubled', entity => 'card', aggregate => 'sum(faulty.doubled(amount))', within => '1 day');
 SELECT risk_alert.create_rule('faulty', 'by condition', 'doubled > 0', points => 20);
 SELECT risk_alert.create_rule('faulty', 'by reason', 'amount > 1', points => 20, reason => 'of {doubled}');
-DROP FUNCTION doubled CASCADE;
+DROP TRIGGER risk_alert_capture ON pay;
+DROP FUNCTION doubled;
 SELECT risk_alert.alter_stream('faulty');
 SELECT risk_alert.create_rule('faulty', 'later', 'doubled > 1');
 INSERT INTO pay VALUES (2400, 1, 250, '2026-01-01 10:20Z');

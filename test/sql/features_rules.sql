@@ -132,7 +132,8 @@ SELECT risk_alert.create_rule('pay', 'quoted', '"a ""b""" > 3', status => 'draft
 SELECT risk_alert.create_rule('pay', 'broken', 'gone("A b")', status => 'draft');
 ALTER TABLE pay ADD COLUMN n int, ADD COLUMN "a ""b""" int;
 SET client_min_messages = warning;
-DROP FUNCTION gone CASCADE;
+DROP TRIGGER risk_alert_capture ON pay;
+DROP FUNCTION gone;
 SELECT risk_alert.alter_stream('pay');
 RESET client_min_messages;
 SELECT risk_alert.create_rule('pay', 'column', 'event.n > 3', reason => '{event.n}', status => 'draft');

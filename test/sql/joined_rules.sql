@@ -226,10 +226,11 @@ SELECT count(*) > 0, bool_and(value = expected) FROM risk_alert.check_feature('j
 RESET client_min_messages;
 SELECT risk_alert.drop_rule('jhops', 'inverse');
 
--- claim: a column that CASCADE has dropped leaves the list for rescoring
+-- claim: a column that was dropped leaves the list for rescoring
 SELECT risk_alert.alter_stream('jhops', rescore => 'decision, a');
 SET client_min_messages = error;
-ALTER TABLE hops DROP COLUMN decision CASCADE;
+DROP TRIGGER risk_alert_capture ON hops;
+ALTER TABLE hops DROP COLUMN decision;
 SELECT risk_alert.alter_stream('jhops');
 RESET client_min_messages;
 SELECT rescore FROM risk_alert.streams WHERE stream = 'jhops';

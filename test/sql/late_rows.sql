@@ -172,7 +172,7 @@ SELECT FROM risk_alert.create_rule('debits', 'odd', 'amount = 451', points => 1)
 SELECT risk_alert.limit_left('debits', 'daily', '{"card": 1}');
 ROLLBACK;
 
-SELECT FROM risk_alert.unwatch('debits');
+SELECT FROM risk_alert.unwatch('debits', force => true);
 DELETE FROM risk_alert.alert WHERE stream = 'debits';
 DROP ROUTINE debit, alerts_of;
 DROP SEQUENCE debit_ids;

@@ -106,7 +106,7 @@ CREATE INDEX ON lt (card, at);
 INSERT INTO lt SELECT n, n % 2, 300, (ARRAY['EUR', 'JPY'])[1 + n / 6], CASE WHEN n <= 8 THEN 'paid' ELSE 'failed' END,
                       now() - n * interval '1 minute' FROM generate_series(1, 10) n;
 SELECT FROM watch('lt', 'at');
-SELECT FROM create_limit('lt', 'daily', 'card', 'amount', '1 day', 1000, filter => $$status = 'paid'$$);
+SELECT FROM create_limit('lt', 'daily', 'card', 'amount', '1 day', 1000, filter => $$status = 'paid'$$, status => 'shadow');
 SELECT FROM create_limit('lt', 'typo', 'card', within => '1 day', maximum => 1000, filter => $$status = 'PAID'$$);
 SELECT FROM create_limit('lt', 'net', 'card', 'amount', '1 day', 100000, filter => $$amount <> 0 AND currency = 'EUR'$$);
 

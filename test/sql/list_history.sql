@@ -21,7 +21,7 @@ SET ROLE ra_lh_joe;
 INSERT INTO risk_alert.list_entries (list, value) VALUES ('lh_cards', '2'), ('lh_cards', '3'), ('lh_other', '1');
 RESET ROLE;
 SELECT pg_temp.step('1, 2, 3');
-SELECT risk_alert.list_add('lh_cards', '2', expires => '2001-01-01 00:00Z');
+UPDATE risk_alert.list_entries SET expires = '2001-01-01 00:00Z' WHERE (list, value) = ('lh_cards', '2');
 SELECT pg_temp.step('1, 3');
 SET ROLE ra_lh_joe;
 SELECT risk_alert.list_remove('lh_cards', '1');

@@ -78,7 +78,7 @@ SELECT count(*) FILTER (WHERE listed), count(*) FILTER (WHERE NOT listed),
                          host(broadcast(net))::inet + 1]) ip, risk_alert.in_list('lt_nets', ip) listed;
 
 -- claim: an IPv4 address is the same inside an IPv6 address
-SELECT * FROM risk_alert.replace_list('lt_nets', '{192.0.2.0/25,198.51.100.1,::ffff:203.0.113.7}');
+SELECT * FROM risk_alert.replace_list('lt_nets', '{192.0.2.0/25,198.51.100.1,::ffff:203.0.113.7}', max_removed => 41);
 SELECT ip, risk_alert.in_list('lt_nets', ip) FROM unnest(
     '{::ffff:192.0.2.9,::ffff:192.0.2.200,::ffff:198.51.100.1,203.0.113.7,::192.0.2.9}'::inet[]) ip;
 
@@ -117,7 +117,7 @@ SELECT FROM risk_alert.list_remove('lt_card', '5'), risk_alert.list_add('lt_card
 TABLE listed;
 ROLLBACK TO s;
 TABLE listed;
-SELECT FROM risk_alert.list_add('lt_card', '05', expires => '2001-01-01');
+UPDATE risk_alert.list_entries SET expires = '2001-01-01' WHERE (list, value) = ('lt_card', '05');
 TABLE listed;
 ROLLBACK;
 TABLE listed;

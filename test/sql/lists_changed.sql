@@ -49,7 +49,7 @@ SELECT * FROM look_up('kept');
 \echo '-- one that is removed, expires, or comes back'
 SELECT risk_alert.list_remove('lc_1', 'new');
 SELECT * FROM look_up('new');
-SELECT risk_alert.list_add('lc_2', 'kept', expires => '2000-01-01');
+UPDATE risk_alert.list_entries SET expires = '2000-01-01' WHERE (list, value) = ('lc_2', 'kept');
 SELECT * FROM look_up('kept');
 SELECT risk_alert.list_add('lc_2', 'kept');
 SELECT * FROM look_up('kept');

@@ -73,7 +73,7 @@ COMMIT;
 SELECT alerted();
 
 -- claim: an entry that has expired is not found, until it is added anew
-SELECT risk_alert.list_add('lw_block', 'bad', expires => now() - interval '1 second');
+UPDATE risk_alert.list_entries SET expires = now() - interval '1 second' WHERE (list, value) = ('lw_block', 'bad');
 SELECT pays();
 SELECT alerted();
 SELECT risk_alert.list_add('lw_block', 'bad', expires => now() + interval '1 day');

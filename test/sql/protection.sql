@@ -296,10 +296,10 @@ SELECT risk_alert.accept_cause('pr', 'trigger');
 DROP TABLE pr_card;
 :show
 
--- claim: a challenge that the application cannot read
+-- claim: a challenge that the application can read is no cause
+ALTER TABLE pr ADD risk_decision text;
+SELECT FROM risk_alert.alter_screen('pr', decision_column => 'risk_decision');
 SELECT FROM risk_alert.create_rule('pr', 'second_factor', 'amount > 30', decision => 'challenge');
-:show
-:remedy
 INSERT INTO pr (card, amount) VALUES (3, 50) RETURNING risk_decision;
 :show
 
@@ -403,8 +403,11 @@ ALTER TABLE pr_limit ADD most numeric DEFAULT 10;
 :show
 SELECT decision, features FROM risk_alert.risk_assess('pr', '{"card": 1, "amount": 50}');
 
--- claim: an inheritance child
-CREATE TABLE pr_child () INHERITS (pr);
+-- claim: an inheritance child that is no longer watched
+CREATE TABLE pr_child (LIKE pr INCLUDING ALL);
+SELECT FROM risk_alert.watch('pr_child', 'at');
+ALTER TABLE pr_child INHERIT pr;
+SELECT FROM risk_alert.unwatch('pr_child');
 :show
 BEGIN;
 SELECT risk_alert.accept_cause('pr', 'inheritance', 'public.pr_child');

@@ -274,6 +274,7 @@ ALTER TABLE login ADD device int;
 SELECT risk_alert.create_reference('rlogin', 'd', 'devices', 'd.id = event.device');
 SELECT risk_alert.create_feature('rpay', 'kinds', 'id', 'max(d.kind)', '1 day', source => 'rlogin');
 SET client_min_messages = error;
+DROP TRIGGER risk_alert_capture ON login;
 ALTER TABLE login DROP device CASCADE;
 SELECT * FROM risk_alert.check_setup() c WHERE c::text LIKE '(feature,error,rpay.%';
 SELECT risk_alert.drop_feature('rpay', 'kinds');

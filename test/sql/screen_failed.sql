@@ -87,5 +87,5 @@ SELECT risk_alert.add_screen('sf_compared', 'score');
 INSERT INTO sf_compared (id, card, a, b) SELECT i, 1, 'x', 'x' FROM generate_series(1, 3) i RETURNING id, score;
 SELECT risk_alert.create_feature('sf_compared', 'arrays', entity => 'card', aggregate => 'count(*)', within => '1 hour', filter => 'c = d');
 INSERT INTO sf_compared (id, card, c, d) SELECT i, 1, '{1}', '{1}' FROM generate_series(4, 6) i RETURNING id, score;
-SELECT risk_alert.unwatch('sf_compared');
+SELECT risk_alert.unwatch('sf_compared', force => true);
 DROP TABLE sf_compared;

@@ -92,7 +92,8 @@ SELECT * FROM finding;
 CREATE FUNCTION su_odd(int) RETURNS bool LANGUAGE sql IMMUTABLE AS $$ SELECT $1 % 2 = 1 $$;
 SELECT risk_alert.create_rule('su_pay', 'odd', 'su_odd(amount)', points => 1);
 DROP FUNCTION su_odd(int);
-DROP FUNCTION su_odd(int) CASCADE;
+DROP TRIGGER risk_alert_capture ON su_pay;
+DROP FUNCTION su_odd(int);
 SELECT * FROM finding;
 SELECT remediation FROM finding WHERE name = 'trigger' \gexec
 SELECT risk_alert.drop_rule('su_pay', 'odd');

@@ -27,7 +27,7 @@ RESET ROLE;
 SELECT FROM watch('vt_pay', 'at', name => 'vt_pay');
 SELECT FROM create_rule('vt_pay', 'each', 'id > 0', decision => 'review');
 SELECT FROM add_screen('vt_pay', decision_column => 'decision');
-SELECT FROM alter_stream('vt_pay', review_within => '4 hours');
+SELECT FROM alter_stream('vt_pay', reads_decision => true, review_within => '4 hours');
 INSERT INTO vt_pay VALUES
     (1, 'CALL debit()'), (2, 'SET app.tenant = b; CALL debit()'), (3, 'CALL midnight()'),
     (4, 'INSERT INTO entries VALUES (5); INSERT INTO entries VALUES (-5)'),
@@ -86,7 +86,7 @@ RESET ROLE;
 SELECT decision, array_agg(id ORDER BY id) FROM vt_pay GROUP BY 1 ORDER BY 1;
 
 SET client_min_messages = error;
-SELECT FROM unwatch('vt_pay');
+SELECT FROM unwatch('vt_pay', force => true);
 DELETE FROM risk_alert.alert WHERE stream = 'vt_pay';
 DROP SCHEMA vt CASCADE;
 DROP ROLE regress_vt_app, regress_vt_ann;

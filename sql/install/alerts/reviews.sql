@@ -131,28 +131,16 @@ COMMENT ON COLUMN risk_alert.reviews.claimed_by IS 'the analyst who is working o
 
 CREATE FUNCTION risk_alert_internal._check_holds(s risk_alert.stream, OUT description text, OUT detail text, OUT remedy text)
     RETURNS SETOF record
-    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    marks record;
-    o risk_alert.stream_option;
 BEGIN
-    SELECT * INTO marks FROM risk_alert_internal._denial_marks(s);
-    SELECT * INTO o FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id;
-    IF o.review_within IS NULL THEN
+    IF NOT EXISTS (SELECT FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id AND o.review_within IS NOT NULL) THEN
         RETURN;
-    ELSIF risk_alert_internal._has_lifecycle(s.stream_id) AND marks.columns IS NULL THEN
-        RETURN QUERY VALUES (format('no payment of stream "%s" waits for a verdict yet', s.name), 'That takes a screen.',
-                             format('SELECT risk_alert.add_screen(%L, on_deny => ''error'')', s.name));
-    ELSIF NOT risk_alert_internal._has_lifecycle(s.stream_id) AND marks.decision IS NULL THEN
+    ELSIF NOT risk_alert_internal._holds_payments(s.name) THEN
         RETURN QUERY VALUES (format('no payment of stream "%s" waits for a verdict yet', s.name),
-                             'That takes a screen with a decision_column or a result_column, or a life cycle.',
-                             'Give it one with risk_alert.add_screen(), risk_alert.alter_screen() or risk_alert.set_lifecycle().');
-    ELSIF o.paid IS NULL AND marks.decision IS NOT NULL THEN
-        RETURN QUERY VALUES (format('the reviews of stream "%s" hold no money by themselves', s.name),
-                             'Nothing says which rows are paid, so the application can pay one that waits or is denied.',
-                             'Pass that condition as paid to risk_alert.set_lifecycle(). If every row is paid at once, it is ''true''.');
+                             'That takes a screen with a decision_column or a result_column.',
+                             'Give it one with risk_alert.add_screen() or risk_alert.alter_screen().');
     ELSIF (SELECT count(*) >= 3 AND count(r.terms) = count(*) FROM risk_alert.review r     -- a retry that passes clears the terms
             WHERE r.stream_id = s.stream_id AND r.wait < 0 AND r.state = 'approved') THEN
         RETURN QUERY VALUES (format('no approved payment of stream "%s" has been repeated', s.name),
@@ -161,25 +149,12 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._check_holds(risk_alert.stream) IS 'internal: why the reviews of a stream hold no money, or release none';
-
-CREATE FUNCTION risk_alert_internal._warn_of_holds(s risk_alert.stream) RETURNS void
-    LANGUAGE plpgsql STABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    finding record;
-BEGIN
-    FOR finding IN SELECT * FROM risk_alert_internal._check_holds(s) LOOP
-        RAISE WARNING USING MESSAGE = finding.description, DETAIL = finding.detail, HINT = finding.remedy;
-    END LOOP;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._warn_of_holds(risk_alert.stream) IS 'internal: warns if the reviews of a stream hold no money';
+COMMENT ON FUNCTION risk_alert_internal._check_holds(risk_alert.stream) IS 'internal: why no payment of a stream waits for its review, or none is released';
 
 -- Sets a stream's review options, as a step in changing the stream.  NULL keeps an option, and within = 0 switches
 -- reviews off.
-CREATE FUNCTION risk_alert_internal._change_reviews(s risk_alert.stream, within interval, on_timeout text) RETURNS void
+CREATE FUNCTION risk_alert_internal._change_reviews(s risk_alert.stream, within interval, on_timeout text, reads_decision bool)
+    RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -188,6 +163,7 @@ DECLARE
 BEGIN
     DELETE FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id RETURNING t.* INTO o;
     o.stream_id := s.stream_id;
+    o.reads_decision := NULLIF(COALESCE(reads_decision, o.reads_decision), false);
     o.review_within := NULLIF(COALESCE(within, o.review_within), '0');
     IF on_timeout NOT IN ('approve', 'deny') THEN
         RAISE invalid_parameter_value USING
@@ -203,13 +179,10 @@ BEGIN
     END IF;
     o.on_review_timeout := CASE WHEN o.review_within IS NOT NULL THEN COALESCE(on_timeout, o.on_review_timeout, 'deny') END;
     PERFORM risk_alert_internal._store_options(o);
-    IF within > '0' THEN
-        PERFORM risk_alert_internal._warn_of_holds(s);
-    END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._change_reviews(risk_alert.stream, interval, text) IS
-    'internal: sets how long payments wait for a verdict, and what happens then';
+COMMENT ON FUNCTION risk_alert_internal._change_reviews(risk_alert.stream, interval, text, bool) IS
+    'internal: sets how long payments wait for a verdict, what happens then, and who enforces it';
 
 -- Opens the review of a payment.  A payment that is screened again keeps its deadline while it waits.  After an
 -- approval it gets a new review, but the denial of a stored row stays.

@@ -165,24 +165,34 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._not_emptied(text, text[]) IS 'internal: refuses to replace the values of a list by none';
 
-CREATE FUNCTION risk_alert_internal._limit_removals(list_name text, removed bigint, max_removed bigint) RETURNS void
+-- Refuses a replacement that removes more than max_removed values.  Without that argument, it refuses one that makes a
+-- list shrink by more than ten values and more than a tenth, as a file does that was cut short.
+CREATE FUNCTION risk_alert_internal._limit_removals(list_name text, entries text[], max_removed bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    c CONSTANT record := risk_alert_internal._count_changes(list_name, entries);
 BEGIN
-    IF removed > max_removed THEN
+    IF c.removed > max_removed THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('list "%s" would lose more values than expected', list_name),
-            DETAIL = format('It would lose %s, not %s. Nothing was changed.', removed, max_removed),
+            DETAIL = format('It would lose %s, not %s. Nothing was changed.', c.removed, max_removed),
             HINT = 'Check whether the file is complete, and whether values were added to the list since it was made.';
+    ELSIF max_removed IS NULL AND c.removed - c.added > GREATEST(10, cardinality(entries) / 9) THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('list "%s" would shrink by more than a tenth', list_name),
+            DETAIL = format('It would lose %s values and gain %s, so the file may have been cut short. Nothing was changed.',
+                            c.removed, c.added),
+            HINT = format('If the file is complete, pass max_removed => %s.', c.removed);
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._limit_removals(text, bigint, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._limit_removals(text, text[], bigint) IS
     'internal: enforces max_removed of replace_list()';
 
 -- Replaces the values of a list on this node, or with only_add extends it.  "clean" says that the values come from
--- a file and must be cleaned; it is false if another node has done that.
+-- a file and must be cleaned; it is false if the publishing node has cleaned and checked them.
 CREATE FUNCTION risk_alert_internal._replace_list(list_name text, entries text[], expiry timestamptz, remark text, clean bool,
                                                   only_add bool, max_removed bigint, ticket bigint,
                                                   OUT added bigint, OUT removed bigint)
@@ -215,10 +225,10 @@ BEGIN
          WHERE e.list_id = target AND e.expires < COALESCE(expiry, 'infinity') AND e.value IN (SELECT unnest(entries));
     ELSE
         PERFORM risk_alert_internal._not_emptied(list_name, entries);
+        PERFORM risk_alert_internal._limit_removals(list_name, entries, max_removed) WHERE clean;
         removed := risk_alert_internal._take_off(target, ARRAY(
             SELECT e.value FROM risk_alert.list_entry e
              WHERE e.list_id = target AND NOT EXISTS (SELECT FROM unnest(entries) u (value) WHERE u.value = e.value)), caller);
-        PERFORM risk_alert_internal._limit_removals(list_name, removed, max_removed);
         UPDATE risk_alert.list_entry e
            SET expires = expiry, note = remark, added_by = caller, added_at = changed_at
          WHERE e.list_id = target AND (e.expires, e.note) IS DISTINCT FROM (expiry, remark);
@@ -260,7 +270,7 @@ BEGIN
     PERFORM risk_alert_internal._not_emptied(list, entries) WHERE only_add IS NOT TRUE;
     SELECT c.added, CASE WHEN only_add THEN 0 ELSE c.removed END INTO added, removed
       FROM risk_alert_internal._count_changes(list, entries) c;
-    PERFORM risk_alert_internal._limit_removals(list, removed, max_removed);
+    PERFORM risk_alert_internal._limit_removals(list, entries, max_removed) WHERE only_add IS NOT TRUE;
     PERFORM risk_alert_internal._publish_entries(CASE WHEN only_add THEN 'extend' ELSE 'replace' END, list, entries::text,
                                                  expires, note);
 END
@@ -281,5 +291,6 @@ COMMENT ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, boo
     'With `cluster => true`, the default for a published list, the change is made atomically on all live nodes. '
     'With `only_add => true`, no value is '
     'removed, and one that is there already changes only if it would expire sooner than `expires`. If more than '
-    '`max_removed` values would be removed, nothing is changed';
+    '`max_removed` values would be removed, nothing is changed. Without that argument, the list may shrink by '
+    'a tenth or by ten values at most';
 REVOKE ALL ON FUNCTION risk_alert.replace_list(text, text[], timestamptz, text, bool, bool, bigint) FROM PUBLIC;

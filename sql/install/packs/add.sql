@@ -244,6 +244,7 @@ BEGIN
         PERFORM risk_alert_internal._too_many('rules of stream "' || s.name || '"', 10000);
     END IF;
     PERFORM risk_alert_internal._end_change(s.stream_id);
+    PERFORM risk_alert_internal._complete_stream(s, caller);
     PERFORM risk_alert_internal._warn_of_owner(s.stream_id);
     PERFORM risk_alert_internal._warn_of_pack_indexes(s, ARRAY(SELECT f.value FROM jsonb_each_text(features) f), caller);
 EXCEPTION WHEN OTHERS THEN

@@ -40,7 +40,7 @@ BEGIN
           "review_at": "number", "deny_at": "number", "suppress": "string", "audit_share": "number",
           "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string",
           "review_within": "string", "on_review_timeout": "string", "parties": "object",
-          "draft": "string", "paid": "string", "void": "string", "forced": "string"}');
+          "draft": "string", "paid": "string", "void": "string", "forced": "string", "reads_decision": "boolean"}');
     pack := jsonb_strip_nulls(pack - 'files');
     FOREACH kind IN ARRAY '{column,reference,feature,rule}'::text[] LOOP
         PERFORM risk_alert_internal._check_names(

@@ -262,27 +262,6 @@ CREATE FUNCTION risk_alert_internal._challenge_problems() RETURNS SETOF risk_ale
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    RETURN QUERY
-        SELECT s.stream_id, 'unread_challenge', r.name, 'degraded', 'warning', 'the application cannot see a challenge',
-               'The screen has no decision column, so a challenged row is stored like an approved one.',
-               'BEGIN; '
-               || CASE WHEN EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = s.relation AND a.attname = 'risk_decision')
-                       THEN ''
-                       ELSE format('ALTER TABLE %s ADD risk_decision text; ', risk_alert_internal._qualified(s.relation)) END
-               || risk_alert_internal._replace_screen(
-                      g.oid, ARRAY[COALESCE(g.arguments[1], ''), 'risk_decision'] || g.arguments[3:])
-               || '; COMMIT -- and have the application read risk_decision; or, if it calls risk_assess(): '
-               || risk_alert_internal._accept_call(s.name, 'unread_challenge', r.name)
-          FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id)
-         CROSS JOIN LATERAL (
-                SELECT x.oid, a.arguments
-                  FROM pg_trigger x, risk_alert_internal._trigger_arguments(x.tgrelid, x.tgname) a (arguments)
-                 WHERE x.tgfoid = 'risk_alert.screen()'::regprocedure AND x.tgparentid = 0
-                   AND COALESCE(pg_partition_root(x.tgrelid), x.tgrelid::regclass) = s.relation
-                 ORDER BY x.tgtype & 4 DESC,        -- a screen for INSERT
-                          COALESCE(a.arguments[2], '') DESC, x.tgname LIMIT 1) g
-         WHERE r.status = 'active' AND r.decision = 'challenge' AND COALESCE(g.arguments[2], '') = '';
-
     -- Report challenge rules that a review can override (see src/rules/score/decision.c).  Rules that deny by
     -- themselves are ignored, since they cannot lead to a review.
     RETURN QUERY

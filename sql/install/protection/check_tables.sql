@@ -108,7 +108,7 @@ BEGIN
         'DO %L -- this discards the stream''s reviews, snoozes, alarms, running waits, cluster scope and history of versions',
         format('DECLARE rules text := risk_alert.export_rules(%1$L); BEGIN PERFORM risk_alert.unwatch(%1$L); '
                'PERFORM risk_alert.watch(%2$L, event_time => %3$L, key => %4$L, name => %1$L); '
-               'EXECUTE rules; %5$sEND', s.name, successor, quote_ident(s.event_time),
+               '%5$sEXECUTE rules; END', s.name, successor, quote_ident(s.event_time),
                risk_alert_internal._column_list(CASE WHEN s.key @> key IS FALSE THEN key ELSE s.key END), screens || '; '));
 END
 $$;
@@ -237,23 +237,10 @@ BEGIN
                       risk_alert_internal._recreate_screens(s.relation, k.screen), s.name)
           FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
          WHERE risk_alert_internal._screens_lost(k.relation, k.screen);
-
-    -- Report limits without a screen, as after import_rules() or a dropped screen.  Bit 4 of tgtype means INSERT.
-    RETURN QUERY
-        SELECT s.stream_id, 'limit', NULL, 'off', 'error', 'no screen enforces the limits',
-               'Rows that exceed a limit are stored, and only raise an alert.',
-               format('SELECT risk_alert.alter_limit(%L, %L) -- which adds a screen', s.name, l.name)
-          FROM risk_alert.stream s,
-               LATERAL (SELECT min(x.name) FROM risk_alert_internal._limits x
-                         WHERE x.stream_id = s.stream_id AND x.status = 'active') l (name)
-         WHERE l.name IS NOT NULL AND risk_alert_internal._table_exists(s.relation)
-           AND NOT EXISTS (SELECT FROM pg_trigger g
-                            WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
-                              AND g.tgtype & 4 <> 0);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_problems() IS
-    'internal: screens that are disabled, were dropped without drop_screen(), or are missing for a limit';
+    'internal: screens that are disabled, or were dropped without drop_screen()';
 
 CREATE FUNCTION risk_alert_internal._inheritance_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -206,15 +206,15 @@ DECLARE
         '{column_name,damaged_refusal,empty_list,empty_sanctions,feed_dropped,feed_filter,feed_gap,feed_label,feed_partition,feed_rows,'
         'feed_screen,feed_time,feed_unchecked,'
         'hidden_challenge,hidden_sanctions,inheritance,large_reads,late_rows,local_time,lost_key,missed_rows,missing_rows,'
-        'negative_amounts,null_input,override,partial_sanctions,rules,skipped,subscription,table_name,uncounted,'
-        'unmatched,unpublished,unpublished_list,unread_challenge,valid_from,wait}';
+        'negative_amounts,null_input,override,partial_sanctions,refuses_all,rules,skipped,subscription,table_name,uncounted,'
+        'unmatched,unpublished,unpublished_list,valid_from,wait}';
     caller regrole := risk_alert_internal._caller(ticket);
     s risk_alert.stream;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,name,accepted', stream_name, wanted, accepted::text);
     s := risk_alert_internal._find_stream(stream_name);
-    IF wanted = 'unscreened_update' THEN
-        RETURN;     -- a cause of version 0.4, which scripts may still accept
+    IF wanted IN ('unscreened_update', 'unread_challenge') THEN
+        RETURN;     -- causes of earlier versions, which scripts may still accept
     ELSIF wanted <> ALL (acceptable) THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('cause "%s" cannot be accepted', wanted),

@@ -63,18 +63,3 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._recreate_screens(regclass, text[]) IS
     'internal: the statements that create those of these screens that a table lacks';
-
--- Returns the statements that re-create a screen with other arguments.  The old ones are cut from the end of its
--- definition, where they are a list of literals.
-CREATE FUNCTION risk_alert_internal._replace_screen(trigger oid, arguments text[]) RETURNS text
-    LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT format('DROP TRIGGER %I ON %s; ', g.tgname, risk_alert_internal._qualified(g.tgrelid))
-           || regexp_replace(risk_alert_internal._trigger_definition(g.oid, g.tgrelid), '[(](?:''[^'']*''|, )*[)]$', '')
-           || (SELECT format('(%s)', string_agg(quote_literal(a.argument), ', ' ORDER BY a.n))
-                 FROM unnest(arguments) WITH ORDINALITY a (argument, n))
-      FROM pg_trigger g WHERE g.oid = trigger
-$$;
-COMMENT ON FUNCTION risk_alert_internal._replace_screen(oid, text[]) IS
-    'internal: the statements that give a screen other arguments; NULL if its table is locked';

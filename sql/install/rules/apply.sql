@@ -91,10 +91,10 @@ BEGIN
     IF EXISTS (SELECT FROM unnest('{draft,paid,void,forced}'::text[]) k WHERE wanted ->> k IS DISTINCT FROM here ->> k) THEN
         PERFORM risk_alert_internal._change_lifecycle(s, wanted, 'pg_catalog, pg_temp', caller);
     END IF;
-    IF (wanted -> 'review_within', wanted -> 'on_review_timeout')
-       IS DISTINCT FROM (here -> 'review_within', here -> 'on_review_timeout') THEN
+    IF EXISTS (SELECT FROM unnest('{review_within,on_review_timeout,reads_decision}'::text[]) k
+                WHERE wanted ->> k IS DISTINCT FROM here ->> k) THEN
         PERFORM risk_alert_internal._change_reviews(s, COALESCE(wanted ->> 'review_within', '0')::interval,
-                                                    COALESCE(wanted ->> 'on_review_timeout', 'deny'));
+                                                    COALESCE(wanted ->> 'on_review_timeout', 'deny'), wanted ? 'reads_decision');
     END IF;
 END
 $$;

@@ -81,7 +81,7 @@ AS $$
         UNION ALL
         SELECT r ->> 'name', concat(r ->> 'match', ' ', r ->> 'order_by') FROM jsonb_array_elements(definition -> 'references') r
     )
-    SELECT (definition - '{features,models,rules,references,table,stream,audit_share,amount,label,label_delay}'::text[])
+    SELECT (definition - '{features,models,rules,references,table,stream,audit_share,amount,label,label_delay,reads_decision}'::text[])
            || jsonb_build_object(
                -- include the amount only with a life cycle, where a changed amount has a payment screened again
                'amount', CASE WHEN definition ?| '{draft,paid,void,forced}' THEN definition -> 'amount' END,
@@ -206,14 +206,15 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._end_renaming(int) IS 'internal: ends such a version, which is approved by itself';
 
--- Screens are triggers, not part of a rule set.  So dropping one leaves a row here, which is checked and deleted at commit.
+-- Screens are triggers, not part of a rule set.  So dropping one leaves a row here, which is checked and deleted at
+-- commit.  The transaction may add another screen until then.
 CREATE TABLE risk_alert.dropped_screen (
     stream_id   int PRIMARY KEY,
     screens     jsonb NOT NULL
 );
-COMMENT ON TABLE risk_alert.dropped_screen IS 'streams whose screens an open transaction has dropped without approval';
+COMMENT ON TABLE risk_alert.dropped_screen IS 'streams whose screens an open transaction has dropped';
 COMMENT ON COLUMN risk_alert.dropped_screen.stream_id IS 'the stream';
-COMMENT ON COLUMN risk_alert.dropped_screen.screens IS 'its screens before that';
+COMMENT ON COLUMN risk_alert.dropped_screen.screens IS 'its screens before that; JSON null if changing them needs no approval';
 
 CREATE FUNCTION risk_alert_internal._screen_list(s risk_alert.stream) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -239,17 +240,19 @@ CREATE FUNCTION risk_alert_internal._note_dropped_screen(s risk_alert.stream, sc
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    INSERT INTO risk_alert.dropped_screen
-        SELECT s.stream_id, screens
-         WHERE risk_alert_internal._approval_required()
-           AND EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active')
-           AND NOT EXISTS (SELECT FROM pg_roles u
-                            WHERE u.oid = caller AND u.rolsuper AND pg_has_role(session_user, u.oid, 'MEMBER'))
-        ON CONFLICT DO NOTHING;
+    SET CONSTRAINTS risk_alert.check_dropped_screen DEFERRED;
+    INSERT INTO risk_alert.dropped_screen AS d
+        VALUES (s.stream_id, COALESCE((
+            SELECT screens
+             WHERE risk_alert_internal._approval_required()
+               AND EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active')
+               AND NOT EXISTS (SELECT FROM pg_roles u
+                                WHERE u.oid = caller AND u.rolsuper AND pg_has_role(session_user, u.oid, 'MEMBER'))), 'null'))
+        ON CONFLICT (stream_id) DO UPDATE SET screens = excluded.screens WHERE d.screens = 'null';
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, jsonb, regrole) IS
-    'internal: after screens were dropped, has the commit check that they are back, if approval is required';
+    'internal: after screens were dropped, has the commit check the stream; "screens" is NULL if that was approved';
 
 CREATE FUNCTION risk_alert_internal._check_dropped_screen() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -257,22 +260,24 @@ CREATE FUNCTION risk_alert_internal._check_dropped_screen() RETURNS trigger
 AS $$
 DECLARE
     s risk_alert.stream;
+    before CONSTANT jsonb := (SELECT NULLIF(d.screens, 'null') FROM risk_alert.dropped_screen d WHERE d.stream_id = NEW.stream_id);
 BEGIN
-    DELETE FROM risk_alert.dropped_screen d WHERE d.stream_id = NEW.stream_id;
     SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = NEW.stream_id;
-    IF FOUND AND risk_alert_internal._screen_list(s) <> NEW.screens THEN
+    IF FOUND AND risk_alert_internal._screen_list(s) <> before THEN
         RAISE insufficient_privilege USING
             MESSAGE = format('dropping or changing the screen of stream "%s" needs another role''s approval', s.name),
             DETAIL = 'The setting risk_alert.require_approval is on.',
             HINT = format('SELECT risk_alert.propose_changes(%L, %L)', s.name,
                           format('SELECT risk_alert.drop_screen(%L)', s.name));
     END IF;
+    PERFORM risk_alert_internal._check_new_screen(s) WHERE risk_alert_internal._table_exists(s.relation);
+    DELETE FROM risk_alert.dropped_screen d WHERE d.stream_id = NEW.stream_id;
     RETURN NULL;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_dropped_screen() IS
-    'internal: trigger function that refuses to commit the removal of a screen without approval';
+    'internal: trigger function that refuses to commit the removal of a screen that is needed, or without approval';
 
 CREATE CONSTRAINT TRIGGER check_dropped_screen AFTER INSERT ON risk_alert.dropped_screen
     DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION risk_alert_internal._check_dropped_screen();
-COMMENT ON TRIGGER check_dropped_screen ON risk_alert.dropped_screen IS 'requires approval for dropping a screen';
+COMMENT ON TRIGGER check_dropped_screen ON risk_alert.dropped_screen IS 'checks a stream whose screen was dropped';

@@ -44,9 +44,13 @@ BEGIN
                        'rescore', risk_alert_internal._column_list(r.columns),
                        'entity', risk_alert_internal._column_list(o.entity), 'amount', COALESCE(o.amount_sql, quote_ident(o.amount)),
                        'label', o.label, 'label_delay', ltrim(o.label_delay::text, '@ '),
-                       'review_within', ltrim(o.review_within::text, '@ '), 'on_review_timeout', o.on_review_timeout)
+                       'review_within', ltrim(o.review_within::text, '@ '), 'on_review_timeout', o.on_review_timeout,
+                       'reads_decision', o.reads_decision)
               FROM (SELECT s.stream_id) t
               LEFT JOIN risk_alert.stream_option o USING (stream_id) LEFT JOIN risk_alert.rescore r USING (stream_id)
+            UNION ALL
+            SELECT 'lifecycle', '', jsonb_build_object('draft', o.draft, 'paid', o.paid, 'void', o.void, 'forced', o.forced)
+              FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id AND risk_alert_internal._has_lifecycle(s.stream_id)
             UNION ALL
             SELECT 'screen', '', o FROM risk_alert_internal._screen_options(s) o WHERE o IS NOT NULL
             UNION ALL
@@ -82,6 +86,6 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.configuration(text) IS
-    'returns a stream''s settings, screen, references, features, limits and rules, and the deadlines of alerts, as configure() '
+    'returns a stream''s settings, life cycle, screen, references, features, limits and rules, and the deadlines of alerts, as configure() '
     'takes them. `options` has the arguments that would create the object, as texts. Superseded by export_rules()';
 REVOKE ALL ON FUNCTION risk_alert.configuration(text) FROM PUBLIC;

@@ -49,7 +49,12 @@ DECLARE
     arguments text;
     o record;
 BEGIN
-    IF options IS NULL THEN
+    IF kind = 'lifecycle' THEN
+        -- name the present conditions too, since a call without any removes the life cycle
+        options := COALESCE(present || options, options, '{}');
+        RETURN format('SELECT risk_alert.%I(%s%s)', 'set_' || kind, target,
+                      (SELECT string_agg(format(', %I => %L', e.key, COALESCE(e.value, '')), '') FROM jsonb_each_text(options) e));
+    ELSIF options IS NULL THEN
         RETURN removal;
     ELSIF kind = 'deadlines' THEN
         RETURN (SELECT string_agg(format('SELECT risk_alert.set_deadline(%L, %L)', e.key, NULLIF(e.value, '')), E';\n')
@@ -75,6 +80,7 @@ BEGIN
             END IF;
             -- the value with which an alter function removes the option
             o.value := CASE WHEN o.key IN ('delay', 'label_delay', 'last', 'review_within', 'wait') THEN '0'
+                            WHEN o.key = 'reads_decision' THEN 'false'
                             WHEN o.key = 'alert_on_refusal' THEN 'true' WHEN o.key = 'on_review_timeout' THEN 'deny'
                             WHEN o.key = 'lookup' THEN (present || options) ->> 'entity' ELSE '' END;
         END IF;
@@ -105,7 +111,7 @@ BEGIN
           LEFT JOIN risk_alert.configuration(stream) p USING (kind, name)
          ORDER BY e.n
     LOOP
-        IF (CASE c.name WHEN '' THEN c.kind IN ('stream', 'screen', 'deadlines')
+        IF (CASE c.name WHEN '' THEN c.kind IN ('stream', 'lifecycle', 'screen', 'deadlines')
                         ELSE c.kind IN ('reference', 'feature', 'limit', 'rule') END
             AND c.times = 1 AND c.change - '{kind,name,expect,set,drop}'::text[] = '{}'
             AND jsonb_typeof(COALESCE(c.expected, '{}')) = 'object'

@@ -256,32 +256,34 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_limit(risk_alert.stream, text) IS 'internal: the row of view limits with this name';
 
--- Rebuilds a stream's limits after its screen has changed.  The screen may write its decision to another column,
--- which the limits must read to leave out denied rows.
-CREATE FUNCTION risk_alert_internal._renew_limits(s risk_alert.stream, caller regrole) RETURNS void
+-- Generates a limit again if its feature does not fit the stream's present life cycle and screen.
+CREATE FUNCTION risk_alert_internal._renew_limit(s risk_alert.stream, f risk_alert.feature, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    f risk_alert.feature;
-    given jsonb;
+    given CONSTANT jsonb := risk_alert_internal._find_limit(risk_alert_internal._lock_stream(s.name), f.name);
 BEGIN
-    -- if the new screen has no decision column, keep reading the former one, which still marks the rows denied so
-    -- far
-    IF (risk_alert_internal._denial_marks(s)).decision IS NULL THEN
-        RETURN;
+    IF (risk_alert_internal._limit_parts(s, given, 'pg_catalog, pg_temp', caller)).feature ->> 'filter' IS DISTINCT FROM f.filter THEN
+        PERFORM risk_alert_internal._put_limit(s, given, 'pg_catalog, pg_temp', caller);
     END IF;
-    FOR f IN
-        SELECT t.* FROM risk_alert_internal._limits l
-          JOIN risk_alert.feature t ON (t.stream_id, t.name::text) = (l.stream_id, l.name)
-         WHERE l.stream_id = s.stream_id ORDER BY l.name
-    LOOP
-        given := risk_alert_internal._find_limit(risk_alert_internal._lock_stream(s.name), f.name);
-        IF (risk_alert_internal._limit_parts(s, given, 'pg_catalog, pg_temp', caller)).feature ->> 'filter'
-           IS DISTINCT FROM f.filter THEN
-            PERFORM risk_alert_internal._put_limit(s, given, 'pg_catalog, pg_temp', caller);
-        END IF;
-    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._renew_limit(risk_alert.stream, risk_alert.feature, regrole) IS
+    'internal: adapts a limit to the life cycle and the screen of its stream';
+
+-- Rebuilds a stream's limits after its screen has changed.  The screen may write its decision to another column,
+-- which the limits must read to leave out denied rows.  If it has no such column, they keep reading the former one,
+-- which still marks the rows denied so far.
+CREATE FUNCTION risk_alert_internal._renew_limits(s risk_alert.stream, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    PERFORM risk_alert_internal._renew_limit(s, f, caller)
+       FROM risk_alert_internal._limits l JOIN risk_alert.feature f ON (f.stream_id, f.name::text) = (l.stream_id, l.name)
+      WHERE l.stream_id = s.stream_id AND (risk_alert_internal._denial_marks(s)).decision IS NOT NULL
+      ORDER BY l.name;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._renew_limits(risk_alert.stream, regrole) IS
@@ -375,15 +377,6 @@ BEGIN
             USING DETAIL = 'A refund frees room in its own window, even if its payment is older. So may the reversal of a hold.',
                   HINT = 'Leave the amount out of the filter, unless that is intended.';
     END IF;
-    IF EXISTS (SELECT FROM pg_attribute a JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (a.attrelid, a.attnum)
-                WHERE (a.attrelid, a.attname, a.atttypid) = (s.relation, s.event_time, 'timestamp'::regtype)
-                  AND risk_alert_internal._first_name(pg_get_expr(d.adbin, d.adrelid))
-                      IN ('now', 'clock_timestamp', 'statement_timestamp', 'transaction_timestamp', 'current_timestamp',
-                          'localtimestamp')) THEN
-        RAISE WARNING 'the default of column "%" depends on the session''s time zone', s.event_time
-            USING DETAIL = 'Payments from sessions in different zones fall into different windows.',
-                  HINT = format('ALTER TABLE %s ALTER %I SET DEFAULT timezone(%L, now())', s.relation, s.event_time, 'UTC');
-    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._change_limit(bool, text, text, text, text, interval, text, text, text, text, text, bigint) IS
@@ -408,15 +401,7 @@ BEGIN
     -- never does
     INSERT INTO risk_alert.input_stat SELECT s.stream_id, -1, l.rule_id, counted, left_out, 0, now() WHERE counted > 0
         ON CONFLICT DO NOTHING;
-    IF l.status = 'active' AND (risk_alert_internal._denial_marks(s)).columns IS NULL THEN
-        PERFORM risk_alert_internal._lock_for_screen(s, caller);
-        PERFORM risk_alert_internal._put_screen(s, '{"on_deny": "error", "concurrency": "pending"}', caller);
-        IF EXISTS (SELECT FROM risk_alert.rule r
-                    WHERE r.stream_id = s.stream_id AND r.status = 'active' AND r.name <> limit_name) THEN
-            RAISE NOTICE 'stream "%" has a screen now', s.name
-                USING DETAIL = 'It also refuses the rows that the other active rules deny.';
-        END IF;
-    END IF;
+    PERFORM risk_alert_internal._complete_stream(s, caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._enforce_limit(text, text, bigint, bigint, bigint) IS
@@ -439,7 +424,8 @@ COMMENT ON FUNCTION risk_alert.create_limit(text, text, text, text, interval, an
     'creates a limit: the sum of `amount` over each `entity`''s rows of a window must not exceed `maximum`, which is a '
     'number or the text of an expression. Without `amount`, rows are counted. `within`, `since` and `filter` are as in '
     'create_feature(), and `status` as in create_rule(). If the stream has no screen, it gets one that refuses with an '
-    'error. A notice says what the limit makes of the latest rows. See doc/limits.md';
+    'error. A notice says what the limit makes of the latest rows. It fails if the limit would add up several currencies, '
+    'take most rows for refunds, or read local times. See doc/limits.md';
 REVOKE ALL ON FUNCTION risk_alert.create_limit(text, text, text, text, interval, anycompatible, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.alter_limit(stream text, name text, entity text DEFAULT NULL, amount text DEFAULT NULL,

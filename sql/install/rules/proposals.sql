@@ -315,10 +315,11 @@ BEGIN
     IF p.screens IS NOT NULL THEN
         PERFORM risk_alert_internal._check_access(s.relation, proposer, true);
         PERFORM risk_alert_internal._drop_screens(s.relation);
+        PERFORM risk_alert_internal._note_dropped_screen(s, NULL, proposer);
     END IF;
-    new_version := risk_alert_internal._put_definition(p.stream, wanted, proposer);
     PERFORM risk_alert_internal._create_screen(s, ARRAY(SELECT jsonb_array_elements_text(c -> 'arguments')))
        FROM jsonb_array_elements(p.screens -> 'after') c;
+    new_version := risk_alert_internal._put_rule_set(s, wanted, proposer);
     UPDATE risk_alert.proposal t
        SET approved = true, decided_by = pg_get_userbyid(caller), decided_at = clock_timestamp(), version = new_version,
            base = before, definition = risk_alert_internal._definition(s.stream_id)

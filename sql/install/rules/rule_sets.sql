@@ -44,7 +44,10 @@ AS $$
               FROM jsonb_array_elements(definition -> 'references') WITH ORDINALITY x (r, n))
         || jsonb_strip_nulls(jsonb_build_object('entity', definition -> 'entity', 'amount', definition -> 'amount',
                                                 'label', definition -> 'label', 'label_delay', definition -> 'label_delay',
-                                                'review_within', definition -> 'review_within',
+                                                -- say that reviews are off, since they are on by default
+                                                'review_within', COALESCE(definition ->> 'review_within',
+                                                                          CASE WHEN definition ? 'paid' THEN '0' END),
+                                                'reads_decision', definition -> 'reads_decision',
                                                 'on_review_timeout', definition -> 'on_review_timeout', 'parties', definition -> 'parties',
                                                 'draft', definition -> 'draft', 'paid', definition -> 'paid',
                                                 'void', definition -> 'void', 'forced', definition -> 'forced'))
@@ -86,6 +89,45 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._put_definition(text, jsonb, regrole) IS
     'internal: makes a stream''s configuration that of a definition, and returns its version';
+
+-- Applies a whole rule set that was written at another time or place, and completes the stream.  Its limits may have
+-- been generated for another life cycle or screen, so those that are new to either are generated again.
+CREATE FUNCTION risk_alert_internal._put_rule_set(s risk_alert.stream, wanted jsonb, caller regrole) RETURNS bigint
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    states CONSTANT text := risk_alert_internal._state_conditions(s.stream_id);
+    features CONSTANT int[] := ARRAY(SELECT f.feature_id FROM risk_alert.feature f WHERE f.stream_id = s.stream_id);
+BEGIN
+    PERFORM risk_alert_internal._put_definition(s.name, wanted, caller);
+    PERFORM risk_alert_internal._renew_limit(s, f, caller)
+       FROM risk_alert_internal._limits l JOIN risk_alert.feature f ON (f.stream_id, f.name::text) = (l.stream_id, l.name)
+      WHERE l.stream_id = s.stream_id
+        AND (f.feature_id <> ALL (features) OR states <> risk_alert_internal._state_conditions(s.stream_id)::text)
+      ORDER BY l.name;
+    PERFORM risk_alert_internal._complete_stream(s, caller);
+    RETURN (risk_alert_internal._find_stream(s.name)).version;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._put_rule_set(risk_alert.stream, jsonb, regrole) IS
+    'internal: applies an imported, restored or approved rule set, and returns its version';
+
+-- Returns a file's or an earlier version's rule set, with the stream's present life cycle and review options where
+-- it has none.  It may be older than these, and must not release what they hold.
+CREATE FUNCTION risk_alert_internal._keep_lifecycle(s risk_alert.stream, wanted jsonb) RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT (wanted - '{draft,paid,void,forced,reads_decision}'::text[])
+           || risk_alert_internal._merge_lifecycle(
+                  -- reviews that hold no money are an ordinary option
+                  CASE WHEN here ? 'paid' OR wanted ? 'paid' THEN here ELSE here - '{review_within,on_review_timeout}'::text[] END,
+                  wanted)
+      FROM risk_alert_internal._definition(s.stream_id) here
+$$;
+COMMENT ON FUNCTION risk_alert_internal._keep_lifecycle(risk_alert.stream, jsonb) IS
+    'internal: a rule set with the present life cycle where it names none';
 
 -- Locks a stream's configuration, which is to be read and then changed.
 --
@@ -218,7 +260,7 @@ BEGIN
           "features": "ARRAY", "rules": "ARRAY", "models": "array", "files": "array", "references": "array",
           "rescore": "string", "entity": "string", "amount": "string", "label": "string", "label_delay": "string",
           "review_within": "string", "on_review_timeout": "string", "parties": "object", "draft": "string", "paid": "string",
-          "void": "string", "forced": "string"}');
+          "void": "string", "forced": "string", "reads_decision": "boolean"}');
     FOR x IN SELECT e FROM jsonb_array_elements(NULLIF(rules -> 'references', 'null')) e LOOP
         PERFORM risk_alert_internal._check_attributes('reference', x,
             '{"name": "STRING", "table": "STRING", "match": "STRING", "order_by": "string", "valid_from": "string"}');
@@ -292,7 +334,7 @@ BEGIN
                          FROM jsonb_array_elements(rules -> 'models') e), 32)
        FROM unnest('{version,status}'::text[]) attribute;
     RETURN (here - '{models,references,rescore,entity,amount,label,label_delay,review_within,on_review_timeout}'::text[]
-                 - '{parties,draft,paid,void,forced}'::text[]) || rules
+                 - '{parties,draft,paid,void,forced,reads_decision}'::text[]) || rules
            || jsonb_build_object('features', to_jsonb(features), 'rules', to_jsonb(conditions));
 EXCEPTION WHEN OTHERS THEN
     IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN
@@ -318,8 +360,8 @@ BEGIN
     PERFORM risk_alert_internal._not_null('stream,rules', stream_name, rules::text);
     s := risk_alert_internal._lock_stream(stream_name);
     PERFORM risk_alert_internal._check_table_exists(s);
-    RETURN risk_alert_internal._put_definition(
-        stream_name, risk_alert_internal._imported(s, rules, caller), caller);
+    RETURN risk_alert_internal._put_rule_set(
+        s, risk_alert_internal._keep_lifecycle(s, risk_alert_internal._imported(s, rules, caller)), caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._import_rules(text, jsonb, bigint) IS
@@ -330,5 +372,6 @@ CREATE FUNCTION risk_alert.import_rules(stream text, rules jsonb) RETURNS bigint
     RETURN risk_alert_internal._import_rules(stream, rules, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.import_rules(text, jsonb) IS
     'replaces a stream''s thresholds, references, features, models and rules with the given ones, as written by '
-    'export_rules(), and returns the version of the rule set; objects that do not differ are kept';
+    'export_rules(), and returns the version of the rule set; objects that do not differ are kept, and so is a life '
+    'cycle that the rules do not name';
 REVOKE ALL ON FUNCTION risk_alert.import_rules(text, jsonb) FROM PUBLIC;

@@ -5,6 +5,16 @@ CREATE FUNCTION risk_alert_internal._query_within(query text, ms int) RETURNS js
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_query_within';
 COMMENT ON FUNCTION risk_alert_internal._query_within(text, int) IS 'internal: the jsonb value of a query; NULL if it fails or takes longer';
 
+-- Does a reference call user-defined code?  That may be another role's, and must not run with the caller's privileges.
+CREATE FUNCTION risk_alert_internal._references_call_users(of_stream int) RETURNS bool
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert.reference r, risk_alert_internal._expression_terms(concat_ws(', ', r.match, r.order_by)) t
+                    WHERE r.stream_id = of_stream AND t.kind IN ('call', 'cast', 'operator') AND t.qualifier <> 'risk_alert')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._references_call_users(int) IS 'internal: do the references of a stream call functions of users?';
+
 -- Builds the query that tries a limit on the latest rows.  It also collects the values of a currency column that
 -- the limit ignores.
 CREATE FUNCTION risk_alert_internal._trial_query(stream_name text, limit_name text) RETURNS text
@@ -29,10 +39,7 @@ BEGIN
        AND l.amount !~ '[a-z_"][.][a-z_"]'      -- a reference may convert it
      ORDER BY t.name NULLS FIRST, length(a.attname) LIMIT 1;
 
-    -- Skip the trial if a reference calls user-defined code, which may be another role's and must not run with the
-    -- caller's privileges
-    IF EXISTS (SELECT FROM risk_alert.reference r, risk_alert_internal._expression_terms(concat_ws(', ', r.match, r.order_by)) t
-                WHERE r.stream_id = s.stream_id AND t.kind IN ('call', 'cast', 'operator') AND t.qualifier <> 'risk_alert') THEN
+    IF risk_alert_internal._references_call_users(s.stream_id) THEN
         RETURN NULL;
     END IF;
     RETURN format(
@@ -50,6 +57,33 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._trial_query(text, text) IS 'internal: a query that counts what a limit makes of the latest rows';
 
+-- Refuses a new limit that would not do what it is meant for, or only warns if the limit is not active.  The hint
+-- runs the statement "first", if any, and then creates the limit with the "changes" of its arguments.
+CREATE FUNCTION risk_alert_internal._refuse_limit(l risk_alert.limits, message text, detail text, first text, changes jsonb, remark text)
+    RETURNS void
+    LANGUAGE plpgsql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    arguments CONSTANT text := (
+        SELECT string_agg(format(', %s => %L', a.name, v), '' ORDER BY a.n)
+          FROM unnest('{entity,amount,within,maximum,since,filter}'::text[]) WITH ORDINALITY a (name, n),
+               jsonb_extract_path_text(CASE l.status WHEN 'active' THEN to_jsonb(l) ELSE '{}' END || changes, a.name) v
+         WHERE v IS NOT NULL);
+    hint CONSTANT text := concat(concat_ws('; ', first, format('SELECT risk_alert.%s_limit(%L, %L',
+                                                               CASE l.status WHEN 'active' THEN 'create' ELSE 'alter' END,
+                                                               l.stream, l.name) || arguments || ')'), ' -- ' || remark);
+BEGIN
+    IF l.status = 'active' THEN
+        RAISE invalid_object_definition USING MESSAGE = message, HINT = hint,
+            DETAIL = detail || ' If the limit is right as it is, create it as shadow, and then make it active.';
+    END IF;
+    RAISE WARNING USING MESSAGE = message, DETAIL = detail, HINT = hint;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._refuse_limit(risk_alert.limits, text, text, text, jsonb, text) IS
+    'internal: raises an error about a new limit, with the call that creates a better one';
+
 CREATE FUNCTION risk_alert_internal._try_limit(stream text, limit_name text, OUT passing bigint, OUT filtered bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -66,6 +100,16 @@ DECLARE
     refused jsonb;
 BEGIN
     SELECT * INTO l FROM risk_alert.limits v WHERE (v.stream, v.name) = (_try_limit.stream, limit_name);
+    PERFORM risk_alert_internal._refuse_limit(
+                l, format('the default of column "%s" depends on the session''s time zone', s.event_time),
+                'Payments from sessions in different zones would fall into different windows.',
+                format('ALTER TABLE %s ALTER %I SET DEFAULT timezone(''UTC'', now())', s.table_name, s.event_time), '{}', NULL)
+       FROM risk_alert.streams s
+       JOIN pg_attribute a ON (a.attrelid, a.attname) = (risk_alert_internal._table_of(s.stream), s.event_time)
+       JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (a.attrelid, a.attnum)
+      WHERE s.stream = l.stream AND a.atttypid = 'timestamp'::regtype
+        AND pg_get_expr(d.adbin, d.adrelid)
+            ~* '^[(]*((now|(clock|statement|transaction)_timestamp)[(][)]|(current_timestamp|localtimestamp)([(][0-6][)])?)([)]::[^)]*[)]?[a-z ]*)?$';
     SELECT * INTO t FROM jsonb_to_record(COALESCE(found_rows, '{}'))
         x (rows bigint, since timestamptz, filtered bigint, negative bigint, counted bigint, "column" text, currencies text[]);
     IF t.rows IS NULL THEN
@@ -76,6 +120,18 @@ BEGIN
     IF (t.rows > 0) IS NOT TRUE THEN
         RETURN;
     END IF;
+    IF t.negative > t.counted THEN
+        PERFORM risk_alert_internal._refuse_limit(
+            l, format('limit "%s" would leave out most rows', limit_name), 'Their amounts are negative, and count as refunds.',
+            NULL, jsonb_build_object('amount', '-(' || l.amount || ')'),
+            'if it limits money out; otherwise leave these rows out by its filter');
+    END IF;
+    IF cardinality(t.currencies) > 1 THEN
+        PERFORM risk_alert_internal._refuse_limit(
+            l, format('limit "%s" would add up several currencies', limit_name),
+            format('Column %s has %s.', t."column", left(array_to_string(t.currencies, ', '), 100)),
+            NULL, jsonb_build_object('entity', concat_ws(', ', NULLIF(l.entity, ''), t."column")), 'or convert the amount');
+    END IF;
     passing := t.rows - t.filtered;
     filtered := t.filtered;
     refused := risk_alert_internal._query_within(format(
@@ -85,17 +141,6 @@ BEGIN
     IF passing = 0 THEN
         RAISE WARNING 'the filter of limit "%" matches none of these rows', limit_name
             USING HINT = 'Correct it with risk_alert.alter_limit().';
-    ELSIF t.negative > t.counted THEN
-        RAISE WARNING 'limit "%" leaves out most rows', limit_name
-            USING DETAIL = 'Their amounts are negative, and count as refunds.',
-                  HINT = format('SELECT risk_alert.alter_limit(%L, %L, amount => %L) -- if it limits money out; otherwise '
-                                'leave them out by its filter', stream, limit_name, '-(' || l.amount || ')');
-    END IF;
-    IF cardinality(t.currencies) > 1 THEN
-        RAISE WARNING 'limit "%" adds up several currencies', limit_name
-            USING DETAIL = format('Column %s has %s.', t."column", left(array_to_string(t.currencies, ', '), 100)),
-                  HINT = format('SELECT risk_alert.alter_limit(%L, %L, entity => %L) -- or convert the amount', stream, limit_name,
-                                concat_ws(', ', NULLIF(l.entity, ''), t."column"));
     END IF;
 END
 $$;

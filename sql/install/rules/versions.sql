@@ -85,14 +85,15 @@ CREATE FUNCTION risk_alert_internal._restore_rule_set(stream_name text, of_versi
 AS $$
 DECLARE
     caller regrole := risk_alert_internal._caller(ticket);
+    s risk_alert.stream;
     wanted jsonb;
     missing record;
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,version', stream_name, of_version::text);
-    PERFORM risk_alert_internal._lock_stream(stream_name);
+    s := risk_alert_internal._lock_stream(stream_name);
     wanted := risk_alert_internal._version(stream_name, of_version);
     wanted := COALESCE((SELECT risk_alert_internal._translate_version(v) FROM risk_alert.rule_set v
-                         WHERE v.stream_id = (risk_alert_internal._find_stream(stream_name)).stream_id
+                         WHERE v.stream_id = s.stream_id
                            AND v.version = of_version), wanted);
 
     -- use the present names of referenced tables, which may have been renamed since
@@ -102,7 +103,7 @@ BEGIN
                    ORDER BY x.n)
           FROM jsonb_array_elements(wanted -> 'references') WITH ORDINALITY x (r, n)
           LEFT JOIN risk_alert.reference p
-                 ON p.name = x.r ->> 'name' AND p.stream_id = (risk_alert_internal._find_stream(stream_name)).stream_id)));
+                 ON p.name = x.r ->> 'name' AND p.stream_id = s.stream_id)));
     SELECT r ->> 'name' AS rule, l.name AS list INTO missing
       FROM jsonb_array_elements(wanted -> 'rules') r
      CROSS JOIN unnest(risk_alert_internal._missing_lists(
@@ -115,7 +116,7 @@ BEGIN
             DETAIL = format('Rule "%s" looks values up in it.', missing.rule),
             HINT = format('SELECT risk_alert.create_list(%L)', missing.list);
     END IF;
-    RETURN risk_alert_internal._put_definition(stream_name, wanted, caller);
+    RETURN risk_alert_internal._put_rule_set(s, risk_alert_internal._keep_lifecycle(s, wanted), caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._restore_rule_set(text, bigint, bigint) IS
@@ -126,5 +127,5 @@ CREATE FUNCTION risk_alert.restore_rule_set(stream text, version bigint) RETURNS
     RETURN risk_alert_internal._restore_rule_set(stream, version, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.restore_rule_set(text, bigint) IS
     'restores the thresholds, references, features, models and rules of an earlier version as a new version, and '
-    'returns its number; objects that do not differ are kept';
+    'returns its number; objects that do not differ are kept, and so is a life cycle that the version lacks';
 REVOKE ALL ON FUNCTION risk_alert.restore_rule_set(text, bigint) FROM PUBLIC;

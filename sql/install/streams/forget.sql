@@ -395,15 +395,18 @@ DECLARE
     times timestamptz[];
     own_keys text[];
     same_key text;
+    referenced CONSTANT record := risk_alert_internal._referenced_column(stream_name, entity_column);
+    value_sql CONSTANT text := COALESCE(referenced.value_sql, format('t.%I', entity_column));
+    has_value CONSTANT text := concat(replace(referenced.join_sql, '@@@', comparison) || ' AND ', value_sql, ' ', comparison);
 BEGIN
     SELECT * INTO STRICT s FROM risk_alert.streams v WHERE v.stream = stream_name;
     SELECT format(CASE count(*) WHEN 1 THEN 'format(''%%s'', %s)' ELSE 'ROW(%s)::text' END,
                   string_agg(format('t.%I', k.name), ', ' ORDER BY k.n))
       INTO key_text FROM unnest(s.key) WITH ORDINALITY k (name, n);
-    EXECUTE format('SELECT array_agg(DISTINCT format(''%%s'', t.%I) COLLATE "C"),'
+    EXECUTE format('SELECT array_agg(DISTINCT format(''%%s'', %s) COLLATE "C"),'
                    '       array_agg(%s), array_agg(t.%I::timestamptz)'
-                   '  FROM %s t WHERE t.%I %s',
-                   entity_column, key_text, s.event_time, s.table_name, entity_column, comparison)
+                   '  FROM %s t WHERE %s',
+                   value_sql, key_text, s.event_time, s.table_name, has_value)
        INTO spellings, keys, times USING usual;
 
     -- Build a comparison of keys without the event time, to find out whether a key such as (terminal, time) is
@@ -416,15 +419,15 @@ BEGIN
     IF s.event_time <> ALL (s.key) THEN
         own_keys := keys;
     ELSIF same_key IS NOT NULL THEN
-        EXECUTE format('SELECT array_agg(%1$s) FROM %2$s t WHERE t.%3$I %4$s AND NOT EXISTS ('
-                       '    SELECT FROM %2$s o WHERE %5$s AND (o.%3$I %4$s) IS NOT TRUE)',
-                       key_text, s.table_name, entity_column, comparison, same_key)
+        EXECUTE format('SELECT array_agg(%1$s) FROM %2$s t WHERE %3$s AND NOT EXISTS ('
+                       '    SELECT FROM %2$s o WHERE %4$s AND (SELECT %3$s FROM (SELECT o.*) t) IS NOT TRUE)',
+                       key_text, s.table_name, has_value, same_key)
            INTO own_keys USING usual;
     END IF;
     PERFORM risk_alert_internal._check_snapshot(
         'the rows that have the value',
-        format('SELECT sum(hashtextextended(%s COLLATE "C", 0)) FROM %s t WHERE t.%I %s',
-               key_text, s.table_name, entity_column, comparison), usual);
+        format('SELECT sum(hashtextextended(%s COLLATE "C", 0)) FROM %s t WHERE %s',
+               key_text, s.table_name, has_value), usual);
     RETURN QUERY
         SELECT f.kind, f.removed
           FROM risk_alert_internal._forget(stream_name, entity_column,
@@ -490,6 +493,7 @@ AS $$
 DECLARE
     s risk_alert.streams;
     relation regclass;
+    referenced regclass;
     column_name text;
     comparison text;
     usual text;
@@ -511,12 +515,17 @@ BEGIN
                          replace(substring(entity_column, '^"(.*)"$'), '""', '"'))
      ORDER BY a.attname <> entity_column LIMIT 1;
     IF NOT FOUND THEN
+        SELECT r.column_name, risk_alert_internal._equals(a.atttypid), r.relation INTO column_name, comparison, referenced
+          FROM risk_alert_internal._referenced_column(forget.stream, entity_column) r
+          JOIN pg_attribute a ON (a.attrelid, a.attname) = (r.relation, r.attname);
+    END IF;
+    IF NOT FOUND THEN
         RAISE undefined_column USING
             MESSAGE = format('table %s has no column "%s"', relation, entity_column),
-            HINT = 'Name a column of this table. For a computed entity, name one that it is computed from.';
-    ELSIF row_security_active(relation) THEN
+            HINT = 'Name a column of this table, or of a reference as in account.owner. For a computed entity, name one that it is computed from.';
+    ELSIF row_security_active(relation) OR row_security_active(referenced) THEN
         RAISE insufficient_privilege USING
-            MESSAGE = format('permission denied for table %s', relation),
+            MESSAGE = format('permission denied for table %s', CASE WHEN row_security_active(relation) THEN relation ELSE referenced END),
             DETAIL = 'It has row-level security, and the alerts of hidden rows would not be found.',
             HINT = 'Call forget() as a role that no policy restricts, such as one with BYPASSRLS.';
     END IF;
@@ -559,6 +568,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.forget(text, text, text, text[]) IS
-    'erases what risk_alert has stored about the entity with the given value in a column, on all nodes of the '
-    'stream; call it before you delete the entity''s rows';
+    'erases what risk_alert has stored about the entity with the given value in a column of the table or of a '
+    'reference, on all nodes of the stream; call it before you delete the entity''s rows. An entry that blocks the entity '
+    'stays, unless `lists` names its list';
 REVOKE ALL ON FUNCTION risk_alert.forget(text, text, text, text[]) FROM PUBLIC;

@@ -1,5 +1,6 @@
 -- For forget(): list entries.  An entry is deleted only if it stands for the value alone.  One that may
--- also be somebody else's, such as the domain of an address, stays and is reported.
+-- also be somebody else's, such as the domain of an address, stays and is reported.  So does one that blocks
+-- the person, since erasing it would let the person's payments pass.
 
 -- Current and past entries of a list
 CREATE FUNCTION risk_alert_internal._all_entries(list_name text) RETURNS SETOF text
@@ -65,6 +66,19 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._entries_of(risk_alert_internal._subject, text[]) IS
     'internal: the list entries that concern a value';
 
+-- Returns the lists for whose entries an active rule denies or holds a payment.  A list that a rule negates allows.
+CREATE FUNCTION risk_alert_internal._block_lists() RETURNS SETOF text
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT l.name
+      FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id), unnest(ARRAY[r.condition, r.former_condition]) c,
+           risk_alert_internal._lists_used(c) l (name)
+     WHERE r.status = 'active' AND COALESCE(r.decision IN ('deny', 'review'), GREATEST(r.points, r.former_points) >= s.deny_at)
+       AND strpos(replace(c, 'NOT risk_alert.in_list(', ''), 'risk_alert.in_list(' || quote_literal(l.name)) > 0
+$$;
+COMMENT ON FUNCTION risk_alert_internal._block_lists() IS 'internal: the lists whose entries stop payments';
+
 CREATE FUNCTION risk_alert_internal._forget_entries(who risk_alert_internal._subject, lists text[],
                                                     OUT current_entries bigint, OUT past_entries bigint, OUT kept text[])
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -73,6 +87,7 @@ AS $$
 DECLARE
     of_lists text[];
     entries text[];
+    blocking text[];        -- the lists whose entries stay
 BEGIN
     WITH entry AS MATERIALIZED (SELECT * FROM risk_alert_internal._entries_of(who, lists))
     SELECT array_agg(e.list), array_agg(e.value),
@@ -81,11 +96,18 @@ BEGIN
                    FROM entry d WHERE (d.list, d.value) NOT IN (SELECT r.list, r.value FROM entry r WHERE r.remove))
       INTO of_lists, entries, kept FROM entry e WHERE e.remove;
 
+    blocking := ARRAY(
+        SELECT DISTINCT d.list FROM unnest(of_lists, entries) d (list, value) JOIN risk_alert.list l ON l.name = d.list
+          JOIN risk_alert.list_entry e ON (e.list_id, e.value) = (l.list_id, d.value)
+         WHERE (e.expires <= now()) IS NOT TRUE AND (d.list = ANY (lists)) IS NOT TRUE
+           AND d.list IN (SELECT risk_alert_internal._block_lists()));
+
     PERFORM risk_alert_internal._list_changed(l.name) FROM risk_alert.list l JOIN risk_alert.list_epoch p USING (name)
-      WHERE EXISTS (SELECT FROM unnest(of_lists, entries) d (list, value) JOIN risk_alert.list_entry e USING (value)
+      WHERE l.name <> ALL (blocking)
+        AND EXISTS (SELECT FROM unnest(of_lists, entries) d (list, value) JOIN risk_alert.list_entry e USING (value)
                      WHERE d.list = l.name AND e.list_id = l.list_id);
     DELETE FROM risk_alert.list_entry e USING risk_alert.list l, unnest(of_lists, entries) d (list, value)
-     WHERE l.name = d.list AND e.list_id = l.list_id AND e.value = d.value;
+     WHERE l.name = d.list AND e.list_id = l.list_id AND e.value = d.value AND l.name <> ALL (blocking);
     GET DIAGNOSTICS current_entries = ROW_COUNT;
     DELETE FROM risk_alert.list_past p WHERE (p.list, p.value) IN (SELECT * FROM unnest(of_lists, entries));
     GET DIAGNOSTICS past_entries = ROW_COUNT;
@@ -96,7 +118,8 @@ BEGIN
     kept := ARRAY(
         SELECT unnest(kept)
         UNION
-        SELECT format('the same value in list %I', e.list)
+        SELECT format(CASE WHEN e.list = ANY (blocking) THEN 'its block by list %I, which is in force'
+                           ELSE 'the same value in list %I' END, e.list)
           FROM (SELECT l.name, n.value FROM risk_alert.list_entry n JOIN risk_alert.list l USING (list_id)
                 UNION ALL
                 SELECT p.list, p.value FROM risk_alert.list_past p) e (list, value)

@@ -11,7 +11,8 @@ AS $$
 DECLARE
     stream_name CONSTANT text := (who.stream).name;
     kinds CONSTANT text[] := who.names || ARRAY(SELECT c.kind FROM risk_alert_internal._party_columns(NULL) c
-                                                 WHERE (c.stream, c.attname) = (stream_name, who.column_name) AND c.reference IS NULL);
+                                                 WHERE c.stream = stream_name
+                                                   AND who.column_name = CASE WHEN c.reference IS NULL THEN c.attname ELSE c.column_name END);
     spellings CONSTANT text[] := who.spellings || who.respellings || who.value;
     is_key CONSTANT bool := who.column_name = ANY ((who.stream).key);
 BEGIN
@@ -21,7 +22,7 @@ BEGIN
                 WHEN a.stream <> stream_name THEN false
                 WHEN a.action = 'limit' THEN a.parts && spellings AND NOT EXISTS (
                     SELECT FROM risk_alert.limits l WHERE (l.stream, l.name) = (a.stream, a.name)
-                       AND NOT risk_alert_internal._expression_names(l.entity) @> ARRAY[quote_ident(who.column_name)])
+                       AND NOT risk_alert_internal._expression_names(l.entity) && ARRAY[quote_ident(who.column_name), who.column_name::text])
                 WHEN a.action = 'pass' THEN a.parts && keys OR EXISTS (SELECT FROM unnest(who.names) n WHERE a.terms ->> n = ANY (spellings))
                 ELSE is_key AND a.parts && keys END;
     GET DIAGNOSTICS removed = ROW_COUNT;

@@ -77,6 +77,38 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._with_patterns(risk_alert_internal._subject) IS
     'internal: finds the spellings of a value';
 
+-- Describes a column of a reference, which is named as in a rule.  "value_sql" is its value for the stream's row "t".
+-- "join_sql" is a condition with which an index can find these rows; @@@ in it stands for the comparison with the value.
+CREATE FUNCTION risk_alert_internal._referenced_column(
+        stream_name text, written text, OUT column_name text, OUT relation regclass, OUT attname name, OUT value_sql text,
+        OUT join_sql text)
+    LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    s CONSTANT risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+BEGIN
+    SELECT n.name, r.relation, a.attname, risk_alert_internal._with_references(s, 't', n.name, NULL),
+           CASE WHEN EXISTS (SELECT FROM risk_alert.reference o
+                              WHERE o.stream_id = s.stream_id AND o.name <> r.name AND risk_alert_internal._mentions_reference(o.name, r.match))
+                THEN 'true'
+                ELSE format('EXISTS (SELECT FROM %s AS %I, (SELECT t.*) AS event WHERE (%s) AND %s @@@)',
+                            risk_alert_internal._qualified(r.relation), r.name, r.match, n.name) END
+      INTO column_name, relation, attname, value_sql, join_sql
+      FROM risk_alert.reference r JOIN pg_attribute a ON a.attrelid = r.relation AND a.attnum > 0 AND NOT a.attisdropped,
+           format('%I.%I', r.name, a.attname) n (name)
+     WHERE r.stream_id = s.stream_id AND written IN (n.name, r.name || '.' || a.attname);
+    IF FOUND AND (risk_alert_internal._references_call_users(s.stream_id) OR column_name <> column_name::name) THEN
+        RAISE feature_not_supported USING
+            MESSAGE = format('cannot find the rows of stream "%s" by %s', s.name, column_name),
+            DETAIL = 'A reference calls a user-defined function, which must not run with your privileges, or the name is too long.',
+            HINT = 'Call forget() for the column that links the rows to the reference.';
+    END IF;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._referenced_column(text, text) IS
+    'internal: the column of a reference that forget() is asked about, or NULLs';
+
 -- Describes the value and its column.  "spellings" begins with the value as its type prints it.
 CREATE FUNCTION risk_alert_internal._find_subject(stream_name text, column_name name, spellings text[],
                                                   OUT who risk_alert_internal._subject)
@@ -89,8 +121,8 @@ BEGIN
     who.value := spellings[1];
     who.is_short := length(who.value) <= 2 OR who.value ~ '^[-+]?[0-9]{1,8}([.][0-9]+)?(e[-+][0-9]+)?$';
     SELECT a.atttypid, a.attcollation, t.typcategory INTO STRICT who.type, who.collation_id, who.category
-      FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
-     WHERE a.attrelid = (who.stream).relation AND a.attname = column_name;
+      FROM risk_alert_internal._referenced_column(stream_name, column_name) r, pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+     WHERE (a.attrelid, a.attname) = (COALESCE(r.relation, (who.stream).relation), COALESCE(r.attname, _find_subject.column_name));
     who.ids := (who.stream).stream_id || ARRAY(
         SELECT v.stream_id FROM risk_alert.rule_set v WHERE v.stream = stream_name
         EXCEPT SELECT t.stream_id FROM risk_alert.stream t);

@@ -102,7 +102,25 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_updates(risk_alert.stream, regrole) IS
     'internal: has the screen of a stream, if it has one, fire for updates too';
 
--- Sets the life cycle, as a step in changing the stream.  "given" has the arguments of set_lifecycle() by name.
+-- Returns the life cycle and the review options that result if "given" is laid over the definition "here".  What it
+-- does not name stays, and an empty condition is removed.  Reviews begin with the condition "paid", and end with it
+-- unless the application reads the decisions.
+CREATE FUNCTION risk_alert_internal._merge_lifecycle(here jsonb, given jsonb) RETURNS jsonb
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT CASE WHEN m.options ? 'paid' AND NOT here ? 'paid' THEN '{"review_within": "1 day"}' || m.options
+                WHEN here ? 'paid' AND NOT m.options ?| '{paid,reads_decision}' AND NOT given ? 'review_within'
+                THEN m.options - '{review_within,on_review_timeout}'::text[]
+                ELSE m.options END
+      FROM (SELECT COALESCE(jsonb_object_agg(e.key, e.value), '{}') FROM jsonb_each(here || jsonb_strip_nulls(given)) e
+             WHERE e.key = ANY ('{draft,paid,void,forced,review_within,on_review_timeout,reads_decision}')
+               AND btrim(e.value #>> '{}') <> '' AND e.value <> 'false') m (options)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._merge_lifecycle(jsonb, jsonb) IS
+    'internal: the life cycle and reviews of a definition, with the given changes';
+
+-- Sets the life cycle, as a step in changing the stream.  "given" has all of its conditions by name.
 CREATE FUNCTION risk_alert_internal._change_lifecycle(s risk_alert.stream, given jsonb, search_path text, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -114,6 +132,10 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._check_access(s.relation, caller, false);
     PERFORM risk_alert_internal._check_length(k, given ->> k) FROM unnest('{draft,paid,void,forced}'::text[]) k;
+
+    IF given ->> 'paid' IS NULL AND risk_alert_internal._definition(s.stream_id) ? 'paid' THEN
+        PERFORM risk_alert_internal._refuse_release(s, NULL);
+    END IF;
 
     -- A row for which decide() has reserved room is no draft, even if the source still says so
     IF btrim(given ->> 'draft') <> '' AND strpos(given ->> 'draft', reserved) = 0 THEN
@@ -175,12 +197,16 @@ DECLARE
     limit_name text;
 BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
+    given := risk_alert_internal._merge_lifecycle(
+        risk_alert_internal._definition(s.stream_id),
+        COALESCE(NULLIF(jsonb_strip_nulls(given), '{}'), '{"draft": "", "paid": "", "void": "", "forced": ""}'));
     PERFORM risk_alert_internal._change_lifecycle(s, given, search_path, caller);
+    PERFORM risk_alert_internal._change_reviews(s, COALESCE(given ->> 'review_within', '0')::interval, NULL, NULL);
     FOR limit_name IN SELECT l.name FROM risk_alert_internal._limits l WHERE l.stream_id = s.stream_id ORDER BY l.name LOOP
         PERFORM risk_alert_internal._put_limit(s, risk_alert_internal._find_limit(s, limit_name), 'pg_catalog, pg_temp', caller);
     END LOOP;
     PERFORM risk_alert_internal._end_change(s.stream_id);
-    PERFORM risk_alert_internal._warn_of_holds(s);
+    PERFORM risk_alert_internal._complete_stream(s, caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._set_lifecycle(text, jsonb, text, bigint) IS 'internal: see set_lifecycle()';
@@ -223,8 +249,9 @@ END;
 COMMENT ON FUNCTION risk_alert.set_lifecycle(text, text, text, text, text) IS
     'says what the states of a stream''s rows mean. Each argument is a condition on the row: `draft` is true while nothing '
     'is promised, `paid` once the money leaves, `void` if it never will, and `forced` for a row that reports what has '
-    'happened already. Any other row is open. A call replaces all four, so one without conditions removes the life cycle. '
-    'See doc/your-schema.md';
+    'happened already. Any other row is open. Omitted conditions stay, an empty one is removed, and a call without any '
+    'removes the life cycle. The stream gets a screen if it has none. With `paid`, a row that needs a review waits for a '
+    'day, unless the stream has another `review_within`. See doc/your-schema.md';
 REVOKE ALL ON FUNCTION risk_alert.set_lifecycle(text, text, text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.payable(stream text, event_keys text[])
@@ -235,3 +262,28 @@ COMMENT ON FUNCTION risk_alert.payable(text, text[]) IS
     'stop it. The keys are taken in order, so that the rows count each other. Nothing is changed. Needs SELECT on the table. '
     'See doc/your-schema.md';
 REVOKE ALL ON FUNCTION risk_alert.payable(text, text[]) FROM PUBLIC;
+
+CREATE FUNCTION risk_alert.column_values(table_name regclass, column_name text) RETURNS SETOF text
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    id CONSTANT name := (parse_ident(column_name))[1];
+BEGIN
+    RETURN QUERY EXECUTE format($query$
+        SELECT v FROM (
+            (SELECT %I::text COLLATE "C" FROM %s LIMIT 10000)
+             UNION
+            SELECT unnest(s.most_common_vals::text::text[]) FROM pg_class c
+              JOIN pg_stats s ON (s.schemaname, s.tablename, s.attname) = ((SELECT n.nspname FROM pg_namespace n WHERE n.oid = c.relnamespace), c.relname, $2)
+              JOIN pg_attribute a ON (a.attrelid, a.attname) = (c.oid, $2) AND a.atttypid <> 'bool'::regtype
+             WHERE c.oid = $1
+             UNION
+            SELECT e.enumlabel::text FROM pg_attribute a JOIN pg_enum e ON e.enumtypid = a.atttypid WHERE (a.attrelid, a.attname) = ($1, $2)
+        ) t (v) WHERE v IS NOT NULL ORDER BY v LIMIT 100$query$, id, table_name) USING table_name, id;
+END
+$$;
+COMMENT ON FUNCTION risk_alert.column_values(regclass, text) IS
+    'returns up to 100 values of a status column, from which to write the conditions of set_lifecycle(): those of '
+    '10,000 rows, the most common ones, and the labels of an enum. It reads with the caller''s privileges';
+REVOKE ALL ON FUNCTION risk_alert.column_values(regclass, text) FROM PUBLIC;

@@ -222,6 +222,7 @@ BEGIN
         PERFORM risk_alert_internal._leave_out_denied(risk_alert_internal._begin_change(s.name, caller), NULL, caller);
         PERFORM risk_alert_internal._end_change(s.stream_id);
     END IF;
+    PERFORM risk_alert_internal._complete_stream(s, caller);
     RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c
              WHERE (c.on_table, c.trigger) = (s.relation, 'risk_alert_screen'));
 END
@@ -286,6 +287,7 @@ DECLARE
     t record;
 BEGIN
     PERFORM risk_alert_internal._not_null('concurrency,on_failure,updates', concurrency, on_failure, updates::text);
+    PERFORM risk_alert_internal._drop_plain_screen(s, caller);
     PERFORM risk_alert_internal._lock_for_screen(s, caller);
     SELECT * INTO t FROM risk_alert_internal._screens(s.relation) LIMIT 1;
     IF FOUND THEN
@@ -424,11 +426,6 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._note_dropped_screen(s, screens, caller);
     PERFORM risk_alert_internal._remind_of_screens(s);
-    IF EXISTS (SELECT FROM risk_alert.review r WHERE r.stream_id = s.stream_id AND r.state = 'waiting') THEN
-        RAISE WARNING 'payments of stream "%" still wait for a verdict', s.name
-            USING DETAIL = 'Until the stream has a screen again, they cannot get a verdict, and an UPDATE can approve them.',
-                  HINT = format('SELECT * FROM risk_alert.reviews WHERE stream = %L AND state = ''waiting''', s.name);
-    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_screen(text, bigint) IS 'internal: see drop_screen()';
@@ -437,5 +434,6 @@ CREATE FUNCTION risk_alert.drop_screen(stream text) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._drop_screen(stream, risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.drop_screen(text) IS
-    'stops screening a stream by dropping the trigger';
+    'stops screening a stream by dropping the trigger. The transaction fails unless it adds another screen, if payments '
+    'wait for a verdict, or if a limit, a life cycle or a sanctions check needs one';
 REVOKE ALL ON FUNCTION risk_alert.drop_screen(text) FROM PUBLIC;

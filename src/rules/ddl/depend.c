@@ -6,8 +6,8 @@
  * table gets, beside its dependency on risk_alert.capture(), a normal dependency
  * on every column, function, operator and type that the stream's features and
  * rules refer to, as if these stood in its WHEN clause.  So DROP COLUMN and DROP
- * FUNCTION are refused without CASCADE, and ALTER COLUMN TYPE altogether.  After
- * CASCADE the trigger is gone, which risk_alert.check_setup() reports.
+ * FUNCTION are refused, and so is ALTER COLUMN TYPE.  bypassing.c refuses the
+ * CASCADE that would drop the trigger.
  *
  * Objects of the extension itself are left out: DROP EXTENSION is about the
  * trigger anyway, and an upgrade may replace what rules use.

@@ -3,8 +3,8 @@
  *	  Adds the remedy to PostgreSQL's errors about objects that a stream uses.
  *
  * These objects are protected as dependencies of the capture trigger (depend.c).  PostgreSQL's own
- * hint suggests CASCADE, which would drop that trigger and so stop all scoring.  Its error has no
- * field for the dependent objects, so the trigger is recognized by its name in the detail.
+ * hint suggests CASCADE, which bypassing.c refuses.  Its error has no field for
+ * the dependent objects, so the trigger is recognized by its name in the detail.
  */
 #include "postgres.h"
 
@@ -59,8 +59,7 @@ replace_hint(ErrorData *error)
 		return;
 	if (error->sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST)
 		error->hint = pstrdup("First change the rules, features, models, references or rescore "
-							  "list that use it, or unwatch the table. "
-							  "CASCADE would stop all scoring.");
+							  "list that use it, or unwatch the table.");
 	else if (error->hint == NULL)
 	{
 		/* catalogs cannot be read after an error, so only ask whether Citus is loaded */

@@ -22,7 +22,8 @@
 
 static const char *const functions[] = {
 	"create_rule", "alter_rule", "drop_rule", "create_feature", "alter_feature", "drop_feature",
-	"create_limit", "alter_limit", "drop_limit", "alter_stream", "restore_rule_set", "import_rules"
+	"create_limit", "alter_limit", "drop_limit", "alter_stream", "restore_rule_set", "import_rules",
+	"set_lifecycle"
 };
 
 PG_FUNCTION_INFO_V1(ra_run_literal_calls);
@@ -183,6 +184,6 @@ refuse(const char *detail)
 			 errmsg("only administrators can propose these statements"),
 			 errdetail("%s", detail),
 			 errhint("Write each as SELECT risk_alert.f(literals), where f creates, alters or "
-					 "drops a rule, feature or limit, or is alter_stream, restore_rule_set or "
+					 "drops a rule, feature or limit, or is alter_stream, set_lifecycle, restore_rule_set or "
 					 "import_rules.")));
 }

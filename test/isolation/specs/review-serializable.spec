@@ -6,14 +6,14 @@ setup
 	DO $$ BEGIN
 		PERFORM risk_alert.watch('rs_pay', 'at'), risk_alert.create_rule('rs_pay', 'each', 'id > 0', decision => 'review'),
 			risk_alert.add_screen('rs_pay', decision_column => 'decision'),
-			risk_alert.alter_stream('rs_pay', review_within => '4 hours');
+			risk_alert.alter_stream('rs_pay', reads_decision => true, review_within => '4 hours');
 	END $$;
 }
 
 teardown
 {
 	SET client_min_messages = error;
-	DO $$ BEGIN PERFORM risk_alert.unwatch('rs_pay'); END $$;
+	DO $$ BEGIN PERFORM risk_alert.unwatch('rs_pay', force => true); END $$;
 	DELETE FROM risk_alert.alert WHERE stream = 'rs_pay';
 	DROP TABLE rs_pay;
 }

@@ -13,7 +13,7 @@ setup
 	SELECT risk_alert.create_reference('iso', 'holder', 'holders', 'holder.id = event.id');
 	SELECT risk_alert.create_rule('iso', 'blocked', 'holder.blocked', decision => 'deny');
 	SELECT risk_alert.create_limit('iso', 'daily', 'id', 'amount', '1 day', 1000);
-	SELECT risk_alert.alter_stream('iso', review_within => '1 hour');
+	SELECT risk_alert.alter_stream('iso', reads_decision => true, review_within => '1 hour');
 }
 setup
 {
@@ -21,7 +21,7 @@ setup
 }
 teardown
 {
-	SELECT risk_alert.unwatch('iso');
+	SELECT risk_alert.unwatch('iso', force => true);
 	DROP TABLE pay, holders, gate;
 	DROP FUNCTION pause;
 	DELETE FROM risk_alert.alert WHERE stream = 'iso';

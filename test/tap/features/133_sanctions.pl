@@ -278,6 +278,9 @@ like(as_ann(q{SELECT create_sanctions_rules('transfers', 'payee', 'born_at', nam
 query(q{CREATE TABLE wires (id serial PRIMARY KEY, customer int, payee text, born date, bic text, at timestamptz DEFAULT now());
 SELECT watch('wires', event_time => 'at', entity => 'customer');
 SELECT create_sanctions_rules('wires', 'payee', 'born', identifier => 'bic')});
+like(($node->psql('postgres', q{SELECT risk_alert.drop_screen('wires')}))[2], qr/because sanctions check "sanctions" needs it/,
+	'a sanctions check gets a screen, and keeps it');
+query(q{SELECT alter_stream('wires', reads_decision => true); SELECT drop_screen('wires')});
 
 # Runs a statement, and returns the hits of the alerts that it raises
 sub raises

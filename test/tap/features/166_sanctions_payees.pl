@@ -21,7 +21,7 @@ query(q{
 CREATE TABLE payees (listed bool, kind text, form text, payee text, purpose text);
 COPY payees FROM PROGRAM 'gzip -dc } . data_path('real_payees.csv.gz') . q{' (FORMAT csv, HEADER);
 ALTER TABLE payees ADD id serial PRIMARY KEY, ADD at timestamptz DEFAULT '2026-01-01';
-SELECT watch('payees', 'at');
+SELECT watch('payees', 'at'), alter_stream('payees', reads_decision => true);
 SELECT create_sanctions_rules('payees', 'payee', free_text => 'purpose')});
 
 my $table = query(q{
@@ -43,7 +43,7 @@ SELECT row_number() OVER () AS id, timestamptz '2026-01-01' AS at, n.name, n.kin
  WHERE NOT weak AND n.kind IN ('person', 'organisation') AND length(name) < 100
    AND (hashtext(name) % 40 = 0 OR name ~* '\m(calle|carrera|ul|via|plaza)\M');
 ALTER TABLE forms ADD PRIMARY KEY (id);
-SELECT FROM watch('forms', 'at'), create_sanctions_rules('forms', 'payee', free_text => 'purpose', address => 'address');
+SELECT FROM watch('forms', 'at'), alter_stream('forms', reads_decision => true), create_sanctions_rules('forms', 'payee', free_text => 'purpose', address => 'address');
 SELECT concat_ws(' / ', payee, purpose, address) FROM backtest_events('forms') JOIN forms ON id = event_key::int
  WHERE decision = 'approve' AND COALESCE(name_score_in_text(COALESCE(purpose, address), name) >= 0.7,
                                          name_score(payee, name, 3) >= 0.7 AND name_grade(payee, name, kind) <> 'none')});

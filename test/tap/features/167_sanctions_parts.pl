@@ -20,7 +20,7 @@ CREATE TABLE $table (id serial PRIMARY KEY, payee text DEFAULT 'Zollhaus Carpets
 GRANT SELECT, TRIGGER ON $table TO risk_alert_admin;
 SELECT watch('$table', event_time => 'at');
 SELECT add_screen('$table', decision_column => 'decision', on_failure => 'closed', timeout => '30 s');
-SELECT alter_stream('$table', review_within => '1 day')});
+SELECT alter_stream('$table', reads_decision => true, review_within => '1 day')});
 }
 
 sub load

@@ -64,7 +64,7 @@ RESET ROLE;
 SELECT risk_alert.watch('pay', 'at');
 SELECT risk_alert.create_rule('pay', 'each', 'id > 0', decision => 'review');
 SELECT risk_alert.add_screen('pay', decision_column => 'decision');
-SELECT risk_alert.alter_stream('pay', review_within => '1 day', on_review_timeout => 'approve')});
+SELECT risk_alert.alter_stream('pay', reads_decision => true, review_within => '1 day', on_review_timeout => 'approve')});
 
 # ---- settings ----
 

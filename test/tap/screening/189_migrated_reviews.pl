@@ -21,7 +21,7 @@ SELECT risk_alert.watch('$table', 'at');
 SELECT risk_alert.add_screen('$table', decision_column => 'decision', on_deny => 'error');
 SELECT risk_alert.create_limit('$table', 'daily', 'card', 'amount', '1 day', 1000);
 SELECT risk_alert.create_rule('$table', 'large', 'amount > 500', decision => 'review');
-SELECT risk_alert.alter_stream('$table', review_within => '1 hour')});
+SELECT risk_alert.alter_stream('$table', reads_decision => true, review_within => '1 hour')});
 }
 
 sub apply_remedy
@@ -78,7 +78,7 @@ ok(wait_until($node, 'SELECT decision FROM moved', 'deny'), 'a verdict reaches a
 sql(q{
 SELECT risk_alert.create_list('blocked'), risk_alert.list_add('blocked', '3');
 SELECT risk_alert.create_rule('moved', 'blocked', $$risk_alert.in_list('blocked', card::text)$$, 100);
-SELECT risk_alert.alter_stream('moved', review_within => '1 ms', on_review_timeout => 'approve');
+SELECT risk_alert.alter_stream('moved', reads_decision => true, review_within => '1 ms', on_review_timeout => 'approve');
 DELETE FROM risk_alert.list_entries});
 sql('INSERT INTO moved (id, card, amount) VALUES (3, 3, 900)');
 ok(wait_until($node, q{SELECT error FROM risk_alert.review WHERE event_key LIKE '(3,%'}, 'a list has become empty'),

@@ -26,7 +26,7 @@ SELECT risk_alert.create_rule('pay', 'large', 'amount > 500', decision => 'revie
 SELECT risk_alert.create_rule('pay', 'blocked', 'holder.blocked', decision => 'deny');
 SELECT risk_alert.add_screen('pay', decision_column => 'decision');
 SELECT risk_alert.create_limit('pay', 'daily', 'card', 'amount', '1 day', 1000);
-SELECT risk_alert.alter_stream('pay', review_within => '4 hours')});
+SELECT risk_alert.alter_stream('pay', reads_decision => true, review_within => '4 hours')});
 
 my $discard = $node->safe_psql('postgres', q{SELECT max_val FROM pg_settings WHERE name = 'debug_discard_caches'}) > 0;
 

@@ -174,7 +174,7 @@ sql(q{CREATE TABLE rates (currency text PRIMARY KEY, rate int);
 	SELECT risk_alert.add_screen('wires', decision_column => 'decision');
 	SELECT risk_alert.create_limit('wires', 'daily', 'account', 'amount * fx.rate', '1 day', 'coalesce(cap, 1000)'::text);
 	SELECT risk_alert.create_rule('wires', 'large', 'amount > 800', decision => 'review');
-	SELECT risk_alert.alter_stream('wires', review_within => '1 day')});
+	SELECT risk_alert.alter_stream('wires', reads_decision => true, review_within => '1 day')});
 sql(q{INSERT INTO wires VALUES (1, 1, 900, 'EUR'), (2, 2, 100, 'EUR')});
 drain($node);
 sql(q{SELECT risk_alert.alter_limit('wires', 'daily', maximum => 'coalesce(cap, 500)'::text)});

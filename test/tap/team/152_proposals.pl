@@ -67,6 +67,7 @@ is_same_data(
 is(as('bob', q{SET client_min_messages = warning; SELECT fired > 0, recall FROM risk_alert.backtest('pay') WHERE rule IS NULL}),
 	't|', "a role that cannot read the table gets no figures from the stream's label");
 
+$node->safe_psql('postgres', q{SELECT risk_alert.alter_stream('pay', reads_decision => true)});
 my $decisions = 'SELECT approved, challenged, review, denied FROM';
 foreach my $case (
 	[ q{alter_rule('pay', 'large', reason => 'a large payment')}, q{CASE WHEN amount > 800 THEN 'review' END} ],

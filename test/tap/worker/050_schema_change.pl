@@ -79,9 +79,9 @@ ALTER TABLE payments ALTER payment_id TYPE $type; SELECT risk_alert.alter_stream
 }
 changed('changing the type of an unused column', 'ALTER TABLE payments ALTER note TYPE varchar(10)', $all);
 
-# With CASCADE the trigger goes, too: no more events, and check_setup() says so
-changed('DROP COLUMN ... CASCADE of a used column: events that wait are not lost silently',
-	'ALTER TABLE payments DROP COLUMN amount CASCADE', '');
+# A used column can go only after the trigger: no more events, and check_setup() says so
+changed('DROP COLUMN of a used column: events that wait are not lost silently',
+	'DROP TRIGGER risk_alert_capture ON payments; ALTER TABLE payments DROP COLUMN amount', '');
 is($node->safe_psql('postgres', q{SELECT level, name, object, description FROM risk_alert.check_setup()
 WHERE object ~ '^payments' AND name IN ('trigger', 'activity') ORDER BY name DESC}),
 	"error|trigger|payments|no trigger captures the rows of the table\nerror|activity|payments|nothing happens with new rows", '  check_setup() says so');
@@ -101,9 +101,9 @@ like($node->safe_psql('postgres', q{SELECT string_agg(concat_ws(' ', level, name
 $node->safe_psql('postgres', q{SELECT risk_alert.unwatch('payments')});
 
 # unwatch with events waiting
-changed('unwatch() with events waiting: they are void', q{SELECT risk_alert.unwatch('payments')}, '');
+changed('a forced unwatch() with events waiting: they are void', q{SELECT risk_alert.unwatch('payments', force => true)}, '');
 changed('unwatch() and watch() again with events waiting: the new stream does not get the old one\'s events',
-	q{SELECT risk_alert.unwatch('payments'); SELECT risk_alert.watch('payments', event_time => 'created_at');
+	q{SELECT risk_alert.unwatch('payments', force => true); SELECT risk_alert.watch('payments', event_time => 'created_at');
 	SELECT risk_alert.create_rule('payments', 'large', 'amount > 1000', points => 60)}, '');
 
 # Rules and features change while events wait: one version for each event

@@ -23,7 +23,7 @@ sub sql { my ($sql) = @_; return $node->safe_psql('postgres', $sql); }
 sql(q{
 SELECT risk_alert.drop_rule('payments', 'limit'), risk_alert.alter_screen('payments', concurrency => 'pending');
 SELECT risk_alert.create_limit('payments', 'daily', 'card', 'amount', '1 day', 2000);
-SELECT risk_alert.alter_stream('payments', suppress => '1 hour', review_within => '2 seconds');
+SELECT risk_alert.alter_stream('payments', suppress => '1 hour', reads_decision => true, review_within => '2 seconds');
 CREATE ROLE sender LOGIN IN ROLE risk_alert_delivery;
 CREATE ROLE ann IN ROLE risk_alert_analyst;
 CREATE ROLE bob IN ROLE risk_alert_analyst;

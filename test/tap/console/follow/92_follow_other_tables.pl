@@ -86,8 +86,10 @@ at_source(q{RESET ROLE; INSERT INTO _timescaledb_catalog.hypertable VALUES ('pub
 like(run_follow('readings'), qr/^1 .*readings is a hypertable/s, 'a hypertable without chunks is not followed');
 
 sql(q{CREATE TABLE logins (id int PRIMARY KEY, at timestamptz); SELECT risk_alert.watch('logins', 'at');
+	CREATE TABLE chunk (LIKE logins INCLUDING ALL); SELECT risk_alert.watch('chunk', 'at');
 	SELECT risk_alert.create_rule('logins', 'any', 'id > 0', 60);
-	INSERT INTO _timescaledb_catalog.hypertable VALUES ('public', 'logins'); CREATE TABLE chunk () INHERITS (logins)});
+	INSERT INTO _timescaledb_catalog.hypertable VALUES ('public', 'logins');
+	ALTER TABLE chunk INHERIT logins; SELECT risk_alert.unwatch('chunk')});
 like(sql(q{SELECT state, cause FROM risk_alert.protection WHERE stream = 'logins'}), qr/^off\|.*hypertable/,
 	'a watched table that becomes one is not protected');
 like(($risk->psql('postgres', q{SELECT risk_alert.unwatch('logins'); SELECT risk_alert.watch('logins', 'at')}))[2], qr/is a hypertable/,
