@@ -36,6 +36,7 @@ BEGIN
 END
 $locks$;
 
+ALTER TABLE risk_alert.stream_option ADD COLUMN reads_decision bool;
 ALTER TABLE risk_alert.party_action ADD COLUMN lifted bytea[];
 
 -- name_score(a, b) now means the latest version of the score.  Users' indexes, generated columns, constraints and views

@@ -13,7 +13,7 @@ SET client_min_messages = error;
 SELECT FROM (VALUES ('dk_wires', 70, '1 day'), ('dk_cards', 55, '1 hour')) v (name, points, within),
        watch(name::regclass, 'at', name => name, entity => 'card', amount => 'amount', label => 'chargeback') stream,
        create_rule(stream, 'large', 'amount > 500', points => points) r, add_screen(stream, decision_column => 'decision') s,
-       alter_stream(stream, review_within => within::interval) a;
+       alter_stream(stream, reads_decision => true, review_within => within::interval) a;
 RESET client_min_messages;
 
 -- claim: waiting payments are handed out by their deadlines, whatever their scores are
@@ -89,7 +89,7 @@ SET client_min_messages = error;
 SELECT FROM watch('dk_pay', 'at', name => 'dk_pay', entity => 'card', amount => 'amount', label => 'chargeback') s,
        create_rule(s, 'large', 'amount > 500', decision => 'review', points => 0) r,
        create_rule(s, 'huge', 'amount > 5000', decision => 'deny', points => 0) h,
-       add_screen(s, decision_column => 'decision') a, alter_stream(s, review_within => '1 hour') w;
+       add_screen(s, decision_column => 'decision') a, alter_stream(s, reads_decision => true, review_within => '1 hour') w;
 RESET client_min_messages;
 INSERT INTO dk_pay (id, card, amount) VALUES (1, 1, 600);
 INSERT INTO dk_pay (id, card, amount) VALUES (2, 2, 700);

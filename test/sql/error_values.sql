@@ -71,7 +71,7 @@ RESET ROLE;
 
 SELECT FROM risk_alert.deny_event('ev_pay', 'waiting');
 SELECT FROM risk_alert.drain();
-SELECT FROM risk_alert.unwatch('ev_pay');
+SELECT FROM risk_alert.unwatch('ev_pay', force => true);
 DELETE FROM risk_alert.alert WHERE stream = 'ev_pay';
 DELETE FROM risk_alert.refused_event WHERE stream = 'ev_pay';
 DROP FUNCTION ev_refusal, ev_pay_as_owner;

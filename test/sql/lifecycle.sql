@@ -31,9 +31,7 @@ CREATE FUNCTION change(id int, assignments text) RETURNS text LANGUAGE sql
 CREATE FUNCTION room(card int) RETURNS numeric LANGUAGE sql
     RETURN risk_alert.limit_left('pay', 'daily', jsonb_build_object('card', card));
 
--- Reviews without "paid" are warned of
-SELECT risk_alert.alter_stream('pay', review_within => '1 hour', parties => '{"card": "card", "payee": "shop"}');
-SELECT name, level FROM risk_alert.check_setup() WHERE object = 'pay' AND name = 'reviews';
+SELECT risk_alert.alter_stream('pay', parties => '{"card": "card", "payee": "shop"}');
 
 -- A state depends only on the row, and drafts need a time of release.  The hint of that error works.
 SELECT risk_alert.set_lifecycle('pay', paid => $$created_at < now()$$);
@@ -155,7 +153,8 @@ RESET client_min_messages;
 ALTER TABLE pay RENAME status TO state;
 ALTER TABLE pay RENAME payee TO shop;
 SELECT risk_alert.export_rules('pay') AS rules \gset
-SELECT risk_alert.set_lifecycle('pay'), risk_alert.alter_stream('pay', parties => '{}');
+SELECT count(risk_alert.deny_event('pay', event_key)) > 0 FROM risk_alert.reviews WHERE (stream, state) = ('pay', 'waiting');
+SELECT risk_alert.alter_stream('pay', parties => '{}', reads_decision => true), risk_alert.set_lifecycle('pay');
 SELECT num_nonnulls(parties, draft, paid, void, forced) FROM risk_alert.streams WHERE stream = 'pay';
 \o /dev/null
 :rules
@@ -321,7 +320,7 @@ SELECT try($$UPDATE bills SET status = 'new', customer = 4 WHERE id = 1002$$);
 SELECT state, refused FROM risk_alert.reviews WHERE (stream, event_key) = ('bills', '1002');
 
 SELECT risk_alert.drain();
-SELECT risk_alert.unwatch(s) FROM unnest('{pay,transfers,payouts,captures,bills}'::text[]) s;
+SELECT risk_alert.unwatch(s, force => true) FROM unnest('{pay,transfers,payouts,captures,bills}'::text[]) s;
 DELETE FROM risk_alert.alert WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
 DELETE FROM risk_alert.refused_event WHERE stream IN ('pay', 'transfers', 'payouts', 'captures', 'bills');
 DROP FUNCTION save_and_settle, settle, bill_and_settle, capture, put, change, room, transfer, try, pay_noted;

@@ -196,7 +196,7 @@ SELECT FROM watch('pt_moves', 'at', name => 'pt_moves', amount => 'amount') s,
        create_reference(s, 'payer', 'pt_books', 'payer.tenant = event.tenant AND payer.id = event.from_book') r,
        create_reference(s, 'payee', 'pt_books', 'payee.tenant = event.tenant AND payee.id = event.to_book') q,
        add_screen(s, decision_column => 'decision') a,
-       alter_stream(s, parties => '{"from_book": "book", "to_book": "book"}', review_within => '1 hour') p,
+       alter_stream(s, parties => '{"from_book": "book", "to_book": "book"}') p,
        set_lifecycle(s, paid => 'true') l, create_limit(s, 'weekly', 'payer.owner', 'amount', '7 days', 5000) m,
        create_rule(s, 'large', 'amount > 500', decision => 'review') u;
 INSERT INTO pt_moves (ref, from_book, to_book, amount) VALUES ('tr_a', 1, 2, 150), ('tr_b', 3, 1, 400);
@@ -236,7 +236,7 @@ UPDATE pt_payouts SET currency = 'EUR' RETURNING decision;
 SELECT settle_review('pt_payouts', '1', 'approve', if_revision => 0);
 SELECT state, revision FROM reviews WHERE stream = 'pt_payouts';
 
-SELECT FROM unnest('{pt_cards,pt_refunds,pt_wires,pt_moves,pt_payouts}'::text[]) s, unwatch(s);
+SELECT FROM unnest('{pt_cards,pt_refunds,pt_wires,pt_moves,pt_payouts}'::text[]) s, unwatch(s, force => true);
 DELETE FROM alert WHERE stream LIKE 'pt\_%';
 DELETE FROM refused_event WHERE stream LIKE 'pt\_%';
 DELETE FROM party_action;

@@ -23,7 +23,7 @@ CALL make('rv_main');
 SELECT create_rule('rv_main', 'large', 'amount > 100', decision => 'review');
 SELECT alter_stream('rv_main', on_review_timeout => 'deny');
 SELECT alter_stream('rv_main', review_within => '4 hours', on_review_timeout => 'refuse');
-SELECT alter_stream('rv_main', review_within => '4 hours');
+SELECT alter_stream('rv_main', reads_decision => true, review_within => '4 hours');
 SELECT add_screen('rv_main', decision_column => 'decision', result_column => 'risk', updates => false) IS NOT NULL;
 SELECT create_limit('rv_main', 'daily', 'card', 'amount', '1 day', 1000);
 SELECT review_within, on_review_timeout FROM streams WHERE stream = 'rv_main';
@@ -160,7 +160,7 @@ ALTER TABLE rv_parts ATTACH PARTITION rv_done DEFAULT;
 SELECT FROM watch('rv_parts', 'at', name => 'rv_parts');
 SELECT FROM create_rule('rv_parts', 'large', 'amount > 100', decision => 'review');
 SELECT FROM add_screen('rv_parts', decision_column => 'decision', updates => false);
-SELECT FROM alter_stream('rv_parts', review_within => '4 hours');
+SELECT FROM alter_stream('rv_parts', reads_decision => true, review_within => '4 hours');
 INSERT INTO rv_parts (id, amount) VALUES (1, 200), (2, 200);
 SELECT deny_event('rv_parts', '(2,new)');
 UPDATE rv_parts SET status = 'done', decision = 'approve' WHERE id = 1;
@@ -194,7 +194,7 @@ SELECT FROM create_feature('rv_later', 'bad', 'card', 'count(*)', '1 day', filte
 SELECT FROM create_rule('rv_later', 'large', 'amount > 100 OR bad > 5', decision => 'review');
 SELECT FROM add_screen('rv_later', decision_column => 'decision', on_deny => 'error', updates => true);
 SELECT FROM create_limit('rv_later', 'daily', 'card', 'amount', '1 day', 1000, filter => 'NOT declined');
-SELECT FROM alter_stream('rv_later', review_within => '4 hours', set_later => 'declined', label => 'fraud');
+SELECT FROM alter_stream('rv_later', reads_decision => true, review_within => '4 hours', set_later => 'declined', label => 'fraud');
 INSERT INTO rv_later VALUES (1, 1, 600), (2, 2, 600);
 SELECT approve_event('rv_later', '1'), deny_event('rv_later', '2');
 UPDATE rv_later SET declined = true WHERE id = 1 RETURNING decision;
@@ -230,7 +230,7 @@ SELECT count(alter_rule(stream, rule, status => 'active')) > 0 FROM rules WHERE 
 RESET client_min_messages;
 SELECT FROM create_rule('rv_pack', 'large', 'amount > 100', decision => 'review');
 SELECT FROM add_screen('rv_pack', decision_column => 'decision', updates => true);
-SELECT FROM alter_stream('rv_pack', review_within => '4 hours');
+SELECT FROM alter_stream('rv_pack', reads_decision => true, review_within => '4 hours');
 INSERT INTO rv_pack VALUES (1, 1, 200) RETURNING decision;
 SELECT approve_event('rv_pack', '1');
 UPDATE rv_pack SET declined = false RETURNING decision;
@@ -244,10 +244,8 @@ UPDATE rv_pack SET declined = true RETURNING decision;
 ROLLBACK;
 UPDATE rv_pack SET amount = 300 RETURNING decision;
 
--- claim: dropping the screen warns of waiting payments
-BEGIN;
+-- claim: the screen cannot be dropped while payments wait
 SELECT drop_screen('rv_pack');
-ROLLBACK;
 SELECT deny_event('rv_pack', '1'), drain(), unwatch('rv_pack');
 DROP TABLE rv_pack;
 
@@ -268,7 +266,7 @@ SELECT count(resolve(alert_id, 'true_positive')) FROM alerts WHERE stream = 'rv_
 SELECT deny_event('rv_bare', '1');
 
 -- claim: a raised amount is noticed although the stream has no option "amount"
-SELECT FROM alter_stream('rv_bare', review_within => '4 hours', on_review_timeout => 'approve');
+SELECT FROM alter_stream('rv_bare', reads_decision => true, review_within => '4 hours', on_review_timeout => 'approve');
 INSERT INTO rv_bare SELECT i, 200 FROM generate_series(3, 6) i;
 SELECT approve_event('rv_bare', '3'), approve_event('rv_bare', '4'), drain();
 SELECT count(resolve(alert_id, 'false_positive')) FROM alerts WHERE stream = 'rv_bare' AND event_key IN ('3', '4');
@@ -326,7 +324,7 @@ SELECT event_key, state, alert_id IS NOT NULL FROM reviews WHERE stream = 'rv_ma
 CALL make('rv_off');
 SELECT FROM create_rule('rv_off', 'large', 'amount > 100', decision => 'review');
 SELECT FROM add_screen('rv_off', decision_column => 'decision', updates => true);
-SELECT FROM alter_stream('rv_off', review_within => '4 hours', on_review_timeout => 'approve');
+SELECT FROM alter_stream('rv_off', reads_decision => true, review_within => '4 hours', on_review_timeout => 'approve');
 INSERT INTO rv_off SELECT i, i, 200 FROM generate_series(1, 4) i;
 SELECT drain(), deny_event('rv_off', '2');
 SELECT FROM alter_stream('rv_off', review_within => '0');
@@ -361,7 +359,7 @@ CALL make('rv_fail');
 SELECT create_rule('rv_fail', 'dear', 'amount / items > 100', points => 100);
 SELECT create_feature('rv_fail', 'spent', 'card', 'sum(amount)', '1 day'), create_rule('rv_fail', 'much', 'spent > 900', 100);
 SELECT add_screen('rv_fail', decision_column => 'decision', on_failure => 'review') IS NOT NULL;
-SELECT alter_stream('rv_fail', review_within => '1 hour');
+SELECT alter_stream('rv_fail', reads_decision => true, review_within => '1 hour');
 SET client_min_messages = error;
 INSERT INTO rv_fail VALUES (1, 1, 500, 0) RETURNING decision;
 INSERT INTO rv_fail (id, card, amount, items, at) VALUES (2, 2, 5, 1, NULL) RETURNING decision;
@@ -402,7 +400,7 @@ DROP TRIGGER risk_alert_screen ON rv_refuse;
 SELECT action, detail, changed_by = current_user FROM audit_log('screen') WHERE object = 'rv_refuse' ORDER BY changed_at;
 SELECT action, detail FROM audit_log('alert') WHERE action IN ('approved', 'denied') LIMIT 1;
 
-SELECT count(unwatch(stream)) FROM (SELECT stream FROM streams WHERE stream LIKE 'rv\_%' ORDER BY 1 DESC) s;
+SELECT count(unwatch(stream, force => true)) FROM (SELECT stream FROM streams WHERE stream LIKE 'rv\_%' ORDER BY 1 DESC) s;
 DELETE FROM risk_alert.case_file WHERE case_id = :opened;
 DELETE FROM risk_alert.alert WHERE stream LIKE 'rv\_%';
 DELETE FROM risk_alert.refused_event WHERE stream LIKE 'rv\_%';

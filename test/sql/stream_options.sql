@@ -192,9 +192,10 @@ INSERT INTO so (id, pan, "Sum") VALUES (40, 40, 1234.5);
 SELECT risk_alert.drain();
 SELECT * FROM raised WHERE event_key = '40';
 
--- claim: after CASCADE, events are still scored, and check_setup() says what is missing
+-- claim: after its columns were dropped, events are still scored, and check_setup() says what is missing
 SET client_min_messages = error;
-ALTER TABLE so DROP pan CASCADE, DROP bad CASCADE;
+DROP TRIGGER risk_alert_capture ON so;
+ALTER TABLE so DROP pan, DROP bad;
 SELECT risk_alert.alter_stream('so');
 INSERT INTO so (id, "Sum") VALUES (41, 1500);
 SELECT risk_alert.drain();

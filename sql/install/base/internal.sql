@@ -513,7 +513,8 @@ AS $$
                                 'parties', risk_alert_internal._parties(o.parties, o.party_kinds),
                                 'draft', o.draft, 'paid', o.paid, 'void', o.void, 'forced', o.forced,
                                 'label', o.label, 'label_delay', o.label_delay::text,
-                                'review_within', o.review_within::text, 'on_review_timeout', o.on_review_timeout))
+                                'review_within', o.review_within::text, 'on_review_timeout', o.on_review_timeout,
+                                'reads_decision', o.reads_decision))
                        FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id), '{}')
         || COALESCE((SELECT pg_catalog.jsonb_build_object('audit_share', a.share)
                        FROM risk_alert.audit_sample a WHERE a.stream_id = s.stream_id), '{}')

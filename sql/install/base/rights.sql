@@ -29,7 +29,7 @@ DECLARE
      'watch() unwatch() alter_stream() _watch() _unwatch() _alter_stream() set_lifecycle() _set_lifecycle()
       screen() add_screen() alter_screen() drop_screen() _add_screen() _alter_screen() _drop_screen()
       create_limit() alter_limit() drop_limit() _change_limit() _drop_limit()
-      _enforce_limit() _try_limit() _try_paid() _trial_query() _query_within()
+      _enforce_limit() _try_limit() _refuse_limit() _try_paid() _trial_query() _query_within()
       create_reference() drop_reference() _create_reference() _drop_reference()
       alter_reference() _alter_reference()
       create_feature() alter_feature() drop_feature()
@@ -45,7 +45,7 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst',
      'configure() _configure() _change_statements() _change_statement() _check_screen_target()
       retry_on_lock() _retry_on_lock()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'configuration()'],
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'configuration() column_values()'],
 
     -- raise the alerts of stored rows
     ['risk_alert_admin', 'rescan()'],
@@ -116,7 +116,7 @@ DECLARE
     ['risk_alert_analyst risk_alert_reader', 'list_entries'],
 
     -- erase what is stored of somebody, which also takes SELECT on the table
-    ['risk_alert_admin', 'forget() _forget() _forget_rows() _forget_elsewhere() _stored_text() _check_snapshot()'],
+    ['risk_alert_admin', 'forget() _forget() _forget_rows() _referenced_column() _forget_elsewhere() _stored_text() _check_snapshot()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'erasures'],
 
     -- look at alerts in other ways

@@ -88,7 +88,8 @@ CREATE TABLE risk_alert.stream_option (
     draft       text,
     paid        text,
     void        text,
-    forced      text
+    forced      text,
+    reads_decision bool
 );
 COMMENT ON TABLE risk_alert.stream_option IS 'the optional settings of streams that have any; see view streams';
 COMMENT ON COLUMN risk_alert.stream_option.stream_id IS 'the stream';
@@ -108,6 +109,7 @@ COMMENT ON COLUMN risk_alert.stream_option.draft IS 'canonical condition; see se
 COMMENT ON COLUMN risk_alert.stream_option.paid IS 'canonical condition; see set_lifecycle()';
 COMMENT ON COLUMN risk_alert.stream_option.void IS 'canonical condition; see set_lifecycle()';
 COMMENT ON COLUMN risk_alert.stream_option.forced IS 'canonical condition; see set_lifecycle()';
+COMMENT ON COLUMN risk_alert.stream_option.reads_decision IS 'true if the application acts on decisions itself; otherwise NULL';
 
 -- Which columns a captured event carries; queue rows name their layout
 CREATE TABLE risk_alert.capture_layout (

@@ -93,7 +93,8 @@ CREATE VIEW risk_alert.streams AS
            CASE WHEN reader.sees THEN o.paid END AS paid,
            CASE WHEN reader.sees THEN o.void END AS void,
            CASE WHEN reader.sees THEN o.forced END AS forced,
-           risk_alert_internal._currency_of(s.relation) AS currency
+           risk_alert_internal._currency_of(s.relation) AS currency,
+           o.reads_decision IS TRUE AS reads_decision
       FROM risk_alert.stream s
       LEFT JOIN risk_alert.stream_option o ON o.stream_id = s.stream_id
       LEFT JOIN risk_alert.cluster_stream c ON c.stream_id = s.stream_id
@@ -138,6 +139,7 @@ COMMENT ON COLUMN risk_alert.streams.label IS
 COMMENT ON COLUMN risk_alert.streams.label_delay IS 'how long after an event its label is known';
 COMMENT ON COLUMN risk_alert.streams.review_within IS 'how long a payment waits for a verdict; NULL if none does';
 COMMENT ON COLUMN risk_alert.streams.on_review_timeout IS 'what becomes of it then: approve or deny';
+COMMENT ON COLUMN risk_alert.streams.reads_decision IS 'whether the application reads the decisions and acts on them itself';
 COMMENT ON COLUMN risk_alert.streams.set_later IS
     'columns that get their values after a row was scored; a backtest hides them from the row itself';
 COMMENT ON COLUMN risk_alert.streams.late_in_packs IS

@@ -263,6 +263,7 @@ BEGIN
            epoch_role = caller
      WHERE u.stream_id = s.stream_id;
     PERFORM risk_alert_internal._end_change(s.stream_id);
+    PERFORM risk_alert_internal._complete_stream(s, caller);
     PERFORM risk_alert_internal._copy_publishers_actions() WHERE risk_alert_internal._is_spread(s);
 
     -- now, since the transaction may go on to change it

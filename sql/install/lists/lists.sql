@@ -233,7 +233,7 @@ BEGIN
         VALUES (target, new_value, expiry, remark, risk_alert_internal._list_author(caller),
                 risk_alert_internal._list_time())
         ON CONFLICT (list_id, value) DO UPDATE
-            SET expires = EXCLUDED.expires, note = EXCLUDED.note,
+            SET expires = CASE WHEN e.expires IS NOT NULL THEN EXCLUDED.expires END, note = EXCLUDED.note,
                 added_by = EXCLUDED.added_by, added_at = EXCLUDED.added_at
         RETURNING e.xmax = 0 INTO added;
     PERFORM risk_alert_internal._list_changed(list_name);
@@ -250,7 +250,8 @@ CREATE FUNCTION risk_alert.list_add(list text, value text, expires timestamptz D
                 ELSE risk_alert_internal._list_add(list, value, expires, note, risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.list_add(text, text, timestamptz, text, bool) IS
     'adds a value to a list and returns true; if the value is there already, sets its expiry and note and returns '
-    'false. With `cluster => true`, the default for a published list, the change is made atomically on all live nodes';
+    'false. A permanent entry stays permanent. With `cluster => true`, the default for a published list, the change is '
+    'made atomically on all live nodes';
 REVOKE ALL ON FUNCTION risk_alert.list_add(text, text, timestamptz, text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._list_spellings(list text, value text, type oid,

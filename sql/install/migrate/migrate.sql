@@ -23,6 +23,7 @@ AS $$
 BEGIN
     PERFORM risk_alert_internal._migrate_scope(s);
     PERFORM risk_alert_internal._migrate_screen(s);
+    PERFORM risk_alert_internal._migrate_holds(s);
     PERFORM risk_alert_internal._migrate_names(s);
     PERFORM risk_alert_internal._rules_run_as_this_role(s.stream_id);   -- for _check_other_databases()
     PERFORM risk_alert_internal._invalidate_rules(s.stream_id);

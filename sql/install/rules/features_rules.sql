@@ -657,6 +657,7 @@ BEGIN
     PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
     PERFORM risk_alert_internal._change_refusal(s, rule_name, alerts) WHERE alerts IS NOT NULL;
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
+    PERFORM risk_alert_internal._complete_stream(s, caller);
     IF rule_decision = 'approve' THEN
         PERFORM risk_alert_internal._warn_of_lifting(s, rule_name);
     END IF;
@@ -828,6 +829,7 @@ BEGIN
     PERFORM risk_alert_internal._change_refusal(s, rule_name, alerts) WHERE alerts IS NOT NULL;
     PERFORM risk_alert_internal._keep_former(before, rule_rollout IS NOT NULL);
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
+    PERFORM risk_alert_internal._complete_stream(s, caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool, text, bigint) IS 'internal: see alter_rule()';

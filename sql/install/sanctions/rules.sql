@@ -201,8 +201,8 @@ BEGIN
     IF NOT risk_alert_internal._holds_payments(stream) AND risk_alert_internal._has_screen(stream) THEN
         RAISE NOTICE 'stream "%" cannot hold a payment for an analyst', stream
             USING DETAIL = 'So rules that deny also deny namesakes, and rules that ask for a review raise an alert but stop nothing.',
-                  HINT = format('Give the screen a decision_column, and then: SELECT risk_alert.alter_stream(%1$L, review_within => '
-                                '''1 day''); SELECT risk_alert.upgrade_sanctions_rules(%1$L)', stream);
+                  HINT = format('Say which rows are paid with risk_alert.set_lifecycle(), and then: '
+                                'SELECT risk_alert.alter_stream(%1$L, review_within => ''1 day''); SELECT risk_alert.upgrade_sanctions_rules(%1$L)', stream);
     END IF;
 END
 $$;

@@ -279,7 +279,7 @@ BEGIN
         RETURN;
     END IF;
     LOCK TABLE risk_alert.cluster_stream IN SHARE UPDATE EXCLUSIVE MODE;        -- one call at a time
-    PERFORM risk_alert.unwatch(t.name) FROM risk_alert.stream t
+    PERFORM risk_alert.unwatch(t.name, force => true) FROM risk_alert.stream t
       WHERE (t.name = setup ->> 'stream' OR t.relation = wanted) AND t.created_at <> created;
     SELECT * INTO s FROM risk_alert.stream t WHERE t.name = setup ->> 'stream';
     IF NOT FOUND THEN
@@ -457,7 +457,7 @@ BEGIN
                    WHERE s.stream_id = ANY (gone)
                      AND NOT asked.answer::jsonb @> jsonb_build_array(jsonb_build_object('stream', s.name)));
     DELETE FROM risk_alert.feature f WHERE f.source_id = ANY (gone);
-    PERFORM risk_alert.unwatch(s.name) FROM risk_alert.stream s WHERE s.stream_id = ANY (gone);
+    PERFORM risk_alert.unwatch(s.name, force => true) FROM risk_alert.stream s WHERE s.stream_id = ANY (gone);
 
     -- Install the streams together with their rules.  If that fails, try them one by one, so that one does not hold
     -- up the others.  A stream whose source comes later then succeeds in the next call.

@@ -584,7 +584,7 @@ CREATE FUNCTION risk_alert_internal._store_options(o risk_alert.stream_option) R
 AS $$
     INSERT INTO risk_alert.stream_option
     SELECT o.* WHERE num_nonnulls(o.entity, o.amount, o.label, o.review_within, o.set_later, o.late_in_packs, o.payload,
-                                  o.amount_sql, o.parties, o.draft, o.paid, o.void, o.forced) > 0
+                                  o.amount_sql, o.parties, o.draft, o.paid, o.void, o.forced, o.reads_decision) > 0
 $$;
 COMMENT ON FUNCTION risk_alert_internal._store_options(risk_alert.stream_option) IS
     'internal: inserts the options of a stream, if it has any';
@@ -814,15 +814,19 @@ COMMENT ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, t
     'event that is known; backtests and reports use them by default. See doc/features.md and doc/scale.md';
 REVOKE ALL ON FUNCTION risk_alert.watch(regclass, text, text, int, int, interval, text, text, text, text, text, text, interval) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert_internal._unwatch(stream_name text, ticket bigint) RETURNS void
+CREATE FUNCTION risk_alert_internal._unwatch(stream_name text, force bool, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    s risk_alert.stream := risk_alert_internal._begin_change(stream_name, risk_alert_internal._caller(ticket));
-    referenced regclass[] := ARRAY(SELECT r.relation FROM risk_alert.reference r WHERE r.stream_id = s.stream_id);
+    caller CONSTANT regrole := risk_alert_internal._caller(ticket);
+    s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    referenced regclass[];
     reader record;
 BEGIN
+    PERFORM risk_alert_internal._prepare_unwatch(s) WHERE force IS NOT TRUE;
+    s := risk_alert_internal._begin_change(stream_name, caller);
+    referenced := ARRAY(SELECT r.relation FROM risk_alert.reference r WHERE r.stream_id = s.stream_id);
     SELECT t.name AS stream, f.name AS feature INTO reader
       FROM risk_alert.feature f JOIN risk_alert.stream t USING (stream_id)
      WHERE f.source_id = s.stream_id ORDER BY t.name, f.name LIMIT 1;
@@ -840,11 +844,9 @@ BEGIN
     -- DROP TRIGGER needs this lock.  Take it before any row or referenced table that its holders may go on to wait for.
     IF risk_alert_internal._qualified(s.relation) IS NOT NULL AND NOT risk_alert_internal._is_citus_copy(s.relation) THEN
         EXECUTE format('LOCK TABLE ONLY %s IN ACCESS EXCLUSIVE MODE', risk_alert_internal._qualified(s.relation));
-    END IF;
-    IF EXISTS (SELECT FROM risk_alert.review r WHERE r.stream_id = s.stream_id AND r.state = 'waiting') THEN
-        RAISE WARNING 'payments of stream "%" still wait for a verdict, and will get none', s.name
-            USING DETAIL = 'Their rows stay marked for review.',
-                  HINT = 'In a new stream with review_within, they wait again if an UPDATE clears the mark and another sets it.';
+
+        -- check again, for the payments that have been held meanwhile
+        PERFORM risk_alert_internal._refuse_release(s, NULL, false) WHERE force IS NOT TRUE;
     END IF;
     PERFORM risk_alert_internal._note_successor(s.stream_id);
     DELETE FROM risk_alert.reference WHERE stream_id = s.stream_id;
@@ -871,15 +873,16 @@ BEGIN
      WHERE r.stream_id = s.stream_id AND r.version = s.version AND r.definition IS NOT NULL;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._unwatch(text, bigint) IS 'internal: see unwatch()';
+COMMENT ON FUNCTION risk_alert_internal._unwatch(text, bool, bigint) IS 'internal: see unwatch()';
 
-CREATE FUNCTION risk_alert.unwatch(stream text) RETURNS void
+CREATE FUNCTION risk_alert.unwatch(stream text, force bool DEFAULT false) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._unwatch(stream, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.unwatch(text) IS
+    RETURN risk_alert_internal._unwatch(stream, force, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.unwatch(text, bool) IS
     'drops a stream with its features, its rules and the triggers on its table, including screening triggers; its '
-    'alerts are kept';
-REVOKE ALL ON FUNCTION risk_alert.unwatch(text) FROM PUBLIC;
+    'alerts are kept. It waits until the stream''s events are scored, and fails while payments are held. With `force`, '
+    'it discards the events and releases the payments';
+REVOKE ALL ON FUNCTION risk_alert.unwatch(text, bool) FROM PUBLIC;
 
 -- Within a change of a stream.  An empty list restores the default; see src/worker/rescoring.c.
 CREATE FUNCTION risk_alert_internal._change_rescore(s risk_alert.stream, list text) RETURNS void
@@ -936,7 +939,8 @@ CREATE FUNCTION risk_alert_internal._alter_stream(stream_name text, review int, 
                                                   rescored text, scope text, distributed_by text, entity text,
                                                   amount text, label text, label_delay interval, review_within interval,
                                                   on_review_timeout text, set_later text, payload text, time_column text,
-                                                  key_columns text, parties jsonb, search_path text, ticket bigint)
+                                                  key_columns text, parties jsonb, reads_decision bool, search_path text,
+                                                  ticket bigint)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -946,7 +950,7 @@ DECLARE
     s risk_alert.stream;
 BEGIN
     IF num_nonnulls(review, deny, fold_within, rescored, scope, distributed_by, entity, amount, label, label_delay,
-                    review_within, on_review_timeout, set_later, payload, time_column, key_columns, parties) = 0 THEN
+                    review_within, on_review_timeout, set_later, payload, time_column, key_columns, parties, reads_decision) = 0 THEN
         s := risk_alert_internal._lock_stream(stream_name);
         PERFORM risk_alert_internal._check_table_exists(s);
         PERFORM risk_alert_internal._retype_stream(s.stream_id, caller);
@@ -979,8 +983,8 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._change_scope(s, scope, distributed_by);
     PERFORM risk_alert_internal._change_options(s, entity, amount, label, label_delay, search_path, caller);
-    IF num_nonnulls(review_within, on_review_timeout) > 0 THEN
-        PERFORM risk_alert_internal._change_reviews(s, review_within, on_review_timeout);
+    IF num_nonnulls(review_within, on_review_timeout, reads_decision) > 0 THEN
+        PERFORM risk_alert_internal._change_reviews(s, review_within, on_review_timeout, reads_decision);
     END IF;
     IF parties IS NOT NULL THEN
         PERFORM risk_alert_internal._change_parties(s, parties, caller);
@@ -993,10 +997,11 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._attach(s.relation);
     PERFORM risk_alert_internal._end_change(s.stream_id);
+    PERFORM risk_alert_internal._complete_stream(s, caller);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alter_stream(text, int, int, interval, text, text, text,
-    text, text, text, interval, interval, text, text, text, text, text, jsonb, text, bigint) IS 'internal: see alter_stream()';
+    text, text, text, interval, interval, text, text, text, text, text, jsonb, bool, text, bigint) IS 'internal: see alter_stream()';
 
 CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL, deny_at int DEFAULT NULL,
                                         suppress interval DEFAULT NULL, rescore text DEFAULT NULL,
@@ -1005,15 +1010,15 @@ CREATE FUNCTION risk_alert.alter_stream(stream text, review_at int DEFAULT NULL,
                                         label_delay interval DEFAULT NULL, review_within interval DEFAULT NULL,
                                         on_review_timeout text DEFAULT NULL, set_later text DEFAULT NULL,
                                         payload text DEFAULT NULL, event_time text DEFAULT NULL, key text DEFAULT NULL,
-                                        parties jsonb DEFAULT NULL)
+                                        parties jsonb DEFAULT NULL, reads_decision bool DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_stream(stream, review_at, deny_at, suppress, rescore, scope, distributed_by,
                                              entity, amount, label, label_delay, review_within, on_review_timeout,
-                                             set_later, payload, event_time, key, parties, pg_catalog.current_setting('search_path'),
-                                             risk_alert_internal._ticket());
+                                             set_later, payload, event_time, key, parties, reads_decision,
+                                             pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
 COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                            text, text, text, text, text, jsonb) IS
+                                            text, text, text, text, text, jsonb, bool) IS
     'changes the given settings of a stream; it also attaches any missing triggers. `rescore` names the columns '
     'whose UPDATE has a row scored again; an empty list restores the default, those that active rules read. The other arguments are as in '
     'watch(). An empty `distributed_by`, `entity`, `amount` or `label` clears it, as does a `label_delay` of 0. '
@@ -1022,6 +1027,8 @@ COMMENT ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text
     'columns that get their values after a row was scored, which backtests then hide from the row itself. `payload` '
     'names a jsonb column that takes the whole of an event in JSON; an empty text switches that off. A new '
     '`event_time` or `key` must have the values of the former one in the rows so far. `parties` maps the columns that say '
-    'who takes part in a payment, also those of references, to kinds, as in ''{"payer": "account", "payee": "account"}''';
+    'who takes part in a payment, also those of references, to kinds, as in ''{"payer": "account", "payee": "account"}''. '
+    '`reads_decision` says that the application reads the decisions and acts on them itself, so that reviews need no '
+    'life cycle, challenges no decision column, and sanctions checks no screen';
 REVOKE ALL ON FUNCTION risk_alert.alter_stream(text, int, int, interval, text, text, text, text, text, text, interval, interval,
-                                               text, text, text, text, text, jsonb) FROM PUBLIC;
+                                               text, text, text, text, text, jsonb, bool) FROM PUBLIC;

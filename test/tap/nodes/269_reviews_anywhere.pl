@@ -25,7 +25,7 @@ foreach my $node (@nodes)
 		SELECT watch('pay', 'at');
 		SELECT create_rule('pay', 'large', 'amount > 100', decision => 'review');
 		SELECT add_screen('pay', 'score', 'decision');
-		SELECT alter_stream('pay', review_within => '1 day');
+		SELECT alter_stream('pay', reads_decision => true, review_within => '1 day');
 		INSERT INTO pay (id, amount) VALUES (1, 500)});
 }
 $east->safe_psql('postgres', sprintf(q{SELECT add_node('%s', 'host=%s port=%d')}, $_->name, $_->host, $_->port))

@@ -44,7 +44,7 @@ RESET ROLE;
 SELECT risk_alert.watch('pay', 'at', entity => 'card');
 SELECT risk_alert.create_rule('pay', 'large', 'amount > 100', decision => 'review');
 SELECT risk_alert.add_screen('pay', decision_column => 'decision');
-SELECT risk_alert.alter_stream('pay', review_within => '1 second', on_review_timeout => 'approve')});
+SELECT risk_alert.alter_stream('pay', reads_decision => true, review_within => '1 second', on_review_timeout => 'approve')});
 
 # ---- deadlines ----
 
@@ -83,7 +83,7 @@ SELECT risk_alert.create_feature('slow', 'spent', 'card', 'sum(amount)', '1 day'
 	filter => $$risk ->> 'decision' IS DISTINCT FROM 'deny'$$);
 SELECT risk_alert.create_rule('slow', 'much', 'spent > 1000', decision => 'deny');
 SELECT risk_alert.add_screen('slow', result_column => 'risk', concurrency => 'serial', timeout => '2 s', on_failure => 'review');
-SELECT risk_alert.alter_stream('slow', review_within => '1 day');
+SELECT risk_alert.alter_stream('slow', reads_decision => true, review_within => '1 day');
 INSERT INTO slow VALUES (1, 1, 900)});
 $holder = session($node);
 $holder->query_safe('BEGIN; INSERT INTO slow VALUES (2, 1, 1)');

@@ -118,7 +118,7 @@ is($errors, '', 'the source of the console has the tables that console.pl reads'
 my %statements = slurp_file('console/api/routes.sql') =~ /^-- route: \w+ (\w+)\(.*?\)\n(.*?;)$/msg;
 my %replies;
 $node->safe_psql('postgres', q{SELECT risk_alert.create_rule('sample', 'large', 'amount > 10', reason => '{amount}'), risk_alert.create_list('blocked');
-	SELECT risk_alert.alter_stream('sample', review_within => '1 day')});
+	SELECT risk_alert.alter_stream('sample', reads_decision => true, review_within => '1 day')});
 foreach my $call (
 	[ 'decide_sample', 'decide', q{('sample', '{"id": "a", "card": 1, "amount": 11}')} ],
 	[ 'assess_sample', 'assess', q{('sample', '{"amount": 11}')} ],
