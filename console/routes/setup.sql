@@ -21,6 +21,9 @@ JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdroppe
 WHERE n.nspname = (parse_ident($1::text))[1] AND c.relname = (parse_ident($1::text))[2]
 ORDER BY a.attnum;
 
+-- route: read column_values(table_name, column_name)
+SELECT value FROM risk_alert.column_values($1::regclass, $2) value;
+
 -- route: write watch(table_name, event_time, key, name, entity, amount, label)
 SELECT risk_alert.retry_on_lock(format(
          'SELECT risk_alert.watch(%L, %L, key => %L, name => %L, entity => %L, amount => %L, label => %L)',

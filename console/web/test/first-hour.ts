@@ -36,6 +36,7 @@ await run({
     await choice('Amount').selectOption('total');
     await checkBothLooks(ada);
     await button(ada, 'Watch this table').click();
+    await ada.getByRole('link', { name: 'Go on to the rules' }).click();
     await ada.getByRole('link', { name: 'card_payments' }).click();
     assert.equal(
       sql('SELECT stream, event_time, entity, amount, owner FROM risk_alert.streams'),
@@ -150,5 +151,27 @@ await run({
                         WHERE decision = 'review'`);
 
     assert.ok(Number(perDay) >= 10 && Number(perDay) <= 30, `${perDay} a day`);
+  },
+
+  'the set-up asks what the values of a status mean, and a payment under review then cannot be paid': async () => {
+    sql(`CREATE TABLE payouts (id int PRIMARY KEY, amount numeric, status text, verdict text, at timestamptz DEFAULT now());
+         INSERT INTO payouts VALUES (1, 5, 'new'), (2, 5, 'sent'), (3, 5, 'settled'), (4, 5, 'didn''t go');
+         GRANT SELECT, TRIGGER ON payouts TO ada`);
+    await ada.goto('/setup?table=public.payouts');
+    await button(ada, 'Watch this table').click();
+    await button(ada, 'Add a life cycle').click();
+    await choice('Status column').selectOption('status');
+    await ada.getByLabel('“sent” means').selectOption('paid');
+    await ada.getByLabel('“settled” means').selectOption('paid');
+    await ada.getByLabel("“didn't go” means").selectOption('void');
+    await checkBothLooks(ada);
+    await submitDialog(ada, 'Save');
+    await button(ada, 'Change the life cycle').waitFor();
+    sql(`SELECT risk_alert.alter_screen('payouts', decision_column => 'verdict', timeout => '1 minute');
+         SELECT risk_alert.create_rule('payouts', 'large', 'amount > 100', decision => 'review')`);
+    sql("INSERT INTO payouts VALUES (5, 500, 'new')");
+    assert.throws(() => sql("UPDATE payouts SET status = 'settled' WHERE id = 5"), /waits for a verdict/);
+    sql("UPDATE payouts SET status = 'didn''t go' WHERE id = 5");
+    assert.equal(sql("SELECT state FROM risk_alert.reviews WHERE stream = 'payouts'"), 'voided');
   },
 });

@@ -18,7 +18,7 @@ SELECT risk_alert.add_screen('charges', decision_column => 'decision', on_deny =
 SELECT risk_alert.create_limit('charges', 'daily', 'card', 'amount', '1 day', 1000);
 SELECT risk_alert.create_rule('charges', 'jewels', $$shop = 'jeweller'$$, decision => 'review');
 SELECT risk_alert.create_rule('charges', 'casino', $$shop = 'casino'$$, decision => 'deny', reason => 'paid at a casino');
-SELECT risk_alert.alter_stream('charges', review_within => '4 hours');`;
+SELECT risk_alert.alter_stream('charges', reads_decision => true, review_within => '4 hours');`;
 
 let ann: Page;
 let bob: Page;

@@ -50,6 +50,8 @@ await run({
     sql(SETUP);
     ada = await logIn('ada', '/rules?stream=transfers&tab=settings');
     await button(ada, 'Change the stream').click();
+    await dialog(ada).getByText('More options').click();
+    await choose('Decisions are enforced', 'The application, which reads them');
     await choose('If nobody decides', 'Approve the payment');
     await submitDialog(ada, 'Save', { 'Payments wait': '4 hours', 'Fraud label': 'confirmed' });
     assert.equal(

@@ -17,7 +17,7 @@ GRANT SELECT ON transfers, wires, legacy TO ann, bob, ada, adam, rita;
 GRANT TRIGGER ON transfers, wires, legacy TO ada, adam;
 SELECT risk_alert.watch(t::regclass, 'at', entity => 'customer', amount => 'amount') FROM unnest('{transfers,wires,legacy}'::text[]) t;
 SELECT risk_alert.add_screen(t, decision_column => 'decision', on_failure => 'closed'),
-       risk_alert.alter_stream(t, review_within => '1 day') FROM unnest('{transfers,legacy}'::text[]) t;
+       risk_alert.alter_stream(t, reads_decision => true, review_within => '1 day') FROM unnest('{transfers,legacy}'::text[]) t;
 SELECT risk_alert.add_screen('wires', on_deny => 'skip');
 SELECT risk_alert.create_rule('transfers', 'large', 'amount > 500', points => 10);
 SELECT risk_alert.create_list('embargoed'), risk_alert.list_add('embargoed', 'AQ');`;

@@ -97,6 +97,7 @@ await run({
     assert.equal(sql('SELECT reference, table_name FROM risk_alert.stream_references'), 'seller|public.shops');
 
     await button(ada, 'Add a screen').click();
+    await choose('A denied row', 'Is stored with its decision');
     await button(dialog(), 'Save').click();
     await dialog().getByText('would neither refuse nor mark').waitFor();
     await choose('A denied row', 'Fails with an error');

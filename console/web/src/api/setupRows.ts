@@ -2,7 +2,7 @@
 
 import type { Num } from './rows';
 
-export type Kind = 'stream' | 'screen' | 'deadlines' | 'reference' | 'feature' | 'limit' | 'rule';
+export type Kind = 'stream' | 'lifecycle' | 'screen' | 'deadlines' | 'reference' | 'feature' | 'limit' | 'rule';
 export type Options = Partial<Record<string, string>>;
 
 export interface Configured {
@@ -25,6 +25,7 @@ export type Rescanned = Record<'scored' | 'raised' | 'added' | 'known', Num>;
 export interface SetupRows {
   tables: { table_name: string; owner: string; stream: string | null; missing_grants: string };
   table_columns: TableColumn;
+  column_values: { value: string };
   watch: { stream: string };
   configuration: Configured;
   try_limit: unknown;

@@ -65,6 +65,7 @@ my %special = (
 	set_up_sanctions => { stream => 'orders', upgrade => 'false', fields => { party => 'decision' }, propose => 'false' },
 	settle_review => { stream => 'orders', decision => 'deny' },
 	skip_review => { stream => 'orders', event_key => '3' },
+	column_values => { table_name => 'public.payments', column_name => 'amount' },
 	table_columns => { table_name => 'public.payments' },
 	trust_party => { value => '44' },
 	try_limit => { changes => [ { kind => 'limit', name => 'daily',
@@ -101,7 +102,7 @@ SELECT risk_alert.drain();
 CREATE TABLE orders (id int PRIMARY KEY, decision text, at timestamptz DEFAULT now());
 SELECT risk_alert.watch('orders', 'at'), risk_alert.create_rule('orders', 'each', 'id > 0', decision => 'review');
 SELECT risk_alert.add_screen('orders', decision_column => 'decision');
-SELECT risk_alert.alter_stream('orders', review_within => '1 day');
+SELECT risk_alert.alter_stream('orders', reads_decision => true, review_within => '1 day');
 SELECT risk_alert.create_limit('orders', 'few', 'id', within => '1 day', maximum => 9);
 GRANT SELECT, TRIGGER ON orders TO admin;
 INSERT INTO orders VALUES (1), (2), (3);

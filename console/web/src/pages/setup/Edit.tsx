@@ -13,6 +13,7 @@ import { ChangeDialog } from './ChangeDialog';
 import { MissingIndexes } from './notices';
 import { OptionFields } from './OptionFields';
 import { changedOptions, FIELDS, isInterval } from './options';
+import { States } from './States';
 
 interface Target {
   stream: Stream;
@@ -22,7 +23,8 @@ interface Target {
 
 type DialogProps = Target & { saved: Options | null };
 
-const describe = (kind: string, name?: string) => (name ? `${kind} ${name}` : `the ${kind}`);
+const noun = (kind: string) => (kind === 'lifecycle' ? 'life cycle' : kind);
+const describe = (kind: string, name?: string) => (name ? `${kind} ${name}` : `the ${noun(kind)}`);
 
 const hasWindow = (kind: string) => kind === 'feature' || kind === 'limit';
 
@@ -33,6 +35,7 @@ function findProblem(kind: Target['kind'], saved: Options | null, set: Options):
 
   if (vague) return `In “${vague.label}”, “m” could mean minutes or months. Write it out, as in 5 minutes or 30 days.`;
   if (saved && Object.keys(set).length === 0) return 'Change something first.';
+  if (kind === 'lifecycle' && !saved && !set.paid) return 'Say which rows are paid. No payment is held without that.';
   if (hasWindow(kind) && !saved && !set.within && !set.since && !/first_seen/i.test(set.aggregate ?? ''))
     return 'Fill in “Within”, the length of the window.';
   if (kind === 'screen' && on_deny === 'mark' && !decision_column && !result_column && !score_column)
@@ -49,14 +52,17 @@ function EditDialog({ stream, kind, name: savedName = '', saved }: DialogProps) 
   return (
     <ChangeDialog
       stream={stream.stream}
-      title={saved ? `Change ${describe(kind, name)}` : `Add a ${kind}`}
+      title={saved ? `Change ${describe(kind, name)}` : `Add a ${noun(kind)}`}
       submit="Save"
       changes={[{ kind, name: saved ? name : name.trim(), expect: saved, set }]}
       problem={findProblem(kind, saved, set)}
       done={`Saved ${describe(kind, name)}.`}
     >
       {kind === 'screen' && <MissingIndexes stream={stream} />}
-      {!saved && kind !== 'screen' && (
+      {kind === 'lifecycle' && (
+        <States table={stream.table_name} onChange={(conditions) => setEdits({ ...edits, ...conditions })} />
+      )}
+      {!saved && kind !== 'screen' && kind !== 'lifecycle' && (
         <Field label="Name" hint={kind === 'limit' ? 'As refusals will show it' : 'As rules will call it'}>
           <input required value={name} onChange={(event) => setName(event.target.value)} />
         </Field>
@@ -92,7 +98,9 @@ function DropDialog({ stream, kind, name = '', saved }: DialogProps) {
             ? `No row of ${stream.table_name} will be refused or marked any more. Alerts are still raised.`
             : kind === 'limit'
               ? 'Rows above this limit will no longer be denied.'
-              : 'This is refused while something uses it.'}
+              : kind === 'lifecycle'
+                ? 'No payment will be held any more. This is refused while payments wait or are denied.'
+                : 'This is refused while something uses it.'}
       </p>
       {isStream && (
         <Field label="Name of the stream">
@@ -123,7 +131,7 @@ export function EditButton({ action, ...target }: Target & { action: 'Add' | 'Ch
   return (
     <Button
       look={action === 'Drop' ? 'quiet' : undefined}
-      aria-label={action === 'Add' ? `Add a ${kind}` : `${action} ${describe(kind, name)}`}
+      aria-label={action === 'Add' ? `Add a ${noun(kind)}` : `${action} ${describe(kind, name)}`}
       denied={isForAnalysts ? cannotPropose(viewer) : cannotConfigure(viewer)}
       onPress={() => open().catch(toastError)}
     >

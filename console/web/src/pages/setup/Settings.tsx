@@ -1,4 +1,4 @@
-// The tab Settings: a stream's thresholds and columns, its screen and references, and the deadlines.
+// The tab Settings: a stream's thresholds and columns, its life cycle, screen and references, and the deadlines.
 
 import { useRoute } from '../../api/queries';
 import type { Stream } from '../../api/rows';
@@ -55,6 +55,33 @@ function Screen({ stream, options }: { stream: Stream; options?: Options }) {
   );
 }
 
+export function LifeCycle({ stream }: { stream: Stream }) {
+  const configuration = useRoute('configuration', { stream: stream.stream });
+  const options = configuration.data?.rows.find(({ kind }) => kind === 'lifecycle')?.options;
+  const target = { stream, kind: 'lifecycle' } as const;
+
+  return (
+    <Panel
+      title="Life cycle"
+      note="which rows are paid, void or drafts"
+      tools={options ? <ChangeOrDrop {...target} /> : <EditButton action="Add" {...target} />}
+    >
+      <Rows of={configuration}>
+        {() =>
+          options ? (
+            <Values kind="lifecycle" options={options} />
+          ) : (
+            <Empty>
+              None, so no payment can be held. With a life cycle, a row that the rules deny, or that waits for a
+              verdict, cannot become paid.
+            </Empty>
+          )
+        }
+      </Rows>
+    </Panel>
+  );
+}
+
 export function Settings({ stream }: { stream: Stream }) {
   const configuration = useRoute('configuration', { stream: stream.stream });
   const all = (kind: string) => configuration.data?.rows.filter((row) => row.kind === kind) ?? [];
@@ -84,6 +111,7 @@ export function Settings({ stream }: { stream: Stream }) {
               </Panel>
             </div>
             <div className="stack">
+              <LifeCycle stream={stream} />
               <Screen stream={stream} options={all('screen')[0]?.options} />
               <Panel title="References" tools={<EditButton action="Add" stream={stream} kind="reference" />}>
                 {all('reference').length === 0 ? (

@@ -6,16 +6,19 @@ import { Page } from '../../ui/Page';
 import { Packs } from '../rules/Packs';
 import { FirstAlerts } from './FirstAlerts';
 import { Fit } from './Fit';
+import { LifeCycle } from './Settings';
 import { Watch } from './Watch';
 
 export function SetupPage() {
   const params = useParams();
   const stream = useStream(params.stream);
-  const current = !stream ? 0 : params.step === 'alerts' ? 3 : params.step === 'fit' ? 2 : 1;
+  const current = !stream ? 0 : ({ states: 1, fit: 3, alerts: 4 }[params.step ?? ''] ?? 2);
+  const rules = url('/setup', { stream: stream?.stream });
   const alerts = url('/setup', { stream: stream?.stream, step: 'alerts' });
   const steps = [
     ['Choose a table', url('/setup', { table: stream?.table_name })],
-    ['Add rules', url('/setup', { stream: stream?.stream })],
+    ['Say what is paid', url('/setup', { stream: stream?.stream, step: 'states' })],
+    ['Add rules', rules],
     ['Fit the rules', url('/setup', { stream: stream?.stream, step: 'fit' })],
     ['Get alerts', alerts],
   ] as const;
@@ -35,10 +38,22 @@ export function SetupPage() {
       </ol>
       {!stream ? (
         <Watch />
-      ) : current === 3 ? (
+      ) : current === 4 ? (
         <FirstAlerts key={stream.stream} stream={stream} />
-      ) : current === 2 ? (
+      ) : current === 3 ? (
         <Fit key={stream.stream} stream={stream} next={alerts} />
+      ) : current === 1 ? (
+        <>
+          <LifeCycle stream={stream} />
+          <div className="row wrap">
+            <Link className="button" to={rules}>
+              Go on to the rules
+            </Link>
+            <p className="muted">
+              Without a life cycle, rules still raise their alerts. You can add one under Settings.
+            </p>
+          </div>
+        </>
       ) : (
         <>
           <p className="muted">

@@ -26,7 +26,7 @@ function Columns({ table }: { table: string }) {
     const params = { ...changedOptions({}, values), table_name: table };
     const made = await perform('watch', params, RULE_ROUTES, () => `${table} is watched.`);
 
-    navigate(url('/setup', { stream: made?.stream }));
+    navigate(url('/setup', { stream: made?.stream, step: 'states' }));
   }
 
   if (times?.length === 0) {

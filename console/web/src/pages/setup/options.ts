@@ -89,7 +89,7 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
     {
       key: 'review_within',
       label: 'Payments wait for a verdict',
-      hint: 'How long, such as 4 hours. It takes a screen that writes its decision',
+      hint: 'How long, such as 4 hours. 0 lets them pass. It takes a life cycle',
       suggest: lengths,
     },
     {
@@ -102,6 +102,27 @@ export const FIELDS: Record<Exclude<Kind, 'rule'>, OptionField[]> = {
     },
     { key: 'label_delay', label: 'Frauds are known after', rare: true, suggest: lengths },
     { key: 'rescore', label: 'Score again on an update of', rare: true, suggest: columns() },
+    {
+      key: 'reads_decision',
+      label: 'Decisions are enforced by',
+      rare: true,
+      choices: [
+        ['false', 'The database'],
+        ['true', 'The application, which reads them'],
+      ],
+    },
+  ],
+  lifecycle: [
+    { key: 'paid', label: 'Paid', hint: 'A row that waits or is denied cannot get here', type: 'sql' },
+    { key: 'void', label: 'Void', hint: 'Limits stop counting these rows', type: 'sql' },
+    { key: 'draft', label: 'Draft', hint: 'These rows are not judged yet', type: 'sql' },
+    {
+      key: 'forced',
+      label: 'Forced',
+      hint: 'These rows have happened, and are never refused',
+      type: 'sql',
+      rare: true,
+    },
   ],
   screen: [
     {
