@@ -26,7 +26,7 @@ BEGIN
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
                        risk_alert.stream_option, risk_alert.clearance, risk_alert.followed, risk_alert.review,
                        risk_alert.refused_event, risk_alert.cluster_stream, risk_alert.sanctioned_names, risk_alert.reference,
-                       risk_alert.stream_stat, risk_alert.party_action;
+                       risk_alert.stream_stat, risk_alert.party_action, risk_alert.dropped_screen;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -74,3 +74,4 @@ BEGIN
     END LOOP;
 END
 $names$;
+ALTER TABLE risk_alert.dropped_screen ADD COLUMN decision text;

@@ -20,7 +20,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('exempt: configuration and its history', 'feature: value filter since entity_sql lookup_sql;
         reference: match order_by comparison;
         model: inputs; model_file: content names; proposal: change base definition screens;
-        dropped_screen: screens; stream_option: label amount_sql parties party_kinds draft paid void forced;
+        dropped_screen: screens decision; stream_option: label amount_sql parties party_kinds draft paid void forced;
         rule: condition former_condition reason entity_sql;
         rule_set: definition; audit_entry: kind object action detail'),
     ('exempt: published sanctions lists', 'sanctioned_names: list entry name main_name kind rare_words birth_dates countries

@@ -4,7 +4,7 @@
 \pset format unaligned
 SET client_min_messages = error;
 CREATE TABLE payees (id int PRIMARY KEY, name text, frozen bool NOT NULL DEFAULT false);
-INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 30) n;
+INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 31) n;
 CREATE TABLE payouts (id int PRIMARY KEY, customer int, payee int, iban text, country text, reference text, amount numeric,
                       status text NOT NULL DEFAULT 'new', origin text, decision text, at timestamptz NOT NULL DEFAULT now());
 CREATE INDEX ON payouts (customer, at);
@@ -95,6 +95,13 @@ SELECT * FROM risk_alert.payable('payouts', '{9}');
 SELECT approve(9);
 SELECT * FROM risk_alert.payable('payouts', '{9}');
 SELECT pay(9);
+
+-- The screen keeps its column while that holds a denied row
+SELECT accept(31, 2000);
+ALTER TABLE payouts ADD result jsonb;
+SELECT FROM risk_alert.alter_screen('payouts', decision_column => '', result_column => 'result');
+ALTER TABLE payouts DROP result;
+SELECT pay(31);
 
 -- A payment is not refused for its successors, nor asked for its review again
 SELECT accept(10, 10), accept(11, 10, 10), accept(12, 10, 10);

@@ -210,11 +210,13 @@ COMMENT ON FUNCTION risk_alert_internal._end_renaming(int) IS 'internal: ends su
 -- commit.  The transaction may add another screen until then.
 CREATE TABLE risk_alert.dropped_screen (
     stream_id   int PRIMARY KEY,
-    screens     jsonb NOT NULL
+    screens     jsonb NOT NULL,
+    decision    text
 );
 COMMENT ON TABLE risk_alert.dropped_screen IS 'streams whose screens an open transaction has dropped';
 COMMENT ON COLUMN risk_alert.dropped_screen.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.dropped_screen.screens IS 'its screens before that; JSON null if changing them needs no approval';
+COMMENT ON COLUMN risk_alert.dropped_screen.decision IS 'where its rows had their decisions before that, as an expression';
 
 CREATE FUNCTION risk_alert_internal._screen_list(s risk_alert.stream) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -235,6 +237,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_list(risk_alert.stream) IS
     'internal: the arguments of a stream''s screens; "other" describes a trigger that add_screen() would not make';
 
+-- Call it before the screens are dropped
 CREATE FUNCTION risk_alert_internal._note_dropped_screen(s risk_alert.stream, screens jsonb, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -247,12 +250,13 @@ BEGIN
              WHERE risk_alert_internal._approval_required()
                AND EXISTS (SELECT FROM risk_alert.rule r WHERE r.stream_id = s.stream_id AND r.status = 'active')
                AND NOT EXISTS (SELECT FROM pg_roles u
-                                WHERE u.oid = caller AND u.rolsuper AND pg_has_role(session_user, u.oid, 'MEMBER'))), 'null'))
+                                WHERE u.oid = caller AND u.rolsuper AND pg_has_role(session_user, u.oid, 'MEMBER'))), 'null'),
+                (risk_alert_internal._denial_marks(s)).decision)
         ON CONFLICT (stream_id) DO UPDATE SET screens = excluded.screens WHERE d.screens = 'null';
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_dropped_screen(risk_alert.stream, jsonb, regrole) IS
-    'internal: after screens were dropped, has the commit check the stream; "screens" is NULL if that was approved';
+    'internal: has the commit check a stream whose screens are dropped; "screens" is NULL if that was approved';
 
 CREATE FUNCTION risk_alert_internal._check_dropped_screen() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
@@ -270,7 +274,7 @@ BEGIN
             HINT = format('SELECT risk_alert.propose_changes(%L, %L)', s.name,
                           format('SELECT risk_alert.drop_screen(%L)', s.name));
     END IF;
-    PERFORM risk_alert_internal._check_new_screen(s) WHERE risk_alert_internal._table_exists(s.relation);
+    PERFORM risk_alert_internal._check_new_screen(s, NEW.decision) WHERE risk_alert_internal._table_exists(s.relation);
     DELETE FROM risk_alert.dropped_screen d WHERE d.stream_id = NEW.stream_id;
     RETURN NULL;
 END

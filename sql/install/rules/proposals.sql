@@ -314,8 +314,8 @@ BEGIN
     SET CONSTRAINTS risk_alert.complete_rule_set DEFERRED;
     IF p.screens IS NOT NULL THEN
         PERFORM risk_alert_internal._check_access(s.relation, proposer, true);
-        PERFORM risk_alert_internal._drop_screens(s.relation);
         PERFORM risk_alert_internal._note_dropped_screen(s, NULL, proposer);
+        PERFORM risk_alert_internal._drop_screens(s.relation);
     END IF;
     PERFORM risk_alert_internal._create_screen(s, ARRAY(SELECT jsonb_array_elements_text(c -> 'arguments')))
        FROM jsonb_array_elements(p.screens -> 'after') c;

@@ -85,8 +85,8 @@ BEGIN
     IF screens = '[{"arguments": ["", "", "on_deny=error"], "other": null}]'
        AND (risk_alert_internal._need_of_screen(s)).need IS NOT NULL THEN
         PERFORM risk_alert_internal._check_access(s.relation, caller, true);
-        PERFORM risk_alert_internal._drop_screens(s.relation);
         PERFORM risk_alert_internal._note_dropped_screen(s, screens, caller);
+        PERFORM risk_alert_internal._drop_screens(s.relation);
     END IF;
 END
 $$;
@@ -167,7 +167,9 @@ COMMENT ON FUNCTION risk_alert_internal._complete_stream(risk_alert.stream, regr
 -- Refuses a change after which the payments that a stream holds now could be paid.  These are the waiting ones, and the
 -- denied rows that are neither paid nor void.  "way_out" ends the hint.  Only a "thorough" call asks the workers
 -- of Citus, or else reads the table.  It does not read shards, since the connections to them would block DROP TRIGGER.
-CREATE FUNCTION risk_alert_internal._refuse_release(s risk_alert.stream, way_out text, thorough bool DEFAULT true)
+-- "decision" is the expression for a row's decision, if that is not the one of the present screen.
+CREATE FUNCTION risk_alert_internal._refuse_release(s risk_alert.stream, way_out text, thorough bool DEFAULT true,
+                                                    decision text DEFAULT NULL)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -185,7 +187,7 @@ BEGIN
                                  '-- then call settle_review() for each', s.name), '; or ' || way_out);
     ELSIF thorough AND o.reads_decision IS NOT TRUE AND risk_alert_internal._citus_kind(s.relation) IS NULL THEN
         denied := 'FROM ' || risk_alert_internal._qualified(s.relation) || ' event WHERE ('
-                  || (risk_alert_internal._denial_marks(s)).decision || ') = ''deny'' AND (' || o.paid || ') IS FALSE'
+                  || COALESCE(decision, (risk_alert_internal._denial_marks(s)).decision) || ') = ''deny'' AND (' || o.paid || ') IS FALSE'
                   || COALESCE(' AND (' || o.void || ') IS NOT TRUE', '');
     END IF;
     IF risk_alert_internal._query_as_owner(s.relation, 'SELECT EXISTS (SELECT ' || denied || ')')::bool THEN
@@ -196,11 +198,12 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._refuse_release(risk_alert.stream, text, bool) IS
+COMMENT ON FUNCTION risk_alert_internal._refuse_release(risk_alert.stream, text, bool, text) IS
     'internal: refuses a change that would release waiting or denied payments';
 
--- Checks a stream whose screen this transaction has dropped or changed; called at commit.
-CREATE FUNCTION risk_alert_internal._check_new_screen(s risk_alert.stream) RETURNS void
+-- Checks a stream whose screen this transaction has dropped or changed; called at commit.  "old_decision" is the
+-- expression for the decisions that the former screen has written.
+CREATE FUNCTION risk_alert_internal._check_new_screen(s risk_alert.stream, old_decision text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -215,11 +218,19 @@ BEGIN
                 DETAIL = 'To replace the screen, call alter_screen(), or add the new one in the same transaction.',
                 HINT = n.removal;
         END IF;
+    ELSIF old_decision <> COALESCE((risk_alert_internal._denial_marks(s)).decision, '')
+          AND risk_alert_internal._has_lifecycle(s.stream_id) THEN
+        BEGIN
+            PERFORM risk_alert_internal._refuse_release(s, 'keep the column for the decision',
+                                                        risk_alert_internal._citus_kind(s.relation) IS NULL, old_decision);
+        EXCEPTION WHEN undefined_column THEN
+            NULL;       -- this transaction has renamed or dropped the column
+        END;
     END IF;
     PERFORM risk_alert_internal._refuse_idle_decision(s);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._check_new_screen(risk_alert.stream) IS
+COMMENT ON FUNCTION risk_alert_internal._check_new_screen(risk_alert.stream, text) IS
     'internal: refuses to commit a stream without the screen that it needs';
 
 -- Refuses to drop a stream whose payments are held, or whose events the worker does not score in time.  This comes

@@ -380,8 +380,8 @@ BEGIN
         'result_column', result_column, 'updates', updates));
 
     screens := risk_alert_internal._screen_list(s);
-    PERFORM risk_alert_internal._drop_screens(s.relation);
     PERFORM risk_alert_internal._note_dropped_screen(s, screens, caller);
+    PERFORM risk_alert_internal._drop_screens(s.relation);
     RETURN risk_alert_internal._put_screen(
         s, (SELECT jsonb_object_agg(o.key, o.value) FROM jsonb_each_text(options) o WHERE o.value <> ''), caller);
 END
@@ -419,12 +419,12 @@ BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
     PERFORM risk_alert_internal._check_access(s.relation, caller, true);
     screens := risk_alert_internal._screen_list(s);
+    PERFORM risk_alert_internal._note_dropped_screen(s, screens, caller);
     IF NOT risk_alert_internal._drop_screens(s.relation) THEN
         RAISE undefined_object USING
             MESSAGE = pg_catalog.format('stream "%s" is not screened', s.name),
             HINT = pg_catalog.format('SELECT risk_alert.add_screen(%L)', s.name);
     END IF;
-    PERFORM risk_alert_internal._note_dropped_screen(s, screens, caller);
     PERFORM risk_alert_internal._remind_of_screens(s);
 END
 $$;
