@@ -49,10 +49,11 @@ sub upgrade_from
 		'SELECT stream, processed, scored, alerts, folded FROM risk_alert.stat_streams ORDER BY stream',
 		'SELECT * FROM risk_alert.fence',
 		'SELECT * FROM risk_alert.list_epoch');
-	# (views may have more columns afterwards)
+	# (views may have more columns afterwards, and the default of alert_on_refusal has changed)
 	my %columns;
 	@columns{@kept} = split(/\n/, $node->safe_psql('bank', join('', map { "CREATE TEMPORARY VIEW v AS $_;
-	SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 'v'::regclass AND attnum > 0;
+	SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 'v'::regclass AND attnum > 0
+	   AND attname <> 'alert_on_refusal';
 	DROP VIEW v;" } @kept)));
 	my $stored = join(";\n", map { "SELECT '  as before: $_'; SELECT $columns{$_} FROM ($_) q" } @kept);
 	my @before = split(/^(?=  as before: )/m, $node->safe_psql('bank', $stored));
