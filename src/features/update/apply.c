@@ -601,6 +601,9 @@ apply_add(RaFeed *feed, int n, const RaBatchEvent *added, Purpose purpose)
 						   ra_needed_from(entity, horizon), &folding))
 			return;
 	}
+
+	/* screens that have lent the window their rows have used up the new room, so it would lack this event */
+	ra_cache_drop(instance, hash);
 }
 
 /*
