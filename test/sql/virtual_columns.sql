@@ -33,8 +33,9 @@ SELECT score, reasons FROM risk_alert.risk_assess('vc_pay', '{"id": 9, "card": 9
 -- claim: its value cannot stand in for the columns that it is computed from
 SELECT score FROM risk_alert.risk_assess('vc_pay', '{"id": 9, "card": 9, "euro": 20, "fee": 0, "at": "2020-01-02 11:00Z"}');
 
--- claim: the column cannot get another expression; a rule keeps its meaning when it goes, and what it uses can't go
+-- claim: the column cannot get another expression or type; a rule keeps its meaning when it goes, and what it uses can't go
 ALTER TABLE vc_pay ALTER euro SET EXPRESSION AS (cents / 1000.0);
+ALTER TABLE vc_pay ALTER euro TYPE numeric;
 ALTER TABLE vc_pay DROP euro;
 ALTER TABLE vc_pay RENAME cents TO pence;
 ALTER TABLE vc_pay DROP pence;
@@ -45,7 +46,7 @@ SELECT event_key, rules FROM risk_alert.alerts WHERE stream = 'vc_pay' AND event
 -- claim: one that takes the place of a column that the stream needs is reported, and in nobody's way
 SET client_min_messages = error;
 DROP TRIGGER risk_alert_capture ON vc_pay;
-ALTER TABLE vc_pay DROP at;
+ALTER TABLE vc_pay DROP at CASCADE;
 RESET client_min_messages;
 ALTER TABLE vc_pay ADD at timestamptz GENERATED ALWAYS AS (timestamptz '2020-01-02 10:00Z');
 ALTER TABLE vc_pay RENAME card TO account;

@@ -22,7 +22,6 @@
 #include "capture/stream.h"
 
 static bool may_rewrite(const AlterTableStmt *statement, List **converted);
-static void warn_of_virtual_columns(Oid relid, const List *converted);
 static List *files_of(Oid relid);
 
 void
@@ -44,7 +43,6 @@ ra_rewrites_command(RaCommand *command)
 
 	if (stream_id == 0)
 		return;
-	warn_of_virtual_columns(relid, converted);
 	if (equal(files, files_of(relid)))
 		return;
 	ra_change_log_rewritten(stream_id, converted);
@@ -73,25 +71,6 @@ may_rewrite(const AlterTableStmt *statement, List **converted)
 			cmd->subtype == AT_SetUnLogged || cmd->subtype == AT_SetAccessMethod;
 	}
 	return result;
-}
-
-/* Warn of changed virtual columns: rules and features store such a column's expression, and keep the old one */
-static void
-warn_of_virtual_columns(Oid relid, const List *converted)
-{
-	ListCell   *lc;
-
-	foreach(lc, converted)
-	{
-		const char *name = lfirst(lc);
-		HeapTuple	tuple = SearchSysCacheCopyAttName(relid, name);
-
-		if (tuple != NULL && ra_attribute_is_virtual((Form_pg_attribute) GETSTRUCT(tuple)))
-			ereport(WARNING,
-					(errmsg("rules and features keep the former definition of column \"%s\"", name),
-					 errdetail("A virtual column is replaced by its expression when they are stored."),
-					 errhint("Define those that use it again, with alter_rule() or alter_feature().")));
-	}
 }
 
 /* Return the file numbers of a table and its partitions */

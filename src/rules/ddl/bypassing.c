@@ -3,7 +3,7 @@
  *	  Refuses the changes of a schema after which rows would get past a stream's rules.
  *
  * These are a CASCADE that drops a capture trigger along with something that rules use (depend.c), a
- * new inheritance child, whose rows fire none of the parent's triggers, and a new expression for a
+ * new inheritance child, whose rows fire none of the parent's triggers, and a new expression or type for a
  * virtual column, since rules contain the expression that the column had when they were written.
  *
  * The checks raise their errors after the command, when it has checked privileges and holds its locks.
@@ -35,7 +35,7 @@ typedef struct Effects
 	bool		cascades;		/* it may drop triggers that it does not name */
 	RangeVar   *table;			/* that it creates or alters */
 	List	   *parents;		/* RangeVars of the tables that this comes to inherit from */
-	List	   *regenerated;	/* names of its columns that get another expression */
+	List	   *regenerated;	/* names of its columns that get another expression or type */
 } Effects;
 
 static Effects find_effects(const Node *stmt);
@@ -103,7 +103,7 @@ find_effects(const Node *stmt)
 		effects.cascades |= cmd->subtype == AT_DropColumn && cmd->behavior == DROP_CASCADE;
 		if (cmd->subtype == AT_AddInherit)
 			effects.parents = lappend(effects.parents, copyObjectImpl(cmd->def));
-		else if (RA_IS_SET_EXPRESSION(cmd->subtype))
+		else if (RA_IS_SET_EXPRESSION(cmd->subtype) || cmd->subtype == AT_AlterColumnType)
 			effects.regenerated = lappend(effects.regenerated, pstrdup(cmd->name));
 	}
 	return effects;
@@ -192,9 +192,9 @@ check_regenerated(const RangeVar *table, const char *column)
 		(ra_stream_by_relid(relid) != 0 || ra_reference_uses(relid) != NIL))
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("cannot change the expression of virtual column \"%s\" because risk_alert reads table \"%s\"",
+				 errmsg("cannot change virtual column \"%s\" because risk_alert reads table \"%s\"",
 						column, table->relname),
-				 errdetail("Rules, features and limits that were written with the column would keep its former expression."),
-				 errhint("In one transaction, drop the column, add it with the new expression, and write again "
+				 errdetail("Rules, features and limits that were written with the column would keep its former definition."),
+				 errhint("In one transaction, drop the column, add it with the new definition, and write again "
 						 "whatever should read it.")));
 }
