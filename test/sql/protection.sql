@@ -68,7 +68,9 @@ DROP TRIGGER risk_alert_screen ON pr;
 :show
 :remedy
 :show
+\set VERBOSITY terse
 INSERT INTO pr (card, amount) VALUES (1, 5000);
+\set VERBOSITY default
 
 -- claim: check_setup() warns of session_replication_role = replica, and its remedy works
 BEGIN;
@@ -332,7 +334,9 @@ CREATE TABLE pr (LIKE pr_archive INCLUDING ALL);
 :show
 :remedy
 :show
+\set VERBOSITY terse
 INSERT INTO pr (card, amount) VALUES (1, 5000);
+\set VERBOSITY default
 
 -- claim: rows that such a table got before the remedy are reported until they are rescanned
 ALTER TABLE pr RENAME TO pr_before;

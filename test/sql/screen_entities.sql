@@ -85,8 +85,8 @@ SELECT risk_alert.create_rule('se_parts', 'many', 'card_n > 1', points => 100);
 SELECT risk_alert.add_screen('se_parts', on_deny => 'error', concurrency => 'serial', entities => '{card}');
 ALTER TABLE se_parts RENAME card TO pan;
 ALTER TABLE se_parts DROP COLUMN pan;
-INSERT INTO se_parts VALUES (1, 1, now());
-INSERT INTO se_part (id, pan, at) VALUES (2, 1, now());
+INSERT INTO se_parts VALUES (1, 1, '2026-01-01');
+INSERT INTO se_part (id, pan, at) VALUES (2, 1, '2026-01-01');
 SELECT risk_alert.unwatch('se_parts');
 
 DELETE FROM risk_alert.refused_event WHERE stream LIKE 'se\_%';
