@@ -75,3 +75,4 @@ BEGIN
 END
 $names$;
 ALTER TABLE risk_alert.dropped_screen ADD COLUMN decision text;
+ALTER TABLE risk_alert.review ADD COLUMN claimed_revision int;

@@ -62,7 +62,7 @@ needs_review(const RaScreen *screen)
 	if (ra_worst_decision(rs, score) == RA_DENY)
 		return score->failed < 0 || !ra_is_caused_by_values(score->errcode) || !ra_approval_covers(screen);
 	for (int i = 0; i < score->nfired; i++)
-		has_hit |= ra_score_fired(rs, score, i)->hit_references != 0;
+		has_hit |= ra_rule_finds_hits(ra_score_fired(rs, score, i));
 	return has_hit && !ra_approval_covers(screen);
 }
 

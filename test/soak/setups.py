@@ -197,8 +197,12 @@ class Setup:
         payment = Payment(next(ids), self.dice.choice([next(ids), self.dice.randrange(PARTIES)]),
                           self.dice.randint(0, PARTIES), self.dice.choice([50, 300, 450, 700]))
         status = self.dice.choice(['new', 'new', 'sent']) if self.has_life_cycle else 'sent'
-        counted, stored = self.sql(f"""SELECT COALESCE(sum(amount) FILTER (WHERE decision IS DISTINCT FROM 'deny'), 0),
-                                              COALESCE(sum(amount), 0) FROM {self.table} WHERE card = {payment.card}""")[0]
+        # a life cycle counts a denied row that says it is paid, and a screen without the column does not know denials
+        counted, stored = self.sql(f"""
+            SELECT COALESCE(sum(amount) FILTER (WHERE decision IS DISTINCT FROM 'deny'
+                                                   OR ({self.has_life_cycle} AND status = 'sent')), 0),
+                   COALESCE(sum(amount), 0)
+            FROM {self.table} WHERE card = {payment.card}""")[0]
         if 'daily' in self.rules:
             payment.over_limit = counted + payment.amount > LIMIT
             payment.doubtful = self.has_lost_screen and stored + payment.amount > LIMIT

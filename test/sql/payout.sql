@@ -4,7 +4,7 @@
 \pset format unaligned
 SET client_min_messages = error;
 CREATE TABLE payees (id int PRIMARY KEY, name text, frozen bool NOT NULL DEFAULT false);
-INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 31) n;
+INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 34) n;
 CREATE TABLE payouts (id int PRIMARY KEY, customer int, payee int, iban text, country text, reference text, amount numeric,
                       status text NOT NULL DEFAULT 'new', origin text, decision text, at timestamptz NOT NULL DEFAULT now());
 CREATE INDEX ON payouts (customer, at);
@@ -102,6 +102,24 @@ ALTER TABLE payouts ADD result jsonb;
 SELECT FROM risk_alert.alter_screen('payouts', decision_column => '', result_column => 'result');
 ALTER TABLE payouts DROP result;
 SELECT pay(31);
+
+-- A rule on a list that asks for a review does so at the payout too, once
+SELECT FROM risk_alert.create_list('watched');
+SELECT FROM risk_alert.create_rule('payouts', 'watched', $$in_list('watched', iban)$$);
+SELECT accept(32, 10), risk_alert.list_add('watched', 'XX32');
+SELECT pay(32), approve(32), pay(32);
+SELECT risk_alert.list_add('watched', 'XX33'), accept(33, 10);
+SELECT approve(33), pay(33);
+
+-- An analyst approves the payment that they have claimed, and not what it has become since
+SELECT accept(34, 600);
+SELECT risk_alert.drain();
+SELECT FROM risk_alert.claim_review('payouts', '34');
+SELECT change(34, 'amount = 900');
+SELECT risk_alert.settle_review('payouts', '34', 'approve');
+SELECT pay(34);
+SELECT risk_alert.settle_review('payouts', '34', 'approve', if_revision => 1);
+SELECT pay(34);
 
 -- A payment is not refused for its successors, nor asked for its review again
 SELECT accept(10, 10), accept(11, 10, 10), accept(12, 10, 10);
@@ -204,6 +222,9 @@ UPDATE bills SET state = 'done', done_by = 'run' WHERE id IN (1, 2);
 UPDATE bills SET state = 'done', done_by = 'run'
  WHERE id::text IN (SELECT event_key FROM risk_alert.payable('bills', '{1,2,3,4,5}') WHERE payable) RETURNING id;
 
+-- A superuser can check a limit of their own whose states are an enum
+SELECT count(*) FROM risk_alert.check_limits('bills');
+
 -- A limit that reads a referenced row is checked again
 CREATE TABLE orders (id int PRIMARY KEY, customer int, total numeric);
 CREATE TABLE charges (id int PRIMARY KEY, order_id int, paid bool NOT NULL DEFAULT false, at timestamptz NOT NULL DEFAULT now());
@@ -273,7 +294,7 @@ SELECT count(risk_alert.unwatch(stream)) FROM risk_alert.streams WHERE stream IN
 DELETE FROM risk_alert.alert WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires');
 DELETE FROM risk_alert.refused_event WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires');
 DELETE FROM risk_alert.party_action WHERE stream = 'payouts' OR note = 'stolen';
-SELECT risk_alert.drop_sanctions('opensanctions'), risk_alert.drop_list('mules');
+SELECT risk_alert.drop_sanctions('opensanctions'), risk_alert.drop_list('mules'), risk_alert.drop_list('watched');
 DROP FUNCTION wire, pay, pay_at_once, accept, change, approve, try, load_names, redirect;
 DROP TYPE bill_state;
 DROP ROLE regress_payer;

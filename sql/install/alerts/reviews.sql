@@ -33,6 +33,7 @@ CREATE TABLE risk_alert.review (
     skipped_by    name[],
     skipped_at    timestamptz,
     send_at       timestamptz,
+    claimed_revision int,
     PRIMARY KEY (stream_id, event_id)
 );
 CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
@@ -66,6 +67,7 @@ COMMENT ON COLUMN risk_alert.review.claimed_at IS 'when that was';
 COMMENT ON COLUMN risk_alert.review.skipped_by IS 'the analysts who have skipped it';
 COMMENT ON COLUMN risk_alert.review.skipped_at IS 'when the last of them did';
 COMMENT ON COLUMN risk_alert.review.send_at IS 'when to write the verdict to the source of a followed table; NULL if there is nothing to write';
+COMMENT ON COLUMN risk_alert.review.claimed_revision IS 'its revision when it was taken last';
 COMMENT ON INDEX risk_alert.review_unsent IS 'finds the verdicts to write to a source';
 COMMENT ON INDEX risk_alert.review_terms IS 'finds the review of a retry';
 COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';

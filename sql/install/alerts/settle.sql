@@ -39,7 +39,7 @@ CREATE FUNCTION risk_alert_internal._take_review(r risk_alert.review, caller reg
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    UPDATE risk_alert.review t SET (claimed_by, claimed_at) = (pg_get_userbyid(caller), clock_timestamp())
+    UPDATE risk_alert.review t SET (claimed_by, claimed_at, claimed_revision) = (pg_get_userbyid(caller), clock_timestamp(), t.revision)
      WHERE (t.stream_id, t.event_id) = (r.stream_id, r.event_id);
     PERFORM risk_alert_internal._give_alert(f.a, caller, caller) FROM (
         SELECT a FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
@@ -225,6 +225,7 @@ DECLARE
     holder CONSTANT name := (SELECT risk_alert_internal._review_holder(r) FROM risk_alert.review r
                               WHERE (r.stream_id, r.event_id, r.state) = (of_stream, risk_alert_internal._event_id(key), 'waiting'));
     own_pairs text[];
+    revised int;
 BEGIN
     PERFORM risk_alert_internal._not_null('event_key,decision', key, decision), risk_alert_internal._check_length('note', remark);
     IF decision NOT IN ('approve', 'deny') THEN
@@ -237,10 +238,15 @@ BEGIN
 
     -- Refuse if the payment has changed since the analyst saw it.  This is checked only now that the review is
     -- locked: an earlier check would lock the review before the payment's row, and could deadlock with an UPDATE.
-    IF changed AND EXISTS (SELECT FROM risk_alert.review r
-                            WHERE (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key)) AND r.revision <> seen) THEN
+    -- Without a revision, an approval is for the payment as the analyst has claimed it.
+    SELECT r.revision INTO revised FROM risk_alert.review r
+     WHERE changed AND (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key))
+       AND r.revision <> COALESCE(seen, CASE WHEN decision = 'approve' AND r.claimed_by = pg_get_userbyid(caller)
+                                                  AND r.claimed_at >= r.waiting_since THEN r.claimed_revision END);
+    IF FOUND THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('event "%s" has changed since it was shown', left(key, 100)),
-            DETAIL = 'It has another amount or party now. Nothing was decided.', HINT = 'Look at it again.';
+            DETAIL = 'It has another amount or party now. Nothing was decided.',
+            HINT = format('Look at it again, and then pass if_revision => %s.', revised);
     END IF;
     SELECT e.alert_id, e.pairs INTO alert_id, own_pairs
       FROM risk_alert.review r JOIN risk_alert.alert_event e USING (stream_id, event_id, event_time, wait)
@@ -285,5 +291,6 @@ $$;
 COMMENT ON FUNCTION risk_alert.settle_review(text, text, text, text, bool, int) IS
     'approves or denies a waiting payment, and resolves its alert unless something else in it waits. An approval also '
     'clears the payment''s sanctions hits, and then needs a `note`. Returns false if the payment has that verdict '
-    'already. With `if_revision` from view reviews, it fails if the payment has changed since. See doc/reviews.md';
+    'already. It fails if the payment has changed since `if_revision` from view reviews, or for an approval without '
+    'that, since the caller has claimed it. See doc/reviews.md';
 REVOKE ALL ON FUNCTION risk_alert.settle_review(text, text, text, text, bool, int) FROM PUBLIC;

@@ -44,6 +44,7 @@ BEGIN
           FROM pg_shdepend d JOIN pg_database b ON b.oid = d.dbid AND b.datname = current_database()
          WHERE d.classid = 'pg_proc'::regclass AND d.objid = 'risk_alert_internal._rules_run_as_this_role(int)'::regprocedure
            AND d.objsubid = s.stream_id AND NOT pg_has_role(d.refobjid, caller, 'MEMBER')
+           AND d.refobjid IS DISTINCT FROM to_regrole('risk_alert_monitor')     -- see src/rules/ddl/roles.c
            AND EXISTS (SELECT FROM risk_alert_internal._expression_terms(query) t
                         WHERE t.kind IN ('call', 'cast', 'operator') AND t.qualifier <> 'risk_alert')
          LIMIT 1;

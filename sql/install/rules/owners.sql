@@ -35,7 +35,7 @@ BEGIN
       JOIN pg_database b ON b.oid IN (here.oid, other.oid) AND has_database_privilege('public', b.oid, 'CONNECT')
      WHERE here.datname = current_database()
        AND other.oid IN (SELECT d.dbid FROM pg_shdepend d
-                          WHERE d.refclassid = 'pg_authid'::regclass AND d.refobjid = to_regrole('risk_alert_admin')
+                          WHERE d.refclassid = 'pg_authid'::regclass AND d.refobjid = to_regrole('risk_alert_monitor')
                             AND d.classid = 'pg_proc'::regclass AND d.objsubid > 0);
     IF exposed.other IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING

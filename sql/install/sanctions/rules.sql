@@ -287,19 +287,16 @@ CREATE FUNCTION risk_alert_internal._warn_of_screen(stream text, relation regcla
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    -- the arguments of the table's screen, of which the second is the decision column
-    screen CONSTANT text := (SELECT encode(g.tgargs, 'escape') FROM pg_trigger g
-                              WHERE g.tgrelid = relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure LIMIT 1);
 BEGIN
-    IF NOT customers AND screen IS NULL THEN
+    IF NOT customers AND NOT EXISTS (SELECT FROM pg_trigger g
+                                      WHERE g.tgrelid = relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure) THEN
         RAISE NOTICE 'stream "%" has no screen, so a hit raises an alert but stops nothing', stream
-            USING HINT = format('SELECT risk_alert.add_screen(%L, on_deny => ''error'', on_failure => ''closed'')', stream);
+            USING HINT = format('SELECT risk_alert.add_screen(%L)', stream);
     END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._warn_of_screen(text, regclass, bool) IS
-    'internal: says so if a stream has no screen, or one that lets sanctions hits pass';
+    'internal: says so if a stream has no screen that could stop a sanctions hit';
 
 CREATE FUNCTION risk_alert_internal._create_sanctions_rules(stream text, party text, birth_date text, country text, identifier text,
                                                             free_text text, customers bool, id text, threshold float8,

@@ -9,8 +9,8 @@
  * The record is therefore neither dumped nor removed by DROP OWNED, and a restore makes it again
  * when it refreshes the stream.
  *
- * Each stream also records role risk_alert_admin in this way, which tells watch() in other databases that this one has
- * streams.
+ * Each stream also records role risk_alert_monitor in this way, which tells watch() in other databases that this one has
+ * streams.  That role cannot write rules, so it is never taken for their author.
  *
  * REASSIGN OWNED gives rules, features, models and references to the new owner, as it does other objects.
  */
@@ -47,7 +47,7 @@ void
 ra_pin_roles(int32 stream_id, const List *roles)
 {
 	Oid			function = pinning_function();
-	Oid			admin = get_role_oid("risk_alert_admin", true);
+	Oid			marker = get_role_oid("risk_alert_monitor", true);
 	Oid		   *members = palloc((list_length(roles) + 1) * sizeof(Oid));
 	int			n = 0;
 	ListCell   *lc;
@@ -56,8 +56,8 @@ ra_pin_roles(int32 stream_id, const List *roles)
 		return;
 	foreach(lc, roles)
 		members[n++] = lfirst_oid(lc);
-	if (OidIsValid(admin) && !list_member_oid(roles, admin) && OidIsValid(ra_stream_relation(stream_id)))
-		members[n++] = admin;
+	if (OidIsValid(marker) && !list_member_oid(roles, marker) && OidIsValid(ra_stream_relation(stream_id)))
+		members[n++] = marker;
 	qsort(members, n, sizeof(Oid), oid_cmp);
 	deleteSharedDependencyRecordsFor(ProcedureRelationId, function, stream_id);
 	CommandCounterIncrement();

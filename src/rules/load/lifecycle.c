@@ -148,7 +148,7 @@ link_rules(const RaLoader *loader, const Bitmapset *state)
 		if (!ra_rule_checks_payout(rule))
 			continue;
 		life->payout_columns = bms_add_members(life->payout_columns, inputs);
-		life->checks_payout |= rule->points > 0 || rule->hit_references != 0 || (rule->decides && rule->decision == RA_DENY);
+		life->checks_payout |= rule->points > 0 || ra_rule_finds_hits(rule) || (rule->decides && rule->decision == RA_DENY);
 	}
 }
 

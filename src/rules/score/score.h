@@ -113,6 +113,13 @@ ra_rule_accuses(const RaRule *rule)
 	return rule->points > 0 || (rule->decides && ra_is_alert(rule->decision));
 }
 
+/* Does a rule speak against a row because of a list?  An approval lifts it only if the analyst has seen that. */
+static inline bool
+ra_rule_finds_hits(const RaRule *rule)
+{
+	return rule->hit_references != 0 || (rule->reads_list && ra_rule_accuses(rule));
+}
+
 /* Is a rule other than a limit evaluated again when a row becomes paid?  One in the row's favour always is. */
 static inline bool
 ra_rule_checks_payout(const RaRule *rule)

@@ -367,7 +367,7 @@ find_hits(const RaScreen *screen)
 	{
 		const RaRule *rule = ra_score_fired(screen->rs, &screen->score, i);
 
-		if (rule->hit_references != 0)
+		if (ra_rule_finds_hits(rule))
 			(void) accumArrayResult(rules, CStringGetTextDatum(rule->expr.name), false, TEXTOID, CurrentMemoryContext);
 	}
 	hits.known = rules->nelems == 0 || ra_attempt(GetUserId(), find_pairs, &hits) == NULL;

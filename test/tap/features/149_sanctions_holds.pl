@@ -242,9 +242,6 @@ like(messages("SELECT approve_event('old', '$key')"), qr/has a sanctions hit for
 query("SELECT rescan('old', 'id = $key')");
 is(query("SELECT approve_event('old', '$key')"), 't', '... until an alert has shown the hit');
 
-query(q{CREATE TABLE unmarked (id int PRIMARY KEY, payee text, at timestamptz); GRANT SELECT ON unmarked TO ann;
-SELECT watch('unmarked', 'at'); SELECT add_screen('unmarked', on_failure => 'closed')});
-like(messages(q{SELECT create_sanctions_rules('unmarked', 'payee')}), qr/WARNING.*stops no hit/, 'a screen that stops nothing is warned of');
 is(query(q{SELECT identifier_forms('SWIFT: ABCDAQ2LAXXX') @> '{ABCDAQ2L}'}), 't', 'a BIC is found in a SWIFT address');
 
 query(q{CREATE TABLE people (id int PRIMARY KEY, name text, at timestamptz DEFAULT now());

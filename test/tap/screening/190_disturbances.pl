@@ -107,7 +107,7 @@ sub tear_down
 {
 	return ask(q{
 BEGIN;
-SELECT risk_alert.unwatch(stream) FROM risk_alert.streams;
+SELECT risk_alert.unwatch(stream, force => true) FROM risk_alert.streams;
 DROP SCHEMA open, review, closed CASCADE;
 SELECT risk_alert.drop_list(list) FROM risk_alert.lists;
 DROP ROLE IF EXISTS app, leaver, author;
