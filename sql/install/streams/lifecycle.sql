@@ -259,8 +259,8 @@ CREATE FUNCTION risk_alert.payable(stream text, event_keys text[])
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_payable';
 COMMENT ON FUNCTION risk_alert.payable(text, text[]) IS
     'tells for each key whether its row could become paid now, and otherwise the `decision`, limit and reason that would '
-    'stop it. The keys are taken in order, so that the rows count each other. Nothing is changed. Needs role scorer, and SELECT on the table. '
-    'See doc/your-schema.md';
+    'stop it. The keys are taken in order, so that the rows count each other. Nothing is changed. '
+    'Needs role scorer, and SELECT on the table. See doc/your-schema.md';
 REVOKE ALL ON FUNCTION risk_alert.payable(text, text[]) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.column_values(table_name regclass, column_name text) RETURNS SETOF text
