@@ -94,6 +94,7 @@ is(causes('parted'), 'missed_rows', '  but one with rows is');
 # ---- is a row stored that a rule denies? ----
 
 create_stream('passed');
+ask(q{SELECT risk_alert.alter_screen('passed', concurrency => 'committed', updates => false)});
 ask(q{INSERT INTO passed (card, amount) VALUES (1, 10), (2, 10); UPDATE passed SET amount = 900 WHERE id = 1});
 drain($node);
 ask('UPDATE passed SET amount = 5000 WHERE id = 2');

@@ -208,7 +208,7 @@ await_nodes([$node_a], 'node_b');
 set_timeout($node_a, '100s');
 my $payment = insert_payments($next, $next) =~ s/;$/ RETURNING skipped;/r;
 like(answer($payer, qq{BEGIN; SET LOCAL client_min_messages = error; $busy
-	SELECT FROM risk_alert.add_screen('payments', on_deny => 'error', skipped_column => 'skipped', timeout => '2s');
+	SELECT FROM risk_alert.add_screen('payments', on_deny => 'error', on_failure => 'open', skipped_column => 'skipped', timeout => '2s');
 	SAVEPOINT s; } . "$payment ROLLBACK TO s;" x 3 . 'ROLLBACK'), qr/^\(nodes\)\n\(nodes\)\n\(nodes\)/m,
 	'screens skip the node');
 $payer->quit;

@@ -217,7 +217,7 @@ $node->safe_psql('postgres', q{
 DROP TRIGGER screen ON payments;
 CALL pay(2000);
 CALL pay(2000);
-CREATE TRIGGER screen BEFORE INSERT ON payments FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error')});
+CREATE TRIGGER screen BEFORE INSERT ON payments FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error', 'concurrency=committed')});
 is(($node->psql('postgres', 'CALL pay(2000)'))[2], '', 'what was stored before there was a trigger counts');
 $node->safe_psql('postgres', 'TRUNCATE payments');
 is(($node->psql('postgres', 'CALL pay(2000)'))[2], '', 'what was truncated does not');

@@ -85,7 +85,7 @@ SELECT risk_alert.create_rule('$table', name, condition, points) FROM (VALUES
 	('limit', 'spent > 1120', 50), ('blocked', 'holder.blocked', 51), ('embargo', 'amount > 5 AND net.country = ''XX''', 52),
 	('guessed', 'failed >= 3', 53), ('refunds', 'refunded > 5000 AND amount > 200', 54),
 	('declines', 'declines >= 2 AND declined', 55)) r (name, condition, points);
-SELECT risk_alert.add_screen('$table', 'score')});
+SELECT risk_alert.add_screen('$table', 'score', on_deny => 'mark', concurrency => 'committed', updates => false)});
 }
 sql(q{SELECT replace(line, 'CONCURRENTLY ', '') FROM risk_alert.check_setup(), regexp_split_to_table(remediation, '\n') line
 	WHERE name = 'tuning' AND line ~ '^CREATE INDEX.*nets' \gexec});

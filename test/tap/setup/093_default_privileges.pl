@@ -55,7 +55,7 @@ same_catalog($node, 'old_taken', $plain, '  and so they do after an upgrade from
 my $may = q{
 SELECT has_table_privilege('svc', 'risk_alert.alert', 'SELECT'),
 	   has_table_privilege('risk_alert_monitor', 'risk_alert.alerts', 'SELECT'),
-	   has_function_privilege('svc', 'risk_alert.unwatch(text)', 'EXECUTE')};
+	   has_function_privilege('svc', 'risk_alert.drop_list(text, bool)', 'EXECUTE')};
 is($node->safe_psql('old_given', $may), 't|t|t', '0.1 was installed with rights given by default');
 
 # what users have done since: given, given on by somebody who had the right by default, and taken
