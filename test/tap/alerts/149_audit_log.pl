@@ -67,7 +67,7 @@ INSERT INTO case_alert SELECT n, n, '', false FROM made;
 INSERT INTO case_change (case_id, changed_by, changed_at, action) SELECT n, role, at, 'opened' FROM made;
 INSERT INTO list_entry (list_id, value, added_by, added_at) SELECT 2, n, role, at FROM made;
 SELECT replace_list('a', ARRAY(SELECT n::text FROM made));
-SELECT replace_list('a', ARRAY(SELECT n::text FROM made WHERE n % 2 = 0));
+SELECT replace_list('a', ARRAY(SELECT n::text FROM made WHERE n % 2 = 0), max_removed => 15000);
 VACUUM ANALYZE alert_change, case_file, case_alert, case_change, list_entry, list_past});
 
 # The rows and index entries of the extension's tables that a call reads

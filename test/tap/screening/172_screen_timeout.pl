@@ -54,7 +54,7 @@ $_->quit foreach ($holder, $payer);
 # With pending, a row releases its locks when it is decided, also if it has taken too long
 $node->safe_psql('postgres', q{
 SELECT risk_alert.drop_screen('payments');
-SELECT risk_alert.add_screen('payments', concurrency => 'pending', timeout => '2s');
+SELECT risk_alert.add_screen('payments', concurrency => 'pending', timeout => '2s', on_failure => 'open', updates => false);
 CREATE FUNCTION look() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
 	NEW.decision := (SELECT count(*) FROM pg_locks
@@ -70,7 +70,7 @@ $node->safe_psql('postgres', q{DROP TRIGGER z_look ON payments;
 UPDATE payments SET decision = NULL;
 SELECT risk_alert.alter_rule('payments', 'hangs', 'hangs(card) OR card = 99', points => 100);
 SELECT risk_alert.drop_screen('payments');
-SELECT risk_alert.add_screen('payments', decision_column => 'decision', timeout => '1s')});
+SELECT risk_alert.add_screen('payments', decision_column => 'decision', timeout => '1s', on_failure => 'open')});
 is($node->safe_psql('postgres', 'INSERT INTO payments VALUES (13, 99) RETURNING decision'), 'approve',
 	'a payment passes on the other rules');
 drain($node);

@@ -33,7 +33,7 @@ SELECT risk_alert.create_reference('pay', 'holder', 'card', 'holder.id = event.c
 SELECT risk_alert.create_feature('pay', 'total', 'merchant', 'sum(amount * fx.rate)', '10 days');
 SELECT risk_alert.create_feature('pay', 'gold', 'card', 'count(*)', '1 hour', filter => 'holder.gold');
 SELECT risk_alert.create_rule('pay', 'wrong', 'total <> expected OR gold < 0', 100, reason => '{total}, not {expected}');
-SELECT risk_alert.add_screen('pay', on_deny => 'error', concurrency => 'pending');
+SELECT risk_alert.add_screen('pay', updates => false);
 CREATE TRIGGER screen_update BEFORE UPDATE ON pay FOR EACH ROW WHEN (NEW.amount > OLD.amount AND NEW.expected IS NOT NULL)
 	EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=error');
 
@@ -172,7 +172,7 @@ while_stopped(sub {
 
 $node->safe_psql('postgres', "SELECT risk_alert.drop_screen('pay')");
 $other->query_safe("BEGIN; INSERT INTO fx VALUES (at($latest - 3.3), 11)");
-$node->safe_psql('postgres', "SELECT risk_alert.add_screen('pay', on_deny => 'error', concurrency => 'pending')");
+$node->safe_psql('postgres', "SELECT risk_alert.add_screen('pay', updates => false)");
 while_stopped(sub {
 	$other->query_safe('COMMIT');
 	reads($few, 'a screen follows a rate that was inserted before the screen was added');

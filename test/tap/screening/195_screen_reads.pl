@@ -161,7 +161,7 @@ CREATE INDEX marked_card ON marked (card, at);
 SELECT risk_alert.watch('marked', 'at', suppress => '0');
 SELECT risk_alert.create_feature('marked', 'spent', 'card', 'sum(amount)', '1 day');
 SELECT risk_alert.create_rule('marked', 'much', 'spent > 1000', 60);
-SELECT risk_alert.add_screen('marked', 'score')});
+SELECT risk_alert.add_screen('marked', 'score', on_deny => 'mark', concurrency => 'committed', updates => false)});
 sql(pay('marked', 'first', 1) . "; SELECT risk_alert.drain('1 min')") foreach 1 .. 2;
 
 sub alerted
@@ -221,7 +221,7 @@ SELECT risk_alert.watch('priced', 'at', suppress => '0');
 SELECT risk_alert.create_reference('priced', 'fx', 'rates', 'fx.currency = event.currency');
 SELECT risk_alert.create_feature('priced', 'spent', 'card', 'sum(amount * fx.usd)', '1 day');
 SELECT risk_alert.create_rule('priced', 'much', 'spent > 1000', 60);
-SELECT risk_alert.add_screen('priced', 'score')});
+SELECT risk_alert.add_screen('priced', 'score', on_deny => 'mark', concurrency => 'committed', updates => false)});
 my $priced = 'INSERT INTO priced (card, currency, amount) VALUES';
 sql("$priced ('first', 'USD', 1); SELECT risk_alert.drain('1 min')") foreach 1 .. 3;
 $worker = stop_worker($node);
@@ -242,7 +242,7 @@ ANALYZE nets;
 SELECT risk_alert.watch('visits', 'at');
 SELECT risk_alert.create_reference('visits', 'net', 'nets', 'event.ip BETWEEN net.low AND net.high');
 SELECT risk_alert.create_rule('visits', 'bit' || b, format('net.tag & %s <> 0', 1 << b), 1 << b) FROM generate_series(0, 5) b;
-SELECT risk_alert.add_screen('visits', 'score')});
+SELECT risk_alert.add_screen('visits', 'score', on_deny => 'mark', concurrency => 'committed', updates => false)});
 my $visit = 'INSERT INTO visits (ip) VALUES (5003)';
 my $wrong = q{WITH v AS (INSERT INTO visits (ip) SELECT generate_series(0, 400) RETURNING *)
 	SELECT count(*) FROM v WHERE score <> COALESCE((SELECT tag FROM nets WHERE ip BETWEEN low AND high ORDER BY low LIMIT 1), 0)};

@@ -136,6 +136,7 @@ stream('unscreened', q{SET ROLE author;
 SELECT risk_alert.create_limit('unscreened', 'daily', 'card', 'amount', '1 day', 'public.rate(shop)'::text, status => 'shadow');
 RESET ROLE;
 SELECT risk_alert.alter_rule('unscreened', 'daily', status => 'active');
+ALTER TABLE unscreened DISABLE TRIGGER risk_alert_screen;
 REVOKE SELECT ON shops FROM author;
 INSERT INTO unscreened (id, amount) VALUES (1, 2);
 SELECT risk_alert.drain();
