@@ -256,7 +256,8 @@ pass('a large window of a source is cached for screens');
 # An UPDATE measures a row only for the entities that read a changed column
 sql(q{SELECT risk_alert.create_feature('plain', 'n', 'ip', 'count(*)', '1 hour', filter => 'logged(''measure'', amount)');
 CREATE INDEX ON plain (ip, at);
-SELECT risk_alert.create_rule('plain', 'busy', 'n > 100', 1)});
+SELECT risk_alert.create_rule('plain', 'busy', 'n > 100', 1);
+SELECT risk_alert.alter_stream('plain', rescore => 'id')});
 settle($node);
 sql(payment('plain', 51, 10));
 cmp_ok(calls('measure'), '>', 0, 'an INSERT is measured');
@@ -264,6 +265,7 @@ sql("UPDATE plain SET declined = true WHERE id = $id");
 is(calls('measure'), 0, '  its outcome is not, for an entity that does not read it');
 sql("UPDATE plain SET amount = 11 WHERE id = $id");
 cmp_ok(calls('measure'), '>', 0, '  but a new amount is');
+sql(q{SELECT risk_alert.alter_stream('plain', rescore => '')});
 sql(q{SELECT risk_alert.drop_rule('plain', 'busy'), risk_alert.drop_feature('plain', 'n')});
 
 

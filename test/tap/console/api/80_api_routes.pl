@@ -40,8 +40,8 @@ is("@$changed{qw(status title sqlstate)} $changed->{headers}{'content-type'}", '
 
 drain($node);
 my $assessed = $shop->request('POST', '/v1/streams/payments/assessments', { card => 7, amount => 1 });
-is("$assessed->{decision} $assessed->{features}{spent} " . sql('SELECT count(*) FROM payments'), 'deny 1002 2',
-	'an assessment stores nothing');
+is("$assessed->{decision} $assessed->{features}{spent} " . sql('SELECT count(*) FROM payments'), 'approve 601 2',
+	'an assessment stores nothing, and its sum leaves out the denied payment');
 refused($shop->request('POST', '/v1/streams/payments/assessments', { card => 7, total => 1 }), '422 total',
 	'  with an unknown field');
 
