@@ -19,6 +19,7 @@
 
 #include "base/compat.h"
 #include "rules/load/config.h"
+#include "rules/score/score.h"
 #include "rules/text/scanner.h"
 #include "screen/row.h"
 
@@ -193,7 +194,7 @@ ra_screen_outcomes(Relation rel, const RaRuleSet *rs)
 
 		for (const RaRule *rule = rs->rules; is_outcome && rule < rs->rules + rs->nrules; rule++)
 			is_outcome = rule->status != RA_RULE_ACTIVE || rule->is_limit ||
-				!bms_is_member(attno, rule->columns);
+				!bms_is_member(attno, rule->columns) || !(ra_rule_denies(rs, rule) || ra_rule_holds(rs, rule));
 		if (is_outcome)
 			columns = bms_add_member(columns, get_attnum(RelationGetRelid(rel), lfirst(lc)));
 	}

@@ -46,7 +46,7 @@ extern Bitmapset *ra_screen_inputs(const TriggerData *call, const RaFeatureSet *
 /* The same without the columns that no active rule depends on */
 extern Bitmapset *ra_screen_active_inputs(const TriggerData *call, const RaRuleSet *rs);
 
-/* Return the columns of rel that are set later or make the label, and that no condition reads */
+/* Return the columns of rel that are set later or make the label, and that no rule that denies or holds names */
 extern Bitmapset *ra_screen_outcomes(Relation rel, const RaRuleSet *rs);
 
 /* Return all columns of rel that are set later, except the stream's amount */

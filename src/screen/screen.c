@@ -488,7 +488,7 @@ keeps_stricter(Row *row)
 
 /*
  * Does an update leave alone all that active rules read?  The screen's own columns do not count,
- * and neither do outcomes that only features read: recording one must not reopen the decision.
+ * and neither do outcomes that no rule stops a row for: recording one must not reopen the decision.
  */
 static bool
 changes_no_input(RaScreen *screen, const TriggerData *call)
