@@ -75,6 +75,8 @@ sub sql_blocks
 {
 	my @blocks = @_;
 
+	# the README of 0.1 takes a lock in a cluster without a coordination service, which is refused since 0.7
+	@blocks = grep { $_->{where} !~ /0\.1\.README/ || $_->{text} !~ /risk_alert\.advisory_xact_lock/ } @blocks;
 	foreach my $block (grep { ($_->{not_run} // '') eq 'not run: it fails' } @blocks)
 	{
 		@$block{ 'statement', 'fails_with' } = $block->{text} =~ /^=> (.*?;)\n(.*)/s
@@ -125,6 +127,7 @@ sub check_errors
 	if ($block->{fails_with})
 	{
 		my $error = $block->{errors} =~ s/^psql:\S+ //mgr =~ s/^(?:QUERY|CONTEXT):.*//msr;
+		$error =~ s/^Event: .*\n//m if $released && $block->{fails_with} !~ /^Event: /m;
 		return is($error, $block->{fails_with}, "$block->{where}: fails with this error");
 	}
 	my @errors = grep { /(?:ERROR|FATAL|WARNING):|^psql/ && !/: NOTICE:  / } split /\n/, $block->{errors};

@@ -23,7 +23,7 @@ SELECT risk_alert.create_feature(t, 'n', entity => 'card', aggregate => 'count(*
 SELECT risk_alert.create_rule(t, 'any', 'n > 0', points => 50, severity => 'low') FROM unnest('{payments,wires}'::text[]) t;
 SELECT risk_alert.create_rule(t, 'over_' || 10 * g, format('amount > %s', 10 * g), points => 9, severity => 'medium')
   FROM unnest('{payments,wires}'::text[]) t, generate_series(1, 5) g;
-SELECT risk_alert.add_screen('wires');
+SELECT risk_alert.add_screen('wires', on_deny => 'mark');
 CREATE TABLE reader (cursor text);
 INSERT INTO reader VALUES (NULL);
 CREATE TABLE seen (alert_id bigint, event text, event_key text, score int, decision text, severity text);});

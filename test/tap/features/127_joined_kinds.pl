@@ -33,9 +33,11 @@ SELECT risk_alert.watch('pay', 'at', review_at => 1, suppress => '0'), risk_aler
 SELECT risk_alert.create_reference('pay', 'b', 'bins', 'b.range @> event.bin', 'b.id DESC');
 SELECT risk_alert.create_reference('pay', 'area', 'areas', 'starts_with(event.phone, area.prefix)', 'length(area.prefix) DESC');
 SELECT risk_alert.create_reference('pay', 'fx', 'rates', 'fx.usd > 0', valid_from => 'since');
-SELECT risk_alert.create_feature('pay', 'everybody', '', 'sum(amount * fx.usd)', '90 minutes');
+SELECT risk_alert.create_feature('pay', 'everybody', '', 'sum(amount * fx.usd)', '90 minutes',
+	filter => $$decision IS DISTINCT FROM 'void'$$);
 SELECT risk_alert.create_feature('pay', 'third', 'lower(email)', 'lag(amount, 3)', '1 day');
-SELECT risk_alert.create_feature('pay', 'larger', 'card', 'sum((amount > event.amount)::int)', '1 day', last => 4);
+SELECT risk_alert.create_feature('pay', 'larger', 'card', 'sum((amount > event.amount)::int)', '1 day', last => 4,
+	filter => $$decision IS DISTINCT FROM 'void'$$);
 SELECT risk_alert.create_feature('pay', 'logins', 'card', 'count(*)', '1 hour', source => 'login');
 SELECT risk_alert.load_model('pay', 'dear', format => 'logistic', inputs => '{amount * fx.usd}',
 	definition => '{"features": ["usd"], "coef": {"usd": 1}, "intercept": -100.5}');
@@ -43,7 +45,7 @@ SELECT risk_alert.create_rule('pay', 'shows', 'num_nulls(b.id, area.prefix, ever
 SELECT risk_alert.create_rule('pay', 'denies', 'dear > 0.5 AND logins = 2', decision => 'deny');
 SELECT risk_alert.create_rule('pay', 'cvc', 'cvc = ''fail''', decision => 'deny');
 SELECT risk_alert.alter_stream('pay', rescore => 'cvc');
-SELECT risk_alert.add_screen('pay', decision_column => 'decision');
+SELECT risk_alert.add_screen('pay', decision_column => 'decision', updates => false);
 
 CREATE VIEW expected AS
 WITH p AS (SELECT *, amount * (SELECT usd FROM rates WHERE since <= at ORDER BY since DESC LIMIT 1) AS usd FROM pay)

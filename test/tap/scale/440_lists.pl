@@ -144,7 +144,7 @@ run($node_a, q{SELECT risk_alert.create_list('other', cluster => true); SELECT r
 is(run($node_b, "SELECT node, object $findings"), 'node_a|other', 'lists that no shared stream uses are compared too');
 
 run($node_a, q{SELECT risk_alert.publish_list('other'); SET datestyle = German; SET timezone = 'Asia/Kolkata';
-	SELECT risk_alert.list_add('other', 'x', '2100-02-01 10:00Z', cluster => true)});
+	SELECT risk_alert.list_remove('other', 'x'); SELECT risk_alert.list_add('other', 'x', '2100-02-01 10:00Z', cluster => true)});
 is(run($_, q{SELECT expires = '2100-02-01 10:00Z' FROM risk_alert.list_entries WHERE value = 'x'}), 't',
 	'the expiry on ' . $_->name . ' does not depend on DateStyle') foreach $node_a, $node_b;
 

@@ -53,7 +53,7 @@ foreach my $set (@sets)
 	load_oracle($node, $set->{answers}, $events);
 	foreach my $stream ('screened', 'plain')
 	{
-		my $trigger = $stream eq 'screened' ? q{CREATE TRIGGER screen BEFORE INSERT ON screened FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '')} : '';
+		my $trigger = $stream eq 'screened' ? q{CREATE TRIGGER screen BEFORE INSERT ON screened FOR EACH ROW EXECUTE FUNCTION risk_alert.screen('', '', 'on_deny=mark')} : '';
 
 		$node->safe_psql('postgres', qq{
 CREATE TABLE $stream ($set->{columns}, PRIMARY KEY (tx_id));

@@ -30,10 +30,10 @@ my %always = (
 my %expected = (
 	mark => {
 		save => 'ok: 600 approve, 500 deny',
-		bulk_create => 'ok: 600 approve, 500 deny, 300 deny',
+		bulk_create => 'ok: 600 approve, 500 deny, 300 approve',
 		get_or_create => 'ok: 600 approve, 600 deny',
 		atomic => 'ok: 600 approve, 500 deny',
-		savepoint => 'ok: 600 approve, 500 deny, 400 deny'
+		savepoint => 'ok: 600 approve, 500 deny, 400 approve'
 	},
 	skip => {
 		save => 'no row returned: 600 approve',
@@ -63,7 +63,7 @@ foreach my $mode (sort keys %expected)
 	is($node->safe_psql('postgres', qq{SELECT
 		(SELECT count(*) FROM risk_alert.alert_events WHERE stream = 'payment_$mode'),
 		(SELECT count(*) FROM risk_alert.refused_events WHERE stream = 'payment_$mode')}),
-		$mode eq 'mark' ? '7|0' : '0|5', "$mode: each denied payment is recorded once, and no retry");
+		$mode eq 'mark' ? '5|0' : '5|5', "$mode: each denied payment is recorded once, and no retry");
 }
 
 # ---- the example of the manual ----

@@ -21,8 +21,8 @@ INSERT INTO pay SELECT g, 7, 500, now() - interval '1 hour' FROM generate_series
 SELECT risk_alert.drain();
 SELECT risk_alert.list_add('blocked', '7');
 SELECT risk_alert.create_feature('pay', 'spent', 'card', 'sum(amount)', '1 day');
-SELECT risk_alert.create_rule('pay', 'limit', 'spent > 1000', points => 100);
-SELECT risk_alert.create_rule('pay', 'blocked', $$in_list('blocked', card)$$, points => 1);
+SELECT risk_alert.create_rule('pay', 'limit', 'spent > 1000', points => 100, alert_on_refusal => false);
+SELECT risk_alert.create_rule('pay', 'blocked', $$in_list('blocked', card)$$, points => 1, alert_on_refusal => false);
 SELECT risk_alert.create_rule('pay', 'named', $$name_score(card::text, 'x') > 0.9$$, points => 1);
 SELECT risk_alert.add_screen('pay', on_deny => 'skip')});
 
