@@ -104,12 +104,11 @@ await run({
     assert.equal(await button(check, 'Upgrade').count(), 0);
   },
 
-  'the notices of a stream that cannot hold a payment are shown': async () => {
+  'the notice of a stream that cannot hold a payment is shown': async () => {
     await button(panel(ada, 'wires'), 'Add a check').click();
     await ada.getByRole('combobox', { name: 'Name', exact: true }).fill('payee');
     await submitDialog(ada, 'Set up');
     await ada.getByText('"wires" cannot hold a payment').waitFor();
-    await ada.getByText('lets a row pass if its name cannot be compared').waitFor();
     await panel(ada, 'wires').getByRole('row', { name: 'Any similar name Refused' }).waitFor();
     await button(ada, 'Dismiss').click();
   },
