@@ -98,6 +98,10 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */
 	transition->forced |= ra_replicated_is_settled();
+
+	/* without declared parties, nothing has kept the payee of a paid row from changing */
+	if (transition->from == RA_PAID && transition->to == RA_OPEN && screen->rs->lifecycle.details != NIL)
+		transition->new_terms = true;
 	if (screen->rs != NULL)
 		ra_set_event_time(screen, rows);
 

@@ -4,7 +4,7 @@
 \pset format unaligned
 SET client_min_messages = error;
 CREATE TABLE payees (id int PRIMARY KEY, name text, frozen bool NOT NULL DEFAULT false);
-INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 34) n;
+INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 36) n;
 CREATE TABLE payouts (id int PRIMARY KEY, customer int, payee int, iban text, country text, reference text, amount numeric,
                       status text NOT NULL DEFAULT 'new', origin text, decision text, at timestamptz NOT NULL DEFAULT now());
 CREATE INDEX ON payouts (customer, at);
@@ -117,9 +117,17 @@ SELECT risk_alert.drain();
 SELECT FROM risk_alert.claim_review('payouts', '34');
 SELECT change(34, 'amount = 900');
 SELECT risk_alert.settle_review('payouts', '34', 'approve');
+SELECT change(34, $$status = 'failed'$$), change(34, $$status = 'new'$$);
+SELECT approve(34);
 SELECT pay(34);
-SELECT risk_alert.settle_review('payouts', '34', 'approve', if_revision => 1);
-SELECT pay(34);
+SELECT FROM risk_alert.claim_review('payouts', '34');
+SELECT approve(34), pay(34);
+
+-- The denial of a payout does not lapse, even if its reason has ended
+SELECT accept(35, 10), risk_alert.list_add('watched', 'XX35');
+SELECT pay(35), risk_alert.drain(), risk_alert.deny_event('payouts', '35');
+UPDATE risk_alert.review SET in_force_until = now() - interval '1 hour' WHERE event_key = '35';
+SELECT risk_alert.list_remove('watched', 'XX35'), pay(35);
 
 -- A payment is not refused for its successors, nor asked for its review again
 SELECT accept(10, 10), accept(11, 10, 10), accept(12, 10, 10);
@@ -162,6 +170,7 @@ SELECT pay_at_once('rent'), approve(19);
 SELECT pay_at_once(NULL), risk_alert.drain(), approve(19);
 SELECT pay_at_once('filled in', 'web');
 SELECT accept(29, 800), approve(29), pay(29), change(29, $$status = 'new', iban = 'XX98'$$), pay(29);
+SELECT accept(36, 800), approve(36), pay(36), change(36, 'iban = NULL'), change(36, $$status = 'new', iban = 'XX98'$$), pay(36);
 SELECT accept(20, 800), approve(20), change(20, $$iban = 'XX99'$$), pay(20);
 SELECT state, revision FROM risk_alert.reviews WHERE (stream, event_key) = ('payouts', '20');
 SELECT risk_alert.alter_stream('payouts', parties => '{"customer": "customer", "iban": "account"}');

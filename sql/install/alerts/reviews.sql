@@ -67,7 +67,7 @@ COMMENT ON COLUMN risk_alert.review.claimed_at IS 'when that was';
 COMMENT ON COLUMN risk_alert.review.skipped_by IS 'the analysts who have skipped it';
 COMMENT ON COLUMN risk_alert.review.skipped_at IS 'when the last of them did';
 COMMENT ON COLUMN risk_alert.review.send_at IS 'when to write the verdict to the source of a followed table; NULL if there is nothing to write';
-COMMENT ON COLUMN risk_alert.review.claimed_revision IS 'its revision when it was taken last';
+COMMENT ON COLUMN risk_alert.review.claimed_revision IS 'its revision when it was taken last; NULL after an analyst''s verdict';
 COMMENT ON INDEX risk_alert.review_unsent IS 'finds the verdicts to write to a source';
 COMMENT ON INDEX risk_alert.review_terms IS 'finds the review of a retry';
 COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';
@@ -647,8 +647,12 @@ BEGIN
             NULL;       -- _end_review() reports that no such payment waits
         END;
     END IF;
-    RETURN risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark,
-                                           pg_get_userbyid(caller));
+    IF NOT risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark,
+                                           pg_get_userbyid(caller)) THEN
+        RETURN false;
+    END IF;
+    PERFORM risk_alert_internal._check_revision(stream_name, key, NULL, caller);
+    RETURN true;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._decide_review(text, text, text, text, bigint) IS

@@ -211,6 +211,31 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._resolve_settled(bigint, text, regrole) IS 'internal: resolves an alert by the verdicts on its payments';
 
+-- Refuses a verdict that has just been given if the payment has changed since the analyst saw it.  That is revision "seen"
+-- or else, for an approval, the one that the analyst has claimed.  Checking before the verdict would lock the review
+-- before the payment's row, and could deadlock with an UPDATE.
+CREATE FUNCTION risk_alert_internal._check_revision(stream_name text, key text, seen int, caller regrole) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    r CONSTANT risk_alert.review := (
+        SELECT t FROM risk_alert.review t
+         WHERE (t.stream_id, t.event_id) = ((risk_alert_internal._find_stream(stream_name)).stream_id, risk_alert_internal._event_id(key)));
+BEGIN
+    IF r.revision <> COALESCE(seen, CASE WHEN (r.state, r.claimed_by) = ('approved', pg_get_userbyid(caller)) THEN r.claimed_revision END) THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = format('event "%s" has changed since it was shown', left(key, 100)),
+            DETAIL = 'It has another amount or party now. Nothing was decided.',
+            HINT = CASE WHEN seen IS NOT NULL THEN 'Look at it again.'
+                        ELSE format('SELECT risk_alert.claim_review(%L, %L) -- and look at it again', stream_name, key) END;
+    END IF;
+    UPDATE risk_alert.review t SET claimed_revision = NULL
+     WHERE (t.stream_id, t.event_id) = (r.stream_id, r.event_id) AND t.claimed_revision IS NOT NULL;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._check_revision(text, text, int, regrole) IS
+    'internal: refuses a verdict on a payment that has changed since the analyst saw it';
+
 -- Gives a waiting payment its verdict.  Returns whether the verdict is new, the payment's alert, and the numbers of
 -- the hits that the caller must clear.
 CREATE FUNCTION risk_alert_internal._settle_review(stream_name text, key text, decision text, remark text, take_over bool, seen int,
@@ -225,7 +250,6 @@ DECLARE
     holder CONSTANT name := (SELECT risk_alert_internal._review_holder(r) FROM risk_alert.review r
                               WHERE (r.stream_id, r.event_id, r.state) = (of_stream, risk_alert_internal._event_id(key), 'waiting'));
     own_pairs text[];
-    revised int;
 BEGIN
     PERFORM risk_alert_internal._not_null('event_key,decision', key, decision), risk_alert_internal._check_length('note', remark);
     IF decision NOT IN ('approve', 'deny') THEN
@@ -235,19 +259,7 @@ BEGIN
             HINT = format('SELECT risk_alert.settle_review(%L, %L, %L, take_over => true)', stream_name, key, decision);
     END IF;
     changed := risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark, pg_get_userbyid(caller));
-
-    -- Refuse if the payment has changed since the analyst saw it.  This is checked only now that the review is
-    -- locked: an earlier check would lock the review before the payment's row, and could deadlock with an UPDATE.
-    -- Without a revision, an approval is for the payment as the analyst has claimed it.
-    SELECT r.revision INTO revised FROM risk_alert.review r
-     WHERE changed AND (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key))
-       AND r.revision <> COALESCE(seen, CASE WHEN decision = 'approve' AND r.claimed_by = pg_get_userbyid(caller)
-                                                  AND r.claimed_at >= r.waiting_since THEN r.claimed_revision END);
-    IF FOUND THEN
-        RAISE object_not_in_prerequisite_state USING MESSAGE = format('event "%s" has changed since it was shown', left(key, 100)),
-            DETAIL = 'It has another amount or party now. Nothing was decided.',
-            HINT = format('Look at it again, and then pass if_revision => %s.', revised);
-    END IF;
+    PERFORM risk_alert_internal._check_revision(stream_name, key, seen, caller) WHERE changed;
     SELECT e.alert_id, e.pairs INTO alert_id, own_pairs
       FROM risk_alert.review r JOIN risk_alert.alert_event e USING (stream_id, event_id, event_time, wait)
      WHERE (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key));

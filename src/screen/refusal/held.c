@@ -62,8 +62,8 @@ static Datum terms_of(const RaScreen *screen, RaTermsKind kind);
 static RaTermsKind terms_kind(const RaScreen *screen);
 static char *stored_key(const RaScreen *screen);
 static char *find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms);
-static char *find_by_key(int32 stream_id, char **key);
-static HeapTuple next_in_force(Relation rel, SysScanDesc scan, int32 stream_id);
+static char *find_by_key(const RaScreen *screen, char **key);
+static HeapTuple next_in_force(Relation rel, SysScanDesc scan, int32 stream_id, const RaRow *open);
 static char *read_review(Relation rel, HeapTuple tuple, char **key);
 static Datum column_value(HeapTuple tuple, TupleDesc desc, const char *name);
 static char *find_elsewhere(RaScreen *screen, char **node, char **key, Datum *terms);
@@ -127,7 +127,7 @@ ra_held_apply_review(RaScreen *screen)
 
 	/* the updated row's own review comes first; if it is an approval, the terms must still match */
 	if (key != NULL)
-		state = find_by_key(screen->stream_id, &key);
+		state = find_by_key(screen, &key);
 	if (screen->question.at_payout && screen->decision == RA_APPROVE && (state == NULL || strcmp(state, "approved") == 0))
 		return;
 	if (state != NULL && strcmp(state, "approved") == 0)
@@ -199,7 +199,7 @@ find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
 	ScanKeyInit(&range[1], attno, BTLessEqualStrategyNumber, F_BYTEALE,
 				PointerGetDatum(cstring_to_text_with_len(highest, sizeof(highest))));
 	scan = systable_beginscan(rel, ra_extension_relid("review_terms"), true, SnapshotSelf, 2, range);
-	while ((tuple = next_in_force(rel, scan, screen->stream_id)) != NULL)
+	while ((tuple = next_in_force(rel, scan, screen->stream_id, NULL)) != NULL)
 	{
 		Datum		its_terms = PointerGetDatum(DatumGetByteaPCopy(column_value(tuple, rel->rd_att, "terms")));
 		char	   *its_key;
@@ -260,8 +260,9 @@ find_elsewhere(RaScreen *screen, char **node, char **key, Datum *terms)
 
 /* Return the state of the review of a held attempt with this key, or NULL if none is in force */
 static char *
-find_by_key(int32 stream_id, char **key)
+find_by_key(const RaScreen *screen, char **key)
 {
+	int32		stream_id = screen->stream_id;
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
 	AttrNumber	id = (AttrNumber) SPI_fnumber(rel->rd_att, "event_id");
 	ScanKeyData keys[2];
@@ -275,7 +276,7 @@ find_by_key(int32 stream_id, char **key)
 				DirectFunctionCall1(ra_event_id_fn, CStringGetTextDatum(*key)));
 	keys[1].sk_collation = TupleDescAttr(rel->rd_att, id - 1)->attcollation;
 	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys);
-	tuple = next_in_force(rel, scan, stream_id);
+	tuple = next_in_force(rel, scan, stream_id, screen->transition.action == RA_PAY ? &screen->old_row : NULL);
 	state = tuple != NULL ? read_review(rel, tuple, key) : NULL;
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
@@ -284,19 +285,24 @@ find_by_key(int32 stream_id, char **key)
 
 /*
  * Return the scan's next review of a held attempt that is in force, or NULL.  With SnapshotSelf, the scan sees the latest
- * commits at any isolation level, and takes no predicate locks.
+ * commits at any isolation level, and takes no predicate locks.  If "open" is a row that is being paid, the denial of its
+ * payout stays in force.  The event time tells that from the denial of an earlier attempt with the same key.
  */
 static HeapTuple
-next_in_force(Relation rel, SysScanDesc scan, int32 stream_id)
+next_in_force(Relation rel, SysScanDesc scan, int32 stream_id, const RaRow *open)
 {
 	TupleDesc	desc = RelationGetDescr(rel);
 	HeapTuple	tuple;
 
 	while ((tuple = systable_getnext(scan)) != NULL)
 	{
-		if (DatumGetInt32(column_value(tuple, desc, "stream_id")) == stream_id &&
-			!heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc) &&
-			DatumGetTimestampTz(column_value(tuple, desc, "in_force_until")) >= GetCurrentTimestamp())
+		if (DatumGetInt32(column_value(tuple, desc, "stream_id")) != stream_id ||
+			heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc))
+			continue;
+		if (DatumGetTimestampTz(column_value(tuple, desc, "in_force_until")) >= GetCurrentTimestamp())
+			break;
+		if (open != NULL && open->timed && DatumGetTimestampTz(column_value(tuple, desc, "event_time")) == open->time &&
+			strcmp(TextDatumGetCString(column_value(tuple, desc, "state")), "denied") == 0)
 			break;
 	}
 	return tuple;
