@@ -129,14 +129,14 @@ static char *
 value_text(Form_pg_attribute att, Datum value)
 {
 	Oid			output;
-	bool		varlena;
+	bool		is_varlena;
 	char	   *text;
 	int			level;
 
 	if (getBaseType(att->atttypid) == NUMERICOID)
 		return numeric_normalize(DatumGetNumeric(value));
 	level = ra_settings_enter();
-	getTypeOutputInfo(att->atttypid, &output, &varlena);
+	getTypeOutputInfo(att->atttypid, &output, &is_varlena);
 	text = OidOutputFunctionCall(output, value);
 	ra_settings_leave(level);
 	return text;

@@ -150,7 +150,7 @@ add_constants(Node *node, void *texts)
 	bool	   *nulls = &(bool) {false};
 	int			n = 1;
 	Oid			output;
-	bool		varlena;
+	bool		is_varlena;
 
 	if (node == NULL || !IsA(node, Const))
 		return expression_tree_walker(node, add_constants, texts);
@@ -167,7 +167,7 @@ add_constants(Node *node, void *texts)
 		get_typlenbyvalalign(type, &len, &byval, &align);
 		deconstruct_array(DatumGetArrayTypeP(constant->constvalue), type, len, byval, align, &values, &nulls, &n);
 	}
-	getTypeOutputInfo(OidIsValid(type) ? type : constant->consttype, &output, &varlena);
+	getTypeOutputInfo(OidIsValid(type) ? type : constant->consttype, &output, &is_varlena);
 	for (int i = 0; i < n; i++)
 		*(List **) texts = lappend(*(List **) texts, nulls[i] ? NULL : OidOutputFunctionCall(output, values[i]));
 	return false;
