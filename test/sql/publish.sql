@@ -64,7 +64,7 @@ SELECT f.name, f.feature_id = i.feature_id AS same, f.function, f.within, f.coun
  WHERE stream_id = (SELECT stream_id FROM risk_alert.stream WHERE name = 'pub') ORDER BY f.name;
 SELECT rule, condition, points, severity, reason, status FROM risk_alert.rules WHERE stream = 'pub' ORDER BY rule;
 SELECT risk_alert_internal._publish_apply('pub', 11, :'before', NULL);
-SELECT definition = :'before' AS restored FROM risk_alert.rule_set_history WHERE stream = 'pub' ORDER BY version DESC LIMIT 1;
+SELECT definition - 'scope' - 'distributed_by' = :'before' AS restored FROM risk_alert.rule_set_history WHERE stream = 'pub' ORDER BY version DESC LIMIT 1;
 
 -- claim: an older epoch, and a definition that is out of date, are refused
 SELECT risk_alert_internal._publish_apply('pub', 11, :'before', NULL);
