@@ -63,7 +63,7 @@
 #define MORE_AFTER_MIN_MS 2
 #define MORE_AFTER_MAX_MS 50
 
-#define NS_PER_MS UINT64CONST(1000000)
+#define NANOS_PER_MS UINT64CONST(1000000)
 
 typedef struct Attempt
 {
@@ -160,14 +160,14 @@ paxos_missing(int timeout)
 	if (ra_majority_known(FRESH_MS, &missing_since))
 		return NULL;
 	if (missing_since != 0)
-		timeout -= (int) Min((ra_boottime() - missing_since) / NS_PER_MS, (uint64) timeout);
+		timeout -= (int) Min((ra_boottime() - missing_since) / NANOS_PER_MS, (uint64) timeout);
 	timeout = Max(timeout, BACK_MS);
 	if (asked_before)
 	{
 		a = ahead;
 		ahead_number = 0;
 		a.began = ra_boottime();
-		a.until = a.began + (uint64) timeout * NS_PER_MS;
+		a.until = a.began + (uint64) timeout * NANOS_PER_MS;
 	}
 	else if (!begin(&a, "", RA_PAXOS_NONE, timeout, &reason))
 		return reason;
@@ -224,7 +224,7 @@ paxos_look_ahead(void)
 static bool
 looking_ahead(void)
 {
-	return ahead_number == begun && begun > 0 && ra_boottime() - ahead.began < FRESH_MS * NS_PER_MS;
+	return ahead_number == begun && begun > 0 && ra_boottime() - ahead.began < FRESH_MS * NANOS_PER_MS;
 }
 
 static RaRuling
@@ -253,7 +253,7 @@ paxos_forget(const char *gid)
 		return;
 	note_forgotten(gid);
 	if (telling.sql == NULL && nforgotten < FORGET_AT_ONCE &&
-		ra_boottime() - forgotten_at < FORGET_AFTER_MS * NS_PER_MS)
+		ra_boottime() - forgotten_at < FORGET_AFTER_MS * NANOS_PER_MS)
 		return;
 
 	/* who is about to answer something can't be told now */
@@ -290,7 +290,7 @@ static void
 paxos_forget_all(List *gids, int timeout)
 {
 	RaLinkRequest message;
-	uint64		until = ra_boottime() + (uint64) timeout * NS_PER_MS;
+	uint64		until = ra_boottime() + (uint64) timeout * NANOS_PER_MS;
 	PGresult   *result;
 	char	   *reason;
 	ListCell   *lc;
@@ -447,7 +447,7 @@ begin(Attempt *a, const char *gid, RaPaxosValue wish, int timeout, char **reason
 	a->n = ra_acceptors(&a->names, &a->identity, reason);
 	if (a->n < 0)
 		return false;
-	a->until = ra_boottime() + (uint64) Max(0, Min(timeout, MAX_TIMEOUT_MS)) * NS_PER_MS;
+	a->until = ra_boottime() + (uint64) Max(0, Min(timeout, MAX_TIMEOUT_MS)) * NANOS_PER_MS;
 	if (asked == NULL || strcmp(asked, a->identity) != 0)
 	{
 		char	   *copy = MemoryContextStrdup(TopMemoryContext, a->identity);
@@ -478,7 +478,7 @@ static RaPaxosStep
 wait_for_answers(Attempt *a)
 {
 	double		patience = Max(MORE_AFTER_MIN_MS, Min(MORE_AFTER_TIMES * usual, MORE_AFTER_MAX_MS));
-	uint64		more_at = a->began + (uint64) (patience * NS_PER_MS);
+	uint64		more_at = a->began + (uint64) (patience * NANOS_PER_MS);
 
 	for (;;)
 	{
@@ -510,7 +510,7 @@ wait_for_answers(Attempt *a)
 		{
 			/* of what commits wait for: mere questions are answered sooner */
 			if (step == RA_PAXOS_DONE && a->request.kind == RA_PAXOS_ACCEPT)
-				usual += ((double) (ra_boottime() - a->began) / NS_PER_MS - usual) / 8;
+				usual += ((double) (ra_boottime() - a->began) / NANOS_PER_MS - usual) / 8;
 			return step;
 		}
 	}
@@ -611,7 +611,7 @@ static void
 pause_before(Attempt *a, int turn)
 {
 	uint64		now = ra_boottime();
-	uint64		most = Min(PAUSE_MAX_MS, PAUSE_FIRST_MS << Min(turn, 10)) * NS_PER_MS;
+	uint64		most = Min(PAUSE_MAX_MS, PAUSE_FIRST_MS << Min(turn, 10)) * NANOS_PER_MS;
 	uint64		end = now + most / 4 +
 		(uint64) (pg_prng_double(&pg_global_prng_state) * (double) most * 3 / 4);
 
@@ -621,7 +621,7 @@ pause_before(Attempt *a, int turn)
 		static uint32 wait_event = 0;
 
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 (long) ((end - now) / NS_PER_MS + 1), ra_wait_event(&wait_event, "RiskAlertAcceptors"));
+						 (long) ((end - now) / NANOS_PER_MS + 1), ra_wait_event(&wait_event, "RiskAlertAcceptors"));
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 		now = ra_boottime();
