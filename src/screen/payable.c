@@ -296,10 +296,11 @@ try_combination(void *arg)
 static void
 describe_refusal(const ErrorData *error, char **answer)
 {
-	char	   *last_line = strstr(error->detail, "\nEvent: ");
+	char	   *detail = error->detail != NULL ? error->detail : error->message;
+	char	   *last_line = strstr(detail, "\nEvent: ");
 
 	answer[OUT_DECISION] = error->sqlerrcode == RA_ERRCODE_HELD ? "review" : "deny";
 	answer[OUT_LIMIT] = error->constraint_name;
-	answer[OUT_REASON] = last_line != NULL ? pnstrdup(error->detail, last_line - error->detail) :
-		strncmp(error->detail, "Event: ", strlen("Event: ")) == 0 ? "It waits for a verdict." : error->detail;
+	answer[OUT_REASON] = last_line != NULL ? pnstrdup(detail, last_line - detail) :
+		strncmp(detail, "Event: ", strlen("Event: ")) == 0 ? "It waits for a verdict." : detail;
 }
