@@ -54,7 +54,7 @@ needs_review(const RaScreen *screen)
 
 	for (int r = -1; (r = bms_next_member(score->unknown, r)) >= 0;)
 	{
-		if (rs->rules[r].hit_references != 0)
+		if (ra_rule_finds_hits(&rs->rules[r]))
 			return true;
 	}
 

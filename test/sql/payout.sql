@@ -4,7 +4,7 @@
 \pset format unaligned
 SET client_min_messages = error;
 CREATE TABLE payees (id int PRIMARY KEY, name text, frozen bool NOT NULL DEFAULT false);
-INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 36) n;
+INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 37) n;
 CREATE TABLE payouts (id int PRIMARY KEY, customer int, payee int, iban text, country text, reference text, amount numeric,
                       status text NOT NULL DEFAULT 'new', origin text, decision text, at timestamptz NOT NULL DEFAULT now());
 CREATE INDEX ON payouts (customer, at);
@@ -110,6 +110,13 @@ SELECT accept(32, 10), risk_alert.list_add('watched', 'XX32');
 SELECT pay(32), approve(32), pay(32);
 SELECT risk_alert.list_add('watched', 'XX33'), accept(33, 10);
 SELECT approve(33), pay(33);
+
+-- So does one that cannot be evaluated at the payout
+SELECT FROM risk_alert.create_rule('payouts', 'fragile', $$in_list('watched', (1 / (p.name <> 'Broken')::int)::text)$$);
+SELECT accept(37, 10);
+UPDATE payees SET name = 'Broken' WHERE id = 37;
+SELECT pay(37), approve(37), pay(37);
+SELECT FROM risk_alert.drop_rule('payouts', 'fragile');
 
 -- An analyst approves the payment that they have claimed, and not what it has become since
 SELECT accept(34, 600);
