@@ -1,17 +1,20 @@
 /*
  * details.c
- *	  What an approval covers in a stream that does not declare its parties.
+ *	  What an approval covers besides a payment's terms.
  *
- * In such a stream, any column could name the payee.  So an approval covers the *details* of a payment besides its
- * terms: the columns in RaLifecycle.details that had a value.  A column that is filled in later, such as the provider's
- * reference, does not matter.  Details are read from the row itself, since rules need not read them.
+ * In a stream that does not declare its parties, any column could name the payee.  So an approval
+ * covers the *details* of a payment: the columns in RaLifecycle.details that had a value.  A column
+ * that is filled in later, such as the provider's reference, does not matter.  Details are read
+ * from the row itself, since rules need not read them.  A stored row is judged again if one changes.
  *
- * A stored row is judged again if a detail changes.  The review of a payment that was not stored has a digest of each
- * detail behind the digest of the terms: four bytes for the column's name, and eight for its value.
+ * A review has a digest of each detail behind the digest of the terms: four bytes for the column's
+ * name, and eight for its value.  A list test that was true (rules/load/list_tests.c) has an item
+ * of the same size there.
  */
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
+#include "executor/executor.h"
 #include "executor/spi.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
@@ -26,8 +29,21 @@
 
 #define NAME_SIZE 4
 
-static bool has_changed(const RaScreen *screen, int attno);
-static int	detail_attno(const RaScreen *screen, const char *name);
+/* The argument of run_list_test() */
+typedef struct ListTest
+{
+	const RaScreen *screen;
+	RaRule	   *rule;
+	ExprState  *test;
+	bool		is_true;
+} ListTest;
+
+static bool has_changed(const RaScreen *screen, const RaDetail *detail, int attno);
+static int	detail_attno(const RaScreen *screen, const RaDetail *detail);
+static bool is_blank(const RaDetail *detail, TupleTableSlot *row, int attno);
+static bool has_item(const bytea *terms, const char *item);
+static List *true_list_tests(const RaScreen *screen, RaRule *rule);
+static void run_list_test(void *arg);
 static char *value_text(Form_pg_attribute att, Datum value);
 static const char *name_digest(const char *name);
 static const char *digest_of(const StringInfoData *text);
@@ -35,23 +51,22 @@ static const char *digest_of(const StringInfoData *text);
 const char *
 ra_changed_detail(const RaScreen *screen)
 {
-	const RaLifecycle *life = &screen->rs->lifecycle;
 	ListCell   *lc;
 
-	/* without such rules, there is nothing that an approval could have lifted */
-	foreach(lc, life->rule_columns != NULL || life->checks_payout ? life->details : NIL)
+	foreach(lc, screen->rs->lifecycle.details)
 	{
-		int			attno = SPI_fnumber(RelationGetDescr(screen->rel), lfirst(lc));
+		const RaDetail *detail = lfirst(lc);
+		int			attno = SPI_fnumber(RelationGetDescr(screen->rel), detail->name);
 
-		if (attno > 0 && has_changed(screen, attno) && !bms_is_member(attno, ra_marked_columns(screen)))
-			return pstrdup(lfirst(lc));
+		if (attno > 0 && has_changed(screen, detail, attno) && detail_attno(screen, detail) != 0)
+			return pstrdup(detail->name);
 	}
 	return NULL;
 }
 
 /* Has the column had a value, and has the screened UPDATE given it another? */
 static bool
-has_changed(const RaScreen *screen, int attno)
+has_changed(const RaScreen *screen, const RaDetail *detail, int attno)
 {
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(screen->rel), attno - 1);
 	bool		was_null;
@@ -62,31 +77,39 @@ has_changed(const RaScreen *screen, int attno)
 	/* identical bytes are the common case, and spare reading a toasted value */
 	if (was_null || (!is_null && datumIsEqual(before, after, att->attbyval, att->attlen)))
 		return false;
-	return !ra_screen_same(screen->rel, bms_make_singleton(attno), screen->slot, screen->replaced);
+	return !is_blank(detail, screen->replaced, attno) &&
+		!ra_screen_same(screen->rel, bms_make_singleton(attno), screen->slot, screen->replaced);
 }
 
 void
 ra_append_details(const RaScreen *screen, StringInfo terms)
 {
+	RaRuleSet  *rs = screen->rs;
 	ListCell   *lc;
 
-	foreach(lc, screen->rs->lifecycle.details)
+	foreach(lc, rs->lifecycle.details)
 	{
-		int			attno = detail_attno(screen, lfirst(lc));
-		bool		isnull = true;
-		Datum		value = attno > 0 ? slot_getattr(screen->slot, attno, &isnull) : 0;
+		const RaDetail *detail = lfirst(lc);
+		int			attno = detail_attno(screen, detail);
 		StringInfoData text;
 
-		if (isnull || terms->len == RA_TERMS_SIZE + RA_MOST_DETAILS * RA_DETAIL_SIZE)
+		if (attno == 0 || is_blank(detail, screen->slot, attno))
 			continue;
 
 		/* begin with the terms, so that the same value gives another digest in each payment */
 		initStringInfo(&text);
 		appendBinaryStringInfo(&text, terms->data, RA_TERMS_SIZE);
-		appendStringInfoString(&text, value_text(TupleDescAttr(RelationGetDescr(screen->rel), attno - 1), value));
-		appendBinaryStringInfo(terms, name_digest(lfirst(lc)), NAME_SIZE);
+		appendStringInfoString(&text, value_text(TupleDescAttr(screen->rel->rd_att, attno - 1),
+												 screen->slot->tts_values[attno - 1]));
+		appendBinaryStringInfo(terms, name_digest(detail->name), NAME_SIZE);
 		appendBinaryStringInfo(terms, digest_of(&text), RA_DETAIL_SIZE - NAME_SIZE);
 	}
+	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		foreach(lc, ra_rule_is_screened(rule) ? true_list_tests(screen, rule) : NIL)
+			appendBinaryStringInfo(terms, lfirst(lc), RA_DETAIL_SIZE);
+	}
+	terms->len = Min(terms->len, RA_TERMS_SIZE + RA_MOST_DETAILS * RA_DETAIL_SIZE);
 }
 
 bool
@@ -98,30 +121,98 @@ ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, c
 
 	for (Size w = RA_TERMS_SIZE; w < VARSIZE_ANY_EXHDR(wanted); w += RA_DETAIL_SIZE)
 	{
-		bool		found = false;
+		const char *item = VARDATA_ANY(wanted) + w;
 
-		for (Size g = RA_TERMS_SIZE; g < VARSIZE_ANY_EXHDR(given) && !found; g += RA_DETAIL_SIZE)
-			found = memcmp(VARDATA_ANY(wanted) + w, VARDATA_ANY(given) + g, RA_DETAIL_SIZE) == 0;
-
-		/* a column that is no detail any more, as after the parties were declared, may differ */
-		foreach(lc, found ? NIL : screen->rs->lifecycle.details)
+		/* an item that is no detail, as after the parties were declared, may differ */
+		foreach(lc, has_item(given, item) ? NIL : screen->rs->lifecycle.details)
 		{
-			if (memcmp(VARDATA_ANY(wanted) + w, name_digest(lfirst(lc)), NAME_SIZE) != 0)
+			const RaDetail *detail = lfirst(lc);
+
+			if (memcmp(item, name_digest(detail->name), NAME_SIZE) != 0)
 				continue;
-			*differing = pstrdup(lfirst(lc));
+			*differing = pstrdup(detail->name);
 			return false;
 		}
 	}
 	return true;
 }
 
+bool
+ra_has_new_listing(const RaScreen *screen, Datum reviewed)
+{
+	ListCell   *lc;
+
+	for (int i = 0; screen->scored && i < screen->score.nfired; i++)
+	{
+		foreach(lc, true_list_tests(screen, &screen->rs->rules[screen->score.fired[i]]))
+		{
+			if (reviewed == (Datum) 0 || !has_item(DatumGetByteaPP(reviewed), lfirst(lc)))
+				return true;
+		}
+	}
+	return false;
+}
+
 /* Return the number of a detail's column in the screened table, or 0 if the screen fills it in */
 static int
-detail_attno(const RaScreen *screen, const char *name)
+detail_attno(const RaScreen *screen, const RaDetail *detail)
 {
-	int			attno = SPI_fnumber(RelationGetDescr(screen->rel), name);
+	int			attno = SPI_fnumber(RelationGetDescr(screen->rel), detail->name);
 
 	return attno > 0 && !bms_is_member(attno, ra_marked_columns(screen)) ? attno : 0;
+}
+
+/* Does the row lack a value for the detail? */
+static bool
+is_blank(const RaDetail *detail, TupleTableSlot *row, int attno)
+{
+	bool		isnull;
+	Datum		value = slot_getattr(row, attno, &isnull);
+
+	return isnull || (detail->blank != NULL && strcmp(TextDatumGetCString(value), detail->blank) == 0);
+}
+
+static bool
+has_item(const bytea *terms, const char *item)
+{
+	for (Size at = RA_TERMS_SIZE; at < VARSIZE_ANY_EXHDR(terms); at += RA_DETAIL_SIZE)
+	{
+		if (memcmp(VARDATA_ANY(terms) + at, item, RA_DETAIL_SIZE) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Return an item for each list test that speaks against the screened row, or that fails */
+static List *
+true_list_tests(const RaScreen *screen, RaRule *rule)
+{
+	List	   *items = NIL;
+	ListCell   *lc;
+
+	foreach(lc, ra_rule_accuses(rule) ? rule->list_tests : NIL)
+	{
+		ListTest	run = {screen, rule, lfirst(lc)};
+		char	   *name = psprintf("%s, test %d", rule->expr.name, foreach_current_index(lc));
+
+		if (ra_attempt(rule->owner, run_list_test, &run) != NULL || run.is_true)
+			items = lappend(items, unconstify(char *, name_digest(name)));
+	}
+	return items;
+}
+
+/* A step of ra_attempt(): set ListTest.is_true */
+static void
+run_list_test(void *arg)
+{
+	ListTest   *run = arg;
+	RaFeatureSet *fs = &run->screen->rs->fs;
+	int			level = ra_settings_enter_scoring();
+	bool		isnull;
+
+	ra_row_store(fs, &run->screen->row);
+	run->is_true = DatumGetBool(ExecEvalExprSwitchContext(run->test, fs->econtext, &isnull)) && !isnull;
+	ra_settings_leave(level);
 }
 
 /* Return a value as a text that depends neither on settings nor on the scale of a number */

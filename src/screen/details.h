@@ -1,6 +1,6 @@
 /*
  * details.h
- *	  What an approval covers in a stream that does not declare its parties.
+ *	  What an approval covers besides a payment's terms.
  */
 #ifndef RA_SCREEN_DETAILS_H
 #define RA_SCREEN_DETAILS_H
@@ -18,7 +18,10 @@
 /* Return the name of a detail that had a value and that the screened UPDATE changes, or NULL */
 extern const char *ra_changed_detail(const RaScreen *screen);
 
-/* Append a digest of each detail that the screened row has a value for.  "terms" must hold the digest of its terms. */
+/*
+ * Append a digest of each detail that the screened row has a value for, and of each list test that
+ * is true.  "terms" must hold the digest of its terms.
+ */
 extern void ra_append_details(const RaScreen *screen, StringInfo terms);
 
 /*
@@ -26,5 +29,8 @@ extern void ra_append_details(const RaScreen *screen, StringInfo terms);
  * the same beginning.  If not, *differing is set to the name of a column that differs, if that is known.
  */
 extern bool ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, const char **differing);
+
+/* Is a list test of a fired rule true that is missing in "reviewed", which may be 0? */
+extern bool ra_has_new_listing(const RaScreen *screen, Datum reviewed);
 
 #endif							/* RA_SCREEN_DETAILS_H */

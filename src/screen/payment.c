@@ -99,8 +99,8 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */
 	transition->forced |= ra_replicated_is_settled();
 
-	/* without declared parties, nothing has kept the payee of a paid row from changing */
-	if (transition->from == RA_PAID && transition->to == RA_OPEN && screen->rs->lifecycle.details != NIL)
+	/* the payee of a paid row can change without being judged, so its approval may no longer cover it */
+	if (transition->from == RA_PAID && transition->to == RA_OPEN && screen->rs->has_reviews)
 		transition->new_terms = true;
 	if (screen->rs != NULL)
 		ra_set_event_time(screen, rows);

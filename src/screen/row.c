@@ -18,12 +18,11 @@
 #include "utils/rel.h"
 
 #include "base/compat.h"
-#include "rules/load/config.h"
 #include "rules/score/score.h"
-#include "rules/text/scanner.h"
 #include "screen/row.h"
 
 static Datum generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnull);
+static Bitmapset *columns_in(Relation rel, const RaRuleSet *rs, const Bitmapset *attnos);
 static Bitmapset *add_condition(Bitmapset *columns, const TriggerData *call);
 static Bitmapset *add_columns_of(Bitmapset *columns, Relation rel, Node *expression, Index varno);
 static Bitmapset *add_column(Bitmapset *columns, Relation rel, AttrNumber attno);
@@ -177,44 +176,33 @@ ra_screen_active_inputs(const TriggerData *call, const RaRuleSet *rs)
 Bitmapset *
 ra_screen_outcomes(Relation rel, const RaRuleSet *rs)
 {
-	RaOptionsRow options = ra_read_options(rs->fs.stream_id, NULL);
-	List	   *in_label = ra_scan_identifiers(options.label, NULL);
-	List	   *names = list_concat_copy(options.set_later, options.late_in_packs);
-	Bitmapset  *columns = NULL;
-	ListCell   *lc;
+	Bitmapset  *late = bms_add_member(bms_copy(rs->late_columns), rs->label_column);
 
-	/* use the label only if it has one column: in "chargeback AND amount > 100", either could be the late one */
-	if (list_length(in_label) == 1)
-		names = list_concat(names, in_label);
-	foreach(lc, names)
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
-		AttrNumber	attno = get_attnum(rs->fs.relid, lfirst(lc));
-		bool		is_outcome = attno > 0 &&
-			(options.amount == NULL || strcmp(options.amount, lfirst(lc)) != 0);
-
-		for (const RaRule *rule = rs->rules; is_outcome && rule < rs->rules + rs->nrules; rule++)
-			is_outcome = rule->status != RA_RULE_ACTIVE || rule->is_limit ||
-				!bms_is_member(attno, rule->columns) || !(ra_rule_denies(rs, rule) || ra_rule_holds(rs, rule));
-		if (is_outcome)
-			columns = bms_add_member(columns, get_attnum(RelationGetRelid(rel), lfirst(lc)));
+		if (rule->status == RA_RULE_ACTIVE && !rule->is_limit && bms_overlap(late, rule->columns) &&
+			(ra_rule_denies(rs, rule) || ra_rule_holds(rs, rule)))
+			late = bms_del_members(late, rule->columns);
 	}
-	return columns;
+	return columns_in(rel, rs, late);
 }
 
 Bitmapset *
 ra_screen_late_columns(Relation rel, const RaRuleSet *rs)
 {
-	RaOptionsRow options = ra_read_options(rs->fs.stream_id, NULL);
+	return columns_in(rel, rs, rs->late_columns);
+}
+
+/* Return the numbers that columns of the stream's table have in "rel", which may be a partition */
+static Bitmapset *
+columns_in(Relation rel, const RaRuleSet *rs, const Bitmapset *attnos)
+{
 	Bitmapset  *columns = NULL;
-	ListCell   *lc;
 
-	foreach(lc, list_concat_copy(options.set_later, options.late_in_packs))
-	{
-		AttrNumber	attno = get_attnum(RelationGetRelid(rel), lfirst(lc));
-
-		if (attno > 0 && (options.amount == NULL || strcmp(options.amount, lfirst(lc)) != 0))
-			columns = bms_add_member(columns, attno);
-	}
+	for (int attno = 0; (attno = bms_next_member(attnos, attno)) > 0;)
+		columns = bms_add_member(columns, RelationGetRelid(rel) == rs->fs.relid ? attno :
+								 get_attnum(RelationGetRelid(rel),
+											get_attname(rs->fs.relid, (AttrNumber) attno, false)));
 	return columns;
 }
 

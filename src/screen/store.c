@@ -123,6 +123,7 @@ PG_FUNCTION_INFO_V1(ra_ingest);
 PG_FUNCTION_INFO_V1(ra_update_event);
 PG_FUNCTION_INFO_V1(ra_stored_decision);
 PG_FUNCTION_INFO_V1(ra_write_verdict);
+PG_FUNCTION_INFO_V1(ra_deny_unpaid);
 PG_FUNCTION_INFO_V1(ra_canonical_key);
 
 /* The UPDATE that is writing a verdict */
@@ -503,6 +504,32 @@ ra_write_verdict(PG_FUNCTION_ARGS)
 	if (decision == NULL)
 		PG_RETURN_NULL();
 	PG_RETURN_TEXT_P(cstring_to_text(decision));
+}
+
+/* _deny_unpaid(stream, event_key): lock a row, and mark it as denied if it is approved and not paid */
+Datum
+ra_deny_unpaid(PG_FUNCTION_ARGS)
+{
+	Target		target = open_target(fcinfo);
+	const char *paid = ra_read_options(target.stream_id, NULL).lifecycle[RA_IF_PAID];
+	RaIdentity	caller;
+	List	   *key;
+	bool		writes;
+
+	if (paid != NULL && (target.screen.decision_attno != 0 || target.screen.result_attno != 0))
+	{
+		ra_owner_become(target.rel->rd_rel->relowner, &caller);
+		key = key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1)));
+		SPI_connect();
+		writes = select_answer(&target, key, psprintf(" AND NOT (%s) FOR NO KEY UPDATE", paid)) &&
+			stored_decision() != NULL && ra_names_decision(stored_decision(), RA_APPROVE);
+		SPI_finish();
+		ra_unbecome(&caller);
+		if (writes)
+			ra_in_owner_session(target.rel, update_decision, &(Verdict) {&target, key, "deny"});
+	}
+	table_close(target.rel, NoLock);
+	PG_RETURN_VOID();
 }
 
 /* _canonical_key(stream, event_key): parse a key, and return it in the form that alerts show */

@@ -4,9 +4,10 @@
 \pset format unaligned
 SET client_min_messages = error;
 CREATE TABLE payees (id int PRIMARY KEY, name text, frozen bool NOT NULL DEFAULT false);
-INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 37) n;
+INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 49) n;
 CREATE TABLE payouts (id int PRIMARY KEY, customer int, payee int, iban text, country text, reference text, amount numeric,
-                      status text NOT NULL DEFAULT 'new', origin text, decision text, at timestamptz NOT NULL DEFAULT now());
+                      bic varchar(11) NOT NULL DEFAULT '', attempts int NOT NULL DEFAULT 0, status text NOT NULL DEFAULT 'new',
+                      origin text, decision text, at timestamptz NOT NULL DEFAULT now());
 CREATE INDEX ON payouts (customer, at);
 CREATE FUNCTION load_names(VARIADIC names text[]) RETURNS void LANGUAGE sql AS $$
     SELECT risk_alert.add_sanctions_file('targets.simple.csv', convert_to(E'id,schema,name,aliases,birth_date,countries,identifiers\n' ||
@@ -111,7 +112,20 @@ SELECT pay(32), approve(32), pay(32);
 SELECT risk_alert.list_add('watched', 'XX33'), accept(33, 10);
 SELECT approve(33), pay(33);
 
--- So does one that cannot be evaluated at the payout
+-- An approval covers only those lists of a rule that had the payment
+SELECT FROM risk_alert.create_list('abroad');
+SELECT FROM risk_alert.create_rule('payouts', 'either', $$in_list('abroad', iban) OR in_list('abroad', customer)$$);
+SELECT risk_alert.list_add('abroad', value) FROM unnest('{XX40,XX41}'::text[]) value;
+SELECT accept(40, 10), accept(41, 10), approve(40), approve(41);
+SELECT risk_alert.list_add('abroad', '41'), pay(40), pay(41);
+SELECT approve(41), pay(41);
+SELECT FROM risk_alert.drop_rule('payouts', 'either');
+
+-- A column that is looked up in a list is a party, so it cannot be filled in after an approval, or replaced in a paid row
+SELECT accept(42, 800), change(42, 'iban = NULL'), approve(42), change(42, $$iban = 'XX42'$$), pay(42);
+SELECT risk_alert.list_add('mules', 'XX97'), accept(43, 10), pay(43), change(43, $$iban = 'XX97'$$);
+
+-- A rule on a list that cannot be evaluated at the payout asks for a review
 SELECT FROM risk_alert.create_rule('payouts', 'fragile', $$in_list('watched', (1 / (p.name <> 'Broken')::int)::text)$$);
 SELECT accept(37, 10);
 UPDATE payees SET name = 'Broken' WHERE id = 37;
@@ -135,6 +149,19 @@ SELECT accept(35, 10), risk_alert.list_add('watched', 'XX35');
 SELECT pay(35), risk_alert.drain(), risk_alert.deny_event('payouts', '35');
 UPDATE risk_alert.review SET in_force_until = now() - interval '1 hour' WHERE event_key = '35';
 SELECT risk_alert.list_remove('watched', 'XX35'), pay(35);
+
+-- The denial is written to the row, which frees its room.  That of a paid row's rise is not.
+SELECT decision, risk_alert.limit_left('payouts', 'daily', '{"customer": 35}') FROM payouts WHERE id = 35;
+SELECT accept(44, 10), pay(44), change(44, 'amount = 800'), risk_alert.drain(), risk_alert.deny_event('payouts', '44');
+SELECT decision, amount FROM payouts WHERE id = 44;
+
+-- An approval still counts when the payment has failed and is tried again, unless it has changed or fires another rule
+SELECT accept(45, 800), approve(45), pay(45), change(45, $$status = 'failed'$$), change(45, $$status = 'new', attempts = 1$$);
+SELECT pay(45), change(45, $$status = 'new'$$), change(45, $$status = 'failed'$$), pay(45);
+SELECT change(45, $$status = 'failed'$$), change(45, $$country = 'FR'$$), pay(45);
+SELECT accept(46, 800), approve(46), change(46, $$status = 'failed'$$), change(46, 'amount = 801'), pay(46);
+SELECT accept(47, 800), approve(47), change(47, $$status = 'failed'$$), risk_alert.list_add('watched', 'XX47'), pay(47);
+SELECT approve(47), pay(47), change(47, $$status = 'failed'$$), pay(47);
 
 -- A payment is not refused for its successors, nor asked for its review again
 SELECT accept(10, 10), accept(11, 10, 10), accept(12, 10, 10);
@@ -170,6 +197,9 @@ SELECT approve(17), approve(18);
 SELECT change(17, $$reference = 'filled in later'$$), pay(17);
 SELECT change(18, $$reference = 'other', status = 'sent'$$), risk_alert.drain(), approve(18);
 SELECT change(18, $$reference = 'third', status = 'sent'$$), approve(18), change(18, $$reference = 'third', status = 'sent'$$);
+SELECT accept(48, 800), change(48, $$bic = 'AAAA', attempts = 1$$), approve(48), change(48, 'attempts = 2');
+SELECT change(48, $$bic = 'BBBB', status = 'sent'$$);
+SELECT accept(49, 800), approve(49), change(49, $$bic = 'AAAA', status = 'sent'$$);
 CREATE FUNCTION pay_at_once(reference text, origin text DEFAULT NULL) RETURNS text LANGUAGE sql
     RETURN try(format('INSERT INTO payouts (id, customer, payee, amount, status, reference, origin) VALUES (19, 19, 19, 800, ''sent'', %L, %L)',
                       reference, origin));
@@ -182,6 +212,10 @@ SELECT accept(20, 800), approve(20), change(20, $$iban = 'XX99'$$), pay(20);
 SELECT state, revision FROM risk_alert.reviews WHERE (stream, event_key) = ('payouts', '20');
 SELECT risk_alert.alter_stream('payouts', parties => '{"customer": "customer", "iban": "account"}');
 SELECT accept(21, 800), change(21, $$reference = 'first'$$), approve(21), change(21, $$reference = 'other'$$), pay(21);
+
+-- A paid row whose payee was replaced in two steps is judged when it becomes open
+SELECT accept(38, 800), approve(38), pay(38), change(38, 'iban = NULL'), change(38, $$iban = 'XX96'$$),
+       change(38, $$status = 'new'$$), pay(38);
 
 -- An old row that brings new money counts at the present
 INSERT INTO payouts (id, customer, payee, amount, status, at) VALUES
@@ -303,15 +337,39 @@ SELECT wire('XX1'), risk_alert.drain(), risk_alert.deny_event('wires', '1');
 SELECT wire(NULL), risk_alert.drain(), risk_alert.approve_event('wires', '2');
 SELECT wire('XX1'), wire(NULL);
 
+-- Two equal payments of one transaction need an approval each
+CREATE FUNCTION wire_twice() RETURNS text LANGUAGE sql
+    RETURN try($$INSERT INTO wires (customer, iban, amount) VALUES (2, 'XX2', 600), (2, 'XX2', 600)$$);
+CREATE FUNCTION approve_wires() RETURNS bigint LANGUAGE sql AS $$
+    SELECT risk_alert.drain();
+    SELECT count(risk_alert.approve_event(stream, event_key)) FROM risk_alert.reviews WHERE (stream, state) = ('wires', 'waiting') $$;
+SELECT wire_twice(), approve_wires();
+SELECT wire_twice(), risk_alert.drain(), wire_twice(), approve_wires();
+SELECT wire_twice(), wire_twice();
+
+-- A payout that waits is not released by dropping the last rule
+CREATE TABLE orders_out (id int PRIMARY KEY, iban text, paid bool NOT NULL DEFAULT false, at timestamptz NOT NULL DEFAULT now());
+\o /dev/null
+SELECT risk_alert.watch('orders_out', 'at');
+SELECT risk_alert.create_rule('orders_out', 'watched', $$in_list('watched', iban)$$);
+SELECT risk_alert.add_screen('orders_out');
+SELECT risk_alert.set_lifecycle('orders_out', paid => 'paid');
+\o
+INSERT INTO orders_out VALUES (1, 'XX95');
+SELECT risk_alert.list_add('watched', 'XX95'), try('UPDATE orders_out SET paid = true'), risk_alert.drain();
+SELECT FROM risk_alert.drop_rule('orders_out', 'watched');
+SELECT try('UPDATE orders_out SET paid = true'), risk_alert.deny_event('orders_out', '1'), try('UPDATE orders_out SET paid = true');
+
 SELECT risk_alert.drain();
-SELECT count(risk_alert.settle_review(stream, event_key, 'deny')) > 0 FROM risk_alert.reviews WHERE (stream, state) = ('payouts', 'waiting');
-DROP TABLE payouts, bills, charges, spends, wires, orders, payees CASCADE;
-SELECT count(risk_alert.unwatch(stream)) FROM risk_alert.streams WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires');
-DELETE FROM risk_alert.alert WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires');
-DELETE FROM risk_alert.refused_event WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires');
+SELECT count(risk_alert.settle_review(stream, event_key, 'deny')) > 0 FROM risk_alert.reviews WHERE stream IN ('payouts', 'wires') AND state = 'waiting';
+DROP TABLE payouts, bills, charges, spends, wires, orders, orders_out, payees CASCADE;
+SELECT count(risk_alert.unwatch(stream)) FROM risk_alert.streams WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires', 'orders_out');
+DELETE FROM risk_alert.alert WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires', 'orders_out');
+DELETE FROM risk_alert.refused_event WHERE stream IN ('payouts', 'bills', 'charges', 'spends', 'wires', 'orders_out');
 DELETE FROM risk_alert.party_action WHERE stream = 'payouts' OR note = 'stolen';
-SELECT risk_alert.drop_sanctions('opensanctions'), risk_alert.drop_list('mules'), risk_alert.drop_list('watched');
-DROP FUNCTION wire, pay, pay_at_once, accept, change, approve, try, load_names, redirect;
+SELECT risk_alert.drop_sanctions('opensanctions'), risk_alert.drop_list('mules'), risk_alert.drop_list('watched'),
+       risk_alert.drop_list('abroad');
+DROP FUNCTION wire, wire_twice, approve_wires, pay, pay_at_once, accept, change, approve, try, load_names, redirect;
 DROP TYPE bill_state;
 DROP ROLE regress_payer;
 RESET client_min_messages;

@@ -4,17 +4,20 @@
 -- is never replaced, so an analyst approves the terms that the alert shows.  An attempt with the same key and other
 -- terms then only raises an alert.
 CREATE FUNCTION risk_alert_internal._review_refused(of_stream int, held_key text, at timestamptz, event bigint, digest bytea,
-                                                    refused_at timestamptz) RETURNS bool
+                                                    refused_at timestamptz, pairs text[]) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET lock_timeout = '20ms'
 AS $$
 BEGIN
-    -- Cancel an earlier approval of these terms: a retry that was held despite it has a list hit that the analyst
-    -- has not seen
-    UPDATE risk_alert.review r SET terms = NULL
-     WHERE (r.terms, r.stream_id, r.state) = (digest, of_stream, 'approved') AND r.decided_at < refused_at;
-    IF EXISTS (SELECT FROM risk_alert.review r WHERE r.terms = digest AND r.stream_id = of_stream AND r.in_force_until >= refused_at) THEN
+    -- If a retry was held despite an approval, it has a hit that the analyst has not seen, which ends that approval.  Or
+    -- an equal payment of its transaction has used the approval, and each of them needs its own.
+    UPDATE risk_alert.review r SET in_force_until = NULL
+     WHERE (r.terms, r.stream_id, r.state) = (digest, of_stream, 'approved') AND r.decided_at < refused_at
+       AND NOT risk_alert_internal._has_shown_hits(r, '{}', $7);
+    IF EXISTS (SELECT FROM risk_alert.review r
+                WHERE r.terms = digest AND r.stream_id = of_stream AND r.in_force_until >= refused_at
+                  AND NOT (r.state = 'approved' AND r.decided_at < refused_at)) THEN
         RETURN false;
     END IF;
     INSERT INTO risk_alert.review AS t (stream_id, event_id, event_key, event_time, state, waiting_since, deadline, on_timeout, due_at,
@@ -32,7 +35,7 @@ BEGIN
     RETURN true;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz) IS
+COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz, text[]) IS
     'internal: opens the review of a payment that was held before it could be stored; false if these terms have one';
 
 -- An approval covers only the hits that the analyst has seen.  "rules" have found a payment on a list, and "pairs" are the
@@ -42,7 +45,7 @@ CREATE FUNCTION risk_alert_internal._has_shown_hits(r risk_alert.review, rules t
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    RETURN $2 = '{}' OR EXISTS (
+    RETURN $2 || $3 = '{}' OR EXISTS (
         SELECT FROM risk_alert.alert_event e
          WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
            AND $2 <@ e.rules AND $3 <@ COALESCE(e.pairs, '{}'));
@@ -71,9 +74,9 @@ CREATE FUNCTION risk_alert_internal._use_approval(of_stream int, key text, diges
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    UPDATE risk_alert.review r SET terms = NULL
+    UPDATE risk_alert.review r SET in_force_until = NULL
      WHERE (r.stream_id, r.event_id, r.state, r.terms) = (of_stream, risk_alert_internal._event_id(key), 'approved', digest)
-       AND risk_alert_internal._has_shown_hits(r, rules, pairs);
+       AND r.in_force_until IS NOT NULL AND risk_alert_internal._has_shown_hits(r, rules, pairs);
     RETURN FOUND;
 END
 $$;

@@ -59,8 +59,8 @@ COMMENT ON COLUMN risk_alert.review.unfinished IS 'attempts at the deadline that
 COMMENT ON COLUMN risk_alert.review.obstacle IS 'why the latest attempt has failed';
 COMMENT ON COLUMN risk_alert.review.error IS 'the message of its error, which may quote values';
 COMMENT ON COLUMN risk_alert.review.wait IS 'as in table alert_event: negative if the payment could not wait in its row, else 0';
-COMMENT ON COLUMN risk_alert.review.terms IS 'of such a payment, a digest by which its retry is known; NULL once that has passed';
-COMMENT ON COLUMN risk_alert.review.in_force_until IS 'until when the review decides about a retry';
+COMMENT ON COLUMN risk_alert.review.terms IS 'a digest of what the analyst sees, by which a retry of the payment is known';
+COMMENT ON COLUMN risk_alert.review.in_force_until IS 'until when the review decides about a repeated attempt; NULL once that has passed';
 COMMENT ON COLUMN risk_alert.review.parties IS 'a digest of the parties when the review began, if one is a column of a reference';
 COMMENT ON COLUMN risk_alert.review.claimed_by IS 'the analyst who took it last';
 COMMENT ON COLUMN risk_alert.review.claimed_at IS 'when that was';
@@ -143,7 +143,7 @@ BEGIN
         RETURN QUERY VALUES (format('no payment of stream "%s" waits for a verdict yet', s.name),
                              'That takes a screen with a decision_column or a result_column.',
                              'Give it one with risk_alert.add_screen() or risk_alert.alter_screen().');
-    ELSIF (SELECT count(*) >= 3 AND count(r.terms) = count(*) FROM risk_alert.review r     -- a retry that passes clears the terms
+    ELSIF (SELECT count(*) >= 3 AND bool_and(num_nulls(r.terms, r.in_force_until) = 0) FROM risk_alert.review r
             WHERE r.stream_id = s.stream_id AND r.wait < 0 AND r.state = 'approved') THEN
         RETURN QUERY VALUES (format('no approved payment of stream "%s" has been repeated', s.name),
                              'A payment that failed with RA003 is made only if the application repeats it with the same key and terms.',
@@ -272,19 +272,20 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._void_review(int, text) IS 'internal: ends the review of a payment that will not be made';
 
--- Stores the digest of a payment's parties in its review.  The review always exists, so the INSERT only serves to
--- find it by ON CONFLICT, without a predicate lock, as in _begin_review().
-CREATE FUNCTION risk_alert_internal._note_parties(of_stream int, key text, digest bytea) RETURNS bool
-    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+-- Stores the digests of a payment in its review.  The review always exists, so the INSERT only serves to find it by
+-- ON CONFLICT, without a predicate lock, as in _begin_review().
+CREATE FUNCTION risk_alert_internal._note_terms(of_stream int, key text, of_terms bytea, of_parties bytea) RETURNS bool
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     INSERT INTO risk_alert.review VALUES (of_stream, risk_alert_internal._event_id(key), key, now(), 'voided', now(), now(), 'deny')
-        ON CONFLICT (stream_id, event_id) DO UPDATE SET parties = digest;
+        ON CONFLICT (stream_id, event_id) DO UPDATE SET (terms, parties) = (of_terms, of_parties);
     RETURN FOUND;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._note_parties(int, text, bytea) IS 'internal: records the parties of a review that has just begun';
+COMMENT ON FUNCTION risk_alert_internal._note_terms(int, text, bytea, bytea) IS
+    'internal: records what the analyst of a review that has just begun will see';
 
 CREATE FUNCTION risk_alert_internal._has_other_parties(of_stream int, key text, digest bytea) RETURNS bool
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
@@ -309,6 +310,11 @@ CREATE FUNCTION risk_alert_internal._write_verdict(stream text, event_key text, 
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_write_verdict';
 COMMENT ON FUNCTION risk_alert_internal._write_verdict(text, text, text) IS
     'internal: writes a decision to a row that is marked for review, and returns the one that it has then; NULL without a row';
+
+CREATE FUNCTION risk_alert_internal._deny_unpaid(stream text, event_key text) RETURNS void
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_deny_unpaid';
+COMMENT ON FUNCTION risk_alert_internal._deny_unpaid(text, text) IS
+    'internal: writes the denial of a held UPDATE to its row, if that is approved and not paid';
 
 -- Returns the alert of a review, in whose history the verdict is recorded.  If the worker has not written the alert
 -- yet, this creates a placeholder, which the worker will revise.
@@ -475,6 +481,13 @@ BEGIN
     ELSIF r.state = 'waiting' THEN
         seen := r.revision;
         written := CASE WHEN r.wait < 0 THEN wanted ELSE risk_alert_internal._write_verdict(s.name, key, wanted) END;
+        IF r.wait < 0 AND wanted = 'deny' THEN
+            BEGIN
+                PERFORM risk_alert_internal._deny_unpaid(s.name, key);      -- this frees its room under the limits
+            EXCEPTION WHEN data_exception OR undefined_object THEN
+                NULL;       -- no row can have the attempt's key, or the table is gone
+            END;
+        END IF;
         is_gone := written IS NULL;
         written := COALESCE(written, wanted);
         SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id) FOR UPDATE;

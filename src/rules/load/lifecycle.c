@@ -7,7 +7,9 @@
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
+#include "nodes/nodeFuncs.h"
 #include "parser/parse_coerce.h"
+#include "rewrite/rewriteHandler.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -21,9 +23,10 @@
 
 const char *const ra_life_conditions[RA_LIFE_CONDITIONS] = {"draft", "paid", "void", "forced"};
 
-static void link_rules(const RaLoader *loader, const Bitmapset *state);
-static Bitmapset *late_columns(const RaLoader *loader);
+static void link_rules(RaRuleSet *rs, const Bitmapset *state);
 static List *detail_columns(const RaLoader *loader);
+static char *constant_text_default(Relation rel, Form_pg_attribute att);
+static List *listed_columns(const RaRuleSet *rs, const List *conditions);
 static List *default_parties(const RaRuleSet *rs);
 static List *checked_columns(const RaRuleSet *rs);
 static List *default_amounts(const RaRuleSet *rs, const List *parties);
@@ -99,10 +102,12 @@ ra_load_lifecycle(RaLoader *loader)
 	life->parties = list_concat_unique_int(life->parties, checked_columns(rs));
 	has_parties = life->parties != NIL;
 	life->parties = list_concat_unique_int(life->parties, currency);
+	if (parties == NIL)
+		life->parties = list_concat_unique_int(life->parties, listed_columns(rs, conditions));
 	life->amounts = rs->amount != 0 ? list_make1_int(rs->amount) : default_amounts(rs, life->parties);
 	life->term_columns = add_columns(&rs->fs, add_columns(&rs->fs, NULL, life->amounts), life->parties);
 	life->columns = add_columns(&rs->fs, bms_copy(life->term_columns), conditions);
-	link_rules(loader, add_columns(&rs->fs, NULL, conditions));
+	link_rules(rs, add_columns(&rs->fs, NULL, conditions));
 	if (loader->options.parties == NULL && rs->has_reviews)
 		life->details = detail_columns(loader);
 	MemoryContextSwitchTo(caller);
@@ -123,13 +128,13 @@ ra_load_lifecycle(RaLoader *loader)
 
 /* Find out what the active rules mean for later changes of a row, and for its payout.  "state" has the conditions' columns. */
 static void
-link_rules(const RaLoader *loader, const Bitmapset *state)
+link_rules(RaRuleSet *rs, const Bitmapset *state)
 {
-	RaRuleSet  *rs = loader->rs;
 	RaLifecycle *life = &rs->lifecycle;
-	Bitmapset  *ignored = bms_union(state, late_columns(loader));
+	Bitmapset  *ignored = bms_union(state, rs->late_columns);
 
 	life->payout_columns = bms_copy(life->columns);
+	life->checks_payout = rs->has_reviews;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
 		Bitmapset  *inputs = NULL;
@@ -152,41 +157,67 @@ link_rules(const RaLoader *loader, const Bitmapset *state)
 	}
 }
 
-/* Return the columns that are declared to be set later */
-static Bitmapset *
-late_columns(const RaLoader *loader)
-{
-	Bitmapset  *columns = NULL;
-	ListCell   *lc;
-
-	foreach(lc, list_concat_copy(loader->options.set_later, loader->options.late_in_packs))
-		columns = bms_add_member(columns, Max(0, get_attnum(loader->rs->fs.relid, lfirst(lc))));
-	return columns;
-}
-
 /*
- * Return the names of the columns that may say who is paid, in a stream that does not declare its parties: all but the
- * terms, the key, times, states, outcomes, and columns that the table fills in itself.
+ * Return the columns that may say who is paid, in a stream that does not declare its parties: all
+ * but the terms, the key, times, states, outcomes, and columns that the table fills in itself.  A
+ * text whose default is a constant, such as '', is filled in by the application.
  */
 static List *
 detail_columns(const RaLoader *loader)
 {
 	const RaRuleSet *rs = loader->rs;
 	TupleDesc	desc = RelationGetDescr(loader->names.rel);
-	Bitmapset  *known = bms_join(late_columns(loader), bms_copy(rs->lifecycle.columns));
-	List	   *names = NIL;
+	Bitmapset  *known = bms_union(rs->late_columns, rs->lifecycle.columns);
+	List	   *details = NIL;
 
 	for (int k = 0; k < rs->fs.key.n; k++)
 		known = bms_add_member(known, rs->fs.key.attnos[k]);
 	for (int i = 0; i < desc->natts; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, i);
+		RaDetail	detail;
 
-		if (!att->attisdropped && !att->atthasdef && !att->attidentity && !bms_is_member(att->attnum, known) &&
-			TypeCategory(att->atttypid) != TYPCATEGORY_DATETIME)
-			names = lappend(names, pstrdup(NameStr(att->attname)));
+		if (att->attisdropped || att->attidentity || bms_is_member(att->attnum, known) ||
+			TypeCategory(att->atttypid) == TYPCATEGORY_DATETIME)
+			continue;
+		detail.name = pstrdup(NameStr(att->attname));
+		detail.blank = constant_text_default(loader->names.rel, att);
+		if (!att->atthasdef || detail.blank != NULL)
+			details = lappend(details, memcpy(palloc(sizeof(detail)), &detail, sizeof(detail)));
 	}
-	return names;
+	return details;
+}
+
+/* Return the default of a column if that is a constant text, or else NULL */
+static char *
+constant_text_default(Relation rel, Form_pg_attribute att)
+{
+	Node	   *value;
+
+	if (!att->atthasdef || att->attgenerated || att->attlen != -1 ||
+		TypeCategory(att->atttypid) != TYPCATEGORY_STRING)
+		return NULL;
+	value = strip_implicit_coercions(build_column_default(rel, att->attnum));
+	if (!IsA(value, Const) || TypeCategory(exprType(value)) != TYPCATEGORY_STRING ||
+		castNode(Const, value)->constlen != -1)
+		return NULL;
+	return castNode(Const, value)->constisnull ? "" :
+		TextDatumGetCString(castNode(Const, value)->constvalue);
+}
+
+/* Return the columns that active rules look up in lists, except states and outcomes */
+static List *
+listed_columns(const RaRuleSet *rs, const List *conditions)
+{
+	Bitmapset  *columns = NULL;
+
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (ra_rule_is_screened(rule))
+			columns = bms_add_members(columns, rule->listed_columns);
+	}
+	columns = bms_del_members(columns, add_columns(&rs->fs, bms_copy(rs->late_columns), conditions));
+	return column_list(rs, columns);
 }
 
 /* Return the stream's entity, or else the columns that the entities of the active rules read */

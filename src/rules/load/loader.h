@@ -117,6 +117,9 @@ extern Node *ra_override_maximum(RaLoader *loader, const RaRule *limit, Node *ma
 /* Return the feature's definition with conditions that also exclude payments in the state "draft" */
 extern RaFeatureRow *ra_without_drafts(const RaLoader *loader, RaFeatureRow *row);
 
+/* Set rule->listed_columns and rule->list_tests */
+extern void ra_load_list_tests(RaLoader *loader, RaRule *rule, Node *condition);
+
 /* Set rs->lifecycle, after the rules are loaded */
 extern void ra_load_lifecycle(RaLoader *loader);
 

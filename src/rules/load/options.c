@@ -15,6 +15,7 @@
 #include "features/eval/identity.h"
 #include "rules/check/entity.h"
 #include "rules/load/loader.h"
+#include "rules/text/scanner.h"
 
 /* The argument and the result of load_expressions() */
 typedef struct Option
@@ -26,6 +27,8 @@ typedef struct Option
 	List	   *attnos;			/* result: the column or expression number of each part */
 } Option;
 
+static void find_late_columns(const RaLoader *loader);
+static AttrNumber unless_amount(const RaLoader *loader, const char *name);
 static void load_expressions(void *arg);
 static void load_entity(void *arg);
 static void load_amount(RaLoader *loader, const char *name);
@@ -66,6 +69,36 @@ ra_load_options(RaLoader *loader)
 		load_amount(loader, loader->options.amount);
 	if (loader->options.label != NULL && loader->uses != NULL)
 		(void) ra_attempt(BOOTSTRAP_SUPERUSERID, load_label, loader);
+	find_late_columns(loader);
+}
+
+/* Set rs->late_columns and rs->label_column */
+static void
+find_late_columns(const RaLoader *loader)
+{
+	RaRuleSet  *rs = loader->rs;
+	List	   *in_label = ra_scan_identifiers(loader->options.label, NULL);
+	List	   *names = list_concat_copy(loader->options.set_later, loader->options.late_in_packs);
+	MemoryContext caller = MemoryContextSwitchTo(rs->fs.cxt);
+	ListCell   *lc;
+
+	foreach(lc, names)
+		rs->late_columns = bms_add_member(rs->late_columns, unless_amount(loader, lfirst(lc)));
+	rs->late_columns = bms_del_member(rs->late_columns, InvalidAttrNumber);
+	MemoryContextSwitchTo(caller);
+
+	/* in "chargeback AND amount > 100", either column could be the late one */
+	if (list_length(in_label) == 1)
+		rs->label_column = unless_amount(loader, linitial(in_label));
+}
+
+/* Return the number of a column, or 0 if it is the amount or does not exist */
+static AttrNumber
+unless_amount(const RaLoader *loader, const char *name)
+{
+	if (loader->options.amount != NULL && strcmp(loader->options.amount, name) == 0)
+		return InvalidAttrNumber;
+	return Max(0, get_attnum(loader->rs->fs.relid, name));
 }
 
 /* Load an option that has expressions.  Like a label, an option has no owner, and may use only trusted code. */

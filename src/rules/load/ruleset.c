@@ -1129,6 +1129,7 @@ load_rule(void *arg)
 			ra_load_limit(loader, &draft->rule, condition, row->owner);
 		draft->rule.condition = ra_compile(loader, condition, &rs->nature);
 		ra_add_lookups(rs, draft->rule.condition, &draft->rule.lookups);
+		ra_load_list_tests(loader, &draft->rule, condition);
 		old = MemoryContextSwitchTo(rs->fs.cxt);
 		draft->rule.columns = bms_copy(read);
 		draft->rule.features = ra_features_used(rs, draft->rule.condition);

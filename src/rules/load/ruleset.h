@@ -128,6 +128,8 @@ typedef struct RaRule
 	bool		may_wait;		/* it calls a user's function, or reads a reference */
 	bool		may_vary;		/* it reads the clock, or calls a user's stable function */
 	bool		reads_list;		/* it calls in_list() */
+	Bitmapset  *listed_columns; /* the columns that these calls read */
+	List	   *list_tests;		/* ExprStates of the calls that it can fire without */
 	uint32		shown_names;	/* references whose matched words the reason shows */
 	uint32		hit_references; /* those by name that it uses; see alerts/hits.c */
 	Oid			hit_reader;		/* its hits show what this role may read ... */
@@ -160,6 +162,13 @@ typedef struct RaRule
 	int			last_errcode;	/* its code */
 } RaRule;
 
+/* A column that an approval covers for want of declared parties; see screen/details.c */
+typedef struct RaDetail
+{
+	char	   *name;
+	char	   *blank;			/* the default of a text, which counts as no value; or NULL */
+} RaDetail;
+
 /*
  * What the states of a stream's rows mean; see rules/score/lifecycle.c.  Its numbers are those of
  * columns or expressions, as in RaColumns.
@@ -177,9 +186,9 @@ typedef struct RaLifecycle
 	Bitmapset  *columns;		/* these, and those that the conditions read */
 	Bitmapset  *rule_columns;	/* other rules than limits judge an unpaid row again if one of these changes */
 	Bitmapset  *payout_columns; /* "columns", and those that the rules of a payout read */
-	bool		checks_payout;	/* a rule without a window can stop a row when it becomes paid */
+	bool		checks_payout;	/* a rule or a review can stop a row when it becomes paid */
 	bool		joins_limits;	/* the entity or amount of a limit is in a referenced table */
-	List	   *details;		/* names of the columns that an approval covers for want of declared parties */
+	List	   *details;		/* RaDetails */
 } RaLifecycle;
 
 /* How much of a stream's configuration a rule set has */
@@ -246,6 +255,8 @@ typedef struct RaRuleSet
 	bool		marks;			/* one of them has a column for the decision */
 	bool		has_idle;		/* RaRule.idle may be set for a rule */
 	Bitmapset  *sanctions_rules;	/* indexes of the active rules that read the sanctions lists */
+	Bitmapset  *late_columns;	/* those that are declared to be set later, except the amount */
+	AttrNumber	label_column;	/* the label's, if it has only one that is not the amount; or 0 */
 	bool		has_reviews;	/* rows that are marked for review wait for a verdict */
 	bool		has_passes;		/* pass_once() has been used for the stream */
 	bool		has_limits;		/* an active rule is a limit ... */

@@ -26,7 +26,6 @@
 
 static bool find_old_walker(Node *node, List **locations);
 static bool resolve_walker(Node *node, List *old_calls);
-static bool is_list_call(const FuncExpr *call);
 static bool is_plain_text(Node *value);
 static Node *compared_value(Node *argument, bool old_form);
 static Node *optional_cast_operand(Node *value);
@@ -65,7 +64,7 @@ resolve_walker(Node *node, List *old_calls)
 {
 	if (node == NULL)
 		return false;
-	if (IsA(node, FuncExpr) && is_list_call((FuncExpr *) node))
+	if (IsA(node, FuncExpr) && ra_is_list_call((FuncExpr *) node))
 	{
 		static const Oid types[] = {TEXTOID, ANYELEMENTOID};
 		FuncExpr   *call = (FuncExpr *) node;
@@ -82,8 +81,8 @@ resolve_walker(Node *node, List *old_calls)
 	return expression_tree_walker(node, resolve_walker, (void *) old_calls);
 }
 
-static bool
-is_list_call(const FuncExpr *call)
+bool
+ra_is_list_call(const FuncExpr *call)
 {
 	return list_length(call->args) == 2 && strcmp(get_func_name(call->funcid), "in_list") == 0 &&
 		strcmp(get_namespace_name(get_func_namespace(call->funcid)), "risk_alert") == 0;

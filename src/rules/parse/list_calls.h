@@ -7,7 +7,10 @@
 
 #include "postgres.h"
 
-#include "nodes/pg_list.h"
+#include "nodes/primnodes.h"
+
+/* Is this a call of in_list()? */
+extern bool ra_is_list_call(const FuncExpr *call);
 
 /* Rewrite the calls in an analyzed expression, in place */
 extern void ra_resolve_list_calls(Node *expr, List *old_calls);

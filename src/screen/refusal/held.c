@@ -14,6 +14,9 @@
  * then tied to the row: once the worker has opened it, it holds or denies the row whatever the new terms
  * are, and no other row can use its approval.
  *
+ * The review of a stored row has such a digest too, but is never in force for an attempt.  It tells
+ * whether the row is still what the analyst has approved, when it is tried again after a failure.
+ *
  * In a stream over several nodes, a payment that the rules send to review and that has none here may
  * have one on another node; see sql/install/scale/retries.sql.
  */
@@ -51,25 +54,28 @@
 typedef struct Hits
 {
 	const RaScreen *screen;
-	Datum		rules;			/* text[]: the names of the rules that have found them */
+	Datum		rules;			/* text[]: the names of the rules that the analyst must have seen */
 	Datum		pairs;			/* text[]: see RaHits */
-	bool		known;			/* false if they could not be read */
+	bool		known;			/* false if they could not be read, or a list test has a new one */
 } Hits;
 
 /* The latest transaction that has called ra_held_note_insert() */
 static FullTransactionId inserting = {0};
 
-static Datum terms_of(const RaScreen *screen, RaTermsKind kind);
 static RaTermsKind terms_kind(const RaScreen *screen);
 static char *stored_key(const RaScreen *screen);
 static char *find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms);
 static char *find_by_key(const RaScreen *screen, char **key);
+static SysScanDesc scan_by_key(Relation rel, int32 stream_id, const char *key);
 static HeapTuple next_in_force(Relation rel, SysScanDesc scan, int32 stream_id, const RaRow *open);
 static char *read_review(Relation rel, HeapTuple tuple, char **key);
 static Datum column_value(HeapTuple tuple, TupleDesc desc, const char *name);
 static char *find_elsewhere(RaScreen *screen, char **node, char **key, Datum *terms);
 static bool use_approval(const RaScreen *screen, const char *node, const char *key, Datum terms);
-static Hits find_hits(const RaScreen *screen);
+static bool is_approved_retry(RaScreen *screen);
+static Datum approved_terms(const RaScreen *screen);
+static bool has_seen(const RaScreen *screen, Datum terms, bool all_rules);
+static Hits find_hits(const RaScreen *screen, Datum terms, bool all_rules);
 static void find_pairs(void *arg);
 
 
@@ -82,12 +88,11 @@ ra_held_note_insert(void)
 Datum
 ra_held_terms(const RaScreen *screen)
 {
-	return terms_of(screen, terms_kind(screen));
+	return ra_review_terms(screen, terms_kind(screen));
 }
 
-/* Return the digest of the screened row's terms, followed by those of its details */
-static Datum
-terms_of(const RaScreen *screen, RaTermsKind kind)
+Datum
+ra_review_terms(const RaScreen *screen, RaTermsKind kind)
 {
 	int			level = ra_ruleset_settings(screen->rs);
 	StringInfoData terms;
@@ -140,11 +145,10 @@ ra_held_apply_review(RaScreen *screen)
 	if (state == NULL && screen->decision == RA_REVIEW && screen->rs->fs.placement != NULL &&
 		(terms_kind(screen) == RA_TERMS_OF_ATTEMPT || screen->rs->fs.placement->citus != NULL))
 		state = find_elsewhere(screen, &node, &key, &terms);
-	if (state == NULL)
-		return;
-	if (strcmp(state, "approved") == 0)
+	if (state == NULL || strcmp(state, "approved") == 0)
 	{
-		if (use_approval(screen, node, key, terms) && screen->decision == RA_REVIEW)
+		if ((state != NULL ? use_approval(screen, node, key, terms) : is_approved_retry(screen)) &&
+			screen->decision == RA_REVIEW)
 		{
 			screen->excuse = RA_RULING_APPROVED;
 			screen->decision = RA_APPROVE;
@@ -176,8 +180,9 @@ stored_key(const RaScreen *screen)
 
 /*
  * Return the state of the review in force whose attempt the screened row repeats, and set *key and *terms to those of
- * the review.  Of several, a denial comes first, and then an approval.  Returns NULL if there is none.  If a review differs
- * only in a detail, screen->changed_detail names that.
+ * the review.  Of several, a denial comes first, and then the latest approval, whose analyst has
+ * seen the most hits.  Returns NULL if there is none.  If a review differs only in a detail,
+ * screen->changed_detail names that.
  */
 static char *
 find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
@@ -189,6 +194,7 @@ find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
 	char		highest[RA_TERMS_SIZE + RA_DETAIL_SIZE];
 	Datum		own = (Datum) 0;
 	char	   *state = NULL;
+	TimestampTz best = DT_NOBEGIN;
 	ScanKeyData range[2];
 	SysScanDesc scan;
 	HeapTuple	tuple;
@@ -205,12 +211,15 @@ find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
 		Datum		its_terms = PointerGetDatum(DatumGetByteaPCopy(column_value(tuple, rel->rd_att, "terms")));
 		char	   *its_key;
 		char	   *its_state = read_review(rel, tuple, &its_key);
+		TimestampTz rank = strcmp(its_state, "denied") == 0 ? DT_NOEND :
+			strcmp(its_state, "waiting") == 0 ? DT_NOBEGIN :
+			DatumGetTimestampTz(column_value(tuple, rel->rd_att, "decided_at"));
 
 		if (own == (Datum) 0)
-			own = terms_of(screen, kind);
-		if (ra_has_reviewed_details(screen, its_terms, own, &screen->changed_detail) &&
-			(state == NULL || strcmp(state, "waiting") == 0 || strcmp(its_state, "denied") == 0))
+			own = ra_review_terms(screen, kind);
+		if (ra_has_reviewed_details(screen, its_terms, own, &screen->changed_detail) && rank >= best)
 		{
+			best = rank;
 			state = its_state;
 			*key = its_key;
 			*terms = its_terms;
@@ -263,25 +272,29 @@ find_elsewhere(RaScreen *screen, char **node, char **key, Datum *terms)
 static char *
 find_by_key(const RaScreen *screen, char **key)
 {
-	int32		stream_id = screen->stream_id;
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
+	SysScanDesc scan = scan_by_key(rel, screen->stream_id, *key);
+	HeapTuple	tuple = next_in_force(rel, scan, screen->stream_id,
+									  screen->transition.action == RA_PAY ? &screen->old_row : NULL);
+	char	   *state = tuple != NULL ? read_review(rel, tuple, key) : NULL;
+
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return state;
+}
+
+static SysScanDesc
+scan_by_key(Relation rel, int32 stream_id, const char *key)
+{
 	AttrNumber	id = (AttrNumber) SPI_fnumber(rel->rd_att, "event_id");
 	ScanKeyData keys[2];
-	SysScanDesc scan;
-	HeapTuple	tuple;
-	char	   *state;
 
 	ScanKeyInit(&keys[0], (AttrNumber) SPI_fnumber(rel->rd_att, "stream_id"), BTEqualStrategyNumber,
 				F_INT4EQ, Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], id, BTEqualStrategyNumber, F_TEXTEQ,
-				DirectFunctionCall1(ra_event_id_fn, CStringGetTextDatum(*key)));
+				DirectFunctionCall1(ra_event_id_fn, CStringGetTextDatum(key)));
 	keys[1].sk_collation = TupleDescAttr(rel->rd_att, id - 1)->attcollation;
-	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys);
-	tuple = next_in_force(rel, scan, stream_id, screen->transition.action == RA_PAY ? &screen->old_row : NULL);
-	state = tuple != NULL ? read_review(rel, tuple, key) : NULL;
-	systable_endscan(scan);
-	table_close(rel, AccessShareLock);
-	return state;
+	return systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 2, keys);
 }
 
 /*
@@ -298,7 +311,8 @@ next_in_force(Relation rel, SysScanDesc scan, int32 stream_id, const RaRow *open
 	while ((tuple = systable_getnext(scan)) != NULL)
 	{
 		if (DatumGetInt32(column_value(tuple, desc, "stream_id")) != stream_id ||
-			heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc))
+			heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc) ||
+			heap_attisnull(tuple, SPI_fnumber(desc, "in_force_until"), desc))
 			continue;
 		if (DatumGetTimestampTz(column_value(tuple, desc, "in_force_until")) >= GetCurrentTimestamp())
 			break;
@@ -335,7 +349,7 @@ use_approval(const RaScreen *screen, const char *node, const char *key, Datum te
 {
 	static SPIPlanPtr plan = NULL;
 	static SPIPlanPtr elsewhere = NULL;
-	Hits		hits = find_hits(screen);
+	Hits		hits = find_hits(screen, terms, false);
 
 	if (!hits.known)
 		return false;
@@ -350,11 +364,55 @@ use_approval(const RaScreen *screen, const char *node, const char *key, Datum te
 									 CStringGetTextDatum(key), terms, hits.rules, hits.pairs});
 }
 
+/* Is the row a payment that was approved as it is now, and is tried again after it has failed? */
+static bool
+is_approved_retry(RaScreen *screen)
+{
+	const RaTransition *transition = &screen->transition;
+	Datum		approved;
+	Datum		own;
+
+	if (screen->decision != RA_REVIEW || !ra_screen_is_complete(screen) ||
+		!bms_is_empty(screen->score.unknown) ||
+		(transition->from != RA_VOID && (transition->from != RA_PAID || transition->to != RA_OPEN)) ||
+		(approved = approved_terms(screen)) == (Datum) 0)
+		return false;
+	own = ra_review_terms(screen, RA_TERMS_OF_ROW);
+	return memcmp(VARDATA(DatumGetPointer(approved)), VARDATA(DatumGetPointer(own)), RA_TERMS_SIZE) == 0 &&
+		ra_has_reviewed_details(screen, approved, own, &screen->changed_detail) &&
+		has_seen(screen, approved, true);
+}
+
+/* Return the terms of the stored row's review if that is an approval and has them, or else 0 */
+static Datum
+approved_terms(const RaScreen *screen)
+{
+	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
+	char	   *key = stored_key(screen);
+	SysScanDesc scan = scan_by_key(rel, screen->stream_id, key);
+	HeapTuple	tuple = systable_getnext(scan);
+	Datum		terms = (Datum) 0;
+
+	if (tuple != NULL && strcmp(read_review(rel, tuple, &key), "approved") == 0 &&
+		!heap_attisnull(tuple, SPI_fnumber(rel->rd_att, "terms"), rel->rd_att))
+		terms = PointerGetDatum(DatumGetByteaPCopy(column_value(tuple, rel->rd_att, "terms")));
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return terms;
+}
+
 bool
 ra_approval_covers(const RaScreen *screen)
 {
+	return has_seen(screen, approved_terms(screen), false);
+}
+
+/* Has the stored row an approval whose analyst has seen its present hits?  See find_hits(). */
+static bool
+has_seen(const RaScreen *screen, Datum terms, bool all_rules)
+{
 	static SPIPlanPtr plan = NULL;
-	Hits		hits = find_hits(screen);
+	Hits		hits = find_hits(screen, terms, all_rules);
 
 	return hits.known &&
 		ra_review_call(&plan, "SELECT risk_alert_internal._approval_covers($1, $2, $3, $4)", 4,
@@ -363,9 +421,12 @@ ra_approval_covers(const RaScreen *screen)
 								  hits.pairs});
 }
 
-/* Return the screened row's hits on lists */
+/*
+ * Return the screened row's hits on lists, to compare them with the review that has these terms.
+ * With "all_rules", each rule that speaks against the row counts as a hit.
+ */
 static Hits
-find_hits(const RaScreen *screen)
+find_hits(const RaScreen *screen, Datum terms, bool all_rules)
 {
 	ArrayBuildState *rules = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 	Hits		hits = {screen};
@@ -374,10 +435,11 @@ find_hits(const RaScreen *screen)
 	{
 		const RaRule *rule = ra_score_fired(screen->rs, &screen->score, i);
 
-		if (ra_rule_finds_hits(rule))
+		if (ra_rule_finds_hits(rule) || (all_rules && ra_rule_accuses(rule)))
 			(void) accumArrayResult(rules, CStringGetTextDatum(rule->expr.name), false, TEXTOID, CurrentMemoryContext);
 	}
-	hits.known = rules->nelems == 0 || ra_attempt(GetUserId(), find_pairs, &hits) == NULL;
+	hits.known = rules->nelems == 0 ||
+		(ra_attempt(GetUserId(), find_pairs, &hits) == NULL && !ra_has_new_listing(screen, terms));
 	hits.rules = makeArrayResult(rules, CurrentMemoryContext);
 	if (hits.pairs == (Datum) 0)
 		hits.pairs = PointerGetDatum(construct_empty_array(TEXTOID));
@@ -402,10 +464,12 @@ ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz
 
 	/* an unchanged retry is the same event, whose earlier alert may be resolved */
 	ra_alert_renew(draft);
-	return ra_review_call(&plan, "SELECT risk_alert_internal._review_refused($1, $2, $3, $4, $5, $6)", 6,
-						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, BYTEAOID, TIMESTAMPTZOID},
+	return ra_review_call(&plan, "SELECT risk_alert_internal._review_refused($1, $2, $3, $4, $5, $6, $7)", 7,
+						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, BYTEAOID, TIMESTAMPTZOID, TEXTARRAYOID},
 						  (Datum[]) {Int32GetDatum(draft->stream_id), draft->key,
 									 TimestampTzGetDatum(draft->time), Int64GetDatum(draft->wait),
 									 PointerGetDatum(cstring_to_text_with_len(terms, len)),
-									 TimestampTzGetDatum(refused_at)});
+									 TimestampTzGetDatum(refused_at),
+									 draft->hits.pairs != (Datum) 0 ? draft->hits.pairs :
+									 PointerGetDatum(construct_empty_array(TEXTOID))});
 }

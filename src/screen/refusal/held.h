@@ -15,6 +15,9 @@
 /* Record that this transaction inserts a payment */
 extern void ra_held_note_insert(void);
 
+/* Return the digest of the screened row's terms, followed by those of its details, as a bytea */
+extern Datum ra_review_terms(const RaScreen *screen, RaTermsKind kind);
+
 /* Return what identifies a retry of the screened row, as a bytea */
 extern Datum ra_held_terms(const RaScreen *screen);
 

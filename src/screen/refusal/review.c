@@ -32,6 +32,7 @@
 #include "rules/api/assess.h"
 #include "screen/mark.h"
 #include "screen/refusal/fed_rows.h"
+#include "screen/refusal/held.h"
 #include "screen/refusal/review.h"
 #include "screen/screen.h"
 #include "screen/store.h"
@@ -47,7 +48,8 @@ static bool begin_review(int32 stream_id, const RaOptionsRow *options, const cha
 						 TimestampTz time, bool is_update, bool unscored_change);
 static bool follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 							  TupleTableSlot *row, const RaTransition *transition, RaRuling *screened);
-static void note_parties(int32 stream_id, Relation rel, TupleTableSlot *row, const char *key);
+static void note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row,
+					   const char *key);
 static Datum parties_digest(const RaRuleSet *rs, const RaRow *row);
 static bool guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 						 TupleTableSlot *row, bool raises_number);
@@ -172,7 +174,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		screened->renews = begin_review(stream_id, &options, key, time, old != NULL,
 										unscored_change);
 	if (waits && transition != NULL)
-		note_parties(stream_id, rel, row, key);
+		note_terms(stream_id, rel, trigger, row, key);
 }
 
 /*
@@ -212,21 +214,26 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 	return ra_is_judged(transition) || (has_moved && transition->to >= RA_OPEN);
 }
 
-/* Record which parties the analyst will see, if they can change without an UPDATE of the row */
+/*
+ * Record what the analyst will see: the row's terms and details, and also its parties alone if they
+ * can change without an UPDATE of the row.
+ */
 static void
-note_parties(int32 stream_id, Relation rel, TupleTableSlot *row, const char *key)
+note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row, const char *key)
 {
 	static SPIPlanPtr plan = NULL;
-	const RaRuleSet *rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS);
-	RaRow		values;
+	RaScreen	stored = {.stream_id = stream_id, .rel = rel, .slot = row};
 
-	if (rs == NULL || !rs->lifecycle.joins_terms)
+	if ((stored.rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS)) == NULL || stored.rs->broken != NULL)
 		return;
-	ra_screen_row(rel, rs, row, true, &values);
-	(void) ra_review_call(&plan, "SELECT risk_alert_internal._note_parties($1, $2, $3)", 3,
-						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID},
+	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &stored.options);
+	ra_screen_row(rel, stored.rs, row, true, &stored.row);
+	(void) ra_review_call(&plan, "SELECT risk_alert_internal._note_terms($1, $2, $3, NULLIF($4, ''))", 4,
+						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, BYTEAOID},
 						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key),
-									 parties_digest(rs, &values)});
+									 ra_review_terms(&stored, RA_TERMS_OF_ROW),
+									 stored.rs->lifecycle.joins_terms ?
+									 parties_digest(stored.rs, &stored.row) : CStringGetTextDatum("")});
 }
 
 bool
