@@ -30,6 +30,7 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
@@ -94,6 +95,7 @@ typedef struct CaptureTarget
 	bool		valid;
 	bool		changed;		/* invalidated while it was loaded */
 	Oid			root;			/* see ra_root_table() */
+	List	   *ancestors;		/* DETACH CONCURRENTLY at first invalidates only the parent */
 	int32		stream_id;		/* 0: not watched */
 	int64		version;		/* of its rule set */
 	bool		screened;
@@ -431,6 +433,7 @@ capture_target(Oid relid)
 		target->valid = false;
 		target->cxt = NULL;
 		target->root = InvalidOid;
+		target->ancestors = NIL;
 	}
 	if (!target->valid)
 		target_load(target);
@@ -441,12 +444,16 @@ capture_target(Oid relid)
 static void
 target_load(CaptureTarget *target)
 {
+	List	   *ancestors;
+	MemoryContext caller;
+
 	if (target->cxt)
 		MemoryContextReset(target->cxt);
 	else
 		target->cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert capture target",
 											ALLOCSET_SMALL_SIZES);
 	target->root = target->relid;
+	target->ancestors = NIL;
 	target->stream_id = 0;
 	target->screened = target->has_limits = false;
 	target->layout = NULL;
@@ -458,6 +465,11 @@ target_load(CaptureTarget *target)
 	 */
 	target->changed = false;
 
+	ancestors = get_rel_relispartition(target->relid) ?
+		get_partition_ancestors(target->relid) : NIL;
+	caller = MemoryContextSwitchTo(target->cxt);
+	target->ancestors = list_copy(ancestors);
+	MemoryContextSwitchTo(caller);
 	target->root = ra_root_table(target->relid);
 	target->stream_id = ra_stream_by_relid(target->root);
 	if (target->stream_id != 0)
@@ -577,7 +589,8 @@ target_invalidate(Oid relid)
 	hash_seq_init(&seq, targets);
 	while ((target = hash_seq_search(&seq)) != NULL)
 	{
-		if (relid == InvalidOid || relid == target->relid || relid == target->root)
+		if (relid == InvalidOid || relid == target->relid || relid == target->root ||
+			list_member_oid(target->ancestors, relid))
 		{
 			target->valid = false;
 			target->changed = true;

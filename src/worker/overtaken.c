@@ -9,6 +9,10 @@
  * differs, an extra event is added to the batch to correct the windows.  The row is still scored as
  * it was inserted.
  *
+ * The first phase of DETACH PARTITION CONCURRENTLY hides rows without queuing an event, and the
+ * second may never come.  So it counts as having overtaken all transactions that had begun when the
+ * worker noticed it.
+ *
  * The latest arrival times are kept in an array that is indexed by a part of the row's hash.  Rows that share an
  * element are read needlessly, and may get their next values slightly early.  For the events that an earlier worker
  * has processed, only the latest arrival times are known, not the rows.
@@ -63,8 +67,9 @@ static inline bool
 may_be_overtaken(const RaOrder *order, const RaFeed *feed, const RaBatchEvent *event,
 				 const RaRow *row, bool there)
 {
-	return (has_later(&order->ours, event->came, there) &&
-			(order->forgotten > event->came || has_later(of_row(feed, row), event->came, there))) ||
+	return (there && event->xid < order->detached_before) ||
+		(has_later(&order->ours, event->came, there) &&
+		 (order->forgotten > event->came || has_later(of_row(feed, row), event->came, there))) ||
 		(event->xid < order->earlier_before && has_later(&order->earlier, event->came, there));
 }
 

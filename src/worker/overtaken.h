@@ -26,6 +26,8 @@ typedef struct RaOrder
 	uint64		earlier_before; /* their transactions precede this ID; 0 until "earlier" is read */
 	uint64		earlier_horizon;	/* the horizon that they have left, or 0; see unchecked.c */
 	int64		forgotten;		/* arrival of the latest event that may have changed any row */
+	uint64		detached_before;	/* earlier transactions may have rows in a partition whose
+									 * detach is pending */
 } RaOrder;
 
 /* Read what earlier workers have stored in stream_stat.  Further calls do nothing. */

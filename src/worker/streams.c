@@ -101,6 +101,9 @@ ra_stream(int32 stream_id)
 		stream->generation = ra_config_generation;
 		if (stream->rs != NULL)
 			ra_placement_begin(&stream->rs->fs, RA_FOR_OWN_ROW);
+		if (stream->rs != NULL && stream->rs->storage != NIL &&
+			((const RaStorage *) linitial(stream->rs->storage))->detachers != NIL)
+			stream->order.detached_before = U64FromFullTransactionId(ReadNextFullTransactionId());
 
 		/* set up windows only for our own streams; prepared.c also loads those of other workers, for their columns */
 		if (ra_share_is_mine(stream_id))

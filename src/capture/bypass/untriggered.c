@@ -183,7 +183,12 @@ object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 			affected->truncated = list_append_unique_oid(affected->truncated, object_id);
 		else if (get_rel_relispartition(object_id) && get_rel_relkind(object_id) != RELKIND_INDEX &&
 				 get_rel_relkind(object_id) != RELKIND_PARTITIONED_INDEX)
-			affected->roots = list_append_unique_oid(affected->roots, ra_root_table(object_id));
+		{
+			/* start at the parent, since a partition whose detach is pending is its own root */
+			Oid			root = ra_root_table(get_partition_parent(object_id, true));
+
+			affected->roots = list_append_unique_oid(affected->roots, root);
+		}
 		MemoryContextSwitchTo(old);
 	}
 }

@@ -219,6 +219,20 @@ is(alerts('cancelled', 'any') . '|' . sql('SELECT last_value FROM calls'), '1|2'
 	is(alerts('rewritten', 'any'), 1, 'a rewrite does not make the row of a timer look deleted');
 }
 
+# Leave a partition in the state "detach pending"
+sub interrupt_detach
+{
+	my ($table, $partition) = @_;
+
+	sql("BEGIN; LOCK $table IN ACCESS SHARE MODE; PREPARE TRANSACTION 'report'");
+	begin($dba, "ALTER TABLE $table DETACH PARTITION $partition CONCURRENTLY");
+	wait_until($node, "SELECT inhdetachpending FROM pg_inherits WHERE inhrelid = '$partition'::regclass");
+	sql(q{SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query ~ '^ALTER TABLE .* CONCURRENTLY'});
+	like(outcome($dba), qr/57014/, 'DETACH CONCURRENTLY is interrupted');
+	sql(q{COMMIT PREPARED 'report'});
+	return;
+}
+
 sql(q{
 CREATE TABLE parted (id serial, card int, amount int, at timestamptz DEFAULT now(), PRIMARY KEY (id, at)) PARTITION BY RANGE (at);
 CREATE TABLE parted_old PARTITION OF parted FOR VALUES FROM (MINVALUE) TO (now() - interval '1 day');
@@ -236,14 +250,58 @@ $dba->query_safe('COMMIT');
 like(outcome($session), qr/RA001/, 'a payment that has waited for the rewrite of a partition counts its rows');
 
 answer($session, 'INSERT INTO parted (card, amount) VALUES (1, 1); SELECT risk_alert.drain()') foreach 1 .. 3;
-sql(q{BEGIN; LOCK parted IN ACCESS SHARE MODE; PREPARE TRANSACTION 'report'});
-begin($dba, 'ALTER TABLE parted DETACH PARTITION parted_old CONCURRENTLY');
-wait_until($node, 'SELECT bool_or(inhdetachpending) FROM pg_inherits');
-sql(q{SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query ~ '^ALTER TABLE parted DETACH'});
-like(outcome($dba), qr/57014/, 'DETACH CONCURRENTLY is interrupted');
-sql(q{COMMIT PREPARED 'report'});
+interrupt_detach('parted', 'parted_old');
 is(answer($session, 'INSERT INTO parted (card, amount) VALUES (1, 997)'), '', "  and the partition's rows no longer count");
 like(answer($session, 'INSERT INTO parted (card, amount) VALUES (1, 1)'), qr/RA001/, '  but the others do');
+
+# Return a shop's count in its cached window, and in the table
+sub busy
+{
+	my ($shop) = @_;
+	return sql(qq{SET client_min_messages = warning;
+		SELECT value, expected FROM risk_alert.check_feature('sales', 'busy', all_compared => true)
+		WHERE entity = 'shop=$shop'});
+}
+
+# The worker reaches a row's event only after the row's partition has begun to leave
+answer($session, q{
+CREATE TABLE sales (id serial, shop int, at timestamptz DEFAULT now(), PRIMARY KEY (id, at)) PARTITION BY RANGE (at);
+CREATE TABLE sales_new PARTITION OF sales FOR VALUES FROM (now() - interval '1 hour') TO (MAXVALUE);
+CREATE INDEX ON sales (shop, at);
+SELECT risk_alert.watch('sales', 'at');
+SELECT risk_alert.create_feature('sales', 'busy', 'shop', 'count(*)', '1 day');
+SELECT risk_alert.create_rule('sales', 'idle', 'busy < 1')});
+foreach my $case ([ 1, 'dropped', 'DROP TABLE sales_old' ], [ 2, 'left as it is', 'SELECT' ])
+{
+	my ($shop, $fate, $statement) = @$case;
+
+	sql(q{CREATE TABLE sales_old PARTITION OF sales FOR VALUES FROM (MINVALUE) TO (now() - interval '2 hours')});
+	sql("INSERT INTO sales (shop) VALUES ($shop)");
+	drain($node);
+	my $worker = stop_worker($node);
+	sql("INSERT INTO sales (shop, at) VALUES ($shop, now() - interval '5 hours')");
+	interrupt_detach('sales', 'sales_old');
+	sql($statement);
+	sql("INSERT INTO sales (shop) VALUES ($shop)");
+	kill('CONT', $worker);
+	drain($node);
+	is(busy($shop), '2|2', "  and if the partition is $fate, its queued row is not in the window");
+}
+
+# The partition of a partition gets a row while its detach is pending
+sql(q{
+ALTER TABLE sales DETACH PARTITION sales_old FINALIZE;
+CREATE TABLE sales_past PARTITION OF sales FOR VALUES FROM (MINVALUE) TO (now() - interval '2 hours')
+	PARTITION BY RANGE (at);
+ALTER TABLE sales_past ATTACH PARTITION sales_old FOR VALUES FROM (MINVALUE) TO (now() - interval '2 hours');
+INSERT INTO sales_old (shop, at) VALUES (3, now() - interval '5 hours')});
+interrupt_detach('sales_past', 'sales_old');
+foreach my $row ([ 'sales', 0 ], [ 'sales_old', 5 ], [ 'sales', 0 ])
+{
+	sql("INSERT INTO $row->[0] (shop, at) VALUES (3, now() - interval '$row->[1] hours')");
+	drain($node);
+}
+is(busy(3), '2|2', '  and a row that is then written into the partition is not in the window');
 
 $_->quit foreach $session, $dba;
 $node->stop;
