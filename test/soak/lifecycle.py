@@ -67,7 +67,12 @@ class Payout:
     payee: str = 'shop'
     forced: bool = False
     decision: str = None
-    has_denial: bool = False    # by a verdict
+    verdict: str = None         # of its latest review
+    reviewed: tuple = None      # the amount and payee with which that began
+
+    @property
+    def has_denial(self):
+        return self.verdict == 'deny'
 
     @property
     def state(self):
@@ -87,6 +92,15 @@ class Payout:
         return self.amount if self.is_payment and self.decision != 'deny' else 0
 
 
+def is_reopened(old, new):
+    return old.state == 'void' or (old.state, new.state) == ('paid', 'open')
+
+
+def is_judged(old, new):
+    has_new_terms = new.amount > old.amount or new.payee != old.payee
+    return new.is_payment and not old.has_denial and (not old.is_payment or is_reopened(old, new) or has_new_terms)
+
+
 def predict(old, new, room):
     """Return the decision that a change leaves in the row, or its SQLSTATE.  "room" is what the other rows leave."""
     if new.forced:
@@ -96,12 +110,14 @@ def predict(old, new, room):
     pays = new.state == 'paid'
     if pays and (old.has_denial or (old.is_payment and old.decision != 'approve')):
         return HELD if old.waits else REFUSED
-    if old.has_denial or (old.is_payment and new.amount <= old.amount and new.payee == old.payee):
+    if not is_judged(old, new):
         return old.decision
     exceeds = new.amount > max(room, old.room)      # a row keeps the room that it has, also beside a forced one
     if exceeds or new.payee == 'thief':
         # an UPDATE cannot take the decision from a waiting row, nor the room from one that has it
         return REFUSED if pays or old.waits or (old.room and exceeds) else 'deny'
+    if is_reopened(old, new) and old.verdict == 'approve' and old.reviewed == (new.amount, new.payee):
+        return 'approve'
     if new.amount > LARGE or old.waits:
         return HELD if pays else 'review'
     return 'approve'
@@ -163,7 +179,7 @@ class Walker(Actor):
     def give_verdict(self, payout):
         verdict = self.dice.choice(['approve', 'approve', 'deny'])
         self.sql(f"SELECT risk_alert.{verdict}_event('payouts', '{payout.id}')")
-        return dataclasses.replace(payout, decision=verdict, has_denial=verdict == 'deny')
+        return dataclasses.replace(payout, decision=verdict, verdict=verdict)
 
     def change(self, card, old, room):
         """Make a random change, and return the row as it is then; or None if the walk must end"""
@@ -178,13 +194,21 @@ class Walker(Actor):
             new = dataclasses.replace(new, amount=old.amount)
         if old.status is None and new.state == 'paid' and self.chance(0.2):
             new = dataclasses.replace(new, forced=True)
+        if is_reopened(old, new) and old.verdict == 'approve' and not self.has_alert(old):
+            return None     # an approval lifts the rules that its alert shows, so this would depend on the worker
         want = predict(old, new, room)
         if not self.expect(card, old, new, want):
             return None
         if want == HELD and not old.waits:
             self.retry_after_verdict(card, old, new)
             return None
+        if want == 'review' and is_judged(old, new):
+            new = dataclasses.replace(new, verdict=None, reviewed=(new.amount, new.payee))
         return old if want in (HELD, REFUSED) else dataclasses.replace(new, decision=want)
+
+    def has_alert(self, payout):
+        return self.sql(f"""SELECT 1 FROM risk_alert.reviews
+                            WHERE (stream, event_key) = ('payouts', '{payout.id}') AND 'large' = ANY (rules)""")
 
     def retry_after_verdict(self, card, old, new):
         """A payment that could not wait in its row has a review of its own"""
