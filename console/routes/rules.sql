@@ -52,12 +52,15 @@ SELECT *, CASE WHEN (kind, attribute) = ('rule', 'condition') THEN risk_alert_in
        CASE WHEN (kind, attribute) = ('rule', 'condition') THEN risk_alert_internal._limit_maximum(new) END AS new_maximum
 FROM risk_alert.rule_set_diff($1, $2, $3);
 
+-- The dialog has shown all differences, so this route and the next may remove a limit or a sanctions check.
 -- route: write restore_version(stream, version)
-SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.restore_rule_set(%L, %L)', $1::text, $2::bigint)) AS version;
+SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.restore_rule_set(%L, %L, overwrite => true)',
+                                       $1::text, $2::bigint)) AS version;
 
 -- route: write propose_version(stream, version, note)
 SELECT risk_alert.retry_on_lock(format('SELECT risk_alert.propose_changes(%L, %L, %L)', $1::text,
-         format('SELECT risk_alert.restore_rule_set(%L, %L)', $1::text, $2::bigint), $3::text)) AS proposal_id;
+         format('SELECT risk_alert.restore_rule_set(%L, %L, overwrite => true)', $1::text, $2::bigint),
+         $3::text)) AS proposal_id;
 
 -- route: write publish_rules(stream)
 SELECT risk_alert.publish_cluster($1) AS epoch;

@@ -176,7 +176,13 @@ class Setup:
 
     def go_back(self) -> None:
         if self.saved:
-            self.report.counts['imports and restores'] += self.execute(*self.dice.choice(self.saved))
+            statement, rules = self.dice.choice(self.saved)
+            guards = self.rules & {'daily', 'sanctions'}
+            if self.dice.random() < 0.5:
+                statement = statement.rstrip(');\n') + ', overwrite => true)'
+            else:
+                rules = rules | guards      # the call must fail rather than remove them
+            self.report.counts['imports and restores'] += self.execute(statement, rules)
 
     def change_party(self) -> None:
         kind = self.dice.choice(list(self.listed))

@@ -319,7 +319,7 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._create_screen(s, ARRAY(SELECT jsonb_array_elements_text(c -> 'arguments')))
        FROM jsonb_array_elements(p.screens -> 'after') c;
-    new_version := risk_alert_internal._put_rule_set(s, wanted, proposer);
+    new_version := risk_alert_internal._put_rule_set(s, wanted, true, proposer);
     UPDATE risk_alert.proposal t
        SET approved = true, decided_by = pg_get_userbyid(caller), decided_at = clock_timestamp(), version = new_version,
            base = before, definition = risk_alert_internal._definition(s.stream_id)

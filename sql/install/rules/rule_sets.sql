@@ -90,17 +90,44 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._put_definition(text, jsonb, regrole) IS
     'internal: makes a stream''s configuration that of a definition, and returns its version';
 
--- Applies a whole rule set that was written at another time or place, and completes the stream.  Its limits may have
--- been generated for another life cycle or screen, so those that are new to either are generated again.
-CREATE FUNCTION risk_alert_internal._put_rule_set(s risk_alert.stream, wanted jsonb, caller regrole) RETURNS bigint
+CREATE FUNCTION risk_alert_internal._binding_rules(of_stream int) RETURNS text[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT array_agg(r.name) FROM risk_alert.rule r
+     WHERE (r.stream_id, r.status) = (of_stream, 'active')
+       AND (r.kind = 'limit' OR EXISTS (
+            SELECT FROM risk_alert.reference t
+             WHERE t.stream_id = of_stream AND risk_alert_internal._mentions_reference(t.name, r.condition)
+               AND t.relation IN ('risk_alert.sanctioned_names'::regclass, 'risk_alert.sanctions_cause'::regclass)))
+$$;
+COMMENT ON FUNCTION risk_alert_internal._binding_rules(int) IS
+    'internal: the names of a stream''s active limits and sanctions rules';
+
+-- Applies a whole rule set that was written at another time or place, and completes the stream.  Without "overwrite",
+-- it must keep the active limits and sanctions rules.  Its limits may have been generated for another life cycle or
+-- screen, so those that are new to either are generated again.
+CREATE FUNCTION risk_alert_internal._put_rule_set(s risk_alert.stream, wanted jsonb, overwrite bool, caller regrole)
+    RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     states CONSTANT text := risk_alert_internal._state_conditions(s.stream_id);
     features CONSTANT int[] := ARRAY(SELECT f.feature_id FROM risk_alert.feature f WHERE f.stream_id = s.stream_id);
+    lost text[] := risk_alert_internal._binding_rules(s.stream_id);
 BEGIN
     PERFORM risk_alert_internal._put_definition(s.name, wanted, caller);
+    lost := ARRAY(SELECT unnest(lost) EXCEPT SELECT unnest(risk_alert_internal._binding_rules(s.stream_id)) ORDER BY 1);
+    IF lost <> '{}' AND overwrite IS NOT TRUE THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('the rule set would switch off limits or sanctions checks of stream "%s"', s.name),
+            DETAIL = format('These rules are active now, but not in that rule set: %s.', array_to_string(lost, ', ')),
+            HINT = format('SELECT %s -- and try again, or pass overwrite => true, if they are meant to go',
+                          (SELECT string_agg(format('risk_alert.alter_rule(%L, %L, status => ''retired'')', s.name, n),
+                                             ', ')
+                             FROM unnest(lost) n));
+    END IF;
     PERFORM risk_alert_internal._renew_limit(s, f, caller)
        FROM risk_alert_internal._limits l JOIN risk_alert.feature f ON (f.stream_id, f.name::text) = (l.stream_id, l.name)
       WHERE l.stream_id = s.stream_id
@@ -110,7 +137,7 @@ BEGIN
     RETURN (risk_alert_internal._find_stream(s.name)).version;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._put_rule_set(risk_alert.stream, jsonb, regrole) IS
+COMMENT ON FUNCTION risk_alert_internal._put_rule_set(risk_alert.stream, jsonb, bool, regrole) IS
     'internal: applies an imported, restored or approved rule set, and returns its version';
 
 -- Returns a file's or an earlier version's rule set, with the stream's present life cycle and review options where
@@ -348,7 +375,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._imported(risk_alert.stream, jsonb, regrole) IS
     'internal: the definition that an imported text means';
 
-CREATE FUNCTION risk_alert_internal._import_rules(stream_name text, rules jsonb, ticket bigint)
+CREATE FUNCTION risk_alert_internal._import_rules(stream_name text, rules jsonb, overwrite bool, ticket bigint)
     RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -361,17 +388,18 @@ BEGIN
     s := risk_alert_internal._lock_stream(stream_name);
     PERFORM risk_alert_internal._check_table_exists(s);
     RETURN risk_alert_internal._put_rule_set(
-        s, risk_alert_internal._keep_lifecycle(s, risk_alert_internal._imported(s, rules, caller)), caller);
+        s, risk_alert_internal._keep_lifecycle(s, risk_alert_internal._imported(s, rules, caller)), overwrite, caller);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._import_rules(text, jsonb, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._import_rules(text, jsonb, bool, bigint) IS
     'internal: see import_rules()';
 
-CREATE FUNCTION risk_alert.import_rules(stream text, rules jsonb) RETURNS bigint
+CREATE FUNCTION risk_alert.import_rules(stream text, rules jsonb, overwrite bool DEFAULT false) RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._import_rules(stream, rules, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.import_rules(text, jsonb) IS
+    RETURN risk_alert_internal._import_rules(stream, rules, overwrite, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.import_rules(text, jsonb, bool) IS
     'replaces a stream''s thresholds, references, features, models and rules with the given ones, as written by '
     'export_rules(), and returns the version of the rule set; objects that do not differ are kept, and so is a life '
-    'cycle that the rules do not name';
-REVOKE ALL ON FUNCTION risk_alert.import_rules(text, jsonb) FROM PUBLIC;
+    'cycle that the rules do not name. '
+    'Without `overwrite`, it fails if it would switch off a limit or a sanctions check';
+REVOKE ALL ON FUNCTION risk_alert.import_rules(text, jsonb, bool) FROM PUBLIC;

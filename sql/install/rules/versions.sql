@@ -78,7 +78,7 @@ REVOKE ALL ON FUNCTION risk_alert.rule_set_diff(text, bigint, bigint) FROM PUBLI
 
 -- Reverts a stream to an earlier version.  It checks that the lists still exist, since a rule whose list is gone
 -- would fail for each event.
-CREATE FUNCTION risk_alert_internal._restore_rule_set(stream_name text, of_version bigint,
+CREATE FUNCTION risk_alert_internal._restore_rule_set(stream_name text, of_version bigint, overwrite bool,
                                                       ticket bigint) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -116,16 +116,17 @@ BEGIN
             DETAIL = format('Rule "%s" looks values up in it.', missing.rule),
             HINT = format('SELECT risk_alert.create_list(%L)', missing.list);
     END IF;
-    RETURN risk_alert_internal._put_rule_set(s, risk_alert_internal._keep_lifecycle(s, wanted), caller);
+    RETURN risk_alert_internal._put_rule_set(s, risk_alert_internal._keep_lifecycle(s, wanted), overwrite, caller);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._restore_rule_set(text, bigint, bigint) IS
+COMMENT ON FUNCTION risk_alert_internal._restore_rule_set(text, bigint, bool, bigint) IS
     'internal: see restore_rule_set()';
 
-CREATE FUNCTION risk_alert.restore_rule_set(stream text, version bigint) RETURNS bigint
+CREATE FUNCTION risk_alert.restore_rule_set(stream text, version bigint, overwrite bool DEFAULT false) RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN risk_alert_internal._restore_rule_set(stream, version, risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.restore_rule_set(text, bigint) IS
+    RETURN risk_alert_internal._restore_rule_set(stream, version, overwrite, risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.restore_rule_set(text, bigint, bool) IS
     'restores the thresholds, references, features, models and rules of an earlier version as a new version, and '
-    'returns its number; objects that do not differ are kept, and so is a life cycle that the version lacks';
-REVOKE ALL ON FUNCTION risk_alert.restore_rule_set(text, bigint) FROM PUBLIC;
+    'returns its number; objects that do not differ are kept, and so is a life cycle that the version lacks. '
+    'Without `overwrite`, it fails if it would switch off a limit or a sanctions check';
+REVOKE ALL ON FUNCTION risk_alert.restore_rule_set(text, bigint, bool) FROM PUBLIC;
