@@ -6,8 +6,9 @@
  * room must keep it.  In a stream with a life cycle, the screen writes such a time before it judges the row.  What it
  * has not put right is refused once the row is stored.
  *
- * An application's own role may backdate a new row, as when it loads history.  An end user may not: that is a role
- * under row-level security, or the holder of an API key.
+ * The table's owner may give a new row any time, as when it loads history.  An application's role
+ * may write a row late, while it still takes room under every limit.  An end user must give the
+ * present: that is a role under row-level security, or the holder of an API key.
  */
 #include "postgres.h"
 
@@ -20,13 +21,15 @@
 #include "utils/rls.h"
 #include "utils/timestamp.h"
 
+#include "backtest/order/arrival.h"
 #include "base/api_key.h"
+#include "base/compat.h"
 #include "features/load/table_rows.h"
 #include "screen/event_time.h"
 #include "screen/refusal/outcome.h"
 #include "screen/refusal/refused.h"
 
-/* How far the time that an end user gives may be from the server's clock */
+/* How far a time that counts as the present may be from the server's clock */
 #define CLOCK_TOLERANCE (5 * USECS_PER_MINUTE)
 
 /* Card schemes let an authorization be raised for about a month */
@@ -35,6 +38,7 @@
 static int64 time_within_limits(const RaScreen *screen, RaRow rows[2], int64 time);
 static void refuse_if_old(const RaRuleSet *rs, const RaRule *limit, TupleTableSlot *row, int64 time, const char *change);
 static void store_time(RaScreen *screen, const int64 *time);
+static bool misses_window(const RaRuleSet *rs, int64 time);
 static bool takes_room(const RaRuleSet *rs, int64 time);
 static bool read_time(const RaFeatureSet *fs, TupleTableSlot *slot, int64 *time);
 static bool is_end_user(const RaFeatureSet *fs);
@@ -170,14 +174,16 @@ void
 ra_check_event_time(const RaRuleSet *rs, TupleTableSlot *old, TupleTableSlot *row, bool may_move)
 {
 	const RaFeatureSet *fs = &rs->fs;
-	int64		tolerance = fs->time_type == DATEOID ? 38 * USECS_PER_HOUR : CLOCK_TOLERANCE;
+	int64		ahead = fs->time_type == DATEOID ? RA_MAX_ZONE_OFFSET : CLOCK_TOLERANCE;
+	int64		behind = fs->time_type == DATEOID ? ahead + USECS_PER_DAY : ahead;
 	int64		time = DT_NOEND;
 	int64		before;
 	bool		is_future;
+	const char *rule;
 
 	if (!read_time(fs, row, &time) && old == NULL)
 		return;
-	is_future = time > GetCurrentStatementStartTimestamp() + tolerance && time > GetCurrentTimestamp() + tolerance;
+	is_future = time > GetCurrentStatementStartTimestamp() + ahead && time > GetCurrentTimestamp() + ahead;
 	if (old != NULL && read_time(fs, old, &before))
 	{
 		if (ra_keeps_time(before, time))
@@ -189,14 +195,45 @@ ra_check_event_time(const RaRuleSet *rs, TupleTableSlot *old, TupleTableSlot *ro
 					 errdetail("The payment counts towards a limit, and would make room for others."),
 					 errhint("Leave column \"%s\" out of the UPDATE.", get_attname(fs->relid, fs->time_attno, false))));
 	}
-	if ((is_future || time < GetCurrentTransactionStartTimestamp() - tolerance) && is_end_user(fs))
-		ereport(ERROR,
-				(errcode(ERRCODE_DATETIME_VALUE_OUT_OF_RANGE),
-				 errmsg("the event time of a row of table \"%s\" is not the present", get_rel_name(fs->relid)),
-				 errdetail("The time chooses the window of a limit, so an API key or a role under row-level security "
-						   "must give one within five minutes of the server's clock."),
-				 errhint("Leave the time to the column's default.  Report what has already happened as a forced row."),
-				 err_generic_string(PG_DIAG_COLUMN_NAME, get_attname(fs->relid, fs->time_attno, false))));
+	if (!is_future && time >= GetCurrentTransactionStartTimestamp() - behind)
+		return;
+	if (is_end_user(fs))
+		rule = "An API key or a role under row-level security must give a time "
+			"within five minutes of the server's clock.";
+	else if (!(ra_owns_relation(fs->relid, GetUserId()) &&
+			   ra_owns_relation(fs->relid, GetOuterUserId())) &&
+			 misses_window(rs, time) && ra_read_options(fs->stream_id, NULL).payload == NULL)
+		rule = "Only the table's owner may date a payment in the future, "
+			"or before the present window of a limit.";
+	else
+		return;
+	ereport(ERROR,
+			(errcode(ERRCODE_DATETIME_VALUE_OUT_OF_RANGE),
+			 errmsg("the event time of a row of table \"%s\" is not the present", get_rel_name(fs->relid)),
+			 errdetail("The time chooses the window of a limit.  %s", rule),
+			 errhint("Leave the time to the column's default.  Report what has already happened as a forced row."),
+			 err_generic_string(PG_DIAG_COLUMN_NAME, get_attname(fs->relid, fs->time_attno, false))));
+}
+
+/*
+ * Does a past or future time lie outside the present window of an active limit?  A column without
+ * a time zone may hold local times, so the present of any zone is accepted.
+ */
+static bool
+misses_window(const RaRuleSet *rs, int64 time)
+{
+	TimestampTz now = GetCurrentTimestamp();
+
+	if (rs->fs.time_type == TIMESTAMPOID &&
+		time >= now - RA_MAX_ZONE_OFFSET && time <= now + RA_MAX_ZONE_OFFSET)
+		return false;
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit && rule->status == RA_RULE_ACTIVE &&
+			(time > now || ra_has_left_window(rule, time)))
+			return true;
+	}
+	return false;
 }
 
 /* Is a row of this time in the present window of a limit? */

@@ -26,7 +26,7 @@ extern bool ra_rises_too_late(const RaRuleSet *rs, RaRow rows[2]);
 extern void ra_check_old_rise(const RaRuleSet *rs, const RaRule *limit, TupleTableSlot *row, int64 time);
 
 /*
- * Raise an error if an end user has dated a stored row under a limit away from the present, or if an UPDATE has taken
+ * Raise an error if a stored row under a limit has a time that its writer may not choose, or if an UPDATE has taken
  * the row out of a present window, unless may_move is set.  "old" is the row before an UPDATE, or NULL.
  */
 extern void ra_check_event_time(const RaRuleSet *rs, TupleTableSlot *old, TupleTableSlot *row, bool may_move);
