@@ -122,11 +122,11 @@ INSERT INTO cl_mark VALUES (10, 2, -5000, 1), (11, 2, 5900, 1) RETURNING id, dec
 SELECT alter_screen('cl_mark', decision_column => '', on_deny => 'error') IS NOT NULL;
 INSERT INTO cl_mark VALUES (12, 2, 1, 1);
 
--- claim: a shadow limit on amounts that are mostly negative is warned of, and both remedies end that
+-- claim: a shadow limit on amounts that are mostly negative is refused too, and both remedies work
 CALL make('cl_ledger');
 INSERT INTO cl_ledger SELECT i, i, CASE WHEN i % 10 = 0 THEN 2000 ELSE -i END FROM generate_series(1, 200) i;
 SELECT create_limit('cl_ledger', 'daily', 'card', 'amount', '1 day', 1000, status => 'shadow');
-SELECT risk_alert.alter_limit('cl_ledger', 'daily', amount => '-(amount)', status => 'active');
+SELECT create_limit('cl_ledger', 'daily', 'card', '-(amount)', '1 day', 1000);
 INSERT INTO cl_ledger VALUES (201, 201, -1001);
 SELECT alter_limit('cl_ledger', 'daily', amount => 'amount', filter => 'amount > 0');
 SELECT create_limit('cl_ledger', 'turnover', 'card', 'abs(amount)', '1 day', 5000);

@@ -99,7 +99,7 @@ SELECT FROM create_feature('lj', 'odd', 'a.customer + who(1)', 'count(*)', '1 mi
 RESET ROLE;
 SELECT risk_assess.features ->> 'odd' FROM risk_assess('lj', '{"account": 41, "amount": 1}');
 
--- claim: a new limit says what it counts, and warns of several currencies and of a filter that matches nothing
+-- claim: a new limit says what it counts, is refused for several currencies, and warns of a filter that matches nothing
 RESET client_min_messages;
 CREATE TABLE lt (id int PRIMARY KEY, card int, amount int, currency text, status text, at timestamptz NOT NULL DEFAULT now());
 CREATE INDEX ON lt (card, at);
@@ -107,6 +107,7 @@ INSERT INTO lt SELECT n, n % 2, 300, (ARRAY['EUR', 'JPY'])[1 + n / 6], CASE WHEN
                       now() - n * interval '1 minute' FROM generate_series(1, 10) n;
 SELECT FROM watch('lt', 'at');
 SELECT FROM create_limit('lt', 'daily', 'card', 'amount', '1 day', 1000, filter => $$status = 'paid'$$, status => 'shadow');
+SELECT FROM create_limit('lt', 'daily', 'card', 'amount', '1 day', 1000, filter => $$status = 'paid' AND currency <> ''$$, status => 'shadow');
 SELECT FROM create_limit('lt', 'typo', 'card', within => '1 day', maximum => 1000, filter => $$status = 'PAID'$$);
 SELECT FROM create_limit('lt', 'net', 'card', 'amount', '1 day', 100000, filter => $$amount <> 0 AND currency = 'EUR'$$);
 

@@ -57,8 +57,8 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._trial_query(text, text) IS 'internal: a query that counts what a limit makes of the latest rows';
 
--- Refuses a new limit that would not do what it is meant for, or only warns if the limit is not active.  The hint
--- runs the statement "first", if any, and then creates the limit with the "changes" of its arguments.
+-- Refuses a new limit that would not do what it is meant for, whatever its status: nothing tries it again when it
+-- is made active.  The hint runs the statement "first", if any, and creates the limit with these "changes".
 CREATE FUNCTION risk_alert_internal._refuse_limit(l risk_alert.limits, message text, detail text, first text, changes jsonb, remark text)
     RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
@@ -67,18 +67,13 @@ AS $$
 DECLARE
     arguments CONSTANT text := (
         SELECT string_agg(format(', %s => %L', a.name, v), '' ORDER BY a.n)
-          FROM unnest('{entity,amount,within,maximum,since,filter}'::text[]) WITH ORDINALITY a (name, n),
-               jsonb_extract_path_text(CASE l.status WHEN 'active' THEN to_jsonb(l) ELSE '{}' END || changes, a.name) v
-         WHERE v IS NOT NULL);
-    hint CONSTANT text := concat(concat_ws('; ', first, format('SELECT risk_alert.%s_limit(%L, %L',
-                                                               CASE l.status WHEN 'active' THEN 'create' ELSE 'alter' END,
-                                                               l.stream, l.name) || arguments || ')'), ' -- ' || remark);
+          FROM unnest('{entity,amount,within,maximum,since,filter,status}'::text[]) WITH ORDINALITY a (name, n),
+               jsonb_extract_path_text(to_jsonb(l) || changes, a.name) v
+         WHERE v IS NOT NULL AND (a.name, v) <> ('status', 'active'));
 BEGIN
-    IF l.status = 'active' THEN
-        RAISE invalid_object_definition USING MESSAGE = message, HINT = hint,
-            DETAIL = detail || ' If the limit is right as it is, create it as shadow, and then make it active.';
-    END IF;
-    RAISE WARNING USING MESSAGE = message, DETAIL = detail, HINT = hint;
+    RAISE invalid_object_definition USING MESSAGE = message, DETAIL = detail,
+        HINT = concat(first || '; ', format('SELECT risk_alert.create_limit(%L, %L%s)', l.stream, l.name, arguments),
+                      ' -- ' || remark);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._refuse_limit(risk_alert.limits, text, text, text, jsonb, text) IS
@@ -130,7 +125,8 @@ BEGIN
         PERFORM risk_alert_internal._refuse_limit(
             l, format('limit "%s" would add up several currencies', limit_name),
             format('Column %s has %s.', t."column", left(array_to_string(t.currencies, ', '), 100)),
-            NULL, jsonb_build_object('entity', concat_ws(', ', NULLIF(l.entity, ''), t."column")), 'or convert the amount');
+            NULL, jsonb_build_object('entity', concat_ws(', ', NULLIF(l.entity, ''), t."column")),
+            'or convert the amount; if it is converted already, have alter_limit() take that column out again');
     END IF;
     passing := t.rows - t.filtered;
     filtered := t.filtered;
