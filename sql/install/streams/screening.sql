@@ -186,6 +186,12 @@ CREATE FUNCTION risk_alert_internal._create_screen(s risk_alert.stream, argument
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
+    IF 'updates=false' = ANY (arguments[3:]) AND risk_alert_internal._has_lifecycle(s.stream_id) THEN
+        RAISE invalid_parameter_value USING
+            MESSAGE = format('the screen of stream "%s" must see updates', s.name),
+            DETAIL = 'The stream has a life cycle, and payments change their state by UPDATE.',
+            HINT = 'Leave out updates => false.';
+    END IF;
     PERFORM risk_alert_internal._check_screen(s.relation, arguments);
     PERFORM risk_alert_internal._write_screen(s, arguments);
     PERFORM risk_alert_internal._check_spread(s.stream_id);
@@ -216,7 +222,7 @@ BEGIN
         || ('on_failure=' || NULLIF(given ->> 'on_failure', 'safe'))
         || ('skipped_column=' || (parse_ident(given ->> 'skipped_column'))[1])
         || ('result_column=' || (parse_ident(given ->> 'result_column'))[1])
-        || CASE WHEN given ->> 'updates' = 'false' AND NOT risk_alert_internal._has_lifecycle(s.stream_id) THEN 'updates=false' END, NULL));
+        || CASE WHEN given ->> 'updates' = 'false' THEN 'updates=false' END, NULL));
     PERFORM risk_alert_internal._renew_limits(s, caller);
     IF given ->> 'has_marked' IS NULL AND EXISTS (SELECT FROM risk_alert_internal._sums_with_denied(s)) THEN
         PERFORM risk_alert_internal._leave_out_denied(risk_alert_internal._begin_change(s.name, caller), NULL, caller);
