@@ -32,6 +32,7 @@ static void describe(RaReference *reference, const RaReferenceDefinition *row);
 static void check_rights(Oid relid, AttrNumber attno, Oid role);
 static Datum check_text(RaNames *names, text *source, RaExprKind kind, Oid owner);
 static void check_name_match(const RaNames *names, int index, Datum match_text, Oid owner);
+static bool reads_event(Node *node, int *index);
 static void check_threshold(Node *threshold);
 static Datum check_valid_from(const RaNames *names, const char *column, Oid owner);
 
@@ -268,7 +269,7 @@ check_name_match(const RaNames *names, int index, Datum match_text, Oid owner)
 		if (IsA(lfirst(lc), OpExpr) && !ra_contains_name_score(lfirst(lc)) &&
 			(strcmp(get_opname(lfirst_node(OpExpr, lc)->opno), "=") == 0 ||
 			 lfirst_node(OpExpr, lc)->opno == OID_ARRAY_OVERLAP_OP) &&
-			contain_var_clause(lfirst(lc)))
+			reads_event(lfirst(lc), &index))
 			return;
 	}
 	ereport(WARNING,
@@ -278,6 +279,17 @@ check_name_match(const RaNames *names, int index, Datum match_text, Oid owner)
 					   "%s.name) >= 0.7, perhaps with further conditions after AND.",
 					   quote_identifier(names->references[index].name)),
 			 errhint("For several names of an event, create one reference for each.")));
+}
+
+/* Does a part of the match of reference *index read the event, or the row of another reference? */
+static bool
+reads_event(Node *node, int *index)
+{
+	if (node == NULL)
+		return false;
+	if (ra_is_reference_param(node))
+		return ra_paramid_reference(((Param *) node)->paramid) != *index;
+	return IsA(node, Var) || expression_tree_walker(node, reads_event, index);
 }
 
 /* Refuse a constant threshold above 1, which never matches.  Users may expect scores from 0 to 100. */
