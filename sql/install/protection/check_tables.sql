@@ -237,10 +237,18 @@ BEGIN
                       risk_alert_internal._recreate_screens(s.relation, k.screen), s.name)
           FROM risk_alert.stream s JOIN risk_alert.known_table k USING (stream_id, relation)
          WHERE risk_alert_internal._screens_lost(k.relation, k.screen);
+
+    RETURN QUERY
+        SELECT s.stream_id, 'screen', NULL, 'degraded', 'error', 'the stream has not been converted to this version',
+               'Its screen may be missing, or may not check updates. The worker tries again every minute.',
+               'SELECT risk_alert_internal._migrate() -- as a superuser; its warning says what is in the way'
+          FROM risk_alert.stream s
+         WHERE NOT EXISTS (SELECT FROM risk_alert.migrated_stream m WHERE m.stream_id = s.stream_id)
+           AND risk_alert_internal._table_exists(s.relation);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_problems() IS
-    'internal: screens that are disabled, or were dropped without drop_screen()';
+    'internal: screens that are disabled, were dropped without drop_screen(), or are not converted';
 
 CREATE FUNCTION risk_alert_internal._inheritance_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
