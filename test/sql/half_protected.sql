@@ -84,6 +84,9 @@ TABLE hp_payouts;
 UPDATE hp SET status = 'failed' WHERE id = 3;
 SELECT hp_try('INSERT INTO hp VALUES (4, 3, 900)');
 
+-- claim: a screen cannot ignore the updates of a life cycle
+SELECT hp_try($$SELECT alter_screen('hp', updates => false)$$);
+
 -- claim: waiting and denied payments are not released by dropping the screen, the life cycle or the stream
 CREATE VIEW hp_releases AS
     SELECT hp_try(s) FROM unnest(ARRAY[$$SELECT drop_limit('hp', 'daily'), drop_screen('hp')$$, $$SELECT set_lifecycle('hp')$$,
@@ -115,6 +118,10 @@ SELECT FROM set_lifecycle('hp_other', paid => $$status = 'paid'$$);
 SELECT screened FROM hp_streams WHERE stream = 'hp_other';
 SELECT FROM add_screen('hp_other', decision_column => 'decision');
 INSERT INTO hp_other VALUES (501, 1, 5) RETURNING decision;
+
+-- claim: payable() refuses a condition from which it cannot tell what the payout writes
+SELECT FROM set_lifecycle('hp_other', paid => 'length(status) = 7');
+SELECT hp_try($$SELECT * FROM payable('hp_other', '{501}')$$);
 SELECT FROM unwatch('hp_other');
 
 -- claim: the update from 0.6 adds the screen of a limit, and leaves to the application what it has done so far
@@ -126,6 +133,44 @@ SELECT FROM stream s, risk_alert_internal._migrate_holds(s) WHERE s.name IN ('hp
 SELECT * FROM hp_streams ORDER BY 1;
 SELECT FROM unwatch('hp_other');
 
+-- claim: protection reports a stream until it is converted
+SELECT FROM watch('hp_other', 'at');
+BEGIN;
+DELETE FROM migrated_stream m USING stream s WHERE s.stream_id = m.stream_id AND s.name = 'hp_other';
+SELECT state, cause, remedy FROM protection WHERE stream = 'hp_other';
+SELECT hp_try(remedy) FROM protection WHERE stream = 'hp_other';
+SELECT state FROM protection WHERE stream = 'hp_other';
+ROLLBACK;
+
+-- claim: a sanctions check of a name in a referenced table is set up without a warning
+CREATE TABLE hp_holders (card int PRIMARY KEY, name text);
+BEGIN;
+SET LOCAL client_min_messages = warning;
+SELECT FROM create_reference('hp_other', 'h', 'hp_holders', 'h.card = event.card');
+SELECT FROM create_limit('hp_other', 'daily', 'card', 'amount', '1 day', 1000, status => 'shadow');
+SELECT export_rules('hp_other') AS old_file \gset
+COMMIT;
+SELECT version AS old_version FROM streams WHERE stream = 'hp_other' \gset
+BEGIN;
+SET LOCAL client_min_messages = warning;
+SELECT FROM create_sanctions_rules('hp_other', 'h.name');
+
+-- claim: an older file or version switches off no limit or sanctions check, unless the hint or "overwrite" is used
+SELECT FROM alter_limit('hp_other', 'daily', status => 'active');
+SAVEPOINT active;
+SELECT restore_rule_set('hp_other', :old_version);
+ROLLBACK TO active;
+SELECT hp_try(:'old_file', follow => true);
+SELECT hp_try(:'old_file');
+ROLLBACK TO active;
+SELECT FROM restore_rule_set('hp_other', :old_version, overwrite => true);
+SELECT rule, status FROM rules WHERE stream = 'hp_other';
+ROLLBACK TO active;
+SELECT hp_try(replace(:'old_file', '$rules$)', '$rules$, overwrite => true)'));
+ROLLBACK;
+SELECT FROM unwatch('hp_other');
+DROP TABLE hp_holders;
+
 -- claim: CASCADE cannot take the capture trigger along, and no unwatched table can inherit from a watched one
 ALTER TABLE hp DROP amount CASCADE;
 CREATE TABLE hp_child () INHERITS (hp);
@@ -136,7 +181,7 @@ ALTER TABLE hp_child INHERIT hp;
 SELECT FROM unwatch('hp_child');
 DROP TABLE hp_child;
 
--- claim: a limit on local times, on refunds only or on several currencies is refused, and the hints work
+-- claim: a limit on local times, on refunds only or on several currencies is refused, also as shadow, and the hints work
 SET client_min_messages = warning;
 CREATE TABLE hp_ledger (id int PRIMARY KEY, account int, amount numeric, currency text, at timestamp DEFAULT now());
 CREATE INDEX ON hp_ledger (account, at);
@@ -144,10 +189,36 @@ CREATE INDEX ON hp_ledger (account, currency, at);
 SELECT FROM watch('hp_ledger', 'at');
 SELECT hp_try($$SELECT create_limit('hp_ledger', 'a', 'account', 'amount', '1 day', 1000)$$, follow => true);
 INSERT INTO hp_ledger SELECT n, n, -5, 'EUR' FROM generate_series(1, 5) n;
-SELECT hp_try($$SELECT create_limit('hp_ledger', 'b', 'account', 'amount', '1 day', 1000)$$, follow => true);
+SELECT hp_try($$SELECT create_limit('hp_ledger', 'b', 'account', 'amount', '1 day', 1000, status => 'shadow')$$, follow => true);
 INSERT INTO hp_ledger VALUES (6, 6, -5, 'JPY');
 SELECT hp_try($$SELECT create_limit('hp_ledger', 'c', 'account', '-amount', maximum => 1000, since => 'day in UTC')$$, follow => true);
-SELECT name, entity, amount, since FROM limits WHERE stream = 'hp_ledger' ORDER BY 1;
+SELECT name, entity, amount, since, status FROM limits WHERE stream = 'hp_ledger' ORDER BY 1;
+
+-- claim: a role that does not own the table may write a payment late, but only into the present window of each limit
+CREATE TABLE hp_dated (id serial PRIMARY KEY, card int, amount numeric, forced bool DEFAULT false, at timestamptz);
+CREATE INDEX ON hp_dated (card, at);
+CREATE ROLE hp_app;
+GRANT ALL ON hp_dated, hp_dated_id_seq, hp_ledger TO hp_app;
+SELECT FROM watch('hp_dated', 'at');
+SELECT FROM create_limit('hp_dated', 'daily', 'card', 'amount', '1 day', 1000) a, create_limit('hp_dated', 'weekly', 'card', 'amount', '7 days', 5000) b,
+            create_limit('hp_dated', 'hourly', 'card', 'amount', '1 hour', 1, status => 'shadow') c, set_lifecycle('hp_dated', forced => 'forced') d;
+CREATE FUNCTION hp_pay(shift interval, forced bool DEFAULT false) RETURNS text LANGUAGE sql SECURITY DEFINER
+    RETURN hp_try(format('INSERT INTO hp_dated (card, amount, forced, at) VALUES (1, 1, %L, now() + %L)', forced, shift));
+SELECT hp_pay('-3 days'), hp_pay('3 days');
+SET ROLE hp_app;
+SELECT s, hp_try(format('INSERT INTO hp_dated (card, amount, at) VALUES (1, 1, now() + %L)', s))
+  FROM unnest('{-25 hours,-23 hours,1 minute,1 hour}'::interval[]) s;
+SELECT hp_pay('-3 days'), hp_pay('-3 days', forced => true), hp_try('UPDATE hp_dated SET amount = 0.5');
+
+-- claim: a column without a time zone may hold the present of any zone
+SELECT s, hp_try(format('INSERT INTO hp_ledger VALUES (%s, 9, -1, ''EUR'', timezone(''UTC'', now()) + %L)', 10 + n, s))
+  FROM unnest('{-13 hours,13 hours,1 day}'::interval[]) WITH ORDINALITY x (s, n);
+RESET ROLE;
+SELECT FROM unwatch('hp_dated');
+DROP FUNCTION hp_pay;
+DROP TABLE hp_dated;
+DROP OWNED BY hp_app;
+DROP ROLE hp_app;
 
 -- claim: a limit that refuses everybody is reported until a payment passes, but not one that stops a single card
 SELECT DISTINCT hp_try(format('INSERT INTO hp VALUES (%s, 9, 5000)', n)) FROM generate_series(101, 130) n;

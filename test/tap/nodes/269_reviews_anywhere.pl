@@ -126,4 +126,26 @@ drain($west);
 is(from_east(q{pass_once('spend', '23', note => 'once more')}) . spend($east, 24, 20, 13), 'active',
 	'a payment that another node has refused gets a pass from here');
 
+# ---- the payout ----
+
+$_->safe_psql('postgres', q{
+	CREATE TABLE payouts (id int PRIMARY KEY, card int, amount numeric, status text, at timestamptz NOT NULL DEFAULT now());
+	CREATE INDEX ON payouts (card, at)}) foreach @nodes;
+$east->safe_psql('postgres', q{
+	SELECT watch('payouts', 'at', amount => 'amount');
+	SELECT create_rule('payouts', 'stolen', 'in_list(''stolen'', card)', decision => 'deny');
+	SELECT create_limit('payouts', 'daily', 'card', 'amount', '1 day', 1000);
+	SELECT set_lifecycle('payouts', paid => $$status = 'paid'$$, void => $$status = 'failed'$$);
+	SELECT alter_screen('payouts', timeout => '1 min');
+	SELECT publish_cluster('payouts')});
+$west->safe_psql('postgres', q{INSERT INTO payouts VALUES (1, 31, 900, 'open'), (2, 32, 900, 'open'), (3, 33, 900, 'failed')});
+$east->safe_psql('postgres', q{SELECT list_add('stolen', '31')});
+
+sub payable { return attempt($_[0], "SELECT payable, COALESCE(decision, reason) FROM payable('payouts', '{$_[1]}')"); }
+
+is(payable($west, '1, 2'), "f|deny\nt|approve", 'payable() knows of a card that another node has blocked');
+is(join('|', map { attempt($west, "UPDATE payouts SET status = 'paid' WHERE id = $_") } 1, 2), 'RA001|', '  and so does the payout');
+is(payable($east, 1), 'f|There is no such row.', "payable() does not pass another node's row");
+is(payable($west, 3), '0A000', '  and refuses a void row, which takes no room yet');
+
 done_testing();

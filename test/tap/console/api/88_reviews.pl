@@ -139,6 +139,17 @@ is(pay($shop, %transfer)->{decision} . sql(q{SELECT count(*) FROM payments WHERE
 	'  and is stored after the approval');
 is(pay($shop, id => 'over', card => -1, amount => 1401)->{limit_name}, 'daily', 'a refusal names its limit');
 
+sql(q{ALTER TABLE payments ADD status text DEFAULT 'open'; SELECT risk_alert.set_lifecycle('payments', paid => $$status = 'paid'$$)});
+my %payout = (id => 'payout', card => -2, amount => 5);
+is(pay($shop, %payout)->{decision}, 'approve', 'an open payment is approved');
+sql(q{SELECT risk_alert.list_add('blocked', '-2')});
+is(sql(q{SET ROLE shop; SELECT payable, decision FROM risk_alert.payable('payments', '{payout}')}), 'f|deny',
+	'  and is not payable once its card is blocked');
+is(pay($shop, %payout, status => 'paid')->{status}, 409, '  nor does a second decision pay it');
+sql('GRANT UPDATE (status) ON payments TO shop');
+my $paid = $shop->request('PATCH', '/v1/streams/payments/events/payout', { status => 'paid' });
+is($paid->{sqlstate} . sql(q{SELECT status FROM payments WHERE id = 'payout'}), 'RA001open', '  nor an update');
+
 $sender->stop;
 $api->stop;
 done_testing();

@@ -128,6 +128,18 @@ my $late = q{INSERT INTO payments (id, card, amount, status, created_at) VALUES 
 is(alerts_of(sprintf $late, 200), '', 'a row that is dated back raises no alert if it fits');
 like(alerts_of(sprintf $late, 1), qr/1001/, '... and one if it exceeds a limit together with later payments');
 
+# ---- the payout ----
+
+sql(q{SELECT risk_alert.create_list('stolen');
+SELECT risk_alert.create_rule('payments', 'stolen', $$risk_alert.in_list('stolen', card)$$, decision => 'deny')});
+submit("payout $_", $_, 5) foreach 25, 26;
+change(q{INSERT INTO payments (id, card, amount, status) SELECT 'cart ' || c, 27, 400, 'cart' FROM unnest('{a,b,c}'::text[]) c});
+sql(q{SELECT risk_alert.list_add('stolen', '25')});
+is(sql(q{SELECT string_agg(decision, ' ') FROM risk_alert.payable('payments', '{payout 25, payout 26, 11, 13}')}),
+	'deny approve deny review', "payable() judges the source's open rows on today's lists and verdicts");
+is(sql(q{SELECT string_agg(decision, ' ') FROM risk_alert.payable('payments', '{cart a, cart b, cart c}')}),
+	'approve approve deny', '... and its drafts count each other');
+
 # ---- outages ----
 
 $source->stop;
