@@ -7,6 +7,9 @@
  * Most UPDATEs only record a good outcome, and do none of this.  Limits are left out, since
  * protection/unchecked.c decides which changes are compared with them.
  *
+ * A payout that no screen could stop, since it is forced or replicated, affects the rules on lists
+ * and referenced rows, which may have changed since the payment was accepted.
+ *
  * Two restrictions keep a bulk UPDATE from raising alerts for history:
  *
  * - Of a row that is not recent, only the terms count: amounts, entities, and what is checked
@@ -21,13 +24,12 @@
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 
+#include "capture/bypass/replicated.h"
 #include "features/define/computed.h"
 #include "features/define/effect.h"
 #include "features/eval/trial.h"
-#include "rules/load/config.h"
 #include "rules/load/models.h"
 #include "rules/score/lifecycle.h"
-#include "rules/text/scanner.h"
 #include "worker/rescoring.h"
 
 /* What an active rule reads */
@@ -43,6 +45,7 @@ typedef struct RaRescoring
 	Bitmapset  *columns;		/* all columns, also through features */
 	Bitmapset  *terms;			/* those of them that count for a row of any age */
 	Bitmapset  *states;			/* those that the conditions of the life cycle read */
+	Bitmapset  *of_payout;		/* the numbers of the rules that an unchecked payout affects */
 	Bitmapset **entities;		/* by lookup: the columns of its entity */
 	Inputs		any;			/* the union of "rules" */
 	Inputs	   *rules;			/* by rule; empty for a rule that is left out */
@@ -50,7 +53,7 @@ typedef struct RaRescoring
 
 static RaRescoring *find_inputs(RaRuleSet *rs);
 static void find_terms(const RaRuleSet *rs, RaRescoring *inputs);
-static Bitmapset *add_columns(const RaFeatureSet *fs, Bitmapset *columns, AttrNumber attno);
+static bool is_unchecked_payout(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
 static Bitmapset *affected_features(RaRuleSet *rs, const Bitmapset *changed, const RaRow *old, const RaRow *row);
 static bool adds_to_measure(RaFeatureSet *fs, RaMeasure *measure, const RaRow *old, const RaRow *row);
 
@@ -62,6 +65,7 @@ ra_rescoring_consider(RaRuleSet *rs, RaBatchEvent *event, const RaRow *old)
 	const RaRescoring *inputs;
 	Bitmapset  *changed;
 	Bitmapset  *features;
+	const Bitmapset *paid = NULL;
 	Bitmapset  *rules = NULL;
 	bool		lenient = false;
 
@@ -70,13 +74,16 @@ ra_rescoring_consider(RaRuleSet *rs, RaBatchEvent *event, const RaRow *old)
 		(ruling != NULL ? !ruling->raised || ruling->alert != RA_RULING_NONE : event->score && !event->limits_only))
 		return;
 	inputs = rs->rescoring != NULL ? rs->rescoring : find_inputs(rs);
-	changed = bms_int_members(ra_changed_columns(&rs->fs, old, &event->row),
-							  ra_is_recent(event) ? inputs->columns : inputs->terms);
-	if (bms_is_empty(changed))
+	changed = ra_changed_columns(&rs->fs, old, &event->row);
+	if (inputs->of_payout != NULL && bms_overlap(changed, inputs->states) &&
+		is_unchecked_payout(rs, old, &event->row))
+		paid = inputs->of_payout;
+	changed = bms_int_members(changed, ra_is_recent(event) ? inputs->columns : inputs->terms);
+	if (bms_is_empty(changed) && paid == NULL)
 		return;
 	features = affected_features(rs, changed, old, &event->row);
-	if ((features == NULL && !bms_overlap(inputs->any.columns, changed)) || ra_is_draft(rs, old) ||
-		ra_is_draft(rs, &event->row))
+	if ((features == NULL && paid == NULL && !bms_overlap(inputs->any.columns, changed)) ||
+		ra_is_draft(rs, old) || ra_is_draft(rs, &event->row))
 		return;
 
 	ResetExprContext(rs->fs.econtext);
@@ -85,7 +92,8 @@ ra_rescoring_consider(RaRuleSet *rs, RaBatchEvent *event, const RaRow *old)
 	{
 		const RaRule *rule = &rs->rules[r];
 
-		if (!bms_overlap(inputs->rules[r].columns, changed) && !bms_overlap(inputs->rules[r].features, features))
+		if (!bms_overlap(inputs->rules[r].columns, changed) &&
+			!bms_overlap(inputs->rules[r].features, features) && !bms_is_member(r, paid))
 			continue;
 
 		/* a rule that speaks for the row makes the result worse when it stops firing */
@@ -149,6 +157,9 @@ find_inputs(RaRuleSet *rs)
 		/* a name that was cleared for one entity is a hit for another */
 		foreach(lc, rule->hit_entities)
 			own->columns = ra_columns_read(fs, lfirst(lc), own->columns);
+		if (ra_rule_accuses(rule) && ra_rule_checks_payout(rule) &&
+			(rule->reads_list || rule->is_binding || rule->may_wait))
+			inputs->of_payout = bms_add_member(inputs->of_payout, r);
 		if (rule->is_binding)
 			inputs->terms = bms_add_members(inputs->terms, own->columns);
 		inputs->any.columns = bms_add_members(inputs->any.columns, own->columns);
@@ -159,7 +170,7 @@ find_inputs(RaRuleSet *rs)
 	for (int l = 0; l < fs->nlookups; l++)
 		inputs->entities[l] = ra_columns_read(fs, &fs->lookups[l].columns, NULL);
 	for (int i = 0; i < RA_LIFE_CONDITIONS; i++)
-		inputs->states = add_columns(fs, inputs->states, rs->lifecycle.conditions[i]);
+		inputs->states = ra_column_reads(fs, inputs->states, rs->lifecycle.conditions[i]);
 	find_terms(rs, inputs);
 	MemoryContextSwitchTo(caller);
 	return rs->rescoring = inputs;
@@ -170,29 +181,27 @@ static void
 find_terms(const RaRuleSet *rs, RaRescoring *inputs)
 {
 	const RaFeatureSet *fs = &rs->fs;
-	RaOptionsRow options = ra_read_options(fs->stream_id, NULL);
-	List	   *outcomes = list_concat_copy(options.set_later, options.late_in_packs);
 	Bitmapset  *numbers = NULL;
-	ListCell   *lc;
 
 	for (int attno = -1; rs->amount == 0 && (attno = bms_next_member(inputs->columns, attno)) >= 0;)
 	{
 		if (TypeCategory(get_atttype(fs->relid, (AttrNumber) attno)) == TYPCATEGORY_NUMERIC)
 			numbers = bms_add_member(numbers, attno);
 	}
-	foreach(lc, list_concat(outcomes, ra_scan_identifiers(options.label, NULL)))
-		numbers = bms_del_member(numbers, Max(get_attnum(fs->relid, lfirst(lc)), 0));
-	inputs->terms = add_columns(fs, bms_join(inputs->terms, bms_difference(numbers, inputs->states)), rs->amount);
+	numbers = bms_del_member(bms_del_members(numbers, rs->late_columns), rs->label_column);
+	inputs->terms = ra_column_reads(fs, bms_join(inputs->terms, bms_difference(numbers, inputs->states)), rs->amount);
 	for (int l = 0; l < fs->nlookups; l++)
 		inputs->terms = bms_add_members(inputs->terms, inputs->entities[l]);
 	inputs->terms = bms_int_members(inputs->terms, inputs->columns);
 }
 
-/* Add a column, or the columns of an expression.  A number below 1 stands for none. */
-static Bitmapset *
-add_columns(const RaFeatureSet *fs, Bitmapset *columns, AttrNumber attno)
+/* Has a row become paid that the screen could not stop? */
+static bool
+is_unchecked_payout(const RaRuleSet *rs, const RaRow *old, const RaRow *row)
 {
-	return attno > 0 ? ra_columns_read(fs, &(RaColumns) {.n = 1, .attnos = &attno}, columns) : columns;
+	RaTransition transition = ra_transition(rs, old, row);
+
+	return transition.action == RA_PAY && (transition.forced || ra_is_subscribed(rs->fs.relid));
 }
 
 /* Return the features of active rules whose values for this row the change can have made worse */

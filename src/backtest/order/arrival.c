@@ -39,7 +39,6 @@
 #include "catalog/pg_depend.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
-#include "catalog/pg_subscription_rel.h"
 #include "catalog/pg_trigger.h"
 #include "commands/trigger.h"
 #include "nodes/nodeFuncs.h"
@@ -56,6 +55,7 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "base/guc.h"
+#include "capture/bypass/replicated.h"
 #include "capture/history/change_log.h"
 #include "capture/xidset.h"
 #include "features/define/placement.h"
@@ -87,7 +87,6 @@ static void read_triggers(RaArrivals *arrivals, RaArrivalTable *table);
 static TransactionId creator_of_trigger(Oid trigger);
 static void read_rewrites(const RaArrivals *arrivals, RaArrivalTable *table);
 static void read_reordering(RaArrivals *arrivals, RaArrivalTable *table);
-static bool is_subscribed(Oid relid);
 static uint64 number_of_tuple(RaArrivals *arrivals, HeapTuple tuple);
 static bool commit_time(const RaArrivals *arrivals, uint64 xid, TimestampTz *time,
 						bool *replicated);
@@ -424,7 +423,7 @@ read_triggers(RaArrivals *arrivals, RaArrivalTable *table)
 	}
 	systable_endscan(scan);
 	table_close(triggers, AccessShareLock);
-	table->uncaptured = !on_replica && is_subscribed(table->relid);
+	table->uncaptured = !on_replica && ra_is_subscribed(table->relid);
 }
 
 /*
@@ -506,24 +505,6 @@ read_reordering(RaArrivals *arrivals, RaArrivalTable *table)
 			table->clustered = number;
 	}
 	table_close(rel, NoLock);
-}
-
-/* Does a subscription write to the table? */
-static bool
-is_subscribed(Oid relid)
-{
-	Relation	rel = table_open(SubscriptionRelRelationId, AccessShareLock);
-	SysScanDesc scan;
-	ScanKeyData key;
-	bool		found;
-
-	ScanKeyInit(&key, Anum_pg_subscription_rel_srrelid, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(relid));
-	scan = systable_beginscan(rel, SubscriptionRelSrrelidSrsubidIndexId, true, NULL, 1, &key);
-	found = HeapTupleIsValid(systable_getnext(scan));
-	systable_endscan(scan);
-	table_close(rel, AccessShareLock);
-	return found;
 }
 
 

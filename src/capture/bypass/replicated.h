@@ -45,6 +45,9 @@ extern bool ra_replicated_is_settled(void);
 /* Is this a row of the initial copy of a followed table, from before it was followed? */
 extern bool ra_replicated_is_history(Oid root, TupleTableSlot *row);
 
+/* Does a subscription write to the table? */
+extern bool ra_is_subscribed(Oid relid);
+
 /* Is confirm() replacing a reservation in this table? */
 extern bool ra_replicated_confirms(Oid relid);
 

@@ -102,6 +102,12 @@ ra_columns_compute(const RaFeatureSet *fs, const RaColumns *columns, const RaExp
 }
 
 Bitmapset *
+ra_column_reads(const RaFeatureSet *fs, Bitmapset *attnos, AttrNumber attno)
+{
+	return attno > 0 ? ra_columns_read(fs, &(RaColumns) {.n = 1, .attnos = &attno}, attnos) : attnos;
+}
+
+Bitmapset *
 ra_columns_read(const RaFeatureSet *fs, const RaColumns *columns, Bitmapset *attnos)
 {
 	for (int i = 0; i < columns->n; i++)

@@ -48,6 +48,9 @@ extern Datum ra_computed_value(RaFeatureSet *fs, RaComputed *computed, const RaR
 extern bool ra_columns_compute(const RaFeatureSet *fs, const RaColumns *columns,
 							   const RaExpression *expr);
 
+/* Like ra_columns_read(), for one column or expression.  A number below 1 stands for none. */
+extern Bitmapset *ra_column_reads(const RaFeatureSet *fs, Bitmapset *attnos, AttrNumber attno);
+
 /* Add to "attnos" the table's columns that are needed to compute "columns", and return the result */
 extern Bitmapset *ra_columns_read(const RaFeatureSet *fs, const RaColumns *columns,
 								  Bitmapset *attnos);

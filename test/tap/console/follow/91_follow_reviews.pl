@@ -139,6 +139,8 @@ is(sql(q{SELECT string_agg(decision, ' ') FROM risk_alert.payable('payments', '{
 	'deny approve deny review', "payable() judges the source's open rows on today's lists and verdicts");
 is(sql(q{SELECT string_agg(decision, ' ') FROM risk_alert.payable('payments', '{cart a, cart b, cart c}')}),
 	'approve approve deny', '... and its drafts count each other');
+is(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = 'payout 26'}), '', 'an honest payout at the source raises no alert');
+like(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = 'payout 25'}), qr/stolen/, '... and one to a listed card does');
 
 # ---- outages ----
 
