@@ -7,19 +7,18 @@
  * that is filled in later, such as the provider's reference, does not matter.  Details are read
  * from the row itself, since rules need not read them.  A stored row is judged again if one changes.
  *
- * A review has a digest of each detail behind the digest of the terms: four bytes for the column's
- * name, and eight for its value.  A list test that was true (rules/load/list_tests.c) has an item
- * of the same size there.
+ * A review has an item for each detail behind the digest of the terms: four bytes for the column's
+ * name, and eight for its value, which are zero if it has none.  A list test that was true
+ * (rules/load/list_tests.c) has an item there too, with zeros for its name.
  */
 #include "postgres.h"
 
-#include "catalog/pg_type.h"
+#include "access/detoast.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
-#include "utils/numeric.h"
 #include "utils/rel.h"
 
 #include "features/eval/identity.h"
@@ -28,23 +27,25 @@
 #include "screen/refusal/held.h"
 
 #define NAME_SIZE 4
+#define VALUE_SIZE (RA_DETAIL_SIZE - NAME_SIZE)
+
+static const char zeros[VALUE_SIZE] = {0};
 
 /* The argument of run_list_test() */
 typedef struct ListTest
 {
 	const RaScreen *screen;
-	RaRule	   *rule;
-	ExprState  *test;
+	const RaListTest *test;
 	bool		is_true;
 } ListTest;
 
 static bool has_changed(const RaScreen *screen, const RaDetail *detail, int attno);
 static int	detail_attno(const RaScreen *screen, const RaDetail *detail);
 static bool is_blank(const RaDetail *detail, TupleTableSlot *row, int attno);
+static const char *value_digest(TupleTableSlot *row, int attno, const StringInfoData *terms);
 static bool has_item(const bytea *terms, const char *item);
 static List *true_list_tests(const RaScreen *screen, RaRule *rule);
 static void run_list_test(void *arg);
-static char *value_text(Form_pg_attribute att, Datum value);
 static const char *name_digest(const char *name);
 static const char *digest_of(const StringInfoData *text);
 
@@ -82,34 +83,47 @@ has_changed(const RaScreen *screen, const RaDetail *detail, int attno)
 }
 
 void
-ra_append_details(const RaScreen *screen, StringInfo terms)
+ra_append_details(const RaScreen *screen, Datum earlier, StringInfo terms)
 {
 	RaRuleSet  *rs = screen->rs;
+	const bytea *kept = earlier != (Datum) 0 ? DatumGetByteaPP(earlier) : NULL;
 	ListCell   *lc;
 
 	foreach(lc, rs->lifecycle.details)
 	{
 		const RaDetail *detail = lfirst(lc);
 		int			attno = detail_attno(screen, detail);
-		StringInfoData text;
 
-		if (attno == 0 || is_blank(detail, screen->slot, attno))
+		if (attno == 0)
 			continue;
-
-		/* begin with the terms, so that the same value gives another digest in each payment */
-		initStringInfo(&text);
-		appendBinaryStringInfo(&text, terms->data, RA_TERMS_SIZE);
-		appendStringInfoString(&text, value_text(TupleDescAttr(screen->rel->rd_att, attno - 1),
-												 screen->slot->tts_values[attno - 1]));
 		appendBinaryStringInfo(terms, name_digest(detail->name), NAME_SIZE);
-		appendBinaryStringInfo(terms, digest_of(&text), RA_DETAIL_SIZE - NAME_SIZE);
+		appendBinaryStringInfo(terms, is_blank(detail, screen->slot, attno) ? zeros :
+							   value_digest(screen->slot, attno, terms), VALUE_SIZE);
 	}
-	for (RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	for (RaRule *rule = rs->rules; kept == NULL && rule < rs->rules + rs->nrules; rule++)
 	{
 		foreach(lc, ra_rule_is_screened(rule) ? true_list_tests(screen, rule) : NIL)
 			appendBinaryStringInfo(terms, lfirst(lc), RA_DETAIL_SIZE);
 	}
+	for (Size at = RA_TERMS_SIZE; kept != NULL && at < VARSIZE_ANY_EXHDR(kept); at += RA_DETAIL_SIZE)
+	{
+		if (memcmp(VARDATA_ANY(kept) + at, zeros, NAME_SIZE) == 0)
+			appendBinaryStringInfo(terms, VARDATA_ANY(kept) + at, RA_DETAIL_SIZE);
+	}
 	terms->len = Min(terms->len, RA_TERMS_SIZE + RA_MOST_DETAILS * RA_DETAIL_SIZE);
+}
+
+/* Digest a value together with the terms, so that the same value gives another digest in each payment */
+static const char *
+value_digest(TupleTableSlot *row, int attno, const StringInfoData *terms)
+{
+	Oid			type = getBaseType(SPI_gettypeid(row->tts_tupleDescriptor, attno));
+	StringInfoData text;
+
+	initStringInfo(&text);
+	appendBinaryStringInfo(&text, terms->data, RA_TERMS_SIZE);
+	appendStringInfoString(&text, ra_term_text(row->tts_values[attno - 1], type));
+	return digest_of(&text);
 }
 
 bool
@@ -128,7 +142,8 @@ ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, c
 		{
 			const RaDetail *detail = lfirst(lc);
 
-			if (memcmp(item, name_digest(detail->name), NAME_SIZE) != 0)
+			if (memcmp(item, name_digest(detail->name), NAME_SIZE) != 0 ||
+				(!detail->is_listed && memcmp(item + NAME_SIZE, zeros, VALUE_SIZE) == 0))
 				continue;
 			*differing = pstrdup(detail->name);
 			return false;
@@ -169,7 +184,7 @@ is_blank(const RaDetail *detail, TupleTableSlot *row, int attno)
 	bool		isnull;
 	Datum		value = slot_getattr(row, attno, &isnull);
 
-	return isnull || (detail->blank != NULL && strcmp(TextDatumGetCString(value), detail->blank) == 0);
+	return isnull || (detail->is_text && toast_raw_datum_size(value) == VARHDRSZ);
 }
 
 static bool
@@ -192,11 +207,13 @@ true_list_tests(const RaScreen *screen, RaRule *rule)
 
 	foreach(lc, ra_rule_accuses(rule) ? rule->list_tests : NIL)
 	{
-		ListTest	run = {screen, rule, lfirst(lc)};
-		char	   *name = psprintf("%s, test %d", rule->expr.name, foreach_current_index(lc));
+		ListTest	run = {screen, lfirst(lc)};
 
 		if (ra_attempt(rule->owner, run_list_test, &run) != NULL || run.is_true)
-			items = lappend(items, unconstify(char *, name_digest(name)));
+		{
+			items = lappend(items, palloc0(RA_DETAIL_SIZE));
+			memcpy((char *) llast(items) + NAME_SIZE, name_digest(run.test->text), VALUE_SIZE);
+		}
 	}
 	return items;
 }
@@ -211,26 +228,8 @@ run_list_test(void *arg)
 	bool		isnull;
 
 	ra_row_store(fs, &run->screen->row);
-	run->is_true = DatumGetBool(ExecEvalExprSwitchContext(run->test, fs->econtext, &isnull)) && !isnull;
+	run->is_true = DatumGetBool(ExecEvalExprSwitchContext(run->test->call, fs->econtext, &isnull)) && !isnull;
 	ra_settings_leave(level);
-}
-
-/* Return a value as a text that depends neither on settings nor on the scale of a number */
-static char *
-value_text(Form_pg_attribute att, Datum value)
-{
-	Oid			output;
-	bool		is_varlena;
-	char	   *text;
-	int			level;
-
-	if (getBaseType(att->atttypid) == NUMERICOID)
-		return numeric_normalize(DatumGetNumeric(value));
-	level = ra_settings_enter();
-	getTypeOutputInfo(att->atttypid, &output, &is_varlena);
-	text = OidOutputFunctionCall(output, value);
-	ra_settings_leave(level);
-	return text;
 }
 
 static const char *

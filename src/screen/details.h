@@ -19,10 +19,10 @@
 extern const char *ra_changed_detail(const RaScreen *screen);
 
 /*
- * Append a digest of each detail that the screened row has a value for, and of each list test that
- * is true.  "terms" must hold the digest of its terms.
+ * Append an item for each detail of the screened row, and for each list test that is true.  "terms"
+ * must hold the digest of its terms.  If "earlier" is not 0, the list tests are taken from there.
  */
-extern void ra_append_details(const RaScreen *screen, StringInfo terms);
+extern void ra_append_details(const RaScreen *screen, Datum earlier, StringInfo terms);
 
 /*
  * Does an attempt repeat the one whose review has the terms "reviewed"?  Both are bytea from ra_append_details() with

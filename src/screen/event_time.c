@@ -156,11 +156,9 @@ store_time(RaScreen *screen, const int64 *time)
 bool
 ra_rises_too_late(const RaRuleSet *rs, RaRow rows[2])
 {
-	bool		isnull;
-	Datum		value = ra_row_value(&rs->fs, &rows[1], rs->fs.time_attno, &isnull);
 	int64		time;
 
-	if (isnull || !ra_time_value(&rs->fs, value, &time))
+	if (!ra_row_time(&rs->fs, &rows[1], &time))
 		return false;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{

@@ -69,11 +69,9 @@ needs_review(const RaScreen *screen)
 void
 ra_refuse_fraud(RaFeatureSet *fs, TupleTableSlot *slot, const RaRow *stored)
 {
-	bool		isnull;
-	Datum		value = ra_row_value(fs, stored, fs->time_attno, &isnull);
 	int64		time;
 
-	if (isnull || !ra_time_value(fs, value, &time) ||
+	if (!ra_row_time(fs, stored, &time) ||
 		!ra_is_confirmed(&(RaConfirmations) {fs, SnapshotSelf, DT_NOEND}, stored, time))
 		return;
 	ereport(ERROR,

@@ -52,6 +52,7 @@
 #include "runtime/warm_start.h"
 #include "screen/mark.h"
 #include "screen/refusal/refused.h"
+#include "screen/refusal/review.h"
 #include "screen/result.h"
 #include "screen/store.h"
 
@@ -506,12 +507,16 @@ ra_write_verdict(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(decision));
 }
 
-/* _deny_unpaid(stream, event_key): lock a row, and mark it as denied if it is approved and not paid */
+/*
+ * _deny_unpaid(stream, event_key, event_time): lock a row, and mark it as denied if it is approved
+ * and not paid.  A row with another time is a later payment that has taken the key.
+ */
 Datum
 ra_deny_unpaid(PG_FUNCTION_ARGS)
 {
 	Target		target = open_target(fcinfo);
 	const char *paid = ra_read_options(target.stream_id, NULL).lifecycle[RA_IF_PAID];
+	char	   *event_key = text_to_cstring(PG_GETARG_TEXT_PP(1));
 	RaIdentity	caller;
 	List	   *key;
 	bool		writes;
@@ -519,11 +524,13 @@ ra_deny_unpaid(PG_FUNCTION_ARGS)
 	if (paid != NULL && (target.screen.decision_attno != 0 || target.screen.result_attno != 0))
 	{
 		ra_owner_become(target.rel->rd_rel->relowner, &caller);
-		key = key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1)));
+		key = key_from_text(&target, event_key);
 		SPI_connect();
 		writes = select_answer(&target, key, psprintf(" AND NOT (%s) FOR NO KEY UPDATE", paid)) &&
 			stored_decision() != NULL && ra_names_decision(stored_decision(), RA_APPROVE);
 		SPI_finish();
+		writes = writes && PG_GETARG_TIMESTAMPTZ(2) ==
+			ra_stored_time(ra_read_stream(target.stream_id, NULL), ra_select_event(fcinfo, target.rel, event_key));
 		ra_unbecome(&caller);
 		if (writes)
 			ra_in_owner_session(target.rel, update_decision, &(Verdict) {&target, key, "deny"});

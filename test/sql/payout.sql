@@ -4,7 +4,7 @@
 \pset format unaligned
 SET client_min_messages = error;
 CREATE TABLE payees (id int PRIMARY KEY, name text, frozen bool NOT NULL DEFAULT false);
-INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 49) n;
+INSERT INTO payees SELECT n, 'Payee Number ' || n FROM generate_series(1, 59) n;
 CREATE TABLE payouts (id int PRIMARY KEY, customer int, payee int, iban text, country text, reference text, amount numeric,
                       bic varchar(11) NOT NULL DEFAULT '', attempts int NOT NULL DEFAULT 0, status text NOT NULL DEFAULT 'new',
                       origin text, decision text, at timestamptz NOT NULL DEFAULT now());
@@ -85,6 +85,11 @@ SELECT * FROM risk_alert.payable('payouts', '{7}');
 SELECT change(2, $$status = 'sent', origin = 'bank'$$);
 SELECT risk_alert.list_remove('mules', 'XX1'), pay(1);
 
+-- A forced payout to a payee who was listed meanwhile raises an alert
+SELECT accept(50, 10), risk_alert.drain(), risk_alert.list_add('mules', 'XX50');
+SELECT change(50, $$status = 'sent', origin = 'bank'$$), risk_alert.drain();
+SELECT rules FROM risk_alert.alert_events WHERE (stream, event_key) = ('payouts', '50');
+
 -- An approval lifts the hits that its analyst has seen, and no later one
 UPDATE payees SET name = 'Oswin Tarnovik' WHERE id IN (8, 9);
 SELECT accept(8, 10), accept(9, 10);
@@ -119,6 +124,8 @@ SELECT risk_alert.list_add('abroad', value) FROM unnest('{XX40,XX41}'::text[]) v
 SELECT accept(40, 10), accept(41, 10), approve(40), approve(41);
 SELECT risk_alert.list_add('abroad', '41'), pay(40), pay(41);
 SELECT approve(41), pay(41);
+SELECT risk_alert.list_add('abroad', 'XX51'), accept(51, 10), risk_alert.list_add('abroad', '51'), change(51, 'amount = 9');
+SELECT approve(51), pay(51);
 SELECT FROM risk_alert.drop_rule('payouts', 'either');
 
 -- A column that is looked up in a list is a party, so it cannot be filled in after an approval, or replaced in a paid row
@@ -154,6 +161,12 @@ SELECT risk_alert.list_remove('watched', 'XX35'), pay(35);
 SELECT decision, risk_alert.limit_left('payouts', 'daily', '{"customer": 35}') FROM payouts WHERE id = 35;
 SELECT accept(44, 10), pay(44), change(44, 'amount = 800'), risk_alert.drain(), risk_alert.deny_event('payouts', '44');
 SELECT decision, amount FROM payouts WHERE id = 44;
+SELECT change(35, $$status = 'failed'$$), pay(35);
+
+-- Nor is that of an attempt whose key another payment has taken
+SELECT try($$INSERT INTO payouts (id, customer, payee, amount, status) VALUES (52, 52, 52, 800, 'sent')$$), risk_alert.drain();
+SELECT accept(52, 10), risk_alert.deny_event('payouts', '52');
+SELECT decision FROM payouts WHERE id = 52;
 
 -- An approval still counts when the payment has failed and is tried again, unless it has changed or fires another rule
 SELECT accept(45, 800), approve(45), pay(45), change(45, $$status = 'failed'$$), change(45, $$status = 'new', attempts = 1$$);
@@ -162,6 +175,13 @@ SELECT change(45, $$status = 'failed'$$), change(45, $$country = 'FR'$$), pay(45
 SELECT accept(46, 800), approve(46), change(46, $$status = 'failed'$$), change(46, 'amount = 801'), pay(46);
 SELECT accept(47, 800), approve(47), change(47, $$status = 'failed'$$), risk_alert.list_add('watched', 'XX47'), pay(47);
 SELECT approve(47), pay(47), change(47, $$status = 'failed'$$), pay(47);
+
+-- That approval is of the row as it was at the verdict, and one that was never used lapses
+SELECT accept(53, 900), change(53, $$amount = 600, reference = 'good'$$), approve(53), change(53, $$status = 'failed'$$);
+SELECT pay(53), change(53, $$status = 'failed'$$), change(53, $$reference = 'evil'$$), pay(53);
+SELECT approve(53);
+UPDATE risk_alert.review SET in_force_until = now() - interval '1 hour' WHERE event_key = '53';
+SELECT pay(53);
 
 -- A payment is not refused for its successors, nor asked for its review again
 SELECT accept(10, 10), accept(11, 10, 10), accept(12, 10, 10);
@@ -336,6 +356,18 @@ CREATE FUNCTION wire(iban text) RETURNS text LANGUAGE sql
 SELECT wire('XX1'), risk_alert.drain(), risk_alert.deny_event('wires', '1');
 SELECT wire(NULL), risk_alert.drain(), risk_alert.approve_event('wires', '2');
 SELECT wire('XX1'), wire(NULL);
+
+-- The denial outlasts a change of the rules on lists
+SELECT FROM risk_alert.create_rule('wires', 'watched', $$in_list('watched', iban)$$);
+SELECT wire('XX1');
+
+-- An approval ends when its retry has a new hit, so that the payment cannot pass twice
+SELECT wire('XX3'), risk_alert.drain();
+SELECT risk_alert.approve_event(stream, event_key) FROM risk_alert.reviews WHERE (stream, state) = ('wires', 'waiting');
+SELECT risk_alert.list_add('watched', 'XX3'), wire('XX3'), risk_alert.drain();
+SELECT risk_alert.approve_event(stream, event_key) FROM risk_alert.reviews WHERE (stream, state) = ('wires', 'waiting');
+SELECT wire('XX3'), risk_alert.list_remove('watched', 'XX3'), wire('XX3'), risk_alert.drain();
+SELECT risk_alert.deny_event(stream, event_key) FROM risk_alert.reviews WHERE (stream, state) = ('wires', 'waiting');
 
 -- Two equal payments of one transaction need an approval each
 CREATE FUNCTION wire_twice() RETURNS text LANGUAGE sql

@@ -4,7 +4,7 @@
 -- is never replaced, so an analyst approves the terms that the alert shows.  An attempt with the same key and other
 -- terms then only raises an alert.
 CREATE FUNCTION risk_alert_internal._review_refused(of_stream int, held_key text, at timestamptz, event bigint, digest bytea,
-                                                    refused_at timestamptz, pairs text[]) RETURNS bool
+                                                    refused_at timestamptz, rules text[], pairs text[]) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET lock_timeout = '20ms'
@@ -12,9 +12,9 @@ AS $$
 BEGIN
     -- If a retry was held despite an approval, it has a hit that the analyst has not seen, which ends that approval.  Or
     -- an equal payment of its transaction has used the approval, and each of them needs its own.
-    UPDATE risk_alert.review r SET in_force_until = NULL
+    UPDATE risk_alert.review r SET terms = NULL
      WHERE (r.terms, r.stream_id, r.state) = (digest, of_stream, 'approved') AND r.decided_at < refused_at
-       AND NOT risk_alert_internal._has_shown_hits(r, '{}', $7);
+       AND NOT risk_alert_internal._has_shown_hits(r, $7, $8) AND r.in_force_until IS NOT NULL;
     IF EXISTS (SELECT FROM risk_alert.review r
                 WHERE r.terms = digest AND r.stream_id = of_stream AND r.in_force_until >= refused_at
                   AND NOT (r.state = 'approved' AND r.decided_at < refused_at)) THEN
@@ -35,7 +35,7 @@ BEGIN
     RETURN true;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz, text[]) IS
+COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz, text[], text[]) IS
     'internal: opens the review of a payment that was held before it could be stored; false if these terms have one';
 
 -- An approval covers only the hits that the analyst has seen.  "rules" have found a payment on a list, and "pairs" are the

@@ -5,7 +5,8 @@
 -- webhooks take it.
 --
 -- Locking: the payment's row comes before the row of its review, as in the application's own transactions.
--- _claim_review() locks a review alone, but waits for nothing and commits at once.
+-- _claim_review() locks a review alone, but waits for nothing and commits at once.  The deadline of a held attempt
+-- takes the row second, and gives that up after 20 ms.
 
 CREATE TABLE risk_alert.review (
     stream_id     int NOT NULL,
@@ -60,7 +61,7 @@ COMMENT ON COLUMN risk_alert.review.obstacle IS 'why the latest attempt has fail
 COMMENT ON COLUMN risk_alert.review.error IS 'the message of its error, which may quote values';
 COMMENT ON COLUMN risk_alert.review.wait IS 'as in table alert_event: negative if the payment could not wait in its row, else 0';
 COMMENT ON COLUMN risk_alert.review.terms IS 'a digest of what the analyst sees, by which a retry of the payment is known';
-COMMENT ON COLUMN risk_alert.review.in_force_until IS 'until when the review decides about a repeated attempt; NULL once that has passed';
+COMMENT ON COLUMN risk_alert.review.in_force_until IS 'until when the review decides about a repeated attempt; NULL if one has used the approval, or the row has waited';
 COMMENT ON COLUMN risk_alert.review.parties IS 'a digest of the parties when the review began, if one is a column of a reference';
 COMMENT ON COLUMN risk_alert.review.claimed_by IS 'the analyst who took it last';
 COMMENT ON COLUMN risk_alert.review.claimed_at IS 'when that was';
@@ -279,13 +280,13 @@ CREATE FUNCTION risk_alert_internal._note_terms(of_stream int, key text, of_term
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    INSERT INTO risk_alert.review VALUES (of_stream, risk_alert_internal._event_id(key), key, now(), 'voided', now(), now(), 'deny')
-        ON CONFLICT (stream_id, event_id) DO UPDATE SET (terms, parties) = (of_terms, of_parties);
+    INSERT INTO risk_alert.review AS t VALUES (of_stream, risk_alert_internal._event_id(key), key, now(), 'voided', now(), now(), 'deny')
+        ON CONFLICT (stream_id, event_id) DO UPDATE SET (terms, parties) = (of_terms, COALESCE(of_parties, t.parties));
     RETURN FOUND;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_terms(int, text, bytea, bytea) IS
-    'internal: records what the analyst of a review that has just begun will see';
+    'internal: records what the analyst of a waiting payment will see';
 
 CREATE FUNCTION risk_alert_internal._has_other_parties(of_stream int, key text, digest bytea) RETURNS bool
     LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
@@ -311,9 +312,9 @@ CREATE FUNCTION risk_alert_internal._write_verdict(stream text, event_key text, 
 COMMENT ON FUNCTION risk_alert_internal._write_verdict(text, text, text) IS
     'internal: writes a decision to a row that is marked for review, and returns the one that it has then; NULL without a row';
 
-CREATE FUNCTION risk_alert_internal._deny_unpaid(stream text, event_key text) RETURNS void
+CREATE FUNCTION risk_alert_internal._deny_unpaid(stream text, event_key text, event_time timestamptz) RETURNS void
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_deny_unpaid';
-COMMENT ON FUNCTION risk_alert_internal._deny_unpaid(text, text) IS
+COMMENT ON FUNCTION risk_alert_internal._deny_unpaid(text, text, timestamptz) IS
     'internal: writes the denial of a held UPDATE to its row, if that is approved and not paid';
 
 -- Returns the alert of a review, in whose history the verdict is recorded.  If the worker has not written the alert
@@ -481,11 +482,12 @@ BEGIN
     ELSIF r.state = 'waiting' THEN
         seen := r.revision;
         written := CASE WHEN r.wait < 0 THEN wanted ELSE risk_alert_internal._write_verdict(s.name, key, wanted) END;
+        -- Free the room of a payout that is denied.  Its review stops it anyway, so that must not fail the verdict.
         IF r.wait < 0 AND wanted = 'deny' THEN
             BEGIN
-                PERFORM risk_alert_internal._deny_unpaid(s.name, key);      -- this frees its room under the limits
-            EXCEPTION WHEN data_exception OR undefined_object THEN
-                NULL;       -- no row can have the attempt's key, or the table is gone
+                PERFORM risk_alert_internal._deny_unpaid(s.name, key, r.event_time);
+            EXCEPTION WHEN OTHERS THEN
+                NULL;
             END;
         END IF;
         is_gone := written IS NULL;

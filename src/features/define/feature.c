@@ -160,15 +160,23 @@ ra_time_value(const RaFeatureSet *fs, Datum value, int64 *time)
 	return !TIMESTAMP_NOT_FINITE(*time);
 }
 
+bool
+ra_row_time(const RaFeatureSet *fs, const RaRow *row, int64 *time)
+{
+	bool		isnull;
+	Datum		value = ra_row_value(fs, row, fs->time_attno, &isnull);
+
+	return !isnull && ra_time_value(fs, value, time);
+}
+
 void
 ra_row_identify(const RaFeatureSet *fs, RaRow *row)
 {
 	bool		isnull;
-	Datum		t = ra_row_value(fs, row, fs->time_attno, &isnull);
 	uint64		seed = ra_cache_seed(0);
 	int			i;
 
-	row->timed = !isnull && ra_time_value(fs, t, &row->time);
+	row->timed = ra_row_time(fs, row, &row->time);
 	if (!row->timed)
 		row->time = 0;
 

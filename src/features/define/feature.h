@@ -41,6 +41,9 @@ extern void ra_features_arrange(RaFeatureSet *fs);
  */
 extern bool ra_time_value(const RaFeatureSet *fs, Datum value, int64 *time);
 
+/* Get the event time of a row.  Returns false if it has none. */
+extern bool ra_row_time(const RaFeatureSet *fs, const RaRow *row, int64 *time);
+
 /* Fill timed, time and key from values */
 extern void ra_row_identify(const RaFeatureSet *fs, RaRow *row);
 

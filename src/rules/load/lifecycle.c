@@ -25,7 +25,7 @@ const char *const ra_life_conditions[RA_LIFE_CONDITIONS] = {"draft", "paid", "vo
 
 static void link_rules(RaRuleSet *rs, const Bitmapset *state);
 static List *detail_columns(const RaLoader *loader);
-static char *constant_text_default(Relation rel, Form_pg_attribute att);
+static bool has_empty_default(Relation rel, Form_pg_attribute att);
 static List *listed_columns(const RaRuleSet *rs, const List *conditions);
 static List *default_parties(const RaRuleSet *rs);
 static List *checked_columns(const RaRuleSet *rs);
@@ -103,13 +103,15 @@ ra_load_lifecycle(RaLoader *loader)
 	has_parties = life->parties != NIL;
 	life->parties = list_concat_unique_int(life->parties, currency);
 	if (parties == NIL)
-		life->parties = list_concat_unique_int(life->parties, listed_columns(rs, conditions));
+		life->listed = list_difference_int(listed_columns(rs, conditions), life->parties);
 	life->amounts = rs->amount != 0 ? list_make1_int(rs->amount) : default_amounts(rs, life->parties);
 	life->term_columns = add_columns(&rs->fs, add_columns(&rs->fs, NULL, life->amounts), life->parties);
 	life->columns = add_columns(&rs->fs, bms_copy(life->term_columns), conditions);
-	link_rules(rs, add_columns(&rs->fs, NULL, conditions));
 	if (loader->options.parties == NULL && rs->has_reviews)
 		life->details = detail_columns(loader);
+	life->term_columns = add_columns(&rs->fs, life->term_columns, life->listed);
+	life->columns = add_columns(&rs->fs, life->columns, life->listed);
+	link_rules(rs, add_columns(&rs->fs, NULL, conditions));
 	MemoryContextSwitchTo(caller);
 
 	life->joins_terms = life->joins_amount = rs->amount >= RA_FIRST_COMPUTED &&
@@ -159,8 +161,7 @@ link_rules(RaRuleSet *rs, const Bitmapset *state)
 
 /*
  * Return the columns that may say who is paid, in a stream that does not declare its parties: all
- * but the terms, the key, times, states, outcomes, and columns that the table fills in itself.  A
- * text whose default is a constant, such as '', is filled in by the application.
+ * but the terms, the key, times, states, outcomes, and columns that the table fills in itself.
  */
 static List *
 detail_columns(const RaLoader *loader)
@@ -181,28 +182,24 @@ detail_columns(const RaLoader *loader)
 			TypeCategory(att->atttypid) == TYPCATEGORY_DATETIME)
 			continue;
 		detail.name = pstrdup(NameStr(att->attname));
-		detail.blank = constant_text_default(loader->names.rel, att);
-		if (!att->atthasdef || detail.blank != NULL)
+		detail.is_text = att->attlen == -1 && TypeCategory(att->atttypid) == TYPCATEGORY_STRING;
+		detail.is_listed = list_member_int(rs->lifecycle.listed, att->attnum);
+		if (!att->attgenerated && (!att->atthasdef || detail.is_listed ||
+								   (detail.is_text && has_empty_default(loader->names.rel, att))))
 			details = lappend(details, memcpy(palloc(sizeof(detail)), &detail, sizeof(detail)));
 	}
 	return details;
 }
 
-/* Return the default of a column if that is a constant text, or else NULL */
-static char *
-constant_text_default(Relation rel, Form_pg_attribute att)
+/* Is the default of a text column ''?  Then it is the application that fills the column in. */
+static bool
+has_empty_default(Relation rel, Form_pg_attribute att)
 {
-	Node	   *value;
+	Const	   *value = (Const *) strip_implicit_coercions(build_column_default(rel, att->attnum));
 
-	if (!att->atthasdef || att->attgenerated || att->attlen != -1 ||
-		TypeCategory(att->atttypid) != TYPCATEGORY_STRING)
-		return NULL;
-	value = strip_implicit_coercions(build_column_default(rel, att->attnum));
-	if (!IsA(value, Const) || TypeCategory(exprType(value)) != TYPCATEGORY_STRING ||
-		castNode(Const, value)->constlen != -1)
-		return NULL;
-	return castNode(Const, value)->constisnull ? "" :
-		TextDatumGetCString(castNode(Const, value)->constvalue);
+	return IsA(value, Const) && (value->constisnull ||
+								 (value->constlen == -1 &&
+								  VARSIZE_ANY_EXHDR(DatumGetPointer(value->constvalue)) == 0));
 }
 
 /* Return the columns that active rules look up in lists, except states and outcomes */
@@ -289,7 +286,6 @@ add_columns(const RaFeatureSet *fs, Bitmapset *columns, const List *attnos)
 	ListCell   *lc;
 
 	foreach(lc, attnos)
-		columns = ra_columns_read(fs, &(RaColumns) {.n = 1, .attnos = &(AttrNumber) {lfirst_int(lc)}},
-								  columns);
+		columns = ra_column_reads(fs, columns, (AttrNumber) lfirst_int(lc));
 	return columns;
 }

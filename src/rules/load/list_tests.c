@@ -71,6 +71,11 @@ add_call(const Walk *walk, Node *call)
 
 	/* a screen does not compute all features */
 	if (test != NULL && bms_is_empty(ra_features_used(rs, test)))
-		rule->list_tests = lappend(rule->list_tests, test);
+	{
+		RaListTest *added = palloc(sizeof(RaListTest));
+
+		*added = (RaListTest) {test, nodeToString(call)};
+		rule->list_tests = lappend(rule->list_tests, added);
+	}
 	MemoryContextSwitchTo(caller);
 }

@@ -68,6 +68,13 @@ typedef struct RaRulePart
 	Bitmapset  *features;
 } RaRulePart;
 
+/* A call of in_list() that need not be true for its rule to fire, as in one side of an OR */
+typedef struct RaListTest
+{
+	ExprState  *call;
+	char	   *text;			/* identifies it */
+} RaListTest;
+
 /* What a rule has besides if it is a limit; see limits.c */
 typedef struct RaLimit
 {
@@ -129,7 +136,7 @@ typedef struct RaRule
 	bool		may_vary;		/* it reads the clock, or calls a user's stable function */
 	bool		reads_list;		/* it calls in_list() */
 	Bitmapset  *listed_columns; /* the columns that these calls read */
-	List	   *list_tests;		/* ExprStates of the calls that it can fire without */
+	List	   *list_tests;		/* RaListTests; see list_tests.c */
 	uint32		shown_names;	/* references whose matched words the reason shows */
 	uint32		hit_references; /* those by name that it uses; see alerts/hits.c */
 	Oid			hit_reader;		/* its hits show what this role may read ... */
@@ -166,7 +173,8 @@ typedef struct RaRule
 typedef struct RaDetail
 {
 	char	   *name;
-	char	   *blank;			/* the default of a text, which counts as no value; or NULL */
+	bool		is_text;		/* if true, '' counts as no value */
+	bool		is_listed;		/* see RaLifecycle.listed; it is covered even without a value */
 } RaDetail;
 
 /*
@@ -179,6 +187,8 @@ typedef struct RaLifecycle
 	AttrNumber	conditions[RA_LIFE_CONDITIONS]; /* 0: not given; -1: could not be loaded */
 	List	   *amounts;		/* the stream's amount, or else the numbers that active rules read */
 	List	   *parties;		/* the stream's parties, or else the entities of active rules */
+	List	   *listed;			/* undeclared parties that rules look up in lists; a review has
+								 * them as details, so that its digest outlasts these rules */
 	bool		joins_amount;	/* the amount is in a referenced table */
 	bool		joins_terms;	/* so is that, or a party */
 	bool		generates_keys; /* a key column has a default, so a retry may have another key */

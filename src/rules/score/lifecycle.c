@@ -123,7 +123,8 @@ ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool i
 		if (reads_any(fs, lfirst_int(lc), changed) && amount_rises(fs, old, new, lfirst_int(lc)))
 			return true;
 	}
-	foreach(lc, is_paid && ra_is_history(rs, new) ? NIL : rs->lifecycle.parties)
+	foreach(lc, is_paid && ra_is_history(rs, new) ? NIL :
+			list_concat_copy(rs->lifecycle.parties, rs->lifecycle.listed))
 	{
 		const char *before;
 		const char *after;
@@ -212,11 +213,9 @@ amount_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, AttrNum
 bool
 ra_is_history(const RaRuleSet *rs, const RaRow *row)
 {
-	bool		isnull;
-	Datum		value = ra_row_value(&rs->fs, row, rs->fs.time_attno, &isnull);
 	int64		time;
 
-	if (isnull || !ra_time_value(&rs->fs, value, &time) || time > GetCurrentTimestamp() - HISTORY_AFTER)
+	if (!ra_row_time(&rs->fs, row, &time) || time > GetCurrentTimestamp() - HISTORY_AFTER)
 		return false;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
@@ -314,13 +313,19 @@ append_value(StringInfo buf, const RaFeatureSet *fs, const RaRow *row, AttrNumbe
 	appendStringInfo(buf, "%d:%s", text != NULL ? (int) strlen(text) : -1, text != NULL ? text : "");
 }
 
-/* Return a value as text, or NULL.  It depends neither on settings nor on the scale of a number. */
+/* Return a column or expression as text, or NULL */
 static char *
 value_text(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno)
 {
-	Oid			type = type_of(fs, attno);
 	bool		isnull;
 	Datum		value = ra_row_value(fs, row, attno, &isnull);
+
+	return isnull ? NULL : ra_term_text(value, type_of(fs, attno));
+}
+
+char *
+ra_term_text(Datum value, Oid type)
+{
 	bool		is_plain = type == INT4OID || type == INT8OID || type == TEXTOID ||
 		type == VARCHAROID || type == UUIDOID;
 	Oid			output;
@@ -328,8 +333,6 @@ value_text(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno)
 	char	   *text;
 	int			level;
 
-	if (isnull)
-		return NULL;
 	if (type == NUMERICOID)
 		return numeric_normalize(DatumGetNumeric(value));
 	level = is_plain ? -1 : ra_settings_enter();

@@ -97,6 +97,9 @@ extern bool ra_has_left_window(const RaRule *limit, int64 time);
 /* Return a digest of the row's terms as a bytea.  Digests are stored, so their form must not change. */
 extern Datum ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind);
 
+/* Return a value of a base type as a text that depends neither on settings nor on a number's scale */
+extern char *ra_term_text(Datum value, Oid type);
+
 /* Return a rule's name, followed by the values that it reads of a row besides the row's state, terms and time */
 extern char *ra_rule_with_inputs(const RaRuleSet *rs, const RaRule *rule, const RaRow *row);
 

@@ -7,7 +7,7 @@
  * also has a digest of the payment's terms, with which the worker opens the review.
  *
  * Each later attempt with these terms meets that review: it is held while the review waits, and
- * refused if it was denied.  After an approval, one attempt passes, and clears the terms in its own
+ * refused if it was denied.  After an approval, one attempt passes, and uses it up in its own
  * transaction.  A verdict lasts for as long as the payment could have waited.
  *
  * If the attempt is an UPDATE, as when a draft is paid, the row outlives the rollback.  Its review is
@@ -56,12 +56,13 @@ typedef struct Hits
 	const RaScreen *screen;
 	Datum		rules;			/* text[]: the names of the rules that the analyst must have seen */
 	Datum		pairs;			/* text[]: see RaHits */
-	bool		known;			/* false if they could not be read, or a list test has a new one */
+	bool		coverable;		/* false if they could not be read, or a list test has a new one */
 } Hits;
 
 /* The latest transaction that has called ra_held_note_insert() */
 static FullTransactionId inserting = {0};
 
+static Datum terms_of(const RaScreen *screen, RaTermsKind kind, Datum earlier);
 static RaTermsKind terms_kind(const RaScreen *screen);
 static char *stored_key(const RaScreen *screen);
 static char *find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms);
@@ -73,7 +74,7 @@ static Datum column_value(HeapTuple tuple, TupleDesc desc, const char *name);
 static char *find_elsewhere(RaScreen *screen, char **node, char **key, Datum *terms);
 static bool use_approval(const RaScreen *screen, const char *node, const char *key, Datum terms);
 static bool is_approved_retry(RaScreen *screen);
-static Datum approved_terms(const RaScreen *screen);
+static Datum read_terms(const RaScreen *screen, const char *key, const char *state);
 static bool has_seen(const RaScreen *screen, Datum terms, bool all_rules);
 static Hits find_hits(const RaScreen *screen, Datum terms, bool all_rules);
 static void find_pairs(void *arg);
@@ -88,11 +89,18 @@ ra_held_note_insert(void)
 Datum
 ra_held_terms(const RaScreen *screen)
 {
-	return ra_review_terms(screen, terms_kind(screen));
+	return terms_of(screen, terms_kind(screen), (Datum) 0);
 }
 
 Datum
-ra_review_terms(const RaScreen *screen, RaTermsKind kind)
+ra_stored_terms(const RaScreen *stored, const char *key, bool begins)
+{
+	return terms_of(stored, RA_TERMS_OF_ROW, begins ? (Datum) 0 : read_terms(stored, key, "waiting"));
+}
+
+/* Return the digest of the screened row's terms, followed by the items of ra_append_details() */
+static Datum
+terms_of(const RaScreen *screen, RaTermsKind kind, Datum earlier)
 {
 	int			level = ra_ruleset_settings(screen->rs);
 	StringInfoData terms;
@@ -100,7 +108,7 @@ ra_review_terms(const RaScreen *screen, RaTermsKind kind)
 	initStringInfo(&terms);
 	appendBinaryStringInfo(&terms, VARDATA(DatumGetPointer(ra_terms_digest(screen->rs, &screen->row, kind))), RA_TERMS_SIZE);
 	ra_settings_leave(level);
-	ra_append_details(screen, &terms);
+	ra_append_details(screen, earlier, &terms);
 	return PointerGetDatum(cstring_to_text_with_len(terms.data, terms.len));
 }
 
@@ -216,7 +224,7 @@ find_by_terms(RaScreen *screen, RaTermsKind kind, char **key, Datum *terms)
 			DatumGetTimestampTz(column_value(tuple, rel->rd_att, "decided_at"));
 
 		if (own == (Datum) 0)
-			own = ra_review_terms(screen, kind);
+			own = terms_of(screen, kind, (Datum) 0);
 		if (ra_has_reviewed_details(screen, its_terms, own, &screen->changed_detail) && rank >= best)
 		{
 			best = rank;
@@ -275,7 +283,7 @@ find_by_key(const RaScreen *screen, char **key)
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
 	SysScanDesc scan = scan_by_key(rel, screen->stream_id, *key);
 	HeapTuple	tuple = next_in_force(rel, scan, screen->stream_id,
-									  screen->transition.action == RA_PAY ? &screen->old_row : NULL);
+									  screen->transition.from != RA_PAID ? &screen->old_row : NULL);
 	char	   *state = tuple != NULL ? read_review(rel, tuple, key) : NULL;
 
 	systable_endscan(scan);
@@ -299,7 +307,7 @@ scan_by_key(Relation rel, int32 stream_id, const char *key)
 
 /*
  * Return the scan's next review of a held attempt that is in force, or NULL.  With SnapshotSelf, the scan sees the latest
- * commits at any isolation level, and takes no predicate locks.  If "open" is a row that is being paid, the denial of its
+ * commits at any isolation level, and takes no predicate locks.  If "open" is a row that is not paid yet, the denial of its
  * payout stays in force.  The event time tells that from the denial of an earlier attempt with the same key.
  */
 static HeapTuple
@@ -351,7 +359,7 @@ use_approval(const RaScreen *screen, const char *node, const char *key, Datum te
 	static SPIPlanPtr elsewhere = NULL;
 	Hits		hits = find_hits(screen, terms, false);
 
-	if (!hits.known)
+	if (!hits.coverable)
 		return false;
 	if (node == NULL)
 		return ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4, $5)", 5,
@@ -375,27 +383,31 @@ is_approved_retry(RaScreen *screen)
 	if (screen->decision != RA_REVIEW || !ra_screen_is_complete(screen) ||
 		!bms_is_empty(screen->score.unknown) ||
 		(transition->from != RA_VOID && (transition->from != RA_PAID || transition->to != RA_OPEN)) ||
-		(approved = approved_terms(screen)) == (Datum) 0)
+		(approved = read_terms(screen, stored_key(screen), "approved")) == (Datum) 0)
 		return false;
-	own = ra_review_terms(screen, RA_TERMS_OF_ROW);
+	own = terms_of(screen, RA_TERMS_OF_ROW, (Datum) 0);
 	return memcmp(VARDATA(DatumGetPointer(approved)), VARDATA(DatumGetPointer(own)), RA_TERMS_SIZE) == 0 &&
 		ra_has_reviewed_details(screen, approved, own, &screen->changed_detail) &&
 		has_seen(screen, approved, true);
 }
 
-/* Return the terms of the stored row's review if that is an approval and has them, or else 0 */
+/*
+ * Return the terms of the review with this key, or 0 unless it has this state and is about the row
+ * as it was stored: the row has waited for it, has used it, or is being paid.
+ */
 static Datum
-approved_terms(const RaScreen *screen)
+read_terms(const RaScreen *screen, const char *key, const char *state)
 {
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
-	char	   *key = stored_key(screen);
+	TupleDesc	desc = RelationGetDescr(rel);
 	SysScanDesc scan = scan_by_key(rel, screen->stream_id, key);
 	HeapTuple	tuple = systable_getnext(scan);
 	Datum		terms = (Datum) 0;
 
-	if (tuple != NULL && strcmp(read_review(rel, tuple, &key), "approved") == 0 &&
-		!heap_attisnull(tuple, SPI_fnumber(rel->rd_att, "terms"), rel->rd_att))
-		terms = PointerGetDatum(DatumGetByteaPCopy(column_value(tuple, rel->rd_att, "terms")));
+	if (tuple != NULL && !heap_attisnull(tuple, SPI_fnumber(desc, "terms"), desc) &&
+		strcmp(TextDatumGetCString(column_value(tuple, desc, "state")), state) == 0 &&
+		(heap_attisnull(tuple, SPI_fnumber(desc, "in_force_until"), desc) || screen->question.at_payout))
+		terms = PointerGetDatum(DatumGetByteaPCopy(column_value(tuple, desc, "terms")));
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
 	return terms;
@@ -404,7 +416,7 @@ approved_terms(const RaScreen *screen)
 bool
 ra_approval_covers(const RaScreen *screen)
 {
-	return has_seen(screen, approved_terms(screen), false);
+	return has_seen(screen, read_terms(screen, stored_key(screen), "approved"), false);
 }
 
 /* Has the stored row an approval whose analyst has seen its present hits?  See find_hits(). */
@@ -414,7 +426,7 @@ has_seen(const RaScreen *screen, Datum terms, bool all_rules)
 	static SPIPlanPtr plan = NULL;
 	Hits		hits = find_hits(screen, terms, all_rules);
 
-	return hits.known &&
+	return hits.coverable &&
 		ra_review_call(&plan, "SELECT risk_alert_internal._approval_covers($1, $2, $3, $4)", 4,
 					   (Oid[]) {INT4OID, TEXTOID, TEXTARRAYOID, TEXTARRAYOID},
 					   (Datum[]) {Int32GetDatum(screen->stream_id), CStringGetTextDatum(stored_key(screen)), hits.rules,
@@ -438,7 +450,7 @@ find_hits(const RaScreen *screen, Datum terms, bool all_rules)
 		if (ra_rule_finds_hits(rule) || (all_rules && ra_rule_accuses(rule)))
 			(void) accumArrayResult(rules, CStringGetTextDatum(rule->expr.name), false, TEXTOID, CurrentMemoryContext);
 	}
-	hits.known = rules->nelems == 0 ||
+	hits.coverable = rules->nelems == 0 ||
 		(ra_attempt(GetUserId(), find_pairs, &hits) == NULL && !ra_has_new_listing(screen, terms));
 	hits.rules = makeArrayResult(rules, CurrentMemoryContext);
 	if (hits.pairs == (Datum) 0)
@@ -464,12 +476,13 @@ ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz
 
 	/* an unchanged retry is the same event, whose earlier alert may be resolved */
 	ra_alert_renew(draft);
-	return ra_review_call(&plan, "SELECT risk_alert_internal._review_refused($1, $2, $3, $4, $5, $6, $7)", 7,
-						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, BYTEAOID, TIMESTAMPTZOID, TEXTARRAYOID},
+	return ra_review_call(&plan, "SELECT risk_alert_internal._review_refused($1, $2, $3, $4, $5, $6, $7, $8)", 8,
+						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, BYTEAOID, TIMESTAMPTZOID, TEXTARRAYOID,
+								   TEXTARRAYOID},
 						  (Datum[]) {Int32GetDatum(draft->stream_id), draft->key,
 									 TimestampTzGetDatum(draft->time), Int64GetDatum(draft->wait),
 									 PointerGetDatum(cstring_to_text_with_len(terms, len)),
-									 TimestampTzGetDatum(refused_at),
+									 TimestampTzGetDatum(refused_at), draft->rules,
 									 draft->hits.pairs != (Datum) 0 ? draft->hits.pairs :
 									 PointerGetDatum(construct_empty_array(TEXTOID))});
 }

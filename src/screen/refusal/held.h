@@ -15,8 +15,11 @@
 /* Record that this transaction inserts a payment */
 extern void ra_held_note_insert(void);
 
-/* Return the digest of the screened row's terms, followed by those of its details, as a bytea */
-extern Datum ra_review_terms(const RaScreen *screen, RaTermsKind kind);
+/*
+ * Return what a review records of a stored row, as a bytea.  If the review has begun earlier, it
+ * keeps the list tests that its alert has shown.
+ */
+extern Datum ra_stored_terms(const RaScreen *stored, const char *key, bool begins);
 
 /* Return what identifies a retry of the screened row, as a bytea */
 extern Datum ra_held_terms(const RaScreen *screen);
@@ -27,10 +30,7 @@ extern bool ra_approval_covers(const RaScreen *screen);
 /* If an earlier attempt with the row's terms, or to update the same row, has a review, let that decide */
 extern void ra_held_apply_review(RaScreen *screen);
 
-/* May another node have a review or a pass for the row? */
-extern bool ra_held_may_ask_nodes(const RaScreen *screen);
-
-/* Call when using up either there: lets this transaction, which writes, commit together with that branch */
+/* Call when using up another node's approval or pass, so that this transaction commits together with that branch */
 extern void ra_held_note_branch(void);
 
 /*

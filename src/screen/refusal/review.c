@@ -43,13 +43,12 @@
 /* The latest transaction that has called ra_review_expect() */
 static FullTransactionId expecting = {0};
 
-static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
 static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
 						 TimestampTz time, bool is_update, bool unscored_change);
 static bool follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 							  TupleTableSlot *row, const RaTransition *transition, RaRuling *screened);
 static void note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row,
-					   const char *key);
+					   bool begins);
 static Datum parties_digest(const RaRuleSet *rs, const RaRow *row);
 static bool guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 						 TupleTableSlot *row, bool raises_number);
@@ -124,7 +123,12 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		/* the screen may have stopped the row for a change that is no part of its terms */
 		judged |= expected && old != NULL && !ra_is_marked(rel, trigger, old, RA_REVIEW);
 		if (!follow_transition(stream_id, rel, trigger, old, row, transition, screened) && !judged)
+		{
+			/* its amount may have fallen, or a detail been filled in */
+			if (old != NULL && ra_review_holds(stream_id, rel, trigger, row, RA_REVIEW))
+				note_terms(stream_id, rel, trigger, row, false);
 			return;
+		}
 	}
 	else if (old != NULL && !ra_is_writing_verdict(stream_id))
 	{
@@ -143,7 +147,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		(stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return;
 	key = ra_stored_key(stream, row);
-	time = event_time(stream, row);
+	time = ra_stored_time(stream, row);
 	options = ra_read_options(stream_id, NULL);
 	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW) &&
 		(transition == NULL || transition->action != RA_RELEASE);
@@ -174,7 +178,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		screened->renews = begin_review(stream_id, &options, key, time, old != NULL,
 										unscored_change);
 	if (waits && transition != NULL)
-		note_terms(stream_id, rel, trigger, row, key);
+		note_terms(stream_id, rel, trigger, row, true);
 }
 
 /*
@@ -216,12 +220,13 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 
 /*
  * Record what the analyst will see: the row's terms and details, and also its parties alone if they
- * can change without an UPDATE of the row.
+ * can change without an UPDATE of the row.  These are recorded only when the review "begins".
  */
 static void
-note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row, const char *key)
+note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row, bool begins)
 {
 	static SPIPlanPtr plan = NULL;
+	char	   *key = ra_stored_key(ra_read_stream(stream_id, NULL), row);
 	RaScreen	stored = {.stream_id = stream_id, .rel = rel, .slot = row};
 
 	if ((stored.rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS)) == NULL || stored.rs->broken != NULL)
@@ -231,8 +236,8 @@ note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot
 	(void) ra_review_call(&plan, "SELECT risk_alert_internal._note_terms($1, $2, $3, NULLIF($4, ''))", 4,
 						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, BYTEAOID},
 						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key),
-									 ra_review_terms(&stored, RA_TERMS_OF_ROW),
-									 stored.rs->lifecycle.joins_terms ?
+									 ra_stored_terms(&stored, key, begins),
+									 begins && stored.rs->lifecycle.joins_terms ?
 									 parties_digest(stored.rs, &stored.row) : CStringGetTextDatum("")});
 }
 
@@ -292,7 +297,7 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 			 has_review(stream_id, row, "waiting"))
 	{
 		/* without its mark, a row with another amount must not be approved by default either */
-		(void) begin_review(stream_id, &options, key, event_time(stream, row), true, true);
+		(void) begin_review(stream_id, &options, key, ra_stored_time(stream, row), true, true);
 	}
 	return has_moved;
 }
@@ -371,7 +376,7 @@ renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char 
 	if (stream == NULL)
 		return;
 	defer_alert(screened, ra_alert_unscored(stream, ra_stored_key(stream, row),
-											event_time(stream, row), cause, reason));
+											ra_stored_time(stream, row), cause, reason));
 	screened->renews = true;
 }
 
@@ -456,9 +461,8 @@ changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot 
 						 att->attlen));
 }
 
-/* Return the row's event time, or the present if it has none */
-static TimestampTz
-event_time(const RaStreamRow *stream, TupleTableSlot *row)
+TimestampTz
+ra_stored_time(const RaStreamRow *stream, TupleTableSlot *row)
 {
 	TupleDesc	desc = row->tts_tupleDescriptor;
 	int			attno = SPI_fnumber(desc, stream->event_time);

@@ -40,4 +40,7 @@ extern bool ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values
 /* Run a query for one boolean as the extension's owner, with a kept plan.  An error fails the payment. */
 extern bool ra_review_call(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
 
+/* Return the row's event time, or the present if it has none */
+extern TimestampTz ra_stored_time(const RaStreamRow *stream, TupleTableSlot *row);
+
 #endif							/* RA_SCREEN_REVIEW_H */
