@@ -13,7 +13,6 @@
  */
 #include "postgres.h"
 
-#include "access/detoast.h"
 #include "executor/executor.h"
 #include "executor/spi.h"
 #include "utils/builtins.h"
@@ -177,14 +176,15 @@ detail_attno(const RaScreen *screen, const RaDetail *detail)
 	return attno > 0 && !bms_is_member(attno, ra_marked_columns(screen)) ? attno : 0;
 }
 
-/* Does the row lack a value for the detail? */
+/* Does the row lack a value for the detail?  Frameworks store '' or 0 for that. */
 static bool
 is_blank(const RaDetail *detail, TupleTableSlot *row, int attno)
 {
 	bool		isnull;
 	Datum		value = slot_getattr(row, attno, &isnull);
+	Oid			type = getBaseType(SPI_gettypeid(row->tts_tupleDescriptor, attno));
 
-	return isnull || (detail->is_text && toast_raw_datum_size(value) == VARHDRSZ);
+	return isnull || (detail->blank != NULL && strcmp(ra_term_text(value, type), detail->blank) == 0);
 }
 
 static bool

@@ -220,6 +220,9 @@ SELECT change(18, $$reference = 'third', status = 'sent'$$), approve(18), change
 SELECT accept(48, 800), change(48, $$bic = 'AAAA', attempts = 1$$), approve(48), change(48, 'attempts = 2');
 SELECT change(48, $$bic = 'BBBB', status = 'sent'$$);
 SELECT accept(49, 800), approve(49), change(49, $$bic = 'AAAA', status = 'sent'$$);
+ALTER TABLE payouts ADD captured numeric(12, 3), ADD confirmed bool;
+SELECT accept(54, 800), change(54, $$captured = 0, confirmed = false, reference = ''$$), approve(54),
+       change(54, $$captured = 800, confirmed = true, reference = 'theirs', status = 'sent'$$);
 CREATE FUNCTION pay_at_once(reference text, origin text DEFAULT NULL) RETURNS text LANGUAGE sql
     RETURN try(format('INSERT INTO payouts (id, customer, payee, amount, status, reference, origin) VALUES (19, 19, 19, 800, ''sent'', %L, %L)',
                       reference, origin));
@@ -259,6 +262,7 @@ SELECT try($$INSERT INTO payouts (id, customer, payee, amount, status) VALUES (2
 SELECT change(26, $$iban = 'XX14'$$);
 SELECT risk_alert.drain();
 SELECT rules FROM risk_alert.alert_events e JOIN risk_alert.alerts a USING (alert_id, rules) WHERE (a.stream, e.event_key) = ('payouts', '26');
+SELECT accept(55, 800), change(55, $$iban = ''$$), approve(55), pay(55), change(55, $$iban = 'XX55'$$), change(55, $$iban = 'XX94'$$);
 
 -- A later trigger that changes the payee of a payout is no way round the check
 CREATE FUNCTION redirect() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.payee := 15; RETURN NEW; END $$;

@@ -161,7 +161,7 @@ link_rules(RaRuleSet *rs, const Bitmapset *state)
 
 /*
  * Return the columns that may say who is paid, in a stream that does not declare its parties: all
- * but the terms, the key, times, states, outcomes, and columns that the table fills in itself.
+ * but the terms, the key, times, flags, states, outcomes, and columns that the table fills in.
  */
 static List *
 detail_columns(const RaLoader *loader)
@@ -176,16 +176,18 @@ detail_columns(const RaLoader *loader)
 	for (int i = 0; i < desc->natts; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, i);
+		TYPCATEGORY category = att->attisdropped ? TYPCATEGORY_INVALID : TypeCategory(att->atttypid);
 		RaDetail	detail;
 
 		if (att->attisdropped || att->attidentity || bms_is_member(att->attnum, known) ||
-			TypeCategory(att->atttypid) == TYPCATEGORY_DATETIME)
+			category == TYPCATEGORY_DATETIME || category == TYPCATEGORY_BOOLEAN)
 			continue;
 		detail.name = pstrdup(NameStr(att->attname));
-		detail.is_text = att->attlen == -1 && TypeCategory(att->atttypid) == TYPCATEGORY_STRING;
+		detail.blank = category == TYPCATEGORY_STRING ? "" : category == TYPCATEGORY_NUMERIC ? "0" : NULL;
 		detail.is_listed = list_member_int(rs->lifecycle.listed, att->attnum);
 		if (!att->attgenerated && (!att->atthasdef || detail.is_listed ||
-								   (detail.is_text && has_empty_default(loader->names.rel, att))))
+								   (category == TYPCATEGORY_STRING &&
+									has_empty_default(loader->names.rel, att))))
 			details = lappend(details, memcpy(palloc(sizeof(detail)), &detail, sizeof(detail)));
 	}
 	return details;

@@ -173,7 +173,7 @@ typedef struct RaRule
 typedef struct RaDetail
 {
 	char	   *name;
-	bool		is_text;		/* if true, '' counts as no value */
+	const char *blank;			/* the text of a value that counts as none: '' or 0; or NULL */
 	bool		is_listed;		/* see RaLifecycle.listed; it is covered even without a value */
 } RaDetail;
 

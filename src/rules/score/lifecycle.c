@@ -37,6 +37,7 @@ static const RaAction actions[RA_PAID + 1][RA_PAID + 1] = {
 
 static bool is_true(const RaRuleSet *rs, const RaRow *row, RaLifeCondition which, bool *isnull);
 static bool gains_party(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
+static bool is_empty(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno);
 static bool loses_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 static bool reads_any(const RaFeatureSet *fs, AttrNumber attno, const Bitmapset *columns);
 static bool amount_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, AttrNumber attno);
@@ -131,7 +132,7 @@ ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool i
 
 		if (!reads_any(fs, lfirst_int(lc), changed))
 			continue;
-		before = value_text(fs, old, lfirst_int(lc));
+		before = is_paid && is_empty(fs, old, lfirst_int(lc)) ? NULL : value_text(fs, old, lfirst_int(lc));
 		after = value_text(fs, new, lfirst_int(lc));
 		if (after == NULL || before == NULL ? !is_paid : strcmp(before, after) != 0)
 			return true;
@@ -150,11 +151,20 @@ gains_party(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 		return false;
 	for (int i = 0; i < fs->ncaptured; i++)
 	{
-		if (bms_is_member(fs->captured[i], changed) && !old->nulls[i] &&
+		if (bms_is_member(fs->captured[i], changed) && !is_empty(fs, old, fs->captured[i]) &&
 			(bms_is_member(fs->captured[i], rs->limit_columns) || bms_is_member(fs->captured[i], rs->lifecycle.term_columns)))
 			return false;
 	}
 	return true;
+}
+
+/* Is a value NULL, or the empty text that frameworks store in its place? */
+static bool
+is_empty(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno)
+{
+	const char *text = value_text(fs, row, attno);
+
+	return text == NULL || text[0] == '\0';
 }
 
 /* Does a part of the entity of an active limit become NULL? */

@@ -83,7 +83,7 @@ extern bool ra_is_draft(const RaRuleSet *rs, const RaRow *row);
 extern RaTransition ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 
 /*
- * Does the amount rise, or a party change?  For a paid row, a party that becomes NULL or was NULL does not count, and
+ * Does the amount rise, or a party change?  For a paid row, a party that becomes NULL or was empty does not count, and
  * no change of a party counts once ra_is_history() is true.
  */
 extern bool ra_has_new_terms(const RaRuleSet *rs, const RaRow *old, const RaRow *new, bool is_paid);
