@@ -76,3 +76,5 @@ END
 $names$;
 ALTER TABLE risk_alert.dropped_screen ADD COLUMN decision text;
 ALTER TABLE risk_alert.review ADD COLUMN claimed_revision int;
+ALTER TABLE risk_alert.review ADD COLUMN generation int NOT NULL DEFAULT 0,
+    DROP CONSTRAINT review_pkey, ADD PRIMARY KEY (stream_id, event_id, generation);

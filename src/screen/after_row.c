@@ -221,6 +221,8 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		else if (found.limit_alert == NULL && may_exceed_shared(&change, transition))
 			found.limit_alert = check_limits(&change, op, old, transition);
 	}
+	if (old == NULL)
+		ra_review_take_key(stream_id, rel, row, decided != NULL, transition);
 	if (decided != NULL)
 	{
 		ruling = judge_insert(&change, decided);

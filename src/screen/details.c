@@ -23,7 +23,6 @@
 #include "features/eval/identity.h"
 #include "screen/details.h"
 #include "screen/mark.h"
-#include "screen/refusal/held.h"
 
 #define NAME_SIZE 4
 #define VALUE_SIZE (RA_DETAIL_SIZE - NAME_SIZE)

@@ -9,6 +9,7 @@
 
 #include "lib/stringinfo.h"
 
+#include "screen/refusal/review_table.h"
 #include "screen/state.h"
 
 /* The bytes of one detail in the terms of a review, and how many details these can have */

@@ -28,6 +28,7 @@
 #include "screen/payment.h"
 #include "screen/payout.h"
 #include "screen/refusal/held.h"
+#include "screen/refusal/identity.h"
 #include "screen/refusal/outcome.h"
 #include "screen/refusal/refused.h"
 #include "screen/refusal/review.h"
@@ -86,7 +87,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 
 	screen->has_lifecycle = true;
 	if (old == NULL)
-		ra_held_note_insert();
+		ra_note_insert();
 	if ((screen->rs = ra_assess_ruleset_ready(screen->stream_id)) == NULL)
 		ra_screen_describe(screen, load_rules, screen);
 

@@ -20,6 +20,7 @@
 #include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
 #include "storage/lock.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/date.h"
 #include "utils/datetime.h"
@@ -52,7 +53,6 @@
 #include "runtime/warm_start.h"
 #include "screen/mark.h"
 #include "screen/refusal/refused.h"
-#include "screen/refusal/review.h"
 #include "screen/result.h"
 #include "screen/store.h"
 
@@ -142,6 +142,7 @@ static bool marks_draft(const Target *target, AttrNumber attno);
 static bool release_draft(const Target *target, List *fields, RaAwaitedResult *awaited);
 static void read_result(Datum json, char **texts);
 static bool select_answer(const Target *target, List *key, const char *locking);
+static TimestampTz select_time(const Target *target, List *key);
 static char *stored_decision(void);
 static void update_decision(void *arg);
 static uint32 hash_field_names(Jsonb *events);
@@ -425,7 +426,10 @@ ra_update_event(PG_FUNCTION_ARGS)
 	PG_RETURN_BOOL(found);
 }
 
-/* _stored_decision(stream, event_key): the key, decision, score and reasons of a row, or NULL */
+/*
+ * _stored_decision(stream, event_key): the key, decision, score, reasons and event time of a row, or
+ * NULL.  The time is NULL if the caller may not read it.
+ */
 Datum
 ra_stored_decision(PG_FUNCTION_ARGS)
 {
@@ -433,11 +437,13 @@ ra_stored_decision(PG_FUNCTION_ARGS)
 	MemoryContext caller = CurrentMemoryContext;
 	TupleDesc	desc;
 	HeapTuple	answer = NULL;
+	List	   *key;
 
 	ra_refuse_null(fcinfo, 1, "event_key");
 	(void) get_call_result_type(fcinfo, NULL, &desc);
 	SPI_connect();
-	if (select_answer(&target, key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1))), ""))
+	key = key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1)));
+	if (select_answer(&target, key, ""))
 	{
 		bool		isnull;
 		Datum		result = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc,
@@ -445,10 +451,19 @@ ra_stored_decision(PG_FUNCTION_ARGS)
 		char	   *texts[] = {key_text(&target), stored_decision(),
 							   isnull ? SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc,
 													 STORED_SCORE) : result_field(result, "score"),
-							   isnull ? NULL : result_field(result, "reasons")};
+							   isnull ? NULL : result_field(result, "reasons"), NULL};
+		Oid			relid = RelationGetRelid(target.rel);
 
 		MemoryContextSwitchTo(caller);
 		answer = BuildTupleFromCStrings(TupleDescGetAttInMetadata(desc), texts);
+		if (pg_class_aclcheck(relid, GetUserId(), ACL_SELECT) == ACLCHECK_OK ||
+			pg_attribute_aclcheck(relid, target.time, GetUserId(), ACL_SELECT) == ACLCHECK_OK)
+		{
+			Datum		time = TimestampTzGetDatum(select_time(&target, key));
+
+			MemoryContextSwitchTo(caller);
+			answer = heap_modify_tuple_by_cols(answer, desc, 1, &desc->natts, &time, &(bool) {false});
+		}
 	}
 	SPI_finish();
 	table_close(target.rel, NoLock);
@@ -516,7 +531,6 @@ ra_deny_unpaid(PG_FUNCTION_ARGS)
 {
 	Target		target = open_target(fcinfo);
 	const char *paid = ra_read_options(target.stream_id, NULL).lifecycle[RA_IF_PAID];
-	char	   *event_key = text_to_cstring(PG_GETARG_TEXT_PP(1));
 	RaIdentity	caller;
 	List	   *key;
 	bool		writes;
@@ -524,13 +538,12 @@ ra_deny_unpaid(PG_FUNCTION_ARGS)
 	if (paid != NULL && (target.screen.decision_attno != 0 || target.screen.result_attno != 0))
 	{
 		ra_owner_become(target.rel->rd_rel->relowner, &caller);
-		key = key_from_text(&target, event_key);
+		key = key_from_text(&target, text_to_cstring(PG_GETARG_TEXT_PP(1)));
 		SPI_connect();
 		writes = select_answer(&target, key, psprintf(" AND NOT (%s) FOR NO KEY UPDATE", paid)) &&
 			stored_decision() != NULL && ra_names_decision(stored_decision(), RA_APPROVE);
+		writes = writes && select_time(&target, key) == PG_GETARG_TIMESTAMPTZ(2);
 		SPI_finish();
-		writes = writes && PG_GETARG_TIMESTAMPTZ(2) ==
-			ra_stored_time(ra_read_stream(target.stream_id, NULL), ra_select_event(fcinfo, target.rel, event_key));
 		ra_unbecome(&caller);
 		if (writes)
 			ra_in_owner_session(target.rel, update_decision, &(Verdict) {&target, key, "deny"});
@@ -596,6 +609,24 @@ select_answer(const Target *target, List *key, const char *locking)
 	append_key_condition(target, &select, key);
 	appendStringInfoString(&select.sql, locking);
 	return run(target, &select) > 0;
+}
+
+/* Return the event time of the row with this key, or DT_NOBEGIN if it has none */
+static TimestampTz
+select_time(const Target *target, List *key)
+{
+	RaFeatureSet types = {.time_type = getBaseType(column(target, target->time)->atttypid)};
+	Statement	select = {0};
+	bool		isnull = true;
+	Datum		value = (Datum) 0;
+	int64		time;
+
+	initStringInfo(&select.sql);
+	appendStringInfo(&select.sql, "SELECT %s FROM %s", quoted(target, target->time), target->table);
+	append_key_condition(target, &select, key);
+	if (run(target, &select) > 0)
+		value = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
+	return !isnull && ra_time_value(&types, value, &time) ? time : DT_NOBEGIN;
 }
 
 /* Return the decision of the latest statement's row, or NULL */

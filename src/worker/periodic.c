@@ -171,6 +171,8 @@ ra_deadlines_tick(void)
 		(void) run_job("SELECT EXISTS (SELECT FROM risk_alert.review"
 					   " WHERE due_at <= now() AND unfinished > 0)", ra_slow_deadlines_start);
 	}
+	if (run_job("SELECT risk_alert_internal._file_verdicts()", NULL))
+		next = 0;
 }
 
 /*

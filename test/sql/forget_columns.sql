@@ -31,7 +31,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('exempt: messages without values of events', 'delivery: last_error reached; destination: last_error;
         queue_lane: denied reason_plain; rule: suspended_for_plain; accepted_cause: cause; lapse: description detail remedy;
         rule_stat: last_error_plain; stream_stat: problem last_skip_plain problem_plain'),
-    ('exempt: errors that are kept only while work waits', 'queue_lane: reason; review: obstacle error'),
+    ('exempt: texts that are kept only while work waits', 'queue_lane: reason; review: obstacle error;
+        unfiled_verdict: event_key note'),
     ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;
         alert: stream lead_rule rules first_rules; alert_count: stream rule; alert_event: rules;
         case_file: stream; case_alert: node; case_change: detail; case_subject: name; party_action: action stream subject;
@@ -49,7 +50,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         rule: severity status decision kind; alert_event: decision; cluster_stream: scope;
         accepted_cause: name; lapse: name state level reported; api_key: hash;
         clearance: version; snooze: pairs; case_file: outcome; case_change: action;
-        review: state on_timeout parties terms; stream_option: on_review_timeout; confirmed_event: key_digest; party_action: lifted'),
+        review: state on_timeout parties terms; unfiled_verdict: state;
+        stream_option: on_review_timeout; confirmed_event: key_digest; party_action: lifted'),
     ('exempt: nodes and their transactions', 'alert_range: node;
         global_by_hand: gid node decision decided_by register told;
         global_commit: gid participants parts; global_comparison: node;

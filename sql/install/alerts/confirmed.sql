@@ -50,7 +50,7 @@ BEGIN
     ), withdrawn AS (
         UPDATE risk_alert.confirmed_event c SET withdrawn_at = moment FROM judged j
          WHERE (c.stream_id, c.event_time, c.key_digest) = (j.stream_id, j.event_time, j.key_digest)
-           AND c.withdrawn_at IS NULL AND NOT j.confirmed AND NOT risk_alert_internal._is_reported(j.stream_id, j.event_key)
+           AND c.withdrawn_at IS NULL AND NOT j.confirmed AND NOT risk_alert_internal._is_reported(j.stream_id, j.event_key, j.event_time)
     )
     INSERT INTO risk_alert.confirmed_event
         SELECT j.stream_id, j.event_time, j.key_digest, moment FROM judged j

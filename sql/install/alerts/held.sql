@@ -20,6 +20,9 @@ BEGIN
                   AND NOT (r.state = 'approved' AND r.decided_at < refused_at)) THEN
         RETURN false;
     END IF;
+    PERFORM risk_alert_internal._retire_review(of_stream, held_key, false) FROM risk_alert.review r
+      WHERE (r.stream_id, r.event_id, r.generation, r.state) = (of_stream, risk_alert_internal._event_id(held_key), 0, 'denied')
+        AND (r.wait < 0 OR r.waiting_since < refused_at);
     INSERT INTO risk_alert.review AS t (stream_id, event_id, event_key, event_time, state, waiting_since, deadline, on_timeout, due_at,
                                         wait, terms, in_force_until)
         SELECT s.stream_id, risk_alert_internal._event_id(held_key), held_key, at, 'waiting', now(), d.deadline, COALESCE(o.on_review_timeout, 'deny'),
@@ -27,7 +30,7 @@ BEGIN
           FROM risk_alert.stream s LEFT JOIN risk_alert.stream_option o USING (stream_id),
                LATERAL (SELECT now() + COALESCE(o.review_within, '0')) d (deadline)
          WHERE s.stream_id = of_stream
-        ON CONFLICT (stream_id, event_id) DO UPDATE
+        ON CONFLICT (stream_id, event_id, generation) DO UPDATE
            SET (event_time, state, waiting_since, deadline, on_timeout, due_at, wait, terms, in_force_until) =
                (at, 'waiting', now(), excluded.deadline, excluded.on_timeout, excluded.due_at, event, digest, 'infinity'),
                (revision, decided_by, decided_at, change_id, unfinished, obstacle, error) = (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL)
@@ -61,7 +64,7 @@ AS $$
 BEGIN
     RETURN EXISTS (SELECT FROM risk_alert.review r
                     WHERE (r.stream_id, r.event_id, r.state) = (of_stream, risk_alert_internal._event_id(key), 'approved')
-                      AND risk_alert_internal._has_shown_hits(r, rules, pairs));
+                      AND r.generation = 0 AND risk_alert_internal._has_shown_hits(r, rules, pairs));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._approval_covers(int, text, text[], text[]) IS
@@ -77,7 +80,16 @@ BEGIN
     UPDATE risk_alert.review r SET in_force_until = NULL
      WHERE (r.stream_id, r.event_id, r.state, r.terms) = (of_stream, risk_alert_internal._event_id(key), 'approved', digest)
        AND r.in_force_until IS NOT NULL AND risk_alert_internal._has_shown_hits(r, rules, pairs);
-    RETURN FOUND;
+    IF FOUND THEN
+        RETURN true;
+    ELSIF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') AND NOT EXISTS (
+        SELECT FROM risk_alert.review r
+         WHERE (r.stream_id, r.event_id, r.state, r.terms) = (of_stream, risk_alert_internal._event_id(key), 'approved', digest)) THEN
+        RAISE serialization_failure USING
+            MESSAGE = 'could not serialize access due to a concurrent verdict',
+            DETAIL = 'The payment was approved after this transaction had begun.', HINT = 'Repeat the transaction.';
+    END IF;
+    RETURN false;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._use_approval(int, text, bytea, text[], text[]) IS

@@ -2,7 +2,7 @@
 --
 -- src/screen/refusal/review.c begins a review in the payment's transaction.  It ends once, by an analyst or at its deadline.
 -- The verdict is written to the payment's row and to the history of its alert, from which NOTIFY, the feed and
--- webhooks take it.
+-- webhooks take it (filing.sql).
 --
 -- Locking: the payment's row comes before the row of its review, as in the application's own transactions.
 -- _claim_review() locks a review alone, but waits for nothing and commits at once.  The deadline of a held attempt
@@ -35,7 +35,8 @@ CREATE TABLE risk_alert.review (
     skipped_at    timestamptz,
     send_at       timestamptz,
     claimed_revision int,
-    PRIMARY KEY (stream_id, event_id)
+    generation    int NOT NULL DEFAULT 0,
+    PRIMARY KEY (stream_id, event_id, generation)
 );
 CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
 CREATE INDEX review_unsent ON risk_alert.review (send_at) WHERE send_at IS NOT NULL;
@@ -69,6 +70,7 @@ COMMENT ON COLUMN risk_alert.review.skipped_by IS 'the analysts who have skipped
 COMMENT ON COLUMN risk_alert.review.skipped_at IS 'when the last of them did';
 COMMENT ON COLUMN risk_alert.review.send_at IS 'when to write the verdict to the source of a followed table; NULL if there is nothing to write';
 COMMENT ON COLUMN risk_alert.review.claimed_revision IS 'its revision when it was taken last; NULL after an analyst''s verdict';
+COMMENT ON COLUMN risk_alert.review.generation IS '0 for the latest review under its key; those of earlier payments count up from 1';
 COMMENT ON INDEX risk_alert.review_unsent IS 'finds the verdicts to write to a source';
 COMMENT ON INDEX risk_alert.review_terms IS 'finds the review of a retry';
 COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';
@@ -85,7 +87,8 @@ CREATE VIEW risk_alert_internal._own_reviews AS
       JOIN risk_alert.stream s USING (stream_id)
       LEFT JOIN risk_alert.alert_event e
         ON (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
-      LEFT JOIN risk_alert.alert_change c USING (change_id);
+      LEFT JOIN risk_alert.alert_change c USING (change_id)
+     WHERE r.generation = 0;
 COMMENT ON VIEW risk_alert_internal._own_reviews IS 'internal: this node''s part of view reviews';
 
 -- Returns the reviews of the Citus workers when called on the coordinator, the only node that applications know.  A
@@ -204,7 +207,7 @@ BEGIN
     INSERT INTO risk_alert.review AS t
         VALUES (of_stream, risk_alert_internal._event_id(key), key, at, 'waiting', moment, moment + within,
                 CASE WHEN unscored_change THEN 'deny' ELSE by_default END, moment + within)
-        ON CONFLICT (stream_id, event_id) DO UPDATE
+        ON CONFLICT (stream_id, event_id, generation) DO UPDATE
            SET (event_time, state, revision, decided_by, decided_at, change_id) = (at, 'waiting', t.revision + 1, NULL, NULL, NULL),
                (wait, terms, in_force_until, parties) = (0, NULL, NULL, NULL),
                send_at = CASE WHEN t.state = 'approved' OR t.send_at IS NOT NULL THEN risk_alert_internal._send_time(of_stream) END,
@@ -223,6 +226,24 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._begin_review(int, text, timestamptz, interval, text, bool, bool) IS
     'internal: makes a stored payment wait for a verdict; true if that replaces an earlier review';
 
+-- Frees a key for another payment; see src/screen/refusal/identity.c.  A verdict on an attempt still decides about its
+-- terms, unless "row_is_gone" says that these were the terms of a row.
+CREATE FUNCTION risk_alert_internal._retire_review(of_stream int, key text, row_is_gone bool) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    UPDATE risk_alert.review r
+       SET generation = (SELECT max(t.generation) + 1 FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (r.stream_id, r.event_id)),
+           state = CASE r.state WHEN 'waiting' THEN 'voided' ELSE r.state END,
+           in_force_until = CASE WHEN r.state <> 'waiting' AND NOT row_is_gone THEN r.in_force_until END,
+           (decided_at, due_at, send_at, unfinished, obstacle, error) = (COALESCE(r.decided_at, clock_timestamp()), NULL, NULL, 0, NULL, NULL)
+     WHERE (r.stream_id, r.event_id, r.generation) = (of_stream, risk_alert_internal._event_id(key), 0);
+    RETURN FOUND;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._retire_review(int, text, bool) IS 'internal: makes a review that of an earlier payment with its key';
+
 CREATE FUNCTION risk_alert_internal._move_review(of_stream int, former_key text, key text) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -231,12 +252,11 @@ DECLARE
     r risk_alert.review;
 BEGIN
     DELETE FROM risk_alert.review t
-     WHERE (t.stream_id, t.event_id) = (of_stream, risk_alert_internal._event_id(former_key)) RETURNING * INTO r;
+     WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, risk_alert_internal._event_id(former_key), 0) RETURNING * INTO r;
     IF FOUND THEN
         r.event_key := key;
         r.event_id := risk_alert_internal._event_id(key);
-        -- a deleted payment may have left a review under the new key
-        DELETE FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
+        PERFORM risk_alert_internal._retire_review(of_stream, key, false);      -- a deleted payment may have left one
         INSERT INTO risk_alert.review VALUES (r.*);
     END IF;
     RETURN r.state IS NOT NULL;
@@ -254,7 +274,7 @@ AS $$
 BEGIN
     UPDATE risk_alert.review r SET due_at = clock_timestamp()
      WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND r.state IN ('approved', 'denied')
-       AND r.wait = 0;
+       AND (r.generation, r.wait) = (0, 0);
     RETURN FOUND;
 END
 $$;
@@ -281,7 +301,7 @@ CREATE FUNCTION risk_alert_internal._note_terms(of_stream int, key text, of_term
 AS $$
 BEGIN
     INSERT INTO risk_alert.review AS t VALUES (of_stream, risk_alert_internal._event_id(key), key, now(), 'voided', now(), now(), 'deny')
-        ON CONFLICT (stream_id, event_id) DO UPDATE SET (terms, parties) = (of_terms, COALESCE(of_parties, t.parties));
+        ON CONFLICT (stream_id, event_id, generation) DO UPDATE SET (terms, parties) = (of_terms, COALESCE(of_parties, t.parties));
     RETURN FOUND;
 END
 $$;
@@ -294,7 +314,7 @@ CREATE FUNCTION risk_alert_internal._has_other_parties(of_stream int, key text, 
 AS $$
 BEGIN
     RETURN EXISTS (SELECT FROM risk_alert.review r
-                    WHERE (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key)) AND r.parties <> digest);
+                    WHERE (r.stream_id, r.event_id, r.generation) = (of_stream, risk_alert_internal._event_id(key), 0) AND r.parties <> digest);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._has_other_parties(int, text, bytea) IS
@@ -304,7 +324,7 @@ CREATE FUNCTION risk_alert_internal._review_has_state(of_stream int, key text, w
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     RETURN EXISTS (SELECT FROM risk_alert.review r
                     WHERE r.stream_id = of_stream AND r.event_id = risk_alert_internal._event_id(key) AND wanted IN (r.state, 'any')
-                      AND r.wait = 0);      -- that of a refused attempt is about other values
+                      AND r.generation = 0 AND r.wait = 0);      -- that of a refused attempt is about other values
 COMMENT ON FUNCTION risk_alert_internal._review_has_state(int, text, text) IS 'internal: whether a stored row has a review in this state';
 
 CREATE FUNCTION risk_alert_internal._write_verdict(stream text, event_key text, decision text) RETURNS text
@@ -316,34 +336,6 @@ CREATE FUNCTION risk_alert_internal._deny_unpaid(stream text, event_key text, ev
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_deny_unpaid';
 COMMENT ON FUNCTION risk_alert_internal._deny_unpaid(text, text, timestamptz) IS
     'internal: writes the denial of a held UPDATE to its row, if that is approved and not paid';
-
--- Returns the alert of a review, in whose history the verdict is recorded.  If the worker has not written the alert
--- yet, this creates a placeholder, which the worker will revise.
-CREATE FUNCTION risk_alert_internal._alert_of_review(s risk_alert.stream, r risk_alert.review) RETURNS bigint
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    id bigint;
-BEGIN
-    LOOP
-        SELECT e.alert_id INTO id FROM risk_alert.alert_event e
-         WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait);
-        EXIT WHEN FOUND;
-        INSERT INTO risk_alert.alert_event (stream_id, event_key, alert_id, event_time, score, rules, decision, wait)
-            VALUES (r.stream_id, r.event_key, nextval('risk_alert.alert_alert_id_seq'), r.event_time, 0, '{}', 'review', r.wait)
-            ON CONFLICT DO NOTHING RETURNING alert_id INTO id;
-        INSERT INTO risk_alert.alert (alert_id, stream_id, stream, event_key, lead_rule, event_time, last_event_time, score,
-                                      decision, severity, rules, reasons, features, rule_set_version)
-            SELECT id, s.stream_id, s.name, r.event_key, 'review_within', r.event_time, r.event_time, 0, 'review', 'low', '{}',
-                   '[{"rule": "review_within", "points": 0, "text": "the payment has waited for a verdict"}]', '{}', s.version
-             WHERE id IS NOT NULL;
-    END LOOP;
-    RETURN id;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._alert_of_review(risk_alert.stream, risk_alert.review) IS
-    'internal: the alert that has a waiting payment; creates one if there is none';
 
 CREATE FUNCTION risk_alert_internal._shown_hits(r risk_alert.review) RETURNS text[]
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -458,7 +450,7 @@ COMMENT ON FUNCTION risk_alert_internal._rules_deny(risk_alert.review) IS
 
 -- Ends a review with a verdict.  "analyst" is NULL if the deadline ends it.  Returns false if the payment has its
 -- verdict already, and the caller does not contradict it.
-CREATE FUNCTION risk_alert_internal._end_review(s risk_alert.stream, key text, wanted text, remark text, analyst name)
+CREATE FUNCTION risk_alert_internal._end_review(s risk_alert.stream, key text, wanted text, remark text, analyst text)
     RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -471,9 +463,10 @@ DECLARE
     written text;
     is_gone bool;
     hit name;
-    of_alert bigint;
+    verdict risk_alert.unfiled_verdict;
 BEGIN
-    SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
+    PERFORM risk_alert_internal._await_alert(s.stream_id, id) WHERE analyst IS NOT NULL;
+    SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id, t.generation) = (s.stream_id, id, 0);
     IF r.state = 'waiting' AND r.wait >= 0 AND risk_alert_internal._node_of_shard(s.name, key, NULL) IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('the shard of event "%s" has moved while it waited for its verdict', left(key, 100)),
@@ -492,7 +485,7 @@ BEGIN
         END IF;
         is_gone := written IS NULL;
         written := COALESCE(written, wanted);
-        SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (s.stream_id, id) FOR UPDATE;
+        SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id, t.generation) = (s.stream_id, id, 0) FOR UPDATE;
     END IF;
     IF r.state IS NULL THEN
         RAISE undefined_object USING
@@ -535,27 +528,20 @@ BEGIN
         END IF;
     END IF;
 
-    of_alert := risk_alert_internal._alert_of_review(s, r);
-    INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status, event_key)
-        SELECT a.alert_id, analyst, states ->> written,
-               CASE WHEN written = wanted THEN remark ELSE 'the row had this decision at the deadline' END, a.status, a.status, key
-          FROM risk_alert.alert a WHERE a.alert_id = of_alert
-        RETURNING change_id, changed_at INTO STRICT r.change_id, r.decided_at;
+    verdict := ROW(s.stream_id, key, r.event_time, r.wait, states ->> written, analyst, clock_timestamp(),
+                   CASE WHEN written = wanted THEN remark ELSE 'the row had this decision at the deadline' END, false);
+    r.change_id := risk_alert_internal._file_verdict(verdict);
+    INSERT INTO risk_alert.unfiled_verdict SELECT verdict.* WHERE r.change_id IS NULL;
     UPDATE risk_alert.review t
-       SET (state, due_at, decided_by, decided_at, change_id) = (states ->> written, NULL, analyst, r.decided_at, r.change_id),
+       SET (state, due_at, decided_by, decided_at, change_id) = (verdict.state, NULL, analyst, verdict.decided_at, r.change_id),
            (unfinished, obstacle, error) = (0, CASE WHEN is_gone THEN 'The row is gone' END, NULL),
-           in_force_until = CASE WHEN t.wait < 0 THEN r.decided_at + (t.deadline - t.waiting_since) END,
+           in_force_until = CASE WHEN t.wait < 0 THEN verdict.decided_at + (t.deadline - t.waiting_since) END,
            send_at = CASE WHEN t.wait = 0 THEN risk_alert_internal._send_time(s.stream_id) END
-     WHERE (t.stream_id, t.event_id) = (s.stream_id, id);
-    IF analyst IS NOT NULL THEN
-        PERFORM risk_alert_internal._confirm_events(ARRAY[of_alert], written = 'deny', key);
-    END IF;
-    PERFORM risk_alert_internal._notify_at_commit(json_build_object(
-        'alert_id', of_alert, 'stream', s.name, 'event', states ->> written, 'by', analyst)::text);
+     WHERE (t.stream_id, t.event_id, t.generation) = (s.stream_id, id, 0);
     RETURN true;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._end_review(risk_alert.stream, text, text, text, name) IS
+COMMENT ON FUNCTION risk_alert_internal._end_review(risk_alert.stream, text, text, text, text) IS
     'internal: gives a waiting payment its verdict';
 
 -- Chooses a due review for src/worker/jobs/stepwise.c, and counts the attempt as unfinished until it succeeds or fails.
@@ -576,7 +562,7 @@ BEGIN
            SET unfinished = t.unfinished + 1, due_at = clock_timestamp() + make_interval(secs => 2 * seconds),
                obstacle = CASE turn WHEN 0 THEN 'A trigger or rule takes too long, or ends its process' ELSE t.obstacle END,
                error = CASE WHEN turn > 0 THEN t.error END
-         WHERE (t.stream_id, t.event_id) = (of_stream, id);
+         WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, id, 0);
         RETURN NEXT;
         EXIT;
     END LOOP;
@@ -599,10 +585,10 @@ DECLARE
     is_brief bool;
 BEGIN
     SELECT CASE WHEN t.wait < 0 THEN 'review' ELSE risk_alert_internal._write_verdict(m.name, t.event_key, 'review') END INTO written
-       FROM risk_alert.review t JOIN risk_alert.stream m USING (stream_id) WHERE (t.stream_id, t.event_id) = (of_stream, id);
+       FROM risk_alert.review t JOIN risk_alert.stream m USING (stream_id) WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, id, 0);
 
     -- this finds nothing if a verdict was given since _claim_review(), because a verdict resets "unfinished"
-    SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, id) AND t.unfinished > 0 FOR UPDATE;
+    SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, id, 0) AND t.unfinished > 0 FOR UPDATE;
     SELECT * INTO s FROM risk_alert.stream t WHERE t.stream_id = of_stream;
     IF (r.state, r.on_timeout) = ('waiting', 'approve') THEN
         trouble := 'The rules cannot be evaluated';
@@ -616,7 +602,7 @@ BEGIN
         written := risk_alert_internal._write_verdict(s.name, r.event_key, CASE r.state WHEN 'denied' THEN 'deny' ELSE 'approve' END);
         UPDATE risk_alert.review t
            SET (due_at, unfinished, obstacle, error) = (NULL, 0, CASE WHEN written IS NULL THEN 'The row is gone' END, NULL)
-         WHERE (t.stream_id, t.event_id) = (of_stream, id);
+         WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, id, 0);
     END IF;
 EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
     is_brief := SQLSTATE IN ('55P03', '40P01');         -- a lock timeout or a deadlock
@@ -627,12 +613,12 @@ EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
 
     -- Retry after a second if the obstacle is brief.  Otherwise wait a quarter of the time that the review is
     -- overdue, up to 30 seconds.
-    PERFORM FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, id) AND t.unfinished > 0 FOR UPDATE SKIP LOCKED;
+    PERFORM FROM risk_alert.review t WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, id, 0) AND t.unfinished > 0 FOR UPDATE SKIP LOCKED;
     UPDATE risk_alert.review t
        SET unfinished = t.unfinished - 1, obstacle = trouble, error = left(SQLERRM, 500),
            due_at = clock_timestamp() + GREATEST('1 s', CASE WHEN NOT is_brief
                                                              THEN LEAST((now() - LEAST(t.deadline, t.decided_at)) / 4, '30 s') END)
-     WHERE FOUND AND (t.stream_id, t.event_id) = (of_stream, id);
+     WHERE FOUND AND (t.stream_id, t.event_id, t.generation) = (of_stream, id, 0);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._expire_review(int, text) IS
@@ -663,7 +649,7 @@ BEGIN
         END;
     END IF;
     IF NOT risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark,
-                                           pg_get_userbyid(caller)) THEN
+                                           pg_get_userbyid(caller)::text COLLATE "default") THEN
         RETURN false;
     END IF;
     PERFORM risk_alert_internal._check_revision(stream_name, key, NULL, caller);
@@ -749,28 +735,30 @@ COMMENT ON FUNCTION risk_alert_internal._warn_of_reviews(bigint[]) IS
     'internal: warns of the payments in these alerts that still wait';
 
 CREATE FUNCTION risk_alert_internal._stored_decision(stream text, key text, OUT event_key text, OUT decision text,
-                                                     OUT score int, OUT reasons jsonb)
+                                                     OUT score int, OUT reasons jsonb, OUT event_time timestamptz)
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_stored_decision';
 COMMENT ON FUNCTION risk_alert_internal._stored_decision(text, text) IS
     'internal: what the screen has written into a row that the caller may read';
 
-CREATE FUNCTION risk_alert_internal._event_outcome(stream text, key text) RETURNS jsonb
-    LANGUAGE sql STABLE STRICT PARALLEL SAFE SECURITY DEFINER
+-- An alert with another time than the row's or its review's is that of an earlier payment.  If "at" is NULL, any counts.
+CREATE FUNCTION risk_alert_internal._event_outcome(stream text, key text, at timestamptz) RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT jsonb_build_object('alert_id', a.alert_id::text, 'outcome', a.outcome, 'review', (
                SELECT jsonb_build_object('state', r.state, 'deadline', r.deadline, 'decided_at', r.decided_at,
                                          'timed_out', r.state IN ('approved', 'denied') AND r.decided_by IS NULL)
-                 FROM risk_alert.review r WHERE (r.stream_id, r.event_id) = (s.stream_id, id)))
+                WHERE r.state IS NOT NULL))
       FROM risk_alert.stream s
      CROSS JOIN risk_alert_internal._event_id($2) id
+      LEFT JOIN risk_alert.review r ON (r.stream_id, r.event_id, r.generation) = (s.stream_id, id, 0)
       LEFT JOIN LATERAL (SELECT t.* FROM risk_alert.alert_event e JOIN risk_alert.alert t USING (alert_id)
                           WHERE (e.stream_id, e.event_id) = (s.stream_id, id) AND t.decision <> 'approve'
-                            AND (e.wait >= 0 OR e.wait = (SELECT r.wait FROM risk_alert.review r WHERE (r.stream_id, r.event_id) = (s.stream_id, id)))
+                            AND (e.wait >= 0 OR e.wait = r.wait) AND ($3 IS NULL OR e.event_time IN ($3, r.event_time))
                           ORDER BY e.event_time DESC, e.wait LIMIT 1) a ON true
-     WHERE s.name = $1
+     WHERE s.name = $1 AND $2 IS NOT NULL
 $$;
-COMMENT ON FUNCTION risk_alert_internal._event_outcome(text, text) IS 'internal: the review and the alert of an event';
+COMMENT ON FUNCTION risk_alert_internal._event_outcome(text, text, timestamptz) IS 'internal: the review and the alert of an event';
 
 CREATE FUNCTION risk_alert_internal._held_status(stream text, key text) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE SECURITY DEFINER
@@ -778,7 +766,7 @@ CREATE FUNCTION risk_alert_internal._held_status(stream text, key text) RETURNS 
 AS $$
     SELECT jsonb_build_object('event_key', r.event_key, 'score', r.score, 'reasons', NULL,
                               'decision', CASE r.state WHEN 'approved' THEN 'approve' WHEN 'denied' THEN 'deny' ELSE 'review' END)
-           || risk_alert_internal._event_outcome(r.stream, r.event_key)
+           || risk_alert_internal._event_outcome(r.stream, r.event_key, r.event_time)
       FROM risk_alert_internal._own_reviews r WHERE (r.stream, r.event_key) = ($1, $2) AND r.refused
 $$;
 COMMENT ON FUNCTION risk_alert_internal._held_status(text, text) IS 'internal: event_status() of a payment that has a review, but no row';
@@ -792,7 +780,8 @@ CREATE FUNCTION risk_alert_internal._status_on_nodes(stream text, key text, stor
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    status CONSTANT jsonb := COALESCE(stored || risk_alert_internal._event_outcome(stream, stored ->> 'event_key'),
+    at CONSTANT timestamptz := stored ->> 'event_time';
+    status CONSTANT jsonb := COALESCE(stored - 'event_time' || risk_alert_internal._event_outcome(stream, stored ->> 'event_key', at),
                                       risk_alert_internal._held_status(stream, key));
     caller CONSTANT oid := risk_alert_internal._caller(ticket);
 BEGIN
@@ -801,11 +790,12 @@ BEGIN
         RETURN status;
     END IF;
     RETURN COALESCE((
-        SELECT COALESCE(stored, '{}') || (g.result -> 'status')
+        SELECT COALESCE(stored - 'event_time', '{}') || (g.result -> 'status')
           FROM risk_alert_internal._gather(
                    risk_alert_internal._other_nodes(true),
                    CASE WHEN stored IS NOT NULL
-                        THEN format('SELECT risk_alert_internal._event_outcome(%L, %L) AS status', stream, stored ->> 'event_key')
+                        THEN format('SELECT risk_alert_internal._event_outcome(%L, %L, %L) AS status', stream,
+                                    stored ->> 'event_key', stored ->> 'event_time')
                         WHEN risk_alert_internal._is_distributed(stream) OR NOT EXISTS (
                             SELECT FROM pg_class c, pg_roles r
                              WHERE (c.oid, r.oid) = (risk_alert_internal._table_of(stream), caller) AND has_table_privilege(r.oid, c.oid, 'SELECT')

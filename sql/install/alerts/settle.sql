@@ -40,7 +40,7 @@ CREATE FUNCTION risk_alert_internal._take_review(r risk_alert.review, caller reg
 AS $$
 BEGIN
     UPDATE risk_alert.review t SET (claimed_by, claimed_at, claimed_revision) = (pg_get_userbyid(caller), clock_timestamp(), t.revision)
-     WHERE (t.stream_id, t.event_id) = (r.stream_id, r.event_id);
+     WHERE (t.stream_id, t.event_id, t.generation) = (r.stream_id, r.event_id, 0);
     PERFORM risk_alert_internal._give_alert(f.a, caller, caller) FROM (
         SELECT a FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
          WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait) AND a.status <> 'resolved'
@@ -137,7 +137,7 @@ BEGIN
     IF skips THEN
         UPDATE risk_alert.review t
            SET (skipped_by, skipped_at, claimed_by) = (array_remove(t.skipped_by, me) || me, clock_timestamp(), NULLIF(t.claimed_by, me))
-         WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
+         WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, r.event_id, 0);
         PERFORM risk_alert_internal._release_alert(a, caller) FROM risk_alert_internal._own_reviews v JOIN risk_alert.alert a USING (alert_id)
           WHERE (v.stream, v.event_key) = (stream_name, key) AND a.assignee::oid = caller AND a.status <> 'resolved' FOR NO KEY UPDATE OF a;
     ELSIF (holder = me) IS NOT FALSE THEN
@@ -221,7 +221,8 @@ AS $$
 DECLARE
     r CONSTANT risk_alert.review := (
         SELECT t FROM risk_alert.review t
-         WHERE (t.stream_id, t.event_id) = ((risk_alert_internal._find_stream(stream_name)).stream_id, risk_alert_internal._event_id(key)));
+         WHERE (t.stream_id, t.event_id, t.generation)
+               = ((risk_alert_internal._find_stream(stream_name)).stream_id, risk_alert_internal._event_id(key), 0));
 BEGIN
     IF r.revision <> COALESCE(seen, CASE WHEN (r.state, r.claimed_by) = ('approved', pg_get_userbyid(caller)) THEN r.claimed_revision END) THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('event "%s" has changed since it was shown', left(key, 100)),
@@ -258,11 +259,12 @@ BEGIN
         RAISE object_in_use USING MESSAGE = format('"%s" is working on event "%s"', holder, left(key, 100)),
             HINT = format('SELECT risk_alert.settle_review(%L, %L, %L, take_over => true)', stream_name, key, decision);
     END IF;
-    changed := risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark, pg_get_userbyid(caller));
+    changed := risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark,
+                                               pg_get_userbyid(caller)::text COLLATE "default");
     PERFORM risk_alert_internal._check_revision(stream_name, key, seen, caller) WHERE changed;
     SELECT e.alert_id, e.pairs INTO alert_id, own_pairs
       FROM risk_alert.review r JOIN risk_alert.alert_event e USING (stream_id, event_id, event_time, wait)
-     WHERE (r.stream_id, r.event_id) = (of_stream, risk_alert_internal._event_id(key));
+     WHERE (r.stream_id, r.event_id, r.generation) = (of_stream, risk_alert_internal._event_id(key), 0);
     IF changed AND decision = 'approve' AND own_pairs <> '{}' THEN
         IF (remark ~ '[^[:space:]]') IS NOT TRUE THEN
             RAISE invalid_parameter_value USING MESSAGE = format('approving event "%s" needs a note', left(key, 100)),
@@ -282,6 +284,8 @@ BEGIN
                       AND (r.state = 'denied' OR NOT e.pairs <@ own_pairs)));
     END IF;
     PERFORM risk_alert_internal._resolve_settled(alert_id, remark, caller) WHERE changed;
+    UPDATE risk_alert.unfiled_verdict v SET resolves = true
+     WHERE changed AND (v.stream_id, v.event_key) = (of_stream, key) AND v.decided_at >= statement_timestamp();
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._settle_review(text, text, text, text, bool, int, bigint) IS 'internal: settle_review() on the payment''s node';

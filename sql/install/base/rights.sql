@@ -116,7 +116,8 @@ DECLARE
     ['risk_alert_analyst risk_alert_reader', 'list_entries'],
 
     -- erase what is stored of somebody, which also takes SELECT on the table
-    ['risk_alert_admin', 'forget() _forget() _forget_rows() _referenced_column() _forget_elsewhere() _stored_text() _check_snapshot()'],
+    ['risk_alert_admin', 'forget() _forget() _forget_rows() _referenced_column() _forget_elsewhere() _stored_text()'],
+    ['risk_alert_admin risk_alert_analyst', '_check_snapshot()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'erasures'],
 
     -- look at alerts in other ways
@@ -178,7 +179,7 @@ DECLARE
       _marked_events() _link_events_on_nodes() _marked_on_nodes()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer',
      'event_status() _stored_decision() _event_outcome() _held_status() _status_on_nodes()'],
-    ['pg_database_owner', 'review confirmed_event audit_entry audit_entry_entry_id_seq'],
+    ['pg_database_owner', 'review unfiled_verdict confirmed_event audit_entry audit_entry_entry_id_seq'],
 
     -- parties, and the actions about them
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'is_blocked() is_trusted() overridden_maximum()'],

@@ -1,7 +1,8 @@
 -- Actions about one payment: a pass for its retry, and the report of a fraud.  Both stay on the payment's node.
 
 -- Returns the values that the retry of a refused or denied row must have in order to use a pass: its currency, and all
--- columns that the rules read except times.  The key is included only if no party column identifies the customer.
+-- columns that the rules read except times.  If no party column identifies the customer, the key must do that, so
+-- the application must choose it.
 CREATE FUNCTION risk_alert_internal._pass_terms(stream_name text, event jsonb, rules text[]) RETURNS jsonb
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -36,7 +37,13 @@ BEGIN
        AND risk_alert_internal._column_base_type(s.relation, a.attname) <> ALL ('{timestamptz,timestamp,date}'::regtype[]::oid[]);
     IF NOT EXISTS (SELECT FROM risk_alert_internal._party_columns(NULL) c
                     WHERE c.stream = s.name AND (c.reference IS NOT NULL OR terms -> c.attname::text <> 'null')) THEN
-        terms := terms || (SELECT jsonb_object_agg(k, event -> k::text) FROM unnest(s.key) k);
+        SELECT terms || jsonb_object_agg(a.attname, event -> a.attname::text) INTO terms FROM pg_attribute a
+         WHERE a.attrelid = s.relation AND a.attname = ANY (s.key) AND a.attidentity = '' AND (NOT a.atthasdef OR a.attgenerated <> '');
+        IF terms IS NULL THEN
+            RAISE object_not_in_prerequisite_state USING MESSAGE = 'the retry of this payment could not be recognized',
+                DETAIL = 'The table generates its key, and no column is known to say whose payment it is.',
+                HINT = 'Declare such a column with the option parties of risk_alert.alter_stream().';
+        END IF;
     END IF;
     IF NOT event @> terms THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = 'some values of the refused payment are not known',
@@ -88,6 +95,9 @@ BEGIN
     wanted := risk_alert_internal._pass_terms(stream, e.event, e.rules);
 
     -- Reuse an existing pass with the same terms, so that a repeated call does not let a second payment through
+    PERFORM pg_advisory_xact_lock(jsonb_hash_extended(wanted, hashtext(stream)));
+    PERFORM risk_alert_internal._check_snapshot(
+        'the passes', 'SELECT count(*) FROM risk_alert.party_actions a WHERE (a.action, a.stream) = (''pass'', $1)', stream);
     SELECT a.state INTO earlier FROM risk_alert.party_actions a
      WHERE (a.action, a.stream, a.terms) = ('pass', _give_pass.stream, wanted) AND a.state IN ('active', 'pending');
     RETURN COALESCE(earlier, risk_alert_internal._take_action('pass', stream, stream, ARRAY[e.event_key], until, note, terms => wanted));
@@ -137,15 +147,18 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._use_pass(text, jsonb, text[]) IS 'internal: uses up a pass that covers a row; false if there is none';
 
-CREATE FUNCTION risk_alert_internal._is_reported(of_stream int, key text) RETURNS bool
+CREATE FUNCTION risk_alert_internal._is_reported(of_stream int, key text, at timestamptz) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT EXISTS (SELECT FROM risk_alert.stream s, risk_alert.party_actions a
                     WHERE s.stream_id = of_stream AND a.key = risk_alert_internal._action_key(s.name, ARRAY[$2])
                       AND (a.action, a.stream, a.value, a.state) = ('fraud', s.name, $2, 'active'))
+       AND EXISTS (SELECT FROM risk_alert.confirmed_event c     -- an earlier payment with this key has another time
+                    WHERE (c.stream_id, c.event_time, c.key_digest) = (of_stream, at, risk_alert_internal._key_digest($2))
+                      AND c.withdrawn_at IS NULL)
 $$;
-COMMENT ON FUNCTION risk_alert_internal._is_reported(int, text) IS 'internal: whether report_fraud() stands for an event';
+COMMENT ON FUNCTION risk_alert_internal._is_reported(int, text, timestamptz) IS 'internal: whether report_fraud() stands for an event';
 
 CREATE FUNCTION risk_alert_internal._report_fraud(stream_name text, given_key text, key text, at timestamptz, remark text, withdraw bool,
                                                   ticket bigint) RETURNS bool
@@ -164,7 +177,7 @@ BEGIN
             HINT = format('SELECT * FROM risk_alert.search(%L)', left(given_key, 100));
     END IF;
     PERFORM pg_advisory_xact_lock(risk_alert_internal._action_key(s.name, ARRAY[key]));
-    IF risk_alert_internal._is_reported(s.stream_id, key) <> withdraw THEN
+    IF risk_alert_internal._is_reported(s.stream_id, key, at) <> withdraw THEN
         RETURN false;
     END IF;
     PERFORM risk_alert_internal._record_action(jsonb_build_object(
@@ -176,7 +189,8 @@ BEGIN
         UPDATE risk_alert.confirmed_event c SET withdrawn_at = clock_timestamp()
          WHERE (c.stream_id, c.event_time, c.key_digest) = (s.stream_id, at, digest) AND c.withdrawn_at IS NULL
            AND NOT EXISTS (SELECT FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
-                            WHERE (e.stream_id, e.event_id, a.outcome) = (s.stream_id, risk_alert_internal._event_id(key), 'true_positive'))
+                            WHERE (e.stream_id, e.event_id, e.event_time, a.outcome)
+                                  = (s.stream_id, risk_alert_internal._event_id(key), at, 'true_positive'))
            AND NOT EXISTS (SELECT FROM risk_alert_internal._own_reviews r
                             WHERE (r.stream, r.event_key, r.state) = (s.name, key, 'denied') AND r.decided_by IS NOT NULL);
     ELSE

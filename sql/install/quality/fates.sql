@@ -59,7 +59,7 @@ DECLARE
 BEGIN
     RETURN QUERY
         SELECT r.event_key, NULL::timestamptz, NULL::bytea, r.state, r.decided_by FROM risk_alert.review r
-         WHERE (r.stream_id, r.wait) = (of_stream, 0) AND (keys IS NULL OR r.event_key = ANY (keys))
+         WHERE (r.stream_id, r.wait, r.generation) = (of_stream, 0, 0) AND (keys IS NULL OR r.event_key = ANY (keys))
         UNION ALL
         SELECT DISTINCT NULL, c.event_time, c.key_digest, 'fraud', NULL::name FROM risk_alert.confirmed_event c
          WHERE c.stream_id = of_stream AND c.event_time >= from_time AND c.event_time <= to_time AND c.withdrawn_at IS NULL

@@ -105,7 +105,7 @@ AS $$
                       AND a.decision <> 'approve' OFFSET 0)
        AND NOT EXISTS (SELECT FROM risk_alert.review r
                         WHERE (r.stream_id, r.event_id) = (s.stream_id, risk_alert_internal._event_id(f.event_key))
-                          AND r.state = 'approved' OFFSET 0)
+                          AND (r.generation, r.state) = (0, 'approved') OFFSET 0)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._alerted(text, jsonb) IS
     'internal: those of the events that are part of an alert on this node, and were not approved in a review';

@@ -57,13 +57,13 @@ CREATE FUNCTION risk_alert_internal._follow_review(of_stream int, key text, stag
 AS $$
 DECLARE
     r CONSTANT risk_alert.review := (SELECT t FROM risk_alert.review t
-                                      WHERE (t.stream_id, t.event_id, t.wait) = (of_stream, risk_alert_internal._event_id(key), 0));
+                                      WHERE (t.stream_id, t.event_id, t.wait, t.generation) = (of_stream, risk_alert_internal._event_id(key), 0, 0));
     renews CONSTANT bool := stage <> 'none' AND (r.state = 'voided' OR (new_terms AND r.state IN ('waiting', 'approved')));
 BEGIN
     IF renews AND (r.state, stage) = ('approved', 'paid') THEN
         -- The payment was paid with other terms.  It is too late for another review, so only keep the approval from
         -- being sent to the source.
-        UPDATE risk_alert.review t SET (send_at, error) = (NULL, NULL) WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
+        UPDATE risk_alert.review t SET (send_at, error) = (NULL, NULL) WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, r.event_id, 0);
     ELSIF renews THEN
         PERFORM risk_alert_internal._begin_review(of_stream, key, GREATEST(r.event_time, moved_to), r.deadline - r.waiting_since,
                                                   'deny', true, true);
@@ -71,10 +71,10 @@ BEGIN
         PERFORM risk_alert_internal._void_review(of_stream, key);
     ELSIF stage = 'none' AND r.state = 'approved' AND new_terms THEN
         UPDATE risk_alert.review t SET (state, decided_by, send_at) = ('voided', NULL, risk_alert_internal._send_time(of_stream))
-         WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
+         WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, r.event_id, 0);
     ELSIF claimed = ANY (risk_alert_internal._replaced_verdicts(r.state)) AND (r.state, stage) <> ('approved', 'paid') THEN
         UPDATE risk_alert.review t SET send_at = risk_alert_internal._send_time(of_stream)
-         WHERE (t.stream_id, t.event_id) = (of_stream, r.event_id);
+         WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, r.event_id, 0);
     END IF;
     RETURN renews IS TRUE;
 END
@@ -175,7 +175,7 @@ BEGIN
     UPDATE risk_alert.review t
        SET error = failure,
            send_at = CASE WHEN failure IS NOT NULL THEN clock_timestamp() + LEAST(GREATEST((now() - COALESCE(t.decided_at, t.waiting_since)) / 10, '1 s'), '30 s') END
-     WHERE (t.stream_id, t.event_id, t.send_at) = (r.stream_id, r.event_id, r.send_at);
+     WHERE (t.stream_id, t.event_id, t.send_at, t.generation) = (r.stream_id, r.event_id, r.send_at, 0);
     RETURN true;
 END
 $$;

@@ -23,6 +23,7 @@
 
 const char *const ra_life_conditions[RA_LIFE_CONDITIONS] = {"draft", "paid", "void", "forced"};
 
+static bool is_generated(Form_pg_attribute att);
 static void link_rules(RaRuleSet *rs, const Bitmapset *state);
 static List *detail_columns(const RaLoader *loader);
 static bool has_empty_default(Relation rel, Form_pg_attribute att);
@@ -75,7 +76,6 @@ ra_load_lifecycle(RaLoader *loader)
 	List	   *conditions = NIL;
 	List	   *parties = NIL;
 	List	   *currency = NIL;
-	bool		has_parties;
 	MemoryContext caller;
 	ListCell   *lc;
 
@@ -100,7 +100,6 @@ ra_load_lifecycle(RaLoader *loader)
 	caller = MemoryContextSwitchTo(rs->fs.cxt);
 	life->parties = parties != NIL ? list_copy(parties) : default_parties(rs);
 	life->parties = list_concat_unique_int(life->parties, checked_columns(rs));
-	has_parties = life->parties != NIL;
 	life->parties = list_concat_unique_int(life->parties, currency);
 	if (parties == NIL)
 		life->listed = list_difference_int(listed_columns(rs, conditions), life->parties);
@@ -119,13 +118,15 @@ ra_load_lifecycle(RaLoader *loader)
 	foreach(lc, parties)
 		life->joins_terms |= lfirst_int(lc) >= RA_FIRST_COMPUTED;
 
-	/* note if the key is generated, unless there are no parties: then only the key tells customers' payments apart */
-	for (int k = 0; has_parties && k < rs->fs.key.n; k++)
-	{
-		Form_pg_attribute att = TupleDescAttr(desc, rs->fs.key.attnos[k] - 1);
+	for (int k = 0; k < rs->fs.key.n; k++)
+		life->generated_keys |= (uint64) is_generated(TupleDescAttr(desc, rs->fs.key.attnos[k] - 1)) << k;
+}
 
-		life->generates_keys |= (att->atthasdef && !att->attgenerated) || att->attidentity;
-	}
+/* Does the table fill a column in, so that a retry has another value?  _pass_terms() asks the same. */
+static bool
+is_generated(Form_pg_attribute att)
+{
+	return (att->atthasdef && !att->attgenerated) || att->attidentity;
 }
 
 /* Find out what the active rules mean for later changes of a row, and for its payout.  "state" has the conditions' columns. */

@@ -247,8 +247,8 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind)
 {
 	const RaLifecycle *life = &rs->lifecycle;
 	bool		has_amount = kind != RA_TERMS_OF_PARTIES || life->joins_amount;
-	bool		has_key = kind == RA_TERMS_OF_ROW ||
-		(kind == RA_TERMS_OF_ATTEMPT && !life->generates_keys);
+	uint64		left_out = kind == RA_TERMS_OF_ROW ? 0 :
+		kind == RA_TERMS_OF_ATTEMPT ? life->generated_keys : PG_UINT64_MAX;
 	StringInfoData buf;
 	ListCell   *lc;
 
@@ -256,8 +256,11 @@ ra_terms_digest(const RaRuleSet *rs, const RaRow *row, RaTermsKind kind)
 	foreach(lc, has_amount ? list_concat_copy(life->parties, life->amounts) : life->parties)
 		append_value(&buf, &rs->fs, row, lfirst_int(lc));
 
-	for (int k = 0; has_key && k < rs->fs.key.n; k++)
-		append_value(&buf, &rs->fs, row, rs->fs.key.attnos[k]);
+	for (int k = 0; k < rs->fs.key.n; k++)
+	{
+		if ((left_out >> k & 1) == 0)
+			append_value(&buf, &rs->fs, row, rs->fs.key.attnos[k]);
+	}
 	return DirectFunctionCall1(sha256_bytea, PointerGetDatum(cstring_to_text_with_len(buf.data, buf.len)));
 }
 

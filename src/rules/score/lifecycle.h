@@ -46,7 +46,7 @@ typedef struct RaTransition
 typedef enum RaTermsKind
 {
 	RA_TERMS_OF_PARTIES,		/* the amount, if it is in a referenced table */
-	RA_TERMS_OF_ATTEMPT,		/* the amount, and the key unless a retry may have another one */
+	RA_TERMS_OF_ATTEMPT,		/* the amount, and the key columns that a retry keeps */
 	RA_TERMS_OF_ROW				/* the amount and the key */
 } RaTermsKind;
 

@@ -9,21 +9,6 @@
 
 #include "screen/state.h"
 
-/* Bytes with which the terms of a held refusal begin: a digest from ra_terms_digest().  See also details.c. */
-#define RA_TERMS_SIZE 32
-
-/* Record that this transaction inserts a payment */
-extern void ra_held_note_insert(void);
-
-/*
- * Return what a review records of a stored row, as a bytea.  If the review has begun earlier, it
- * keeps the list tests that its alert has shown.
- */
-extern Datum ra_stored_terms(const RaScreen *stored, const char *key, bool begins);
-
-/* Return what identifies a retry of the screened row, as a bytea */
-extern Datum ra_held_terms(const RaScreen *screen);
-
 /* Has the stored row an approval, and has its analyst seen all hits that the screen has found now? */
 extern bool ra_approval_covers(const RaScreen *screen);
 

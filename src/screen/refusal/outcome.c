@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "port/pg_bitutils.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
@@ -28,7 +29,7 @@
 #include "screen/decide.h"
 #include "screen/limits.h"
 #include "screen/mark.h"
-#include "screen/refusal/held.h"
+#include "screen/refusal/identity.h"
 #include "screen/refusal/outcome.h"
 #include "screen/refusal/refused.h"
 #include "screen/result.h"
@@ -230,7 +231,8 @@ ra_screen_hold(RaScreen *screen)
 			   screen->changed_detail != NULL && screen->review_key == NULL ?
 			   psprintf("Column \"%s\" differs from the earlier version of this payment, so that it needs a review of its own. "
 						"If the column does not say who is paid, declare the stream's parties", screen->changed_detail) :
-			   screen->rs->lifecycle.generates_keys || screen->replaced != NULL ?
+			   pg_popcount64(screen->rs->lifecycle.generated_keys) == screen->rs->fs.key.n ||
+			   screen->replaced != NULL ?
 			   "Repeat the statement once it is approved" :
 			   "Repeat the statement with the same key once it is approved");
 }

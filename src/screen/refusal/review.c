@@ -27,12 +27,13 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "base/kept_plan.h"
+#include "capture/bypass/replicated.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "screen/mark.h"
 #include "screen/refusal/fed_rows.h"
-#include "screen/refusal/held.h"
+#include "screen/refusal/identity.h"
 #include "screen/refusal/review.h"
 #include "screen/screen.h"
 #include "screen/store.h"
@@ -43,6 +44,8 @@
 /* The latest transaction that has called ra_review_expect() */
 static FullTransactionId expecting = {0};
 
+static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
+static void retire_review(int32 stream_id, const RaReview *review);
 static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
 						 TimestampTz time, bool is_update, bool unscored_change);
 static bool follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
@@ -86,6 +89,40 @@ ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTabl
 	return ra_is_marked(rel, trigger, row, decision) &&
 		has_review(stream_id, row, decision == RA_DENY ? "denied" :
 				   decision == RA_APPROVE ? "approved" : "waiting");
+}
+
+void
+ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judged,
+				   const RaTransition *transition)
+{
+	const RaRuleSet *rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS);
+	const RaStreamRow *stream;
+	const Trigger *trigger;
+	RaReview   *review;
+	char	   *key;
+
+	/* a replicated row has no screen, and the review under its key is that of its reservation */
+	if ((rs != NULL && rs->broken == NULL ? !rs->has_reviews : !ra_has_reviews(stream_id)) ||
+		ra_replicated_is_settled() || (stream = ra_read_stream(stream_id, NULL)) == NULL ||
+		(key = ra_stored_key(stream, row)) == NULL ||
+		(review = ra_review_of_key(stream_id, key)) == NULL || (trigger = ra_screen_trigger(rel)) == NULL)
+		return;
+	if (ra_is_of_earlier_payment(review, event_time(stream, row),
+								 transition == NULL || transition->to >= RA_OPEN, judged,
+								 ra_stored_mark(rel, trigger, row)))
+		retire_review(stream_id, review);
+}
+
+/* Free the key of a review.  Unless it is tied to a row, its verdict still decides about its terms. */
+static void
+retire_review(int32 stream_id, const RaReview *review)
+{
+	static SPIPlanPtr plan = NULL;
+
+	(void) ra_review_call(&plan, "SELECT risk_alert_internal._retire_review($1, $2, $3)", 3,
+						  (Oid[]) {INT4OID, TEXTOID, BOOLOID},
+						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(review->key),
+									 BoolGetDatum(ra_is_tied_to_row(review))});
 }
 
 void
@@ -147,7 +184,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		(stream = ra_read_stream(stream_id, NULL)) == NULL)
 		return;
 	key = ra_stored_key(stream, row);
-	time = ra_stored_time(stream, row);
+	time = event_time(stream, row);
 	options = ra_read_options(stream_id, NULL);
 	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW) &&
 		(transition == NULL || transition->action != RA_RELEASE);
@@ -227,16 +264,21 @@ note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot
 {
 	static SPIPlanPtr plan = NULL;
 	char	   *key = ra_stored_key(ra_read_stream(stream_id, NULL), row);
+	RaReview   *review = begins ? NULL : ra_review_of_key(stream_id, key);
+	Datum		earlier = review != NULL ? review->terms : (Datum) 0;
 	RaScreen	stored = {.stream_id = stream_id, .rel = rel, .slot = row};
+	Datum		terms;
 
 	if ((stored.rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS)) == NULL || stored.rs->broken != NULL)
 		return;
 	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &stored.options);
 	ra_screen_row(rel, stored.rs, row, true, &stored.row);
+	terms = ra_stored_terms(&stored, earlier);
+	if (earlier != (Datum) 0 && datumIsEqual(terms, earlier, false, -1))
+		return;
 	(void) ra_review_call(&plan, "SELECT risk_alert_internal._note_terms($1, $2, $3, NULLIF($4, ''))", 4,
 						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, BYTEAOID},
-						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key),
-									 ra_stored_terms(&stored, key, begins),
+						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key), terms,
 									 begins && stored.rs->lifecycle.joins_terms ?
 									 parties_digest(stored.rs, &stored.row) : CStringGetTextDatum("")});
 }
@@ -297,7 +339,7 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 			 has_review(stream_id, row, "waiting"))
 	{
 		/* without its mark, a row with another amount must not be approved by default either */
-		(void) begin_review(stream_id, &options, key, ra_stored_time(stream, row), true, true);
+		(void) begin_review(stream_id, &options, key, event_time(stream, row), true, true);
 	}
 	return has_moved;
 }
@@ -376,7 +418,7 @@ renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char 
 	if (stream == NULL)
 		return;
 	defer_alert(screened, ra_alert_unscored(stream, ra_stored_key(stream, row),
-											ra_stored_time(stream, row), cause, reason));
+											event_time(stream, row), cause, reason));
 	screened->renews = true;
 }
 
@@ -461,8 +503,9 @@ changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot 
 						 att->attlen));
 }
 
-TimestampTz
-ra_stored_time(const RaStreamRow *stream, TupleTableSlot *row)
+/* Return the row's event time, or the present if it has none */
+static TimestampTz
+event_time(const RaStreamRow *stream, TupleTableSlot *row)
 {
 	TupleDesc	desc = row->tts_tupleDescriptor;
 	int			attno = SPI_fnumber(desc, stream->event_time);
@@ -493,7 +536,10 @@ begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, Time
 							TimestampTzGetDatum(time), PointerGetDatum(&options->review_within),
 							CStringGetTextDatum(on_timeout),
 							BoolGetDatum(is_update), BoolGetDatum(unscored_change)};
+	RaReview   *earlier = ra_review_of_key(stream_id, key);
 
+	if (earlier != NULL && earlier->state == RA_DENIED && earlier->of_attempt)
+		retire_review(stream_id, earlier);
 	return ra_review_call(&plan,
 						"SELECT risk_alert_internal._begin_review($1, $2, $3, $4, $5, $6, $7)",
 						lengthof(types), types, values);

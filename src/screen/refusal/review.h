@@ -40,7 +40,11 @@ extern bool ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values
 /* Run a query for one boolean as the extension's owner, with a kept plan.  An error fails the payment. */
 extern bool ra_review_call(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
 
-/* Return the row's event time, or the present if it has none */
-extern TimestampTz ra_stored_time(const RaStreamRow *stream, TupleTableSlot *row);
+/*
+ * If the key of a row that has just been inserted has the review of an earlier payment, retire that.
+ * "judged" says that the screen has decided about the row.
+ */
+extern void ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judged,
+							   const RaTransition *transition);
 
 #endif							/* RA_SCREEN_REVIEW_H */

@@ -116,6 +116,25 @@ sql('CREATE DATABASE restored', $west);
 $west->safe_psql('restored', slurp_file($dump));
 is(join(' ', map { attempt(transfer(5, 900, 'Ann'), $west, 'restored') } 1, 2), 'stored RA003', '  with its approvals');
 
+# The worker lags, and an analyst gives a verdict in a transaction that stays open
+sql(q{CREATE TABLE payouts (id int PRIMARY KEY, amount int, status text, decision text, at timestamptz);
+SELECT watch('payouts', 'at', amount => 'amount'), create_rule('payouts', 'large', 'amount > 500', decision => 'review');
+SELECT add_screen('payouts', decision_column => 'decision'), set_lifecycle('payouts', $$status = 'draft'$$, $$status = 'sent'$$);
+INSERT INTO payouts VALUES (1, 900, 'draft'), (2, 900, 'draft')});
+drain($east);
+my @workers = split ' ', sql(q{SELECT pid FROM pg_stat_activity WHERE backend_type LIKE 'risk_alert worker%' AND datname = 'postgres'});
+kill 'STOP', @workers;
+sql(q{UPDATE payouts SET status = 'new' WHERE id = 1});
+my $analyst = session($east);
+answer($analyst, q{BEGIN; SELECT approve_event('payouts', '1', 'early')});
+kill 'CONT', @workers;
+sql(q{UPDATE payouts SET status = 'new' WHERE id = 2});
+ok(wait_until($east, q{SELECT count(alert_id) = 2 FROM reviews WHERE stream = 'payouts'}), 'the worker does not wait for a verdict');
+answer($analyst, 'COMMIT');
+ok(wait_until($east, q{SELECT note = 'early' AND rules = '{large}' FROM reviews WHERE (stream, event_key) = ('payouts', '1')}),
+	"  which then reaches the payment's alert");
+is(sql(q{SELECT count(*) FROM alerts WHERE stream = 'payouts'}), 2, '  and raises no other');
+
 sql('CREATE DATABASE source', $west);
 $west->safe_psql('source', "$table; CREATE PUBLICATION transfers FOR TABLE transfers");
 sql(qq{ALTER TABLE transfers ENABLE ALWAYS TRIGGER risk_alert_capture, ENABLE ALWAYS TRIGGER risk_alert_screen;
