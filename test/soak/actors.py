@@ -17,6 +17,7 @@ from server import Session
 
 CLIENTS = 5
 REFUSED = 'RA001'
+LEVELS = ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE']
 COLUMNS = 'id, card, shop, amount, kind, total'
 
 # How a screen says that it could not decide, and those of its reasons that a lock can explain
@@ -62,6 +63,13 @@ class Actor:
             self.report.fail(Promise.NO_ERROR, f'{self.role} got [{sqlstate}] {message}',
                              f'{error} {self.sql.statement}')
         self.sql.roll_back()
+
+    def decide(self, stream, key, verdict):
+        """Give a verdict, at times in a transaction that stays open for a moment"""
+        statement = f"SELECT risk_alert.{verdict}_event('{stream}', '{key}')"
+        if self.chance(0.3):
+            statement = f'BEGIN ISOLATION LEVEL {self.dice.choice(LEVELS)}; {statement}; SELECT pg_sleep(0.2); COMMIT'
+        self.sql(statement)
 
     def pay(self, statement, want, copy_data=None, read_back=None):
         """Run a statement whose rows must all get the decision "want".  With None, the limit may go either way."""
@@ -278,8 +286,9 @@ class Analyst(Actor):
         for key, in self.sql(f"""SELECT event_key FROM risk_alert.reviews
                                  WHERE stream = '{stream}' AND state = 'waiting' ORDER BY deadline LIMIT 3"""):
             try:
-                self.sql(f"SELECT risk_alert.{self.dice.choice(['approve', 'deny'])}_event('{stream}', '{key}')")
+                self.decide(stream, key, self.dice.choice(['approve', 'deny']))
                 self.report.counts['verdicts'] += 1
             except psycopg2.errors.ObjectNotInPrerequisiteState as error:
+                self.sql.roll_back()
                 if 'already' not in str(error):     # a colleague or the deadline may have been faster
                     raise

@@ -182,6 +182,20 @@ def interrupt_detach(admin):
         admin.insist(Locking('DROP TABLE IF EXISTS part.p{n}'))
 
 
+def storm(admin):
+    """Make many attempts that are refused or held, on one card or on many"""
+    first = NEW_CARDS * 100 + admin.words['n'] * 1000
+    payee, amount = admin.dice.choice([('thief', 1), ('shop', 900)])
+    admin.sql(f"""DO $$ BEGIN FOR i IN 0 .. 299 LOOP
+        BEGIN
+            INSERT INTO life.payouts (id, card, payee, amount, status)
+                VALUES ({first} + i, {first} + i * {admin.dice.randrange(2)}, '{payee}', {amount}, 'sent');
+            RAISE 'an attempt of a storm has passed';
+        EXCEPTION WHEN SQLSTATE 'RA001' OR SQLSTATE 'RA003' THEN
+        END;
+    END LOOP; END $$""")
+
+
 def crash_backend(admin):
     with _server_is_down, Session(admin.run.server, 'victim') as victim:
         admin.do('SELECT 1')
@@ -253,6 +267,9 @@ DISTURBANCES = {
                         "SELECT risk_alert.drop_feature('{stream}', 'f{n}')"]),
     'limits': one_of("SELECT risk_alert.alter_limit('{pay}', 'daily', within => interval '1 day {n} seconds')",
                      "SELECT risk_alert.alter_limit('{pay}', 'daily', maximum => 'ref.cap + 0 * {n}'::text)"),
+
+    # Attacks
+    'storm': Disturbance(storm, rest=8),
 
     # Interruptions
     'timeout': one_of([], errors=CANCELED),     # clients set a statement_timeout themselves

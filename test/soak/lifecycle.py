@@ -10,8 +10,9 @@ import time
 import psycopg2
 import psycopg2.errors
 
-from actors import REFUSED, UNCHECKED, Actor
+from actors import LEVELS, REFUSED, UNCHECKED, Actor
 from bank import LIMIT, NEW_CARDS, ids
+from server import Session
 
 HELD = 'RA003'
 LARGE = 500         # more than this needs a review
@@ -178,7 +179,7 @@ class Walker(Actor):
 
     def give_verdict(self, payout):
         verdict = self.dice.choice(['approve', 'approve', 'deny'])
-        self.sql(f"SELECT risk_alert.{verdict}_event('payouts', '{payout.id}')")
+        self.decide('payouts', payout.id, verdict)
         return dataclasses.replace(payout, decision=verdict, verdict=verdict)
 
     def change(self, card, old, room):
@@ -216,9 +217,26 @@ class Walker(Actor):
         if not self.sql.value("SELECT risk_alert.drain('1 s')") or not self.sql(review):
             return
         if self.expect(card, old, new, HELD):
-            denied = self.give_verdict(new).has_denial
-            self.expect(card, old, new, REFUSED if denied else 'approve')
+            with Session(self.run.server, self.sql.name) as other:
+                mine, self.sql = self.sql, other
+                try:
+                    self.retry_around_verdict(mine, card, old, new)
+                finally:
+                    self.sql = mine
             self.report.counts['retries of held payouts'] += 1
+
+    def retry_around_verdict(self, analyst, card, old, new):
+        """Repeat a payment in a transaction that has begun before the verdict.  If that fails with 40001, the next does not."""
+        verdict = self.dice.choice(['approve', 'approve', 'deny'])
+        want = REFUSED if verdict == 'deny' else 'approve'
+        self.sql(f'BEGIN ISOLATION LEVEL {self.dice.choice(LEVELS)}; SELECT 1')
+        analyst(f"SELECT risk_alert.{verdict}_event('payouts', '{new.id}')")
+        try:
+            self.expect(card, old, new, want)
+            self.sql('COMMIT')
+        except psycopg2.errors.SerializationFailure:
+            self.sql.roll_back()
+            self.expect(card, old, new, want)
 
     def expect(self, card, old, new, want):
         """Write all columns as an ORM would, with any decision.  Returns whether the outcome is "want"."""

@@ -51,6 +51,11 @@ ORACLES = {
         LEFT JOIN (SELECT id, count(*) AS n FROM {schema}.verdicts GROUP BY id) v USING (id)
         WHERE kind = 'held' AND (t.decision <> 'deny' OR r.state IS NOT NULL OR n > 0)
           AND (n = 1 AND left(r.state, 3) = left(t.decision, 3)) IS NOT TRUE""",
+    'a verdict is in the history of its alert': """
+        SELECT event_key FROM risk_alert.review r JOIN risk_alert.stream s USING (stream_id)
+        WHERE s.name IN ('{pay}', 'payouts') AND state IN ('approved', 'denied') AND NOT EXISTS (
+            SELECT FROM risk_alert.alert_change c JOIN risk_alert.alert a USING (alert_id)
+            WHERE (c.change_id, c.action) = (r.change_id, r.state))""",
     'cached windows agree with the tables': """
         SELECT * FROM (VALUES ('{pay}', 'busy'), ('{logins}', 'fails')
                        UNION SELECT '{pay}', 'daily' WHERE '{amount}' = 'amount') f (stream, feature),
@@ -64,10 +69,11 @@ ORACLES = {
 }
 
 ALL_DONE = """SELECT NOT EXISTS (SELECT FROM risk_alert.reviews WHERE state = 'waiting' AND stream <> 'payouts')
-                 AND NOT EXISTS (SELECT FROM risk_alert.timer)"""
+                 AND NOT EXISTS (SELECT FROM risk_alert.timer) AND NOT EXISTS (SELECT FROM risk_alert.unfiled_verdict)"""
 
 # Signal 9 is the disturbance "crash".  PostgreSQL reports what an interrupted REINDEX has left as corruption.
 BROKEN = re.compile(r'TRAP:|PANIC:|by signal (?!9)|Sanitizer|runtime error:|was wrong in memory'
+                    r'|duplicate key value violates unique constraint "(?!review_pkey_cc)'      # see REINDEX_RACE
                     r'|\[XX00\d\] (ERROR|FATAL|WARNING)(?!: +cannot reindex invalid index)')
 WORKER_COMPLAINS = re.compile(r'^risk_alert.* (ERROR|WARNING): (?!.*user request)')
 
