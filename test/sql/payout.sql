@@ -163,10 +163,10 @@ SELECT accept(44, 10), pay(44), change(44, 'amount = 800'), risk_alert.drain(), 
 SELECT decision, amount FROM payouts WHERE id = 44;
 SELECT change(35, $$status = 'failed'$$), pay(35);
 
--- Nor is that of an attempt whose key another payment has taken
+-- An attempt waits no longer once another payment has taken its key
 SELECT try($$INSERT INTO payouts (id, customer, payee, amount, status) VALUES (52, 52, 52, 800, 'sent')$$), risk_alert.drain();
-SELECT accept(52, 10), risk_alert.deny_event('payouts', '52');
-SELECT decision FROM payouts WHERE id = 52;
+SELECT accept(52, 10), pay(52);
+SELECT generation, state FROM risk_alert.review WHERE event_key = '52' AND wait < 0;
 
 -- An approval still counts when the payment has failed and is tried again, unless it has changed or fires another rule
 SELECT accept(45, 800), approve(45), pay(45), change(45, $$status = 'failed'$$), change(45, $$status = 'new', attempts = 1$$);

@@ -136,10 +136,12 @@ SELECT a.rules, a.outcome, r.note FROM risk_alert.alerts a JOIN risk_alert.revie
  WHERE (stream, event_key) = ('remits', '11');
 
 -- If the alert was deleted, the verdict gets another
+BEGIN;
 SELECT remit(12, 900, 'new');
 DELETE FROM risk_alert.alert WHERE (stream, event_key) = ('remits', '12');
 SELECT risk_alert.approve_event('remits', '12', 'orphan');
 UPDATE risk_alert.unfiled_verdict SET decided_at = decided_at - interval '1 minute';
+COMMIT;
 SELECT filed();
 SELECT a.rules, c.action, c.note FROM risk_alert.alerts a JOIN risk_alert.alert_change c USING (alert_id) WHERE (a.stream, a.event_key) = ('remits', '12');
 

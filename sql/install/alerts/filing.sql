@@ -31,23 +31,26 @@ SELECT pg_catalog.pg_extension_config_dump('risk_alert.unfiled_verdict', '');
 
 -- Gives the worker the first second of a review to write its alert, so that a quick verdict meets the payment's hits.
 -- There is no point in that if this transaction cannot see the alert, or may have begun the review itself.
-CREATE FUNCTION risk_alert_internal._await_alert(of_stream int, id text) RETURNS void
+CREATE FUNCTION risk_alert_internal._await_alert(s risk_alert.stream, id text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    r risk_alert.review;
 BEGIN
-    WHILE current_setting('transaction_isolation') = 'read committed' AND EXISTS (
-        SELECT FROM risk_alert.review r
-         WHERE (r.stream_id, r.event_id, r.generation) = (of_stream, id, 0)
-           AND r.waiting_since BETWEEN clock_timestamp() - interval '1 second' AND now()
-           AND NOT EXISTS (SELECT FROM risk_alert.alert_event e
-                            WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)))
     LOOP
+        SELECT * INTO r FROM risk_alert.review t
+         WHERE (t.stream_id, t.event_id, t.generation, t.state) = (s.stream_id, id, 0, 'waiting') AND t.waiting_since < now()
+           AND NOT EXISTS (SELECT FROM risk_alert.alert_event e
+                            WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (t.stream_id, t.event_id, t.event_time, t.wait));
+        EXIT WHEN NOT FOUND OR current_setting('transaction_isolation') <> 'read committed';
+        PERFORM risk_alert_internal._replace_lost_alert(s, r.event_key, r.event_time, r.wait);
+        EXIT WHEN r.waiting_since < clock_timestamp() - interval '1 second';
         PERFORM pg_sleep(0.005);
     END LOOP;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._await_alert(int, text) IS 'internal: waits briefly for the alert of a new review';
+COMMENT ON FUNCTION risk_alert_internal._await_alert(risk_alert.stream, text) IS 'internal: waits briefly for the alert of a new review';
 
 CREATE FUNCTION risk_alert_internal._file_verdict(v risk_alert.unfiled_verdict) RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -92,7 +95,8 @@ BEGIN
     FOR u IN SELECT t.ctid, t AS v, s FROM risk_alert.unfiled_verdict t LEFT JOIN risk_alert.stream s USING (stream_id)
               ORDER BY t.decided_at LIMIT 50 LOOP
         BEGIN
-            PERFORM risk_alert_internal._replace_lost_alert(u.s, u.v) WHERE (u.v).decided_at < now() - interval '5 seconds';
+            PERFORM risk_alert_internal._replace_lost_alert(u.s, (u.v).event_key, (u.v).event_time, (u.v).wait)
+              WHERE (u.v).decided_at < now() - interval '5 seconds';
             change := risk_alert_internal._file_verdict(u.v);
             CONTINUE WHEN change IS NULL AND (u.s).stream_id IS NOT NULL;
             UPDATE risk_alert.review r SET change_id = change
@@ -110,27 +114,27 @@ COMMENT ON FUNCTION risk_alert_internal._file_verdicts() IS 'internal: files the
 
 -- An alert that is still missing when the queue is empty will not come, as when somebody has deleted it.  The
 -- application must hear of the verdict anyway.
-CREATE FUNCTION risk_alert_internal._replace_lost_alert(s risk_alert.stream, v risk_alert.unfiled_verdict) RETURNS void
+CREATE FUNCTION risk_alert_internal._replace_lost_alert(s risk_alert.stream, key text, at timestamptz, of_wait bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     WITH event AS (
         INSERT INTO risk_alert.alert_event (stream_id, event_key, alert_id, event_time, score, rules, decision, wait)
-            SELECT v.stream_id, v.event_key, nextval('risk_alert.alert_alert_id_seq'), v.event_time, 0, '{}', 'review', v.wait
+            SELECT s.stream_id, key, nextval('risk_alert.alert_alert_id_seq'), at, 0, '{}', 'review', of_wait
               FROM risk_alert.stat_streams t
              WHERE (t.stream, t.queued) = (s.name, 0) AND NOT EXISTS (
                        SELECT FROM risk_alert.alert_event e
                         WHERE (e.stream_id, e.event_id, e.event_time, e.wait)
-                              = (v.stream_id, risk_alert_internal._event_id(v.event_key), v.event_time, v.wait))
+                              = (s.stream_id, risk_alert_internal._event_id(key), at, of_wait))
             ON CONFLICT DO NOTHING RETURNING alert_id
     )
     INSERT INTO risk_alert.alert (alert_id, stream_id, stream, event_key, lead_rule, event_time, last_event_time, score,
                                   decision, severity, rules, reasons, features, rule_set_version)
-        SELECT e.alert_id, s.stream_id, s.name, v.event_key, 'review_within', v.event_time, v.event_time, 0, 'review', 'low', '{}',
+        SELECT e.alert_id, s.stream_id, s.name, key, 'review_within', at, at, 0, 'review', 'low', '{}',
                '[{"rule": "review_within", "points": 0, "text": "the payment has waited for a verdict"}]', '{}', s.version
           FROM event e;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._replace_lost_alert(risk_alert.stream, risk_alert.unfiled_verdict) IS
+COMMENT ON FUNCTION risk_alert_internal._replace_lost_alert(risk_alert.stream, text, timestamptz, bigint) IS
     'internal: gives a verdict an alert, if its own is lost';

@@ -465,7 +465,7 @@ DECLARE
     hit name;
     verdict risk_alert.unfiled_verdict;
 BEGIN
-    PERFORM risk_alert_internal._await_alert(s.stream_id, id) WHERE analyst IS NOT NULL;
+    PERFORM risk_alert_internal._await_alert(s, id) WHERE analyst IS NOT NULL;
     SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id, t.generation) = (s.stream_id, id, 0);
     IF r.state = 'waiting' AND r.wait >= 0 AND risk_alert_internal._node_of_shard(s.name, key, NULL) IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING
