@@ -5,7 +5,8 @@
  * With concurrency=serial a lock is held until commit.  With pending it is held only until the row
  * has been scored and reserved (reserve.c).  These are advisory locks, so the server detects
  * deadlocks, and a prepared transaction keeps its locks through a crash.  The short lock is a
- * session lock, which we must release on every path.
+ * session lock, which we must release on every path.  The long lock belongs to the transaction's
+ * resource owner, not to the portal's, since that is where a subtransaction leaves its locks.
  *
  * The server's lock table has room for some thousand locks, shared by all sessions.  A COPY with
  * more entities would fail, and make other sessions' statements fail too.  So a transaction uses
@@ -20,6 +21,7 @@
 #include "storage/lock.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
+#include "utils/resowner.h"
 
 #include "base/compat.h"
 #include "features/cache/invariants.h"
@@ -316,6 +318,7 @@ bool
 ra_screen_lock(const RaScreenEntities *entities, bool until_commit)
 {
 	HeldLocks  *held = until_commit ? &of_transaction : &of_rows;
+	ResourceOwner caller = CurrentResourceOwner;
 	bool		all = true;
 
 	Assert(ra_holds_no_lock());
@@ -323,11 +326,14 @@ ra_screen_lock(const RaScreenEntities *entities, bool until_commit)
 	/* taken_before() needs the levels in ascending order */
 	Assert(held->n == 0 || held->locks[held->n - 1].level <= GetCurrentTransactionNestLevel());
 
+	CurrentResourceOwner = CurTransactionResourceOwner;
 	for (int i = 0; i < entities->n; i++)
 	{
 		LOCKTAG		tag;
 
 		Assert(i == 0 || entities->keys[i - 1] <= entities->keys[i]);
+		if (i > 0 && entities->keys[i - 1] == entities->keys[i])
+			continue;
 		SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, (uint32) (entities->keys[i] >> 32),
 							 (uint32) entities->keys[i], SCREEN_LOCK_CLASS);
 		if (ra_lock_held_by_me(&tag, ExclusiveLock))
@@ -345,6 +351,7 @@ ra_screen_lock(const RaScreenEntities *entities, bool until_commit)
 			held->locks[held->n++] = (Held) {tag, GetCurrentTransactionNestLevel()};
 		}
 	}
+	CurrentResourceOwner = caller;
 	return all;
 }
 
@@ -414,9 +421,13 @@ ra_screen_long_locks(void)
 void
 ra_screen_unlock_long(int n)
 {
+	ResourceOwner caller = CurrentResourceOwner;
+
 	Assert(n >= 0 && n <= of_transaction.n);
+	CurrentResourceOwner = CurTransactionResourceOwner;
 	while (of_transaction.n > n)
 		(void) LockRelease(&of_transaction.locks[--of_transaction.n].tag, ExclusiveLock, false);
+	CurrentResourceOwner = caller;
 }
 
 void

@@ -37,6 +37,8 @@ session owner
 step committed	{ DO $$ BEGIN PERFORM risk_alert.add_screen('iso', on_deny => 'error'); END $$; }
 step pending	{ DO $$ BEGIN PERFORM risk_alert.add_screen('iso', on_deny => 'error', concurrency => 'pending'); END $$; }
 step serial		{ DO $$ BEGIN PERFORM risk_alert.add_screen('iso', on_deny => 'error', concurrency => 'serial'); END $$; }
+step timed		{ DO $$ BEGIN PERFORM risk_alert.add_screen('iso', on_deny => 'error', concurrency => 'serial',
+														  timeout => '1min'); END $$; }
 step show
 {
 	DO $$ BEGIN PERFORM risk_alert.drain(); END $$;
@@ -58,6 +60,9 @@ permutation pending abegin apay bnothing asmall acommit show
 # Nor does an upsert that waits for a locked row
 permutation pending apay abegin alock bupdate asmall acommit show
 permutation serial apay abegin alock bupdate asmall acommit show
+
+# Also with a timeout, under which the upsert has locked the entity in a subtransaction
+permutation timed apay abegin alock bupdate asmall acommit show
 
 # The stored row goes away and another one takes its room: the retry is a new payment over the limit
 permutation committed apay abegin areplace bupdate acommit show
