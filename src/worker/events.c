@@ -370,8 +370,8 @@ ra_events_follow_lifecycle(RaStream *stream)
 			continue;
 		transition = ra_transition(rs, event->op == RA_OP_UPDATE ? &event->old : NULL, &event->row);
 		event->released = event->op == RA_OP_UPDATE && transition.action == RA_RELEASE;
-		if (transition.to == RA_DRAFT ||
-			(transition.to == RA_VOID && (transition.from == RA_DRAFT || !event->row.timed)))
+		if (ra_is_no_event(rs, &event->row) ||
+			(transition.to == RA_VOID && transition.from == RA_DRAFT))
 			event->score = event->arrived = event->rescores = false;
 		else if (event->released || transition.new_terms)
 		{

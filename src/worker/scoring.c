@@ -574,8 +574,8 @@ ra_scoring_identify(RaStream *stream)
 			!stream->feed.settled && !stream->feed.forget)
 			changed = ra_changed_columns(&rs->fs, &event->old, &event->row);
 
-		/* a later change in this batch may have made the row a draft again */
-		if (event->score && ra_is_draft(rs, &event->row))
+		/* later changes in this batch may have made the row a draft again, and voided that */
+		if (event->score && ra_is_no_event(rs, &event->row))
 			event->score = false;
 		if (!event->row.timed && event->score)
 		{

@@ -392,6 +392,25 @@ SELECT risk_alert.list_add('watched', 'XX95'), try('UPDATE orders_out SET paid =
 SELECT FROM risk_alert.drop_rule('orders_out', 'watched');
 SELECT try('UPDATE orders_out SET paid = true'), risk_alert.deny_event('orders_out', '1'), try('UPDATE orders_out SET paid = true');
 
+-- A payout that is taken back into draft and cancelled within one batch is no event, rather than a skipped one
+CREATE TABLE withdrawn (id int PRIMARY KEY, amount numeric, status text NOT NULL, at timestamptz, decision text);
+\o /dev/null
+SELECT risk_alert.watch('withdrawn', 'at');
+SELECT risk_alert.create_rule('withdrawn', 'large', 'amount > 500', decision => 'review');
+SELECT risk_alert.add_screen('withdrawn', decision_column => 'decision');
+SELECT risk_alert.set_lifecycle('withdrawn', draft => $$status = 'draft'$$, paid => $$status = 'sent'$$,
+                                void => $$status = 'cancelled'$$);
+\o
+BEGIN;
+INSERT INTO withdrawn VALUES (1, 100, 'queued');
+UPDATE withdrawn SET status = 'draft';
+UPDATE withdrawn SET status = 'cancelled' RETURNING at IS NULL;
+COMMIT;
+SELECT risk_alert.drain();
+SELECT processed, skipped FROM risk_alert.stat_streams WHERE stream = 'withdrawn';
+SELECT risk_alert.unwatch('withdrawn');
+DROP TABLE withdrawn;
+
 SELECT risk_alert.drain();
 SELECT count(risk_alert.settle_review(stream, event_key, 'deny')) > 0 FROM risk_alert.reviews WHERE stream IN ('payouts', 'wires') AND state = 'waiting';
 DROP TABLE payouts, bills, charges, spends, wires, orders, orders_out, payees CASCADE;

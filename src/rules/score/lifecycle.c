@@ -79,6 +79,15 @@ ra_is_draft(const RaRuleSet *rs, const RaRow *row)
 	return rs->lifecycle.conditions[RA_IF_DRAFT] > 0 && ra_payment_state(rs, row, &forced) == RA_DRAFT;
 }
 
+bool
+ra_is_no_event(const RaRuleSet *rs, const RaRow *row)
+{
+	bool		forced;
+
+	return ra_is_draft(rs, row) ||
+		(!row->timed && rs->lifecycle.declared && ra_payment_state(rs, row, &forced) == RA_VOID);
+}
+
 RaTransition
 ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 {

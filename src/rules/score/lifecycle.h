@@ -79,6 +79,9 @@ extern RaPaymentState ra_payment_state(const RaRuleSet *rs, const RaRow *row, bo
 /* Is the row a draft?  This may also be asked of a stream without a life cycle. */
 extern bool ra_is_draft(const RaRuleSet *rs, const RaRow *row);
 
+/* Is the row a draft, or void without an event time, as a voided draft is? */
+extern bool ra_is_no_event(const RaRuleSet *rs, const RaRow *row);
+
 /* Classify the change from "old", which is NULL for an INSERT, to "new" */
 extern RaTransition ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 
