@@ -7,7 +7,8 @@
  *
  * Every window that these rows read is also built if it is not cached.  A card that is refused
  * repeatedly is looked up each time, but may never have a stored row that would make the worker
- * build its window.  Each attempt would then read the card's history from the table.
+ * build its window.  Each attempt would then read the card's history from the table.  For the same
+ * reason, the buckets that these rows have read are loaded into large windows.
  *
  * A screen does not evaluate shadow rules.  Their counters must include the rows that it refuses, so they are
  * evaluated for these rows here.  Long texts are clipped in the table of refused rows and in the windows, so the
@@ -26,6 +27,7 @@
 #include "utils/snapmgr.h"
 
 #include "capture/capture.h"
+#include "features/compute/batch_look.h"
 #include "features/define/json.h"
 #include "rules/load/models.h"
 #include "rules/newrow/session_windows.h"
@@ -50,6 +52,7 @@ static bool concern_windows(const RaRefusedEvent *refused, int n);
 static bool try_apply(const RaRefusedEvent *refused, int n, bool to_windows);
 static void apply_refused(const RaRefusedEvent *refused, int n, bool to_windows,
 						  volatile bool *applied);
+static void load_buckets(RaFeed *feed, const RaRefusedEvent *refused);
 static Bitmapset *shadow_rules(const RaRuleSet *rs);
 static bool count_shadow_rules(RaStream *stream, const RaRefusedEvent *refused, Snapshot snapshot);
 static void use_whole_row(const RaFeatureSet *fs, RaRefusedEvent refused, RaRow *row);
@@ -238,6 +241,8 @@ apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bo
 		if (to_windows)
 			ra_apply(feed, snapshot, ra_tick_skip(NULL, stream_id));
 		*applied = true;
+		if (to_windows)
+			load_buckets(feed, refused);
 		counted = count_shadow_rules(stream, refused, snapshot);
 		ra_scoring_end();
 		feed->events = NULL;
@@ -252,6 +257,23 @@ apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bo
 		ra_batch_rules_counted();
 		(void) ra_batch_run(ra_my_database());
 	}
+}
+
+/* Load the buckets that screens had to read from the table, so that the next attempts find them */
+static void
+load_buckets(RaFeed *feed, const RaRefusedEvent *refused)
+{
+	RaFeatureResult *results = ra_feature_results(feed->fs);
+	RaTrial		trial;
+
+	ra_trial_begin(&trial);
+	for (int e = 0; e < feed->nevents; e++)
+	{
+		CHECK_FOR_INTERRUPTS();
+		if (refused[e].read && feed->events[e].score)
+			ra_batch_load_buckets(feed, &feed->events[e], results);
+	}
+	ra_trial_end(&trial);
 }
 
 /* Return the indexes of the shadow rules that have no wait, or NULL if there are none */

@@ -90,6 +90,32 @@ ra_batch_features(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
 	ExecStoreVirtualTuple(fs->values);
 }
 
+void
+ra_batch_load_buckets(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results)
+{
+	for (int l = 0; l < feed->fs->nlookups; l++)
+	{
+		int			n = feed->fs->lookups[l].entity;
+		const RaEntity *entity = &feed->fs->entities[n];
+		RaEntityId	id = event->lookups[l];
+		const RaWindow *window;
+		Looking		looking;
+		bool		wide;
+		bool		has_buckets;
+
+		if (!id.present || entity->shared || !ra_entity_has_windows(entity))
+			continue;
+		window = ra_cache_lock(feed->instances[n], id.hash, RA_CACHE_PEEK, &wide);
+		has_buckets = window != NULL && !wide && window->past != 0;
+		ra_cache_unlock(feed->instances[n], id.hash);
+		if (!has_buckets)
+			continue;
+		begin_looking(&looking, feed, event);
+		ra_row_store(feed->fs, &event->row);
+		(void) ra_lookup_read(feed->fs, &looking.look, l, results);
+	}
+}
+
 int
 ra_batch_later_times(RaFeed *feed, RaBatchEvent *event, const RaFeature *feature, int64 until,
 					 bool may_read, int64 *times, int room)

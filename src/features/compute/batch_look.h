@@ -29,6 +29,12 @@ extern int	ra_batch_later_times(RaFeed *feed, RaBatchEvent *event, const RaFeatu
  */
 extern void ra_batch_look_ahead(RaFeed *feed, RaFeatureResult *results, MemoryContext cxt);
 
+/*
+ * Load the buckets in which the event's time ranges begin into its cached windows.  This is for an
+ * event whose features the worker does not compute, since only the worker can keep a bucket loaded.
+ */
+extern void ra_batch_load_buckets(RaFeed *feed, RaBatchEvent *event, RaFeatureResult *results);
+
 /* Compute the features over shared entities for all events of the batch.  Call outside a trial. */
 extern void ra_batch_compute_shared(RaFeed *feed);
 

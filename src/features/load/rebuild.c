@@ -179,7 +179,7 @@ ra_folding(const RaEntity *entity, int64 time, int64 kept_from, RaAsOf as_of)
 		folding.events = ra_debug_fold_events;
 		folding.before = PG_INT64_MAX;
 	}
-	else if (entity->has_index)	/* single spans must be easy to read */
-		folding.events = FOLD_EVENTS;
+	else if (entity->has_index || entity->counts == RA_COUNTS_REFUSED)
+		folding.events = FOLD_EVENTS;	/* only then are single buckets cheap to read */
 	return folding;
 }

@@ -11,6 +11,9 @@
  * case-insensitive collation, all refused rows of the time range are read.  In both cases each
  * row's entity is checked again.
  *
+ * That index cannot find a short time range among an entity's many attempts.  So a bucket of a
+ * large window is read through the index by time, unless its range has far more rows of others.
+ *
  * A row keeps the names that its columns had when it was refused, and table renamed_column
  * translates them.  Rewriting the rows instead would lose their xmins, which backtests need.
  */
@@ -31,6 +34,7 @@
 
 #include "base/compat.h"
 #include "base/extension.h"
+#include "base/kept_plan.h"
 #include "features/define/json.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
@@ -53,6 +57,16 @@
 	" WHERE c.former_name = j.key AND c.renamed_at >= r.refused_at ORDER BY c.renamed_at LIMIT 1" \
 	") n (name) ON true) ELSE r.event END"
 
+/* A stream's refused rows in a time range, in the order of the index refused_event_time */
+#define BY_TIME \
+	"SELECT 1::bigint, refused_id, " PRESENT_EVENT ", xmin, ctid FROM risk_alert.refused_event r" \
+	" WHERE stream = $4 AND COALESCE(event_time, refused_at) > $2" \
+	" AND COALESCE(event_time, refused_at) <= $3 AND stream_id = $1 AND event_time IS NOT NULL" \
+	" ORDER BY COALESCE(event_time, refused_at), refused_id"
+
+/* A bucket is read by time if its range has fewer refused rows than this for each of its events */
+#define ROWS_PER_EVENT 16
+
 struct RaRefusedReader
 {
 	const RaFeatureSet *fs;
@@ -74,6 +88,8 @@ struct RaRefusedReader
 PG_FUNCTION_INFO_V1(ra_refused_keys);
 
 static Datum week_key(uint64 week, uint64 hash);
+static bool read_bucket(const RaFeatureSet *fs, const RaRebuild *bucket, int64 upper,
+						Snapshot snapshot);
 static RaRefusedReader *make_reader(const RaFeatureSet *fs);
 static void become_reader(RaIdentity *save);
 static void read_portion(RaRefusedReader *reader);
@@ -174,7 +190,8 @@ ra_refused_rows_find(const RaFeatureSet *fs, const RaEntity *entity, int n,
 	become_reader(&save);
 	if (plans[renames] == NULL)
 		plans[renames] = prepare_read();
-	if (SPI_execute_snapshot(plans[renames], args, NULL, snapshot, InvalidSnapshot, true, false,
+	if (!(n == 1 && rebuilds->events > 0 && read_bucket(fs, rebuilds, upper, snapshot)) &&
+		SPI_execute_snapshot(plans[renames], args, NULL, snapshot, InvalidSnapshot, true, false,
 							 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read refused rows of stream \"%s\"", fs->name);
 	ra_unbecome(&save);
@@ -184,14 +201,26 @@ ra_refused_rows_find(const RaFeatureSet *fs, const RaEntity *entity, int n,
 	return reader;
 }
 
+/* Read the stream's rows in a bucket's range into SPI_tuptable; false if there are too many */
+static bool
+read_bucket(const RaFeatureSet *fs, const RaRebuild *bucket, int64 upper, Snapshot snapshot)
+{
+	static SPIPlanPtr plans[2];	/* indexed by has_renames() */
+	long		limit = (long) bucket->events * ROWS_PER_EVENT;
+	Oid			types[] = {INT4OID, TIMESTAMPTZOID, TIMESTAMPTZOID, TEXTOID};
+	Datum		args[] = {Int32GetDatum(fs->stream_id), TimestampTzGetDatum(bucket->lower),
+	TimestampTzGetDatum(upper), CStringGetTextDatum(fs->name)};
+	SPIPlanPtr	plan = ra_kept_plan(&plans[has_renames()], with_renames(4, BY_TIME), 4, types);
+
+	if (SPI_execute_snapshot(plan, args, NULL, snapshot, InvalidSnapshot, true, false,
+							 limit) != SPI_OK_SELECT)
+		elog(ERROR, "could not read refused rows of stream \"%s\"", fs->name);
+	return SPI_processed < (uint64) limit;
+}
+
 RaRefusedReader *
 ra_refused_rows_all(const RaFeatureSet *fs, int64 lower, int64 upper)
 {
-	static const char query[] =
-		"SELECT 1::bigint, refused_id, " PRESENT_EVENT ", xmin, ctid"
-		" FROM risk_alert.refused_event r"
-		" WHERE stream_id = $1 AND event_time > $2 AND event_time <= $3"
-		" ORDER BY event_time, refused_id";
 	RaRefusedReader *reader = make_reader(fs);
 	Oid			types[] = {INT4OID, TIMESTAMPTZOID, TIMESTAMPTZOID, TEXTOID};
 	Datum		args[] = {Int32GetDatum(fs->stream_id), TimestampTzGetDatum(lower),
@@ -200,8 +229,8 @@ ra_refused_rows_all(const RaFeatureSet *fs, int64 lower, int64 upper)
 	int			level = ra_settings_enter();	/* safe search_path */
 
 	become_reader(&save);
-	reader->portal = SPI_cursor_open_with_args(NULL, with_renames(4, query), lengthof(types), types,
-											   args, NULL, true, 0);
+	reader->portal = SPI_cursor_open_with_args(NULL, with_renames(4, BY_TIME), lengthof(types),
+											   types, args, NULL, true, 0);
 	ra_unbecome(&save);
 	ra_settings_leave(level);
 	return reader;

@@ -705,7 +705,8 @@ read_window(const RaWindowAccess *look, int lookup, RaRebuild rebuild, int64 upp
 static RaWindow *
 load_range(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, RaLack *lack, bool borrow)
 {
-	RaWindow   *events = read_window(look, lookup, (RaRebuild) {.lower = lack->from}, lack->to);
+	RaRebuild	bucket = {.lower = lack->from, .events = lack->events};
+	RaWindow   *events = read_window(look, lookup, bucket, lack->to);
 
 	return events == NULL || look->recent == NULL ? events :
 		ra_open_rows_add_range(events, &fs->entities[fs->lookups[lookup].entity],

@@ -1,5 +1,6 @@
 # Sessions refuse rows while the worker takes their notes out of shared memory.  A long reason makes
 # each note span several blocks, so a worker that saw half a note would crash or write garbage.
+# An attempt of a storm does not read the earlier ones.
 #
 # RISK_ALERT_REFUSALS: statements per session (default 150, some seconds; 5000 for a long run).
 
@@ -53,5 +54,47 @@ SELECT count(*) = count(DISTINCT event_key), bool_and(reasons->0->>'text' = repe
 	't|t', 'each is recorded once, with its whole reason');
 is($node->safe_psql('postgres', 'SELECT count(*) FROM payments'),
 	$sessions * $statements, 'the other rows are stored');
+
+# ---- a storm on one address, whose window keeps older attempts in buckets ----
+
+$node->append_conf('postgresql.conf', 'risk_alert.debug_fold_events = 512');
+$node->restart;
+$node->safe_psql('postgres', q{
+CREATE TABLE probes (id bigserial PRIMARY KEY, address int, at timestamptz NOT NULL);
+SELECT risk_alert.watch('probes', event_time => 'at');
+SELECT risk_alert.create_feature('probes', 'tries', 'address', 'count(*)', '1500 seconds', counts => 'refused');
+SELECT risk_alert.create_rule('probes', 'all', 'tries >= 0', decision => 'deny');
+SELECT risk_alert.add_screen('probes', on_deny => 'skip');
+CREATE TABLE began AS SELECT now() - interval '1 hour' AS at;
+CREATE VIEW refusals_read AS
+    SELECT sum(pg_stat_get_xact_tuples_returned(oid)) AS n FROM pg_class WHERE relname LIKE 'refused\_event%';
+CREATE FUNCTION probe(first int, last int) RETURNS numeric LANGUAGE plpgsql AS $$
+DECLARE
+    before numeric := n FROM refusals_read;
+BEGIN
+    INSERT INTO probes (address, at) SELECT 1, at + s * interval '1 second' FROM began, generate_series(first, last) s;
+    RETURN n - before FROM refusals_read;
+END $$});
+
+# Make an attempt at each of these seconds, and return how many refusals the screen has read
+sub probe
+{
+	my ($first, $last) = @_;
+	my $read = $node->safe_psql('postgres', "SELECT probe($first, $last)");
+
+	drain($node);
+	return $read;
+}
+
+probe(250 * $_ + 1, 250 * $_ + 250) foreach 0 .. 7;
+my $read = probe(2100, 2100);
+ok($read > 0 && $read < 50, "an attempt whose range begins in another bucket reads only that bucket: $read rows");
+is(probe(2100, 2100), 0, '  and the next attempt reads nothing');
+is( $node->safe_psql('postgres', q{
+SELECT string_agg(features ->> 'tries', ' ' ORDER BY refused_at) FROM risk_alert.refused_events
+ WHERE stream = 'probes' AND event_time = (SELECT at + interval '2100 seconds' FROM began)}),
+	'1400 1401', '  and both have the exact count');
+is($node->safe_psql('postgres', q{SELECT count(*), sum(events) FROM risk_alert.alerts WHERE stream = 'probes'}),
+	'1|2002', 'all attempts are in one alert');
 
 done_testing();
