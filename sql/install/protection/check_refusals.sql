@@ -1,4 +1,26 @@
--- Checks of view protection: the files of refused rows.  src/screen/refusal/refusal_file.c describes their names.
+-- The files of refused rows: which are processed, and the checks of view protection.  src/screen/refusal/refusal_file.c
+-- describes their names.
+
+-- A dump leaves this table out, as it does the files
+CREATE TABLE risk_alert.refusal_progress (
+    series      bigint PRIMARY KEY,
+    done        int8multirange NOT NULL
+) WITH (fillfactor = 10);
+COMMENT ON TABLE risk_alert.refusal_progress IS 'the numbers of the processed files of refused rows, for each series';
+
+-- Of the files that version 0.6 has written, only those that are here now remain to be processed.  A standby or a backup
+-- may have further ones, which are processed already.
+DO $$
+BEGIN
+    INSERT INTO risk_alert.refusal_progress
+        SELECT 0, '{(,)}'::int8multirange - COALESCE(range_agg(int8range(x.number, x.number, '[]')), '{}')
+          FROM pg_ls_dir('risk_alert_refusals', true, false) f,
+               regexp_match(f, '^([0-9]+)[.][0-9]+[.]([0-9]{1,18})[.]([0-9]{1,10})$') n,
+               LATERAL (SELECT n[2]::bigint # (n[3]::bigint << 40)) x (number), pg_database d
+         WHERE d.datname = current_database() AND n[1] = d.oid::text
+        ON CONFLICT DO NOTHING;
+END
+$$;
 
 CREATE FUNCTION risk_alert_internal._refusal_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -10,7 +32,7 @@ BEGIN
             SELECT s.stream_id, s.name AS stream, f AS name, n[4] IS NOT NULL AS damaged,
                    timestamp '2000-01-01' + n[3]::float8 * interval '1 microsecond' AS utc
               FROM pg_ls_dir('risk_alert_refusals', true, false) f,
-                   regexp_match(f, '^([0-9]+)[.]([0-9]+)[.]([0-9]{1,18})[.][0-9]+([.]damaged)?$') n,
+                   regexp_match(f, '^([0-9]+)[.]([0-9]+)[.]([0-9]{1,18})(?:[.][0-9]+){1,2}([.]damaged)?$') n,
                    risk_alert.stream s, pg_database d
              WHERE d.datname = current_database() AND (n[1], n[2]) = (d.oid::text, s.stream_id::text)
                AND NOT pg_is_in_recovery())

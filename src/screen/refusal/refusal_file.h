@@ -7,16 +7,38 @@
 
 #include "postgres.h"
 
+#include "datatype/timestamp.h"
 #include "lib/stringinfo.h"
 #include "nodes/pg_list.h"
 
-#include "runtime/shmem.h"
+typedef struct RaRefusalId
+{
+	int64		series;			/* RA_OLD_SERIES for a file of version 0.6 or older */
+	int64		number;			/* unique in its series */
+} RaRefusalId;
+
+/* What the name of a file says */
+typedef struct RaRefusalFile
+{
+	RaRefusalId id;
+	int32		stream_id;
+	TimestampTz time;
+	char		path[128];
+} RaRefusalFile;
+
+#define RA_OLD_SERIES 0
 
 /* Write a file and flush it to disk.  Logs the error and returns false if that fails. */
-extern bool ra_refusal_file_write(int32 stream_id, const StringInfoData *data);
+extern bool ra_refusal_file_write(int32 stream_id, RaRefusalId id, const StringInfoData *data);
 
-/* Return the paths of the files for this worker's streams, oldest first */
-extern List *ra_refusal_file_list(const RaDatabase *db);
+/* Return this database's files as a list of RaRefusalFile, in the order in which they were begun */
+extern List *ra_refusal_file_list(void);
+
+/* Has a committed transaction processed this file?  The caller must be connected to SPI. */
+extern bool ra_refusal_file_is_done(const RaRefusalFile *file);
+
+/* Record that this transaction has processed the files.  The caller must be connected to SPI. */
+extern void ra_refusal_files_done(const List *files);
 
 /* Return the content of a file, suitably aligned, or NULL if it is damaged or gone */
 extern StringInfo ra_refusal_file_read(const char *path);

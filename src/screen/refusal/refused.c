@@ -35,6 +35,7 @@
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
+#include "utils/hsearch.h"
 #include "utils/jsonb.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -69,8 +70,10 @@
 #define RETRY_MS 1000
 #define MAX_TRIES 5
 
-/* One transaction processes at most MAX_FILES files.  Those that fail are tried again after FILE_RETRY_MS. */
-#define MAX_FILES 1000
+/* One transaction processes at most this many files, since the queue's events wait meanwhile */
+#define MAX_FILES 256
+
+/* Delay before a file is tried again that has failed for another reason than a lock */
 #define FILE_RETRY_MS 10000
 
 /* The columns of refused_event that a note fills in; the last ones are left out if the note gets too large */
@@ -140,13 +143,33 @@ typedef struct Description
 	RaAlertDraft *draft;		/* its alert, or NULL */
 } Description;
 
-/* A file that the worker is writing to the tables */
-typedef struct RefusalFile
+/* Files that the worker processes together; the argument and the results of raise_alerts() */
+typedef struct Portion
 {
-	const char *path;
-	Note	   *note;			/* NULL if it has been written before */
-	bool		damaged;
-} RefusalFile;
+	List	   *files;
+	List	   *done;			/* those that may be removed after the commit */
+	List	   *notes;			/* the notes of those that have not been processed before */
+} Portion;
+
+/*
+ * The files that the worker has found in the directory.  It processes them all before it looks
+ * again, so a backlog is listed only once.
+ */
+typedef struct Listing
+{
+	MemoryContext cxt;
+	List	   *files;			/* RaRefusalFile of this worker's streams */
+	int			next;			/* index of the first one that has not been tried */
+	uint64		refused;		/* RaShare.refused before the directory was read */
+} Listing;
+
+/* The files that have failed.  Listings leave them out until the delay has passed. */
+typedef struct Failures
+{
+	HTAB	   *files;			/* set of RaRefusalId; NULL if there are none */
+	TimestampTz since;			/* when the first of them failed */
+	bool		locked;			/* true if one has met a lock, so that drain() must wait */
+} Failures;
 
 typedef struct NoteBlock
 {
@@ -161,6 +184,7 @@ typedef struct NoteList
 	int			first;
 	int			last;
 	int			nblocks;
+	RaRefusalId latest_file;	/* the latest file that a session has begun for this worker */
 } NoteList;
 
 typedef struct Notes
@@ -186,8 +210,9 @@ static Notes *notes = NULL;
 /* In the worker: refusals not yet added to the rules' counters, in TopMemoryContext */
 static List *uncounted = NIL;
 
-/* In the worker: when to look for files even if there is no new refusal */
-static TimestampTz files_due = DT_NOBEGIN;
+/* A new worker looks at once, since files may have failed for its predecessor */
+static Listing listing = {.refused = PG_UINT64_MAX};
+static Failures failures = {NULL};
 
 void		(*ra_refused_written_hook) (const RaRefusedEvent *refused, int n) = NULL;
 
@@ -197,13 +222,33 @@ blocks_of(const Note *note)
 	return (note->size + BLOCK_ROOM - 1) / BLOCK_ROOM;
 }
 
+/* Return a note's value of a column that is not NULL */
+static inline Datum
+value_of(const Note *note, Column column)
+{
+	return column < FIRST_TEXT ? note->values[column] :
+		PointerGetDatum((const char *) note + note->values[column]);
+}
+
+/* Return the ID of a new series of files.  The time only serves to make it unique. */
+static inline int64
+new_series(int share)
+{
+	return GetCurrentTimestamp() * RA_MAX_WORKERS + share;
+}
+
 static bool retry_needs_worker(const RaRefusal *refusal);
 static void describe(void *arg);
 static bool deserves_alert(const RaRuleSet *rs, const RaScore *score);
 static RaAlertDraft *draft_alert(const Description *description, const Note *note);
 static bool keep_in_file(RaDatabase *db, const Description *description);
-static List *raise_from_files(RaDatabase *db, List **paths);
-static void raise_alert(void *arg);
+static bool is_pausing(TimestampTz since, int ms);
+static bool is_retry_due(void);
+static void note_failure(const RaRefusalFile *file, bool locked);
+static void list_files(const RaDatabase *db, uint64 refused);
+static void process_files(List *files, List **done, List **pending);
+static void raise_alerts(void *arg);
+static bool is_recorded(const Note *note);
 static void put(Note *note, Column column, Datum value);
 static void put_text(Note *note, Column column, const char *text);
 static void put_score(Note *note, const RaRefusal *refusal, bool plain);
@@ -381,6 +426,7 @@ static bool
 keep_in_file(RaDatabase *db, const Description *description)
 {
 	int32		stream_id = description->refusal->stream_id;
+	RaRefusalId id = {new_series(0), 1};	/* for a database without a slot */
 	StringInfoData data;
 	Size		len;
 	char	   *alert;
@@ -393,7 +439,17 @@ keep_in_file(RaDatabase *db, const Description *description)
 	if (description->note->held)
 		appendBinaryStringInfo(&data, VARDATA(DatumGetPointer(description->refusal->terms)), terms_size(description->note));
 	appendBinaryStringInfo(&data, alert, (int) len);
-	if (!ra_refusal_file_write(stream_id, &data))
+	if (db != NULL)
+	{
+		NoteList   *list;
+
+		LWLockAcquire(notes->lock, LW_EXCLUSIVE);
+		list = find_list(db, ra_share_of(db, stream_id));
+		list->latest_file.number++;
+		id = list->latest_file;
+		LWLockRelease(notes->lock);
+	}
+	if (!ra_refusal_file_write(stream_id, id, &data))
 		ereport(ERROR,
 				(errcode(ERRCODE_IO_ERROR),
 				 errmsg("could not record the alert of a refused row"),
@@ -535,8 +591,10 @@ find_list(const RaDatabase *db, int share)
 
 	/* discard notes of a database that had this slot before */
 	if (list->dboid != db->dboid)
+	{
 		remove_blocks(list, list->nblocks);
-	list->dboid = db->dboid;
+		*list = (NoteList) {.dboid = db->dboid, .latest_file = {new_series(share)}};
+	}
 	return list;
 }
 
@@ -604,11 +662,25 @@ void
 ra_refused_divide(RaDatabase *db)
 {
 	NoteList	all = {.dboid = db->dboid};
+	List	   *files;
+	ListCell   *lc;
 
 	Assert(ra_is_worker() && ra_my_share == 0);
 	if (notes == NULL)
 		return;
-	files_due = DT_NOBEGIN;
+
+	/*
+	 * Count each waiting file and note for its new worker, also the files from before a restart.
+	 * The old workers' counts stay unanswered until drain() has noticed the new division.
+	 */
+	files = ra_refusal_file_list();
+	foreach(lc, files)
+	{
+		const RaRefusalFile *file = lfirst(lc);
+
+		pg_atomic_fetch_add_u64(&db->shares[ra_share_of(db, file->stream_id)].refused, 1);
+	}
+	list_free_deep(files);
 	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
 	for (int k = 0; k < RA_MAX_WORKERS; k++)
 	{
@@ -622,8 +694,6 @@ ra_refused_divide(RaDatabase *db)
 			b = next;
 		}
 		list->nblocks = 0;
-		pg_atomic_write_u64(&db->shares[k].refused_written,
-							pg_atomic_read_u64(&db->shares[k].refused));
 	}
 	for (int i = 0, b = all.first; i < all.nblocks;)
 	{
@@ -655,15 +725,16 @@ ra_refused_write(void)
 	RaDatabase *db = ra_my_database();
 	RaShare    *share = db != NULL ? &db->shares[ra_my_share] : NULL;
 	uint64		reached;
-	TimestampTz now;
 	NoteList   *list;
 	Oid			relid;
 	char	   *copy;
 	int			nblocks;
-	List	   *pending;
-	List	   *paths = NIL;
+	List	   *pending = NIL;
+	List	   *files = NIL;
+	List	   *done = NIL;
 	int64	   *ids;
-	bool		more_files;
+	bool		continues = listing.next < list_length(listing.files);
+	int			end;
 	ListCell   *lc;
 
 	Assert(ra_is_worker() && !IsTransactionState());
@@ -677,19 +748,9 @@ ra_refused_write(void)
 	}
 	if (notes == NULL || db == NULL)
 		return;
-
-	/* files from before a restart are in no counter, so look for them once */
-	if (files_due == DT_NOBEGIN)
-	{
-		files_due = DT_NOEND;
-		if (ra_refusal_file_list(db) != NIL)
-			pg_atomic_fetch_add_u64(&share->refused, 1);
-	}
 	reached = pg_atomic_read_u64(&share->refused);
-	now = GetCurrentTimestamp();
-	if (reached == pg_atomic_read_u64(&share->refused_written) && now < files_due)
-		return;
-	if (tries > 0 && now >= tried_at && now < TimestampTzPlusMilliseconds(tried_at, RETRY_MS))
+	if (tries > 0 ? is_pausing(tried_at, RETRY_MS) :
+		!continues && reached == listing.refused && !is_retry_due())
 		return;
 
 	SetCurrentStatementStartTimestamp();
@@ -698,7 +759,8 @@ ra_refused_write(void)
 
 	/* scoring must not wait because somebody has locked the table */
 	relid = ra_extension_relid("refused_event");
-	if (!OidIsValid(relid) || !ConditionalLockRelationOid(relid, RowExclusiveLock))
+	if (!OidIsValid(relid) || !ConditionalLockRelationOid(relid, RowExclusiveLock) ||
+		!ConditionalLockRelationOid(ra_extension_relid("refusal_progress"), RowExclusiveLock))
 	{
 		PopActiveSnapshot();
 		CommitTransactionCommand();
@@ -709,17 +771,27 @@ ra_refused_write(void)
 	nblocks = list->nblocks;
 	LWLockRelease(notes->lock);
 	copy = copy_notes(list, nblocks);
-	tried_at = now;
+	tried_at = GetCurrentTimestamp();
 	tries++;
 	if (written_cxt == NULL)
 		written_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert refused rows",
 											ALLOCSET_DEFAULT_SIZES);
 	MemoryContextReset(written_cxt);
 	SPI_connect();
-	pending = tries <= MAX_TRIES ? raise_from_files(db, &paths) : NIL;
-	more_files = list_length(paths) == MAX_FILES;
-	if (tries > MAX_TRIES)
-		files_due = TimestampTzPlusMilliseconds(now, FILE_RETRY_MS);
+	if (!continues)
+		list_files(db, reached);
+	end = Min(listing.next + MAX_FILES, list_length(listing.files));
+	for (int i = listing.next; i < end; i++)
+	{
+		if (tries <= MAX_TRIES)
+			files = lappend(files, list_nth(listing.files, i));
+		else
+			note_failure(list_nth(listing.files, i), false);
+	}
+	if (files != NIL)
+		process_files(files, &done, &pending);
+	if (done != NIL)
+		ra_refusal_files_done(done);
 	for (int b = 0; b < nblocks; b += blocks_of(llast(pending)))
 		pending = lappend(pending, copy + b * BLOCK_ROOM);
 	written = MemoryContextAlloc(written_cxt, (list_length(pending) + 1) * sizeof(RaRefusedEvent));
@@ -737,9 +809,7 @@ ra_refused_write(void)
 			copy_for_hook(note, id, written_cxt, &written[nwritten++]);
 	}
 	MemoryContextSwitchTo(written_cxt);
-	paths = list_copy(paths);
-	foreach(lc, paths)
-		lfirst(lc) = pstrdup(lfirst(lc));
+	done = list_copy(done);
 	SPI_finish();
 
 	/* lets a backtest find the transactions that are open now, and may see these rows */
@@ -747,15 +817,16 @@ ra_refused_write(void)
 		ra_commit_order_note(GetTopTransactionId());
 
 	/* a crash loses pending notes anyway, so wait for the WAL flush only before removing files */
-	if (paths != NIL)
+	if (done != NIL)
 		ForceSyncCommit();
 	(void) set_config_option("synchronous_commit", "off", PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_LOCAL, true, 0, false);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 
-	foreach(lc, paths)
-		(void) unlink(lfirst(lc));
+	foreach(lc, done)
+		(void) unlink(((RaRefusalFile *) lfirst(lc))->path);
+	listing.next = end;
 
 	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
 	remove_blocks(list, nblocks);
@@ -765,84 +836,149 @@ ra_refused_write(void)
 		ra_refused_written_hook(written, nwritten);
 	MemoryContextReset(written_cxt);
 	pg_atomic_fetch_add_u64(&db->refused_changes, 1);
-	if (more_files)
+
+	/* a call that has only worked on a backlog may have used up the wake-up for newer files */
+	if (continues || end < list_length(listing.files))
 		SetLatch(MyLatch);
-	else
-		pg_atomic_write_u64(&share->refused_written, reached);
+	if (end == list_length(listing.files) && !failures.locked)
+		pg_atomic_write_u64(&share->refused_written, listing.refused);
 	ConditionVariableBroadcast(&db->drain_cv);
 }
 
-/*
- * Raise the alerts of this worker's files, and return the notes that are still to be inserted.  The
- * files that may be removed after the commit are appended to *paths.
- */
-static List *
-raise_from_files(RaDatabase *db, List **paths)
+/* Have fewer than ms milliseconds passed?  A clock that is set back ends the pause. */
+static bool
+is_pausing(TimestampTz since, int ms)
 {
-	List	   *pending = NIL;
-	ListCell   *lc;
+	TimestampTz now = GetCurrentTimestamp();
 
-	files_due = DT_NOEND;
-	foreach(lc, ra_refusal_file_list(db))
-	{
-		RefusalFile file = {lfirst(lc)};
-		char	   *failure;
-
-		if (list_length(*paths) == MAX_FILES)
-		{
-			files_due = GetCurrentTimestamp();
-			break;
-		}
-		failure = ra_attempt(GetUserId(), raise_alert, &file);
-		if (failure != NULL)
-		{
-			ereport(WARNING, (errmsg("could not raise the alert in file \"%s\": %s", file.path,
-									 failure)));
-			files_due = TimestampTzPlusMilliseconds(GetCurrentTimestamp(), FILE_RETRY_MS);
-			continue;
-		}
-		if (!file.damaged)
-			*paths = lappend(*paths, lfirst(lc));
-		if (file.note != NULL)
-			pending = lappend(pending, file.note);
-	}
-	return pending;
+	return now >= since && now < TimestampTzPlusMilliseconds(since, ms);
 }
 
-/* Read a file, and raise its alert, unless a crash has come between the commit and its removal */
+static bool
+is_retry_due(void)
+{
+	return failures.files != NULL &&
+		!is_pausing(failures.since, failures.locked ? RETRY_MS : FILE_RETRY_MS);
+}
+
 static void
-raise_alert(void *arg)
+note_failure(const RaRefusalFile *file, bool locked)
+{
+	HASHCTL		ctl = {.keysize = sizeof(RaRefusalId), .entrysize = sizeof(RaRefusalId)};
+
+	if (failures.files == NULL)
+		failures = (Failures) {hash_create("risk_alert failed files", 16, &ctl,
+										   HASH_ELEM | HASH_BLOBS), GetCurrentTimestamp()};
+	failures.locked |= locked;
+	(void) hash_search(failures.files, &file->id, HASH_ENTER, NULL);
+}
+
+/* Replace the listing.  "refused" must have been read before, so that it counts no later file. */
+static void
+list_files(const RaDatabase *db, uint64 refused)
+{
+	MemoryContext caller;
+	ListCell   *lc;
+
+	if (is_retry_due())
+	{
+		hash_destroy(failures.files);
+		failures = (Failures) {NULL};
+	}
+	if (listing.cxt == NULL)
+		listing.cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert refusal files",
+											ALLOCSET_DEFAULT_SIZES);
+	MemoryContextReset(listing.cxt);
+	listing = (Listing) {.cxt = listing.cxt, .refused = refused};
+	caller = MemoryContextSwitchTo(listing.cxt);
+	foreach(lc, ra_refusal_file_list())
+	{
+		RaRefusalFile *file = lfirst(lc);
+
+		if (ra_share_of(db, file->stream_id) == ra_my_share &&
+			(failures.files == NULL || !hash_search(failures.files, &file->id, HASH_FIND, NULL)))
+			listing.files = lappend(listing.files, file);
+	}
+	MemoryContextSwitchTo(caller);
+}
+
+/*
+ * Raise the alerts of files, and append the results of raise_alerts() to *done and *pending.  After
+ * an error each half is tried by itself, so that a file that fails does not hold up the others.
+ */
+static void
+process_files(List *files, List **done, List **pending)
+{
+	Portion		portion = {files};
+	char	   *failure = ra_attempt(GetUserId(), raise_alerts, &portion);
+	int			half = list_length(files) / 2;
+
+	if (failure == NULL)
+	{
+		*done = list_concat(*done, portion.done);
+		*pending = list_concat(*pending, portion.notes);
+	}
+	else if (half > 0)
+	{
+		process_files(list_copy_head(files, half), done, pending);
+		process_files(list_copy_tail(files, half), done, pending);
+	}
+	else
+	{
+		note_failure(linitial(files), ra_attempt_errcode() == ERRCODE_LOCK_NOT_AVAILABLE);
+		ereport(WARNING, (errmsg("could not raise the alert in file \"%s\": %s",
+								 ((RaRefusalFile *) linitial(files))->path, failure)));
+	}
+}
+
+/* A step of ra_attempt(): read a Portion's files, open their reviews, and write their alerts */
+static void
+raise_alerts(void *arg)
 {
 	static RaStreamCounters counters;
-	RefusalFile *file = arg;
-	StringInfo	data = ra_refusal_file_read(file->path);
-	Note	   *note;
-	RaAlertDraft *draft;
-	Size		alert_at;
+	Portion    *portion = arg;
+	ListCell   *lc;
 
-	file->damaged = data == NULL;
-	if (data == NULL)
-		return;
-	note = (Note *) data->data;
+	ra_alert_begin();
+	foreach(lc, portion->files)
+	{
+		RaRefusalFile *file = lfirst(lc);
+		bool		is_done = ra_refusal_file_is_done(file);
+		StringInfo	data = is_done ? NULL : ra_refusal_file_read(file->path);
+		Note	   *note = data != NULL ? (Note *) data->data : NULL;
+		RaAlertDraft *draft;
+		Size		alert_at;
+
+		if (is_done || note != NULL)
+			portion->done = lappend(portion->done, file);
+		if (note == NULL || (file->id.series == RA_OLD_SERIES && is_recorded(note)))
+			continue;
+		alert_at = note->size + terms_size(note);
+		draft = ra_alert_unpack(data->data + alert_at, data->len - alert_at, &counters);
+		ra_alert_of_refusal(draft, note->isnull[EVENT] ? (Datum) 0 : value_of(note, EVENT));
+		if (!note->held ||
+			ra_held_open_review(draft, data->data + note->size, terms_size(note),
+								DatumGetTimestampTz(note->values[REFUSED_AT])))
+			ra_alert_add(draft);
+		portion->notes = lappend(portion->notes, note);
+	}
+	(void) ra_alert_write(true);
+}
+
+/* Is the note in table refused_event?  Version 0.6 kept no other record of a processed file. */
+static bool
+is_recorded(const Note *note)
+{
+	bool		has_key = !note->isnull[EVENT_KEY];
+
 	if (SPI_execute_with_args("SELECT FROM risk_alert.refused_event WHERE stream_id = $1"
 							  " AND refused_at = $2 AND COALESCE(event_key = $3, true)", 3,
 							  (Oid[]) {INT4OID, TIMESTAMPTZOID, TEXTOID},
 							  (Datum[]) {note->values[STREAM_ID], note->values[REFUSED_AT],
-										 PointerGetDatum(data->data + note->values[EVENT_KEY])},
-							  note->isnull[EVENT_KEY] ? "  n" : NULL, true, 1) != SPI_OK_SELECT)
+										 has_key ? value_of(note, EVENT_KEY) : (Datum) 0},
+							  has_key ? NULL : "  n", true, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not read the refused rows");
-	if (SPI_processed > 0)
-		return;
-	ra_alert_begin();
-	alert_at = note->size + terms_size(note);
-	draft = ra_alert_unpack(data->data + alert_at, data->len - alert_at, &counters);
-	ra_alert_of_refusal(draft, note->isnull[EVENT] ? (Datum) 0 :
-						PointerGetDatum(data->data + note->values[EVENT]));
-	if (!note->held ||
-		ra_held_open_review(draft, data->data + note->size, terms_size(note), DatumGetTimestampTz(note->values[REFUSED_AT])))
-		ra_alert_add(draft);
-	(void) ra_alert_write(true);
-	file->note = note;
+	return SPI_processed > 0;
 }
 
 /*
@@ -865,14 +1001,6 @@ copy_notes(const NoteList *list, int nblocks)
 	}
 	LWLockRelease(notes->lock);
 	return copy;
-}
-
-/* Return a note's value of a column that is not NULL */
-static inline Datum
-value_of(const Note *note, Column column)
-{
-	return column < FIRST_TEXT ? note->values[column] :
-		PointerGetDatum((const char *) note + note->values[column]);
 }
 
 /*

@@ -130,19 +130,65 @@ is(ask($refusals) . join('', glob "$spool/*"), '1|1|1', '  and has its alert aft
 
 $node->stop;
 write_file($file, $content);
-mkdir($file =~ s/\.\d+\.\d+$/.1.1/r) or die "could not create a directory: $!";
+my $unreadable = $file =~ s/\.\d+\.(\d+)\.\d+$/.1.$1.1000/r;
+mkdir($unreadable) or die "could not create a directory: $!";
 $node->start;
 drain($node);
 is(ask($refusals), '1|1|1', '  only once, even if the crash comes before its file is removed');
 is(ask(q{SELECT name FROM risk_alert.protection_causes WHERE stream = 'wires' AND name <> 'worker'}), 'refusal_alerts',
 	'  protection reports a file that cannot be read');
 
+# A file that is finished late or has failed has a lower number than others that are processed, and an earlier time
+sub restart_with
+{
+	my @paths = @_;
+
+	$node->stop;
+	write_file($_, $content) foreach @paths;
+	$node->start;
+	drain($node);
+	return ask(q{WITH d AS (DELETE FROM risk_alert.refused_event WHERE stream = 'wires' RETURNING 1) SELECT count(*) FROM d});
+}
+
+my ($earlier, $later) = map { $unreadable =~ s/\d+$/$_/r } 999, 1001;
+is(restart_with($later), 2, 'drain() waits for a file from before the restart, also behind one that fails');
+rmdir $unreadable or die "could not remove a directory: $!";
+is(restart_with($earlier, $unreadable), 2, '  files with lower numbers are processed afterwards');
+is(restart_with($file, $earlier, $unreadable, $later, $file =~ s/\.\d+$//r =~ s/\d+$/4711/r) . join('', glob "$spool/*"), 0,
+	'  no file is replayed when its record is gone, nor one of 0.6 that the installation has not found');
+my ($series) = $file =~ /(\d+)\.\d+$/;
+like(ask("SELECT done FROM risk_alert.refusal_progress WHERE series = $series"), qr/^\{\[\d+,\d+\),\[999,1002\)\}$/,
+	'  and consecutive numbers are stored as one range');
+
+my $locker = session($node);
+$locker->query_safe('BEGIN; LOCK risk_alert.review IN SHARE MODE');
+ask(q{
+CREATE TABLE instant (id serial PRIMARY KEY, amount int, at timestamptz DEFAULT now());
+SELECT risk_alert.watch('instant', 'at'), risk_alert.create_rule('instant', 'large', 'amount > 100', decision => 'review');
+SELECT risk_alert.set_lifecycle('instant', paid => 'true')});
+$node->psql('postgres', 'INSERT INTO instant (amount) VALUES (500)');
+wait_for_logged($node, 'could not raise the alert in file .*lock timeout', 1);
+$node->psql('postgres', q{INSERT INTO wires (payee) VALUES ('Boreas Line')});
+ok(wait_until($node, q{SELECT count(*) FROM risk_alert.refused_events WHERE stream = 'wires'}, 1),
+	'a file that has met a lock does not hold up later ones');
+is(ask(q{SELECT risk_alert.drain('300 ms')}), 'f', '  but drain() waits for it');
+$locker->quit;
+drain($node);
+is(ask(q{SELECT state FROM risk_alert.reviews WHERE stream = 'instant'}), 'waiting', '  until it is processed');
+ask(q{SELECT risk_alert.deny_event(stream, event_key) FROM risk_alert.reviews WHERE stream = 'instant'});
+
 # ---- failover ----
 
 ask('INSERT INTO pay VALUES (5, 1, 500)');
+my $worker = stop_worker($node);
+$node->psql('postgres', q{INSERT INTO wires (payee) VALUES ('Boreas Line')});
 $node->backup('base');
+kill 'CONT', $worker;
+drain($node);
+ask('DELETE FROM risk_alert.refused_event');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($node, 'base', has_streaming => 1);
+my @copied = glob $standby->data_dir . '/risk_alert_refusals/*';
 $standby->start;
 stop_worker($node);
 let_expire();
@@ -150,5 +196,8 @@ $node->wait_for_catchup($standby);
 $node->stop('immediate');
 $standby->promote;
 ok(wait_until($standby, 'SELECT decision FROM pay WHERE id = 5', 'approve'), 'a deadline that passed before a failover applies after it');
+drain($standby);
+is(@copied . '|' . $standby->safe_psql('postgres', 'SELECT count(*) FROM risk_alert.refused_event'), '1|0',
+	'the standby does not replay its copy of a file that the primary has processed');
 
 done_testing();

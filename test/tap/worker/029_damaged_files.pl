@@ -52,11 +52,12 @@ my $old = as_of_0_5($new);
 isnt($old, $new, 'a file begins with a version and a checksum');
 unlink $path;
 
-# Have the worker find files with these contents
+# Have the worker find files with these contents, each under a number that it has not seen
+my $number = 1;
+
 sub deliver
 {
 	my (@contents) = @_;
-	my $number = count_files('*');
 
 	$node->stop;
 	write_file($path =~ s/\d+$/$number++/er, $_) foreach @contents;
@@ -89,15 +90,11 @@ is(ask("SELECT count(*) $cause"), 1, 'further damage is reported again');
 unlink glob "$spool/*";
 is(ask("SELECT count(*) $cause"), 0, '  until the files are removed');
 
-# Without a checksum, some damage passes.  Each copy gets its own time, or it would count as a duplicate.
-my $time_offset = 40;
+# Without a checksum, some damage passes
 my @flipped;
 for (my $bit = 0; $bit < 8 * length $old; $bit += $ENV{RISK_ALERT_ALL_CASES} ? 1 : 9)
 {
-	my $copy = $old;
-
-	substr($copy, $time_offset, 8, pack('q', unpack("x$time_offset q", $old) + 1 + $bit));
-	push @flipped, flip_bit($copy, $bit);
+	push @flipped, flip_bit($old, $bit);
 }
 deliver(@flipped);
 cmp_ok(count_files('*.damaged'), '>', @flipped / 4, 'files of 0.5 are set aside if a flipped bit breaks their structure');
