@@ -28,13 +28,14 @@ CREATE FUNCTION risk_alert_internal._refusal_problems() RETURNS SETOF risk_alert
 AS $$
 BEGIN
     RETURN QUERY
+        -- a storm can leave many files, for which a regular expression that captures would be slow
         WITH file AS (
-            SELECT s.stream_id, s.name AS stream, f AS name, n[4] IS NOT NULL AS damaged,
-                   timestamp '2000-01-01' + n[3]::float8 * interval '1 microsecond' AS utc
-              FROM pg_ls_dir('risk_alert_refusals', true, false) f,
-                   regexp_match(f, '^([0-9]+)[.]([0-9]+)[.]([0-9]{1,18})(?:[.][0-9]+){1,2}([.]damaged)?$') n,
-                   risk_alert.stream s, pg_database d
-             WHERE d.datname = current_database() AND (n[1], n[2]) = (d.oid::text, s.stream_id::text)
+            SELECT s.stream_id, s.name AS stream, f AS name, f LIKE '%.damaged' AS damaged,
+                   timestamp '2000-01-01' + split_part(f, '.', 3)::float8 * interval '1 microsecond' AS utc
+              FROM pg_ls_dir('risk_alert_refusals', true, false) f, risk_alert.stream s, pg_database d
+             WHERE d.datname = current_database()
+               AND (split_part(f, '.', 1), split_part(f, '.', 2)) = (d.oid::text, s.stream_id::text)
+               AND f ~ '^[0-9]+[.][0-9]+[.][0-9]{1,18}(?:[.][0-9]+){1,2}(?:[.]damaged)?$'
                AND NOT pg_is_in_recovery())
         SELECT DISTINCT f.stream_id, 'refusal_alerts', NULL, 'degraded', 'error', 'refused rows have not got their alerts',
                'They wait in the directory risk_alert_refusals.', 'Correct the error that the server''s log shows.'

@@ -96,13 +96,15 @@ parse_name(const char *name, RaRefusalFile *file)
 	return true;
 }
 
-/* Order files by series and number; those of an old version by time */
+/* Order files by series, the odd ones last, and then by number; those of an old version by time */
 static int
 compare_files(const ListCell *a, const ListCell *b)
 {
 	const RaRefusalFile *x = lfirst(a);
 	const RaRefusalFile *y = lfirst(b);
 
+	if (x->id.series % 2 != y->id.series % 2)
+		return x->id.series % 2 != 0 ? 1 : -1;
 	if (x->id.series != y->id.series)
 		return x->id.series < y->id.series ? -1 : 1;
 	if (x->id.series == RA_OLD_SERIES)

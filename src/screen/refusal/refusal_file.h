@@ -31,7 +31,7 @@ typedef struct RaRefusalFile
 /* Write a file and flush it to disk.  Logs the error and returns false if that fails. */
 extern bool ra_refusal_file_write(int32 stream_id, RaRefusalId id, const StringInfoData *data);
 
-/* Return this database's files as a list of RaRefusalFile, in the order in which they were begun */
+/* Return this database's files as RaRefusalFile, oldest first, but those of odd series last */
 extern List *ra_refusal_file_list(void);
 
 /* Has a committed transaction processed this file?  The caller must be connected to SPI. */

@@ -16,6 +16,9 @@
  * The table gets long texts in clipped form.  For the worker's shadow rules, a note also has the
  * whole row if that fits and the list is short.
  *
+ * Many sessions can write files faster than one worker processes them.  In such a backlog, an
+ * entity's repeated attempts get a series of their own, which waits for all other files.
+ *
  * One lock protects everything.  It is held to copy one note or one list, and nothing under it can
  * throw.  Only the worker removes notes, after it has committed them.
  */
@@ -33,6 +36,7 @@
 #include "storage/lwlock.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/hsearch.h"
@@ -72,6 +76,9 @@
 
 /* One transaction processes at most this many files, since the queue's events wait meanwhile */
 #define MAX_FILES 256
+
+/* The worker looks for newer files whenever it has processed this part of a backlog */
+#define BACKLOG_PARTS 16
 
 /* Delay before a file is tried again that has failed for another reason than a lock */
 #define FILE_RETRY_MS 10000
@@ -151,10 +158,7 @@ typedef struct Portion
 	List	   *notes;			/* the notes of those that have not been processed before */
 } Portion;
 
-/*
- * The files that the worker has found in the directory.  It processes them all before it looks
- * again, so a backlog is listed only once.
- */
+/* The files that the worker has found in the directory */
 typedef struct Listing
 {
 	MemoryContext cxt;
@@ -184,7 +188,8 @@ typedef struct NoteList
 	int			first;
 	int			last;
 	int			nblocks;
-	RaRefusalId latest_file;	/* the latest file that a session has begun for this worker */
+	int64		series;			/* the first of this worker's two series of files */
+	int64		nfiles[2];		/* how many files each has */
 } NoteList;
 
 typedef struct Notes
@@ -193,6 +198,7 @@ typedef struct Notes
 	int			nfree;
 	int			free;			/* head of the list of freed blocks */
 	int			untouched;		/* first block that has never been used */
+	uint32		entities[1024]; /* hashes of entities that have had a file lately */
 	NoteList	lists[RA_MAX_DATABASES][RA_MAX_WORKERS];
 	NoteBlock	blocks[BLOCKS];
 } Notes;
@@ -230,11 +236,11 @@ value_of(const Note *note, Column column)
 		PointerGetDatum((const char *) note + note->values[column]);
 }
 
-/* Return the ID of a new series of files.  The time only serves to make it unique. */
+/* Return the even ID of a new series of files.  The time only serves to make it unique. */
 static inline int64
 new_series(int share)
 {
-	return GetCurrentTimestamp() * RA_MAX_WORKERS + share;
+	return (GetCurrentTimestamp() * RA_MAX_WORKERS + share) * 2;
 }
 
 static bool retry_needs_worker(const RaRefusal *refusal);
@@ -242,6 +248,7 @@ static void describe(void *arg);
 static bool deserves_alert(const RaRuleSet *rs, const RaScore *score);
 static RaAlertDraft *draft_alert(const Description *description, const Note *note);
 static bool keep_in_file(RaDatabase *db, const Description *description);
+static RaRefusalId next_file(RaDatabase *db, const Note *note);
 static bool is_pausing(TimestampTz since, int ms);
 static bool is_retry_due(void);
 static void note_failure(const RaRefusalFile *file, bool locked);
@@ -426,7 +433,6 @@ static bool
 keep_in_file(RaDatabase *db, const Description *description)
 {
 	int32		stream_id = description->refusal->stream_id;
-	RaRefusalId id = {new_series(0), 1};	/* for a database without a slot */
 	StringInfoData data;
 	Size		len;
 	char	   *alert;
@@ -439,17 +445,7 @@ keep_in_file(RaDatabase *db, const Description *description)
 	if (description->note->held)
 		appendBinaryStringInfo(&data, VARDATA(DatumGetPointer(description->refusal->terms)), terms_size(description->note));
 	appendBinaryStringInfo(&data, alert, (int) len);
-	if (db != NULL)
-	{
-		NoteList   *list;
-
-		LWLockAcquire(notes->lock, LW_EXCLUSIVE);
-		list = find_list(db, ra_share_of(db, stream_id));
-		list->latest_file.number++;
-		id = list->latest_file;
-		LWLockRelease(notes->lock);
-	}
-	if (!ra_refusal_file_write(stream_id, id, &data))
+	if (!ra_refusal_file_write(stream_id, next_file(db, description->note), &data))
 		ereport(ERROR,
 				(errcode(ERRCODE_IO_ERROR),
 				 errmsg("could not record the alert of a refused row"),
@@ -462,6 +458,32 @@ keep_in_file(RaDatabase *db, const Description *description)
 	pg_atomic_fetch_add_u64(&db->shares[ra_share_of(db, stream_id)].refused, 1);
 	LWLockRelease(notes->lock);
 	return true;
+}
+
+/* Choose the series and the number of a note's file */
+static RaRefusalId
+next_file(RaDatabase *db, const Note *note)
+{
+	int32		stream_id = DatumGetInt32(note->values[STREAM_ID]);
+	uint32		hash = stream_id +
+		(note->isnull[ENTITY] ? 0 : datum_image_hash(value_of(note, ENTITY), false, -1));
+	uint32	   *recent = &notes->entities[hash % lengthof(notes->entities)];
+	RaShare    *share;
+	NoteList   *list;
+	RaRefusalId id;
+	bool		yields;
+
+	if (db == NULL)
+		return (RaRefusalId) {new_series(0), 1};
+	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
+	share = &db->shares[ra_share_of(db, stream_id)];
+	list = find_list(db, (int) (share - db->shares));
+	yields = *recent == hash && pg_atomic_read_u64(&share->refused) >
+		pg_atomic_read_u64(&share->refused_written) + MAX_FILES;
+	*recent = hash;
+	id = (RaRefusalId) {list->series + yields, ++list->nfiles[yields]};
+	LWLockRelease(notes->lock);
+	return id;
 }
 
 /* Add the score, rules, reasons, features and hits, in the same form as in an alert */
@@ -593,7 +615,7 @@ find_list(const RaDatabase *db, int share)
 	if (list->dboid != db->dboid)
 	{
 		remove_blocks(list, list->nblocks);
-		*list = (NoteList) {.dboid = db->dboid, .latest_file = {new_series(share)}};
+		*list = (NoteList) {.dboid = db->dboid, .series = new_series(share)};
 	}
 	return list;
 }
@@ -778,7 +800,8 @@ ra_refused_write(void)
 											ALLOCSET_DEFAULT_SIZES);
 	MemoryContextReset(written_cxt);
 	SPI_connect();
-	if (!continues)
+	if (!continues ||
+		(reached != listing.refused && listing.next > list_length(listing.files) / BACKLOG_PARTS))
 		list_files(db, reached);
 	end = Min(listing.next + MAX_FILES, list_length(listing.files));
 	for (int i = listing.next; i < end; i++)

@@ -97,4 +97,13 @@ SELECT string_agg(features ->> 'tries', ' ' ORDER BY refused_at) FROM risk_alert
 is($node->safe_psql('postgres', q{SELECT count(*), sum(events) FROM risk_alert.alerts WHERE stream = 'probes'}),
 	'1|2002', 'all attempts are in one alert');
 
+my $stopped = stop_worker($node);
+$node->safe_psql('postgres', 'SELECT probe(2101, 2900); INSERT INTO probes (address, at) VALUES (2, now())');
+kill 'CONT', $stopped;
+drain($node);
+cmp_ok($node->safe_psql('postgres', q{
+SELECT count(*) FROM risk_alert.refused_events
+ WHERE refused_id > (SELECT refused_id FROM risk_alert.refused_events WHERE entity = 'address=2')}),
+	'>', 500, 'the refusal of another address overtakes the backlog of a storm');
+
 done_testing();
