@@ -76,13 +76,19 @@ COMMENT ON INDEX risk_alert.review_waiting IS 'finds the waiting payments';
 COMMENT ON INDEX risk_alert.review_key IS 'finds the review of a payment';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.review', '');
 
+CREATE FUNCTION risk_alert_internal._claims_since(deadline timestamptz) RETURNS timestamptz
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN pg_catalog.now() - LEAST(interval '15 minutes', deadline - pg_catalog.now());
+COMMENT ON FUNCTION risk_alert_internal._claims_since(timestamptz) IS 'internal: a claim from before this time has lapsed';
+
 CREATE VIEW risk_alert_internal._own_reviews AS
     SELECT s.name AS stream, r.event_key, e.alert_id, r.state, r.deadline, r.decided_by, r.decided_at, c.note,
            r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount, r.wait < 0 AS refused,
-           CASE WHEN r.state = 'waiting' AND r.claimed_at > pg_catalog.now() - interval '15 minutes' THEN r.claimed_by END AS claimed_by,
+           CASE WHEN r.state = 'waiting' AND r.claimed_at > risk_alert_internal._claims_since(r.deadline) THEN r.claimed_by END AS claimed_by,
            r.revision
       FROM risk_alert.review r
-      JOIN risk_alert.stream s USING (stream_id)
+      -- Without statistics, the planner would look for a key among all reviews of its stream.  "+ 0" prevents that.
+      JOIN risk_alert.stream s ON s.stream_id = r.stream_id + 0
       LEFT JOIN risk_alert.alert_event e
         ON (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
       LEFT JOIN risk_alert.alert_change c USING (change_id);
@@ -458,7 +464,7 @@ COMMENT ON FUNCTION risk_alert_internal._rules_deny(risk_alert.review) IS
 
 -- Ends a review with a verdict.  "analyst" is NULL if the deadline ends it.  Returns false if the payment has its
 -- verdict already, and the caller does not contradict it.
-CREATE FUNCTION risk_alert_internal._end_review(s risk_alert.stream, key text, wanted text, remark text, analyst name)
+CREATE FUNCTION risk_alert_internal._end_review(s risk_alert.stream, key text, wanted text, remark text, analyst text)
     RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -555,7 +561,7 @@ BEGIN
     RETURN true;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._end_review(risk_alert.stream, text, text, text, name) IS
+COMMENT ON FUNCTION risk_alert_internal._end_review(risk_alert.stream, text, text, text, text) IS
     'internal: gives a waiting payment its verdict';
 
 -- Chooses a due review for src/worker/jobs/stepwise.c, and counts the attempt as unfinished until it succeeds or fails.
@@ -564,6 +570,8 @@ COMMENT ON FUNCTION risk_alert_internal._end_review(risk_alert.stream, text, tex
 CREATE FUNCTION risk_alert_internal._claim_review(slow bool) RETURNS TABLE (of_stream int, id text, seconds int)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
+    SET enable_sort = off
+    SET jit = off
 AS $$
 BEGIN
     SET LOCAL synchronous_commit = off;
@@ -663,7 +671,7 @@ BEGIN
         END;
     END IF;
     IF NOT risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark,
-                                           pg_get_userbyid(caller)) THEN
+                                           pg_get_userbyid(caller)::text COLLATE "default") THEN
         RETURN false;
     END IF;
     PERFORM risk_alert_internal._check_revision(stream_name, key, NULL, caller);
@@ -731,11 +739,11 @@ AS $$
 DECLARE
     waiting record;
 BEGIN
-    IF NOT EXISTS (SELECT FROM risk_alert.review r WHERE r.state = 'waiting') THEN
-        RETURN;
-    END IF;
-    SELECT r.*, count(*) OVER () AS payments INTO waiting FROM risk_alert_internal._own_reviews r
-     WHERE r.alert_id = ANY (alert_ids) AND r.state = 'waiting' ORDER BY r.deadline LIMIT 1;
+    SELECT r.*, s.name AS stream, count(*) OVER () AS payments INTO waiting
+      FROM risk_alert.alert_event e JOIN risk_alert.stream s USING (stream_id),
+           LATERAL (SELECT * FROM risk_alert.review t
+                     WHERE (t.stream_id, t.event_id, t.event_time, t.wait) = (e.stream_id, e.event_id, e.event_time, e.wait) OFFSET 0) r
+     WHERE e.alert_id = ANY (alert_ids) AND r.state = 'waiting' ORDER BY r.deadline LIMIT 1;
     IF FOUND THEN
         RAISE WARNING '% for a verdict', CASE waiting.payments WHEN 1 THEN 'a payment still waits'
                                                                ELSE waiting.payments || ' payments still wait' END
