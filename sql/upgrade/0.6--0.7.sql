@@ -76,3 +76,5 @@ END
 $names$;
 ALTER TABLE risk_alert.dropped_screen ADD COLUMN decision text;
 ALTER TABLE risk_alert.review ADD COLUMN claimed_revision int;
+DROP INDEX risk_alert.alert_change_alert;
+CREATE INDEX alert_change_alert ON risk_alert.alert_change (alert_id, changed_at);

@@ -789,7 +789,7 @@ CREATE TABLE risk_alert.alert_change (
     feed_position bigint NOT NULL DEFAULT 0
 );
 ALTER TABLE risk_alert.alert_change ALTER COLUMN feed_position SET DEFAULT risk_alert_internal._feed_position();
-CREATE INDEX alert_change_alert ON risk_alert.alert_change (alert_id);
+CREATE INDEX alert_change_alert ON risk_alert.alert_change (alert_id, changed_at);
 CREATE INDEX alert_change_feed_position ON risk_alert.alert_change (feed_position, change_id);
 COMMENT ON TABLE risk_alert.alert_change IS 'who did what to which alert; see view alert_history';
 CREATE INDEX alert_change_escalated ON risk_alert.alert_change (feed_position, change_id) WHERE action = 'escalated';
