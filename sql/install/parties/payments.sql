@@ -175,8 +175,8 @@ BEGIN
         -- denying its review
         UPDATE risk_alert.confirmed_event c SET withdrawn_at = clock_timestamp()
          WHERE (c.stream_id, c.event_time, c.key_digest) = (s.stream_id, at, digest) AND c.withdrawn_at IS NULL
-           AND NOT EXISTS (SELECT FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
-                            WHERE (e.stream_id, e.event_id, a.outcome) = (s.stream_id, risk_alert_internal._event_id(key), 'true_positive'))
+           AND NOT EXISTS (SELECT FROM risk_alert_internal._judgements e
+                            WHERE (e.stream_id, e.event_id) = (s.stream_id, risk_alert_internal._event_id(key)) AND e.is_fraud)
            AND NOT EXISTS (SELECT FROM risk_alert_internal._own_reviews r
                             WHERE (r.stream, r.event_key, r.state) = (s.name, key, 'denied') AND r.decided_by IS NOT NULL);
     ELSE
