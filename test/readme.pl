@@ -103,6 +103,9 @@ PSQL
 	foreach my $i (0 .. $#blocks)
 	{
 		my $statements = $blocks[$i]{statement} // $blocks[$i]{text};
+
+		# The README of 0.1 resolves an alert that it has assigned to somebody else, which needs take_over since 0.7
+		$statements =~ s/\);(?= +-- or false_positive)/, take_over => true);/ if $released;
 		$script .= "\\warn BLOCK $i\n\\echo BLOCK $i\n$statements\n";
 		$script .= "\\warn BLOCK -\n\\echo BLOCK -\n$drain";
 	}

@@ -23,6 +23,10 @@ SELECT stream, event_key, alert_id FROM risk_alert.next_review($1);
 -- route: write claim_review(stream, event_key)
 SELECT risk_alert.claim_review($1, $2) AS holder;
 
+-- Logging out runs it too, without arguments.
+-- route: write release_review(stream, event_key)
+SELECT risk_alert.release_review($1, $2);
+
 -- route: write skip_review(stream, event_key)
 SELECT risk_alert.skip_review($1, $2);
 

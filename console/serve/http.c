@@ -347,6 +347,9 @@ answer_page(Request *request)
 static void
 answer_route(Request *request)
 {
+	if (request->route == routes_find("claim_review") ||
+		request->route == routes_find("next_review"))
+		request->session->has_claimed = true;
 	call_route(request->session, request->route, request->body.length > 0 ? request->body.data : "{}",
 			   (CallClient) {get_socket(request), get_call_id(request)}, &request->reply);
 }
@@ -398,6 +401,15 @@ answer_session(Request *request)
 static void
 answer_logout(Request *request)
 {
+	/* A failure must not keep the user logged in.  The claims then lapse by themselves. */
+	if (request->session->has_claimed)
+	{
+		Reply		ignored = {0};
+
+		call_route(request->session, routes_find("release_review"), "{}",
+				   (CallClient) {get_socket(request), 0}, &ignored);
+		text_free(&ignored.body);
+	}
 	session_end(request->session, "logged out");
 	set_cookie(&request->reply, "; Max-Age=0");
 	request->reply.status = 200;

@@ -127,8 +127,10 @@ use_stream_label(RaBacktest *test)
 	ra_become(BOOTSTRAP_SUPERUSERID, &identity);
 	(void) ra_settings_enter();		/* safe search_path, until ra_unbecome() */
 	SPI_connect();
-	if (SPI_execute_with_args("SELECT label, label_delay, COALESCE(amount_sql, quote_ident(amount))"
-							  " FROM risk_alert.stream_option WHERE stream_id = $1",
+	if (SPI_execute_with_args("SELECT label, label_delay, COALESCE(amount_sql, quote_ident(amount)),"
+							  " risk_alert_internal._currency_sql(s, amount_sql)"
+							  " FROM risk_alert.stream_option JOIN risk_alert.stream s"
+							  " USING (stream_id) WHERE stream_id = $1",
 							  1, (Oid[]) {INT4OID}, (Datum[]) {Int32GetDatum(fs->stream_id)},
 							  NULL, true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read the label of stream \"%s\"", fs->name);
@@ -154,7 +156,10 @@ use_stream_label(RaBacktest *test)
 			strcmp(test->label_text, label) == 0)
 			test->delay = DatumGetIntervalP(datumCopy(delay, false, sizeof(Interval)));
 		if (test->amount_text == NULL && may_read)
+		{
 			test->amount_text = SPI_getvalue(row, SPI_tuptable->tupdesc, 3);
+			test->has_currencies = SPI_getvalue(row, SPI_tuptable->tupdesc, 4) != NULL;
+		}
 		MemoryContextSwitchTo(spi);
 	}
 	SPI_finish();
@@ -404,6 +409,7 @@ ra_tally_add(const RaBacktest *test, RaTally *tally, RaLabel label, Datum amount
 	tally->legitimate += label == RA_LEGITIMATE;
 	if (label != RA_FRAUD || amount == (Datum) 0)
 		return;
+	amount = DirectFunctionCall1(numeric_abs, amount);
 	caller = MemoryContextSwitchTo(test->cxt);
 	if (before == (Datum) 0)
 		tally->amount = datumCopy(amount, false, -1);
@@ -418,7 +424,7 @@ ra_tally_add(const RaBacktest *test, RaTally *tally, RaLabel label, Datum amount
 Datum
 ra_tally_amount(const RaBacktest *test, const RaTally *tally, bool *isnull)
 {
-	*isnull = test->amount == NULL;
+	*isnull = test->amount == NULL || test->has_currencies;
 	return tally->amount != (Datum) 0 || *isnull ? tally->amount :
 		DirectFunctionCall1(int4_numeric, Int32GetDatum(0));
 }

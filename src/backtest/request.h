@@ -25,6 +25,7 @@ typedef struct RaBacktest
 	/* arguments, or else the stream's settings; NULL if there are none */
 	char	   *label_text;
 	char	   *amount_text;
+	bool		has_currencies; /* the stream's amounts differ in currency, and have no total */
 	Interval   *delay;
 	bool		stream_label;	/* true if label_text is the stream's own label */
 
@@ -89,7 +90,7 @@ extern Datum ra_backtest_amount(const RaBacktest *test);
 /* Count an event.  Its amount is used only for a fraud. */
 extern void ra_tally_add(const RaBacktest *test, RaTally *tally, RaLabel label, Datum amount);
 
-/* Return the amount of a tally's frauds; it is null if the backtest has no amount */
+/* Return the amount of a tally's frauds, without signs; it is null if the backtest has no total */
 extern Datum ra_tally_amount(const RaBacktest *test, const RaTally *tally, bool *isnull);
 
 /* Return part / whole as a float8; it is null if "whole" is 0 */

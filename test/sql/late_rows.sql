@@ -156,7 +156,7 @@ SELECT FROM risk_alert.drain();
 SELECT risk_alert.settle_review('debits', '-5', 'deny');
 SELECT status, events FROM risk_alert.alerts WHERE (stream, entity) = ('debits', 'card=24');
 
--- But it resolves one that has a row which was stored as denied
+-- Nor one that has a row which was stored as denied
 SELECT FROM risk_alert.create_rule('debits', 'main', 'card = 27', 60);
 SELECT FROM risk_alert.create_rule('debits', 'more', 'amount = 66', 45);
 INSERT INTO debits VALUES (-7, 27, 66, 'new'), (-8, 27, 60, 'new') RETURNING decision;

@@ -35,6 +35,7 @@ typedef struct Session
 	Events		events;
 
 	atomic_bool ended;
+	atomic_bool has_claimed;	/* it has asked for a waiting payment */
 	atomic_ulong cancelled_call;	/* the id in the latest request to cancel */
 	atomic_int	streams;		/* open event streams */
 

@@ -333,27 +333,19 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_outcome(text) IS
     'internal: refuses what is no outcome of an alert';
 
--- Without take_over there is only a warning, because programs written for 0.2 resolve any alert.
-CREATE FUNCTION risk_alert_internal._report_assignee(alert_id bigint, assignee name, alerts bigint, take_over bool)
-    RETURNS void
+CREATE FUNCTION risk_alert_internal._report_assignee(alert_id bigint, assignee name, alerts bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    message text := format('alert %s is assigned to "%s"', alert_id, assignee);
-    detail text := CASE WHEN alerts > 1 THEN format('%s of these alerts are assigned to others.', alerts)
-                        ELSE 'That analyst may be working on it.' END;
 BEGIN
-    IF NOT take_over THEN
-        RAISE object_in_use USING MESSAGE = message, DETAIL = detail,
-            HINT = 'To resolve it anyway, pass take_over => true.';
-    END IF;
-    RAISE WARNING object_in_use USING MESSAGE = message, DETAIL = detail,
-        HINT = 'It is resolved anyway. To have this refused, pass take_over => false.';
+    RAISE object_in_use USING MESSAGE = format('alert %s is assigned to "%s"', alert_id, assignee),
+        DETAIL = CASE WHEN alerts > 1 THEN format('%s of these alerts are assigned to others.', alerts)
+                      ELSE 'That analyst may be working on it.' END,
+        HINT = 'To resolve it anyway, pass take_over => true.';
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._report_assignee(bigint, name, bigint, bool) IS
-    'internal: the error or warning for resolving the alerts of other analysts';
+COMMENT ON FUNCTION risk_alert_internal._report_assignee(bigint, name, bigint) IS
+    'internal: the error for resolving the alerts of other analysts';
 
 CREATE FUNCTION risk_alert_internal._check_assignees(alert_ids bigint[], take_over bool, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -361,7 +353,7 @@ CREATE FUNCTION risk_alert_internal._check_assignees(alert_ids bigint[], take_ov
     SET plan_cache_mode = force_generic_plan
 AS $$
 BEGIN
-    PERFORM risk_alert_internal._report_assignee(a.alert_id, r.rolname, count(*) OVER (), take_over)
+    PERFORM risk_alert_internal._report_assignee(a.alert_id, r.rolname, count(*) OVER ())
        FROM risk_alert.alert a JOIN pg_roles r ON r.oid = a.assignee
       WHERE take_over IS NOT TRUE AND a.alert_id = ANY (alert_ids) AND r.oid <> caller
         AND (r.rolcanlogin OR NOT pg_has_role(caller, r.oid, 'MEMBER'))     -- a group's alert is that of its members
@@ -369,7 +361,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_assignees(bigint[], bool, regrole) IS
-    'internal: refuses to resolve the alerts of other analysts, or warns of it';
+    'internal: refuses to resolve the alerts of other analysts';
 
 CREATE FUNCTION risk_alert_internal._close_alerts(alert_ids bigint[], result text, remark text,
                                                   caller regrole)
@@ -377,6 +369,8 @@ CREATE FUNCTION risk_alert_internal._close_alerts(alert_ids bigint[], result tex
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET plan_cache_mode = force_generic_plan
+    SET enable_seqscan = off
+    SET jit = off
 AS $$
 BEGIN
     IF result = 'true_positive' THEN
@@ -522,15 +516,15 @@ CREATE FUNCTION risk_alert.resolve(alert_id bigint, outcome text, note text DEFA
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN CASE WHEN if_events IS NOT NULL AND risk_alert_internal._refuse_grown(ARRAY[alert_id], ARRAY[if_events])
                 THEN NULL
-                WHEN take_over IS FALSE AND risk_alert_internal._refuse_others_cases(ARRAY[alert_id]) THEN NULL
+                WHEN take_over IS NOT TRUE AND risk_alert_internal._refuse_others_cases(ARRAY[alert_id]) THEN NULL
                 WHEN risk_alert_internal._involves_nodes(alert_id)
                 THEN risk_alert_internal._act_on_item('resolve', alert_id, ROW(outcome, note, snooze, take_over))
                 ELSE risk_alert_internal._resolve(alert_id, outcome, note, snooze, take_over,
                                                   risk_alert_internal._ticket()) END;
 COMMENT ON FUNCTION risk_alert.resolve(bigint, text, text, interval, bool, bigint) IS
     'closes an alert with the outcome true_positive, false_positive or inconclusive; with `snooze`, the alert''s '
-    'rules raise no alerts for its entity for that long. Another analyst''s alert is refused if `take_over` is false, '
-    'and closed with a warning if it is NULL. With `if_events`, an alert that has more events than that is refused';
+    'rules raise no alerts for its entity for that long. Another analyst''s alert is refused without `take_over`. '
+    'With `if_events`, an alert that has more events than that is refused';
 REVOKE ALL ON FUNCTION risk_alert.resolve(bigint, text, text, interval, bool, bigint) FROM PUBLIC;
 
 -- In the order of their numbers, so that two sessions that resolve the same alerts do not wait for
@@ -570,7 +564,7 @@ CREATE FUNCTION risk_alert.resolve_alerts(alert_ids bigint[], outcome text, note
     RETURNS bigint
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN CASE WHEN if_events IS NOT NULL AND risk_alert_internal._refuse_grown(alert_ids, if_events) THEN NULL
-                WHEN take_over IS FALSE AND risk_alert_internal._refuse_others_cases(alert_ids) THEN NULL
+                WHEN take_over IS NOT TRUE AND risk_alert_internal._refuse_others_cases(alert_ids) THEN NULL
                 WHEN EXISTS (SELECT FROM unnest(alert_ids) i WHERE risk_alert_internal._involves_nodes(i))
                 THEN risk_alert_internal._resolve_on_nodes(alert_ids, outcome, note, take_over)
                 ELSE risk_alert_internal._resolve_alerts(alert_ids, outcome, note, take_over,

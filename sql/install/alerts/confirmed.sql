@@ -27,9 +27,21 @@ CREATE FUNCTION risk_alert_internal._key_digest(event_key text) RETURNS bytea
     RETURN pg_catalog.sha256(pg_catalog.convert_to(event_key, pg_catalog.getdatabaseencoding()));
 COMMENT ON FUNCTION risk_alert_internal._key_digest(text) IS 'internal: a key as table confirmed_event has it';
 
--- Records or withdraws the confirmation of these alerts' events as fraud.  With "only_key", is_fraud is the verdict of
--- that event's review.  Otherwise it is the alerts' outcome, or NULL if they are reopened.  An alert's outcome
--- overrules an analyst's verdict on an event only if the alert has no other event.
+-- What analysts have said about each event of an alert.  A verdict on the event counts before the alert's outcome,
+-- unless the alert has no other event.
+CREATE VIEW risk_alert_internal._judgements AS
+    SELECT e.alert_id, e.stream_id, a.stream, e.event_id, e.event_key, e.event_time, e.wait, e.amount, e.replica_id,
+           r.state AS verdict,
+           CASE WHEN a.outcome <> 'inconclusive' AND (a.events = 1 OR r.state IS NULL) THEN a.outcome = 'true_positive'
+                ELSE r.state = 'denied' END AS is_fraud
+      FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
+      LEFT JOIN LATERAL (SELECT t.state FROM risk_alert.review t
+                          WHERE (t.stream_id, t.event_id, t.event_time) = (e.stream_id, e.event_id, e.event_time)
+                            AND (e.wait >= 0 OR e.wait = t.wait) AND t.decided_by IS NOT NULL LIMIT 1) r ON true;
+COMMENT ON VIEW risk_alert_internal._judgements IS 'internal: whether analysts take each event of an alert for a fraud';
+
+-- Records or withdraws the confirmation of these alerts' events as fraud, after the alerts were resolved or reopened.
+-- With "only_key", it does so for that event alone, whose verdict is "is_fraud".
 CREATE FUNCTION risk_alert_internal._confirm_events(alert_ids bigint[], is_fraud bool, only_key text DEFAULT NULL)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -41,12 +53,14 @@ DECLARE
     moment CONSTANT timestamptz := clock_timestamp();
 BEGIN
     WITH judged AS (
-        SELECT DISTINCT e.stream_id, e.event_time, risk_alert_internal._key_digest(e.event_key) AS key_digest,
-               COALESCE(CASE WHEN only_key IS NULL AND (is_fraud IS NULL OR a.events > 1) AND r.decided_by IS NOT NULL
-                             THEN r.state = 'denied' END, is_fraud, false) AS confirmed, e.event_key
-          FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
-          LEFT JOIN risk_alert.review r ON (r.stream_id, r.event_id, r.event_time) = (e.stream_id, e.event_id, e.event_time)
-         WHERE e.alert_id = ANY (alert_ids) AND e.wait >= 0 AND (e.event_key = only_key) IS NOT FALSE
+        SELECT j.*, risk_alert_internal._key_digest(j.event_key) AS key_digest FROM (
+            SELECT v.stream_id, v.event_time, v.event_key, v.is_fraud IS TRUE FROM risk_alert_internal._judgements v
+             WHERE only_key IS NULL AND v.alert_id = ANY (alert_ids) AND v.wait >= 0
+            UNION       -- "+ 0" has the event found by its key, and not among all events of the alert
+            SELECT e.stream_id, e.event_time, e.event_key, $2 FROM risk_alert.alert a, risk_alert.alert_event e
+             WHERE a.alert_id = ANY (alert_ids) AND e.alert_id + 0 = a.alert_id AND e.wait >= 0
+               AND (e.stream_id, e.event_id) = (a.stream_id, risk_alert_internal._event_id(only_key))
+        ) j (stream_id, event_time, event_key, confirmed)
     ), withdrawn AS (
         UPDATE risk_alert.confirmed_event c SET withdrawn_at = moment FROM judged j
          WHERE (c.stream_id, c.event_time, c.key_digest) = (j.stream_id, j.event_time, j.key_digest)
@@ -74,8 +88,9 @@ BEGIN
         SELECT e.stream_id, e.event_time, digest,
                COALESCE((SELECT max(c.changed_at) FROM risk_alert.alert_change c
                           WHERE c.alert_id = a.alert_id AND c.action = 'resolved'), a.raised_at)
-          FROM risk_alert.alert a JOIN risk_alert.alert_event e USING (alert_id), risk_alert_internal._key_digest(e.event_key) digest
-         WHERE a.outcome = 'true_positive' AND (a.stream_id = of_stream) IS NOT FALSE AND e.wait >= 0
+          FROM risk_alert.alert a JOIN risk_alert_internal._judgements e USING (alert_id),
+               risk_alert_internal._key_digest(e.event_key) digest
+         WHERE a.outcome = 'true_positive' AND e.is_fraud AND (a.stream_id = of_stream) IS NOT FALSE AND e.wait >= 0
            AND NOT EXISTS (SELECT FROM risk_alert.confirmed_event c
                             WHERE (c.stream_id, c.event_time, c.key_digest) = (e.stream_id, e.event_time, digest));
 END

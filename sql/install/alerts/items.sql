@@ -88,7 +88,7 @@ BEGIN
     RETURN QUERY
         SELECT NULL::bigint, current_setting('risk_alert.node_name', true), a.alert_id, a.stream, a.lead_rule, a.entity,
                CASE WHEN a.outcome IS NULL THEN a.entity_hash END, a.severity, a.score, a.status, a.outcome, r.rolname,
-               a.events, a.amount, extract(epoch FROM a.event_time),
+               a.events, v.alert_amount, extract(epoch FROM a.event_time),
                extract(epoch FROM a.event_time) + extract(epoch FROM s.suppress), a.raised_at, v.resolved_at, v.due_at,
                risk_alert_internal._worst_key(a.severity, a.score, a.decision, a.magnitude, a.raised_at, a.alert_id),
                r.oid = ANY (me), matches IS NULL OR a.alert_id IN (SELECT unnest(matches))
@@ -234,18 +234,17 @@ COMMENT ON FUNCTION risk_alert_internal._act_on_nodes(text[], text, text[], text
     'internal: does a step of an analyst''s action on this node, or on other nodes, and returns a result of it';
 
 CREATE FUNCTION risk_alert_internal._check_item_assignees(alerts risk_alert_internal._item_alert[], take_over bool)
-    RETURNS bool
+    RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    PERFORM risk_alert_internal._report_assignee(a.alert_id, a.assignee, count(*) OVER (), take_over)
+    PERFORM risk_alert_internal._report_assignee(a.alert_id, a.assignee, count(*) OVER ())
        FROM unnest(alerts) a WHERE take_over IS NOT TRUE AND a.outcome IS NULL AND NOT a.is_mine LIMIT 1;
-    RETURN FOUND OR take_over;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._check_item_assignees(risk_alert_internal._item_alert[], bool) IS
-    'internal: _check_assignees() before any node has resolved a part of an item; returns take_over for those calls';
+    'internal: _check_assignees() before any node has resolved a part of an item';
 
 -- Applies an analyst's action to all alerts of an item.  Only the first alert's call can raise an error, so an error
 -- means that nothing has changed.  The named alert goes first, unless the action does not apply to it: an alert that
@@ -280,15 +279,13 @@ BEGIN
         RETURN;
     END IF;
     IF action = 'resolve' AND cardinality(alerts) > 1 THEN
-        arguments[4] := risk_alert_internal._check_item_assignees(alerts, arguments[4]::bool);
+        PERFORM risk_alert_internal._check_item_assignees(alerts, arguments[4]::bool);
     END IF;
     IF action = 'resolve' AND arguments[1] = 'true_positive' THEN
         ending := risk_alert_internal._snoozes_to_end(first || ARRAY(SELECT a.alert_id FROM unnest(alerts) a), false);
     END IF;
     IF node IS NULL THEN
         EXECUTE risk_alert_internal._call_text('_' || action, first::text || arguments);
-    ELSIF action = 'resolve' THEN
-        PERFORM risk_alert_internal._resolve_on(node, action, first::text || arguments[:3], arguments[4]::bool);
     ELSE
         PERFORM risk_alert_internal._call_as_analyst(node, action, first::text || arguments);
     END IF;

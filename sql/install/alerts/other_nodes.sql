@@ -114,29 +114,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._call_as_analyst(text, text, text[]) IS
     'internal: calls a function on another node under the caller''s name, and returns its rows';
 
--- Resolves alerts on another node, whose warnings would not reach the caller.  So if take_over is NULL, the call is
--- first made with false.  If that is refused, the warning about taking over is raised here.
-CREATE FUNCTION risk_alert_internal._resolve_on(node text, action text, arguments text[], take_over bool) RETURNS jsonb
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    detail text;
-BEGIN
-    RETURN risk_alert_internal._call_as_analyst(node, action, arguments || (take_over IS TRUE)::text);
-EXCEPTION WHEN object_in_use THEN
-    IF take_over IS NOT NULL THEN
-        RAISE;
-    END IF;
-    GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL;
-    RAISE WARNING object_in_use USING MESSAGE = SQLERRM, DETAIL = detail,
-        HINT = 'It is resolved anyway. To have this refused, pass take_over => false.';
-    RETURN risk_alert_internal._call_as_analyst(node, action, arguments || 'true'::text);
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._resolve_on(text, text, text[], bool) IS
-    'internal: calls resolve() or resolve_alerts() on another node';
-
 -- Resolves alerts, and the other alerts of their items, on whichever nodes they are.  Local alerts come first, so
 -- that invalid arguments are refused before another node commits anything.
 CREATE FUNCTION risk_alert_internal._resolve_on_nodes(alert_ids bigint[], result text, remark text, take_over bool)
@@ -151,7 +128,7 @@ DECLARE
     part record;
 BEGIN
     IF EXISTS (SELECT FROM unnest(alerts) a WHERE a.item <> a.alert_id) THEN
-        take_over := risk_alert_internal._check_item_assignees(alerts, take_over);
+        PERFORM risk_alert_internal._check_item_assignees(alerts, take_over);
         alert_ids := alert_ids || ARRAY(SELECT a.alert_id FROM unnest(alerts) a);
     END IF;
     IF result = 'true_positive' THEN
@@ -164,8 +141,8 @@ BEGIN
                   FROM unnest(alert_ids) i WHERE risk_alert_internal._is_elsewhere(i)
                  GROUP BY risk_alert_internal._range_of(i) ORDER BY 1
     LOOP
-        closed := closed + risk_alert_internal._resolve_on(part.node, 'resolve_alerts',
-                                                           ARRAY[part.ids::text, result, remark], take_over)::bigint;
+        closed := closed + risk_alert_internal._call_as_analyst(part.node, 'resolve_alerts',
+                                                                ARRAY[part.ids::text, result, remark, take_over::text])::bigint;
     END LOOP;
     PERFORM risk_alert_internal._finish_snoozes(ending);
     RETURN closed;

@@ -357,14 +357,17 @@ BEGIN
         RETURN QUERY
             WITH shown AS MATERIALIZED (        -- else the LIMIT leads to a nested loop
                 SELECT p.*, i.* FROM unnest(page) WITH ORDINALITY p
-                  LEFT JOIN (SELECT a.alert_id, sum(a.amount) OVER w, (sum(a.events) OVER w)::bigint,
-                                    (min(a.assignee::text) OVER w)::name
+                  LEFT JOIN (SELECT a.alert_id, risk_alert_internal._alert_amount(
+                                        sum(a.amount) OVER w, (sum(a.events) OVER w)::bigint, a.stream, a.entity,
+                                        (SELECT risk_alert_internal._currencies())),
+                                    (sum(a.events) OVER w)::bigint, (min(a.assignee::text) OVER w)::name
                                FROM unnest(alerts) a WINDOW w AS (PARTITION BY a.item)
                             ) i (id, item_amount, item_events, item_assignee) ON i.id = p.alert_id
                  WHERE p.alert_id NOT IN (SELECT r.alert_id FROM risk_alert_internal._repeated_alerts(alerts) r
                                            WHERE r.queue = queue))
             SELECT p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity,
-                   COALESCE(p.item_amount, p.amount), p.reason, p.lead_rule, COALESCE(p.item_events, p.events),
+                   CASE WHEN p.id IS NULL THEN p.amount ELSE p.item_amount END, p.reason, p.lead_rule,
+                   COALESCE(p.item_events, p.events),
                    p.status, COALESCE(p.assignee, p.item_assignee), p.outcome, p.event_time, p.raised_at, p.due_at,
                    p.cursor
               FROM shown p ORDER BY p.ordinality LIMIT missing;

@@ -1,21 +1,26 @@
 -- The work on waiting payments: taking one, skipping it, and settling it with one decision.
 --
--- A claim is recorded in the payment's review, and lapses after a quarter of an hour, so that a payment does not miss
--- its deadline because an analyst has left.  The payment's alert is assigned too, which keeps next_alert() away from it.
+-- A claim is recorded in the payment's review.  It lapses after a quarter of an hour, or halfway to the deadline if
+-- that is sooner, so that a colleague has time to decide if the analyst has left.  The payment's alert is assigned too,
+-- which keeps next_alert() away from it.
+--
+-- "enable_sort = off" makes a query stop at the first match in an index, also in a table without statistics.
 
 CREATE FUNCTION risk_alert_internal._review_holder(r risk_alert.review) RETURNS name
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT COALESCE(CASE WHEN r.claimed_at > now() - interval '15 minutes' THEN r.claimed_by END, (
-        SELECT o.rolname FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id) JOIN pg_roles o ON o.oid = a.assignee
-         WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
+    SELECT COALESCE(CASE WHEN r.claimed_at > since THEN r.claimed_by END, (
+        SELECT o.rolname FROM risk_alert.alert a JOIN pg_roles o ON o.oid = a.assignee
+         WHERE a.alert_id = (SELECT e.alert_id FROM risk_alert.alert_event e
+                              WHERE (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait))
            AND a.status <> 'resolved' AND o.rolcanlogin
            AND EXISTS (SELECT FROM risk_alert.alert_change c
-                        WHERE c.alert_id = a.alert_id AND c.changed_by IS NOT NULL AND c.changed_at > now() - interval '15 minutes')))
+                        WHERE c.alert_id = a.alert_id AND c.changed_by IS NOT NULL AND c.changed_at > since)))
+      FROM risk_alert_internal._claims_since(r.deadline) since
 $$;
 COMMENT ON FUNCTION risk_alert_internal._review_holder(risk_alert.review) IS
-    'internal: who has claimed a waiting payment, or has worked on its alert, within a quarter of an hour';
+    'internal: who has claimed a waiting payment, or has worked on its alert, unless that has lapsed';
 
 CREATE FUNCTION risk_alert_internal._has_skipped(analyst name, r risk_alert.review) RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
@@ -54,6 +59,7 @@ CREATE FUNCTION risk_alert_internal._next_review(stream_name text, ticket bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER ROWS 1
     SET search_path = pg_catalog, pg_temp
     SET jit = off
+    SET enable_sort = off
 AS $$
 DECLARE
     caller CONSTANT regrole := risk_alert_internal._caller(ticket);
@@ -80,6 +86,7 @@ CREATE FUNCTION risk_alert_internal._next_deadline(stream_name text, analyst nam
     LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET jit = off
+    SET enable_sort = off
 AS $$
     SELECT t.deadline FROM risk_alert.review t
      WHERE t.state = 'waiting' AND (stream_name IS NULL OR t.stream_id = (SELECT s.stream_id FROM risk_alert.stream s WHERE s.name = stream_name))
@@ -153,8 +160,8 @@ CREATE FUNCTION risk_alert.claim_review(stream text, event_key text) RETURNS tex
     RETURN risk_alert_internal._call_on(risk_alert_internal._node_of_review(stream, event_key), '_hold_review', stream, event_key, 'false')
            OPERATOR(pg_catalog.#>>) '{}';
 COMMENT ON FUNCTION risk_alert.claim_review(text, text) IS
-    'claims a waiting payment for a quarter of an hour, unless somebody else has it. Returns the analyst who has it now, '
-    'or NULL if it does not wait';
+    'claims a waiting payment for a quarter of an hour or half its remaining time, unless somebody else has it. '
+    'Returns the analyst who has it now, or NULL if it does not wait';
 REVOKE ALL ON FUNCTION risk_alert.claim_review(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.skip_review(stream text, event_key text) RETURNS void
@@ -166,50 +173,81 @@ COMMENT ON FUNCTION risk_alert.skip_review(text, text) IS
     'leaves a waiting payment to others; next_review() and next_alert() do not offer it to the caller for ten minutes';
 REVOKE ALL ON FUNCTION risk_alert.skip_review(text, text) FROM PUBLIC;
 
--- Resolves the alert of a payment that has been settled.  The alert stays open while another of its payments waits,
--- or has a hit on a list that no analyst has judged.  It also stays open if it has a forced row that its rules would
--- have stopped, since that money has moved without a verdict.
-CREATE FUNCTION risk_alert_internal._resolve_settled(wanted bigint, remark text, caller regrole) RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+-- Ends the caller's claim on one payment, or without a key on all.  Their alerts are given back too, unless a colleague
+-- has assigned them.  "claimed_by" stays, for _check_revision().
+CREATE FUNCTION risk_alert_internal._release_review(stream_name text, key text, ticket bigint) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
+    SET plan_cache_mode = force_custom_plan
+    SET enable_sort = off
+    SET jit = off
 AS $$
 DECLARE
-    is_fraud bool;
-    is_open bool;
-    unstopped text;
+    caller CONSTANT regrole := risk_alert_internal._caller(ticket);
+    me CONSTANT name := pg_get_userbyid(caller);
+    of_stream CONSTANT int := (SELECT (risk_alert_internal._find_stream(stream_name)).stream_id WHERE stream_name IS NOT NULL);
+    id CONSTANT text := risk_alert_internal._event_id(key);
+BEGIN
+    UPDATE risk_alert.review r SET claimed_at = NULL
+     WHERE (r.state, r.claimed_by) = ('waiting', me) AND r.claimed_at IS NOT NULL
+       AND (of_stream IS NULL OR r.stream_id = of_stream) AND (id IS NULL OR r.event_id = id);
+    PERFORM risk_alert_internal._release_alert(a, caller) FROM risk_alert.alert a
+      WHERE a.assignee::oid = caller AND a.status <> 'resolved'
+        AND EXISTS (SELECT FROM risk_alert.alert_event e JOIN risk_alert.review r USING (stream_id, event_id, event_time, wait)
+                     WHERE e.alert_id = a.alert_id AND r.state = 'waiting'
+                       AND (of_stream IS NULL OR r.stream_id = of_stream) AND (id IS NULL OR r.event_id = id))
+        AND me = (SELECT c.changed_by FROM risk_alert.alert_change c
+                   WHERE (c.alert_id, c.action) = (a.alert_id, 'assigned') ORDER BY c.changed_at DESC LIMIT 1)
+        FOR NO KEY UPDATE;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._release_review(text, text, bigint) IS 'internal: release_review() on one node';
+
+CREATE FUNCTION risk_alert.release_review(stream text DEFAULT NULL, event_key text DEFAULT NULL) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+BEGIN ATOMIC
+    SELECT risk_alert_internal._act_on_nodes(
+        CASE WHEN event_key IS NOT NULL THEN ARRAY[risk_alert_internal._node_of_review(stream, event_key)]
+             ELSE pg_catalog.array_prepend(risk_alert_internal._this_node(), risk_alert_internal._readable_nodes(NULL)) END,
+        '_release_review', ARRAY[stream, event_key], 'your claims on node "%s" remain', NULL);
+END;
+COMMENT ON FUNCTION risk_alert.release_review(text, text) IS
+    'ends the caller''s claim on a waiting payment without skipping it; without `event_key`, ends all of the caller''s claims';
+REVOKE ALL ON FUNCTION risk_alert.release_review(text, text) FROM PUBLIC;
+
+-- Resolves the alert of a payment that has been settled, once analysts have given a verdict on each of its events.  An
+-- outcome applies to all events without a verdict, so only resolve() may close an alert that has one.  An alert of a
+-- colleague, or in a colleague's case, stays open without "take_over".
+CREATE FUNCTION risk_alert_internal._resolve_settled(wanted bigint, remark text, caller regrole, take_over bool DEFAULT false)
+    RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+    SET enable_sort = off
+    SET jit = off
+AS $$
+DECLARE
+    mine CONSTANT oid[] := risk_alert_internal._own_roles(pg_get_userbyid(caller));
+    a risk_alert.alert;
 BEGIN
     -- Lock the alert, so that if two analysts settle its last payments at once, the second sees the verdict of the
     -- first
-    PERFORM FROM risk_alert.alert a WHERE a.alert_id = wanted AND a.status <> 'resolved' FOR NO KEY UPDATE;
+    SELECT * INTO a FROM risk_alert.alert t WHERE t.alert_id = wanted AND t.status <> 'resolved' FOR NO KEY UPDATE;
+    IF NOT FOUND OR take_over IS NOT TRUE AND EXISTS (
+        SELECT FROM pg_roles o
+         WHERE o.oid <> ALL (mine) AND (o.oid = a.assignee OR o.rolname IN (
+                   SELECT c.assignee FROM risk_alert_internal._cases_with(wanted, a.stream, a.entity, NULL) c WHERE c.outcome IS NULL))) THEN
+        RETURN;
+    END IF;
+    PERFORM FROM risk_alert_internal._judgements j WHERE j.alert_id = wanted AND j.verdict IS NULL ORDER BY j.replica_id LIMIT 1;
     IF NOT FOUND THEN
-        RETURN;
-    END IF;
-    SELECT bool_or(r.state = 'denied' AND r.decided_by IS NOT NULL),
-           bool_or(r.state = 'waiting' OR (e.pairs <> '{}' AND r.decided_by IS NULL)) INTO is_fraud, is_open
-      FROM risk_alert.alert_event e LEFT JOIN risk_alert.review r USING (stream_id, event_id, event_time, wait)
-     WHERE e.alert_id = wanted;
-    IF is_open THEN
-        RETURN;
-    END IF;
-
-    -- A screen that marks denied rows stores them too, so there a denial is no sign of a forced row
-    SELECT e.event_key INTO unstopped
-      FROM risk_alert.alert_event e JOIN risk_alert.stream_option o USING (stream_id) JOIN risk_alert.stream s USING (stream_id)
-     WHERE e.alert_id = wanted AND e.wait >= 0 AND o.forced IS NOT NULL
-       AND NOT EXISTS (SELECT FROM risk_alert.review r WHERE (r.stream_id, r.event_id) = (e.stream_id, e.event_id))
-       AND (e.decision = 'review' OR (e.decision = 'deny' AND risk_alert_internal._screen_options(s) ->> 'on_deny' <> 'mark'))
-     ORDER BY e.event_time LIMIT 1;
-    IF FOUND THEN
-        RAISE WARNING 'alert % stays open', wanted
-            USING DETAIL = format('Its event "%s" was not held, and may have been paid.', unstopped),
-                  HINT = format('SELECT * FROM risk_alert.alert_events WHERE alert_id = %s', wanted);
-    ELSE
-        PERFORM risk_alert_internal._close_alerts(ARRAY[wanted], CASE WHEN is_fraud THEN 'true_positive' ELSE 'false_positive' END,
-                                                  remark, caller);
+        PERFORM risk_alert_internal._close_alerts(ARRAY[wanted], (
+            SELECT CASE WHEN bool_or(j.is_fraud) THEN 'true_positive' ELSE 'false_positive' END
+              FROM risk_alert_internal._judgements j WHERE j.alert_id = wanted), remark, caller);
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._resolve_settled(bigint, text, regrole) IS 'internal: resolves an alert by the verdicts on its payments';
+COMMENT ON FUNCTION risk_alert_internal._resolve_settled(bigint, text, regrole, bool) IS
+    'internal: resolves an alert by the verdicts on its payments';
 
 -- Refuses a verdict that has just been given if the payment has changed since the analyst saw it.  That is revision "seen"
 -- or else, for an approval, the one that the analyst has claimed.  Checking before the verdict would lock the review
@@ -258,7 +296,8 @@ BEGIN
         RAISE object_in_use USING MESSAGE = format('"%s" is working on event "%s"', holder, left(key, 100)),
             HINT = format('SELECT risk_alert.settle_review(%L, %L, %L, take_over => true)', stream_name, key, decision);
     END IF;
-    changed := risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark, pg_get_userbyid(caller));
+    changed := risk_alert_internal._end_review(risk_alert_internal._find_stream(stream_name), key, decision, remark,
+                                               pg_get_userbyid(caller)::text COLLATE "default");
     PERFORM risk_alert_internal._check_revision(stream_name, key, seen, caller) WHERE changed;
     SELECT e.alert_id, e.pairs INTO alert_id, own_pairs
       FROM risk_alert.review r JOIN risk_alert.alert_event e USING (stream_id, event_id, event_time, wait)
@@ -281,7 +320,7 @@ BEGIN
                     WHERE e.alert_id = a.alert_id AND e.pairs <> '{}' AND (r.state = 'approved' AND r.decided_by IS NOT NULL) IS NOT TRUE
                       AND (r.state = 'denied' OR NOT e.pairs <@ own_pairs)));
     END IF;
-    PERFORM risk_alert_internal._resolve_settled(alert_id, remark, caller) WHERE changed;
+    PERFORM risk_alert_internal._resolve_settled(alert_id, remark, caller, take_over) WHERE changed;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._settle_review(text, text, text, text, bool, int, bigint) IS 'internal: settle_review() on the payment''s node';
@@ -301,7 +340,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert.settle_review(text, text, text, text, bool, int) IS
-    'approves or denies a waiting payment, and resolves its alert unless something else in it waits. An approval also '
+    'approves or denies a waiting payment, and resolves its alert once each event in it has a verdict. An approval also '
     'clears the payment''s sanctions hits, and then needs a `note`. Returns false if the payment has that verdict '
     'already. It fails if the payment has changed since `if_revision` from view reviews, or for an approval without '
     'that, since the caller has claimed it. See doc/reviews.md';

@@ -20,7 +20,7 @@ DECLARE
     -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _go_live() _citus_kind() _distribution_column()
                 _proposal_conflict() _event_id() _parties() _expression_terms() _currency_of() _reviews_of_workers()
-                _rule_kind() _limit_maximum()'],
+                _rule_kind() _limit_maximum() _currencies() _alert_amount() _claims_since()'],
     -- PL/pgSQL finds helpers by their names; the other roles call none that does.
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'risk_alert_internal'],
 
@@ -171,9 +171,10 @@ DECLARE
 
     -- reviews and what they teach
     ['risk_alert_analyst', 'approve_event() deny_event() _give_verdict() _decide_review() _node_of_review()
-      next_review() claim_review() skip_review() settle_review() _next_review() _next_deadline() _hold_review() _settle_review()'],
+      next_review() claim_review() skip_review() settle_review() _next_review() _next_deadline() _hold_review() _settle_review()
+      release_review() _release_review()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
-     'reviews _own_reviews confirmed() _refuse_refused()
+     'reviews _own_reviews _judgements confirmed() _refuse_refused()
       linked_entities() _linked_entities() _link_columns() _column_text() _link_query() _link_events() _link_step()
       _marked_events() _link_events_on_nodes() _marked_on_nodes()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer',
@@ -298,7 +299,7 @@ DECLARE
       _is_elsewhere() _call_text() _literals()
       _gather() _nodes_for() _other_nodes() _readable_nodes()'],
     ['risk_alert_analyst',
-     '_involves_nodes() _act_on_item() _resolve_on() _resolve_on_nodes()
+     '_involves_nodes() _act_on_item() _resolve_on_nodes()
       _check_item_assignees() _report_assignee() _next_alert_of_nodes() _next_alert_rank() _next_item() _claim_alert()
       _latest_snooze() _copy_snooze() _spread_snooze() _end_snooze_copy() _unsnooze_on_nodes() _snoozes_to_end()
       _finish_snoozes() _query_alerts() _refuse_others_cases()'],

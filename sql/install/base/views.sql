@@ -57,6 +57,29 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._currency_of(regclass) IS 'internal: the column of a table that holds the currency, or NULL';
 
+CREATE FUNCTION risk_alert_internal._currencies() RETURNS jsonb
+    LANGUAGE sql STABLE PARALLEL SAFE SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(jsonb_object_agg(s.name, currency), '{}')
+      FROM risk_alert.stream s JOIN risk_alert.stream_option o USING (stream_id),
+           risk_alert_internal._currency_sql(s, o.amount_sql) currency
+     WHERE num_nonnulls(o.amount, o.amount_sql) > 0 AND currency IS NOT NULL
+$$;
+COMMENT ON FUNCTION risk_alert_internal._currencies() IS
+    'internal: the streams whose amounts must not be added up, each with the column that has its currency';
+
+-- Returns an alert's amount, or NULL if its events may have different currencies.  They cannot if the currency is a
+-- part of the alert's entity.  Pass _currencies() as a subquery, so that it runs at most once.
+CREATE FUNCTION risk_alert_internal._alert_amount(amount numeric, events bigint, stream text, entity text, currencies jsonb)
+    RETURNS numeric
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN CASE WHEN amount IS NULL OR events = 1
+                  OR (pg_catalog.strpos(', ' || COALESCE(entity, ''), ', ' || (currencies ->> stream) || '=') > 0) IS NOT FALSE
+                THEN amount END;
+COMMENT ON FUNCTION risk_alert_internal._alert_amount(numeric, bigint, text, text, jsonb) IS
+    'internal: the amount of an alert, unless it would mix currencies';
+
 CREATE VIEW risk_alert.streams AS
     SELECT s.name AS stream,
            COALESCE(risk_alert_internal._qualified(s.relation), s.relation::oid::text) AS table_name,
@@ -349,7 +372,8 @@ CREATE VIEW risk_alert.alerts AS
            (SELECT pg_catalog.string_agg(r.value ->> 'text', '; ' ORDER BY r.n)
               FROM pg_catalog.jsonb_array_elements(a.reasons) WITH ORDINALITY r (value, n)) AS reason,
            a.raised_at + (SELECT d.within FROM risk_alert.alert_deadline d WHERE d.severity = a.severity) AS due_at,
-           a.amount AS alert_amount
+           risk_alert_internal._alert_amount(a.amount, a.events, a.stream, a.entity,
+                                             (SELECT risk_alert_internal._currencies())) AS alert_amount
       FROM risk_alert.alert a;
 COMMENT ON VIEW risk_alert.alerts IS 'all alerts, including resolved ones';
 COMMENT ON COLUMN risk_alert.alerts.alert_id IS 'identifier of the alert, as passed to functions';
@@ -391,7 +415,7 @@ COMMENT ON COLUMN risk_alert.alerts.reason IS
     'all reason texts in one string: lead rule first, then by descending points';
 -- A column "amount" would make existing joins with users' tables ambiguous.
 COMMENT ON COLUMN risk_alert.alerts.alert_amount IS
-    'sum of the amounts of the alert''s events; NULL if the stream has no amount, see watch()';
+    'sum of the amounts of the alert''s events; NULL if the stream has no amount, or they may differ in currency';
 
 -- For spreadsheets.  They take a text for a formula that begins like one.
 CREATE FUNCTION risk_alert_internal._cell(value text) RETURNS text
@@ -432,7 +456,8 @@ CREATE VIEW risk_alert.open_alerts AS
            (SELECT pg_catalog.string_agg(r.value ->> 'text', '; ' ORDER BY r.n)
               FROM pg_catalog.jsonb_array_elements(a.reasons) WITH ORDINALITY r (value, n)) AS reason,
            a.raised_at + (SELECT d.within FROM risk_alert.alert_deadline d WHERE d.severity = a.severity) AS due_at,
-           a.amount AS alert_amount
+           risk_alert_internal._alert_amount(a.amount, a.events, a.stream, a.entity,
+                                             (SELECT risk_alert_internal._currencies())) AS alert_amount
       FROM risk_alert.alert a
      WHERE a.status <> 'resolved'
      ORDER BY pg_catalog.array_position('{critical,high,medium}'::text[], a.severity),  -- low: NULL, the last

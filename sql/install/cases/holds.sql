@@ -45,7 +45,8 @@ CREATE FUNCTION risk_alert_internal._hold_alerts(wanted bigint, ids bigint[], ca
 AS $$
     UPDATE risk_alert.alert a SET events = a.events WHERE a.alert_id = ANY (ids);
     INSERT INTO risk_alert.legal_hold (alert_id, case_id, held_by, events, amount, event_list)
-        SELECT a.alert_id, wanted, pg_get_userbyid(caller), a.events, a.amount, risk_alert_internal._evidence_events(a.alert_id)
+        SELECT a.alert_id, wanted, pg_get_userbyid(caller), a.events, risk_alert_internal._money_moved(a.alert_id),
+               risk_alert_internal._evidence_events(a.alert_id)
           FROM risk_alert.alert a WHERE a.alert_id = ANY (ids)
         ON CONFLICT (alert_id, case_id) DO UPDATE
            SET (events, amount, event_list) = (EXCLUDED.events, EXCLUDED.amount, EXCLUDED.event_list);

@@ -16,10 +16,16 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._stored_case(bigint) IS 'internal: what a case''s home stores about it';
 
+CREATE FUNCTION risk_alert_internal._money_moved(of_alert bigint) RETURNS numeric
+    LANGUAGE sql STABLE PARALLEL SAFE
+    RETURN (SELECT pg_catalog.sum(pg_catalog.abs(e.amount)) FROM risk_alert.alert_event e WHERE e.alert_id = of_alert);
+COMMENT ON FUNCTION risk_alert_internal._money_moved(bigint) IS 'internal: the amounts of an alert''s events, without their signs';
+
 -- Returns this node's alerts that belong to a case: the listed ones, and those of the case's entity that were
 -- unresolved at some time while the case was open.  Comparing the time at which an alert was raised would miss one
 -- whose payment commits late.  An entity "id=..." means something else in each table, so it counts only in the case's
--- own stream.  If the case is the "holder" of its alerts, their totals are those that the legal hold has kept.
+-- own stream.  If the case is the "holder" of its alerts, their totals are those that the legal hold has kept.  Only
+-- amounts with the same "unit" can be added.
 --
 -- Here and below, "+ 0" keeps the planner from scanning the primary key from that id on.
 CREATE FUNCTION risk_alert_internal._case_members(listed bigint[], removed bigint[], of_stream text, of_entity text,
@@ -35,7 +41,11 @@ AS $$
     )
     SELECT to_jsonb(r) FROM (
         SELECT a.alert_id::text, a.stream, a.entity, a.severity, a.score, a.decision, a.reason,
-               COALESCE(h.events, a.events) AS events, COALESCE(h.amount, a.alert_amount)::text AS amount,
+               COALESCE(h.events, a.events) AS events,
+               CASE WHEN a.alert_amount IS NOT NULL
+                    THEN COALESCE(abs(h.amount), risk_alert_internal._money_moved(a.alert_id))::text END AS amount,
+               CASE WHEN (SELECT risk_alert_internal._currencies()) ? a.stream THEN a.alert_id::text
+                    WHEN a.alert_amount IS NOT NULL THEN a.stream END AS unit,
                a.raised_at, a.status, a.assignee, a.outcome
           FROM risk_alert.alerts a LEFT JOIN risk_alert.legal_hold h ON (h.alert_id, h.case_id) = (a.alert_id, holder)
          WHERE a.alert_id = ANY (listed || ARRAY(
@@ -82,12 +92,13 @@ BEGIN
     END IF;
     RETURN c - '{listed,open_since}'::text[] || (
         SELECT jsonb_build_object(
-                   'node', home, 'events', COALESCE(sum(a.events), 0), 'amount', sum(a.amount)::text,
-                   'alerts', COALESCE(jsonb_agg(j ORDER BY a.raised_at, a.alert_id), '[]'),
+                   'node', home, 'events', COALESCE(sum(a.events), 0),
+                   'amount', CASE WHEN count(DISTINCT a.unit) = 1 THEN sum(a.amount)::text END,
+                   'alerts', COALESCE(jsonb_agg(j - 'unit' ORDER BY a.raised_at, a.alert_id), '[]'),
                    'missing', ARRAY(SELECT unnest(stored.listed)::text EXCEPT SELECT unnest(alerts) ->> 'alert_id' ORDER BY 1),
                    'fingerprint', to_hex(COALESCE(bit_xor(hashtextextended((j - '{raised_at,status}'::text[])::text, 0)), 0)))
           FROM unnest(alerts[:1000]) j,
-               jsonb_to_record(j) a (alert_id bigint, events bigint, amount numeric, raised_at timestamptz));
+               jsonb_to_record(j) a (alert_id bigint, events bigint, amount numeric, unit text, raised_at timestamptz));
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._read_case(bigint, bool) IS

@@ -111,7 +111,7 @@ BEGIN
     WITH gone AS (
         DELETE FROM risk_alert.list_entry e
          USING pg_catalog.unnest(old_values) o (value)      -- = ANY would compare each with each
-         WHERE e.list_id = target AND e.value = o.value
+         WHERE e.list_id = target AND e.value = o.value COLLATE "default"
             RETURNING e.*)
     INSERT INTO risk_alert.list_past (list, value, expires, note, added_by, added_at, ended_at, removed_by)
         SELECT l.name, g.value, g.expires, g.note, g.added_by, g.added_at, changed_at, caller

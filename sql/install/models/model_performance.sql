@@ -48,9 +48,8 @@ AS $$
      WHERE label IS NULL;
 
     WITH outcomes AS (
-        SELECT e.event_key, e.event_time, bool_or(a.outcome = 'true_positive') AS fraud
-          FROM risk_alert.alert_events e JOIN risk_alert.alerts a USING (alert_id)
-         WHERE label IS NULL AND a.stream = compare_models.stream AND a.outcome IN ('true_positive', 'false_positive')
+        SELECT e.event_key, e.event_time, bool_or(e.is_fraud) AS fraud FROM risk_alert_internal._judgements e
+         WHERE label IS NULL AND e.stream = compare_models.stream AND e.is_fraud IS NOT NULL
            AND e.event_time >= COALESCE(from_time, '-infinity') AND e.event_time < COALESCE(to_time, 'infinity')
          GROUP BY 1, 2
     ), scored AS MATERIALIZED (

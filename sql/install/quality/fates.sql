@@ -85,32 +85,39 @@ CREATE FUNCTION risk_alert_internal._refused_payments(stream_name text, from_tim
     LANGUAGE plpgsql STABLE PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET plan_cache_mode = force_custom_plan
+    SET enable_seqscan = off
+    SET enable_sort = off
+    SET jit = off
 AS $$
 DECLARE
-    of_stream CONSTANT int := (risk_alert_internal._find_stream(stream_name)).stream_id;
+    s CONSTANT risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    o CONSTANT risk_alert.stream_option := (SELECT t FROM risk_alert.stream_option t WHERE t.stream_id = s.stream_id);
+    currency CONSTANT text := (parse_ident(risk_alert_internal._currency_sql(s, o.amount_sql)))[1];
+    customer CONSTANT name[] := risk_alert_internal._customer_columns(o);
 BEGIN
+    -- With LIMIT, each attempt costs one index lookup in each table, whatever the statistics say
     RETURN QUERY
         SELECT DISTINCT ON (f.event_key, CASE WHEN f.event_key IS NULL THEN f.refused_id END)
                f.event_key, t.at, COALESCE((SELECT string_agg(f.event ->> c::text, ', ') FROM unnest(customer) c), f.entity),
                COALESCE(e.amount, CASE WHEN f.event ->> o.amount::text ~ '^-?[0-9.]+$' THEN (f.event ->> o.amount::text)::numeric END),
-               CASE WHEN currency IS NOT NULL THEN COALESCE(f.event ->> (parse_ident(currency))[1], 'unknown') END,
+               CASE WHEN currency IS NOT NULL THEN COALESCE(f.event ->> currency, 'unknown') END,
                CASE WHEN r.state = 'waiting' THEN 'waiting' WHEN r.state = 'approved' THEN 'approved'
                     WHEN r.state IS NULL AND count(r.state) OVER (PARTITION BY f.rules, f.event - (s.key || s.event_time)::text[]) > 0
                     THEN 'repeated'
                     WHEN r.decided_by IS NOT NULL THEN 'denied' WHEN r.state = 'denied' THEN 'expired' ELSE 'refused' END,
-               COALESCE(r.state = 'denied' AND r.decided_by IS NOT NULL, false) AND (a.events > 1 OR a.outcome IS DISTINCT FROM 'false_positive')
-                   OR (a.outcome = 'true_positive' AND r.state IS DISTINCT FROM 'approved') IS TRUE,
+               COALESCE(r.state = 'denied' AND r.decided_by IS NOT NULL, false) AND (e.events > 1 OR e.outcome IS DISTINCT FROM 'false_positive')
+                   OR (e.outcome = 'true_positive' AND r.state IS DISTINCT FROM 'approved') IS TRUE,
                ('blocked_party' = ANY (f.rules)) IS TRUE, r.decided_by, (r.state <> 'waiting' AND r.decided_by IS NULL) IS TRUE, f.refused_id
-          FROM risk_alert.stream s LEFT JOIN risk_alert.stream_option o USING (stream_id)
-         CROSS JOIN risk_alert_internal._currency_sql(s, o.amount_sql) currency CROSS JOIN risk_alert_internal._customer_columns(o) customer
-          JOIN risk_alert.refused_event f ON f.stream = s.name
+          FROM risk_alert.refused_event f
          CROSS JOIN LATERAL (SELECT COALESCE(f.event_time, f.refused_at), risk_alert_internal._event_id(f.event_key)) t (at, id)
-          LEFT JOIN risk_alert.review r ON (r.stream_id, r.event_id) = (of_stream, t.id) AND r.wait < 0
-          LEFT JOIN risk_alert.alert_event e ON (e.stream_id, e.event_id) = (of_stream, t.id) AND e.wait < 0
-          LEFT JOIN risk_alert.alert a ON a.alert_id = e.alert_id
-         WHERE s.stream_id = of_stream AND t.at >= from_time AND t.at < to_time
+          LEFT JOIN LATERAL (SELECT v.state, v.decided_by FROM risk_alert.review v
+                              WHERE (v.stream_id, v.event_id) = (s.stream_id, t.id) AND v.wait < 0 LIMIT 1) r ON true
+          LEFT JOIN LATERAL (SELECT v.amount, a.events, a.outcome FROM risk_alert.alert_event v JOIN risk_alert.alert a USING (alert_id)
+                              WHERE (v.stream_id, v.event_id) = (s.stream_id, t.id) AND v.wait < 0
+                              ORDER BY v.event_time DESC LIMIT 1) e ON true
+         WHERE f.stream = s.name AND t.at >= from_time AND t.at < to_time
            AND (keys IS NULL OR hashtextextended(f.event_key, 0) = ANY (ARRAY(SELECT hashtextextended(unnest(keys), 0))))
-         ORDER BY f.event_key, CASE WHEN f.event_key IS NULL THEN f.refused_id END, f.refused_id DESC, e.wait;
+         ORDER BY f.event_key, CASE WHEN f.event_key IS NULL THEN f.refused_id END, f.refused_id DESC;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._refused_payments(text, timestamptz, timestamptz, text[]) IS
@@ -326,7 +333,7 @@ BEGIN
                 SELECT f.event_time::date AS day, COALESCE(f.currency, %1$L) AS unit, f.fate, f.is_fraud, f.timed_out,
                        CASE WHEN f.fate IN ('refused', 'denied', 'expired') AND NOT (f.is_fraud OR f.is_blocked)
                             THEN COALESCE(%2$L || f.customer, %1$L || ' ' || COALESCE(f.event_key, f.refused_id::text)) END AS honest,
-                       count(*) AS payments, sum(f.amount) FILTER (WHERE abs(f.amount) < 'Infinity') AS amount
+                       count(*) AS payments, sum(abs(f.amount)) FILTER (WHERE abs(f.amount) < 'Infinity') AS amount
                   FROM (%3$s) f GROUP BY 1, 2, 3, 4, 5, 6$q$,
                 s.stream, COALESCE(s.parties ->> quote_ident(s.entity[1]), s.entity[1], s.stream) || '=',
                 risk_alert_internal._fate_query(s.stream, from_time, to_time, NULL)), caller_path);

@@ -269,7 +269,7 @@ DECLARE
     found jsonb := '{}';
     has_label bool := risk_alert_internal._has_label(stream, label);
     has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _report_rules.stream
-                                  AND num_nonnulls(s.amount, s.amount_sql) > 0 AND s.currency IS NULL);
+                                  AND num_nonnulls(s.amount, s.amount_sql) > 0 AND NOT risk_alert_internal._currencies() ? s.stream);
 BEGIN
     IF has_amount THEN
         header := header || '{Amount confirmed}'::text[];

@@ -29,7 +29,7 @@ CREATE FUNCTION risk_alert_internal._period_figures(stream text, from_time times
 AS $$
 DECLARE
     has_amount bool := EXISTS (SELECT FROM risk_alert.streams s WHERE s.stream = _period_figures.stream
-                                  AND num_nonnulls(s.amount, s.amount_sql) > 0 AND s.currency IS NULL);
+                                  AND num_nonnulls(s.amount, s.amount_sql) > 0 AND NOT risk_alert_internal._currencies() ? s.stream);
     figures text[];
 BEGIN
     SELECT ARRAY[risk_alert_internal._html_number(COALESCE(sum(d.alerts), 0)::bigint),

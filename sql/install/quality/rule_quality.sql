@@ -24,9 +24,12 @@ BEGIN
                    COALESCE(pg_catalog.sum(a.n) FILTER (WHERE a.outcome = 'false_positive'), 0)::bigint AS false_positives,
                    pg_catalog.sum(a.n) FILTER (WHERE a.outcome = 'inconclusive')::bigint AS inconclusive,
                    pg_catalog.sum(a.n) FILTER (WHERE a.outcome IS NULL)::bigint AS open,
-                   pg_catalog.sum(a.amount) FILTER (WHERE a.outcome = 'true_positive') AS amount_caught
+                   pg_catalog.sum(a.amount) AS amount_caught
               FROM (SELECT COALESCE(b.first_rules, b.rules) AS rules, b.outcome, pg_catalog.count(*) AS n,
-                           pg_catalog.sum(b.amount) AS amount
+                           pg_catalog.sum((SELECT pg_catalog.sum(pg_catalog.abs(e.amount)) FROM risk_alert_internal._judgements e
+                                            WHERE e.alert_id = b.alert_id AND e.is_fraud))
+                               FILTER (WHERE b.outcome = 'true_positive' AND b.amount IS NOT NULL
+                                         AND NOT (SELECT risk_alert_internal._currencies()) ? b.stream) AS amount
                       FROM risk_alert.alert b
                      WHERE b.stream = _rule_quality.stream AND b.event_key IS NOT NULL
                        AND b.raised_at >= COALESCE(from_time, '-infinity')

@@ -24,21 +24,25 @@ CREATE FUNCTION risk_alert_internal._daily_alerts(of_stream text, from_time time
     SET work_mem = '64MB'
     SET jit = off
 AS $$
+DECLARE
+    has_one_unit CONSTANT bool := (
+        SELECT count(*) <= 1 AND count(risk_alert_internal._currency_sql(s, o.amount_sql)) = 0
+          FROM risk_alert.stream s JOIN risk_alert.stream_option o USING (stream_id)
+         WHERE (s.name = of_stream) IS NOT FALSE AND num_nonnulls(o.amount, o.amount_sql) > 0);
 BEGIN
     PERFORM set_config('timezone', zone, true);
     RETURN QUERY
         SELECT a.raised_at::date, count(*), count(*) FILTER (WHERE a.outcome IS NULL),
                count(*) FILTER (WHERE a.outcome = 'true_positive'), count(*) FILTER (WHERE a.outcome = 'false_positive'),
-               -- A delayed rule can put an event into a second alert, so subtract amounts that an earlier true
-               -- positive has counted
-               COALESCE(sum(a.amount - (
-                            SELECT COALESCE(sum(e.amount), 0) FROM risk_alert.alert_event e
-                             WHERE e.alert_id = a.alert_id AND e.wait > 0 AND EXISTS (
-                                   SELECT FROM risk_alert.alert_event f JOIN risk_alert.alert b USING (alert_id)
-                                    WHERE (f.stream_id, f.event_id, f.event_time) = (e.stream_id, e.event_id, e.event_time)
-                                      AND f.wait < e.wait AND b.outcome = 'true_positive' AND b.decision <> 'approve'))
-                        ) FILTER (WHERE a.outcome = 'true_positive'),
-                        CASE WHEN count(a.amount) > 0 THEN 0 END),
+               -- A delayed rule can put an event into a second alert, so leave out what an earlier true positive has
+               -- counted
+               COALESCE(sum((SELECT sum(abs(e.amount)) FROM risk_alert_internal._judgements e
+                              WHERE e.alert_id = a.alert_id AND e.is_fraud AND NOT (e.wait > 0 AND EXISTS (
+                                    SELECT FROM risk_alert.alert_event f JOIN risk_alert.alert b USING (alert_id)
+                                     WHERE (f.stream_id, f.event_id, f.event_time) = (e.stream_id, e.event_id, e.event_time)
+                                       AND f.wait < e.wait AND b.outcome = 'true_positive' AND b.decision <> 'approve')))
+                        ) FILTER (WHERE has_one_unit AND a.outcome = 'true_positive'),
+                        CASE WHEN has_one_unit AND count(a.amount) > 0 THEN 0 END),
                count(*) FILTER (WHERE a.outcome IS NOT NULL AND m.missed IS NOT TRUE
                                   AND COALESCE(c.resolved_at - a.raised_at <= d.within, m.alert_id IS NOT NULL)),
                count(*) FILTER (WHERE CASE WHEN a.outcome IS NULL THEN now() ELSE c.resolved_at END - a.raised_at > d.within
@@ -138,8 +142,8 @@ BEGIN
     RETURN QUERY
         SELECT CASE WHEN has_dates THEN (f.event_time AT TIME ZONE 'UTC')::date ELSE f.event_time::date END,
                sum(f.events)::bigint, count(f.event_key), count(c.event_key),
-               sum(CASE WHEN c.event_key IS NOT NULL THEN f.amount WHEN f.amount IS NOT NULL THEN 0 END),
-               sum(CASE WHEN c.event_key IS NULL THEN f.amount WHEN f.amount IS NOT NULL THEN 0 END)
+               sum(CASE WHEN c.event_key IS NOT NULL THEN abs(f.amount) WHEN f.amount IS NOT NULL THEN 0 END),
+               sum(CASE WHEN c.event_key IS NULL THEN abs(f.amount) WHEN f.amount IS NOT NULL THEN 0 END)
           FROM jsonb_to_recordset(listed) f (event_key text, event_time timestamptz, amount numeric, events bigint)
           LEFT JOIN (SELECT * FROM risk_alert_internal._alerted(stream, keys)
                      UNION

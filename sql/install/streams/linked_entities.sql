@@ -210,7 +210,10 @@ AS $$
                USING (event_key, event_time)
     ), link AS (
         SELECT e.n, columns -> (p.place::int - 1) ->> 'kind' AS entity, p.value, columns -> (p.place::int - 1) ->> 'name' AS column_name,
-               count(*) AS events, sum(e.amount)::text AS amount, count(e.alert_id) AS alerts, count(e.is_fraud) AS frauds
+               count(*) AS events,
+               risk_alert_internal._alert_amount(sum(abs(e.amount)), count(*), stream, NULL,
+                                                 (SELECT risk_alert_internal._currencies()))::text AS amount,
+               count(e.alert_id) AS alerts, count(e.is_fraud) AS frauds
           FROM event e, unnest(e.parts) WITH ORDINALITY p (value, place) WHERE p.value IS NOT NULL GROUP BY e.n, p.place, p.value
     ), links AS (
         SELECT l.n, jsonb_agg(to_jsonb(l) - 'n') AS links FROM link l

@@ -149,7 +149,7 @@ like(messages('ann', "SELECT risk_alert.resolve($bobs[0], 'inconclusive', take_o
 	qr/ERROR:  55006: alert $bobs[0] is assigned to "bob"/, "a colleague's alert can be refused");
 like(messages('ann', "SELECT risk_alert.resolve_alerts('{2,$bobs[0]}', 'inconclusive', take_over => false)"),
 	qr/ERROR:  55006/, 'also among others');
-like(messages('ann', "SELECT risk_alert.resolve($bobs[0], 'inconclusive')"), qr/^[^\n]*WARNING:  55006/, 'by default it warns');
+like(messages('ann', "SELECT risk_alert.resolve($bobs[0], 'inconclusive')"), qr/^[^\n]*ERROR:  55006/, 'also by default');
 is(messages('ann', "SELECT risk_alert.resolve($bobs[1], 'inconclusive', take_over => true)"), '', 'or can be taken over');
 is(messages('bob', "SELECT risk_alert.resolve($bobs[2], 'inconclusive', take_over => false)"), '', 'its assignee is not asked');
 

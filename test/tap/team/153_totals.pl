@@ -70,7 +70,8 @@ as($node_a, 'bob', "SELECT risk_alert.assign($id, 'bob')");
 is(as($node_a, 'bob', q{SELECT alert_id FROM risk_alert.alert_queue('mine')}), $id, "another node's alert is in its assignee's queue");
 my $resolve = "SET ROLE ann; SELECT risk_alert.resolve($id, 'inconclusive'";
 like(($node_a->psql('postgres', "$resolve, take_over => false)"))[2], qr/ERROR: .*assigned to "bob"/, 'and is refused to others');
-like(($node_a->psql('postgres', "$resolve)"))[2], qr/^\N*WARNING: .*assigned to "bob"/, 'or resolved with a warning');
+like(($node_a->psql('postgres', "$resolve)"))[2], qr/ERROR: .*assigned to "bob"/, 'also by default');
+$node_a->safe_psql('postgres', "$resolve, take_over => true)");
 as($node_a, 'ann', "SELECT risk_alert.reopen($id)");
 
 as($node_a, 'ann', q{SELECT risk_alert.list_add('stolen', '7', cluster => true)});

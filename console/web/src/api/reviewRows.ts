@@ -40,6 +40,7 @@ export interface ReviewRows {
   waiting_payments: Payment & { alert_id: Num | null; entity: string | null; claimed_by: string | null; waiting: Num };
   next_review: Pick<Payment, 'stream' | 'event_key'> & { alert_id: Num | null };
   claim_review: { holder: string | null };
+  release_review: unknown;
   skip_review: unknown;
   settle_review: { decided: boolean };
   linked_entities: LinkedEntity;

@@ -55,6 +55,7 @@ my %special = (
 	propose_version => { version => 6 },
 	reject => { proposal_id => 2 },
 	reject_action => { action_id => '00000000-0000-0000-0000-000000000000' },
+	release_review => { stream => 'orders' },
 	reopen => { alert_id => 1 },
 	report_fraud => { withdraw => 'false' },
 	rescan => { to_time => $yesterday },
@@ -218,6 +219,14 @@ SELECT proposal_id, status, change, note FROM risk_alert.proposals ORDER BY 1;
 SELECT list, value, note, added_by FROM risk_alert.list_entries ORDER BY 1, 2;};
 is_same_data($node->safe_psql('postgres', $state), $node->safe_psql('twin', $state),
 	'the writes have had the same effects');
+
+my $claimed = q{SELECT claimed_by FROM risk_alert.reviews WHERE (stream, event_key) = ('orders', '9')};
+$node->safe_psql('postgres', 'INSERT INTO orders VALUES (9); SELECT risk_alert.drain()');
+$node->safe_psql('postgres', q{SELECT risk_alert.unassign(alert_id) FROM risk_alert.open_alerts WHERE assignee IS NOT NULL});
+$client{analyst}->call('claim_review', { stream => 'orders', event_key => '9' });
+is($node->safe_psql('postgres', $claimed), 'analyst', 'a payment is claimed');
+$client{analyst}->call('logout');
+is($node->safe_psql('postgres', $claimed), '', '  until its analyst logs out');
 
 $console->stop;
 done_testing();

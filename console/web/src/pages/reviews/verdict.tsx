@@ -59,7 +59,7 @@ export function Deadline({ of: { deadline, on_timeout } }: { of: Payment }) {
   );
 }
 
-/** Claims a payment while it is in view, and returns who has it.  The one that was open before counts as skipped. */
+/** Claims a payment while it is in view, and returns who has it.  The one that was open before is released. */
 function useClaim({ stream, event_key }: Payment): string | null {
   const { analyst } = useViewer();
   const [holder, setHolder] = useState<string | null>(null);
@@ -69,7 +69,7 @@ function useClaim({ stream, event_key }: Payment): string | null {
 
     async function claim() {
       claimed = { stream, event_key };
-      if (former && JSON.stringify(former) !== JSON.stringify(claimed)) await call('skip_review', former);
+      if (former && JSON.stringify(former) !== JSON.stringify(claimed)) await call('release_review', former);
       setHolder((await call('claim_review', { stream, event_key })).rows[0]?.holder ?? null);
     }
 
