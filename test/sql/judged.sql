@@ -100,9 +100,8 @@ SELECT FROM deny_event('jd_pay', '24');
 DELETE FROM jd_pay WHERE id = 24;
 DELETE FROM alert WHERE stream = 'jd_pay';
 DELETE FROM risk_alert.review r USING risk_alert.stream s
- WHERE (s.stream_id, s.name) = (r.stream_id, 'jd_pay') AND r.decided_at < now() + interval '1 hour' AND r.send_at IS NULL
-   AND NOT EXISTS (SELECT FROM risk_alert.alert_event e WHERE (e.stream_id, e.event_id) = (r.stream_id, r.event_id))
-   AND (r.state <> 'denied' OR NOT EXISTS (SELECT FROM jd_pay p WHERE p.id::text = r.event_key));
+ WHERE (s.stream_id, s.name, r.state) = (r.stream_id, 'jd_pay', 'denied') AND r.decided_at < now() + interval '1 hour'
+   AND NOT EXISTS (SELECT FROM jd_pay p WHERE p.id::text = r.event_key);
 SELECT string_agg(event_key || ' ' || state, ', ' ORDER BY event_key::int) FROM reviews WHERE stream = 'jd_pay';
 \set VERBOSITY sqlstate
 UPDATE jd_pay SET decision = 'approve', status = 'paid' WHERE id = 6;

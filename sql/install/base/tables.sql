@@ -882,7 +882,7 @@ BEGIN
             WITH events AS (DELETE FROM risk_alert.alert_event e USING gone g WHERE e.alert_id = g.alert_id RETURNING e.*)
             DELETE FROM risk_alert.review r USING events e
              WHERE (r.stream_id, r.event_id, r.event_time, r.wait) = (e.stream_id, e.event_id, e.event_time, e.wait)
-               AND r.state <> 'waiting';
+               AND r.state NOT IN ('waiting', 'denied');        -- these still stop their payments
             DELETE FROM risk_alert.alert_change c USING gone g WHERE c.alert_id = g.alert_id;
             counted := risk_alert_internal._counted_through();
             INSERT INTO risk_alert.alert_count (stream_id, stream, rule, alerts, true_positives, false_positives)
@@ -904,7 +904,7 @@ BEGIN
             TRUNCATE risk_alert.list_entry, risk_alert.list_deletion;
         WHEN 'alert TRUNCATE' THEN
             TRUNCATE risk_alert.alert_event, risk_alert.alert_change, risk_alert.alert_count;
-            DELETE FROM risk_alert.review r WHERE r.state <> 'waiting';
+            DELETE FROM risk_alert.review r WHERE r.state NOT IN ('waiting', 'denied');
             UPDATE risk_alert.alert_counted SET through = 0;
     END CASE;
     RETURN NULL;
