@@ -78,3 +78,5 @@ ALTER TABLE risk_alert.dropped_screen ADD COLUMN decision text;
 ALTER TABLE risk_alert.review ADD COLUMN claimed_revision int;
 ALTER TABLE risk_alert.review ADD COLUMN generation int NOT NULL DEFAULT 0,
     DROP CONSTRAINT review_pkey, ADD PRIMARY KEY (stream_id, event_id, generation);
+DROP INDEX risk_alert.alert_change_alert;
+CREATE INDEX alert_change_alert ON risk_alert.alert_change (alert_id, changed_at);

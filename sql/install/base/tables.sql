@@ -789,7 +789,7 @@ CREATE TABLE risk_alert.alert_change (
     feed_position bigint NOT NULL DEFAULT 0
 );
 ALTER TABLE risk_alert.alert_change ALTER COLUMN feed_position SET DEFAULT risk_alert_internal._feed_position();
-CREATE INDEX alert_change_alert ON risk_alert.alert_change (alert_id);
+CREATE INDEX alert_change_alert ON risk_alert.alert_change (alert_id, changed_at);
 CREATE INDEX alert_change_feed_position ON risk_alert.alert_change (feed_position, change_id);
 COMMENT ON TABLE risk_alert.alert_change IS 'who did what to which alert; see view alert_history';
 CREATE INDEX alert_change_escalated ON risk_alert.alert_change (feed_position, change_id) WHERE action = 'escalated';
@@ -882,7 +882,7 @@ BEGIN
             WITH events AS (DELETE FROM risk_alert.alert_event e USING gone g WHERE e.alert_id = g.alert_id RETURNING e.*)
             DELETE FROM risk_alert.review r USING events e
              WHERE (r.stream_id, r.event_id, r.event_time, r.wait) = (e.stream_id, e.event_id, e.event_time, e.wait)
-               AND r.state <> 'waiting';
+               AND r.state NOT IN ('waiting', 'denied');        -- these still stop their payments
             DELETE FROM risk_alert.alert_change c USING gone g WHERE c.alert_id = g.alert_id;
             counted := risk_alert_internal._counted_through();
             INSERT INTO risk_alert.alert_count (stream_id, stream, rule, alerts, true_positives, false_positives)
@@ -904,7 +904,7 @@ BEGIN
             TRUNCATE risk_alert.list_entry, risk_alert.list_deletion;
         WHEN 'alert TRUNCATE' THEN
             TRUNCATE risk_alert.alert_event, risk_alert.alert_change, risk_alert.alert_count;
-            DELETE FROM risk_alert.review r WHERE r.state <> 'waiting';
+            DELETE FROM risk_alert.review r WHERE r.state NOT IN ('waiting', 'denied');
             UPDATE risk_alert.alert_counted SET through = 0;
     END CASE;
     RETURN NULL;
