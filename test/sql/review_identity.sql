@@ -75,6 +75,14 @@ SELECT remit(2, 900, 'new', '2020-01-02'), risk_alert.drain(), status(2);
 SELECT decide('remits', 'approve'), move(2, 'sent');
 SELECT generation, state FROM risk_alert.review WHERE event_key = '2' AND event_time < '2021-01-01' ORDER BY 1;
 
+-- A verdict labels only its own payment, also if the earlier one with its key is in the same alert
+SELECT remit(14, 900, 'new', '2020-02-01'), risk_alert.approve_event('remits', '14');
+DELETE FROM remits WHERE id = 14;
+SELECT remit(14, 900, 'new', '2020-02-01 00:00:01');
+SELECT risk_alert.deny_event('remits', '14');
+SELECT count(DISTINCT alert_id), count(*) FROM risk_alert.alert_events WHERE (stream, event_key) = ('remits', '14');
+SELECT count(*) FROM risk_alert.confirmed_event WHERE event_time BETWEEN '2020-02-01' AND '2020-02-02';
+
 -- Under a test's frozen clock, the time comes again too
 SELECT remit(13, 900, 'new', '2020-01-01'), decide('remits', 'deny');
 DELETE FROM remits WHERE id = 13;

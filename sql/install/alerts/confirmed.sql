@@ -41,8 +41,9 @@ CREATE VIEW risk_alert_internal._judgements AS
 COMMENT ON VIEW risk_alert_internal._judgements IS 'internal: whether analysts take each event of an alert for a fraud';
 
 -- Records or withdraws the confirmation of these alerts' events as fraud, after the alerts were resolved or reopened.
--- With "only_key", it does so for that event alone, whose verdict is "is_fraud".
-CREATE FUNCTION risk_alert_internal._confirm_events(alert_ids bigint[], is_fraud bool, only_key text DEFAULT NULL)
+-- With "only_key" and "only_time", it does so for that event alone, whose verdict is "is_fraud".
+CREATE FUNCTION risk_alert_internal._confirm_events(alert_ids bigint[], is_fraud bool, only_key text DEFAULT NULL,
+                                                    only_time timestamptz DEFAULT NULL)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -59,7 +60,7 @@ BEGIN
             UNION       -- "+ 0" has the event found by its key, and not among all events of the alert
             SELECT e.stream_id, e.event_time, e.event_key, $2 FROM risk_alert.alert a, risk_alert.alert_event e
              WHERE a.alert_id = ANY (alert_ids) AND e.alert_id + 0 = a.alert_id AND e.wait >= 0
-               AND (e.stream_id, e.event_id) = (a.stream_id, risk_alert_internal._event_id(only_key))
+               AND (e.stream_id, e.event_id, e.event_time) = (a.stream_id, risk_alert_internal._event_id(only_key), only_time)
         ) j (stream_id, event_time, event_key, confirmed)
     ), withdrawn AS (
         UPDATE risk_alert.confirmed_event c SET withdrawn_at = moment FROM judged j
@@ -74,7 +75,7 @@ BEGIN
                       AND c.withdrawn_at IS NULL);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._confirm_events(bigint[], bool, text) IS
+COMMENT ON FUNCTION risk_alert_internal._confirm_events(bigint[], bool, text, timestamptz) IS
     'internal: confirms the events of alerts as frauds, or takes that back';
 
 -- Adds the missing confirmations for alerts that are resolved as true positives.  Called by an upgrade, and when a

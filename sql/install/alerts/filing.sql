@@ -67,7 +67,8 @@ BEGIN
     END IF;
     INSERT INTO risk_alert.alert_change (alert_id, changed_at, changed_by, action, note, old_status, new_status, event_key)
         VALUES (a.alert_id, v.decided_at, v.decided_by, v.state, v.note, a.status, a.status, v.event_key) RETURNING change_id INTO change;
-    PERFORM risk_alert_internal._confirm_events(ARRAY[a.alert_id], v.state = 'denied', v.event_key) WHERE v.decided_by IS NOT NULL;
+    PERFORM risk_alert_internal._confirm_events(ARRAY[a.alert_id], v.state = 'denied', v.event_key, v.event_time)
+      WHERE v.decided_by IS NOT NULL;
     PERFORM risk_alert_internal._notify_at_commit(json_build_object(
         'alert_id', a.alert_id, 'stream', a.stream, 'event', v.state, 'by', v.decided_by)::text);
 

@@ -759,7 +759,8 @@ AS $$
                 WHERE r.state IS NOT NULL))
       FROM risk_alert.stream s
      CROSS JOIN risk_alert_internal._event_id($2) id
-      LEFT JOIN risk_alert.review r ON (r.stream_id, r.event_id, r.generation) = (s.stream_id, id, 0)
+      LEFT JOIN LATERAL (SELECT * FROM risk_alert.review t
+                          WHERE (t.stream_id, t.event_id, t.generation) = (s.stream_id, id, 0) OFFSET 0) r ON true
       LEFT JOIN LATERAL (SELECT t.* FROM risk_alert.alert_event e JOIN risk_alert.alert t USING (alert_id)
                           WHERE (e.stream_id, e.event_id) = (s.stream_id, id) AND t.decision <> 'approve'
                             AND (e.wait >= 0 OR e.wait = r.wait) AND ($3 IS NULL OR e.event_time IN ($3, r.event_time))
