@@ -39,6 +39,8 @@ CREATE TABLE risk_alert.review (
     PRIMARY KEY (stream_id, event_id, generation)
 );
 CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
+CREATE INDEX review_turn ON risk_alert.review ((CASE WHEN unfinished > 0 THEN 0 WHEN obstacle IS NULL THEN 1 ELSE 2 END), due_at)
+    WHERE due_at IS NOT NULL;
 CREATE INDEX review_unsent ON risk_alert.review (send_at) WHERE send_at IS NOT NULL;
 CREATE INDEX review_waiting ON risk_alert.review (deadline) WHERE state = 'waiting';
 CREATE INDEX review_key ON risk_alert.review USING hash (event_key);
@@ -74,6 +76,7 @@ COMMENT ON COLUMN risk_alert.review.generation IS '0 for the latest review under
 COMMENT ON INDEX risk_alert.review_unsent IS 'finds the verdicts to write to a source';
 COMMENT ON INDEX risk_alert.review_terms IS 'finds the review of a retry';
 COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';
+COMMENT ON INDEX risk_alert.review_turn IS 'finds the next of them without passing over those that have failed';
 COMMENT ON INDEX risk_alert.review_waiting IS 'finds the waiting payments';
 COMMENT ON INDEX risk_alert.review_key IS 'finds the review of a payment';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.review', '');
