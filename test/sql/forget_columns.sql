@@ -15,7 +15,8 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         global_lost: note; list_change: value; list_entry: value note; list_past: value note;
         proposal: note reason; refused_event: event_key entity reasons features event error hits;
         rule: suspended_for; rule_stat: last_error; snooze: entity reason; stream_stat: last_skip;
-        review: event_id event_key; timer: event_id key; kept_chunk: data; kept_set: name findings'),
+        review: event_id event_key; unfiled_verdict: event_key note;
+        timer: event_id key; kept_chunk: data; kept_set: name findings'),
     ('discarded afterwards', 'queue_0: data; queue_1: data; queue_2: data'),
     ('exempt: configuration and its history', 'feature: value filter since entity_sql lookup_sql;
         reference: match order_by comparison;
@@ -31,8 +32,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
     ('exempt: messages without values of events', 'delivery: last_error reached; destination: last_error;
         queue_lane: denied reason_plain; rule: suspended_for_plain; accepted_cause: cause; lapse: description detail remedy;
         rule_stat: last_error_plain; stream_stat: problem last_skip_plain problem_plain'),
-    ('exempt: texts that are kept only while work waits', 'queue_lane: reason; review: obstacle error;
-        unfiled_verdict: event_key note'),
+    ('exempt: errors that are kept only while work waits', 'queue_lane: reason; review: obstacle error'),
     ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;
         alert: stream lead_rule rules first_rules; alert_count: stream rule; alert_event: rules;
         case_file: stream; case_alert: node; case_change: detail; case_subject: name; party_action: action stream subject;

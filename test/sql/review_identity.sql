@@ -88,18 +88,23 @@ SELECT remit(13, 900, 'new', '2020-01-01'), decide('remits', 'deny');
 DELETE FROM remits WHERE id = 13;
 SELECT remit(13, 900, 'new', '2020-01-01');
 SELECT decide('remits', 'approve'), status(13), move(13, 'sent');
+SELECT generation, state FROM risk_alert.review WHERE (event_key, event_time) = ('13', '2020-01-01') ORDER BY 1;
 
 -- A row that its transaction puts back is the same payment
 SELECT remit(3, 900, 'new'), decide('remits', 'deny');
 WITH gone AS (DELETE FROM remits WHERE id = 3 RETURNING *) INSERT INTO remits TABLE gone;
 SELECT status(3), move(3, 'failed'), move(3, 'sent');
+SELECT remit(15, 900, 'draft');
+SELECT move(15, 'sent'), decide('remits', 'deny');
+WITH gone AS (DELETE FROM remits WHERE id = 15 RETURNING *) INSERT INTO remits TABLE gone;
+SELECT try($$UPDATE remits SET amount = 400, status = 'sent' WHERE id = 15$$);
 
 -- An approval is not used a second time, whatever the state in which the key comes again
-SELECT remit(4, 900, 'new'), decide('remits', 'approve'), move(4, 'sent');
+SELECT remit(4, 900, 'new', '2020-01-01'), decide('remits', 'approve'), move(4, 'sent');
 SELECT remit(5, 900, 'sent'), decide('remits', 'approve');
 SELECT remit(5, 900, 'sent'), status(5);
 DELETE FROM remits WHERE id IN (4, 5);
-SELECT remit(n, 900, 'failed', now()), move(n, 'sent') FROM generate_series(4, 5) n;
+SELECT remit(n, 900, 'failed', '2020-01-01'), move(n, 'sent') FROM generate_series(4, 5) n;
 SELECT decide('remits', 'deny');
 
 -- The review of a held draft ends with its row
@@ -109,6 +114,10 @@ SELECT move(7, 'sent'), risk_alert.drain();
 DELETE FROM remits WHERE id IN (6, 7);
 SELECT remit(6, 900, 'draft'), remit(7, 10, 'draft');
 SELECT move(6, 'sent'), move(7, 'sent'), decide('remits', 'approve'), move(6, 'sent');
+SELECT remit(16, 900, 'draft');
+SELECT move(16, 'sent'), decide('remits', 'approve');
+DELETE FROM remits WHERE id = 16;
+SELECT remit(16, 900, 'sent'), decide('remits', 'deny');
 
 -- A transaction that inserts a draft and pays it can be repeated
 SELECT remit(8, 900, 'draft'), move(8, 'sent'), decide('remits', 'approve');
@@ -121,6 +130,13 @@ SELECT remit(9, 901, 'sent'), risk_alert.drain(), status(9), remit(9, 900, 'sent
 SELECT remit(9, 902, 'new'), status(9), decide('remits', 'approve');
 SELECT try($$UPDATE remits SET amount = 900, status = 'failed' WHERE id = 9$$), move(9, 'sent');
 
+-- The record of a second attempt comes late, and does not reopen the review that has let the payment pass
+SELECT remit(17, 900, 'sent'), decide('remits', 'approve');
+SELECT remit(17, 900, 'sent');
+SELECT risk_alert_internal._review_refused(r.stream_id, r.event_key, r.event_time, r.wait - 1, r.terms, r.waiting_since, '{large}', '{}')
+  FROM risk_alert.review r JOIN risk_alert.stream s USING (stream_id) WHERE (s.name, r.event_key) = ('remits', '17');
+SELECT status(17);
+
 -- A fraud is reported for each payment with the key
 SELECT remit(10, 10, 'sent'), risk_alert.report_fraud('remits', '10', 'chargeback');
 DELETE FROM remits WHERE id = 10;
@@ -128,13 +144,13 @@ SELECT remit(10, 10, 'new');
 SELECT risk_alert.report_fraud('remits', '10', 'chargeback'), move(10, 'sent');
 
 -- A verdict that comes before its alert counts at once, and reaches the payment's only alert later
-CREATE FUNCTION filed() RETURNS bool LANGUAGE plpgsql AS $$
+CREATE FUNCTION filed(but int DEFAULT 0) RETURNS bool LANGUAGE plpgsql AS $$
 BEGIN
     FOR i IN 1 .. 6000 LOOP
-        EXIT WHEN NOT EXISTS (SELECT FROM risk_alert.unfiled_verdict);
+        EXIT WHEN (SELECT count(*) FROM risk_alert.unfiled_verdict) = but;
         PERFORM pg_sleep(0.01);
     END LOOP;
-    RETURN NOT EXISTS (SELECT FROM risk_alert.unfiled_verdict);
+    RETURN (SELECT count(*) FROM risk_alert.unfiled_verdict) = but;
 END $$;
 SELECT remit(11, 900, 'draft');
 SELECT move(11, 'new'), risk_alert.settle_review('remits', '11', 'deny', 'too soon'), move(11, 'sent'),
@@ -142,6 +158,18 @@ SELECT move(11, 'new'), risk_alert.settle_review('remits', '11', 'deny', 'too so
 SELECT filed();
 SELECT a.rules, a.outcome, r.note FROM risk_alert.alerts a JOIN risk_alert.reviews r USING (stream, event_key)
  WHERE (stream, event_key) = ('remits', '11');
+
+-- An approval that has ended by then is not filed, and one that cannot be filed holds up no other
+CREATE FUNCTION obstruct() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'obstructed'; END $$;
+CREATE TRIGGER obstruct BEFORE INSERT ON risk_alert.alert_change FOR EACH ROW WHEN (NEW.note = 'stuck') EXECUTE FUNCTION obstruct();
+SELECT remit(n, 900, 'draft') FROM generate_series(18, 20) n;
+SELECT move(18, 'new'), risk_alert.approve_event('remits', '18'), try('UPDATE remits SET amount = 9000 WHERE id = 18'),
+       move(19, 'new'), risk_alert.approve_event('remits', '19', 'stuck'), move(20, 'new'), risk_alert.deny_event('remits', '20');
+SELECT filed(1);
+SELECT c.event_key, c.action FROM risk_alert.alert_change c JOIN risk_alert.alert a USING (alert_id)
+ WHERE a.stream = 'remits' AND c.event_key IN ('18', '19', '20');
+DROP FUNCTION obstruct CASCADE;
+SELECT filed();
 
 -- If the alert was deleted, the verdict gets another
 BEGIN;

@@ -12,9 +12,11 @@ CREATE TABLE risk_alert.unfiled_verdict (
     decided_by name,
     decided_at timestamptz NOT NULL,
     note       text,
-    resolves   bool NOT NULL
+    resolves   bool NOT NULL,
+    due_at     timestamptz NOT NULL
 );
-CREATE INDEX unfiled_verdict_time ON risk_alert.unfiled_verdict (decided_at);
+CREATE INDEX unfiled_verdict_due ON risk_alert.unfiled_verdict (due_at);
+CREATE INDEX unfiled_verdict_key ON risk_alert.unfiled_verdict USING hash (event_key);
 ALTER TABLE risk_alert.unfiled_verdict REPLICA IDENTITY FULL;
 COMMENT ON TABLE risk_alert.unfiled_verdict IS 'verdicts whose alerts the worker has yet to write';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.stream_id IS 'the stream';
@@ -26,7 +28,9 @@ COMMENT ON COLUMN risk_alert.unfiled_verdict.decided_by IS 'the analyst; NULL if
 COMMENT ON COLUMN risk_alert.unfiled_verdict.decided_at IS 'when the verdict was given';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.note IS 'its note';
 COMMENT ON COLUMN risk_alert.unfiled_verdict.resolves IS 'true if it is from settle_review(), which also resolves the alert';
-COMMENT ON INDEX risk_alert.unfiled_verdict_time IS 'finds the oldest verdicts';
+COMMENT ON COLUMN risk_alert.unfiled_verdict.due_at IS 'when to try next';
+COMMENT ON INDEX risk_alert.unfiled_verdict_due IS 'finds the verdicts to try';
+COMMENT ON INDEX risk_alert.unfiled_verdict_key IS 'finds the verdict of a payment';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.unfiled_verdict', '');
 
 -- Gives the worker the first second of a review to write its alert, so that a quick verdict meets the payment's hits.
@@ -86,29 +90,32 @@ CREATE FUNCTION risk_alert_internal._file_verdicts() RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET lock_timeout = '20ms'
-    SET client_min_messages = error
 AS $$
 DECLARE
     u record;
     change bigint;
-    filed int := 0;
+    tried int := 0;
 BEGIN
     FOR u IN SELECT t.ctid, t AS v, s FROM risk_alert.unfiled_verdict t LEFT JOIN risk_alert.stream s USING (stream_id)
-              ORDER BY t.decided_at LIMIT 50 LOOP
+              WHERE t.due_at <= now() ORDER BY t.due_at LIMIT 50 FOR UPDATE OF t SKIP LOCKED
+    LOOP
+        tried := tried + 1;
         BEGIN
             PERFORM risk_alert_internal._replace_lost_alert(u.s, (u.v).event_key, (u.v).event_time, (u.v).wait)
               WHERE (u.v).decided_at < now() - interval '5 seconds';
             change := risk_alert_internal._file_verdict(u.v);
-            CONTINUE WHEN change IS NULL AND (u.s).stream_id IS NOT NULL;
             UPDATE risk_alert.review r SET change_id = change
-             WHERE (r.stream_id, r.event_id, r.decided_at) = ((u.v).stream_id, risk_alert_internal._event_id((u.v).event_key), (u.v).decided_at);
-            DELETE FROM risk_alert.unfiled_verdict t WHERE t.ctid = u.ctid;
-            filed := filed + 1;
-        EXCEPTION WHEN lock_not_available THEN
-            NULL;
+             WHERE (r.stream_id, r.event_id, r.decided_at) = ((u.v).stream_id, risk_alert_internal._event_id((u.v).event_key), (u.v).decided_at)
+               AND change IS NOT NULL;
+            DELETE FROM risk_alert.unfiled_verdict t WHERE t.ctid = u.ctid AND (change IS NOT NULL OR (u.s).stream_id IS NULL);
+        EXCEPTION
+            WHEN lock_not_available THEN NULL;
+            WHEN OTHERS THEN RAISE WARNING 'could not file a verdict of stream "%": %', (u.s).name, SQLERRM;
         END;
+        UPDATE risk_alert.unfiled_verdict t SET due_at = now() + LEAST(GREATEST((now() - t.decided_at) / 10, '0.5 s'), '30 s')
+         WHERE t.ctid = u.ctid;
     END LOOP;
-    RETURN filed = 50;
+    RETURN tried = 50;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._file_verdicts() IS 'internal: files the verdicts whose alerts have been written meanwhile';

@@ -16,8 +16,8 @@ BEGIN
      WHERE (r.terms, r.stream_id, r.state) = (digest, of_stream, 'approved') AND r.decided_at < refused_at
        AND NOT risk_alert_internal._has_shown_hits(r, $7, $8) AND r.in_force_until IS NOT NULL;
     IF EXISTS (SELECT FROM risk_alert.review r
-                WHERE r.terms = digest AND r.stream_id = of_stream AND r.in_force_until >= refused_at
-                  AND NOT (r.state = 'approved' AND r.decided_at < refused_at)) THEN
+                WHERE r.terms = digest AND r.stream_id = of_stream
+                  AND (r.decided_at >= refused_at OR (r.in_force_until >= refused_at AND r.state <> 'approved'))) THEN
         RETURN false;
     END IF;
     PERFORM risk_alert_internal._retire_review(of_stream, held_key, false) FROM risk_alert.review r

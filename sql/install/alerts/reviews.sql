@@ -228,6 +228,9 @@ BEGIN
         RETURNING t.revision > 0 INTO had;
     IF NOT FOUND THEN
         PERFORM risk_alert_internal._repeat_verdict(of_stream, key);
+    ELSIF had THEN
+        -- applications must not hear of an approval that has ended before it could be filed
+        DELETE FROM risk_alert.unfiled_verdict v WHERE (v.stream_id, v.event_key, v.state) = (of_stream, key, 'approved');
     END IF;
     RETURN had IS TRUE;
 END
@@ -538,7 +541,7 @@ BEGIN
     END IF;
 
     verdict := ROW(s.stream_id, key, r.event_time, r.wait, states ->> written, analyst, clock_timestamp(),
-                   CASE WHEN written = wanted THEN remark ELSE 'the row had this decision at the deadline' END, false);
+                   CASE WHEN written = wanted THEN remark ELSE 'the row had this decision at the deadline' END, false, now());
     r.change_id := risk_alert_internal._file_verdict(verdict);
     INSERT INTO risk_alert.unfiled_verdict SELECT verdict.* WHERE r.change_id IS NULL;
     UPDATE risk_alert.review t

@@ -19,7 +19,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._reviews_for_node(text, bytea) IS
     'internal: the reviews in force that may be those of a held payment which is repeated on another node';
 
--- Called by src/screen/refusal/held.c, which takes the first review that fits.
+-- Called by src/screen/refusal/review_table.c.
 CREATE FUNCTION risk_alert_internal._reviews_elsewhere(stream_name text, digest bytea)
     RETURNS TABLE (node text, state text, event_key text, terms bytea)
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
@@ -29,9 +29,9 @@ AS $$
       FROM risk_alert_internal._ask_for_retry(
                risk_alert_internal._other_nodes(true),
                format('SELECT * FROM risk_alert_internal._reviews_for_node(%L, %L)', stream_name, digest)) a
-     ORDER BY array_position('{denied,approved,waiting}', a.answer ->> 'state'), a.node
+     ORDER BY a.node
 $$;
-COMMENT ON FUNCTION risk_alert_internal._reviews_elsewhere(text, bytea) IS 'internal: _reviews_for_node() of the other nodes, denials first';
+COMMENT ON FUNCTION risk_alert_internal._reviews_elsewhere(text, bytea) IS 'internal: _reviews_for_node() of the other nodes';
 
 CREATE FUNCTION risk_alert_internal._approval_for_node(stream_name text, key text, terms bytea, rules text[], pairs text[]) RETURNS bool
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER

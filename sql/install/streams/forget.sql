@@ -66,6 +66,8 @@ BEGIN
                                  FROM jsonb_array_elements(a.reasons) WITH ORDINALITY r (reason, n)), '[]')
      WHERE a.alert_id = ANY (ids);
     GET DIAGNOSTICS alerts = ROW_COUNT;
+    DELETE FROM risk_alert.unfiled_verdict v USING risk_alert.alert_event e
+     WHERE e.alert_id = ANY (ids) AND (v.stream_id, v.event_key, v.event_time) = (e.stream_id, e.event_key, e.event_time);
     UPDATE risk_alert.review r SET terms = NULL FROM risk_alert.alert_event e
      WHERE e.alert_id = ANY (ids) AND (r.stream_id, r.event_id) = (e.stream_id, e.event_id) AND r.in_force_until IS NULL;
     UPDATE risk_alert.alert_change c SET note = NULL WHERE c.alert_id = ANY (ids) AND num_nonnulls(c.note) > 0;

@@ -186,6 +186,8 @@ best_fit(RaScreen *screen, RaTermsKind kind, const List *reviews)
 	{
 		RaReview   *review = lfirst(lc);
 
+		if (screen->replaced == NULL && review->state == RA_APPROVED && ra_is_tied_to_row(review))
+			continue;
 		if (ra_has_reviewed_details(screen, review->terms, own, &screen->changed_detail) &&
 			(best == NULL || review->state > best->state ||
 			 (review->state == best->state && review->decided_at > best->decided_at)))
@@ -195,20 +197,21 @@ best_fit(RaScreen *screen, RaTermsKind kind, const List *reviews)
 }
 
 bool
-ra_is_of_earlier_payment(const RaReview *review, TimestampTz time, bool is_payment, bool judged,
-						 const char *mark)
+ra_is_of_earlier_payment(const RaReview *review, bool is_payment, const char *mark)
 {
-	/*
-	 * A row with the same time is the same event.  It keeps its review if its transaction has only put
-	 * it back, and reopens the review if it needs one again.
-	 */
 	if (!review->of_attempt || ra_is_tied_to_row(review))
-		return time != review->event_time || (judged && (mark == NULL || !ra_names_decision(mark, RA_REVIEW)));
-	if (review->is_used)
-		return !review->is_ours && (judged || !is_payment);
+		return true;
 
-	/* a draft may be about to repeat the attempt, and a denied row may have done so */
-	return is_payment ? mark == NULL || !ra_names_decision(mark, RA_DENY) : review->state == RA_DENIED;
+	/* this transaction may have used the approval for this very row */
+	if (review->is_used)
+		return !review->is_ours;
+
+	/* a draft may be about to repeat the attempt, and must then meet its approval or wait */
+	if (!is_payment)
+		return review->state == RA_DENIED;
+
+	/* a screen that marks stores the repetition of a denied attempt, as denied */
+	return mark == NULL || !ra_names_decision(mark, RA_DENY);
 }
 
 bool

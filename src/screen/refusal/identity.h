@@ -33,10 +33,9 @@ extern RaReview *ra_review_of_payment(RaScreen *screen);
 
 /*
  * Does a review belong to an earlier payment than the row that has just been inserted with its key?
- * "mark" is the row's decision, or NULL; "judged" says that the screen has decided about it.
+ * "mark" is the row's decision, or NULL.
  */
-extern bool ra_is_of_earlier_payment(const RaReview *review, TimestampTz time, bool is_payment,
-									 bool judged, const char *mark);
+extern bool ra_is_of_earlier_payment(const RaReview *review, bool is_payment, const char *mark);
 
 /* Is the review about one stored row, rather than about any attempt with its terms? */
 extern bool ra_is_tied_to_row(const RaReview *review);

@@ -473,8 +473,9 @@ next_file(RaDatabase *db, const Note *note)
 	RaRefusalId id;
 	bool		yields;
 
+	/* without a worker, the file is a series of its own, which another session may begin too */
 	if (db == NULL)
-		return (RaRefusalId) {new_series(0), 1};
+		return (RaRefusalId) {new_series(0), MyProcPid};
 	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
 	share = &db->shares[ra_share_of(db, stream_id)];
 	list = find_list(db, (int) (share - db->shares));

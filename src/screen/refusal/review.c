@@ -28,6 +28,7 @@
 #include "base/extension.h"
 #include "base/kept_plan.h"
 #include "capture/bypass/replicated.h"
+#include "capture/bypass/restoring.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
@@ -37,6 +38,7 @@
 #include "screen/refusal/review.h"
 #include "screen/screen.h"
 #include "screen/store.h"
+#include "screen/stored/statements.h"
 
 /* The column of table review that begins its primary key */
 #define REVIEW_STREAM_ID 1
@@ -91,7 +93,7 @@ ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTabl
 				   decision == RA_APPROVE ? "approved" : "waiting");
 }
 
-void
+bool
 ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judged,
 				   const RaTransition *transition)
 {
@@ -106,11 +108,15 @@ ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judg
 		ra_replicated_is_settled() || (stream = ra_read_stream(stream_id, NULL)) == NULL ||
 		(key = ra_stored_key(stream, row)) == NULL ||
 		(review = ra_review_of_key(stream_id, key)) == NULL || (trigger = ra_screen_trigger(rel)) == NULL)
-		return;
-	if (ra_is_of_earlier_payment(review, event_time(stream, row),
-								 transition == NULL || transition->to >= RA_OPEN, judged,
-								 ra_stored_mark(rel, trigger, row)))
-		retire_review(stream_id, review);
+		return false;
+
+	/* a row that is restored, or that its transaction has deleted and puts back, is not judged */
+	if ((!judged && (ra_is_restore_session() || ra_statements_deleted_from(stream_id) != NIL)) ||
+		!ra_is_of_earlier_payment(review, transition == NULL || transition->to >= RA_OPEN,
+								  ra_stored_mark(rel, trigger, row)))
+		return false;
+	retire_review(stream_id, review);
+	return true;
 }
 
 /* Free the key of a review.  Unless it is tied to a row, its verdict still decides about its terms. */
