@@ -188,7 +188,6 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	bool		raises_number;
 	bool		moves_maximum;
 	bool		within_limits = false;
-	bool		reuses_key;
 	RaTransition found;
 	const RaTransition *transition = NULL;
 	RaRuling	ruling;
@@ -222,14 +221,12 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		else if (found.limit_alert == NULL && may_exceed_shared(&change, transition))
 			found.limit_alert = check_limits(&change, op, old, transition);
 	}
-	reuses_key = old == NULL && ra_review_take_key(stream_id, rel, row, decided != NULL, transition);
+	if (old == NULL)
+		ra_review_take_key(stream_id, rel, row, decided != NULL, transition);
 	if (decided != NULL)
 	{
 		ruling = judge_insert(&change, decided);
 		ra_review_stored(stream_id, rel, old, row, false, transition, &ruling);
-
-		/* the earlier payment may have had the same time too, and its alert may be resolved */
-		ruling.renews |= reuses_key && ruling.alert == RA_RULING_DEFERRED;
 		return ra_ruling_pack(&ruling, ruling_len);
 	}
 

@@ -59,6 +59,7 @@ SET SESSION AUTHORIZATION jd_ann;
 SELECT resolve(alert_of(4), 'false_positive');
 SELECT resolve_alerts(ARRAY[alert_of(4)], 'false_positive');
 SELECT resolve(alert_of(13), 'false_positive');
+DO $$ BEGIN PERFORM close_case(open_case(ARRAY[alert_of(13)], 'mine too'), 'false_positive'); END $$;
 \set VERBOSITY default
 SELECT settle_review('jd_pay', '11', 'approve'), settle_review('jd_pay', '12', 'approve', take_over => true),
        settle_review('jd_pay', '13', 'approve');
@@ -101,7 +102,7 @@ DELETE FROM jd_pay WHERE id = 24;
 DELETE FROM alert WHERE stream = 'jd_pay';
 DELETE FROM risk_alert.review r USING risk_alert.stream s
  WHERE (s.stream_id, s.name, r.state) = (r.stream_id, 'jd_pay', 'denied') AND r.decided_at < now() + interval '1 hour'
-   AND NOT EXISTS (SELECT FROM jd_pay p WHERE p.id::text = r.event_key);
+   AND NOT EXISTS (SELECT FROM risk_alert.find_events(s.name, event_key => r.event_key) e WHERE e.source = 'stored');
 SELECT string_agg(event_key || ' ' || state, ', ' ORDER BY event_key::int) FROM reviews WHERE stream = 'jd_pay';
 \set VERBOSITY sqlstate
 UPDATE jd_pay SET decision = 'approve', status = 'paid' WHERE id = 6;

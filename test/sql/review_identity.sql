@@ -21,7 +21,7 @@ CREATE FUNCTION status(key int) RETURNS text LANGUAGE sql
     RETURN (SELECT concat_ws(' ', s ->> 'decision', s #>> '{review,state}', s ->> 'outcome') FROM risk_alert.event_status('remits', key::text) s);
 
 -- The application chooses a part of the key, and a retry has the same part
-CREATE TABLE parted (id int, payer int, amount numeric, decision text, at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (id, at))
+CREATE TABLE parted (id int, payer int, amount numeric, decision text, at timestamptz, PRIMARY KEY (id, at))
     PARTITION BY RANGE (at);
 CREATE TABLE parted_rest PARTITION OF parted DEFAULT;
 \o /dev/null
@@ -30,7 +30,7 @@ SELECT risk_alert.create_rule('parted', 'large', 'amount > 500', decision => 're
 SELECT risk_alert.create_rule('parted', 'odd', 'amount = 13', decision => 'deny');
 SELECT risk_alert.set_lifecycle('parted', paid => 'true');
 \o
-CREATE FUNCTION part(id int, amount int) RETURNS text LANGUAGE sql RETURN try(format('INSERT INTO parted VALUES (%s, 7, %s)', id, amount));
+CREATE FUNCTION part(id int, amount int) RETURNS text LANGUAGE sql RETURN try(format('INSERT INTO parted VALUES (%s, 7, %s, NULL, now())', id, amount));
 SELECT part(1, 900), decide('parted', 'approve');
 SELECT part(2, 900);
 SELECT part(1, 900);
@@ -51,6 +51,16 @@ SELECT try('INSERT INTO serials VALUES (DEFAULT, 1, 13)'), risk_alert.drain();
 SELECT risk_alert.pass_once('serials', '1', note => 'known');
 SELECT try('INSERT INTO serials VALUES (DEFAULT, 1, 900)'), decide('serials', 'approve');
 SELECT try('INSERT INTO serials VALUES (DEFAULT, 2, 900)'), try('INSERT INTO serials VALUES (DEFAULT, 1, 900)'), decide('serials', 'deny');
+
+-- When the keys begin anew, a held payment gets its own review, and a claim on the earlier one does not approve it
+TRUNCATE serials RESTART IDENTITY;
+SELECT try('INSERT INTO serials VALUES (DEFAULT, 3, 700)'), risk_alert.drain(), risk_alert.claim_review('serials', '1') IS NOT NULL;
+TRUNCATE serials RESTART IDENTITY;
+SELECT try('INSERT INTO serials VALUES (DEFAULT, 4, 800)'), risk_alert.drain();
+SELECT event_amount, revision FROM risk_alert.reviews WHERE (stream, state) = ('serials', 'waiting');
+SELECT risk_alert.approve_event('serials', '1');
+SELECT risk_alert.claim_review('serials', '1') IS NOT NULL, decide('serials', 'approve');
+SELECT try('INSERT INTO serials VALUES (DEFAULT, 3, 700)'), try('INSERT INTO serials VALUES (DEFAULT, 4, 800)'), decide('serials', 'deny');
 
 CREATE TABLE remits (id int PRIMARY KEY, payer int, amount numeric, status text, decision text, at timestamptz);
 \o /dev/null
@@ -133,7 +143,7 @@ SELECT try($$UPDATE remits SET amount = 900, status = 'failed' WHERE id = 9$$), 
 -- The record of a second attempt comes late, and does not reopen the review that has let the payment pass
 SELECT remit(17, 900, 'sent'), decide('remits', 'approve');
 SELECT remit(17, 900, 'sent');
-SELECT risk_alert_internal._review_refused(r.stream_id, r.event_key, r.event_time, r.wait - 1, r.terms, r.waiting_since, '{large}', '{}')
+SELECT risk_alert_internal._review_refused(r.stream_id, r.event_key, r.event_time, r.wait - 1, r.terms, r.waiting_since, '{large}', '{}', false)
   FROM risk_alert.review r JOIN risk_alert.stream s USING (stream_id) WHERE (s.name, r.event_key) = ('remits', '17');
 SELECT status(17);
 

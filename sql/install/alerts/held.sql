@@ -1,10 +1,22 @@
 -- Reviews of payments that cannot wait in their rows.  See src/screen/refusal/held.c.
 
--- Opens the review of a payment that was held without being stored.  Called by the worker.  A review that still waits
--- is never replaced, so an analyst approves the terms that the alert shows.  An attempt with the same key and other
--- terms then only raises an alert.
+-- Returns the key columns that the retry of a payment has too, or NULL if there are none.  The others are the event time
+-- and what the table generates.  src/rules/load/lifecycle.c makes the same choice for the digest of an attempt.
+CREATE FUNCTION risk_alert_internal._chosen_key(of_stream int) RETURNS name[]
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT array_agg(a.attname) FROM risk_alert.stream s JOIN pg_attribute a ON a.attrelid = s.relation AND a.attname = ANY (s.key)
+     WHERE s.stream_id = of_stream AND a.attname <> s.event_time AND a.attidentity = '' AND (NOT a.atthasdef OR a.attgenerated <> '')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._chosen_key(int) IS 'internal: the key columns that the application chooses for a payment';
+
+-- Opens the review of a payment that was held without being stored.  Called by the worker.  If an attempt with the same
+-- key and other terms still waits, this one only raises an alert, so an analyst approves the terms that its alert shows.
+-- That does not apply if the key has come again for another payment: the table generates it, or its row is gone.
+-- "of_row" says that the statement was an UPDATE of a committed row.
 CREATE FUNCTION risk_alert_internal._review_refused(of_stream int, held_key text, at timestamptz, event bigint, digest bytea,
-                                                    refused_at timestamptz, rules text[], pairs text[]) RETURNS bool
+                                                    refused_at timestamptz, rules text[], pairs text[], of_row bool) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
     SET lock_timeout = '20ms'
@@ -21,8 +33,10 @@ BEGIN
         RETURN false;
     END IF;
     PERFORM risk_alert_internal._retire_review(of_stream, held_key, false) FROM risk_alert.review r
-      WHERE (r.stream_id, r.event_id, r.generation, r.state) = (of_stream, risk_alert_internal._event_id(held_key), 0, 'denied')
-        AND (r.wait < 0 OR r.waiting_since < refused_at);
+      WHERE (r.stream_id, r.event_id, r.generation) = (of_stream, risk_alert_internal._event_id(held_key), 0)
+        AND CASE WHEN r.state = 'denied' THEN r.wait < 0 OR r.waiting_since < refused_at
+                 ELSE NOT of_row AND r.waiting_since < refused_at
+                      AND (r.wait = 0 OR risk_alert_internal._chosen_key(of_stream) IS NULL) END;
     INSERT INTO risk_alert.review AS t (stream_id, event_id, event_key, event_time, state, waiting_since, deadline, on_timeout, due_at,
                                         wait, terms, in_force_until)
         SELECT s.stream_id, risk_alert_internal._event_id(held_key), held_key, at, 'waiting', now(), d.deadline, COALESCE(o.on_review_timeout, 'deny'),
@@ -35,10 +49,11 @@ BEGIN
                (at, 'waiting', now(), excluded.deadline, excluded.on_timeout, excluded.due_at, event, digest, 'infinity'),
                (revision, decided_by, decided_at, change_id, unfinished, obstacle, error) = (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL)
          WHERE t.state <> 'waiting' AND (t.wait < 0 OR t.waiting_since < refused_at);     -- keep a later review of the stored row
+    PERFORM risk_alert_internal._continue_review(of_stream, held_key);
     RETURN true;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz, text[], text[]) IS
+COMMENT ON FUNCTION risk_alert_internal._review_refused(int, text, timestamptz, bigint, bytea, timestamptz, text[], text[], bool) IS
     'internal: opens the review of a payment that was held before it could be stored; false if these terms have one';
 
 -- An approval covers only the hits that the analyst has seen.  "rules" have found a payment on a list, and "pairs" are the

@@ -256,6 +256,21 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._retire_review(int, text, bool) IS 'internal: makes a review that of an earlier payment with its key';
 
+-- Gives a new review the next revision of its key, so that whoever has seen the earlier payment cannot approve this one.
+CREATE FUNCTION risk_alert_internal._continue_review(of_stream int, key text) RETURNS bool
+    LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    UPDATE risk_alert.review r SET (revision, claimed_by, claimed_revision) = (e.revision + 1, e.claimed_by, e.claimed_revision)
+      FROM (SELECT * FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, risk_alert_internal._event_id(key))
+             ORDER BY t.generation DESC LIMIT 1) e
+     WHERE (r.stream_id, r.event_id, r.generation, r.revision) = (of_stream, e.event_id, 0, 0) AND e.generation > 0;
+    RETURN FOUND;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._continue_review(int, text) IS 'internal: continues the revisions of a key that has come again';
+
 CREATE FUNCTION risk_alert_internal._move_review(of_stream int, former_key text, key text) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

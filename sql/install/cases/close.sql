@@ -111,6 +111,8 @@ BEGIN
         RAISE object_in_use USING MESSAGE = format('case %s is assigned to "%s"', case_id, c ->> 'assignee'),
             DETAIL = 'That analyst may be working on it.', HINT = 'To close it anyway, pass take_over => true.';
     END IF;
+    PERFORM risk_alert_internal._refuse_others_cases(ARRAY(SELECT jsonb_array_elements(c -> 'alerts') ->> 'alert_id')::bigint[])
+      WHERE take_over IS NOT TRUE;
     IF outcome IN ('true_positive', 'reported') THEN
         ending := risk_alert_internal._snoozes_to_end(
                       ARRAY(SELECT jsonb_array_elements(c -> 'alerts') ->> 'alert_id')::bigint[], true);

@@ -37,8 +37,7 @@ BEGIN
        AND risk_alert_internal._column_base_type(s.relation, a.attname) <> ALL ('{timestamptz,timestamp,date}'::regtype[]::oid[]);
     IF NOT EXISTS (SELECT FROM risk_alert_internal._party_columns(NULL) c
                     WHERE c.stream = s.name AND (c.reference IS NOT NULL OR terms -> c.attname::text <> 'null')) THEN
-        SELECT terms || jsonb_object_agg(a.attname, event -> a.attname::text) INTO terms FROM pg_attribute a
-         WHERE a.attrelid = s.relation AND a.attname = ANY (s.key) AND a.attidentity = '' AND (NOT a.atthasdef OR a.attgenerated <> '');
+        terms := terms || (SELECT jsonb_object_agg(k, event -> k::text) FROM unnest(risk_alert_internal._chosen_key(s.stream_id)) k);
         IF terms IS NULL THEN
             RAISE object_not_in_prerequisite_state USING MESSAGE = 'the retry of this payment could not be recognized',
                 DETAIL = 'The table generates its key, and no column is known to say whose payment it is.',

@@ -23,7 +23,6 @@
 
 const char *const ra_life_conditions[RA_LIFE_CONDITIONS] = {"draft", "paid", "void", "forced"};
 
-static bool is_generated(Form_pg_attribute att);
 static void link_rules(RaRuleSet *rs, const Bitmapset *state);
 static List *detail_columns(const RaLoader *loader);
 static bool has_empty_default(Relation rel, Form_pg_attribute att);
@@ -119,14 +118,13 @@ ra_load_lifecycle(RaLoader *loader)
 		life->joins_terms |= lfirst_int(lc) >= RA_FIRST_COMPUTED;
 
 	for (int k = 0; k < rs->fs.key.n; k++)
-		life->generated_keys |= (uint64) is_generated(TupleDescAttr(desc, rs->fs.key.attnos[k] - 1)) << k;
-}
+	{
+		Form_pg_attribute att = TupleDescAttr(desc, rs->fs.key.attnos[k] - 1);
 
-/* Does the table fill a column in, so that a retry has another value?  _pass_terms() asks the same. */
-static bool
-is_generated(Form_pg_attribute att)
-{
-	return (att->atthasdef && !att->attgenerated) || att->attidentity;
+		/* _chosen_key() in held.sql makes the same choice */
+		if ((att->atthasdef && !att->attgenerated) || att->attidentity || att->attnum == rs->fs.time_attno)
+			life->generated_keys |= UINT64CONST(1) << k;
+	}
 }
 
 /* Find out what the active rules mean for later changes of a row, and for its payout.  "state" has the conditions' columns. */

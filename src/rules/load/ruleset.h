@@ -191,7 +191,7 @@ typedef struct RaLifecycle
 								 * them as details, so that its digest outlasts these rules */
 	bool		joins_amount;	/* the amount is in a referenced table */
 	bool		joins_terms;	/* so is that, or a party */
-	uint64		generated_keys; /* a bit for each key column with a default, which a retry need not keep */
+	uint64		generated_keys; /* a bit for each key column that a retry need not keep */
 	Bitmapset  *term_columns;	/* that the amounts and parties read */
 	Bitmapset  *columns;		/* these, and those that the conditions read */
 	Bitmapset  *rule_columns;	/* other rules than limits judge an unpaid row again if one of these changes */

@@ -167,16 +167,18 @@ bool
 ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz refused_at)
 {
 	static SPIPlanPtr plan = NULL;
+	RaReview	attempt = {.terms = PointerGetDatum(cstring_to_text_with_len(terms, len))};
 
 	/* an unchanged retry is the same event, whose earlier alert may be resolved */
 	ra_alert_renew(draft);
-	return ra_review_call(&plan, "SELECT risk_alert_internal._review_refused($1, $2, $3, $4, $5, $6, $7, $8)", 8,
+	return ra_review_call(&plan, "SELECT risk_alert_internal._review_refused($1, $2, $3, $4, $5, $6, $7, $8, $9)", 9,
 						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, BYTEAOID, TIMESTAMPTZOID, TEXTARRAYOID,
-								   TEXTARRAYOID},
+								   TEXTARRAYOID, BOOLOID},
 						  (Datum[]) {Int32GetDatum(draft->stream_id), draft->key,
 									 TimestampTzGetDatum(draft->time), Int64GetDatum(draft->wait),
-									 PointerGetDatum(cstring_to_text_with_len(terms, len)),
+									 attempt.terms,
 									 TimestampTzGetDatum(refused_at), draft->rules,
 									 draft->hits.pairs != (Datum) 0 ? draft->hits.pairs :
-									 PointerGetDatum(construct_empty_array(TEXTOID))});
+									 PointerGetDatum(construct_empty_array(TEXTOID)),
+									 BoolGetDatum(ra_is_tied_to_row(&attempt))});
 }

@@ -7,10 +7,12 @@
  * under another generation.  Alerts and labels tell such payments apart by their event times.
  *
  * A payment that was held has no row, and is known by a digest of its terms and details.  That
- * includes the key columns that the application chooses, since a retry has the same, but not those
- * that the table generates.  If the held statement is an UPDATE of a committed row, as when a draft
- * is paid, the review is tied to that row: it holds or denies the row whatever the new terms are,
- * and no other row can use its approval.
+ * includes the key columns that the application chooses, since a retry has the same, but neither
+ * the event time nor what the table generates.
+ *
+ * If the held statement is an UPDATE of a committed row, as when a draft is paid, the review is tied
+ * to that row: it holds or denies the row whatever the new terms are, and no other row can use its
+ * approval.
  *
  * In a stream over several nodes, a payment that the rules send to review and that has none here
  * may have one on another node; see sql/install/scale/retries.sql.

@@ -93,7 +93,7 @@ ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTabl
 				   decision == RA_APPROVE ? "approved" : "waiting");
 }
 
-bool
+void
 ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judged,
 				   const RaTransition *transition)
 {
@@ -108,15 +108,14 @@ ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judg
 		ra_replicated_is_settled() || (stream = ra_read_stream(stream_id, NULL)) == NULL ||
 		(key = ra_stored_key(stream, row)) == NULL ||
 		(review = ra_review_of_key(stream_id, key)) == NULL || (trigger = ra_screen_trigger(rel)) == NULL)
-		return false;
+		return;
 
 	/* a row that is restored, or that its transaction has deleted and puts back, is not judged */
-	if ((!judged && (ra_is_restore_session() || ra_statements_deleted_from(stream_id) != NIL)) ||
-		!ra_is_of_earlier_payment(review, transition == NULL || transition->to >= RA_OPEN,
-								  ra_stored_mark(rel, trigger, row)))
-		return false;
-	retire_review(stream_id, review);
-	return true;
+	if (!judged && (ra_is_restore_session() || ra_statements_deleted_from(stream_id) != NIL))
+		return;
+	if (ra_is_of_earlier_payment(review, transition == NULL || transition->to >= RA_OPEN,
+								 ra_stored_mark(rel, trigger, row)))
+		retire_review(stream_id, review);
 }
 
 /* Free the key of a review.  Unless it is tied to a row, its verdict still decides about its terms. */
@@ -535,6 +534,7 @@ begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, Time
 			 bool is_update, bool unscored_change)
 {
 	static SPIPlanPtr plan = NULL;
+	static SPIPlanPtr continuing = NULL;
 	const char *on_timeout = options->on_review_timeout ? options->on_review_timeout : "deny";
 	Oid			types[] = {INT4OID, TEXTOID, TIMESTAMPTZOID, INTERVALOID, TEXTOID, BOOLOID,
 		BOOLOID};
@@ -543,12 +543,16 @@ begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, Time
 							CStringGetTextDatum(on_timeout),
 							BoolGetDatum(is_update), BoolGetDatum(unscored_change)};
 	RaReview   *earlier = ra_review_of_key(stream_id, key);
+	bool		replaces;
 
 	if (earlier != NULL && earlier->state == RA_DENIED && earlier->of_attempt)
 		retire_review(stream_id, earlier);
-	return ra_review_call(&plan,
-						"SELECT risk_alert_internal._begin_review($1, $2, $3, $4, $5, $6, $7)",
-						lengthof(types), types, values);
+	replaces = ra_review_call(&plan,
+							  "SELECT risk_alert_internal._begin_review($1, $2, $3, $4, $5, $6, $7)",
+							  lengthof(types), types, values);
+	return replaces || (ra_key_has_retired(stream_id, key) &&
+						ra_review_call(&continuing, "SELECT risk_alert_internal._continue_review($1, $2)",
+									   2, types, values));
 }
 
 bool

@@ -41,10 +41,10 @@ extern bool ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values
 extern bool ra_review_call(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
 
 /*
- * If the key of a row that has just been inserted has the review of an earlier payment, retire that
- * and return true.  "judged" says that the screen has decided about the row.
+ * If the key of a row that has just been inserted has the review of an earlier payment, retire that.
+ * "judged" says that the screen has decided about the row.
  */
-extern bool ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judged,
+extern void ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judged,
 							   const RaTransition *transition);
 
 #endif							/* RA_SCREEN_REVIEW_H */

@@ -29,6 +29,8 @@
 #include "features/eval/identity.h"
 #include "screen/refusal/review_table.h"
 
+static RaReview *find_by_key(int32 stream_id, const char *key, StrategyNumber strategy,
+							 RegProcedure comparison);
 static RaReview *read_review(HeapTuple tuple, TupleDesc desc);
 static RaReview *read_verdict(HeapTuple tuple, TupleDesc desc);
 static Datum value_of(HeapTuple tuple, TupleDesc desc, const char *name);
@@ -36,6 +38,19 @@ static Datum digest_in(Datum terms, int padding);
 
 RaReview *
 ra_review_of_key(int32 stream_id, const char *key)
+{
+	return find_by_key(stream_id, key, BTEqualStrategyNumber, F_INT4EQ);
+}
+
+bool
+ra_key_has_retired(int32 stream_id, const char *key)
+{
+	return find_by_key(stream_id, key, BTGreaterStrategyNumber, F_INT4GT) != NULL;
+}
+
+/* Return a review under this key whose generation compares with 0 as given, or NULL */
+static RaReview *
+find_by_key(int32 stream_id, const char *key, StrategyNumber strategy, RegProcedure comparison)
 {
 	Relation	rel = table_open(ra_extension_relid("review"), AccessShareLock);
 	TupleDesc	desc = RelationGetDescr(rel);
@@ -51,8 +66,7 @@ ra_review_of_key(int32 stream_id, const char *key)
 	ScanKeyInit(&keys[1], id, BTEqualStrategyNumber, F_TEXTEQ,
 				DirectFunctionCall1(ra_event_id_fn, CStringGetTextDatum(key)));
 	keys[1].sk_collation = TupleDescAttr(desc, id - 1)->attcollation;
-	ScanKeyInit(&keys[2], (AttrNumber) generation, BTEqualStrategyNumber, F_INT4EQ,
-				Int32GetDatum(0));
+	ScanKeyInit(&keys[2], (AttrNumber) generation, strategy, comparison, Int32GetDatum(0));
 
 	/* the column is missing until the extension has been updated */
 	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf,

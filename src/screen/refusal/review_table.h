@@ -36,6 +36,9 @@ typedef struct RaReview
 /* Return the latest review under this key, or NULL */
 extern RaReview *ra_review_of_key(int32 stream_id, const char *key);
 
+/* Has the key the review of an earlier payment? */
+extern bool ra_key_has_retired(int32 stream_id, const char *key);
+
 /* Return the RaReviews in force whose terms begin like these, on this node or on the others */
 extern List *ra_reviews_of_terms(int32 stream_id, Datum terms);
 extern List *ra_reviews_elsewhere(const char *stream, Datum terms);
