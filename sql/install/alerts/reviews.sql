@@ -469,9 +469,12 @@ COMMENT ON FUNCTION risk_alert_internal._objection(risk_alert.stream, risk_alert
 
 CREATE FUNCTION risk_alert_internal._rules_deny(r risk_alert.review) RETURNS bool
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
-    RETURN EXISTS (SELECT FROM risk_alert.alert_event e
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT EXISTS (SELECT FROM risk_alert.alert_event e
                     WHERE e.stream_id = r.stream_id AND e.event_id = r.event_id AND e.event_time = r.event_time
-                      AND e.wait >= 0 AND e.decision = 'deny');
+                      AND e.wait >= 0 AND e.decision = 'deny')
+$$;
 COMMENT ON FUNCTION risk_alert_internal._rules_deny(risk_alert.review) IS
     'internal: whether the worker has scored a waiting payment again and denied it, as after an UPDATE';
 

@@ -61,16 +61,19 @@ find_by_key(int32 stream_id, const char *key, StrategyNumber strategy, RegProced
 	HeapTuple	tuple;
 	RaReview   *review;
 
+	/* the column is missing until the extension has been updated */
+	if (generation <= 0)
+	{
+		table_close(rel, AccessShareLock);
+		return NULL;
+	}
 	ScanKeyInit(&keys[0], (AttrNumber) SPI_fnumber(desc, "stream_id"), BTEqualStrategyNumber,
 				F_INT4EQ, Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], id, BTEqualStrategyNumber, F_TEXTEQ,
 				DirectFunctionCall1(ra_event_id_fn, CStringGetTextDatum(key)));
 	keys[1].sk_collation = TupleDescAttr(desc, id - 1)->attcollation;
 	ScanKeyInit(&keys[2], (AttrNumber) generation, strategy, comparison, Int32GetDatum(0));
-
-	/* the column is missing until the extension has been updated */
-	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf,
-							  generation > 0 ? 3 : 2, keys);
+	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, SnapshotSelf, 3, keys);
 	tuple = systable_getnext(scan);
 	review = tuple != NULL ? read_review(tuple, desc) : NULL;
 	systable_endscan(scan);
