@@ -36,7 +36,7 @@ CREATE VIEW risk_alert_internal._judgements AS
                 ELSE r.state = 'denied' END AS is_fraud
       FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
       LEFT JOIN LATERAL (SELECT t.state FROM risk_alert.review t
-                          WHERE (t.stream_id, t.event_id, t.event_time) = (e.stream_id, e.event_id, e.event_time)
+                          WHERE t.stream_id = e.stream_id AND t.event_id = e.event_id AND t.event_time = e.event_time
                             AND (e.wait >= 0 OR e.wait = t.wait) AND t.decided_by IS NOT NULL
                           ORDER BY t.generation LIMIT 1) r ON true;
 COMMENT ON VIEW risk_alert_internal._judgements IS 'internal: whether analysts take each event of an alert for a fraud';

@@ -28,7 +28,7 @@ my %helpers = (
 	# Functions of the alert queue call these on other nodes, as the same user.
 	risk_alert_analyst => [ qw(_claim_alert _clear_hits _withdraw_copy _changed_rule_set
 		  _open_case _add_to_case _remove_from_case _alter_case _add_case_note _close_case _close_case_alerts
-		  _reopen_case _decide_review _change_subjects _hold_review _settle_review), @backtest ],
+		  _reopen_case _decide_review _change_subjects _hold_review _release_review _settle_review), @backtest ],
 	risk_alert_reader => [ '_items_of', @backtest ],
 	# event_status() calls them on other nodes
 	risk_alert_scorer => [qw(_event_outcome _held_status)],
