@@ -21,7 +21,6 @@
 #include "utils/rls.h"
 #include "utils/timestamp.h"
 
-#include "backtest/order/arrival.h"
 #include "base/api_key.h"
 #include "base/compat.h"
 #include "features/load/table_rows.h"

@@ -17,9 +17,6 @@
 #include "capture/history/commit_order.h"
 #include "capture/history/row_origin.h"
 
-/* How far an event time without a time zone can be from UTC */
-#define RA_MAX_ZONE_OFFSET (14 * USECS_PER_HOUR)
-
 /* What a row's transaction tells about the row's arrival */
 typedef enum RaArrivalKind
 {

@@ -41,6 +41,9 @@ extern void ra_features_arrange(RaFeatureSet *fs);
  */
 extern bool ra_time_value(const RaFeatureSet *fs, Datum value, int64 *time);
 
+/* How far an event time without a time zone can be from UTC */
+#define RA_MAX_ZONE_OFFSET (14 * USECS_PER_HOUR)
+
 /* Get the event time of a row.  Returns false if it has none. */
 extern bool ra_row_time(const RaFeatureSet *fs, const RaRow *row, int64 *time);
 
