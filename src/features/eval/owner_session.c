@@ -39,6 +39,7 @@ static bool deferring = false;
 static bool try_restricted(Relation rel, void (*step) (void *arg), void *arg);
 static void notice_refusal(void *refused);
 static void run_step(Relation rel, void (*step) (void *arg), void *arg, bool defer);
+static bool has_own_code(Relation rel);
 static char *path_for_triggers(Relation rel);
 static void set_search_path(const char *path);
 static void set_restricted(bool restricted);
@@ -138,14 +139,19 @@ run_step(Relation rel, void (*step) (void *arg), void *arg, bool defer)
 {
 	bool		was_restricting = restricting;
 	bool		was_deferring = deferring;
+	bool		replans = !IsBackgroundWorker || has_own_code(rel);
 	RaIdentity	caller;
 
 	ra_become(rel->rd_rel->relowner, &caller);
 	ra_settings_of_login(GetUserId());
 	set_search_path(path_for_triggers(rel));
 
-	/* a plan keeps the effects of settings, such as the time zone of a literal */
-	ResetPlanCache();
+	/*
+	 * A plan keeps the effects of settings, such as the time zone of a literal.  Planning again takes
+	 * half the time of a deadline, so our own processes do it only for the table's code.
+	 */
+	if (replans)
+		ResetPlanCache();
 	PG_TRY();
 	{
 		restricting = !defer;
@@ -162,10 +168,27 @@ run_step(Relation rel, void (*step) (void *arg), void *arg, bool defer)
 	{
 		restricting = was_restricting;
 		deferring = was_deferring;
-		ResetPlanCache();
+		if (replans)
+			ResetPlanCache();
 	}
 	PG_END_TRY();
 	ra_unbecome(&caller);
+}
+
+/* May a statement on the table run the application's triggers, rules or policies? */
+static bool
+has_own_code(Relation rel)
+{
+	Oid			ours = get_namespace_oid("risk_alert", false);
+
+	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+	{
+		const Trigger *trigger = &rel->trigdesc->triggers[i];
+
+		if (!trigger->tgisinternal && get_func_namespace(trigger->tgfoid) != ours)
+			return true;
+	}
+	return rel->rd_rel->relhassubclass || rel->rd_rel->relhasrules || rel->rd_rel->relrowsecurity;
 }
 
 /*
