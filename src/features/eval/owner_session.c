@@ -20,6 +20,7 @@
 #include "catalog/namespace.h"
 #include "commands/trigger.h"
 #include "miscadmin.h"
+#include "postmaster/bgworker.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
@@ -139,7 +140,7 @@ run_step(Relation rel, void (*step) (void *arg), void *arg, bool defer)
 {
 	bool		was_restricting = restricting;
 	bool		was_deferring = deferring;
-	bool		replans = !IsBackgroundWorker || has_own_code(rel);
+	bool		replans = MyBgworkerEntry == NULL || has_own_code(rel);
 	RaIdentity	caller;
 
 	ra_become(rel->rd_rel->relowner, &caller);
