@@ -160,9 +160,11 @@ ROLLBACK;
 -- claim: recheck() tells a model from a feature
 INSERT INTO mv (id, x) VALUES (2000, 0);
 SELECT risk_alert.drain();
+BEGIN;      -- the worker would score a committed change, and revise the alert
 UPDATE mv SET x = 40 WHERE id = 2000;
 SELECT r.* FROM risk_alert.alerts, risk_alert.recheck(alert_id) r WHERE stream = 'mv' AND event_key = '2000';
 
+ROLLBACK;
 DROP VIEW mv_now;
 DROP TABLE mv;
 SELECT count(*) FROM risk_alert.model_performance;
