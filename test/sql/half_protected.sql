@@ -194,6 +194,22 @@ INSERT INTO hp_ledger VALUES (6, 6, -5, 'JPY');
 SELECT hp_try($$SELECT create_limit('hp_ledger', 'c', 'account', '-amount', maximum => 1000, since => 'day in UTC')$$, follow => true);
 SELECT name, entity, amount, since, status FROM limits WHERE stream = 'hp_ledger' ORDER BY 1;
 
+-- claim: so is a limit on e-mail addresses as they are spelled, or on a column that is often empty
+CREATE TABLE hp_shop (id serial PRIMARY KEY, email varchar(80), token text, account int, amount numeric, at timestamptz DEFAULT now());
+CREATE INDEX ON hp_shop (token, at);
+CREATE INDEX ON hp_shop (email, at);
+CREATE INDEX ON hp_shop (lower(email), at);
+CREATE INDEX ON hp_shop (account, at);
+INSERT INTO hp_shop (email, token, account, amount)
+VALUES ('Eve@example.org', 'tokA', 1, 600), ('', 'tokB', NULL, 600), ('', 'tokC', NULL, 600);
+SELECT FROM watch('hp_shop', 'at');
+SELECT hp_try($$SELECT create_limit('hp_shop', 'by_token', 'token', 'amount', '1 day', 5000)$$);
+SELECT hp_try($$SELECT create_limit('hp_shop', 'by_email', 'email', 'amount', '1 day', 1000)$$, follow => true);
+SELECT hp_try($$SELECT create_limit('hp_shop', 'by_account', 'account', 'amount', '1 day', 1000)$$, follow => true);
+SELECT e, hp_try(format('INSERT INTO hp_shop (email, token, amount) VALUES (%L, ''tokD'', 600)', e)) FROM unnest('{eve@example.org,""}'::text[]) e;
+SELECT FROM unwatch('hp_shop');
+DROP TABLE hp_shop;
+
 -- claim: a role that does not own the table may write a payment late, but only into the present window of each limit
 CREATE TABLE hp_dated (id serial PRIMARY KEY, card int, amount numeric, forced bool DEFAULT false, at timestamptz);
 CREATE INDEX ON hp_dated (card, at);

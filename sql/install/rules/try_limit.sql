@@ -16,7 +16,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._references_call_users(int) IS 'internal: do the references of a stream call functions of users?';
 
 -- Builds the query that tries a limit on the latest rows.  It also collects the values of a currency column that
--- the limit ignores.
+-- the limit ignores, and those of the entity.
 CREATE FUNCTION risk_alert_internal._trial_query(stream_name text, limit_name text) RETURNS text
     LANGUAGE plpgsql STABLE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -26,6 +26,7 @@ DECLARE
     l risk_alert.limits;
     currency text;
     read text;
+    texts text;
 BEGIN
     SELECT * INTO l FROM risk_alert.limits t WHERE (t.stream, t.name) = (stream_name, limit_name);
     read := concat_ws(' ', l.entity, l.amount, l.filter, l.maximum);
@@ -39,6 +40,13 @@ BEGIN
        AND l.amount !~ '[a-z_"][.][a-z_"]'      -- a reference may convert it
      ORDER BY t.name NULLS FIRST, length(a.attname) LIMIT 1;
 
+    -- the plain columns of the entity, each with its text; that is in lower case if the column ignores case
+    SELECT string_agg(format(CASE WHEN a.atttypid IN ('text'::regtype, 'varchar'::regtype) AND c.collisdeterministic
+                                  THEN '%L, event.%I' ELSE '%L, lower(event.%I::text COLLATE "C")' END,
+                             quote_ident(a.attname), a.attname), ', ') INTO texts
+      FROM pg_attribute a LEFT JOIN pg_collation c ON c.oid = a.attcollation
+     WHERE a.attrelid = s.relation AND quote_ident(a.attname) = ANY (string_to_array(l.entity, ', '));
+
     IF risk_alert_internal._references_call_users(s.stream_id) THEN
         RETURN NULL;
     END IF;
@@ -46,12 +54,14 @@ BEGIN
         'SELECT jsonb_build_object(''rows'', count(*), ''since'', min(event.%1$I)::timestamptz, '
         '  ''filtered'', count(*) FILTER (WHERE l.passes IS NOT TRUE), ''negative'', count(*) FILTER (WHERE l.passes AND l.amount < 0), '
         '  ''counted'', count(*) FILTER (WHERE l.counts), ''column'', %4$L, '
+        '  ''texts'', jsonb_agg(jsonb_build_object(%5$s)) FILTER (WHERE l.counts), '
         '  ''currencies'', array_agg(DISTINCT l.currency) FILTER (WHERE l.counts AND l.currency IS NOT NULL)) '
         'FROM (SELECT * FROM %2$s WHERE %1$I < ''infinity'' ORDER BY %1$I DESC LIMIT 1000) AS event, LATERAL %3$s AS l',
         s.event_time, risk_alert_internal._qualified(s.relation),
         risk_alert_internal._with_references(
             s, 'event', format('%s AS passes, %s AS amount, %s AS counts, (%s)::text AS currency', COALESCE(l.filter, 'true'),
-                               COALESCE(l.amount, '1'), COALESCE(f.filter, 'true'), COALESCE(currency, 'NULL')), NULL), currency)
+                               COALESCE(l.amount, '1'), COALESCE(f.filter, 'true'), COALESCE(currency, 'NULL')), NULL), currency,
+        texts)
       FROM risk_alert.feature f WHERE (f.stream_id, f.name::text) = (s.stream_id, limit_name);
 END
 $$;
@@ -93,6 +103,7 @@ DECLARE
     l risk_alert.limits;
     t record;
     refused jsonb;
+    part record;
 BEGIN
     SELECT * INTO l FROM risk_alert.limits v WHERE (v.stream, v.name) = (_try_limit.stream, limit_name);
     PERFORM risk_alert_internal._refuse_limit(
@@ -128,6 +139,23 @@ BEGIN
             NULL, jsonb_build_object('entity', concat_ws(', ', NULLIF(l.entity, ''), t."column")),
             'or convert the amount; if it is converted already, have alter_limit() take that column out again');
     END IF;
+    FOR part IN
+        SELECT e.key AS name, bool_or(e.value LIKE '%_@_%' AND e.value <> lower(e.value COLLATE "C")) AS has_capitals,
+               bool_or(e.value <> '') AND count(*) FILTER (WHERE (e.value <> '') IS NOT TRUE) > 1 AS has_blanks
+          FROM jsonb_array_elements(NULLIF(found_rows -> 'texts', 'null')) r, jsonb_each_text(r) e GROUP BY 1
+    LOOP
+        part.has_blanks := part.has_blanks AND l.entity = part.name;
+        CONTINUE WHEN (part.has_capitals OR part.has_blanks) IS NOT TRUE;
+        PERFORM risk_alert_internal._refuse_limit(
+            l, format('limit "%s" would not tell customers apart by column %s', limit_name, part.name),
+            concat_ws(' ', CASE WHEN part.has_capitals THEN 'Each way to capitalize an e-mail address would get its own limit.' END,
+                      CASE WHEN part.has_blanks THEN 'Rows with NULL would be refused, and empty texts would share one limit.' END),
+            NULL, jsonb_strip_nulls(jsonb_build_object(
+                'entity', CASE WHEN part.has_capitals THEN array_to_string(
+                              array_replace(string_to_array(l.entity, ', '), part.name, format('lower(%s)', part.name)), ', ') END,
+                'filter', CASE WHEN part.has_blanks THEN concat('(' || l.filter || ') AND ', format('%s::text > ''''', part.name)) END)),
+            CASE WHEN part.has_blanks THEN 'the empty rows then need a limit by another column' END);
+    END LOOP;
     passing := t.rows - t.filtered;
     filtered := t.filtered;
     refused := risk_alert_internal._query_within(format(
