@@ -81,11 +81,22 @@ await run({
     await panel(ann, 'Payment 2').getByText('800').waitFor();
     await ann.getByRole('button', { name: 'Deny', disabled: false }).waitFor();
     await ann.keyboard.press('d');
-    await ann.getByRole('group', { name: 'Payment 3 of 700.00' }).waitFor();
+    await ann.getByRole('group', { name: 'Payment 1 of 900.00' }).waitFor();
     assert.deepEqual([verdictOf(1), verdictOf(2)], ['review||', 'deny|ann|a mule']);
     await eventually(() => waiting().getByRole('listitem').count(), 3);
-    await waiting().getByText('Payment 1').click();
     await panel(ann, 'History').getByText('denied payment 2').waitFor();
+  },
+
+  'a payment that was only looked at is free again, and is not skipped': async () => {
+    const claims = () =>
+      sql("SELECT string_agg(event_key, ' ') FROM risk_alert.reviews WHERE claimed_by = 'ann' AND state = 'waiting'");
+
+    await eventually(claims, '1');
+    await waiting().getByText('Payment 3').click();
+    await eventually(claims, '3');
+    assert.equal(sql('SELECT count(skipped_by) FROM risk_alert.review'), '0');
+    await waiting().getByText('Payment 1').click();
+    await eventually(claims, '1');
   },
 
   'the picture shows the ring, and neither dead ends nor the customers of a hub': async () => {
