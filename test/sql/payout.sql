@@ -264,6 +264,10 @@ SELECT risk_alert.drain();
 SELECT rules FROM risk_alert.alert_events e JOIN risk_alert.alerts a USING (alert_id, rules) WHERE (a.stream, e.event_key) = ('payouts', '26');
 SELECT accept(55, 800), change(55, $$iban = ''$$), approve(55), pay(55), change(55, $$iban = 'XX55'$$), change(55, $$iban = 'XX94'$$);
 
+-- Moving a paid row to another customer frees room, and raises an alert
+SELECT accept(56, 400), pay(56), change(56, 'customer = 57'), risk_alert.drain();
+SELECT reason FROM risk_alert.alerts WHERE (stream, event_key) = ('payouts', '56');
+
 -- A later trigger that changes the payee of a payout is no way round the check
 CREATE FUNCTION redirect() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.payee := 15; RETURN NEW; END $$;
 SELECT accept(27, 10);

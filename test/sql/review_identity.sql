@@ -52,7 +52,7 @@ SELECT risk_alert.pass_once('serials', '1', note => 'known');
 SELECT try('INSERT INTO serials VALUES (DEFAULT, 1, 900)'), decide('serials', 'approve');
 SELECT try('INSERT INTO serials VALUES (DEFAULT, 2, 900)'), try('INSERT INTO serials VALUES (DEFAULT, 1, 900)'), decide('serials', 'deny');
 
--- When the keys begin anew, a held payment gets its own review, and a claim on the earlier one does not approve it
+-- After the keys are restarted, a held payment gets its own review, and a claim on the earlier one does not approve it
 TRUNCATE serials RESTART IDENTITY;
 SELECT try('INSERT INTO serials VALUES (DEFAULT, 3, 700)'), risk_alert.drain(), risk_alert.claim_review('serials', '1') IS NOT NULL;
 TRUNCATE serials RESTART IDENTITY;
@@ -61,6 +61,15 @@ SELECT event_amount, revision FROM risk_alert.reviews WHERE (stream, state) = ('
 SELECT risk_alert.approve_event('serials', '1');
 SELECT risk_alert.claim_review('serials', '1') IS NOT NULL, decide('serials', 'approve');
 SELECT try('INSERT INTO serials VALUES (DEFAULT, 3, 700)'), try('INSERT INTO serials VALUES (DEFAULT, 4, 800)'), decide('serials', 'deny');
+
+-- A repetition that comes before the review has opened is told its own key, which has the review's status
+BEGIN;
+LOCK risk_alert.refused_event IN SHARE MODE;
+SELECT try('INSERT INTO serials VALUES (DEFAULT, 5, 700)'), try('INSERT INTO serials VALUES (DEFAULT, 5, 700)');
+COMMIT;
+SELECT decide('serials', 'approve');
+SELECT risk_alert.event_status('serials', event_key) ->> 'decision' FROM risk_alert.refused_events
+ WHERE stream = 'serials' AND event ->> 'amount' = '700' ORDER BY refused_id DESC LIMIT 2;
 
 CREATE TABLE remits (id int PRIMARY KEY, payer int, amount numeric, status text, decision text, at timestamptz);
 \o /dev/null
@@ -178,6 +187,10 @@ SELECT move(18, 'new'), risk_alert.approve_event('remits', '18'), try('UPDATE re
 SELECT filed(1);
 SELECT c.event_key, c.action FROM risk_alert.alert_change c JOIN risk_alert.alert a USING (alert_id)
  WHERE a.stream = 'remits' AND c.event_key IN ('18', '19', '20');
+BEGIN;
+UPDATE risk_alert.unfiled_verdict SET decided_at = decided_at - interval '1 minute';
+SELECT name FROM risk_alert.protection_causes WHERE stream = 'remits' AND name = 'overdue_reviews';
+ROLLBACK;
 DROP FUNCTION obstruct CASCADE;
 SELECT filed();
 

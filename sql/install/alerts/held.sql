@@ -30,6 +30,10 @@ BEGIN
     IF EXISTS (SELECT FROM risk_alert.review r
                 WHERE r.terms = digest AND r.stream_id = of_stream
                   AND (r.decided_at >= refused_at OR (r.in_force_until >= refused_at AND r.state <> 'approved'))) THEN
+        -- This attempt came before the first had its review, and its error may name another key.  See _held_status().
+        INSERT INTO risk_alert.review (stream_id, event_id, event_key, event_time, state, waiting_since, deadline, on_timeout, terms, generation)
+            SELECT of_stream, id, held_key, at, 'voided', now(), now(), 'deny', digest, 1 FROM risk_alert_internal._event_id(held_key) id
+             WHERE NOT EXISTS (SELECT FROM risk_alert.review r WHERE (r.stream_id, r.event_id) = (of_stream, id));
         RETURN false;
     END IF;
     PERFORM risk_alert_internal._retire_review(of_stream, held_key, false) FROM risk_alert.review r

@@ -793,6 +793,7 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._event_outcome(text, text, timestamptz) IS 'internal: the review and the alert of an event';
 
+-- A key without a review of its own may be that of an early repetition, which _review_refused() has recorded with its terms.
 CREATE FUNCTION risk_alert_internal._held_status(stream text, key text) RETURNS jsonb
     LANGUAGE sql STABLE STRICT PARALLEL SAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -800,7 +801,15 @@ AS $$
     SELECT jsonb_build_object('event_key', r.event_key, 'score', r.score, 'reasons', NULL,
                               'decision', CASE r.state WHEN 'approved' THEN 'approve' WHEN 'denied' THEN 'deny' ELSE 'review' END)
            || risk_alert_internal._event_outcome(r.stream, r.event_key, r.event_time)
-      FROM risk_alert_internal._own_reviews r WHERE (r.stream, r.event_key) = ($1, $2) AND r.refused
+      FROM risk_alert_internal._own_reviews r
+     WHERE r.refused AND r.stream = $1 AND r.event_key = COALESCE((
+               SELECT CASE WHEN a.generation > 0 THEN (
+                          SELECT t.event_key FROM risk_alert.review t
+                           WHERE t.terms = a.terms AND t.stream_id + 0 = a.stream_id AND t.wait < 0 AND t.waiting_since <= a.waiting_since
+                           ORDER BY t.waiting_since DESC LIMIT 1) END
+                 FROM risk_alert.review a
+                WHERE (a.stream_id, a.event_id) = ((SELECT s.stream_id FROM risk_alert.stream s WHERE s.name = $1), risk_alert_internal._event_id($2))
+                ORDER BY a.generation LIMIT 1), $2)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._held_status(text, text) IS 'internal: event_status() of a payment that has a review, but no row';
 

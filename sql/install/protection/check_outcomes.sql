@@ -148,6 +148,15 @@ BEGIN
                     OR (t.state <> 'waiting' AND t.due_at < now() + interval '3 minutes' AND t.obstacle <> 'A row cannot be locked')
                  ORDER BY t.stream_id, t.obstacle IS NULL, t.deadline, t.event_id) r USING (stream_id)
          UNION ALL
+        SELECT DISTINCT v.stream_id, 'overdue_reviews', NULL, 'degraded', 'error', 'verdicts do not reach their alerts',
+               'They are in force, but applications are not notified. The server''s log says why.',
+               'Correct that; the verdicts are then written by themselves.'
+          FROM risk_alert.unfiled_verdict v
+         WHERE v.decided_at < now() - interval '30 seconds' AND EXISTS (
+                   SELECT FROM risk_alert.alert_event e
+                    WHERE (e.stream_id, e.event_id, e.event_time, e.wait)
+                          = (v.stream_id, risk_alert_internal._event_id(v.event_key), v.event_time, v.wait))
+         UNION ALL
         SELECT s.stream_id, 'write_back', NULL, 'degraded', 'error', 'verdicts do not reach the source',
                CASE WHEN r.error IS NULL THEN 'No background process is free, or the source is slow.'
                     WHEN risk_alert_internal._sees_values(s.relation, reader) THEN format('For event "%s", %s.', left(r.event_key, 100), r.error)

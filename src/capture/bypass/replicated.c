@@ -150,6 +150,15 @@ read_followed(Oid root, TimestampTz *since)
 }
 
 bool
+ra_replicated_is_new(Relation rel)
+{
+	Datum		deleted = DirectFunctionCall1(pg_stat_get_xact_tuples_deleted,
+											  ObjectIdGetDatum(RelationGetRelid(rel)));
+
+	return IsLogicalWorker() && !am_tablesync_worker() && DatumGetInt64(deleted) == 0;
+}
+
+bool
 ra_is_subscribed(Oid relid)
 {
 	Relation	rel = table_open(SubscriptionRelRelationId, AccessShareLock);

@@ -38,7 +38,7 @@ static const RaAction actions[RA_PAID + 1][RA_PAID + 1] = {
 static bool is_true(const RaRuleSet *rs, const RaRow *row, RaLifeCondition which, bool *isnull);
 static bool gains_party(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 static bool is_empty(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno);
-static bool loses_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
+static bool leaves_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new);
 static bool reads_any(const RaFeatureSet *fs, AttrNumber attno, const Bitmapset *columns);
 static bool amount_rises(const RaFeatureSet *fs, const RaRow *old, const RaRow *new, AttrNumber attno);
 static char *value_text(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno);
@@ -109,12 +109,12 @@ ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 	if (old != NULL && (it.action == RA_STAY || it.action == RA_PAY) && !stays_paid)
 		it.new_inputs = rs->lifecycle.rule_columns != NULL &&
 			bms_overlap(ra_changed_columns(&rs->fs, old, new), rs->lifecycle.rule_columns);
-	if (it.from == RA_PAID && it.action == RA_STAY && !it.new_terms)
+	if (it.from == RA_PAID && it.action == RA_STAY)
 	{
-		it.leaves_limit = loses_entity(rs, old, new) && !ra_is_history(rs, new);
+		it.leaves_limit = leaves_entity(rs, old, new) && !ra_is_history(rs, new);
 
 		/* filling in a party only says who has been paid, so it is not refused */
-		it.forced |= gains_party(rs, old, new);
+		it.forced |= !it.new_terms && gains_party(rs, old, new);
 	}
 	return it;
 }
@@ -176,9 +176,9 @@ is_empty(const RaFeatureSet *fs, const RaRow *row, AttrNumber attno)
 	return text == NULL || text[0] == '\0';
 }
 
-/* Does a part of the entity of an active limit become NULL? */
+/* Has the row had an entity under an active limit, and does it get another or none? */
 static bool
-loses_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
+leaves_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 {
 	const RaFeatureSet *fs = &rs->fs;
 	const Bitmapset *changed = ra_changed_columns(fs, old, new);
@@ -193,8 +193,9 @@ loses_entity(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 		{
 			AttrNumber	attno = rule->entity->attnos[i];
 
-			if (reads_any(fs, attno, changed) && value_text(fs, new, attno) == NULL &&
-				value_text(fs, old, attno) != NULL)
+			if (reads_any(fs, attno, changed) && !is_empty(fs, old, attno) &&
+				(is_empty(fs, new, attno) ||
+				 strcmp(value_text(fs, old, attno), value_text(fs, new, attno)) != 0))
 				return true;
 		}
 	}

@@ -38,7 +38,7 @@ typedef struct RaTransition
 	bool		forced;			/* true if the new row reports what has already happened, so is not judged */
 	bool		new_terms;		/* with RA_STAY or RA_PAY: true if the amount rises or a party changes */
 	bool		new_inputs;		/* likewise: true if an unpaid row changes a column that a rule reads */
-	bool		leaves_limit;	/* true if a paid row's entity becomes NULL, so a limit stops counting it */
+	bool		leaves_limit;	/* true if a paid row's entity changes, which frees its room */
 	const char *limit_alert;	/* for a stored, forced row: why the limits call for an alert, or NULL */
 } RaTransition;
 

@@ -117,6 +117,8 @@ ra_fed_row_changes(RaReplicatedChange *change)
 			"the source has changed the payment after it was held";
 	else if (transition->from == RA_PAID && transition->to == RA_DRAFT)
 		latest.reason = "a paid row has become a draft again, which frees its room";
+	else if (transition->leaves_limit)
+		latest.reason = "a paid row has left the entity of a limit, which frees its room";
 }
 
 RaFedChange

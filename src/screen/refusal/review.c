@@ -103,17 +103,28 @@ ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judg
 	RaReview   *review;
 	char	   *key;
 
-	/* a replicated row has no screen, and the review under its key is that of its reservation */
 	if ((rs != NULL && rs->broken == NULL ? !rs->has_reviews : !ra_has_reviews(stream_id)) ||
-		ra_replicated_is_settled() || (stream = ra_read_stream(stream_id, NULL)) == NULL ||
+		(stream = ra_read_stream(stream_id, NULL)) == NULL ||
 		(key = ra_stored_key(stream, row)) == NULL ||
-		(review = ra_review_of_key(stream_id, key)) == NULL || (trigger = ra_screen_trigger(rel)) == NULL)
+		(review = ra_review_of_key(stream_id, key)) == NULL)
 		return;
+
+	/*
+	 * A row from the feed may be the payment of a held attempt.  But if the review had a row or a
+	 * reservation, that is gone, or this would be an UPDATE.
+	 */
+	if (ra_replicated_is_settled())
+	{
+		if (!review->of_attempt && ra_replicated_is_new(rel))
+			retire_review(stream_id, review);
+		return;
+	}
 
 	/* a row that is restored, or that its transaction has deleted and puts back, is not judged */
 	if (!judged && (ra_is_restore_session() || ra_statements_deleted_from(stream_id) != NIL))
 		return;
-	if (ra_is_of_earlier_payment(review, transition == NULL || transition->to >= RA_OPEN,
+	if ((trigger = ra_screen_trigger(rel)) != NULL &&
+		ra_is_of_earlier_payment(review, transition == NULL || transition->to >= RA_OPEN,
 								 ra_stored_mark(rel, trigger, row)))
 		retire_review(stream_id, review);
 }
@@ -256,7 +267,7 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 		renew_alert(stream_id, old, "draft", "a paid row has become a draft again, which frees its room", screened);
 	if (transition->leaves_limit)
 		renew_alert(stream_id, row, "limit",
-					"a paid row has lost the entity of a limit, which frees its room", screened);
+					"a paid row has left the entity of a limit, which frees its room", screened);
 	return ra_is_judged(transition) || (has_moved && transition->to >= RA_OPEN);
 }
 

@@ -179,7 +179,7 @@ value_of(HeapTuple tuple, TupleDesc desc, const char *name)
 	return isnull ? (Datum) 0 : value;
 }
 
-/* Return the digest with which "terms" begin, followed by so many bytes of 0xff, as a bytea */
+/* Return a bound for a scan of terms: their leading digest, plus "padding" bytes of 0xff */
 static Datum
 digest_in(Datum terms, int padding)
 {

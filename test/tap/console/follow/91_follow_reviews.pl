@@ -142,6 +142,19 @@ is(sql(q{SELECT string_agg(decision, ' ') FROM risk_alert.payable('payments', '{
 is(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = 'payout 26'}), '', 'an honest payout at the source raises no alert');
 like(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = 'payout 25'}), qr/stolen/, '... and one to a listed card does');
 
+# ---- a key that comes again ----
+
+submit('again', 28, 900);
+verdict('deny', 'again');
+reaches_source('again', 'deny');
+my $review = q{SELECT state FROM risk_alert.reviews WHERE event_key = 'again'};
+change(q{WITH gone AS (DELETE FROM payments WHERE id = 'again' RETURNING *) INSERT INTO payments TABLE gone});
+is(sql($review), 'denied', 'a row that the source puts back keeps its review');
+change(q{DELETE FROM payments WHERE id = 'again'});
+change(q{INSERT INTO payments (id, card, amount, status) VALUES ('again', 29, 5, 'paid')});
+is(sql($review), '', '... and a new payment with its key has none');
+like(alerts_of(q{UPDATE payments SET card = 30 WHERE id = 'again'}), qr/frees its room/, 'moving a paid row to another card raises an alert');
+
 # ---- outages ----
 
 $source->stop;
@@ -167,7 +180,7 @@ is(sql(q{SELECT count(*) FROM risk_alert.open_alerts WHERE event_key = '14'}), 1
 verdict('deny', 14);
 ok(reaches_source(14, 'deny'), '... and gets another verdict');
 is(at_source(q{SELECT string_agg(id || ' ' || verdict, ', ' ORDER BY id, verdict DESC) FROM written}),
-	'11 deny, 11 deny, 11 approve, 13 approve, 14 deny, 15 approve, 15 approve, held approve',
+	'11 deny, 11 deny, 11 approve, 13 approve, 14 deny, 15 approve, 15 approve, again deny, held approve',
 	'the trigger of the source has seen each verdict once, and again where it was overwritten');
 
 my %obstacles = (
