@@ -86,8 +86,10 @@ SELECT change(2, $$status = 'sent', origin = 'bank'$$);
 SELECT risk_alert.list_remove('mules', 'XX1'), pay(1);
 
 -- A forced payout to a payee who was listed meanwhile raises an alert
-SELECT accept(50, 10), risk_alert.drain(), risk_alert.list_add('mules', 'XX50');
-SELECT change(50, $$status = 'sent', origin = 'bank'$$), risk_alert.drain();
+SELECT accept(50, 10);
+SELECT risk_alert.drain(), risk_alert.list_add('mules', 'XX50');
+SELECT change(50, $$status = 'sent', origin = 'bank'$$);
+SELECT risk_alert.drain();
 SELECT rules FROM risk_alert.alert_events WHERE (stream, event_key) = ('payouts', '50');
 
 -- An approval lifts the hits that its analyst has seen, and no later one
@@ -265,7 +267,8 @@ SELECT rules FROM risk_alert.alert_events e JOIN risk_alert.alerts a USING (aler
 SELECT accept(55, 800), change(55, $$iban = ''$$), approve(55), pay(55), change(55, $$iban = 'XX55'$$), change(55, $$iban = 'XX94'$$);
 
 -- Moving a paid row to another customer frees room, and raises an alert
-SELECT accept(56, 400), pay(56), change(56, 'customer = 57'), risk_alert.drain();
+SELECT accept(56, 400), pay(56), change(56, 'customer = 57');
+SELECT risk_alert.drain();
 SELECT reason FROM risk_alert.alerts WHERE (stream, event_key) = ('payouts', '56');
 
 -- A later trigger that changes the payee of a payout is no way round the check
