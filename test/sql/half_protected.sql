@@ -199,13 +199,13 @@ CREATE TABLE hp_shop (id serial PRIMARY KEY, email varchar(80), token text, acco
 CREATE INDEX ON hp_shop (token, at);
 CREATE INDEX ON hp_shop (email, at);
 CREATE INDEX ON hp_shop (lower(email), at);
-CREATE INDEX ON hp_shop (account, at);
+CREATE INDEX ON hp_shop (account, token, at);
 INSERT INTO hp_shop (email, token, account, amount)
 VALUES ('Eve@example.org', 'tokA', 1, 600), ('', 'tokB', NULL, 600), ('', 'tokC', NULL, 600);
 SELECT FROM watch('hp_shop', 'at');
 SELECT hp_try($$SELECT create_limit('hp_shop', 'by_token', 'token', 'amount', '1 day', 5000)$$);
 SELECT hp_try($$SELECT create_limit('hp_shop', 'by_email', 'email', 'amount', '1 day', 1000)$$, follow => true);
-SELECT hp_try($$SELECT create_limit('hp_shop', 'by_account', 'account', 'amount', '1 day', 1000)$$, follow => true);
+SELECT hp_try($$SELECT create_limit('hp_shop', 'by_account', 'account, token', 'amount', '1 day', 1000)$$, follow => true);
 SELECT e, hp_try(format('INSERT INTO hp_shop (email, token, amount) VALUES (%L, ''tokD'', 600)', e)) FROM unnest('{eve@example.org,""}'::text[]) e;
 SELECT FROM unwatch('hp_shop');
 DROP TABLE hp_shop;

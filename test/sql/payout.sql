@@ -271,6 +271,12 @@ SELECT accept(56, 400), pay(56), change(56, 'customer = 57');
 SELECT risk_alert.drain();
 SELECT reason FROM risk_alert.alerts WHERE (stream, event_key) = ('payouts', '56');
 
+-- So does taking a party from an approved payment, after which another could be filled in
+SELECT accept(58, 800), approve(58), pay(58);
+SELECT change(58, 'iban = NULL');
+SELECT risk_alert.drain();
+SELECT a.reason FROM risk_alert.alerts a JOIN risk_alert.alert_events e USING (alert_id) WHERE (a.stream, e.event_key) = ('payouts', '58');
+
 -- A later trigger that changes the payee of a payout is no way round the check
 CREATE FUNCTION redirect() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.payee := 15; RETURN NEW; END $$;
 SELECT accept(27, 10);

@@ -141,10 +141,9 @@ BEGIN
     END IF;
     FOR part IN
         SELECT e.key AS name, bool_or(e.value LIKE '%_@_%' AND e.value <> lower(e.value COLLATE "C")) AS has_capitals,
-               bool_or(e.value <> '') AND count(*) FILTER (WHERE (e.value <> '') IS NOT TRUE) > 1 AS has_blanks
+               bool_or(e.value <> '') AND count(*) FILTER (WHERE e.value IS NULL OR (e.value, e.key) = ('', l.entity)) > 1 AS has_blanks
           FROM jsonb_array_elements(NULLIF(found_rows -> 'texts', 'null')) r, jsonb_each_text(r) e GROUP BY 1
     LOOP
-        part.has_blanks := part.has_blanks AND l.entity = part.name;
         CONTINUE WHEN (part.has_capitals OR part.has_blanks) IS NOT TRUE;
         PERFORM risk_alert_internal._refuse_limit(
             l, format('limit "%s" would not tell customers apart by column %s', limit_name, part.name),
@@ -153,7 +152,8 @@ BEGIN
             NULL, jsonb_strip_nulls(jsonb_build_object(
                 'entity', CASE WHEN part.has_capitals THEN array_to_string(
                               array_replace(string_to_array(l.entity, ', '), part.name, format('lower(%s)', part.name)), ', ') END,
-                'filter', CASE WHEN part.has_blanks THEN concat('(' || l.filter || ') AND ', format('%s::text > ''''', part.name)) END)),
+                'filter', CASE WHEN part.has_blanks THEN concat('(' || l.filter || ') AND ', part.name,
+                                                                 CASE l.entity WHEN part.name THEN '::text > ''''' ELSE ' IS NOT NULL' END) END)),
             CASE WHEN part.has_blanks THEN 'the empty rows then need a limit by another column' END);
     END LOOP;
     passing := t.rows - t.filtered;

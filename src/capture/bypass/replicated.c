@@ -150,12 +150,9 @@ read_followed(Oid root, TimestampTz *since)
 }
 
 bool
-ra_replicated_is_new(Relation rel)
+ra_replicated_is_streamed(void)
 {
-	Datum		deleted = DirectFunctionCall1(pg_stat_get_xact_tuples_deleted,
-											  ObjectIdGetDatum(RelationGetRelid(rel)));
-
-	return IsLogicalWorker() && !am_tablesync_worker() && DatumGetInt64(deleted) == 0;
+	return IsLogicalWorker() && !am_tablesync_worker();
 }
 
 bool

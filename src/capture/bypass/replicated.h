@@ -45,8 +45,8 @@ extern bool ra_replicated_is_settled(void);
 /* Is this a row of the initial copy of a followed table, from before it was followed? */
 extern bool ra_replicated_is_history(Oid root, TupleTableSlot *row);
 
-/* Is a replicated INSERT new at its source?  One that is copied again, or put back, is not. */
-extern bool ra_replicated_is_new(Relation rel);
+/* Does the row come from a change at the source, rather than from a copy of its table? */
+extern bool ra_replicated_is_streamed(void);
 
 /* Does a subscription write to the table? */
 extern bool ra_is_subscribed(Oid relid);

@@ -112,6 +112,7 @@ ra_transition(const RaRuleSet *rs, const RaRow *old, const RaRow *new)
 	if (it.from == RA_PAID && it.action == RA_STAY)
 	{
 		it.leaves_limit = leaves_entity(rs, old, new) && !ra_is_history(rs, new);
+		it.loses_party = !it.new_terms && gains_party(rs, new, old) && !ra_is_history(rs, new);
 
 		/* filling in a party only says who has been paid, so it is not refused */
 		it.forced |= !it.new_terms && gains_party(rs, old, new);

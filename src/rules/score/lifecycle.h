@@ -39,6 +39,7 @@ typedef struct RaTransition
 	bool		new_terms;		/* with RA_STAY or RA_PAY: true if the amount rises or a party changes */
 	bool		new_inputs;		/* likewise: true if an unpaid row changes a column that a rule reads */
 	bool		leaves_limit;	/* true if a paid row's entity changes, which frees its room */
+	bool		loses_party;	/* true if a party of a recent paid row becomes NULL */
 	const char *limit_alert;	/* for a stored, forced row: why the limits call for an alert, or NULL */
 } RaTransition;
 

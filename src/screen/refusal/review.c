@@ -111,11 +111,12 @@ ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judg
 
 	/*
 	 * A row from the feed may be the payment of a held attempt.  But if the review had a row or a
-	 * reservation, that is gone, or this would be an UPDATE.
+	 * reservation, that is gone, or this would be an UPDATE.  A row that is put back keeps its review.
 	 */
 	if (ra_replicated_is_settled())
 	{
-		if (!review->of_attempt && ra_replicated_is_new(rel))
+		if ((!review->of_attempt || review->is_used) && ra_replicated_is_streamed() &&
+			ra_statements_count_deleted(list_make1_oid(RelationGetRelid(rel))) == 0)
 			retire_review(stream_id, review);
 		return;
 	}
@@ -245,6 +246,7 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 	static SPIPlanPtr plan = NULL;
 	const char *mark = old != NULL ? ra_stored_mark(rel, trigger, old) : NULL;
 	const RaStreamRow *stream;
+	const RaReview *review;
 	bool		has_moved = false;
 
 	if (mark != NULL && !ra_names_decision(mark, RA_APPROVE) && may_have_review(stream_id) &&
@@ -265,6 +267,13 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 		renew_alert(stream_id, row, "forced", "the payment was made although it had been stopped", screened);
 	if (transition->from == RA_PAID && transition->to == RA_DRAFT)
 		renew_alert(stream_id, old, "draft", "a paid row has become a draft again, which frees its room", screened);
+
+	/* a party may be filled in without being judged, so these two steps could replace it */
+	if (transition->loses_party && (stream = ra_read_stream(stream_id, NULL)) != NULL &&
+		(review = ra_review_of_key(stream_id, ra_stored_key(stream, row))) != NULL &&
+		review->state == RA_APPROVED)
+		renew_alert(stream_id, row, "review_within", "a paid row has lost a party that was approved",
+					screened);
 	if (transition->leaves_limit)
 		renew_alert(stream_id, row, "limit",
 					"a paid row has left the entity of a limit, which frees its room", screened);
