@@ -79,7 +79,7 @@ ALTER TABLE risk_alert.review ADD COLUMN claimed_revision int;
 
 -- Its parsed body uses the row type, which forbids a new column with a default.  It is created again below.
 SELECT risk_alert_upgrade.retire('risk_alert_internal._rules_deny(risk_alert.review)', '0.6');
-ALTER TABLE risk_alert.review ADD COLUMN generation int NOT NULL DEFAULT 0,
+ALTER TABLE risk_alert.review ADD COLUMN generation int NOT NULL DEFAULT 0, ADD COLUMN used_by bytea,
     DROP CONSTRAINT review_pkey, ADD PRIMARY KEY (stream_id, event_id, generation);
 DROP INDEX risk_alert.alert_change_alert;
 CREATE INDEX alert_change_alert ON risk_alert.alert_change (alert_id, changed_at);

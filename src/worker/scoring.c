@@ -38,6 +38,7 @@
 #include "rules/score/decision.h"
 #include "rules/score/guard.h"
 #include "rules/score/lifecycle.h"
+#include "screen/refusal/held.h"
 #include "worker/batch.h"
 #include "worker/outcomes.h"
 #include "worker/protection/late_rows.h"
@@ -512,18 +513,21 @@ ra_scoring_draft(RaStream *stream, const RaBatchEvent *event, const RaScore *sco
 		{
 			RaAlertDraft *draft = ra_alert_draft(ra_alert_context(), stream->rs, &stream->batch,
 												 &event->row, score, tries > 0);
+			bool		renews = !has_screened_alert(event) &&
+				ra_unchecked_raises_limit(stream->rs, event, score);
 
 			if (event->ruling == NULL && event->rescores)
 				ra_alert_may_escalate(draft);
 			else if (event->ruling != NULL || event->op == RA_OP_UPDATE)
 				ra_alert_may_revise(draft);
-			if (!has_screened_alert(event) && ra_unchecked_raises_limit(stream->rs, event, score))
+			if (renews)
 				ra_alert_renew(draft);
 
 			/* identify the row as the screen's alert does, since an UPDATE may have changed its key or time */
 			if (has_screened_alert(event) && event->op == RA_OP_INSERT)
 				ra_alert_identify(draft, stream->rs, &event->old);
-			ra_alert_add(draft);
+			if (renews || !stream->rs->has_reviews || !ra_held_was_approved(draft))
+				ra_alert_add(draft);
 			tries = 2;
 		}
 		PG_CATCH();

@@ -62,6 +62,12 @@ SELECT risk_alert.approve_event('serials', '1');
 SELECT risk_alert.claim_review('serials', '1') IS NOT NULL, decide('serials', 'approve');
 SELECT try('INSERT INTO serials VALUES (DEFAULT, 3, 700)'), try('INSERT INTO serials VALUES (DEFAULT, 4, 800)'), decide('serials', 'deny');
 
+-- The row of an approved attempt has another key, and needs no second alert either
+SELECT risk_alert.drain();
+UPDATE serials SET amount = 750 WHERE payer = 4;
+SELECT risk_alert.drain();
+SELECT count(*) FROM risk_alert.alert_events e JOIN serials s ON (e.event_key, e.event_time) = (s.id::text, s.at) WHERE stream = 'serials';
+
 -- A repetition that comes before the review has opened is told its own key, which has the review's status
 BEGIN;
 LOCK risk_alert.refused_event IN SHARE MODE;
@@ -155,6 +161,17 @@ SELECT remit(17, 900, 'sent');
 SELECT risk_alert_internal._review_refused(r.stream_id, r.event_key, r.event_time, r.wait - 1, r.terms, r.waiting_since, '{large}', '{}', false)
   FROM risk_alert.review r JOIN risk_alert.stream s USING (stream_id) WHERE (s.name, r.event_key) = ('remits', '17');
 SELECT status(17);
+
+-- A payment that was approved as an attempt gets no second alert when its amount falls, and no status once it is gone
+SELECT remit(21, 900, 'draft');
+SELECT move(21, 'sent'), decide('remits', 'approve');
+SELECT move(21, 'sent');
+SELECT risk_alert.drain();
+UPDATE remits SET amount = 800 WHERE id = 21;
+SELECT risk_alert.drain();
+SELECT count(*) FROM risk_alert.alert_events WHERE (stream, event_key) = ('remits', '21');
+DELETE FROM remits WHERE id = 21;
+SELECT risk_alert.event_status('remits', '21') IS NULL;
 
 -- A fraud is reported for each payment with the key
 SELECT remit(10, 10, 'sent'), risk_alert.report_fraud('remits', '10', 'chargeback');

@@ -22,11 +22,6 @@ COMMENT ON COLUMN risk_alert.confirmed_event.withdrawn_at IS 'when it was taken 
 COMMENT ON INDEX risk_alert.confirmed_event_time IS 'finds the confirmed frauds of a period';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.confirmed_event', '');
 
-CREATE FUNCTION risk_alert_internal._key_digest(event_key text) RETURNS bytea
-    LANGUAGE sql STABLE STRICT PARALLEL SAFE
-    RETURN pg_catalog.sha256(pg_catalog.convert_to(event_key, pg_catalog.getdatabaseencoding()));
-COMMENT ON FUNCTION risk_alert_internal._key_digest(text) IS 'internal: a key as table confirmed_event has it';
-
 -- What analysts have said about each event of an alert.  A verdict on the event counts before the alert's outcome,
 -- unless the alert has no other event.
 CREATE VIEW risk_alert_internal._judgements AS

@@ -51,7 +51,8 @@ BEGIN
         ON CONFLICT (stream_id, event_id, generation) DO UPDATE
            SET (event_time, state, waiting_since, deadline, on_timeout, due_at, wait, terms, in_force_until) =
                (at, 'waiting', now(), excluded.deadline, excluded.on_timeout, excluded.due_at, event, digest, 'infinity'),
-               (revision, decided_by, decided_at, change_id, unfinished, obstacle, error) = (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL)
+               (revision, decided_by, decided_at, change_id, unfinished, obstacle, error, used_by) =
+               (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL, NULL)
          WHERE t.state <> 'waiting' AND (t.wait < 0 OR t.waiting_since < refused_at);     -- keep a later review of the stored row
     PERFORM risk_alert_internal._continue_review(of_stream, held_key);
     RETURN true;
@@ -90,13 +91,14 @@ COMMENT ON FUNCTION risk_alert_internal._approval_covers(int, text, text[], text
     'internal: whether a stored payment has been approved with these hits';
 
 -- Uses up the approval of a held payment when it is retried.  Of two concurrent retries, the second waits for the
--- first, and finds the approval used.
-CREATE FUNCTION risk_alert_internal._use_approval(of_stream int, key text, digest bytea, rules text[], pairs text[]) RETURNS bool
+-- first, and finds the approval used.  "row_key" is the key of the retry, unless that is on another node.
+CREATE FUNCTION risk_alert_internal._use_approval(of_stream int, key text, digest bytea, rules text[], pairs text[],
+                                                  row_key text DEFAULT '') RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    UPDATE risk_alert.review r SET in_force_until = NULL
+    UPDATE risk_alert.review r SET (in_force_until, used_by) = (NULL, risk_alert_internal._key_digest(NULLIF(row_key, '')))
      WHERE (r.stream_id, r.event_id, r.state, r.terms) = (of_stream, risk_alert_internal._event_id(key), 'approved', digest)
        AND r.in_force_until IS NOT NULL AND risk_alert_internal._has_shown_hits(r, rules, pairs);
     IF FOUND THEN
@@ -111,5 +113,26 @@ BEGIN
     RETURN false;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._use_approval(int, text, bytea, text[], text[]) IS
+COMMENT ON FUNCTION risk_alert_internal._use_approval(int, text, bytea, text[], text[], text) IS
     'internal: lets the retry of an approved payment pass, once';
+
+-- A payment that has passed by the approval of an attempt has no alert of its own.  It needs none when the worker scores
+-- it again, unless it has become larger or fires a further rule.
+CREATE FUNCTION risk_alert_internal._attempt_was_approved(of_stream int, key text, rules text[], pairs text[], amount numeric) RETURNS bool
+    LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    RETURN EXISTS (
+        SELECT FROM (SELECT * FROM risk_alert.review t WHERE t.used_by = risk_alert_internal._key_digest(key)
+                     UNION ALL
+                     SELECT * FROM risk_alert.review t WHERE (t.stream_id, t.event_id) = (of_stream, risk_alert_internal._event_id(key))) r,
+                    LATERAL (SELECT * FROM risk_alert.alert_event t
+                              WHERE (t.stream_id, t.event_id, t.event_time, t.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
+                             OFFSET 0) e
+         WHERE (r.stream_id + 0, r.state, r.generation) = (of_stream, 'approved', 0) AND r.wait < 0
+           AND $3 <@ e.rules AND $4 <@ COALESCE(e.pairs, '{}') AND (abs($5) > abs(e.amount)) IS NOT TRUE);
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._attempt_was_approved(int, text, text[], text[], numeric) IS
+    'internal: whether an analyst has approved a stored payment with these rules and hits, before it was stored';

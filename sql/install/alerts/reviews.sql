@@ -36,6 +36,7 @@ CREATE TABLE risk_alert.review (
     send_at       timestamptz,
     claimed_revision int,
     generation    int NOT NULL DEFAULT 0,
+    used_by       bytea,
     PRIMARY KEY (stream_id, event_id, generation)
 );
 CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
@@ -44,6 +45,7 @@ CREATE INDEX review_turn ON risk_alert.review ((CASE WHEN unfinished > 0 THEN 0 
 CREATE INDEX review_unsent ON risk_alert.review (send_at) WHERE send_at IS NOT NULL;
 CREATE INDEX review_waiting ON risk_alert.review (deadline) WHERE state = 'waiting';
 CREATE INDEX review_key ON risk_alert.review USING hash (event_key);
+CREATE INDEX review_used ON risk_alert.review (used_by) WHERE used_by IS NOT NULL;
 CREATE INDEX review_terms ON risk_alert.review (terms) WHERE terms IS NOT NULL;
 COMMENT ON TABLE risk_alert.review IS 'payments that wait or have waited for a verdict; see view reviews';
 COMMENT ON COLUMN risk_alert.review.stream_id IS 'the stream';
@@ -73,6 +75,8 @@ COMMENT ON COLUMN risk_alert.review.skipped_at IS 'when the last of them did';
 COMMENT ON COLUMN risk_alert.review.send_at IS 'when to write the verdict to the source of a followed table; NULL if there is nothing to write';
 COMMENT ON COLUMN risk_alert.review.claimed_revision IS 'its revision when it was taken last; NULL after an analyst''s verdict';
 COMMENT ON COLUMN risk_alert.review.generation IS '0 for the latest review under its key; those of earlier payments count up from 1';
+COMMENT ON COLUMN risk_alert.review.used_by IS 'a digest of the key of the row that has used the approval of an attempt';
+COMMENT ON INDEX risk_alert.review_used IS 'finds the approval that a row has used';
 COMMENT ON INDEX risk_alert.review_unsent IS 'finds the verdicts to write to a source';
 COMMENT ON INDEX risk_alert.review_terms IS 'finds the review of a retry';
 COMMENT ON INDEX risk_alert.review_due IS 'finds the reviews whose deadlines have passed';
@@ -218,7 +222,7 @@ BEGIN
                 CASE WHEN unscored_change THEN 'deny' ELSE by_default END, moment + within)
         ON CONFLICT (stream_id, event_id, generation) DO UPDATE
            SET (event_time, state, revision, decided_by, decided_at, change_id) = (at, 'waiting', t.revision + 1, NULL, NULL, NULL),
-               (wait, terms, in_force_until, parties) = (0, NULL, NULL, NULL),
+               (wait, terms, in_force_until, parties, used_by) = (0, NULL, NULL, NULL, NULL),
                send_at = CASE WHEN t.state = 'approved' OR t.send_at IS NOT NULL THEN risk_alert_internal._send_time(of_stream) END,
                (waiting_since, deadline, due_at, unfinished, obstacle, error) = (
                    SELECT k.waiting_since, k.deadline, k.due_at, k.unfinished, k.obstacle, k.error
@@ -810,6 +814,8 @@ AS $$
                  FROM risk_alert.review a
                 WHERE (a.stream_id, a.event_id) = ((SELECT s.stream_id FROM risk_alert.stream s WHERE s.name = $1), risk_alert_internal._event_id($2))
                 ORDER BY a.generation LIMIT 1), $2)
+       AND NOT EXISTS (SELECT FROM risk_alert.review u      -- the payment was stored under this key, and is gone
+                        WHERE u.used_by = risk_alert_internal._key_digest($2) AND (u.event_key, u.event_time) = ($2, r.event_time))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._held_status(text, text) IS 'internal: event_status() of a payment that has a review, but no row';
 

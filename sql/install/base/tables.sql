@@ -663,6 +663,11 @@ CREATE FUNCTION risk_alert_internal._event_id(event_key text) RETURNS text
 COMMENT ON FUNCTION risk_alert_internal._event_id(text) IS
     'internal: the key itself up to 63 bytes, else the 64 digits of its SHA-256';
 
+CREATE FUNCTION risk_alert_internal._key_digest(event_key text) RETURNS bytea
+    LANGUAGE sql STABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.sha256(pg_catalog.convert_to(event_key, pg_catalog.getdatabaseencoding()));
+COMMENT ON FUNCTION risk_alert_internal._key_digest(text) IS 'internal: the SHA-256 of a key, for tables that keep no key';
+
 -- For which events rules and features have failed; see src/worker/stats/failure.c
 CREATE TABLE risk_alert.failed_evaluation (
     is_feature  bool NOT NULL,

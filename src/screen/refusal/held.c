@@ -19,6 +19,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
+#include "utils/numeric.h"
 #include "utils/timestamp.h"
 
 #include "alerts/draft.h"
@@ -42,6 +43,7 @@ static bool use_approval(const RaScreen *screen, const RaReview *approval);
 static bool has_seen(const RaScreen *screen, const RaReview *approval, bool all_rules);
 static Hits find_hits(const RaScreen *screen, Datum terms, bool all_rules);
 static void find_pairs(void *arg);
+static Datum pairs_of(const RaAlertDraft *draft);
 
 
 void
@@ -92,10 +94,18 @@ use_approval(const RaScreen *screen, const RaReview *approval)
 	if (!hits.coverable)
 		return false;
 	if (approval->node == NULL)
-		return ra_review_call(&plan, "SELECT risk_alert_internal._use_approval($1, $2, $3, $4, $5)", 5,
-							  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID},
+	{
+		int			level = ra_settings_enter();
+		char	   *own_key = ra_key_text(&screen->rs->fs, &screen->row);
+
+		ra_settings_leave(level);
+		return ra_review_call(&plan,
+							  "SELECT risk_alert_internal._use_approval($1, $2, $3, $4, $5, $6)", 6,
+							  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, TEXTARRAYOID, TEXTARRAYOID, TEXTOID},
 							  (Datum[]) {Int32GetDatum(screen->stream_id), key, approval->terms,
-										 hits.rules, hits.pairs});
+										 hits.rules, hits.pairs,
+										 CStringGetTextDatum(own_key != NULL ? own_key : "")});
+	}
 	ra_held_note_branch();
 	return ra_review_call(&elsewhere,
 						  "SELECT risk_alert_internal._use_approval_on($1, $2, $3, $4, $5, $6)", 6,
@@ -164,6 +174,27 @@ find_pairs(void *arg)
 }
 
 bool
+ra_held_was_approved(const RaAlertDraft *draft)
+{
+	static SPIPlanPtr plan = NULL;
+
+	return draft->level.decision == RA_REVIEW &&
+		ra_review_call(&plan, "SELECT risk_alert_internal._attempt_was_approved($1, $2, $3, $4, $5)", 5,
+					   (Oid[]) {INT4OID, TEXTOID, TEXTARRAYOID, TEXTARRAYOID, NUMERICOID},
+					   (Datum[]) {Int32GetDatum(draft->stream_id), draft->key, draft->rules, pairs_of(draft),
+								  draft->amount != (Datum) 0 ? draft->amount :
+								  NumericGetDatum(int64_to_numeric(0))});
+}
+
+/* Return the digests of a draft's hits, as an array that may be empty */
+static Datum
+pairs_of(const RaAlertDraft *draft)
+{
+	return draft->hits.pairs != (Datum) 0 ? draft->hits.pairs :
+		PointerGetDatum(construct_empty_array(TEXTOID));
+}
+
+bool
 ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz refused_at)
 {
 	static SPIPlanPtr plan = NULL;
@@ -178,7 +209,6 @@ ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz
 									 TimestampTzGetDatum(draft->time), Int64GetDatum(draft->wait),
 									 attempt.terms,
 									 TimestampTzGetDatum(refused_at), draft->rules,
-									 draft->hits.pairs != (Datum) 0 ? draft->hits.pairs :
-									 PointerGetDatum(construct_empty_array(TEXTOID)),
+									 pairs_of(draft),
 									 BoolGetDatum(ra_is_tied_to_row(&attempt))});
 }

@@ -18,6 +18,9 @@ extern void ra_held_apply_review(RaScreen *screen);
 /* Call when using up another node's approval or pass, so that this transaction commits together with that branch */
 extern void ra_held_note_branch(void);
 
+/* In the worker: has an analyst approved what this alert would say, when the payment was held? */
+extern bool ra_held_was_approved(const RaAlertDraft *draft);
+
 /*
  * In the worker, open the review of a held refusal whose alert is about to be written.  Returns
  * false if an earlier attempt has one.

@@ -142,6 +142,14 @@ is(sql(q{SELECT string_agg(decision, ' ') FROM risk_alert.payable('payments', '{
 is(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = 'payout 26'}), '', 'an honest payout at the source raises no alert');
 like(alerts_of(q{UPDATE payments SET status = 'paid' WHERE id = 'payout 25'}), qr/stolen/, '... and one to a listed card does');
 
+my $paid = q{SELECT decision FROM risk_alert.decide('payments', '{"id": "at once", "card": 40, "amount": 600, "status": "paid"}')};
+is(sql($paid), 'review', 'a payment that is asked for as paid is held');
+wait_until($risk, q{SELECT count(*) FROM risk_alert.reviews WHERE event_key = 'at once'}, '1');
+verdict('approve', 'at once');
+is(sql($paid), 'approve', '... passes once it is approved');
+is(alerts_of(q{INSERT INTO payments (id, card, amount, status, verdict) VALUES ('at once', 40, 600, 'paid', 'approve')}), '',
+	'... and raises no second alert when the source stores it');
+
 # ---- a key that comes again ----
 
 submit('again', 28, 900);
