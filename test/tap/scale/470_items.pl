@@ -38,7 +38,7 @@ sub pay_on_all
 my $events = 'SELECT array_agg(events ORDER BY events) FROM risk_alert.alert_queue()';
 my $resolve = q{SELECT risk_alert.resolve(alert_id, 'inconclusive', snooze => '1 day') FROM risk_alert.open_alerts};
 
-run($node_a, q{SELECT risk_alert.watch('own', 'at');
+run($node_a, q{SELECT risk_alert.watch('own', 'at', scope => 'node');
 SELECT risk_alert.create_rule('own', 'shop_rule', 'shop > 0', points => 60, entity => 'shop');
 SELECT risk_alert.publish_cluster('own')});
 pay_on_all('own', 1);
