@@ -25,26 +25,55 @@ static void put_slack(Text *out, const DlMessage *message);
 static void put_slack_text(Text *out, const char *text);
 static void put_slack_plain(Text *out, const char *text);
 static void put_slack_markup(Text *out, char *markup);
-static void put_mail(Text *out, const DlSection *destination, const DlMessage *message, time_t now);
-static void put_subject(Text *out, const char *title);
+static char *mail_subject(const char *title);
 static char *mail_text(const DlMessage *message);
 static void put_mail_line(Text *out, const char *indent, const char *text);
 static void put_signature(Text *out, const DlSecret *secret, const char *content);
 static void put_base64(Text *out, const void *data, size_t length);
 
-/* Returns the request's body, or the whole e-mail with its headers. */
+/* Returns the request's body, or the e-mail's text. */
 char *
-dl_message_body(const DlSection *destination, const DlMessage *message, time_t now)
+dl_message_body(const DlSection *destination, const DlMessage *message)
 {
 	Text		body = {0};
 
 	if (destination->kind == DL_WEBHOOK)
 		return utf8_repaired(message->payload);
-	if (destination->kind == DL_SLACK)
-		put_slack(&body, message);
-	else
-		put_mail(&body, destination, message, now);
+	if (destination->kind == DL_EMAIL)
+		return mail_text(message);
+	put_slack(&body, message);
 	return body.data;
+}
+
+/* Returns an e-mail's headers.  libcurl adds those of MIME. */
+struct curl_slist *
+dl_mail_headers(const DlSection *destination, const DlMessage *message, time_t now)
+{
+	struct curl_slist *headers = NULL;
+	Text		to = {0};
+	char		date[64];
+	struct tm	tm;
+
+	/* The program keeps the C locale, so the names of day and month are English. */
+	strftime(date, sizeof(date), "Date: %a, %d %b %Y %H:%M:%S +0000", gmtime_r(&now, &tm));
+	for (int i = 0; i < destination->to.count; i++)
+		text_appendf(&to, "%s %s", i > 0 ? ",\r\n" : "To:", destination->to.items[i]);
+	dl_add_line(&headers, text_copy(date));
+	dl_add_line(&headers, text_format("From: %s", destination->from));
+	dl_add_line(&headers, to.data);
+	dl_add_line(&headers,
+				text_format("Message-ID: <%s%s>", message->id, strchr(destination->from, '@')));
+	dl_add_line(&headers, mail_subject(message->title));
+	dl_add_line(&headers, text_copy("Auto-Submitted: auto-generated"));
+	return headers;
+}
+
+/* Appends a header or a recipient to a list, and frees it. */
+void
+dl_add_line(struct curl_slist **list, char *line)
+{
+	*list = text_allocated(curl_slist_append(*list, line));
+	free(line);
 }
 
 /* Returns the value of the header webhook-signature, with one signature for each secret. */
@@ -143,50 +172,20 @@ put_slack_markup(Text *out, char *markup)
 	free(markup);
 }
 
-static void
-put_mail(Text *out, const DlSection *destination, const DlMessage *message, time_t now)
-{
-	const size_t line_bytes = 57;	/* 76 characters in base64 */
-	char	   *text = mail_text(message);
-	size_t		length = strlen(text);
-	char		date[64];
-	struct tm	tm;
-
-	/* The program keeps the C locale, so the names of day and month are English. */
-	strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S +0000", gmtime_r(&now, &tm));
-	text_appendf(out, "Date: %s\r\nFrom: %s\r\nTo: ", date, destination->from);
-	for (int i = 0; i < destination->to.count; i++)
-		text_appendf(out, "%s%s", i > 0 ? ",\r\n " : "", destination->to.items[i]);
-	text_appendf(out, "\r\nMessage-ID: <%s%s>\r\n", message->id, strchr(destination->from, '@'));
-	put_subject(out, message->title);
-	text_append(out, "Auto-Submitted: auto-generated\r\n"
-				"MIME-Version: 1.0\r\n"
-				"Content-Type: text/plain; charset=utf-8\r\n"
-				"Content-Transfer-Encoding: base64\r\n\r\n");
-
-	for (size_t done = 0; done < length; done += line_bytes)
-	{
-		put_base64(out, text + done, length - done < line_bytes ? length - done : line_bytes);
-		text_append(out, "\r\n");
-	}
-	free(text);
-}
-
-/* Writes the header Subject.  It is encoded if it is not ASCII, or if a reader would take a part of it as encoded. */
-static void
-put_subject(Text *out, const char *title)
+/* Returns the header Subject.  It is encoded if it is not ASCII, or looks as if it were encoded. */
+static char *
+mail_subject(const char *title)
 {
 	const size_t word_bytes = 39;	/* keeps lines within 76 characters */
 	char	   *line = utf8_one_line(title);
 	char	   *subject = text_format("[risk_alert] %s", line);
 	bool		is_simple = strstr(subject, "=?") == NULL;
+	Text		out = {0};
 
 	for (const char *p = subject; *p != '\0'; p++)
 		is_simple = is_simple && (unsigned char) *p < 0x80;
 
-	text_append(out, "Subject:");
-	if (is_simple)
-		text_appendf(out, " %s\r\n", subject);
+	text_appendf(&out, "Subject: %s", is_simple ? subject : "");
 	for (const char *p = subject; !is_simple && *p != '\0';)
 	{
 		size_t		length = strnlen(p, word_bytes);
@@ -194,13 +193,14 @@ put_subject(Text *out, const char *title)
 		/* An encoded word must hold whole characters. */
 		while (((unsigned char) p[length] & 0xC0) == 0x80)
 			length--;
-		text_append(out, " =?UTF-8?B?");
-		put_base64(out, p, length);
-		text_append(out, "?=\r\n");
+		text_append(&out, "=?UTF-8?B?");
+		put_base64(&out, p, length);
 		p += length;
+		text_append(&out, *p != '\0' ? "?=\r\n " : "?=");
 	}
 	free(subject);
 	free(line);
+	return out.data;
 }
 
 static char *

@@ -7,6 +7,8 @@
 
 #include <time.h>
 
+#include <curl/curl.h>
+
 #include "config.h"
 
 /* An alert in a Slack message or an e-mail */
@@ -34,7 +36,10 @@ typedef struct DlMessage
 	const char *reached;		/* DlResult.reached of an earlier attempt, or NULL */
 } DlMessage;
 
-extern char *dl_message_body(const DlSection *destination, const DlMessage *message, time_t now);
+extern char *dl_message_body(const DlSection *destination, const DlMessage *message);
+extern struct curl_slist *dl_mail_headers(const DlSection *destination, const DlMessage *message,
+										  time_t now);
+extern void dl_add_line(struct curl_slist **list, char *line);
 extern char *dl_signatures(const DlSection *destination, const char *id, time_t now, const char *body);
 
 #endif							/* RA_DELIVER_MESSAGE_H */

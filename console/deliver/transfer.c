@@ -25,9 +25,7 @@
 	} while (0)
 
 static void prepare_request(DlTransfer *transfer, const char *id, time_t now);
-static void prepare_mail(DlTransfer *transfer, const char *reached);
-static void add_to_list(DlTransfer *transfer, char *item);
-static size_t read_mail(char *buffer, size_t size, size_t count, void *argument);
+static void prepare_mail(DlTransfer *transfer, const DlMessage *message, time_t now);
 static size_t read_answer(char *data, size_t size, size_t count, void *argument);
 static int	read_trace(CURL *curl, curl_infotype type, char *data, size_t size, void *argument);
 static void judge_status(const DlTransfer *transfer, long status, DlResult *result);
@@ -44,7 +42,7 @@ dl_transfer_begin(DlTransfer *transfer, const DlSection *destination, const DlMe
 	*transfer = (DlTransfer) {
 		.destination = destination,
 		.curl = text_allocated(curl_easy_init()),
-		.body = dl_message_body(destination, message, now)
+		.body = dl_message_body(destination, message)
 	};
 	SET_OPTION(transfer, CURLOPT_NOSIGNAL, 1L);
 	SET_OPTION(transfer, CURLOPT_TIMEOUT, (long) destination->timeout);
@@ -63,7 +61,7 @@ dl_transfer_begin(DlTransfer *transfer, const DlSection *destination, const DlMe
 	}
 
 	if (destination->kind == DL_EMAIL)
-		prepare_mail(transfer, message->reached);
+		prepare_mail(transfer, message, now);
 	else
 		prepare_request(transfer, message->id, now);
 }
@@ -72,7 +70,7 @@ dl_transfer_begin(DlTransfer *transfer, const DlSection *destination, const DlMe
 bool
 dl_transfer_is_needless(const DlTransfer *transfer)
 {
-	return transfer->smtp != NULL && transfer->list == NULL;
+	return transfer->smtp != NULL && transfer->recipients == NULL;
 }
 
 /* Judges a transfer that has ended with the given code.  An HTTP status counts even if the rest of the answer fails. */
@@ -102,7 +100,9 @@ void
 dl_transfer_end(DlTransfer *transfer)
 {
 	curl_easy_cleanup(transfer->curl);
-	curl_slist_free_all(transfer->list);
+	curl_mime_free(transfer->mime);
+	curl_slist_free_all(transfer->headers);
+	curl_slist_free_all(transfer->recipients);
 	free(transfer->body);
 	free(transfer->smtp);
 	*transfer = (DlTransfer) {0};
@@ -114,22 +114,23 @@ prepare_request(DlTransfer *transfer, const char *id, time_t now)
 {
 	const DlSection *destination = transfer->destination;
 
-	add_to_list(transfer, text_copy("Content-Type: application/json"));
-	add_to_list(transfer, text_copy("Expect:"));
+	dl_add_line(&transfer->headers, text_copy("Content-Type: application/json"));
+	dl_add_line(&transfer->headers, text_copy("Expect:"));
 	if (destination->kind == DL_WEBHOOK)
 	{
 		char	   *signatures = dl_signatures(destination, id, now, transfer->body);
 
-		add_to_list(transfer, text_format("webhook-id: %s", id));
-		add_to_list(transfer, text_format("webhook-timestamp: %lld", (long long) now));
-		add_to_list(transfer, text_format("webhook-signature: %s", signatures));
+		dl_add_line(&transfer->headers, text_format("webhook-id: %s", id));
+		dl_add_line(&transfer->headers, text_format("webhook-timestamp: %lld", (long long) now));
+		dl_add_line(&transfer->headers, text_format("webhook-signature: %s", signatures));
 		free(signatures);
 	}
 	if (destination->authorization != NULL)
-		add_to_list(transfer, text_format("Authorization: %s", destination->authorization));
+		dl_add_line(&transfer->headers,
+					text_format("Authorization: %s", destination->authorization));
 
 	SET_OPTION(transfer, CURLOPT_URL, destination->url);
-	SET_OPTION(transfer, CURLOPT_HTTPHEADER, transfer->list);
+	SET_OPTION(transfer, CURLOPT_HTTPHEADER, transfer->headers);
 	SET_OPTION(transfer, CURLOPT_USERAGENT, "risk-alert-console");
 	SET_OPTION(transfer, CURLOPT_POSTFIELDS, transfer->body);
 }
@@ -139,20 +140,21 @@ prepare_request(DlTransfer *transfer, const char *id, time_t now)
  * without ca_file.  It is never merely tried, since anybody on the way could then turn it off.
  */
 static void
-prepare_mail(DlTransfer *transfer, const char *reached)
+prepare_mail(DlTransfer *transfer, const DlMessage *message, time_t now)
 {
 	const DlSection *destination = transfer->destination;
 	bool		may_be_plain = destination->allow_unencrypted ||
 		(destination->is_loopback && destination->ca_file == NULL);
 	char	   *url = dl_smtp_url(destination);
+	curl_mimepart *part;
 
 	SET_OPTION(transfer, CURLOPT_URL, url);
 	curl_free(url);
-	transfer->smtp = dl_smtp_begin(destination, reached);
+	transfer->smtp = dl_smtp_begin(destination, message->reached);
 	for (int i = 0; i < destination->to.count; i++)
 		if (!dl_smtp_is_reached(transfer->smtp, i))
-			add_to_list(transfer, text_format("<%s>", destination->to.items[i]));
-	SET_OPTION(transfer, CURLOPT_MAIL_RCPT, transfer->list);
+			dl_add_line(&transfer->recipients, text_format("<%s>", destination->to.items[i]));
+	SET_OPTION(transfer, CURLOPT_MAIL_RCPT, transfer->recipients);
 	SET_OPTION(transfer, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);
 	SET_OPTION(transfer, CURLOPT_MAIL_FROM, destination->from);
 	SET_OPTION(transfer, CURLOPT_USE_SSL, (long) (may_be_plain ? CURLUSESSL_NONE : CURLUSESSL_ALL));
@@ -165,31 +167,19 @@ prepare_mail(DlTransfer *transfer, const char *reached)
 		/* Only methods that use the password.  libcurl would prefer GSSAPI, and fail for lack of a ticket. */
 		SET_OPTION(transfer, CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN;AUTH=LOGIN;AUTH=CRAM-MD5;AUTH=DIGEST-MD5;AUTH=NTLM");
 	}
-	SET_OPTION(transfer, CURLOPT_UPLOAD, 1L);
-	SET_OPTION(transfer, CURLOPT_READFUNCTION, read_mail);
-	SET_OPTION(transfer, CURLOPT_READDATA, transfer);
+
+	transfer->headers = dl_mail_headers(destination, message, now);
+	transfer->mime = text_allocated(curl_mime_init(transfer->curl));
+	part = text_allocated(curl_mime_addpart(transfer->mime));
+	if (curl_mime_data(part, transfer->body, CURL_ZERO_TERMINATED) != CURLE_OK ||
+		curl_mime_type(part, "text/plain; charset=utf-8") != CURLE_OK ||
+		curl_mime_encoder(part, "base64") != CURLE_OK)
+		transfer->setup = CURLE_OUT_OF_MEMORY;
+	SET_OPTION(transfer, CURLOPT_HTTPHEADER, transfer->headers);
+	SET_OPTION(transfer, CURLOPT_MIMEPOST, transfer->mime);
 
 	/* Servers drop idle connections, and minutes pass between two e-mails. */
 	SET_OPTION(transfer, CURLOPT_FORBID_REUSE, 1L);
-}
-
-/* Appends a header or a recipient, and frees it. */
-static void
-add_to_list(DlTransfer *transfer, char *item)
-{
-	transfer->list = text_allocated(curl_slist_append(transfer->list, item));
-	free(item);
-}
-
-static size_t
-read_mail(char *buffer, size_t size, size_t count, void *argument)
-{
-	DlTransfer *transfer = argument;
-	size_t		length = strnlen(transfer->body + transfer->sent, size * count);
-
-	memcpy(buffer, transfer->body + transfer->sent, length);
-	transfer->sent += length;
-	return length;
 }
 
 /* Keeps the beginning of the answer's body, and discards the rest. */

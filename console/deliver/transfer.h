@@ -36,9 +36,10 @@ typedef struct DlTransfer
 	const DlSection *destination;
 	CURL	   *curl;
 	CURLcode	setup;			/* the first option that libcurl has refused, if any */
-	struct curl_slist *list;	/* HTTP headers, or recipients */
+	struct curl_slist *headers;
+	struct curl_slist *recipients;
 	char	   *body;
-	size_t		sent;			/* bytes of an e-mail that libcurl has taken */
+	curl_mime  *mime;			/* of an e-mail */
 	size_t		received;		/* bytes of the answer's body */
 	char		answer[48];		/* its beginning */
 	bool		uses_proxy;

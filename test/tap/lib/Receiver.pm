@@ -112,6 +112,10 @@ sub _decode
 	my ($head, $body) = split(/\r\n\r\n/, $message->{data}, 2);
 	my %headers = map { /^([\w-]+): (.*)$/s ? (lc $1, decode('MIME-Header', "$2")) : die "not a header: $_" }
 	  split(/\r\n/, $head =~ s/\r\n / /gr);
+	my ($boundary) = $headers{'content-type'} =~ m{^multipart/mixed; boundary=(\S+)$} or die 'not multipart';
+	my $part = "Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: base64\r\n\r\n";
+
+	($body) = $body =~ /^--\Q$boundary\E\r\n\Q$part\E([^-]*)--\Q$boundary\E--\s*\z/ or die "not one text: $message->{data}";
 	return { %$message, headers => \%headers, text => decode('UTF-8', decode_base64($body), Encode::FB_CROAK) };
 }
 
