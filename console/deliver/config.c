@@ -168,7 +168,7 @@ begin_section(Reader *reader, const DlIniLine *header)
 
 	section = text_allocated(malloc(sizeof(DlSection)));
 	*section = (DlSection) {
-		.kind = (DlKind) kind, .line = ini->line, .timeout = 15, .retry_wait = 5, .retry_for = 3 * 86400,
+		.kind = (DlKind) kind, .line = ini->line, .timeout = 15, .retry_wait = 5,
 		.concurrency = kind == DL_EMAIL ? 1 : 8,	/* libcurl blocks while it waits for a confirmation */
 		.group_wait = kind == DL_WEBHOOK ? 0 : 30, .group_interval = kind == DL_WEBHOOK ? 0 : 300
 	};
@@ -286,6 +286,7 @@ end_section(Reader *reader)
 	{
 		dl_list_add(&section->events, "raised");
 		dl_list_add(&section->events, "escalated");
+		dl_list_add(&section->events, "reopened");
 	}
 }
 

@@ -74,7 +74,7 @@ typedef struct DlSection
 	int			group_interval;
 	int			timeout;
 	int			retry_wait;
-	int			retry_for;
+	int			retry_for;		/* 0: until the delivery succeeds */
 	int			concurrency;
 } DlSection;
 

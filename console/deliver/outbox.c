@@ -314,8 +314,9 @@ declaration(const DlSection *destination, const char *since)
 	put_list(&json, "urgent", &destination->urgent);
 	text_appendf(&json, ",\"group_wait\":\"%d s\",\"group_interval\":\"%d s\"",
 				 destination->group_wait, destination->group_interval);
-	text_appendf(&json, ",\"retry_wait\":\"%d s\",\"retry_for\":\"%d s\"}]",
-				 destination->retry_wait, destination->retry_for);
+	if (destination->retry_for > 0)
+		text_appendf(&json, ",\"retry_for\":\"%d s\"", destination->retry_for);
+	text_appendf(&json, ",\"retry_wait\":\"%d s\"}]", destination->retry_wait);
 	return json.data;
 }
 

@@ -146,10 +146,12 @@ dl_parse_urgent(char *value, void *field)
 const char *
 dl_parse_events(char *value, void *field)
 {
-	static const char *const words[] = {"raised", "escalated", "resolved", "approved", "denied", NULL};
+	static const char *const words[] = {
+		"raised", "escalated", "reopened", "resolved", "approved", "denied", NULL
+	};
 
 	return parse_words(value, words, field) ? NULL :
-		"must be a list of raised, escalated, resolved, approved and denied";
+		"must be a list of raised, escalated, reopened, resolved, approved and denied";
 }
 
 const char *

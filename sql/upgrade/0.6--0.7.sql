@@ -26,7 +26,8 @@ BEGIN
                        risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
                        risk_alert.stream_option, risk_alert.clearance, risk_alert.followed, risk_alert.review,
                        risk_alert.refused_event, risk_alert.cluster_stream, risk_alert.sanctioned_names, risk_alert.reference,
-                       risk_alert.stream_stat, risk_alert.party_action, risk_alert.dropped_screen;
+                       risk_alert.stream_stat, risk_alert.party_action, risk_alert.dropped_screen,
+                       risk_alert.destination;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -38,6 +39,7 @@ $locks$;
 
 ALTER TABLE risk_alert.stream_option ADD COLUMN reads_decision bool;
 ALTER TABLE risk_alert.party_action ADD COLUMN lifted bytea[];
+ALTER TABLE risk_alert.destination ALTER COLUMN retry_for DROP NOT NULL;
 
 -- name_score(a, b) now means the latest version of the score.  Users' indexes, generated columns, constraints and views
 -- that call it keep version 1: the function that they depend on gets another name, and leaves the extension.

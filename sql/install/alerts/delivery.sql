@@ -32,7 +32,7 @@ CREATE TABLE risk_alert.destination (
     group_wait      interval NOT NULL,
     group_interval  interval NOT NULL,
     retry_wait      interval NOT NULL,
-    retry_for       interval NOT NULL,
+    retry_for       interval,
     feed_cursor     text NOT NULL,
     sender_seen_at  timestamptz NOT NULL DEFAULT pg_catalog.clock_timestamp(),
     disabled        bool NOT NULL DEFAULT false,
@@ -58,7 +58,7 @@ COMMENT ON COLUMN risk_alert.destination.urgent IS 'severities that are sent fir
 COMMENT ON COLUMN risk_alert.destination.group_wait IS 'how long an alert waits for others to share its message';
 COMMENT ON COLUMN risk_alert.destination.group_interval IS 'shortest time between two messages that are not urgent';
 COMMENT ON COLUMN risk_alert.destination.retry_wait IS 'longest wait before the first retry';
-COMMENT ON COLUMN risk_alert.destination.retry_for IS 'how long a delivery is retried';
+COMMENT ON COLUMN risk_alert.destination.retry_for IS 'how long a delivery is retried; NULL: until it succeeds';
 COMMENT ON COLUMN risk_alert.destination.feed_cursor IS 'cursor of alerts_since() up to which the outbox is filled';
 COMMENT ON COLUMN risk_alert.destination.sender_seen_at IS 'when a sender last served it';
 COMMENT ON COLUMN risk_alert.destination.disabled IS 'whether the receiver has answered 410 Gone';
@@ -113,7 +113,7 @@ COMMENT ON COLUMN risk_alert.delivery.destination_id IS 'where it goes';
 COMMENT ON COLUMN risk_alert.delivery.alert_id IS 'the alert, which may have been deleted';
 COMMENT ON COLUMN risk_alert.delivery.raised_at IS 'tells the alert from a later one that reuses its number';
 COMMENT ON COLUMN risk_alert.delivery.happened_at IS 'when the event happened';
-COMMENT ON COLUMN risk_alert.delivery.event IS 'raised, escalated, resolved, approved or denied';
+COMMENT ON COLUMN risk_alert.delivery.event IS 'raised, escalated, resolved, reopened, approved or denied';
 COMMENT ON COLUMN risk_alert.delivery.severity IS 'the alert''s severity at that time';
 COMMENT ON COLUMN risk_alert.delivery.decision IS 'its decision at that time';
 COMMENT ON COLUMN risk_alert.delivery.score IS 'its score at that time';
@@ -184,7 +184,7 @@ COMMENT ON VIEW risk_alert.deliveries IS
 COMMENT ON COLUMN risk_alert.deliveries.delivery_id IS 'number of the delivery';
 COMMENT ON COLUMN risk_alert.deliveries.destination IS 'name of the destination';
 COMMENT ON COLUMN risk_alert.deliveries.alert_id IS 'the alert';
-COMMENT ON COLUMN risk_alert.deliveries.event IS 'raised, escalated, resolved, approved or denied';
+COMMENT ON COLUMN risk_alert.deliveries.event IS 'raised, escalated, resolved, reopened, approved or denied';
 COMMENT ON COLUMN risk_alert.deliveries.status IS 'pending, delivered or failed';
 COMMENT ON COLUMN risk_alert.deliveries.attempts IS 'attempts so far';
 COMMENT ON COLUMN risk_alert.deliveries.created_at IS 'when it entered the outbox';
@@ -250,7 +250,7 @@ BEGIN
                                             group_interval, retry_wait, retry_for, feed_cursor)
         VALUES (n.name, n.kind, n.streams, n.rules, n.severities, n.events, COALESCE(n.urgent, '{critical}'),
                 COALESCE(n.group_wait, '0'), COALESCE(n.group_interval, '0'), COALESCE(n.retry_wait, '5 seconds'),
-                COALESCE(n.retry_for, '3 days'), COALESCE(start, risk_alert.alerts_cursor()))
+                n.retry_for, COALESCE(start, risk_alert.alerts_cursor()))
         ON CONFLICT (name) DO UPDATE
            SET kind = excluded.kind, streams = excluded.streams, rules = excluded.rules,
                severities = excluded.severities, events = excluded.events, urgent = excluded.urgent,
@@ -263,7 +263,7 @@ BEGIN
              WHERE NOT EXISTS (SELECT FROM risk_alert.stream s WHERE s.name = u.name)
              UNION ALL
             SELECT 'rule', u.name FROM unnest(n.rules) u (name)
-             WHERE NOT EXISTS (SELECT FROM risk_alert.rule r WHERE r.name = u.name)
+             WHERE u.name <> 'protection' AND NOT EXISTS (SELECT FROM risk_alert.rule r WHERE r.name = u.name)
         LOOP
             RAISE WARNING USING ERRCODE = 'undefined_object',
                 MESSAGE = format('the route of destination "%s" names %s "%s", which does not exist',
@@ -316,8 +316,8 @@ COMMENT ON FUNCTION risk_alert_internal._deliveries_of(text, bigint[]) IS
 -- delivered the same news about the same item.  It stays held while another node is about to deliver; if both are held,
 -- the one queued first is released.  So if a node does not answer, the receiver gets a duplicate.
 --
--- A resolution is always sent if the receiver has heard of that very alert, or may have before the outbox was pruned.
--- No lock is held while the other nodes are asked.
+-- A resolution or a reopening is always sent if the receiver has heard of that very alert, or may have before the
+-- outbox was pruned.  No lock is held while the other nodes are asked.
 CREATE FUNCTION risk_alert_internal._drop_repeats(d risk_alert.destination) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -350,7 +350,7 @@ BEGIN
     ), covered AS (
         SELECT h.delivery_id, bool_or(t.status = 'delivered') AS is_sent FROM own h JOIN other t USING (item)
          WHERE (t.compare_at IS NULL OR (t.created_at, t.alert_id) < (h.created_at, h.alert_id))
-           AND CASE WHEN h.event = 'resolved' THEN h.raised_at > now() - interval '7 days'
+           AND CASE WHEN h.event IN ('resolved', 'reopened') THEN h.raised_at > now() - interval '7 days'
                     ELSE t.event IN ('raised', 'escalated') AND t.score >= h.score AND h.decision IN ('review', t.decision)
                          AND risk_alert_internal._severity_rank(t.severity)
                              <= risk_alert_internal._severity_rank(h.severity)
@@ -362,8 +362,10 @@ BEGIN
                     WHEN c.is_sent THEN 'drop' ELSE 'send' END AS action
           FROM unnest(held) h LEFT JOIN covered c USING (delivery_id),
                LATERAL (SELECT bool_or(o.compare_at IS NULL) FROM risk_alert.delivery o
-                         WHERE h.event = 'resolved' AND o.alert_id = h.alert_id AND o.destination_id = h.destination_id
-                           AND (o.event <> 'resolved' OR o.delivery_id < h.delivery_id)) e (is_announced)
+                         WHERE h.event IN ('resolved', 'reopened') AND o.alert_id = h.alert_id
+                           AND o.destination_id = h.destination_id
+                           AND (o.event IN ('raised', 'escalated', 'approved', 'denied')
+                                OR o.delivery_id < h.delivery_id)) e (is_announced)
     ), dropped AS (
         DELETE FROM risk_alert.delivery o USING verdict v
          WHERE o.delivery_id = v.delivery_id AND v.action = 'drop' AND o.compare_at IS NOT NULL
@@ -377,7 +379,8 @@ COMMENT ON FUNCTION risk_alert_internal._drop_repeats(risk_alert.destination) IS
     'internal: drops held deliveries that repeat those of other nodes, and releases the others';
 
 -- Returns a destination's next events from alerts_since(), and whether its route accepts each.  Analysts' actions
--- on audit samples, which have the decision "approve", are in the feed too, but are never accepted.
+-- on audit samples, which have the decision "approve", are in the feed too, but are never accepted.  An alert about
+-- protection, a column or a list passes any route by rule: it may be the only sign that those rules no longer fire.
 CREATE FUNCTION risk_alert_internal._destination_feed(d risk_alert.destination, max_rows int)
     RETURNS TABLE (alert_id bigint, raised_at timestamptz, happened_at timestamptz, event text, severity text,
                    decision text, score int, next_cursor text, is_routed bool)
@@ -390,12 +393,15 @@ BEGIN
     RETURN QUERY
         SELECT f.alert_id, a.raised_at, f.happened_at, f.event, f.severity, f.decision, f.score, f.next_cursor,
                f.event = ANY (COALESCE(d.events, CASE d.kind WHEN 'webhook' THEN '{approved,denied}'::text[] END
-                                                 || '{raised,escalated,resolved}'::text[])) AND f.decision <> 'approve'
-               AND (d.streams IS NULL OR f.stream = ANY (d.streams))
+                                                 || '{raised,escalated,resolved,reopened}'::text[]))
+               AND f.decision <> 'approve' AND (d.streams IS NULL OR f.stream = ANY (d.streams))
                AND (d.severities IS NULL OR f.severity = ANY (d.severities))
-               AND (d.rules IS NULL OR d.rules && (a.rules || a.lead_rule))
+               AND (d.rules IS NULL OR d.rules && (a.rules || a.lead_rule)
+                    OR a.rules = '{}' AND a.event_key IS NULL AND NOT EXISTS (
+                        SELECT FROM risk_alert.rule r
+                         WHERE (r.stream_id, r.name) = (a.stream_id, NULLIF(a.lead_rule, 'protection'))))
           FROM risk_alert.alerts_since(d.feed_cursor, max_rows, changes => true) f
-         CROSS JOIN LATERAL (SELECT t.raised_at, t.rules, t.lead_rule
+         CROSS JOIN LATERAL (SELECT t.raised_at, t.rules, t.lead_rule, t.event_key, t.stream_id
                                FROM risk_alert.alert t WHERE t.alert_id = f.alert_id OFFSET 0) a;
 END
 $$;

@@ -246,6 +246,10 @@ sub test_deliveries
 	resolve_all();
 	is(deliver(@nodes), join(' ', map { 'alert.resolved:' . id(30, $_) } 0, 1),
 		'the resolution is sent for the alerts that the receiver knows');
+	as('ann', "SELECT reopen(@{[ id(30, 2) ]})");
+	is(deliver(@nodes), join(' ', map { 'alert.reopened:' . id(30, $_) } 0, 1), 'and so is a reopening');
+	resolve_all();
+	is(deliver(@nodes), join(' ', map { 'alert.resolved:' . id(30, $_) } 0, 1), 'and the next resolution');
 
 	pay(31, [ 0, 1, 2 ]);
 	resolve_all();

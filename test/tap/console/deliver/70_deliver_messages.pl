@@ -191,12 +191,31 @@ is((slack_texts($chat, 'plain_text'))[1], "$name | any | amount 10.50 | $flat" =
 	'Slack has it as plain text');
 unlike(join('', slack_texts($chat, 'mrkdwn')) . $chat->{json}{text}, qr/<!|channel/, 'and never as markup');
 is($mail->{headers}{subject}, "[risk_alert] 1 alert in $name: 1 critical", 'the subject has it encoded');
-ok(!exists $mail->{headers}{bcc} && $mail->{data} !~ /[^\r\n -~]|[^\r\n]{77}/, 'the e-mail is short lines of ASCII');
+ok(!exists $mail->{headers}{bcc} && $mail->{data} =~ s/; boundary=\S+//r !~ /[^\r\n -~]|[^\r\n]{77}/,
+	'the e-mail is short lines of ASCII');
 like($mail->{text}, qr/^  \Q$name | any | amount 10.50 | $flat\E\r$/m, 'its text has it on one line');
 
 sql(q{INSERT INTO odd (payee) VALUES (repeat('&', 100000))});
 $chat = ($receiver->wait_for_messages('odd_chat', 2))[1];
 is(scalar(grep { length > 2000 } slack_texts($chat, 'plain_text')), 0, 'a long value is cut to what Slack accepts');
+$sender->stop;
+
+# A reopened alert, and one about protection
+$sender = Sender->start(database_section($node)
+	  . webhook_section($receiver, 'low_hook', 'rules = is_low')
+	  . slack_section($receiver, 'low_chat', 'rules = is_low', 'group_wait = 0', 'group_interval = 0'));
+sql('SELECT risk_alert.reopen(2)');
+is(events_of('low_hook', 1), 'reopened:2', 'by default, a webhook gets a reopened alert');
+like((slack_texts(($receiver->wait_for_messages('low_chat', 1))[0], 'mrkdwn'))[0], qr/Alert 2> reopened: low/, '  and so does Slack');
+sql(q{SELECT risk_alert_internal._raise_alert(s, about, '{}', 0, 'an alarm')
+		FROM risk_alert.stream s, unnest('{is_high,payee}'::text[]) about WHERE s.name = 'payments';
+	  ALTER SYSTEM SET risk_alert.protection_delay = '1s'; SELECT pg_reload_conf();
+	  ALTER TABLE logins DISABLE TRIGGER USER});
+wait_until($node, q{SELECT count(*) > 0 FROM risk_alert.deliveries d JOIN risk_alert.alerts a USING (alert_id)
+	WHERE destination = 'low_hook' AND a.lead_rule = 'protection' AND d.status = 'delivered'}, 't');
+is(sql(q{SELECT string_agg(DISTINCT a.lead_rule, ' ') FROM risk_alert.deliveries d JOIN risk_alert.alerts a USING (alert_id)
+	WHERE destination = 'low_hook'}), 'is_low payee protection',
+	'a route by rule gets the alerts about protection and about a column, but none about another rule');
 $sender->stop;
 
 done_testing();

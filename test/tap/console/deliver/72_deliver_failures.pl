@@ -84,6 +84,12 @@ unlike($sender->output
 like($sender->output, qr/^webhook broken, database postgres: could not deliver: HTTP 500 \(temporary\)$/m,
 	'the log has the failure');
 
+sql(q{UPDATE risk_alert.delivery o SET first_failed_at = now() - interval '1 year', next_attempt_at = now(), last_error = NULL
+		FROM risk_alert.destination d WHERE d.destination_id = o.destination_id AND d.name = 'broken'});
+wait_until($node, q{SELECT count(last_error) FROM risk_alert.deliveries WHERE destination = 'broken'}, '20');
+is(sql(q{SELECT pending, failed FROM risk_alert.stat_deliveries WHERE destination = 'broken'}), '20|0',
+	'by default, a delivery is not given up, even after a year');
+
 $receiver->behave('chat', [200]);
 wait_until_delivered($node, 'chat', 20);
 is(finding('chat', 'level'), '', 'a group is retried by itself, without waiting for the interval');

@@ -143,7 +143,7 @@ $sender->stop;
 
 # The mailbox stays full until its mail is given up.
 $receiver->behave('to-stuffed', [452]);
-$sender = Sender->start(database_section($node) . mail_to(qw(gus stuffed)) . $route);
+$sender = Sender->start(database_section($node) . mail_to(qw(gus stuffed)) . "retry_for = 3 days\n$route");
 pay($node, 1, 'critical');
 wait_until($node, q{SELECT count(last_error) FROM risk_alert.deliveries WHERE destination = 'gus'}, 1);
 sql(q{UPDATE risk_alert.delivery SET first_failed_at = now() - interval '1 year', next_attempt_at = now() WHERE reached IS NOT NULL});
