@@ -25,6 +25,7 @@ RUN set -eux; \
 		libcurl4-openssl-dev \
 		libhiredis-dev \
 		libicu-dev \
+		libjansson-dev \
 		libmicrohttpd-dev \
 		"libpq-dev=$(dpkg-query -W -f "\${Version}" libpq5)" \
 		libssl-dev \
@@ -58,6 +59,7 @@ RUN set -eux; \
 		ca-certificates \
 		curl \
 		libhiredis0.14 \
+		libjansson4 \
 		libmicrohttpd12 \
 		libzookeeper-mt2 \
 		openssl \

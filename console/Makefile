@@ -27,7 +27,7 @@ override CPPFLAGS += -I. -isystem $(shell $(PG_CONFIG) --includedir) -D_GNU_SOUR
 override CFLAGS += -std=gnu2x -pthread -Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers \
 	-Wmissing-prototypes -Wformat-security $(WERROR)
 override LDFLAGS += -Wl,-z,relro,-z,now
-override LDLIBS += -L$(shell $(PG_CONFIG) --libdir) -lpq -lmicrohttpd -lcurl -lcrypto -lz
+override LDLIBS += -L$(shell $(PG_CONFIG) --libdir) -lpq -lmicrohttpd -ljansson -lcurl -lcrypto -lz
 
 $(PROGRAM): $(objects)
 	$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(LDLIBS)

@@ -45,7 +45,7 @@ The library has to be named in the server's shared_preload_libraries.
 %if %{with console}
 %package -n risk-alert-console
 Summary:	Web console, HTTP API and alert delivery for risk_alert
-BuildRequires:	libcurl-devel libmicrohttpd-devel systemd-rpm-macros zlib-devel
+BuildRequires:	jansson-devel libcurl-devel libmicrohttpd-devel systemd-rpm-macros zlib-devel
 BuildRequires:	nodejs >= 1:26, npm
 Requires(post):	systemd
 Recommends:	ca-certificates

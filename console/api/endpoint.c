@@ -54,7 +54,7 @@ static bool match_path(const char *pattern, const char *path, Arguments *argumen
 static enum MHD_Result read_query_parameter(void *context, enum MHD_ValueKind kind, const char *name,
 											const char *value);
 static void read_body(Arguments *arguments, const Text *data);
-static void read_field(Arguments *arguments, const BodyMember *member);
+static void read_field(Arguments *arguments, const char *name, const json_t *value);
 static char **find_parameter(Arguments *arguments, const char *name);
 
 /* Return the endpoint of a percent-encoded path, or NULL.  It has another method if none has this one. */
@@ -145,6 +145,8 @@ read_body(Arguments *arguments, const Text *data)
 {
 	const Endpoint *endpoint = arguments->endpoint;
 	Body		body;
+	const char *name;
+	json_t	   *value;
 
 	if (!body_parse(data->length > 0 ? data->data : "", data->length, &body))
 	{
@@ -152,34 +154,36 @@ read_body(Arguments *arguments, const Text *data)
 		Refusal		refusal = {body.exceeds_limit ? 413 : 400, body.exceeds_limit ? "54000" : "22P02",
 			body.problem, where};
 
-		problem_reply(arguments->reply, &refusal, body.field);
+		problem_reply(arguments->reply, &refusal, json_string_value(body.field));
 		free(where);
 	}
-	else if (body.type != endpoint->body)
+	else if (json_typeof(body.json) != (endpoint->body == '{' ? JSON_OBJECT : JSON_ARRAY))
 		problem_reply(arguments->reply, endpoint->body == '{' ? &not_object : &not_array, NULL);
 	else if (endpoint->has_events)
 		arguments->values[arguments->npositional] = text_copy(data->data);
 	else
-		for (size_t i = 0; i < body.nmembers && arguments->reply->status == 0; i++)
-			read_field(arguments, &body.members[i]);
+		json_object_foreach(body.json, name, value)
+			if (arguments->reply->status == 0)
+				read_field(arguments, name, value);
 	body_free(&body);
 }
 
 /* Make a field the parameter of its name.  Numbers are refused: as a snooze, 7 would mean 7 seconds. */
 static void
-read_field(Arguments *arguments, const BodyMember *member)
+read_field(Arguments *arguments, const char *name, const json_t *value)
 {
-	char	  **parameter = find_parameter(arguments, member->name);
-	bool		is_flag = strcmp(member->name, arguments->endpoint->flag) == 0;
+	char	  **parameter = find_parameter(arguments, name);
+	bool		is_flag = strcmp(name, arguments->endpoint->flag) == 0;
+	const char *string = json_string_value(value);
 
 	if (parameter == NULL)
-		problem_reply(arguments->reply, &unknown_name, member->name);
-	else if (strchr(is_flag ? "tfn" : "\"n", member->type) == NULL)
-		problem_reply(arguments->reply, is_flag ? &not_boolean : &not_string, member->name);
-	else if (member->value != NULL && strcmp(member->name, "expires") == 0 && strspn(member->value, "0123456789") < 4)
-		problem_reply(arguments->reply, &ambiguous_time, member->name);
-	else if (member->value != NULL)
-		*parameter = text_copy(member->value);
+		problem_reply(arguments->reply, &unknown_name, name);
+	else if (!json_is_null(value) && !(is_flag ? json_is_boolean(value) : string != NULL))
+		problem_reply(arguments->reply, is_flag ? &not_boolean : &not_string, name);
+	else if (string != NULL && strcmp(name, "expires") == 0 && strspn(string, "0123456789") < 4)
+		problem_reply(arguments->reply, &ambiguous_time, name);
+	else if (!json_is_null(value))
+		*parameter = text_copy(string != NULL ? string : json_is_true(value) ? "true" : "false");
 }
 
 /* Return where the value of a named parameter belongs, or NULL if the route has none of that name */

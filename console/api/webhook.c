@@ -34,6 +34,7 @@
 #define ANSWER_DEADLINE_MS 1500
 #define TOLERANCE_SECONDS 300	/* as in Stripe's libraries */
 #define AUTHORIZATION_REQUEST "issuing_authorization.request"
+#define THIN_EVENT "v2.core.event"
 #define VERSION_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789.-"
 #define DEFAULT_VERSION "2024-06-20"
 #define BASIC "Basic "
@@ -58,6 +59,9 @@ static const Refusal wrong_signature = {401, "28000", "the signature is missing 
 static const Refusal stale_signature = {401, "28000", "the signature's time is more than 5 minutes off", NULL,
 	"Check the clock of the API's server."};
 static const Refusal not_object = {400, "22P02", "the body is not a JSON object within the API's limits"};
+static const Refusal thin_event = {422, "0A000", "Stripe's thin events are not supported",
+	"A thin event only names its object, so it has no amount or card to check.",
+	"At Stripe, create the event destination with the payload style \"snapshot\"."};
 static const Refusal not_one_item = {422, "22023", "the body must have one item in \"notificationItems\"", NULL,
 	"Choose a standard webhook with the method JSON."};
 
@@ -98,10 +102,16 @@ webhook_answer(WebhookRequest *request, const Text *data, Reply *reply)
 
 	if (refusal != NULL)
 		problem_reply(reply, refusal, NULL);
-	else if (data->length == 0 || !body_parse(data->data, data->length, &event) || event.type != '{')
+	else if (data->length == 0 || !body_parse(data->data, data->length, &event) ||
+			 !json_is_object(event.json))
 		problem_reply(reply, &not_object, NULL);
 	else if (!webhook->is_stripe)
 		check_adyen_signature(webhook, data, reply);
+	else if (strcmp(get_member(&event, "object"), THIN_EVENT) == 0)
+	{
+		problem_reply(reply, &thin_event, NULL);
+		log_line("webhook \"%s\" has refused a thin event. %s", webhook->name, thin_event.hint);
+	}
 	else if (strcmp(get_member(&event, "type"), AUTHORIZATION_REQUEST) == 0)
 		answer_authorization(request, data, &event, reply);
 	if (reply->status == 0)
@@ -315,8 +325,8 @@ log_failure(const Webhook *webhook, const char *what, const char *sqlstate)
 static char *
 copy_member(const Text *json, const char *name)
 {
-	Body		body;
-	char	   *value = text_copy(body_parse(json->data, json->length, &body) ? get_member(&body, name) : "");
+	Body		body = {json_loadb(json->data, json->length, JSON_DECODE_INT_AS_REAL, NULL)};
+	char	   *value = text_copy(get_member(&body, name));
 
 	body_free(&body);
 	return value;
@@ -326,8 +336,7 @@ copy_member(const Text *json, const char *name)
 static const char *
 get_member(const Body *body, const char *name)
 {
-	for (size_t i = 0; i < body->nmembers; i++)
-		if (body->members[i].type == '"' && strcmp(body->members[i].name, name) == 0)
-			return body->members[i].value;
-	return "";
+	const char *value = json_string_value(json_object_get(body->json, name));
+
+	return value != NULL ? value : "";
 }

@@ -4,7 +4,7 @@
  *
  * libmicrohttpd parses HTTP, and PostgreSQL the JSON bodies of routes.  That leaves the values of a few
  * headers, and the body of a login, which arrives before there is a database connection.  All of this
- * runs before authentication, so it allocates nothing, keeps no state, and has a fuzz target
+ * runs before authentication, so it keeps no state, and has a fuzz target
  * (test/fuzz/fuzz_request.c).
  */
 #include <arpa/inet.h>
@@ -13,7 +13,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "serve/json.h"
+#include <jansson.h>
+
 #include "serve/request.h"
 #include "utf8.h"
 
@@ -26,29 +27,23 @@ static bool has_control_character(const char *name);
 bool
 request_parse_credentials(const char *body, size_t length, Credentials *credentials)
 {
-	JsonInput	input = {(const unsigned char *) body, (const unsigned char *) body + length};
+	json_t	   *json = json_loadb(body, length, JSON_REJECT_DUPLICATES, NULL);
+	const char *user = "";
+	const char *password = "";
+	bool		valid;
 
+	valid = json_object_size(json) > 0 &&
+		json_unpack(json, "{s?s, s?s !}", "user", &user, "password", &password) == 0 &&
+		strlen(user) < sizeof(credentials->user) && !has_control_character(user) &&
+		strlen(password) < sizeof(credentials->password);
 	memset(credentials, 0, sizeof(*credentials));
-	if (!json_take_token(&input, '{'))
-		return false;
-	do
+	if (valid)
 	{
-		char		key[sizeof("password")];
-		bool		taken = false;
-
-		if (!json_take_string(&input, key, sizeof(key)) || !json_take_token(&input, ':'))
-			return false;
-		if (strcmp(key, "user") == 0)
-			taken = json_take_string(&input, credentials->user, sizeof(credentials->user));
-		else if (strcmp(key, "password") == 0)
-			taken = json_take_string(&input, credentials->password, sizeof(credentials->password));
-		if (!taken)
-			return false;
-	} while (json_take_token(&input, ','));
-	if (!json_take_token(&input, '}') || has_control_character(credentials->user))
-		return false;
-	json_skip_space(&input);
-	return input.next == input.end;
+		memcpy(credentials->user, user, strlen(user));
+		memcpy(credentials->password, password, strlen(password));
+	}
+	json_decref(json);
+	return valid;
 }
 
 /* Take a role's name from a header.  The password stays empty. */

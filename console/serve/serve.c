@@ -4,6 +4,12 @@
  *
  * console/README.md describes the threads, and http.c the phases of a request.
  */
+#include <malloc.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <jansson.h>
+
 #include "commands.h"
 #include "serve/backend.h"
 #include "serve/daemon.h"
@@ -13,6 +19,8 @@
 #include "serve/pages.h"
 #include "serve/routes.h"
 #include "serve/session/session.h"
+
+static void wipe_and_free(void *memory);
 
 int
 serve_main(int argc, char **argv)
@@ -32,6 +40,7 @@ serve_main(int argc, char **argv)
 	if (serve_options.check)
 		return 0;
 
+	json_set_alloc_funcs(malloc, wipe_and_free);
 	throttle_init();
 	http_init(daemon_listen(&stop_signals));
 	setup.max_connections = 200 + 16 * serve_options.max_sessions;
@@ -46,4 +55,12 @@ serve_main(int argc, char **argv)
 	sessions_end_all();
 	MHD_stop_daemon(daemon);
 	return 0;
+}
+
+/* Free memory of Jansson, which copies the password of a login */
+static void
+wipe_and_free(void *memory)
+{
+	explicit_bzero(memory, malloc_usable_size(memory));
+	free(memory);
 }

@@ -22,8 +22,9 @@ fuzz_model_srcs = $(wildcard $(srcdir)/model/model*.c $(srcdir)/model/trees*.c) 
 fuzz_name_srcs = $(wildcard $(srcdir)/name/*.c)
 fuzz_name_libs = -licui18n -licuuc
 fuzz_old_files_srcs = $(srcdir)/old_files.c
-fuzz_request_srcs = $(addprefix ../../console/,serve/request.c serve/json.c text.c utf8.c log.c)
-fuzz_api_srcs = $(addprefix ../../console/,api/body.c serve/json.c text.c utf8.c log.c)
+fuzz_request_srcs = $(addprefix ../../console/,serve/request.c text.c utf8.c log.c)
+fuzz_request_libs = -ljansson
+fuzz_api_srcs = $(addprefix ../../console/,api/body.c text.c utf8.c log.c)
 fuzz_api_libs = -ljansson
 
 # At most so many runs, and seconds, of each

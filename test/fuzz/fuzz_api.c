@@ -2,8 +2,7 @@
  * fuzz_api.c
  *	  libFuzzer target for console/api/body.c, which has all that the API parses of a request.
  *
- * Jansson is the oracle: within the limits, both must accept the same bodies, and read the same
- * strings from them.
+ * The limits are checked on the text, so they are compared with the tree that Jansson has built.
  */
 #include <stdint.h>
 #include <stdio.h>
@@ -13,6 +12,7 @@
 #include <jansson.h>
 
 #include "api/body.h"
+#include "utf8.h"
 
 #define CHECK(condition) \
 	do { \
@@ -25,45 +25,48 @@
 
 int			LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* The members of an accepted object are those that Jansson has read */
-static void
-check_members(const Body *body, const json_t *object)
+/* Return how deeply a value is nested */
+static int
+depth_of(json_t *json)			/* NOLINT(misc-no-recursion) */
 {
-	CHECK(json_is_object(object) && json_object_size(object) == body->nmembers);
-	for (size_t i = 0; i < body->nmembers; i++)
-	{
-		const BodyMember *member = &body->members[i];
-		const json_t *value = json_object_get(object, member->name);
+	const char *name;
+	size_t		index;
+	json_t	   *inner;
+	int			deepest = 0;
 
-		CHECK(value != NULL && json_is_string(value) == (member->type == '"'));
-		if (json_is_string(value))
-			CHECK(strcmp(json_string_value(value), member->value) == 0);
-		if (json_is_boolean(value))
-			CHECK(strcmp(json_is_true(value) ? "true" : "false", member->value) == 0);
+	json_object_foreach(json, name, inner)
+	{
+		int			depth = depth_of(inner);
+
+		deepest = depth > deepest ? depth : deepest;
 	}
+	json_array_foreach(json, index, inner)
+	{
+		int			depth = depth_of(inner);
+
+		deepest = depth > deepest ? depth : deepest;
+	}
+	return deepest + (json_is_object(json) || json_is_array(json));
 }
 
-/* Jansson refuses numbers beyond a double, and overlooks a zero byte after a number or word */
 static void
-check_body(const char *data, size_t size)
+check_body(const uint8_t *data, size_t size)
 {
-	json_error_t error;
-	json_t	   *expected = json_loadb(data, size, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL |
-									  JSON_REJECT_DUPLICATES, &error);
+	char	   *text = calloc(size + 1, 1);
 	Body		body;
-	bool		accepted = body_parse(data, size, &body);
 
+	memcpy(text, data, size);
+	if (body_parse(text, size, &body))
+		CHECK(body.json != NULL && strlen(text) == size && depth_of(body.json) <= BODY_MAX_DEPTH);
+	else if (strstr(body.problem, "nested more") != NULL && body.json != NULL)
+		CHECK(depth_of(body.json) > BODY_MAX_DEPTH);
+
+	/* A reply quotes both */
+	CHECK(body.problem == NULL || utf8_is_valid(body.problem));
+	CHECK(body.field == NULL || json_is_string(body.field));
 	CHECK(body.offset <= size);
-	if (memchr(data, '\0', size) != NULL)
-		CHECK(!accepted);
-	else if (expected != NULL)
-		CHECK(accepted || body.exceeds_limit);
-	else
-		CHECK(!accepted || json_error_code(&error) == json_error_numeric_overflow);
-	if (accepted && expected != NULL && body.type == '{')
-		check_members(&body, expected);
 	body_free(&body);
-	json_decref(expected);
+	free(text);
 }
 
 /* With every byte escaped, a string comes back exactly if it is UTF-8 */
@@ -89,7 +92,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char	   *string = strndup((const char *) data, size);
 
-	check_body((const char *) data, size);
+	check_body(data, size);
 	check_unescape(string);
 	free(string);
 	return 0;
