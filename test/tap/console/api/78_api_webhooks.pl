@@ -220,7 +220,63 @@ stripe('issuing', event('issuing_authorization.created', id => $_->[0], card => 
 		approved => \1, status => 'pending'))
   foreach [ 'as_asked', 100 ], [ 'raised', 500000 ], [ 'fallback', 500000 ];
 is(sql(q{SELECT FROM risk_alert.drain(); SELECT entity FROM risk_alert.alerts WHERE 'not_asked' = ANY (rules) ORDER BY 1}) =~ s/^\n//r,
-	"auth_id=fallback\nauth_id=raised", 'what was approved without asking raises an alert');
+	"card=fallback\ncard=raised", 'what was approved without asking raises an alert');
+is(authorize(request('after', 'fallback', 1)), '200 false deny', '  and takes room');
+
+# transaction(id, authorization, card, cents).  Unlike an authorization, it has only the card's id, and money out is negative.
+sub transaction
+{
+	my ($id, $authorization, $card, $cents) = @_;
+	return event('issuing_transaction.created', object => 'issuing.transaction', id => $id, authorization => $authorization,
+		card => $card, amount => -$cents, currency => 'usd', type => $cents > 0 ? 'capture' : 'refund');
+}
+
+sub capture { my @arguments = @_; return stripe('issuing', transaction(@arguments))->{status}; }
+
+# The dollars that a card has used of its limit, and the transactions for which it has an alert
+sub used
+{
+	my ($card) = @_;
+	my $body = $json->encode(request('none', $card, 1));
+
+	return join(' ', sql("SELECT used::int FROM risk_alert.limit_status('authorizations', 'daily', '$body')"),
+		alerted('authorizations', "ipi\\_$card%") || ());
+}
+
+authorize(request($_, $_, 60000)) foreach qw(exact over parts late kept together);
+is(capture('ipi_exact', 'exact', 'exact', 60000) . ' ' . used('exact'), '200 600', 'a capture of what was authorized counts once');
+capture('ipi_over', 'over', 'over', 90000) foreach 1, 2;
+is(used('over'), '900 ipi_over', 'one above its authorization takes room and raises an alert, once under any event id');
+is(authorize(request('o1', 'over', 10001)) . ', ' . authorize(request('o2', 'over', 10000)),
+	'200 false deny, 200 true approve', '  and later requests must fit beside it');
+capture("ipi_parts$_", 'parts', 'parts', 40000) foreach 1, 2;
+is(used('parts'), '800 ipi_parts2', 'the captures of an authorization add up');
+$_->reply foreach map { start_stripe('issuing', transaction("ipi_together$_", 'together', 'together', 20000)) } 1 .. 4;
+like(used('together'), qr/^800 ipi_together\d$/, '  also concurrent ones');
+is(capture('ipi_forced', undef, 'forced', 500000) . ' ' . used('forced'), '200 5000 ipi_forced',
+	'a capture without an authorization counts, even above the limit');
+capture('ipi_forced_back', undef, 'forced', -500000);
+is(used('forced'), '5000 ipi_forced', 'a refund makes no room, and raises no alert');
+report('late', 'late', 'reversed', 1);
+capture('ipi_late', 'late', 'late', 50000);
+is(used('late'), '500 ipi_late', 'a capture after a reversal counts');
+capture('ipi_kept', 'kept', 'kept', 50000);
+report('kept', 'kept', 'reversed', 1);
+is(used('kept'), '600', '  also if the reversal is reported later');
+sql(q{SELECT risk_alert.create_rule('authorizations', 'stolen', $$card = 'stolen'$$, decision => 'deny')});
+authorize(request('stolen', 'stolen', 30000));
+capture('ipi_stolen', 'stolen', 'stolen', 30000);
+is(used('stolen'), '300 ipi_stolen', 'a capture counts although its request was declined, and a rule denies it');
+is(sql(q{SELECT count(*) FROM risk_alert.check_limits('authorizations')}) . sql(q{SELECT name FROM risk_alert.protection_causes
+	WHERE stream = 'authorizations'}), 0, 'none of this is taken for a broken limit');
+
+foreach my $type ('v1.issuing_authorization.request', 'v1.issuing_transaction.created')
+{
+	$reply = stripe('issuing', { id => 'evt_thin', object => 'v2.core.event', type => $type, related_object => { id => 'x' } });
+	like("@$reply{qw(status detail hint)}", qr/^422 .*thin events.*"snapshot"/, "the thin event $type is refused");
+}
+is(sql(q{SELECT count(*) FROM authorizations WHERE body ->> 'id' = 'evt_thin'}), 0, '  and not stored');
+like($api->logged, qr/webhook "issuing" has refused a thin event/, '  but logged');
 
 my @together = map { start_stripe('issuing', request("t$_", 'ic_busy', 30000)) } 1 .. 12;
 cmp_ok(scalar(grep { $_->reply->{approved} } @together), '<=', 3, 'concurrent requests stay within the limit');
