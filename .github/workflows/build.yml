@@ -19,10 +19,10 @@ jobs:
     timeout-minutes: 45
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make check
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: logs
@@ -38,8 +38,8 @@ jobs:
         debian: [bookworm, trixie]
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates dpkg-dev git
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Compare the tag with the version
@@ -53,7 +53,7 @@ jobs:
           dpkg-buildpackage -b -us -uc
           mkdir packages
           for file in ../*.deb; do cp "$file" "packages/$(basename "$file" .deb).$DEBIAN.deb"; done
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ matrix.debian }}
           path: packages/
@@ -77,7 +77,7 @@ jobs:
       REGISTRY: ${{ vars.IMAGE_REGISTRY }}
       TOKEN: ${{ secrets.IMAGE_REGISTRY_TOKEN || github.token }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Build and push the image
         run: |
           image="${REGISTRY:?set the variable IMAGE_REGISTRY of the repository}/${GITHUB_REPOSITORY,,}"
@@ -92,8 +92,8 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: packages-*
           merge-multiple: true
