@@ -297,3 +297,8 @@ CREATE FUNCTION risk_alert_internal._check_snapshot(subject text, query text,
     LANGUAGE c VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_check_snapshot';
 COMMENT ON FUNCTION risk_alert_internal._check_snapshot(text, text, "any") IS
     'internal: fails if a query has another result now than in the snapshot of the transaction';
+
+CREATE FUNCTION risk_alert_internal._read_csv(content bytea, encoding text, delimiter text) RETURNS SETOF text[]
+    LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_read_csv';
+COMMENT ON FUNCTION risk_alert_internal._read_csv(bytea, text, text) IS
+    'internal: the fields of each row of a CSV file, as COPY reads them';
