@@ -72,6 +72,12 @@ services:
     # Not encrypted: keep the port on the loopback address, and give other machines a proxy with TLS
     command: [risk-alert-service, api, --listen, "0.0.0.0:8721", --behind-proxy]
     ports: ["127.0.0.1:8721:8721"]
+    environment:
+      <<: *environment
+      # The text of the file for --webhooks; see doc/payloads.md
+      WEBHOOKS: ${WEBHOOKS:-}
+    working_dir: /tmp
+    tmpfs: ["/tmp:mode=1777"]
     healthcheck:
       <<: *healthcheck
       test: [CMD, curl, -fsS, --noproxy, "*", "http://127.0.0.1:8721/healthz"]
