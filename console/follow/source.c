@@ -25,7 +25,10 @@
 static const char server_problems[] =
 "SELECT problem, remedy FROM (SELECT) x LEFT JOIN pg_replication_slots s ON s.slot_name = $1::text, LATERAL (VALUES"
 " (pg_is_in_recovery(), 'the source is a standby', 'Name the primary.'),"
-" (current_setting('wal_level') <> 'logical', 'wal_level is not logical at the source',"
+/* From version 19 on, a logical slot turns on logical decoding also under wal_level = replica */
+" (current_setting('wal_level') NOT IN ('logical',"
+"      CASE WHEN current_setting('server_version_num')::int >= 190000 THEN 'replica' ELSE 'logical' END),"
+"  'wal_level is not logical at the source',"
 "  'Set wal_level = logical, and restart it. RDS and Aurora: rds.logical_replication = 1."
 " Cloud SQL: cloudsql.logical_decoding = on.'),"
 " (current_setting('synchronous_standby_names') ~ '[*]', 'commits at the source could wait for the risk server',"

@@ -70,6 +70,16 @@ $source->safe_psql('postgres', 'ALTER ROLE app NOREPLICATION; CREATE ROLE rds_re
 like(run_follow(@tables), qr/^1 .*hint: GRANT rds_replication TO "app"/s, 'a missing right is named');
 $source->safe_psql('postgres', 'ALTER ROLE app REPLICATION');
 
+# From PostgreSQL 19 on, the rest of this file runs with wal_level = replica
+$source->safe_psql('postgres', 'ALTER SYSTEM SET wal_level = replica');
+$source->restart;
+if ($source->pg_version < 19)
+{
+	like(run_follow(@tables), qr/^1 .*wal_level is not logical/s, 'before PostgreSQL 19, wal_level must be logical');
+	$source->safe_psql('postgres', 'ALTER SYSTEM RESET wal_level');
+	$source->restart;
+}
+
 my $script = run_follow(@tables, '--dry-run');
 like($script, qr/^0 .*CREATE TABLE .*CREATE PUBLICATION .*CREATE SUBSCRIPTION/s, 'a dry run prints the statements');
 unlike($script, qr/secret/, '  without the password');
