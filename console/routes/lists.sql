@@ -29,8 +29,11 @@ SELECT * FROM risk_alert.list_grants WHERE list = $1 ORDER BY role;
 -- route: read list_lookups()
 SELECT * FROM risk_alert.list_lookups() ORDER BY list, stream, expression;
 
--- route: read list_diff(list, file)
-SELECT * FROM risk_alert.list_diff($1, risk_alert.file_lines(decode($2, 'base64')));
+-- route: read file_rows(file, delimiter, encoding)
+SELECT * FROM risk_alert.file_rows(decode($1, 'base64'), $2, $3) LIMIT 30;
+
+-- route: read list_diff(list, file, delimiter, encoding, column_number, first_row)
+SELECT * FROM risk_alert.list_diff($1, risk_alert.file_column(decode($2, 'base64'), NULL, $3, $4, $5, $6));
 
 -- route: write create_list(list, cluster)
 SELECT risk_alert.create_list($1, cluster => $2);
@@ -42,9 +45,9 @@ FROM (SELECT CASE WHEN $5 THEN $2 ELSE risk_alert.list_value($1, $2) END) given 
 -- route: write list_remove(list, value)
 SELECT risk_alert.list_remove($1, $2) AS removed;
 
--- route: write replace_list(list, file, duration, note, only_add, max_removed)
-SELECT * FROM risk_alert.replace_list($1, risk_alert.file_lines(decode($2, 'base64')),
-                                      expires => now() + $3::interval, note => $4, only_add => $5, max_removed => $6);
+-- route: write replace_list(list, file, delimiter, encoding, column_number, first_row, duration, note, only_add, max_removed)
+SELECT * FROM risk_alert.replace_list($1, risk_alert.file_column(decode($2, 'base64'), NULL, $3, $4, $5, $6),
+                                      expires => now() + $7::interval, note => $8, only_add => $9, max_removed => $10);
 
 -- route: write grant_list(list, role)
 SELECT risk_alert.grant_list($1, $2);

@@ -26,6 +26,7 @@ PG_FUNCTION_INFO_V1(ra_read_model);
 
 static void report_fault(const RaModelFile *file);
 static void *allocate(size_t size);
+static char *convert_utf16(const unsigned char *bytes, int *len, bool big_endian);
 static void refuse_foreign_file(const unsigned char *bytes, int len);
 
 void
@@ -155,7 +156,7 @@ ra_model_text(PG_FUNCTION_ARGS)
 			len = (int) strlen(utf8);
 	}
 	else if (len >= 2 && (bytes[0] == 0 || bytes[1] == 0 || bytes[0] >= 0xFE))
-		utf8 = ra_utf16_to_utf8(bytes, &len, bytes[0] == 0 || bytes[0] == 0xFE);
+		utf8 = convert_utf16(bytes, &len, bytes[0] == 0 || bytes[0] == 0xFE);
 	if (!pg_verify_mbstr(PG_UTF8, utf8, len, true))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -168,8 +169,9 @@ ra_model_text(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(pg_any_to_server(utf8, strlen(utf8), PG_UTF8)));
 }
 
-char *
-ra_utf16_to_utf8(const unsigned char *bytes, int *len, bool big_endian)
+/* Convert UTF-16 to UTF-8 and update *len.  An unpaired surrogate yields invalid UTF-8. */
+static char *
+convert_utf16(const unsigned char *bytes, int *len, bool big_endian)
 {
 	unsigned char *utf8 = palloc((Size) *len / 2 * 3 + 1);
 	int			n = 0;

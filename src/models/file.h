@@ -19,7 +19,4 @@ extern void ra_model_check_type(const RaCompiledModel *model, int input, bool is
 /* Return the number that stands for a category in the server's encoding; NaN if it is unknown */
 extern double ra_model_encode(const RaCompiledModel *model, int input, const char *category);
 
-/* Convert UTF-16 to UTF-8 and update *len.  An unpaired surrogate yields invalid UTF-8. */
-extern char *ra_utf16_to_utf8(const unsigned char *bytes, int *len, bool big_endian);
-
 #endif							/* RA_MODEL_FILE_H */

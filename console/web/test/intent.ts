@@ -171,6 +171,8 @@ await run({
     await choose(Buffer.alloc(6_000_001, '1\n'));
     await ann.getByText('The file is larger than 6 MB.').waitFor();
     await choose(Buffer.from('2\n3\n4\n'));
+    await ann.getByLabel('Delimiter').selectOption('None: one value per line');
+    await ann.getByLabel('First value').selectOption('Row 1: 2');
     await ann.getByText('1 value would be added, and none removed.').waitFor();
     await ann.getByLabel('Expires after').selectOption('7 days');
     await submitDialog(ann, 'Add');

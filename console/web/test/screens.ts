@@ -163,18 +163,29 @@ await run({
     await ann.setViewportSize({ width: 1440, height: 900 });
   },
 
-  'an analyst uploads a granted list, and removes a value': async () => {
+  "an analyst uploads a spreadsheet's column to a granted list, and removes a value": async () => {
     await ann.goto('/lists?list=blocked');
     await button(ann, 'Upload a file').click();
-    await checkAccessibility(ann);
     await ann
       .getByRole('dialog')
       .locator('[type=file]')
       .setInputFiles({
-        name: 'shops.txt',
-        mimeType: 'text/plain',
-        buffer: Buffer.from('\ufeffcafé\nbar\n', 'utf16le'),
+        name: 'shops.csv',
+        mimeType: 'text/csv',
+        buffer: Buffer.from('Fraud in March;;\r\n;;\r\nLoss;Trader;Note\r\n1,50;café;"a;b"\r\n7;bar;<b>\r\n', 'latin1'),
       });
+    await ann.getByText('row 4 of the file is not text in encoding "UTF-8"').waitFor();
+    await ann.getByLabel('Encoding').selectOption('WINDOWS-1252');
+    await ann.getByRole('cell', { name: 'Loss;Trader;Note' }).waitFor();
+    await ann.getByLabel('Delimiter').selectOption('Semicolon');
+    await ann.getByRole('cell', { name: 'Trader', exact: true }).waitFor();
+    await ann.locator('[name=column_number]').selectOption('2');
+
+    // The form cannot be sent before the user has said where the values begin
+    assert.equal(await ann.getByLabel('First value').and(ann.locator(':invalid')).count(), 1);
+    await ann.getByLabel('First value').selectOption('Row 4: café');
+    assert.deepEqual(await ann.locator('td.marked').allInnerTexts(), ['café', 'bar']);
+    await checkAccessibility(ann);
     await ann.getByLabel('Action').selectOption('replace');
     await ann.getByText('2 values would be added, and 1 removed.').waitFor();
 

@@ -77,9 +77,9 @@ DECLARE
     ['risk_alert_admin risk_alert_analyst',
      'propose_changes() reject_changes() backtest_changes() _try_changes() _propose_for_analyst() _reject_changes()
       _try_statements() _try_for_analyst() _changed_rule_set()
-      list_add() list_remove() replace_list() file_lines() _list_add() _list_remove() _replace_list()
+      list_add() list_remove() replace_list() _list_add() _list_remove() _replace_list()
       _is_published_list() _publish_entries() _publish_granted() _publish_replacement() _clean_values() _not_emptied() _limit_removals()
-      list_value() list_diff() _count_changes()'],
+      list_value() list_diff() _count_changes() file_lines() file_rows() file_column() _read_csv()'],
 
     -- keep features for backtests
     ['risk_alert_admin risk_alert_analyst', 'keep_features() drop_kept_features() _drop_kept_features()'],

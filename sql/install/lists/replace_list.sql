@@ -143,12 +143,6 @@ COMMENT ON FUNCTION risk_alert.list_diff(text, text[]) IS
     'returns how many values replace_list() would add and remove, without changing the list';
 REVOKE ALL ON FUNCTION risk_alert.list_diff(text, text[]) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.file_lines(file bytea) RETURNS text[]
-    LANGUAGE c STABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_file_lines';
-COMMENT ON FUNCTION risk_alert.file_lines(bytea) IS
-    'returns the lines of a text file in UTF-8 or UTF-16, for use with replace_list()';
-REVOKE ALL ON FUNCTION risk_alert.file_lines(bytea) FROM PUBLIC;
-
 -- Refuses to replace a list's values by none, since a failed export typically leaves an empty file.
 CREATE FUNCTION risk_alert_internal._not_emptied(list_name text, entries text[]) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -3,9 +3,11 @@
  *	  Decodes a text file, given as bytes, into its lines.
  *
  * A client cannot pass UTF-16 as text: psql and other C programs silently cut it off at the first
- * zero byte.  So the file is passed as bytea, and its encoding is detected here.
+ * zero byte.  So the file is passed as bytea.  iconv converts it, since PostgreSQL lacks UTF-16.
  */
 #include "postgres.h"
+
+#include <iconv.h>
 
 #include "catalog/pg_type.h"
 #include "fmgr.h"
@@ -15,126 +17,81 @@
 #include "utils/builtins.h"
 
 #include "base/compat.h"
-#include "models/file.h"
 
 #define UTF8_MARK "\xEF\xBB\xBF"
 
+/* U+0A00, which is no character, but a line feed in UTF-16 of the other byte order */
+#define SWAPPED_LINE_FEED "\xE0\xA8\x80"
+
+#define ENCODING_HINT \
+	"Name the file's encoding, or save it as UTF-8.  Excel's \"CSV\" is often WINDOWS-1252, " \
+	"and its \"Unicode Text\" is UTF-16."
+
 PG_FUNCTION_INFO_V1(ra_file_lines);
 
-static bool is_utf16(const unsigned char *bytes, int len, bool big_endian);
-static bool ends_with_utf8(const unsigned char *bytes, int len);
-static Datum decode_line(const char *line, int len, int row, bool truncated);
-static void row_error_context(void *row);
+static char *convert_to_utf8(bytea *file, const char *encoding, bool *complete);
 
-/* risk_alert.file_lines(file bytea) returns text[].  Lines end with LF, CRLF or CR. */
+/* risk_alert.file_lines(file bytea, encoding text) returns text[].  Lines end with LF, CRLF or CR. */
 Datum
 ra_file_lines(PG_FUNCTION_ARGS)
 {
-	bytea	   *file = PG_GETARG_BYTEA_PP(0);
-	int			len = VARSIZE_ANY_EXHDR(file);
-	const char *s = VARDATA_ANY(file);
-	const unsigned char *bytes = (const unsigned char *) s;
-	bool		big_endian = is_utf16(bytes, len, true);
-	bool		truncated = false;	/* true if UTF-16 ends in half a character or in UTF-8 */
+	/* before the extension is updated, the function has one argument */
+	const char *encoding = PG_NARGS() > 1 ? text_to_cstring(PG_GETARG_TEXT_PP(1)) : "UTF-8";
+	bool		complete;
+	char	   *s = convert_to_utf8(PG_GETARG_BYTEA_PP(0), encoding, &complete);
 	ArrayBuildState *lines = initArrayResult(TEXTOID, CurrentMemoryContext, false);
-	const char *end;
 
-	if (big_endian || is_utf16(bytes, len, false))
-	{
-		truncated = len % 2 != 0 || ends_with_utf8(bytes, len);
-		s = ra_utf16_to_utf8(bytes, &len, big_endian);
-	}
-	end = s + len;
-	if (len >= strlen(UTF8_MARK) && memcmp(s, UTF8_MARK, strlen(UTF8_MARK)) == 0)
+	if (strncmp(s, UTF8_MARK, strlen(UTF8_MARK)) == 0)
 		s += strlen(UTF8_MARK);
-
-	for (int row = 1; s < end || truncated; row++)
+	for (int row = 1; *s != '\0' || !complete; row++)
 	{
-		const char *line = s;
+		char	   *line = pnstrdup(s, strcspn(s, "\r\n"));
+		int			len = strlen(line);
 
 		CHECK_FOR_INTERRUPTS();
-		while (s < end && *s != '\n' && *s != '\r')
-			s++;
-		accumArrayResult(lines, decode_line(line, s - line, row, truncated && s == end), false,
+		s += len;
+		if ((*s == '\0' && !complete) || strstr(line, SWAPPED_LINE_FEED) != NULL)
+			ereport(ERROR,
+					(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
+					 errmsg("row %d of the file is not text in encoding \"%s\"", row, encoding),
+					 errhint(ENCODING_HINT)));
+		accumArrayResult(lines, CStringGetTextDatum(pg_any_to_server(line, len, PG_UTF8)), false,
 						 TEXTOID, CurrentMemoryContext);
-		if (s < end && *s == '\r')
-			s++;
-		if (s < end && *s == '\n')
-			s++;
+		s += *s == '\r';
+		s += *s == '\n';
 	}
 	return makeArrayResult(lines, CurrentMemoryContext);
 }
 
-/*
- * Is the file UTF-16 in the given byte order?  Without a byte-order mark, most bytes 0x0A must be
- * line feeds in that order.  If the file has no byte 0x0A, most characters must be in Latin-1.  A stray zero byte in a
- * UTF-8 file passes neither test, and is reported later.
- */
-static bool
-is_utf16(const unsigned char *bytes, int len, bool big_endian)
+/* Convert a file up to its first invalid or zero character.  *complete is set if there is none. */
+static char *
+convert_to_utf8(bytea *file, const char *encoding, bool *complete)
 {
-	int			line_feeds = 0;
-	int			other_0a = 0;
-	int			latin = 0;
+	char	   *in = VARDATA_ANY(file);
+	size_t		len = VARSIZE_ANY_EXHDR(file);
+	size_t		unread = len;
+	size_t		room = len * MAX_CONVERSION_GROWTH;
+	char	   *utf8 = palloc(room + 1);
+	char	   *out = utf8;
+	iconv_t		converter = iconv_open("UTF-8", encoding);
 
-	if (len >= 2 && (memcmp(bytes, "\xFE\xFF", 2) == 0 || memcmp(bytes, "\xFF\xFE", 2) == 0))
-		return big_endian == (bytes[0] == 0xFE);
-	for (int i = 0; i + 1 < len; i += 2)
-	{
-		unsigned char high = bytes[i + !big_endian];
-		unsigned char low = bytes[i + big_endian];
+	if (converter == (iconv_t) -1)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("encoding \"%s\" is not known", encoding),
+				 errhint("Use a name that \"iconv -l\" lists, such as WINDOWS-1252 or UTF-16.")));
+	(void) iconv(converter, &in, &unread, &out, &room);
+	(void) iconv(converter, NULL, NULL, &out, &room);
+	iconv_close(converter);
+	*out = '\0';
+	*complete = unread == 0 && utf8 + strlen(utf8) == out;
 
-		if (high == 0 && low == '\n')
-			line_feeds++;
-		else
-			other_0a += (high == '\n') + (low == '\n');
-		latin += high == 0 && low != 0;
-	}
-	return line_feeds + other_0a > 0 ? line_feeds > other_0a : latin > len / 4;
-}
-
-/*
- * Were lines in UTF-8 appended to this UTF-16 file of even length?  They would be read as
- * characters without a zero byte, and end with a single byte 0x0A.  Gurmukhi text ends that way
- * too, but has 0x0A in every character.
- */
-static bool
-ends_with_utf8(const unsigned char *bytes, int len)
-{
-	int			start = len;
-	bool		gurmukhi = true;
-
-	if (len == 0 || bytes[len - 1] != '\n')
-		return false;
-	while (start > 0 && bytes[start - 2] != 0 && bytes[start - 1] != 0)
-	{
-		start -= 2;
-		gurmukhi &= bytes[start + 1] == '\n';
-	}
-	return !gurmukhi && pg_verify_mbstr(PG_UTF8, (const char *) bytes + start, len - start, true);
-}
-
-/* Convert a line from UTF-8 to a text in the database's encoding */
-static Datum
-decode_line(const char *line, int len, int row, bool truncated)
-{
-	ErrorContextCallback callback = {error_context_stack, row_error_context, &row};
-	const char *converted;
-
-	if (truncated || !pg_verify_mbstr(PG_UTF8, line, len, true))
+	/* most encodings accept any bytes, and would silently turn UTF-8 into other characters */
+	if (pg_verify_mbstr(PG_UTF8, VARDATA_ANY(file), len, true) &&
+		(out - utf8 != len || memcmp(utf8, VARDATA_ANY(file), len) != 0))
 		ereport(ERROR,
 				(errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
-				 errmsg("row %d of the file is not text in UTF-8 or UTF-16", row),
-				 errhint("Save the file as UTF-8, or convert it with iconv.")));
-	error_context_stack = &callback;
-	converted = pg_any_to_server(line, len, PG_UTF8);
-	error_context_stack = callback.previous;
-	return PointerGetDatum(converted == line ? cstring_to_text_with_len(line, len) :
-						   cstring_to_text(converted));
-}
-
-static void
-row_error_context(void *row)
-{
-	errcontext("row %d of the file", *(int *) row);
+				 errmsg("the file is in UTF-8, not in encoding \"%s\"", encoding),
+				 errhint("Name the encoding UTF-8, which is the default.")));
+	return utf8;
 }

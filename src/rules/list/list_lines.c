@@ -4,7 +4,8 @@
  *
  * The lines have not been through a CSV parser.  A spreadsheet puts quotes around some values,
  * which are removed here.  It also writes every column of its sheet.  Which of several columns is
- * meant cannot be known, so such a file is rejected.  list_value.c checks the values themselves.
+ * meant cannot be known here, so such lines are rejected; file_column() lets the user choose one.
+ * list_value.c checks the values themselves.
  */
 #include "postgres.h"
 
@@ -18,7 +19,7 @@
 #include "rules/list/list_value.h"
 
 #define COLUMNS_HINT \
-	"Pass one column only, or load the file with COPY into risk_alert.list_entries.  " \
+	"Choose a column with file_column(), and name the file's delimiter.  " \
 	"If the whole line is the value, put it in double quotes."
 
 /* Does a line have several columns? */

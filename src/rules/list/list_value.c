@@ -33,6 +33,8 @@
 /* as in _list_add() */
 #define VALUE_MAX_BYTES	1000
 
+#define HEADER_HINT "To skip a header, use file_column(), or COPY WITH (HEADER)."
+
 /* A value with more groups of digits is not treated as a number */
 #define MAX_RUNS	12
 
@@ -200,11 +202,9 @@ ra_list_value_end(RaListForm *form)
 			 (form->column != NULL && is_title(form->first, form->column)))
 		ra_list_refuse(form, form->first, form->first_row,
 					   "It is the name of the list or of a column, so it seems to be a header.",
-					   "Leave it out; COPY does WITH (HEADER).  If it is a value, move it to a "
-					   "later row.");
+					   HEADER_HINT "  If it is a value, move it to a later row.");
 	if (why != NULL)
-		ra_list_refuse(form, form->first, form->first_row, why,
-					   "Leave it out; COPY does WITH (HEADER).");
+		ra_list_refuse(form, form->first, form->first_row, why, HEADER_HINT);
 }
 
 /* Collect what ra_list_value_end() needs to recognize a header */
@@ -454,8 +454,7 @@ integer_of(RaListForm *form, const char *s, int len, uint64 row)
 		ra_list_refuse(form, value, row,
 					   psprintf("Rules compare the list with column \"%s\", which has integers.",
 								form->column),
-					   row == 1 ?
-					   "If it is a header, leave it out; COPY does WITH (HEADER)." : NULL);
+					   row == 1 ? HEADER_HINT : NULL);
 	if (number.rounded)
 		ra_list_refuse(form, value, row, "A spreadsheet has rounded it: digits are missing.",
 					   "Give its column the format of a text or a whole number, and save the file "
@@ -484,8 +483,7 @@ numeric_of(RaListForm *form, const char *s, int len, uint64 row)
 		ra_list_refuse(form, value, row,
 					   psprintf("Rules compare the list with column \"%s\", which has numbers.",
 								form->column),
-					   row == 1 ?
-					   "If it is a header, leave it out; COPY does WITH (HEADER)." : NULL);
+					   row == 1 ? HEADER_HINT : NULL);
 	if (number.has_exponent || number.nruns > 2 ||
 		(number.nruns == 2 && (number.separator[1] != '.' || number.grouped != NULL)))
 		ra_list_refuse(form, value, row, "It is not clear which number is meant.",

@@ -467,6 +467,7 @@ export interface Rows extends CaseRows, EventRows, PartyRows, ReviewRows, Sancti
   list_grants: { role: string; granted_by: string; granted_at: string };
   create_list: unknown;
   list_lookups: { list: string; stream: string; expression: string | null; column_name: string | null };
+  file_rows: { row_number: Num; cells: string[] };
   list_diff: { added: Num; removed: Num };
   list_add: { value: string; added: boolean };
   list_remove: { removed: boolean };

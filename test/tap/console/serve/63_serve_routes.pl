@@ -25,6 +25,7 @@ my %sample = (
 	by_day => 'true', case_id => 1, event_key => '2', exact => 'false', kind => 'card_id', state => 'open', words => '4',
 	entity => 'card_id=4', entity_column => 'card_id', event_time => "$yesterday 00:01Z",
 	fields => { condition => 'amount > 1500', points => 70 }, file => 'NwoxMQo=', first_day => $yesterday,
+	delimiter => ',', encoding => 'UTF-8', column_number => 1, first_row => 1,
 	from_time => $last_week, from_version => 3, is_new => 'false', list => 'blocked', max_rows => 50,
 	note => q{it's a \ "note" <b>}, outcome => 'false_positive', points => 55, proposal_id => 1, queue => 'open',
 	seen => [ { alert_id => 4, events => 0 } ],

@@ -15,7 +15,8 @@ import { Menu } from '../../ui/Menu';
 import { Table } from '../../ui/Table';
 import { perform, toastError } from '../../ui/toast';
 import { Badge, Status, Time } from '../../ui/values';
-import { AddToList, CreateList, Grant, RemoveFromList, Upload } from './dialogs';
+import { AddToList, CreateList, Grant, RemoveFromList } from './dialogs';
+import { Upload } from './Upload';
 
 const PAGE = 100;
 const SEARCHING = 'Searching the whole list…';

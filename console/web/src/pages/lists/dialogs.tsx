@@ -1,16 +1,13 @@
 // The dialogs that change lists.
 
-import { useQuery } from '@tanstack/react-query';
 import { useId, useState } from 'react';
-import { ApiError, call } from '../../api/client';
 import { LIST_ROUTES, useRoute } from '../../api/queries';
 import type { List } from '../../api/rows';
 import { useViewer } from '../../api/viewer';
-import { count, plural } from '../../lib/format';
 import { navigate, url } from '../../lib/router';
 import { Field, Select } from '../../ui/controls';
 import { Dialog, FormDialog } from '../../ui/Dialog';
-import { Callout, Denied } from '../../ui/messages';
+import { Denied } from '../../ui/messages';
 import { Rows } from '../../ui/Panel';
 import { perform } from '../../ui/toast';
 import type { Subject } from '../alert/subjects';
@@ -20,7 +17,7 @@ export const DURATIONS = ['1 day', '7 days', '30 days', '90 days', '1 year'];
 /** Returns the arguments that name a list.  A list that was published is changed on all nodes. */
 const target = (list: List | undefined) => ({ list: list?.list });
 
-function ExpiryAndNote({ note }: { note?: string }) {
+export function ExpiryAndNote({ note }: { note?: string }) {
   return (
     <>
       <Field label="Expires after">
@@ -146,106 +143,6 @@ export function RemoveFromList({ list, value }: { list: List; value: string }) {
       <p>
         <strong>{value}</strong> stops matching with the next event.
       </p>
-    </FormDialog>
-  );
-}
-
-/** The file is sent as bytes, since file_lines() detects its encoding. */
-function base64(file: Blob): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const reader = new FileReader();
-
-    reader.onload = () => resolve((reader.result as string).split(',')[1] ?? '');
-    reader.onerror = () => reject(new Error('The file could not be read.'));
-    reader.readAsDataURL(file);
-  });
-}
-
-/** In base64, this is just below the server's limit for a request. */
-const MAX_FILE_BYTES = 6_000_000;
-
-export function Upload({ list }: { list: List }) {
-  const [chosen, setChosen] = useState<{ file?: File; turn: number }>({ turn: 0 });
-  const [mode, setMode] = useState('add');
-  const { file, turn } = chosen;
-  const replaces = mode === 'replace';
-  const preview = useQuery({
-    queryKey: ['list_diff', list.list, turn],
-    queryFn: async ({ signal }) => {
-      if (!file || file.size > MAX_FILE_BYTES) {
-        throw new ApiError(0, {
-          message: 'The file is larger than 6 MB.',
-          hint: 'Load it in psql, with replace_list().',
-        });
-      }
-
-      const bytes = await base64(file);
-
-      return { ...(await call('list_diff', { list: list.list, file: bytes }, signal)), bytes };
-    },
-    enabled: file !== undefined,
-    gcTime: 0,
-  });
-
-  return (
-    <FormDialog
-      title={`Upload a file to ${list.list}`}
-      submit={replaces ? 'Replace' : 'Add'}
-      danger={replaces}
-      onSubmit={async (field) => {
-        if (!preview.data)
-          throw new ApiError(0, { message: 'Nothing was changed: the file has not passed its check.' });
-        await perform(
-          'replace_list',
-          {
-            ...target(list),
-            file: preview.data.bytes,
-            duration: field('duration'),
-            note: field('note'),
-            only_add: !replaces,
-            max_removed: preview.data.rows[0]?.removed,
-          },
-          LIST_ROUTES,
-          (row) => `Added ${plural(row?.added, 'value')}, and removed ${count(row?.removed)}.`,
-        ).catch(async (error: unknown) => {
-          await preview.refetch();
-          throw error;
-        });
-      }}
-    >
-      <Field label="File" hint="One value per line, without a header.">
-        <input
-          type="file"
-          required
-          accept=".txt,.csv,text/plain,text/csv"
-          onChange={(event) => setChosen({ file: event.target.files?.[0], turn: turn + 1 })}
-        />
-      </Field>
-      <Field label="Action">
-        <Select
-          value={mode}
-          options={[
-            ['add', 'Add to the list'],
-            ['replace', 'Replace the list'],
-          ]}
-          onChange={setMode}
-        />
-      </Field>
-      {file && (
-        <Rows of={preview}>
-          {([row]) => (
-            <Callout tone={replaces && row?.removed !== '0' ? 'warning' : 'info'}>
-              {plural(row?.added, 'value')} would be added, and {replaces ? count(row?.removed) : 'none'} removed.
-            </Callout>
-          )}
-        </Rows>
-      )}
-      <p className="muted">
-        {replaces
-          ? 'Values that stay get this expiry and note too.'
-          : 'Values that are there already get this expiry if theirs is earlier, even if they have expired.'}
-      </p>
-      <ExpiryAndNote />
     </FormDialog>
   );
 }
