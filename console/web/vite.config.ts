@@ -45,7 +45,7 @@ export default defineConfig({
     assetsInlineLimit: 0, // the content security policy forbids data: URLs
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
-    chunkSizeWarningLimit: 900,
+    chunkSizeWarningLimit: 700,
     rolldownOptions: {
       // Libraries mark their modules with "use client", which only matters for rendering on a server.
       checks: { moduleLevelDirective: false },

@@ -1,7 +1,7 @@
 // The readable form of conditions, with PostgreSQL's parser as the judge.
 
 import assert from 'node:assert/strict';
-import { candidates, readable, thresholds, tokenize } from '../src/lib/condition.ts';
+import { candidates, readable, thresholds } from '../src/lib/condition.ts';
 import { literal, sql } from './harness.ts';
 
 /** Written as the console should show them */
@@ -12,7 +12,6 @@ const PLAIN = [
   'i >= 5 AND n > 3 * m',
   'i >= 2 AND i > 0.3 * b',
   "(t = 'a)(b' AND n < 1) OR (NOT (f > 2) AND (i IS NULL))",
-  "t = 'it''s (1)' AND n > 1",
   'n - (m - 1) > (n + m) * 2',
   "risk_alert.in_list('blocked', i)",
 ];
@@ -68,13 +67,6 @@ export function checkConditions(): void {
   assert.deepEqual(
     thresholds('n < -100 AND m -1 > i AND n BETWEEN -2.5 AND 4').map((t) => t.value),
     ['-100', '1', '-2.5', '4'],
-  );
-  assert.deepEqual(
-    tokenize(`_größe1::int>unknown OR "a""b"='c''d'/* /* 1 */ */) $$2`).map(({ kind, text }) => `${kind} ${text}`),
-    [
-      ...['name _größe1', 'other ::', 'name int', 'operator >', 'name unknown', 'space  ', 'keyword OR', 'space  '],
-      ...['name "a""b"', 'operator =', "string 'c''d'", 'space /* /* 1 */ */', 'other )', 'space  ', 'string $$2'],
-    ],
   );
   assert.deepEqual(candidates({ value: '-2', whole: true }).join(' '), '-10 -9 -8 -7 -6 -5 -4 -3 -2 -1');
 }

@@ -1,56 +1,37 @@
 // The text of conditions: a readable form of the stored one, and the numbers in it that can be tuned.
 
-import { PostgreSQL, SQLDialect } from '@codemirror/lang-sql';
-
 export interface Token {
   kind: 'string' | 'name' | 'keyword' | 'number' | 'operator' | 'space' | 'other';
   text: string;
   start: number;
 }
 
-/** Only these words are keywords.  Most others of PostgreSQL can be the names of columns. */
-const { parser } = SQLDialect.define({
-  ...PostgreSQL.spec,
-  keywords: 'and or not is in between like any all case when then else end',
-  types: 'unknown',
-}).language;
+const PATTERNS: [Token['kind'], RegExp][] = [
+  ['string', /[eE]'(?:[^'\\]|\\[^]|'')*'?|'(?:[^']|'')*'?|(\$\w*\$)[^]*?\1/y],
+  ['space', /\s+|--.*|\/\*[^]*?\*\//y],
+  ['keyword', /(?:and|or|not|is|in|between|like|null|true|false|any|all|case|when|then|else|end)(?![\p{L}\d_$])/iuy],
+  ['name', /[\p{L}_][\p{L}\d_$]*|"(?:[^"]|"")*"?/uy],
+  ['number', /(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?/y],
+  ['operator', /[-+*/<>=~!@#%^&|?]+/y],
+  ['other', /::|[^]/y],
+];
 
-const KINDS: Record<string, Token['kind']> = {
-  String: 'string',
-  Identifier: 'name',
-  QuotedIdentifier: 'name',
-  Type: 'name',
-  Keyword: 'keyword',
-  Bool: 'keyword',
-  Null: 'keyword',
-  Number: 'number',
-  Operator: 'operator',
-  LineComment: 'space',
-  BlockComment: 'space',
-};
-
-/** Splits SQL, which may be incomplete, into tokens that together have all of its text. */
-export function tokenize(sql: string): Token[] {
+export function tokenize(condition: string): Token[] {
   const tokens: Token[] = [];
-  let start = 0;
-  const add = (kind: Token['kind'], end: number) => {
-    const [last, text] = [tokens.at(-1), sql.slice(start, end)];
 
-    // The parser splits "::", and quoted text at a doubled quote.
-    if (last && /^(::|''|"")$/.test(sql.slice(start - 1, start + 1)) && last.kind === kind) last.text += text;
-    else if (text) tokens.push({ kind, text, start });
-    start = end;
-  };
+  for (let start = 0; start < condition.length;) {
+    for (const [kind, pattern] of PATTERNS) {
+      pattern.lastIndex = start;
 
-  // For the parser, a name begins with a letter and has only ASCII.
-  parser.parse(sql.replace(/[_\x80-\uffff]/g, 'z')).iterate({
-    enter({ node }) {
-      if (node.firstChild) return;
-      add('space', node.from);
-      add(KINDS[node.name] ?? 'other', node.to);
-    },
-  });
-  add('space', sql.length);
+      const text = pattern.exec(condition)?.[0];
+
+      if (text) {
+        tokens.push({ kind, text, start });
+        start += text.length;
+        break;
+      }
+    }
+  }
   return tokens;
 }
 
