@@ -9,14 +9,14 @@ FROM risk_alert.sanctions_lists ORDER BY list;
 -- The best name of each entry.  If nothing is found, one row still says whether the name can be compared.
 -- route: slow search_sanctions(name, max_rows)
 SELECT risk_alert.name_is_comparable($1::text) AS comparable, count(e.entry) OVER () AS found, e.*,
-       risk_alert.explain_name_score($1::text, e.name, 3) AS explanation
+       risk_alert.explain_name_score($1::text, e.name, 4) AS explanation
 FROM (SELECT) one LEFT JOIN (
     SELECT DISTINCT ON (list, entry) list, entry, name, main_name, kind, birth_dates, countries, programmes,
-           round(risk_alert.name_score($1::text, name, 3)::numeric, 3) AS score,
+           round(risk_alert.name_score($1::text, name, 4)::numeric, 3) AS score,
            CASE WHEN weak AND grade <> 'none' THEN 'weak' ELSE grade END AS grade,
            array_position('{certain,possible,none}', grade) + 2 * weak::int AS rank
     FROM risk_alert.sanctioned_names, LATERAL (SELECT risk_alert.name_grade($1::text, name, kind)) g (grade)
-    WHERE delisted_at IS NULL AND risk_alert.name_score($1::text, name, 3) >= 0.7
+    WHERE delisted_at IS NULL AND risk_alert.name_score($1::text, name, 4) >= 0.7
     ORDER BY list, entry, rank, score DESC, name) e ON true
 ORDER BY e.rank, e.score DESC, e.list, e.entry LIMIT $2;
 

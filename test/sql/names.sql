@@ -91,7 +91,13 @@ SELECT a, b, name_score(a, b, 2) FROM (VALUES
 	('R.A. Veldanov', 'VELDANOV, Arkady'), ('Maria Garcia', 'GARCIA RUIZ, Marta'),
 	('Carlos Ruiz', 'MONTOYA RUIZ, Juan Carlos'), ('C. Ruiz', 'MONTOYA RUIZ, Carlos'),
 	('Acme Fund 2007', 'Acme Fund 2008'), ('???? ??????', 'Ivan Petrov'), ('', '')) v (a, b);
-SELECT name_score('a', 'b', 4);
+SELECT name_score('a', 'b', 5);
+
+-- claim: version 4 compares each name in its first argument, and version 3 does not
+SELECT a, name_score(a, 'Harvest', 3) AS three, name_score(a, 'Harvest', 4) AS four, name_grade(a, 'Harvest', 'vessel', 'name'),
+       explain_name_score(a, 'Harvest', 4), (SELECT score FROM match_names(ARRAY[a], '{Harvest}', 0.7, 4)) AS matched
+  FROM unnest('{Kestrel Dawn (ex-Harvest),Harvest [F.K.A. Kestrel Dawn],Kestrel Dawn d/b/a: Harvest,Kestrel Dawn (now Harvest),
+                Kestrel Dawn nee Harvest,Kestrel Dawn Essex Harvest,Kestrel ex ex () ex,ex,""}'::text[]) a;
 
 -- claim: free text is searched for words that stand together, up to its end
 SELECT right(t, 50) AS text, name_score_in_text(t, 'VELDANOV, Timur Olegovich') FROM unnest(ARRAY[
@@ -136,7 +142,7 @@ SELECT create_reference('named_transfer', 'r2', 'named_list', 'name_score(event.
 	'name_score(event.payer, r2.name) DESC');
 SELECT create_reference('named_transfer', 'r3', 'named_list', 'r3.id = event.id AND name_score(event.payee, r3.name) < 0.7');
 SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name) >= 70');
-SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name, 4) >= 0.7');
+SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name, 5) >= 0.7');
 SELECT create_reference('named_transfer', 'r4', 'named_list', 'name_score(event.payee, r4.name, event.id) >= 0.7');
 SELECT create_reference('named_transfer', 'r5', 'named_list', 'name_score_in_text(r5.name, event.payee) >= 0.7');
 SELECT drop_reference('named_transfer', 'r' || n) FROM generate_series(5, 1, -1) n;

@@ -4,13 +4,14 @@ CREATE FUNCTION risk_alert.name_score(a text, b text) RETURNS double precision
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_name_score_latest';
 COMMENT ON FUNCTION risk_alert.name_score(text, text) IS
     'returns how alike two names of people or organisations are, from 0 to 1; from 0.7 on, they may be the same. It uses '
-    'the latest version of the score, which is 3';
+    'version 3 of the score';
 REVOKE ALL ON FUNCTION risk_alert.name_score(text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.name_score(a text, b text, version integer) RETURNS double precision
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE COST 100 AS 'MODULE_PATHNAME', 'ra_name_score_text';
 COMMENT ON FUNCTION risk_alert.name_score(text, text, integer) IS
-    'returns the score of a given `version`. Version 2 does not weigh how rare the words are, and version 1 also misses a '
+    'returns the score of a given `version`. Version 4 also compares each former or trading name in `a` on its own. '
+    'Version 2 does not weigh how rare the words are, and version 1 also misses a '
     'name that is damaged, cut short or beside other words';
 REVOKE ALL ON FUNCTION risk_alert.name_score(text, text, integer) FROM PUBLIC;
 

@@ -69,13 +69,20 @@ CREATE FUNCTION risk_alert_internal._bic_key(identifier text) RETURNS text
         '^([A-Z0-9]{4}[A-Z]{2}[A-Z0-9]{2})(?:[A-Z0-9]{3,4})?$') COLLATE "default";
 COMMENT ON FUNCTION risk_alert_internal._bic_key(text) IS 'internal: the first eight characters of a BIC, or NULL if it is none';
 
+-- A scheme may be followed by a network, as in "eip155:1:0x12" or "payto://iban/DE12".  In the URI of a token's
+-- transfer, the payee is the parameter "address".
 CREATE FUNCTION risk_alert.identifier_forms(identifier text) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN pg_catalog.array_remove(ARRAY[risk_alert.identifier_key(identifier), NULLIF(pg_catalog.substring(
         risk_alert_internal._bic_key(identifier) COLLATE "C", '^[A-Z]{6}..') COLLATE "default",
-        risk_alert.identifier_key(identifier))], NULL);
+        risk_alert.identifier_key(identifier)),
+        risk_alert.identifier_key(pg_catalog.substring(identifier COLLATE "C",
+            '(?i)^ *[a-z][-+.a-z0-9]*:(?:[^?@]*:|//[a-z]+/)?(?:pay-)?([^?@]+)') COLLATE "default"),
+        risk_alert.identifier_key(pg_catalog.substring(identifier COLLATE "C", '[?&]address=([^&]+)') COLLATE "default")],
+        NULL);
 COMMENT ON FUNCTION risk_alert.identifier_forms(text) IS
-    'returns the keys under which an identifier may be listed: its `identifier_key`, and for a branch''s BIC that of the bank';
+    'returns the keys under which an identifier may be listed: its `identifier_key`, for a branch''s BIC that of the bank, '
+    'and for a URI such as bitcoin:1Ab?amount=2 that of the address in it';
 REVOKE ALL ON FUNCTION risk_alert.identifier_forms(text) FROM PUBLIC;
 
 -- Finds words of 15 characters or more, numbers after "IMO", and words shaped like a BIC.  Shorter numbers are left out, since

@@ -102,7 +102,7 @@ COMMENT ON FUNCTION risk_alert_internal._is_hit(text, text, text) IS 'internal: 
 CREATE FUNCTION risk_alert_internal._strong_alias(party text, reference text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     RETURN pg_catalog.format('NOT %2$I.weak OR %2$I.kind = ''organisation'' AND %2$I.name LIKE ''%% %%'' '
-                             'AND risk_alert.name_score(%1$s, %2$I.name, 3) >= 0.8', party, reference);
+                             'AND risk_alert.name_score(%1$s, %2$I.name, 4) >= 0.8', party, reference);
 COMMENT ON FUNCTION risk_alert_internal._strong_alias(text, text) IS 'internal: the condition that a listed name counts by itself';
 
 CREATE FUNCTION risk_alert_internal._certain_hit(party text, reference text) RETURNS text
@@ -351,7 +351,7 @@ BEGIN
 
     IF party IS NOT NULL THEN
         ref := quote_ident(id);
-        score := format('risk_alert.name_score(%s, %s.name, 3)', who, ref);
+        score := format('risk_alert.name_score(%s, %s.name, 4)', who, ref);
         PERFORM risk_alert_internal._create_reference(stream, ref, names,
             format('%s >= %s AND %s AND (%s%s)%s AND %s', score, threshold, replace(listed, '@', ref),
                    risk_alert_internal._strong_alias(who, id), ' OR ' || same_birth, CASE WHEN details <> '' THEN format(detail, details) END,

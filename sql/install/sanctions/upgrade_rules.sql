@@ -60,9 +60,10 @@ AS $$
 DECLARE
     call CONSTANT text := 'risk_alert.name_score(';
     end_of_old_call CONSTANT text := format(', %I.name, 2)', r.reference);
-    end_of_call CONSTANT text := format(', %I.name, 3)', r.reference);
-    match text := replace(r.match, end_of_old_call, end_of_call);
-    order_by text := replace(r.order_by, end_of_old_call, end_of_call);
+    end_of_call CONSTANT text := format(', %I.name, 4)', r.reference);
+    end_of_call_3 CONSTANT text := format(', %I.name, 3)', r.reference);
+    match text := replace(replace(r.match, end_of_old_call, end_of_call), end_of_call_3, end_of_call);
+    order_by text := replace(replace(r.order_by, end_of_old_call, end_of_call), end_of_call_3, end_of_call);
     comparison CONSTANT risk_alert_internal._sanctions_parts :=
         (SELECT p FROM risk_alert_internal._sanctions_parts p WHERE (p.stream, p.reference) = (r.stream, r.reference));
     party CONSTANT text := comparison.operand;
@@ -73,15 +74,17 @@ DECLARE
     entity CONSTANT text := (SELECT string_agg(quote_ident(k), ', ') FROM unnest(u.entity) k);
 BEGIN
     IF comparison.part IS NOT NULL THEN
-        PERFORM risk_alert.alter_reference(r.stream, quote_ident(r.reference), match => risk_alert_internal._without_lists(r.reference, match)
-                                                                                        || risk_alert_internal._only_lists(quote_ident(r.reference), lists))
-          WHERE lists IS NOT NULL;
+        IF lists IS NOT NULL THEN
+            match := risk_alert_internal._without_lists(r.reference, match)
+                     || risk_alert_internal._only_lists(quote_ident(r.reference), lists);
+        END IF;
+        PERFORM risk_alert.alter_reference(r.stream, quote_ident(r.reference), match => match) WHERE match <> r.match;
         RETURN;
     ELSIF u.rule IS NULL OR (NOT by_name AND risk_alert_internal._calls(match, 'name_score')) THEN
         RAISE WARNING 'reference "%" is left as it is, since it is not as create_sanctions_rules() makes it', r.reference
-            USING HINT = 'Change it with risk_alert.alter_reference() if it should use version 3 of name_score(), or other lists.';
+            USING HINT = 'Change it with risk_alert.alter_reference() if it should use version 4 of name_score(), or other lists.';
         RETURN;
-    ELSIF match <> r.match THEN
+    ELSIF strpos(r.match, end_of_old_call) > 0 THEN
         order_by := replace(order_by, call || party || end_of_call || ' DESC',
                             risk_alert_internal._certain_hit(party, r.reference) || ' DESC, ' || call || party || end_of_call || ' DESC');
     END IF;

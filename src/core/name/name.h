@@ -19,12 +19,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* How names are read and compared.  The first three are the versions that users choose. */
+/* How names are read and compared.  The first four are the versions that users choose. */
 typedef enum RaNameMethod
 {
 	RA_NAME_V1 = 1,
 	RA_NAME_V2,
 	RA_NAME_V3,					/* parsed like RA_NAME_V2, but scored differently; see RaName.needs_evidence */
+	RA_NAME_V4,					/* RA_NAME_V3 of the whole, and of each name from ra_next_name() */
 	RA_NAME_IN_TEXT				/* free text, in which a name of RA_NAME_V2 is sought */
 } RaNameMethod;
 
@@ -32,10 +33,10 @@ typedef enum RaNameMethod
 static inline RaNameMethod
 ra_listed_method(RaNameMethod method)
 {
-	return method == RA_NAME_IN_TEXT ? RA_NAME_V2 : method;
+	return method == RA_NAME_IN_TEXT ? RA_NAME_V2 : method == RA_NAME_V4 ? RA_NAME_V3 : method;
 }
 
-/* Return the method for parsing the names of an index.  An index of version 3 also serves version 2 and free text. */
+/* Return the method for parsing the names of an index.  An index of version 3 serves all but version 1. */
 static inline RaNameMethod
 ra_indexed_method(RaNameMethod method)
 {
@@ -65,8 +66,8 @@ typedef struct RaWord
 
 typedef struct RaName
 {
-	RaNameMethod method;		/* how the name was parsed; never RA_NAME_V3 */
-	bool		needs_evidence; /* true if version 3 was requested, so that the name is scored by it */
+	RaNameMethod method;		/* how the name was parsed; never RA_NAME_V3 or RA_NAME_V4 */
+	bool		needs_evidence; /* true from version 3 on, which weighs how rare the words are */
 	int			nwords;
 	int			nletters;
 	bool		syllables;		/* true if written in Chinese characters, so that each word is a syllable */
@@ -86,7 +87,7 @@ typedef struct RaName
 	uint64_t	starts;			/* words, except the first, at which another party's name may start */
 	uint64_t	ends;			/* words, except the last, at which a name may end */
 	uint64_t	repeated;		/* words of free text that the next window has too */
-	struct RaName *next;		/* the next window of free text, or NULL */
+	struct RaName *next;		/* the next window of free text, the next name in a field, or NULL */
 
 	RaWord		words[RA_NAME_MAX_WORDS];
 	RaLetter	letters[RA_NAME_MAX_LETTERS];	/* the words, without separators */
@@ -196,6 +197,12 @@ extern uint64_t ra_rare_words(const RaName *name);
 
 /* Find the byte range of an address that follows a name in a field.  If there is none, both results are "length". */
 extern void ra_find_address(const char *text, size_t length, size_t *start, size_t *end);
+
+/*
+ * Return the length of the name that begins at byte *start of a field such as "A (ex-B)".  Sets
+ * *start to the beginning of the next name, or to "length".
+ */
+extern size_t ra_next_name(const char *text, size_t length, size_t *start);
 
 /* Build version 3's table of common words now, instead of at its first use */
 extern void ra_prepare_evidence(void);

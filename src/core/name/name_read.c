@@ -80,7 +80,7 @@ ra_name_read(RaNameReader *reader, const char *text, size_t length, RaNameMethod
 	for (; (size_t) n < length && (unsigned char) text[n] < 0x80; n++)
 		folded[n] = (UChar) (text[n] >= 'A' && text[n] <= 'Z' ? text[n] - 'A' + 'a' : text[n]);
 	memset(name, 0, offsetof(RaName, words));
-	name->needs_evidence = method == RA_NAME_V3;
+	name->needs_evidence = method == RA_NAME_V3 || method == RA_NAME_V4;
 	method = name->needs_evidence ? RA_NAME_V2 : method;
 	name->method = method;
 	if ((size_t) n < length)

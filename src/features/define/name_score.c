@@ -20,13 +20,16 @@
 #include "features/define/name_score.h"
 #include "features/eval/budget.h"
 
+/* The usual threshold, from which each of several names in a field is graded */
+#define GRADED_SCORE 0.7
+
 /* The latest value of an argument of name_score(); in a scan, one argument stays the same */
 typedef struct Argument
 {
 	int			length;			/* number of bytes in "bytes"; -1 if there is no value yet */
 	RaNameMethod method;
 	char	   *bytes;
-	MemoryContext windows;		/* holds the further windows of a long free text; otherwise NULL */
+	MemoryContext windows;		/* holds what name.next points to; NULL for the listed name */
 	RaName		name;
 } Argument;
 
@@ -48,9 +51,13 @@ PG_FUNCTION_INFO_V1(ra_name_score_version);
 PG_FUNCTION_INFO_V1(ra_match_names);
 
 static double score_arguments(FunctionCallInfo fcinfo, RaNameMethod method);
+static double score_best(const RaName *a, const RaName *b, RaNameMatch *match);
+static RaNameGrade grade_names(FunctionCallInfo fcinfo, const RaName *field, const RaName *listed,
+							   RaPartyKind party);
 static void keep_arguments(FunctionCallInfo fcinfo, RaNameMethod method);
 static const RaName *read_argument(FunctionCallInfo fcinfo, int n, RaNameMethod method);
 static RaNameFault read_text(const text *value, RaNameMethod method, RaName *name);
+static RaNameFault read_further_names(const char *utf8, size_t size, RaName *name);
 static const char *to_utf8(const char *string);
 static void check_interrupts(void);
 static void append_words(StringInfo text, const RaName *name, uint64 words);
@@ -87,12 +94,12 @@ ra_names_preload(void)
 RaNameMethod
 ra_name_method(int32 version)
 {
-	if (version < RA_NAME_V1 || version > RA_NAME_V3)
+	if (version < RA_NAME_V1 || version > RA_NAME_V4)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("name_score() has no version %d", version),
-				 errdetail("The versions are 1, 2 and 3."),
-				 errhint("Use version 3, unless you depend on the scores of an earlier one.")));
+				 errdetail("The versions are 1 to 4."),
+				 errhint("Use version 3, or 4 for a field that may have former names.")));
 	return (RaNameMethod) version;
 }
 
@@ -148,7 +155,8 @@ ra_name_grade_text(PG_FUNCTION_ARGS)
 {
 	static const char *const grades[] = {"none", "possible", "certain"};
 	const char *field = PG_NARGS() > 3 && !PG_ARGISNULL(3) ? TextDatumGetCString(PG_GETARG_DATUM(3)) : NULL;
-	RaNameMethod method = field == NULL || strcmp(field, "name") == 0 ? RA_NAME_V3 : RA_NAME_IN_TEXT;
+	RaNameMethod method = field == NULL ? RA_NAME_V3 :
+		strcmp(field, "name") == 0 ? RA_NAME_V4 : RA_NAME_IN_TEXT;
 	const char *kind = PG_ARGISNULL(2) ? "" : TextDatumGetCString(PG_GETARG_DATUM(2));
 	RaPartyKind party = strcmp(kind, "person") == 0 ? RA_PARTY_PERSON :
 		strcmp(kind, "organisation") == 0 ? RA_PARTY_ORGANISATION :
@@ -170,11 +178,30 @@ ra_name_grade_text(PG_FUNCTION_ARGS)
 	name = read_argument(fcinfo, 0, method);
 	listed = read_argument(fcinfo, 1, ra_listed_method(method));
 	grade = field == NULL ? ra_name_grade(name, listed, party) :
-		method == RA_NAME_V3 ? ra_company_grade(name, listed, party) :
+		method == RA_NAME_V4 ? grade_names(fcinfo, name, listed, party) :
 		ra_text_grade(name, listed, party, strcmp(field, "address") == 0);
-	if (field != NULL && method == RA_NAME_V3 && grade == RA_GRADE_POSSIBLE && is_hit_of_address(fcinfo, party))
-		grade = RA_GRADE_NONE;
 	PG_RETURN_TEXT_P(cstring_to_text(grades[grade]));
+}
+
+/* Return the best grade of a field as a whole and of the names in it, if they score well */
+static RaNameGrade
+grade_names(FunctionCallInfo fcinfo, const RaName *field, const RaName *listed, RaPartyKind party)
+{
+	RaNameMatch match;
+	double		best_score = field->next != NULL ? score_best(field, listed, &match) : 0;
+	RaNameGrade best = RA_GRADE_NONE;
+
+	for (const RaName *name = field; name != NULL; name = name->next)
+	{
+		RaNameGrade grade;
+
+		if (best_score > 0 && ra_name_score(name, listed, &match) < Min(best_score, GRADED_SCORE))
+			continue;
+		grade = ra_company_grade(name, listed, party);
+		if (name != field || grade != RA_GRADE_POSSIBLE || !is_hit_of_address(fcinfo, party))
+			best = Max(best, grade);
+	}
+	return best;
 }
 
 /* risk_alert.name_is_comparable(name text, free_text boolean) returns boolean */
@@ -232,7 +259,27 @@ score_arguments(FunctionCallInfo fcinfo, RaNameMethod method)
 
 	keep_arguments(fcinfo, method);
 	a = read_argument(fcinfo, 0, method);
-	return ra_name_score(a, read_argument(fcinfo, 1, ra_listed_method(method)), &match);
+	return score_best(a, read_argument(fcinfo, 1, ra_listed_method(method)), &match);
+}
+
+/* Like ra_name_score(), but return the best score of the names that version 4 has found in "a" */
+static double
+score_best(const RaName *a, const RaName *b, RaNameMatch *match)
+{
+	double		best = ra_name_score(a, b, match);
+
+	while (a->needs_evidence && (a = a->next) != NULL)
+	{
+		RaNameMatch other;
+		double		score = ra_name_score(a, b, &other);
+
+		if (score > best)
+		{
+			best = score;
+			*match = other;
+		}
+	}
+	return best;
 }
 
 /* Make room for the latest values of a call's first two arguments */
@@ -250,8 +297,8 @@ keep_arguments(FunctionCallInfo fcinfo, RaNameMethod method)
 		{
 			arguments[n].length = -1;
 			arguments[n].bytes = MemoryContextAlloc(cxt, most_bytes(method));
-			arguments[n].windows = n > 0 || method != RA_NAME_IN_TEXT ? NULL :
-				AllocSetContextCreate(cxt, "risk_alert free text", ALLOCSET_SMALL_SIZES);
+			arguments[n].windows = n > 0 ? NULL :
+				AllocSetContextCreate(cxt, "risk_alert names", ALLOCSET_SMALL_SIZES);
 		}
 		fcinfo->flinfo->fn_extra = arguments;
 	}
@@ -346,8 +393,31 @@ read_text(const text *value, RaNameMethod method, RaName *name)
 		fault = name->next == NULL ? RA_NAME_ICU_FAILED :
 			ra_name_read_window(&reader, utf8, size, &start, name->next);
 	}
+	if (method == RA_NAME_V4 && fault == RA_NAME_OK)
+		fault = read_further_names(utf8, size, name);
 	ra_budget_restore();
 	ra_names_preparing = preparing;
+	return fault;
+}
+
+/* If a field has several names, link each of them to the whole.  Raises no error. */
+static RaNameFault
+read_further_names(const char *utf8, size_t size, RaName *name)
+{
+	RaNameFault fault = RA_NAME_OK;
+
+	for (size_t next = 0; next < size && fault == RA_NAME_OK;)
+	{
+		size_t		start = next;
+		size_t		length = ra_next_name(utf8, size, &next);
+
+		if (length == 0 || (start == 0 && next == size))
+			continue;
+		name->next = palloc_extended(sizeof(RaName), MCXT_ALLOC_NO_OOM);
+		name = name->next;
+		fault = name == NULL ? RA_NAME_ICU_FAILED :
+			ra_name_read(&reader, utf8 + start, length, RA_NAME_V3, name);
+	}
 	return fault;
 }
 
@@ -387,7 +457,7 @@ ra_name_explain(Datum a, Datum b, RaNameMethod method, double *score)
 
 	(void) ra_name_of_datum(a, method, &names[0], true);
 	(void) ra_name_of_datum(b, ra_listed_method(method), &names[1], true);
-	*score = ra_name_score(&names[0], &names[1], &match);
+	*score = score_best(&names[0], &names[1], &match);
 
 	initStringInfo(&text);
 	for (int word = 0; word < match.names[0]->nwords; word++)
@@ -500,7 +570,7 @@ ra_match_names(PG_FUNCTION_ARGS)
 	old = MemoryContextSwitchTo(name_cxt);
 	for (int i = 0; i < nlisted; i++)
 	{
-		read_element(listed[i], method, &pair[1]);
+		read_element(listed[i], ra_listed_method(method), &pair[1]);
 		ra_name_index_add(index, &pair[1]);
 		MemoryContextReset(name_cxt);
 		CHECK_FOR_INTERRUPTS();
@@ -516,8 +586,8 @@ ra_match_names(PG_FUNCTION_ARGS)
 			RaNameMatch match;
 			double		score;
 
-			(void) ra_name_of_datum(listed[found[n]], method, &pair[1], true);
-			score = ra_name_score(&pair[0], &pair[1], &match);
+			(void) ra_name_of_datum(listed[found[n]], ra_listed_method(method), &pair[1], true);
+			score = score_best(&pair[0], &pair[1], &match);
 			if (score >= threshold)
 				tuplestore_putvalues(result->setResult, result->setDesc,
 									 (Datum[]) {names[i], listed[found[n]], Float8GetDatum(score)},

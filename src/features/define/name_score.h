@@ -28,8 +28,8 @@ extern void ra_names_preload(void);
 extern RaNameMethod ra_name_method(int32 version);
 
 /*
- * Read a value of type text.  If it is too long, return false or raise an error.  Long free text
- * continues in the current memory context.
+ * Read a value of type text.  If it is too long, return false or raise an error.  Long free text,
+ * and the further names of version 4, continue in the current memory context.
  */
 extern bool ra_name_of_datum(Datum value, RaNameMethod method, RaName *name, bool raise);
 

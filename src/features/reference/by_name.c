@@ -48,8 +48,8 @@ ra_name_condition_find(Node *match, int index, RaNameCondition *condition)
 	if (!is_name_score(score) || !find_method(score, &method))
 		return false;
 
-	/* name_score() is symmetric, but free text must be the event's */
-	row_first = method != RA_NAME_IN_TEXT && ra_reads_row((Node *) argument(score, 0), index);
+	/* the score is symmetric up to version 3; version 4 and free text split the first argument */
+	row_first = method <= RA_NAME_V3 && ra_reads_row((Node *) argument(score, 0), index);
 	*condition = (RaNameCondition) {
 		argument(score, row_first), argument(score, !row_first),
 		list_nth(comparison->args, score_first), method

@@ -40,6 +40,9 @@ SELECT add_sanctions_file('list.csv', 'id,schema,name,aliases,birth_date,countri
 9,Vessel,ZULMIRA STAR,,,,IMO9123456
 11,Person,"CALLE SERNA, Manuel",,,,
 12,Company,SHINING PATH,,,,
+15,Vessel,NORTHERN MEADOW,,,,
+16,Vessel,HARVEST,,,,
+17,Company,Copper Summit Ltd,,,,
 13,Company,LAZURBANK,,,,
 14,Company,NATIONAL NORTHERN TANKER COMPANY,,,,$more');
 SELECT load_sanctions('opensanctions');
@@ -66,6 +69,15 @@ payee   | Zollhaus Carpets, 12 Mill Road, Tehran, Iran              | review
 payee   | ZOLLHAUS FURNITURE 829 MAIN STREET MANCHESTER CT 06040    | approve
 payee   | Zollhaus Aviakompaniya                                    | approve
 payee   | Veltoc Zollhaus                                           | approve
+payee   | Kestrel Dawn (ex-Northern Meadow)                         | review
+payee   | Harvest (ex-Kestrel Dawn)                                 | review
+payee   | MV Kestrel Dawn ex Silver Heron ex Harvest ex Blue Lark   | review
+payee   | Kestrel Dawn ex Harvest, 12 Mill Road, Leeds              | review
+payee   | Kestrel Dawn Ltd (formerly known as Copper Summit Ltd) UK | review
+payee   | Kestrel Dawn Ltd t/a Copper Summit                        | review
+payee   | Kestrel Dawn (ex-Silver Heron)                            | approve
+payee   | Kestrel Dawn dba Golden Harvest Bakery                    | approve
+payee   | Essex Harvest                                             | approve
 purpose | shipment to Iran                                          | review
 purpose | shipment to South Sudan                                   | approve
 purpose | shipment to Sudan                                         | review
@@ -163,13 +175,13 @@ is(query(q{SELECT export_rules('moved')}), $rules, '... and changes nothing');
 
 query(q{
 CREATE TABLE customers (id int PRIMARY KEY, name text, since timestamptz DEFAULT now());
-INSERT INTO customers VALUES (1, 'Veltoc'), (2, 'Anna Berg'), (3, 'Tarnavex Holding');
+INSERT INTO customers VALUES (1, 'Veltoc'), (2, 'Anna Berg'), (3, 'Tarnavex Holding'), (4, 'Kestrel Dawn (ex-Silver Otter)');
 SELECT watch('customers', event_time => 'since');
 SELECT create_sanctions_rules('customers', 'name', customers => true)});
 my $found = q{SELECT FROM compare_customers(); SELECT string_agg(entity, ' ' ORDER BY entity) FROM alerts WHERE stream = 'customers'};
 like(query($found), qr/^id=1$/m, 'a stored customer is found by a rare word');
-load("\n10,Company,SCIENTIFIC PRODUCTION ASSOCIATION TARNAVEX NORTH,,,,");
-like(query($found), qr/^id=1 id=3$/m, '... also after a load');
+load("\n10,Company,SCIENTIFIC PRODUCTION ASSOCIATION TARNAVEX NORTH,,,,\n18,Vessel,SILVER OTTER,,,,");
+like(query($found), qr/^id=1 id=3 id=4$/m, '... also after a load, and by a former name');
 
 $node->stop;
 done_testing();
