@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <curl/curl.h>
 #include <libpq-fe.h>
@@ -26,8 +27,12 @@
 /* Bytes that are sent at a time */
 #define PART_SIZE		((size_t) 1024 * 1024)
 
-/* A download fails if it stands still for this many seconds */
-#define PATIENCE		60L
+/* Seconds to wait for a connection, and for data: some servers generate the file on request */
+#define CONNECT_PATIENCE 60L
+#define PATIENCE		600L
+
+/* A download is tried this often.  The pause between tries begins at 2 seconds, and grows. */
+#define TRIES			4
 
 #define DEFAULT_USER_AGENT "risk-alert-console/" RA_CONSOLE_VERSION
 
@@ -49,6 +54,7 @@ static const char usage[] =
 "Usage: risk-alert-console sanctions --database CONNINFO [OPTION...] LIST FILE_OR_URL...\n"
 "\n"
 "  --database CONNINFO  the database, as a member of risk_alert_admin\n"
+"  --encoding NAME      the encoding of the files (default: UTF-8, or what XML declares)\n"
 "  --force              load a list that seems cut short or old, or delists more than a tenth\n"
 "  --user-agent TEXT    the User-Agent of downloads (default: " DEFAULT_USER_AGENT ")\n"
 "  --help               show this text\n"
@@ -66,6 +72,7 @@ static const char usage[] =
 #define EXIT_NOT_COMPARED 3
 
 static PGconn *conn;
+static const char *encoding;
 static const char *user_agent = DEFAULT_USER_AGENT;
 
 static bool is_list(const char *name);
@@ -73,7 +80,7 @@ static bool is_header_value(const char *value);
 static char *name_of(const char *source);
 static void upload_file(const char *source, const char *name);
 static void read_file(const char *path, Upload *upload);
-static void download(const char *url, Upload *upload);
+static bool download(const char *url, Upload *upload, int tries);
 static size_t take_bytes(char *bytes, size_t size, size_t count, void *arg);
 static void send_part(Upload *upload);
 static bool compare_customers(void);
@@ -93,6 +100,7 @@ sanctions_main(int argc, char **argv)
 {
 	static const struct option options[] = {
 		{"database", required_argument, NULL, 'd'},
+		{"encoding", required_argument, NULL, 'e'},
 		{"force", no_argument, NULL, 'f'},
 		{"user-agent", required_argument, NULL, 'u'},
 		{"help", no_argument, NULL, 'h'},
@@ -106,10 +114,12 @@ sanctions_main(int argc, char **argv)
 	int			option;
 
 	while ((option = getopt_long(argc, argv, "h", options, NULL)) == 'd' || option == 'f' ||
-		   option == 'u')
+		   option == 'u' || option == 'e')
 	{
 		if (option == 'd')
 			conninfo = optarg;
+		else if (option == 'e')
+			encoding = optarg;
 		else if (option == 'u')
 			user_agent = optarg;
 		else
@@ -217,18 +227,28 @@ name_of(const char *source)
 static void
 upload_file(const char *source, const char *name)
 {
-	Upload		upload = {.name = name};
+	bool		done = false;
 
-	text_reserve(&upload.part, PART_SIZE);
-	if (inflateInit2(&upload.zlib, 16 + MAX_WBITS) != Z_OK)
-		log_out_of_memory();
-	(is_url(source) ? download : read_file) (source, &upload);
-	if (upload.in_member)
-		fail(name, "it is cut short");
-	if (upload.part.length > 0 || !upload.sent)
-		send_part(&upload);
-	(void) inflateEnd(&upload.zlib);
-	text_free(&upload.part);
+	PQclear(check(PQexec(conn, "SAVEPOINT file")));
+	for (int tries = 1; !done; tries++)
+	{
+		Upload		upload = {.name = name};
+
+		text_reserve(&upload.part, PART_SIZE);
+		if (inflateInit2(&upload.zlib, 16 + MAX_WBITS) != Z_OK)
+			log_out_of_memory();
+		if (!is_url(source))
+			read_file(source, &upload);
+		done = !is_url(source) || download(source, &upload, tries);
+		if (!done)
+			PQclear(check(PQexec(conn, "ROLLBACK TO file")));
+		else if (upload.in_member)
+			fail(name, "it is cut short");
+		else if (upload.part.length > 0 || !upload.sent)
+			send_part(&upload);
+		(void) inflateEnd(&upload.zlib);
+		text_free(&upload.part);
+	}
 }
 
 /* Take the bytes of a local file */
@@ -245,13 +265,17 @@ read_file(const char *path, Upload *upload)
 	(void) fclose(file);
 }
 
-/* Take the bytes at a URL.  OFAC redirects to another host, and refuses clients without a name. */
-static void
-download(const char *url, Upload *upload)
+/*
+ * Take the bytes at a URL.  After a failure that may pass, pause and return false, unless this was
+ * the last try.  OFAC redirects to another host, and refuses clients without a name.
+ */
+static bool
+download(const char *url, Upload *upload, int tries)
 {
 	CURL	   *curl = text_allocated(curl_easy_init());
 	char		error[CURL_ERROR_SIZE] = "";
 	long		status = 0;
+	curl_off_t	pause = 0;
 	CURLcode	code;
 
 	(void) curl_easy_setopt(curl, CURLOPT_URL, url);
@@ -268,21 +292,30 @@ download(const char *url, Upload *upload)
 							(long) (CURLPROTO_HTTPS | (url[4] == ':' ? CURLPROTO_HTTP : 0)));
 #endif
 	(void) curl_easy_setopt(curl, CURLOPT_ACCEPT_ENCODING, "");
-	(void) curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, PATIENCE);
+	(void) curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, CONNECT_PATIENCE);
 	(void) curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, PATIENCE);
 	(void) curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 100L);
 	(void) curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_bytes);
 	(void) curl_easy_setopt(curl, CURLOPT_WRITEDATA, upload);
 	code = curl_easy_perform(curl);
 	(void) curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+	(void) curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &pause);
 	curl_easy_cleanup(curl);
-	if (code != CURLE_OK)
-		fail(upload->name, error[0] != '\0' ? error : curl_easy_strerror(code));
-	if (status != 200)
-	{
+	if (code == CURLE_OK && status == 200)
+		return true;
+	if (code == CURLE_OK)
 		(void) snprintf(error, sizeof(error), "the server has answered with status %ld", status);
+	else if (error[0] == '\0')
+		(void) snprintf(error, sizeof(error), "%s", curl_easy_strerror(code));
+	if (tries == TRIES || code == CURLE_OK || code == CURLE_URL_MALFORMAT ||
+		code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_UNSUPPORTED_PROTOCOL ||
+		(status >= 400 && status < 500 && status != 408 && status != 429))
 		fail(upload->name, error);
-	}
+
+	pause = pause <= 0 ? 2 * tries * tries * tries : pause < PATIENCE ? pause : PATIENCE;
+	log_line("could not read \"%s\": %s; trying again in %d s", upload->name, error, (int) pause);
+	(void) sleep((unsigned) pause);
+	return false;
 }
 
 /* Decompress some bytes if need be, and send each full part; a write callback of libcurl */
@@ -325,9 +358,9 @@ take_bytes(char *bytes, size_t size, size_t count, void *arg)
 static void
 send_part(Upload *upload)
 {
-	PQclear(check(PQexecParams(conn, "SELECT risk_alert.add_sanctions_file($1, $2)", 2, NULL,
-							   (const char *[]) {upload->name, upload->part.data},
-							   (int[]) {0, (int) upload->part.length}, (int[]) {0, 1}, 0)));
+	PQclear(check(PQexecParams(conn, "SELECT risk_alert.add_sanctions_file($1, $2, $3)", 3, NULL,
+							   (const char *[]) {upload->name, upload->part.data, encoding},
+							   (int[]) {0, (int) upload->part.length, 0}, (int[]) {0, 1, 0}, 0)));
 	upload->part.length = 0;
 	upload->sent = true;
 }

@@ -3,17 +3,18 @@
 -- A file arrives in parts, since it may have hundreds of megabytes.  They are kept in a temporary table, which belongs
 -- to the extension's owner and ends with the transaction.
 
-CREATE FUNCTION risk_alert_internal._bad_file(file text, fault text, detail text DEFAULT NULL) RETURNS void
+CREATE FUNCTION risk_alert_internal._bad_file(file text, fault text, detail text DEFAULT NULL, hint text DEFAULT NULL)
+    RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
     RAISE data_exception USING MESSAGE = format('file "%s" %s', file, fault),
         DETAIL = concat(left(detail, 300) || ' ', 'Nothing was loaded.'),
-        HINT = 'Download the file again, and load it as its publisher has written it.';
+        HINT = COALESCE(hint, 'Download the file again, and load it as its publisher has written it.');
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._bad_file(text, text, text) IS 'internal: refuses a file of a sanctions list';
+COMMENT ON FUNCTION risk_alert_internal._bad_file(text, text, text, text) IS 'internal: refuses a file of a sanctions list';
 
 -- Does our temporary table of files exist?  Its owner is checked, since a user's table of that name could have
 -- triggers, which would run as the extension's owner.
@@ -26,7 +27,7 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._has_sanctions_files() IS 'internal: has this transaction received a file?';
 
-CREATE FUNCTION risk_alert.add_sanctions_file(name text, content bytea) RETURNS void
+CREATE FUNCTION risk_alert.add_sanctions_file(name text, content bytea, encoding text DEFAULT NULL) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -34,19 +35,23 @@ DECLARE
     part_size CONSTANT int := 1024 * 1024;
 BEGIN
     PERFORM risk_alert_internal._not_null('name,content', name, length(content)::text);
-    IF NOT risk_alert_internal._has_sanctions_files() THEN
-        CREATE TEMP TABLE sanctions_part (file text, number int GENERATED ALWAYS AS IDENTITY, bytes bytea) ON COMMIT DROP;
+    IF pg_char_to_encoding(encoding) <= 0 THEN      -- 0 is SQL_ASCII, which converts nothing
+        RAISE invalid_parameter_value USING MESSAGE = format('encoding "%s" is not known', encoding),
+            HINT = 'Name one of PostgreSQL''s encodings, such as UTF8, LATIN1 or WIN1252.';
+    ELSIF NOT risk_alert_internal._has_sanctions_files() THEN
+        CREATE TEMP TABLE sanctions_part (file text, number int GENERATED ALWAYS AS IDENTITY, bytes bytea, encoding text)
+            ON COMMIT DROP;
         ALTER TABLE pg_temp.sanctions_part ALTER bytes SET STORAGE EXTERNAL;
     END IF;
     content := content || '';   -- decompressed once
-    INSERT INTO pg_temp.sanctions_part (file, bytes)
-        SELECT name, substr(content, n, part_size) FROM generate_series(1, GREATEST(length(content), 1), part_size) n;
+    INSERT INTO pg_temp.sanctions_part (file, encoding, bytes)
+        SELECT name, encoding, substr(content, n, part_size) FROM generate_series(1, GREATEST(length(content), 1), part_size) n;
 END
 $$;
-COMMENT ON FUNCTION risk_alert.add_sanctions_file(text, bytea) IS
+COMMENT ON FUNCTION risk_alert.add_sanctions_file(text, bytea, text) IS
     'passes a file to load_sanctions(), which must follow in the same transaction. A further call with the same `name` '
-    'appends to the file';
-REVOKE ALL ON FUNCTION risk_alert.add_sanctions_file(text, bytea) FROM PUBLIC;
+    'appends to the file. `encoding` replaces UTF-8, or the encoding that an XML file declares';
+REVOKE ALL ON FUNCTION risk_alert.add_sanctions_file(text, bytea, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._check_file_start(file text, start bytea, is_xml bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -69,65 +74,60 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._check_file_start(text, bytea, bool) IS
     'internal: refuses a file whose first bytes are not those of the expected format';
 
-CREATE FUNCTION risk_alert_internal._decode_file(file text, bytes bytea, encoding text, fallback text DEFAULT NULL) RETURNS text
+CREATE FUNCTION risk_alert_internal._bad_encoding(file text, encoding text, detail text) RETURNS void
+    LANGUAGE sql VOLATILE PARALLEL UNSAFE
+    RETURN risk_alert_internal._bad_file(file, pg_catalog.format('is not text in %s', encoding), detail,
+        'Name its encoding, such as WIN1252, with --encoding, or in SQL with "encoding => ''WIN1252''".');
+COMMENT ON FUNCTION risk_alert_internal._bad_encoding(text, text, text) IS 'internal: refuses a file in another encoding';
+
+-- Notes something odd in a file, for _report_oddities().  "effect" says what the reader does about it:
+--
+--     skipped   it leaves the record out; "entry" then keeps the names that it has
+--     damaged   it loads the party without a value that cannot be read
+--     unknown   it loads the party, but does not know a label
+CREATE FUNCTION risk_alert_internal._note_oddity(effect text, detail text, entry text DEFAULT NULL) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    RETURN convert_from(CASE WHEN substr(bytes, 1, 3) = decode('efbbbf', 'hex') THEN substr(bytes, 4) ELSE bytes END, encoding);
-EXCEPTION WHEN character_not_in_repertoire OR invalid_parameter_value THEN
-    IF fallback IS NOT NULL THEN
-        RAISE WARNING 'file "%" is not text in %, and is read as %', file, encoding, fallback;
-        RETURN risk_alert_internal._decode_file(file, bytes, fallback);
-    END IF;
-    PERFORM risk_alert_internal._bad_file(file, format('is not text in %s', encoding), SQLERRM || '.');
-    RETURN NULL;
+    INSERT INTO pg_temp.sanctions_oddity (effect, detail, entry) VALUES (effect, left(detail, 200), entry);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._decode_file(text, bytea, text, text) IS 'internal: bytes as text, without a byte order mark';
+COMMENT ON FUNCTION risk_alert_internal._note_oddity(text, text, text) IS 'internal: notes an odd record of a sanctions list';
 
--- Parses a file as CSV.  COPY would need a file on the server, and the number of columns.  So the text is split at
--- its quotes: every second piece is outside them, and there commas and line ends become control characters that
--- separate fields and records.  This is done for about one part of the file at a time, up to a line end outside
--- quotes.
-CREATE FUNCTION risk_alert_internal._csv_records(of_file text, fallback_encoding text DEFAULT NULL) RETURNS SETOF text[]
+-- Returns the rows of a CSV file that are not empty.  The file is cut short if it ends within a row that lacks fields.
+CREATE FUNCTION risk_alert_internal._csv_records(of_file text) RETURNS TABLE (fields text[], number bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
-    part bytea;
-    line_end int;
-    rest bytea := '';
-    lines text := '';
+    bytes bytea;
+    encoding text;
+    first text[];
+    last text[];
+    context text;
 BEGIN
-    FOR part IN (SELECT p.bytes FROM pg_temp.sanctions_part p WHERE p.file = of_file ORDER BY p.number)
-                UNION ALL SELECT NULL LOOP
-        line_end := position(E'\n'::bytea IN part);
-        IF octet_length(lines) + length(rest) > 32 * 1024 * 1024 THEN
-            PERFORM risk_alert_internal._bad_file(of_file, 'has a quotation mark or a line that does not end');
-        ELSIF line_end = 0 THEN
-            rest := rest || part;
-            CONTINUE;
-        END IF;
-        lines := lines || risk_alert_internal._decode_file(of_file, rest || COALESCE(substr(part, 1, line_end), ''), 'UTF-8',
-                                                           fallback_encoding);
-        rest := substr(part, line_end + 1);
-        CONTINUE WHEN (octet_length(lines) - octet_length(replace(lines, '"', ''))) % 2 = 1;
-        RETURN QUERY
-            SELECT string_to_array(r, chr(31))
-              FROM string_to_table((
-                       SELECT string_agg(CASE WHEN q.n % 2 = 0 THEN q.piece WHEN q.piece = '' THEN '"'
-                                              ELSE translate(q.piece, E',\r\n', chr(31) || chr(30) || chr(30)) END, '')
-                         FROM string_to_table(E'\n' || lines || E'\n', '"') WITH ORDINALITY q (piece, n)), chr(30)) r
-             WHERE ltrim(r, ' ' || chr(31)) <> '';
-        lines := '';
+    SELECT string_agg(p.bytes, '' ORDER BY p.number), COALESCE(min(p.encoding), 'UTF-8') INTO bytes, encoding
+      FROM pg_temp.sanctions_part p WHERE p.file = of_file;
+    FOR fields, number IN SELECT * FROM risk_alert_internal._read_csv(bytes, encoding, ',') WITH ORDINALITY LOOP
+        CONTINUE WHEN btrim(fields[1]) = '' AND btrim(array_to_string(fields, '')) = '';
+        first := COALESCE(first, fields);
+        last := fields;
+        RETURN NEXT;
     END LOOP;
-    IF lines <> '' THEN
-        PERFORM risk_alert_internal._bad_file(of_file, 'is cut short', 'It ends inside quotation marks.');
+    IF cardinality(last) < cardinality(first) AND get_byte(bytes, length(bytes) - 1) NOT IN (10, 13, 26) THEN
+        PERFORM risk_alert_internal._bad_file(of_file, 'is cut short',
+            format('Its last row has %s fields instead of %s.', cardinality(last), cardinality(first)));
     END IF;
+EXCEPTION WHEN character_not_in_repertoire OR untranslatable_character OR bad_copy_file_format THEN
+    GET STACKED DIAGNOSTICS context = PG_EXCEPTION_CONTEXT;
+    context := format('In %s: %s.', split_part(context, E'\n', 1), SQLERRM);
+    PERFORM risk_alert_internal._bad_encoding(of_file, encoding, context) WHERE SQLSTATE = '22021';
+    PERFORM risk_alert_internal._bad_file(of_file, CASE SQLSTATE WHEN '22P04' THEN 'is cut short, or is not valid CSV'
+                                                   ELSE 'has a character that cannot be converted' END, context);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._csv_records(text, text) IS 'internal: the records of a CSV file that are not empty';
+COMMENT ON FUNCTION risk_alert_internal._csv_records(text) IS 'internal: the rows of a CSV file that are not empty';
 
 -- Parses a file as XML.  A DOCTYPE is refused, since it can declare entities that expand without bound or read
 -- other files, and no list has one.
@@ -137,16 +137,23 @@ CREATE FUNCTION risk_alert_internal._xml_document(of_file text) RETURNS xml
 AS $$
 DECLARE
     bytes bytea := (SELECT string_agg(p.bytes, '' ORDER BY p.number) FROM pg_temp.sanctions_part p WHERE p.file = of_file);
-    declared text := substring(encode(substr(bytes, 1, 200), 'escape') FROM '^<[?]xml[^>]*encoding *= *["'']([^"'']+)');
-    content text := ltrim(risk_alert_internal._decode_file(of_file, bytes, COALESCE(declared, 'UTF-8')), E' \t\r\n');
+    encoding text := COALESCE((SELECT min(p.encoding) FROM pg_temp.sanctions_part p WHERE p.file = of_file),
+                              substring(encode(substr(bytes, 1, 200), 'escape') FROM '^<[?]xml[^>]*encoding *= *["'']([^"'']+)'),
+                              'UTF-8');
+    content text;
     detail text;
 BEGIN
+    bytes := CASE WHEN substr(bytes, 1, 3) = decode('efbbbf', 'hex') THEN substr(bytes, 4) ELSE bytes END;
+    content := ltrim(convert_from(bytes, encoding), E' \t\r\n');
     IF strpos(content, '<!DOCTYPE') > 0 THEN
         PERFORM risk_alert_internal._bad_file(of_file, 'has a DOCTYPE, which no list has');
     END IF;
     RETURN XMLPARSE(DOCUMENT CASE WHEN starts_with(content, '<?xml ') THEN substr(content, strpos(content, '?>') + 2)
                                   ELSE content END);
-EXCEPTION WHEN invalid_xml_document THEN
+EXCEPTION WHEN character_not_in_repertoire OR invalid_parameter_value THEN
+    PERFORM risk_alert_internal._bad_encoding(of_file, encoding, SQLERRM || '.');
+    RETURN NULL;
+WHEN invalid_xml_document THEN
     GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL;
     PERFORM risk_alert_internal._bad_file(of_file, 'is cut short, or is not well-formed XML',
                                           split_part(detail, E'\n', 1) || '.');

@@ -7,7 +7,8 @@ CREATE FUNCTION risk_alert_internal._un_names(written text[], weak bool) RETURNS
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT array_agg(n.name)
-      FROM unnest(written) w, regexp_replace(w, ' ?[(]([^()]|[(][^()]*[)])*[)]', '', 'g') outside,
+      FROM unnest(written) raw, regexp_replace(raw, ' ?[(]previously listed as[)]|(?<=[a-z]) [b-z][)] ', ';', 'g') w,
+           regexp_replace(w, ' ?[(]([^()]|[(][^()]*[)])*[)]', '', 'g') outside,
            LATERAL (SELECT o, false FROM string_to_table(outside, ';') o
                      UNION ALL
                     SELECT i, i ~ '[A-Za-z]' AND outside ~ '[A-Za-z]' AND btrim(i) NOT LIKE '% % %'
@@ -56,6 +57,22 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._read_un(xml) IS 'internal: the entries of the UN''s consolidated list';
 
+-- Returns names, followed by the names within those such as "A; B", "A / B", "A a.k.a B" or "A (formerly B)".  Other
+-- parentheses at the end mostly hold an acronym, a place or a legal form, which is no name by itself.  Parts of up to
+-- five characters are ignored, except for a former name.
+CREATE FUNCTION risk_alert_internal._with_inner_names(written text[]) RETURNS text[]
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT written || ARRAY(
+        SELECT part FROM (VALUES ('; | / | a[.]k[.]a[.]? |(^| )Russian: ')) s (separator), unnest(written) w,
+               regexp_split_to_table(regexp_replace(w, ' [(][^()]*[)]$', ''), s.separator) part
+         WHERE w ~ s.separator AND length(part) > 5 AND part !~ '^IMO ?[0-9]+$'
+         UNION ALL
+        SELECT substring(w FROM '[(]formerly (?:known as )?([^()]+)[)]') FROM unnest(written) w WHERE w LIKE '%(formerly %')
+$$;
+COMMENT ON FUNCTION risk_alert_internal._with_inner_names(text[]) IS 'internal: names, followed by the names within them';
+
 CREATE FUNCTION risk_alert_internal._read_eu(document xml) RETURNS SETOF risk_alert_internal._listed_entry
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -72,8 +89,10 @@ DECLARE
                                     'and not(contains(%1$s, "good quality"))]', remark);
 BEGIN
     RETURN QUERY
-        SELECT COALESCE(NULLIF(e.entry, ''), e.id), CASE e.kind WHEN 'person' THEN 'person' WHEN 'enterprise' THEN 'organisation' END,
-               risk_alert_internal._xml_values(e.node, format('/*/eu:nameAlias[not(%s)]', is_weak), whole_name),
+        SELECT COALESCE(NULLIF(e.entry, ''), e.id), CASE e.kind WHEN 'person' THEN 'person' WHEN 'enterprise' THEN 'organisation'
+                                                                  ELSE NULLIF(e.kind, '') END,
+               risk_alert_internal._with_inner_names(
+                   risk_alert_internal._xml_values(e.node, format('/*/eu:nameAlias[not(%s)]', is_weak), whole_name)),
                risk_alert_internal._xml_values(e.node, format('/*/eu:nameAlias[%s]', is_weak), whole_name),
                ARRAY(SELECT CASE d.circa WHEN 'true' THEN 'circa ' ELSE '' END
                             || COALESCE(NULLIF(d.date, ''), NULLIF(d.year, ''), NULLIF(d.years, ' to '))
@@ -123,9 +142,9 @@ DECLARE
     number bigint;
     kind text;
 BEGIN
-    FOR f, number IN SELECT * FROM risk_alert_internal._csv_records(file) WITH ORDINALITY LOOP
+    FOR f, number IN SELECT * FROM risk_alert_internal._csv_records(file) LOOP
         kind := lower(btrim(f[place[2]]) COLLATE "C");
-        IF number = 1 THEN
+        IF header IS NULL THEN
             header := ARRAY(SELECT lower(btrim(h)) FROM unnest(f) h);
             place := ARRAY(SELECT array_position(header, w) FROM unnest(wanted) w);
             IF array_position(place, NULL) <= 7 THEN
@@ -133,15 +152,17 @@ BEGIN
                     format('Its first line has no column "%s" between commas.', wanted[array_position(place, NULL)]));
             END IF;
         ELSIF cardinality(f) <> cardinality(header) THEN
-            PERFORM risk_alert_internal._bad_file(file, 'is cut short, or is not valid CSV',
-                format('Record %s has %s fields instead of %s.', number, cardinality(f), cardinality(header)));
-        ELSIF kind !~ '^[a-z]+$' OR f[place[5]] !~ '^ *$|^ *[0-9]{4}(-[0-9]{2}(?![0-9])|;| *$)' THEN
-            PERFORM risk_alert_internal._bad_file(file, 'is not as OpenSanctions writes it',
-                format('Record %s has the schema "%s" and the date of birth "%s".', number, f[place[2]], f[place[5]]));
-        ELSE
+            PERFORM risk_alert_internal._note_oddity('skipped',
+                format('Row %s has %s fields instead of %s.', number, cardinality(f), cardinality(header)), btrim(f[place[1]]));
+        ELSIF kind <> 'schema' THEN     -- unless the header is repeated
+            IF f[place[5]] !~ '^ *$|^ *[0-9]{4}(-[0-9]{2}(?![0-9])|;| *$)' THEN
+                PERFORM risk_alert_internal._note_oddity('damaged', format('Row %s has the date of birth "%s".', number, f[place[5]]));
+                f[place[5]] := NULL;
+            END IF;
             RETURN QUERY SELECT btrim(f[place[1]]),
                 CASE WHEN kind IN ('person', 'vessel') THEN kind WHEN kind = 'airplane' THEN 'aircraft'
-                     WHEN kind IN ('company', 'organization', 'publicbody') THEN 'organisation' END,
+                     WHEN kind IN ('company', 'organization', 'publicbody') THEN 'organisation'
+                     WHEN kind NOT IN ('legalentity', 'cryptowallet', 'security', 'address') THEN btrim(f[place[2]]) END,
                 f[place[3]] || ARRAY(SELECT * FROM risk_alert_internal._field_values(f[place[4]])), NULL::text[],
                 string_to_array(f[place[5]], ';'), string_to_array(f[place[6]], ';'),
                 ARRAY(SELECT * FROM risk_alert_internal._field_values(concat_ws(';', f[place[8]], f[place[9]]))),

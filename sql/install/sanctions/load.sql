@@ -108,6 +108,35 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._tidy_values(text[]) IS 'internal: the values that are not empty, sorted, each once';
 
+-- Warns of what _note_oddity() has noted.  Refuses the load if more than one record, and more than a hundredth of
+-- them, is skipped or damaged.
+CREATE FUNCTION risk_alert_internal._report_oddities(list text, force bool) RETURNS void
+    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    odd CONSTANT bigint := (SELECT count(*) FROM pg_temp.sanctions_oddity o WHERE o.effect <> 'unknown');
+    entries CONSTANT bigint := (SELECT count(*) FROM pg_temp.sanctions_entry);
+    noted record;
+BEGIN
+    FOR noted IN
+        SELECT o.effect, count(*) AS count, array_to_string((array_agg(o.detail ORDER BY o.number))[:5], ' ') AS examples
+          FROM (SELECT n.effect, n.detail, min(n.number) AS number FROM pg_temp.sanctions_oddity n
+                 GROUP BY 1, 2, CASE WHEN n.effect <> 'unknown' THEN n.number END) o GROUP BY 1 ORDER BY 1
+    LOOP
+        IF noted.effect <> 'unknown' AND odd > GREATEST(1, entries / 100) AND NOT force THEN
+            PERFORM risk_alert_internal._suspect_load(format('list "%s" has too many records that cannot be read', list),
+                format('There are %s beside %s entries. %s', odd, entries, noted.examples));
+        END IF;
+        RAISE WARNING USING DETAIL = noted.examples, MESSAGE = format(
+            CASE noted.effect WHEN 'skipped' THEN 'records of list "%s" that were skipped: %s'
+                              WHEN 'damaged' THEN 'dates in list "%s" that were ignored: %s'
+                              ELSE 'labels in list "%s" that are not known, and whose parties were loaded: %s' END, list, noted.count);
+    END LOOP;
+END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._report_oddities(text, bool) IS 'internal: reports the odd records of a load';
+
 -- Reads the files into the temporary table sanctions_entry, and returns the publisher's time if the file has one.  The
 -- country of birth is added only to an entry that has other countries, since alone it does not say where somebody
 -- lives.
@@ -120,7 +149,9 @@ DECLARE
     unknown CONSTANT text[] := '{"",undetermined,None Identified}';
     is_xml CONSTANT bool := list IN ('un', 'eu', 'uk');
     document xml;
-    bad bigint;
+    kinds CONSTANT text[] := '{person,organisation,vessel,aircraft}';
+    placeholder CONSTANT text := '^ *([Nn]/[Aa]|na|[Nn]one|[Uu]nknown|UNKNOWN|-0-|[[:punct:] ]*) *$';
+    bad record;
 BEGIN
     IF list <> 'ofac' AND cardinality(files) > 1 THEN
         RAISE invalid_parameter_value USING MESSAGE = format('list "%s" is loaded from one file, not %s', list, cardinality(files)),
@@ -133,8 +164,10 @@ BEGIN
        FROM pg_temp.sanctions_part p WHERE p.number IN (SELECT min(q.number) FROM pg_temp.sanctions_part q GROUP BY q.file);
     document := CASE WHEN is_xml THEN risk_alert_internal._xml_document(files[1]) END;
 
+    CREATE TEMP TABLE sanctions_oddity (number int GENERATED ALWAYS AS IDENTITY, effect text, detail text, entry text);
     CREATE TEMP TABLE sanctions_entry AS
-        SELECT row_number() OVER () AS number, e.entry COLLATE "C", e.kind, m.main_name, e.names, e.weak_names,
+        SELECT row_number() OVER () AS number, e.entry COLLATE "C", e.kind, btrim((m.names || m.weak_names)[1]) AS main_name,
+               m.names, m.weak_names,
                risk_alert_internal._tidy_values(e.birth_dates) AS birth_dates,
                risk_alert_internal._tidy_values(ARRAY(
                    SELECT CASE WHEN length(btrim(c)) = 2 THEN upper(c COLLATE "C") ELSE COALESCE(risk_alert.country_code(c), c) END
@@ -150,23 +183,36 @@ BEGIN
                 UNION ALL SELECT * FROM risk_alert_internal._read_us_csl(files[1]) WHERE list = 'us_csl'
                 UNION ALL SELECT * FROM risk_alert_internal._read_opensanctions(files[1])
                            WHERE risk_alert_internal._sanctions_format(list) = 'opensanctions') e,
-               LATERAL (SELECT btrim((array_remove(e.names || e.weak_names, ''))[1])) m (main_name),
+               LATERAL (SELECT ARRAY(SELECT n FROM unnest(e.names) n WHERE n COLLATE "C" !~ placeholder),
+                               ARRAY(SELECT n FROM unnest(e.weak_names) n WHERE n COLLATE "C" !~ placeholder)
+                        OFFSET 0) m (names, weak_names),
                -- leave out identifiers of a few characters, such as a house number, which would match by chance
                LATERAL (SELECT array_agg(w), array_agg(k) FILTER (WHERE length(k) BETWEEN 5 AND 200)
                           FROM unnest(e.identifiers) w, risk_alert.identifier_key(substr(w, strpos(w, ': ') + 2)) k
                          WHERE k <> '') i (identifiers, keys);
 
-    bad := (SELECT min(e.number) FROM pg_temp.sanctions_entry e WHERE (e.entry <> '' AND e.main_name <> '') IS NOT TRUE
-                                                                   OR length(e.entry) > 150);
-    IF bad IS NOT NULL THEN
-        PERFORM risk_alert_internal._bad_file(files[1], 'has an entry without a name or a proper number',
-                                              format('It is entry %s in the order of the file.', bad));
-    ELSIF NOT EXISTS (SELECT FROM pg_temp.sanctions_entry) THEN
+    FOR bad IN
+        DELETE FROM pg_temp.sanctions_entry e WHERE (length(e.entry) BETWEEN 1 AND 150 AND e.main_name <> '') IS NOT TRUE RETURNING e.*
+    LOOP
+        PERFORM risk_alert_internal._note_oddity('skipped', format('Entry %s of the file, "%s", lacks a name or a proper number.',
+                                                                   bad.number, COALESCE(bad.main_name, bad.entry)), bad.entry);
+    END LOOP;
+    PERFORM risk_alert_internal._note_oddity('unknown', format('"%s" is a kind of party.', e.kind))
+       FROM pg_temp.sanctions_entry e WHERE e.kind <> ALL (kinds);
+    UPDATE pg_temp.sanctions_entry e SET kind = NULL WHERE e.kind <> ALL (kinds);
+    IF NOT EXISTS (SELECT FROM pg_temp.sanctions_entry) THEN
         PERFORM risk_alert_internal._bad_file(files[1], format('has no entries of list "%s"', list),
                                               format('Its root element is <%s>.', (xpath('name(/*)', document))[1]))
           WHERE document IS NOT NULL;
-        PERFORM risk_alert_internal._bad_file(files[1], 'has no entries');
+        PERFORM risk_alert_internal._bad_file(files[1], 'has no entries', (SELECT min(o.detail) FROM pg_temp.sanctions_oddity o));
+    ELSIF is_xml THEN
+        PERFORM risk_alert_internal._note_oddity('skipped', format('The element <%s> is not known.', element))
+           FROM unnest(risk_alert_internal._xml_values(document,
+                    CASE list WHEN 'un' THEN '/*/*/*[not(self::INDIVIDUAL[parent::INDIVIDUALS] | self::ENTITY[parent::ENTITIES])]'
+                              WHEN 'eu' THEN '/*/*[not(self::eu:sanctionEntity)]'
+                              ELSE '/*/*[not(self::Designation | self::DateGenerated)]' END, 'name()')) element;
     END IF;
+    PERFORM risk_alert_internal._report_oddities(list, force);
     -- return before any XML function is called, so that CSV lists load on a server that was built without XML
     IF document IS NULL THEN
         RETURN NULL;
@@ -180,7 +226,7 @@ COMMENT ON FUNCTION risk_alert_internal._read_sanctions(text, bool) IS 'internal
 
 -- Compares the new edition with the loaded one, into the temporary table sanctions_change.  There, listed_at is
 -- NULL for a new name, and main_name is NULL for a removed one.  A name that becomes weak, or stops being so, is
--- delisted and added again.
+-- delisted and added again.  An entry with a skipped record loses no name.
 CREATE FUNCTION risk_alert_internal._find_sanctions_changes(of_list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -203,6 +249,7 @@ BEGIN
                USING (entry, name, weak)
          WHERE (n.main_name, n.kind, n.birth_dates, n.countries, n.programmes, n.identifiers, n.identifier_keys) IS DISTINCT FROM
                (o.main_name, o.kind, o.birth_dates, o.countries, o.programmes, o.identifiers, o.identifier_keys);
+    DELETE FROM pg_temp.sanctions_change c USING pg_temp.sanctions_oddity o WHERE c.main_name IS NULL AND c.of_entry = o.entry COLLATE "C";
     SELECT string_agg(DISTINCT c.entry, ', ') INTO shortened FROM pg_temp.sanctions_change c WHERE c.is_shortened;
     IF shortened IS NOT NULL THEN
         RAISE WARNING 'names that are too long to be compared were cut short'
@@ -343,8 +390,9 @@ BEGIN
                 excluded.loaded_by, excluded.last_entries);
     INSERT INTO risk_alert.audit_entry (changed_by, kind, object, action, detail)
         VALUES (pg_get_userbyid(caller), 'sanctions', of_list, CASE WHEN force THEN 'loaded by force' ELSE 'loaded' END,
-                format('%s names: %s added, %s changed, %s delisted', names, added, changed, delisted));
-    DROP TABLE pg_temp.sanctions_part, pg_temp.sanctions_entry, pg_temp.sanctions_change;
+                format('%s names: %s added, %s changed, %s delisted%s', names, added, changed, delisted,
+                       (SELECT '; records skipped: ' || NULLIF(count(*), 0) FROM pg_temp.sanctions_oddity o WHERE o.effect = 'skipped')));
+    DROP TABLE pg_temp.sanctions_part, pg_temp.sanctions_entry, pg_temp.sanctions_change, pg_temp.sanctions_oddity;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._load_sanctions(text, bool, bigint) IS 'internal: see load_sanctions()';
@@ -358,7 +406,8 @@ END;
 COMMENT ON FUNCTION risk_alert.load_sanctions(text, bool) IS
     'loads a sanctions list (ofac, un, eu, uk, us_csl, opensanctions, or a further dataset such as opensanctions_peps) from the '
     'files that add_sanctions_file() has passed. Returns how many entries and names it has, and how many names were added, '
-    'changed and delisted. `force` accepts files that seem cut short or old, or that delist more than a tenth. See doc/sanctions.md';
+    'changed and delisted. `force` accepts files that seem cut short or old, have many odd records, or delist more than a '
+    'tenth. See doc/sanctions.md';
 REVOKE ALL ON FUNCTION risk_alert.load_sanctions(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._lock_sanctions_list(of_list text) RETURNS void

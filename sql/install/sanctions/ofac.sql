@@ -55,8 +55,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._ofac_whole_number(text) IS
     'internal: a document''s number as it is published, if _ofac_identifier() returns something else';
 
--- Checks that OFAC's files are complete and of one edition.  They state neither edition nor length, so they are
--- compared with each other, and with the loaded list.
+-- Removes odd records, and checks that OFAC's files are complete and of one edition.  They state neither edition nor
+-- length, so they are compared with each other, and with the loaded list.
 CREATE FUNCTION risk_alert_internal._check_ofac_files(force bool) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -66,23 +66,29 @@ DECLARE
     files record;
     bad record;
 BEGIN
-    SELECT r.file, r.number, r.f INTO bad FROM pg_temp.ofac_record r
-     WHERE r.f <> ARRAY[chr(26)]
-       AND (r.entry IS NULL OR cardinality(r.f) <> r.columns
-            OR NOT CASE r.columns WHEN 12 THEN r.f[2] IS NOT NULL
-                                               AND lower(r.f[3]) IN ('individual', 'vessel', 'aircraft', 'entity') IS NOT FALSE
-                                  WHEN 5 THEN r.f[4] IS NOT NULL AND (lower(r.f[3]) ~ '^[afn]ka$') IS TRUE
-                                  WHEN 6 THEN (r.f[2] ~ '^[0-9]+$') IS NOT FALSE
-                                  ELSE r.columns = 2 END)
-     ORDER BY r.file, r.number LIMIT 1;
-    IF FOUND THEN
-        PERFORM risk_alert_internal._bad_file(bad.file, 'is cut short, or is not one of OFAC''s CSV files',
-            format('Record %s does not have the comma-separated columns of SDN, ALT, ADD or SDN_COMMENTS: %s.', bad.number,
-                   left(array_to_string(bad.f, ',', '-0-'), 100)));
+    SELECT r.file, (array_agg(array_to_string(r.f, ',', '-0-') ORDER BY r.number))[1] AS row INTO bad
+      FROM pg_temp.ofac_record r GROUP BY r.file, r.columns
+    HAVING r.columns NOT IN (2, 5, 6, 12) OR (r.columns <> 2 AND count(r.entry) = 0) ORDER BY 1 LIMIT 1;
+    IF FOUND AND bad.row <> chr(26) THEN
+        PERFORM risk_alert_internal._bad_file(bad.file, 'is not one of OFAC''s CSV files',
+            format('It does not have the comma-separated columns of SDN, ALT, ADD or SDN_COMMENTS: %s.', left(bad.row, 100)));
     END IF;
+    FOR bad IN
+        DELETE FROM pg_temp.ofac_record r
+         WHERE r.f <> ARRAY[chr(26)]
+           AND (r.entry IS NULL OR cardinality(r.f) <> r.columns
+                OR CASE r.columns WHEN 12 THEN r.f[2] IS NULL WHEN 5 THEN r.f[4] IS NULL WHEN 6 THEN r.f[2] !~ '^[0-9]+$' END)
+        RETURNING r.*
+    LOOP
+        PERFORM risk_alert_internal._note_oddity('skipped',
+            format('Row %s of "%s" is: %s.', bad.number, bad.file, left(array_to_string(bad.f, ',', '-0-'), 100)), bad.entry::text);
+    END LOOP;
+    PERFORM risk_alert_internal._note_oddity('unknown', format('"%s" is a type of alias.', r.f[3]))
+       FROM pg_temp.ofac_record r WHERE r.columns = 5 AND lower(r.f[3]) !~ '^[afn]ka$';
 
     SELECT count(DISTINCT r.file) FILTER (WHERE r.columns = 12) AS sdn, count(DISTINCT r.file) FILTER (WHERE r.columns = 5) AS alt,
            count(r.entry) FILTER (WHERE r.columns = 12) AS records, count(DISTINCT r.entry) FILTER (WHERE r.columns = 12) AS entries,
+           max(r.entry) FILTER (WHERE r.columns = 12) AS last,
            COALESCE(array_agg(r.file) FILTER (WHERE r.entry IS NULL AND r.columns <> 2), '{}') AS ended
       INTO files FROM pg_temp.ofac_record r;
     IF files.sdn = 0 OR files.sdn <> files.alt THEN
@@ -94,13 +100,18 @@ BEGIN
         RAISE data_exception USING MESSAGE = 'OFAC''s files have the same entries twice', HINT = 'Give the files of one edition.';
     END IF;
 
-    SELECT r.file, r.entry INTO bad FROM pg_temp.ofac_record r
+    -- One entry that only the other files have is an odd record, unless it lies beyond the end of SDN.CSV
+    SELECT (array_agg(r.file ORDER BY r.entry))[1] AS file, min(r.entry) AS entry, max(r.entry) AS last
+      INTO bad FROM pg_temp.ofac_record r
      WHERE r.columns IN (5, 6) AND r.entry IS NOT NULL
        AND NOT EXISTS (SELECT FROM pg_temp.ofac_record s WHERE s.columns = 12 AND s.entry = r.entry)
-     ORDER BY r.file, r.number LIMIT 1;
-    IF FOUND THEN
+       AND NOT EXISTS (SELECT FROM pg_temp.sanctions_oddity o WHERE o.entry = r.entry::text);
+    IF bad.entry < bad.last OR bad.last > files.last THEN
         PERFORM risk_alert_internal._bad_file(bad.file, format('has entry %s, which SDN.CSV lacks', bad.entry),
                                               'SDN.CSV is cut short, or the files are from two editions.');
+    ELSIF bad.entry IS NOT NULL THEN
+        PERFORM risk_alert_internal._note_oddity('skipped', format('SDN.CSV lacks entry %s of "%s".', bad.entry, bad.file),
+                                                 bad.entry::text);
     END IF;
 
     -- Detect truncated files by their last entry.  Every entry has an address, if only an empty one, but some
@@ -113,7 +124,8 @@ BEGIN
             PERFORM risk_alert_internal._suspect_load(format('file "%s" is cut short', bad.file),
                                                       'It lacks the final character that the other files have.');
         ELSIF files.sdn = 1 AND bad.columns <> 12
-              AND (SELECT count(*) FROM pg_temp.ofac_record s WHERE s.columns = 12 AND s.entry > bad.last)
+              AND (SELECT count(*) FROM pg_temp.ofac_record s WHERE s.columns = 12 AND s.entry > bad.last
+                      AND s.entry::text NOT IN (SELECT o.entry FROM pg_temp.sanctions_oddity o WHERE o.entry IS NOT NULL))
                   > (CASE WHEN bad.columns = 6 THEN 0 WHEN bad.file = ANY (files.ended) THEN 500 ELSE 50 END) THEN
             PERFORM risk_alert_internal._suspect_load(format('file "%s" is cut short, or is from an earlier edition', bad.file),
                                                       format('It ends at entry %s, and SDN.CSV goes on.', bad.last));
@@ -137,12 +149,14 @@ AS $$
 DECLARE
     cut bigint;
 BEGIN
+    -- a file has the columns that most of its records have
     CREATE TEMP TABLE ofac_record AS
-        SELECT file, r.number, CASE WHEN btrim(r.f[1]) ~ '^[0-9]{1,9}$' THEN r.f[1]::int END AS entry,
-               first_value(cardinality(r.f)) OVER (PARTITION BY file ORDER BY r.number) AS columns,
+        WITH r AS (SELECT file, c.f, c.number FROM unnest(files) file, risk_alert_internal._csv_records(file) c (f, number))
+        SELECT file, r.number, CASE WHEN btrim(r.f[1]) ~ '^[0-9]{1,9}$' THEN r.f[1]::int END AS entry, m.columns,
                ARRAY(SELECT CASE WHEN btrim(v) IN ('', '-0-') THEN NULL WHEN r.f[12] = v OR cardinality(r.f) = 2 THEN v
                                  ELSE btrim(v) END FROM unnest(r.f) v) AS f
-          FROM unnest(files) file, risk_alert_internal._csv_records(file, 'Windows-1252') WITH ORDINALITY r (f, number);
+          FROM r JOIN (SELECT r.file, mode() WITHIN GROUP (ORDER BY cardinality(r.f) DESC) AS columns FROM r GROUP BY 1) m
+               USING (file);
     CREATE INDEX ON pg_temp.ofac_record (entry, columns);
     ANALYZE pg_temp.ofac_record;
     PERFORM risk_alert_internal._check_ofac_files(force);
@@ -159,8 +173,8 @@ BEGIN
     END IF;
 
     RETURN QUERY
-        SELECT s.entry::text, CASE lower(s.f[3]) WHEN 'individual' THEN 'person' WHEN 'vessel' THEN 'vessel'
-                                                 WHEN 'aircraft' THEN 'aircraft' ELSE 'organisation' END,
+        SELECT s.entry::text, CASE lower(COALESCE(s.f[3], 'entity')) WHEN 'individual' THEN 'person' WHEN 'entity' THEN 'organisation'
+                                   ELSE lower(s.f[3]) END,
                s.f[2] || o.aliases, m.weak_names, m.birth_dates, o.countries || m.countries || m.issuers || s.f[10],
                string_to_array(s.f[4], '] ['), m.identifiers || ('Call Sign: ' || s.f[6]), m.birthplaces
           FROM pg_temp.ofac_record s,

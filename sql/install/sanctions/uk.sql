@@ -19,16 +19,15 @@ CREATE FUNCTION risk_alert_internal._uk_countries(written text[]) RETURNS text[]
                                     'Occupied Palestinian Territories', 'PS');
 COMMENT ON FUNCTION risk_alert_internal._uk_countries(text[]) IS 'internal: countries, with codes for the names that only the UK uses';
 
--- A field can hold two names, as "A / B" or "A a.k.a B".  Parentheses at its end mostly hold an acronym, a place or a
--- legal form, which is no name by itself.  Parts of up to five characters are ignored.  Parentheses do hold a name in
--- 'IMO 9123456 ("SEA STAR")' and in "NTW (Northern Tractor Works)".
+-- Also returns a name without the parentheses at its end.  They hold a name in 'IMO 9123456 ("SEA STAR")' and in
+-- "NTW (Northern Tractor Works)".
 CREATE FUNCTION risk_alert_internal._uk_names(written text[]) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT written || ARRAY(
-        SELECT part FROM unnest(written) w, regexp_split_to_table(regexp_replace(w, ' [(][^()]*[)]$', ''), ' / | a[.]k[.]a[.]? ') part
-         WHERE part <> w AND length(part) > 5 AND part !~ '^IMO ?[0-9]+$'
+    SELECT risk_alert_internal._with_inner_names(written) || ARRAY(
+        SELECT outside FROM unnest(written) w, substring(w FROM '^(.{6,}) [(][^()]*[)]$') outside
+         WHERE outside !~ '^IMO ?[0-9]+$| / '
          UNION ALL
         SELECT COALESCE(m[1], m[2])
           FROM unnest(written) w, regexp_matches(w, '^IMO ?[0-9]{7} ?[(]"?(.*[^"])"?[)]$|^[A-Z0-9]+ [(]([^ ]+ [^ ]+ .*)[)]$') m)
@@ -64,7 +63,7 @@ DECLARE
 BEGIN
     RETURN QUERY
         SELECT e.entry, CASE lower(e.kind COLLATE "C") WHEN 'individual' THEN 'person' WHEN 'entity' THEN 'organisation'
-                                                       WHEN 'ship' THEN 'vessel' END,
+                                                       WHEN 'ship' THEN 'vessel' ELSE NULLIF(e.kind, '') END,
                risk_alert_internal._uk_names(n.good || v.non_latin), risk_alert_internal._uk_names(n.low), v.birth_dates,
                risk_alert_internal._uk_countries(v.countries), ARRAY[e.regime],
                risk_alert_internal._uk_numbers('Passport', v.passports) || risk_alert_internal._uk_numbers('National ID', v.national)

@@ -4,25 +4,31 @@
 -- each list and each order.  Only the Treasury's records have a number, a type, dates of birth and identifiers.  A field
 -- separates its values with semicolons, and the parts of a value with commas; neither is escaped.
 
+-- The source ISN was renamed ACN in October 2026.  It keeps its abbreviation here, so that its entries stay the same.
 CREATE FUNCTION risk_alert_internal._us_csl_source(source text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
-    RETURN pg_catalog.substring(source COLLATE "C", '[(]([A-Z][-A-Z]*)(?: List)?[)]') COLLATE "default";
+    RETURN pg_catalog.substring(pg_catalog.replace(source, '(ACN)', '(ISN)') COLLATE "C",
+                                '[(]([A-Z][-A-Z]*)(?: List)?[)]') COLLATE "default";
 COMMENT ON FUNCTION risk_alert_internal._us_csl_source(text) IS
     'internal: the abbreviation in a source such as "Entity List (EL) - Bureau of Industry and Security", or NULL';
 
 -- Outside the Treasury's lists, names are copied from legal notices, as in "A (aka B) (PRC individual)", "A, and subordinate
--- entity B" or "A (ABC) and any successor, sub-unit, or subsidiary thereof".  An acronym at the end counts as weak,
--- but that in "reactors not under International Atomic Energy Agency (IAEA)" is not the party's.
+-- entity B", "A. Affiliated Entity: B" or "A (ABC) and any successor, sub-unit, or subsidiary thereof".  An acronym at the
+-- end counts as weak, but that in "reactors not under International Atomic Energy Agency (IAEA)" is not the party's.
 CREATE FUNCTION risk_alert_internal._us_csl_names(written text) RETURNS TABLE (name text, weak bool)
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE ROWS 2
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT n.name, n.weak
-      FROM regexp_replace(written COLLATE "C", '^.*(, and subordinate entity| entity:) |[;,]? and (any successor|its sub-?units).*|'
-                                               ' [(][^()]* (individual|entity|national)[)]', '', 'g') plain,
-           regexp_match(plain, '^(.*) [[(][af][.]?k[.]?a[.]? ([^])]*)[])](.*)', 'i') bracketed,
-           regexp_split_to_table(COALESCE(bracketed[1] || bracketed[3] || ' aka ' || replace(bracketed[2], ', ', ' aka '), plain),
-                                 ',? (aka|[aAfF][.][kK][.][aA][.]?) ') part,
+      FROM regexp_replace(written COLLATE "C",
+               '^.*(, and subordinate entity| [Ee]ntity:| Subordinate Institution -| Branch:) |'
+               '^(Tactical Missile Corporation|Concern Radio-Electronic Technologies), |'
+               '[;,]? and (any successor|its sub-?units).*|, including .*|, a[.]k[.]a[.,]* the following .*|'
+               ' [(]([^()]* (individual|entity|national)[)]|(a subsidiary|a subordinate|Parent Organization:) .*)', '', 'g') own,
+           regexp_replace(own, E'\\m([af][./]?k[./]?a|d/b/a)[.]?,? ', 'aka ', 'gi') plain,
+           regexp_match(plain, '^(.*) [[(]aka ((?:[^]()]|[(][^()]*[)])*)[])](.*)') bracketed,
+           regexp_split_to_table(COALESCE(bracketed[1] || bracketed[3] || ' aka ' || bracketed[2], plain),
+                                 ',? [(]?aka |; |(?<=(Ltd|Inc|Co|S[.]A)[.]), and |(?<=S[.]A[.]), (?=[^,]+, S[.]A)') part,
            regexp_match(part, '^(.{6,}) [(]([^()]*)[)][.]?$') m,
            LATERAL (VALUES (part, false), (m[1], false),
                            (CASE WHEN m[1] ~ '[a-z]' AND m[1] NOT LIKE '% not under %' AND m[2] ~ '^[A-Z]{3,}$'
@@ -65,49 +71,64 @@ AS $$
 DECLARE
     wanted CONSTANT text[] := '{source,entity_number,type,name,alt_names,programs,addresses,citizenships,nationalities,vessel_flag,'
                               'dates_of_birth,places_of_birth,ids,call_sign,end_date}';
+    semicolon_sources CONSTANT text[] := '{CAP,CMIC,DPL,DTC,EL,FSE,MEU,NS-MBS,PLC,SDN,SSI,UVL}';
     today CONSTANT text := to_char(now() AT TIME ZONE 'America/New_York', 'YYYY-MM-DD');
     header text[];
     place int[];
     f text[];
-    fault text;
+    abbreviation text;
     end_date text;
 BEGIN
-    FOR f, number IN SELECT * FROM risk_alert_internal._csv_records(file) WITH ORDINALITY LOOP
-        IF number = 1 THEN
+    FOR f, number IN SELECT * FROM risk_alert_internal._csv_records(file) LOOP
+        IF header IS NULL THEN
             header := f;
             place := ARRAY(SELECT array_position(ARRAY(SELECT lower(btrim(h) COLLATE "C") FROM unnest(f) h), w) FROM unnest(wanted) w);
             IF array_position(place, NULL) > 0 THEN
                 PERFORM risk_alert_internal._bad_file(file, 'is not the Consolidated Screening List''s consolidated.csv',
                     format('Its first line has no column "%s" between commas.', wanted[array_position(place, NULL)]));
             END IF;
-        ELSIF cardinality(f) <> cardinality(header) THEN
-            PERFORM risk_alert_internal._bad_file(file, 'is cut short, or is not valid CSV',
-                format('Record %s has %s fields instead of %s.', number, cardinality(f), cardinality(header)));
         END IF;
         CONTINUE WHEN f = header;
 
-        f := ARRAY(SELECT btrim(regexp_replace(f[p] COLLATE "C", E'[[:space:]\\u00A0]+', ' ', 'g')) FROM unnest(place) p);
-        SELECT f[1], f[2], lower(f[3] COLLATE "C"), f[4], f[5], f[6], f[7], array_to_string(f[8:10], ';'), f[11], f[12], f[13], f[14], f[15]
-          INTO source, entry, type, name, aliases, programmes, addresses, countries, birth_dates, birthplaces, ids, call_sign, end_date;
-        -- Detect a file that a spreadsheet has saved, which rewrites numbers and dates, and may swap day and month
-        fault := CASE WHEN source = '' THEN 'source' WHEN name = '' THEN 'name' WHEN entry !~ '^[0-9]*$' THEN 'entity_number'
-                      WHEN type NOT IN ('', 'individual', 'entity', 'vessel', 'aircraft') THEN 'type'
-                      WHEN birth_dates ~ '[0-9][/.:][0-9]|[0-9]{5}|(^|; ?)[0-9]{1,2}-' THEN 'dates_of_birth'
-                      WHEN end_date !~ '^([0-9]{4}-(0[1-9]|1[0-2])-[0-3][0-9])?$' THEN 'end_date' END;
-        IF fault IS NOT NULL THEN
-            PERFORM risk_alert_internal._bad_file(file, 'is not as trade.gov writes it',
-                format('Record %s has "%s" in the column "%s".', number, f[array_position(wanted, fault)], fault));
-        END IF;
-        CONTINUE WHEN end_date <> '' AND end_date < today COLLATE "C";
-
-        IF entry = '' OR source NOT LIKE '%Treasury%' THEN
-            entry := concat(risk_alert_internal._us_csl_source(source) || '-',
+        abbreviation := risk_alert_internal._us_csl_source(f[place[1]]);
+        name := btrim(regexp_replace(f[place[4]] COLLATE "C", E'[[:space:]\\u00A0]+', ' ', 'g'));
+        entry := btrim(f[place[2]]);
+        IF (entry ~ '^[0-9]+$' AND f[place[1]] LIKE '%Treasury%') IS NOT TRUE THEN
+            entry := concat(abbreviation || '-',
                             left(encode(sha256(convert_to(upper(translate(name, ' .,', '') COLLATE "C"), 'UTF8')), 'hex'), 12));
         END IF;
-        -- The ISN list separates aliases by commas.  Turn them into semicolons, except in "SURNAME, Given Name" and
-        -- before a legal form.
-        IF source LIKE '%(ISN)%' AND aliases !~ ';|^[-A-Z]+, [^ ,]+( [^ ,]+)?$' THEN
-            aliases := regexp_replace(aliases, ', (?!(Ltd|Limited|Inc|LLC|Co|Corp|Jr|Sr|[A-Z][.][A-Z.]*)[.]?(,|$))', ';', 'gi');
+        IF cardinality(f) <> cardinality(header) OR name = '' THEN
+            PERFORM risk_alert_internal._note_oddity('skipped', format('Row %s has %s.', number,
+                CASE WHEN cardinality(f) = cardinality(header) THEN 'no name'
+                     ELSE format('%s fields instead of %s', cardinality(f), cardinality(header)) END), entry);
+            CONTINUE;
+        END IF;
+        -- the Entity List numbers the addresses that it lists without a party
+        CONTINUE WHEN name ~* '^Address [0-9]+$';
+
+        f := ARRAY(SELECT btrim(regexp_replace(f[p] COLLATE "C", E'[[:space:]\\u00A0]+', ' ', 'g')) FROM unnest(place) p);
+        SELECT f[1], lower(f[3] COLLATE "C"), f[5], f[6], f[7], array_to_string(f[8:10], ';'), f[11], f[12], f[13], f[14], f[15]
+          INTO source, type, aliases, programmes, addresses, countries, birth_dates, birthplaces, ids, call_sign, end_date;
+        -- A spreadsheet rewrites dates, and may swap day and month
+        IF birth_dates ~ '[0-9][/.:][0-9]|[0-9]{5}|(^|; ?)[0-9]{1,2}-' THEN
+            PERFORM risk_alert_internal._note_oddity('damaged', format('Row %s has the date of birth "%s".', number, birth_dates));
+            birth_dates := NULL;
+        END IF;
+        IF end_date !~ '^([0-9]{4}-(0[1-9]|1[0-2])-[0-3][0-9])?$' THEN
+            PERFORM risk_alert_internal._note_oddity('damaged', format('Row %s has the end date "%s".', number, end_date));
+        ELSE
+            CONTINUE WHEN end_date <> '' AND end_date < today COLLATE "C";
+        END IF;
+
+        -- The ISN list separates aliases by commas, except in "SURNAME, Given Name" and before a legal form.  A source
+        -- that we do not know may do so too, so its aliases are loaded in both ways.
+        IF abbreviation = 'ISN' OR (abbreviation = ANY (semicolon_sources)) IS NOT TRUE THEN
+            PERFORM risk_alert_internal._note_oddity('unknown', format('"%s" is a source.', source))
+              WHERE abbreviation IS DISTINCT FROM 'ISN';
+            IF aliases !~ ';|^[-A-Z]+, [^ ,]+( [^ ,]+)?$' THEN
+                aliases := concat(CASE WHEN abbreviation IS DISTINCT FROM 'ISN' THEN aliases || ';' END, regexp_replace(aliases,
+                    ', (?!(Ltd|Limited|Inc|LLC|Co|Corp|Jr|Sr|[A-Z][.][A-Z.]*)[.]?(,|$))|(?<=Company) or ', ';', 'gi'));
+            END IF;
         END IF;
         RETURN NEXT;
     END LOOP;
@@ -140,7 +161,7 @@ AS $$
            -- nearly all such aliases are weak.
            LATERAL (SELECT array_agg(alias) FILTER (WHERE NOT is_weak), array_agg(alias) FILTER (WHERE is_weak)
                       FROM string_to_table(e.aliases, ';') a,
-                           regexp_replace(btrim(a), '^(and (the )?|[aAfF][.][kK][.][aA][.]?,? )', '') alias,
+                           regexp_replace(btrim(a), '^(and (the )?|[aAfF][.][kK][.][aA][.]?,? |DBA )', '') alias,
                            LATERAL (SELECT e.type = 'individual' AND alias ~ '^[!-~]+$') k (is_weak)
                      WHERE alias NOT LIKE 'any successor%') w (aliases, nicknames),
            LATERAL (SELECT array_agg(x.name) FILTER (WHERE NOT x.weak), array_agg(x.name) FILTER (WHERE x.weak)

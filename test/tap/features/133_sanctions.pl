@@ -111,8 +111,8 @@ foreach (
 	[ qr/ALT.CSV is missing/, 'ofac!', $sdn, $add ],
 	[ qr/SDN.CSV is missing/, 'ofac!', $alt ],
 	[ qr/same entries twice/, 'ofac!', $sdn, $alt, $sdn, $alt ],
-	[ qr/ends inside quotation marks/, 'ofac!', substr($sdn, 0, 12), $alt ],
-	[ qr/Record 2 does not have/, 'ofac!', "$sdn[0]\n8,\"SEA STAR\"", $alt ],
+	[ qr/is cut short.*row 1 of the file: unterminated/s, 'ofac!', substr($sdn, 0, 12), $alt ],
+	[ qr/is cut short.*last row has 2 fields/s, 'ofac!', "$sdn[0]\n8,\"SEA STAR\"", $alt ],
 	[ qr/has entry 90, which SDN.CSV lacks/, 'ofac!', lines(@sdn[ 0 .. 82 ]), $alt ],
 	[ qr/file "2" is cut short.*final character/s, 'ofac', $sdn, $alt =~ s/90,90.*//sr ],
 	[ qr/file "2" is cut short.*later ones had aliases/s, 'ofac', $sdn =~ s/\x1A//r, $alt =~ s/90,90.*//sr ],
@@ -123,9 +123,11 @@ foreach (
 	[ qr/is XML, not CSV/, 'opensanctions!', '<export/>' ],
 	[ qr/has no column "id"/, 'opensanctions!', $sdn ],
 	[ qr/has no entries/, 'opensanctions!', $header ],
-	[ qr/Record 2 has 3 fields/, 'opensanctions!', "${header}1,Person,Ann" ],
-	[ qr/date of birth "5.4.70"/, 'opensanctions!', "${header}1,Person,Ann,,5/4/70,," ],
-	[ qr/without a name/, 'opensanctions!', "${header}1,Person,,,,," ],
+	[ qr/is cut short.*last row has 3 fields/s, 'opensanctions!', "${header}1,Person,Ann" ],
+	[ qr/too many records.*date of birth "5.4.70"/s, 'opensanctions', $header . "1,Person,Ann,,5/4/70,,\n" x 2 ],
+	[ qr/is not text in UTF-8.*row 2 of the file.*--encoding/s, 'ofac!', $sdn =~ s/SEA STAR/SE\xD1A STAR/r, $alt ],
+	[ qr/is not text in UTF-8.*--encoding/s, 'un!', "<a>\xD1A</a>" ],
+	[ qr/has no entries.*lacks a name/s, 'opensanctions!', "${header}1,Person,,,,," ],
 	[ qr/is not XML/, 'un!', $sdn ],
 	[ qr/is cut short, or is not well-formed/, 'un!', '<CONSOLIDATED_LIST><INDIVIDUALS>' ],
 	[ qr/has a DOCTYPE/, 'un!', '<!DOCTYPE x [<!ENTITY a "b">]><x>&a;</x>' ],
@@ -141,9 +143,24 @@ is(query($state), $before, 'no row was written since the first load');
 like(as_ann('CREATE TEMP TABLE sanctions_part (file text, bytes bytea);' . loading('ofac', $sdn, $alt)),
 	qr/"sanctions_part" already exists/, 'a table of the user\'s is not written');
 
-like(load('ofac', $sdn =~ s/SEA STAR/SE\xD1A STAR/r, $alt), qr/read as Windows-1252.*remarks of 1 entries.*countries of addresses/s,
-	'the optional files may be missing, with warnings');
-is(listed('ofac', '^(8|10)$') =~ s/\|\{.*//gr, "10|COIN MIXER|organisation\n8|SEÑA STAR|vessel", '... and Latin-1 is read');
+# Odd records: no name, too few fields, an alias of nobody, and labels that are new
+my $names = q{SELECT string_agg(name, '/' ORDER BY name) FROM sanctioned_names WHERE delisted_at IS NULL};
+my $all = query($names);
+foreach (
+	[ qr/skipped: 1\nDETAIL:  Row 1 of "1"/, $sdn =~ s/"NORTHWIND CO., LTD."/-0- /r, $alt ],
+	[ qr/skipped: 1\nDETAIL:  Row 1 of "2"/, $sdn, $alt =~ s/,"THE ""BOREAS"" LINE",-0- //r ],
+	[ qr/skipped: 1\nDETAIL:  SDN.CSV lacks entry 5 /, $sdn, qq{5,1,"aka","NOBODY",-0- \r\n$alt} ],
+	[ qr/not known.*: 1\nDETAIL:  "dba" is a type of alias/, $sdn, $alt =~ s/"fka"/"dba"/gr ])
+{
+	my ($message, @files) = @$_;
+	like(load('ofac', @files, $add, $comments), qr/^(?!.*ERROR).*WARNING: .*$message/s, "loaded: $message");
+	is(query($names), $all, '... and no name is lost');
+}
+
+like(as_ann('BEGIN;' . loading('ofac', $sdn =~ s/SEA STAR/SE\xD1A STAR/r, $alt) =~ s/'\);/', 'WIN1252');/r . 'COMMIT'),
+	qr/remarks of 1 entries.*countries of addresses/s, 'the optional files may be missing, with warnings');
+is(listed('ofac', '^(8|10)$') =~ s/\|\{.*//gr, "10|COIN MIXER|organisation\n8|SEÑA STAR|vessel", '... and a named encoding is read');
+like(as_ann(q{SELECT add_sanctions_file('1', 'x', 'UTF-16')}), qr/encoding "UTF-16" is not known/, '... if the server knows it');
 is(load('ofac!', $sdn, lines(@alt[ 17 .. 80 ]), $add, $comments), '84|150|1|3|18', 'a load can be forced');
 is(load('ofac', $sdn, $alt, $add, $comments), '84|167|17|0|0', 'names that come back get new rows');
 
@@ -230,6 +247,14 @@ foreach (
 	[ 'deny', account => "\xE2\x80\x8BRL\xC2\xA0012\xE2\x80\x93345\xEF\xBC\x96" ],
 	[ 'deny', account => '7/abc(n)001234' ],
 	[ 'deny', account => 'H0044232' ],
+	[ 'deny', account => 'bitcoin:1AbCdEfGhIjK' ],
+	[ 'deny', account => 'BITCOIN:1AbCdEfGhIjK?amount=0.5&label=a:b' ],
+	[ 'deny', account => 'ethereum:pay-0xabc123def@1' ],
+	[ 'deny', account => 'eip155:1:0xabc123def' ],
+	[ 'deny', account => 'ethereum:0x77@1/transfer?address=0xabc123def&uint256=5' ],
+	[ 'deny', account => 'payto://bic/NOWIPAPA' ],
+	[ 'approve', payee => 'Anna Berg', account => 'bitcoin:1AbCdEfGhIjL?amount=9123456' ],
+	[ 'approve', payee => 'Anna Berg', account => '20:9123456' ],
 	[ 'deny', account => '9123456' ],
 	[ 'deny', account => 'rl-0123456', country => 'DE' ],
 	[ 'approve', payee => 'Anna Berg', account => 'RL0123457' ],

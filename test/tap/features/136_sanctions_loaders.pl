@@ -72,13 +72,20 @@ foreach (
 	[ qr/22000: .*is cut short/, substr($uk, 0, -20) ],
 	[ qr/22000: .*is not XML/, "Report Date: 02-Mar-2026\nLast Updated,Unique ID\n" ],
 	[ qr/22000: .*has no entries of list "uk".*<ArrayOfFinancialSanctionsTarget>/s, '<ArrayOfFinancialSanctionsTarget/>' ],
-	[ qr/22000: .*has an entry without a name/, $uk =~ s/<Name6>IMO.*//r ],
+	[ qr/55000: .*too many records.*<Vessel> is not known/s, $uk =~ s{(?=</Designations>)}{<Vessel/><Vessel/>}r ],
 	[ qr/22000: .*no proper date of generation/, $uk =~ s/<DateGenerated>.*//r ],
 	[ qr/22000: .*DateGenerated is "03\/14\/2026"/s, $uk =~ s{02/03/2026}{03/14/2026}r ],
 	[ qr/55000: .*older than the loaded edition/, $uk =~ s{02/03/2026}{03/02/2026}r ])
 {
 	like(load('uk', $_->[1]), $_->[0], "refused: $_->[0]");
 }
+
+like(load('uk', $uk =~ s/<Name6>IMO.*//r), qr/WARNING: .*skipped: 1\n.*"RUS9003", lacks a name.*3\|11\|0\|0\|0$/s,
+	'an entry without a name is skipped, and keeps the names that it had');
+like(query('SELECT detail FROM risk_alert.audit_entry ORDER BY changed_at DESC LIMIT 1'), qr/records skipped: 1$/,
+	'... and the audit trail counts it');
+like(load('uk', $uk =~ s/>Ship</>Barge</r), qr/WARNING: .*"Barge" is a kind of party.*3\|11\|0\|2\|0$/s,
+	'a kind that is not known is reported, and its party is loaded');
 
 # ---- the EU ----
 
@@ -90,11 +97,16 @@ load('eu', <<'END');
   <nameAlias wholeName="Bert" strong="true"><remark>(Low-Quality a.k.a.)</remark></nameAlias>
   <nameAlias wholeName="Carl" strong="true"><remark>Lo quality alias</remark></nameAlias>
   <nameAlias wholeName="Dan" strong="false"/>
+  <nameAlias wholeName="N/A"/><nameAlias wholeName="Veldan Works / Veldan Zavod; Veldmash"/>
   <nameAlias wholeName="Tim Veldan" strong="true"><remark>Good quality alias; Tim is of low quality</remark></nameAlias>
  </sanctionEntity>
 </export>
 END
-is(names('eu'), 'Timur Veldanov|Arthur?|Bert?|Carl?|Dan?|Tim Veldan', 'the EU\'s aliases of low quality are weak');
+is(names('eu'), 'Timur Veldanov|Arthur?|Bert?|Carl?|Dan?|Tim Veldan|Veldan Works|Veldan Works / Veldan Zavod; Veldmash|Veldan Zavod|Veldmash',
+	'the EU\'s aliases of low quality are weak, a placeholder is no name, and a field can have several');
+is( query(q{SELECT array_agg(btrim(n)) FROM unnest(risk_alert_internal._un_names('{"Al Bo (previously listed as)","Cy Do b) Ed Fo"}', false)) n
+	         WHERE n <> ''}),
+	'{"Al Bo","Cy Do","Ed Fo"}', 'the UN\'s remarks are no names');
 
 # ---- datasets of OpenSanctions ----
 
@@ -170,15 +182,44 @@ foreach (
 	[ qr/22000: .*is empty/, '' ],
 	[ qr/22000: .*has no entries/, $csl_header ],
 	[ qr/22000: .*is cut short/, substr($csl, 0, -2) ],
-	[ qr/22000: .*Record 11 has 28 fields instead of 29/s, substr($csl, 0, -4) ],
+	[ qr/22000: .*is cut short.*28 fields instead of 29/s, substr($csl, 0, -4) ],
 	[ qr/22000: .*is not the Consolidated Screening List.*no column "source"/s, $peps ],
 	[ qr/22000: .*no column "alt_names"/s, $csl =~ s/alt_names/aliases/r ],
-	[ qr/22000: .*Record 5 has "" in the column "name"/s, $csl =~ s/ZEPHYRINE//r ],
-	[ qr/22000: .*"Ship" in the column "type"/s, $csl =~ s/"Vessel"/"Ship"/r ],
-	[ qr/22000: .*"11\/5\/1967" in the column "dates_of_birth"/s, $csl =~ s{1967-11-05}{11/5/1967}r ],
-	[ qr/22000: .*"06\/29\/2156" in the column "end_date"/s, $csl =~ s{2156-06-29}{06/29/2156}r ])
+	[ qr/55000: .*too many records.*Row 2 has the date of birth "11\/5\/1967"/s, $csl =~ s{1967-11-05}{11/5/1967}gr ])
 {
 	like(load('us_csl', $_->[1]), $_->[0], "refused: $_->[0]");
+}
+
+my $nameless = 'a9,Entity List (EL) - BIS,,,,,,' . '; ' x 100_000 . ',' x 21 . "\n";
+foreach (
+	[ qr/skipped: 1\n.*Row 2 has no name/, join('', $csl_header, $nameless, @records) ],
+	[ qr/skipped: 1\n.*Row 5 has no name/, $csl =~ s/ZEPHYRINE//r ],
+	[ qr/skipped: 1\n.*Row 5 has 28 fields/, $csl =~ s/"3EZZ9",//r ],
+	[ qr/ignored: 1\n.*end date "06\/29\/2156"/, $csl =~ s{2156-06-29}{06/29/2156}r ])
+{
+	like(load('us_csl', $_->[1]), qr/WARNING: .*$_->[0].*7\|21\|0\|0\|0$/s, "nothing is lost: $_->[0]");
+}
+is(load('us_csl', $csl . join('', map { $records[5] =~ s/Notos.*?"/Address 0$_"/r } 1 .. 3)),
+	'7|21|0|0|0', 'an address without a party is no name');
+is(load('us_csl', $csl =~ s/\(ISN\)/(ACN)/gr), '7|21|0|8|0', 'the renamed source keeps its entries and aliases');
+like(load('us_csl', $csl . $records[6] =~ s/\(ISN\)/(NEW)/r), qr/WARNING: .*\(NEW\) - State Department" is a source.*8\|26\|5\|8\|0$/s,
+	'a source that is not known is reported, and its aliases are read in both ways');
+query(q{SELECT drop_sanctions('us_csl')});
+load('us_csl', $csl);
+
+foreach (
+	[ 'Notos Group (NG). Affiliated Entity: Euros Cables Ltd.', 'Euros Cables Ltd.' ],
+	[ 'Notos Academy. Subordinate Institution - Euros Circuits', 'Euros Circuits' ],
+	[ 'Tactical Missile Corporation, Euros Plant', 'Euros Plant' ],
+	[ 'Euros Ltd. (a subsidiary of Notos)', 'Euros Ltd.' ],
+	[ 'Ministry of Winds, including all of its units', 'Ministry of Winds' ],
+	[ 'Euros Bureau, a.k.a, the following ten aliases', 'Euros Bureau' ],
+	[ 'NOTOS AIR D/B/A EUROS AIR', 'NOTOS AIR|EUROS AIR' ],
+	[ 'Notos (f.k.a., Euros Oil)', 'Notos|Euros Oil' ],
+	[ 'Notos [aka Euros Oil, aka Boreas Gas] (PRC entity)', 'Notos|Euros Oil|Boreas Gas' ],
+	[ 'Quill, Carlos; Notos, S.A., Euros, S.A., and Boreas, S.A', 'Quill, Carlos|Notos, S.A.|Euros, S.A.|Boreas, S.A' ])
+{
+	is(query("SELECT string_agg(name, '|') FROM risk_alert_internal._us_csl_names('$_->[0]')"), $_->[1], "names in: $_->[0]");
 }
 
 my @entities = map { $records[5] =~ s/Notos.*?"/Works $_"/r } 1 .. 200;

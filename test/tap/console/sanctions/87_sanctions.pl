@@ -50,10 +50,11 @@ my %answer = (
 	encoded => "200 OK\r\nContent-Encoding: gzip\r\n\r\n" . do { gzip(\$plain => \my $whole); $whole },
 	packed => "200 OK\r\n\r\n$packed",
 	moved => "302 Found\r\nLocation: /plain\r\n\r\n",
-	cut => "200 OK\r\nContent-Length: @{[ length $plain ]}\r\n\r\n" . $plain =~ s/^50,.*//msr,
+	cut => "200 OK\r\nRetry-After: 1\r\nContent-Length: @{[ length $plain ]}\r\n\r\n" . $plain =~ s/^50,.*//msr,
 	page => "200 OK\r\n\r\n<html><body>Please log in</body></html>",
 	partial => "206 Partial Content\r\n\r\n$header",
 	gone => "404 Not Found\r\n\r\n");
+my @flaky = ("503 Busy\r\nRetry-After: 1\r\n\r\n", @answer{qw(cut plain)});
 my $listener = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 5) or die "could not listen: $!";
 my $url = 'http://127.0.0.1:' . $listener->sockport;
 my $server = fork() // die "could not fork: $!";
@@ -67,6 +68,7 @@ if ($server == 0)
 		my ($agent) = $request =~ /^User-Agent: ([^\r]*)/m;
 
 		$answer{agent} = "200 OK\r\n\r\n${header}1,Company,@{[ $agent // 'none' ]},,,,,\n";
+		$answer{flaky} = shift(@flaky) if $request =~ m{^GET /flaky};
 		print {$client} "HTTP/1.0 $answer{$1}" if $request =~ m{^GET /(\w+)};
 	}
 	POSIX::_exit(0);
@@ -81,10 +83,13 @@ is(query('SELECT entity FROM open_alerts'), 'id=1', '... and customers are compa
 my $same = "0 opensanctions: 50 entries with 50 names; 0 names added, 0 changed, 0 delisted\n";
 is(sanctions('opensanctions', "$url/$_?token=secret"), $same, "URL: $_") foreach qw(plain encoded packed moved);
 
+like(sanctions('opensanctions', "$url/flaky"), qr/^0 .*503.*trying again.*trying again.*50 names; 0 names added/s,
+	'a download is tried again, without the bytes of the tries that failed');
+
 my $loaded = query('SELECT loaded_at FROM sanctions_lists');
 foreach (
 	[ "$url/cut?token=secret", qr/could not read "cut": .*(remaining|missing)/ ],
-	[ "$url/gone", qr/could not read "gone": .*404/ ],
+	[ "$url/gone", qr/could not read "gone": [^\n]*404[^\n]*nothing was loaded/ ],
 	[ "$url/partial", qr/status 206/ ],
 	[ "$url/page", qr/file "page" is a web page/ ],
 	[ "$folder/none.csv", qr/No such file/ ],
@@ -117,6 +122,8 @@ like(sanctions('--user-agent', $_, 'un', "$url/agent"), qr/^2 .*must be one line
 my $uk = '<Designations><DateGenerated>02/03/2026</DateGenerated><Designation><UniqueID>RUS9001</UniqueID>'
   . '<Names><Name><Name6>Boreas Line</Name6></Name></Names></Designation></Designations>';
 like(sanctions('uk', write_file("$folder/uk.xml", $uk)), qr/^0 uk: 1 entries with 1 names/, 'the UK\'s list');
+like(sanctions('--encoding', 'WIN1252', '--force', 'uk', write_file("$folder/uk.xml", $uk =~ s/Boreas/Bor\xE9as/r)),
+	qr/^0 uk: 1 entries/, '--encoding');
 like(sanctions('us_csl', 'test/tap/fixtures/us_csl.csv'), qr/^0 .*us_csl: 7 entries with 21 names/s, 'the US screening list');
 
 SKIP:
