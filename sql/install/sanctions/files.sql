@@ -96,6 +96,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._note_oddity(text, text, text) IS 'internal: notes an odd record of a sanctions list';
 
 -- Returns the rows of a CSV file that are not empty.  The file is cut short if it ends within a row that lacks fields.
+-- The delimiter is the comma, semicolon or tab after the first field, which in all formats is a number or a column's name.
 CREATE FUNCTION risk_alert_internal._csv_records(of_file text) RETURNS TABLE (fields text[], number bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -103,13 +104,15 @@ AS $$
 DECLARE
     bytes bytea;
     encoding text;
+    delimiter text;
     first text[];
     last text[];
     context text;
 BEGIN
     SELECT string_agg(p.bytes, '' ORDER BY p.number), COALESCE(min(p.encoding), 'UTF-8') INTO bytes, encoding
       FROM pg_temp.sanctions_part p WHERE p.file = of_file;
-    FOR fields, number IN SELECT * FROM risk_alert_internal._read_csv(bytes, encoding, ',') WITH ORDINALITY LOOP
+    delimiter := COALESCE(substring(encode(substr(bytes, 1, 200), 'escape') FROM E'[,;\t]'), ',');
+    FOR fields, number IN SELECT * FROM risk_alert_internal._read_csv(bytes, encoding, delimiter) WITH ORDINALITY LOOP
         CONTINUE WHEN btrim(fields[1]) = '' AND btrim(array_to_string(fields, '')) = '';
         first := COALESCE(first, fields);
         last := fields;

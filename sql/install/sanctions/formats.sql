@@ -58,8 +58,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._read_un(xml) IS 'internal: the entries of the UN''s consolidated list';
 
 -- Returns names, followed by the names within those such as "A; B", "A / B", "A a.k.a B" or "A (formerly B)".  Other
--- parentheses at the end mostly hold an acronym, a place or a legal form, which is no name by itself.  Parts of up to
--- five characters are ignored, except for a former name.
+-- parentheses at the end mostly hold an acronym, a place or a legal form, which is no name by itself, so "A (ABC)" gives
+-- only A.  Parts of up to five characters are ignored, except for a former name.
 CREATE FUNCTION risk_alert_internal._with_inner_names(written text[]) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -67,7 +67,8 @@ AS $$
     SELECT written || ARRAY(
         SELECT part FROM (VALUES ('; | / | a[.]k[.]a[.]? |(^| )Russian: ')) s (separator), unnest(written) w,
                regexp_split_to_table(regexp_replace(w, ' [(][^()]*[)]$', ''), s.separator) part
-         WHERE w ~ s.separator AND length(part) > 5 AND part !~ '^IMO ?[0-9]+$'
+         WHERE (w ~ s.separator OR w ~ ' [(][-''" A-Z]+[)]$') AND length(part) > 5
+           AND part !~ '^IMO ?[0-9]+$'
          UNION ALL
         SELECT substring(w FROM '[(]formerly (?:known as )?([^()]+)[)]') FROM unnest(written) w WHERE w LIKE '%(formerly %')
 $$;
@@ -149,7 +150,7 @@ BEGIN
             place := ARRAY(SELECT array_position(header, w) FROM unnest(wanted) w);
             IF array_position(place, NULL) <= 7 THEN
                 PERFORM risk_alert_internal._bad_file(file, 'is not OpenSanctions'' targets.simple.csv',
-                    format('Its first line has no column "%s" between commas.', wanted[array_position(place, NULL)]));
+                    format('Its first line has no column "%s".', wanted[array_position(place, NULL)]));
             END IF;
         ELSIF cardinality(f) <> cardinality(header) THEN
             PERFORM risk_alert_internal._note_oddity('skipped',

@@ -130,7 +130,7 @@ BEGIN
         END IF;
         RAISE WARNING USING DETAIL = noted.examples, MESSAGE = format(
             CASE noted.effect WHEN 'skipped' THEN 'records of list "%s" that were skipped: %s'
-                              WHEN 'damaged' THEN 'dates in list "%s" that were ignored: %s'
+                              WHEN 'damaged' THEN 'values in list "%s" that were ignored: %s'
                               ELSE 'labels in list "%s" that are not known, and whose parties were loaded: %s' END, list, noted.count);
     END LOOP;
 END

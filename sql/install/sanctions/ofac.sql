@@ -71,7 +71,7 @@ BEGIN
     HAVING r.columns NOT IN (2, 5, 6, 12) OR (r.columns <> 2 AND count(r.entry) = 0) ORDER BY 1 LIMIT 1;
     IF FOUND AND bad.row <> chr(26) THEN
         PERFORM risk_alert_internal._bad_file(bad.file, 'is not one of OFAC''s CSV files',
-            format('It does not have the comma-separated columns of SDN, ALT, ADD or SDN_COMMENTS: %s.', left(bad.row, 100)));
+            format('It does not have the columns of SDN, ALT, ADD or SDN_COMMENTS: %s.', left(bad.row, 100)));
     END IF;
     FOR bad IN
         DELETE FROM pg_temp.ofac_record r
@@ -94,7 +94,9 @@ BEGIN
     IF files.sdn = 0 OR files.sdn <> files.alt THEN
         RAISE data_exception USING
             MESSAGE = format('OFAC''s file %s is missing', CASE WHEN files.sdn > files.alt THEN 'ALT.CSV' ELSE 'SDN.CSV' END),
-            DETAIL = 'SDN.CSV has the entries, and ALT.CSV their other names. Nothing was loaded.',
+            DETAIL = concat_ws(' ', 'SDN.CSV has the entries, and ALT.CSV their other names.',
+                               (SELECT 'Rows were skipped. ' || min(o.detail) FROM pg_temp.sanctions_oddity o WHERE o.effect = 'skipped'),
+                               'Nothing was loaded.'),
             HINT = 'Give one of each, from the same edition.';
     ELSIF files.records > files.entries * 1.1 THEN
         RAISE data_exception USING MESSAGE = 'OFAC''s files have the same entries twice', HINT = 'Give the files of one edition.';
@@ -151,7 +153,10 @@ DECLARE
 BEGIN
     -- a file has the columns that most of its records have
     CREATE TEMP TABLE ofac_record AS
-        WITH r AS (SELECT file, c.f, c.number FROM unnest(files) file, risk_alert_internal._csv_records(file) c (f, number))
+        WITH r AS (
+            SELECT file, c.number,      -- without the empty field after a delimiter that ends the row
+                   CASE WHEN c.f[n] = '' AND (n IN (3, 7, 13) OR n = 6 AND c.f[3] ~* '^[afn]ka$') THEN c.f[:n - 1] ELSE c.f END AS f
+              FROM unnest(files) file, risk_alert_internal._csv_records(file) c (f, number), cardinality(c.f) n)
         SELECT file, r.number, CASE WHEN btrim(r.f[1]) ~ '^[0-9]{1,9}$' THEN r.f[1]::int END AS entry, m.columns,
                ARRAY(SELECT CASE WHEN btrim(v) IN ('', '-0-') THEN NULL WHEN r.f[12] = v OR cardinality(r.f) = 2 THEN v
                                  ELSE btrim(v) END FROM unnest(r.f) v) AS f

@@ -85,7 +85,7 @@ BEGIN
             place := ARRAY(SELECT array_position(ARRAY(SELECT lower(btrim(h) COLLATE "C") FROM unnest(f) h), w) FROM unnest(wanted) w);
             IF array_position(place, NULL) > 0 THEN
                 PERFORM risk_alert_internal._bad_file(file, 'is not the Consolidated Screening List''s consolidated.csv',
-                    format('Its first line has no column "%s" between commas.', wanted[array_position(place, NULL)]));
+                    format('Its first line has no column "%s".', wanted[array_position(place, NULL)]));
             END IF;
         END IF;
         CONTINUE WHEN f = header;
@@ -109,7 +109,10 @@ BEGIN
         f := ARRAY(SELECT btrim(regexp_replace(f[p] COLLATE "C", E'[[:space:]\\u00A0]+', ' ', 'g')) FROM unnest(place) p);
         SELECT f[1], lower(f[3] COLLATE "C"), f[5], f[6], f[7], array_to_string(f[8:10], ';'), f[11], f[12], f[13], f[14], f[15]
           INTO source, type, aliases, programmes, addresses, countries, birth_dates, birthplaces, ids, call_sign, end_date;
-        -- A spreadsheet rewrites dates, and may swap day and month
+        -- A spreadsheet rewrites numbers and dates, and may swap day and month
+        IF source LIKE '%Treasury%' AND f[2] !~ '^[0-9]+$' THEN
+            PERFORM risk_alert_internal._note_oddity('damaged', format('Row %s has the entity number "%s".', number, f[2]));
+        END IF;
         IF birth_dates ~ '[0-9][/.:][0-9]|[0-9]{5}|(^|; ?)[0-9]{1,2}-' THEN
             PERFORM risk_alert_internal._note_oddity('damaged', format('Row %s has the date of birth "%s".', number, birth_dates));
             birth_dates := NULL;

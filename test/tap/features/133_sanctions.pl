@@ -103,6 +103,8 @@ my $state = q{SELECT md5(string_agg(t::text || xmin, '' ORDER BY t::text)) FROM 
 my $before = query($state);
 is(load('ofac', map { s/\r|\x1A//gr } $sdn, $alt, $add, $comments), '84|167|0|0|0', 'other line ends change nothing');
 
+is(load('ofac', map { s/(?=\r)/,/gr } $sdn, $alt, $add, $comments), '84|167|0|0|0', '... nor does a comma at the end of each row');
+
 my $header = "id,schema,name,aliases,birth_date,countries,identifiers\n";
 foreach (
 	[ qr/file "2" is empty/, 'ofac!', $sdn, '' ],

@@ -97,12 +97,13 @@ load('eu', <<'END');
   <nameAlias wholeName="Bert" strong="true"><remark>(Low-Quality a.k.a.)</remark></nameAlias>
   <nameAlias wholeName="Carl" strong="true"><remark>Lo quality alias</remark></nameAlias>
   <nameAlias wholeName="Dan" strong="false"/>
-  <nameAlias wholeName="N/A"/><nameAlias wholeName="Veldan Works / Veldan Zavod; Veldmash"/>
+  <nameAlias wholeName="N/A"/><nameAlias wholeName="Yard of Veldan (YOV)"/>
+  <nameAlias wholeName="Veldan Works / Veldan Zavod; Veldmash"/>
   <nameAlias wholeName="Tim Veldan" strong="true"><remark>Good quality alias; Tim is of low quality</remark></nameAlias>
  </sanctionEntity>
 </export>
 END
-is(names('eu'), 'Timur Veldanov|Arthur?|Bert?|Carl?|Dan?|Tim Veldan|Veldan Works|Veldan Works / Veldan Zavod; Veldmash|Veldan Zavod|Veldmash',
+is(names('eu'), 'Timur Veldanov|Arthur?|Bert?|Carl?|Dan?|Tim Veldan|Veldan Works|Veldan Works / Veldan Zavod; Veldmash|Veldan Zavod|Veldmash|Yard of Veldan|Yard of Veldan (YOV)',
 	'the EU\'s aliases of low quality are weak, a placeholder is no name, and a field can have several');
 is( query(q{SELECT array_agg(btrim(n)) FROM unnest(risk_alert_internal._un_names('{"Al Bo (previously listed as)","Cy Do b) Ed Fo"}', false)) n
 	         WHERE n <> ''}),
@@ -136,6 +137,7 @@ my $warning = qr/WARNING: .*list "opensanctions_peps" too\n.*no lists: "every" \
 is(load('opensanctions', "${header}Q1,Person,Ottokar Wendelgast,,,,\n"), '1|1|1|0|0', 'the plain list gives no warning');
 like(load('opensanctions_peps', $peps), $warning, 'a further dataset warns of the streams that match it without naming it');
 is(load('opensanctions_peps', $peps), '40|40|0|0|0', '... but only at its first load');
+is(load('opensanctions_peps', $peps =~ s/,/$_/gr), '40|40|0|0|0', '... also with another delimiter') foreach ';', "\t";
 is(names('opensanctions'), 'Ottokar Wendelgast', '... and leaves the other alone');
 is(query($empty), 'named_array|Sanctions list opensanctions_peps_2 is not loaded.', 'protection sees the load');
 like(load('opensanctions_peps', $peps =~ s/^Q38.*//msr), qr/55000: .*is cut short/, 'a dataset that is cut short is refused');
@@ -185,6 +187,7 @@ foreach (
 	[ qr/22000: .*is cut short.*28 fields instead of 29/s, substr($csl, 0, -4) ],
 	[ qr/22000: .*is not the Consolidated Screening List.*no column "source"/s, $peps ],
 	[ qr/22000: .*no column "alt_names"/s, $csl =~ s/alt_names/aliases/r ],
+	[ qr/55000: .*too many records.*entity number "9.0E\+4"/s, $csl =~ s/"90001"/9.0E+4/gr ],
 	[ qr/55000: .*too many records.*Row 2 has the date of birth "11\/5\/1967"/s, $csl =~ s{1967-11-05}{11/5/1967}gr ])
 {
 	like(load('us_csl', $_->[1]), $_->[0], "refused: $_->[0]");
