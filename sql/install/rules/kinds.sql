@@ -26,7 +26,8 @@ BEGIN
     SELECT NULLIF(jsonb_strip_nulls(jsonb_build_object(
                'function', min(c.name), 'operand', min(c.arguments[1]), 'threshold', min(n.written),
                'version', CASE min(c.name) WHEN 'name_score' THEN COALESCE(min(c.arguments[3]), '3') ELSE min(c.arguments[3]) END,
-               'field', CASE WHEN min(c.name) = 'name_score' THEN CASE WHEN COALESCE(min(c.arguments[3]), '3') IN ('2', '3', '4') THEN 'name' END
+               'field', CASE WHEN min(c.name) = 'name_score'
+                             THEN CASE WHEN COALESCE(min(c.arguments[3]), '3') IN ('2', '3', '4') THEN 'name' END
                              WHEN strpos(NEW.match, '.kind, ''address''::text)') > 0 THEN 'address'
                              WHEN min(c.name) = 'name_score_in_text' THEN 'text' END,
                'part', CASE WHEN NEW.order_by = format('%1$I.name <> %1$I.main_name', NEW.name)

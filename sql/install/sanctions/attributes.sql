@@ -78,11 +78,12 @@ CREATE FUNCTION risk_alert.identifier_forms(identifier text) RETURNS text[]
         risk_alert.identifier_key(identifier)),
         risk_alert.identifier_key(pg_catalog.substring(identifier COLLATE "C",
             '(?i)^ *[a-z][-+.a-z0-9]*:(?:[^?@]*:|//[a-z]+/)?(?:pay-)?([^?@]+)') COLLATE "default"),
-        risk_alert.identifier_key(pg_catalog.substring(identifier COLLATE "C", '[?&]address=([^&]+)') COLLATE "default")],
+        risk_alert.identifier_key(pg_catalog.substring(identifier COLLATE "C",
+            '[?&]address=([^&]+)') COLLATE "default")],
         NULL);
 COMMENT ON FUNCTION risk_alert.identifier_forms(text) IS
-    'returns the keys under which an identifier may be listed: its `identifier_key`, for a branch''s BIC that of the bank, '
-    'and for a URI such as bitcoin:1Ab?amount=2 that of the address in it';
+    'returns the keys under which an identifier may be listed: its `identifier_key`, for a branch''s BIC that of '
+    'the bank, and for a URI such as bitcoin:1Ab?amount=2 that of the address in it';
 REVOKE ALL ON FUNCTION risk_alert.identifier_forms(text) FROM PUBLIC;
 
 -- Finds words of 15 characters or more, numbers after "IMO", and words shaped like a BIC.  Shorter numbers are left out, since

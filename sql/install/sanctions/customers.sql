@@ -66,7 +66,8 @@ AS $$
 DECLARE
     comparison CONSTANT record := jsonb_populate_record(NULL::risk_alert_internal._sanctions_parts, COALESCE(r.comparison, '{}'));
     by_name CONSTANT bool := comparison.function = 'name_score';
-    expression CONSTANT text := CASE WHEN by_name AND comparison.version IN ('2', '3', '4') AND comparison.threshold IS NOT NULL
+    expression CONSTANT text := CASE WHEN by_name AND comparison.version IN ('2', '3', '4')
+                                          AND comparison.threshold IS NOT NULL
                                           OR comparison.function IN ('identifier_forms', 'rare_words') THEN comparison.operand END;
     harmless text[] := ARRAY['(', ')', ',', '||', ''' ''']
         || ARRAY(SELECT 'event.' || quote_ident(a.attname) FROM pg_attribute a

@@ -14,7 +14,8 @@ BEGIN
         HINT = COALESCE(hint, 'Download the file again, and load it as its publisher has written it.');
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._bad_file(text, text, text, text) IS 'internal: refuses a file of a sanctions list';
+COMMENT ON FUNCTION risk_alert_internal._bad_file(text, text, text, text) IS
+    'internal: refuses a file of a sanctions list';
 
 -- Does our temporary table of files exist?  Its owner is checked, since a user's table of that name could have
 -- triggers, which would run as the extension's owner.
@@ -39,13 +40,15 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = format('encoding "%s" is not known', encoding),
             HINT = 'Name one of PostgreSQL''s encodings, such as UTF8, LATIN1 or WIN1252.';
     ELSIF NOT risk_alert_internal._has_sanctions_files() THEN
-        CREATE TEMP TABLE sanctions_part (file text, number int GENERATED ALWAYS AS IDENTITY, bytes bytea, encoding text)
+        CREATE TEMP TABLE sanctions_part (file text, number int GENERATED ALWAYS AS IDENTITY, bytes bytea,
+            encoding text)
             ON COMMIT DROP;
         ALTER TABLE pg_temp.sanctions_part ALTER bytes SET STORAGE EXTERNAL;
     END IF;
     content := content || '';   -- decompressed once
     INSERT INTO pg_temp.sanctions_part (file, encoding, bytes)
-        SELECT name, encoding, substr(content, n, part_size) FROM generate_series(1, GREATEST(length(content), 1), part_size) n;
+        SELECT name, encoding, substr(content, n, part_size)
+            FROM generate_series(1, GREATEST(length(content), 1), part_size) n;
 END
 $$;
 COMMENT ON FUNCTION risk_alert.add_sanctions_file(text, bytea, text) IS
@@ -78,7 +81,8 @@ CREATE FUNCTION risk_alert_internal._bad_encoding(file text, encoding text, deta
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._bad_file(file, pg_catalog.format('is not text in %s', encoding), detail,
         'Name its encoding, such as WIN1252, with --encoding, or in SQL with "encoding => ''WIN1252''".');
-COMMENT ON FUNCTION risk_alert_internal._bad_encoding(text, text, text) IS 'internal: refuses a file in another encoding';
+COMMENT ON FUNCTION risk_alert_internal._bad_encoding(text, text, text) IS
+    'internal: refuses a file in another encoding';
 
 -- Notes something odd in a file, for _report_oddities().  "effect" says what the reader does about it:
 --
@@ -93,10 +97,12 @@ BEGIN
     INSERT INTO pg_temp.sanctions_oddity (effect, detail, entry) VALUES (effect, left(detail, 200), entry);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._note_oddity(text, text, text) IS 'internal: notes an odd record of a sanctions list';
+COMMENT ON FUNCTION risk_alert_internal._note_oddity(text, text, text) IS
+    'internal: notes an odd record of a sanctions list';
 
 -- Returns the rows of a CSV file that are not empty.  The file is cut short if it ends within a row that lacks fields.
--- The delimiter is the comma, semicolon or tab after the first field, which in all formats is a number or a column's name.
+-- The delimiter is the comma, semicolon or tab after the first field, which in all formats is a number or a column's
+-- name.
 CREATE FUNCTION risk_alert_internal._csv_records(of_file text) RETURNS TABLE (fields text[], number bigint)
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -141,7 +147,8 @@ AS $$
 DECLARE
     bytes bytea := (SELECT string_agg(p.bytes, '' ORDER BY p.number) FROM pg_temp.sanctions_part p WHERE p.file = of_file);
     encoding text := COALESCE((SELECT min(p.encoding) FROM pg_temp.sanctions_part p WHERE p.file = of_file),
-                              substring(encode(substr(bytes, 1, 200), 'escape') FROM '^<[?]xml[^>]*encoding *= *["'']([^"'']+)'),
+                              substring(encode(substr(bytes, 1, 200), 'escape')
+                                  FROM '^<[?]xml[^>]*encoding *= *["'']([^"'']+)'),
                               'UTF-8');
     content text;
     detail text;

@@ -58,8 +58,8 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._read_un(xml) IS 'internal: the entries of the UN''s consolidated list';
 
 -- Returns names, followed by the names within those such as "A; B", "A / B", "A a.k.a B" or "A (formerly B)".  Other
--- parentheses at the end mostly hold an acronym, a place or a legal form, which is no name by itself, so "A (ABC)" gives
--- only A.  Parts of up to five characters are ignored, except for a former name.
+-- parentheses at the end mostly hold an acronym, a place or a legal form, which is no name by itself, so "A (ABC)"
+-- gives only A.  Parts of up to five characters are ignored, except for a former name.
 CREATE FUNCTION risk_alert_internal._with_inner_names(written text[]) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -70,9 +70,11 @@ AS $$
          WHERE (w ~ s.separator OR w ~ ' [(][-''" A-Z]+[)]$') AND length(part) > 5
            AND part !~ '^IMO ?[0-9]+$'
          UNION ALL
-        SELECT substring(w FROM '[(]formerly (?:known as )?([^()]+)[)]') FROM unnest(written) w WHERE w LIKE '%(formerly %')
+        SELECT substring(w FROM '[(]formerly (?:known as )?([^()]+)[)]') FROM unnest(written) w
+         WHERE w LIKE '%(formerly %')
 $$;
-COMMENT ON FUNCTION risk_alert_internal._with_inner_names(text[]) IS 'internal: names, followed by the names within them';
+COMMENT ON FUNCTION risk_alert_internal._with_inner_names(text[]) IS
+    'internal: names, followed by the names within them';
 
 CREATE FUNCTION risk_alert_internal._read_eu(document xml) RETURNS SETOF risk_alert_internal._listed_entry
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -90,8 +92,9 @@ DECLARE
                                     'and not(contains(%1$s, "good quality"))]', remark);
 BEGIN
     RETURN QUERY
-        SELECT COALESCE(NULLIF(e.entry, ''), e.id), CASE e.kind WHEN 'person' THEN 'person' WHEN 'enterprise' THEN 'organisation'
-                                                                  ELSE NULLIF(e.kind, '') END,
+        SELECT COALESCE(NULLIF(e.entry, ''), e.id),
+               CASE e.kind WHEN 'person' THEN 'person' WHEN 'enterprise' THEN 'organisation'
+                           ELSE NULLIF(e.kind, '') END,
                risk_alert_internal._with_inner_names(
                    risk_alert_internal._xml_values(e.node, format('/*/eu:nameAlias[not(%s)]', is_weak), whole_name)),
                risk_alert_internal._xml_values(e.node, format('/*/eu:nameAlias[%s]', is_weak), whole_name),
@@ -154,16 +157,19 @@ BEGIN
             END IF;
         ELSIF cardinality(f) <> cardinality(header) THEN
             PERFORM risk_alert_internal._note_oddity('skipped',
-                format('Row %s has %s fields instead of %s.', number, cardinality(f), cardinality(header)), btrim(f[place[1]]));
+                format('Row %s has %s fields instead of %s.', number, cardinality(f), cardinality(header)),
+                btrim(f[place[1]]));
         ELSIF kind <> 'schema' THEN     -- unless the header is repeated
             IF f[place[5]] !~ '^ *$|^ *[0-9]{4}(-[0-9]{2}(?![0-9])|;| *$)' THEN
-                PERFORM risk_alert_internal._note_oddity('damaged', format('Row %s has the date of birth "%s".', number, f[place[5]]));
+                PERFORM risk_alert_internal._note_oddity('damaged',
+                    format('Row %s has the date of birth "%s".', number, f[place[5]]));
                 f[place[5]] := NULL;
             END IF;
             RETURN QUERY SELECT btrim(f[place[1]]),
                 CASE WHEN kind IN ('person', 'vessel') THEN kind WHEN kind = 'airplane' THEN 'aircraft'
                      WHEN kind IN ('company', 'organization', 'publicbody') THEN 'organisation'
-                     WHEN kind NOT IN ('legalentity', 'cryptowallet', 'security', 'address') THEN btrim(f[place[2]]) END,
+                     WHEN kind NOT IN ('legalentity', 'cryptowallet', 'security', 'address')
+                     THEN btrim(f[place[2]]) END,
                 f[place[3]] || ARRAY(SELECT * FROM risk_alert_internal._field_values(f[place[4]])), NULL::text[],
                 string_to_array(f[place[5]], ';'), string_to_array(f[place[6]], ';'),
                 ARRAY(SELECT * FROM risk_alert_internal._field_values(concat_ws(';', f[place[8]], f[place[9]]))),

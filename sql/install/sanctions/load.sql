@@ -120,18 +120,21 @@ DECLARE
     noted record;
 BEGIN
     FOR noted IN
-        SELECT o.effect, count(*) AS count, array_to_string((array_agg(o.detail ORDER BY o.number))[:5], ' ') AS examples
+        SELECT o.effect, count(*) AS count,
+               array_to_string((array_agg(o.detail ORDER BY o.number))[:5], ' ') AS examples
           FROM (SELECT n.effect, n.detail, min(n.number) AS number FROM pg_temp.sanctions_oddity n
                  GROUP BY 1, 2, CASE WHEN n.effect <> 'unknown' THEN n.number END) o GROUP BY 1 ORDER BY 1
     LOOP
         IF noted.effect <> 'unknown' AND odd > GREATEST(1, entries / 100) AND NOT force THEN
-            PERFORM risk_alert_internal._suspect_load(format('list "%s" has too many records that cannot be read', list),
+            PERFORM risk_alert_internal._suspect_load(
+                format('list "%s" has too many records that cannot be read', list),
                 format('There are %s beside %s entries. %s', odd, entries, noted.examples));
         END IF;
         RAISE WARNING USING DETAIL = noted.examples, MESSAGE = format(
             CASE noted.effect WHEN 'skipped' THEN 'records of list "%s" that were skipped: %s'
                               WHEN 'damaged' THEN 'values in list "%s" that were ignored: %s'
-                              ELSE 'labels in list "%s" that are not known, and whose parties were loaded: %s' END, list, noted.count);
+                              ELSE 'labels in list "%s" that are not known, and whose parties were loaded: %s' END,
+            list, noted.count);
     END LOOP;
 END
 $$;
@@ -166,8 +169,8 @@ BEGIN
 
     CREATE TEMP TABLE sanctions_oddity (number int GENERATED ALWAYS AS IDENTITY, effect text, detail text, entry text);
     CREATE TEMP TABLE sanctions_entry AS
-        SELECT row_number() OVER () AS number, e.entry COLLATE "C", e.kind, btrim((m.names || m.weak_names)[1]) AS main_name,
-               m.names, m.weak_names,
+        SELECT row_number() OVER () AS number, e.entry COLLATE "C", e.kind,
+               btrim((m.names || m.weak_names)[1]) AS main_name, m.names, m.weak_names,
                risk_alert_internal._tidy_values(e.birth_dates) AS birth_dates,
                risk_alert_internal._tidy_values(ARRAY(
                    SELECT CASE WHEN length(btrim(c)) = 2 THEN upper(c COLLATE "C") ELSE COALESCE(risk_alert.country_code(c), c) END
@@ -192,10 +195,12 @@ BEGIN
                          WHERE k <> '') i (identifiers, keys);
 
     FOR bad IN
-        DELETE FROM pg_temp.sanctions_entry e WHERE (length(e.entry) BETWEEN 1 AND 150 AND e.main_name <> '') IS NOT TRUE RETURNING e.*
+        DELETE FROM pg_temp.sanctions_entry e
+         WHERE (length(e.entry) BETWEEN 1 AND 150 AND e.main_name <> '') IS NOT TRUE RETURNING e.*
     LOOP
-        PERFORM risk_alert_internal._note_oddity('skipped', format('Entry %s of the file, "%s", lacks a name or a proper number.',
-                                                                   bad.number, COALESCE(bad.main_name, bad.entry)), bad.entry);
+        PERFORM risk_alert_internal._note_oddity('skipped',
+            format('Entry %s of the file, "%s", lacks a name or a proper number.',
+                   bad.number, COALESCE(bad.main_name, bad.entry)), bad.entry);
     END LOOP;
     PERFORM risk_alert_internal._note_oddity('unknown', format('"%s" is a kind of party.', e.kind))
        FROM pg_temp.sanctions_entry e WHERE e.kind <> ALL (kinds);
@@ -204,11 +209,13 @@ BEGIN
         PERFORM risk_alert_internal._bad_file(files[1], format('has no entries of list "%s"', list),
                                               format('Its root element is <%s>.', (xpath('name(/*)', document))[1]))
           WHERE document IS NOT NULL;
-        PERFORM risk_alert_internal._bad_file(files[1], 'has no entries', (SELECT min(o.detail) FROM pg_temp.sanctions_oddity o));
+        PERFORM risk_alert_internal._bad_file(files[1], 'has no entries',
+            (SELECT min(o.detail) FROM pg_temp.sanctions_oddity o));
     ELSIF is_xml THEN
         PERFORM risk_alert_internal._note_oddity('skipped', format('The element <%s> is not known.', element))
            FROM unnest(risk_alert_internal._xml_values(document,
-                    CASE list WHEN 'un' THEN '/*/*/*[not(self::INDIVIDUAL[parent::INDIVIDUALS] | self::ENTITY[parent::ENTITIES])]'
+                    CASE list WHEN 'un' THEN '/*/*/*[not(self::INDIVIDUAL[parent::INDIVIDUALS] | '
+                                             'self::ENTITY[parent::ENTITIES])]'
                               WHEN 'eu' THEN '/*/*[not(self::eu:sanctionEntity)]'
                               ELSE '/*/*[not(self::Designation | self::DateGenerated)]' END, 'name()')) element;
     END IF;
@@ -249,7 +256,8 @@ BEGIN
                USING (entry, name, weak)
          WHERE (n.main_name, n.kind, n.birth_dates, n.countries, n.programmes, n.identifiers, n.identifier_keys) IS DISTINCT FROM
                (o.main_name, o.kind, o.birth_dates, o.countries, o.programmes, o.identifiers, o.identifier_keys);
-    DELETE FROM pg_temp.sanctions_change c USING pg_temp.sanctions_oddity o WHERE c.main_name IS NULL AND c.of_entry = o.entry COLLATE "C";
+    DELETE FROM pg_temp.sanctions_change c USING pg_temp.sanctions_oddity o
+     WHERE c.main_name IS NULL AND c.of_entry = o.entry COLLATE "C";
     SELECT string_agg(DISTINCT c.entry, ', ') INTO shortened FROM pg_temp.sanctions_change c WHERE c.is_shortened;
     IF shortened IS NOT NULL THEN
         RAISE WARNING 'names that are too long to be compared were cut short'
@@ -391,7 +399,8 @@ BEGIN
     INSERT INTO risk_alert.audit_entry (changed_by, kind, object, action, detail)
         VALUES (pg_get_userbyid(caller), 'sanctions', of_list, CASE WHEN force THEN 'loaded by force' ELSE 'loaded' END,
                 format('%s names: %s added, %s changed, %s delisted%s', names, added, changed, delisted,
-                       (SELECT '; records skipped: ' || NULLIF(count(*), 0) FROM pg_temp.sanctions_oddity o WHERE o.effect = 'skipped')));
+                       (SELECT '; records skipped: ' || NULLIF(count(*), 0) FROM pg_temp.sanctions_oddity o
+                           WHERE o.effect = 'skipped')));
     DROP TABLE pg_temp.sanctions_part, pg_temp.sanctions_entry, pg_temp.sanctions_change, pg_temp.sanctions_oddity;
 END
 $$;
@@ -406,8 +415,8 @@ END;
 COMMENT ON FUNCTION risk_alert.load_sanctions(text, bool) IS
     'loads a sanctions list (ofac, un, eu, uk, us_csl, opensanctions, or a further dataset such as opensanctions_peps) from the '
     'files that add_sanctions_file() has passed. Returns how many entries and names it has, and how many names were added, '
-    'changed and delisted. `force` accepts files that seem cut short or old, have many odd records, or delist more than a '
-    'tenth. See doc/sanctions.md';
+    'changed and delisted. `force` accepts files that seem cut short or old, have many odd records, or delist '
+    'more than a tenth. See doc/sanctions.md';
 REVOKE ALL ON FUNCTION risk_alert.load_sanctions(text, bool) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._lock_sanctions_list(of_list text) RETURNS void

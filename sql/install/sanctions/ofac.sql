@@ -77,11 +77,13 @@ BEGIN
         DELETE FROM pg_temp.ofac_record r
          WHERE r.f <> ARRAY[chr(26)]
            AND (r.entry IS NULL OR cardinality(r.f) <> r.columns
-                OR CASE r.columns WHEN 12 THEN r.f[2] IS NULL WHEN 5 THEN r.f[4] IS NULL WHEN 6 THEN r.f[2] !~ '^[0-9]+$' END)
+                OR CASE r.columns WHEN 12 THEN r.f[2] IS NULL WHEN 5 THEN r.f[4] IS NULL
+                    WHEN 6 THEN r.f[2] !~ '^[0-9]+$' END)
         RETURNING r.*
     LOOP
         PERFORM risk_alert_internal._note_oddity('skipped',
-            format('Row %s of "%s" is: %s.', bad.number, bad.file, left(array_to_string(bad.f, ',', '-0-'), 100)), bad.entry::text);
+            format('Row %s of "%s" is: %s.', bad.number, bad.file, left(array_to_string(bad.f, ',', '-0-'), 100)),
+                bad.entry::text);
     END LOOP;
     PERFORM risk_alert_internal._note_oddity('unknown', format('"%s" is a type of alias.', r.f[3]))
        FROM pg_temp.ofac_record r WHERE r.columns = 5 AND lower(r.f[3]) !~ '^[afn]ka$';
@@ -95,7 +97,8 @@ BEGIN
         RAISE data_exception USING
             MESSAGE = format('OFAC''s file %s is missing', CASE WHEN files.sdn > files.alt THEN 'ALT.CSV' ELSE 'SDN.CSV' END),
             DETAIL = concat_ws(' ', 'SDN.CSV has the entries, and ALT.CSV their other names.',
-                               (SELECT 'Rows were skipped. ' || min(o.detail) FROM pg_temp.sanctions_oddity o WHERE o.effect = 'skipped'),
+                               (SELECT 'Rows were skipped. ' || min(o.detail) FROM pg_temp.sanctions_oddity o
+                                   WHERE o.effect = 'skipped'),
                                'Nothing was loaded.'),
             HINT = 'Give one of each, from the same edition.';
     ELSIF files.records > files.entries * 1.1 THEN
@@ -112,7 +115,8 @@ BEGIN
         PERFORM risk_alert_internal._bad_file(bad.file, format('has entry %s, which SDN.CSV lacks', bad.entry),
                                               'SDN.CSV is cut short, or the files are from two editions.');
     ELSIF bad.entry IS NOT NULL THEN
-        PERFORM risk_alert_internal._note_oddity('skipped', format('SDN.CSV lacks entry %s of "%s".', bad.entry, bad.file),
+        PERFORM risk_alert_internal._note_oddity('skipped',
+            format('SDN.CSV lacks entry %s of "%s".', bad.entry, bad.file),
                                                  bad.entry::text);
     END IF;
 
@@ -127,7 +131,8 @@ BEGIN
                                                       'It lacks the final character that the other files have.');
         ELSIF files.sdn = 1 AND bad.columns <> 12
               AND (SELECT count(*) FROM pg_temp.ofac_record s WHERE s.columns = 12 AND s.entry > bad.last
-                      AND s.entry::text NOT IN (SELECT o.entry FROM pg_temp.sanctions_oddity o WHERE o.entry IS NOT NULL))
+                      AND s.entry::text NOT IN (SELECT o.entry FROM pg_temp.sanctions_oddity o
+                          WHERE o.entry IS NOT NULL))
                   > (CASE WHEN bad.columns = 6 THEN 0 WHEN bad.file = ANY (files.ended) THEN 500 ELSE 50 END) THEN
             PERFORM risk_alert_internal._suspect_load(format('file "%s" is cut short, or is from an earlier edition', bad.file),
                                                       format('It ends at entry %s, and SDN.CSV goes on.', bad.last));
@@ -155,13 +160,14 @@ BEGIN
     CREATE TEMP TABLE ofac_record AS
         WITH r AS (
             SELECT file, c.number,      -- without the empty field after a delimiter that ends the row
-                   CASE WHEN c.f[n] = '' AND (n IN (3, 7, 13) OR n = 6 AND c.f[3] ~* '^[afn]ka$') THEN c.f[:n - 1] ELSE c.f END AS f
+                   CASE WHEN c.f[n] = '' AND (n IN (3, 7, 13) OR n = 6 AND c.f[3] ~* '^[afn]ka$') THEN c.f[:n - 1]
+                       ELSE c.f END AS f
               FROM unnest(files) file, risk_alert_internal._csv_records(file) c (f, number), cardinality(c.f) n)
         SELECT file, r.number, CASE WHEN btrim(r.f[1]) ~ '^[0-9]{1,9}$' THEN r.f[1]::int END AS entry, m.columns,
                ARRAY(SELECT CASE WHEN btrim(v) IN ('', '-0-') THEN NULL WHEN r.f[12] = v OR cardinality(r.f) = 2 THEN v
                                  ELSE btrim(v) END FROM unnest(r.f) v) AS f
-          FROM r JOIN (SELECT r.file, mode() WITHIN GROUP (ORDER BY cardinality(r.f) DESC) AS columns FROM r GROUP BY 1) m
-               USING (file);
+          FROM r JOIN (SELECT r.file, mode() WITHIN GROUP (ORDER BY cardinality(r.f) DESC) AS columns
+                         FROM r GROUP BY 1) m USING (file);
     CREATE INDEX ON pg_temp.ofac_record (entry, columns);
     ANALYZE pg_temp.ofac_record;
     PERFORM risk_alert_internal._check_ofac_files(force);
@@ -178,8 +184,9 @@ BEGIN
     END IF;
 
     RETURN QUERY
-        SELECT s.entry::text, CASE lower(COALESCE(s.f[3], 'entity')) WHEN 'individual' THEN 'person' WHEN 'entity' THEN 'organisation'
-                                   ELSE lower(s.f[3]) END,
+        SELECT s.entry::text,
+               CASE lower(COALESCE(s.f[3], 'entity')) WHEN 'individual' THEN 'person' WHEN 'entity' THEN 'organisation'
+                    ELSE lower(s.f[3]) END,
                s.f[2] || o.aliases, m.weak_names, m.birth_dates, o.countries || m.countries || m.issuers || s.f[10],
                string_to_array(s.f[4], '] ['), m.identifiers || ('Call Sign: ' || s.f[6]), m.birthplaces
           FROM pg_temp.ofac_record s,

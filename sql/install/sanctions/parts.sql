@@ -80,7 +80,8 @@ CREATE FUNCTION risk_alert_internal._add_part_rules(f risk_alert_internal._check
 AS $$
 DECLARE
     splits CONSTANT bool := f.kind = 'name' AND NOT f.customers;
-    score CONSTANT text := CASE f.kind WHEN 'name' THEN 'risk_alert.name_score(#1, @.name, 4)' ELSE 'risk_alert.name_score_in_text(#1, @.name)' END;
+    score CONSTANT text := CASE f.kind WHEN 'name' THEN 'risk_alert.name_score(#1, @.name, 4)'
+        ELSE 'risk_alert.name_score_in_text(#1, @.name)' END;
     is_hit CONSTANT text := format('risk_alert.name_grade(#1, @.name, @.kind, %L) <> ''none''', f.kind);
     words CONSTANT text := CASE f.kind WHEN 'name' THEN 'risk_alert.rare_words(#1)' ELSE 'risk_alert.rare_words(#1, true)' END;
     nothing_yet text := format('%I.entry IS NULL', f.id);

@@ -82,7 +82,8 @@ BEGIN
         RETURN;
     ELSIF u.rule IS NULL OR (NOT by_name AND risk_alert_internal._calls(match, 'name_score')) THEN
         RAISE WARNING 'reference "%" is left as it is, since it is not as create_sanctions_rules() makes it', r.reference
-            USING HINT = 'Change it with risk_alert.alter_reference() if it should use version 4 of name_score(), or other lists.';
+            USING HINT = 'Change it with risk_alert.alter_reference() if it should use version 4 of name_score(), '
+                         'or other lists.';
         RETURN;
     ELSIF strpos(r.match, end_of_old_call) > 0 THEN
         order_by := replace(order_by, call || party || end_of_call || ' DESC',

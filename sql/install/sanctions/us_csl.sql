@@ -13,8 +13,9 @@ COMMENT ON FUNCTION risk_alert_internal._us_csl_source(text) IS
     'internal: the abbreviation in a source such as "Entity List (EL) - Bureau of Industry and Security", or NULL';
 
 -- Outside the Treasury's lists, names are copied from legal notices, as in "A (aka B) (PRC individual)", "A, and subordinate
--- entity B", "A. Affiliated Entity: B" or "A (ABC) and any successor, sub-unit, or subsidiary thereof".  An acronym at the
--- end counts as weak, but that in "reactors not under International Atomic Energy Agency (IAEA)" is not the party's.
+-- entity B", "A. Affiliated Entity: B" or "A (ABC) and any successor, sub-unit, or subsidiary thereof".  An acronym at
+-- the end counts as weak, but that in "reactors not under International Atomic Energy Agency (IAEA)" is not the
+-- party's.
 CREATE FUNCTION risk_alert_internal._us_csl_names(written text) RETURNS TABLE (name text, weak bool)
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE ROWS 2
     SET search_path = pg_catalog, pg_temp
@@ -24,11 +25,13 @@ AS $$
                '^.*(, and subordinate entity| [Ee]ntity:| Subordinate Institution -| Branch:) |'
                '^(Tactical Missile Corporation|Concern Radio-Electronic Technologies), |'
                '[;,]? and (any successor|its sub-?units).*|, including .*|, a[.]k[.]a[.,]* the following .*|'
-               ' [(]([^()]* (individual|entity|national)[)]|(a subsidiary|a subordinate|Parent Organization:) .*)', '', 'g') own,
+               ' [(]([^()]* (individual|entity|national)[)]|'
+               '(a subsidiary|a subordinate|Parent Organization:) .*)', '', 'g') own,
            regexp_replace(own, E'\\m([af][./]?k[./]?a|d/b/a)[.]?,? ', 'aka ', 'gi') plain,
            regexp_match(plain, '^(.*) [[(]aka ((?:[^]()]|[(][^()]*[)])*)[])](.*)') bracketed,
            regexp_split_to_table(COALESCE(bracketed[1] || bracketed[3] || ' aka ' || bracketed[2], plain),
-                                 ',? [(]?aka |; |(?<=(Ltd|Inc|Co|S[.]A)[.]), and |(?<=S[.]A[.]), (?=[^,]+, S[.]A)') part,
+                                 ',? [(]?aka |; |(?<=(Ltd|Inc|Co|S[.]A)[.]), and |'
+                                 '(?<=S[.]A[.]), (?=[^,]+, S[.]A)') part,
            regexp_match(part, '^(.{6,}) [(]([^()]*)[)][.]?$') m,
            LATERAL (VALUES (part, false), (m[1], false),
                            (CASE WHEN m[1] ~ '[a-z]' AND m[1] NOT LIKE '% not under %' AND m[2] ~ '^[A-Z]{3,}$'
@@ -107,18 +110,23 @@ BEGIN
         CONTINUE WHEN name ~* '^Address [0-9]+$';
 
         f := ARRAY(SELECT btrim(regexp_replace(f[p] COLLATE "C", E'[[:space:]\\u00A0]+', ' ', 'g')) FROM unnest(place) p);
-        SELECT f[1], lower(f[3] COLLATE "C"), f[5], f[6], f[7], array_to_string(f[8:10], ';'), f[11], f[12], f[13], f[14], f[15]
-          INTO source, type, aliases, programmes, addresses, countries, birth_dates, birthplaces, ids, call_sign, end_date;
+        SELECT f[1], lower(f[3] COLLATE "C"), f[5], f[6], f[7], array_to_string(f[8:10], ';'), f[11], f[12], f[13],
+            f[14], f[15]
+          INTO source, type, aliases, programmes, addresses, countries, birth_dates, birthplaces, ids, call_sign,
+              end_date;
         -- A spreadsheet rewrites numbers and dates, and may swap day and month
         IF source LIKE '%Treasury%' AND f[2] !~ '^[0-9]+$' THEN
-            PERFORM risk_alert_internal._note_oddity('damaged', format('Row %s has the entity number "%s".', number, f[2]));
+            PERFORM risk_alert_internal._note_oddity('damaged',
+                format('Row %s has the entity number "%s".', number, f[2]));
         END IF;
         IF birth_dates ~ '[0-9][/.:][0-9]|[0-9]{5}|(^|; ?)[0-9]{1,2}-' THEN
-            PERFORM risk_alert_internal._note_oddity('damaged', format('Row %s has the date of birth "%s".', number, birth_dates));
+            PERFORM risk_alert_internal._note_oddity('damaged',
+                format('Row %s has the date of birth "%s".', number, birth_dates));
             birth_dates := NULL;
         END IF;
         IF end_date !~ '^([0-9]{4}-(0[1-9]|1[0-2])-[0-3][0-9])?$' THEN
-            PERFORM risk_alert_internal._note_oddity('damaged', format('Row %s has the end date "%s".', number, end_date));
+            PERFORM risk_alert_internal._note_oddity('damaged',
+                format('Row %s has the end date "%s".', number, end_date));
         ELSE
             CONTINUE WHEN end_date <> '' AND end_date < today COLLATE "C";
         END IF;
@@ -129,8 +137,9 @@ BEGIN
             PERFORM risk_alert_internal._note_oddity('unknown', format('"%s" is a source.', source))
               WHERE abbreviation IS DISTINCT FROM 'ISN';
             IF aliases !~ ';|^[-A-Z]+, [^ ,]+( [^ ,]+)?$' THEN
-                aliases := concat(CASE WHEN abbreviation IS DISTINCT FROM 'ISN' THEN aliases || ';' END, regexp_replace(aliases,
-                    ', (?!(Ltd|Limited|Inc|LLC|Co|Corp|Jr|Sr|[A-Z][.][A-Z.]*)[.]?(,|$))|(?<=Company) or ', ';', 'gi'));
+                aliases := concat(CASE WHEN abbreviation IS DISTINCT FROM 'ISN' THEN aliases || ';' END,
+                    regexp_replace(aliases, ', (?!(Ltd|Limited|Inc|LLC|Co|Corp|Jr|Sr|[A-Z][.][A-Z.]*)[.]?(,|$))|'
+                                            '(?<=Company) or ', ';', 'gi'));
             END IF;
         END IF;
         RETURN NEXT;

@@ -36,7 +36,7 @@ ra_listed_method(RaNameMethod method)
 	return method == RA_NAME_IN_TEXT ? RA_NAME_V2 : method == RA_NAME_V4 ? RA_NAME_V3 : method;
 }
 
-/* Return the method for parsing the names of an index.  An index of version 3 serves all but version 1. */
+/* Return the method for parsing the names of an index.  Version 3 serves all but version 1. */
 static inline RaNameMethod
 ra_indexed_method(RaNameMethod method)
 {
@@ -87,7 +87,7 @@ typedef struct RaName
 	uint64_t	starts;			/* words, except the first, at which another party's name may start */
 	uint64_t	ends;			/* words, except the last, at which a name may end */
 	uint64_t	repeated;		/* words of free text that the next window has too */
-	struct RaName *next;		/* the next window of free text, the next name in a field, or NULL */
+	struct RaName *next;		/* the next window of free text or name of a field, or NULL */
 
 	RaWord		words[RA_NAME_MAX_WORDS];
 	RaLetter	letters[RA_NAME_MAX_LETTERS];	/* the words, without separators */
