@@ -102,6 +102,8 @@ function upgradeReason(check: SanctionsCheck): string | undefined {
     !check.references.some((r) => r.match.includes('rare_words'))
   )
     return 'This check misses companies under their short names, and takes streets for companies.';
+  if (check.references.some(({ match }) => /\.name, 3\) >=/.test(match)))
+    return 'This check can miss a former or trading name, as in "A (ex-B)".';
 }
 
 const column = (key: string, label: string, hint: string, rare = false) => ({
