@@ -66,6 +66,13 @@ BEGIN
             DETAIL = 'Its calls without a version now name version 1, which misses a name beside other words.',
             HINT = 'Try version 3 in a backtest, and change the calls with alter_reference() or alter_rule().';
     END IF;
+    IF EXISTS (SELECT FROM risk_alert.stream_references r
+                WHERE (r.stream, r.table_name::text) = (s.name, 'risk_alert.sanctioned_names')
+                  AND r.match ~ '\.name, [23]\) >=') THEN
+        RAISE WARNING 'the sanctions check of stream "%" keeps its version of name_score()', s.name USING
+            DETAIL = 'It can miss a former or trading name, as in "A (ex-B)".',
+            HINT = format('SELECT risk_alert.upgrade_sanctions_rules(%L)', s.name);
+    END IF;
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._migrate_names(risk_alert.stream) IS

@@ -125,6 +125,9 @@ sub _check_names
 		3, '  and no index hides what the latest version finds');
 	is(one_line(_bank(q{INSERT INTO parcels VALUES (1, 1, 'Fendrel Yarrowick', 'Mill Road 1'), (2, 2, 'Ice Tours', 'Mill Road 2')
 		RETURNING decision})), 'deny approve', 'a sanctions check of 0.6 stops a listed name');
+	like(_bank(q{BEGIN; SET LOCAL client_min_messages = error; SELECT FROM risk_alert.upgrade_sanctions_rules('parcels');
+		SELECT match FROM risk_alert.stream_references WHERE (stream, reference) = ('parcels', 'sanctions'); ROLLBACK}),
+		qr/sanctions\.name, 4\)/, '... and can be moved to the score that compares former names');
 	return;
 }
 

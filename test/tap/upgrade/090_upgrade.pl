@@ -121,6 +121,8 @@ sub upgrade_from
 	# in one transaction, so that the worker can't go on before we have looked
 	($rc, $out, $err) = $node->psql('bank', "BEGIN; ALTER EXTENSION risk_alert UPDATE; $stored; COMMIT");
 	like($err, qr/WARNING:  stream "guests" keeps version 1/, 'the update says how it converts a stream') if is_since($version, '0.6');
+	like($err, qr/HINT:  SELECT risk_alert.upgrade_sanctions_rules\('parcels'\)/, '... and how to update a sanctions check')
+		if is_since($version, '0.6');
 	is(join("\n", grep { /(?:ERROR|WARNING): / && (!/WARNING: .*(?:stream|trigger) "/ || /could not be converted/) } split(/\n/, $err)),
 		'', 'ALTER EXTENSION risk_alert UPDATE has nothing else to say');
 	my @after = split(/^(?=  as before: )/m, "$out\n");
