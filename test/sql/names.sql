@@ -98,6 +98,12 @@ SELECT a, name_score(a, 'Harvest', 3) AS three, name_score(a, 'Harvest', 4) AS f
        explain_name_score(a, 'Harvest', 4), (SELECT score FROM match_names(ARRAY[a], '{Harvest}', 0.7, 4)) AS matched
   FROM unnest('{Kestrel Dawn (ex-Harvest),Harvest [F.K.A. Kestrel Dawn],Kestrel Dawn d/b/a: Harvest,Kestrel Dawn (now Harvest),
                 Kestrel Dawn nee Harvest,Kestrel Dawn Essex Harvest,Kestrel ex ex () ex,ex,""}'::text[]) a;
+-- claim: any space, dash or bracket may stand around the words that introduce a name
+SELECT n, name_score(a, 'Harvest', 4), name_grade(a, 'Harvest', 'vessel', 'name')
+  FROM unnest(ARRAY[U&'Kestrel Dawn (ex\2013Harvest)', U&'Kestrel Dawn\00A0ex\00A0Harvest',
+                    U&'Kestrel Dawn\FF08ex-Harvest\FF09 UK', U&'KESTREL DAWN N\00C9E HARVEST',
+                    E'Kestrel Dawn trading\nas Harvest', 'Kestrel Dawn t/as Harvest',
+                    'Kestrel Dawn (formerly called Harvest)']) WITH ORDINALITY v (a, n);
 
 -- claim: free text is searched for words that stand together, up to its end
 SELECT right(t, 50) AS text, name_score_in_text(t, 'VELDANOV, Timur Olegovich') FROM unnest(ARRAY[

@@ -5,30 +5,29 @@
  * Words that introduce another name count only after the first word, so "Ex Libris" is one name.
  * The list of these words is a part of version 4 of the score.
  */
+#include <unicode/uchar.h>
+#include <unicode/utf8.h>
+
 #include "core/name/name_words.h"
 
-/* A dot stands for any number of dots, slashes and spaces.  Longer phrases come first. */
-static const char *const markers[] = {
-	"formerly.known.as", "formerly.named", "formerly", "former.name", "previously.known.as",
-	"previously.named", "previously", "also.known.as", "now.known.as", "known.as", "renamed",
-	"trading.as", "doing.business.as", "operating.as", "f.k.a", "a.k.a", "n.k.a", "d.b.a", "t/a",
-	"o/a", "ex.name", "ex", "alias", "(now", "nee", "n\303\251e", "vormals", "ehemals",
-	"anciennement", "anteriormente"
+/* A dot stands for any spaces and punctuation but brackets, or none.  Longer phrases come first. */
+static const UChar *const markers[] = {
+	u"formerly.known.as", u"formerly.named", u"formerly.called", u"formerly", u"former.names",
+	u"former.name", u"previously.known.as", u"previously.named", u"previously.called",
+	u"previously", u"also.known.as", u"now.known.as", u"known.as", u"renamed", u"trading.as",
+	u"doing.business.as", u"operating.as", u"f.k.a", u"a.k.a", u"n.k.a", u"d.b.a", u"t/as", u"t/a",
+	u"o/a", u"ex.names", u"ex.name", u"ex", u"alias", u"(now", u"nee", u"n\u00E9e", u"vormals",
+	u"ehemals", u"anciennement", u"anteriormente"
 };
 
 static size_t match_marker(const char *text, size_t length);
+static UChar32 next_character(const char *text, size_t length, size_t *at);
 
-static inline char
-to_lower(char c)
-{
-	return c >= 'A' && c <= 'Z' ? (char) (c - 'A' + 'a') : c;
-}
-
+/* Is this result of next_character() a part of a word? */
 static inline bool
-is_word_byte(char c)
+is_in_word(UChar32 c)
 {
-	return (c & 0x80) != 0 || ra_is_digit((RaLetter) c) ||
-		(to_lower(c) >= 'a' && to_lower(c) <= 'z');
+	return c != ' ' && c != '/' && c != '(' && c != ')';
 }
 
 
@@ -39,20 +38,25 @@ ra_next_name(const char *text, size_t length, size_t *start)
 	size_t		end = first;	/* the end of the name's last word so far */
 	size_t		marker = 0;
 	int			depth = 0;		/* of brackets; -1 after the one that has ended the name */
-	size_t		at;
+	bool		after_word = false;
+	size_t		at = first;
 
-	for (at = first; at < length; at++)
+	for (size_t next = at; at < length; at = next)
 	{
-		if ((first > 0 || end > 0) && !(is_word_byte(text[at]) && is_word_byte(text[at - 1])) &&
+		UChar32		c = next_character(text, length, &next);
+
+		if (end > 0 && !(after_word && is_in_word(c)) &&
 			(marker = match_marker(text + at, length - at)) > 0)
 			break;
-		if (depth < 0)
+		after_word = is_in_word(c);
+		if (depth < 0 && first > 0)
 			continue;
-		depth += (text[at] == '(' || text[at] == '[') - (text[at] == ')' || text[at] == ']');
-		end = is_word_byte(text[at]) ? at + 1 : end;
+		depth += (c == '(') - (c == ')');
+		end = after_word ? next : end;
 	}
-	for (at += marker; at < length && !is_word_byte(text[at]);)
-		at++;
+	at += marker;
+	for (size_t next = at; at < length && !is_in_word(next_character(text, length, &next));)
+		at = next;
 	*start = at;
 	return end - first;
 }
@@ -63,25 +67,37 @@ match_marker(const char *text, size_t length)
 {
 	for (size_t i = 0; i < sizeof(markers) / sizeof(*markers); i++)
 	{
-		const char *c = markers[i];
-		size_t		at = 0;
+		const UChar *wanted = markers[i];
 
-		while (*c != '\0' && at < length)
+		for (size_t at = 0, next = 0; at < length; at = next)
 		{
-			if (*c == '.' && (text[at] == '.' || text[at] == '/' || text[at] == ' '))
-				at++;
-			else if (*c == '.')
-				c++;
-			else if (*c == to_lower(text[at]))
-			{
-				c++;
-				at++;
-			}
-			else
+			UChar32		c = next_character(text, length, &next);
+
+			if (*wanted == '\0' && !is_in_word(c))
+				return at;
+			if (*wanted == '.' && (c == ' ' || c == '/'))
+				continue;
+			wanted += *wanted == '.';
+			if (*wanted++ != c)
 				break;
 		}
-		if (*c == '\0' && at < length && !is_word_byte(text[at]))
-			return at;
 	}
 	return 0;
+}
+
+/*
+ * Return the character at byte *at, and move past it.  A letter is in lower case, any bracket is a
+ * parenthesis, and any other character between words is a space, except for the slash.
+ */
+static UChar32
+next_character(const char *text, size_t length, size_t *at)
+{
+	UChar32		c;
+	uint32_t	category;
+
+	U8_NEXT_OR_FFFD(text, *at, length, c);
+	category = U_GET_GC_MASK(c);
+	if ((category & (U_GC_L_MASK | U_GC_M_MASK | U_GC_N_MASK)) != 0)
+		return u_tolower(c);
+	return category == U_GC_PS_MASK ? '(' : category == U_GC_PE_MASK ? ')' : c == '/' ? '/' : ' ';
 }
