@@ -20,15 +20,27 @@
 
 PG_FUNCTION_INFO_V1(ra_read_csv);
 
+typedef enum FieldState
+{
+	FIELD_BLANK,				/* it has only spaces so far */
+	FIELD_PLAIN,				/* it does not begin with a quote */
+	FIELD_IN_QUOTES,
+	FIELD_AFTER_QUOTES
+} FieldState;
+
 /* The bytes that COPY has yet to read.  Its callback takes no argument. */
 static struct
 {
 	const char *next;
 	const char *end;
+	char		delimiter;
+	FieldState	field;
+	int			quotes;			/* how many to insert before "next" */
 	bool		exhausted;		/* has COPY been told that there are no more? */
 }			input;
 
 static int	read_input(void *buffer, int minread, int maxread);
+static char next_byte(void);
 static void report_row(void *row);
 
 /*
@@ -59,6 +71,9 @@ ra_read_csv(PG_FUNCTION_ARGS)
 	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
 	input.next = VARDATA_ANY(content);
 	input.end = input.next + VARSIZE_ANY_EXHDR(content);
+	input.delimiter = delimiter[0];
+	input.field = FIELD_BLANK;
+	input.quotes = 0;
 	input.exhausted = false;
 	if (pg_char_to_encoding(encoding) == PG_UTF8 && input.end - input.next >= 3 &&
 		memcmp(input.next, "\xEF\xBB\xBF", 3) == 0)
@@ -97,23 +112,49 @@ ra_read_csv(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
-/* Give COPY the next bytes.  CRLF and CR become LF, since COPY refuses a mix of line ends. */
+/* Give COPY the next bytes */
 static int
 read_input(void *buffer, int minread, int maxread)
 {
 	char	   *out = buffer;
 	int			len = 0;
 
-	while (len < maxread && input.next < input.end)
-	{
-		char		c = *input.next++;
-
-		if (c == '\r' && input.next < input.end && *input.next == '\n')
-			input.next++;
-		out[len++] = c == '\r' ? '\n' : c;
-	}
+	while (len < maxread && (input.next < input.end || input.quotes > 0))
+		out[len++] = next_byte();
 	input.exhausted = len == 0;
 	return len;
+}
+
+/*
+ * Return the next byte for COPY.  CRLF and CR become LF, since COPY refuses a mix of line ends.
+ * A run of quotes within a plain field, as in 7" tablet, is doubled and put in quotes.  Otherwise
+ * COPY would silently join all rows up to the next quote into one field.
+ */
+static char
+next_byte(void)
+{
+	char		c;
+
+	if (input.quotes > 0)
+	{
+		input.quotes--;
+		return '"';
+	}
+	c = *input.next++;
+	if (c == '\r' && input.next < input.end && *input.next == '\n')
+		input.next++;
+	c = c == '\r' ? '\n' : c;
+
+	if (c == '"' && input.field == FIELD_PLAIN)
+		input.quotes = 1 + (input.next[-2] != '"') +
+			(input.next == input.end || *input.next != '"');
+	else if (c == '"')
+		input.field = input.field == FIELD_IN_QUOTES ? FIELD_AFTER_QUOTES : FIELD_IN_QUOTES;
+	else if (input.field != FIELD_IN_QUOTES && (c == input.delimiter || c == '\n'))
+		input.field = FIELD_BLANK;
+	else if (input.field == FIELD_BLANK && c != ' ')
+		input.field = FIELD_PLAIN;
+	return c;
 }
 
 static void

@@ -91,7 +91,6 @@ BEGIN
     SELECT array_agg(CASE WHEN r.row_number < first_row OR lower(cell) = lower(btrim(header, blanks))
                                OR btrim(array_to_string(r.cells, E'\t'), blanks) = ANY (headings) THEN ''
                           WHEN delimiter = '' THEN cell
-                          WHEN cell LIKE '=_%' THEN '="' || substr(cell, 2) || '"'
                           WHEN cell ~ '^("|# )' OR cell ~ '^[^[{].*[,;\t]' AND
                                (header IS NOT NULL OR cardinality(r.cells) > 1 OR strpos(cell, delimiter) > 0)
                           THEN '"' || replace(cell, '"', '""') || '"'
