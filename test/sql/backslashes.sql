@@ -16,6 +16,7 @@ SELECT feature, aggregate, since FROM risk_alert.features WHERE stream = 'bs' OR
 SELECT count(*) > 0 FROM risk_alert.check_setup();
 SELECT length(risk_alert.report('bs')) > 0;
 SELECT length(risk_alert.export_rules('bs')::text) > 0;
+SELECT risk_alert.file_column(convert_to(E'Card;Note\n13;x', 'UTF8'), 'Card');
 RESET standard_conforming_strings;
 
 SELECT FROM risk_alert.unwatch('bs');

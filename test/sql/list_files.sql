@@ -99,6 +99,9 @@ SELECT pg_temp.sheet('lf_sellers', file, 'trader', delimiter) FROM (VALUES
 SELECT pg_temp.sheet('lf_sellers', replace(file, '|', delimiter), 'Trader (name)')
   FROM unnest(ARRAY[E'March, 2027|\nLoss|"Trader (name)"\n1|Kiosk', E'Trader (name)|Loss, net\nDeli|1']) file,
        unnest(ARRAY[';', E'\t']) delimiter ORDER BY file, delimiter;
+-- claim: but it must be named if a title has the header beside another
+SELECT pg_temp.sheet('lf_sellers', E'Traders, March;\nDay;Traders\nMonday;Kiosk', 'Traders', delimiter)
+  FROM unnest(ARRAY[NULL, ';']) delimiter;
 -- claim: a total below the values is not loaded
 SELECT pg_temp.sheet('lf_cards', E'Trader,Number\nKiosk,1\nDeli,2\nTotal,3\n,\n', 'Number');
 SELECT pg_temp.sheet('lf_sellers', E'Trader,Number\nKiosk,1\nTotal,2\nDeli,3', 'Trader');

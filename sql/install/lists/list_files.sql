@@ -36,8 +36,9 @@ CREATE FUNCTION risk_alert.file_column(file bytea, header text DEFAULT NULL, del
 AS $$
 DECLARE
     -- files that were joined have a byte-order mark before each header
-    blanks CONSTANT text := E' \t' || CASE getdatabaseencoding() WHEN 'UTF8' THEN convert_from('\xefbbbfc2a0', 'UTF8')
-                                      ELSE '' END;
+    blanks CONSTANT text := E' \t' || CASE getdatabaseencoding()
+                                      WHEN 'UTF8' THEN convert_from(decode('efbbbfc2a0', 'hex'), 'UTF8') ELSE '' END;
+    delimiters text[];      -- those that stand beside the header
     columns int[];          -- the columns that have the header
     top text;               -- the first rows, for messages
     headings text[];        -- the rows above the values
@@ -49,12 +50,18 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._not_null('file,encoding', length(file)::text, encoding);
     IF header IS NOT NULL AND num_nonnulls(column_number, first_row) = 0 THEN
-        -- the character beside the header is the file's delimiter
-        delimiter := COALESCE(delimiter, (
-            SELECT COALESCE(m[1], m[2])
-              FROM regexp_match(array_to_string(risk_alert.file_lines(file, encoding), E'\n'),
-                                format('(?:^|([,;\t]))[ "]*%s[ "]*(?:$|([,;\t]))',
-                                       regexp_replace(header, '[!-/:-@[-^{-~]', '.', 'g')), 'in') m), ',');
+        SELECT array_agg(DISTINCT beside) INTO delimiters
+          FROM regexp_matches(array_to_string(risk_alert.file_lines(file, encoding), E'\n'),
+                              format(E'(?:^|([,;\t]))[ "]*%s[ "]*(?:$|([,;\t]))',
+                                     regexp_replace(header, '[!-/:-@[-^{-~]', '.', 'g')), 'gin') m,
+               COALESCE(m[1], m[2]) beside
+         WHERE delimiter IS NULL AND beside IS NOT NULL;
+        IF cardinality(delimiters) > 1 THEN
+            RAISE invalid_parameter_value USING MESSAGE = 'the delimiter of the file is not clear',
+                DETAIL = format('"%s" stands beside each of %s.', header, to_json(delimiters)),
+                HINT = 'Pass the file''s delimiter, such as delimiter => '';''.';
+        END IF;
+        delimiter := COALESCE(delimiter, delimiters[1], ',');
         SELECT array_agg(DISTINCT m.n), min(m.row_number) + 1 INTO columns, first_row
           FROM (SELECT r.row_number, c.n, rank() OVER (ORDER BY r.row_number) AS place,
                        c.cell = first_value(c.cell) OVER (ORDER BY r.row_number, c.n) AS same_spelling
@@ -91,7 +98,7 @@ BEGIN
     SELECT array_agg(CASE WHEN r.row_number < first_row OR lower(cell) = lower(btrim(header, blanks))
                                OR btrim(array_to_string(r.cells, E'\t'), blanks) = ANY (headings) THEN ''
                           WHEN delimiter = '' THEN cell
-                          WHEN cell ~ '^("|# )' OR cell ~ '^[^[{].*[,;\t]' AND
+                          WHEN cell ~ '^("|# )' OR cell ~ E'^[^[{].*[,;\t]' AND
                                (header IS NOT NULL OR cardinality(r.cells) > 1 OR strpos(cell, delimiter) > 0)
                           THEN '"' || replace(cell, '"', '""') || '"'
                           ELSE cell END ORDER BY r.row_number),
