@@ -7,6 +7,7 @@ SELECT *, loaded_at < now() - NULLIF(stale_after, '0') AS is_late,
 FROM risk_alert.sanctions_lists ORDER BY list;
 
 -- The best name of each entry.  If nothing is found, one row still says whether the name can be compared.
+-- As in the rules, a hit of a former or trading name is graded as possible.
 -- route: slow search_sanctions(name, max_rows)
 SELECT risk_alert.name_is_comparable($1::text) AS comparable, count(e.entry) OVER () AS found, e.*,
        risk_alert.explain_name_score($1::text, e.name, 4) AS explanation
@@ -15,7 +16,9 @@ FROM (SELECT) one LEFT JOIN (
            round(risk_alert.name_score($1::text, name, 4)::numeric, 3) AS score,
            CASE WHEN weak AND grade <> 'none' THEN 'weak' ELSE grade END AS grade,
            array_position('{certain,possible,none}', grade) + 2 * weak::int AS rank
-    FROM risk_alert.sanctioned_names, LATERAL (SELECT risk_alert.name_grade($1::text, name, kind)) g (grade)
+    FROM risk_alert.sanctioned_names, risk_alert.name_grade($1::text, name, kind) whole,
+         LATERAL (SELECT CASE WHEN whole = 'none' AND risk_alert.name_grade($1::text, name, kind, 'name') <> 'none'
+                              THEN 'possible' ELSE whole END) g (grade)
     WHERE delisted_at IS NULL AND risk_alert.name_score($1::text, name, 4) >= 0.7
     ORDER BY list, entry, rank, score DESC, name) e ON true
 ORDER BY e.rank, e.score DESC, e.list, e.entry LIMIT $2;

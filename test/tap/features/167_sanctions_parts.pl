@@ -4,6 +4,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
@@ -182,6 +183,10 @@ my $found = q{SELECT FROM compare_customers(); SELECT string_agg(entity, ' ' ORD
 like(query($found), qr/^id=1$/m, 'a stored customer is found by a rare word');
 load("\n10,Company,SCIENTIFIC PRODUCTION ASSOCIATION TARNAVEX NORTH,,,,\n18,Vessel,SILVER OTTER,,,,");
 like(query($found), qr/^id=1 id=3 id=4$/m, '... also after a load, and by a former name');
+
+my ($search) = slurp_file('console/routes/sanctions.sql') =~ /^-- route: slow search_sanctions.*?\n(.*?;)$/ms;
+like(query("PREPARE search AS $search EXECUTE search('Kestrel Dawn (ex-Harvest)', 1)"), qr/\|HARVEST\|.*\|possible\|/,
+	'the console\'s search grades a former name as a hit');
 
 $node->stop;
 done_testing();
