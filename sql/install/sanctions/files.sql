@@ -86,7 +86,7 @@ COMMENT ON FUNCTION risk_alert_internal._bad_encoding(text, text, text) IS
 
 -- Notes something odd in a file, for _report_oddities().  "effect" says what the reader does about it:
 --
---     skipped   it leaves the record out; "entry" then keeps the names that it has
+--     skipped   it leaves the record out, and delists no name of "entry"
 --     damaged   it loads the party without a value that cannot be read
 --     unknown   it loads the party, but does not know a label
 CREATE FUNCTION risk_alert_internal._note_oddity(effect text, detail text, entry text DEFAULT NULL) RETURNS void

@@ -19,8 +19,8 @@ CREATE FUNCTION risk_alert_internal._uk_countries(written text[]) RETURNS text[]
                                     'Occupied Palestinian Territories', 'PS');
 COMMENT ON FUNCTION risk_alert_internal._uk_countries(text[]) IS 'internal: countries, with codes for the names that only the UK uses';
 
--- Also returns a name without the parentheses at its end.  They hold a name in 'IMO 9123456 ("SEA STAR")' and in
--- "NTW (Northern Tractor Works)".
+-- Returns the names of _with_inner_names(), and each name without the parentheses at its end.  What these hold is
+-- a name only in forms such as 'IMO 9123456 ("SEA STAR")' and "NTW (Northern Tractor Works)".
 CREATE FUNCTION risk_alert_internal._uk_names(written text[]) RETURNS text[]
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -20,7 +20,7 @@
 #include "features/define/name_score.h"
 #include "features/eval/budget.h"
 
-/* The usual threshold, from which each of several names in a field is graded */
+/* Of several names in a field, those with this score are graded, or else the best one */
 #define GRADED_SCORE 0.7
 
 /* The latest value of an argument of name_score(); in a scan, one argument stays the same */
@@ -400,7 +400,7 @@ read_text(const text *value, RaNameMethod method, RaName *name)
 	return fault;
 }
 
-/* If a field has several names, link each of them to the whole.  Raises no error. */
+/* If a field has several names, parse them into a list at name->next.  Raises no error. */
 static RaNameFault
 read_further_names(const char *utf8, size_t size, RaName *name)
 {
