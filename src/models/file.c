@@ -26,7 +26,6 @@ PG_FUNCTION_INFO_V1(ra_read_model);
 
 static void report_fault(const RaModelFile *file);
 static void *allocate(size_t size);
-static char *convert_utf16(const unsigned char *bytes, int *len, bool big_endian);
 static void refuse_foreign_file(const unsigned char *bytes, int len);
 
 void
@@ -125,8 +124,8 @@ ra_read_model(PG_FUNCTION_ARGS)
 }
 
 /*
- * risk_alert_internal._model_text(file bytea) returns text: from UTF-8 or UTF-16, with or without
- * a byte-order mark, or from UBJSON
+ * risk_alert_internal._model_text(file bytea) returns text: from UTF-8, with or without a
+ * byte-order mark, or from UBJSON
  */
 Datum
 ra_model_text(PG_FUNCTION_ARGS)
@@ -155,43 +154,16 @@ ra_model_text(PG_FUNCTION_ARGS)
 		else
 			len = (int) strlen(utf8);
 	}
-	else if (len >= 2 && (bytes[0] == 0 || bytes[1] == 0 || bytes[0] >= 0xFE))
-		utf8 = convert_utf16(bytes, &len, bytes[0] == 0 || bytes[0] == 0xFE);
 	if (!pg_verify_mbstr(PG_UTF8, utf8, len, true))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("the model's file cannot be read"),
-				 errdetail("It is no text in UTF-8 or UTF-16."),
+				 errdetail("It is no text in UTF-8. An editor may have saved it as UTF-16."),
 				 errhint("Pass what save_model('model.json') of XGBoost or save_model('model.txt') "
 						 "of LightGBM has written.")));
 	while (strncmp(utf8, UTF8_MARK, strlen(UTF8_MARK)) == 0)
 		utf8 += strlen(UTF8_MARK);
 	PG_RETURN_TEXT_P(cstring_to_text(pg_any_to_server(utf8, strlen(utf8), PG_UTF8)));
-}
-
-/* Convert UTF-16 to UTF-8 and update *len.  An unpaired surrogate yields invalid UTF-8. */
-static char *
-convert_utf16(const unsigned char *bytes, int *len, bool big_endian)
-{
-	unsigned char *utf8 = palloc((Size) *len / 2 * 3 + 1);
-	int			n = 0;
-	pg_wchar	previous = 0;
-
-	for (int i = 0; i + 1 < *len; i += 2)
-	{
-		pg_wchar	code = bytes[i + !big_endian] << 8 | bytes[i + big_endian];
-
-		if (is_utf16_surrogate_first(previous) && is_utf16_surrogate_second(code))
-		{
-			code = surrogate_pair_to_codepoint(previous, code);
-			n -= 3;
-		}
-		n += pg_utf_mblen(unicode_to_utf8(code, utf8 + n));
-		previous = code;
-	}
-	utf8[n] = '\0';
-	*len = n;
-	return (char *) utf8;
 }
 
 /* Raise an error that names the kind of file, if its first bytes are those of a known other kind */

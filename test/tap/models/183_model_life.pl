@@ -70,14 +70,13 @@ chmod 0700, $node->data_dir . '/pg_dynshmem';
 my $name = "betr\x{e4}g\x{1f4b3}";
 my $small = stairs(1, 8, 1) =~ s/,"/,\r\n"/gr =~ s/amount/$name/r;
 sql(encode('UTF-8', qq{ALTER TABLE payments RENAME amount TO "$name"}));
-foreach my $encoding (qw(UTF-8 UTF-16LE UTF-16BE))
+foreach my $mark ('', "\x{feff}")
 {
-	foreach my $mark ('', "\x{feff}")
-	{
-		write_file("$dir/1.json", encode($encoding, $mark . $small));
-		is(sql("$load[0] \\gset\n$ask"), 128, $encoding . ($mark ? ' with a byte-order mark' : ''));
-	}
+	write_file("$dir/1.json", encode('UTF-8', $mark . $small));
+	is(sql("$load[0] \\gset\n$ask"), 128, 'UTF-8' . ($mark ? ' with a byte-order mark' : ''));
 }
+write_file("$dir/1.json", encode('UTF-16', $small));
+like(($node->psql('postgres', $load[0]))[2], qr/no text in UTF-8/, 'another encoding is refused');
 
 $node->stop;
 done_testing();
