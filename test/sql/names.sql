@@ -105,6 +105,12 @@ SELECT n, name_score(a, 'Harvest', 4), name_grade(a, 'Harvest', 'vessel', 'name'
                     E'Kestrel Dawn trading\nas Harvest', 'Kestrel Dawn t/as Harvest',
                     'Kestrel Dawn (formerly called Harvest)']) WITH ORDINALITY v (a, n);
 
+-- claim: commas separate the names after "ex", which is no such word at the end of a compound
+SELECT a, name_score(a, 'Harvest', 4) = 1
+  FROM unnest(ARRAY['Kestrel (ex-Blue Tern, Harvest)', 'Kestrel EX HARVEST; Blue Tern', 'Kestrel (ex-Tern, ex-Harvest)',
+                    'Kestrel-ex-Harvest', 'Kestrel GmbH (ehem. Harvest)', 'Pest-Ex Harvest',
+                    'Kestrel (ex-Tern), Harvest', 'Kestrel aka Tern, Harvest']) a;
+
 -- claim: free text is searched for words that stand together, up to its end
 SELECT right(t, 50) AS text, name_score_in_text(t, 'VELDANOV, Timur Olegovich') FROM unnest(ARRAY[
 	'Invoice 17, consulting by Timur Veldanov, May', 'rent T. Veldanov', 'for Timur Berg via Timur Veldanow',

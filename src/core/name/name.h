@@ -200,9 +200,10 @@ extern void ra_find_address(const char *text, size_t length, size_t *start, size
 
 /*
  * Return the length of the name that begins at byte *start of a field such as "A (ex-B)".  Sets
- * *start to the beginning of the next name, or to "length".
+ * *start to the beginning of the next name, or to "length".  *after_ex is state between the calls
+ * for one field, and begins as false.
  */
-extern size_t ra_next_name(const char *text, size_t length, size_t *start);
+extern size_t ra_next_name(const char *text, size_t length, size_t *start, bool *after_ex);
 
 /* Build version 3's table of common words now, instead of at its first use */
 extern void ra_prepare_evidence(void);

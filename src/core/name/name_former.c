@@ -3,7 +3,8 @@
  *	  Splits a field that gives a party's former or trading names, such as "A (ex-B)" or "A t/a B".
  *
  * Words that introduce another name count only after the first word, so "Ex Libris" is one name.
- * The list of these words is a part of version 4 of the score.
+ * After "ex", commas separate further names, since that is how the history of a ship is written.
+ * These rules are a part of version 4 of the score.
  */
 #include <unicode/uchar.h>
 #include <unicode/utf8.h>
@@ -17,9 +18,10 @@ static const UChar *const markers[] = {
 	u"previously", u"also.known.as", u"now.known.as", u"known.as", u"renamed", u"trading.as",
 	u"doing.business.as", u"operating.as", u"f.k.a", u"a.k.a", u"n.k.a", u"d.b.a", u"t/as", u"t/a",
 	u"o/a", u"ex.names", u"ex.name", u"ex", u"alias", u"(now", u"nee", u"n\u00E9e", u"vormals",
-	u"ehemals", u"anciennement", u"anteriormente"
+	u"ehemals", u"ehem", u"anciennement", u"anteriormente"
 };
 
+static bool ends_compound(const char *text, size_t length, size_t at);
 static size_t match_marker(const char *text, size_t length);
 static UChar32 next_character(const char *text, size_t length, size_t *at);
 
@@ -32,7 +34,7 @@ is_in_word(UChar32 c)
 
 
 size_t
-ra_next_name(const char *text, size_t length, size_t *start)
+ra_next_name(const char *text, size_t length, size_t *start, bool *after_ex)
 {
 	size_t		first = *start;
 	size_t		end = first;	/* the end of the name's last word so far */
@@ -45,9 +47,14 @@ ra_next_name(const char *text, size_t length, size_t *start)
 	{
 		UChar32		c = next_character(text, length, &next);
 
-		if (end > 0 && !(after_word && is_in_word(c)) &&
-			(marker = match_marker(text + at, length - at)) > 0)
+		if (*after_ex && depth == 0 && (text[at] == ',' || text[at] == ';'))
 			break;
+		if (end > 0 && !(after_word && is_in_word(c)) && !ends_compound(text, length, at) &&
+			(marker = match_marker(text + at, length - at)) > 0)
+		{
+			*after_ex = c == 'e' && (text[at + 1] == 'x' || text[at + 1] == 'X');
+			break;
+		}
 		after_word = is_in_word(c);
 		if (depth < 0 && first > 0)
 			continue;
@@ -59,6 +66,14 @@ ra_next_name(const char *text, size_t length, size_t *start)
 		at = next;
 	*start = at;
 	return end - first;
+}
+
+/* Is the word at this byte the end of one such as "Im-Ex" or "Pest-Ex"? */
+static bool
+ends_compound(const char *text, size_t length, size_t at)
+{
+	return at >= 2 && text[at - 1] == '-' && text[at - 2] != ' ' && at + 2 < length &&
+		text[at + 2] == ' ';
 }
 
 /* Return the length of the marker with which a text begins, or 0 */

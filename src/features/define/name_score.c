@@ -405,11 +405,12 @@ static RaNameFault
 read_further_names(const char *utf8, size_t size, RaName *name)
 {
 	RaNameFault fault = RA_NAME_OK;
+	bool		after_ex = false;
 
 	for (size_t next = 0; next < size && fault == RA_NAME_OK;)
 	{
 		size_t		start = next;
-		size_t		length = ra_next_name(utf8, size, &next);
+		size_t		length = ra_next_name(utf8, size, &next, &after_ex);
 
 		if (length == 0 || (start == 0 && next == size))
 			continue;
