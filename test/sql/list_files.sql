@@ -125,6 +125,8 @@ SELECT pg_temp.sheet('lf_sellers', file, header, ',', col, first_row) FROM (VALU
 -- claim: a wrong delimiter neither cuts values nor joins them
 SELECT pg_temp.sheet('lf_sellers', E'Trader\nDoe, Jo', 'Trader');
 SELECT pg_temp.sheet('lf_sellers', E'Trader;Loss\nKiosk;1\nDeli;2', col => 1, first_row => 2);
+SELECT pg_temp.sheet('lf_sellers', E'Kiosk;1,50\nDeli;2,00', NULL, ',', 1, 1);
+SELECT pg_temp.sheet('lf_sellers', E'Trader;Loss\nDoe, Jo;1\nRoe, Al;2', NULL, ',', 1, 2);
 
 -- claim: COPY in text format does not store the quotes of a CSV file
 COPY risk_alert.list_entries (list, value) FROM STDIN (DELIMITER ';');

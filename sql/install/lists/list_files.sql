@@ -45,6 +45,7 @@ DECLARE
     width int;
     too_wide bigint;
     last_row bigint;
+    is_misread bool;
     total_row bigint;
     result text[];
 BEGIN
@@ -105,10 +106,17 @@ BEGIN
            min(r.row_number) FILTER (WHERE array_to_string(r.cells[width + 1:], '') <> ''),
            max(r.row_number) FILTER (WHERE cell <> ''),
            max(r.row_number) FILTER (WHERE cardinality(r.cells) > 1 AND r.row_number > first_row
-                                       AND lower(r.cells[1]) IN ('total', 'total:', 'grand total', 'sum'))
-      INTO result, too_wide, last_row, total_row
+                                       AND lower(r.cells[1]) ~ '^((grand )?total|sum|summe|gesamt):?$'),
+           header IS NULL AND delimiter = ','
+           AND (bool_and(cardinality(r.cells) > 1 AND cell ~ E'[;\t]') FILTER (WHERE r.row_number >= first_row AND cell <> '')
+                OR width > 1 AND bool_or(r.row_number = first_row - 1 AND cardinality(r.cells) = 1 AND r.cells[1] ~ E'[;\t]'))
+      INTO result, too_wide, last_row, total_row, is_misread
       FROM risk_alert.file_rows(file, delimiter, encoding) r, btrim(COALESCE(r.cells[column_number], ''), blanks) cell;
-    IF too_wide IS NOT NULL THEN
+    IF is_misread THEN
+        RAISE bad_copy_file_format USING MESSAGE = 'the comma does not seem to be the delimiter of the file',
+            DETAIL = 'Its header, or each of its values, contains a semicolon or a tab.',
+            HINT = 'Pass the file''s delimiter, such as delimiter => '';'', or the column''s header.';
+    ELSIF too_wide IS NOT NULL THEN
         RAISE bad_copy_file_format USING
             MESSAGE = format('row %s of the file has more cells than the rows at its top', too_wide),
             DETAIL = format('Either "%s" is not the delimiter, or a cell that contains it lacks quotes.', delimiter),
