@@ -312,7 +312,7 @@ download(const char *url, Upload *upload, int tries)
 		(status >= 400 && status < 500 && status != 408 && status != 429))
 		fail(upload->name, error);
 
-	pause = pause <= 0 ? 2 * tries * tries * tries : pause < PATIENCE ? pause : PATIENCE;
+	pause = pause <= 0 ? 2L * tries * tries * tries : pause < PATIENCE ? pause : PATIENCE;
 	log_line("could not read \"%s\": %s; trying again in %d s", upload->name, error, (int) pause);
 	(void) sleep((unsigned) pause);
 	return false;

@@ -121,6 +121,26 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._read_eu(xml) IS 'internal: the entries of the EU''s consolidated list';
 
+-- Returns the elements and labels concerning names that the readers of the UN, the EU and the UK do not know.  Without
+-- a report, a renamed element would lose aliases unnoticed.
+CREATE FUNCTION risk_alert_internal._unknown_name_parts(document xml) RETURNS SETOF text
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT format('<%s>%s', x.tag, CASE WHEN is_label THEN x.value END)
+      FROM XMLTABLE('/descendant::*[contains(translate(name(), "NAME", "name"), "name") or '
+                    'contains(translate(name(), "ALIS", "alis"), "alias") or self::QUALITY]' PASSING document
+                    COLUMNS tag text PATH 'local-name()', value text PATH 'normalize-space(text())',
+                            has_name bool PATH 'boolean(@wholeName | @lastName)') x,
+           LATERAL (SELECT x.tag IN ('QUALITY', 'AliasStrength', 'NameType')) l (is_label)
+     WHERE CASE WHEN is_label THEN x.value !~* '^((good|low)( quality.*)?|[af][.]k[.]a[.]|alias|primary name.*)?$'
+                WHEN x.tag = 'nameAlias' THEN NOT x.has_name
+                ELSE x.tag !~ '^((FIRST|SECOND|THIRD|FOURTH|ALIAS)_NAME|NAME_ORIGINAL_SCRIPT|(INDIVIDUAL|ENTITY)_ALIAS|'
+                              'Name[1-6s]?|NonLatinNames?|NameNonLatinScript|RegimeName)$' END
+$$;
+COMMENT ON FUNCTION risk_alert_internal._unknown_name_parts(xml) IS
+    'internal: elements and labels of names in a sanctions list that are not known';
+
 -- Splits a field with several values, which is itself a CSV record with semicolons.  There is no SET clause, so
 -- that the function can be inlined.
 CREATE FUNCTION risk_alert_internal._field_values(field text) RETURNS SETOF text

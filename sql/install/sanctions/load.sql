@@ -153,7 +153,7 @@ DECLARE
     is_xml CONSTANT bool := list IN ('un', 'eu', 'uk');
     document xml;
     kinds CONSTANT text[] := '{person,organisation,vessel,aircraft}';
-    placeholder CONSTANT text := '^ *([Nn]/[Aa]|na|[Nn]one|[Uu]nknown|UNKNOWN|-0-|[[:punct:] ]*) *$';
+    placeholder CONSTANT text := '^ *([Nn]/[Aa]|na|and|[Nn]one|[Uu]nknown|UNKNOWN|-0-|[[:punct:] ]*) *$';
     bad record;
 BEGIN
     IF list <> 'ofac' AND cardinality(files) > 1 THEN
@@ -218,6 +218,8 @@ BEGIN
                                              'self::ENTITY[parent::ENTITIES])]'
                               WHEN 'eu' THEN '/*/*[not(self::eu:sanctionEntity)]'
                               ELSE '/*/*[not(self::Designation | self::DateGenerated)]' END, 'name()')) element;
+        PERFORM risk_alert_internal._note_oddity('unknown', format('%s is a part of a name.', part))
+           FROM risk_alert_internal._unknown_name_parts(document) part;
     END IF;
     PERFORM risk_alert_internal._report_oddities(list, force);
     -- return before any XML function is called, so that CSV lists load on a server that was built without XML

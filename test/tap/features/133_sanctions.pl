@@ -191,6 +191,9 @@ is(listed('un', '') . "\n", <<'END', 'the UN\'s XML');
 KPe.2|A&B & SONS|organisation|{}|{}|{DPRK}|{"IMO: 5571322"}
 LYi.1|OMAR D'ALÍ/Dalo?/Omer Daly/The Doctor?/Umar Dali/Umar Dali; Omer Daly (Dalo)/Омар Дали|person|{"1960 to 1962"}|{IR}|{Libya}|{"Passport: D 00898"}
 END
+like(load('un!', $un =~ s/>Low</>Weak</gr), qr/WARNING: .*<QUALITY>Weak is a part of a name/s, 'an unknown quality is reported');
+like(load('un!', $un =~ s/ALIAS_NAME/ALIAS_FULLNAME/gr), qr/WARNING: .*<ALIAS_FULLNAME>/s, '... and so is a renamed element');
+unlike(load('un!', $un), qr/WARNING/, '... unlike those that are known');
 like(load('un', $un =~ s/$today/2020-01-01/r), qr/older than the loaded edition/, 'an older edition is refused');
 
 load('eu', <<"END");
