@@ -79,12 +79,12 @@ objects = $(patsubst $(top)/%.c,%.o,$(sort $(wildcard $(patsubst %,$(top)/%/*.c,
 
 # Some folders of src/, each with its sub-folders
 with_subfolders = $(foreach folder,$(1),$(folder) \
-	$(patsubst $(top)/%/,%,$(sort $(dir $(wildcard $(top)/$(folder)/*/*.c)))))
+	$(patsubst $(top)/%/,%,$(sort $(dir $(wildcard $(top)/$(folder)/*/*.c $(top)/$(folder)/*/*/*.c)))))
 
 CORE_FOLDERS := $(call with_subfolders,src/core)
 # The modules that run inside the server, in the order of src/README.md
 SERVER_FOLDERS := src $(call with_subfolders,\
-	$(addprefix src/,base runtime capture features models rules alerts screen backtest worker cluster scale))
+	$(addprefix src/,base runtime capture features models rules alerts screen backtest explain worker cluster scale))
 
 CORE_OBJS := $(call objects,$(CORE_FOLDERS))
 OBJS := $(call objects,$(SERVER_FOLDERS)) $(CORE_OBJS)

@@ -20,7 +20,7 @@
 #include "utils/guc.h"
 
 #include "alerts/hits.h"
-#include "backtest/progress.h"
+#include "backtest/replay/progress.h"
 #include "base/guc.h"
 #include "base/invalidate.h"
 #include "capture/bypass/migrations.h"
@@ -59,7 +59,7 @@
 #include "runtime/shmem.h"
 #include "runtime/warm_start.h"
 #include "scale/area.h"
-#include "scale/exchange.h"
+#include "scale/origin/exchange.h"
 #include "scale/scale.h"
 #include "screen/after_row.h"
 #include "screen/counters.h"

@@ -2,7 +2,7 @@
  * complete.c
  *	  Adds the features that a screen does not compute to the alerts that it has raised.
  *
- * A screen computes only what active rules read (rules/load/screened.c), but analysts expect all
+ * A screen computes only what active rules read (rules/load/rules/screened.c), but analysts expect all
  * features in an alert.  The worker scores the row again anyway, and adds the missing ones before
  * listeners are notified.  The screen's own values stay, since they explain its decision.
  *

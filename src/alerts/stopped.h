@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "alerts/alert.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 
 /*
  * Mark an unpacked draft as a refusal.  "event" is the jsonb of refused_event.event, or 0.  Its

@@ -2,7 +2,7 @@
  * stream.c
  *	  Looks up streams by table, name or ID.
  *
- * This is all that capture needs of the configuration.  rules/load/config.c reads the rest, and
+ * This is all that capture needs of the configuration.  rules/load/catalog/config.c reads the rest, and
  * explains why plain scans with the catalog snapshot are used.
  */
 #include "postgres.h"

@@ -10,8 +10,8 @@
  * - The broker (cluster/broker/) talks to ZooKeeper or Redis, and alone loads a provider.
  * - Recovery (cluster/recovery/) finishes the branches of global transactions that a crash has
  *   left.
- * - The exchange (scale/exchange.c) sends the changes of shared entities to their owners.
- * - The relay (scale/relay.c) calls other nodes for sessions, workers and the exchange.
+ * - The exchange (scale/origin/exchange.c) sends the changes of shared entities to their owners.
+ * - The relay (scale/transport/relay.c) calls other nodes for sessions, workers and the exchange.
  *
  * These do one job and end:
  *
@@ -19,7 +19,7 @@
  *   does not.
  * - The publication check, the customer check, review deadlines and the index builder
  *   (worker/jobs/) do what a worker must not wait for.
- * - The owner census (scale/owner_census.c) loads this node's share of the shared entities.
+ * - The owner census (scale/owner/owner_census.c) loads this node's share of the shared entities.
  */
 #ifndef RA_PROCESS_H
 #define RA_PROCESS_H

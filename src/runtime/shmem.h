@@ -128,8 +128,8 @@ typedef struct RaDatabase
 	volatile uint8 share_of[RA_STREAM_GROUPS];
 	RaShare		shares[RA_MAX_WORKERS];
 
-	RaShare		exchange;		/* pid, latch and notes of scale/exchange.c, a further reader */
-	RaShare		relay;			/* pid and latch of scale/relay.c */
+	RaShare		exchange;		/* pid, latch and notes of scale/origin/exchange.c, a further reader */
+	RaShare		relay;			/* pid and latch of scale/transport/relay.c */
 } RaDatabase;
 
 typedef struct RaShared

@@ -24,8 +24,8 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "base/invalidate.h"
-#include "scale/calls.h"
 #include "scale/scale.h"
+#include "scale/transport/calls.h"
 
 /* The catalog is checked at most this often, and after failures less and less often */
 #define MIN_PAUSE_MS 50

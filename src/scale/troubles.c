@@ -16,11 +16,11 @@
 #include "cluster/lock/locktable.h"
 #include "rules/load/ruleset.h"
 #include "runtime/shmem.h"
-#include "scale/activity.h"
-#include "scale/calls.h"
-#include "scale/exchange.h"
-#include "scale/origin.h"
-#include "scale/routing.h"
+#include "scale/origin/exchange.h"
+#include "scale/origin/origin.h"
+#include "scale/owner/activity.h"
+#include "scale/transport/calls.h"
+#include "scale/transport/routing.h"
 
 PG_FUNCTION_INFO_V1(ra_node_troubles);
 PG_FUNCTION_INFO_V1(ra_node_needed_for_change);

@@ -42,7 +42,7 @@
 #include "features/reference/reference.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
-#include "rules/load/locks.h"
+#include "rules/load/catalog/locks.h"
 #include "rules/newrow/owners.h"
 #include "rules/newrow/raised.h"
 #include "screen/after_row.h"

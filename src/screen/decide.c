@@ -29,7 +29,7 @@
 #include "features/reference/reference.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
-#include "rules/load/published.h"
+#include "rules/load/catalog/published.h"
 #include "rules/newrow/owners.h"
 #include "rules/newrow/raised.h"
 #include "rules/newrow/salvage.h"

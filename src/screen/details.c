@@ -9,7 +9,7 @@
  *
  * A review has an item for each detail behind the digest of the terms: four bytes for the column's
  * name, and eight for its value, which are zero if it has none.  A list test that was true
- * (rules/load/list_tests.c) has an item there too, with zeros for its name.
+ * (rules/load/rules/list_tests.c) has an item there too, with zeros for its name.
  */
 #include "postgres.h"
 

@@ -49,7 +49,7 @@
 #include "rules/api/assess.h"
 #include "rules/api/event.h"
 #include "rules/api/generated.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 #include "runtime/warm_start.h"
 #include "screen/mark.h"
 #include "screen/refusal/refused.h"

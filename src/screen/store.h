@@ -11,7 +11,7 @@
 #include "fmgr.h"
 #include "utils/relcache.h"
 
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 
 /* In a trigger: was it fired directly by the UPDATE that writes the verdict of a review? */
 extern bool ra_is_writing_verdict(int32 stream_id);

@@ -29,7 +29,7 @@
 #include "capture/capture.h"
 #include "features/compute/batch_look.h"
 #include "features/define/json.h"
-#include "rules/load/models.h"
+#include "rules/load/features/models.h"
 #include "rules/newrow/session_windows.h"
 #include "rules/score/suspend.h"
 #include "worker/attempts.h"

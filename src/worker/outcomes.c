@@ -28,7 +28,7 @@
 #include "capture/bypass/missed.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
-#include "rules/load/condition.h"
+#include "rules/load/rules/condition.h"
 #include "worker/outcomes.h"
 #include "worker/stats/inputs.h"
 

@@ -16,7 +16,7 @@
 #include "executor/spi.h"
 
 #include "features/define/placement.h"
-#include "rules/load/models.h"
+#include "rules/load/features/models.h"
 #include "rules/newrow/raised.h"
 #include "rules/score/guard.h"
 #include "rules/score/unknown.h"

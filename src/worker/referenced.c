@@ -28,7 +28,7 @@
 #include "features/reference/table_index.h"
 #include "features/update/apply.h"
 #include "features/update/overlap.h"
-#include "rules/load/limits.h"
+#include "rules/load/rules/limits.h"
 #include "rules/newrow/raised.h"
 #include "worker/referenced.h"
 

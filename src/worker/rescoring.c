@@ -28,7 +28,7 @@
 #include "features/define/computed.h"
 #include "features/define/effect.h"
 #include "features/eval/trial.h"
-#include "rules/load/models.h"
+#include "rules/load/features/models.h"
 #include "rules/score/lifecycle.h"
 #include "worker/rescoring.h"
 

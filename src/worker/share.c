@@ -32,7 +32,7 @@
 #include "base/invalidate.h"
 #include "capture/capture.h"
 #include "features/cache/cache.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 #include "runtime/launcher.h"
 #include "runtime/process.h"
 #include "screen/refusal/refused.h"

@@ -39,7 +39,7 @@
 #include "features/eval/trial.h"
 #include "features/load/table_rows.h"
 #include "rules/ddl/restore.h"
-#include "rules/load/published.h"
+#include "rules/load/catalog/published.h"
 #include "rules/score/waited.h"
 #include "worker/owed.h"
 #include "worker/share.h"

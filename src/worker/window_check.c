@@ -29,7 +29,7 @@
 #include "base/guc.h"
 #include "features/compute/cache_check.h"
 #include "features/load/latest.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 #include "worker/batch.h"
 #include "worker/worker.h"
 

@@ -1,7 +1,7 @@
 -- Reviews of payments that cannot wait in their rows.  See src/screen/refusal/held.c.
 
 -- Returns the key columns that the retry of a payment has too, or NULL if there are none.  The others are the event time
--- and what the table generates.  src/rules/load/lifecycle.c makes the same choice for the digest of an attempt.
+-- and what the table generates.  src/rules/load/rules/lifecycle.c makes the same choice for the digest of an attempt.
 CREATE FUNCTION risk_alert_internal._chosen_key(of_stream int) RETURNS name[]
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

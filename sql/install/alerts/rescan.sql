@@ -1,4 +1,4 @@
--- Raising the alerts of stored rows.  See src/backtest/rescan.c.
+-- Raising the alerts of stored rows.  See src/explain/rescan.c.
 
 CREATE FUNCTION risk_alert.rescan(stream text, filter text DEFAULT NULL, as_of timestamptz DEFAULT NULL,
         rules text[] DEFAULT NULL,

@@ -1,4 +1,4 @@
--- Tables for externally trained models and their files. src/rules/load/config.c depends on the
+-- Tables for externally trained models and their files. src/rules/load/catalog/config.c depends on the
 -- column order.
 
 CREATE TABLE risk_alert.model (

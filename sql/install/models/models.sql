@@ -1,4 +1,4 @@
--- Models.  In a condition, a model's name stands for its probability (src/rules/load/models.h).
+-- Models.  In a condition, a model's name stands for its probability (src/rules/load/features/models.h).
 --
 -- A model can have one active and one shadow version.  The name refers to the active version if
 -- there is one, and otherwise to the shadow version.  A model's points are those of the rule with

@@ -1,4 +1,4 @@
--- The data to train a model on (src/backtest/training.c)
+-- The data to train a model on (src/backtest/api/training.c)
 
 CREATE FUNCTION risk_alert.training_data(stream text, inputs text[], label text DEFAULT NULL,
                                          label_delay interval DEFAULT NULL, from_time timestamptz DEFAULT NULL,

@@ -1,4 +1,4 @@
--- Which columns hold the parties of payments, such as cards, accounts and devices.  src/rules/load/parties.c applies the
+-- Which columns hold the parties of payments, such as cards, accounts and devices.  src/rules/load/rules/parties.c applies the
 -- same rule.
 
 -- Returns the columns that hold parties of a kind, which may be the name of any column.  If of_kind is NULL, it covers

@@ -1,4 +1,4 @@
--- One entity's own maximum under a limit.  src/rules/load/parties.c puts it into the limit's condition.
+-- One entity's own maximum under a limit.  src/rules/load/rules/parties.c puts it into the limit's condition.
 
 -- Returns the parts of a limit's entity with their types.  The type is NULL for a part that is an expression.
 CREATE FUNCTION risk_alert_internal._limit_entity(stream_name text, limit_name text) RETURNS TABLE (part text, type regtype)

@@ -15,7 +15,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._active_lists(int) IS 'internal: the lists that the active rules of a stream name';
 
 -- Reports the streams for which this node may lack the latest rules.  The choice of streams must agree with
--- src/rules/load/published.c.
+-- src/rules/load/catalog/published.c.
 CREATE FUNCTION risk_alert_internal._stale_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -1,7 +1,7 @@
 -- tune_rules(): fits the thresholds of a stream's rules to its history and to a budget of alerts.
 --
 -- 1. Take the rules apart (thresholds.sql), and have training_data() compute their values for the earlier period.
--- 2. Fit the thresholds to a sample of that (src/backtest/tune.c).
+-- 2. Fit the thresholds to a sample of that (src/backtest/api/tune.c).
 -- 3. Backtest the old and the new conditions on the later period.
 --
 -- All of it runs with the caller's privileges.

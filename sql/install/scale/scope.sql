@@ -38,7 +38,7 @@ AS $$
                         WHERE u.entity = d.name AND u.lookup = d.name)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_features(risk_alert.stream) IS
-    'internal: the features whose windows have rows of several nodes, as in src/rules/load/spread.c';
+    'internal: the features whose windows have rows of several nodes, as in src/rules/load/catalog/spread.c';
 
 CREATE FUNCTION risk_alert_internal._trigger_arguments(relation regclass, trigger name) RETURNS text[]
     LANGUAGE sql STABLE PARALLEL SAFE

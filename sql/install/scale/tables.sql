@@ -1,6 +1,6 @@
 -- Streams whose rows are on several nodes: their table, and the functions that nodes call on each other (src/scale).
 
--- src/rules/load/config.c depends on the order of the columns.
+-- src/rules/load/catalog/config.c depends on the order of the columns.
 CREATE TABLE risk_alert.cluster_stream (
     stream_id       int PRIMARY KEY,
     scope           text,

@@ -27,8 +27,8 @@
 #include "backtest/kept/signature.h"
 #include "base/guc.h"
 #include "features/eval/identity.h"
-#include "rules/load/config.h"
-#include "rules/load/version.h"
+#include "rules/load/catalog/config.h"
+#include "rules/load/catalog/version.h"
 
 /* Argument of check_for_view() */
 typedef struct Check

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "backtest/request.h"
+#include "backtest/api/request.h"
 
 /* A row of table kept_set, as one call uses it */
 typedef struct RaKept

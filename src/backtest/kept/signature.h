@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "backtest/request.h"
+#include "backtest/api/request.h"
 
 /* Hash the definitions of the features, and what else decides how the stream's rows are replayed */
 extern int64 ra_sign_features(const RaBacktest *test);

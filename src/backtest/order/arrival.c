@@ -50,8 +50,8 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "backtest/hidden.h"
 #include "backtest/order/arrival.h"
+#include "backtest/replay/hidden.h"
 #include "base/compat.h"
 #include "base/extension.h"
 #include "base/guc.h"

@@ -22,9 +22,9 @@
 #include "utils/tuplestore.h"
 #include "utils/typcache.h"
 
-#include "backtest/memory_limit.h"
 #include "backtest/order/insert_order.h"
 #include "backtest/order/stored_rows.h"
+#include "backtest/replay/memory_limit.h"
 #include "base/compat.h"
 #include "features/compute/last.h"
 #include "features/define/owner.h"

@@ -16,10 +16,10 @@
 #include "utils/rls.h"
 #include "utils/snapmgr.h"
 
-#include "backtest/hidden.h"
 #include "backtest/order/stored_rows.h"
 #include "backtest/order/ties.h"
 #include "backtest/order/timeline.h"
+#include "backtest/replay/hidden.h"
 #include "base/guc.h"
 #include "features/compute/equal_times.h"
 #include "features/compute/look.h"

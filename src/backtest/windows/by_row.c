@@ -15,7 +15,7 @@
 #include "miscadmin.h"
 #include "utils/datum.h"
 
-#include "backtest/memory_limit.h"
+#include "backtest/replay/memory_limit.h"
 #include "backtest/windows/as_of.h"
 #include "backtest/windows/by_row.h"
 #include "backtest/windows/order_check.h"

@@ -14,7 +14,7 @@
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 
-#include "backtest/hidden.h"
+#include "backtest/replay/hidden.h"
 #include "backtest/windows/graph.h"
 
 #define BLOCK_EDGES 1024

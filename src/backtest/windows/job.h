@@ -7,8 +7,8 @@
 
 #include "postgres.h"
 
-#include "backtest/doubts.h"
-#include "backtest/progress.h"
+#include "backtest/replay/progress.h"
+#include "backtest/warnings/doubts.h"
 #include "backtest/windows/needed.h"
 
 /* Windows are divided among this many partitions, by their hash */

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "backtest/sieve.h"
+#include "backtest/replay/sieve.h"
 #include "features/define/feature.h"
 
 typedef struct RaMeasurer RaMeasurer;

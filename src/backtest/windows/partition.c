@@ -13,7 +13,7 @@
 #include "miscadmin.h"
 #include "port/pg_bitutils.h"
 
-#include "backtest/memory_limit.h"
+#include "backtest/replay/memory_limit.h"
 #include "backtest/spill/block.h"
 #include "backtest/windows/by_row.h"
 #include "backtest/windows/partition.h"

@@ -22,7 +22,7 @@
 #include "utils/hsearch.h"
 #include "utils/snapmgr.h"
 
-#include "backtest/memory_limit.h"
+#include "backtest/replay/memory_limit.h"
 #include "backtest/spill/files.h"
 #include "backtest/windows/by_row.h"
 #include "backtest/windows/graph.h"

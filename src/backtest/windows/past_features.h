@@ -7,9 +7,9 @@
 
 #include "postgres.h"
 
-#include "backtest/doubts.h"
 #include "backtest/order/stored_rows.h"
-#include "backtest/progress.h"
+#include "backtest/replay/progress.h"
+#include "backtest/warnings/doubts.h"
 #include "backtest/windows/cells.h"
 #include "backtest/windows/needed.h"
 #include "features/compute/source.h"

@@ -12,7 +12,7 @@
 #include "miscadmin.h"
 
 #include "backtest/order/stored_rows.h"
-#include "backtest/sources.h"
+#include "backtest/replay/sources.h"
 #include "backtest/windows/measures.h"
 #include "backtest/windows/source_rows.h"
 #include "features/overlay/xact_cache.h"

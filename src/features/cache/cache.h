@@ -60,7 +60,7 @@ extern int64 ra_cache_confirmed(RaInstance instance, uint64 *skips);
 
 /*
  * The owner of shared entities keeps their windows in instances with a stamp, which is never 0; see
- * scale/owner.c.  ra_cache_end_owned() ends those of a stream.
+ * scale/owner/owner.c.  ra_cache_end_owned() ends those of a stream.
  */
 extern void ra_cache_set_stamp(RaInstance instance, uint64 stamp);
 extern uint64 ra_cache_stamp(RaInstance instance);

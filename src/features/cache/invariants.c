@@ -51,7 +51,7 @@ ra_holds_at_most_zone_lock(void)
 		!ra_recent_holds_lock() && !ra_outdated_holds_lock();
 }
 
-/* Any process may write to an instance that has a stamp, because a lock in scale/owner.c serializes its writers */
+/* Any process may write to an instance that has a stamp, because a lock in scale/owner/owner.c serializes its writers */
 bool
 ra_cache_may_write(RaInstance instance)
 {

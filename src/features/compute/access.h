@@ -31,7 +31,7 @@
  *		sees those of them that had arrived before the event.
  * A shared entity (compute/shared.c)
  *		sees the committed rows of all nodes, except new rows of the event's time that follow it in
- *		the same list of requests.  For a screen, its owner sees what screen() does (scale/steps.c).
+ *		the same list of requests.  For a screen, its owner sees what screen() does (scale/owner/steps.c).
  * A backtest (backtest/windows/)
  *		sees the rows that had arrived before the event, without labels that were not known yet.
  * explain_event() (backtest/order/ties.c)

@@ -3,7 +3,7 @@
  *	  Computes the features of shared entities, whose rows are on several nodes.
  *
  * The tables of all nodes together are the truth, and a window can always be gathered from them.
- * One node, the entity's owner, caches that window (scale/owner.c).  Both ways use the code here.
+ * One node, the entity's owner, caches that window (scale/owner/owner.c).  Both ways use the code here.
  *
  * Nodes have no common order of arrival.  So a row counts all committed rows of its own time,
  * except for new ones that follow it in the same list of requests.

@@ -139,9 +139,9 @@ typedef struct RaEntity
 	bool		read_own;		/* true if some feature reads the window that the event belongs to */
 	bool		has_index;		/* true if a btree index starts with the columns, followed by the time */
 	bool		shared;			/* true if events read windows that have rows of other nodes */
-	bool		apart;			/* true if kept apart from the entities that screens read (rules/load/screened.c) */
+	bool		apart;			/* true if kept apart from the entities that screens read (rules/load/rules/screened.c) */
 	bool		unscreened;		/* true if "apart" is set, and screens read another entity with the same columns */
-	bool		is_short;		/* true if this is a second window, for short features (rules/load/short_windows.c) */
+	bool		is_short;		/* true if this is a second window, for short features (rules/load/features/short_windows.c) */
 	uint64		sibling_layout; /* values_hash of this entity's short or long counterpart; 0 if there is none */
 	uint32		references;		/* bitmap of the references that the entity's windows depend on */
 	char	   *label;			/* name for messages, such as 'card_id' or 'device, country' */

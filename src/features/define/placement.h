@@ -37,7 +37,7 @@ typedef struct RaSharedGroup
 {
 	Bitmapset  *columns;		/* columns that the group's features read, plus key and time; NULL if it has none */
 	uint64		definition;		/* a hash that is equal on nodes with the same features */
-	struct RaRouting *routing;	/* which node owns which window (scale/routing.c); NULL until needed */
+	struct RaRouting *routing;	/* which node owns which window (scale/transport/routing.c); NULL until needed */
 } RaSharedGroup;
 
 typedef struct RaPlacement
@@ -53,7 +53,7 @@ typedef struct RaPlacement
 
 	RaSharedGroup groups[2];	/* indexed by RaEntity.apart */
 
-	/* used only in the worker; see scale/gather.c */
+	/* used only in the worker; see scale/transport/gather.c */
 	TimestampTz waiting_since;	/* when a node first failed to answer; 0 if all answered the last batch */
 	bool		reported;		/* true if that failure has been logged */
 

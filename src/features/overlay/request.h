@@ -14,7 +14,7 @@ typedef enum RaRequestKind
 {
 	RA_SCORE_NEW = 'n',			/* compute the features of a row that has just arrived */
 	RA_SCORE_OTHER = 'o',		/* compute the features of any other row */
-	RA_SCORE_SCREENED = 's',	/* compute the features of a row that is about to be stored (scale/steps.c) */
+	RA_SCORE_SCREENED = 's',	/* compute the features of a row that is about to be stored (scale/owner/steps.c) */
 	RA_RESERVE_ROW = 'r',		/* count a row that is about to be stored as an uncommitted row */
 	RA_ADD_ROW = '+',
 	RA_REMOVE_ROW = '-',

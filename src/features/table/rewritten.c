@@ -80,7 +80,7 @@ Snapshot
 ra_snapshot_for_table(Oid relid, Snapshot snapshot)
 {
 	/*
-	 * Keep the snapshot: the worker has checked its tables (rules/load/locks.c), and a parallel query cannot
+	 * Keep the snapshot: the worker has checked its tables (rules/load/catalog/locks.c), and a parallel query cannot
 	 * take another.
 	 */
 	if (ra_budget_in_worker() || IsInParallelMode())

@@ -37,7 +37,7 @@
 #include "rules/api/assess.h"
 #include "rules/api/event.h"
 #include "rules/api/generated.h"
-#include "rules/load/locks.h"
+#include "rules/load/catalog/locks.h"
 #include "rules/load/ruleset.h"
 #include "rules/newrow/session_windows.h"
 #include "rules/score/score.h"

@@ -32,7 +32,7 @@
 #include "features/load/table_rows.h"
 #include "rules/api/assess.h"
 #include "rules/api/event.h"
-#include "rules/load/condition.h"
+#include "rules/load/rules/condition.h"
 #include "rules/newrow/session_windows.h"
 #include "rules/party/actions.h"
 

@@ -23,7 +23,7 @@
 #include "utils/typcache.h"
 
 #include "rules/api/nearest.h"
-#include "rules/load/condition.h"
+#include "rules/load/rules/condition.h"
 
 /* Pseudo strategy number for <>, which is in no btree operator family */
 #define NOT_EQUAL 6

@@ -18,7 +18,7 @@
 #include "features/load/rebuild.h"
 #include "features/load/table_rows.h"
 #include "rules/api/recheck.h"
-#include "rules/load/version.h"
+#include "rules/load/catalog/version.h"
 
 
 bool

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 #include "rules/parse/expr.h"
 
 /* Return a stored feature's collation; that of its type if the feature cannot be parsed */

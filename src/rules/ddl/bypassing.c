@@ -27,7 +27,7 @@
 #include "capture/stream.h"
 #include "features/reference/uses.h"
 #include "rules/ddl/bypassing.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 
 /* What a statement does that may have to be refused */
 typedef struct Effects

@@ -17,7 +17,7 @@
 #include "base/extension.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/dropped.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 
 static void detach(int32 stream_id, Oid placeholder);
 

@@ -34,7 +34,7 @@
 #include "utils/syscache.h"
 
 #include "rules/ddl/mention.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 
 /* What to search for.  All but the column are stored without quotes. */
 typedef struct Search

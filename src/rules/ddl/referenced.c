@@ -32,7 +32,7 @@
 #include "rules/ddl/depend.h"
 #include "rules/ddl/referenced.h"
 #include "rules/ddl/rename.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 #include "rules/load/load.h"
 
 /* A column in use, as it was before the command */

@@ -27,7 +27,7 @@
 #include "base/extension.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/retype.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 
 typedef struct Retyping
 {

@@ -62,7 +62,7 @@
 #include "rules/list/list.h"
 #include "rules/list/list_scan.h"
 #include "rules/list/list_spellings.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 #include "runtime/announce.h"
 
 /* longer lists are not kept in memory */

@@ -21,7 +21,7 @@
 #include "utils/timestamp.h"
 
 #include "features/define/featureset.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 
 typedef enum RaRuleStatus
 {

@@ -24,7 +24,7 @@
 #include "port/pg_bitutils.h"
 
 #include "features/compute/source.h"
-#include "rules/load/models.h"
+#include "rules/load/features/models.h"
 #include "rules/newrow/lazy.h"
 #include "rules/score/basis.h"
 #include "rules/score/guard.h"

@@ -25,8 +25,8 @@
 
 #include "features/compute/look.h"
 #include "features/eval/trial.h"
-#include "rules/load/limits.h"
-#include "rules/load/models.h"
+#include "rules/load/features/models.h"
+#include "rules/load/rules/limits.h"
 #include "rules/newrow/raised.h"
 #include "rules/score/lifecycle.h"
 

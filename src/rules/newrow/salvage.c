@@ -23,7 +23,7 @@
 #include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
-#include "rules/load/models.h"
+#include "rules/load/features/models.h"
 #include "rules/newrow/salvage.h"
 #include "rules/score/unknown.h"
 

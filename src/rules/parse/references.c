@@ -24,7 +24,7 @@
 #include "base/compat.h"
 #include "base/no_wait.h"
 #include "rules/check/checks.h"
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 #include "rules/parse/references.h"
 
 PG_FUNCTION_INFO_V1(ra_check_reference);

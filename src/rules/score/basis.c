@@ -8,7 +8,7 @@
  * left out, like references: other tables count as they were when the row was screened.
  *
  * The screen's rule set has only a part of the stream's features, in the same order
- * (rules/load/screened.c).  So both sides number the windows in the order of their first features.
+ * (rules/load/rules/screened.c).  So both sides number the windows in the order of their first features.
  */
 #include "postgres.h"
 

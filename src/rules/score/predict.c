@@ -27,7 +27,7 @@
 #include "features/eval/identity.h"
 #include "models/file.h"
 #include "rules/api/assess.h"
-#include "rules/load/models.h"
+#include "rules/load/features/models.h"
 #include "rules/score/suspend.h"
 
 PG_FUNCTION_INFO_V1(ra_predict);

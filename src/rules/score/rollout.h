@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "rules/load/config.h"
+#include "rules/load/catalog/config.h"
 #include "rules/load/ruleset.h"
 
 /*

@@ -43,7 +43,7 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "features/reference/by_name.h"
-#include "rules/load/models.h"
+#include "rules/load/features/models.h"
 #include "rules/score/decision.h"
 #include "rules/score/guard.h"
 #include "rules/score/rollout.h"

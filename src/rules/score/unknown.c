@@ -24,7 +24,7 @@
 #include "features/compute/last.h"
 #include "features/define/computed.h"
 #include "features/define/placement.h"
-#include "rules/load/models.h"
+#include "rules/load/features/models.h"
 #include "rules/score/decision.h"
 #include "rules/score/rollout.h"
 #include "rules/score/unknown.h"

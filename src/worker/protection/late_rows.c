@@ -31,7 +31,7 @@
 
 #include "features/compute/batch_look.h"
 #include "features/define/effect.h"
-#include "rules/load/limits.h"
+#include "rules/load/rules/limits.h"
 #include "worker/protection/late_rows.h"
 #include "worker/rescoring.h"
 

@@ -29,7 +29,7 @@
 #include "base/readers.h"
 #include "capture/stream.h"
 #include "features/reference/reference.h"
-#include "rules/load/locks.h"
+#include "rules/load/catalog/locks.h"
 #include "rules/load/ruleset.h"
 
 /* The cached result of loading a stream's rule set */
