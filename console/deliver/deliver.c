@@ -6,7 +6,7 @@
  *
  *	 ini.c, values.c, config.c	the operator's file
  *	 sender.c					a thread for each database, node and destination
- *	 outbox.c					its SQL calls, which sql/install/alerts/delivery.sql defines
+ *	 outbox.c					its SQL calls, which sql/install/delivery/delivery.sql defines
  *	 message.c, transfer.c		formats and signatures; HTTP and SMTP
  *	 smtp.c						the replies of a mail server
  */

@@ -1,6 +1,6 @@
 /*
  * outbox.c
- *	  The SQL calls with which one destination is served from one database; see sql/install/alerts/delivery.sql.
+ *	  The SQL calls with which one destination is served from one database; see sql/install/delivery/delivery.sql.
  *
  * Each call is a whole transaction in one message to the server.  So a sender that freezes or loses its network never
  * holds a lock that another sender needs, and a transaction pooler can be in between.

@@ -9,7 +9,7 @@
 
 #include "message.h"
 
-/* finish_deliveries() in sql/install/alerts/delivery.sql says what follows from each. */
+/* finish_deliveries() in sql/install/delivery/delivery.sql says what follows from each. */
 typedef enum DlOutcome
 {
 	DL_DELIVERED,

@@ -207,7 +207,7 @@ fo_check_key(const FoTable *table)
 							  table->event_time != NULL ? PQgetvalue(key, 0, 1) : ""));
 }
 
-/* Copy the rows that are missing here or differ; see sql/install/streams/feed_rows.sql */
+/* Copy the rows that are missing here or differ; see sql/install/feeds/feed_rows.sql */
 void
 fo_repair_rows(const FoTable *table)
 {

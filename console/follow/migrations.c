@@ -2,7 +2,7 @@
  * migrations.c
  *	  Waits until the risk server has applied the source's renames.
  *
- * The risk server does that by itself (sql/install/streams/migrations.sql), but the rest of the command
+ * The risk server does that by itself (sql/install/feeds/migrations.sql), but the rest of the command
  * finds tables and columns by name.  Only a table that has taken the place of another needs more: it
  * must be published instead of that.
  */

@@ -2,7 +2,7 @@
  * write_back.c
  *	  Checks and records the column of the source that takes verdicts.
  *
- * The risk server writes them; see sql/install/streams/reservations.sql.
+ * The risk server writes them; see sql/install/feeds/reservations.sql.
  */
 #include "follow.h"
 #include "log.h"

@@ -2,7 +2,7 @@
  * search_keys.c
  *	  The keys by which forget() finds the alerts, refused rows and notes that may mention a value.
  *
- * GIN indexes store the keys of each row (sql/install/streams/forget_stores.sql).  A row that
+ * GIN indexes store the keys of each row (sql/install/forget/forget_stores.sql).  A row that
  * mentions a value has all keys of one of the value's spellings.  There are three kinds of keys:
  *
  * 1. Each word (a run of ASCII letters and digits), in lower case and without leading zeros.

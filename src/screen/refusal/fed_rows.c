@@ -6,7 +6,7 @@
  * have refused raises an alert: paying a row that waits or is denied, and writing "approve" to it.
  * An approval ends when the payment is released again or gets new terms.
  * The trigger confirm() calls us before the row is stored, and review.c raises the alert afterwards.
- * sql/install/streams/reservations.sql changes the review.
+ * sql/install/feeds/reservations.sql changes the review.
  */
 #include "postgres.h"
 

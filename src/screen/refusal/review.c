@@ -4,7 +4,7 @@
  *
  * This looks at the row as it is stored, and needs no rule set, since the row may be marked because
  * the rules could not be loaded.  The review begins in the row's transaction, so every committed
- * row has one.  sql/install/alerts/reviews.sql does the rest.
+ * row has one.  sql/install/reviews/reviews.sql does the rest.
  *
  * Switching reviews off only prevents new ones.  Those that have begun still guard their rows.
  */

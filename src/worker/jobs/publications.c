@@ -5,7 +5,7 @@
  * A subscription can look healthy while it misses rows.  Only the source knows that a table has
  * left its publication, that the slot is lost, or that rows differ from ours.  The worker must not
  * wait for a network, so it leaves these questions to this process.  The checks are written in SQL
- * (sql/install/streams/publications.sql and feed_rows.sql), and reach the source by _ask_source().
+ * (sql/install/feeds/publications.sql and feed_rows.sql), and reach the source by _ask_source().
  *
  * Each check has its own transaction and timeout, so a source that hangs does not prevent the checks of other
  * sources.
