@@ -12,8 +12,8 @@
 #	VERSION.rest.sql	what pg_dump leaves out: statistics, summaries, journal, waiting events
 #	VERSION.nonce		the server's secret, which the summaries are signed with
 #	VERSION.interface	the public functions, view columns and settings
-#	VERSION.openapi		the HTTP API's description (from 0.4 on)
-#	VERSION.console		the commands, options, requests and statuses of risk-alert-console (from 0.4 on)
+#	VERSION.openapi		the HTTP API's description
+#	VERSION.console		the commands, options, requests and statuses of risk-alert-console
 #	VERSION.refusals/	the files of refused rows whose alerts wait for a worker (from 0.5 on)
 
 set -eu

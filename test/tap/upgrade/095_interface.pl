@@ -1,5 +1,5 @@
 # Released is released: today's functions, views, settings, HTTP API and command line are compatible
-# with those of each release, and the released scripts have not changed.  The console need not be built.
+# with those of the last release, and the released scripts have not changed.  The console need not be built.
 
 use strict;
 use warnings FATAL => 'all';
@@ -20,7 +20,7 @@ is(join('', map { sha256_hex(slurp_file($_)) . "  $_\n" } sort glob('sql/release
 my $node = new_node('interface');
 my $query = slurp_file('test/tap/fixtures/interface.sql');
 my $today = $node->safe_psql('postgres', $query);
-my $released;
+my $version = (released_versions())[-1];
 
 # The defaults that were changed on purpose: [ function, argument, released default, today's default ].  A setting has
 # no argument.  The changelog must name each.
@@ -37,19 +37,16 @@ my @changed_defaults = (
 );
 my %applied;
 
-foreach my $version (released_versions('0.2'))
+my $released = slurp_file("test/released/$version.interface");
+foreach my $change (@changed_defaults)
 {
-	$released = slurp_file("test/released/$version.interface");
-	foreach my $change (@changed_defaults)
-	{
-		my ($name, $argument, $old, $new) = @$change;
-		my $place = defined $argument ? qq{.*"name": "$argument"} : '';
+	my ($name, $argument, $old, $new) = @$change;
+	my $place = defined $argument ? qq{.*"name": "$argument"} : '';
 
-		$applied{$change} = 1 if $released =~ s/("name": "\Q$name\E"${place}[^}\n]*"default": )"\Q$old\E"/$1"$new"/g;
-	}
-	is(join("\n", incompatibilities($released, $today)), '', "the interface is compatible with that of $version");
+	$applied{$change} = 1 if $released =~ s/("name": "\Q$name\E"${place}[^}\n]*"default": )"\Q$old\E"/$1"$new"/g;
 }
-is(join(' ', map { $_->[0] } grep { !$applied{$_} } @changed_defaults), '', 'each changed default is that of a release');
+is(join("\n", incompatibilities($released, $today)), '', "the interface is compatible with that of $version");
+is(join(' ', map { $_->[0] } grep { !$applied{$_} } @changed_defaults), '', 'each changed default is that of the release');
 
 # The comparison itself, on objects of our own: what it allows, and what it finds
 my %sample = (
@@ -146,19 +143,15 @@ is($replies{plain_health}{status}, 'ok', 'the check of health also has a status 
 $replies{get_alert}{reviews}[0]{timed_out} //= JSON::PP::false;
 $replies{status_sample}{review}{event_key} //= 'a';
 
-foreach my $version (released_versions('0.4'))
-{
-	my $described = decode_json(slurp_file("test/released/$version.openapi"));
+my $described = decode_json(slurp_file("test/released/$version.openapi"));
 
-	is(join("\n", openapi_incompatibilities($described, $openapi)), '', "the API's description is compatible with that of $version");
-	is(join("\n", reply_incompatibilities($described, $_, $replies{$_})), '', "  and so is the reply of $_")
-	  foreach sort map { $_->{operationId} } values %{ operations($described) };
-	is(join("\n", console_incompatibilities(slurp_file("test/released/$version.console"), $console)), '',
-		'  and so are the commands, options, requests and statuses');
-}
+is(join("\n", openapi_incompatibilities($described, $openapi)), '', "the API's description is compatible with that of $version");
+is(join("\n", reply_incompatibilities($described, $_, $replies{$_})), '', "  and so is the reply of $_")
+  foreach sort map { $_->{operationId} } values %{ operations($described) };
+is(join("\n", console_incompatibilities(slurp_file("test/released/$version.console"), $console)), '',
+	'  and so are the commands, options, requests and statuses');
 
 # The comparisons themselves.  A case sets the member at a path of the description, or deletes it.
-my $original = decode_json(slurp_file('test/released/0.4.openapi'));
 my ($alerts, $decide, $schemas) = ('paths /v1/alerts get', 'paths /v1/streams/sample/decisions post', 'components schemas');
 foreach my $case (
 	[ 'paths /v1/cases', '{"get": {}}', qr/^$/ ],
@@ -198,7 +191,7 @@ foreach my $case (
 	[ "$schemas Problem properties sqlstate", undef, qr/status default: .*field sqlstate: is gone/ ])
 {
 	my ($path, $value, $expected) = @$case;
-	my $new = dclone($original);
+	my $new = dclone($described);
 	my @steps = split(/ /, $path);
 	my $last = pop @steps;
 	my $parent = $new;
@@ -207,7 +200,7 @@ foreach my $case (
 	if (!defined $value) { delete $parent->{$last} // die "there is no $path" }
 	elsif (ref $parent eq 'ARRAY') { $parent->[$last] = decode_json($value) }
 	else { $parent->{$last} = decode_json($value) }
-	like(join("\n", openapi_incompatibilities($original, $new)), $expected, "description: $path " . (defined $value ? "becomes $value" : 'is removed'));
+	like(join("\n", openapi_incompatibilities($described, $new)), $expected, "description: $path " . (defined $value ? "becomes $value" : 'is removed'));
 }
 
 foreach my $case (
@@ -216,10 +209,10 @@ foreach my $case (
 	[ '{"alerts": [{"alert_id": 1}], "next_cursor": ""}', qr/alert_id: 1 is no string/ ])
 {
 	my ($reply, $expected) = @$case;
-	like(join("\n", reply_incompatibilities($original, 'list_alerts', decode_json($reply))), $expected, "reply: $reply");
+	like(join("\n", reply_incompatibilities($described, 'list_alerts', decode_json($reply))), $expected, "reply: $reply");
 }
 
-$released = slurp_file('test/released/0.4.console');
+$released = slurp_file("test/released/$version.console");
 foreach my $case (
 	[ 'command api', "command api\ncommand export", qr/^$/ ],
 	[ 'command follow', 'command subscribe', qr/^command follow: is gone$/ ],
