@@ -445,7 +445,7 @@ CREATE VIEW risk_alert.alerts_export AS
       FROM risk_alert.alerts a;
 COMMENT ON VIEW risk_alert.alerts_export IS
     'all alerts in plain columns, for spreadsheets; rules are separated by commas, and times are in the session''s '
-    'time zone. Superseded by open_alerts and alert_queue(), unless you write a file for a spreadsheet';
+    'time zone';
 
 CREATE VIEW risk_alert.open_alerts AS
     SELECT a.alert_id, a.stream, a.severity, a.score, a.decision, a.entity, a.reasons, a.events, a.status,

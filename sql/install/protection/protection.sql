@@ -213,9 +213,7 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._not_null('stream,name,accepted', stream_name, wanted, accepted::text);
     s := risk_alert_internal._find_stream(stream_name);
-    IF wanted IN ('unscreened_update', 'unread_challenge') THEN
-        RETURN;     -- causes of earlier versions, which scripts may still accept
-    ELSIF wanted <> ALL (acceptable) THEN
+    IF wanted <> ALL (acceptable) THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('cause "%s" cannot be accepted', wanted),
             DETAIL = format('Only these causes can be intended: %s.', array_to_string(acceptable, ', ')),
