@@ -203,7 +203,7 @@ used_headers := $(sort $(shell sed -n 's/:$$//p' /dev/null $(dependency_files)))
 # PRECOMPILE=yes, for gcc: compile the server's most common headers once instead of for each file
 ifeq (yes,$(PRECOMPILE))
 # These have a private name that one of those headers declares too
-NAME_CLASHES = src/runtime/launcher.o src/cluster/twophase/xact.o src/scale/relay.o
+NAME_CLASHES = src/runtime/launcher.o src/cluster/twophase/xact.o src/scale/transport/relay.o
 PRECOMPILED_OBJS := $(filter-out $(CORE_OBJS) $(NAME_CLASHES),$(OBJS))
 $(PRECOMPILED_OBJS): private use_precompiled = -include src/base/precompiled.h -Winvalid-pch
 $(PRECOMPILED_OBJS): src/base/precompiled.h.gch
