@@ -1,10 +1,11 @@
 /*
  * block.c
- *	  Stores structs of one size, such as visits, by column in a record of a spool.
+ *	  Packs an array of fixed-size structs, column by column, into one record of a spool.
  *
- * Each 8-byte word of the struct is a column.  A block has the first struct, and for each column
- * the bits in which the others differ from that one, in 0, 1, 2, 4 or 8 bytes.  So a field that is
- * the same throughout takes no room, and one with small or similar values takes little.
+ * Each 8-byte word of the struct is a column.  A block stores the first struct in full.  Each
+ * column is XORed with the first struct's word, and stored with a width of 0, 1, 2, 4 or 8 bytes.
+ * A field that never changes thus takes no space, and one with small or similar values takes
+ * little.
  *
  * After the header come the first struct, a width for each column, and the columns, each aligned.
  */
@@ -37,7 +38,7 @@ typedef uint64 Word __attribute__((may_alias));
 			FOR_EACH(qualifier Word, statement) \
 	} while (0)
 
-/* Return the number of bytes that these bits need */
+/* Return the smallest column width, in bytes, that can hold this value */
 static inline uint8
 width_of(uint64 bits)
 {

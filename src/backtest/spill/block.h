@@ -1,6 +1,6 @@
 /*
  * block.h
- *	  Stores structs of one size, such as visits, by column in a record of a spool.
+ *	  Packs an array of fixed-size structs, column by column, into one record of a spool.
  */
 #ifndef RA_BLOCK_H
 #define RA_BLOCK_H
@@ -27,15 +27,17 @@ typedef struct RaBlock
 } RaBlock;
 
 /*
- * Make "out" a block of the header's number of structs: those with the indexes "picks" in an array.
- * Returns room for "more" bytes, which the block keeps after its columns.
+ * Write a block into "out".  It holds header.n structs from "array", whose indexes are given in
+ * "picks".  Returns a pointer to "more" extra bytes at the end of the block, for the caller to
+ * fill.
  */
 extern char *ra_block_write(StringInfo out, RaBlock header, const void *array, const uint32 *picks,
 							Size more);
 
 /*
- * Copy the first "size" bytes of each struct into an array with elements of that size: to the
- * indexes in "places", or in order if that is NULL.  Returns the block's further bytes.
+ * Unpack a block into "array", whose elements have "size" bytes.  If the structs are larger, only
+ * their first "size" bytes are copied.  Struct i goes to index places[i], or to index i if "places"
+ * is NULL.  Returns a pointer to the block's extra bytes.
  */
 extern const char *ra_block_read(const RaBlock *block, void *array, Size size,
 								 const uint32 *places);

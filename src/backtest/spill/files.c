@@ -1,6 +1,6 @@
 /*
  * files.c
- *	  The temporary files of a backtest, and how they share the disk with payments.
+ *	  Manages the temporary files of a backtest so that their I/O does not stall payments.
  *
  * The files take gigabytes.  Left alone, the kernel writes them out in bursts, and a file system
  * that is mounted with "discard" trims a deleted file in one request.  Either makes the reads and
@@ -70,7 +70,10 @@ free_remaining_files(dsm_segment *segment, Datum arg)
 	}
 }
 
-/* FileWriteback() would treat a failure as a PANIC, which is too much for a temporary file */
+/*
+ * This calls sync_file_range() directly, because FileWriteback() would PANIC on a failure, which is
+ * excessive for a temporary file.
+ */
 void
 ra_start_writeback(File file, off_t position, int size)
 {
@@ -83,7 +86,10 @@ ra_start_writeback(File file, off_t position, int size)
 #endif
 }
 
-/* The file keeps its length, which log_temp_files and pg_stat_database report when it is deleted */
+/*
+ * This punches holes instead of truncating the file, so that log_temp_files and pg_stat_database
+ * still report its full size when it is deleted.
+ */
 void
 ra_free_disk_space(const char *path)
 {

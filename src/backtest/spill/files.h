@@ -1,6 +1,6 @@
 /*
  * files.h
- *	  The temporary files of a backtest, and how they share the disk with payments.
+ *	  Manages the temporary files of a backtest so that their I/O does not stall payments.
  */
 #ifndef RA_FILES_H
 #define RA_FILES_H
@@ -10,7 +10,10 @@
 #include "storage/dsm.h"
 #include "storage/fileset.h"
 
-/* The temporary files of a backtest.  Detaching from the segment deletes them, as an error does. */
+/*
+ * The temporary files of a backtest.  They are deleted when the segment is detached, which also
+ * happens on error.
+ */
 typedef struct RaBacktestFiles
 {
 	dsm_segment *segment;
@@ -20,7 +23,10 @@ typedef struct RaBacktestFiles
 /* Create an empty set of files. */
 extern RaBacktestFiles ra_backtest_files(void);
 
-/* Call this after appending "size" bytes at "position", to have a large file written steadily */
+/*
+ * Start kernel writeback for a large file in small steps.  Call this after appending "size" bytes
+ * at "position".
+ */
 extern void ra_start_writeback(File file, off_t position, int size);
 
 /* Call this before deleting a file, to free its disk space in small steps.  It never fails. */

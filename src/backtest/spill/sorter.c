@@ -38,7 +38,7 @@ struct RaSorter
 	int			sorted_bits;
 	bool		reading;
 
-	/* in memory; the arrays serve again for the next records */
+	/* state of the in-memory sort; the arrays are reused for the next sort */
 	char	   *records;
 	Size		used;
 	Size		room;
@@ -48,7 +48,7 @@ struct RaSorter
 	Entry	   *sorted;
 	Size		next;
 
-	/* on disk */
+	/* state of the external sort */
 	Tuplesortstate *spilled;	/* the external sort; NULL while all records fit in memory */
 	TupleTableSlot *in;
 	TupleTableSlot *out;
@@ -146,7 +146,7 @@ ra_sorter_next(RaSorter *sorter, uint64 *key)
 	return sorter->records + sorter->sorted[sorter->next++].offset;
 }
 
-/* Sort the entries digit by digit, from the lowest one up, between the two halves of their array */
+/* Radix sort the entries, lowest digit first, alternating between the halves of their array */
 static void
 sort_entries(RaSorter *sorter)
 {
@@ -174,7 +174,10 @@ sort_entries(RaSorter *sorter)
 	sorter->sorted = from;
 }
 
-/* Move the records from memory to a tuplesort.  It gets half the limit, as both exist meanwhile. */
+/*
+ * Move the records from memory to a tuplesort.  The tuplesort gets only half of the memory limit,
+ * because the in-memory copy still exists while it is being filled.
+ */
 static void
 spill(RaSorter *sorter)
 {
@@ -215,7 +218,7 @@ put_spilled(const RaSorter *sorter, uint64 key, const void *record)
 	tuplesort_puttupleslot(sorter->spilled, ExecStoreVirtualTuple(slot));
 }
 
-/* ra_sorter_next() from the tuplesort */
+/* Implement ra_sorter_next() for records that were spilled to the tuplesort */
 static void *
 next_spilled(RaSorter *sorter, uint64 *key)
 {

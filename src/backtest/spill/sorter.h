@@ -10,8 +10,9 @@
 typedef struct RaSorter RaSorter;
 
 /*
- * Create a sorter that uses up to a quarter of risk_alert.backtest_memory.  The caller may promise
- * that records come in the order of the lowest "sorted_bits" of their keys.
+ * Create a sorter that uses up to a quarter of risk_alert.backtest_memory.  If the records will be
+ * added already sorted by the lowest bits of their keys, pass the number of those bits as
+ * "sorted_bits" to save work; otherwise pass 0.
  */
 extern RaSorter *ra_sorter(int sorted_bits);
 

@@ -11,12 +11,13 @@
 
 typedef struct RaSpool RaSpool;
 
-/* A block size that suits many spools side by side.  A larger record gets a block of its own. */
+/* A block size small enough for many open spools.  A larger record gets a block of its own. */
 #define RA_SPOOL_BLOCK ((Size) 32 * 1024)
 
 /*
- * Create a spool for writing.  Its name and number identify it among the files.  It belongs to the
- * current memory context and resource owner, so it outlives trials that begin later.
+ * Create a spool for writing.  "name" and "number" form its file name, which must be unique in
+ * "files".  The spool belongs to the current memory context and resource owner, so it outlives
+ * subtransactions that begin later.
  */
 extern RaSpool *ra_spool_create(FileSet *files, const char *name, int number, Size block_size);
 
@@ -35,7 +36,7 @@ extern void ra_spool_rewind(RaSpool *spool);
 /* Return the next record, or NULL at the end.  It is valid until the next block is read. */
 extern void *ra_spool_next(RaSpool *spool);
 
-/* Was that the last record of its block? */
+/* Was the record that ra_spool_next() last returned the last one of its block? */
 extern bool ra_spool_block_ends(const RaSpool *spool);
 
 /* Free the spool, and delete its file */

@@ -46,7 +46,7 @@ struct RaAsOfWindow
 	const RaWindowJob *job;
 	const RaEntity *entity;
 	MemoryContext cxt;
-	RaWindow   *window;			/* the window; it lacks the events up to the last one that did not fit */
+	RaWindow   *window;			/* the window; emptied when an event does not fit */
 	int64		latest;			/* time of the last event; PG_INT64_MIN before the first one */
 	uint64		first;			/* arrival number of the first event, if certain; else 0 */
 	Stack		known;
@@ -113,7 +113,7 @@ ra_as_of_move(RaAsOfWindow *as_of, const RaArrival *arrival)
 	return as_of->entity->spec.earliest == 0 || as_of->first <= number;
 }
 
-/* Move events between the stacks, until the window has those up to this arrival number */
+/* Move events between the stacks, so that the window holds those up to this arrival number */
 static void
 move_to(RaAsOfWindow *as_of, uint64 number)
 {
@@ -160,7 +160,9 @@ ra_as_of_add(RaAsOfWindow *as_of, const RaVisit *visit)
 		put_event(as_of, &(RaEvent) {visit->arrival.time, visit->key, measures});
 
 	/*
-	 * Push the event, unless the window keeps the earliest events: it cannot remove one, so its stack would only grow.
+	 * Push the event on "known", so that it can be taken out for rows that arrived before it.  Skip
+	 * this for a window of the earliest events: that window cannot remove an event, so its stack
+	 * would only grow.
 	 */
 	if (!corrects && measures != NULL && ra_visit_is_certain(visit) &&
 		visit->arrival.number > floor && entity->spec.earliest == 0)
@@ -247,7 +249,7 @@ put_event(RaAsOfWindow *as_of, const RaEvent *event)
 	{
 		uint32		bytes = ra_window_event_bytes(&entity->spec, event);
 
-		/* expired events make room, so that the window does not grow with the history */
+		/* drop expired events before enlarging the window, so that its size stays bounded */
 		window = as_of->window;
 		if (window->count == window->capacity ||
 			bytes > window->bytes_capacity - window->bytes_used)
@@ -271,7 +273,10 @@ ra_as_of_load(RaAsOfWindow *as_of, const RaFeatureSet *fs, const RaWindowAccess 
 	if (as_of == NULL)
 		return new_window(&fs->entities[fs->lookups[lookup].entity], 0, PG_INT64_MIN);
 
-	/* keys that contain a NULL are all equal; the latest row counts, as in the worker */
+	/*
+	 * An earlier row can have this row's key if it contains a NULL; as in the worker, only the
+	 * latest such row counts.
+	 */
 	(void) ra_remove_own_row(fs, look, lookup, as_of->window);
 	return as_of->window->complete_from <= needed ? as_of->window : NULL;
 }
@@ -283,8 +288,9 @@ ra_as_of_has_expired(const RaAsOfWindow *as_of, int64 time)
 }
 
 /*
- * Drop the events from the full stack "known" that arrived by "floor" or have expired by "horizon".
- * If few do, enlarge the stack, so that this is not repeated soon.
+ * Make room on the full stack "known" by dropping the events that never have to be taken out of the
+ * window: those with an arrival number up to "floor", or an event time up to "horizon".  If that
+ * frees little room, enlarge the stack, so that the scan is not repeated soon.
  */
 static void
 drop_settled(RaAsOfWindow *as_of, uint64 floor, int64 horizon)

@@ -162,7 +162,10 @@ write_visits(RaBatch *batch, int entity)
 	pfree(picks);
 }
 
-/* Return a partition's spool, which must outlast the present trial */
+/*
+ * Return a partition's spool, creating it if necessary.  The spool gets the batch's resource owner,
+ * because it must outlive the current subtransaction.
+ */
 static RaSpool *
 open_partition(RaBatch *batch, int p)
 {

@@ -14,12 +14,16 @@
 typedef struct RaBatch RaBatch;
 
 /*
- * Begin to write to the spools in partitions[], and set job->batch_rows.  A spool that is NULL is
- * created when it is needed, in the current memory context and resource owner.
+ * Create a batch that writes visits to the spools in partitions[], and set job->batch_rows.  A
+ * spool that is NULL is created on first use, in the memory context and resource owner that are
+ * current now.
  */
 extern RaBatch *ra_batch(RaWindowJob *job, FileSet *files, RaSpool *partitions[RA_PARTITIONS]);
 
-/* Call this before the visits of each row, with its number.  It may write the earlier ones. */
+/*
+ * Begin the row with this number, before adding its visits.  If the batch is full, this first
+ * writes out the visits of the earlier rows.
+ */
 extern void ra_batch_begin_row(RaBatch *batch, uint64 row);
 
 /* Add a copy of a visit */

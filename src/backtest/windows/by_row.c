@@ -1,10 +1,10 @@
 /*
  * by_row.c
- *	  Carries out visits one by one, with the worker's code for windows.
+ *	  Computes features one visit (see visit.h) at a time, with the worker's code for windows.
  *
- * That serves the features that cannot be computed by column, and the stretches of a window for
- * which sliding.c has given up.  Events are added only when a visit needs them, so a late row costs
- * at most one window's length, however long the entity's history is.
+ * This slower path handles the features that sliding.c does not support, and the visits that it has
+ * skipped.  Events are added to a window only when a visit needs them.  A row that arrived late
+ * therefore costs at most one window's worth of events, however long the entity's history is.
  *
  * Visits that do not fit in memory are sorted by window.  The sort key is one integer.  Its high
  * bits are a part of the window's hash, and its low bits the visit's position.  The few windows
@@ -49,7 +49,7 @@ struct RaByRow
 	MemoryContext group_cxt;	/* holds the windows */
 	Window	   *group;
 	const Window *window;		/* the window that is being read */
-	RaScreened *screened;		/* check of what screens saw; NULL if no screen can cause doubts */
+	RaScreened *screened;		/* state of screened.c; NULL if screens need no check */
 
 	/* for reading a window; the arrays are large enough for the stream and its sources */
 	MemoryContext visit_cxt;
@@ -58,7 +58,7 @@ struct RaByRow
 	RaEntityId *lookups;
 	bool	   *only;
 	RaWindowAccess look;
-	RaFeatureResult **raw;		/* by entity, room for the raw results of the feature set of its windows */
+	RaFeatureResult **raw;		/* by entity, a buffer for the results of ra_lookup_read() */
 	StringInfoData result;
 };
 
@@ -239,7 +239,10 @@ find_window(RaByRow *state, const RaVisit *visit)
 	return window;
 }
 
-/* Record a finding if it is uncertain which of the stream's other rows the visit's row has seen */
+/*
+ * Check whether it is certain which other rows of the window the visit's row saw when it was scored
+ * live.  If not, record a cause for a warning in state->findings.
+ */
 static void
 check_visit(RaByRow *state, const Window *window, const RaVisit *visit)
 {
@@ -266,7 +269,7 @@ check_visit(RaByRow *state, const Window *window, const RaVisit *visit)
 													visit->row);
 }
 
-/* Add a visit's event or correction to the window, if it has one */
+/* Add a visit's event or label correction to the window, unless the visit only reads */
 static void
 add_visit(const RaByRow *state, const Window *window, const RaVisit *visit)
 {
@@ -369,7 +372,7 @@ append_feature(RaByRow *state, int f, const RaFeatureResult *results)
 	record->len = (int) (end - record->data);
 }
 
-/* See RaWindowMethods.load */
+/* RaWindowMethods.load callback: return the window that read_window() is reading */
 static RaWindow *
 load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {

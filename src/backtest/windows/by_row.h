@@ -1,6 +1,6 @@
 /*
  * by_row.h
- *	  Carries out visits one by one, with the worker's code for windows.
+ *	  Computes features one visit (see visit.h) at a time, with the worker's code for windows.
  */
 #ifndef RA_BY_ROW_H
 #define RA_BY_ROW_H
@@ -12,9 +12,10 @@
 #include "backtest/windows/sliding.h"
 
 /*
- * The features that a row reads through one lookup.  Each of RaNeeded.in_partitions follows as
- * datumSerialize() writes it.  For a feature with "last", that is a bytea with the rows that
- * ra_last_read() has copied, after their number as a uint32.
+ * The values of the features that one row reads through one lookup.  "values" has each feature that
+ * is marked in RaNeeded.in_partitions, in the format of datumSerialize().  The value of a feature
+ * with "last" is a bytea that holds a uint32 row count, followed by the rows that ra_last_read()
+ * has copied.
  */
 typedef struct RaResult
 {
@@ -27,13 +28,23 @@ typedef struct RaResult
 
 typedef struct RaByRow RaByRow;
 
-/* Prepare to add to *findings, and to pass RaResults to a sorter, with their rows as keys */
+/*
+ * Create the state for computing features visit by visit.  Causes for warnings are added to
+ * *findings.  RaResults go to the sorter "results", with their row numbers as keys.
+ */
 extern RaByRow *ra_by_row(const RaWindowJob *job, RaFindings *findings, RaSorter *results);
 
-/* After ra_slide(): check the order of a window's rows, and compute what its cells lack */
+/*
+ * Process the visits of one window after ra_slide(): check whether the order of the rows is
+ * certain, and compute the features that ra_slide() has left out.
+ */
 extern void ra_by_row_window(RaByRow *state, const RaWindowVisits *visits);
 
-/* Collect visits of any windows, in the order of their rows; and then carry them all out */
+/*
+ * These two handle visits that do not fit in memory.  ra_by_row_put() adds a visit of any window to
+ * a sort, and must be called in row order.  ra_by_row_sorted() then processes all of them, window
+ * by window.
+ */
 extern void ra_by_row_put(RaByRow *state, const RaVisit *visit);
 extern void ra_by_row_sorted(RaByRow *state);
 

@@ -1,8 +1,9 @@
 /*
  * cells.c
- *	  The value of a feature that was computed by column, before it becomes a Datum.
+ *	  Converts cells, the compact feature values that sliding.c computes, to Datums.
  *
- * The Datum is made by features/define/aggregate.c, as for a window, so both have the same digits.
+ * The conversion uses features/define/aggregate.c, as live scoring does, so that both give exactly
+ * the same digits.
  */
 #include "postgres.h"
 
@@ -67,7 +68,7 @@ ra_cell_store(RaDeferred *deferred, int f, const RaCell *cell)
 		store_summary(fs, f, cell);
 }
 
-/* Store a sum, an extremum, or what is computed from sums */
+/* Store in fs->values a sum, minimum or maximum, or an aggregate derived from sums, such as avg */
 static void
 store_summary(RaFeatureSet *fs, int f, const RaCell *cell)
 {
@@ -125,7 +126,7 @@ ra_deferred_estimate(const RaDeferred *deferred, int f, double *error)
 	{
 		double		squares = (double) cell->squares[0] / (unit * unit);
 
-		/* the subtraction can cancel all digits */
+		/* the subtraction below can lose all precision, so the error depends on "squares" */
 		*error = 16 * DBL_EPSILON * squares / (cell->n - 1);
 		value = Max(squares - value * value / cell->n, 0) / (cell->n - 1);
 	}

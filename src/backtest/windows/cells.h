@@ -1,6 +1,9 @@
 /*
  * cells.h
- *	  The value of a feature that was computed by column, before it becomes a Datum.
+ *	  Cells, which hold the values of features in a compact form until Datums are needed.
+ *
+ * sliding.c computes a feature "by column", that is, in one loop for all rows of a window.  It
+ * stores each row's result in a fixed-size cell.
  */
 #ifndef RA_CELLS_H
 #define RA_CELLS_H
@@ -9,21 +12,26 @@
 
 #include "features/define/aggregate.h"
 
-/* A longer result of lag() is computed from a window instead */
+/* Room in a cell for a by-reference result of lag(); by_row.c computes longer results */
 #define RA_CELL_BYTES 32
 
-/* The features that one row reads through one lookup.  Their cells follow at RaNeeded.cell_at. */
+/*
+ * The header of the cells that one row reads through one lookup.  Each feature's cell follows at
+ * the offset given in RaNeeded.cell_at.
+ */
 typedef struct RaCells
 {
 	uint64		row;			/* the row's number in the order of the replay */
 	int32		lookup;
 	bool		screened;		/* true if the visit had RA_VISIT_SCREENED */
-	bool		filled;			/* true if the cells are filled in; else a window computes the features */
+	bool		filled;			/* true if the cells are filled in; otherwise by_row.c computes the
+								 * features */
 } RaCells;
 
 /*
- * For counts, is_new() and lag(), n is 0 if the result is NULL.  Otherwise "value" is the result,
- * or the first of its n bytes.  The other aggregates have their fields as in RaAggregate.
+ * The value of one feature for one row.  For counts, is_new() and lag(), n is 0 if the result is
+ * NULL.  Otherwise "value" holds the result, or a by-reference result of n bytes begins there.  For
+ * the other aggregates, the fields mean the same as in RaAggregate.
  */
 typedef struct RaCell
 {
@@ -34,27 +42,36 @@ typedef struct RaCell
 	ra_uint128	squares[FLEXIBLE_ARRAY_MEMBER]; /* sum of the squares, for stddev and variance */
 } RaCell;
 
-/* The current row's features that are not in fs->values yet, since a numeric is slow to make */
+/*
+ * The current row's deferred features, whose cells have not been converted to Datums in fs->values
+ * yet.  Making a numeric is slow, and often no rule needs it.
+ */
 typedef struct RaDeferred
 {
 	RaFeatureSet *fs;
 	const RaCell **cells;		/* by feature, its cell; NULL if the feature is not deferred */
 } RaDeferred;
 
-/* Create an RaDeferred without features */
+/* Create an RaDeferred in which no feature is deferred yet */
 extern RaDeferred *ra_deferred(RaFeatureSet *fs);
 
 /* Return the size of a feature's cell, or 0 if the feature cannot be computed by column */
 extern Size ra_cell_size(const RaFeature *feature, const RaMeasure *measure);
 
-/* Store a feature in fs->values, or defer it.  The cell must last while its row is scored. */
+/*
+ * Convert a cell to a Datum in fs->values, or defer that if the result is a numeric aggregate.  The
+ * cell must stay valid while its row is scored.
+ */
 extern void ra_cell_store(RaDeferred *deferred, int feature, const RaCell *cell);
 
-/* Store those of these features that were deferred, or all, in the current memory context */
+/*
+ * Convert the deferred features among "features", or all deferred features, to Datums in
+ * fs->values.  The Datums are allocated in the current memory context.
+ */
 extern void ra_deferred_store(RaDeferred *deferred, const Bitmapset *features);
 extern void ra_deferred_store_all(RaDeferred *deferred);
 
-/* Return a deferred feature as a double, which is at most *error off */
+/* Return a deferred feature's approximate value, and set *error to a bound on its error */
 extern double ra_deferred_estimate(const RaDeferred *deferred, int feature, double *error);
 
 #endif							/* RA_CELLS_H */

@@ -6,8 +6,9 @@
  * and a block is freed once all its edges have left the window.  A link has the time of the edge
  * that it points to, so a search stops before it reaches a freed one.
  *
- * A chain never has a row of the event's own time.  Such rows wait outside the lists, since there
- * can be very many of them if times are dates.
+ * A chain of hops never includes a row with the same time as the scored event.  The rows of the
+ * latest time are therefore kept out of the lists until a later row comes.  Otherwise each search
+ * would have to skip them, and there can be very many if event times are dates.
  */
 #include "postgres.h"
 
@@ -105,7 +106,10 @@ link_waiting(RaGraph *graph)
 	}
 }
 
-/* Append an empty block, after freeing what has no edge after "horizon" */
+/*
+ * Append an empty block.  First free the blocks that have no edge later than "horizon".  If there
+ * are many accounts, also remove those that have no such edge.
+ */
 static EdgeBlock *
 append_block(RaGraph *graph, int64 horizon)
 {
@@ -121,7 +125,7 @@ append_block(RaGraph *graph, int64 horizon)
 	if (hash_get_num_entries(graph->accounts) > graph->forget_at)
 		forget_accounts(graph, horizon);
 
-	/* small blocks, since the last one of each context is mostly unused */
+	/* use small allocation blocks, since the last one of each context is mostly unused */
 	block = MemoryContextAlloc(AllocSetContextCreate(graph->cxt, "risk_alert edges",
 													 ALLOCSET_SMALL_SIZES), sizeof(EdgeBlock));
 	block->n = 0;

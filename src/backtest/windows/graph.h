@@ -11,7 +11,10 @@
 
 typedef struct RaGraph RaGraph;
 
-/* Refers to an edge, which may have been freed if it has left the window */
+/*
+ * A pointer to an edge.  Check "time" before following it, since edges that have left the window
+ * may have been freed.
+ */
 typedef struct RaEdgeLink
 {
 	int64		time;			/* the edge's event time; PG_INT64_MIN if there is no edge */
@@ -28,7 +31,10 @@ typedef struct RaEdge
 /* Create an empty graph for an entity with "hops", in the current memory context */
 extern RaGraph *ra_graph(const RaFeatureSet *fs, int entity);
 
-/* Add a row.  Rows come in order of time, and can be found once a later one has been added. */
+/*
+ * Add a row as an edge.  Rows must be added in event-time order.  A row becomes visible to
+ * ra_graph_latest() only when a row with a later time is added.
+ */
 extern void ra_graph_add(RaGraph *graph, const RaRow *row, uint64 arrival);
 
 /* Return the latest edge from an account */

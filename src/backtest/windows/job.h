@@ -1,6 +1,7 @@
 /*
  * job.h
- *	  What it takes to compute the features of a partition, and what that finds.
+ *	  The parameters that the passes of a backtest share, and the causes for warnings that they
+ *	  find.
  */
 #ifndef RA_JOB_H
 #define RA_JOB_H
@@ -18,13 +19,14 @@
 #define RA_VISITS_SPOOL "visits"
 #define RA_RESULTS_SPOOL "results"
 
-/* RaWindowJob.floors has an element for this many rows */
+/* Number of consecutive rows that share one element of RaWindowJob.floors */
 #define RA_FLOOR_ROWS 1024
 
 /* How the stream's screens work; see screened.c */
 typedef struct RaScreenFacts
 {
-	bool		checked;		/* true if screens can cause doubts; otherwise the other fields are not set */
+	bool		checked;		/* true if screened.c has to check the rows; otherwise the other
+								 * fields are not set */
 	bool		checks_later;	/* true if a screen has concurrency "pending" or "serial" */
 	bool		has_serial;		/* true if the key has an integer column */
 	bool		has_sequence;	/* true if the database fills in that integer column */
@@ -47,18 +49,22 @@ typedef struct RaWindowJob
 	uint64		batch_rows;		/* maximum number of rows whose visits are in one block */
 
 	/*
-	 * A row overtakes if it arrived before a row that precedes it in the replay.  For each block of
-	 * rows, this has the lowest arrival number among the overtaking rows from that block on.  Every
-	 * following row has seen an event that arrived by then.
+	 * For each block of RA_FLOOR_ROWS rows, the lowest arrival number among the out-of-order rows
+	 * in this and all later blocks.  A row is out of order if it arrived before a row that precedes
+	 * it in the replay.  An event whose arrival number is at most the floor is visible to all
+	 * following rows, so as_of.c never has to take it out of a window.
 	 */
 	uint64	   *floors;
 	Size		nfloors;
 } RaWindowJob;
 
-/* Stands for no row in RaFindings */
+/* The row number in RaFindings that means that no row was found */
 #define RA_NO_ROW PG_UINT64_MAX
 
-/* The causes for warnings that windows show; see RaDoubts.  Rows are given by their numbers. */
+/*
+ * The causes for warnings that the second pass has found, which are later copied to RaDoubts.  Rows
+ * are identified by their numbers in the replay.
+ */
 typedef struct RaFindings
 {
 	bool		first_seen;
@@ -67,7 +73,7 @@ typedef struct RaFindings
 	uint64		screened[RA_SCREEN_DOUBTS];
 } RaFindings;
 
-/* Return findings of nothing */
+/* Return an empty RaFindings */
 static inline RaFindings
 ra_no_findings(void)
 {

@@ -2,8 +2,10 @@
  * measures.c
  *	  Evaluates the needed measures of an entity for the rows of a backtest.
  *
- * Most filters are simple comparisons, which the sieve settles without the executor.  The measures
- * are evaluated in a copy of the entity, from which such a filter is removed for the current row.
+ * Most filters of measures are simple comparisons, which replay/sieve.c can decide without the
+ * executor.  The measures are therefore evaluated in a copy of the entity.  For each row, the
+ * filters that are certainly true are removed from the copy, and measures that certainly do not
+ * count are skipped.
  */
 #include "postgres.h"
 
@@ -30,7 +32,7 @@ ra_measurer(RaSieve *sieve, const RaEntity *entity, uint64 needed)
 	{
 		const RaMeasure *measure = &entity->measures[m];
 
-		/* windows require the measures with "always", even if no feature needs them */
+		/* a window expects a value for each measure marked "always", even if no feature needs it */
 		if ((needed & (UINT64CONST(1) << m)) == 0 && !entity->spec.measures[m].always)
 			measurer->unneeded |= UINT64CONST(1) << m;
 		else if (measure->filter != NULL && !measure->is_packed)

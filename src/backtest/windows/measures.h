@@ -12,10 +12,13 @@
 
 typedef struct RaMeasurer RaMeasurer;
 
-/* Prepare to evaluate the measures in a bitmap.  "sieve" is one for the entity's feature set. */
+/*
+ * Prepare to evaluate the entity's measures that are in the bitmap "needed".  "sieve" must have
+ * been created for the entity's feature set.
+ */
 extern RaMeasurer *ra_measurer(RaSieve *sieve, const RaEntity *entity, uint64 needed);
 
-/* Like ra_measure_row().  The other measures do not count. */
+/* Like ra_measure_row(), but the row does not count for the measures that are not needed */
 extern bool ra_measure_needed(RaFeatureSet *fs, RaMeasurer *measurer, RaValue *values);
 
 #endif							/* RA_BACKTEST_MEASURES_H */

@@ -5,9 +5,11 @@
  * A feature that no expression reads cannot change a result, so it is left NULL.  Rows, entities,
  * measures and sources that serve only such features are not read, and cause no warnings.
  *
- * For a feature with "last", a partition passes the last rows to the session, which evaluates the
- * expressions.  If those can be many rows, the session keeps the window itself.  It also keeps the
- * windows of nested features, since only it learns which of them an event reads.
+ * Most features are computed in the partitions (the second pass), and the others "in the session",
+ * that is, while the row is scored (the third pass).  For a feature with "last", the partition only
+ * collects the last rows, and the third pass evaluates the expressions on them.  If that can take
+ * many rows, the third pass keeps the window itself (resident.c).  It also keeps the windows of
+ * nested features, because only then is it known which of them an event reads.
  */
 #include "postgres.h"
 
@@ -16,7 +18,7 @@
 #include "base/guc.h"
 #include "features/compute/last.h"
 
-/* The most rows that a partition passes to the session, for one feature of one event */
+/* Maximum number of rows that the second pass hands to the third, per feature and event */
 #define MOST_PASSED_ROWS 100
 
 static void add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f);
@@ -46,7 +48,7 @@ ra_needed(const RaFeatureSet *fs, const Bitmapset *used)
 	return needed;
 }
 
-/* Add a feature, and those from which it is computed */
+/* Mark a feature and those it depends on as needed, and choose the pass that computes each */
 static void
 add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f)
 {
@@ -90,14 +92,17 @@ add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f)
 	}
 }
 
-/* Can one scan of the source serve its feature?  If not, features/compute/source.c reads its windows. */
+/*
+ * Can a feature over a source be computed from a single scan of the source's table (source_rows.c)?
+ * If not, features/compute/source.c reads its windows.
+ */
 static bool
 is_scanned(const RaFeatureSet *source, const RaEntity *entity, const RaFeature *feature)
 {
 	return !source->confirmed && entity->spec.earliest == 0 && feature->last == NULL;
 }
 
-/* Choose the features of a lookup that are computed by column, and give each a cell */
+/* Choose the features of a lookup that sliding.c computes, and assign each an offset in RaCells */
 static void
 place_cells(RaNeeded *needed, const RaFeatureSet *fs, const RaLookup *lookup)
 {

@@ -10,18 +10,23 @@
 #include "features/define/feature.h"
 #include "features/overlay/source_changes.h"
 
-/* What is needed of an entity */
+/* How a backtest handles the windows of one entity */
 typedef struct RaNeededEntity
 {
 	bool		partitioned;	/* true if some of the entity's features are computed in partitions */
-	bool		has_rest;		/* true if some feature in partitions is not computed by column */
-	bool		resident;		/* true if the session keeps the entity's windows */
+	bool		has_rest;		/* true if some feature in partitions has no cell, and so needs
+								 * by_row.c */
+	bool		resident;		/* true if its windows stay in memory while rows are scored; see
+								 * resident.c */
 	int64		span;			/* length of its longest needed window, with the delay */
 	uint64		measures;		/* bitmap of the measures that are evaluated */
 	Size		cells_size;		/* size in bytes of the entity's RaCells, including the cells */
 } RaNeededEntity;
 
-/* The boolean arrays are by feature, and can serve as RaWindowAccess.only */
+/*
+ * Which features a backtest computes, and in which pass.  The boolean arrays are indexed by
+ * feature, and can be used as RaWindowAccess.only.
+ */
 typedef struct RaNeeded
 {
 	bool	   *features;		/* true if the feature is computed at all */
@@ -32,10 +37,10 @@ typedef struct RaNeeded
 	int64		span;			/* length of the longest needed window over the stream's own rows */
 } RaNeeded;
 
-/* Find what it takes to compute the features with the indexes in "used" */
+/* Plan the computation of the features whose indexes are in "used", and of those they depend on */
 extern RaNeeded ra_needed(const RaFeatureSet *fs, const Bitmapset *used);
 
-/* Has a lookup any of these features? */
+/* Is any of the lookup's features marked in the array "features"? */
 static inline bool
 ra_lookup_has_any(const RaFeatureSet *fs, int lookup, const bool *features)
 {
@@ -47,7 +52,10 @@ ra_lookup_has_any(const RaFeatureSet *fs, int lookup, const bool *features)
 	return false;
 }
 
-/* Return the entity that describes an entity's windows: itself, or that of its source */
+/*
+ * Return the entity that defines an entity's windows.  That is the entity itself or, if its windows
+ * hold the rows of another stream (a source), the source's entity.
+ */
 static inline RaEntity *
 ra_window_entity(const RaFeatureSet *fs, int entity)
 {
@@ -56,7 +64,7 @@ ra_window_entity(const RaFeatureSet *fs, int entity)
 	return own->source != NULL ? ra_source_entity(own) : own;
 }
 
-/* Likewise for a feature */
+/* Return a feature's definition, which is the source's if the feature reads another stream */
 static inline const RaFeature *
 ra_window_feature(const RaFeatureSet *fs, int feature)
 {

@@ -1,6 +1,6 @@
 /*
  * order_check.c
- *	  Finds the rows of a window for which it is not known whether one was in the window when the other was scored.
+ *	  Finds pairs of rows in a window for which it is unknown whether one saw the other live.
  *
  * Rows come in the order of the replay.  Each is compared with a summary of the earlier ones, which
  * has a fixed size.
@@ -23,7 +23,10 @@ typedef struct Order
 	CommandId	last_command;
 } Order;
 
-/* A range of positions that includes the unsure ranges of some RaInserters */
+/*
+ * A range of commit positions that covers RaInserter.unsure_from to unsure_until for one or more
+ * transactions.
+ */
 typedef struct Unsure
 {
 	uint64		id;				/* RaInserter.id of the inserter; 0 if there are several */
@@ -34,7 +37,8 @@ typedef struct Unsure
 /* What check_overlap() remembers of stored rows */
 typedef struct Overlap
 {
-	uint64		highest;		/* highest position of an inserter without an unsure range */
+	uint64		highest;		/* highest commit position among the transactions without an unsure
+								 * range */
 	int64		highest_time;	/* event time of the last row of the inserter at position "highest" */
 
 	Unsure		unsure;			/* combined range of the inserters that have an unsure range */
@@ -116,7 +120,7 @@ note_reader(RaOrderCheck *check, const RaVisit *row)
 
 	check_rows(check, readers, row, row->arrival.time - 1, readers_expired(check, row), &ignored);
 
-	/* of one transaction's readers, keep the one that was inserted last */
+	/* among the readers of one transaction, remember the one that was inserted last */
 	if (ra_visit_is_certain(row) && may_precede(check, row, &before, false))
 	{
 		readers->order.last = before.last;
@@ -150,8 +154,9 @@ may_precede(const RaOrderCheck *check, const RaVisit *row, const Order *order, b
 }
 
 /*
- * Return the event time up to which readers cannot have counted the current row.  The worker counts
- * no event with a later time, but a screen may.
+ * Return the event time up to which earlier readers of the window cannot have counted the current
+ * row.  The worker never counts an event that is later than the row it scores, but a screen may, so
+ * the limit is then a whole window earlier.
  */
 static int64
 readers_expired(const RaOrderCheck *check, const RaVisit *row)
@@ -179,7 +184,10 @@ check_rows(const RaOrderCheck *check, Rows *rows, const RaVisit *row, int64 orde
 	}
 }
 
-/* Return the RaArrivalKind that hides the order of this row and an earlier one, or -1 if their order is known */
+/*
+ * Check whether the row may have arrived before an earlier row of the replay, and add it to *order.
+ * Returns the RaArrivalKind to name as the cause in the warning, or -1 if there is no sign of that.
+ */
 static int
 check_order(const RaOrderCheck *check, Order *order, const RaVisit *row, int64 expired)
 {

@@ -1,6 +1,6 @@
 /*
  * order_check.h
- *	  Finds the rows of a window for which it is not known whether they have counted each other.
+ *	  Finds pairs of rows in a window for which it is unknown whether one saw the other live.
  */
 #ifndef RA_ORDER_CHECK_H
 #define RA_ORDER_CHECK_H
@@ -11,7 +11,7 @@
 
 typedef struct RaOrderCheck RaOrderCheck;
 
-/* Why that is not known for the current row and another one */
+/* Why it is unknown whether the current row and another row of the window saw each other */
 typedef struct RaOrderDoubt
 {
 	int			blame;			/* the RaArrivalKind that hides the order of the two rows, or -1 */
@@ -23,12 +23,15 @@ typedef struct RaOrderDoubt
 extern RaOrderCheck *ra_order_check(const RaEntity *entity, bool has_sequence);
 
 /*
- * Compare the arrival of a stored row that enters the window with that of the window's other rows,
- * and of the rows that have read the window.
+ * Check a stored row that enters the window.  Its arrival is compared with those of the rows that
+ * have entered or read the window before.
  */
 extern RaOrderDoubt ra_order_check_added(RaOrderCheck *check, const RaVisit *row);
 
-/* The same for a scored row that reads the window through a lookup, but does not enter it */
+/*
+ * Check a scored row that reads the window through a lookup without entering it.  Its arrival is
+ * compared with those of the rows in the window.
+ */
 extern RaOrderDoubt ra_order_check_read(RaOrderCheck *check, const RaVisit *row);
 
 #endif							/* RA_ORDER_CHECK_H */

@@ -2,9 +2,10 @@
  * partition.c
  *	  Computes the features of one partition, window by window.
  *
- * The partition's blocks are read into memory.  One entity at a time, its visits are then unpacked
- * in the order of their windows.  sliding.c computes the common aggregates of a window by column,
- * and by_row.c does what remains.  The cells go back into blocks, in the order of the rows.
+ * The partition's blocks of visits (see visit.h) are read into memory.  Then, for one entity at a
+ * time, the visits are unpacked and grouped by window.  sliding.c computes the common aggregates of
+ * each window, and by_row.c computes the remaining features.  The results are written out in row
+ * order.
  *
  * If the visits need too much memory for that, they are sorted on disk, and by_row.c computes all features.
  */
@@ -33,7 +34,7 @@ typedef struct WindowId
 StaticAssertDecl(offsetof(WindowId, hash) == offsetof(RaVisit, hash),
 				 "a WindowId is the beginning of a visit");
 
-/* Memory that serves one partition after another, since fresh pages are slow to get */
+/* A buffer that is reused for all partitions, because faulting in new pages is slow */
 typedef struct Area
 {
 	char	   *data;			/* the memory; NULL if none is allocated */
@@ -118,8 +119,9 @@ ra_compute_partitions(const RaWindowJob *job, FileSet *files, RaSpool *spools[RA
 }
 
 /*
- * Carry out the visits, which are RaBlocks in row order, and end their spool.  Appends RaBlocks of
- * RaCells and RaResults to "results" in the same order.
+ * Compute the features of one partition.  "visits" holds RaBlocks in row order, and is deleted
+ * afterwards.  The results, which are RaResults and RaBlocks of RaCells, are appended to "results"
+ * in row order.
  */
 static void
 compute_partition(RaPartitions *state, RaSpool *visits, RaSpool *results)
@@ -179,7 +181,7 @@ read_blocks(RaPartitions *state, RaSpool *visits)
 	return false;
 }
 
-/* Carry out an entity's visits.  Returns false if they need too much memory. */
+/* Compute the features for an entity's visits in memory.  Returns false if they do not fit. */
 static bool
 compute_entity(RaPartitions *state, int entity)
 {
@@ -269,7 +271,10 @@ find_places(const RaPartitions *state, Unpacked *unpacked)
 		places[i] = ends[places[i]]++;
 }
 
-/* Like ra_block_read() for whole visits, whose measures then point to the block's bytes */
+/*
+ * Unpack a block of visits with ra_block_read(), and make their by-reference measures point into
+ * the block.
+ */
 static void
 unpack_block(const RaPartitions *state, const RaBlock *block, void *array, const uint32 *places)
 {
@@ -284,7 +289,7 @@ unpack_block(const RaPartitions *state, const RaBlock *block, void *array, const
 								 bytes);
 }
 
-/* Pass the filled cells to the results, in a block for each block of visits */
+/* Add the filled cells to the results, as one block for each block of visits */
 static void
 write_cells(RaPartitions *state, Unpacked *unpacked)
 {
@@ -322,7 +327,10 @@ sort_block(const RaPartitions *state, const RaBlock *block)
 	pfree(visits.visits);
 }
 
-/* Enlarge an area, and keep its data.  Returns false if that exceeds its share of the memory. */
+/*
+ * Enlarge an area to at least "size" bytes, keeping its contents.  Returns false if "size" exceeds
+ * risk_alert.backtest_memory divided by "share".
+ */
 static bool
 make_room(const RaPartitions *state, Area *area, Size size, int share)
 {

@@ -11,8 +11,9 @@
 #include "backtest/windows/job.h"
 
 /*
- * Replace each partition's spool of visits by one of its results, ready for reading.  A spool is
- * NULL if the partition is empty.  No expression is evaluated.
+ * Run the second pass: replace each partition's spool of visits with a spool of results, ready for
+ * reading.  The spool of an empty partition is NULL.  Returns the causes for warnings that were
+ * found.  This evaluates no user expressions.
  */
 extern RaFindings ra_compute_partitions(const RaWindowJob *job, FileSet *files,
 										RaSpool *spools[RA_PARTITIONS]);

@@ -10,10 +10,13 @@
  * 3. The session goes through the rows again.  Each partition has its results in the same order, so
  *	  those of the current row are the next ones.  This file collects them.
  *
- * The third pass also computes what a partition cannot (needed.c).  For that it keeps some windows
- * (resident.c), and the rows for hops() (graph.c).  If these outgrow their share of the memory,
- * they are dropped, and their features are computed from the table.  So are features whose numbers
- * do not fit a window.
+ * What a row does with a window is called a visit (visit.h).
+ *
+ * The third pass also computes the features that a partition cannot; needed.c chooses them.  For
+ * those it keeps some windows in memory, which are called resident (resident.c), and the recent
+ * rows for hops() (graph.c).  If either outgrows its share of the memory, it is dropped, and its
+ * features are computed by reading the table.  The table is also read for features whose numbers do
+ * not fit a window.
  */
 #include "postgres.h"
 
@@ -33,7 +36,7 @@
 #include "features/compute/last.h"
 #include "features/load/table_rows.h"
 
-/* What the partitions have for a lookup of the current row */
+/* What kind of RaResult the second pass has produced for one lookup of the current row */
 typedef enum Outcome
 {
 	NO_RESULT,					/* the row has no such entity, or all features are in cells or in the session */
@@ -41,7 +44,7 @@ typedef enum Outcome
 	RESULT_UNKNOWN
 } Outcome;
 
-/* The RaResults for the current row, with or without its unseen columns */
+/* The RaResults of one version of the current row: with or without the columns set later */
 typedef struct Results
 {
 	uint8	   *outcomes;		/* the Outcome of each lookup */
@@ -304,7 +307,7 @@ ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *stored, const RaR
 		take_records(past);
 }
 
-/* Report the second pass's findings about the current row as doubts */
+/* Record in RaDoubts the causes for warnings that the second pass has found in the current row */
 static void
 note_findings(RaPastFeatures *past, const RaRow *row)
 {
@@ -342,7 +345,7 @@ note_peer(RaPastFeatures *past, const RaRow *row)
 	past->peers[past->npeers++] = row->key;
 }
 
-/* Take the partitions' records up to the current row */
+/* Read each partition's results up to and including those of the current row */
 static void
 take_records(RaPastFeatures *past)
 {
@@ -364,7 +367,7 @@ take_records(RaPastFeatures *past)
 	}
 }
 
-/* Return the element of past->cells for a row of the current batch */
+/* Return the address at which past->cells keeps the cells of a row and lookup in this batch */
 static inline const RaCells **
 cells_of(const RaPastFeatures *past, uint64 row, int lookup, bool screened)
 {
@@ -372,7 +375,7 @@ cells_of(const RaPastFeatures *past, uint64 row, int lookup, bool screened)
 						past->job.fs->nlookups + lookup];
 }
 
-/* Unpack a block of cells, which may be the first one of a batch */
+/* Unpack a block of cells into past->cells.  The first block of a batch discards the old batch. */
 static void
 take_cells(RaPastFeatures *past, const RaBlock *block)
 {
@@ -472,7 +475,10 @@ store_lookup(RaPastFeatures *past, int l, bool screened, RaDeferred *deferred)
 		ra_lookup_compute(fs, &past->look, l, past->raw);
 }
 
-/* Find the windows that the row belongs to and reads, and its measures for the resident ones */
+/*
+ * Identify the windows that the row belongs to and those that it reads.  For entities whose windows
+ * are kept in memory, also evaluate the row's measures.
+ */
 static void
 identify_windows(RaPastFeatures *past, const RaRow *row)
 {
@@ -531,7 +537,10 @@ ra_past_features_end(RaPastFeatures *past)
  * The RaWindowMethods of the third pass
  */
 
-/* Return a resident window as of the current row's arrival, or NULL to have the table read */
+/*
+ * Return an in-memory window (resident.c) as it was when the current row arrived.  Returns NULL if
+ * the caller must read the table instead.
+ */
 static RaWindow *
 load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 needed)
 {
@@ -553,7 +562,10 @@ begin_nested(RaWindowAccess *look, int feature)
 {
 }
 
-/* Pass an account's rows from the graph, if that has not been dropped */
+/*
+ * Call "follow" for an account's rows with lower < event time <= upper, latest first.  Returns
+ * false if the graphs have been dropped to save memory.
+ */
 static bool
 follow_edges(const RaWindowAccess *look, int entity, RaEntityHash account, int64 lower, int64 upper,
 			 RaFollowRow follow, void *arg)
@@ -574,7 +586,10 @@ follow_edges(const RaWindowAccess *look, int entity, RaEntityHash account, int64
 	return true;
 }
 
-/* Restrict the table's rows to those that a window would hold */
+/*
+ * Return a row that was read from the table as the current row saw it, or NULL if it was not
+ * visible to the current row.  This makes reading the table give the same result as a window.
+ */
 static const RaRow *
 row_as_of(const RaWindowAccess *look, const RaTableRows *rows, const RaRow *other)
 {
@@ -614,8 +629,9 @@ is_earlier_peer(RaPastFeatures *past, const RaRow *other)
 }
 
 /*
- * Return an earlier row as the current one saw it: NULL if it had not arrived, and without its late
- * columns if the label delay had not passed.  "arrival" is 0 if it is not certain.
+ * Return an earlier row as the current row saw it.  The result is NULL if "other" had not arrived
+ * yet, and has its label hidden if the label delay had not passed.  "arrival" is the arrival number
+ * of "other", or 0 if that is not certain.
  */
 static const RaRow *
 as_seen(const RaPastFeatures *past, const RaRow *other, uint64 arrival)

@@ -17,9 +17,10 @@
 typedef struct RaPastFeatures RaPastFeatures;
 
 /*
- * Read the rows for doubts->history, and compute most of the needed features.  *doubts is complete
- * once all rows are passed.  *reader is set for ra_stored_row().  The caller must be connected
- * to SPI.
+ * Run the first two passes: read the rows that doubts->history needs, and compute most of the
+ * needed features.  Sets *reader to the reader to use with ra_stored_row().  *doubts is complete
+ * only after ra_past_features_pass() has been called for all rows.  The caller must be connected to
+ * SPI.
  */
 extern RaPastFeatures *ra_past_features(RaDoubts *doubts, const RaNeeded *needed,
 										RaSourceWindows *sources, RaProgress *progress,
@@ -29,15 +30,18 @@ extern RaPastFeatures *ra_past_features(RaDoubts *doubts, const RaNeeded *needed
 extern const RaStoredRow *ra_past_features_rows(RaPastFeatures *past, Size *n);
 
 /*
- * Move on to the next of those rows, which may lie before the period.  Its features are allocated
- * in the current memory context.
+ * Make the next row from ra_past_features_rows() the current one.  It may be earlier than the
+ * tested period.  "now" has its present values.  Its features are allocated in the current memory
+ * context.
  */
 extern void ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *stored,
 								  const RaRow *now);
 
 /*
- * Store the current row and its needed features in the slots of the feature set, or in *deferred.
- * "row" lacks the label and, if "screened" is set, the unseen columns.  A trial must be under way.
+ * Store the current row and its needed features in the feature set's slots; some features may be
+ * left in *deferred instead.  "row" is the row with its label hidden.  If "screened" is true, the
+ * columns that were set after it was first scored (RaUnseen) are hidden too.  The caller must have
+ * begun an RaTrial.
  */
 extern void ra_past_features_store(RaPastFeatures *past, const RaRow *row, bool screened,
 								   RaDeferred *deferred);

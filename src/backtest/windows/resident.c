@@ -1,8 +1,9 @@
 /*
  * resident.c
- *	  The windows that the session itself keeps while it scores the rows of a backtest.
+ *	  Resident windows, which stay in memory while the rows of a backtest are scored.
  *
- * needed.c says which these are.  A window is kept until all its events have expired.
+ * They serve nested features and some features with "last", which the partitions cannot compute;
+ * needed.c chooses them.  A window is kept until all its events have expired.
  */
 #include "postgres.h"
 

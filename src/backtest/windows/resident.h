@@ -1,6 +1,6 @@
 /*
  * resident.h
- *	  The windows that the session itself keeps while it scores the rows of a backtest.
+ *	  Resident windows, which stay in memory while the rows of a backtest are scored.
  */
 #ifndef RA_RESIDENT_H
 #define RA_RESIDENT_H
@@ -12,12 +12,12 @@
 
 typedef struct RaResident RaResident;
 
-/* Begin to follow a spool of visits.  All windows are allocated in the current memory context. */
+/* Prepare to build windows from a spool of visits, in the current memory context */
 extern RaResident *ra_resident(const RaWindowJob *job, RaSpool *visits);
 
 /*
- * Carry out the visits of the rows before the one with this number.  Returns false after many of
- * them if there are more, so that the caller can check the memory.
+ * Apply the visits of the rows before the given row number to the windows.  Returns false if it has
+ * stopped early so that the caller can check memory use; the caller must then call it again.
  */
 extern bool ra_resident_advance(RaResident *resident, uint64 row);
 

@@ -27,7 +27,7 @@
 /* Expired entries are removed when the number of entries exceeds this, and has doubled since the last removal */
 #define MIN_FORGET 1000
 
-/* What tells when a row was inserted.  It is all zero if there is no row. */
+/* The evidence of when a row was inserted.  All fields are zero if there is no row. */
 typedef struct Insert
 {
 	uint64		transaction;	/* the inserting transaction, as in RaInserter.id */
@@ -55,7 +55,10 @@ typedef struct Use
 	Insert		read;			/* the last inserted row that was scored with the window */
 	Insert		added;			/* the last inserted row that entered the window */
 
-	/* for all transactions: the range of positions of the attempts, and the last one's time */
+	/*
+	 * Only in the entry for all transactions: the range of commit positions of the refused
+	 * attempts, and the event time of the last one.
+	 */
 	uint64		lowest_attempt;
 	uint64		highest_attempt;
 	int64		attempt_time;
@@ -199,13 +202,17 @@ read_window(RaScreened *screened, const RaLookup *lookup, const RaVisit *visit,
 		added = &own->added;
 	}
 
-	/* if the arrival numbers differ, the backtest has the screen's order, unlike the worker */
+	/*
+	 * Warn if a row of the same transaction may have been inserted after this one.  If their
+	 * arrival numbers differ, the backtest follows the screen's order, and only the worker saw both
+	 * rows.
+	 */
 	if (added->transaction == insert->transaction && may_follow(screened, added, insert))
 		note_doubt(screened, added->arrival.number == insert->arrival.number ?
 				   RA_SCREEN_ORDER : RA_SCREEN_RESCORED, visit);
 }
 
-/* Check a row against the earlier rows that read a window which it enters */
+/* Check a row that enters a window against the earlier rows that have read that window */
 static void
 enter_window(RaScreened *screened, const RaVisit *visit, const Insert *insert)
 {
@@ -242,14 +249,17 @@ add_attempt(RaScreened *screened, const RaVisit *visit)
 	all->attempt_time = visit->arrival.time;
 }
 
-/* Remember the first row for which there is this doubt */
+/* Record a cause for a warning, keeping the lowest row number to which it applies */
 static void
 note_doubt(RaScreened *screened, RaScreenDoubt doubt, const RaVisit *visit)
 {
 	screened->findings->screened[doubt] = Min(screened->findings->screened[doubt], visit->row);
 }
 
-/* May the screen have scored a row with this event time as of the window's later events too? */
+/*
+ * Could the screen also have checked a row with this event time against later events of the
+ * lookup's window?
+ */
 static bool
 sees_later_events(const RaScreened *screened, const RaLookup *lookup, int64 time)
 {
@@ -271,9 +281,10 @@ is_followed(const RaEntity *entity)
 }
 
 /*
- * May row a have been inserted after row b?  Within a transaction, savepoints and the places on one
- * page give the answer, and so does a key from a sequence.  Other integer keys and the order of
- * pages are less reliable: the answer is no if at least one is available, and none says yes.
+ * Could row a have been inserted after row b?  Within a transaction, the subtransactions, the
+ * command IDs and the TIDs on one page give the answer, and so does a key from a sequence.  Other
+ * integer keys and the order of pages are less reliable, so the answer is no only if at least one
+ * of them is available and none suggests yes.
  */
 static bool
 may_follow(const RaScreened *screened, const Insert *a, const Insert *b)
@@ -309,7 +320,7 @@ keep_last(const RaScreened *screened, Insert *last, const Insert *insert)
 		*last = *insert;
 }
 
-/* Find or create an entry for a visit's window, and clear what has left the window */
+/* Find or create the Use of a visit's window by a transaction, and clear its expired parts */
 static Use *
 find_use(RaScreened *screened, const RaVisit *visit, uint64 transaction)
 {

@@ -13,24 +13,25 @@
 typedef struct RaScreened RaScreened;
 
 /*
- * Find out how the stream's screens work.  They cause no doubts if the stream has no windows, or
- * the order of arrival is ignored.  "serial" is an integer column of the key, or 0.
+ * Collect the facts about the stream's screens that the check needs.  The check is turned off if
+ * the stream has no screen or no windows, or if the order of arrival is ignored.  "serial" is the
+ * attribute number of an integer key column, or 0.
  */
 extern RaScreenFacts ra_screen_facts(const RaDoubts *doubts, AttrNumber serial);
 
 /* Return the event time up to which rows must be read.  It can be after the end of the period. */
 extern int64 ra_screened_end(const RaWindowJob *job);
 
-/* Begin to add to *findings.  Returns NULL if there can be none. */
+/* Begin a check that records its results in *findings.  Returns NULL if no check is needed. */
 extern RaScreened *ra_screened_begin(const RaWindowJob *job, RaFindings *findings);
 
 /*
- * Check the next visit of a window, by a stored row or a refused attempt.  For an attempt,
- * inserter.id is the position of the commit that recorded it.
+ * Check the next visit of a window, which comes from a stored row or a refused attempt.  For an
+ * attempt, visit->inserter.id is the commit position of the transaction that recorded it.
  */
 extern void ra_screened_visit(RaScreened *screened, const RaVisit *visit);
 
-/* Allow forgetting all windows so far, since they will not be visited again */
+/* Declare that the windows seen so far get no more visits, so that their state can be freed */
 extern void ra_screened_forget(RaScreened *screened);
 
 #endif							/* RA_SCREENED_H */

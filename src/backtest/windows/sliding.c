@@ -2,12 +2,14 @@
  * sliding.c
  *	  Computes the common aggregates of one window for all its visits, column by column.
  *
- * The "events" of the window are the visits that enter it.  A visit that reads it normally sees a
- * range of them: from where the feature's window begins, up to the visit itself.  So each feature
- * takes one loop over a column of the events' values, in which that range slides forward.
+ * The visits (see visit.h) that enter the window are called its events here, and those that read it
+ * are its readers.  A reader normally sees a contiguous range of events, from the start of the
+ * feature's window up to the reader itself.  Each feature can therefore be computed in one loop
+ * over an array (a "column") of the events' values, in which that range slides forward.  The
+ * results go into cells (cells.h).
  *
- * The results are those of features/compute/look.c.  What does not fit this scheme is left to that code,
- * by leaving RaCells.filled unset:
+ * The results equal those of features/compute/look.c.  In the following cases RaCells.filled is
+ * left false, and by_row.c computes the features with that code instead:
  *
  * - a visit for which an earlier event in the window had not arrived yet,
  * - a visit whose window has events of equal time that are not in key order, or have equal keys,
@@ -24,7 +26,7 @@
 #include "features/compute/look.h"
 #include "features/update/feed.h"
 
-/* As in a window, the absolute values of a sum must add up to less than this */
+/* Limit for the total of the absolute values in a sum; live windows have the same limit */
 #define MOST_SUM (INT64CONST(1) << 62)
 
 /* A visit that reads the window */
@@ -50,7 +52,10 @@ typedef struct Sliding
 	uint32	   *events;			/* for each event, the index of its visit */
 	int64	   *times;
 
-	/* by visit: the current measure, as an integer of one scale or as the number of its hash */
+	/*
+	 * By visit: the current measure, as an integer scaled to "scale", or for a hash as the index of
+	 * the first visit that has it.
+	 */
 	int64	   *values;
 	bool	   *counts;			/* by visit, true if it counts for the current measure */
 	uint8	   *dscales;
@@ -150,7 +155,7 @@ ra_slide(const RaWindowJob *job, const RaWindowVisits *all, void *memory)
 	}
 }
 
-/* Fill in the cells of a lookup.  Returns false if the window's numbers do not allow that. */
+/* Compute all cells of a lookup.  Returns false if a value is not finite or too large. */
 static bool
 slide_lookup(Sliding *s, const RaWindowJob *job, int lookup)
 {
@@ -166,7 +171,11 @@ slide_lookup(Sliding *s, const RaWindowJob *job, int lookup)
 	return true;
 }
 
-/* Find the events, and the readers that see a range of them.  Returns false if there is none. */
+/*
+ * Fill in s->events, and s->readers with the visits that see a contiguous range of events.  Returns
+ * false if there is no such reader, or if a visit corrects a label or has measures that do not fit
+ * a window.
+ */
 static bool
 find_readers(Sliding *s)
 {
@@ -213,8 +222,9 @@ find_readers(Sliding *s)
 }
 
 /*
- * Examine the events that have the time of visit "first".  Returns that time if a window would
- * reorder or replace some of them, and otherwise PG_INT64_MIN.
+ * Check the events that have the same time as visit "first".  Returns that time if a live window
+ * would reorder some of them, or replace one with another of the same key.  Otherwise returns
+ * PG_INT64_MIN.
  */
 static int64
 find_clash(Sliding *s, uint32 first)
@@ -249,8 +259,8 @@ find_clash(Sliding *s, uint32 first)
 }
 
 /*
- * Return the first visit in the table s->slots that has this hash, after adding this one if there
- * is none.  "hashes" keeps them by visit.
+ * Look up a hash in the hash table s->slots, and return the index of the first visit that had it.
+ * If the hash is new, enter and return "visit".  The array "hashes" stores each visit's hash.
  */
 static uint32
 number_hash(Sliding *s, uint32 visit, uint64 hash, uint64 *hashes, uint32 mask)
@@ -265,7 +275,7 @@ number_hash(Sliding *s, uint32 visit, uint64 hash, uint64 *hashes, uint32 mask)
 	return s->slots[slot] - 1;
 }
 
-/* Like slide_lookup(), for one feature */
+/* Compute the cells of one feature.  Returns false if a value is not finite or too large. */
 static bool
 slide_feature(Sliding *s, const RaFeature *feature, int lookup, Size cell_at)
 {
@@ -294,7 +304,10 @@ slide_feature(Sliding *s, const RaFeature *feature, int lookup, Size cell_at)
 	return true;
 }
 
-/* Set Reader.lo for a feature.  It can move back, since months differ in length. */
+/*
+ * Set each reader's "lo" to the first event in the feature's window.  "lo" can decrease from one
+ * reader to the next, because months differ in length.
+ */
 static void
 find_ranges(Sliding *s, const RaFeature *feature)
 {
@@ -322,7 +335,10 @@ find_ranges(Sliding *s, const RaFeature *feature)
 	}
 }
 
-/* Load a measure as integers of one scale.  Returns false if they, or their sums, do not fit. */
+/*
+ * Load measure m into s->values, as integers with a common decimal scale.  Returns false if a value
+ * is not finite or overflows, or if "summed" is true and their sum could overflow.
+ */
 static bool
 load_numbers(Sliding *s, int m, bool summed)
 {
@@ -363,7 +379,10 @@ load_numbers(Sliding *s, int m, bool summed)
 	return true;
 }
 
-/* Load a measure of hashes.  The number of a hash is the first visit that has it. */
+/*
+ * Load a hashed measure into s->values.  Each hash is replaced with the index of the first visit
+ * that has it, so that it can be used as an array index.
+ */
 static void
 load_hashes(Sliding *s, int m)
 {
@@ -511,7 +530,7 @@ slide_extremum(Sliding *s, const RaFeature *feature, int lookup, Size cell_at)
 	}
 }
 
-/* Add or remove an event.  Returns the change in the number of distinct values. */
+/* Add an event (sign 1) or remove it (sign -1).  Returns the change in the distinct count. */
 static inline int
 count_value(const Sliding *s, uint32 event, int sign)
 {

@@ -37,7 +37,11 @@ ra_cells_at(const RaWindowVisits *window, uint32 i)
 /* Return the size of the memory that ra_slide() needs for a window with n visits */
 extern Size ra_sliding_size(uint32 n);
 
-/* Fill in the cells of the visits that read the window, as far as that is possible */
+/*
+ * Compute the common aggregates for the visits that read the window, and store them in the visits'
+ * cells.  RaCells.filled stays false for the visits that by_row.c must handle.  "memory" is scratch
+ * space of ra_sliding_size() bytes.
+ */
 extern void ra_slide(const RaWindowJob *job, const RaWindowVisits *all, void *memory);
 
 #endif							/* RA_SLIDING_H */

@@ -1,10 +1,10 @@
 /*
  * source_rows.c
- *	  Scans each source of a backtest once, and turns its rows into visits.
+ *	  Scans each source (another stream that features read) once, and turns its rows into visits.
  *
- * A row of a source enters the windows of the entities that stand for that source, and the stream's
- * rows read them.  Both kinds of rows come in time order; among equal times, the source's rows come first.  A row that
- * counts for no feature is left out.
+ * For features over a source, the source's rows enter the windows and the tested stream's rows read
+ * them.  The two kinds of rows are merged in event-time order, with the source's rows first among
+ * equal times.  A source row that counts for no feature is left out.
  */
 #include "postgres.h"
 
@@ -17,7 +17,7 @@
 #include "backtest/windows/source_rows.h"
 #include "features/overlay/xact_cache.h"
 
-/* An entity of the stream that stands for one of the source */
+/* An entity of the tested stream whose windows are filled with the source's rows */
 typedef struct Target
 {
 	const RaEntity *entity;		/* the source's entity */

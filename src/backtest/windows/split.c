@@ -6,9 +6,10 @@
  * screen, it may also go on after the last one, to find the later events that the screen has seen.
  * Refused rows enter the windows of features that count them, and are not scored.
  *
- * A row whose label was not known yet visits its windows without it.  Further visits replace it by
- * the stored row, and take effect when the label delay has passed.  Those are needed only for an
- * entity that reads the label, and whose own delay is shorter.
+ * A row's label is not known until the label delay has passed, so the row first visits its windows
+ * with the label hidden.  Two more visits then remove that version and add the stored one, and take
+ * effect after the label delay.  They are needed only for an entity that reads the label and whose
+ * own delay is shorter than the label's.
  */
 #include "postgres.h"
 
@@ -29,13 +30,13 @@
 #include "features/load/refused_rows.h"
 #include "features/overlay/xact_cache.h"
 
-/* Number of rows in one trial */
+/* Maximum number of rows that are processed in one subtransaction (RaTrial) */
 #define PORTION 1000
 
-/* A block of spooled rows is also what the last pass scores in one trial */
+/* Block size of the spool of rows.  The third pass scores one block per subtransaction. */
 #define ROWS_BLOCK ((Size) 128 * 1024)
 
-/* What the label's columns mean for an entity's windows */
+/* Whether an entity's windows must be corrected when a row's label becomes known */
 typedef enum Labelling
 {
 	UNLABELLED,					/* the windows do not depend on the label's columns */
@@ -47,12 +48,14 @@ typedef enum Labelling
 typedef struct Target
 {
 	int			index;
-	const RaEntity *entity;		/* the stream's own entity, even if it stands for one of a source */
+	const RaEntity *entity;		/* the tested stream's entity, even if its windows hold a source's
+								 * rows */
 	const RaNeededEntity *needed;
 	int64		from;			/* earliest event time that a needed window can contain */
 	List	   *lookups;		/* indexes of the entity's lookups that have needed features */
 	Labelling	labelling;
-	RaMeasurer *measurer;		/* evaluates the entity's measures; NULL if it stands for a source */
+	RaMeasurer *measurer;		/* evaluates the entity's measures; NULL if its windows hold a
+								 * source's rows */
 	RaVisit    *visit;			/* room for one visit */
 } Target;
 
@@ -210,7 +213,7 @@ add_target(Splitter *splitter, int index, RaSieve *sieve)
 			LABELLED_IN_TIME : LABELLED_LATE;
 }
 
-/* May the values that select a window depend on one of the columns "read"? */
+/* Can the values in "columns", which identify a window, depend on a column in "read"? */
 static bool
 reads_columns(const RaFeatureSet *fs, const RaColumns *columns, const Bitmapset *read)
 {
@@ -256,7 +259,7 @@ open_rows(Splitter *splitter)
 		ra_stored_rows_find_updates(splitter->split.reader);
 }
 
-/* Call split_rows() in a trial */
+/* Call split_rows() in a subtransaction (RaTrial), and return the number of stored rows done */
 static Size
 split_portion(Splitter *splitter, const RaStoredRow *rows, Size n)
 {
@@ -350,8 +353,9 @@ split_row(Splitter *splitter, const RaStoredRow *stored)
 }
 
 /*
- * Visit an entity's windows with the versions of a row: as it is now, before its label was known,
- * and as it was screened.  The last two are NULL if they do not differ.
+ * Write a row's visits to an entity's windows.  The row has up to three versions: "now" is the
+ * stored one, "before" has the label hidden, and "screened" also lacks the columns that were set
+ * after it was first scored.  The last two are NULL if there is nothing to hide.
  */
 static void
 visit_versions(Splitter *splitter, const Target *target, const RaRow *now, const RaRow *before,
@@ -361,7 +365,7 @@ visit_versions(Splitter *splitter, const Target *target, const RaRow *now, const
 	RaVisit    *visit = target->visit;
 	bool		scored = now->time >= job->from && now->time < job->to;
 
-	/* a row of a source is compared only with an arrival that is certain */
+	/* if the row's arrival is uncertain, let it see the source's rows by event time alone */
 	if (target->measurer == NULL && !ra_visit_is_certain(visit))
 		visit->arrival.number = 0;
 	if (screened != NULL && splitter->split.varies[target->index])
@@ -383,7 +387,10 @@ visit_versions(Splitter *splitter, const Target *target, const RaRow *now, const
 	visit_windows(splitter, target, now, false);
 }
 
-/* Return the value of the key's integer column for RaVisit.serial, or a falling counter if there is none */
+/*
+ * Return the row's RaVisit.serial: the value of the key's integer column or, if there is none, a
+ * negative number that falls with each row.
+ */
 static int64
 serial_of(const Splitter *splitter, const RaRow *row)
 {
@@ -461,8 +468,9 @@ begin_row(Splitter *splitter, RaVisit *visit)
 }
 
 /*
- * Write a visit for the entity's window that the row belongs to and, if "reads" is set, for each
- * that it looks up.  target->visit describes the row.
+ * Write a visit for the entity's window that the row belongs to.  If "reads" is true, also write
+ * one for each window that the row looks up.  The caller has filled in the row's fields of
+ * target->visit.
  */
 static void
 visit_windows(Splitter *splitter, const Target *target, const RaRow *row, bool reads)
@@ -491,7 +499,7 @@ visit_windows(Splitter *splitter, const Target *target, const RaRow *row, bool r
 	else
 		memset(visit->measures, 0, target->entity->spec.nmeasures * sizeof(RaValue));
 
-	/* the last lookup of the row's own window shares the visit with which the row enters it */
+	/* to save a visit, the row's last lookup of its own window also adds the row to it */
 	foreach(lc, lookups)
 	{
 		const RaLookup *lookup = &fs->lookups[lfirst_int(lc)];
@@ -525,7 +533,7 @@ lookup_id(const RaFeatureSet *fs, const RaLookup *lookup, const RaRow *row)
 		ra_entity_id_of(&entity->source->lookups[entity->source_lookup].columns, values);
 }
 
-/* Add a visit to the batch and, if it changes a window that the session keeps, to that spool */
+/* Add a visit to the batch.  If it changes a window of resident.c, also spool it for that file. */
 static void
 write_visit(Splitter *splitter, const Target *target, int lookup, RaEntityHash hash, int flags)
 {

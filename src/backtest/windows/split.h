@@ -12,11 +12,11 @@
 #include "backtest/windows/job.h"
 #include "features/compute/source.h"
 
-/* What the first pass leaves.  The spools are still open for writing. */
+/* The output of the first pass.  The spools are still open for writing. */
 typedef struct RaSplit
 {
 	RaSpool    *partitions[RA_PARTITIONS];	/* each partition's spool of visits; NULL if there are none */
-	RaSpool    *resident;		/* the visits that change the windows that the session keeps */
+	RaSpool    *resident;		/* the visits that change the windows of resident.c */
 	RaSpool    *rows;			/* the rows of the period, and earlier ones for hops() */
 	RaStoredRows *reader;		/* the reader of the table; it is closed, but can restore the spooled rows */
 	bool	   *varies;			/* by entity, true if it has visits with RA_VISIT_SCREENED */
@@ -26,9 +26,10 @@ typedef struct RaSplit
 } RaSplit;
 
 /*
- * Read the rows that the period of doubts->history needs, and evaluate their entities and measures.
- * The caller has set fs, needed and progress in *job, and this sets the rest.  "share" is the part
- * of the backtest's time that this will take.  The caller must be connected to SPI.
+ * Read the rows that are needed for the period of doubts->history, and evaluate their entities and
+ * measures.  The caller sets fs, needed and progress in *job, and this function sets the other
+ * fields.  "share" is the estimated fraction of the backtest's time that this pass takes.  The
+ * caller must be connected to SPI.
  */
 extern RaSplit ra_split_rows(RaWindowJob *job, RaDoubts *doubts, RaSourceWindows *sources,
 							 FileSet *files, double share);

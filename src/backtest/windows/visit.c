@@ -7,7 +7,7 @@
 #include "backtest/windows/visit.h"
 #include "base/compat.h"
 
-/* Does the value point to bytes? */
+/* Does measure m point to by-reference data? */
 static inline bool
 has_bytes(const RaWindowSpec *spec, const RaValue *measures, int m)
 {
