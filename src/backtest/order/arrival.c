@@ -7,9 +7,11 @@
  * them.  Otherwise transaction IDs are used, corrected by the records of
  * capture/history/commit_order.c.
  *
- * Those records also tell when the order of commits does not settle what a row has seen.  The
- * worker may have taken two overlapping transactions in one batch, screen() scores a row before its
- * commit, and a prepared transaction's commit is not recorded.  RaInserter has the range in doubt.
+ * Those records also show when the order of commits does not determine what a row saw.  There are
+ * three such cases: the worker may have taken two overlapping transactions in one batch, screen()
+ * scores a row before its commit, and the commit of a prepared transaction is not recorded.
+ * RaInserter.unsure_from and unsure_until give the range of commits that the row may or may not
+ * have seen.
  *
  * A row's xmin is not the transaction in which it arrived if
  *	- an UPDATE wrote this row version.  The tuple header shows that.
@@ -68,7 +70,7 @@
 /* Column of table capture_layout */
 #define Anum_layout_stream_id 2
 
-/* How many transactions before a replicated one are searched for a local one */
+/* How many transaction IDs replicated_number() searches backwards for a local transaction */
 #define REPLICATED_SEARCH 10000
 
 typedef struct TableNumber
@@ -205,8 +207,9 @@ classify_transaction(RaArrivals *arrivals, int table, TransactionId xmin, uint64
 }
 
 /*
- * Fill in *inserter for the rows with this xmin, and return their most likely position.
- * "timed" means that arrival numbers are commit timestamps instead of positions.
+ * Fill in *inserter for the rows of transaction xid, and return their most likely position in the
+ * order of arrival.  "timed" is true if the arrival number is a commit timestamp instead of a
+ * position.
  */
 static uint64
 describe_inserter(RaArrivals *arrivals, uint64 xid, bool timed, RaInserter *inserter)
@@ -225,7 +228,10 @@ describe_inserter(RaArrivals *arrivals, uint64 xid, bool timed, RaInserter *inse
 	inserter->step = record->in_order ? xid : 0;
 	inserter->prepared = record->prepared && (screened || !timed);
 
-	/* in doubt are the commits while the inserter was open, except those that the worker had already taken */
+	/*
+	 * The row may or may not have seen the transactions that committed while its own was open.  If
+	 * the worker scored the row, it certainly saw those that it had already taken from the queue.
+	 */
 	from = screened ? record->began : Max(record->began, record->taken + 1);
 	until = inserter->prepared ? PG_UINT64_MAX : record->preceding;
 	if (!timed)
@@ -243,7 +249,10 @@ describe_inserter(RaArrivals *arrivals, uint64 xid, bool timed, RaInserter *inse
 	return from;
 }
 
-/* Return a transaction's record, or NULL.  One lookup serves all IDs up to the next record. */
+/*
+ * Return a transaction's record in table commit_order, or NULL if it has none.  The result of the
+ * lookup is cached, and also answers for all IDs up to the next record.
+ */
 static const RaCommitRecord *
 find_record(RaArrivals *arrivals, uint64 xid)
 {
@@ -369,7 +378,11 @@ find_table(RaArrivals *arrivals, Oid relid)
 	arrivals->tables[n] = (RaArrivalTable) {.relid = relid};
 	read_triggers(arrivals, &arrivals->tables[n]);
 
-	/* the trigger may have been dropped and created again since, on all partitions at once */
+	/*
+	 * The capture trigger may have been dropped and recreated on all partitions at once, so its age
+	 * need not show when capturing began.  Unless this table got its trigger after the root table,
+	 * use the creation of the stream, or the end of the restore.
+	 */
 	if (n == 0)
 		arrivals->triggered = arrivals->tables[0].watched;
 	if (arrivals->tables[n].watched <= arrivals->triggered)
@@ -379,7 +392,8 @@ find_table(RaArrivals *arrivals, Oid relid)
 		if (arrivals->watched != PG_UINT64_MAX)
 			*watched = Min(*watched, arrivals->watched);
 		else if (*watched != PG_UINT64_MAX)
-			*watched = Max(*watched, arrivals->ready) + 1;	/* that xid may have loaded rows too */
+			*watched = Max(*watched, arrivals->ready) + 1;	/* that transaction may also have loaded
+															 * rows */
 	}
 	read_rewrites(arrivals, &arrivals->tables[n]);
 	read_reordering(arrivals, &arrivals->tables[n]);
@@ -446,7 +460,10 @@ creator_of_trigger(Oid trigger)
 	scan = systable_beginscan(depend, DependDependerIndexId, true, NULL, 2, keys);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
-		/* use only the dependency on the table; those on what the rules use are rewritten with each version */
+		/*
+		 * Use only the dependency on the table, since the dependencies on objects that the rules
+		 * use are rewritten with each version of the rule set.
+		 */
 		if (((Form_pg_depend) GETSTRUCT(tuple))->deptype == DEPENDENCY_AUTO &&
 			((Form_pg_depend) GETSTRUCT(tuple))->refclassid == RelationRelationId &&
 			((Form_pg_depend) GETSTRUCT(tuple))->refobjsubid == 0)
@@ -536,9 +553,10 @@ ra_arrival_altered_columns(RaArrivals *arrivals, uint64 number, const Bitmapset 
 }
 
 /*
- * Compiled expressions no longer show the functions that were inlined or folded.  But the capture
- * trigger depends on each function that the rules use, and those dependencies are written with
- * each version.  Functions in C and our own ones change with their extension, and are left out.
+ * The functions are found through pg_depend, because compiled expressions no longer show those that
+ * were inlined or constant-folded.  The capture trigger depends on each function that the rules
+ * use, and those dependencies are rewritten with each version of the rule set.  Functions in C and
+ * risk_alert's own functions are left out, since they change only with their extension.
  */
 List *
 ra_arrival_altered_functions(RaArrivals *arrivals, uint64 number)
@@ -581,7 +599,7 @@ ra_arrival_altered_functions(RaArrivals *arrivals, uint64 number)
  * Transactions
  */
 
-/* Return the number of the transaction that wrote a catalog tuple, or 0 if there is none */
+/* Return the arrival number of the transaction that wrote a catalog tuple, or 0 if there is none */
 static uint64
 number_of_tuple(RaArrivals *arrivals, HeapTuple tuple)
 {
@@ -637,9 +655,10 @@ commit_time(const RaArrivals *arrivals, uint64 xid, TimestampTz *time, bool *rep
 }
 
 /*
- * Number a transaction of logical replication.  Its timestamp is that of the publisher's commit,
- * which may be hours before the rows arrived here.  So it is placed directly after the preceding
- * local transaction, which is usually a batch of the worker.
+ * Return the arrival number of a transaction that logical replication has applied.  Its timestamp
+ * is that of the publisher's commit, which may be hours before the rows arrived here.  It is
+ * therefore placed directly after the preceding local transaction, which is usually a batch of the
+ * worker.
  */
 static uint64
 replicated_number(RaArrivals *arrivals, uint64 xid, TimestampTz time)

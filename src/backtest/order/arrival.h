@@ -1,6 +1,10 @@
 /*
  * arrival.h
  *	  Determines the order in which stored rows arrived.
+ *
+ * A row's arrival number is a value that grows with the order of arrival.  It is derived from the
+ * commit timestamp of the row's transaction if the server has one, and otherwise from the
+ * transaction's position in the order of commits (see capture/history/commit_order.c).
  */
 #ifndef RA_ARRIVAL_H
 #define RA_ARRIVAL_H
@@ -20,15 +24,15 @@
 /* What a row's transaction tells about the row's arrival */
 typedef enum RaArrivalKind
 {
-	/* The row was never captured here, and its arrival has no number */
+	/* For these kinds, the row was never captured on this server, and has no arrival number */
 	RA_ARRIVAL_HISTORY,			/* stored before the table was watched */
 	RA_ARRIVAL_ATTACHED,		/* stored before its partition was attached */
 
-	/* The number is that of the arrival */
+	/* For these kinds, the arrival number is that of the row's insertion */
 	RA_ARRIVAL_ORDERED,
 	RA_ARRIVAL_TIMED,			/* like RA_ARRIVAL_ORDERED, and ra_arrival_time() knows the time */
 
-	/* The number is that of a later write, so the row arrived no later */
+	/* For these kinds, the number is that of a later write, and so is only an upper bound */
 	RA_ARRIVAL_UPDATED,
 	RA_ARRIVAL_MOVED,
 	RA_ARRIVAL_REWRITTEN,
@@ -59,7 +63,7 @@ typedef enum RaScorer
 	RA_SCORER_SERIAL_SCREEN		/* like RA_SCORER_SCREEN, while other inserts for the row's entities wait */
 } RaScorer;
 
-/* What orders the rows that one command has inserted with one event time; see insert_order.c */
+/* How the rows that one command inserted with equal event times are ordered; see insert_order.c */
 typedef enum RaTieOrder
 {
 	RA_TIES_BY_KEY,
@@ -67,23 +71,30 @@ typedef enum RaTieOrder
 	RA_TIES_BY_MOVED_PLACE		/* like RA_TIES_BY_PLACE, but TIDs are uncertain even within a page */
 } RaTieOrder;
 
-/* More about the transaction of a row whose arrival is certain.  It is all zero for other rows. */
+/*
+ * Details of the transaction that inserted a row.  All fields are zero unless the row's arrival is
+ * certain.
+ */
 typedef struct RaInserter
 {
 	uint64		id;				/* position of the transaction's commit; see capture/history/commit_order.c */
-	uint64		opened;			/* with a screen, position of the row's xmin; else 0 */
+	uint64		opened;			/* if the stream has a screen, the position derived from the row's
+								 * xmin, which approximates when the transaction began; else 0 */
 	uint64		step;			/* the row's order within the transaction, by xmin; 0 if unknown */
 
-	/* among its rows with this step and event time, after ra_order_inserts() */
+	/* order among the transaction's rows of equal step and event time; see ra_order_inserts() */
 	CommandId	command;		/* the inserting command; the same for all rows if unknown */
 	RaTieOrder	ties;
 
-	/* unless 0, it is not known how it relates to transactions with positions in this range */
+	/*
+	 * The "unsure range": it is unknown whether the row saw the transactions whose commit positions
+	 * lie in this range.  Both fields are 0 if there is no such range.
+	 */
 	uint64		unsure_from;
 	uint64		unsure_until;
 	bool		prepared;
 
-	/* unless 0, the range of arrival numbers in which the rules were evaluated */
+	/* range of arrival numbers within which the row was scored live; 0 if not known */
 	uint64		scored_from;
 	uint64		scored_until;
 } RaInserter;
@@ -95,7 +106,8 @@ typedef struct RaArrivalTable
 	uint64		watched;		/* transaction that began capturing its rows */
 	List	   *rewrites;		/* later transactions that altered its columns, as OIDs */
 	uint64		clustered;		/* arrival number below which CLUSTER may have reordered the rows */
-	uint64		repacked;		/* like "clustered", for VACUUM FULL, which joins rows of different pages */
+	uint64		repacked;		/* like "clustered", for VACUUM FULL, which can move rows of
+								 * different pages onto one page */
 	bool		uncaptured;		/* true if a subscription writes rows that are not captured */
 } RaArrivalTable;
 
@@ -115,13 +127,13 @@ typedef struct RaArrivals
 	Size		nmoves;
 	RaScorer	scorer;
 
-	/* the first record of table commit_order from transaction record_from on */
+	/* cache: the first record in table commit_order for transaction record_from or a later one */
 	uint64		record_from;
 	RaCommitRecord record;
 	uint64		pruned_until;	/* last transaction whose record in commit_order has been pruned */
 	bool		pruned;			/* true if a row was inserted by a transaction whose record is pruned */
 
-	/* the last lookup of a transaction in a table */
+	/* cache: the arguments and results of the last call of ra_arrival_of() */
 	Oid			relid;
 	TransactionId xmin;
 	RaArrival	latest;
@@ -129,67 +141,85 @@ typedef struct RaArrivals
 	RaInserter	inserter;
 	RaPageOrigins page;
 
-	/* the last replicated transaction that was numbered */
+	/* cache: the last replicated transaction that was looked up, and its arrival number */
 	uint64		replicated;
 	uint64		replicated_number;
 } RaArrivals;
 
 /*
- * Create the lookup state.  It also makes later allocations in the current memory context.
- * "watched" is the transaction that created the stream on this server, or PG_UINT64_MAX.
+ * Create the state for looking up the arrivals of a stream's rows.  Later lookups also allocate in
+ * the memory context that is current now.  "watched" is the transaction that created the stream on
+ * this server, or PG_UINT64_MAX if the stream was restored from a dump.
  */
 extern RaArrivals *ra_arrivals(int32 stream_id, Oid root, uint64 watched);
 
-/* Find the arrival of the row version at "place", all but its event time */
+/*
+ * Find out how the row version with TID "place" arrived.  Fills in *inserter and *arrival, except
+ * for the event time, which the caller must set.
+ */
 extern RaArrivalKind ra_arrival_of(RaArrivals *arrivals, Oid relid, ItemPointer place,
 								   TransactionId xmin, RaArrival *arrival, RaInserter *inserter);
 
-/* Return the number of a row's arrival in refused_event, or 0 if it is not known */
+/* Return the arrival number of a row in table refused_event, or 0 if it is not known */
 extern uint64 ra_arrival_of_refusal(RaArrivals *arrivals, ItemPointer place, TransactionId xmin);
 
 /* Return the arrival number of a committed transaction, or of the current one */
 extern uint64 ra_arrival_number(RaArrivals *arrivals, uint64 xid);
 
-/* Return the position of a transaction's commit, even if the server has its timestamp */
+/* Return a transaction's position in the order of commits, ignoring any commit timestamp */
 extern uint64 ra_arrival_position(RaArrivals *arrivals, uint64 xid);
 
-/* Like ra_arrival_number(), but without commit timestamps it places the transaction's start */
+/*
+ * Like ra_arrival_number(), but without a commit timestamp, return the number of the transaction's
+ * start instead of its commit.
+ */
 extern uint64 ra_arrival_number_of_start(RaArrivals *arrivals, uint64 xid);
 
 /*
- * Return those of the root table's columns that the given transaction may have converted.
- * "uncaptured" has the columns that no rule or feature uses.
+ * Return those of the root table's "columns" whose values ALTER TABLE may have converted in the
+ * transaction with this arrival number.  "uncaptured" has the columns that no rule or feature uses.
  */
 extern Bitmapset *ra_arrival_altered_columns(RaArrivals *arrivals, uint64 number,
 											 const Bitmapset *columns, const Bitmapset *uncaptured);
 
-/* Return the functions that were altered after that arrival, and after the rules last changed */
+/*
+ * Return the OIDs of the functions that the rules use and that were altered both after this arrival
+ * number and after the rules last changed.
+ */
 extern List *ra_arrival_altered_functions(RaArrivals *arrivals, uint64 number);
 
 /*
- * Did one transaction insert both rows with the same event time, and a before b?  TIDs follow the
- * insertion order only within a page, so return false for rows on different pages.  CLUSTER
- * destroys that order; if "clustered" is set, the TIDs are ignored.
+ * Do the TIDs show that row a was inserted before row b, by the same transaction and with the same
+ * event time?  TIDs follow the insertion order only within a page, so this returns false for rows
+ * on different pages.  CLUSTER destroys that order, so if "clustered" is set, this returns true for
+ * any TIDs.
  */
 extern bool ra_arrival_inserted_before(const RaArrival *a, const RaArrival *b, bool clustered);
 
-/* Is a on an earlier page than b, with the same transaction and event time?  It is only a hint. */
+/*
+ * Is row a on an earlier page than row b, with the same transaction and event time?  That suggests,
+ * but does not prove, that a was inserted first.
+ */
 extern bool ra_arrival_on_earlier_page(const RaArrival *a, const RaArrival *b);
 
-/* For rows of one command that are not ordered by key: is it certain that a came before b? */
+/*
+ * Do the TIDs prove that row a was inserted before row b?  This is for rows of one command that
+ * were ordered by TID instead of by key.
+ */
 extern bool ra_place_confirms(const RaArrival *a, const RaArrival *b, RaTieOrder ties);
 
 /* Is the column filled from a sequence?  That shows insertion order more reliably than TIDs. */
 extern bool ra_column_has_sequence(Oid relid, AttrNumber attno);
 
-/* Is it known from its commit timestamp that the arrival with this number was not after "time"? */
+/* Does a commit timestamp show that the arrival with this number happened at or before "time"? */
 extern bool ra_arrived_by(uint64 number, TimestampTz time);
 
 /* Return the time of an arrival of kind RA_ARRIVAL_TIMED */
 extern TimestampTz ra_arrival_time(const RaArrival *arrival);
 
 /*
- * Does the order of arrival count?  It does not if it is switched off, or rows are on several
+ * Should a backtest of this stream use the order of arrival?  It does not if
+ * risk_alert.backtest_by_time is on, or if the stream or one of its sources has rows on several
  * nodes.
  */
 struct RaFeatureSet;

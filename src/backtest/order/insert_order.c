@@ -2,7 +2,8 @@
  * insert_order.c
  *	  Finds the order in which one transaction has inserted rows of equal event time.
  *
- * The worker counts such rows in the order of insertion.  The table has three signs of that order:
+ * The worker counts such rows in the order of insertion.  The table offers three kinds of evidence
+ * for that order (a row's "place" is its TID):
  *
  * - A row's header has the number of the command that inserted it.  An UPDATE or DELETE that was
  *	 rolled back overwrites the number, and recovery resets it to 0.
@@ -11,9 +12,10 @@
  *	 CLUSTER sorts them.
  * - Keys often grow.
  *
- * Rows are sorted by command, unless those numbers may be damaged.  Rows of one command stay in key
- * order, unless a page shows that the keys did not grow; then they are sorted by place.  A key from
- * a sequence outweighs every sign but an undisturbed page.
+ * Rows are sorted by command ID, unless the IDs may have been overwritten.  Rows of one command
+ * stay in key order, unless a page shows that the keys did not grow; then they are sorted by TID.
+ * A key from a sequence overrides all other evidence, except the TIDs on a page that VACUUM FULL
+ * and CLUSTER have not touched.
  *
  * The callers warn if rows share a window and their order is still in doubt.
  */
@@ -21,7 +23,7 @@
 
 #include "backtest/order/insert_order.h"
 
-/* What the rows show when they are read in the order of their places */
+/* The evidence that read_signs() collects from the rows in TID order */
 typedef struct Signs
 {
 	bool		keys_fall;		/* true if on some page a row has a lower key than the row before it */
@@ -75,7 +77,10 @@ ra_order_inserts(const RaArrivals *arrivals, bool has_sequence, RaStoredRow *row
 	pfree(certain);
 }
 
-/* Do places and commands agree with the keys?  Command 0 may come from recovery. */
+/*
+ * Are the rows, which come in key order, also in the order of their TIDs and command IDs?  A drop
+ * to command ID 0 is ignored, since recovery resets the IDs to 0.
+ */
 static bool
 is_in_order(const RaStoredRow *rows, Size n)
 {
@@ -89,7 +94,7 @@ is_in_order(const RaStoredRow *rows, Size n)
 	return true;
 }
 
-/* Examine rows that are sorted by place */
+/* Collect the evidence about the order of insertion from rows that are sorted by TID */
 static Signs
 read_signs(const RaArrivals *arrivals, const RaStoredRow *rows, Size n)
 {

@@ -10,8 +10,9 @@
 #include "backtest/order/stored_rows.h"
 
 /*
- * Sort rows with one event time, rank and step, which come in key order, and say in their inserters
- * what the order rests on.  "has_sequence" means that a sequence fills in a column of the key.
+ * Sort rows into their probable order of insertion.  The rows must have equal event time, rank and
+ * step, and come in key order.  Each row's inserter.command and inserter.ties are set to show which
+ * evidence was used.  "has_sequence" is true if a sequence fills in a column of the key.
  */
 extern void ra_order_inserts(const RaArrivals *arrivals, bool has_sequence, RaStoredRow *rows,
 							 Size n);

@@ -2,10 +2,10 @@
  * stored_rows.c
  *	  Reads a stream's table in the order in which a backtest scores its rows.
  *
- * Rows are ordered by event time, and those of equal time by arrival.  The key stands in where the
- * arrival is unknown.  The query sorts by time and key.  Each group of equal time is then sorted by
- * arrival in memory, and a row of unknown arrival stays behind the rows with lower keys.  The rows
- * of one transaction are left to insert_order.c.
+ * Rows are ordered by event time, and rows of equal time by arrival.  Where the arrival is unknown,
+ * the key is used instead.  The query sorts by time and key.  Each group of equal time is then
+ * sorted by arrival in memory, where a row of unknown arrival stays after the rows with lower keys.
+ * insert_order.c orders the rows of one transaction.
  *
  * The rows of other nodes are copied here first, and have no known arrival.
  *
@@ -55,7 +55,10 @@ struct RaStoredRows
 	RaPageOrigins *origins;		/* state of ra_stored_rows_find_updates(), or NULL */
 	MemoryContext restored_cxt; /* holds the rows that were restored last; may be NULL */
 
-	/* rows that have been fetched; more with the time of those from "nready" on may follow */
+	/*
+	 * The fetched rows.  The first "nready" can be returned.  The others are held back, because the
+	 * next fetch may bring more rows with their event time.
+	 */
 	RaStoredRow *rows;
 	Size		n;
 	Size		nready;
@@ -137,7 +140,7 @@ ra_stored_rows_ties(RaFeatureSet *fs, RaArrivals *arrivals, const RaRow *row)
 	return open_rows(fs, arrivals, NULL, &where);
 }
 
-/* Begin a condition with first <= event time < end, and with room for "more" parameters */
+/* Build the WHERE clause for first <= event time < end, with room for "more" further parameters */
 static Condition
 time_condition(const RaFeatureSet *fs, int64 first, int64 end, int more)
 {
@@ -154,7 +157,7 @@ time_condition(const RaFeatureSet *fs, int64 first, int64 end, int more)
 	return where;
 }
 
-/* Append that "columns" equal the "given" columns of the row */
+/* Append the condition that the table's "columns" equal the values of the row's "given" columns */
 static void
 append_match(Condition *where, const RaFeatureSet *fs, const RaColumns *columns, const RaRow *row,
 			 const RaColumns *given)
@@ -314,7 +317,7 @@ prepare(const RaStoredRows *rows, const char *sql, int n, Oid *types)
 const RaStoredRow *
 ra_stored_rows_next(RaStoredRows *rows, Size *n)
 {
-	/* without features, or without arrivals, the query's order will do */
+	/* the query's order is sufficient if there are no windows or the order of arrival is ignored */
 	bool		ties_matter = rows->arrivals != NULL && rows->fs->nentities > 0;
 
 	discard_returned(rows);
@@ -509,7 +512,7 @@ ra_stored_row_save(const RaStoredRow *row, uint64 number, RaSpool *spool)
 	memcpy(saved->tuple, row->tuple->t_data, row->tuple->t_len);
 }
 
-/* Each call returns the rows of one block of the spool, and their values point into that block */
+/* Each call returns rows from only one block of the spool, because their values point into it */
 const RaStoredRow *
 ra_stored_rows_restore(RaStoredRows *rows, RaSpool *spool, Size *n)
 {

@@ -17,31 +17,40 @@ typedef struct RaStoredRow
 {
 	Datum	   *values;			/* values of the query's columns */
 	bool	   *nulls;
-	HeapTuple	tuple;			/* the tuple that holds the values; NULL in a restored row */
-	uint64		number;			/* in a restored row, the number that it was saved with */
+	HeapTuple	tuple;			/* the tuple that holds the values; NULL in a row read back from a
+								 * spool */
+	uint64		number;			/* in a row read back from a spool, the number that it was saved
+								 * with */
 	RaArrival	arrival;
 	RaArrivalKind kind;
 	RaInserter	inserter;
 	bool		updated;		/* true if an UPDATE has written the row; see ra_stored_rows_find_updates() */
 
-	/* position among the rows with its event time */
+	/* sort keys among the rows of equal event time, most significant first; see order_ties() */
 	uint64		rank;
 	uint64		step;
 	Size		key_order;
 } RaStoredRow;
 
 /*
- * Begin reading the rows with first <= event time < end: their captured columns, and the "extra"
- * ones.  If "arrivals" is NULL, all rows count as history.  The caller must be connected to SPI.
+ * Begin reading the rows with first <= event time < end.  The captured columns are read, and also
+ * those in "extra".  If "arrivals" is NULL, every row gets the kind RA_ARRIVAL_HISTORY.  The caller
+ * must be connected to SPI.
  */
 extern RaStoredRows *ra_stored_rows_open(RaFeatureSet *fs, RaArrivals *arrivals,
 										 const Bitmapset *extra, int64 first, int64 end);
 
-/* Likewise for a stored row, and the rows with its event time in the windows that it reads */
+/*
+ * Like ra_stored_rows_open(), but read only the given stored row and the rows with the same event
+ * time in the windows that it reads.
+ */
 extern RaStoredRows *ra_stored_rows_ties(RaFeatureSet *fs, RaArrivals *arrivals, const RaRow *row);
 extern void ra_stored_rows_close(RaStoredRows *rows);
 
-/* Set RaStoredRow.updated also for rows that were never captured, which reads their pages again */
+/*
+ * Make the reader set RaStoredRow.updated for rows that were never captured, too.  This costs
+ * another read of their pages.
+ */
 extern void ra_stored_rows_find_updates(RaStoredRows *rows);
 
 /* Return the planner's estimate of the number of rows */
@@ -50,7 +59,7 @@ extern double ra_stored_rows_expected(const RaStoredRows *rows);
 /* Read the next *n rows, which are valid until the next call.  *n is 0 at the end. */
 extern const RaStoredRow *ra_stored_rows_next(RaStoredRows *rows, Size *n);
 
-/* Return the captured columns of a row, without copying them, or its i-th extra column */
+/* Return a row's captured columns without copying them, or the value of its i-th extra column */
 extern RaRow ra_stored_row(const RaStoredRows *rows, const RaStoredRow *row);
 extern Datum ra_stored_row_extra(const RaStoredRows *rows, const RaStoredRow *row, int i,
 								 bool *isnull);
@@ -58,7 +67,10 @@ extern Datum ra_stored_row_extra(const RaStoredRows *rows, const RaStoredRow *ro
 /* Append a row to a spool */
 extern void ra_stored_row_save(const RaStoredRow *row, uint64 number, RaSpool *spool);
 
-/* Like ra_stored_rows_next(), but read saved rows.  The reader must have been closed. */
+/*
+ * Like ra_stored_rows_next(), but read the rows that ra_stored_row_save() wrote to a spool.  The
+ * reader must have been closed.
+ */
 extern const RaStoredRow *ra_stored_rows_restore(RaStoredRows *rows, RaSpool *spool, Size *n);
 
 #endif							/* RA_STORED_ROWS_H */

@@ -184,7 +184,7 @@ find_later_stored(Ties *ties, RaArrivals *arrivals)
 	return own;
 }
 
-/* Is the position of rows[own] in doubt, among the rows that the same command has inserted? */
+/* Is it uncertain where rows[own] belongs among the rows that the same command inserted? */
 static bool
 is_out_of_order(const RaFeatureSet *fs, const RaStoredRow *rows, Size n, Size own)
 {

@@ -11,7 +11,8 @@
 
 /*
  * Like ra_assess(), for a row that was read from the table.  The table must be locked.  "screened"
- * is the row as screen() saw it, or NULL if that is the same; see ra_worker_prevails().
+ * is the row as screen() saw it, or NULL if it equals "row".  If it is given, both versions are
+ * scored, and ra_worker_prevails() chooses the result.
  */
 extern void ra_assess_stored(RaRuleSet *rs, RaRow *row, RaRow *screened, RaScore *score);
 

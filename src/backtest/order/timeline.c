@@ -34,7 +34,7 @@
 #define Anum_version_made_at	4
 #define Anum_version_xid		6
 
-/* An event time that is off by less than this counts as the time of arrival */
+/* An event time within this distance of the time of arrival is treated as equal to it */
 #define TOLERANCE USECS_PER_SEC
 
 typedef struct Landmark
@@ -42,7 +42,8 @@ typedef struct Landmark
 	uint64		number;			/* arrival number; must be first, for ra_compare_xids() */
 	TimestampTz not_before;		/* latest time of this and all earlier landmarks */
 	TimestampTz not_after;		/* earliest time of this and all later landmarks */
-	uint64		list_position;	/* highest position of a change of a list up to here, or 0 */
+	uint64		list_position;	/* highest commit position of a list change among this and all
+								 * earlier landmarks, or 0 */
 } Landmark;
 
 struct RaTimeline
@@ -108,7 +109,10 @@ ra_timeline_moment(const RaTimeline *timeline, const RaArrival *arrival, RaArriv
 						inserter->scored_from != 0 ? inserter->scored_from : arrival->number);
 	moment.latest = low < timeline->n ? timeline->marks[low].not_after - 1 : timeline->now;
 
-	/* a row that was written again may be history, or dated before or after its arrival */
+	/*
+	 * For an updated or rewritten row only an upper bound is known.  It may have been stored before
+	 * watch(), and its event time may be earlier or later than its arrival.
+	 */
 	if (!ra_arrival_is_certain(kind))
 	{
 		moment.lists = moment.clock = Min(time, moment.latest);
@@ -161,7 +165,10 @@ ra_timeline_moment(const RaTimeline *timeline, const RaArrival *arrival, RaArriv
 	return moment;
 }
 
-/* Return the index of the first later landmark; a row sees the changes of its own transaction */
+/*
+ * Return the index of the first landmark with a higher arrival number.  A landmark with the same
+ * number counts as earlier, because a row sees the changes of its own transaction.
+ */
 static Size
 next_landmark(const RaTimeline *timeline, uint64 number)
 {
@@ -240,7 +247,7 @@ read_versions(int32 stream_id, RaTimeline *timeline, RaArrivals *arrivals)
 		uint64		xid = DatumGetUInt64(heap_getattr(tuple, Anum_version_xid, desc, &isnull));
 		Datum		made_at = heap_getattr(tuple, Anum_version_made_at, desc, &isnull);
 
-		/* a row from a dump names a transaction of another server */
+		/* in a row restored from a dump, the stored ID is another server's and differs from xmin */
 		bool		restored = (TransactionId) xid != HeapTupleHeaderGetRawXmin(tuple->t_data);
 
 		if (DatumGetTimestampTz(made_at) < start.watched_at)
@@ -254,8 +261,9 @@ read_versions(int32 stream_id, RaTimeline *timeline, RaArrivals *arrivals)
 }
 
 /*
- * Add a transaction that began at "time".  A change of a list is placed at its commit, from which
- * on rows saw it.  Other transactions only tell the time, so they are placed at their start.
+ * Add a landmark for a transaction that began at "time".  A list change ("at_commit") is placed at
+ * its commit, because rows saw the change from then on.  Other transactions serve only as time
+ * references, so they are placed at their start.
  */
 static void
 add_landmark(RaTimeline *timeline, RaArrivals *arrivals, uint64 xid, TimestampTz time,
@@ -263,7 +271,7 @@ add_landmark(RaTimeline *timeline, RaArrivals *arrivals, uint64 xid, TimestampTz
 {
 	uint64		number;
 
-	/* a transaction that began after the backtest has nothing to tell */
+	/* ignore a transaction that began after the backtest */
 	if (xid >= arrivals->next)
 		return;
 	if (timeline->n == timeline->room)

@@ -11,19 +11,20 @@
 
 typedef struct RaTimeline RaTimeline;
 
-/* When a row arrived */
+/* The exact or estimated wall-clock time at which a row arrived */
 typedef struct RaMoment
 {
-	TimestampTz clock;			/* what now() returned */
+	TimestampTz clock;			/* the time that now() returns for the row */
 	TimestampTz lists;			/* time for list lookups: "clock", moved to the correct side of each list change */
 	TimestampTz earliest;		/* lower bound of the true value of "lists"; "latest" is the upper bound */
 	TimestampTz latest;
 	bool		exact;			/* true if "clock" is exact, not an estimate */
 	bool		misleading;		/* true if the row's event time is not its time of arrival */
-	bool		unknown;		/* true if the row was written again, so nothing confirms its time of arrival */
+	bool		unknown;		/* true if the row was updated or rewritten, so nothing confirms its
+								 * time of arrival */
 } RaMoment;
 
-/* The stream's beginning */
+/* When and how the stream was created */
 typedef struct RaStreamStart
 {
 	TimestampTz watched_at;

@@ -100,7 +100,7 @@ evaluate_default(Relation rel, AttrNumber attno, Datum *value, bool *isnull)
 	return constant;
 }
 
-/* Find false, 0 or '' in a base type.  Returns false if the type has no such value. */
+/* Set *value to the base type's false, 0 or ''.  Returns false if the type has no such value. */
 static bool
 neutral_value(Oid type, Datum *value)
 {
@@ -166,7 +166,10 @@ named_among(const RaFeatureSet *fs, const List *names, const Bitmapset *used)
 	return columns;
 }
 
-/* Keep the columns that UPDATEs are known to have changed, or all if no UPDATE is recorded */
+/*
+ * Remove from "columns" those that no recorded UPDATE has changed.  If the change log has no UPDATE
+ * at all, keep every column.
+ */
 static Bitmapset *
 maybe_updated(const RaFeatureSet *fs, Bitmapset *columns)
 {
@@ -283,8 +286,8 @@ ra_screen_checks_later(Oid root)
 }
 
 /*
- * Return a list of Strings for each trigger with screen() on the table or on a partition.  With
- * "of_new_rows", only for enabled triggers on INSERT.
+ * Return the arguments of the screen() triggers on the table and its partitions, as one List of
+ * Strings per trigger.  If "of_new_rows" is true, consider only enabled INSERT triggers.
  */
 static List *
 screen_arguments(Oid root, bool of_new_rows)

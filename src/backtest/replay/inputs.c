@@ -179,7 +179,8 @@ add_columns(RaInputs *inputs, const RaFeatureSet *fs, const ExprState *expr)
 	ListCell   *lc;
 
 	pull_varattnos((Node *) expr->expr, 1, &used);
-	pull_varattnos((Node *) expr->expr, INNER_VAR, &used);	/* event.x, see features/compute/last.h */
+	pull_varattnos((Node *) expr->expr, INNER_VAR, &used);	/* for event.x; see
+															 * features/compute/last.h */
 	foreach(lc, ra_reference_params((Node *) expr->expr, NIL))
 		inputs->references |=
 			fs->references[ra_paramid_reference(lfirst_node(Param, lc)->paramid)].needs;
@@ -225,7 +226,11 @@ find_calls(Node *node, Search *search)
 	return expression_tree_walker(node, find_calls, (void *) search);
 }
 
-/* Note a function unless it is immutable.  Stable C functions mostly depend on settings alone. */
+/*
+ * Record a call of current_setting(), or of a user-defined function that is not immutable.
+ * Functions in C are not added to the list of calls, since the stable ones mostly depend only on
+ * settings.
+ */
 static bool
 note_function(Oid function, void *context)
 {

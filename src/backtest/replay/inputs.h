@@ -32,12 +32,16 @@ typedef struct RaInputs
 extern RaRuleSet *ra_private_rules(const RaRuleSet *rs);
 
 /*
- * Find the inputs of *rs, and make its expressions read the clock of ra_clock_set().  If that
- * changes any, *rs is first replaced by a private copy, unless "is_private" says that it is one.
+ * Find what the rules and models of *rs read, and make their expressions take the time from
+ * ra_clock_set().  If that changes an expression, *rs is first replaced with a private copy, unless
+ * "is_private" says that it already is one.
  */
 extern RaInputs ra_inputs_of_rules(RaRuleSet **rs, bool is_private);
 
-/* The same for one more expression, compiled for rs; returns the one to evaluate */
+/*
+ * Add what one more expression reads to *inputs.  "expr" must have been compiled for rs.  Returns
+ * the expression to evaluate, which is a new one if "expr" reads the clock.
+ */
 extern ExprState *ra_inputs_add(RaInputs *inputs, RaRuleSet *rs, ExprState *expr,
 								const char *description);
 
@@ -47,7 +51,7 @@ extern RaInputs ra_inputs_of_features(const RaFeatureSet *fs);
 /* Return the ExprStates of all features, without those that a source evaluates */
 extern List *ra_feature_expressions(const RaFeatureSet *fs);
 
-/* Set what now(), CURRENT_DATE and the like return in those expressions */
+/* Set the time that now(), CURRENT_DATE and the like return in the expressions adapted above */
 extern void ra_clock_set(TimestampTz time);
 
 #endif							/* RA_INPUTS_H */

@@ -2,10 +2,11 @@
  * label.c
  *	  Keeps rules and features from seeing a label before it was known.
  *
- * A label may mix columns that are filled in late with others, as "chargeback AND amount > 100"
- * does.  The event time and the key are known at once.  So is a NOT NULL column without a default, unless it is boolean
- * or the label has no other column that could come late.  These exceptions exist because an ORM such as Django supplies
- * defaults without declaring them in the table.
+ * A label may combine columns that are filled in late with columns that are known at once, as in
+ * "chargeback AND amount > 100".  Only the late ones are hidden.  The event time and the key are
+ * never late.  A NOT NULL column without a default is not late either, unless it is boolean or no
+ * other column of the label could be late.  These two exceptions exist because an ORM such as
+ * Django supplies defaults without declaring them in the table.
  */
 #include "postgres.h"
 
@@ -171,7 +172,7 @@ warn_of_leaks(const RaHistory *history, const Bitmapset *late)
 				 errhint("Say when it is known: label_delay => '2 days'")));
 }
 
-/* Warn of used columns that may tell the label, and that label_delay does not hide */
+/* Warn of used columns that may reveal the label, but that label_delay does not hide */
 static void
 warn_of_visible(const RaHistory *history, Relation rel, const Bitmapset *columns)
 {

@@ -12,8 +12,8 @@
 #include "backtest/replay/replay.h"
 
 /*
- * Have the replay hide the columns that a label reads until "delay" after each event.  Warns of
- * those that rules or features can still see, which are all of them if "delay" is NULL.
+ * Make the replay hide the label's columns until "delay" has passed after each event.  Warns of the
+ * label's columns that rules or features can still see.  If "delay" is NULL, nothing is hidden.
  */
 extern void ra_label_apply(RaHistory *history, Node *label, const Interval *delay);
 

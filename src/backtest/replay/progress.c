@@ -7,7 +7,8 @@
  * number of steps, which is an atomic counter.  If all slots are taken, a backtest runs without
  * being shown.
  *
- * The view has one figure for the whole backtest.  Each phase contributes its expected time.
+ * The view shows a single progress figure for the whole backtest, in which each phase is weighted
+ * by its expected duration.
  */
 #include "postgres.h"
 
@@ -183,7 +184,7 @@ ra_backtest_status(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* Emit a row.  The end is estimated from the speed in the current phase. */
+/* Emit the row of one backtest.  Its end time is extrapolated from the current phase's speed. */
 static void
 put_progress(ReturnSetInfo *rsinfo, const RaProgress *place, double done)
 {

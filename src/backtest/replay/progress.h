@@ -27,8 +27,8 @@ extern RaProgress *ra_progress_begin(int32 stream_id);
 extern void ra_progress_end(RaProgress *progress);
 
 /*
- * Begin a phase with about this many steps, which will take about this share of the remaining time.
- * The steps of the first phase are the events.
+ * Begin a phase.  "steps" is its estimated number of steps, and "share" its estimated fraction of
+ * the remaining time.  In the first phase, each step is one event.
  */
 extern void ra_progress_phase(RaProgress *progress, RaPhase phase, double steps, double share);
 

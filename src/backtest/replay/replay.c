@@ -68,7 +68,8 @@ typedef struct Replay
 
 	RaFeatureSet *fs;
 	RaArrivals *arrivals;		/* the rows' order of arrival; NULL if it is ignored */
-	RaTimeline *timeline;		/* the rows' times of arrival; NULL if they are ignored or do not matter */
+	RaTimeline *timeline;		/* the rows' times of arrival; NULL if they are ignored or no
+								 * expression depends on them */
 	RaTimeline *wait_timeline;	/* times of arrival for rules that wait and read features, or NULL */
 	int64		overdue;		/* number of events that arrived after a rule's wait had already passed */
 	int64		over_budget;	/* number of evaluations in which hops() exceeded its budget */
@@ -82,7 +83,7 @@ typedef struct Replay
 	RaSourceWindows *sources;	/* the windows of other streams */
 	RaPrivateWindows *ahead;	/* the windows of rules that wait, which end after the current row */
 	RaUnseen	unseen;			/* columns that got their values after a row was scored live */
-	RaDoubts	doubts;			/* uncertainties to warn of at the end */
+	RaDoubts	doubts;			/* causes for the warnings that are raised at the end */
 	RaRecorded *recorded;		/* the recorded live results to compare with, or NULL */
 	RaProgress *progress;
 	RaFailures *failures;
@@ -144,7 +145,7 @@ ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg)
 	ra_settings_leave(level);
 }
 
-/* Prepare to evaluate rules, and to find the causes of warnings */
+/* Set up the state for evaluating rules and for collecting the causes of warnings */
 static void
 begin_replay(Replay *replay)
 {
@@ -175,7 +176,10 @@ begin_replay(Replay *replay)
 		replay->recorded = ra_recorded_open(history, replay->arrivals, start.restored);
 }
 
-/* Add each rule to the sieve, unless there are too many rules, or models, which need all features anyway */
+/*
+ * Add each rule's condition to the sieve, which skips rules that cannot fire (sieve.c).  The sieve
+ * is not used if there are too many rules, or if there are models, which need all features anyway.
+ */
 static void
 begin_sieving(Replay *replay)
 {
@@ -233,7 +237,7 @@ replay_rows(Replay *replay)
 	}
 }
 
-/* Score all rows with their kept features */
+/* Score all rows with the features that keep_features() has saved, instead of computing them */
 static void
 replay_kept(Replay *replay, MemoryContext row_cxt)
 {

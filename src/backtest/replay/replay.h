@@ -27,25 +27,32 @@ typedef struct RaHistory
 	int64		from;			/* first event time (as in RaRow), inclusive */
 	int64		to;				/* end of the range, exclusive */
 	Bitmapset  *columns;		/* columns to read besides the captured ones */
-	RaInputs	inputs;			/* what the rule set and the condition that is tried read */
+	RaInputs	inputs;			/* what the rule set and the caller's own expressions read */
 
-	/* Unless NULL, called after "now" for each wait of the rules that has passed for the event */
+	/*
+	 * Optional callback.  It is called after ra_replay()'s "now" callback, once for each of the
+	 * rules' waits that has elapsed for the event.
+	 */
 	RaReplayed	waited;
 
 	bool		all_features;	/* true if the callbacks read all features, not only those of "inputs" */
 
-	/* Unless NULL, features may be left here, and a callback must store those that it reads */
+	/*
+	 * If not NULL, features may be left unconverted here (see cells.h).  A callback must then call
+	 * ra_deferred_store() for the features that it reads.
+	 */
 	RaDeferred *deferred;
 
 	bool		unlike_live;	/* true if "rs" has only some rules, so scores are not compared with live ones */
 	List	   *pack_columns;	/* columns that a pack expects to be set later; see ra_unseen() */
 
-	struct RaKept *kept;		/* features to read, or to write instead of scoring; or NULL */
+	struct RaKept *kept;		/* kept features to read, or to write instead of scoring the rows;
+								 * may be NULL */
 
-	/* columns of the label that are expected to be updated; the caller warns of them if need be */
+	/* the label's late columns; replay/label.c warns of them, so their updates need no warning */
 	Bitmapset  *label_columns;
 
-	/* columns that got their values "delay" after the event; none if that is 0 */
+	/* columns that got their values "delay" after the event; empty if "delay" is 0 */
 	RaHidden	late;
 	int64		delay;
 } RaHistory;
@@ -54,8 +61,9 @@ typedef struct RaHistory
  * Score the rows of the stream's table in event-time order, each with point-in-time windows.  Warns
  * of what could not be known.
  *
- * For each event, "then" (if not NULL) is called with the row as the rules saw it, and "now" with
- * the present values of the late columns.  Both run in the calling session, in a trial.
+ * Two callbacks run for each event, in the calling session and inside an RaTrial.  "then" may be
+ * NULL, and is called while the rule set's slot holds the row as the rules saw it.  "now" is called
+ * after the late columns in the slot have got their present values.
  */
 extern void ra_replay(const RaHistory *history, RaReplayed then, RaReplayed now, void *arg);
 

@@ -1,6 +1,6 @@
 /*
  * sieve.c
- *	  Finds out cheaply that a condition cannot be true for a row.
+ *	  The sieve, a fast pre-check that finds the conditions that cannot be true for a row.
  *
  * Most rules do not fire for most rows, but the executor needs Datums and numeric arithmetic to
  * find that out.  The sieve evaluates comparisons and arithmetic in doubles instead, with a bound
@@ -184,7 +184,7 @@ translate_condition(RaSieve *sieve, Node *expr)
 	if (node != NULL)
 		return node;
 
-	/* looking up a reference can fail too */
+	/* an unsupported expression can have any value, and a reference lookup in it can also fail */
 	ra_expr_nature(expr, &nature);
 	return new_node((RaSieveNode) {OPAQUE, .outcomes = {
 		nature.may_fail || ra_reference_params(expr, NIL) != NIL ? ANYTHING : ANY_VALUE}});
@@ -210,7 +210,7 @@ translate_junction(RaSieve *sieve, const BoolExpr *expr)
 static RaSieveNode *
 translate_comparison(RaSieve *sieve, const OpExpr *op)
 {
-	/* in the order of RaSieveNode.accepts, from 1 on */
+	/* ordered so that an operator's index plus 1 is its value of RaSieveNode.accepts */
 	static const char *const names[] = {"<", "=", "<=", ">", "<>", ">="};
 	int			found;
 	RaSieveNode *node = translate_operator(sieve, op, names, lengthof(names), &found);
@@ -321,7 +321,7 @@ slot_of(const RaSieveNode *node)
 	return node->var->varno == OUTER_VAR ? node->sieve->fs->values : node->sieve->fs->row;
 }
 
-/* Is it a deferred feature?  Those are never NULL. */
+/* Is the node a feature that is still in its cell (see cells.h)?  Such a feature is never NULL. */
 static inline bool
 is_deferred(const RaSieveNode *node)
 {
@@ -329,7 +329,7 @@ is_deferred(const RaSieveNode *node)
 		node->sieve->deferred->cells[node->var->varattno - 1] != NULL;
 }
 
-/* Return the value of a number */
+/* Evaluate a numeric node.  A variable is read only once for each row. */
 static inline Number
 evaluate(RaSieveNode *node)
 {
@@ -378,7 +378,9 @@ convert_datum(Oid type, Datum value)
 	return (Number) {result, fabs(result) * DBL_EPSILON};
 }
 
-/* Return the result of an operator */
+/*
+ * Evaluate an arithmetic node with its error bound.  The value is NaN if the executor might fail.
+ */
 static Number
 calculate(RaSieveNode *node)
 {

@@ -2,8 +2,9 @@
  * sources.c
  *	  Tells a backtest which rows of other streams had arrived before an event.
  *
- * Arrival numbers come from the order of commits, so those of different streams can be compared.  A
- * row that was written again has lost its number, and counts from its event time on.
+ * Arrival numbers come from the order of commits, so those of different streams can be compared.
+ * The arrival number of a row that was updated or rewritten is lost, so such a row is visible from
+ * its event time on.
  */
 #include "postgres.h"
 
