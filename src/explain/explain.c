@@ -8,8 +8,9 @@
  * An alert is explained with the rules, the lists and the clock of its time, and with the feature
  * values that it has recorded.  The row and its references are read as they are now.
  *
- * An event that row-level security hides from the caller does not exist here.  A feature such as
- * lag() shows other rows, so features and models are withheld if any of those rows may be hidden.
+ * An event that row-level security hides from the caller is reported as nonexistent.  A feature
+ * such as lag() reveals values of other rows, so features and models are withheld if any of those
+ * rows may be hidden.
  */
 #include "postgres.h"
 
@@ -61,7 +62,7 @@ typedef struct Explanation
 	RaNames		names;
 	ReturnSetInfo *result;
 	bool		withheld;		/* true if the caller may not see features and models */
-	RaInputs   *inputs;			/* what the rules read; NULL unless the clock is that of an alert */
+	RaInputs   *inputs;			/* what the rules read; NULL unless an alert is being explained */
 	Jsonb	   *recorded;		/* the feature values that an alert has recorded */
 
 	/* the current rule */
@@ -235,7 +236,10 @@ score_event(Explanation *explanation, char *key, List *features)
 	explanation->withheld = !ra_entities_are_visible(fs, &row) ||
 		(screened != NULL && !ra_entities_are_visible(fs, screened));
 
-	/* if features are withheld, ignore the row as screened: which version scores worse would reveal something */
+	/*
+	 * If features are withheld, do not score the row as the screen saw it, because the choice
+	 * between the two results would leak information about hidden rows.
+	 */
 	ra_assess_stored(explanation->rs, &row, explanation->withheld ? NULL : screened, &score);
 
 	ra_names_load(ra_read_stream(fs->stream_id, NULL), features, &explanation->names);

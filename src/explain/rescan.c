@@ -2,13 +2,14 @@
  * rescan.c
  *	  rescan(): scores stored rows, and raises the alerts that are due.
  *
- * Without the argument as_of, a backtest's replay scores each row as of its own time.  With as_of,
- * which is called a review here, each row is scored like an event whose wait ends at that time.
- * Either way the table alert_event records which rows have had an alert, so a repeated call raises
- * nothing.
+ * Without the argument as_of, a backtest's replay scores each row as of its own event time.  With
+ * as_of, each row is scored with windows that end at that time, as for a rule that waits; this file
+ * calls that a review.  In both cases table alert_event records which rows have had an alert, so a
+ * repeated call raises no new ones.
  *
- * The alerts are drafted into a tuplestore, and written in batches at the end.  Writing locks open
- * alerts that the worker may want to add to, so the time from there to the commit must be short.
+ * The alerts are collected in a tuplestore, and written in batches at the end.  Writing them locks
+ * open alerts that the worker may need to update, so the time between writing and commit must be
+ * short.
  */
 #include "postgres.h"
 
@@ -192,7 +193,10 @@ score_rows(void *arg)
 	}
 	await_worker(history->rs);
 
-	/* a replay has the rows of all nodes, but alerts belong on the node of their row */
+	/*
+	 * Choose the rows first if there is a filter or the rows are on several nodes.  A replay scores
+	 * the rows of all nodes, but each alert must be raised on the node that stores its row.
+	 */
 	if (rescan->filter != NULL || ra_is_spread(&history->rs->fs))
 	{
 		rescan->chosen = hash_create("risk_alert rows to rescan", BATCH,
@@ -485,7 +489,7 @@ take_replayed(const RaRow *row, const RaScore *score, void *arg)
 	take_score(rescan, row, score);
 }
 
-/* Keep the draft of an alert, if the score calls for one */
+/* If the score raises an alert that is not snoozed, add a draft of it to rescan->drafts */
 static void
 take_score(Rescan *rescan, const RaRow *row, const RaScore *score)
 {
@@ -596,7 +600,10 @@ write_alerts(Rescan *rescan)
 	tuplestore_end(rescan->drafts);
 }
 
-/* Do replicated rows replace reservations in this table? */
+/*
+ * Does the table have the trigger that replaces a reservation (a row stored in advance by "decide")
+ * with the replicated row of the same payment?
+ */
 static bool
 has_reservations(Oid relid)
 {

@@ -2,9 +2,10 @@
  * score_again.c
  *	  Scores one stored event again, for recheck().
  *
- * The present windows and lists are used, since recheck() is to show what has changed.  But the clock
- * is set to the time of the alert, later rows of the same event time do not count (order/ties.c), and
- * the row is also scored as screen() saw it.
+ * recheck() shows what has changed, so this uses the present windows and lists.  In other respects
+ * it reproduces the original scoring: the clock is set to the time of the alert, rows of the same
+ * event time that arrived later do not count (backtest/order/ties.c), and the row is also scored as
+ * screen() saw it.
  */
 #include "postgres.h"
 
@@ -159,7 +160,10 @@ assess_afresh(RaRuleSet *rs, RaRow *row, RaRow *screened, RaScore *score)
 	}
 	PG_END_TRY();
 
-	/* another rule set may later be allocated at the same address */
+	/*
+	 * Forget the cached windows, since they are keyed by the rule set's address, which may be
+	 * reused.
+	 */
 	ra_session_windows_forget();
 }
 

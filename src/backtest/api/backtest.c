@@ -161,7 +161,7 @@ count_found(const RaBacktest *test, Found *found, const RaScore *score, RaLabel 
 	found->alerts += ra_is_alert(score->decision);
 }
 
-/* Return 0 for no wait, and otherwise the wait's place among those of the rule set, from 1 */
+/* Return the 1-based index of a wait in rs->waits, or 0 for no wait */
 static int
 wait_number(const RaRuleSet *rs, int64 wait)
 {

@@ -294,7 +294,10 @@ warn_of_changed_lists(const Comparison *comparison, Datum definition)
 	SPI_finish();
 }
 
-/* Repeat a pass with the present lists, and without repeating its warnings */
+/*
+ * Replay the period again with the present contents of the lists, and return the number of denied
+ * events.  Warnings are suppressed, since the earlier pass has raised them.
+ */
 static int64
 count_denied_with_present_lists(const RaBacktest *test)
 {
@@ -311,7 +314,7 @@ count_denied_with_present_lists(const RaBacktest *test)
 	return again.decided[ITEM_CHANGED][RA_DENY];
 }
 
-/* Count an event by its decision, and nothing else */
+/* Replay callback that only counts the event's decision */
 static void
 count_only(const RaRow *row, const RaScore *score, void *arg)
 {
@@ -351,7 +354,7 @@ count_decision(Comparison *comparison, Line item, const RaScore *score)
 	return comparison->alerts && !alerted;
 }
 
-/* Describe the current event, in the memory of the row */
+/* Return a Hit for the current event.  Its pointers are valid only while that row is replayed. */
 static Hit
 describe_hit(const RaBacktest *test, const RaRow *row, const RaScore *score)
 {
@@ -361,7 +364,7 @@ describe_hit(const RaBacktest *test, const RaRow *row, const RaScore *score)
 	};
 }
 
-/* Copy what a Hit points to into the memory of the call */
+/* Copy a Hit's key text and amount into the memory context of the whole backtest */
 static void
 keep_hit(const RaBacktest *test, Hit *hit)
 {
@@ -425,7 +428,10 @@ count_changed(const RaRow *row, const RaScore *score, void *arg)
 		count_difference(comparison, ITEM_GAINED, &hit);
 }
 
-/* Count an event that is gained or lost, and keep it if more examples are needed */
+/*
+ * Count an event that alerts only with the changed rules (gained) or only with the present ones
+ * (lost).  Remember it as an example if there are not enough yet.
+ */
 static void
 count_difference(Comparison *comparison, Line item, const Hit *hit)
 {
@@ -447,7 +453,7 @@ count_difference(Comparison *comparison, Line item, const Hit *hit)
 
 /*
  * Emit (item, events, frauds, legitimate, fraud_amount, examples, approved, challenged, review,
- * denied).  Frauds lead the examples.
+ * denied).  Frauds come first among the examples.
  */
 static void
 put_item(const Comparison *comparison, Line item)

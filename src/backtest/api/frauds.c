@@ -18,7 +18,7 @@
 
 #define COLUMNS 4
 
-/* Days begin at a multiple of this in every time zone that is in use */
+/* In every time zone in use, days begin at a multiple of this, so counts can be summed by day */
 #define QUARTER_HOUR (15 * USECS_PER_MINUTE)
 
 typedef struct Listing

@@ -246,7 +246,7 @@ ra_backtest_input(RaBacktest *test, char *source, int number, RaInput *input)
 {
 	RaNames		names;
 	Node	   *parsed = parse_expression(test, source, RA_EXPR_INPUT, &names);
-	int			level = ra_settings_enter();	/* planning evaluates constant parts */
+	int			level = ra_settings_enter();	/* planning evaluates constant expressions */
 
 	test->history.deferred = NULL;
 	input->text = source;

@@ -22,10 +22,11 @@ typedef struct RaBacktest
 	ReturnSetInfo *result;
 	MemoryContext cxt;			/* memory context of the call */
 
-	/* arguments, or else the stream's settings; NULL if there are none */
+	/* taken from the arguments, or else from the stream's options; NULL if neither has a value */
 	char	   *label_text;
 	char	   *amount_text;
-	bool		has_currencies; /* the stream's amounts differ in currency, and have no total */
+	bool		has_currencies; /* true if the amounts are in several currencies, and so cannot be
+								 * summed */
 	Interval   *delay;
 	bool		stream_label;	/* true if label_text is the stream's own label */
 
@@ -48,17 +49,21 @@ typedef struct RaTally
 	Datum		amount;			/* total amount of the frauds; 0 if none has been added yet */
 } RaTally;
 
-/* Return the current rule set of the stream, whose table is then locked */
+/* Lock the stream's table, and return the stream's current rule set */
 extern RaRuleSet *ra_backtest_rules(const char *stream);
 
 /* Return argument 0, the stream's name, after checking that it is not null */
 extern char *ra_backtest_stream(FunctionCallInfo fcinfo);
 
 /*
- * A backtest is set up in this order: begin, optionally read_label, optionally use_version or
- * use_definition, prepare.  "period" is the position of the arguments from_time and to_time, and
- * "label" that of label, label_delay and, if the function has it, amount; read_label_only is for a
- * function with another argument there.  The caller has called InitMaterializedSRF().
+ * These functions set up a backtest.  Call them in this order: ra_backtest_begin(), optionally
+ * ra_backtest_read_label(), optionally ra_backtest_use_version() or ra_backtest_use_definition(),
+ * and ra_backtest_prepare().  The caller must have called InitMaterializedSRF().
+ *
+ * The int parameters are indexes of SQL arguments.  "period" is that of from_time, which to_time
+ * follows.  "label" is that of the label, which is followed by label_delay and, if the SQL function
+ * has one, by the amount.  Use ra_backtest_read_label_only() if another argument follows
+ * label_delay.
  */
 extern void ra_backtest_begin(RaBacktest *test, FunctionCallInfo fcinfo, const char *stream,
 							  int period);
@@ -68,29 +73,47 @@ extern void ra_backtest_use_version(RaBacktest *test, FunctionCallInfo fcinfo, i
 extern void ra_backtest_use_definition(RaBacktest *test, Datum definition);
 extern void ra_backtest_prepare(RaBacktest *test);
 
-/* In place of use_version: leave out all rules, so that only the caller's conditions count */
+/*
+ * Remove all rules, so that only the caller's conditions are tested.  Call this instead of
+ * ra_backtest_use_version().
+ */
 extern void ra_backtest_use_no_rules(RaBacktest *test);
 
-/* In place of read_label, for a function without such arguments: apply the stream's label delay */
+/*
+ * Apply the stream's own label delay.  An SQL function without label arguments calls this instead
+ * of ra_backtest_read_label().
+ */
 extern void ra_backtest_use_label_delay(RaBacktest *test);
 
-/* After ra_backtest_prepare(): compile a condition of the caller's */
+/* Compile a condition that the user has supplied.  Call this after ra_backtest_prepare(). */
 extern ExprState *ra_backtest_condition(RaBacktest *test, const char *source);
 
-/* Likewise an input of a model that is yet to be trained; "number" is its position, from 1 */
+/*
+ * Compile an input expression for a model that is yet to be trained.  "number" is its 1-based
+ * position.  Call this after ra_backtest_prepare().
+ */
 extern void ra_backtest_input(RaBacktest *test, char *source, int number, RaInput *input);
 
-/* Compile the label and the amount; call this last, since it checks what the others read */
+/*
+ * Compile the label and the amount.  Call this after compiling all other expressions, because it
+ * warns if they read the label's columns.
+ */
 extern void ra_backtest_compile_label(RaBacktest *test);
 
-/* The label and the amount of the current event.  The amount is 0 if it is null or not known. */
+/*
+ * Evaluate the label or the amount of the current event.  The amount is (Datum) 0 if it is NULL or
+ * not a valid amount, or if the backtest has none.
+ */
 extern RaLabel ra_backtest_label(const RaBacktest *test);
 extern Datum ra_backtest_amount(const RaBacktest *test);
 
 /* Count an event.  Its amount is used only for a fraud. */
 extern void ra_tally_add(const RaBacktest *test, RaTally *tally, RaLabel label, Datum amount);
 
-/* Return the amount of a tally's frauds, without signs; it is null if the backtest has no total */
+/*
+ * Return the sum of the absolute amounts of a tally's frauds.  The result is NULL if the backtest
+ * has no amount, or if its amounts are in several currencies.
+ */
 extern Datum ra_tally_amount(const RaBacktest *test, const RaTally *tally, bool *isnull);
 
 /* Return part / whole as a float8; it is null if "whole" is 0 */

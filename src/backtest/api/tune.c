@@ -2,7 +2,8 @@
  * tune.c
  *	  Reads a sample of past events, and fits the thresholds of rules to it (core/tune/fit.c).
  *
- * sql/install/quality/tune_rules.sql takes the rules apart, writes the query and uses the result.
+ * sql/install/quality/tune_rules.sql splits the rules into conditions and thresholds, builds the
+ * query that returns the sample, and applies the result.
  */
 #include "postgres.h"
 
@@ -115,7 +116,7 @@ read_rules(Sample *sample, ArrayType *counts, ArrayType *strict, ArrayType *orig
 	{
 		double		original = ((double *) ARR_DATA_PTR(originals))[t];
 
-		/* a threshold that lies between two levels counts as the lower level */
+		/* the fit works on discrete levels; a threshold between two levels gets the lower one */
 		thresholds[t] = (RaThreshold) {((bool *) ARR_DATA_PTR(strict))[t], Max(ra_level_of(original, false), 1)};
 	}
 	fit->rules = palloc0((fit->nrules + 1) * sizeof(RaFitRule));

@@ -5,8 +5,9 @@
  * Events are deduplicated as in alerts/alert.c, on the assumption that no alert is resolved within
  * the stream's "suppress" interval.
  *
- * The rules are those of a pack, which is added to the stream and rolled back first.  The backtest
- * therefore holds no lock that keeps others from changing rules.
+ * The rules come from a rule pack.  The pack is added to the stream to obtain the resulting rule
+ * set, and that change is rolled back before the replay begins.  The backtest therefore holds no
+ * lock that keeps others from changing rules.
  */
 #include "postgres.h"
 
@@ -25,7 +26,7 @@
 #define VOLUME_COLUMNS 4
 #define VOLUME_ARGUMENTS 6
 
-/* The columns of _try_pack() */
+/* Indexes of the result columns of _try_pack() */
 enum
 {
 	TRIED_DEFINITION, TRIED_LATE, TRIED_FROM, TRIED_TO, TRIED_DAYS, TRIED_COLUMNS

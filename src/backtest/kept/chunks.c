@@ -6,8 +6,9 @@
  * by name, as a tuple that is read in place.  If the screen saw the row with other values, a second
  * record follows.  A row of table kept_chunk has the records of one portion of the replay.
  *
- * The signature makes sure that a reader gets the same rows.  Each record still names its row, in
- * case the order of rows with equal times is no longer known as it was.
+ * The hashes of signature.c ensure that a reader gets the same rows as the writer.  Each record
+ * still has its row's time and TID, to detect that rows of equal time now come in another order,
+ * which can happen when information about their arrival is lost.
  */
 #include "postgres.h"
 
@@ -76,7 +77,7 @@ ra_chunks_open(const RaHistory *history, const bool *needed)
 		TupleDescInitEntry(chunks->desc, (AttrNumber) (i + 1), NULL,
 						   fs->features[chunks->features[i]].result_type, -1, 0);
 
-		/* a value with a short header would be copied by each function that reads it */
+		/* avoid short varlena headers, since each function that reads such a value would copy it */
 		TupleDescAttr(chunks->desc, i)->attstorage = TYPSTORAGE_PLAIN;
 	}
 	ra_finish_desc(chunks->desc);

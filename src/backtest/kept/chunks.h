@@ -12,20 +12,26 @@
 
 typedef struct RaChunks RaChunks;
 
-/* Begin to write history->kept, or to read the needed features.  The caller is connected to SPI. */
+/*
+ * Open history->kept for writing, or for reading the features marked in "needed".  The caller must
+ * be connected to SPI.
+ */
 extern RaChunks *ra_chunks_open(const RaHistory *history, const bool *needed);
 extern void ra_chunks_close(RaChunks *chunks);
 
-/* Append the features in the slot, as those of a stored row, or of the same row as screened */
+/*
+ * Append the feature values in the feature set's slot as a record for a stored row.  "screened" is
+ * true if they belong to the row as the screen saw it.
+ */
 extern void ra_chunks_add(RaChunks *chunks, const RaStoredRow *stored, bool screened);
 
-/* Insert what has been appended.  No trial may be under way. */
+/* Insert the appended records into table kept_chunk.  Must be called outside an RaTrial. */
 extern void ra_chunks_flush(RaChunks *chunks);
 
-/* Move on to the features of the period's next row */
+/* Advance to the record of the period's next row.  Raises an error if it is not for "stored". */
 extern void ra_chunks_pass(RaChunks *chunks, const RaStoredRow *stored);
 
-/* Like ra_past_features_store() */
+/* Store the current row and its kept features in the feature set's slots */
 extern void ra_chunks_store(RaChunks *chunks, const RaRow *row, bool screened);
 
 #endif							/* RA_CHUNKS_H */

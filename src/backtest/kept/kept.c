@@ -97,7 +97,7 @@ ra_keep_features(PG_FUNCTION_ARGS)
 	PG_RETURN_INT64(kept.events);
 }
 
-/* Write the set's row */
+/* Write the set's row in table kept_set */
 static void
 store_set(const RaKept *kept, Datum expires)
 {

@@ -6,8 +6,9 @@
  * are combined regardless of their order, because a changed rule set loads its features in another
  * order than the present one.
  *
- * A row is known by its place and xmin.  So any UPDATE counts, as it must: it also hides when the
- * row arrived.  Changes that bypass the capture trigger are noticed too.
+ * A row is identified by its TID and xmin.  Any UPDATE therefore makes the features stale, which is
+ * necessary because an UPDATE also hides when the row arrived.  This also detects changes that
+ * bypass the capture trigger.
  */
 #include "postgres.h"
 
@@ -49,7 +50,7 @@ ra_sign_features(const RaBacktest *test)
 		hash_combine64(hash_hidden(fs, &unseen.inserted), hash_hidden(fs, &unseen.updated));
 	ListCell   *lc;
 
-	/* the stamp shows that the feature was loaded from this version of the row */
+	/* hash only the catalog rows from which the features were loaded, as their stamps show */
 	foreach(lc, test->features)
 	{
 		const RaFeatureRow *row = lfirst(lc);
@@ -72,7 +73,7 @@ hash_text(const char *string)
 		hash_bytes_extended((const unsigned char *) string, (int) strlen(string), 0);
 }
 
-/* Hash what create_feature() was given */
+/* Hash the arguments with which create_feature() defined a feature */
 static uint64
 hash_definition(const RaFeatureRow *row)
 {
@@ -126,7 +127,9 @@ hash_code(const RaFeatureSet *fs)
 		if ((inputs.references & (1U << r)) == 0)
 			continue;
 
-		/* the identity begins with the reference's ID, which a changed rule set does not have */
+		/*
+		 * Skip the reference's ID at the start of its identity, since a changed rule set lacks it.
+		 */
 		sum += hash_text(strstr(fs->references[r].identity, " of "));
 		calls_users |= fs->references[r].calls_users;
 	}
@@ -160,7 +163,7 @@ ra_sign_label(const RaBacktest *test)
 	return sum == 0 ? 0 : (int64) hash_combine64(sum, test->history.delay);
 }
 
-/* Hash the hidden columns that features read, with their earlier values.  0 stands for none. */
+/* Hash the hidden columns that features read, with their earlier values.  Returns 0 if none. */
 static uint64
 hash_hidden(const RaFeatureSet *fs, const RaHidden *hidden)
 {
@@ -207,7 +210,7 @@ ra_sign_rows(RaFeatureSet *fs, int64 from, int64 to)
 	sum += hash_rows(ra_owner_of(fs->relid), ra_table_sql(fs, RA_OWN_GROUP, RA_ANY_SHARD),
 					 in_period(fs->relid, fs->time_attno), first, to);
 
-	/* a partition that was detached and attached again has the same rows, but not their arrivals */
+	/* also hash removals of partitions: a reattached one has the same rows, but other arrivals */
 	sum += hash_rows(BOOTSTRAP_SUPERUSERID, "risk_alert.row_change AS t",
 					 psprintf("stream_id = %d AND kind = 'P' AND last_day >= $1::date"
 							  " AND first_day < $2", fs->stream_id), first, to);
@@ -222,7 +225,7 @@ ra_sign_rows(RaFeatureSet *fs, int64 from, int64 to)
 	return (int64) sum;
 }
 
-/* Refuse rows that are not on this server */
+/* Raise an error unless "local" is true, meaning that the rows to hash are on this server */
 static void
 require_local(const RaFeatureSet *fs, bool local)
 {
@@ -236,8 +239,9 @@ require_local(const RaFeatureSet *fs, bool local)
 /*
  * Hash the rows of a FROM item "t" that meet a condition, in which $1 and $2 are the period.
  *
- * The difference of two age()s is the fastest way to get xmin as a number.  Rows whose order of
- * commit has been pruned are counted, since that can change their arrival.
+ * The query subtracts two age() results, because that is the fastest way to get xmin as a number.
+ * It also counts the rows whose records in commit_order have been pruned, because pruning can
+ * change their order of arrival.
  */
 static uint64
 hash_rows(Oid reader, const char *table, const char *where, int64 from, int64 to)
@@ -262,7 +266,10 @@ hash_rows(Oid reader, const char *table, const char *where, int64 from, int64 to
 	return hash_text(SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
 }
 
-/* Return the condition for hash_rows() on a column with times, or on all rows if that is 0 */
+/*
+ * Return a condition for hash_rows() that restricts column time_attno to the period, or "true" if
+ * time_attno is 0.
+ */
 static char *
 in_period(Oid relid, AttrNumber time_attno)
 {

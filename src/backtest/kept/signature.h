@@ -9,7 +9,7 @@
 
 #include "backtest/api/request.h"
 
-/* Hash the definitions of the features, and what else decides how the stream's rows are replayed */
+/* Hash the feature definitions, and the screens and settings that affect how rows are replayed */
 extern int64 ra_sign_features(const RaBacktest *test);
 
 /* Hash the columns that label_delay hides from features, and the delay */

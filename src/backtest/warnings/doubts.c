@@ -1,6 +1,7 @@
 /*
  * doubts.c
- *	  Collects what a backtest could not know, and warns of it.
+ *	  Collects the reasons why a backtest may differ from live scoring ("doubts"), and warns of
+ *	  them.
  *
  * A warning names the rule, column, list or partition concerned.  It is raised only if the uncertainty
  * affects rows that the backtest has read and inputs that it uses.

@@ -60,7 +60,7 @@ ra_backtest_failures_end(RaFailures *failures)
 	ra_failure_hook = failures->outer_hook;
 }
 
-/* See ra_failure_hook */
+/* ra_failure_hook callback: count the error for the innermost running backtest */
 static void
 count_failure(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
 {

@@ -16,8 +16,9 @@ extern RaFailures *ra_backtest_failures_begin(void);
 extern void ra_backtest_failures_end(RaFailures *failures);
 
 /*
- * Return the failures so far as nodes for a set of kept features, or add such failures.  It is an
- * error to save one that the values of a row have not caused, since it need not happen again.
+ * Save and restore the failures of features, as a list of nodes that is stored with kept features.
+ * Saving raises an error if a failure was not caused by a row's values, because such a failure
+ * might not happen again.
  */
 extern List *ra_backtest_failures_save(const RaFailures *failures);
 extern void ra_backtest_failures_restore(RaFailures *failures, const List *saved);

@@ -2,9 +2,10 @@
  * late_references.c
  *	  Notices when a backtest uses a referenced row that was stored after the event.
  *
- * A row with valid_from can be stored later than that time, as today's rate is when it is published
- * in the afternoon.  Live, the morning's payments saw yesterday's rate.  A backtest reads the table
- * as it is now, so it compares the transaction of each row that it finds with the event's arrival.
+ * A referenced row can be stored after its valid_from, for example if today's exchange rate is
+ * published in the afternoon.  When they were scored live, the morning's payments saw yesterday's
+ * rate.  A backtest reads the table as it is now, so this file compares the transaction that wrote
+ * each referenced row with the event's arrival.
  *
  * An event that was updated, or is on one of several nodes, has no known arrival.  It counts as
  * having arrived on time, that is, no earlier than the preceding event whose arrival is known.
@@ -20,7 +21,10 @@
 #include "base/guc.h"
 #include "capture/xidset.h"
 
-/* The latest arrival among the rows that a reference has found for events that arrived before those rows */
+/*
+ * For one reference, the latest arrival of a referenced row that was stored after an event for
+ * which it was found.
+ */
 typedef struct LateRow
 {
 	Oid			relid;			/* the referenced table; "name" is the reference's name */
@@ -83,7 +87,7 @@ ra_late_references_begin(RaDoubts *doubts)
 	ra_reference_observer = observe_row;
 }
 
-/* Note that the backtest has ended, perhaps with an error */
+/* Memory context callback: stop observing lookups when the backtest ends, also after an error */
 static void
 end_watching(void *arg)
 {
@@ -120,7 +124,7 @@ ra_late_references_rewind(RaDoubts *doubts)
 		doubts->late_references->reached = doubts->late_references->reached_before;
 }
 
-/* RaReferenceObserver callback */
+/* RaReferenceObserver callback: remember a referenced row that arrived after the current event */
 static void
 observe_row(const RaReference *reference, const RaReferenceRow *row)
 {

@@ -51,7 +51,7 @@ struct RaRecorded
 	const RaFeatureSet *fs;
 	MemoryContext cxt;
 	bool		restored;
-	/* since when the replayed rules are live */
+	/* the moment at which the replayed rules went live */
 	uint64		since_number;	/* arrival number of that moment; PG_UINT64_MAX if the rules are not live */
 	TimestampTz since_time;
 	TimestampTz now;
@@ -78,8 +78,9 @@ struct RaRecorded
 };
 
 /*
- * Finds the first of the consecutive versions up to $2 that score events alike, and the stream's
- * counters.  Returns no row if version $2 is not committed.
+ * Query for the oldest rule set version that scores events like version $2, with no different
+ * version in between, and for the stream's counters.  It returns no row if version $2 is not
+ * committed.
  */
 static const char *const version_query =
 "SELECT first.version, first.made_at, first.xmin, s.version = v.version,"
@@ -102,7 +103,10 @@ static const char *const version_query =
 "  ORDER BY f.version LIMIT 1) first"
 " WHERE v.stream_id = $1 AND v.version = $2 AND v.definition IS NOT NULL";
 
-/* The stream's records, without audit samples, those of rules that wait, and unscored rows */
+/*
+ * FROM and WHERE clauses for the stream's rows in alert_event.  They leave out audit samples,
+ * alerts of rules that wait, and rows that were not scored.
+ */
 #define FROM_RECORDS \
 " FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)" \
 " WHERE e.stream_id = $1 AND e.wait = 0 AND a.decision <> 'approve' AND e.rules <> '{}'"
@@ -245,13 +249,15 @@ ra_recorded_compare(RaRecorded *recorded, const RaStoredRow *stored, const RaRow
 	Record		wanted;
 	char	   *key;
 
-	/* most events have no record, and their time shows that faster than the text of their key */
+	/*
+	 * Most events have no record, so check the time first, which is cheaper than building the key.
+	 */
 	if (!has_record_at(recorded, row->time) && !alerts)
 		return;
 	key = ra_key_text(recorded->fs, row);
 	wanted = record_key(row->time, key);
 
-	/* a removed entry stays readable until the next one is entered */
+	/* the removed hash entry stays readable until another entry is inserted */
 	record = hash_search(recorded->records, &wanted, HASH_REMOVE, NULL);
 	if (record == NULL)
 	{
@@ -282,7 +288,7 @@ arrived_under_rules(const RaRecorded *recorded, const RaStoredRow *stored)
 	const RaArrival *arrival = &stored->arrival;
 	int64		margin = recorded->fs->time_type == TIMESTAMPTZOID ? 0 : RA_MAX_ZONE_OFFSET;
 
-	/* the highest number is that of the current transaction */
+	/* PG_UINT64_MAX is the arrival number of the current transaction */
 	if (arrival->number <= recorded->since_number || arrival->number == PG_UINT64_MAX)
 		return false;
 	return ra_arrival_is_certain(stored->kind) ||
@@ -323,7 +329,7 @@ ra_recorded_report(const RaRecorded *recorded, const Bitmapset *outputs)
 			 errhint_causes(recorded->fs, outputs)));
 }
 
-/* Describe the kind of difference.  "key" is that of an example, or NULL. */
+/* Add an errdetail for the kind of difference.  "key" is an example event's key, or NULL. */
 static int
 errdetail_difference(bool contradicted, const char *key)
 {
@@ -337,7 +343,10 @@ errdetail_difference(bool contradicted, const char *key)
 	return errdetail("It alerts for events that have no alert.");
 }
 
-/* List the possible causes of a difference, beginning with the columns that rows did not see */
+/*
+ * Add an errhint with the possible causes of a difference, beginning with the columns in "outputs",
+ * which were set after rows were scored.
+ */
 static int
 errhint_causes(const RaFeatureSet *fs, const Bitmapset *outputs)
 {
@@ -369,7 +378,7 @@ count_excused(const RaRecorded *recorded)
 		kept = DatumGetInt64(value_at(0, 1));
 	}
 
-	/* records without an event may be those of events whose key has changed */
+	/* unmatched records may belong to events whose key has changed, so excuse as many events */
 	return recorded->excused + Max(recorded->counted - kept, 0) +
 		hash_get_num_entries(recorded->records);
 }

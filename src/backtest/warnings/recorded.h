@@ -19,7 +19,7 @@ typedef struct RaRecorded RaRecorded;
  */
 extern RaRecorded *ra_recorded_open(const RaHistory *history, RaArrivals *arrivals, bool restored);
 
-/* Read the records up to this event time, before such events are compared */
+/* Read the recorded alerts up to this event time.  Call this before comparing such events. */
 extern void ra_recorded_advance(RaRecorded *recorded, int64 time);
 
 /* Compare the backtest's result for one event with its record */
@@ -29,7 +29,10 @@ extern void ra_recorded_compare(RaRecorded *recorded, const RaStoredRow *stored,
 /* End the comparison.  Returns true if it has found differences. */
 extern bool ra_recorded_close(RaRecorded *recorded);
 
-/* Warn of them.  "outputs" has the columns that screen() fills in and the rules use. */
+/*
+ * Warn of the differences.  "outputs" has the used columns that were set after rows were scored,
+ * which the hint names as possible causes.
+ */
 extern void ra_recorded_report(const RaRecorded *recorded, const Bitmapset *outputs);
 
 #endif							/* RA_RECORDED_H */
