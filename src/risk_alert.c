@@ -68,7 +68,7 @@
 #include "screen/stored/statements.h"
 #include "worker/attempts.h"
 #include "worker/protection/inspector.h"
-#include "worker/subscriptions.h"
+#include "worker/queue/subscriptions.h"
 
 PG_MODULE_MAGIC;
 

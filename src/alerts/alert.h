@@ -19,7 +19,7 @@ typedef struct RaStreamCounters
 	int64		repeated;		/* events that had their alert already */
 	int64		snoozed;		/* events that raised none because of a snooze */
 	uint64		horizon;		/* next transaction ID when the last unchecked row was scored, or 0;
-								 * see worker/protection/unchecked.c */
+								 * see worker/score/unchecked.c */
 } RaStreamCounters;
 
 typedef struct RaAlertDraft RaAlertDraft;

@@ -4,7 +4,7 @@
  *
  * A trigger that fires after the screen may put the card on a list, or update a referenced balance.
  * The worker must then score the row again, but it compares only the stream's own windows
- * (worker/rulings.c).  So such a change queues an RA_OP_REFERENCE event without data.
+ * (worker/score/rulings.c).  So such a change queues an RA_OP_REFERENCE event without data.
  *
  * Changes by other transactions are not tracked.  Those that commit within moments of the screen
  * are a race that the worker could lose as well.  A transaction that stays open for longer, or is

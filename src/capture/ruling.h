@@ -2,7 +2,7 @@
  * ruling.h
  *	  The ruling: what screen() has decided about a row, as stored in the row's event in the queue.
  *
- * The worker lets a ruling stand if it finds the inputs that the screen saw (worker/rulings.c).
+ * The worker lets a ruling stand if it finds the inputs that the screen saw (worker/score/rulings.c).
  */
 #ifndef RA_RULING_H
 #define RA_RULING_H

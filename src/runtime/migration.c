@@ -4,7 +4,7 @@
  *
  * The conversion, _migrate(), needs all of a dump: our tables, the triggers and the privileges.  A parallel restore
  * creates these in no fixed order, and no statement marks its end.  So each session of a restore holds a lock for as
- * long as it is connected, and the worker converts when nobody holds that lock (worker/periodic.c).
+ * long as it is connected, and the worker converts when nobody holds that lock (worker/jobs/periodic.c).
  *
  * A restore that has loaded such streams also marks the conversion as due.  The worker then runs it at once, and new
  * connections wait for it (warm_start.c), so that their payments meet converted streams.  The mark is only a hint: the

@@ -6,7 +6,7 @@
  *
  * - The launcher (launcher.c) starts the first worker of each database.  It is connected to none.
  * - A worker (worker/worker.c) processes the events of its share of the streams, and is the only
- *   writer of their windows.  The first one starts the others (worker/share.c).
+ *   writer of their windows.  The first one starts the others (worker/queue/share.c).
  * - The broker (cluster/broker/) talks to ZooKeeper or Redis, and alone loads a provider.
  * - Recovery (cluster/recovery/) finishes the branches of global transactions that a crash has
  *   left.

@@ -22,7 +22,7 @@
 
 /*
  * The streams of a database are divided among its workers, by their ids: so many groups there are,
- * each of which belongs to one worker.  The first one is 0, and starts the others (worker/share.c).
+ * each of which belongs to one worker.  The first one is 0, and starts the others (worker/queue/share.c).
  */
 #define RA_MAX_WORKERS 16
 

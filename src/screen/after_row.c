@@ -10,7 +10,7 @@
  * If the screen's decision calls for an alert, the alert is written here, in the same transaction,
  * and the row's event in the queue carries a ruling that says so.  Where writing it could fail
  * the transaction or slow it down, the ruling carries the alert, and the worker writes it.  The
- * worker scores a row again if it is not the row that was scored; see also worker/rulings.c.
+ * worker scores a row again if it is not the row that was scored; see also worker/score/rulings.c.
  */
 #include "postgres.h"
 
@@ -293,7 +293,7 @@ check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransit
 
 /*
  * Return true if a forced row must be checked here.  The worker cannot compare shared entities with later payments
- * (worker/protection/late_rows.c), so updated or backdated rows of such streams are checked now.
+ * (worker/score/late_rows.c), so updated or backdated rows of such streams are checked now.
  */
 static bool
 may_exceed_shared(const Change *change, const RaTransition *transition)

@@ -28,7 +28,7 @@
  * it is stored (reserve.c).
  *
  * The queued event carries the decision (capture/ruling.c).  If the row, the rules or a window
- * differs from what the screen saw, the worker scores the row again (worker/rulings.c).  A refused
+ * differs from what the screen saw, the worker scores the row again (worker/score/rulings.c).  A refused
  * row never reaches the queue.  It passes through shared memory to the worker (refusal/refused.c),
  * which also adds it to the windows that count refusals (worker/attempts.c).
  */

@@ -34,8 +34,8 @@
 #include "rules/score/suspend.h"
 #include "worker/attempts.h"
 #include "worker/batch.h"
-#include "worker/stats/failure.h"
-#include "worker/tick.h"
+#include "worker/queue/tick.h"
+#include "worker/state/failure.h"
 
 /* At most this many rows wait for their shadow rules; further ones are not counted */
 #define MAX_POSTPONED 10000

@@ -52,12 +52,12 @@
 #include "runtime/process.h"
 #include "screen/refusal/refused.h"
 #include "worker/batch.h"
-#include "worker/lane.h"
-#include "worker/protection/unchecked.h"
-#include "worker/share.h"
+#include "worker/queue/lane.h"
+#include "worker/queue/share.h"
+#include "worker/queue/tick.h"
+#include "worker/score/timers.h"
+#include "worker/score/unchecked.h"
 #include "worker/stats/statistics.h"
-#include "worker/tick.h"
-#include "worker/timers.h"
 #include "worker/worker.h"
 
 /* How long progress without alerts, and counters of rules, may stay unwritten */

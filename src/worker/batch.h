@@ -15,7 +15,7 @@
 #include "rules/load/ruleset.h"
 #include "rules/score/score.h"
 #include "runtime/shmem.h"
-#include "worker/overtaken.h"
+#include "worker/score/overtaken.h"
 
 /* Prepare this process; called in a transaction, again when the extension is new */
 extern void ra_batch_init(void);

@@ -77,8 +77,8 @@
 #include "worker/batch.h"
 #include "worker/jobs/ahead.h"
 #include "worker/protection/rounds.h"
-#include "worker/share.h"
-#include "worker/timers.h"
+#include "worker/queue/share.h"
+#include "worker/score/timers.h"
 #include "worker/update.h"
 #include "worker/worker.h"
 

@@ -456,7 +456,7 @@ CREATE TABLE risk_alert.stream_stat (
     problem_plain text,
     snoozed     bigint NOT NULL DEFAULT 0,   -- events that raised no alert because of a snooze
     last_arrival timestamptz,                -- no processed event has arrived later, ...
-    last_change timestamptz,                 -- ... nor one that is no INSERT: worker/overtaken.c
+    last_change timestamptz,                 -- ... nor one that is no INSERT: worker/score/overtaken.c
     skipped_at  timestamptz,                 -- when "skipped" last grew
     horizon     xid8                         -- a payment with a lower transaction ID may have missed a forced
                                              -- or replicated row; 0 if there was none (unchecked.c)
@@ -668,7 +668,7 @@ CREATE FUNCTION risk_alert_internal._key_digest(event_key text) RETURNS bytea
     RETURN pg_catalog.sha256(pg_catalog.convert_to(event_key, pg_catalog.getdatabaseencoding()));
 COMMENT ON FUNCTION risk_alert_internal._key_digest(text) IS 'internal: the SHA-256 of a key, for tables that keep no key';
 
--- For which events rules and features have failed; see src/worker/stats/failure.c
+-- For which events rules and features have failed; see src/worker/state/failure.c
 CREATE TABLE risk_alert.failed_evaluation (
     is_feature  bool NOT NULL,
     id          int NOT NULL,        -- rule_id or feature_id

@@ -1,4 +1,4 @@
--- Checks of view protection that look at what has become of the rows, whatever the cause.  See src/worker/outcomes.c.
+-- Checks of view protection that look at what has become of the rows, whatever the cause.  See src/worker/score/outcomes.c.
 
 -- The table has no primary key, so that the worker's INSERT never waits for a transaction that has deleted a gap.
 CREATE TABLE risk_alert.gap (

@@ -145,7 +145,7 @@ BEGIN
           FROM risk_alert.rule_stat t JOIN risk_alert.rule r USING (rule_id) JOIN risk_alert.stream s USING (stream_id),
                LATERAL (SELECT
                CASE WHEN r.status <> 'active' THEN false
-                    -- if events are waiting for the worker to retry the rule (RA_OWED in src/worker/owed.h), report
+                    -- if events are waiting for the worker to retry the rule (RA_OWED in src/worker/score/owed.h), report
                     -- it while the retries fail
                     WHEN (SELECT min(w.event_time) FROM risk_alert.timer w
                            WHERE (w.stream_id, w.waited) = (s.stream_id, 9000000000000000000 + r.rule_id)) IS NOT NULL

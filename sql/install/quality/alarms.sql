@@ -1,7 +1,7 @@
 -- Alarms: detect a rule that has stopped firing, a column that has lost its values, and a list that
 -- is no longer maintained.
 --
--- The worker calls _judge_alarms() about once a minute (worker/periodic.c).  A breach raises one
+-- The worker calls _judge_alarms() about once a minute (worker/jobs/periodic.c).  A breach raises one
 -- alert.  Its end is recorded in the alert's history, and the next breach raises a new alert.
 --
 -- Random variation must not raise an alarm.  So a rule that is compared with its baseline must

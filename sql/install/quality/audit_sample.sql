@@ -1,6 +1,6 @@
 -- Audit samples: a sample of the approved events, to find out what the rules miss.
 --
--- The worker stores samples as alerts with the decision to approve (src/worker/scoring.c).  They
+-- The worker stores samples as alerts with the decision to approve (src/worker/score/scoring.c).  They
 -- have no rules, so they do not affect any rule's statistics.
 
 CREATE FUNCTION risk_alert_internal._check_audit_share(share float8) RETURNS void

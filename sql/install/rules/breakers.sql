@@ -1,6 +1,6 @@
 -- Circuit breakers: a rule that fires for far more events than usual becomes a shadow rule.
 --
--- The worker calls _judge_rules() after writing the rules' counters (worker/periodic.c).  A
+-- The worker calls _judge_rules() after writing the rules' counters (worker/jobs/periodic.c).  A
 -- rule's firing rate on recent events is compared with its baseline, the rate on earlier events.
 -- Both are stored in rule_stat, so they survive a restart.
 --

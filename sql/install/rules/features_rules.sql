@@ -524,7 +524,7 @@ COMMENT ON FUNCTION risk_alert_internal._add_rule(risk_alert.stream, text, text,
     'internal: makes a rule';
 
 -- After a rule has begun to wait: has the worker create timers for the stored events whose wait is still running.  They
--- have them already if another rule has the same wait.  See src/worker/timers.c.
+-- have them already if another rule has the same wait.  See src/worker/score/timers.c.
 CREATE FUNCTION risk_alert_internal._cover_wait(of_rule int) RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -58,7 +58,7 @@ COMMENT ON COLUMN risk_alert.rescore.stream_id IS 'the stream';
 COMMENT ON COLUMN risk_alert.rescore.columns IS 'columns of its table';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.rescore', '');
 
--- See src/worker/timers.c
+-- See src/worker/score/timers.c
 CREATE TABLE risk_alert.timer (
     stream_id   int,
     waited      bigint,

@@ -884,7 +884,7 @@ COMMENT ON FUNCTION risk_alert.unwatch(text, bool) IS
     'it discards the events and releases the payments';
 REVOKE ALL ON FUNCTION risk_alert.unwatch(text, bool) FROM PUBLIC;
 
--- Within a change of a stream.  An empty list restores the default; see src/worker/rescoring.c.
+-- Within a change of a stream.  An empty list restores the default; see src/worker/score/rescoring.c.
 CREATE FUNCTION risk_alert_internal._change_rescore(s risk_alert.stream, list text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

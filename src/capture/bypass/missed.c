@@ -5,7 +5,7 @@
  * There are many ways past a trigger, so this checks the outcome.  The server counts the rows that
  * a transaction inserts, updates and deletes in each table, for its statistics.  Before the commit,
  * these counts are compared with the calls of the trigger.  If rows are missing, the stream's
- * windows are invalidated, and the worker records the gap for view protection (worker/outcomes.c).
+ * windows are invalidated, and the worker records the gap for view protection (worker/score/outcomes.c).
  *
  * Rows that a subscription writes without the trigger are history, and no gap.  They only invalidate
  * the windows of a screened stream.  Nothing is compared while a stream is being restored or with

@@ -9,7 +9,7 @@
  * Reservations.  decide() stores a row before the application pays.  When the payment arrives,
  * the trigger confirm() turns its INSERT into an UPDATE of that row.  So the row counts once at all
  * times, and keeps its decision and its alert.  The worker scores it again only if the payment
- * differs from what was decided (worker/events.c).
+ * differs from what was decided (worker/score/events.c).
  *
  * Only the risk server writes decisions.  If the source has columns of the same names, their values do
  * not come in.  screen/refusal/fed_rows.c says what a change means for the payment.

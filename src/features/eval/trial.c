@@ -241,7 +241,7 @@ must_rethrow(const RaExpression *culprit, const RaFailure *failure)
 
 	/*
 	 * A missing table or privilege may last, and must not hold up the other rules.  The caller
-	 * leaves the rule for later (worker/owed.c).  A feature has to wait, since windows keep its values.
+	 * leaves the rule for later (worker/score/owed.c).  A feature has to wait, since windows keep its values.
 	 */
 	if ((!culprit->is_feature || culprit->advisory) && failure->kind == RA_ERROR_NOT_NOW &&
 		failure->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE &&

@@ -6,7 +6,7 @@
  * in memory are told the place of each new row version (reference/shared_index.c).
  *
  * Windows whose values come from the table learn of changes through the queue of their stream, in the writer's
- * transaction.  The worker then recomputes the rows that the change affects (worker/referenced.c).  Until then,
+ * transaction.  The worker then recomputes the rows that the change affects (worker/windows/referenced.c).  Until then,
  * screens read those rows from the table (overlay/outdated.c).
  *
  * TRUNCATE and changes of partitions need no trigger: they invalidate the rule set, and change

@@ -20,7 +20,7 @@ extern TransactionId ra_unrecorded_writer(int32 stream_id, uint64 identity, RaEn
 
 /*
  * For a transaction that was prepared before the server started: set the streams, as RA_STREAM_BITs,
- * whose rows the worker has yet to read (worker/prepared.c).  Their entities are not known.
+ * whose rows the worker has yet to read (worker/windows/prepared.c).  Their entities are not known.
  */
 extern void ra_unrecorded_set_unread(uint64 xid, uint64 streams);
 

@@ -4,7 +4,7 @@
  *
  * An event does not see events with later times, and scores are not revised.  So if two events of
  * an entity arrive in the wrong order, neither may count the other.  check_setup() reports that,
- * and worker/protection/late_rows.c tries denying rules again for a screened row.
+ * and worker/score/late_rows.c tries denying rules again for a screened row.
  *
  * The worker remembers the latest event of recently active entities in a table that is
  * indexed by the entity's hash.  For other entities it asks the cached window.  If there is none,

@@ -29,7 +29,7 @@ typedef struct RaBatchEvent
 	RaRuling   *ruling;			/* what a screen has decided about the row, or NULL */
 	bool		usable;			/* true if "row" is valid */
 	bool		unchecked;		/* true if the row may add to a limit that no screen has checked it against, or if its
-								 * screen may have missed such a row (worker/protection/unchecked.c) */
+								 * screen may have missed such a row (worker/score/unchecked.c) */
 	bool		concurrent;		/* true if it is unchecked only because such a row may have been
 								 * missed */
 	bool		within_limits;	/* true if the row could not be measured, but passed the limits once
@@ -43,10 +43,10 @@ typedef struct RaBatchEvent
 								 * comparison with the limits may have lacked that row */
 	bool		reread;			/* true if the queue lacked values, so "row" is from the table */
 	bool		gone;			/* true if a later event of the batch deletes the row, or corrects it
-								 * (worker/overtaken.c) */
+								 * (worker/score/overtaken.c) */
 	bool		again;			/* true if it changes or corrects a row that this batch has inserted */
 	bool		rescores;		/* true for an UPDATE that is scored because of the columns it changes */
-	Bitmapset  *affected;		/* unless NULL, an alert needs one of these rules; see worker/rescoring.c */
+	Bitmapset  *affected;		/* unless NULL, an alert needs one of these rules; see worker/score/rescoring.c */
 	bool		refused;		/* true if screen() has refused the row */
 	bool		overtaken;		/* true if the row was screened, but a later event of one of its entities
 								 * arrived first; see disorder.c */

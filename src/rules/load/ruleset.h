@@ -275,7 +275,7 @@ typedef struct RaRuleSet
 	bool		screens_less;	/* screens leave out some of its features or models */
 	List	   *feature_entities;	/* for screens: the column names of all features' entities */
 	List	   *rescored;		/* the columns in the option "rescore", by number; or NIL ... */
-	struct RaRescoring *rescoring;	/* ... and then worker/rescoring.c makes this when first needed */
+	struct RaRescoring *rescoring;	/* ... and then worker/score/rescoring.c makes this when first needed */
 	struct RaGuards *guards;	/* made by guard.c when first needed */
 	struct RaLazy *lazy;		/* likewise by lazy.c */
 	int			stopping_points;	/* likewise by stopping.c */

@@ -15,7 +15,7 @@
  * for its successors.  Limits whose entity or amount is in a referenced table are checked again then.
  *
  * If no screen has judged an update, the worker raises an alert if a rule now denies the
- * row, or would hold it for a verdict (worker/outcomes.c).  That is tried if the update changes a
+ * row, or would hold it for a verdict (worker/score/outcomes.c).  That is tried if the update changes a
  * column that the rule reads, or takes one of its sums further from zero.  A count matters only if
  * the row moves: labels and outcomes pass the filters of counts all the time.
  */

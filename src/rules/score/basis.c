@@ -4,7 +4,7 @@
  *
  * The screen passes on which features its score depends on, and for each of their windows a hash of
  * their values.  If another row may have changed a window unseen, the worker computes its features
- * again.  If the hashes are the same, so is the score (worker/rulings.c).  Features of sources are
+ * again.  If the hashes are the same, so is the score (worker/score/rulings.c).  Features of sources are
  * left out, like references: other tables count as they were when the row was screened.
  *
  * The screen's rule set has only a part of the stream's features, in the same order

@@ -25,10 +25,10 @@
 #include "base/kept_plan.h"
 #include "features/reference/query.h"
 #include "rules/score/basis.h"
-#include "worker/lane.h"
 #include "worker/protection/has_rows.h"
 #include "worker/protection/local_time.h"
 #include "worker/protection/versions.h"
+#include "worker/queue/lane.h"
 #include "worker/stats/inputs.h"
 
 /* Values of InputKey.attnum that are no column */

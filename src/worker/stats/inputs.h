@@ -50,7 +50,7 @@ typedef enum RaLimitRow
 /* Record whether a limit has counted a row, for the check of limits that count too few rows */
 extern void ra_inputs_count_for_limit(const RaFeatureSet *fs, int32 rule_id, RaLimitRow row);
 
-/* What worker/outcomes.c records under these values of input_stat.attnum */
+/* What worker/score/outcomes.c records under these values of input_stat.attnum */
 typedef enum RaOutcome
 {
 	RA_OUTCOME_PASSED = -4,		/* rows are stored although a denying rule fires for them */

@@ -26,8 +26,8 @@
 #include "base/kept_plan.h"
 #include "base/readers.h"
 #include "runtime/shmem.h"
-#include "worker/share.h"
-#include "worker/stats/failure.h"
+#include "worker/queue/share.h"
+#include "worker/state/failure.h"
 #include "worker/stats/inputs.h"
 #include "worker/stats/statistics.h"
 

@@ -20,8 +20,8 @@
 #include "rules/newrow/raised.h"
 #include "rules/score/guard.h"
 #include "rules/score/unknown.h"
-#include "worker/owed.h"
-#include "worker/timers.h"
+#include "worker/score/owed.h"
+#include "worker/score/timers.h"
 
 /* A rule's counters, saved before an event is scored again so that they can be restored */
 typedef struct Counters

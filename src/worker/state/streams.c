@@ -22,7 +22,7 @@
 #include "rules/load/catalog/config.h"
 #include "rules/load/catalog/locks.h"
 #include "worker/batch.h"
-#include "worker/share.h"
+#include "worker/queue/share.h"
 #include "worker/stats/statistics.h"
 
 HTAB	   *ra_streams = NULL;
@@ -283,7 +283,7 @@ ra_streams_undo(void)
 			r->suspended = r->suspended_before;
 		}
 
-		/* the windows keep rows that will come again as new ones; see worker/referenced.c */
+		/* the windows keep rows that will come again as new ones; see worker/windows/referenced.c */
 		if (stream->feed.nevents > 0)
 			stream->feed.removals_seen_until = U64FromFullTransactionId(ReadNextFullTransactionId());
 		memset(&stream->batch, 0, sizeof(stream->batch));

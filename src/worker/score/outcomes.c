@@ -29,7 +29,7 @@
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "rules/load/rules/condition.h"
-#include "worker/outcomes.h"
+#include "worker/score/outcomes.h"
 #include "worker/stats/inputs.h"
 
 /* Report a problem if this many rows in a minute, and this fraction of all, should have been denied */

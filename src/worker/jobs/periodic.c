@@ -21,8 +21,8 @@
 #include "runtime/migration.h"
 #include "worker/jobs/publications.h"
 #include "worker/jobs/stepwise.h"
+#include "worker/queue/subscriptions.h"
 #include "worker/stats/statistics.h"
-#include "worker/subscriptions.h"
 #include "worker/worker.h"
 
 /* Pause before a job is retried after an error */

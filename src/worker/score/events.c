@@ -22,9 +22,9 @@
 #include "features/overlay/reference_changes.h"
 #include "rules/score/lifecycle.h"
 #include "worker/batch.h"
-#include "worker/outcomes.h"
-#include "worker/protection/unchecked.h"
-#include "worker/rescoring.h"
+#include "worker/score/outcomes.h"
+#include "worker/score/rescoring.h"
+#include "worker/score/unchecked.h"
 #include "worker/stats/inputs.h"
 
 /* A layout of captured rows, and where its columns go in a rule set */

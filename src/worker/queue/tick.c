@@ -37,8 +37,8 @@
 #include "runtime/shmem.h"
 #include "worker/batch.h"
 #include "worker/large/pending.h"
-#include "worker/large/survey.h"
-#include "worker/tick.h"
+#include "worker/queue/survey.h"
+#include "worker/queue/tick.h"
 
 /* In units of batches: the size above which a transaction is large, and the size of a tick */
 #define LARGE_BATCHES	10

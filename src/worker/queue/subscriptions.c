@@ -44,7 +44,7 @@
 #include "capture/bypass/replicated.h"
 #include "features/eval/identity.h"
 #include "runtime/shmem.h"
-#include "worker/subscriptions.h"
+#include "worker/queue/subscriptions.h"
 
 /* Beyond this many running subscriptions, the one that was observed least recently is forgotten */
 #define MAX_SUBSCRIPTIONS 256

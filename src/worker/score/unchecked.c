@@ -24,8 +24,8 @@
 #include "features/compute/look.h"
 #include "features/eval/trial.h"
 #include "rules/newrow/raised.h"
-#include "worker/lane.h"
-#include "worker/protection/unchecked.h"
+#include "worker/queue/lane.h"
+#include "worker/score/unchecked.h"
 
 #define SLOTS 131072
 

@@ -32,8 +32,8 @@
 #include "features/compute/batch_look.h"
 #include "features/define/effect.h"
 #include "rules/load/rules/limits.h"
-#include "worker/protection/late_rows.h"
-#include "worker/rescoring.h"
+#include "worker/score/late_rows.h"
+#include "worker/score/rescoring.h"
 
 /* Maximum number of later times for one row and window; if there are more, they are sampled evenly */
 #define LIMIT_TIMES 256

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "worker/lane.h"
+#include "worker/queue/lane.h"
 
 /*
  * Survey the unprocessed events of the lane's large transaction, whose net effects must be known.

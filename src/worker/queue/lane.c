@@ -30,9 +30,9 @@
 
 #include "base/kept_plan.h"
 #include "runtime/shmem.h"
-#include "worker/lane.h"
+#include "worker/queue/lane.h"
+#include "worker/queue/tick.h"
 #include "worker/stats/statistics.h"
-#include "worker/tick.h"
 
 RaLane	   *ra_main_lane;
 List	   *ra_side_lanes = NIL;

@@ -40,15 +40,15 @@
 #include "rules/score/lifecycle.h"
 #include "screen/refusal/held.h"
 #include "worker/batch.h"
-#include "worker/outcomes.h"
-#include "worker/protection/late_rows.h"
-#include "worker/protection/unchecked.h"
-#include "worker/referenced.h"
-#include "worker/rescoring.h"
-#include "worker/rulings.h"
-#include "worker/stats/failure.h"
+#include "worker/score/late_rows.h"
+#include "worker/score/outcomes.h"
+#include "worker/score/rescoring.h"
+#include "worker/score/rulings.h"
+#include "worker/score/timers.h"
+#include "worker/score/unchecked.h"
+#include "worker/state/failure.h"
 #include "worker/stats/inputs.h"
-#include "worker/timers.h"
+#include "worker/windows/referenced.h"
 
 /* A group of events is scored as soon as its features take this much memory */
 #define GROUP_BYTES ((Size) 1 << 20)

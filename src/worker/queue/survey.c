@@ -30,7 +30,7 @@
 #include "capture/capture.h"
 #include "worker/batch.h"
 #include "worker/large/pending.h"
-#include "worker/large/survey.h"
+#include "worker/queue/survey.h"
 
 /*
  * The places of rows are not tracked for a transaction with more events than this.  A window that

@@ -18,9 +18,9 @@
 #include "runtime/shmem.h"
 #include "runtime/warm_start.h"
 #include "worker/batch.h"
-#include "worker/share.h"
-#include "worker/stats/failure.h"
-#include "worker/tick.h"
+#include "worker/queue/share.h"
+#include "worker/queue/tick.h"
+#include "worker/state/failure.h"
 
 /* Target duration of a turn of loading, and the pause after it as a multiple of its actual duration */
 #define TURN_MS			10

@@ -30,7 +30,7 @@
 #include "features/eval/trial.h"
 #include "rules/load/features/models.h"
 #include "rules/score/lifecycle.h"
-#include "worker/rescoring.h"
+#include "worker/score/rescoring.h"
 
 /* What an active rule reads */
 typedef struct Inputs

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "features/load/rebuild.h"
-#include "worker/lane.h"
+#include "worker/queue/lane.h"
 
 /*
  * Locate the events of the lane's large transaction, and create a lane for each stream that it

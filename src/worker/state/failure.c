@@ -16,7 +16,7 @@
 #include "alerts/rows.h"
 #include "base/readers.h"
 #include "features/eval/trial.h"
-#include "worker/stats/failure.h"
+#include "worker/state/failure.h"
 
 /* Number of failures that are kept for each rule or feature; the SQL in ra_failure_write() repeats this number */
 #define KEPT 100

@@ -30,7 +30,7 @@
 #include "features/update/overlap.h"
 #include "rules/load/rules/limits.h"
 #include "rules/newrow/raised.h"
-#include "worker/referenced.h"
+#include "worker/windows/referenced.h"
 
 /*
  * Maximum number of rows that are recomputed for one reference in a batch.  Each takes about 512 bytes.  The limit

@@ -31,7 +31,7 @@
 #include "utils/xid8.h"
 
 #include "features/load/table_rows.h"
-#include "worker/overtaken.h"
+#include "worker/score/overtaken.h"
 
 #define BUCKETS 65536
 

@@ -25,7 +25,7 @@
 #include "features/update/overlap.h"
 #include "rules/score/basis.h"
 #include "rules/score/guard.h"
-#include "worker/rulings.h"
+#include "worker/score/rulings.h"
 #include "worker/stats/inputs.h"
 
 static bool *prepare_shadow_rules(RaRulings *rulings);

@@ -36,9 +36,9 @@
 #include "runtime/launcher.h"
 #include "runtime/process.h"
 #include "screen/refusal/refused.h"
-#include "worker/division.h"
-#include "worker/lane.h"
-#include "worker/share.h"
+#include "worker/queue/division.h"
+#include "worker/queue/lane.h"
+#include "worker/queue/share.h"
 #include "worker/worker.h"
 
 /* A worker's count of consecutive failures is reset if it has run this long */

@@ -21,7 +21,7 @@
 #include "utils/timestamp.h"
 
 #include "capture/xidset.h"
-#include "worker/division.h"
+#include "worker/queue/division.h"
 
 /* A row of queue_lane */
 typedef struct StoredLane

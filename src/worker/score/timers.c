@@ -41,11 +41,11 @@
 #include "rules/ddl/restore.h"
 #include "rules/load/catalog/published.h"
 #include "rules/score/waited.h"
-#include "worker/owed.h"
-#include "worker/share.h"
-#include "worker/stats/failure.h"
-#include "worker/subscriptions.h"
-#include "worker/timers.h"
+#include "worker/queue/share.h"
+#include "worker/queue/subscriptions.h"
+#include "worker/score/owed.h"
+#include "worker/score/timers.h"
+#include "worker/state/failure.h"
 
 /* Maximum number of timers that one transaction evaluates for a stream */
 #define PORTION 1000
