@@ -35,7 +35,11 @@
 #include "worker/attempts.h"
 #include "worker/batch.h"
 #include "worker/queue/tick.h"
+#include "worker/score/scoring.h"
 #include "worker/state/failure.h"
+#include "worker/state/scoring_scope.h"
+#include "worker/state/streams.h"
+#include "worker/state/transaction.h"
 
 /* At most this many rows wait for their shadow rules; further ones are not counted */
 #define MAX_POSTPONED 10000
@@ -59,7 +63,6 @@ static void use_whole_row(const RaFeatureSet *fs, RaRefusedEvent refused, RaRow 
 static Bitmapset *fail_clipped(RaRuleSet *rs, const Bitmapset *rules,
 							   const RaRefusedEvent *refused);
 static RaRefusedEvent *make_events(RaFeed *feed, const RaRefusedEvent *refused, int n);
-
 
 void
 ra_attempts_apply(const RaRefusedEvent *refused, int n)

@@ -41,23 +41,30 @@
 #include "base/readers.h"
 #include "base/stop_point.h"
 #include "capture/capture.h"
-#include "capture/history/commit_order.h"
 #include "capture/savepoints.h"
 #include "features/compute/shared.h"
 #include "features/define/owner.h"
 #include "features/eval/trial.h"
 #include "features/overlay/source_changes.h"
 #include "features/overlay/unapplied.h"
-#include "runtime/announce.h"
 #include "runtime/process.h"
 #include "screen/refusal/refused.h"
 #include "worker/batch.h"
 #include "worker/queue/lane.h"
 #include "worker/queue/share.h"
 #include "worker/queue/tick.h"
+#include "worker/score/events.h"
+#include "worker/score/overtaken.h"
+#include "worker/score/scoring.h"
 #include "worker/score/timers.h"
 #include "worker/score/unchecked.h"
+#include "worker/state/rule_counters.h"
+#include "worker/state/scoring_scope.h"
+#include "worker/state/streams.h"
+#include "worker/state/transaction.h"
 #include "worker/stats/statistics.h"
+#include "worker/windows/prepared.h"
+#include "worker/windows/resume.h"
 #include "worker/worker.h"
 
 /* How long progress without alerts, and counters of rules, may stay unwritten */
@@ -103,14 +110,10 @@ typedef struct Step
 
 static bool exit_registered = false;
 static MemoryContext worker_cxt;	/* lives as long as the worker */
-static bool ready = false;		/* all that ra_batch_init() makes is there */
-static MemoryContext batch_cxt;
 
 static RaQueueReader *reader;
 
 uint64		ra_batch_events = 0;
-uint64		ra_batch_number = 0;
-int32		ra_at_stream = 0;
 
 static TimestampTz tick_began;	/* the main lane's tick has all that was committed by then */
 static TimestampTz ticked_until;	/* the same for the latest tick that it has completed */
@@ -122,11 +125,6 @@ static bool sides_turn;			/* side lanes and the main lane take turns */
 static uint64 drained;			/* drain() calls that the main lane has answered */
 static uint64 retried_for;		/* the latest one for which failing rules were tried again */
 static bool had_side_lanes;		/* when drain() was last to be answered */
-
-static bool dirty;				/* something to write ... */
-static TimestampTz dirty_since; /* ... since then */
-static TimestampTz last_flush;
-static TimestampTz last_rule_flush;
 
 static void worker_exit(int code, Datum arg);
 static void function_changed(int cacheid, uint32 hash);
@@ -146,7 +144,6 @@ static void resume_windows(bool any_event, Snapshot snapshot);
 static bool waits(int32 stream_id);
 static void note_refused(RaDatabase *db);
 static bool rules_to_count(int32 stream_id, RaRuleSet **rs);
-static void note_progress(void);
 static bool is_more(RaDatabase *db);
 static bool may_go_on(RaLane *lane);
 static bool is_its_turn(const RaLane *lane);
@@ -162,18 +159,17 @@ static bool lacks_file_space(int sqlerrcode);
 static bool handle_failure(MemoryContext cxt, RaLane *lane);
 static void hold_up(RaLane *lane, const ErrorData *error, const char *expression);
 
-
 void
 ra_batch_init(void)
 {
-	ready = false;
+	ra_batch_ready = false;
 	ra_keep_freed_memory((int) Min(KEPT_BYTES, (int64) ra_feature_memory * 1024 / 4));
 	ra_side_lanes = NIL;
 	if (worker_cxt)
 		MemoryContextDelete(worker_cxt);
 	worker_cxt = AllocSetContextCreate(TopMemoryContext, "risk_alert worker",
 									   ALLOCSET_DEFAULT_SIZES);
-	batch_cxt = AllocSetContextCreate(worker_cxt, "risk_alert batch", ALLOCSET_DEFAULT_SIZES);
+	ra_batch_cxt = AllocSetContextCreate(worker_cxt, "risk_alert batch", ALLOCSET_DEFAULT_SIZES);
 	tick_cxt = AllocSetContextCreate(worker_cxt, "risk_alert ended", ALLOCSET_SMALL_SIZES);
 	tick_ended = NULL;
 	reader = ra_queue_reader(worker_cxt);
@@ -183,10 +179,10 @@ ra_batch_init(void)
 	ra_scoring_init(worker_cxt);
 	ra_resume_init(worker_cxt);
 	ra_timers_init(worker_cxt);
-	ra_statistics_init(worker_cxt);
-	dirty = false;
+	ra_rule_counters_init(worker_cxt);
+	ra_progress.dirty = false;
 	ra_at_stream = 0;
-	last_flush = last_rule_flush = GetCurrentTimestamp();
+	ra_progress.last_flush = ra_progress.last_rule_flush = GetCurrentTimestamp();
 
 	if (!exit_registered)
 	{
@@ -197,7 +193,7 @@ ra_batch_init(void)
 	ra_cache_end_all();
 	ra_budget_init();
 	ra_lanes_load(worker_cxt);
-	ready = true;
+	ra_batch_ready = true;
 }
 
 /* Windows that nobody keeps up to date must not be read */
@@ -294,35 +290,6 @@ is_due(const RaLane *lane)
 	/* no pause is longer than that: if this one seems to be, the clock was set back */
 	return lane->retry_at <= now ||
 		lane->retry_at > TimestampTzPlusMilliseconds(now, SHORTAGE_RETRY_MS);
-}
-
-Snapshot
-ra_batch_begin(void)
-{
-	Snapshot	snapshot;
-
-	if (!ready)
-		return NULL;
-	StartTransactionCommand();
-	ra_batch_number++;
-
-	/*
-	 * Reads invalidations as well: configuration that has changed by now is
-	 * visible in the snapshot taken next.
-	 */
-	if (!ra_worker_lock_extension())
-	{
-		CommitTransactionCommand();
-		return NULL;
-	}
-	ra_commit_order_before_snapshot();
-	PushActiveSnapshot(GetTransactionSnapshot());
-	/* the copy that stays what it is: statements that write take further ones */
-	snapshot = GetActiveSnapshot();
-	ra_await_announcements(snapshot);
-	MemoryContextReset(batch_cxt);
-	MemoryContextSwitchTo(batch_cxt);
-	return snapshot;
 }
 
 /*
@@ -425,7 +392,7 @@ fire_timers(Step *step, TimestampTz horizon)
 	if (begun)
 		ra_scoring_end();
 	if (ra_timers_written())
-		note_progress();
+		ra_note_progress();
 }
 
 /*
@@ -489,7 +456,7 @@ step_large(Step *step)
 		if (lane->stream_id != stream_id)
 		{
 			ra_lanes_moved();
-			note_progress();
+			ra_note_progress();
 		}
 		return true;
 	}
@@ -585,17 +552,17 @@ commit_batch(const Step *step)
 	 * a batch without any, if one comes soon.
 	 */
 	if (step->events > 0)
-		note_progress();
+		ra_note_progress();
 	if (step->tick_done && step->draining)
 		rules = true;
 	else if (step->alerts > 0)
-		rules = TimestampDifferenceExceeds(dirty_since, now, 2 * RULE_FLUSH_INTERVAL_MS);
+		rules = TimestampDifferenceExceeds(ra_progress.dirty_since, now, 2 * RULE_FLUSH_INTERVAL_MS);
 	else
-		rules = TimestampDifferenceExceeds(last_rule_flush, now, RULE_FLUSH_INTERVAL_MS);
+		rules = TimestampDifferenceExceeds(ra_progress.last_rule_flush, now, RULE_FLUSH_INTERVAL_MS);
 	write = step->alerts > 0 || step->gone || ra_timers_written() || ra_savepoints_written() ||
 		(step->tick_done && ra_side_lanes == NIL && ra_my_share == 0 &&
 		 ra_queue_rotation_due(reader)) ||
-		(dirty && (rules || TimestampDifferenceExceeds(last_flush, now, FLUSH_INTERVAL_MS)));
+		(ra_progress.dirty && (rules || TimestampDifferenceExceeds(ra_progress.last_flush, now, FLUSH_INTERVAL_MS)));
 	rules = rules && write;
 	if (write)
 		flush(lane, step->reached, step->gone, step->alerts > 0, rules);
@@ -611,13 +578,13 @@ commit_batch(const Step *step)
 	if (write)
 	{
 		ra_lanes_stored();
-		last_flush = GetCurrentTimestamp();
-		dirty = !rules;
+		ra_progress.last_flush = GetCurrentTimestamp();
+		ra_progress.dirty = !rules;
 	}
 	else if (lane->kind != RA_LANE_MAIN)
 		ra_lanes_moved();
 	if (rules)
-		last_rule_flush = last_flush;
+		ra_progress.last_rule_flush = ra_progress.last_flush;
 	if (step->events > 0)
 	{
 		pg_atomic_fetch_add_u64(&db->batches, 1);
@@ -631,7 +598,7 @@ commit_batch(const Step *step)
 		lane->retries = 0;
 		lane->waiting_since = 0;
 		ra_lanes_moved();
-		note_progress();
+		ra_note_progress();
 	}
 	lane->skip = 0;
 }
@@ -706,7 +673,7 @@ note_refused(RaDatabase *db)
 	uint64		written = pg_atomic_read_u64(&db->shares[ra_my_share].refused_written);
 
 	if (written != noted)
-		note_progress();
+		ra_note_progress();
 	noted = written;
 	ra_refused_count(rules_to_count);
 }
@@ -720,24 +687,8 @@ rules_to_count(int32 stream_id, RaRuleSet **rs)
 	if (stream == NULL)
 		return false;
 	*rs = stream->rs;
-	note_progress();
+	ra_note_progress();
 	return true;
-}
-
-/* There is something to write */
-static void
-note_progress(void)
-{
-	if (!dirty)
-		dirty_since = GetCurrentTimestamp();
-	dirty = true;
-}
-
-void
-ra_batch_rules_counted(void)
-{
-	note_progress();
-	last_rule_flush = 0;
 }
 
 /* Is there something to do right away? */
@@ -761,7 +712,7 @@ is_more(RaDatabase *db)
 bool
 ra_batch_waiting(void)
 {
-	return dirty || ra_side_lanes != NIL || ra_resume_waiting();
+	return ra_progress.dirty || ra_side_lanes != NIL || ra_resume_waiting();
 }
 
 /* Write statistics and progress; empty what the queue no longer needs */
@@ -883,7 +834,7 @@ put_aside(int32 stream_id, const char *reason)
 	RaLane	   *held = ra_lane_hold(stream_id);
 
 	if (!held->denied && ra_lane_explain(held, reason, reason))
-		note_progress();		/* for stat_streams and protection */
+		ra_note_progress();		/* for stat_streams and protection */
 }
 
 /*
@@ -916,7 +867,7 @@ deny(RaLane *lane, const RaStream *stream, const RaDenial *denial)
 	{
 		lane->denied = true;
 		ra_lanes_moved();
-		note_progress();		/* stat_streams tells it */
+		ra_note_progress();		/* stat_streams tells it */
 		ereport(WARNING,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("events of stream \"%s\" wait: %s", stream->rs->fs.name, lane->reason),
@@ -1118,7 +1069,7 @@ hold_up(RaLane *lane, const ErrorData *error, const char *expression)
 	int			code = error->sqlerrcode;
 	bool		locked = code == ERRCODE_LOCK_NOT_AVAILABLE;
 	bool		denied = code == ERRCODE_INSUFFICIENT_PRIVILEGE && expression == NULL;
-	MemoryContext caller = MemoryContextSwitchTo(batch_cxt);
+	MemoryContext caller = MemoryContextSwitchTo(ra_batch_cxt);
 	const char *prefix = expression != NULL ? psprintf("%s: ", expression) : "";
 	bool		news = ra_lane_explain(lane, psprintf("%s%s", prefix, error->message),
 									   psprintf("%s%s", prefix, ra_plain_error(code)));
@@ -1126,7 +1077,7 @@ hold_up(RaLane *lane, const ErrorData *error, const char *expression)
 
 	MemoryContextSwitchTo(caller);
 	lane->retries++;
-	note_progress();
+	ra_note_progress();
 
 	/* after the first denial, the next attempt may find out what is missing, and report that */
 	if (!locked && !(denied && lane->denials == 0))

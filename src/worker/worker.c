@@ -40,12 +40,8 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
-#include "access/htup_details.h"
-#include "access/table.h"
 #include "access/twophase.h"
 #include "access/xact.h"
-#include "catalog/pg_extension.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "pgstat.h"
@@ -53,10 +49,8 @@
 #include "postmaster/interrupt.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
-#include "storage/lmgr.h"
 #include "storage/proc.h"
 #include "tcop/tcopprot.h"
-#include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
@@ -76,10 +70,13 @@
 #include "runtime/shmem.h"
 #include "worker/batch.h"
 #include "worker/jobs/ahead.h"
+#include "worker/jobs/periodic.h"
 #include "worker/protection/rounds.h"
 #include "worker/queue/share.h"
 #include "worker/score/timers.h"
+#include "worker/state/extension_lock.h"
 #include "worker/update.h"
+#include "worker/windows/window_check.h"
 #include "worker/worker.h"
 
 /*
@@ -119,10 +116,8 @@ static int	exit_errcode = 0;
 static volatile sig_atomic_t terminated = false;
 
 /* The extension as found last */
-static Oid	extension = InvalidOid;
 static Oid	extension_marker = InvalidOid;	/* see ra_extension_marker() */
 static bool extension_fits = false; /* it is of the library's version */
-static bool extension_stale = true; /* look again */
 static bool update_due = false; /* we are to update it, and have not tried yet */
 static bool update_tried = false;
 
@@ -200,11 +195,11 @@ ra_worker_main(Datum main_arg)
 		check_signals();
 		pg_atomic_write_u64(&my_share->alive_at, GetCurrentTimestamp());
 
-		if (extension_stale)
+		if (ra_worker_extension_stale)
 		{
-			Oid			before = extension;
+			Oid			before = ra_worker_extension;
 
-			if (!extension_look() || extension != before)
+			if (!extension_look() || ra_worker_extension != before)
 			{
 				/*
 				 * Dropped; perhaps created anew, but all we remember is of
@@ -226,7 +221,7 @@ ra_worker_main(Datum main_arg)
 			/* whoever wakes us may have run ALTER EXTENSION, perhaps by COMMIT PREPARED */
 			pg_atomic_write_u32(&my_share->queue_unsettled, 1);
 			wait_for_work(MISFIT_POLL_MS);
-			extension_stale = true;
+			ra_worker_extension_stale = true;
 			continue;
 		}
 
@@ -243,11 +238,11 @@ ra_worker_main(Datum main_arg)
 		events = ra_batch_events - events;
 		if (ra_my_share == 0)
 			tend = ra_shares_tend(my_slot);
-		if (ra_my_share == 0 && initialized && !extension_stale)
+		if (ra_my_share == 0 && initialized && !ra_worker_extension_stale)
 			(void) look_after(&(RaWorkerDuties) {.tick = ra_ahead_tick});
 		if (events > 0)
 			busy_at = now;
-		if ((more || extension_stale) && error_pause == 0)
+		if ((more || ra_worker_extension_stale) && error_pause == 0)
 			continue;
 
 		lazy = max_prepared_xacts == 0 &&
@@ -276,35 +271,6 @@ ra_worker_main(Datum main_arg)
 			}
 		}
 	}
-}
-
-bool
-ra_worker_lock_extension(void)
-{
-	Assert(IsTransactionState());
-
-	if (!OidIsValid(extension))
-		return false;
-
-	/* this reads invalidations, so that the flag is right afterwards */
-	LockDatabaseObject(ExtensionRelationId, extension, 0, AccessShareLock);
-	if (extension_stale)
-	{
-		Relation	rel = table_open(ExtensionRelationId, AccessShareLock);
-		SysScanDesc scan;
-		ScanKeyData key;
-		bool		found;
-
-		/* it stays stale: the main loop sees to the rest */
-		ScanKeyInit(&key, Anum_pg_extension_oid, BTEqualStrategyNumber, F_OIDEQ,
-					ObjectIdGetDatum(extension));
-		scan = systable_beginscan(rel, ExtensionOidIndexId, true, NULL, 1, &key);
-		found = HeapTupleIsValid(systable_getnext(scan));
-		systable_endscan(scan);
-		table_close(rel, AccessShareLock);
-		return found;
-	}
-	return true;
 }
 
 bool
@@ -512,15 +478,15 @@ extension_look(void)
 	StartTransactionCommand();
 
 	/* an invalidation that comes while we look makes us look again */
-	extension_stale = false;
+	ra_worker_extension_stale = false;
 	extension_marker = ra_extension_marker();
-	extension = ra_extension_oid(&version);
-	extension_fits = OidIsValid(extension) && strcmp(version, RA_VERSION) == 0;
+	ra_worker_extension = ra_extension_oid(&version);
+	extension_fits = OidIsValid(ra_worker_extension) && strcmp(version, RA_VERSION) == 0;
 	update_due = ra_update_at_start && !update_tried && ra_extension_is_older();
 	if (ra_my_share == 0)
 		pg_atomic_write_u32(&my_slot->misfit,
-							OidIsValid(extension) && !extension_fits && !update_due);
-	if (OidIsValid(extension) && !extension_fits && !update_due && ra_my_share == 0 &&
+							OidIsValid(ra_worker_extension) && !extension_fits && !update_due);
+	if (OidIsValid(ra_worker_extension) && !extension_fits && !update_due && ra_my_share == 0 &&
 		strcmp(version, complained) != 0)
 	{
 		char		message[sizeof(my_slot->last_error)];
@@ -537,14 +503,14 @@ extension_look(void)
 				 errhint("Run ALTER EXTENSION risk_alert UPDATE; if the library is the older one, restart the server.")));
 	}
 	CommitTransactionCommand();
-	return OidIsValid(extension);
+	return OidIsValid(ra_worker_extension);
 }
 
 static void
 extension_invalidate(Oid relid)
 {
 	if (relid == InvalidOid || relid == extension_marker)
-		extension_stale = true;
+		ra_worker_extension_stale = true;
 }
 
 /*
@@ -594,7 +560,7 @@ run_batch(void)
 		FreeErrorData(edata);
 
 		/* it may have come of the extension's going away */
-		extension_stale = true;
+		ra_worker_extension_stale = true;
 		RESUME_INTERRUPTS();
 	}
 	PG_END_TRY();
@@ -693,7 +659,7 @@ look_after(const RaWorkerDuties *duties)
 		EmitErrorReport();
 		AbortCurrentTransaction();
 		FlushErrorState();
-		extension_stale = true;
+		ra_worker_extension_stale = true;
 		RESUME_INTERRUPTS();
 	}
 	PG_END_TRY();

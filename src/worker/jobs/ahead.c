@@ -29,7 +29,7 @@
 #include "rules/load/ruleset.h"
 #include "runtime/process.h"
 #include "worker/jobs/ahead.h"
-#include "worker/worker.h"
+#include "worker/state/extension_lock.h"
 
 #define REPEAT_MS 60000
 #define RETRY_MS 1000			/* pause before the next attempt if a table was locked */
@@ -38,7 +38,6 @@
 #define BUILDER_LOCK_TIMEOUT_MS 10
 
 static bool prepare_stream(const RaStreamRow *stream, MemoryContext cxt);
-
 
 void
 ra_ahead_tick(void)

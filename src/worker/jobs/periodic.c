@@ -19,11 +19,12 @@
 #include "capture/bypass/migrations.h"
 #include "rules/load/ruleset.h"
 #include "runtime/migration.h"
+#include "worker/jobs/periodic.h"
 #include "worker/jobs/publications.h"
 #include "worker/jobs/stepwise.h"
 #include "worker/queue/subscriptions.h"
+#include "worker/state/extension_lock.h"
 #include "worker/stats/statistics.h"
-#include "worker/worker.h"
 
 /* Pause before a job is retried after an error */
 #define RETRY_MS 10000
@@ -53,7 +54,6 @@
 
 static bool is_due(TimestampTz *next, int pause);
 static bool run_job(const char *sql, void (*then) (void));
-
 
 void
 ra_migration_tick(void)

@@ -25,8 +25,8 @@
 
 #include "base/spill_file.h"
 #include "capture/capture.h"
-#include "worker/batch.h"
 #include "worker/large/neteffect.h"
+#include "worker/state/unpack.h"
 
 /* Target number of events per file; it is exceeded if that would take more than MAX_FILES files */
 #define FILE_EVENTS		50000
@@ -125,7 +125,6 @@ static void spill_drop(Spill *spill);
 static int	find_file(const RaNetEffects *e, int64 arrived);
 static int	compare_rows(const void *a, const void *b);
 static int	compare_effects(const void *a, const void *b);
-
 
 RaNetEffects *
 ra_net_effects(const RaQueueTransaction *transaction, MemoryContext cxt)

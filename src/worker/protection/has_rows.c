@@ -29,7 +29,6 @@ PG_FUNCTION_INFO_V1(ra_has_rows);
 static bool find_row(Relation rel);
 static bool scan_for_row(Relation rel, Snapshot snapshot, BlockNumber only, BlockNumber *found);
 
-
 /* risk_alert_internal._has_rows(table): return true if the table has a row, or NULL if that cannot be determined */
 Datum
 ra_has_rows(PG_FUNCTION_ARGS)

@@ -25,7 +25,6 @@
 static bool needs_inspector(RaDatabase *db, TimestampTz now);
 static bool start_inspector(Oid dboid);
 
-
 long
 ra_inspectors_start(void)
 {

@@ -25,7 +25,7 @@
 #include "base/guc.h"
 #include "screen/stalls.h"
 #include "worker/protection/rounds.h"
-#include "worker/worker.h"
+#include "worker/state/extension_lock.h"
 
 /* Bounds of the time between two rounds */
 #define MIN_INTERVAL_MS 50
@@ -55,7 +55,6 @@ PG_FUNCTION_INFO_V1(ra_worker_progress);
 static bool may_skip_round(TimestampTz now);
 static long pause_after(long duration);
 static bool is_due(TimestampTz when, TimestampTz now);
-
 
 long
 ra_protection_period(void)

@@ -11,7 +11,6 @@
 
 PG_FUNCTION_INFO_V1(ra_trigger_definition);
 
-
 /*
  * risk_alert_internal._trigger_definition(trigger, table): pg_get_triggerdef() with fixed settings.
  * Returns NULL if the table is locked, since printing a WHEN condition would then wait.

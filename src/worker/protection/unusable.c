@@ -56,7 +56,6 @@ static List *add_problem(List *problems, const char *rule, const char *error, in
 static void table_changed(Oid relid);
 static void object_changed(int cacheid, uint32 hash);
 
-
 /*
  * risk_alert_internal._unusable_rules(stream_id): rule, error, plain.  The rule is NULL if the
  * whole stream is unusable.  All three are NULL if a table is locked, so that the answer is not

@@ -53,7 +53,6 @@ static int64 read_table(const RaReference *reference, HTAB *ranges);
 static int64 read_rows(const RaReference *reference, Relation rel, Snapshot snapshot,
 					   HTAB *ranges);
 
-
 bool
 ra_versions_replaced(RaVersions *versions, const RaReference *reference)
 {

@@ -54,7 +54,6 @@ static bool is_pending(const Stored *stored, int32 stream_id, uint64 xid, int64 
 					   int64 *done_by_time);
 static void execute(const char *sql, int expected);
 
-
 void
 ra_divide(int wanted, RaDivision *division)
 {
@@ -179,7 +178,6 @@ read_streams(Stored *stored)
 	}
 }
 
-
 /* Return the index of the smallest of n counts */
 
 static int
@@ -239,7 +237,6 @@ spread(const List *streams, const RaDivision *division)
 		most = Max(most, counts[k]);
 	return most - counts[least_loaded(counts, division->nshares)];
 }
-
 
 /* Store a new division of the streams, with a common position and a lane for each stream that differs from it */
 

@@ -32,7 +32,7 @@
 #include "runtime/shmem.h"
 #include "worker/queue/lane.h"
 #include "worker/queue/tick.h"
-#include "worker/stats/statistics.h"
+#include "worker/state/update_at.h"
 
 RaLane	   *ra_main_lane;
 List	   *ra_side_lanes = NIL;
@@ -48,7 +48,6 @@ static bool side_lanes_changed; /* true if a side lane has changed since they we
 
 static RaLane *make_lane(RaLaneKind kind);
 static RaXidSet *begin_copy(void);
-
 
 void
 ra_lanes_load(MemoryContext cxt)

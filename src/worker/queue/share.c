@@ -39,7 +39,7 @@
 #include "worker/queue/division.h"
 #include "worker/queue/lane.h"
 #include "worker/queue/share.h"
-#include "worker/worker.h"
+#include "worker/state/extension_lock.h"
 
 /* A worker's count of consecutive failures is reset if it has run this long */
 #define HEALTHY_MS		60000
@@ -88,7 +88,6 @@ static int	spare_slots(void);
 static bool is_cramped(void);
 static void limit_workers(RaDatabase *db, int leaving);
 static void look_for_room(RaDatabase *db);
-
 
 void
 ra_shares_open(RaDatabase *db)

@@ -91,7 +91,6 @@ static Progress *find_entry(Oid subscription, TimestampTz now, int64 errors);
 static void observe(Progress *entry, const Observation *seen);
 static void run_deletion(void *sql);
 
-
 static void
 init_area(void *memory, LWLockPadded *locks)
 {

@@ -28,9 +28,10 @@
 
 #include "base/compat.h"
 #include "capture/capture.h"
-#include "worker/batch.h"
 #include "worker/large/pending.h"
 #include "worker/queue/survey.h"
+#include "worker/state/streams.h"
+#include "worker/state/unpack.h"
 
 /*
  * The places of rows are not tracked for a transaction with more events than this.  A window that

@@ -35,10 +35,11 @@
 #include "capture/savepoints.h"
 #include "features/table/covering.h"
 #include "runtime/shmem.h"
-#include "worker/batch.h"
 #include "worker/large/pending.h"
 #include "worker/queue/survey.h"
 #include "worker/queue/tick.h"
+#include "worker/state/streams.h"
+#include "worker/state/unpack.h"
 
 /* In units of batches: the size above which a transaction is large, and the size of a tick */
 #define LARGE_BATCHES	10
@@ -87,7 +88,6 @@ static void note_pending(RaTick *tick, RaQueueReader *reader, int32 stream_id);
 static bool can_unpack(int32 stream_id);
 static RaSkipVerdict skip(int32 stream_id, uint64 key, TransactionId xmin);
 static bool is_taken(const RaXidSet *processed, uint64 xid);
-
 
 void
 ra_tick_begin(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, uint64 drain)
@@ -310,7 +310,6 @@ ra_tick_forget(RaLane *lane)
 	MemoryContextReset(lane->tick.cxt);
 }
 
-
 /*
  * Large transactions
  */
@@ -482,7 +481,6 @@ end_portion(RaLane *lane)
 		tick->end = tick->next + 1;
 }
 
-
 /*
  * Return the maximum number of events in a batch.  Windows that are evicted before the whole batch
  * is applied and scored must be read again one by one, so allow some kilobytes for each event.
@@ -536,7 +534,6 @@ adapt_portion(RaLane *lane)
 	lane->cost = cost;
 	lane->portion = lane->step > 0 ? 2 * portion : lane->step < 0 ? Max(portion / 2, 1) : portion;
 }
-
 
 /* Leaving the rows of later batches out of rebuilt windows */
 

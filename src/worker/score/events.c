@@ -16,32 +16,21 @@
 #include "utils/memutils.h"
 
 #include "capture/capture.h"
-#include "features/define/owner.h"
 #include "features/load/table_rows.h"
 #include "features/overlay/outdated.h"
 #include "features/overlay/reference_changes.h"
 #include "rules/score/lifecycle.h"
-#include "worker/batch.h"
+#include "worker/score/events.h"
 #include "worker/score/outcomes.h"
+#include "worker/score/overtaken.h"
 #include "worker/score/rescoring.h"
 #include "worker/score/unchecked.h"
+#include "worker/state/streams.h"
+#include "worker/state/transaction.h"
+#include "worker/state/unpack.h"
 #include "worker/stats/inputs.h"
 
-/* A layout of captured rows, and where its columns go in a rule set */
-typedef struct LayoutMap
-{
-	int32		layout_id;		/* hash key */
-	RaLayout   *layout;			/* NULL: unknown */
-	RaRuleSet  *rs;				/* that map is for */
-	uint64		generation;
-	int		   *map;			/* by captured column: index in layout, or -1 */
-	int		   *other_type;		/* the same for columns that had another type then */
-	bool		complete;		/* no -1 */
-	bool		identical;		/* the same columns in the same order */
-} LayoutMap;
-
 static MemoryContext kept_cxt;	/* lives as long as the worker */
-static HTAB *layouts;
 
 static bool is_unchecked(const RaBatchEvent *event);
 static bool changes_maximum(const RaRuleSet *rs, const RaRow *old, const RaRow *row);
@@ -51,74 +40,20 @@ static bool differs_from_reservation(const RaFeatureSet *fs, const RaRow *old, c
 static bool is_scored_fully(const RaBatchEvent *event);
 static void merge_unchecked(RaBatchEvent *event, const RaBatchEvent *other);
 static void outdate_verdict(RaBatchEvent *event);
-static LayoutMap *layout_get(int32 layout_id, RaRuleSet *rs);
 static void forget_windows(RaStream *stream);
 static void take_reference_change(RaStream *stream, const RaQueueEvent *queued);
-static RaImage unpack_row(RaStream *stream, LayoutMap *map, const char **data, const char *end,
-						  RaRow *row);
-static bool convert(const RaFeatureSet *fs, Oid from, AttrNumber attno, Datum value,
-					Datum *converted);
 
 void
 ra_events_init(MemoryContext cxt)
 {
-	HASHCTL		ctl;
-
 	kept_cxt = cxt;
-	memset(&ctl, 0, sizeof(ctl));
-	ctl.hcxt = cxt;
-	ctl.keysize = sizeof(int32);
-	ctl.entrysize = sizeof(LayoutMap);
-	layouts = hash_create("risk_alert layouts", 16, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-}
-
-bool
-ra_events_keys(const RaQueueEvent *queued, uint64 *before, uint64 *after)
-{
-	RaStream   *stream = ra_stream(queued->stream_id);
-	RaRuleSet  *rs = stream ? stream->rs : NULL;
-	LayoutMap  *map;
-	const char *data = queued->data;
-	const char *end = queued->data + queued->len;
-	RaRow		row;
-
-	if (rs == NULL || rs->broken || queued->op == RA_OP_FORGET || queued->op == RA_OP_REFERENCE)
-		return false;
-	map = layout_get(queued->layout_id, rs);
-	if (map->layout == NULL)
-		return false;
-	(void) unpack_row(stream, map, &data, end, &row);
-	*before = *after = row.key;
-	if (queued->op == RA_OP_UPDATE)
-	{
-		(void) unpack_row(stream, map, &data, end, &row);
-		*after = row.key;
-	}
-	return true;
-}
-
-bool
-ra_events_new_row(const RaQueueEvent *queued, RaRow *row)
-{
-	RaStream   *stream = ra_stream(queued->stream_id);
-	LayoutMap  *map;
-	const char *data = queued->data;
-
-	row->timed = false;
-	if (stream == NULL || stream->rs == NULL || stream->rs->broken)
-		return false;
-	map = layout_get(queued->layout_id, stream->rs);
-	if (map->layout == NULL)
-		return false;
-	if (queued->op == RA_OP_UPDATE)	/* skip the old row */
-		(void) unpack_row(stream, map, &data, queued->data + queued->len, row);
-	return unpack_row(stream, map, &data, queued->data + queued->len, row) == RA_IMAGE_COMPLETE;
+	ra_unpack_init(cxt);
 }
 
 void
 ra_events_replace(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 {
-	LayoutMap  *map = layout_get(queued->layout_id, stream->rs);
+	RaLayoutMap  *map = ra_layout_map(queued->layout_id, stream->rs);
 	RaBatchEvent *event = &stream->feed.events[stream->feed.nevents - 1];
 	const char *data = queued->data;
 	const char *end = queued->data + queued->len;
@@ -130,8 +65,8 @@ ra_events_replace(RaStream *stream, const RaQueueEvent *queued, Snapshot snapsho
 	if (map->layout == NULL)
 		return;
 	if (queued->op == RA_OP_UPDATE)
-		(void) unpack_row(stream, map, &data, end, &event->row);
-	if (unpack_row(stream, map, &data, end, &event->row) != RA_IMAGE_COMPLETE)
+		(void) ra_unpack_row(stream, map, &data, end, &event->row);
+	if (ra_unpack_row(stream, map, &data, end, &event->row) != RA_IMAGE_COMPLETE)
 		(void) ra_reread_row(&stream->rs->fs, &event->row, snapshot);
 	event->usable = true;
 
@@ -146,7 +81,7 @@ void
 ra_events_reinsert(RaStream *stream, const RaQueueEvent *first)
 {
 	RaRuleSet  *rs = stream->rs;
-	LayoutMap  *map = layout_get(first->layout_id, rs);
+	RaLayoutMap  *map = ra_layout_map(first->layout_id, rs);
 	RaBatchEvent *event = &stream->feed.events[stream->feed.nevents - 1];
 	const char *data = first->data;
 	RaRow		old;
@@ -158,7 +93,7 @@ ra_events_reinsert(RaStream *stream, const RaQueueEvent *first)
 	if (event->rescores)
 		return;
 	if (map->layout != NULL)
-		(void) unpack_row(stream, map, &data, data + first->len, &old);
+		(void) ra_unpack_row(stream, map, &data, data + first->len, &old);
 
 	/* a row that only moves, as to a new partition, is not compared with the limits again */
 	if (!event->score && event->unchecked && rs->has_limits)
@@ -172,7 +107,7 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 {
 	RaRuleSet  *rs = stream->rs;
 	RaBatchEvent *event;
-	LayoutMap  *map;
+	RaLayoutMap  *map;
 	const char *data = queued->data;
 	const char *end = queued->data + queued->len;
 	RaImage		image;
@@ -216,7 +151,7 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 		return;
 	}
 
-	map = layout_get(queued->layout_id, rs);
+	map = ra_layout_map(queued->layout_id, rs);
 	if (map->layout == NULL)
 	{
 		stream->batch.skipped++;
@@ -236,12 +171,12 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 	event->score = event->arrived = queued->op == RA_OP_INSERT;
 
 	if (queued->op == RA_OP_UPDATE &&
-		unpack_row(stream, map, &data, end, &event->old) != RA_IMAGE_COMPLETE)
+		ra_unpack_row(stream, map, &data, end, &event->old) != RA_IMAGE_COMPLETE)
 	{
 		forget_windows(stream);
 		old_known = false;
 	}
-	image = unpack_row(stream, map, &data, end, &event->row);
+	image = ra_unpack_row(stream, map, &data, end, &event->row);
 	if (data < end)
 		event->ruling = ra_ruling_unpack(data, end - data);
 	if (event->ruling != NULL && event->ruling->confirms)
@@ -602,57 +537,6 @@ outdate_verdict(RaBatchEvent *event)
 		event->ruling->rescore = true;
 }
 
-/* How rows of a layout become rows of the rule set */
-static LayoutMap *
-layout_get(int32 layout_id, RaRuleSet *rs)
-{
-	LayoutMap  *map;
-	bool		found;
-	int			i,
-				k;
-
-	map = hash_search(layouts, &layout_id, HASH_ENTER, &found);
-	if (!found)
-	{
-		map->layout = NULL;
-		map->map = NULL;
-		map->rs = NULL;
-	}
-	if (map->layout == NULL)
-		map->layout = ra_layout_load(layout_id, kept_cxt);
-	if (map->layout == NULL || (map->rs == rs && map->generation == ra_config_generation))
-		return map;
-
-	if (map->map)
-		pfree(map->map);
-	map->map = MemoryContextAlloc(kept_cxt, Max(rs->fs.ncaptured, 1) * 2 * sizeof(int));
-	map->other_type = map->map + rs->fs.ncaptured;
-	map->rs = rs;
-	map->generation = ra_config_generation;
-	map->complete = true;
-	map->identical = rs->fs.ncaptured == map->layout->n;
-	for (i = 0; i < rs->fs.ncaptured; i++)
-	{
-		map->map[i] = map->other_type[i] = -1;
-		for (k = 0; k < map->layout->n; k++)
-		{
-			if (map->layout->attnums[k] != rs->fs.captured[i])
-				continue;
-			/* a column that has changed its type meanwhile is read anew */
-			if (TupleDescAttr(map->layout->desc, k)->atttypid ==
-				TupleDescAttr(rs->fs.row->tts_tupleDescriptor, rs->fs.captured[i] - 1)->atttypid)
-				map->map[i] = k;
-			else
-				map->other_type[i] = k;
-		}
-		if (map->map[i] < 0)
-			map->complete = false;
-		if (map->map[i] != i)
-			map->identical = false;
-	}
-	return map;
-}
-
 /*
  * The stream's windows are to be read from the table anew, as of the batch's
  * snapshot.  What the events so far did is in it, or was undone by what makes us forget.
@@ -692,70 +576,4 @@ take_reference_change(RaStream *stream, const RaQueueEvent *queued)
 		ra_outdated_advance_stamp(stream->stream_id);
 	}
 	stream->batch.processed--;
-}
-
-static bool
-is_key(const RaFeatureSet *fs, AttrNumber attno)
-{
-	for (int i = 0; i < fs->key.n; i++)
-	{
-		if (fs->key.attnos[i] == attno)
-			return true;
-	}
-	return false;
-}
-
-/* Of an incomplete image, what the event does not carry is NULL */
-static RaImage
-unpack_row(RaStream *stream, LayoutMap *map, const char **data, const char *end, RaRow *row)
-{
-	RaRuleSet  *rs = stream->rs;
-	RaImage		image;
-
-	row->values = palloc(Max(rs->fs.ncaptured, 1) * sizeof(Datum));
-	row->nulls = palloc(Max(rs->fs.ncaptured, 1) * sizeof(bool));
-	if (map->identical)
-		image = ra_image_unpack(map->layout, data, end, row->values, row->nulls);
-	else
-	{
-		Datum	   *values = palloc(map->layout->n * sizeof(Datum));
-		bool	   *nulls = palloc(map->layout->n * sizeof(bool));
-		int			i;
-
-		image = ra_image_unpack(map->layout, data, end, values, nulls);
-		if (image == RA_IMAGE_COMPLETE && !map->complete)
-			image = RA_IMAGE_INCOMPLETE;
-		for (i = 0; i < rs->fs.ncaptured; i++)
-		{
-			int			k = map->map[i];
-
-			row->values[i] = k >= 0 ? values[k] : (Datum) 0;
-			row->nulls[i] = k >= 0 ? nulls[k] : true;
-
-			/* without its key the row could not be found */
-			k = map->other_type[i];
-			if (k >= 0 && !nulls[k] && is_key(&rs->fs, rs->fs.captured[i]))
-				row->nulls[i] = !convert(&rs->fs, TupleDescAttr(map->layout->desc, k)->atttypid,
-										 rs->fs.captured[i], values[k], &row->values[i]);
-		}
-	}
-	ra_row_identify(&rs->fs, row);
-	return image;
-}
-
-/*
- * A value of another type as the column's.  If that is a domain, this runs its constraints, which
- * must not happen with our rights: the table's owner may have made them.
- */
-static bool
-convert(const RaFeatureSet *fs, Oid from, AttrNumber attno, Datum value, Datum *converted)
-{
-	Oid			to = TupleDescAttr(fs->row->tts_tupleDescriptor, attno - 1)->atttypid;
-	RaIdentity	save;
-	bool		good;
-
-	ra_owner_become(ra_owner_of(fs->relid), &save);
-	good = ra_layout_convert(from, to, value, converted);
-	ra_unbecome(&save);
-	return good;
 }

@@ -34,6 +34,7 @@
 #include "rules/load/rules/limits.h"
 #include "worker/score/late_rows.h"
 #include "worker/score/rescoring.h"
+#include "worker/state/streams.h"
 
 /* Maximum number of later times for one row and window; if there are more, they are sampled evenly */
 #define LIMIT_TIMES 256

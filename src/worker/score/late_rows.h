@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "features/compute/look.h"
-#include "worker/batch.h"
+#include "worker/state/streams.h"
 
 /* Call once for each batch of a stream, before ra_apply() */
 extern void ra_late_rows_begin(const RaFeed *feed);

@@ -30,6 +30,7 @@
 #include "features/eval/trial.h"
 #include "rules/load/rules/condition.h"
 #include "worker/score/outcomes.h"
+#include "worker/state/streams.h"
 #include "worker/stats/inputs.h"
 
 /* Report a problem if this many rows in a minute, and this fraction of all, should have been denied */

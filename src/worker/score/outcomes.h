@@ -7,8 +7,9 @@
 
 #include "postgres.h"
 
+#include "capture/reader.h"
 #include "features/compute/look.h"
-#include "worker/batch.h"
+#include "worker/state/streams.h"
 
 /* Record the rows that an RA_OP_FORGET event reports as missed (capture/bypass/missed.h), if any */
 extern void ra_outcomes_note_missed(const RaQueueEvent *queued);

@@ -32,6 +32,7 @@
 
 #include "features/load/table_rows.h"
 #include "worker/score/overtaken.h"
+#include "worker/state/streams.h"
 
 #define BUCKETS 65536
 

@@ -21,7 +21,9 @@
 #include "rules/score/guard.h"
 #include "rules/score/unknown.h"
 #include "worker/score/owed.h"
+#include "worker/score/scoring.h"
 #include "worker/score/timers.h"
+#include "worker/state/streams.h"
 
 /* A rule's counters, saved before an event is scored again so that they can be restored */
 typedef struct Counters

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "rules/score/waited.h"
-#include "worker/batch.h"
+#include "worker/state/streams.h"
 
 /* A timer for an event that a rule has missed has "waited" = RA_OWED + rule ID.  No real wait is so long. */
 #define RA_OWED 9000000000000000000

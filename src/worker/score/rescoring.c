@@ -57,7 +57,6 @@ static bool is_unchecked_payout(const RaRuleSet *rs, const RaRow *old, const RaR
 static Bitmapset *affected_features(RaRuleSet *rs, const Bitmapset *changed, const RaRow *old, const RaRow *row);
 static bool adds_to_measure(RaFeatureSet *fs, RaMeasure *measure, const RaRow *old, const RaRow *row);
 
-
 void
 ra_rescoring_consider(RaRuleSet *rs, RaBatchEvent *event, const RaRow *old)
 {

@@ -26,6 +26,7 @@
 #include "rules/score/basis.h"
 #include "rules/score/guard.h"
 #include "worker/score/rulings.h"
+#include "worker/state/streams.h"
 #include "worker/stats/inputs.h"
 
 static bool *prepare_shadow_rules(RaRulings *rulings);
@@ -35,7 +36,6 @@ static bool is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event);
 static bool has_fired(const RaRuling *ruling, const RaRule *rule);
 static void want_features(const RaFeed *feed, RaBatchEvent *event, const bool *for_shadow);
 static RaRule *find_rule(const RaRuleSet *rs, int32 rule_id);
-
 
 void
 ra_rulings_begin(RaRulings *rulings, RaStream *stream)

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "rules/score/score.h"
-#include "worker/batch.h"
+#include "worker/state/streams.h"
 
 /* The state for one stream's events in a batch */
 typedef struct RaRulings

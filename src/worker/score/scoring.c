@@ -17,7 +17,6 @@
 #include "common/hashfn.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
-#include "storage/lock.h"
 #include "utils/memutils.h"
 
 #include "alerts/alert.h"
@@ -39,16 +38,20 @@
 #include "rules/score/guard.h"
 #include "rules/score/lifecycle.h"
 #include "screen/refusal/held.h"
-#include "worker/batch.h"
+#include "worker/score/events.h"
 #include "worker/score/late_rows.h"
 #include "worker/score/outcomes.h"
+#include "worker/score/overtaken.h"
 #include "worker/score/rescoring.h"
 #include "worker/score/rulings.h"
+#include "worker/score/scoring.h"
 #include "worker/score/timers.h"
 #include "worker/score/unchecked.h"
 #include "worker/state/failure.h"
+#include "worker/state/streams.h"
 #include "worker/stats/inputs.h"
 #include "worker/windows/referenced.h"
+#include "worker/windows/resume.h"
 
 /* A group of events is scored as soon as its features take this much memory */
 #define GROUP_BYTES ((Size) 1 << 20)
@@ -63,7 +66,6 @@ typedef struct EventGroup
 } EventGroup;
 
 static MemoryContext event_cxt;
-static int	settings_level;		/* GUC nest level between ra_scoring_begin() and ra_scoring_end() */
 
 static int	find_quiet_events(const RaRuleSet *rs);
 static int	write_alerts(void);
@@ -87,30 +89,10 @@ has_screened_alert(const RaBatchEvent *event)
 	return event->ruling != NULL && event->ruling->alert != RA_RULING_NONE;
 }
 
-
 void
 ra_scoring_init(MemoryContext cxt)
 {
 	event_cxt = AllocSetContextCreate(cxt, "risk_alert event", ALLOCSET_DEFAULT_SIZES);
-}
-
-void
-ra_scoring_begin(void)
-{
-	/* fix the settings that affect scoring, since ALTER ROLE may have changed them for the worker's role too */
-	settings_level = ra_settings_enter_scoring();
-	ra_budget_begin();
-	ra_failure_begin();
-}
-
-void
-ra_scoring_end(void)
-{
-	ra_budget_end();
-	ra_settings_leave(settings_level);
-
-	/* a rule's function may have left advisory locks behind */
-	LockReleaseSession(USER_LOCKMETHOD);
 }
 
 int

@@ -41,11 +41,14 @@
 #include "rules/ddl/restore.h"
 #include "rules/load/catalog/published.h"
 #include "rules/score/waited.h"
-#include "worker/queue/share.h"
+#include "runtime/shmem.h"
 #include "worker/queue/subscriptions.h"
 #include "worker/score/owed.h"
+#include "worker/score/scoring.h"
 #include "worker/score/timers.h"
 #include "worker/state/failure.h"
+#include "worker/state/streams.h"
+#include "worker/state/transaction.h"
 
 /* Maximum number of timers that one transaction evaluates for a stream */
 #define PORTION 1000
@@ -140,7 +143,6 @@ static bool read_row(RaFeatureSet *fs, Datum key, Snapshot snapshot, RaRow *row)
 static void add_timer(RaRows *rows, const RaFeatureSet *fs, const RaRow *row, int64 waited);
 static void begin_timers(RaRows *rows, int room);
 static void insert_timers(const RaRows *rows);
-
 
 void
 ra_timers_init(MemoryContext cxt)

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "worker/batch.h"
+#include "worker/state/streams.h"
 
 /* Initialize the timer state of this process, which is allocated in the given context */
 extern void ra_timers_init(MemoryContext cxt);

@@ -26,6 +26,7 @@
 #include "rules/newrow/raised.h"
 #include "worker/queue/lane.h"
 #include "worker/score/unchecked.h"
+#include "worker/state/streams.h"
 
 #define SLOTS 131072
 

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "worker/batch.h"
+#include "worker/state/streams.h"
 
 /*
  * Mark UPDATEs and reinserted rows for a comparison with the limits, if an unchecked row of their

@@ -17,6 +17,8 @@
 #include "base/readers.h"
 #include "features/eval/trial.h"
 #include "worker/state/failure.h"
+#include "worker/state/streams.h"
+#include "worker/state/transaction.h"
 
 /* Number of failures that are kept for each rule or feature; the SQL in ra_failure_write() repeats this number */
 #define KEPT 100

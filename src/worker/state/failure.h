@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "worker/batch.h"
+#include "worker/state/streams.h"
 
 /* Begin a batch, discarding the failures of an earlier batch that did not commit */
 extern void ra_failure_begin(void);

@@ -21,9 +21,10 @@
 #include "features/table/storage.h"
 #include "rules/load/catalog/config.h"
 #include "rules/load/catalog/locks.h"
-#include "worker/batch.h"
-#include "worker/queue/share.h"
-#include "worker/stats/statistics.h"
+#include "runtime/shmem.h"
+#include "worker/state/rule_counters.h"
+#include "worker/state/streams.h"
+#include "worker/state/transaction.h"
 
 HTAB	   *ra_streams = NULL;
 
@@ -79,7 +80,7 @@ ra_stream(int32 stream_id)
 		if (!ra_referenced_lock(stream_id, NULL))
 			return block_stream(stream, ra_unavailable_table);
 		if (before)
-			ra_statistics_absorb(before);
+			ra_rule_counters_absorb(before);
 		stream->rs = NULL;
 		stream->feed.fs = NULL;
 		if (ra_share_is_mine(stream_id))

@@ -101,7 +101,6 @@ static void count_outcome(Input *input, bool hit);
 static void note_outcome(Input *input, bool present);
 static uint32 hash_inputs(const RaFeatureSet *fs, const RaReference *reference);
 
-
 void
 ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool of_windows)
 {

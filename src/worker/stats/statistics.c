@@ -14,7 +14,6 @@
 
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
-#include "optimizer/cost.h"
 #include "utils/builtins.h"
 #include "utils/hsearch.h"
 #include "utils/inval.h"
@@ -26,36 +25,15 @@
 #include "base/kept_plan.h"
 #include "base/readers.h"
 #include "runtime/shmem.h"
-#include "worker/queue/share.h"
 #include "worker/state/failure.h"
+#include "worker/state/rule_counters.h"
+#include "worker/state/streams.h"
+#include "worker/state/update_at.h"
 #include "worker/stats/inputs.h"
 #include "worker/stats/statistics.h"
 
-/* Names of streams and rules have 63 bytes at most */
-#define LABEL_SIZE 64
-
 /* So long it is known how often a rule has fired in an hour */
 #define HOURS_KEPT "400 days"
-
-/* Counters of a rule, on their way to rule_stat and rule_hour */
-typedef struct RuleCounters
-{
-	int32		rule_id;		/* hash key */
-	int32		stream_id;
-	int64		evaluated;
-	int64		fired;
-	int64		errors;
-	int64		errors_in_row;
-	double		time_ns;
-	char		last_error[512];
-	int			last_errcode;
-	bool		suspend;		/* mark the rule as suspended */
-	bool		suspend_former; /* ... and its former condition too */
-	char		stream[LABEL_SIZE];
-	char		rule[LABEL_SIZE];
-} RuleCounters;
-
-static HTAB *rule_counters;
 
 /* The configuration for which start_counting() has been committed, and has last run */
 static uint64 started_for = PG_UINT64_MAX;
@@ -67,21 +45,8 @@ static void flush_rules(HTAB *streams);
 static void flush_hour(void);
 static void flush_null_alarms(HTAB *streams);
 static void forget_hours(TimestampTz hour);
-static void suspend(HTAB *streams, const RuleCounters *counters);
+static void suspend(HTAB *streams, const RaRuleCounters *counters);
 static bool is_empty(const RaStreamCounters *counters);
-
-void
-ra_statistics_init(MemoryContext cxt)
-{
-	HASHCTL		ctl;
-
-	memset(&ctl, 0, sizeof(ctl));
-	ctl.hcxt = cxt;
-	ctl.keysize = sizeof(int32);
-	ctl.entrysize = sizeof(RuleCounters);
-	rule_counters = hash_create("risk_alert rule counters", 64, &ctl,
-								HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-}
 
 void
 ra_statistics_write(HTAB *streams, bool rules)
@@ -130,15 +95,15 @@ ra_statistics_written(HTAB *streams, bool written, bool rules)
 	ra_failure_written(written);
 	if (rules)
 	{
-		RuleCounters *counters;
+		RaRuleCounters *counters;
 
 		started_for = starting_for;
 		pg_atomic_fetch_add_u64(&ra_my_database()->rules_written, 1);
 		if (ra_my_share != 0)
 			ra_wake_first_worker();		/* it judges them (periodic.c) */
-		hash_seq_init(&seq, rule_counters);
+		hash_seq_init(&seq, ra_rule_counters);
 		while ((counters = hash_seq_search(&seq)) != NULL)
-			hash_search(rule_counters, &counters->rule_id, HASH_REMOVE, NULL);
+			hash_search(ra_rule_counters, &counters->rule_id, HASH_REMOVE, NULL);
 	}
 }
 
@@ -146,78 +111,6 @@ uint64
 ra_rules_written(void)
 {
 	return pg_atomic_read_u64(&ra_my_database()->rules_written);
-}
-
-void
-ra_statistics_absorb(RaRuleSet *rs)
-{
-	int			i;
-
-	for (i = 0; i < rs->nrules; i++)
-	{
-		RaRule	   *rule = &rs->rules[i];
-		RuleCounters *counters;
-		bool		found;
-
-		if (rule->evaluated == 0 && rule->errors == 0)
-			continue;
-		counters = hash_search(rule_counters, &rule->expr.id, HASH_ENTER, &found);
-		if (!found)
-		{
-			memset(counters, 0, sizeof(RuleCounters));
-			counters->rule_id = rule->expr.id;
-			strlcpy(counters->stream, rs->fs.name, sizeof(counters->stream));
-			strlcpy(counters->rule, rule->expr.name, sizeof(counters->rule));
-		}
-		counters->stream_id = rs->fs.stream_id;
-		counters->evaluated += rule->evaluated;
-		counters->fired += rule->fired;
-		counters->errors += rule->errors;
-		counters->errors_in_row = rule->errors_in_row;
-		if (rule->changing)
-			counters->errors_in_row = Max(rule->errors_in_row,
-										  rule[rule->former ? -1 : 1].errors_in_row);
-		counters->time_ns += rule->time_ns;
-		counters->suspend = counters->suspend || (rule->suspended && rule->errors > 0);
-		counters->suspend_former |= rule->former && rule->suspended && rule->errors > 0;
-		if (rule->last_error && rule->errors > 0)
-		{
-			strlcpy(counters->last_error, rule->last_error, sizeof(counters->last_error));
-			counters->last_errcode = rule->last_errcode;
-		}
-		rule->evaluated = rule->evaluated_before = 0;
-		rule->fired = rule->fired_before = 0;
-		rule->errors_before = 0;
-		rule->errors = 0;
-		rule->time_ns = 0;
-	}
-}
-
-bool
-ra_update_at(ItemPointer place, SPIPlanPtr plan, Datum *values, const char *nulls)
-{
-	bool		seqscan = enable_seqscan;
-	bool		isnull;
-	int			result;
-
-	/* a table that has few pages now may have many before the plan is made anew */
-	enable_seqscan = false;
-	PG_TRY();
-	{
-		result = SPI_execute_plan(plan, values, nulls, false, 0);
-	}
-	PG_FINALLY();
-	{
-		enable_seqscan = seqscan;
-	}
-	PG_END_TRY();
-	if (result != SPI_OK_UPDATE_RETURNING)
-		elog(ERROR, "could not update a row by its place: %s", SPI_result_code_string(result));
-	if (SPI_processed != 1)
-		return false;
-	*place = *(ItemPointer) DatumGetPointer(SPI_getbinval(SPI_tuptable->vals[0],
-														  SPI_tuptable->tupdesc, 1, &isnull));
-	return true;
 }
 
 static void
@@ -378,23 +271,23 @@ flush_rules(HTAB *streams)
 	static TupleDesc columns = NULL;
 	HASH_SEQ_STATUS seq;
 	RaStream   *stream;
-	RuleCounters *counters;
+	RaRuleCounters *counters;
 	RaRows		rows;
 	int			n;
 
 	hash_seq_init(&seq, streams);
 	while ((stream = hash_seq_search(&seq)) != NULL)
 		if (stream->rs)
-			ra_statistics_absorb(stream->rs);
+			ra_rule_counters_absorb(stream->rs);
 
-	n = hash_get_num_entries(rule_counters);
+	n = hash_get_num_entries(ra_rule_counters);
 	if (n == 0)
 		return;
 	SPI_connect();
 	ra_rows_begin(&rows, &columns, n, 8,
 				  (Oid[]) {INT4OID, INT8OID, INT8OID, INT8OID, INT8OID, TEXTOID,
 				  INT8OID, TEXTOID});
-	hash_seq_init(&seq, rule_counters);
+	hash_seq_init(&seq, ra_rule_counters);
 	while ((counters = hash_seq_search(&seq)) != NULL)
 		ra_rows_add(&rows, (Datum[]) {Int32GetDatum(counters->rule_id),
 					Int64GetDatum(counters->evaluated),
@@ -424,7 +317,7 @@ flush_rules(HTAB *streams)
 					" last_error_plain = coalesce(EXCLUDED.last_error_plain, s.last_error_plain)",
 					SPI_OK_INSERT);
 	flush_hour();
-	hash_seq_init(&seq, rule_counters);
+	hash_seq_init(&seq, ra_rule_counters);
 	while ((counters = hash_seq_search(&seq)) != NULL)
 		if (counters->suspend)
 			suspend(streams, counters);
@@ -443,12 +336,12 @@ flush_hour(void)
 	TimestampTz now = GetCurrentTimestamp();
 	TimestampTz hour = now - now % USECS_PER_HOUR;
 	HASH_SEQ_STATUS seq;
-	RuleCounters *counters;
+	RaRuleCounters *counters;
 	RaRows		rows;
 
-	ra_rows_begin(&rows, &columns, hash_get_num_entries(rule_counters), 4,
+	ra_rows_begin(&rows, &columns, hash_get_num_entries(ra_rule_counters), 4,
 				  (Oid[]) {TIMESTAMPTZOID, TEXTOID, TEXTOID, INT8OID});
-	hash_seq_init(&seq, rule_counters);
+	hash_seq_init(&seq, ra_rule_counters);
 	while ((counters = hash_seq_search(&seq)) != NULL)
 	{
 		if (counters->fired > 0)
@@ -528,7 +421,7 @@ flush_null_alarms(HTAB *streams)
 
 /* Mark the rule; as an administrator's correction may be under way, never wait for it */
 static void
-suspend(HTAB *streams, const RuleCounters *counters)
+suspend(HTAB *streams, const RaRuleCounters *counters)
 {
 	RaStream   *stream = hash_search(streams, &counters->stream_id, HASH_FIND, NULL);
 

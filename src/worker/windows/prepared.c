@@ -26,7 +26,10 @@
 #include "features/overlay/outdated.h"
 #include "features/overlay/unapplied.h"
 #include "features/overlay/unrecorded.h"
-#include "worker/batch.h"
+#include "runtime/shmem.h"
+#include "worker/state/streams.h"
+#include "worker/state/unpack.h"
+#include "worker/windows/prepared.h"
 
 /* Pause before unread rows are tried again */
 #define RETRY_MS 500
@@ -35,7 +38,6 @@ static void list_transactions(void);
 static uint64 note_transaction(RaQueueReader *reader, uint64 xid, uint64 streams, bool record);
 static bool note_event(const RaQueueEvent *event, bool record);
 static bool measure_row(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids, RaValue ***measures);
-
 
 void
 ra_note_prepared(RaQueueReader *reader)

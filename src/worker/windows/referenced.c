@@ -52,7 +52,6 @@ static void note_new_rows(const RaFeed *feed, RaSkipEvent skip);
 static RaSkipVerdict skip_new_row(int32 stream_id, uint64 key, TransactionId xmin);
 static bool has_key_index(const RaFeatureSet *fs, const RaReference *reference);
 
-
 void
 ra_referenced_mend(const RaRuleSet *rs, RaFeed *feed, Snapshot snapshot, RaSkipEvent skip)
 {

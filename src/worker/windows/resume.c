@@ -17,10 +17,11 @@
 #include "features/warm/warm.h"
 #include "runtime/shmem.h"
 #include "runtime/warm_start.h"
-#include "worker/batch.h"
-#include "worker/queue/share.h"
 #include "worker/queue/tick.h"
 #include "worker/state/failure.h"
+#include "worker/state/scoring_scope.h"
+#include "worker/state/streams.h"
+#include "worker/windows/resume.h"
 
 /* Target duration of a turn of loading, and the pause after it as a multiple of its actual duration */
 #define TURN_MS			10
@@ -48,7 +49,6 @@ static uint32 known_syncs;		/* RaDatabase.syncs at that time */
 
 static void enqueue_stream(int32 stream_id);
 static void note_streams(void);
-
 
 void
 ra_resume_init(MemoryContext cxt)

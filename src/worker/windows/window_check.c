@@ -30,8 +30,10 @@
 #include "features/compute/cache_check.h"
 #include "features/load/latest.h"
 #include "rules/load/catalog/config.h"
-#include "worker/batch.h"
-#include "worker/worker.h"
+#include "runtime/shmem.h"
+#include "worker/state/streams.h"
+#include "worker/state/transaction.h"
+#include "worker/windows/window_check.h"
 
 #define MAX_MS			50
 #define PAUSE_FACTOR	100
@@ -54,7 +56,6 @@ static MemoryContext suspect_cxt = NULL;
 static void confirm_suspect(void);
 static void check_some(void);
 static bool check_row(RaRuleSet *rs, RaRow *row);
-
 
 void
 ra_window_check(void)
