@@ -2,17 +2,19 @@
  * attempts.c
  *	  Adds refused rows to the cached windows, and evaluates shadow rules for them.
  *
- * screen/refusal/refused.c has stored the rows in their table.  Here they enter the windows of the features
- * that count them, in the same way as the events of a batch.
+ * screen/refusal/refused.c has stored the rows in their table.  Here they enter the windows of the
+ * features that count them, in the same way as the events of a batch.
  *
- * Every window that these rows read is also built if it is not cached.  A card that is refused
- * repeatedly is looked up each time, but may never have a stored row that would make the worker
- * build its window.  Each attempt would then read the card's history from the table.  For the same
- * reason, the buckets that these rows have read are loaded into large windows.
+ * Any window that the rules read for these rows is also built, if it is not cached.  A card that is
+ * refused repeatedly is looked up each time, but may never have a stored row that would make the
+ * worker build its window.  Each attempt would then read the card's history from the table.  For
+ * the same reason, the buckets of large windows that screens had to read for these rows are loaded
+ * too.
  *
- * A screen does not evaluate shadow rules.  Their counters must include the rows that it refuses, so they are
- * evaluated for these rows here.  Long texts are clipped in the table of refused rows and in the windows, so the
- * rules get the original row instead if the screen could pass it on.  A rule that would read a clipped value fails.
+ * A screen does not evaluate shadow rules.  Their counters must include the rows that it refuses,
+ * so they are evaluated for these rows here.  Long texts are clipped (truncated) in the table of
+ * refused rows and in the windows, so the rules get the original row instead if the screen could
+ * pass it on.  A rule that would read a clipped value fails.
  *
  * If the rows cannot be added, the windows that count refused rows are invalidated, and later
  * rebuilt from the tables.  The usual cause is a locked table.  The rows then wait in memory until
@@ -90,7 +92,9 @@ ra_attempts_tick(void)
 	}
 }
 
-/* Keep copies of the refused rows of the first row's stream for ra_attempts_tick() */
+/*
+ * Copy the rows that belong to the stream of refused[0], so that ra_attempts_tick() can retry them.
+ */
 static void
 postpone(const RaRefusedEvent *refused, int n)
 {
@@ -138,8 +142,9 @@ forget_postponed(int32 stream_id)
 }
 
 /*
- * Evaluate the shadow rules for the refused rows of the first row's stream, after adding the rows
- * to its windows if to_windows is set.  Returns false if it did not get as far as the rules.
+ * Process those of the refused rows that belong to the stream of refused[0]: add them to its
+ * windows if to_windows is set, and evaluate the shadow rules for them.  Returns false if the rows
+ * must be tried again later.
  */
 static bool
 try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
@@ -150,9 +155,10 @@ try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
 	PG_TRY();
 	{
 		/*
-		 * Process the committed events first.  Windows that are built here leave out rows whose transactions the
-		 * worker has not seen, since it expects their events later.  But restored rows have no events, because they
-		 * were loaded before the triggers, and would stay missing.
+		 * Process the committed events first.  Windows that are built here leave out rows whose
+		 * transactions the worker has not seen, since it expects their events later.  But restored
+		 * rows have no events, because they were loaded before the triggers, and would stay
+		 * missing.
 		 */
 		if (to_windows)
 			(void) ra_batch_run(ra_my_database());
@@ -162,7 +168,11 @@ try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
 	{
 		HOLD_INTERRUPTS();
 		MemoryContextSwitchTo(caller);
-		/* do not log these errors: check_setup() reports a missing privilege, and a lock is transient */
+
+		/*
+		 * Do not log these errors: check_setup() reports a missing privilege, and a lock is
+		 * transient.
+		 */
 		if (geterrcode() != ERRCODE_INSUFFICIENT_PRIVILEGE &&
 			geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE)
 			EmitErrorReport();
@@ -183,8 +193,8 @@ try_apply(const RaRefusedEvent *refused, int n, bool to_windows)
 }
 
 /*
- * Return true if the refused rows of the first row's stream need any work.  They need none if the stream has no
- * shadow rule, no feature counts them, and the windows that they read are cached.
+ * Return true if the rows that belong to the stream of refused[0] need any work.  They need none if
+ * the stream has no shadow rule, no feature counts them, and the windows that they read are cached.
  */
 static bool
 concern_windows(const RaRefusedEvent *refused, int n)
@@ -216,8 +226,9 @@ is_first(const RaRefusedEvent *refused, int i)
 }
 
 /*
- * Add the refused rows to the windows and evaluate the shadow rules, for try_apply(). *applied is set as soon as the
- * windows have the rows, so that a shadow rule's error cannot invalidate the windows.
+ * Add the refused rows to the windows and evaluate the shadow rules, for try_apply(). *applied is
+ * set as soon as the windows have the rows, so that a shadow rule's error cannot invalidate the
+ * windows.
  */
 static void
 apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bool *applied)
@@ -254,7 +265,10 @@ apply_refused(const RaRefusedEvent *refused, int n, bool to_windows, volatile bo
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 
-	/* write the rule counters at once, since a caller of drain() expects to see them when it returns */
+	/*
+	 * Write the rule counters at once, since a caller of drain() expects to see them when it
+	 * returns.
+	 */
 	if (counted)
 	{
 		ra_batch_rules_counted();
@@ -330,7 +344,10 @@ count_shadow_rules(RaStream *stream, const RaRefusedEvent *refused, Snapshot sna
 	return true;
 }
 
-/* Replace a refused row's clipped (truncated) values by the complete ones, if the screen has passed them on */
+/*
+ * Replace a refused row's clipped (truncated) values by the complete ones, if the screen has passed
+ * them on.
+ */
 static void
 use_whole_row(const RaFeatureSet *fs, RaRefusedEvent refused, RaRow *row)
 {
@@ -339,7 +356,10 @@ use_whole_row(const RaFeatureSet *fs, RaRefusedEvent refused, RaRow *row)
 		ra_refused_rows(fs, 1, &refused, &row);
 }
 
-/* Count an error for those of the rules that would read a clipped value, and return the others */
+/*
+ * Count an error for each rule in "rules" that would read a clipped value.  Returns the other
+ * rules.
+ */
 static Bitmapset *
 fail_clipped(RaRuleSet *rs, const Bitmapset *rules, const RaRefusedEvent *refused)
 {
@@ -360,7 +380,10 @@ fail_clipped(RaRuleSet *rs, const Bitmapset *rules, const RaRefusedEvent *refuse
 		ra_add_rule_inputs(rs, rule, &columns, &features);
 		clipped = bms_overlap(columns, in_row);
 
-		/* windows that count refused rows hold this row's values as the log has them, which may be clipped */
+		/*
+		 * Windows that count refused rows hold this row's values as the table of refused rows has
+		 * them, which may be clipped.
+		 */
 		for (int f = -1; (f = bms_next_member(features, f)) >= 0;)
 		{
 			const RaEntity *entity = &fs->entities[fs->lookups[fs->features[f].lookup].entity];
@@ -377,7 +400,10 @@ fail_clipped(RaRuleSet *rs, const Bitmapset *rules, const RaRefusedEvent *refuse
 	return others;
 }
 
-/* Add an INSERT event to the feed for each refused row of its stream, and return those rows in the same order */
+/*
+ * Add an INSERT event to the feed for each refused row of its stream, and return those rows in the
+ * same order.
+ */
 static RaRefusedEvent *
 make_events(RaFeed *feed, const RaRefusedEvent *refused, int n)
 {

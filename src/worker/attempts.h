@@ -12,7 +12,10 @@
 /* Add refused rows, already stored in their table, to the windows.  Call outside a transaction. */
 extern void ra_attempts_apply(const RaRefusedEvent *refused, int n);
 
-/* Evaluate the shadow rules for the rows that had to wait.  Called outside a transaction. */
+/*
+ * Evaluate the shadow rules for the refused rows that ra_attempts_apply() could not process, as
+ * when a table was locked.  Call outside a transaction.
+ */
 extern void ra_attempts_tick(void);
 
 #endif							/* RA_ATTEMPTS_H */

@@ -71,7 +71,7 @@ run_update(void)
 	pgstat_report_activity(STATE_RUNNING, STATEMENT);
 	PushActiveSnapshot(GetTransactionSnapshot());
 
-	/* other servers of Citus may still have the old library, and update themselves later */
+	/* other servers of Citus may still have the old library, so do not send the update to them */
 	if (GetConfigOption("citus.enable_ddl_propagation", true, false) != NULL)
 		SetConfigOption("citus.enable_ddl_propagation", "off", PGC_SUSET, PGC_S_SESSION);
 	SPI_connect();

@@ -2,12 +2,12 @@
  * ahead.c
  *	  Builds what payments will need before they need it: compiled models, and indexes in memory.
  *
- * When it starts and after each change of the configuration, the first worker loads the rule sets that have models
- * or references.  That compiles the models for all processes, and the compiled models stay in shared memory for as
- * long as the worker keeps the rule sets (models/shared.c).
+ * When it starts and after each change of the configuration, the first worker loads the rule sets
+ * that have models or references.  That compiles the models for all processes, and the compiled
+ * models stay in shared memory for as long as the worker keeps the rule sets (models/shared.c).
  *
- * Building an index can take seconds, so the worker only requests it, and a separate process builds it
- * (features/reference/shared_index.c).  The requests are repeated, since unused indexes expire.
+ * Building an index can take seconds, so the worker only requests it, and a separate process builds
+ * it (features/reference/shared_index.c).  The requests are repeated, since unused indexes expire.
  */
 #include "postgres.h"
 
@@ -34,7 +34,7 @@
 #define REPEAT_MS 60000
 #define RETRY_MS 1000			/* pause before the next attempt if a table was locked */
 
-/* The builder must give up soon if the session that waits for it has locked a table */
+/* The index builder must give up quickly, since the session that waits for it may hold the lock */
 #define BUILDER_LOCK_TIMEOUT_MS 10
 
 static bool prepare_stream(const RaStreamRow *stream, MemoryContext cxt);
@@ -46,7 +46,8 @@ ra_ahead_tick(void)
 	static uint64 generation = 0;
 	static TimestampTz done_at = 0;
 	static long pause_ms = 0;
-	static long rest_ms = 0;	/* minimum pause, so that a series of changes does not keep the worker busy */
+	static long rest_ms = 0;	/* minimum pause, so that a series of changes does not keep the
+								 * worker busy */
 	TimestampTz now = GetCurrentTimestamp();
 	MemoryContext cxt;
 	ListCell   *lc;
@@ -71,7 +72,10 @@ ra_ahead_tick(void)
 		PopActiveSnapshot();
 	}
 
-	/* free the old rule sets only after loading the new ones, or models that both use would be compiled again */
+	/*
+	 * Free the old rule sets only after loading the new ones, or models that both use would be
+	 * compiled again.
+	 */
 	if (held != NULL)
 		MemoryContextDelete(held);
 	MemoryContextSetParent(cxt, TopMemoryContext);
@@ -115,7 +119,10 @@ ra_index_builder_main(Datum main_arg)
 	if (!ConditionalLockRelationOid(relid, AccessShareLock))
 		proc_exit(0);
 
-	/* the rollback unlocks the other tables, where DDL would queue up and block payments */
+	/*
+	 * Load the rule set in a subtransaction, whose rollback unlocks the other tables.  If we kept
+	 * these locks, DDL would queue up behind them and block payments.
+	 */
 	BeginInternalSubTransaction(NULL);
 	if (ConditionalLockRelationOid(ra_stream_relation(stream_id), AccessShareLock) &&
 		ra_referenced_lock(stream_id, NULL))

@@ -7,7 +7,10 @@
 
 #include "postgres.h"
 
-/* Load rule sets and request their indexes, if that is due.  The first worker calls this between batches. */
+/*
+ * Load rule sets and request their indexes, if that is due.  The first worker calls this between
+ * batches.
+ */
 extern void ra_ahead_tick(void);
 
 extern PGDLLEXPORT void ra_index_builder_main(Datum main_arg);

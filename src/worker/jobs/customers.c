@@ -18,8 +18,8 @@ PG_FUNCTION_INFO_V1(ra_query_as_owner);
 PG_FUNCTION_INFO_V1(ra_await_writers);
 
 /*
- * risk_alert_internal._query_as_owner(table, query, as_feed): run a query as the table's owner.  The query may write
- * only if as_feed is true.
+ * risk_alert_internal._query_as_owner(table, query, as_feed): run a query as the table's owner.
+ * The query may write only if as_feed is true.
  */
 Datum
 ra_query_as_owner(PG_FUNCTION_ARGS)
@@ -55,7 +55,10 @@ ra_query_as_owner(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(result);
 }
 
-/* risk_alert_internal._await_writers(table): wait for the table's writers, as CREATE INDEX CONCURRENTLY does */
+/*
+ * risk_alert_internal._await_writers(table): wait for the table's writers, as CREATE INDEX
+ * CONCURRENTLY does.
+ */
 Datum
 ra_await_writers(PG_FUNCTION_ARGS)
 {

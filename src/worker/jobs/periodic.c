@@ -31,7 +31,7 @@
 
 #define ALARMS_MS 60000
 
-/* Interval between checks for streams of an earlier version, and the shorter one while a lock is in the way */
+/* Interval between calls of _migrate(), and the shorter one while a lock keeps it from finishing */
 #define MIGRATE_MS 60000
 #define MIGRATE_AGAIN_MS 1000
 
@@ -155,7 +155,10 @@ ra_deadlines_tick(void)
 	if (!is_due(&next, DEADLINES_MS))
 		return;
 
-	/* terminate that process if it blocks others: a trigger that hangs may have locked a row that payments need */
+	/*
+	 * Terminate the process that retries slow reviews if it blocks other sessions.  A trigger that
+	 * hangs may have locked a row that payments need.
+	 */
 	if (ra_slow_deadlines_run(&pid))
 	{
 		snprintf(sql, sizeof(sql),
@@ -191,8 +194,8 @@ is_due(TimestampTz *next, int pause)
 }
 
 /*
- * Run a job's query in its own transaction, and return its result, which is false if the job has nothing left to do.
- * If it is true, call "then" unless that is NULL.
+ * Run a job's query in its own transaction, and return its result, which is false if the job has
+ * nothing left to do.  If it is true, call "then" unless that is NULL.
  */
 static bool
 run_job(const char *sql, void (*then) (void))

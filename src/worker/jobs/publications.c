@@ -1,14 +1,14 @@
 /*
  * publications.c
- *	  A short-lived process that checks the feeds of a database at their sources.
+ *	  A short-lived process that checks a database's subscriptions at their sources.
  *
  * A subscription can look healthy while it misses rows.  Only the source knows that a table has
  * left its publication, that the slot is lost, or that rows differ from ours.  The worker must not
  * wait for a network, so it leaves these questions to this process.  The checks are written in SQL
  * (sql/install/feeds/publications.sql and feed_rows.sql), and reach the source by _ask_source().
  *
- * Each check has its own transaction and timeout, so a source that hangs does not prevent the checks of other
- * sources.
+ * Each check has its own transaction and timeout, so a source that hangs does not prevent the
+ * checks of other sources.
  */
 #include "postgres.h"
 
@@ -32,7 +32,10 @@
 
 #define NAME "risk_alert publication check"
 
-/* Timeouts for querying a source's publications, and for comparing rows, which may have to wait for the feed */
+/*
+ * Timeouts for querying a source's publications, and for comparing rows, which may have to wait for
+ * the feed.
+ */
 #define ASK_MS 10000
 #define COMPARE_MS 30000
 
@@ -158,7 +161,10 @@ try_to_run(const char *sql, int timeout, const char *subid, List **values)
 	return failure == NULL;
 }
 
-/* _query_source(subscription, conninfo, query, limited): run a query at the source, and return its jsonb value */
+/*
+ * _query_source(subscription, conninfo, query, limited): run a query at the source, and return its
+ * jsonb value.
+ */
 Datum
 ra_query_source(PG_FUNCTION_ARGS)
 {

@@ -2,14 +2,16 @@
  * stepwise.c
  *	  Short-lived processes for the jobs that the worker must not wait for.
  *
- * Comparing customers can take minutes, ending a review runs the triggers of the application's table, and writing a
- * verdict back waits for the source.  So the worker only notices that such a job is due (periodic.c), and starts a
- * process.  That process calls an SQL function in one transaction after another, until the function returns false.
- * If no process is free, view protection reports the job as overdue.
+ * Comparing customers can take minutes, ending a review runs the triggers of the application's
+ * table, and writing a verdict back waits for the source.  So the worker only notices that such a
+ * job is due (periodic.c), and starts a process.  That process calls an SQL function in one
+ * transaction after another, until the function returns false.  If no process is free, view
+ * protection reports the job as overdue.
  *
- * A trigger can hang, catch a cancellation, or end its process.  So an attempt to end a review is recorded
- * beforehand, in a separate transaction, and the process is terminated when the attempt's time is up.  Such a
- * review is then left to a second process, which allows the attempt more time unless it blocks other sessions.
+ * A trigger can hang, catch a cancellation, or end its process.  So an attempt to end a review is
+ * recorded beforehand, in a separate transaction, and the process is terminated when the attempt's
+ * time is up.  Such a review is then left to a second process, which allows the attempt more time
+ * unless it blocks other sessions.
  */
 #include "postgres.h"
 
@@ -28,7 +30,10 @@
 
 #define SLOW_DEADLINES "risk_alert slow review deadlines"
 
-/* Timeout for writing one verdict to a source; the statement at the source times out after 8 seconds */
+/*
+ * Timeout for writing one verdict to a source; the statement at the source times out after 8
+ * seconds.
+ */
 #define WRITE_BACK_MS 10000
 
 static BackgroundWorkerHandle *slow_handle = NULL;
@@ -128,7 +133,9 @@ expire_review(bool slow, TimeoutId timer)
 	if (event_id == NULL)
 		return false;
 
-	/* the commit is not timed: it runs none of the application's code, but may wait for a standby */
+	/*
+	 * The commit is not timed: it runs none of the application's code, but may wait for a standby.
+	 */
 	ra_job_begin();
 	SPI_connect();
 	enable_timeout_after(timer, seconds * 1000);

@@ -7,16 +7,25 @@
 
 #include "postgres.h"
 
-/* Start the process that compares stored customers with the sanctions lists, unless it runs */
+/*
+ * Start the process that compares stored customers with the sanctions lists, unless it is already
+ * running.
+ */
 extern void ra_customers_start(void);
 
-/* Start the process that writes verdicts to the sources of followed tables, unless it runs */
+/*
+ * Start the process that writes verdicts to the sources of followed tables, unless it is already
+ * running.
+ */
 extern void ra_write_back_start(void);
 
-/* Start the process that ends reviews at their deadlines, unless it runs */
+/* Start the process that ends reviews at their deadlines, unless it is already running */
 extern void ra_deadlines_start(void);
 
-/* Start the process that retries the reviews whose first attempt to end them did not finish, unless it runs */
+/*
+ * Start the process that retries the reviews that could not be ended in time at the first attempt,
+ * unless it is already running.
+ */
 extern void ra_slow_deadlines_start(void);
 
 /* Return true, and set *pid, if the process of ra_slow_deadlines_start() is running */

@@ -8,8 +8,8 @@
  *	1. All its events are read, and distributed over temporary files by the hash of their row.
  *	2. Each file is sorted by row (stream, hash of the key) and arrival.  For each row we decide
  *	   which event represents its final state, and which events are void.
- *	3. These decisions ("fates"), except for "keep", are distributed over files by arrival time.  Each file is
- *	   sorted when it is needed.
+ *	3. These decisions ("fates"), except for "keep", are distributed over files by arrival time.
+ *	   Each file is sorted when it is needed.
  *
  * The files are small enough that no step takes long, and other streams' events are processed
  * between steps.  An UPDATE that changes the key ends one row and begins another; such pairs are
@@ -44,10 +44,10 @@ typedef struct Fate
 {
 	int64		place;			/* queue location of the event that has the row's final values */
 	bool		deleted;
-	int64		left_by;		/* arrival of the UPDATE that changed its key, or 0 */
+	int64		left_by;		/* arrival time of the UPDATE that took it to another key, or 0 */
 } Fate;
 
-/* An UPDATE that changed the key */
+/* An UPDATE that changed a row's key */
 typedef struct Move
 {
 	int64		arrived;		/* hash key */
@@ -80,8 +80,8 @@ typedef struct Effect
 } Effect;
 
 /*
- * A temporary file of events or effects, with a buffer of unwritten ones.  BufFile is not used, because it cannot be
- * closed without being written, which fails when the disk is full.
+ * A temporary file of events or effects, with a buffer of unwritten ones.  BufFile is not used,
+ * because it cannot be closed without being written, which fails when the disk is full.
  */
 typedef struct Spill
 {
@@ -105,7 +105,10 @@ struct RaNetEffects
 	HTAB	   *moves;
 	List	   *moved;			/* of Moved */
 
-	/* the effects, divided among files by arrival time; each file covers a range of the transaction's pages */
+	/*
+	 * The effects, divided among files by arrival time; each file covers a range of the
+	 * transaction's pages.
+	 */
 	Spill	   *files;
 	int			loaded;			/* index of the file that "effects" was read from, or -1 */
 	Effect	   *effects;
@@ -187,7 +190,8 @@ ra_net_effect(RaNetEffects *e, int64 arrived, RaQueueItem *image)
 		return RA_NET_KEEP;
 	if (e->loaded != file)
 	{
-		MemoryContext old = MemoryContextSwitchTo(e->cxt);	/* the files' buffers must outlive the batch */
+		MemoryContext old = MemoryContextSwitchTo(e->cxt);	/* the files' buffers must outlive the
+															 * batch */
 
 		if (e->effects != NULL)
 			pfree(e->effects);
@@ -222,7 +226,7 @@ ra_net_effects_end(RaNetEffects *e)
 	pfree(e);
 }
 
-/* Read the next page of the transaction */
+/* Read the transaction's next page of the queue, and distribute its events over the files */
 static void
 read_page(RaNetEffects *e, RaQueueReader *reader, Snapshot snapshot)
 {
@@ -375,7 +379,9 @@ compare_rows(const void *a, const void *b)
 	if (x->arrived != y->arrived)
 		return x->arrived < y->arrived ? -1 : 1;
 
-	/* an UPDATE of the key yields two events with the same arrival time; sort LEFT before ENTERED */
+	/*
+	 * An UPDATE of the key yields two events with the same arrival time; sort LEFT before ENTERED.
+	 */
 	return (int) x->change - (int) y->change;
 }
 
@@ -396,9 +402,11 @@ decide(RaNetEffects *e, RowEvent *events, int n)
 	uint64		key = 0;
 	int64		inserted = 0;	/* arrival time of the INSERT that created the row, or 0 */
 	int64		entered = 0;	/* arrival time of the UPDATE that gave the row this key, or 0 */
-	int64		place = 0;		/* queue location of the row's latest UPDATE; 0 if none has followed */
+	int64		place = 0;		/* queue location of the row's latest UPDATE; 0 if none has
+								 * followed */
 	int64		first = 0;		/* queue location of the first event under this key */
-	bool		deleted = false;	/* true if a row that existed before the transaction was deleted */
+	bool		deleted = false;	/* true if a row that existed before the transaction was
+									 * deleted */
 
 	for (int i = 0; i <= n; i++)
 	{
@@ -477,7 +485,9 @@ set_fate(RaNetEffects *e, int64 entered, Fate fate)
 	move->fate = fate;
 }
 
-/* Resolve rows that were inserted under one key and ended under another */
+/*
+ * Decide the fate of each INSERT whose row later got another key, by following its changes of key.
+ */
 static void
 follow_moved(RaNetEffects *e)
 {

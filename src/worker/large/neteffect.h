@@ -37,7 +37,7 @@ extern bool ra_net_effects_build(RaNetEffects *effects, RaQueueReader *reader, S
  */
 extern RaNetFate ra_net_effect(RaNetEffects *effects, int64 arrived, RaQueueItem *image);
 
-/* Is any fate other than RA_NET_KEEP? */
+/* Does any event of the transaction have a fate other than RA_NET_KEEP? */
 extern bool ra_net_effects_any(const RaNetEffects *effects);
 
 extern void ra_net_effects_end(RaNetEffects *effects);

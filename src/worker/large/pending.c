@@ -15,7 +15,10 @@
 #include "base/spill_file.h"
 #include "worker/large/pending.h"
 
-/* A worker's hash tables together use 1/SHARE of risk_alert.feature_memory, but each may have LEAST_BYTES */
+/*
+ * A worker's hash tables together use at most 1/SHARE of risk_alert.feature_memory.  Each one may
+ * have LEAST_BYTES even if that exceeds the limit.
+ */
 #define SHARE		4
 #define LEAST_BYTES ((Size) 2 << 20)
 
@@ -26,7 +29,7 @@
 typedef struct Slot
 {
 	uint64		key;
-	int64		after;			/* the place + 1; 0: the slot is empty */
+	int64		after;			/* the row's place plus 1; 0 if the slot is empty */
 } Slot;
 
 struct RaPending

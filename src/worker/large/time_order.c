@@ -22,8 +22,8 @@ typedef struct Run
 {
 	uint64		next;			/* first event in the file that is not read yet */
 	uint64		end;
-	RaTimedEvent *current;		/* the run's smallest remaining event ... */
-	RaTimedEvent *last;			/* ... and the last one that is in memory */
+	RaTimedEvent *current;		/* the run's smallest remaining event */
+	RaTimedEvent *last;			/* the last of its events that is in memory */
 	RaTimedEvent buffer[READ_EVENTS];
 } Run;
 
@@ -37,7 +37,7 @@ struct RaTimeOrder
 	int			nunwritten;
 
 	Run		   *runs;			/* NULL until the first rewind */
-	binaryheap *heap;			/* runs that have events left, by their current one */
+	binaryheap *heap;			/* the runs that have events left, ordered by "current" */
 	uint64		fetched;
 };
 

@@ -9,7 +9,10 @@
 
 #include "capture/reader.h"
 
-/* Sort keys of events that are not scored: changes to other rows, and events without an effect */
+/*
+ * Sort keys of events that are not scored.  Changes to existing rows come first.  Events that have
+ * no effect or no event time come last.
+ */
 #define RA_TIME_FIRST	PG_INT64_MIN
 #define RA_TIME_LAST	PG_INT64_MAX
 
@@ -20,7 +23,7 @@ typedef struct RaTimedEvent
 	int64		arrived;		/* arrival time, which breaks ties */
 	uint64		row;			/* hash of the stream and the inserted row's key */
 	ItemPointerData tid;		/* location in the queue */
-	uint8		table;			/* which of the queue's tables */
+	uint8		table;			/* which of the queue's tables holds the event */
 	bool		inserts;		/* true for an INSERT, in which case "row" is valid */
 } RaTimedEvent;
 

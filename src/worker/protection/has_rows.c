@@ -21,7 +21,10 @@
 
 #include "worker/protection/has_rows.h"
 
-/* Blocks in which a row was found, by table OID modulo the array's length; only hints */
+/*
+ * The block in which a row was last found, indexed by the table's OID modulo the array's length.
+ * These are only hints, so collisions do no harm.
+ */
 static BlockNumber found_in[61];
 
 PG_FUNCTION_INFO_V1(ra_has_rows);
@@ -29,7 +32,10 @@ PG_FUNCTION_INFO_V1(ra_has_rows);
 static bool find_row(Relation rel);
 static bool scan_for_row(Relation rel, Snapshot snapshot, BlockNumber only, BlockNumber *found);
 
-/* risk_alert_internal._has_rows(table): return true if the table has a row, or NULL if that cannot be determined */
+/*
+ * risk_alert_internal._has_rows(table): return true if the table has a row, or NULL if that cannot
+ * be determined.
+ */
 Datum
 ra_has_rows(PG_FUNCTION_ARGS)
 {
@@ -79,8 +85,8 @@ ra_table_has_rows(Oid root, bool *known)
 }
 
 /*
- * Return true if the table, which the caller has locked, has a row.  Takes a new snapshot, since an older one misses
- * rows after TRUNCATE.
+ * Return true if the table, which the caller has locked, has a row.  Takes a new snapshot, since an
+ * older one misses rows after TRUNCATE.
  */
 static bool
 find_row(Relation rel)

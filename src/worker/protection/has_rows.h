@@ -8,8 +8,8 @@
 #include "postgres.h"
 
 /*
- * Return true if the table or a partition has a committed row. *known is set to false if no row was found, but one of
- * these tables is locked or has its rows on another server.
+ * Return true if the table or a partition has a committed row. *known is set to false if no row was
+ * found, but one of these tables is locked or has its rows on another server.
  */
 extern bool ra_table_has_rows(Oid root, bool *known);
 

@@ -1,13 +1,15 @@
 /*
  * inspector.c
- *	  A short-lived process that runs the checks of view "protection" if a database's worker fails to run them.
+ *	  A short-lived process that runs the checks of view "protection" if a database's worker fails
+ *	  to run them.
  *
- * A worker that is stuck, or fails again and again, cannot raise the alert about itself.  So the launcher starts an
- * inspector, which runs one round (rounds.c) and exits.  A healthy database thus needs no further process.  If no
- * background worker is free for an inspector, a process that sends alerts runs the round.
+ * A worker that is stuck, or fails again and again, cannot raise the alert about itself.  So the
+ * launcher starts an inspector, which runs one round (rounds.c) and exits.  A healthy database thus
+ * needs no further process.  If no background worker slot is free for an inspector, a program that
+ * delivers alerts runs the round in its session.
  *
- * The launcher postpones the next inspector by RETRY_MS, and an inspector that succeeds shortens that delay.  So
- * inspectors that hang or fail neither pile up nor flood the log.
+ * The launcher postpones the next inspector by RETRY_MS, and an inspector that succeeds shortens
+ * that delay.  So inspectors that hang or fail neither pile up nor flood the log.
  */
 #include "postgres.h"
 
@@ -78,8 +80,9 @@ ra_inspector_main(Datum main_arg)
 }
 
 /*
- * Return true if the database's worker runs or has failed, and misses its rounds.  If the worker could not even be
- * started, an inspector could not be either.  The caller holds ra_shared->lock.
+ * Return true if the database's rounds of checks are overdue, although its worker is running or has
+ * failed.  If the worker could not even be started, an inspector could not be either.  The caller
+ * holds ra_shared->lock.
  */
 static bool
 needs_inspector(RaDatabase *db, TimestampTz now)

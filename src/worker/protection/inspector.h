@@ -1,6 +1,7 @@
 /*
  * inspector.h
- *	  A short-lived process that runs the checks of view "protection" if a database's worker fails to run them.
+ *	  A short-lived process that runs the checks of view "protection" if a database's worker fails
+ *	  to run them.
  */
 #ifndef RA_PROTECTION_INSPECTOR_H
 #define RA_PROTECTION_INSPECTOR_H
@@ -9,7 +10,10 @@
 
 #include "fmgr.h"
 
-/* Start the inspectors that are needed; called by the launcher.  Returns the milliseconds until the next call. */
+/*
+ * Start the inspectors that are needed; called by the launcher.  Returns the milliseconds until the
+ * next call.
+ */
 extern long ra_inspectors_start(void);
 
 extern PGDLLEXPORT void ra_inspector_main(Datum main_arg);

@@ -2,11 +2,12 @@
  * local_time.c
  *	  Detects local times in an event time column that has no time zone.
  *
- * Such a column is read as UTC.  A local time differs from the event's arrival by a zone's offset, which is a
- * multiple of 15 minutes.  Loaded history, or a feed that catches up, passes through these offsets too, but
- * quickly, and most of its events lie between them.  So a zone must be seen several times, and events that fit a
- * zone must outnumber those that are off by other times.  Events whose time is close to their arrival are no
- * evidence against a zone, since perhaps only some sessions write local times.
+ * Such a column is read as UTC.  A local time differs from the event's arrival by a zone's offset,
+ * which is a multiple of 15 minutes.  Loaded history, or a feed that catches up, also has some
+ * events with such a difference, but most of its events have other differences.  So a zone must be
+ * seen several times, and events that fit a zone must outnumber those that are off by other times.
+ * Events whose time is close to their arrival are no evidence against a zone, since perhaps only
+ * some sessions write local times.
  */
 #include "postgres.h"
 
@@ -31,7 +32,10 @@ ra_local_times_judge(RaLocalTimes *times, const RaBatchEvent *event)
 	if (fabs(zone) < 3)			/* event time is close to arrival time */
 		return 0;
 
-	/* halve a negative balance each minute, so that an earlier load of history does not hide local times for long */
+	/*
+	 * Halve a negative balance each minute, so that an earlier load of history does not hide local
+	 * times for long.
+	 */
 	for (; times->balance < 0 && times->minute < minute; times->minute++)
 		times->balance /= 2;
 	times->minute = minute;
@@ -45,7 +49,10 @@ ra_local_times_judge(RaLocalTimes *times, const RaBatchEvent *event)
 		return -1;
 	}
 
-	/* times in the past may be loaded history, so count at most one sighting per transaction and per second */
+	/*
+	 * Times in the past may be loaded history, so count at most one sighting per transaction and
+	 * per second.
+	 */
 	if (++times->balance <= 0 ||
 		(zone < 0 && (event->xid == times->xid || event->came < times->seen_at + USECS_PER_SEC)))
 		return 0;

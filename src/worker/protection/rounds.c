@@ -2,10 +2,11 @@
  * rounds.c
  *	  Runs the checks of view protection periodically, and tracks the progress of workers.
  *
- * A round calls _judge_protection() (sql/install/protection/alerts.sql), which records problems and raises or
- * resolves their alerts.  The first worker of a database runs the rounds between its batches.  If it misses them,
- * an inspector (inspector.c) or a sender of alerts runs them instead.  All state on which these alerts depend is in
- * tables, so it does not matter which process runs a round.
+ * A round is one run of all checks.  It calls _judge_protection()
+ * (sql/install/protection/alerts.sql), which records problems and raises or resolves their alerts.
+ * The first worker of a database runs the rounds between its batches.  If it misses them, an
+ * inspector (inspector.c) or a program that delivers alerts runs them instead.  All state on which
+ * these alerts depend is in tables, so it does not matter which process runs a round.
  */
 #include "postgres.h"
 
@@ -32,8 +33,9 @@
 #define MAX_INTERVAL_MS 1000
 
 /*
- * The worker pauses for a multiple of a round's duration, so that many streams do not slow it.  A pause
- * longer than LONG_PAUSE_MS can miss a short outage, so beyond that the smaller factor applies.
+ * After a round, the worker pauses for PAUSE_FACTOR times its duration, so that checking many
+ * streams does not slow it down.  A long pause can miss a short outage, so it exceeds LONG_PAUSE_MS
+ * only if LONG_PAUSE_FACTOR times the duration does.
  */
 #define PAUSE_FACTOR 50
 #define LONG_PAUSE_FACTOR 10
@@ -92,7 +94,10 @@ ra_protection_tick(void)
 	if (ra_protection_delay == 0 || !is_due((TimestampTz) pg_atomic_read_u64(&db->next_round), began))
 		return;
 
-	/* schedule the next round in case this one fails; pause long after a failure, so errors do not flood the log */
+	/*
+	 * Schedule the next round in case this one fails; pause long after a failure, so errors do not
+	 * flood the log.
+	 */
 	pause = failed ? MAX_PAUSE_MS : ra_protection_period();
 	pg_atomic_write_u64(&db->next_round, TimestampTzPlusMilliseconds(began, pause));
 	if (!failed && may_skip_round(began))
@@ -108,13 +113,19 @@ ra_protection_tick(void)
 	CommitTransactionCommand();
 	failed = false;
 
-	/* use the shorter of the last two durations, so that one slow round does not lengthen the pause */
+	/*
+	 * Use the shorter of the last two durations, so that one slow round does not lengthen the
+	 * pause.
+	 */
 	duration = TimestampDifferenceMilliseconds(began, GetCurrentTimestamp());
 	pause = pause_after(Min(duration, last_duration));
 	last_duration = duration;
 	next = TimestampTzPlusMilliseconds(began, Max(pause, ra_protection_period()));
 
-	/* run the next round early if an alert is due, or its cause could be over before the alert is raised */
+	/*
+	 * Run the next round early if an alert becomes due before it.  Otherwise the problem could end
+	 * before its alert is raised.
+	 */
 	pg_atomic_write_u64(&db->next_round, Min(next, alert_due));
 }
 
@@ -161,8 +172,9 @@ ra_protection_overdue_fn(PG_FUNCTION_ARGS)
 }
 
 /*
- * risk_alert_internal._worker_progress(): stream_group, pid, alive_at, caught_up_at; one row for
- * each group of streams
+ * risk_alert_internal._worker_progress(): return a row for each group of streams, with the PID of
+ * its worker, the time at which that worker was last alive (or will wake up, if it sleeps), and the
+ * time at which it last had no events left.
  */
 Datum
 ra_worker_progress(PG_FUNCTION_ARGS)
@@ -196,9 +208,9 @@ ra_worker_progress(PG_FUNCTION_ARGS)
 }
 
 /*
- * Return true if the server is idle, so that a round would find nothing new.  That is so if nothing has been written
- * or screened for long enough to raise or resolve an alert.  Problems that arise with time alone, such as a stale
- * list, are then found by an occasional round.
+ * Return true if the server is idle, so that a round would find nothing new.  That is so if nothing
+ * has been written or screened for long enough to raise or resolve an alert.  Problems that arise
+ * with time alone, such as a stale list, are then found by an occasional round.
  */
 static bool
 may_skip_round(TimestampTz now)
@@ -228,7 +240,10 @@ pause_after(long duration)
 	return Min(PAUSE_FACTOR * duration, LONG_PAUSE_MS);
 }
 
-/* Return true if "when" has come, or is further ahead than any pause, which means that the clock was set back */
+/*
+ * Return true if "when" has come, or is further ahead than any pause, which means that the clock
+ * was set back.
+ */
 static bool
 is_due(TimestampTz when, TimestampTz now)
 {

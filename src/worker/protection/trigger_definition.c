@@ -26,7 +26,10 @@ ra_trigger_definition(PG_FUNCTION_ARGS)
 		PG_RETURN_NULL();
 	nestlevel = ra_settings_enter();
 
-	/* pg_get_triggerdef() reads our first argument, and sets our result to NULL if the trigger is gone */
+	/*
+	 * pg_get_triggerdef() reads our first argument, and sets our result to NULL if the trigger is
+	 * gone.
+	 */
 	definition = pg_get_triggerdef(fcinfo);
 	ra_settings_leave(nestlevel);
 	UnlockRelationOid(relid, AccessShareLock);

@@ -2,11 +2,11 @@
  * unusable.c
  *	  Finds the active rules of a stream that cannot be loaded.
  *
- * The stream's rule set is loaded just as for scoring, so every cause of failure is found, even while no event
- * arrives.  The rule set is then freed, and its errors are cached until an object that it may depend on changes.
- * We do not get the rule set from rulecache.c: this check also runs in the worker's process, where it could then
- * replace a cached rule set, and the worker relies on its rule sets being replaced only when it asks for them
- * itself.
+ * The stream's rule set is loaded just as for scoring, so every cause of failure is found, even
+ * while no event arrives.  The rule set is then freed, and its errors are cached until an object
+ * that it may depend on changes.  We do not get the rule set from rulecache.c: this check also runs
+ * in the worker's process, where it could then replace a cached rule set, and the worker relies on
+ * its rule sets being replaced only when it asks for them itself.
  */
 #include "postgres.h"
 
@@ -36,9 +36,9 @@
 typedef struct Loaded
 {
 	int32		stream_id;		/* hash key */
-	bool		valid;			/* true if no invalidation has concerned it since loading began */
+	bool		valid;			/* true if it has not been invalidated since loading began */
 	bool		complete;		/* true if loading has ended */
-	bool		superuser_rules;	/* value of the setting of that name when it was loaded */
+	bool		superuser_rules;	/* ra_allow_superuser_rules when it was loaded */
 	MemoryContext cxt;			/* holds the lists */
 	List	   *relids;			/* the tables that it reads, and our table of streams */
 	List	   *inval_items;	/* PlanInvalItems, for its types */
@@ -57,8 +57,9 @@ static void table_changed(Oid relid);
 static void object_changed(int cacheid, uint32 hash);
 
 /*
- * risk_alert_internal._unusable_rules(stream_id): rule, error, plain.  The rule is NULL if the
- * whole stream is unusable.  All three are NULL if a table is locked, so that the answer is not
+ * risk_alert_internal._unusable_rules(stream_id): return each active rule that cannot be loaded,
+ * with its error message and a version of that message without data values.  The rule is NULL if
+ * the whole stream is unusable.  All three are NULL if a table is locked, so that the answer is not
  * known.
  */
 Datum
@@ -184,7 +185,10 @@ add_problem(List *problems, const char *rule, const char *error, int errcode)
 	return lappend(problems, problem);
 }
 
-/* Invalidate the streams that read a table, and all that have problems, since the table may be one that they lack */
+/*
+ * Invalidate the streams that read a table, and all that have problems, since the table may be one
+ * that they lack.
+ */
 static void
 table_changed(Oid relid)
 {
@@ -201,9 +205,9 @@ table_changed(Oid relid)
 }
 
 /*
- * Invalidate the streams that may use a changed object.  For a type, these are only the streams that use it, since
- * each temporary table changes a type.  Any other object invalidates all streams, because a function that was
- * evaluated while loading leaves no PlanInvalItem.
+ * Invalidate the streams that may use a changed object.  For a type, these are only the streams
+ * that use it, since each temporary table changes a type.  Any other object invalidates all
+ * streams, because a function that was evaluated while loading leaves no PlanInvalItem.
  */
 static void
 object_changed(int cacheid, uint32 hash)

@@ -2,10 +2,11 @@
  * versions.c
  *	  Notices that rows of a table with valid_from were replaced by later versions.
  *
- * A DELETE alone may be a purge, and TRUNCATE fires no trigger of ours.  So the worker remembers the range of
- * valid_from for each key, and reads the table again after it has changed.  Rows were replaced if a key had a
- * version in force, and all of its present versions are later than all of its previous ones.  A purge keeps the
- * latest version, so it does not count.
+ * Triggers cannot detect this: a DELETE may only purge old versions, and TRUNCATE fires no trigger
+ * of ours.  So the worker remembers the range of valid_from for each key, and reads the table again
+ * after it has changed.  Rows were replaced if a key had a version in force, and all of its present
+ * versions are later than all of its previous ones.  A purge keeps the latest version, so it does
+ * not count.
  *
  * The key is RaShape.key_attno; without one, all rows count as versions of one key.  Reading delays
  * scoring, so larger tables are read less often, and very large ones not at all.
@@ -87,7 +88,10 @@ ra_versions_replaced(RaVersions *versions, const RaReference *reference)
 	return replaced;
 }
 
-/* Bring the known ranges up to date.  Returns true if a key has lost its versions to later ones. */
+/*
+ * Update the known ranges from the present ones.  Returns true if all versions of some key have
+ * been replaced by later ones.
+ */
 static bool
 merge_ranges(HTAB *known, HTAB *present, TimestampTz now)
 {

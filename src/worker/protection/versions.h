@@ -23,7 +23,10 @@ typedef struct RaVersions
 	HTAB	   *keys;
 } RaVersions;
 
-/* Read the table if that is due.  Returns true if a key has lost its versions to later ones. */
+/*
+ * Read the table if it has changed and the pause is over.  Returns true if all versions of some key
+ * have been replaced by later ones.
+ */
 extern bool ra_versions_replaced(RaVersions *versions, const RaReference *reference);
 
 #endif							/* RA_VERSIONS_H */

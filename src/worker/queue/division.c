@@ -2,16 +2,17 @@
  * division.c
  *	  The stored assignment of streams to workers, and the position of each worker.
  *
- * The first worker keeps its position in risk_alert.queue_position, and processes all streams that are not assigned
- * to another worker.  Each other worker has a row in queue_share with its position and its streams, given as
- * remainders of the stream ID modulo RA_STREAM_GROUPS.  A worker's position says nothing about other workers'
- * streams, because it skips their events.
+ * The first worker keeps its position in risk_alert.queue_position, and processes all streams that
+ * are not assigned to another worker.  Each other worker has a row in queue_share with its position
+ * and its streams, given as remainders of the stream ID modulo RA_STREAM_GROUPS.  A worker's
+ * position says nothing about other workers' streams, because it skips their events.
  *
- * To divide the streams again, we first determine each stream's own position.  All workers then start from one
- * common position.  A stream whose position differs gets a lane (lane.c) that takes it to the common position, as
- * if it had been held up.  Progress within a large transaction is known for each stream that the transaction wrote
- * to, and moves with the stream.  A worker that had not reached that transaction, or that did not treat it as
- * large, has not processed it for any of its streams.
+ * To divide the streams again, we first determine each stream's own position.  All workers then
+ * start from one common position.  A stream whose position differs gets a lane (lane.c) that takes
+ * it to the common position, as if it had been held up.  Progress within a large transaction is
+ * known for each stream that the transaction wrote to, and moves with the stream.  A worker that
+ * had not reached that transaction, or that did not treat it as large, has not processed it for any
+ * of its streams.
  */
 #include "postgres.h"
 
@@ -28,7 +29,8 @@ typedef struct StoredLane
 {
 	int			share;
 	int32		stream_id;
-	uint64		xid;			/* the large transaction; 0 for the lane of a stream that was held up */
+	uint64		xid;			/* the large transaction; 0 for the lane of a stream that was held
+								 * up */
 	RaXidSet   *low;
 	int64		done_through;	/* as in RaLane; PG_INT64_MIN if no event is processed */
 	int64		done_by_time;
@@ -40,7 +42,7 @@ typedef struct Stored
 	RaDivision	division;
 	RaXidSet   *low[RA_MAX_WORKERS];
 	List	   *lanes;
-	List	   *streams;		/* ids, ascending */
+	List	   *streams;		/* IDs of all streams, in ascending order */
 } Stored;
 
 static bool read_positions(Stored *stored);
@@ -81,9 +83,10 @@ ra_divide(int wanted, RaDivision *division)
 }
 
 /*
- * Read the stored positions.  Returns false if the streams cannot be divided yet, so that a single worker must
- * process them all: the position may belong to the database that this one was copied from, or version 0.1 stopped in
- * the middle of a batch.  One scan of the queue resolves either case.
+ * Read the stored positions.  Returns false if the streams cannot be divided yet, so that a single
+ * worker must process them all: the position may belong to the database that this one was copied
+ * from, or it may be in the format of version 0.1, which could store a partial batch.  One scan of
+ * the queue resolves either case.
  */
 static bool
 read_positions(Stored *stored)
@@ -191,7 +194,9 @@ least_loaded(const int *counts, int n)
 	return found;
 }
 
-/* Assign streams evenly to the shares, and likewise the IDs of future streams */
+/*
+ * Assign the streams evenly to the shares, and also the groups that future streams will fall into.
+ */
 static void
 assign_streams(const List *streams, int nshares, RaDivision *division)
 {
@@ -238,7 +243,10 @@ spread(const List *streams, const RaDivision *division)
 	return most - counts[least_loaded(counts, division->nshares)];
 }
 
-/* Store a new division of the streams, with a common position and a lane for each stream that differs from it */
+/*
+ * Store a new division of the streams, with a common position and a lane for each stream that
+ * differs from it.
+ */
 
 static void
 divide_anew(const Stored *stored, const RaDivision *division)
@@ -247,13 +255,15 @@ divide_anew(const Stored *stored, const RaDivision *division)
 	const RaXidSet *common = stored->low[0];
 	RaXidSet   *low[RA_MAX_WORKERS];
 	List	   *large = NIL;	/* of StoredLane: one for each large transaction */
-	bool	   *pending;		/* by large transaction and share */
+	bool	   *pending;		/* for each large transaction and share: true if the share has
+								 * unprocessed events of it */
 	ListCell   *lc;
 	ListCell   *other;
 
 	/*
-	 * Start all workers from the most advanced position.  A worker that has begun a large transaction is positioned
-	 * beyond it; large transactions beyond the common position need no lane, since the workers will find them.
+	 * Start all workers from the most advanced position.  A worker that has begun a large
+	 * transaction is positioned beyond it; large transactions beyond the common position need no
+	 * lane, since the workers will find them.
 	 */
 	for (int k = 1; k < stored->division.nshares; k++)
 		if (stored->low[k]->xmax > common->xmax)
@@ -392,7 +402,10 @@ is_pending(const Stored *stored, int32 stream_id, uint64 xid, int64 *done_throug
 			return true;
 	}
 
-	/* if the transaction has lanes but none for this stream, the stream has no unprocessed events in it */
+	/*
+	 * If the transaction has lanes but none for this stream, the stream has no unprocessed events
+	 * in it.
+	 */
 	return !is_large && !ra_xidset_ended(held != NULL ? held->low : stored->low[share], xid);
 }
 

@@ -16,8 +16,9 @@ typedef struct RaDivision
 } RaDivision;
 
 /*
- * Return the stored division if it is balanced and made for "wanted" workers; otherwise divide the
- * streams again.  Call in a transaction, while no worker is processing events.
+ * Set *division to the assignment of streams to "wanted" workers.  The stored assignment is kept if
+ * it is balanced and has that many workers; otherwise a new one is made and stored.  Call in a
+ * transaction, while no worker is processing events.
  */
 extern void ra_divide(int wanted, RaDivision *division);
 

@@ -3,11 +3,12 @@
  *	  The worker's positions in the queue: overall, for streams that are held up, and within large
  *	  transactions.
  *
- * The main lane is stored in risk_alert.queue_position for the first worker, and in queue_share for the others.
- * Side lanes are stored in queue_lane.  The main lane's position holds for all streams, except that a stream with a
- * held lane is processed only as far as that lane says.  The main lane treats a large transaction as still running
- * until the last of that transaction's lanes is done.  If a stream has no lane left for the transaction, all of its
- * events from that transaction have been processed.
+ * The main lane is stored in risk_alert.queue_position for the first worker, and in queue_share for
+ * the others.  Side lanes are stored in queue_lane.  The main lane's position holds for all
+ * streams, except that a stream with a held lane is processed only as far as that lane says.  The
+ * main lane treats a large transaction as still running until the last of that transaction's lanes
+ * is done.  If a stream has no lane left for the transaction, all of its events from that
+ * transaction have been processed.
  *
  * We remember the TID of the main lane's row and update the row by TID, because an old snapshot can
  * keep a million versions of it alive.
@@ -42,7 +43,7 @@ int64		ra_lane_partial_through;
 static MemoryContext lanes_cxt;
 static ItemPointerData place;	/* TID of the main lane's row */
 static ItemPointerData new_place;	/* its TID once the current transaction has committed */
-static int	nstored;			/* rows in queue_lane */
+static int	nstored;			/* number of our rows in queue_lane */
 static int	nstoring;
 static bool side_lanes_changed; /* true if a side lane has changed since they were stored */
 
@@ -128,8 +129,8 @@ ra_lanes_load(MemoryContext cxt)
 	else
 	{
 		/*
-		 * The database was copied from a template.  The copied events belong to the original database, so start from
-		 * a position after them.
+		 * The database was copied from a template.  The copied events belong to the original
+		 * database, so start from a position after them.
 		 */
 		SPI_finish();
 		ereport(LOG,
@@ -144,7 +145,7 @@ ra_lanes_load(MemoryContext cxt)
 
 /*
  * Return the starting position of a copied database: all transactions before the one that created
- * it.  That ID is the xmin of its row in pg_database, unless the row was updated since.
+ * it.  That ID is the xmin of its row in pg_database, unless the row has been updated since.
  */
 static RaXidSet *
 begin_copy(void)
@@ -208,7 +209,10 @@ ra_lanes_store(const RaLane *lane, const RaXidSet *low, bool gone)
 										  psprintf("%s AND ctid = $5 RETURNING ctid", sql),
 										  5, types), values, nulls);
 
-	/* the row is not at the remembered TID, perhaps after VACUUM FULL, so update it without the TID */
+	/*
+	 * The row is not at the remembered TID, perhaps after VACUUM FULL, so update it without the
+	 * TID.
+	 */
 	if (!found && !ra_update_at(&new_place,
 								ra_kept_plan(&update, psprintf("%s RETURNING ctid", sql), 4, types),
 								values, nulls))
@@ -251,7 +255,10 @@ ra_lanes_store(const RaLane *lane, const RaXidSet *low, bool gone)
 		{
 			RaXidSet   *done = ra_xidset_copy(side == lane ? low : side->low, CurrentMemoryContext);
 
-			/* the large transaction is finished for all streams, so mark it as processed in this held lane too */
+			/*
+			 * The large transaction is finished for all streams, so mark it as processed in this
+			 * held lane too.
+			 */
 			if (gone && lane->kind == RA_LANE_LARGE && ra_lane_is_last(lane))
 				ra_xidset_include(done, lane->xid);
 			lane_values[2] = CStringGetTextDatum(ra_xidset_to_text(done));
@@ -403,9 +410,9 @@ ra_lane_remove(RaLane *lane)
 }
 
 /*
- * Return the lane of the stream's current or next large transaction, or NULL. They are processed one at a time: first
- * the one that was begun, then the one with the lowest ID. A transaction that the main lane has not reached must
- * wait, because the main lane could not record it as processed.
+ * Return the lane of the stream's current or next large transaction, or NULL. They are processed
+ * one at a time: first the one that was begun, then the one with the lowest ID. A transaction that
+ * the main lane has not reached must wait, because the main lane could not record it as processed.
  */
 RaLane *
 ra_lane_active(int32 stream_id)

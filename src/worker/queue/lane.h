@@ -16,14 +16,15 @@
 
 typedef enum RaTickState
 {
-	RA_TICK_IDLE,				/* no events are collected; next: RA_TICK_OPEN, or
+	RA_TICK_IDLE,				/* no events are collected; the next state is RA_TICK_OPEN, or
 								 * RA_TICK_SEARCHING for a large transaction */
-	RA_TICK_SEARCHING,			/* events are being located; next: RA_TICK_OPEN, RA_TICK_IDLE */
-	RA_TICK_OPEN				/* events are being taken in batches; next: RA_TICK_OPEN (another
-								 * batch), RA_TICK_IDLE (all are taken, or the queue has moved) */
+	RA_TICK_SEARCHING,			/* a large transaction's events are being located; the next state is
+								 * RA_TICK_OPEN or RA_TICK_IDLE */
+	RA_TICK_OPEN				/* events are being taken in batches; the tick becomes idle when all
+								 * are taken, or when the queue's tables are rewritten */
 } RaTickState;
 
-/* The events that one scan of the queue has found for a lane */
+/* A tick holds the events that one scan of the queue has found for a lane */
 typedef struct RaTick
 {
 	RaTickState state;
@@ -36,12 +37,15 @@ typedef struct RaTick
 	uint64		nitems;
 	uint64		next;			/* index of the first unprocessed item */
 	uint64		end;			/* the current batch ends before this item */
-	uint64		sorted;			/* items before this index have been sorted by arrival, as a batch */
+	uint64		sorted;			/* items before this index belong to batches already chosen, and are
+								 * sorted by arrival */
 	struct RaPending *pending;	/* maps each inserted row to its place in the order of processing;
 								 * NULL until needed */
 	bool		noted;			/* true if "pending" has been filled in */
-	List	   *unnoted;		/* IDs of streams that "pending" lacks, since their events could not be unpacked */
-	uint64		drain;			/* latest drain() request that the tick answers */
+	List	   *unnoted;		/* IDs of streams that "pending" lacks, since their events could not
+								 * be unpacked */
+	uint64		drain;			/* the latest drain() request that is answered when the tick is
+								 * done */
 } RaTick;
 
 /*
@@ -63,7 +67,8 @@ typedef struct RaLane
 	int32		stream_id;		/* the stream; 0 in the main lane, and until a large
 								 * transaction's streams are known */
 	uint64		xid;			/* the large transaction; 0 in other kinds */
-	RaXidSet   *low;			/* the position: all events of these transactions are processed */
+	RaXidSet   *low;			/* the lane's position: the transactions whose events are all
+								 * processed */
 	int64		done_through;	/* in a large transaction: events up to this arrival time are
 								 * processed */
 	int64		done_by_time;	/* number of further events that were processed in order of event
@@ -79,13 +84,15 @@ typedef struct RaLane
 
 	/* large transactions only */
 	RaQueueSearch *search;		/* the search for its events in the queue */
-	RaQueueTransaction *transaction;	/* where its events are in the queue; NULL until the search has ended */
-	struct RaSurvey *survey;	/* survey.c; NULL until it begins */
+	RaQueueTransaction *transaction;	/* where its events are in the queue; NULL until the search
+										 * has ended */
+	struct RaSurvey *survey;	/* state of survey.c; NULL until the survey begins */
 	RaTimeOrder *by_time;		/* its events in sorted order; NULL if they need no sorting */
-	int64		single_by_time; /* process events one by one up to this number in that order */
+	int64		single_by_time; /* up to this number in "by_time", events are processed one by one
+								 * to find the one that fails */
 	int64		resume_after;	/* done_through when the search began */
 	int			first_page;		/* index in transaction->pages at which the current batch begins */
-	int			page;			/* index at which it ends */
+	int			page;			/* index of the first page after that batch */
 	RaNetEffects *effects;		/* net effects on its rows; NULL if it has only inserted */
 
 	/* state of a lane that is held up */
@@ -97,9 +104,10 @@ typedef struct RaLane
 	int			failures;		/* consecutive errors that an event may have caused */
 	int			retries;		/* consecutive errors of any kind */
 	TimestampTz waiting_since;	/* when it was first held up; 0 if it is not */
-	uint64		timer_failed_in;	/* the main lane's tick in which a timer first failed, or 0 */
-	int64		single_through; /* process events one by one up to this arrival time, to find the one
-								 * that fails */
+	uint64		timer_failed_in;	/* number of the main lane's tick in which one of the stream's
+									 * timers failed, or 0 */
+	int64		single_through; /* process events one by one up to this arrival time, to find the
+								 * one that fails */
 	int64		skip;			/* arrival time of an event that must be skipped, or 0 */
 	char	   *reason;			/* why the lane is held up */
 	char		plain[4 * NAMEDATALEN]; /* "reason" without data values; see readers.h */
@@ -109,7 +117,10 @@ typedef struct RaLane
 extern RaLane *ra_main_lane;
 extern List *ra_side_lanes;
 
-/* queue_position.high and done_through, if a worker of 0.1 left a partial batch; otherwise NULL */
+/*
+ * queue_position.high and done_through.  Only the format of version 0.1 sets them, to describe a
+ * partly processed batch.  Otherwise ra_lane_partial is NULL.
+ */
 extern RaXidSet *ra_lane_partial;
 extern int64 ra_lane_partial_through;
 
@@ -127,9 +138,10 @@ extern void ra_lanes_stored(void);
 extern void ra_lanes_moved(void);
 
 /*
- * Create side lanes.  ra_lane_hold() returns the stream's held lane if there is one.  That lane
- * takes over all unprocessed events of the stream, except those of large transactions, which take
- * their turn in the order of transaction IDs.
+ * Create a side lane for a stream that is held up, or for a large transaction.  ra_lane_hold()
+ * returns the stream's existing held lane if there is one.  A held lane takes over all unprocessed
+ * events of its stream, except those of large transactions.  These keep their own lanes, and are
+ * processed when the held lane reaches their transaction IDs.
  */
 extern RaLane *ra_lane_hold(int32 stream_id);
 extern RaLane *ra_lane_large(int32 stream_id, uint64 xid);
@@ -139,23 +151,29 @@ extern RaLane *ra_lane_of(int32 stream_id);
 
 extern void ra_lane_remove(RaLane *lane);
 
-/* Let the other side lanes go first the next time */
+/* Move a side lane to the end of the list, so that the others get their turn first */
 extern void ra_lane_turn(RaLane *lane);
 
-/* Set why the lane is held up, with and without data values.  Returns true if the reason has changed. */
+/*
+ * Record why the lane is held up.  "plain" is the reason without data values.  Returns true if the
+ * reason has changed.
+ */
 extern bool ra_lane_explain(RaLane *lane, const char *reason, const char *plain);
 
 /* Return the lane of the stream's current or next large transaction, or NULL */
 extern RaLane *ra_lane_active(int32 stream_id);
 
-/* Is a part of the large transaction processed? */
+/* Has any event of the lane's large transaction been processed? */
 static inline bool
 ra_lane_begun(const RaLane *lane)
 {
 	return lane->done_through != PG_INT64_MIN || lane->done_by_time > 0;
 }
 
-/* Was the large transaction interrupted by a restart or an error, and must be located again? */
+/*
+ * Return true if a restart or an error has interrupted the lane's large transaction, so that its
+ * events must be located again.
+ */
 extern bool ra_lane_interrupted(const RaLane *lane);
 
 /* Does the large transaction have unprocessed events of the stream? */

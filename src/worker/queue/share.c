@@ -48,23 +48,35 @@
 #define STARVED_MS		1000
 #define STARVED_RETRY_MS 100
 
-/* Background worker slots that further workers leave free: as many as one parallel query takes by default */
+/*
+ * Number of background worker slots that we leave free, as many as a parallel query takes by
+ * default.
+ */
 #define SLOTS_FOR_QUERIES 2
 
-/* A further worker exits if too few slots are free for this long; a short-lived process does not cause that */
+/*
+ * We give up one worker if too few slots are free for this long.  The delay keeps short-lived
+ * processes from causing that.
+ */
 #define CRAMPED_MS		10000
 
-/* How long a limit on the number of workers lasts before we try again; doubled after each failed try */
+/*
+ * How long a limit on the number of workers lasts before we try again; doubled after each failed
+ * try.
+ */
 #define CROWDED_OUT_MS	60000
 #define MAX_DOUBLINGS	6
 
 /* How long a worker may take to exit before it is terminated */
 #define LEAVE_MS		500
 
-/* Longest time between two calls of ra_shares_tend(), and longest pause before a worker is restarted */
+/*
+ * Longest time between two calls of ra_shares_tend(), and longest pause before a worker is
+ * restarted.
+ */
 #define IDLE_MS			60000
 
-/* The workers that we have started */
+/* One of the other workers, which the first worker has started */
 typedef struct Helper
 {
 	BackgroundWorkerHandle *handle;
@@ -113,7 +125,10 @@ ra_shares_open(RaDatabase *db)
 	publish_division(db, &division);
 }
 
-/* Mark the shares that have stored lanes as occupied: a worker must remove the lanes, even if their streams are gone */
+/*
+ * Mark the shares that have stored lanes as occupied: a worker must remove the lanes, even if their
+ * streams are gone.
+ */
 static void
 look_for_lanes(void)
 {
@@ -176,8 +191,8 @@ expel_workers(RaDatabase *db)
 }
 
 /*
- * Tell sessions which worker has which streams.  A session that saw the old division has written
- * its row by now, and thus before the other workers first scan the queue.
+ * Tell sessions which worker has which streams.  A session that still saw the old division has
+ * already written its row, so the other workers will find it when they first scan the queue.
  */
 static void
 publish_division(RaDatabase *db, const RaDivision *division)
@@ -190,14 +205,20 @@ publish_division(RaDatabase *db, const RaDivision *division)
 	if (same)
 		return;
 
-	/* a worker's answer to drain() does not cover streams that it takes over, so reset all to the lowest answer */
+	/*
+	 * A worker's answer to drain() does not cover streams that it takes over, so reset all to the
+	 * lowest answer.
+	 */
 	for (int k = 0; k < ra_share_count(db); k++)
 		drained = Min(drained, pg_atomic_read_u64(&db->shares[k].drain_done));
 	for (int k = 0; k < RA_MAX_WORKERS; k++)
 		pg_atomic_write_u64(&db->shares[k].drain_done, drained);
 	pg_write_barrier();			/* ra_recent_suffices() reads share_of, then drain_done */
 
-	/* assign all streams to this worker for a moment, so that ra_cache_end_all() discards all windows */
+	/*
+	 * Assign all streams to this worker for a moment, so that ra_cache_end_all() discards all
+	 * windows.
+	 */
 	for (int g = 0; g < RA_STREAM_GROUPS; g++)
 		db->share_of[g] = 0;
 	ra_cache_end_all();
@@ -217,8 +238,8 @@ relation_changed(Oid relid)
 }
 
 /*
- * Find the shares that have streams, and answer drain() for the others.  "drain" was read before the transaction
- * began, and thus before we look for streams.
+ * Find the shares that have streams, and answer drain() for the others.  "drain" was read before
+ * the transaction began, and thus before we look for streams.
  */
 void
 ra_shares_look(uint64 drain)
@@ -269,9 +290,10 @@ ra_shares_tend(RaDatabase *db)
 		pid_t		pid;
 
 		/*
-		 * pid and failing are read without the lock.  If pid is out of date because the worker has
-		 * just ended, the postmaster wakes us again; if it has just begun, its handle says so.
-		 * failing is used only after the process has stopped, when nothing writes it.
+		 * The share's "pid" and "failing" are read without the lock.  If pid is out of date because
+		 * the worker has just ended, the postmaster wakes us again; if the worker has just begun,
+		 * its handle says so.  "failing" is used only after the process has stopped, when nothing
+		 * writes it.
 		 */
 		if ((occupied & (1U << k)) == 0 || db->shares[k].pid != 0)
 			continue;
@@ -292,7 +314,10 @@ ra_shares_tend(RaDatabase *db)
 															 ra_restart_delay(helper->failures));
 		}
 
-		/* wait for next_start, unless it is further ahead than any pause, which means that the clock was set back */
+		/*
+		 * Wait for next_start, unless it is further ahead than any pause, which means that the
+		 * clock was set back.
+		 */
 		if (now < helper->next_start &&
 			helper->next_start <= TimestampTzPlusMilliseconds(now, IDLE_MS))
 			pause = Min(pause, TimestampDifferenceMilliseconds(now, helper->next_start));
@@ -320,7 +345,10 @@ spare_slots(void)
 	return ra_spare_processes() - Min(max_parallel_workers, SLOTS_FOR_QUERIES);
 }
 
-/* Return true if the slots reserved for parallel queries have been in use for CRAMPED_MS. Checks once a second. */
+/*
+ * Return true if too few slots have been free for parallel queries during CRAMPED_MS.  Checks once
+ * a second.
+ */
 static bool
 is_cramped(void)
 {
@@ -357,7 +385,10 @@ start_worker(int share, BackgroundWorkerHandle **handle)
 	return started;
 }
 
-/* Limit the number of workers to those that are running, less "leaving".  This makes ra_shares_due() true. */
+/*
+ * Limit the number of workers to those that are running, less "leaving".  This makes
+ * ra_shares_due() true.
+ */
 static void
 limit_workers(RaDatabase *db, int leaving)
 {
@@ -432,7 +463,10 @@ ra_shares_reached(const RaXidSet *first)
 	SPI_finish();
 	for (int k = 0; k < nshares; k++)
 	{
-		/* a share without streams has no events that anyone will process, so it must not hold back the queue */
+		/*
+		 * A share without streams has no events that anyone will process, so it must not hold back
+		 * the queue.
+		 */
 		if (reached[k] != NULL && k > 0 && (occupied & (1U << k)) == 0)
 			reached[k] = ra_xidset_before(PG_UINT64_MAX, cxt);
 		known = known && reached[k] != NULL;

@@ -15,7 +15,10 @@
 /* Divide the streams.  Call at startup, before anything else, while no other worker is running. */
 extern void ra_shares_open(RaDatabase *db);
 
-/* Must the streams be divided again?  If so, the first worker exits, and its successor does it. */
+/*
+ * Return true if the number of workers has to change.  The first worker then exits, and its
+ * successor divides the streams again.
+ */
 extern bool ra_shares_due(RaDatabase *db);
 
 /*
@@ -31,8 +34,9 @@ extern void ra_shares_look(uint64 drain);
 extern long ra_shares_tend(RaDatabase *db);
 
 /*
- * Return the durable position of each share, given that of the first, or NULL if another worker has
- * a side lane, whose events lag behind.  Uses the current transaction and memory context.
+ * Return an array with the stored queue position of each share, using "first" for the first share.
+ * Returns NULL if another worker has a side lane, since that lane's events lag behind its position.
+ * Runs in the current transaction, and allocates in the current memory context.
  */
 extern RaXidSet **ra_shares_reached(const RaXidSet *first);
 

@@ -2,25 +2,28 @@
  * subscriptions.c
  *	  Tracks up to which time the subscriptions that feed streams have applied everything.
  *
- * Rules that wait and the voiding of reservations conclude something from a row's absence, so they
- * must not get ahead of the feed.  A subscriber is not told how much WAL its source has left to
- * send.  We infer it from the keepalive messages that pg_stat_subscription shows:
+ * A rule with a wait draws conclusions from the absence of a row, and so does the voiding of
+ * reservations.  Neither may run before the subscription has delivered the rows of that time.  A
+ * subscriber is not told how much WAL its source has left to send.  We infer it from the keepalive
+ * messages that pg_stat_subscription shows:
  *
- * - A walsender sends a keepalive when it has reached the end of WAL that it knew, and then looks for the new end.
- *	 So a keepalive proves that all changes from before the previous keepalive are applied.  The first keepalive of
- *	 a connection proves nothing.
- * - A walsender also sends a keepalive to a subscriber that is too busy to answer.  Data follows at once then, so
- *	 we count only keepalives that we find to be the latest message.
- * - It also answers the ping of a subscriber that has heard nothing for half of wal_receiver_timeout.  The source
- *	 is idle then, or the walsender is decoding the changes of other tables.  The source is idle if its WAL position
- *	 has not moved.
+ * - A walsender sends a keepalive when it has reached the end of WAL that it knew, and then looks
+ *	 for the new end.  So a keepalive proves that all changes from before the previous keepalive are
+ *	 applied.  The first keepalive of a connection proves nothing.
+ * - A walsender also sends a keepalive to a subscriber that is too busy to answer.  Data follows at
+ *	 once then, so we count only keepalives that we find to be the latest message.
+ * - It also answers the ping of a subscriber that has heard nothing for half of
+ *	 wal_receiver_timeout.  The source is idle then, or the walsender is decoding the changes of
+ *	 other tables.  The source is idle if its WAL position has not moved.
  *
- * Times are those of the source's clock.  Whoever reads _feeds() contributes an observation, and the
- * worker does so every second.  RaShared.lock protects the entries.
+ * Times are those of the source's clock.  Each call of _feeds() adds an observation, and the worker
+ * calls it every second.  RaShared.lock protects the entries.
  *
- * A subscription stops when the source sends a name, such as that of a new column, that is unknown here, or a
- * number that does not fit.  Its error is kept for the process that applies migrations (publications.c), since the
- * name may be gone again by then.  That pause does not count as a failure while the subscription is due to restart.
+ * After a schema change at the source (a migration), a subscription stops if the source sends a
+ * name, such as that of a new column, that is unknown here, or a number that does not fit.  Its
+ * error is kept for the process that applies migrations (publications.c), since the name may be
+ * gone again by then.  That pause does not count as a failure while the subscription is due to
+ * restart.
  */
 #include "postgres.h"
 
@@ -49,7 +52,9 @@
 /* Beyond this many running subscriptions, the one that was observed least recently is forgotten */
 #define MAX_SUBSCRIPTIONS 256
 
-/* How long a migration may pause a subscription, besides three of its attempts to restart */
+/*
+ * A migration may pause a subscription for this long, plus three times wal_retrieve_retry_interval.
+ */
 #define RESUME_MS 5000
 
 /* A subscription's row of pg_stat_subscription */
@@ -57,7 +62,8 @@ typedef struct Observation
 {
 	int32		pid;
 	TimestampTz message_at;		/* when the latest message was sent */
-	TimestampTz keepalive_at;	/* when the latest keepalive was sent; 0 if there was none that counts */
+	TimestampTz keepalive_at;	/* when the latest keepalive was sent; 0 if there was none that
+								 * counts */
 	XLogRecPtr	keepalive_lsn;
 	int64		errors;
 	int			timeout;		/* its wal_receiver_timeout */
@@ -69,12 +75,14 @@ typedef struct Progress
 	TimestampTz first_seen;
 	TimestampTz last_seen;
 	TimestampTz complete_at;
-	Observation known;			/* earlier observations; "errors" is the count when complete_at last advanced */
+	Observation known;			/* earlier observations; "errors" is the count when complete_at last
+								 * advanced */
 
 	/* the latest error that a migration can have caused */
 	Oid			database;
 	uint32		error_hash;
-	TimestampTz resumes_by;		/* deadline for restarting; a repeat of the same error does not extend it */
+	TimestampTz resumes_by;		/* deadline for restarting; a repeat of the same error does not
+								 * extend it */
 	char		error[512];		/* its message; empty once _missing_columns() has fetched it */
 } Progress;
 
@@ -119,7 +127,10 @@ note_migration_error(ErrorData *edata)
 		TimestampTz now = GetCurrentTimestamp();
 		uint32		hash = hash_bytes((const unsigned char *) edata->message, (int) strlen(edata->message));
 
-		/* quoted words in the message are later read as names, so replace a message that may quote a row's value */
+		/*
+		 * Quoted words in the message are later read as names, so replace a message that may quote
+		 * a row's value.
+		 */
 		const char *message = ERRCODE_TO_CATEGORY(edata->sqlerrcode) == ERRCODE_DATA_EXCEPTION ?
 			"a value does not fit" : edata->message;
 		Progress   *entry;
@@ -141,7 +152,10 @@ note_migration_error(ErrorData *edata)
 		prev_emit_log(edata);
 }
 
-/* Return true for the errors that a subscription gets if its source sends an unknown name or a wider number */
+/*
+ * Return true for the errors that a subscription gets if its source sends an unknown name or a
+ * wider number.
+ */
 static bool
 is_migration_error(const ErrorData *edata)
 {
@@ -167,7 +181,10 @@ ra_subscriptions_stopped(void)
 	return found;
 }
 
-/* _missing_columns(subscription): return and clear the error that a migration has caused, or an empty string */
+/*
+ * _missing_columns(subscription): return and clear the error that a migration has caused, or an
+ * empty string.
+ */
 Datum
 ra_missing_columns(PG_FUNCTION_ARGS)
 {
@@ -185,7 +202,10 @@ ra_missing_columns(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(error));
 }
 
-/* _is_resuming(subscription): return true if a migration has stopped the subscription, and it is due to restart */
+/*
+ * _is_resuming(subscription): return true if a migration has stopped the subscription, and it is
+ * due to restart.
+ */
 Datum
 ra_is_resuming(PG_FUNCTION_ARGS)
 {
@@ -203,7 +223,8 @@ ra_is_resuming(PG_FUNCTION_ARGS)
 
 /*
  * _subscription_progress(subscription, pid, message_at, keepalive_at, keepalive_lsn, errors):
- * complete_at, first_seen, failing
+ * record an observation of a subscription.  Returns the time up to which it has applied everything,
+ * when it was first observed, and whether it has had an error since it last made progress.
  */
 Datum
 ra_subscription_progress(PG_FUNCTION_ARGS)
@@ -229,7 +250,10 @@ ra_subscription_progress(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(desc, values, (bool[3]) {false})));
 }
 
-/* Return a subscription's entry, creating it in place of the least recently observed one if necessary */
+/*
+ * Return a subscription's entry, creating it in place of the least recently observed one if
+ * necessary.
+ */
 static Progress *
 find_entry(Oid subscription, TimestampTz now, int64 errors)
 {
@@ -246,7 +270,7 @@ find_entry(Oid subscription, TimestampTz now, int64 errors)
 	return entry;
 }
 
-/* Advance complete_at as far as the observation proves */
+/* Advance entry->complete_at to the time up to which the observation proves that all is applied */
 static void
 observe(Progress *entry, const Observation *seen)
 {
@@ -321,7 +345,10 @@ ra_subscriptions_void(void)
 	}
 }
 
-/* Run a DELETE or UPDATE on a user's table, without holding up events for a lock */
+/*
+ * Run a DELETE or UPDATE on a user's table.  It fails rather than wait for a lock, which would hold
+ * up events.
+ */
 static void
 run_deletion(void *sql)
 {

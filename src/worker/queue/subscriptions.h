@@ -13,10 +13,15 @@
 
 extern const RaShmemArea ra_subscriptions_shmem;
 
-/* Install the hook that notices when a subscription stops for a migration at its source */
+/*
+ * Install the hook that notices when a subscription stops because of a schema change at its source.
+ */
 extern void ra_subscriptions_init(void);
 
-/* Return true if a subscription of this database has stopped for a migration since the sources were last checked */
+/*
+ * Return true if a subscription of this database has stopped because of a schema change at its
+ * source, and the check of publications has not yet fetched the error.
+ */
 extern bool ra_subscriptions_stopped(void);
 
 /*

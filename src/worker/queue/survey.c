@@ -2,16 +2,17 @@
  * survey.c
  *	  Decides in which order the events of a large transaction are processed.
  *
- * A transaction of ordinary size is applied to the windows as a whole before any row is scored, so each row sees
- * all rows with earlier times, and all changes to older rows.  A large transaction is processed in portions.  Its
- * rows get the same feature values if its changes to older rows come first, and its new rows follow in order of
- * event time.  Usually that is the order of arrival.  If it is not, as with an unsorted file, the events are sorted
- * (time_order.c).
+ * A transaction of ordinary size is applied to the windows as a whole before any row is scored, so
+ * each row sees all rows with earlier times, and all changes to older rows.  A large transaction is
+ * processed in portions.  Its rows get the same feature values if its changes to older rows come
+ * first, and its new rows follow in order of event time.  Usually that is the order of arrival.  If
+ * it is not, as with an unsorted file, the events are sorted (time_order.c).
  *
  * The survey has up to four phases:
- *	1. CHECK reads the events until one is out of order, and notes the places of rows by arrival.
+ *	1. CHECK reads the events until one is out of order, and records each inserted row's arrival
+ *	   time as its place in the order of processing.
  *	2. SORT reads all events again, and sorts them.
- *	3. NUMBER replaces the places of rows with their numbers in sorted order.
+ *	3. NUMBER replaces these places with the rows' numbers in sorted order.
  *	4. RESUME skips the events that an earlier worker has processed.
  *
  * A worker that takes over must arrive at the same order.  So event times are read by the layout
@@ -57,7 +58,7 @@ typedef struct RaSurvey
 	int			page;			/* next page of the transaction to read */
 	MemoryContext page_cxt;
 	RaTimedEvent latest;		/* PHASE_CHECK: the last event that has an effect */
-	AttrNumber	time_attno;		/* 0 if the order does not matter */
+	AttrNumber	time_attno;		/* the event time column; 0 if the order does not matter */
 
 	/* the layout used last */
 	int32		layout_id;
@@ -220,7 +221,10 @@ skip_some(RaLane *lane)
 	}
 }
 
-/* Find an event's sort key and, if it inserts a row that stays, the row's final key */
+/*
+ * Return an event's sort key.  If the event inserts a row that the transaction does not delete
+ * again, also return the hash of the row's final key.
+ */
 static RaTimedEvent
 describe_event(RaLane *lane, RaQueueReader *reader, const RaQueueItem *item)
 {

@@ -10,8 +10,9 @@
 #include "worker/queue/lane.h"
 
 /*
- * Survey the unprocessed events of the lane's large transaction, whose net effects must be known.
- * Stops by the time "until", and returns false if there is more to do.  Afterwards:
+ * Read the unprocessed events of the lane's large transaction, and choose the order in which they
+ * are processed.  Their net effects (large/neteffect.c) must be known.  Stops by the time "until",
+ * and returns false if there is more to do.  Afterwards:
  *
  * - lane->by_time is NULL if the events are to be processed in order of arrival.  Otherwise it
  *	 returns them, beginning with the first unprocessed one.

@@ -41,11 +41,17 @@
 #include "worker/state/streams.h"
 #include "worker/state/unpack.h"
 
-/* In units of batches: the size above which a transaction is large, and the size of a tick */
+/*
+ * A transaction is large if it has more events than LARGE_BATCHES batches.  A tick collects at most
+ * TICK_BATCHES batches.
+ */
 #define LARGE_BATCHES	10
 #define TICK_BATCHES	100
 
-/* Limit on a tick's events per kB of feature memory, so that they use a fifth of that memory */
+/*
+ * A tick may have this many events per kB of risk_alert.feature_memory, and then uses a fifth of
+ * that memory.  The limit is never below LEAST_TICK.
+ */
 #define TICK_EVENTS_KB	4
 #define LEAST_TICK		100000
 
@@ -53,10 +59,13 @@
 #define TURN_US			INT64CONST(10000)
 #define FIRST_PORTION	12
 
-/* The target is at least the duration of the main lane's latest batch, divided by this */
+/* A side lane's batch may also take as long as the main lane's latest batch, divided by this */
 #define TURN_DIVISOR	4
 
-/* Feature memory in kB that each event of a batch needs, and the lowest limit that this may set */
+/*
+ * A batch has at most one event per EVENT_KB of risk_alert.feature_memory, but this limit is never
+ * below FEW_EVENTS.
+ */
 #define EVENT_KB		8
 #define FEW_EVENTS		100
 
@@ -72,7 +81,7 @@ static RaLane *large;
 static uint64 *finished;
 static int	nfinished;
 static List *rewrites;			/* recent transactions that have rewritten the table */
-static uint64 next_xid;			/* later than all that the batch's snapshot sees */
+static uint64 next_xid;			/* an ID later than any that the batch's snapshot sees */
 
 static void clear_tick(RaTick *tick);
 static bool note_all(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, TimestampTz until);
@@ -128,7 +137,8 @@ ra_tick_begin(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, uint64 dra
 	tick->items = ra_queue_collect(reader, snapshot, &range, &tick->nitems);
 	tick->cut = range.cut;
 	if (tick->cut != PG_UINT64_MAX)
-		tick->drain = 0;		/* events are left for the next tick, so this one cannot answer drain() */
+		tick->drain = 0;		/* events are left for the next tick, so this one cannot answer
+								 * drain() */
 	else if (lane->kind == RA_LANE_MAIN)
 		ra_commit_order_taken();
 	for (int i = 0; i < range.nlarge; i++)
@@ -156,7 +166,9 @@ ra_tick_choose(RaLane *lane, RaQueueReader *reader, Snapshot snapshot)
 	RaTick	   *tick = &lane->tick;
 	uint64		end = tick->next;
 
-	/* batches of large transactions also use the main lane's map of pending rows, so always complete that */
+	/*
+	 * Update the main lane's map of pending rows for any lane, since large transactions use it too.
+	 */
 	note_unlocked(ra_main_lane, reader);
 	if (lane->kind == RA_LANE_HELD)
 		note_unlocked(lane, reader);
@@ -171,7 +183,10 @@ ra_tick_choose(RaLane *lane, RaQueueReader *reader, Snapshot snapshot)
 		return;
 	}
 
-	/* choose new transactions only if the previous ones are done; a failed batch is retried with the same ones */
+	/*
+	 * Choose new transactions only if the previous ones are done; a failed batch is retried with
+	 * the same ones.
+	 */
 	if (tick->next >= tick->sorted)
 	{
 		while (end < tick->nitems)
@@ -210,7 +225,8 @@ ra_tick_reached(const RaLane *lane, MemoryContext cxt)
 	if (lane->kind == RA_LANE_LARGE)
 		return NULL;
 	if (tick->end < tick->sorted)
-		return ra_xidset_copy(lane->low, cxt);	/* events sorted together are unfinished, so do not advance */
+		return ra_xidset_copy(lane->low, cxt);	/* the batch covers only a part of its transactions,
+												 * so do not advance */
 	if (tick->end < tick->nitems)
 		cut = tick->items[tick->end].xid;
 	return ra_xidset_advance(lane->low, tick->now, cut, cxt);
@@ -228,8 +244,8 @@ ra_tick_unreached_from(const RaLane *lane)
 }
 
 /*
- * Return done_through as it will be after the chosen batch.  Pages are sorted by their first arrival, so no event
- * on the remaining pages arrived before the first event of the next page.
+ * Return done_through as it will be after the chosen batch.  Pages are sorted by their first
+ * arrival, so no event on the remaining pages arrived before the first event of the next page.
  */
 int64
 ra_tick_through(const RaLane *lane)
@@ -368,7 +384,10 @@ split_by_stream(RaLane *lane)
 	for (int i = 1; i < list_length(streams); i++)
 		(void) ra_lane_large(list_nth_int(streams, i), lane->xid);
 
-	/* with several streams, each lane searches for its own events; with one, the events found are all this lane's */
+	/*
+	 * If the transaction has several streams, each lane must search again for its own events.
+	 * Otherwise all events that were found belong to this lane.
+	 */
 	if (list_length(lane->transaction->streams) > 1)
 		ra_tick_forget(lane);
 	else
@@ -376,7 +395,10 @@ split_by_stream(RaLane *lane)
 	return true;
 }
 
-/* Determine each row's net effect and place in the order.  Returns false if there is more to do. */
+/*
+ * Compute the large transaction's net effect on each row, and the order in which its events are
+ * processed.  Returns false if there is more to do.
+ */
 static bool
 note_all(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, TimestampTz until)
 {
@@ -445,10 +467,14 @@ choose_sorted(RaLane *lane)
 	uint64		n = batch_size(lane);
 	RaTimedEvent event;
 
-	/* a portion that fails ends the tick, so the previous one is done */
+	/* the previous portion must be done, since a failure would have discarded the tick */
 	Assert(tick->next == tick->nitems);
 
-	/* arrival times do not tell which events a failed batch had: it began at our position */
+	/*
+	 * After repeated failures, hold_up() asks for events to be taken one by one up to an arrival
+	 * time.  That time says nothing about the sorted order, so take the next two batches' worth of
+	 * events one by one instead.  The failed batch began at our position.
+	 */
 	if (lane->single_through != 0)
 		lane->single_by_time = lane->done_by_time + (int64) (2 * n);
 	lane->single_through = 0;
@@ -490,7 +516,10 @@ batch_size(const RaLane *lane)
 {
 	uint64		most = Min(ra_batch_size, Max(ra_feature_memory / EVENT_KB, FEW_EVENTS));
 
-	/* the main lane's batch size is fixed: a batch's content affects features, so it must not depend on our speed */
+	/*
+	 * The main lane's batch size is not adapted to our speed, because features can depend on which
+	 * events share a batch.
+	 */
 	if (lane->kind == RA_LANE_MAIN)
 		return most;
 	return Min(lane->portion != 0 ? lane->portion : FIRST_PORTION, most);
@@ -517,7 +546,7 @@ adapt_portion(RaLane *lane)
 	double		cost;
 	bool		gains;			/* true if each event costs less in larger batches */
 
-	/* learn nothing from a batch far from the intended size, such as the last one or a whole large transaction */
+	/* ignore a batch that is far from the intended size, such as the last one of a transaction */
 	if (n < portion / 2 || n > 2 * portion || n == 0)
 		return;
 	cost = (double) lane->took / (double) n;
@@ -535,11 +564,12 @@ adapt_portion(RaLane *lane)
 	lane->portion = lane->step > 0 ? 2 * portion : lane->step < 0 ? Max(portion / 2, 1) : portion;
 }
 
-/* Leaving the rows of later batches out of rebuilt windows */
+/* The following functions leave the rows of later batches out of rebuilt windows. */
 
 /*
- * Record the places of rows that were left out because their stream was locked or broken, if it is
- * usable now.  If not, it is not scored in this batch, since ra_stream() tries a lock only once.
+ * Complete the tick's map of pending rows for the streams that were locked or broken when the map
+ * was made, and are usable now.  A stream that is still unusable needs no entries yet: it is not
+ * scored in this batch, since ra_stream() tries a lock only once per batch.
  */
 static void
 note_unlocked(RaLane *lane, RaQueueReader *reader)
@@ -557,8 +587,8 @@ note_unlocked(RaLane *lane, RaQueueReader *reader)
 }
 
 /*
- * Record the place, which is the index in tick->items, of each row that the rest of the tick
- * inserts into a stream.  A stream_id of 0 means all streams.
+ * Add each row that the rest of the tick inserts into a stream to the map of pending rows, with its
+ * index in tick->items.  A stream_id of 0 means all streams.
  */
 static void
 note_pending(RaTick *tick, RaQueueReader *reader, int32 stream_id)
@@ -651,11 +681,17 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 	uint64		xid = ra_widen_xid_at(xmin, next_xid);
 	int64		place;
 
-	/* Most rows are old.  A subtransaction's id is later than its parent's. */
+	/*
+	 * Most rows are older than all unprocessed transactions.  The test also holds for
+	 * subtransactions, whose IDs are later than their parents'.
+	 */
 	if (xid == 0 || xid < ordinary->low->xmin)
 		return RA_KEEP;
 
-	/* Only an old, frozen row can have this ID, whose page of pg_subtrans may not exist yet. */
+	/*
+	 * This ID was not assigned yet, so the row must be old and frozen.  Do not look it up, since
+	 * its page of pg_subtrans may not exist.
+	 */
 	if (xid == next_xid)
 		return RA_KEEP;
 
@@ -680,11 +716,17 @@ skip(int32 stream_id, uint64 key, TransactionId xmin)
 		return place >= (int64) processed_through ? RA_SKIP : RA_KEEP;
 	}
 
-	/* keep the row: a rewriting ALTER TABLE gives its own xmin to all rows, and no event would add them later */
+	/*
+	 * Keep the row: a rewriting ALTER TABLE gives its own xmin to all rows, and no event would add
+	 * them later.
+	 */
 	if (list_member_oid(rewrites, xmin))
 		return RA_KEEP;
 
-	/* Find the top-level transaction: in our records, or from TransactionXmin on in pg_subtrans */
+	/*
+	 * Find the top-level transaction.  Try our records of savepoints first, and then pg_subtrans,
+	 * which is valid only from TransactionXmin on.
+	 */
 	if (xid >= processed->xmax)
 		xid = ra_savepoint_top_xid(xid);
 	if (xid >= ra_widen_xid_at(TransactionXmin, next_xid))

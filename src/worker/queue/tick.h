@@ -23,7 +23,10 @@ extern bool ra_tick_search(RaLane *lane, RaQueueReader *reader, Snapshot snapsho
  */
 extern void ra_tick_begin(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, uint64 drain);
 
-/* Choose the next batch: items[next] up to items[end] */
+/*
+ * Choose the next batch.  It consists of the tick's items from "next" up to, but not including,
+ * "end".
+ */
 extern void ra_tick_choose(RaLane *lane, RaQueueReader *reader, Snapshot snapshot);
 
 /*
@@ -34,7 +37,10 @@ extern RaXidSet *ra_tick_reached(const RaLane *lane, MemoryContext cxt);
 extern int64 ra_tick_through(const RaLane *lane);
 extern int64 ra_tick_by_time(const RaLane *lane);
 
-/* Return the xmax of the stream's position after the chosen batch */
+/*
+ * Return the xmax that the stream's queue position will have after the chosen batch.  No
+ * transaction with this or a later ID counts as processed then.
+ */
 extern uint64 ra_tick_unreached_from(const RaLane *lane);
 
 /*

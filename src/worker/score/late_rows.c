@@ -1,16 +1,16 @@
 /*
  * late_rows.c
- *	  Compares a late row with the later payments that were accepted without it.
+ *	  Checks whether a row that arrives late makes a rule fire for the payments after it.
  *
  * A row is scored as of its own event time, so it does not see later payments.  It can still take
  * one of their windows over a limit.  So a rule is evaluated again at the times of these payments,
  * and if it fires, the row's alert shows that window's total.
  *
- * Three kinds of rules are compared:
+ * We call this a comparison.  It is made for three kinds of rules:
  *
  * - Limits, for each row that no screen has checked, such as a forced or replicated one.  A limit
  *	 whose entity or amount is in a referenced table is compared for every late row, since the row
- *	 may have been linked after it was screened.
+ *	 may have got its referenced row only after it was screened.
  * - Other denying rules, for a screened row that a concurrent payment has overtaken
  *	 (features/update/disorder.c).
  * - All rules that raise an alert by themselves, for a recent row.  The later payments of the same
@@ -36,7 +36,9 @@
 #include "worker/score/rescoring.h"
 #include "worker/state/streams.h"
 
-/* Maximum number of later times for one row and window; if there are more, they are sampled evenly */
+/*
+ * Maximum number of later times for one row and window; if there are more, they are sampled evenly.
+ */
 #define LIMIT_TIMES 256
 #define RULE_TIMES 16
 
@@ -49,7 +51,7 @@ typedef struct Comparison
 	Datum	   *values;			/* becomes the event's "features"; NULL until a rule fires */
 } Comparison;
 
-/* An event of the batch, under the hash of one of its entities and its time */
+/* An entry for finding an event of the batch by the hash of one of its entities and its time */
 typedef struct Moment
 {
 	uint64		hash;
@@ -103,7 +105,7 @@ may_be_late(const RaBatchEvent *event)
 void
 ra_late_rows_begin(const RaFeed *feed)
 {
-	/* what the worker before this one has scored is not known */
+	/* we do not know what the previous worker has scored, so assume any time up to our start */
 	scored_until = Max(feed->newest, MyStartTimestamp);
 	moments = NULL;
 	if (step_cxt == NULL)
@@ -129,7 +131,10 @@ ra_late_rows_compare(RaStream *stream, RaBatchEvent *event, RaFeatureResult *res
 	if (!event->row.timed || (event->ruling != NULL && event->ruling->denied))
 		return;
 
-	/* compare every limit, because one that fires may be snoozed; of the other rules, stop at the first that fires */
+	/*
+	 * Compare every limit, because one that fires may be snoozed; of the other rules, stop at the
+	 * first that fires.
+	 */
 	for (int r = 0; r < rs->nrules; r++)
 	{
 		const RaRule *rule = &rs->rules[r];
@@ -181,7 +186,10 @@ compare_limit(Comparison *comparison, int r)
 	if (feature == NULL || !adds_to_rule(stream->rs, rule, event, time))
 		return false;
 
-	/* begin with a cheap bound: a month has at most 31 days, and a change of clocks adds at most one */
+	/*
+	 * Begin with a cheap upper bound for the times whose windows contain the row.  A month has at
+	 * most 31 days, and a daylight saving change adds at most one more.
+	 */
 	if (pg_add_s64_overflow(time, feature->span, &until) ||
 		pg_add_s64_overflow(until, (feature->span_months * INT64CONST(31) + (feature->zone != NULL)) *
 							USECS_PER_DAY, &until))
@@ -207,7 +215,10 @@ compare_limit(Comparison *comparison, int r)
 		!is_covered(event, last) && fires_later(comparison, r, time);
 }
 
-/* Return true if a rule fires at the overtaking event's time, or at an event time between the two */
+/*
+ * Return true if a rule fires at the time of the later payment that has overtaken the row
+ * (event->overtaken_at), or at the time of a payment between the two.
+ */
 static bool
 compare_rule(Comparison *comparison, int r)
 {
@@ -256,7 +267,10 @@ compare_with_scored(Comparison *comparison, int r)
 		const RaFeature *feature = &stream->rs->fs.features[f];
 		int			n = ra_batch_later_times(&stream->feed, event, feature, scored_until, true, times, RULE_TIMES);
 
-		/* a short window ends before the last of these payments, so sample those that it reaches */
+		/*
+		 * If the row is outside the last payment's window, sample only the payments whose windows
+		 * contain it.
+		 */
 		if (n > 0 && ra_feature_lower(feature, times[n - 1]) >= event->row.time)
 			n = ra_batch_later_times(&stream->feed, event, feature,
 									 last_time_in_reach(feature, event->row.time, times[n - 1]),
@@ -271,7 +285,10 @@ compare_with_scored(Comparison *comparison, int r)
 	return false;
 }
 
-/* Return the last time whose window contains "time", by bisection.  "beyond" is a later time whose window does not. */
+/*
+ * Return the last time whose window contains "time", by bisection.  "beyond" is a later time whose
+ * window does not.
+ */
 static int64
 last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
 {
@@ -290,9 +307,10 @@ last_time_in_reach(const RaFeature *feature, int64 time, int64 beyond)
 }
 
 /*
- * Return true if "last", the batch's last event at some time, raises the alert for that time
- * instead of "event".  A forced row does so for any row.  A concurrent payment does so only for
- * another concurrent payment, so that a forced row keeps its own alert.
+ * Return true if "event" need not be compared at the time of "last", because "last" raises that
+ * alert itself.  "last" is the batch's last event at that time, and must be unchecked to do so.
+ * A forced row can stand in for any row.  A payment that is only concurrent with a forced row can
+ * stand in only for another such payment, so that the forced row keeps its own alert.
  */
 static bool
 is_covered(const RaBatchEvent *event, const RaBatchEvent *last)
@@ -301,7 +319,10 @@ is_covered(const RaBatchEvent *event, const RaBatchEvent *last)
 		(!last->concurrent || event->concurrent);
 }
 
-/* Return the batch's last scored event of the same entity at this time, or NULL.  For a limit, it must add to it. */
+/*
+ * Return the batch's last scored event that has this time and the same entity as the compared row,
+ * or NULL.  If the rule is a limit, only events that add to the limit count.
+ */
 static const RaBatchEvent *
 last_event_at(const Comparison *comparison, const RaRule *rule, int lookup, int64 time)
 {
@@ -358,7 +379,11 @@ compare_moments(const void *a, const void *b)
 	return (x->event > y->event) - (x->event < y->event);
 }
 
-/* Return true for an alerting rule on sums and counts, if the row adds to one of its windows at "time" */
+/*
+ * Return true if the row adds to one of the rule's windows that end at "time".  Returns false for a
+ * rule that cannot raise an alert by itself, that is being rolled out, or that uses anything other
+ * than sums and counts of entities that are not shared.
+ */
 static bool
 adds_to_rule(RaRuleSet *rs, const RaRule *rule, const RaBatchEvent *event, int64 time)
 {
@@ -419,7 +444,10 @@ fires_later(Comparison *comparison, int r, int64 time)
 	for (int f = -1; (f = bms_next_member(rule->features, f)) >= 0;)
 		wanted[f] = wanted[rs->fs.features[f].answer] = true;
 
-	/* the observer is a copy of the event at the later time; it is in no window, but counts the row like any other */
+	/*
+	 * Compute the features for a copy of the event at the later time.  The copy belongs to no
+	 * window, so it counts the original row like any other.
+	 */
 	observer.row.time = time;
 	observer.ids = palloc0(rs->fs.nentities * sizeof(RaEntityId));
 	observer.rescores = true;
@@ -437,7 +465,9 @@ fires_later(Comparison *comparison, int r, int64 time)
 	return score.nfired > 0;
 }
 
-/* Save the current values of the features in a set or, if "members" is false, of those outside it */
+/*
+ * Save the current values of the features in a set or, if "members" is false, of those outside it.
+ */
 static void
 copy_features(Comparison *comparison, const Bitmapset *features, bool members)
 {

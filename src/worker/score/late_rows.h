@@ -1,6 +1,6 @@
 /*
  * late_rows.h
- *	  Compares a late row with the later payments that were accepted without it.
+ *	  Checks whether a row that arrives late makes a rule fire for the payments after it.
  */
 #ifndef RA_LATE_ROWS_H
 #define RA_LATE_ROWS_H

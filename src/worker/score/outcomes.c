@@ -1,17 +1,19 @@
 /*
  * outcomes.c
- *	  Checks what has become of a stream's rows, for view protection.
+ *	  Detects, from the results of scoring, that screens or limits do not work as intended.
  *
- * These checks need not know how a bad payment got stored:
+ * View "protection" reports these problems.  The checks look only at results, so they need not know
+ * how a bad payment got stored:
  *
  * 1. Was every stored row seen?  Sessions report those that were not (capture/bypass/missed.c).
- * 2. Is a row stored, and not denied, that a denying rule fires on?  A screened row is scored again if it differs
- *	  from what the screen saw (rulings.c), if an UPDATE raises it (rules/newrow/raised.c), or if it arrives after a
- *	  later payment that did not count it (protection/late_rows.c).  Each such row raises an ordinary alert.  Several
- *	  in a minute are also reported as a problem in view "protection".
- * 3. Does a rule that approves take nearly all rows, and so override the others?
- * 4. Does a limit count the rows?  Its filter may match no row, the amounts may have the wrong sign, or the rows
- *    may begin to count only after their window has passed.
+ * 2. Did a screen accept a row for which a denying rule fires?  A screened row is scored again if
+ *	  it differs from what the screen saw (rulings.c), if an UPDATE raises one of its values
+ *	  (rules/newrow/raised.c), or if it arrives after a later payment that did not count it
+ *	  (late_rows.c).  Each such row raises an ordinary alert.  Several in a minute are also reported
+ *	  as a problem in view "protection".
+ * 3. Does an allow rule approve nearly all rows, and so override the others?
+ * 4. Does a limit count the rows?  Its filter may match no row, the amounts may have the wrong
+ *	  sign, or the rows may begin to count only after their window has passed.
  *
  * stats/inputs.c checks that the rules still get their inputs.
  */
@@ -33,11 +35,17 @@
 #include "worker/state/streams.h"
 #include "worker/stats/inputs.h"
 
-/* Report a problem if this many rows in a minute, and this fraction of all, should have been denied */
+/*
+ * Report a problem if, within a minute, at least this many rows and this fraction of all rows were
+ * accepted but should have been denied.
+ */
 #define PASSED_ROWS 3
 #define PASSED_SHARE 0.01
 
-/* Report a problem if allow rules decide this many rows, and this fraction of all; older rows weigh less */
+/*
+ * Report a problem if allow rules approve at least this many rows and this fraction of all rows.  A
+ * row's weight in these counts halves every APPROVED_HALF_LIFE.
+ */
 #define APPROVED_ROWS 50
 #define APPROVED_SHARE 0.95
 #define APPROVED_HALF_LIFE (4.0 * USECS_PER_HOUR)
@@ -127,7 +135,7 @@ ra_outcomes_count_update(RaStream *stream, const RaBatchEvent *event)
 	}
 }
 
-/* Return whether a limit counts the stored row, or why it does not */
+/* Return whether a limit counts the current row (ra_row_store()), or why it does not */
 static RaLimitRow
 classify_row(const RaRuleSet *rs, const RaRule *rule)
 {
@@ -149,7 +157,10 @@ classify_row(const RaRuleSet *rs, const RaRule *rule)
 	{
 		RaFailure	failure;
 
-		/* ignore the error: the screen has evaluated the same expressions, and reports their errors */
+		/*
+		 * Ignore the error: the screen has evaluated the same expressions, and reports their
+		 * errors.
+		 */
 		ra_trial_failed(&failure, cxt);
 	}
 	PG_END_TRY();

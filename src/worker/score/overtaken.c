@@ -10,12 +10,13 @@
  * it was inserted.
  *
  * The first phase of DETACH PARTITION CONCURRENTLY hides rows without queuing an event, and the
- * second may never come.  So it counts as having overtaken all transactions that had begun when the
- * worker noticed it.
+ * second may never come.  So we treat the detach as a later event for every row whose transaction
+ * had begun when the worker noticed the detach.
  *
- * The latest arrival times are kept in an array that is indexed by a part of the row's hash.  Rows that share an
- * element are read needlessly, and may get their next values slightly early.  For the events that an earlier worker
- * has processed, only the latest arrival times are known, not the rows.
+ * The latest arrival times are kept in an array that is indexed by a part of the row's hash.  Rows
+ * that share an element are read needlessly, and may get their next values slightly early.  For the
+ * events that an earlier worker has processed, only the latest arrival times are known, not the
+ * rows.
  */
 #include "postgres.h"
 
@@ -56,14 +57,20 @@ note_arrival(RaLastCame *last, int64 came, bool change)
 		last->change = Max(last->change, came);
 }
 
-/* Return true if a processed event arrived after "came".  INSERTs count only if the row is gone ("there" is false). */
+/*
+ * Return true if a processed event arrived after "came".  INSERTs count only if the row is gone
+ * ("there" is false).
+ */
 static inline bool
 has_later(const RaLastCame *last, int64 came, bool there)
 {
 	return (there ? last->change : last->any) > came;
 }
 
-/* Return true if a later event of the row may have been processed.  "there" is false if this event removes the row. */
+/*
+ * Return true if a later event of the row may have been processed.  "there" is false if this event
+ * removes the row.
+ */
 static inline bool
 may_be_overtaken(const RaOrder *order, const RaFeed *feed, const RaBatchEvent *event,
 				 const RaRow *row, bool there)
@@ -128,16 +135,23 @@ ra_overtaken_begin(RaOrder *order, int32 stream_id)
 	}
 	SPI_finish();
 
-	/* only older transactions are compared with these times, since the clock may have been set back */
+	/*
+	 * Only older transactions are compared with these times, since the clock may have been set
+	 * back.
+	 */
 	order->earlier_before = U64FromFullTransactionId(ReadNextFullTransactionId());
 }
 
 static void
 mend_event(const RaOrder *order, RaFeed *feed, int e, Snapshot snapshot)
 {
-	const RaBatchEvent event = feed->events[e];	/* a copy, since adding an event may move the array */
+	const RaBatchEvent event = feed->events[e];	/* a copy, since adding an event may move the
+												 * array */
 
-	/* check an INSERT that its own transaction has undone too: it may have hidden a later row with the same key */
+	/*
+	 * Also check an INSERT that its own transaction has undone, since it may have hidden a later
+	 * row with the same key.
+	 */
 	bool		there = event.op != RA_OP_DELETE && event.usable;
 
 	if (!event.usable && event.op != RA_OP_INSERT)
@@ -166,7 +180,10 @@ mend_row(RaFeed *feed, RaRow row, bool there, Snapshot snapshot)
 	if (found == there && (!found || is_same_row(feed->fs, &row, &stored)))
 		return false;
 
-	/* the stored row may come from any visible transaction, and the values that windows hold for it are unknown */
+	/*
+	 * The stored row may come from any visible transaction, and the values that windows hold for it
+	 * are unknown.
+	 */
 	event = ra_feed_add(feed);
 	event->xid = ra_as_of(snapshot).next - 1;
 	event->usable = event->again = true;

@@ -19,8 +19,8 @@ extern void ra_overtaken_begin(RaOrder *order, int32 stream_id);
 extern void ra_overtaken_all(RaOrder *order, int64 came);
 
 /*
- * Append events to the batch that bring overtaken rows into line with the table.  Call after the
- * net effects of the batch's events are settled.
+ * Compare each row whose events may have been processed out of order with the table, and append an
+ * event to the batch that corrects the windows if they differ.  Call after ra_events_settle().
  */
 extern void ra_overtaken_mend(RaOrder *order, RaFeed *feed, Snapshot snapshot);
 

@@ -5,11 +5,12 @@
  * An active rule may be unusable for days, because it is suspended, a privilege was revoked, or a
  * table or node that it reads is gone.  That must neither hold up the stream's other rules nor
  * count as "did not fire".  So each such event gets a timer for that rule (timers.c), and is scored
- * again, as of its own time, once the rule works.  The timers are deleted if the rule is no longer
- * active.
+ * again, as of its own time, once the rule works.  We say that the event is owed to the rule.  The
+ * timers are deleted if the rule is no longer active.
  *
- * While a node may lack rules or lists that were published without it, each event gets a timer for all rules.  Once
- * the node has caught up, the event is scored again if any rules or lists have arrived.
+ * A node may lack rules or lists that were published while it was unreachable.  During that time,
+ * each event gets a timer for all rules.  Once the node has caught up, the event is scored again if
+ * any rules or lists have arrived.
  */
 #include "postgres.h"
 
@@ -53,8 +54,8 @@ ra_publication_count(int32 stream_id, Snapshot snapshot)
 }
 
 /*
- * Return the rule that these timers are owed to, or NULL. During a rollout a rule has two entries.  If the former one
- * failed to load, return that, so that the timers wait.
+ * Return the rule that these timers are owed to, or NULL.  During a rollout a rule has two entries.
+ * If the former one failed to load, return that, so that the timers wait.
  */
 const RaRule *
 ra_owed_rule(const RaRuleSet *rs, int64 waited)
@@ -84,7 +85,11 @@ ra_owed_rules(const RaRuleSet *rs, const RaScore *score)
 			owed = bms_add_member(owed, r);
 	}
 
-	/* a fired rule is no longer owed, unless it is graded, or favours the event and may have fired for lack of rows */
+	/*
+	 * A rule that has fired need not be evaluated again, with two exceptions.  A graded rule may
+	 * get other points, and a rule in the event's favor may have fired only because rows were
+	 * missing.
+	 */
 	for (int i = 0; i < score->nfired; i++)
 	{
 		if (ra_rule_accuses(&rs->rules[score->fired[i]]) && rs->rules[score->fired[i]].graded == NULL)
@@ -125,7 +130,10 @@ ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWa
 		ra_timers_owe(rs, row, score);
 	ra_idle_limits(rs, false);
 
-	/* restore the counters, since the statistics already include this event, except for this rule's result */
+	/*
+	 * Restore the counters, since the statistics already include this event, except for this rule's
+	 * result.
+	 */
 	for (int r = 0; r < rs->nrules; r++)
 	{
 		if (evaluated && rule != NULL && rs->rules[r].expr.id == rule->expr.id)
@@ -136,7 +144,7 @@ ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row, const RaWa
 		rs->rules[r].errors_in_row = before[r].errors_in_row;
 	}
 
-	/* draft it as an UPDATE, so that it revises the row's existing alert */
+	/* draft the alert as for an UPDATE, so that it revises the row's existing alert */
 	for (int i = 0; i < score->nfired && !fires; i++)
 		fires = ra_score_fired(rs, score, i)->expr.id == rule->expr.id;
 	if ((fires || (evaluated && !ra_rule_accuses(rule))) && ra_is_alert(score->decision) && score->lead >= 0)

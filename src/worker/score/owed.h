@@ -10,7 +10,10 @@
 #include "rules/score/waited.h"
 #include "worker/state/streams.h"
 
-/* A timer for an event that a rule has missed has "waited" = RA_OWED + rule ID.  No real wait is so long. */
+/*
+ * A rule has missed an event if it could not be evaluated for it.  The event then gets a timer
+ * whose column "waited" is RA_OWED plus the rule's ID.  No real wait is that long.
+ */
 #define RA_OWED 9000000000000000000
 
 /*
@@ -19,10 +22,13 @@
  */
 #define RA_OWED_ALL 9100000000000000000
 
-/* Return a counter of what has been published to this node: the stream, lists, blocks and overrides */
+/*
+ * Return a number that changes whenever this node receives a new version of the stream's rules, a
+ * list, a block or an override of a limit from another node.
+ */
 extern int64 ra_publication_count(int32 stream_id, Snapshot snapshot);
 
-/* Return the active rule that timers with this value of "waited" are owed to, or NULL */
+/* Return the active rule that has missed the events whose timers have this "waited", or NULL */
 extern const RaRule *ra_owed_rule(const RaRuleSet *rs, int64 waited);
 
 /* Return the indexes of the rules that have missed the event which was just scored */
@@ -30,8 +36,8 @@ extern Bitmapset *ra_owed_rules(const RaRuleSet *rs, const RaScore *score);
 
 /*
  * Score a row that the rule has missed, and draft its alert if the rule's result calls for one.
- * Returns false if the rule still cannot be evaluated.  If "rule" is NULL, the row is owed to all
- * rules without a wait.  Call in a trial.
+ * Returns false if the rule still cannot be evaluated.  If "rule" is NULL, the row is scored again
+ * with all rules that have no wait.  Call after ra_trial_begin().
  */
 extern bool ra_owed_score(RaStream *stream, const RaRule *rule, const RaRow *row,
 						  const RaWaited *how, RaScore *score);

@@ -5,16 +5,19 @@
  * A row is scored again if an UPDATE affects an active rule: it changes a column that the rule or
  * one of its models reads, gives the row another entity, or adds to one of the rule's features.
  * Most UPDATEs only record a good outcome, and do none of this.  Limits are left out, since
- * protection/unchecked.c decides which changes are compared with them.
+ * unchecked.c decides which changes are compared with them.
  *
- * A payout that no screen could stop, since it is forced or replicated, affects the rules on lists
- * and referenced rows, which may have changed since the payment was accepted.
+ * No screen can stop a forced or replicated UPDATE that marks a row as paid.  Such a payout affects
+ * the rules that read lists or referenced rows, since those may have changed after the payment was
+ * accepted.
  *
  * Two restrictions keep a bulk UPDATE from raising alerts for history:
  *
- * - Of a row that is not recent, only the terms count: amounts, entities, and what is checked
- *	 against sanctions lists and blocks.  Labels and the columns that are set later are no terms.
- * - An alert needs an affected rule to fire.  The others have had their turn.
+ * - For a row that is more than a day old, only changes to its terms count.  The terms are its
+ *	 amounts, its entities, and the columns that are checked against sanctions lists and blocks.
+ *	 They do not include labels, or columns that are set later.
+ * - An alert is raised only if an affected rule fires.  The other rules were evaluated when the row
+ *	 was scored before.
  */
 #include "postgres.h"
 
@@ -36,15 +39,15 @@
 typedef struct Inputs
 {
 	Bitmapset  *columns;		/* the columns that it reads without a feature */
-	Bitmapset  *features;		/* also those of its models */
+	Bitmapset  *features;		/* the features that it or its models read */
 } Inputs;
 
 /* What the active rules of a rule set read */
 typedef struct RaRescoring
 {
-	Bitmapset  *columns;		/* all columns, also through features */
-	Bitmapset  *terms;			/* those of them that count for a row of any age */
-	Bitmapset  *states;			/* those that the conditions of the life cycle read */
+	Bitmapset  *columns;		/* all columns that they read, directly or through features */
+	Bitmapset  *terms;			/* the columns whose change counts for a row of any age */
+	Bitmapset  *states;			/* the columns that the conditions of the life cycle read */
 	Bitmapset  *of_payout;		/* the numbers of the rules that an unchecked payout affects */
 	Bitmapset **entities;		/* by lookup: the columns of its entity */
 	Inputs		any;			/* the union of "rules" */
@@ -68,7 +71,10 @@ ra_rescoring_consider(RaRuleSet *rs, RaBatchEvent *event, const RaRow *old)
 	Bitmapset  *rules = NULL;
 	bool		lenient = false;
 
-	/* nothing is left to do if a screen has judged the change, or if all rules are evaluated anyway */
+	/*
+	 * Nothing is left to do if a screen has judged the change, or if all rules are evaluated
+	 * anyway.
+	 */
 	if (rs->rescored != NIL || !event->usable || event->refused || !event->row.timed ||
 		(ruling != NULL ? !ruling->raised || ruling->alert != RA_RULING_NONE : event->score && !event->limits_only))
 		return;
@@ -95,7 +101,7 @@ ra_rescoring_consider(RaRuleSet *rs, RaBatchEvent *event, const RaRow *old)
 			!bms_overlap(inputs->rules[r].features, features) && !bms_is_member(r, paid))
 			continue;
 
-		/* a rule that speaks for the row makes the result worse when it stops firing */
+		/* a rule in the row's favor can cause an alert by no longer firing */
 		if (rule->points < 0 || (rule->decides && !ra_is_alert(rule->decision)))
 			lenient = true;
 		else if (ra_gate_is_open(rs, rule))
@@ -131,7 +137,7 @@ ra_rescoring_may_alert(const RaRuleSet *rs, const RaBatchEvent *event, const RaS
 	return false;
 }
 
-/* Set and return rs->rescoring */
+/* Work out what the active rules read, cache that in rs->rescoring, and return it */
 static RaRescoring *
 find_inputs(RaRuleSet *rs)
 {
@@ -153,7 +159,10 @@ find_inputs(RaRuleSet *rs)
 		for (int m = -1; (m = bms_next_member(rule->models, m)) >= 0;)
 			own->columns = bms_add_members(own->columns, rs->models[m].columns);
 
-		/* a name that was cleared for one entity is a hit for another */
+		/*
+		 * Include the entity's columns, since a name cleared for one entity is still a hit for
+		 * another.
+		 */
 		foreach(lc, rule->hit_entities)
 			own->columns = ra_columns_read(fs, lfirst(lc), own->columns);
 		if (ra_rule_accuses(rule) && ra_rule_checks_payout(rule) &&
@@ -175,7 +184,10 @@ find_inputs(RaRuleSet *rs)
 	return rs->rescoring = inputs;
 }
 
-/* Add the amount and the entities to inputs->terms.  If the stream has no amount, any number can be one. */
+/*
+ * Add the amount and the entities to inputs->terms.  If the stream declares no amount, any numeric
+ * column may be the amount.
+ */
 static void
 find_terms(const RaRuleSet *rs, RaRescoring *inputs)
 {
@@ -194,7 +206,7 @@ find_terms(const RaRuleSet *rs, RaRescoring *inputs)
 	inputs->terms = bms_int_members(inputs->terms, inputs->columns);
 }
 
-/* Has a row become paid that the screen could not stop? */
+/* Does the change mark the row as paid in a way that no screen could stop? */
 static bool
 is_unchecked_payout(const RaRuleSet *rs, const RaRow *old, const RaRow *row)
 {
@@ -241,7 +253,7 @@ affected_features(RaRuleSet *rs, const Bitmapset *changed, const RaRow *old, con
 	return features;
 }
 
-/* Does the row count in a measure, in which it has not counted with the same value before? */
+/* Return true if the new row counts in a measure, and the old row did not or had another value */
 static bool
 adds_to_measure(RaFeatureSet *fs, RaMeasure *measure, const RaRow *old, const RaRow *row)
 {

@@ -12,20 +12,29 @@
 #include "features/update/feed.h"
 #include "rules/score/score.h"
 
-/* Was the row at most a day old when this event was queued?  Older rows are history. */
+/* Was the row's event time less than a day old when this event was queued? */
 static inline bool
 ra_is_recent(const RaBatchEvent *event)
 {
 	return event->row.timed && event->row.time > event->came - USECS_PER_DAY;
 }
 
-/* Have the event scored if its change from "old" can make an active rule fire.  Call outside a trial. */
+/*
+ * Mark the event for scoring if its change from "old" can make an active rule fire.  Do not call
+ * between ra_trial_begin() and ra_trial_end().
+ */
 extern void ra_rescoring_consider(RaRuleSet *rs, RaBatchEvent *event, const RaRow *old);
 
-/* "event" is scored in place of an earlier change of its row.  Call before setting event->score for that. */
+/*
+ * Add the rules that an earlier change of the row affects to those of "event", which is scored in
+ * its place.  Call before setting event->score for that purpose.
+ */
 extern void ra_rescoring_merge(RaBatchEvent *event, const RaBatchEvent *earlier);
 
-/* May a scored event raise an alert?  If it is scored only for a change, a rule that the change affects must fire. */
+/*
+ * Return true if a scored event may raise an alert.  If it was scored only because of a change, one
+ * of the rules that the change affects must have fired.
+ */
 extern bool ra_rescoring_may_alert(const RaRuleSet *rs, const RaBatchEvent *event, const RaScore *score);
 
 #endif							/* RA_RESCORING_H */

@@ -1,9 +1,10 @@
 /*
  * rulings.c
- *	  Finds the screened rows of a batch whose rulings stand, and spares them a second scoring.
+ *	  Avoids scoring a screened row again if the screen's result (its ruling) is still valid.
  *
- * A screen cannot see concurrent payments, or what happens to the row afterwards, so it may have missed an alert.
- * Its ruling (its result for the row) stands if all of this holds:
+ * A screen cannot see concurrent payments, or what happens to the row afterwards, so it may have
+ * missed an alert.  Its ruling stands, which means that it is still valid, if all of these
+ * conditions hold:
  *
  * 1. The rules are of the same version.
  * 2. The row is as it was screened, or differs only in columns that cannot make a rule fire.  That
@@ -11,11 +12,12 @@
  * 3. The features that the screen has used still have the same values (rules/score/basis.h).  They
  *	  are computed only from the windows that another row may have changed meanwhile
  *	  (features/update/overlap.c), so most payments make the worker read no window.
- * 4. The transaction has not gone on to change a list, source or reference, or stayed open for so long that other
- *    transactions may have changed one (capture/later_changes.c).
+ * 4. The transaction has not gone on to change a list, source or reference, or stayed open for so
+ *	  long that other transactions may have changed one (capture/later_changes.c).
  *
- * The active rules, their sources and their references are then not evaluated.  Shadow rules are still evaluated,
- * since screens skip them.  Rows that use windows shared between nodes are always scored again.
+ * The active rules, their sources and their references are then not evaluated.  Shadow rules are
+ * still evaluated, since screens skip them.  Rows that use windows shared between nodes are always
+ * scored again.
  */
 #include "postgres.h"
 
@@ -57,7 +59,8 @@ ra_rulings_begin(RaRulings *rulings, RaStream *stream)
 			for_shadow = prepare_shadow_rules(rulings);
 
 		/*
-		 * models predict for all rules at once, so shadow rules cannot be evaluated alone and the row is scored again
+		 * Models predict for all rules at once, so shadow rules cannot be evaluated alone.  The row
+		 * is then scored again.
 		 */
 		if (rulings->shadow != NULL && rs->nmodels > 0)
 			return;
@@ -65,7 +68,10 @@ ra_rulings_begin(RaRulings *rulings, RaStream *stream)
 	}
 }
 
-/* Set rulings->shadow, and return an array that is true for each feature that the shadow rules need */
+/*
+ * Set rulings->shadow, and return an array that is true for each feature that the shadow rules
+ * need.
+ */
 static bool *
 prepare_shadow_rules(RaRulings *rulings)
 {
@@ -90,7 +96,10 @@ prepare_shadow_rules(RaRulings *rulings)
 	return wanted;
 }
 
-/* Return true if an event meets conditions 1 and 2 of the file header, and nothing else needs its features */
+/*
+ * Return true if an event meets conditions 1 and 2 of the file header, and nothing else needs its
+ * features.
+ */
 static bool
 may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 {
@@ -100,13 +109,19 @@ may_stand(RaRuleSet *rs, const RaBatchEvent *event)
 		event->unchecked || ruling->basis == NULL || ruling->basis->version != rs->fs.version)
 		return false;
 
-	/* an alerted row is scored again if its alert needs unscreened features or updated values */
+	/*
+	 * A row with an alert is scored again if the alert needs features that the screen does not
+	 * compute, or the values of a later UPDATE.
+	 */
 	if (ruling->alert != RA_RULING_NONE)
 		return !rs->screens_less && !ruling->rescore;
 	return !ruling->rescore || is_harmless_change(rs, event);
 }
 
-/* Return true if the event's transaction breaks condition 4 of the file header. feed->changed_inputs must be sorted. */
+/*
+ * Return true if the event's transaction breaks condition 4 of the file header.
+ * feed->changed_inputs must be sorted.
+ */
 static bool
 has_changed_inputs(const RaFeed *feed, const RaBatchEvent *event)
 {
@@ -118,9 +133,9 @@ has_changed_inputs(const RaFeed *feed, const RaBatchEvent *event)
 }
 
 /*
- * Would an updated row get the score that it got when it was inserted, if the features are the
- * same? It does if the rules that read a changed column have not fired, and their gates are now
- * closed.
+ * Return true if an updated row would get the same score as when it was inserted, given the same
+ * features.  That is so if no rule that reads a changed column has fired in the screen, and
+ * ra_gate_is_open() shows that none of them can fire now.
  */
 static bool
 is_harmless_change(RaRuleSet *rs, const RaBatchEvent *event)
@@ -241,7 +256,7 @@ ra_rulings_accept(RaRulings *rulings, const RaBatchEvent *event, RaScore *score)
 	return true;
 }
 
-/* Return the first entry of a rule, or NULL */
+/* Return the rule with this ID, or NULL.  During a rollout it has two entries; return the first. */
 static RaRule *
 find_rule(const RaRuleSet *rs, int32 rule_id)
 {

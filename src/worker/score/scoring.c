@@ -1,6 +1,6 @@
 /*
  * scoring.c
- *	  Turns a stream's settled events into scores and alerts.
+ *	  Turns a stream's events into scores and alerts.
  *
  * First each event's entities are identified, and the values that it adds to their windows are
  * computed.  Then all events of the batch are applied to the windows, and each inserted row is
@@ -56,7 +56,10 @@
 /* A group of events is scored as soon as its features take this much memory */
 #define GROUP_BYTES ((Size) 1 << 20)
 
-/* Events that are collected for scoring together, with their features, which are allocated in event_cxt */
+/*
+ * Events that are collected for scoring together, with their features, which are allocated in
+ * event_cxt.
+ */
 typedef struct EventGroup
 {
 	int			n;
@@ -82,7 +85,7 @@ static bool compare_with_screen(RaRuleSet *rs, const RaRuling *ruling, const RaS
 static bool is_sampled(const RaRuleSet *rs, const RaRow *row);
 static void draft_sample(RaStream *stream, const RaBatchEvent *event, RaScore *score);
 
-/* Has the screen found that the row deserves an alert? */
+/* Has the screen already handled an alert for the row, or left one for the worker to write? */
 static inline bool
 has_screened_alert(const RaBatchEvent *event)
 {
@@ -180,8 +183,9 @@ ra_score_stream(RaStream *stream, Snapshot snapshot, RaSkipEvent skip)
 }
 
 /*
- * Return the kinds of events that cannot raise an alert or start a wait; see capture/waking.h.  An UPDATE that
- * rescoring.c may choose counts among them: few raise an alert, and a batch for each would double the worker's cost.
+ * Return the kinds of events that need not wake the worker at once, because they cannot raise an
+ * alert or start a wait; see capture/waking.h.  We include the UPDATEs that rescoring.c may choose
+ * to score.  Few of them raise an alert, and waking up for each would double the worker's cost.
  */
 static int
 find_quiet_events(const RaRuleSet *rs)
@@ -230,8 +234,9 @@ note_scored(RaStream *stream, const RaBatchEvent *event, const RaScore *score)
 }
 
 /*
- * Announce the alerts that screen() has written, and draft those that it has left to us, whatever
- * has become of their rows since.  Returns the number of events whose alerts are written.
+ * Count and announce the alerts that screen() has written, and draft those that it has left to the
+ * worker.  This is done even if their rows have since been changed or deleted.  Returns the number
+ * of events whose alerts are written.
  */
 static int
 take_screened_alerts(RaStream *stream)
@@ -371,12 +376,18 @@ score_event(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 	RaRuleSet  *rs = stream->rs;
 	bool		may_be_higher = true;
 
-	/* skip the limits for a row that passed them in the screen, since a maximum may have been lowered since */
+	/*
+	 * Skip the limits for a row that passed them in the screen, since a maximum may have been
+	 * lowered since.
+	 */
 	ra_idle_limits(rs, !event->unchecked &&
 				   (event->ruling != NULL ? !event->ruling->denied && !event->ruling->confirms :
 					event->within_limits));
 
-	/* but do evaluate limits that use a reference, which may have supplied the row's entity after it was screened */
+	/*
+	 * But do evaluate limits that use a reference, which may have supplied the row's entity after
+	 * it was screened.
+	 */
 	for (RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
 		rule->idle = (event->limits_only && !rule->is_limit) ||
 			(rule->idle && !ra_limit_is_joined(rs, rule, PG_UINT32_MAX));
@@ -417,7 +428,10 @@ compare_with_screen(RaRuleSet *rs, const RaRuling *ruling, const RaScore *score)
 	bool		discounted = false;
 	bool		varies = false;
 
-	/* the score can differ although the same rules fire, if one has graded points or depends on hits in a list */
+	/*
+	 * The score can differ although the same rules fire, if one has graded points or depends on
+	 * hits in a list.
+	 */
 	for (int i = 0; i < score->nfired; i++)
 		varies |= ra_score_fired(rs, score, i)->graded != NULL ||
 			ra_score_fired(rs, score, i)->hit_references != 0;
@@ -441,7 +455,10 @@ compare_with_screen(RaRuleSet *rs, const RaRuling *ruling, const RaScore *score)
 	return varies || discounted || common < score->nfired;
 }
 
-/* Return true if the event is in the audit sample.  Call in a trial. doc/exact/backtests.md has the test in SQL. */
+/*
+ * Return true if the event is in the audit sample.  Call after ra_trial_begin().
+ * doc/exact/backtests.md has the test in SQL.
+ */
 static bool
 is_sampled(const RaRuleSet *rs, const RaRow *row)
 {
@@ -481,8 +498,8 @@ draft_sample(RaStream *stream, const RaBatchEvent *event, RaScore *score)
 }
 
 /*
- * Draft the alert for a scored event.  If a type's output function fails, the alert is raised without values.  There
- * is no alert only if the failing value is the row's key or entity.
+ * Draft the alert for a scored event.  If a type's output function fails, the alert is raised
+ * without values.  There is no alert only if the failing value is the row's key or entity.
  */
 void
 ra_scoring_draft(RaStream *stream, const RaBatchEvent *event, const RaScore *score)
@@ -505,7 +522,10 @@ ra_scoring_draft(RaStream *stream, const RaBatchEvent *event, const RaScore *sco
 			if (renews)
 				ra_alert_renew(draft);
 
-			/* identify the row as the screen's alert does, since an UPDATE may have changed its key or time */
+			/*
+			 * Identify the row as the screen's alert does, since an UPDATE may have changed its key
+			 * or time.
+			 */
 			if (has_screened_alert(event) && event->op == RA_OP_INSERT)
 				ra_alert_identify(draft, stream->rs, &event->old);
 			if (renews || !stream->rs->has_reviews || !ra_held_was_approved(draft))
@@ -542,7 +562,10 @@ ra_scoring_identify(RaStream *stream)
 	int			e,
 				i;
 
-	/* use one allocation for all events, so that applying and scoring them reads memory sequentially */
+	/*
+	 * Use one allocation for all events, so that applying and scoring them reads memory
+	 * sequentially.
+	 */
 	for (i = 0; i < rs->fs.nentities; i++)
 		size += rs->fs.entities[i].spec.nmeasures * sizeof(RaValue);
 	memory = MemoryContextAllocHuge(CurrentMemoryContext, Max(size * stream->feed.nevents, 1));
@@ -560,7 +583,10 @@ ra_scoring_identify(RaStream *stream)
 			!stream->feed.settled && !stream->feed.forget)
 			changed = ra_changed_columns(&rs->fs, &event->old, &event->row);
 
-		/* later changes in this batch may have made the row a draft again, and voided that */
+		/*
+		 * Do not score a row that later changes in this batch have turned into a draft, or a voided
+		 * draft.
+		 */
 		if (event->score && ra_is_no_event(rs, &event->row))
 			event->score = false;
 		if (!event->row.timed && event->score)

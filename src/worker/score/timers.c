@@ -1,26 +1,31 @@
 /*
  * timers.c
- *	  Events for which rules with a wait are still to be evaluated.
+ *	  Schedules and evaluates the rules that wait for some time after an event.
  *
- * Table risk_alert.timer has one row for each such event.  The row holds the longest wait that the event has been
- * evaluated for, not the time when it is due, so a timer stays valid when the rules' waits change.  Timers are
- * written in the transaction that moves the queue position or raises their alerts.  So each is evaluated once, also
- * across crashes.  Events also wait for drafts, since a rule's status counts only when the wait ends.
+ * Table risk_alert.timer has one row, a timer, for each event that such a rule has yet to evaluate.
+ * The row holds the longest wait that the event has been evaluated for, not the time when it is
+ * due, so a timer stays valid when the rules' waits change.  Timers are written in the transaction
+ * that moves the queue position or raises their alerts.  So each is evaluated once, also across
+ * crashes.  Events also get timers for rules whose status is "draft", since a rule's status counts
+ * only when the wait ends.
  *
- * A wait that is new for its stream also applies to stored events.  The change of the rule leaves a request for
- * that in the same table (see _cover_wait()): a row without a key, whose "waited" is the negated wait.  The request
- * asks for timers for all events that are later than the request's event_time.  The worker creates them in
- * portions, in order of time, and advances the request.  Meanwhile it evaluates none of the stream's timers, since
- * an event whose timer is gone would get another one.
+ * A wait that is new for its stream also applies to stored events.  The change of the rule leaves a
+ * request for that in the same table (see _cover_wait()): a row without a key, whose "waited" is
+ * the negated wait.  The request asks for timers for all events that are later than the request's
+ * event_time.  The worker creates them in portions, in order of time, and advances the request.
+ * Meanwhile it evaluates none of the stream's timers, since an event whose timer is gone would get
+ * another one.
  *
  * An event that a rule has missed has a timer for that rule too; see owed.c.  While the rule still
  * fails, one of its timers is tried from time to time, each in turn.
  *
- * If subscriptions feed the stream, a wait ends only when they have delivered all rows up to the end of the wait.
+ * If subscriptions feed the stream, a wait ends only when they have delivered all rows up to the
+ * end of the wait.
  *
- * The worker remembers when each stream's next timer is due, and reads the table only then.  It also remembers that
- * timer's key, and starts its index scans there.  While an old snapshot is open, as during pg_dump, the scans would
- * otherwise step over all timers that were deleted since that snapshot.
+ * The worker remembers when each stream's next timer is due, and reads the table only then.  It
+ * also remembers that timer's key, and starts its index scans there.  While an old snapshot is
+ * open, as during pg_dump, the scans would otherwise step over all timers that were deleted since
+ * that snapshot.
  */
 #include "postgres.h"
 
@@ -53,7 +58,10 @@
 /* Maximum number of timers that one transaction evaluates for a stream */
 #define PORTION 1000
 
-/* Number of stored events that one transaction creates timers for; more without an index, since it scans the table */
+/*
+ * Number of stored events that one transaction creates timers for.  It is larger if the event time
+ * has no index, since each portion then scans the whole table.
+ */
 #define COVER_PORTION 10000
 #define COVER_PORTION_UNINDEXED 100000
 
@@ -66,10 +74,13 @@
 /* Interval between checks of whether this node has caught up with publications */
 #define STALE_RETRY_MS 1000
 
-/* When timers are due, stages that were listed longer ago than this are read again */
+/* A stream's list of stages is read again if it is older than this when timers become due */
 #define RELIST_MS 60000
 
-/* The parameter of run(), and the timers of its stage from the remembered key on */
+/*
+ * SQL fragments for the queries of run().  PARAMETER unpacks its parameter as row "d".  REMAINING
+ * selects the timers of that stage, starting at the first one that we remember.
+ */
 #define PARAMETER "unnest($1) AS d (stream_id int, waited bigint, first timestamptz," \
 	" first_id text, until timestamptz, skipped int, portion int)"
 #define REMAINING "risk_alert.timer t WHERE t.stream_id = d.stream_id AND t.waited = d.waited" \
@@ -89,24 +100,24 @@ typedef struct Waiting
 	uint64		offered_in;		/* the transaction in which ra_timers_next() returned it */
 	TimestampTz listed_at;		/* when "stages" was read from the table; 0: it is not valid */
 	List	   *stages;
-	TimestampTz fed_until;		/* see ra_subscriptions_complete() ... */
-	TimestampTz fed_seen_at;	/* ... as of this time; 0: not known */
+	TimestampTz fed_until;		/* result of ra_subscriptions_complete() */
+	TimestampTz fed_seen_at;	/* when "fed_until" was read; 0 if it is not known */
 } Waiting;
 
-/* The timers of a stream that have been evaluated for the same waits */
+/* A stage consists of the timers of a stream that have the same value of "waited" */
 typedef struct Stage
 {
 	int64		waited;
-	TimestampTz first;			/* none has a lower event time ... */
-	char	   *first_id;		/* ... or, at that time, a lower event_id; NULL if unknown */
+	TimestampTz first;			/* no timer of the stage has a lower event time */
+	char	   *first_id;		/* the lowest event_id at that time; NULL if unknown */
 
-	/* for timers that are owed to a rule */
+	/* for the timers of events that a rule has missed (owed.c) */
 	int			failing;		/* number of leading timers to skip because they have failed */
 	bool		works;			/* true if the latest attempt has succeeded */
 	TimestampTz retry_at;		/* otherwise, when the next attempt is due; 0 means now */
 } Stage;
 
-/* A request for timers for stored events */
+/* A request to create timers for stored events, because a rule with a new wait was added */
 typedef struct Request
 {
 	int64		wait;
@@ -303,7 +314,10 @@ ra_timers_owe_stale(RaStream *stream, Snapshot snapshot)
 	{
 		const RaBatchEvent *event = &stream->feed.events[e];
 
-		/* once the node has caught up, only rows that were screened before then may have met outdated rules */
+		/*
+		 * Once the node has caught up, only rows that were screened before then may have met
+		 * outdated rules.
+		 */
 		if (!event->score || !(all || (event->ruling != NULL && event->came <= period.ended)))
 			continue;
 		if (added.n == 0)
@@ -425,7 +439,10 @@ ra_timers_next(TimestampTz horizon, int32 only)
 	return 0;
 }
 
-/* Note all of our streams that have timers as due, since any may be after a start or a change of the rules */
+/*
+ * Mark each of our streams that has timers as due.  After a start or a change of the rules, we do
+ * not know when its timers are due.
+ */
 static void
 find_streams(void)
 {
@@ -454,7 +471,7 @@ int
 ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 {
 	Waiting    *entry = note_due(stream->stream_id, DT_NOEND);
-	TimestampTz unfinished = DT_NOEND;	/* time of the first timer that the previous stage has left */
+	TimestampTz unfinished = DT_NOEND;	/* time of the first timer left in the previous stage */
 	TimestampTz fed;
 	int			alerts = 0;
 	ListCell   *lc;
@@ -494,8 +511,8 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 		}
 
 		/*
-		 * Skip a stage that is not due.  Also wait while the previous stage has timers of the same time left, since
-		 * each of them would reset this stage's remembered key.
+		 * Skip a stage that is not due.  Also wait while the previous stage has timers of the same
+		 * time left, since each of them would reset this stage's remembered key.
 		 */
 		if (stage_due(stream->rs, stage) > fed ||
 			(stage->first == unfinished && stage->waited < RA_OWED))
@@ -512,9 +529,9 @@ ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot)
 }
 
 /*
- * Return the horizon, or the earlier time until which the stream's subscriptions have delivered.
- * What they have applied since the horizon is not in the tick's snapshot, so the answer of the
- * previous call counts.
+ * Return the horizon, or the time up to which the stream's subscriptions have delivered all rows if
+ * that is earlier.  Rows that they have applied after the horizon are not in the tick's snapshot,
+ * so we rely only on progress that the previous call saw before the horizon.
  */
 static TimestampTz
 limit_to_feeds(Waiting *entry, TimestampTz horizon)
@@ -596,7 +613,10 @@ advance_stage(int32 stream_id, Stage *stage)
 										  SPI_getvalue(rows->vals[0], rows->tupdesc, 2));
 }
 
-/* Return when a stage has work to do.  Requests, and timers that no rule waits for, are due now. */
+/*
+ * Return the time at which a stage is due.  Requests for timers are due at once, and so are timers
+ * that no rule waits for.
+ */
 static TimestampTz
 stage_due(const RaRuleSet *rs, const Stage *stage)
 {
@@ -675,7 +695,10 @@ cover_portion(RaRuleSet *rs, TimestampTz horizon, Snapshot snapshot)
 		insert_missing_timers(&timers);
 	}
 
-	/* the requests are done if the portion is not full or has reached the infinite times, which sort last */
+	/*
+	 * The requests are done if the portion is not full or has reached the infinite times, which
+	 * sort last.
+	 */
 	last = list_length(rows) >= portion ? llast(rows) : NULL;
 	if (last == NULL || !last->timed)
 		return;
@@ -730,8 +753,9 @@ cover_portion_size(const RaFeatureSet *fs)
 }
 
 /*
- * Return "waited" for a stored event without a timer: the longest wait before the first one that is
- * requested for the event or has not ended yet.  So no rule sees the event a second time.
+ * Return the value of "waited" for the new timer of a stored event.  It is the longest wait that
+ * has already ended for the event and is shorter than any wait requested for it.  This keeps rules
+ * from evaluating the event a second time.
  */
 static int64
 wait_passed(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon)
@@ -755,7 +779,7 @@ wait_passed(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon
 	return passed;
 }
 
-/* Insert the timers of one stream, except for events that have one */
+/* Insert the timers of one stream, except for events that already have a timer */
 static void
 insert_missing_timers(const RaRows *rows)
 {
@@ -775,7 +799,10 @@ insert_missing_timers(const RaRows *rows)
 					 " ON CONFLICT DO NOTHING", SPI_OK_INSERT);
 }
 
-/* Evaluate a portion of a stage's due timers.  If no rule waits longer, delete them. */
+/*
+ * Evaluate a portion of a stage's due timers.  Each then moves to the next stage, or is deleted if
+ * no rule has a longer wait.  Returns the number of events that raised an alert or joined one.
+ */
 static int
 fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapshot)
 {
@@ -849,7 +876,9 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 			continue;
 		}
 
-		/* check again, since the row's event time may have been raised after its timer was stored */
+		/*
+		 * Check again, since the row's event time may have been raised after its timer was stored.
+		 */
 		is_due = row.time <= horizon - wait;
 		if (is_due)
 		{
@@ -869,8 +898,8 @@ fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapsho
 }
 
 /*
- * Read the row with a timer's key; row->time is the timer's.  Returns false if the row is gone or
- * has no time.  Call in a trial.
+ * Read the row with a timer's key into *row.  The caller sets row->time to the timer's event time.
+ * Returns false if the row is gone or has no time.  Call after ra_trial_begin().
  */
 static bool
 read_row(RaFeatureSet *fs, Datum key, Snapshot snapshot, RaRow *row)
@@ -909,7 +938,9 @@ read_row(RaFeatureSet *fs, Datum key, Snapshot snapshot, RaRow *row)
 	{
 		RaFailure	failure;
 
-		/* the key column's type has changed and rejects the stored value, so treat the row as gone */
+		/*
+		 * The key column's type has changed and rejects the stored value, so treat the row as gone.
+		 */
 		ra_trial_failed(&failure, cxt);
 		valid = false;
 	}

@@ -1,6 +1,6 @@
 /*
  * timers.h
- *	  Events for which rules with a wait are still to be evaluated.
+ *	  Schedules and evaluates the rules that wait for some time after an event.
  */
 #ifndef RA_TIMERS_H
 #define RA_TIMERS_H
@@ -12,7 +12,10 @@
 /* Initialize the timer state of this process, which is allocated in the given context */
 extern void ra_timers_init(MemoryContext cxt);
 
-/* Store timers for the new rows among a stream's settled events, and move those of updated rows */
+/*
+ * Store a timer for each new row of the stream's batch, and move the timers of rows whose key or
+ * time was updated.  Call after ra_events_settle().
+ */
 extern void ra_timers_set(RaStream *stream);
 
 /*
@@ -22,13 +25,16 @@ extern void ra_timers_set(RaStream *stream);
 extern void ra_timers_owe(const RaRuleSet *rs, const RaRow *row, const RaScore *score);
 extern void ra_timers_store_owed(void);
 
-/* Store timers for the events to be scored, if this node may lack a publication for them (owed.c) */
+/*
+ * If this node may lack rules or lists that other nodes have published, give each scored event a
+ * timer, so that it is scored again once the node has caught up (owed.c).
+ */
 extern void ra_timers_owe_stale(RaStream *stream, Snapshot snapshot);
 
 /* Does the worker know of timers of the stream? */
 extern bool ra_timers_exist(int32 stream_id);
 
-/* For drain(): try at once the owed rules whose last evaluation has failed */
+/* Make the rules that have missed events due for a retry at once.  This is for drain(). */
 extern void ra_timers_retry_owed(void);
 
 /*
@@ -39,7 +45,8 @@ extern int32 ra_timers_next(TimestampTz horizon, int32 only);
 
 /*
  * Evaluate some of the stream's timers that were due at "horizon".  The stream's windows must have
- * all that was committed by then.  Returns the number of events that raised or joined an alert.
+ * all that was committed by then.  Returns the number of events that raised an alert or joined an
+ * open one.
  */
 extern int	ra_timers_fire(RaStream *stream, TimestampTz horizon, Snapshot snapshot);
 
@@ -49,11 +56,12 @@ extern bool ra_timers_written(void);
 /* Are due timers left that did not fit into this transaction? */
 extern bool ra_timers_left(void);
 
-/* Are timers that may be due at "horizon" put off because of an error? */
+/* Return true if an error has postponed the evaluation of timers until after "horizon" */
 extern bool ra_timers_postponed(TimestampTz horizon);
 
 /*
- * After an aborted transaction, forget when timers are due.  They are read again at once, or later if "pause" is set.
+ * After an aborted transaction, forget when timers are due.  They are read again at once, or later
+ * if "pause" is set.
  */
 extern void ra_timers_undo(bool pause);
 

@@ -2,16 +2,17 @@
  * unchecked.c
  *	  Makes sure that forced and replicated rows cannot exceed a limit without an alert.
  *
- * No screen checks such a row, so the worker compares it with the committed payments (late_rows.c).
- * That misses a payment which passed its screen before the row was written, and commits after the
- * row is scored.  So the worker remembers, by entity, which transactions had begun when it last
- * scored an unchecked row, and compares their payments with the limits again.
+ * No screen checks such a row, so we call it unchecked.  The worker compares it with the committed
+ * payments (late_rows.c).  That misses a payment which passed its screen before the row was
+ * written, and commits after the row is scored.  So the worker remembers, by entity, which
+ * transactions had begun when it last scored an unchecked row, and compares their payments with the
+ * limits again.
  *
  * A comparison can also miss a row that a transaction deletes and inserts again, as when it moves
  * to another partition: windows may lack the row from that commit until its INSERT is processed.
  * So such a row is compared too, if it could have counted in a comparison made meanwhile.
  *
- * All this is kept in memory.  Only the stream's latest horizon (see Slot) is stored, in
+ * All this is kept in memory.  Only the stream's latest horizon (see Generation) is stored, in
  * stream_stat, together with the worker's position in the queue.  A new worker applies that horizon
  * to all entities of the stream, and to rows of any age.
  */
@@ -31,12 +32,12 @@
 #define SLOTS 131072
 
 /*
- * Some comparisons of rows with the limits.  A horizon is the next transaction ID at some moment,
- * so a transaction with a lower ID had begun by then.
+ * A summary of consecutive comparisons of rows with the limits.  A horizon is the next transaction
+ * ID at some moment, so every transaction with a lower ID had begun by then.
  */
 typedef struct Generation
 {
-	uint64		horizon;		/* at the last comparison; 0 if there was none */
+	uint64		horizon;		/* the horizon at the last comparison; 0 if there was none */
 	int64		earliest;		/* earliest event time of the compared rows */
 } Generation;
 
@@ -48,12 +49,13 @@ typedef struct Slot
 {
 	uint64		unchecked;		/* horizon when the last forced or replicated row was compared */
 	Generation	newer;			/* the latest comparisons, also of concurrent payments */
-	Generation	older;			/* those before them; closed, so that its horizon can pass */
+	Generation	older;			/* the earlier ones; none are added here, so that the worker can
+								 * pass their horizon and drop them */
 } Slot;
 
 static Slot *slots = NULL;
 
-/* A comparison of this batch */
+/* A comparison that the current batch has made, and that is not noted in its slot yet */
 typedef struct Pending
 {
 	Slot	   *slot;
@@ -62,9 +64,9 @@ typedef struct Pending
 } Pending;
 
 /*
- * The comparisons are noted in their slots when the batch commits.  Otherwise a repeated batch
- * would take its own payments for concurrent ones.  The batch's own payments need no mark, because
- * its unchecked rows count them.
+ * The current batch's comparisons.  They are noted in their slots only when the batch commits.
+ * Otherwise a repeated batch would mistake its own payments for concurrent ones.  The batch's own
+ * payments need no second comparison, because its unchecked rows already count them.
  */
 static List *pending = NIL;
 
@@ -145,7 +147,7 @@ is_in_reach(const Generation *generation, const RaFeature *feature, const RaBatc
 		event->row.time > ra_feature_lower(feature, generation->earliest);
 }
 
-/* May a comparison for this entity have lacked the reinserted row? */
+/* May an earlier comparison for this entity have missed the row while it was being reinserted? */
 static bool
 was_needed(const RaStream *stream, const RaBatchEvent *event, const RaFeature *feature,
 		   RaEntityId id)
@@ -156,7 +158,10 @@ was_needed(const RaStream *stream, const RaBatchEvent *event, const RaFeature *f
 							is_in_reach(&slot_of(stream, id)->older, feature, event))));
 }
 
-/* Return the event's entity for a limit.  It is absent for other rules. */
+/*
+ * Return the event's entity that a limit applies to.  For any other rule, the result is not
+ * "present".
+ */
 static RaEntityId
 limited_entity(const RaRule *rule, const RaBatchEvent *event)
 {
@@ -179,7 +184,10 @@ raises_limit(RaRuleSet *rs, const RaRule *rule, const RaRow *old, const RaRow *r
 							&(RaMeasured) {row, ids[1], measures[1]});
 }
 
-/* May a change and an unchecked row have exceeded a limit together, each unaware of the other? */
+/*
+ * Return true if this change and an unchecked row may exceed a limit together, although neither was
+ * counted when the other was compared with it.
+ */
 static bool
 is_concurrent_change(RaStream *stream, const RaBatchEvent *event)
 {
@@ -200,7 +208,7 @@ is_concurrent_change(RaStream *stream, const RaBatchEvent *event)
 	return false;
 }
 
-/* Apply the cheap tests that precede is_concurrent_change() */
+/* Return false if cheap tests show that is_concurrent_change() need not be called for the event */
 static bool
 is_candidate(const RaStream *stream, const RaBatchEvent *event)
 {
@@ -213,7 +221,7 @@ is_candidate(const RaStream *stream, const RaBatchEvent *event)
 		event->op == RA_OP_UPDATE && !event->unchecked && event->ruling == NULL;
 }
 
-/* Mark those of the events for which is_concurrent_change() holds */
+/* Mark the events that is_concurrent_change() selects, so that they are compared with the limits */
 static void
 score_changes(RaStream *stream, RaBatchEvent *events, int n)
 {
@@ -274,7 +282,10 @@ ra_unchecked_mark_concurrent(RaStream *stream)
 			event->unchecked = event->concurrent;
 		}
 
-		/* leave out a row that only moved: its time would bring ever older rows into reach */
+		/*
+		 * Leave out a row that was only reinserted.  Recording its old time would cause even older
+		 * reinserted rows to be compared.
+		 */
 		if (event->unchecked && event->row.timed && !event->only_moved)
 			compared = lappend(compared, event);
 	}

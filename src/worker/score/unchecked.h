@@ -10,12 +10,16 @@
 #include "worker/state/streams.h"
 
 /*
- * Mark UPDATEs and reinserted rows for a comparison with the limits, if an unchecked row of their
- * entity may have been scored before they were counted.  Call before ra_events_settle().
+ * A row is unchecked if no screen has checked it against the limits.  Mark the UPDATEs and
+ * reinserted rows that must be compared with the limits, because an unchecked row of their entity
+ * may have been scored without counting them.  Call before ra_events_settle().
  */
 extern void ra_unchecked_score_changes(RaStream *stream);
 
-/* Do the same for one event, which ra_events_settle() has found to reinsert its row */
+/*
+ * Like ra_unchecked_score_changes(), for one event that ra_events_settle() has found to reinsert
+ * its row.
+ */
 extern void ra_unchecked_score_reinserted(RaStream *stream, RaBatchEvent *event);
 
 /*
@@ -25,8 +29,9 @@ extern void ra_unchecked_score_reinserted(RaStream *stream, RaBatchEvent *event)
 extern void ra_unchecked_mark_concurrent(RaStream *stream);
 
 /*
- * Is this an unchecked UPDATE or reinserted row that may add to a limit which has fired for it?  It
- * deserves a new alert even if the row has had one.  Call after ra_trial_begin().
+ * Return true if the event is an unchecked UPDATE or a reinserted row, and may add to a limit that
+ * has fired for it.  The row then gets a new alert even if it has had one before.  Call after
+ * ra_trial_begin().
  */
 extern bool ra_unchecked_raises_limit(RaRuleSet *rs, const RaBatchEvent *event,
 									  const RaScore *score);

@@ -2,8 +2,8 @@
  * failure.c
  *	  Collects failures of rules and features for table failed_evaluation.
  *
- * An expression that fails for one event often fails for many.  The table keeps the latest KEPT failures of each
- * expression; stat_rules counts all failures.
+ * An expression that fails for one event often fails for many.  The table keeps the latest KEPT
+ * failures of each expression; stat_rules counts all failures.
  */
 #include "postgres.h"
 
@@ -20,7 +20,10 @@
 #include "worker/state/streams.h"
 #include "worker/state/transaction.h"
 
-/* Number of failures that are kept for each rule or feature; the SQL in ra_failure_write() repeats this number */
+/*
+ * Number of failures that are kept for each rule or feature; the SQL in ra_failure_write() repeats
+ * this number.
+ */
 #define KEPT 100
 
 typedef struct NotedKey
@@ -29,7 +32,7 @@ typedef struct NotedKey
 	int32		is_feature;
 } NotedKey;
 
-/* How many failures of an expression are noted */
+/* The number of unwritten failures of one rule or feature */
 typedef struct NotedCount
 {
 	NotedKey	key;
@@ -54,7 +57,10 @@ typedef struct Noted
 	"unnest($1) AS d (is_feature bool, id int, stream_id int, event_key text," \
 	" event_time timestamptz, sqlstate text, message text, failed_at timestamptz)"
 
-/* The failures that are not written yet, allocated in noted_cxt; those of the current batch come last */
+/*
+ * The failures that are not written yet, allocated in noted_cxt; those of the current batch come
+ * last.
+ */
 static MemoryContext noted_cxt = NULL;
 static HTAB *counts;
 static Noted *noted;
@@ -72,7 +78,10 @@ ra_failure_begin(void)
 {
 	static uint64 begun_in = 0;
 
-	/* discard the failures that an aborted batch has noted, but only once per batch: its timers call this again */
+	/*
+	 * Discard the failures that an aborted batch has noted, but only once per batch: its timers
+	 * call this again.
+	 */
 	ra_failure_hook = note;
 	if (begun_in == ra_batch_number)
 		return;
@@ -91,7 +100,7 @@ ra_failure_stream(RaStream *stream)
 	failing_stream = stream;
 }
 
-/* Record a failure of an expression for the stored row; this is the ra_failure_hook */
+/* Record a failure of an expression for the current row (fs->row).  This is the ra_failure_hook. */
 static void
 note(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
 {
@@ -158,7 +167,7 @@ note(const RaFeatureSet *fs, RaExpression *expr, const RaFailure *failure)
 	expr->reported = true;
 }
 
-/* Return the key of the stored row as text, and set *time to its event time */
+/* Return the key of the current row (fs->row) as text, and set *time to its event time */
 static char *
 stored_key(const RaFeatureSet *fs, TimestampTz *time)
 {
@@ -214,7 +223,10 @@ ra_failure_write(void)
 					noted[i].message,
 					TimestampTzGetDatum(noted[i].failed_at)});
 
-	/* write one entry per event, even if the event was repeated or its row was read again for a window */
+	/*
+	 * Write one entry per event, even if the event was repeated or its row was read again for a
+	 * window.
+	 */
 	SPI_connect();
 	ra_rows_execute(&rows, &insert,
 					"INSERT INTO risk_alert.failed_evaluation (is_feature, id, stream_id,"

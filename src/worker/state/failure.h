@@ -19,7 +19,8 @@ extern void ra_failure_stream(RaStream *stream);
 extern void ra_failure_write(void);
 
 /*
- * Call after the batch has committed.  Failures that were not written are kept for a later batch.
+ * Call after the batch has committed.  If "written" is false, the collected failures are kept for a
+ * later batch to write.
  */
 extern void ra_failure_written(bool written);
 

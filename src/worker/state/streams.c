@@ -3,11 +3,12 @@
  *	  The worker's state for each stream: its rule set, its windows, and the rule counters of the
  *	  current batch.
  *
- * A batch must read a table with a snapshot that is newer than the table's storage, since the rows of a rewritten
- * table look deleted to an older snapshot.  But only the snapshot tells which streams have events, so it is taken
- * before their tables are locked.  ra_stream() therefore takes the locks, and leaves the stream to the next
- * snapshot if its storage has changed in between.  A stream's partitions can be too many to lock, so the worker
- * checks before the batch commits that they have not changed.
+ * A batch must read a table with a snapshot that is newer than the table's storage, since the rows
+ * of a rewritten table look deleted to an older snapshot.  But only the snapshot tells which
+ * streams have events, so it is taken before their tables are locked.  ra_stream() therefore takes
+ * the locks, and leaves the stream to the next snapshot if its storage has changed in between.  A
+ * stream's partitions can be too many to lock, so the worker checks before the batch commits that
+ * they have not changed.
  */
 #include "postgres.h"
 
@@ -63,13 +64,19 @@ ra_stream(int32 stream_id)
 		if (OidIsValid(relid) && !ConditionalLockRelationOid(relid, AccessShareLock))
 			return block_stream(stream, relid);
 
-		/* skip a stale rule set, which may name a table that the stream no longer reads */
+		/*
+		 * Also lock the tables that the rules read, unless the rule set is stale and may name one
+		 * that is no longer read.
+		 */
 		if (stream->rs != NULL && !stream->rs->stale && !ra_referenced_lock(stream_id, &stream->rs->fs))
 			return block_stream(stream, ra_unavailable_table);
 		stream->locked_in = ra_batch_number;
 	}
 
-	/* our pointer to the rule set is still valid, since nothing else in this process loads rule sets (assess.c) */
+	/*
+	 * Our pointer to the rule set is still valid, since nothing else in this process loads rule
+	 * sets (assess.c).
+	 */
 	if (!found || stream->rs == NULL || stream->generation != ra_config_generation ||
 		stream->rs->stale || stream->rs->check_storage)
 	{
@@ -89,8 +96,8 @@ ra_stream(int32 stream_id)
 		ra_at_stream = outer;
 
 		/*
-		 * a rule set that met a lock lacks some rules, and using it would drop their windows, so wait for the next
-		 * batch
+		 * If a table was locked while the rule set was loaded, some rules are missing.  Using the
+		 * rule set would drop their windows, so wait for the next batch.
 		 */
 		if (stream->rs != NULL && ra_ruleset_met_lock(stream->rs))
 		{
@@ -106,7 +113,10 @@ ra_stream(int32 stream_id)
 			((const RaStorage *) linitial(stream->rs->storage))->detachers != NIL)
 			stream->order.detached_before = U64FromFullTransactionId(ReadNextFullTransactionId());
 
-		/* set up windows only for our own streams; prepared.c also loads those of other workers, for their columns */
+		/*
+		 * Set up windows only for our own streams; prepared.c also loads those of other workers,
+		 * for their columns.
+		 */
 		if (ra_share_is_mine(stream_id))
 			ra_apply_instances(&stream->feed);
 		foreach(lc, stream->rs != NULL ? stream->rs->storage : NIL)
@@ -200,8 +210,8 @@ ra_batch_forget_events(void)
 }
 
 /*
- * Discard the windows of streams that are no longer watched.  Such a stream gets no more events, so no batch would
- * notice that its rule set is gone.
+ * Discard the windows of streams that are no longer watched.  Such a stream gets no more events, so
+ * no batch would notice that its rule set is gone.
  */
 void
 ra_streams_release(void)
@@ -284,7 +294,10 @@ ra_streams_undo(void)
 			r->suspended = r->suspended_before;
 		}
 
-		/* the windows keep rows that will come again as new ones; see worker/windows/referenced.c */
+		/*
+		 * The windows keep the rows of the failed batch, although their events will be processed
+		 * again as new.  See misses_removal() in windows/referenced.c.
+		 */
 		if (stream->feed.nevents > 0)
 			stream->feed.removals_seen_until = U64FromFullTransactionId(ReadNextFullTransactionId());
 		memset(&stream->batch, 0, sizeof(stream->batch));

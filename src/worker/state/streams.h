@@ -21,13 +21,16 @@ typedef struct RaLastCame
 	int64		change;			/* the latest among events other than INSERT */
 } RaLastCame;
 
-/* What is known about the order in which a stream's events were processed; initially zeros */
+/* What is known about the order in which a stream's events were processed; initially all zeros */
 typedef struct RaOrder
 {
-	RaLastCame	ours;			/* for the events that this worker has processed; stored in stream_stat */
+	RaLastCame	ours;			/* for the events that this worker has processed; stored in
+								 * stream_stat */
 	RaLastCame	earlier;		/* for the events that earlier workers have processed */
-	uint64		earlier_before; /* their transactions precede this ID; 0 until "earlier" is read */
-	uint64		earlier_horizon;	/* the horizon that they have left, or 0; see unchecked.c */
+	uint64		earlier_before; /* their events are from transactions before this ID; 0 until
+								 * "earlier" is read */
+	uint64		earlier_horizon;	/* stream_stat.horizon as they left it, or 0; see
+									 * score/unchecked.c */
 	int64		forgotten;		/* arrival of the latest event that may have changed any row */
 	uint64		detached_before;	/* earlier transactions may have rows in a partition whose
 									 * detach is pending */

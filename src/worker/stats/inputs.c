@@ -1,14 +1,15 @@
 /*
  * inputs.c
- *	  Counts the inputs that rules do not get, for view protection.
+ *	  Counts missing inputs of rules, such as NULLs and failed lookups, for view "protection".
  *
- * These are NULLs in a column, references that find no row, and events that arrive after their wait.  None is an
- * error, but a long run of them means that rules no longer see what they should.  They are called misses, and
- * inputs that are present are called hits.  The counts need not be exact: a batch that is repeated counts twice.
+ * We count NULLs in a column, references that find no row, and events that arrive after a rule's
+ * wait has ended.  None is an error, but a long run of them means that rules no longer see what
+ * they should.  They are called misses, and inputs that are present are called hits.  The counts
+ * need not be exact: a batch that is repeated counts twice.
  *
- * A reference also remembers the values for which it last found no row, as a hash and only in this process.  When
- * the same values find a row, the missing row has been supplied.  The same is remembered for each column in use
- * that was NULL in a row that was found.
+ * A reference also remembers the values for which it last found no row, as a hash and only in this
+ * process.  When the same values find a row, the missing row has been supplied.  The same is
+ * remembered for each column in use that was NULL in a row that was found.
  */
 #include "postgres.h"
 
@@ -31,15 +32,19 @@
 #include "worker/queue/lane.h"
 #include "worker/stats/inputs.h"
 
-/* Values of InputKey.attnum that are no column */
+/* Special values of InputKey.attnum, for counts that do not belong to a column */
 #define WHOLE_ROW 0
 #define REPLACED_VERSION (-1)
 #define EMPTY_TABLE (-2)
 #define LOCAL_TIME (-3)
 #define AMOUNTS_OF_LIMIT(rule_id) (-100 - (rule_id))
 
-/* Values of InputKey.reference_id whose attnum is a limit's rule_id; see _limit_problems() */
-#define FILTER_OF_LIMIT (-1)	/* a hit is a row that passes, and missing_at the latest of them */
+/*
+ * Special values of InputKey.reference_id, for counts about a limit.  InputKey.attnum is then the
+ * limit's rule_id.  See _limit_problems().
+ */
+#define FILTER_OF_LIMIT (-1)	/* rows that pass the filter are hits; input_stat.missing_at is the
+								 * time of the latest hit */
 #define LATE_FOR_LIMIT (-2)
 
 /*
@@ -61,12 +66,12 @@ typedef struct Input
 {
 	InputKey	key;
 	bool		had_nulls;		/* for WHOLE_ROW: true if a column has an entry of its own */
-	TimestampTz next_look;		/* of WHOLE_ROW: see note_if_empty() */
-	RaVersions	versions;		/* of WHOLE_ROW: what a table with valid_from has held */
-	RaLocalTimes local_times;	/* of LOCAL_TIME */
-	uint64		total;			/* of a column of the stream: the rows that were counted */
+	TimestampTz next_look;		/* for WHOLE_ROW: when note_if_empty() may check again */
+	RaVersions	versions;		/* for WHOLE_ROW: the known versions in a table with valid_from */
+	RaLocalTimes local_times;	/* for LOCAL_TIME: the evidence so far */
+	uint64		total;			/* for a column of the stream: number of rows counted */
 
-	/* of AMOUNTS_OF_LIMIT, under one version of the rules */
+	/* for AMOUNTS_OF_LIMIT: decaying counts, which restart when the rules' version changes */
 	int64		version;
 	double		amounts;
 	double		positive;
@@ -148,8 +153,8 @@ ra_inputs_count_basis(const RaFeatureSet *fs, const RaBatchEvent *event)
 }
 
 /*
- * Count a reference's lookup for the stored event.  "nulls" has the null flags of the row that was found, or is NULL
- * if no row was.
+ * Count a reference's lookup for the current row (fs->row).  "nulls" has the null flags of the row
+ * that was found, or is NULL if no row was.
  */
 static void
 count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatchEvent *event,
@@ -161,7 +166,10 @@ count_lookup(const RaFeatureSet *fs, const RaReference *reference, const RaBatch
 	if (reference->time_attno != 0 && ra_versions_replaced(&input->versions, reference))
 		ra_inputs_note_replaced(fs->stream_id, reference->id);
 
-	/* do not count a miss for an event without a key, such as a guest's payment, which rightly has no row */
+	/*
+	 * Do not count a miss for an event without a key, such as a guest's payment, which rightly has
+	 * no row.
+	 */
 	if (event->score && (nulls != NULL || first == NULL || !fs->row->tts_isnull[first->shape.event_attno - 1]))
 		count_outcome(input, nulls != NULL);
 	note_presence(input, nulls != NULL, fs, reference, event);
@@ -236,8 +244,8 @@ ra_inputs_note_time(const RaFeatureSet *fs, const RaBatchEvent *event)
 }
 
 /*
- * Count the NULLs in the batch's new rows.  The counts of a column without NULLs are written only when its number of
- * rows has doubled, or after a NULL.
+ * Count the NULLs in the batch's new rows.  The counts of a column without NULLs are written only
+ * when its number of rows has doubled, or after a NULL.
  */
 void
 ra_inputs_count_nulls(const RaRuleSet *rs, const RaFeed *feed)
@@ -296,7 +304,10 @@ ra_inputs_note_outcome(int32 stream_id, RaOutcome outcome, bool present)
 	note_outcome(find_input(stream_id, 0, outcome), present);
 }
 
-/* Have the next write set input_stat.missing_at to the current time if "present" is true, or else clear it */
+/*
+ * Have the next write set input_stat.missing_at to the current time if "present" is true, or else
+ * clear it.
+ */
 static void
 note_outcome(Input *input, bool present)
 {
@@ -339,7 +350,7 @@ ra_inputs_write(void)
 	SPI_finish();
 }
 
-/* Return the counts of a reference, or of a stream's arrivals; create them if necessary */
+/* Return the entry with this key, creating it if necessary */
 static Input *
 find_input(int32 stream_id, int32 reference_id, int32 attnum)
 {
@@ -375,7 +386,10 @@ note_values(Input *row, const RaFeatureSet *fs, const RaReference *reference,
 	}
 }
 
-/* Note that a row or value is missing for an event, or that the one that was missing has been supplied */
+/*
+ * Record that a referenced row or value is missing for an event.  If it is present, and the same
+ * lookup failed earlier, record that it has been supplied.
+ */
 static void
 note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaReference *reference,
 			  const RaBatchEvent *event)
@@ -386,7 +400,10 @@ note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaRefere
 		input->supplied = false;
 		input->missing_hash = hash_inputs(fs, reference);
 
-		/* a stored event has lost its row; new events may find one that applies only to them */
+		/*
+		 * If an earlier event has lost its referenced row, a row that is found for later events
+		 * does not prove that the loss is repaired.
+		 */
 		input->missing_until = event->score ? PG_INT64_MAX : event->row.time;
 	}
 	else if (input->missing && event->row.time <= input->missing_until &&
@@ -398,8 +415,9 @@ note_presence(Input *input, bool present, const RaFeatureSet *fs, const RaRefere
 }
 
 /*
- * After a miss, record whether the referenced table is empty, since a reload may fill it again before anybody looks.
- * This is checked once per batch, or once per second if the table is empty, because it can then have many dead rows.
+ * After a miss, record whether the referenced table is empty, since a reload may fill it again
+ * before anybody looks.  This is checked once per batch, or once per second if the table is empty,
+ * because it can then have many dead rows.
  */
 static void
 note_if_empty(Input *row, const RaReference *reference)
@@ -428,7 +446,10 @@ count_outcome(Input *input, bool hit)
 	input->changed = true;
 }
 
-/* Hash the columns of the stored row that a reference's match reads, except the event time */
+/*
+ * Hash the columns of the current row (fs->row) that a reference's match reads, except the event
+ * time.
+ */
 static uint32
 hash_inputs(const RaFeatureSet *fs, const RaReference *reference)
 {

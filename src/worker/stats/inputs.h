@@ -1,6 +1,6 @@
 /*
  * inputs.h
- *	  Counts the inputs that rules do not get, for view protection.
+ *	  Counts missing inputs of rules, such as NULLs and failed lookups, for view "protection".
  */
 #ifndef RA_INPUTS_H
 #define RA_INPUTS_H
@@ -11,21 +11,25 @@
 #include "rules/load/ruleset.h"
 
 /*
- * Count the lookups that were made for the stored event.  If of_windows is true, count those of the references that
- * windows depend on, and otherwise those of the other references.
+ * Count whether the references have found a row for the event, which must be the current row
+ * (fs->row).  If of_windows is true, count only the references that windows depend on, and
+ * otherwise only the others.
  */
 extern void ra_inputs_count_lookups(const RaFeatureSet *fs, const RaBatchEvent *event, bool of_windows);
 
 /*
- * Count the lookups that a screen has made for the stored event, unless the worker has repeated
- * them
+ * Count whether the references found a row when the event was screened, except for those that the
+ * worker has looked up again.  The event must be the current row (fs->row).
  */
 extern void ra_inputs_count_basis(const RaFeatureSet *fs, const RaBatchEvent *event);
 
 /* Note that an UPDATE has raised the valid_from of a referenced row that was in force */
 extern void ra_inputs_note_replaced(int32 stream_id, int32 reference_id);
 
-/* Note that a referenced table with valid_from has changed, and look for lost versions */
+/*
+ * Note that a referenced table with valid_from has changed, and check whether versions were
+ * replaced.
+ */
 extern void ra_inputs_note_changed(const RaFeatureSet *fs, int32 reference_id);
 
 /* Count whether a scored event has arrived before the shortest wait of the active rules ended */
@@ -50,7 +54,9 @@ typedef enum RaLimitRow
 /* Record whether a limit has counted a row, for the check of limits that count too few rows */
 extern void ra_inputs_count_for_limit(const RaFeatureSet *fs, int32 rule_id, RaLimitRow row);
 
-/* What worker/score/outcomes.c records under these values of input_stat.attnum */
+/*
+ * Problems that score/outcomes.c detects.  They are stored under these values of input_stat.attnum.
+ */
 typedef enum RaOutcome
 {
 	RA_OUTCOME_PASSED = -4,		/* rows are stored although a denying rule fires for them */

@@ -8,8 +8,9 @@
  * does not.  The records are therefore rebuilt from the transaction's events in the queue.
  *
  * That needs the stream's rule set, and so its tables, which may be locked.  The stream then stays
- * marked as unread (features/overlay/unrecorded.h) and is tried again.  Meanwhile its payments wait,
- * and the owners of its shared entities are not told that they know all reservations.
+ * marked as unread (features/overlay/unrecorded.h) and is tried again.  Meanwhile its payments
+ * wait, and the nodes that own its shared entities are not told that their list of reservations is
+ * complete.
  */
 #include "postgres.h"
 
@@ -57,7 +58,10 @@ ra_note_prepared(RaQueueReader *reader)
 		list_transactions();
 	for (int position = 0; (xid = ra_unrecorded_next_unread(&position, &streams)) != 0;)
 	{
-		/* a stream's rows are recorded only if all can be, since the next attempt would repeat them */
+		/*
+		 * A stream's rows are recorded only if all can be, since the next attempt would repeat
+		 * them.
+		 */
 		uint64		unread = note_transaction(reader, xid, streams, false);
 
 		unread |= note_transaction(reader, xid, streams & ~unread, true);
@@ -67,7 +71,7 @@ ra_note_prepared(RaQueueReader *reader)
 	pg_atomic_write_u32(&db->prepared_noted, RA_PREPARED_NOTED);
 }
 
-/* Mark all streams of the database's prepared transactions as unread */
+/* Mark each prepared transaction of this database as unread for all streams */
 static void
 list_transactions(void)
 {
@@ -85,7 +89,10 @@ list_transactions(void)
 	SPI_finish();
 }
 
-/* Call note_event() for a transaction's events of these streams.  Returns those for which it fails. */
+/*
+ * Call note_event() for a transaction's events of these streams.  Returns the bitmap of the streams
+ * for which it fails.
+ */
 static uint64
 note_transaction(RaQueueReader *reader, uint64 xid, uint64 streams, bool record)
 {
@@ -93,7 +100,9 @@ note_transaction(RaQueueReader *reader, uint64 xid, uint64 streams, bool record)
 	uint64		unread = 0;
 	SnapshotData dirty;
 
-	/* a dirty snapshot sees uncommitted events, but not those that were rolled back to a savepoint */
+	/*
+	 * A dirty snapshot sees uncommitted events, but not those that were rolled back to a savepoint.
+	 */
 	InitDirtySnapshot(dirty);
 	for (int p = 0; p < transaction->npages; p++)
 	{
@@ -114,7 +123,10 @@ note_transaction(RaQueueReader *reader, uint64 xid, uint64 streams, bool record)
 	return unread;
 }
 
-/* Measure the row that an event has written, and record it if asked.  False if that fails for now. */
+/*
+ * Compute the entities and values of the row that an event has written, and record them in shared
+ * memory if "record" is true.  Returns false if this must be tried again later.
+ */
 static bool
 note_event(const RaQueueEvent *event, bool record)
 {
@@ -140,7 +152,10 @@ note_event(const RaQueueEvent *event, bool record)
 	if (inserted || event->op == RA_OP_UPDATE)
 		complete = ra_events_new_row(event, &row);
 
-	/* only a complete INSERT can be recorded exactly; for any other event, note that the record is incomplete */
+	/*
+	 * Only a complete INSERT can be recorded exactly; for any other event, note that the record is
+	 * incomplete.
+	 */
 	if (!inserted || !complete)
 		ra_recent_lose(event->xid);
 	if (!row.timed)
@@ -150,7 +165,10 @@ note_event(const RaQueueEvent *event, bool record)
 	if (!record)
 		return true;
 
-	/* the event may lack a column that the rules have begun to read; payments of its entities must then wait */
+	/*
+	 * The event may lack a column that the rules have begun to read; payments of its entities must
+	 * then wait.
+	 */
 	ra_values_incomplete = !complete;
 	ra_recent_note(fs, NULL, &(RaMeasured) {&row, ids, measures, stamp}, !inserted,
 				   &(RaWriter) {(TransactionId) event->xid, event->xid, 0});
@@ -168,7 +186,10 @@ measure_row(RaFeatureSet *fs, const RaRow *row, RaEntityId **ids, RaValue ***mea
 	volatile bool measured = false;
 	RaTrial		trial;
 
-	/* do not record errors here: they recur when the worker processes the event, and are reported then */
+	/*
+	 * Do not record errors here: they recur when the worker processes the event, and are reported
+	 * then.
+	 */
 	ra_failure_hook = NULL;
 	ra_trial_begin(&trial);
 	PG_TRY();

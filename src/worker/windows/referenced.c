@@ -2,10 +2,10 @@
  * referenced.c
  *	  Applies changes of referenced tables to the windows.
  *
- * A window holds values that were computed from references, such as amount * fx.usd.  When a row of such a table
- * changes, the stream's rows that can match it are found by the changed row's key and valid_from.  Each of these
- * rows is applied to the windows again, like an UPDATE.  So a new card concerns no window, and today's rate only
- * today's payments.
+ * A window holds values that were computed from references, such as amount * fx.usd.  When a row of
+ * such a table changes, the stream's rows that can match it are found by the changed row's key and
+ * valid_from.  Each of these rows is applied to the windows again, like an UPDATE.  For example,
+ * adding a card affects no window, and changing today's rate affects only today's payments.
  *
  * All windows that use the reference are invalidated instead if those rows are too many, cannot be
  * found through an index, or may now belong to another entity.  In the last case, as when an order
@@ -33,8 +33,9 @@
 #include "worker/windows/referenced.h"
 
 /*
- * Maximum number of rows that are recomputed for one reference in a batch.  Each takes about 512 bytes.  The limit
- * grows with the cache, because invalidating the windows of a larger cache costs more.
+ * Maximum number of rows that are recomputed for one reference in a batch.  Each takes about 512
+ * bytes.  The limit grows with the cache, because invalidating the windows of a larger cache costs
+ * more.
  */
 #define MANY_ROWS ((int) Min(Max(2 * (int64) ra_feature_memory, 100000), 4000000))
 
@@ -79,9 +80,12 @@ ra_referenced_mend(const RaRuleSet *rs, RaFeed *feed, Snapshot snapshot, RaSkipE
 }
 
 /*
- * May a deleted row stay in the window of its former entity?  The deletion computes the entity from
- * the changed reference, while the change no longer finds the row in the table.  This happens if
- * either is processed after the other has committed, in the same batch or in different ones.
+ * Return true if a deleted row may be left behind in the window of its former entity.
+ *
+ * This can happen if a row's entity comes from a reference, and both the row's deletion and a
+ * change of the referenced table commit before either is processed.  The deletion then computes the
+ * new entity instead of the former one, and the change no longer finds the row in the table.  The
+ * two may be in the same batch or in different ones.
  *
  * Transactions from "next" on are not visible to this batch.
  */
@@ -163,7 +167,10 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 	if (from == PG_INT64_MAX)
 		return true;
 
-	/* without an index, only the rows of limits are read, since they must be checked */
+	/*
+	 * Without an index, we cannot afford to find all affected rows.  Read only those within the
+	 * window of a limit, which must be checked again, and invalidate the windows.
+	 */
 	if (from == PG_INT64_MIN && !(by_key && has_key_index(fs, first)))
 	{
 		if (limited_from == PG_INT64_MAX)
@@ -177,7 +184,10 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 		first_keys = ra_reference_first_keys(fs, reference,
 											 makeArrayResult(keys, CurrentMemoryContext), snapshot);
 
-	/* force an index scan: the statistics lack today's rows, and with a LIMIT a sequential scan looks cheap */
+	/*
+	 * Force an index scan: the statistics lack today's rows, and with a LIMIT a sequential scan
+	 * looks cheap.
+	 */
 	if (from == PG_INT64_MIN || ra_has_time_index(fs, reference))
 		level = ra_plan_settings(true);
 	rows = ra_read_matching_rows(fs, by_key ? first : NULL, first_keys, from, MANY_ROWS, snapshot,
@@ -207,11 +217,17 @@ mend_reference(const RaRuleSet *rs, RaFeed *feed, const RaReference *reference, 
 		*event->ruling = (RaRuling) {.rescore = true, .raised = true};
 	}
 
-	/* if a row's entity may have changed, the windows must be invalidated, since its former entity is unknown */
+	/*
+	 * If a row's entity may have changed, the windows must be invalidated, since its former entity
+	 * is unknown.
+	 */
 	return !too_many && !is_partial && !(reference->in_entity && rows != NIL);
 }
 
-/* Return the earliest time in the present window of an active limit whose entity or amount is in the reference */
+/*
+ * Return the earliest event time that an active limit currently counts, among the limits whose
+ * entity or amount comes from this reference.  Returns PG_INT64_MAX if there is no such limit.
+ */
 static int64
 start_of_limits(const RaRuleSet *rs, const RaReference *reference)
 {
@@ -242,7 +258,10 @@ note_new_rows(const RaFeed *feed, RaSkipEvent skip)
 	}
 }
 
-/* An RaSkipEvent for the rows that this or a later batch inserts, and no window holds yet */
+/*
+ * RaSkipEvent callback: skip the rows that this or a later batch inserts, since no window holds
+ * them yet.
+ */
 static RaSkipVerdict
 skip_new_row(int32 stream_id, uint64 key, TransactionId xmin)
 {

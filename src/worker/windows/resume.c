@@ -23,11 +23,17 @@
 #include "worker/state/streams.h"
 #include "worker/windows/resume.h"
 
-/* Target duration of a turn of loading, and the pause after it as a multiple of its actual duration */
+/*
+ * Target duration of a turn of loading, and the pause after it as a multiple of its actual
+ * duration.
+ */
 #define TURN_MS			10
 #define PAUSE_FACTOR	9
 
-/* Payments are slow until preloading ends, so its turns are longer and have no pause */
+/*
+ * Duration of a turn of ra_preload().  Payments are slow until it is done, so its turns are longer
+ * and have no pause.
+ */
 #define PRELOAD_MS		100
 
 /* Pause before the next turn if one fails, or cannot begin */
@@ -116,8 +122,9 @@ ra_resume_next(void)
 }
 
 /*
- * Have the streams with a screen preloaded.  Others with large tables get a turn too, which
- * loads their rule sets: adding a screen then changes the configuration's generation.
+ * Queue the streams that have a screen for preloading.  Other streams with large tables get a turn
+ * too, only to load their rule sets.  Once a rule set is loaded, adding a screen changes
+ * ra_config_generation, so that we notice it.
  */
 static void
 note_streams(void)
@@ -169,7 +176,10 @@ ra_resume(RaStream *stream, Snapshot snapshot, bool any_event)
 
 	if (stream->rs != NULL && !stream->rs->broken)
 	{
-		/* if the batch had events, do not restart scoring: their failures are yet to be written */
+		/*
+		 * If the batch had events, only start the time budget, since their failures are yet to be
+		 * written.
+		 */
 		if (any_event)
 			ra_budget_begin();
 		else

@@ -3,12 +3,12 @@
  *	  Lets an idle worker verify its cached windows.
  *
  * Every risk_alert.window_check_interval the worker picks a recently stored row, and compares the
- * features of its entity with what SQL computes from the table (features/compute/cache_check.c).  A window
- * that differs is dropped, to be rebuilt when it is needed, and a warning is logged.
+ * features of its entity with what SQL computes from the table (features/compute/cache_check.c).  A
+ * window that differs is dropped, to be rebuilt when it is needed, and a warning is logged.
  *
- * A difference may be due to events that are still queued.  So it is confirmed later, once the worker has processed
- * everything that was committed at the time of the check.  To learn when that is, we make a request as drain()
- * does, but do not wait.
+ * A difference may be due to events that are still queued.  So it is confirmed later, once the
+ * worker has processed everything that was committed at the time of the check.  To learn when that
+ * is, we make a request as drain() does, but do not wait.
  *
  * Events have priority.  A check ends after MAX_MS, does not wait for locks, and is followed by a
  * pause a hundred times as long as it took.  So checks use at most 1% of a processor.
@@ -44,7 +44,8 @@
 /* A difference that is not confirmed yet; its strings are in suspect_cxt */
 static struct
 {
-	uint64		drain;			/* confirm it when this drain() request is answered; 0 if there is none */
+	uint64		drain;			/* confirm it when this drain() request is answered; 0 if there is
+								 * none */
 	RaCheck		check;
 	char	   *stream;
 	char	   *feature;
@@ -110,7 +111,10 @@ ra_window_check(void)
 	next = began + Max(pause, ra_window_check_interval * INT64CONST(1000));
 }
 
-/* Drop the suspect window unless it has changed since.  Call when the drain request is answered. */
+/*
+ * Drop the window that differed from the table, unless it has changed since.  Call once our drain()
+ * request is answered.
+ */
 static void
 confirm_suspect(void)
 {
@@ -175,8 +179,8 @@ check_row(RaRuleSet *rs, RaRow *row)
 	MemoryContext old;
 
 	/*
-	 * Half of the time, check all features that read the window.  Otherwise check just one, since an error in any
-	 * feature prevents the comparison of all.
+	 * Half of the time, check all features that read the window.  Otherwise check just one, since
+	 * an error in any feature prevents the comparison of all.
 	 */
 	switch (ra_check_event(&rs->fs, row, rs->fs.features[feature].lookup,
 						   pg_prng_bool(&pg_global_prng_state) ? feature : -1, &check))
