@@ -556,13 +556,16 @@ commit_batch(const Step *step)
 	if (step->tick_done && step->draining)
 		rules = true;
 	else if (step->alerts > 0)
-		rules = TimestampDifferenceExceeds(ra_progress.dirty_since, now, 2 * RULE_FLUSH_INTERVAL_MS);
+		rules = TimestampDifferenceExceeds(ra_progress.dirty_since, now,
+										   2 * RULE_FLUSH_INTERVAL_MS);
 	else
-		rules = TimestampDifferenceExceeds(ra_progress.last_rule_flush, now, RULE_FLUSH_INTERVAL_MS);
+		rules = TimestampDifferenceExceeds(ra_progress.last_rule_flush, now,
+										   RULE_FLUSH_INTERVAL_MS);
 	write = step->alerts > 0 || step->gone || ra_timers_written() || ra_savepoints_written() ||
 		(step->tick_done && ra_side_lanes == NIL && ra_my_share == 0 &&
 		 ra_queue_rotation_due(reader)) ||
-		(ra_progress.dirty && (rules || TimestampDifferenceExceeds(ra_progress.last_flush, now, FLUSH_INTERVAL_MS)));
+		(ra_progress.dirty &&
+		 (rules || TimestampDifferenceExceeds(ra_progress.last_flush, now, FLUSH_INTERVAL_MS)));
 	rules = rules && write;
 	if (write)
 		flush(lane, step->reached, step->gone, step->alerts > 0, rules);

@@ -53,7 +53,7 @@ ra_events_init(MemoryContext cxt)
 void
 ra_events_replace(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 {
-	RaLayoutMap  *map = ra_layout_map(queued->layout_id, stream->rs);
+	RaLayoutMap *map = ra_layout_map(queued->layout_id, stream->rs);
 	RaBatchEvent *event = &stream->feed.events[stream->feed.nevents - 1];
 	const char *data = queued->data;
 	const char *end = queued->data + queued->len;
@@ -81,7 +81,7 @@ void
 ra_events_reinsert(RaStream *stream, const RaQueueEvent *first)
 {
 	RaRuleSet  *rs = stream->rs;
-	RaLayoutMap  *map = ra_layout_map(first->layout_id, rs);
+	RaLayoutMap *map = ra_layout_map(first->layout_id, rs);
 	RaBatchEvent *event = &stream->feed.events[stream->feed.nevents - 1];
 	const char *data = first->data;
 	RaRow		old;
@@ -107,7 +107,7 @@ ra_events_take(RaStream *stream, const RaQueueEvent *queued, Snapshot snapshot)
 {
 	RaRuleSet  *rs = stream->rs;
 	RaBatchEvent *event;
-	RaLayoutMap  *map;
+	RaLayoutMap *map;
 	const char *data = queued->data;
 	const char *end = queued->data + queued->len;
 	RaImage		image;

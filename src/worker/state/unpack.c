@@ -39,7 +39,7 @@ ra_events_keys(const RaQueueEvent *queued, uint64 *before, uint64 *after)
 {
 	RaStream   *stream = ra_stream(queued->stream_id);
 	RaRuleSet  *rs = stream ? stream->rs : NULL;
-	RaLayoutMap  *map;
+	RaLayoutMap *map;
 	const char *data = queued->data;
 	const char *end = queued->data + queued->len;
 	RaRow		row;
@@ -63,7 +63,7 @@ bool
 ra_events_new_row(const RaQueueEvent *queued, RaRow *row)
 {
 	RaStream   *stream = ra_stream(queued->stream_id);
-	RaLayoutMap  *map;
+	RaLayoutMap *map;
 	const char *data = queued->data;
 
 	row->timed = false;
@@ -80,7 +80,7 @@ ra_events_new_row(const RaQueueEvent *queued, RaRow *row)
 RaLayoutMap *
 ra_layout_map(int32 layout_id, RaRuleSet *rs)
 {
-	RaLayoutMap  *map;
+	RaLayoutMap *map;
 	bool		found;
 	int			i,
 				k;
