@@ -11,7 +11,6 @@
 
 PG_FUNCTION_INFO_V1(ra_trigger_definition);
 
-
 /*
  * risk_alert_internal._trigger_definition(trigger, table): pg_get_triggerdef() with fixed settings.
  * Returns NULL if the table is locked, since printing a WHEN condition would then wait.
@@ -27,7 +26,10 @@ ra_trigger_definition(PG_FUNCTION_ARGS)
 		PG_RETURN_NULL();
 	nestlevel = ra_settings_enter();
 
-	/* pg_get_triggerdef() reads our first argument, and sets our result to NULL if the trigger is gone */
+	/*
+	 * pg_get_triggerdef() reads our first argument, and sets our result to NULL if the trigger is
+	 * gone.
+	 */
 	definition = pg_get_triggerdef(fcinfo);
 	ra_settings_leave(nestlevel);
 	UnlockRelationOid(relid, AccessShareLock);
