@@ -56,12 +56,12 @@
 #include "runtime/warm_start.h"
 #include "scale/scale.h"
 #include "screen/after_row.h"
-#include "screen/audit.h"
-#include "screen/deadline.h"
-#include "screen/entities.h"
-#include "screen/follow.h"
-#include "screen/reserve.h"
-#include "screen/stored/statements.h"
+#include "screen/ddl/audit.h"
+#include "screen/ddl/follow.h"
+#include "screen/row/entities.h"
+#include "screen/row/statements.h"
+#include "screen/score/reserve.h"
+#include "screen/timeout/deadline.h"
 
 static void process_utility(PlannedStmt *pstmt, const char *query, bool read_only_tree,
 							ProcessUtilityContext context, ParamListInfo params,

@@ -41,7 +41,7 @@
 
 /*
  * Cancels backend $1, and returns a row, if it has waited for a lock for $2.  Unless $3, a wait for
- * a table or for the turn to ingest (INGEST_LOCK_KIND in src/screen/store.c) does not count.
+ * a table or for the turn to ingest (INGEST_LOCK_KIND in src/screen/json/store.c) does not count.
  */
 #define CANCEL_IF_BLOCKED "SELECT pg_catalog.pg_cancel_backend(pid) FROM pg_catalog.pg_locks " \
 	"WHERE pid = $1 AND NOT granted AND waitstart < pg_catalog.now() - $2::interval " \

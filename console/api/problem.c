@@ -9,7 +9,7 @@
 
 #include "api/problem.h"
 
-/* See name_event() in src/screen/store.c */
+/* See name_event() in src/screen/json/store.c */
 #define EVENT_CONTEXT "event at index "
 
 const Refusal problem_unavailable = {503, "08006", "the database is not available",

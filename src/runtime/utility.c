@@ -21,7 +21,7 @@
  *	 of the session that captured them: the worker is woken here.
  *
  * What DDL means to expressions is rules/ddl/rename.c's business, what it means to the rows of
- * watched tables capture/bypass/untriggered.c's, and to triggers that screen screen/follow.c's.
+ * watched tables capture/bypass/untriggered.c's, and to triggers that screen screen/ddl/follow.c's.
  * hooks.c lists all handlers of commands.
  */
 #include "postgres.h"

@@ -31,11 +31,11 @@
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "rules/newrow/assumed.h"
-#include "screen/options.h"
+#include "screen/json/store.h"
 #include "screen/refusal/refused.h"
-#include "screen/row.h"
+#include "screen/row/options.h"
+#include "screen/row/row.h"
 #include "screen/screen.h"
-#include "screen/store.h"
 
 /* The most combinations of values that are tried to make a row paid */
 #define MOST_TRIES 10000

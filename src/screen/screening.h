@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "screen/state.h"
+#include "screen/row/state.h"
 
 /* State of the trigger for one statement and table */
 typedef struct RaScreening

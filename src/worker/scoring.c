@@ -38,7 +38,7 @@
 #include "rules/score/decision.h"
 #include "rules/score/guard.h"
 #include "rules/score/lifecycle.h"
-#include "screen/refusal/held.h"
+#include "screen/review/held.h"
 #include "worker/batch.h"
 #include "worker/outcomes.h"
 #include "worker/protection/late_rows.h"

@@ -1,4 +1,4 @@
--- Writing events that are given as JSON, with the caller's rights.  See src/screen/store.c.
+-- Writing events that are given as JSON, with the caller's rights.  See src/screen/json/store.c.
 
 CREATE FUNCTION risk_alert.decide(stream text, event jsonb,
         OUT event_key text, OUT decision text, OUT score int, OUT reasons jsonb, OUT version bigint, OUT duplicate bool,

@@ -47,7 +47,7 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._is_own(xid) IS 'internal: has the current transaction written a recent, visible row?';
 
--- Logs a change of a table's screen; called by src/screen/audit.c.  If one statement drops the screen and adds it
+-- Logs a change of a table's screen; called by src/screen/ddl/audit.c.  If one statement drops the screen and adds it
 -- again, the log gets a single entry.
 CREATE FUNCTION risk_alert_internal._audit_screen(of_stream int, relation regclass, before text, actor oid) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -1,6 +1,6 @@
 -- check_setup(): do a stream's screens and limits fit its features, rules and rows?
 
--- A trigger with screen() may name an entity whose features are gone: see src/screen/entities.c.  Its arguments
+-- A trigger with screen() may name an entity whose features are gone: see src/screen/row/entities.c.  Its arguments
 -- end with a zero byte each.
 CREATE FUNCTION risk_alert_internal._check_screens(s risk_alert.stream)
     RETURNS SETOF risk_alert_internal._finding

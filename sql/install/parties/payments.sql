@@ -130,7 +130,7 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._pass_has_covered(text, text[]) IS 'internal: whether a pass has lifted these rules for a row';
 
--- Called by src/screen/refusal/passes.c.  Of two concurrent retries, the second skips the locked pass and is refused.
+-- Called by src/screen/review/passes.c.  Of two concurrent retries, the second skips the locked pass and is refused.
 CREATE FUNCTION risk_alert_internal._use_pass(stream_name text, event jsonb, lifted text[]) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -1,4 +1,4 @@
--- Reviews of payments that cannot wait in their rows.  See src/screen/refusal/held.c.
+-- Reviews of payments that cannot wait in their rows.  See src/screen/review/held.c.
 
 -- Returns the key columns that the retry of a payment has too, or NULL if there are none.  The others are the event time
 -- and what the table generates.  src/rules/load/rules/lifecycle.c makes the same choice for the digest of an attempt.

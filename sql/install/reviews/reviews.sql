@@ -1,6 +1,6 @@
 -- Reviews: stored payments that wait for a verdict.
 --
--- src/screen/refusal/review.c begins a review in the payment's transaction.  It ends once, by an analyst or at its deadline.
+-- src/screen/review/review.c begins a review in the payment's transaction.  It ends once, by an analyst or at its deadline.
 -- The verdict is written to the payment's row and to the history of its alert, from which NOTIFY, the feed and
 -- webhooks take it (filing.sql).
 --
@@ -242,7 +242,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._begin_review(int, text, timestamptz, interval, text, bool, bool) IS
     'internal: makes a stored payment wait for a verdict; true if that replaces an earlier review';
 
--- Frees a key for another payment; see src/screen/refusal/identity.c.  A verdict on an attempt still decides about its
+-- Frees a key for another payment; see src/screen/review/identity.c.  A verdict on an attempt still decides about its
 -- terms, unless "row_is_gone" says that these were the terms of a row.
 CREATE FUNCTION risk_alert_internal._retire_review(of_stream int, key text, row_is_gone bool) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE

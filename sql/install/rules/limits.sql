@@ -1,5 +1,5 @@
 -- Limits.  A limit is a sum or count, and a denying rule of the same name whose condition is a call of over_limit().
--- Versions, approval, publishing and dumps treat it like other rules, and kinds.sql marks it.  src/screen/limits.c says
+-- Versions, approval, publishing and dumps treat it like other rules, and kinds.sql marks it.  src/screen/score/limits.c says
 -- how it is enforced.
 
 CREATE FUNCTION risk_alert.over_limit(used numeric, maximum numeric, filter bool, adds bool, complete bool) RETURNS bool

@@ -19,7 +19,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._reviews_for_node(text, bytea) IS
     'internal: the reviews in force that may be those of a held payment which is repeated on another node';
 
--- Called by src/screen/refusal/review_table.c.
+-- Called by src/screen/review/review_table.c.
 CREATE FUNCTION risk_alert_internal._reviews_elsewhere(stream_name text, digest bytea)
     RETURNS TABLE (node text, state text, event_key text, terms bytea)
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE
@@ -72,7 +72,7 @@ COMMENT ON FUNCTION risk_alert_internal._pass_for_node(uuid, bool) IS
     'internal: finds or uses an active pass for a payment that is repeated on another node';
 
 -- Other nodes have copies of a pass, which name its node.  So a refused payment asks no node unless it has the terms
--- of a pass.  Called by src/screen/refusal/passes.c.
+-- of a pass.  Called by src/screen/review/passes.c.
 CREATE FUNCTION risk_alert_internal._use_pass_elsewhere(stream_name text, event jsonb, lifted text[]) RETURNS bool
     LANGUAGE plpgsql VOLATILE STRICT PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -1,4 +1,4 @@
--- A stream's life cycle and parties.  src/rules/score/lifecycle.c says what they mean, and src/screen/payment.c enforces it.
+-- A stream's life cycle and parties.  src/rules/score/lifecycle.c says what they mean, and src/screen/payment/payment.c enforces it.
 
 -- Returns SQL conditions for the states of a stream's rows.  They must agree with ra_payment_state().  A condition
 -- is NULL if no row can be in that state.

@@ -33,7 +33,7 @@
 #include "capture/history/change_log.h"
 #include "features/define/owner.h"
 #include "rules/load/catalog/config.h"
-#include "screen/options.h"
+#include "screen/row/options.h"
 
 static bool evaluate_default(Relation rel, AttrNumber attno, Datum *value, bool *isnull);
 static bool neutral_value(Oid type, Datum *value);

@@ -12,7 +12,7 @@
  * differs from what was decided (worker/events.c).
  *
  * Only the risk server writes decisions.  If the source has columns of the same names, their values do
- * not come in.  screen/refusal/fed_rows.c says what a change means for the payment.
+ * not come in.  screen/review/fed_rows.c says what a change means for the payment.
  *
  * The source's event time may be an order's or a local one, and must not move the payment out of
  * its windows.  So the time can only advance, and at most to the present; without a zone it stays.

@@ -3,7 +3,7 @@
  *	  Notices when scoring an event has read much of a table.
  *
  * An index may be missing or may not narrow the search, or a large window may not be cached.  If
- * that keeps happening in a screen, the view protection reports it (screen/counters.c).  Reads are
+ * that keeps happening in a screen, the view protection reports it (screen/stats/counters.c).  Reads are
  * judged by rows and pages and not by time, so that a busy machine does not count as a fault.
  */
 #include "postgres.h"

@@ -169,7 +169,7 @@ typedef struct RaRule
 	int			last_errcode;	/* its code */
 } RaRule;
 
-/* A column that an approval covers for want of declared parties; see screen/details.c */
+/* A column that an approval covers for want of declared parties; see screen/review/details.c */
 typedef struct RaDetail
 {
 	char	   *name;

@@ -12,7 +12,7 @@
 #include "features/define/effect.h"
 #include "features/define/feature.h"
 
-/* Which rules a screen evaluates; see screen/limits.c */
+/* Which rules a screen evaluates; see screen/score/limits.c */
 typedef enum RaLimitsMode
 {
 	RA_LIMITS_TOO,				/* all rules */

@@ -4,7 +4,7 @@
  *
  * set_lifecycle() gives a stream conditions that say which rows are drafts, paid, void or forced.
  * This file has the one function that turns them into a state, and the one table of transitions.
- * screen/payment.c enforces them, and worker/events.c scores a draft when it is released.
+ * screen/payment/payment.c enforces them, and worker/events.c scores a draft when it is released.
  * sql/install/streams/lifecycle.sql has the same reading of the conditions in SQL.
  */
 #include "postgres.h"

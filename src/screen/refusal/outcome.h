@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "base/compat.h"
-#include "screen/state.h"
+#include "screen/row/state.h"
 
 /*
  * Count a failure of scoring, of a rule or of locking, and warn of it.  *told_once limits the

@@ -55,11 +55,11 @@
 #include "rules/score/lifecycle.h"
 #include "rules/score/score.h"
 #include "runtime/shmem.h"
-#include "screen/counters.h"
-#include "screen/details.h"
-#include "screen/refusal/held.h"
 #include "screen/refusal/refusal_file.h"
 #include "screen/refusal/refused.h"
+#include "screen/review/details.h"
+#include "screen/review/held.h"
+#include "screen/stats/counters.h"
 
 #define BLOCKS 8192				/* 4 MB, not touched until rows are refused */
 #define BLOCK_SIZE 512

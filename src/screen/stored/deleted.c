@@ -30,8 +30,8 @@
 #include "utils/typcache.h"
 
 #include "rules/parse/expr.h"
+#include "screen/row/statements.h"
 #include "screen/stored/deleted.h"
-#include "screen/stored/statements.h"
 
 typedef struct Deleted
 {

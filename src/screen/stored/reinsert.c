@@ -27,7 +27,7 @@
 #include "utils/rel.h"
 
 #include "capture/capture.h"
-#include "screen/row.h"
+#include "screen/row/row.h"
 #include "screen/stored/reinsert.h"
 #include "screen/stored/unique.h"
 

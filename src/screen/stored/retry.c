@@ -30,7 +30,7 @@
 #include "base/compat.h"
 #include "features/eval/identity.h"
 #include "screen/refusal/refused.h"
-#include "screen/row.h"
+#include "screen/row/row.h"
 #include "screen/stored/retry.h"
 
 /* The arguments and the result of search_indexes() */

@@ -9,7 +9,7 @@
 
 #include "commands/trigger.h"
 
-#include "screen/stored/statements.h"
+#include "screen/row/statements.h"
 #include "screen/stored/unique.h"
 
 /* What an INSERT would do with a row */

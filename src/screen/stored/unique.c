@@ -23,7 +23,7 @@
 #include "utils/snapmgr.h"
 
 #include "base/compat.h"
-#include "screen/row.h"
+#include "screen/row/row.h"
 #include "screen/stored/unique.h"
 
 /* A row's values in the columns of an index */

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "capture/ruling.h"
-#include "screen/row.h"
+#include "screen/row/row.h"
 
 /* Remember the decision about the new version of a row; NULL if the worker must score it */
 extern void ra_updates_remember(const RaFeatureSet *fs, const RaRow *row, const RaDecided *decided);

@@ -17,9 +17,9 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "screen/decide.h"
-#include "screen/mark.h"
-#include "screen/reserve.h"
+#include "screen/row/mark.h"
+#include "screen/score/decide.h"
+#include "screen/score/reserve.h"
 #include "screen/stored/updates.h"
 #include "screen/stored/upsert.h"
 

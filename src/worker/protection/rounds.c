@@ -23,7 +23,7 @@
 
 #include "base/compat.h"
 #include "base/guc.h"
-#include "screen/stalls.h"
+#include "screen/stats/stalls.h"
 #include "worker/protection/rounds.h"
 #include "worker/worker.h"
 

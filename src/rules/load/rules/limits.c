@@ -4,7 +4,7 @@
  *
  * A limit is a denying rule whose condition is a call of risk_alert.over_limit(), together with the
  * sum or count of the same name (sql/install/rules/limits.sql).  The planner inlines that call, so
- * the rule is evaluated like any other.  screen/limits.c describes what else screens do for a limit.
+ * the rule is evaluated like any other.  screen/score/limits.c describes what else screens do for a limit.
  */
 #include "postgres.h"
 

@@ -5,7 +5,7 @@
  * An approval lifts only the hits that its analyst has seen.  For most rules, it is enough to know
  * that the rule has fired.  But in_list(a, x) OR in_list(b, y) can get a second hit while it fires
  * already.  So a call that the rule can fire without is also compiled on its own, and a review
- * records which of these calls were true (screen/details.c).
+ * records which of these calls were true (screen/review/details.c).
  */
 #include "postgres.h"
 

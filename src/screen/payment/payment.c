@@ -1,0 +1,307 @@
+/*
+ * payment.c
+ *	  Enforces a stream's life cycle for the rows of a screened table.
+ *
+ * rules/score/lifecycle.c classifies a change.  The screen judges a row that is released or gets new terms.  It also
+ * judges an unpaid row in which a rule's input changes, which keeps its decision unless the new one is worse.  Any other
+ * change keeps the decision of the stored row, whatever the statement has written to the screen's columns.  A row whose
+ * decision is review or deny cannot become paid, and payout.c checks the others once more.
+ *
+ * Later BEFORE triggers may still change the row, so like a constraint, it is checked again once it
+ * is stored.  The screen leaves a hash of the state and terms that it has judged.  A stored row
+ * that should have been judged, and has no such hash, is judged then.
+ */
+#include "postgres.h"
+
+#include "utils/hsearch.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "capture/bypass/replicated.h"
+#include "features/eval/identity.h"
+#include "rules/api/assess.h"
+#include "rules/ddl/depend.h"
+#include "screen/json/store.h"
+#include "screen/payment/event_time.h"
+#include "screen/payment/payment.h"
+#include "screen/payment/payout.h"
+#include "screen/refusal/outcome.h"
+#include "screen/refusal/refused.h"
+#include "screen/review/details.h"
+#include "screen/review/held.h"
+#include "screen/review/identity.h"
+#include "screen/review/review.h"
+#include "screen/row/mark.h"
+#include "screen/score/decide.h"
+#include "screen/screen.h"
+
+/* How many judged rows with one hash have yet to be stored */
+typedef struct Judged
+{
+	uint64		hash;			/* hash key */
+	int64		rows;
+} Judged;
+
+/* The judged rows; kept in the transaction's memory, since a cascade is captured after its statement has ended */
+static HTAB *judged = NULL;
+
+static void load_rules(void *screen);
+static RaTransition find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old,
+									TupleTableSlot *slot, bool stored, RaRow rows[2]);
+static void keep_decision(RaScreen *screen, const Trigger *trigger);
+static RaDecision find_hold(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row);
+static uint64 hash_payment(const RaRuleSet *rs, const RaRow *row, const RaTransition *transition);
+static bool take_judged(uint64 hash);
+static void forget_judged(void *arg);
+
+/* Does the row become paid, or is a paid row judged again? */
+static inline bool
+moves_money(const RaTransition *transition)
+{
+	return !transition->forced && ra_may_be_paid(transition->to) &&
+		(transition->action != RA_STAY || transition->new_terms);
+}
+
+/* Return the transition to assume if the row's states are unknown: the strictest one, a payout with new terms */
+static inline RaTransition
+unknown_transition(const TupleTableSlot *old)
+{
+	return (RaTransition) {old != NULL ? RA_OPEN : RA_ABSENT, RA_UNCLEAR, RA_PAY, false, true};
+}
+
+bool
+ra_has_lifecycle(int32 stream_id)
+{
+	const RaRuleSet *rs = ra_assess_ruleset_ready(stream_id);
+
+	return rs != NULL ? rs->lifecycle.declared : ra_read_options(stream_id, NULL).has_lifecycle;
+}
+
+bool
+ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
+{
+	RaTransition *transition = &screen->transition;
+	TupleTableSlot *old = screen->replaced;
+	RaDecision	hold = RA_APPROVE;
+	RaRow		rows[2];
+
+	screen->has_lifecycle = true;
+	if (old == NULL)
+		ra_note_insert();
+	if ((screen->rs = ra_assess_ruleset_ready(screen->stream_id)) == NULL)
+		ra_screen_describe(screen, load_rules, screen);
+
+	/* without the rules, the state is not known, and the option on_failure applies */
+	if (screen->rs == NULL)
+		*transition = unknown_transition(old);
+	else
+		*transition = find_transition(screen->rs, screen->rel, old, screen->slot, false, rows);
+
+	/* the source has committed a replicated row, so refusing it would only stop the subscription */
+	transition->forced |= ra_replicated_is_settled();
+
+	/* the payee of a paid row can change without being judged, so its approval may no longer cover it */
+	if (transition->from == RA_PAID && transition->to == RA_OPEN && screen->rs->has_reviews)
+		transition->new_terms = true;
+	if (screen->rs != NULL)
+		ra_set_event_time(screen, rows);
+
+	if (screen->rs != NULL && old != NULL && (transition->from != RA_PAID || transition->to != RA_PAID) && !transition->forced &&
+		(transition->action == RA_STAY || transition->action == RA_PAY))
+		screen->changed_detail = ra_changed_detail(screen);
+	transition->new_inputs = !transition->forced && (transition->new_inputs || screen->changed_detail != NULL);
+
+	if (old != NULL && !transition->forced && transition->to >= RA_OPEN)
+	{
+		if (transition->action == RA_RELEASE)
+			hold = ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_DENY) ? RA_DENY : RA_APPROVE;
+		else if (transition->action == RA_PAY || transition->new_terms || transition->new_inputs)
+			hold = find_hold(screen->stream_id, screen->rel, trigger, old);
+	}
+
+	if (hold != RA_DENY && screen->rs != NULL && old != NULL && transition->from != RA_PAID && !transition->forced &&
+		(ra_is_judged(transition) || transition->action == RA_PAY))
+		ra_refuse_fraud(&screen->rs->fs, old, &rows[0]);
+
+	/* a row that was marked before reviews were switched on has no review; judge it again, so that it gets one */
+	if (hold == RA_REVIEW && !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_REVIEW))
+		return transition->new_terms = true;
+	if (hold != RA_APPROVE && moves_money(transition))
+		ra_refuse_payout(screen->stream_id, screen->rel, old, hold);
+
+	/* a referenced row may have changed the terms, and only a review records what they were */
+	if (transition->action == RA_PAY && !transition->new_terms && screen->rs->lifecycle.joins_terms)
+		transition->new_terms = ra_review_has_other_parties(screen->rs, &rows[1], old) ||
+			(screen->rs->lifecycle.joins_amount &&
+			 !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_APPROVE));
+
+	if ((ra_is_judged(transition) || transition->new_inputs) &&
+		!(hold == RA_DENY && ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_DENY)))
+		return true;
+	keep_decision(screen, trigger);
+	return false;
+}
+
+/* A step of ra_screen_describe(): load the rules, which are left NULL if that fails */
+static void
+load_rules(void *screen)
+{
+	if (!ra_screen_read(screen))
+		((RaScreen *) screen)->rs = NULL;
+}
+
+/* Classify a change, and leave the old and the new row in "rows" */
+static RaTransition
+find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old, TupleTableSlot *slot,
+				bool stored, RaRow rows[2])
+{
+	int			level = ra_ruleset_settings(rs);
+	RaTransition transition;
+
+	if (old != NULL)
+		ra_screen_row(rel, rs, old, true, &rows[0]);
+	ra_screen_row(rel, rs, slot, stored, &rows[1]);
+	transition = ra_transition(rs, old != NULL ? &rows[0] : NULL, &rows[1]);
+	ra_settings_leave(level);
+	return transition;
+}
+
+/* Give a row that is not judged the decision that it had.  A forced payment without one is approved. */
+static void
+keep_decision(RaScreen *screen, const Trigger *trigger)
+{
+	TupleTableSlot *old = screen->replaced;
+
+	if (screen->transition.action == RA_RELEASE && screen->transition.forced &&
+		(old == NULL || ra_stored_mark(screen->rel, trigger, old) == NULL))
+		screen->tuple = ra_mark_as_approved(screen);
+	else if (old != NULL)
+		screen->tuple = ra_mark_as_stored(screen, old);
+}
+
+/* Return deny or review if the row's decision keeps it from being paid, else approve */
+static RaDecision
+find_hold(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row)
+{
+	const char *mark = ra_stored_mark(rel, trigger, row);
+
+	if (mark != NULL && ra_names_decision(mark, RA_DENY))
+		return RA_DENY;
+
+	/* without reviews, that decision only raises an alert, and nobody could approve the row */
+	return mark != NULL && ra_names_decision(mark, RA_REVIEW) &&
+		(ra_has_reviews(stream_id) || ra_review_holds(stream_id, rel, trigger, row, RA_REVIEW)) ?
+		RA_REVIEW : RA_APPROVE;
+}
+
+void
+ra_payment_conclude(RaScreen *screen, const Trigger *trigger)
+{
+	bool		has_reviews = screen->readable ? screen->rs->has_reviews : ra_has_reviews(screen->stream_id);
+	bool		can_wait = !ra_may_be_paid(screen->transition.to) && ra_screen_marks(&screen->options);
+
+	if (has_reviews && screen->readable && screen->decision != RA_DENY)
+		ra_held_apply_review(screen);
+	if (has_reviews && screen->decision == RA_REVIEW && !can_wait)
+	{
+		/* a review needs the row's terms, so deny a row that could not be read */
+		screen->held = screen->readable;
+		screen->decision = screen->readable ? RA_REVIEW : RA_DENY;
+	}
+
+	/* fail instead of marking the row if it is paid at once, or waits for a verdict */
+	if (screen->decision == RA_DENY && screen->question.at_payout)
+		screen->options.on_deny = RA_DENY_ERROR;
+	if (screen->decision == RA_DENY && screen->options.on_deny == RA_DENY_MARK &&
+		(!can_wait || (screen->replaced != NULL &&
+					   ra_review_holds(screen->stream_id, screen->rel, trigger, screen->replaced, RA_REVIEW))))
+		screen->options.on_deny = RA_DENY_ERROR;
+}
+
+void
+ra_payment_pass(const RaScreen *screen)
+{
+	static MemoryContextCallback ended = {.func = forget_judged};
+	uint64		hash;
+	Judged	   *entry;
+	bool		found;
+
+	if (!screen->readable || !screen->rs->lifecycle.declared)
+		return;
+	if (judged == NULL)
+	{
+		judged = hash_create("risk_alert judged payments", 8,
+							 &(HASHCTL) {.keysize = sizeof(uint64), .entrysize = sizeof(Judged),
+										 .hcxt = TopTransactionContext},
+							 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+		MemoryContextRegisterResetCallback(TopTransactionContext, &ended);
+	}
+	hash = hash_payment(screen->rs, &screen->row, &screen->transition);
+	entry = hash_search(judged, &hash, HASH_ENTER, &found);
+	entry->rows = found ? entry->rows + 1 : 1;
+}
+
+/* Hash the columns that decide a row's state and terms, and at its payout those that are checked then */
+static uint64
+hash_payment(const RaRuleSet *rs, const RaRow *row, const RaTransition *transition)
+{
+	return ra_screen_fingerprint_of(&rs->fs, row, transition->action == RA_PAY ? rs->lifecycle.payout_columns :
+									rs->lifecycle.columns) + rs->fs.stream_id;
+}
+
+/* Has the screen judged a row with this hash?  Each call of ra_payment_pass() counts once. */
+static bool
+take_judged(uint64 hash)
+{
+	Judged	   *entry = judged != NULL ? hash_search(judged, &hash, HASH_FIND, NULL) : NULL;
+
+	if (entry != NULL && --entry->rows == 0)
+		(void) hash_search(judged, &hash, HASH_REMOVE, NULL);
+	return entry != NULL;
+}
+
+/* Forget the judged rows when the transaction's memory is reset */
+static void
+forget_judged(void *arg)
+{
+	judged = NULL;
+}
+
+RaTransition
+ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row)
+{
+	RaRuleSet  *rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS);
+	const Trigger *trigger;
+	RaTransition transition;
+	RaDecision	hold;
+	RaRow		rows[2];
+
+	/* a replicated row cannot be refused, and the screen has applied on_failure if the rules are unusable */
+	if (ra_replicated_is_settled() || (rs != NULL && rs->broken != NULL && !rs->stale))
+		return unknown_transition(old);
+
+	/* rules that have become stale during the statement still fit its table */
+	if (rs == NULL || rs->broken != NULL || !rs->lifecycle.declared || ra_stream_invalidated())
+	{
+		if (ra_screen_trigger(rel) == NULL)
+			return unknown_transition(old);
+		rs = ra_assess_ruleset(stream_id, RA_FOR_SCREENS, RelationGetRelationName(rel));
+	}
+	transition = find_transition(rs, rel, old, row, true, rows);
+	if (transition.forced && transition.from >= RA_OPEN && transition.new_terms && ra_rises_too_late(rs, rows))
+		transition.limit_alert = "the amount of a payment that has left the window of a limit was raised";
+	if ((!ra_is_judged(&transition) && !moves_money(&transition)) ||
+		take_judged(hash_payment(rs, &rows[1], &transition)) || (trigger = ra_screen_trigger(rel)) == NULL)
+		return transition;
+
+	hold = find_hold(stream_id, rel, trigger, row);
+	if (transition.from >= RA_OPEN && !ra_is_writing_verdict(stream_id))
+		hold = Max(hold, find_hold(stream_id, rel, trigger, old));
+	if (hold != RA_APPROVE && moves_money(&transition))
+		ra_refuse_payout(stream_id, rel, row, hold);
+	if (old != NULL && transition.from != RA_PAID && moves_money(&transition))
+		ra_refuse_fraud(&rs->fs, old, &rows[0]);
+	if (hold == RA_APPROVE && (ra_is_judged(&transition) || ra_payout_is_checked(rs, &transition)))
+		ra_screen_judge_stored(stream_id, rel, trigger, row, &transition);
+	return transition;
+}

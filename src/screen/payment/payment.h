@@ -1,0 +1,38 @@
+/*
+ * payment.h
+ *	  Enforces a stream's life cycle for the rows of a screened table.
+ */
+#ifndef RA_SCREEN_PAYMENT_H
+#define RA_SCREEN_PAYMENT_H
+
+#include "postgres.h"
+
+#include "screen/row/state.h"
+
+/* Has set_lifecycle() said what the states of the stream's rows mean? */
+extern bool ra_has_lifecycle(int32 stream_id);
+
+/*
+ * Classify the change that the trigger has fired for, and give the row its event time.  Returns
+ * true if the rules must judge it.  Otherwise screen->tuple has the decision that it keeps.  Raises
+ * an error if a row that waits or is denied would become paid.
+ */
+extern bool ra_payment_prepare(RaScreen *screen, const Trigger *trigger);
+
+/*
+ * Adjust a judged row's decision: apply an earlier review, and hold or refuse the row if it cannot be stored with the
+ * decision review or deny.
+ */
+extern void ra_payment_conclude(RaScreen *screen, const Trigger *trigger);
+
+/* Remember that the screen's row need not be judged again, if it is stored with this state and terms */
+extern void ra_payment_pass(const RaScreen *screen);
+
+/*
+ * Check a row of a stream with a life cycle after it is stored, and return its transition.  "old" is
+ * the row before an UPDATE, or NULL.
+ */
+extern RaTransition ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
+									  TupleTableSlot *row);
+
+#endif							/* RA_SCREEN_PAYMENT_H */

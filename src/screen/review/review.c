@@ -1,0 +1,594 @@
+/*
+ * review.c
+ *	  Makes sure that a row which a screen marks for review reaches a person.
+ *
+ * This looks at the row as it is stored, and needs no rule set, since the row may be marked because
+ * the rules could not be loaded.  The review begins in the row's transaction, so every committed
+ * row has one.  sql/install/reviews/reviews.sql does the rest.
+ *
+ * Switching reviews off only prevents new ones.  Those that have begun still guard their rows.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/stratnum.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
+#include "utils/builtins.h"
+#include "utils/datum.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/timestamp.h"
+
+#include "alerts/stopped.h"
+#include "base/compat.h"
+#include "base/extension.h"
+#include "base/kept_plan.h"
+#include "capture/bypass/replicated.h"
+#include "capture/bypass/restoring.h"
+#include "features/define/owner.h"
+#include "features/eval/identity.h"
+#include "rules/api/assess.h"
+#include "screen/json/store.h"
+#include "screen/review/fed_rows.h"
+#include "screen/review/identity.h"
+#include "screen/review/review.h"
+#include "screen/row/mark.h"
+#include "screen/row/statements.h"
+#include "screen/screen.h"
+
+/* The column of table review that begins its primary key */
+#define REVIEW_STREAM_ID 1
+
+/* The latest transaction that has called ra_review_expect() */
+static FullTransactionId expecting = {0};
+
+static TimestampTz event_time(const RaStreamRow *stream, TupleTableSlot *row);
+static void retire_review(int32 stream_id, const RaReview *review);
+static bool begin_review(int32 stream_id, const RaOptionsRow *options, const char *key,
+						 TimestampTz time, bool is_update, bool unscored_change);
+static bool follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+							  TupleTableSlot *row, const RaTransition *transition, RaRuling *screened);
+static void note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row,
+					   bool begins);
+static Datum parties_digest(const RaRuleSet *rs, const RaRow *row);
+static bool guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+						 TupleTableSlot *row, bool raises_number);
+static bool lifts_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+						 TupleTableSlot *row);
+static void refuse_if_stopped(int32 stream_id, Relation rel, TupleTableSlot *row);
+static bool move_review(int32 stream_id, const char *former_key, const char *key);
+static void alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
+									bool raises_number, RaRuling *screened);
+static void renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char *reason,
+						RaRuling *screened);
+static void defer_alert(RaRuling *screened, RaAlertDraft *draft);
+static bool may_have_review(int32 stream_id);
+static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
+static bool repeat_verdict(int32 stream_id, const char *key);
+static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row,
+						   bool raises_number);
+
+bool
+ra_has_reviews(int32 stream_id)
+{
+	return ra_read_options(stream_id, NULL).on_review_timeout != NULL;
+}
+
+void
+ra_review_expect(void)
+{
+	expecting = GetTopFullTransactionId();
+}
+
+bool
+ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row,
+				RaDecision decision)
+{
+	return ra_is_marked(rel, trigger, row, decision) &&
+		has_review(stream_id, row, decision == RA_DENY ? "denied" :
+				   decision == RA_APPROVE ? "approved" : "waiting");
+}
+
+void
+ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judged,
+				   const RaTransition *transition)
+{
+	const RaRuleSet *rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS);
+	const RaStreamRow *stream;
+	const Trigger *trigger;
+	RaReview   *review;
+	char	   *key;
+
+	if ((rs != NULL && rs->broken == NULL ? !rs->has_reviews : !ra_has_reviews(stream_id)) ||
+		(stream = ra_read_stream(stream_id, NULL)) == NULL ||
+		(key = ra_stored_key(stream, row)) == NULL ||
+		(review = ra_review_of_key(stream_id, key)) == NULL)
+		return;
+
+	/*
+	 * A row from the feed may be the payment of a held attempt.  But if the review had a row or a
+	 * reservation, that is gone, or this would be an UPDATE.  A row that is put back keeps its review.
+	 */
+	if (ra_replicated_is_settled())
+	{
+		if ((!review->of_attempt || review->is_used) && ra_replicated_is_streamed() &&
+			ra_statements_count_deleted(list_make1_oid(RelationGetRelid(rel))) == 0)
+			retire_review(stream_id, review);
+		return;
+	}
+
+	/* a row that is restored, or that its transaction has deleted and puts back, is not judged */
+	if (!judged && (ra_is_restore_session() || ra_statements_deleted_from(stream_id) != NIL))
+		return;
+	if ((trigger = ra_screen_trigger(rel)) != NULL &&
+		ra_is_of_earlier_payment(review, transition == NULL || transition->to >= RA_OPEN,
+								 ra_stored_mark(rel, trigger, row)))
+		retire_review(stream_id, review);
+}
+
+/* Free the key of a review.  Unless it is tied to a row, its verdict still decides about its terms. */
+static void
+retire_review(int32 stream_id, const RaReview *review)
+{
+	static SPIPlanPtr plan = NULL;
+
+	(void) ra_review_call(&plan, "SELECT risk_alert_internal._retire_review($1, $2, $3)", 3,
+						  (Oid[]) {INT4OID, TEXTOID, BOOLOID},
+						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(review->key),
+									 BoolGetDatum(ra_is_tied_to_row(review))});
+}
+
+void
+ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row,
+				 bool raises_number, const RaTransition *transition, RaRuling *screened)
+{
+	bool		expected = FullTransactionIdEquals(expecting, GetTopFullTransactionId());
+	const Trigger *trigger;
+	const RaStreamRow *stream;
+	RaOptionsRow options;
+	char	   *key;
+	TimestampTz time;
+	bool		was_marked;
+	bool		waits;
+	bool		has_moved = false;
+	bool		unscored_change = false;
+	bool		judged = screened->alert != RA_RULING_NONE;
+	RaFedChange fed = ra_fed_change_take();
+
+	if (fed.reason != NULL)
+		renew_alert(stream_id, row, "source", fed.reason, screened);
+	else if (fed.new_terms)
+		screened->rescore = screened->raised = true;
+	if (transition != NULL && transition->limit_alert != NULL)
+		renew_alert(stream_id, row, "limit", transition->limit_alert, screened);
+
+	/* besides the screen, an UPDATE can set the mark, or change a row that has it */
+	if ((!expected && old == NULL) || (trigger = ra_screen_trigger(rel)) == NULL)
+		return;
+	if (transition != NULL)
+	{
+		if (ra_is_writing_verdict(stream_id))
+			return;
+
+		/* the screen may have stopped the row for a change that is no part of its terms */
+		judged |= expected && old != NULL && !ra_is_marked(rel, trigger, old, RA_REVIEW);
+		if (!follow_transition(stream_id, rel, trigger, old, row, transition, screened) && !judged)
+		{
+			/* its amount may have fallen, or a detail been filled in */
+			if (old != NULL && ra_review_holds(stream_id, rel, trigger, row, RA_REVIEW))
+				note_terms(stream_id, rel, trigger, row, false);
+			return;
+		}
+	}
+	else if (old != NULL && !ra_is_writing_verdict(stream_id))
+	{
+		if (!ra_is_marked(rel, trigger, old, RA_APPROVE))
+		{
+			has_moved = guard_review(stream_id, rel, trigger, old, row, raises_number);
+			if (screened->raised && lifts_denial(stream_id, rel, trigger, old, row))
+				renew_alert(stream_id, row, "on_deny", "an UPDATE has removed the row's denial",
+							screened);
+		}
+		else if (screened->raised && screened->rescore &&
+				 ra_is_marked(rel, trigger, row, RA_APPROVE))
+			alert_if_amount_changed(stream_id, old, row, raises_number, screened);
+	}
+	if (!ra_is_marked(rel, trigger, row, RA_REVIEW) ||
+		(stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return;
+	key = ra_stored_key(stream, row);
+	time = event_time(stream, row);
+	options = ra_read_options(stream_id, NULL);
+	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW) &&
+		(transition == NULL || transition->action != RA_RELEASE);
+	waits = options.on_review_timeout != NULL ||
+		(old != NULL && has_review(stream_id, row, "waiting"));
+
+	/* with reviews off, the screen heeds a snooze, which must not hide a change to a waiting row */
+	if (screened->alert == RA_RULING_NONE ||
+		(screened->alert == RA_RULING_SNOOZED && waits && options.on_review_timeout == NULL))
+	{
+		bool		by_screen = expected && !was_marked;
+
+		unscored_change = transition != NULL ? transition->new_terms && was_marked :
+			old != NULL && changes_amount(&options, old, row, raises_number);
+		if (!by_screen && !unscored_change &&
+			((was_marked && !has_moved) || repeat_verdict(stream_id, key)))
+			return;
+		if (!by_screen && !waits)
+			return;
+		defer_alert(screened, by_screen ?
+					ra_alert_unscored(stream, key, time, "on_failure",
+									  "the row could not be scored") :
+					ra_alert_unscored(stream, key, time, "review_within", "the row was updated"));
+	}
+
+	/* the analyst must see the row's present values, in an alert that is open */
+	if (waits)
+		screened->renews = begin_review(stream_id, &options, key, time, old != NULL,
+										unscored_change);
+	if (waits && transition != NULL)
+		note_terms(stream_id, rel, trigger, row, true);
+}
+
+/*
+ * Let a review follow the change of a row in a stream with a life cycle.  Returns true if the row may
+ * need a new review or alert.  The screen has kept the row's decision, so the review needs no guard.
+ */
+static bool
+follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+				  TupleTableSlot *row, const RaTransition *transition, RaRuling *screened)
+{
+	static SPIPlanPtr plan = NULL;
+	const char *mark = old != NULL ? ra_stored_mark(rel, trigger, old) : NULL;
+	const RaStreamRow *stream;
+	const RaReview *review;
+	bool		has_moved = false;
+
+	if (mark != NULL && !ra_names_decision(mark, RA_APPROVE) && may_have_review(stream_id) &&
+		(stream = ra_read_stream(stream_id, NULL)) != NULL)
+	{
+		char	   *key = ra_stored_key(stream, row);
+
+		has_moved = move_review(stream_id, ra_stored_key(stream, old), key);
+		if (transition->action == RA_END && ra_names_decision(mark, RA_REVIEW))
+			(void) ra_review_call(&plan, "SELECT risk_alert_internal._void_review($1, $2)", 2,
+								  (Oid[]) {INT4OID, TEXTOID},
+								  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
+		else if (ra_is_marked(rel, trigger, row, RA_APPROVE))
+			refuse_if_stopped(stream_id, rel, row);	/* a later trigger has changed the decision */
+	}
+	if (mark != NULL && transition->forced && transition->to == RA_PAID && transition->from != RA_PAID &&
+		(ra_names_decision(mark, RA_DENY) || ra_names_decision(mark, RA_REVIEW)))
+		renew_alert(stream_id, row, "forced", "the payment was made although it had been stopped", screened);
+	if (transition->from == RA_PAID && transition->to == RA_DRAFT)
+		renew_alert(stream_id, old, "draft", "a paid row has become a draft again, which frees its room", screened);
+
+	/* a party may be filled in without being judged, so these two steps could replace it */
+	if (transition->loses_party && (stream = ra_read_stream(stream_id, NULL)) != NULL &&
+		(review = ra_review_of_key(stream_id, ra_stored_key(stream, row))) != NULL &&
+		review->state == RA_APPROVED)
+		renew_alert(stream_id, row, "review_within", "a paid row has lost a party that was approved",
+					screened);
+	if (transition->leaves_limit)
+		renew_alert(stream_id, row, "limit",
+					"a paid row has left the entity of a limit, which frees its room", screened);
+	return ra_is_judged(transition) || (has_moved && transition->to >= RA_OPEN);
+}
+
+/*
+ * Record what the analyst will see: the row's terms and details, and also its parties alone if they
+ * can change without an UPDATE of the row.  These are recorded only when the review "begins".
+ */
+static void
+note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row, bool begins)
+{
+	static SPIPlanPtr plan = NULL;
+	char	   *key = ra_stored_key(ra_read_stream(stream_id, NULL), row);
+	RaReview   *review = begins ? NULL : ra_review_of_key(stream_id, key);
+	Datum		earlier = review != NULL ? review->terms : (Datum) 0;
+	RaScreen	stored = {.stream_id = stream_id, .rel = rel, .slot = row};
+	Datum		terms;
+
+	if ((stored.rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS)) == NULL || stored.rs->broken != NULL)
+		return;
+	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &stored.options);
+	ra_screen_row(rel, stored.rs, row, true, &stored.row);
+	terms = ra_stored_terms(&stored, earlier);
+	if (earlier != (Datum) 0 && datumIsEqual(terms, earlier, false, -1))
+		return;
+	(void) ra_review_call(&plan, "SELECT risk_alert_internal._note_terms($1, $2, $3, NULLIF($4, ''))", 4,
+						  (Oid[]) {INT4OID, TEXTOID, BYTEAOID, BYTEAOID},
+						  (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key), terms,
+									 begins && stored.rs->lifecycle.joins_terms ?
+									 parties_digest(stored.rs, &stored.row) : CStringGetTextDatum("")});
+}
+
+bool
+ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTableSlot *row)
+{
+	static SPIPlanPtr plan = NULL;
+	int32		stream_id = rs->fs.stream_id;
+
+	return may_have_review(stream_id) &&
+		ra_review_call(&plan, "SELECT risk_alert_internal._has_other_parties($1, $2, $3)", 3,
+					   (Oid[]) {INT4OID, TEXTOID, BYTEAOID},
+					   (Datum[]) {Int32GetDatum(stream_id),
+								  CStringGetTextDatum(ra_stored_key(ra_read_stream(stream_id, NULL), row)),
+								  parties_digest(rs, values)});
+}
+
+/* Return the digest of a row's parties, under the settings of scoring */
+static Datum
+parties_digest(const RaRuleSet *rs, const RaRow *row)
+{
+	int			level = ra_ruleset_settings(rs);
+	Datum		digest = ra_terms_digest(rs, row, RA_TERMS_OF_PARTIES);
+
+	ra_settings_leave(level);
+	return digest;
+}
+
+/*
+ * Keep the review of a row that is not approved in force through an UPDATE, which may be the save
+ * of a stale copy.  Returns true if the review has moved to another key.
+ */
+static bool
+guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+			 TupleTableSlot *row, bool raises_number)
+{
+	RaOptionsRow options = ra_read_options(stream_id, NULL);
+	const RaStreamRow *stream;
+	char	   *key;
+	bool		has_moved;
+
+	if (!may_have_review(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return false;
+	key = ra_stored_key(stream, row);
+	has_moved = move_review(stream_id, ra_stored_key(stream, old), key);
+
+	if (ra_is_marked(rel, trigger, row, RA_APPROVE))
+		refuse_if_stopped(stream_id, rel, row);
+	else if (ra_is_marked(rel, trigger, old, RA_DENY))
+	{
+		/* if the UPDATE has cleared a review's denial, have a background process write the denial again */
+		if (!ra_is_marked(rel, trigger, row, RA_DENY) && has_review(stream_id, row, "denied"))
+			(void) repeat_verdict(stream_id, key);
+	}
+	else if (!ra_is_marked(rel, trigger, row, RA_REVIEW) &&
+			 changes_amount(&options, old, row, raises_number) &&
+			 has_review(stream_id, row, "waiting"))
+	{
+		/* without its mark, a row with another amount must not be approved by default either */
+		(void) begin_review(stream_id, &options, key, event_time(stream, row), true, true);
+	}
+	return has_moved;
+}
+
+/* Does an UPDATE change deny to approve or NULL?  Not if guard_review() restores the denial. */
+static bool
+lifts_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
+			 TupleTableSlot *row)
+{
+	const char *mark;
+
+	if (!ra_is_marked(rel, trigger, old, RA_DENY))
+		return false;
+	mark = ra_stored_mark(rel, trigger, row);
+	return (mark == NULL || ra_names_decision(mark, RA_APPROVE)) &&
+		!has_review(stream_id, row, "denied");
+}
+
+/* Raise an error if a row that an UPDATE approves waits for a verdict, or was denied by one */
+static void
+refuse_if_stopped(int32 stream_id, Relation rel, TupleTableSlot *row)
+{
+	if (has_review(stream_id, row, "denied"))
+		ereport(ERROR,
+				(errcode(ERRCODE_CHECK_VIOLATION),
+				 errmsg("a review has denied this row of table \"%s\"",
+						RelationGetRelationName(rel)),
+				 errdetail("An UPDATE cannot approve it."),
+				 errhint("Insert the payment again with another key."), errtable(rel)));
+	if (has_review(stream_id, row, "waiting"))
+		ereport(ERROR,
+				(errcode(ERRCODE_CHECK_VIOLATION),
+				 errmsg("this row of table \"%s\" waits for a verdict",
+						RelationGetRelationName(rel)),
+				 errdetail("An UPDATE cannot approve it."),
+				 errhint("Read the row again before you save it, or leave its decision out. "
+						 "An analyst can call risk_alert.approve_event()."), errtable(rel)));
+}
+
+/* Call _move_review() if the keys differ.  Returns true if a review has moved. */
+static bool
+move_review(int32 stream_id, const char *former_key, const char *key)
+{
+	static SPIPlanPtr plan = NULL;
+
+	return strcmp(former_key, key) != 0 &&
+		ra_review_call(&plan, "SELECT risk_alert_internal._move_review($1, $2, $3)", 3,
+					 (Oid[]) {INT4OID, TEXTOID, TEXTOID},
+					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(former_key),
+								CStringGetTextDatum(key)});
+}
+
+/*
+ * An approval was given for one amount.  If an unscreened UPDATE changes that, renew the alert,
+ * which the worker would leave resolved because the score is the same.
+ */
+static void
+alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
+						bool raises_number, RaRuling *screened)
+{
+	RaOptionsRow options = ra_read_options(stream_id, NULL);
+
+	if (changes_amount(&options, old, row, raises_number) &&
+		has_review(stream_id, row, "approved"))
+		renew_alert(stream_id, row, "review_within", "the amount was changed after its approval",
+					screened);
+}
+
+/* Give the row an open alert, even if its earlier one is resolved */
+static void
+renew_alert(int32 stream_id, TupleTableSlot *row, const char *cause, const char *reason,
+			RaRuling *screened)
+{
+	const RaStreamRow *stream = ra_read_stream(stream_id, NULL);
+
+	if (stream == NULL)
+		return;
+	defer_alert(screened, ra_alert_unscored(stream, ra_stored_key(stream, row),
+											event_time(stream, row), cause, reason));
+	screened->renews = true;
+}
+
+/* Have the worker write the alert, and then score the row */
+static void
+defer_alert(RaRuling *screened, RaAlertDraft *draft)
+{
+	*screened = (RaRuling) {.alert = RA_RULING_DEFERRED, .rescore = true,
+							 .reserved = screened->reserved};
+	screened->draft = ra_alert_pack(draft, &screened->draft_len);
+}
+
+/* Are reviews switched on, or has the stream any from the time when they were? */
+static bool
+may_have_review(int32 stream_id)
+{
+	Oid			relid = ra_extension_relid("review");
+	Relation	rel;
+	ScanKeyData key;
+	SysScanDesc scan;
+	bool		found;
+
+	/* the table is missing until the extension has been updated from 0.4 */
+	if (!OidIsValid(relid))
+		return false;
+	if (ra_has_reviews(stream_id))
+		return true;
+	rel = table_open(relid, AccessShareLock);
+	ScanKeyInit(&key, REVIEW_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
+	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, NULL, 1, &key);
+	found = systable_getnext(scan) != NULL;
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
+	return found;
+}
+
+/* Does the row have a review in this state? */
+static bool
+has_review(int32 stream_id, TupleTableSlot *row, const char *state)
+{
+	static SPIPlanPtr plan = NULL;
+	const RaStreamRow *stream;
+
+	if (!may_have_review(stream_id) || (stream = ra_read_stream(stream_id, NULL)) == NULL)
+		return false;
+	return ra_review_call(&plan, "SELECT risk_alert_internal._review_has_state($1, $2, $3)", 3,
+						(Oid[]) {INT4OID, TEXTOID, TEXTOID},
+						(Datum[]) {Int32GetDatum(stream_id),
+								   CStringGetTextDatum(ra_stored_key(stream, row)),
+								   CStringGetTextDatum(state)});
+}
+
+/* Call _repeat_verdict().  Returns false if the key has no verdict. */
+static bool
+repeat_verdict(int32 stream_id, const char *key)
+{
+	static SPIPlanPtr plan = NULL;
+
+	return may_have_review(stream_id) &&
+		ra_review_call(&plan, "SELECT risk_alert_internal._repeat_verdict($1, $2)", 2,
+					 (Oid[]) {INT4OID, TEXTOID},
+					 (Datum[]) {Int32GetDatum(stream_id), CStringGetTextDatum(key)});
+}
+
+/* Does an UPDATE change the stream's amount?  If the stream has none, return raises_number. */
+static bool
+changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row,
+			   bool raises_number)
+{
+	int			attno = options->amount != NULL ?
+		SPI_fnumber(row->tts_tupleDescriptor, options->amount) : 0;
+	Form_pg_attribute att;
+
+	if (attno <= 0)
+		return raises_number;
+	att = TupleDescAttr(row->tts_tupleDescriptor, attno - 1);
+	slot_getsomeattrs(old, attno);
+	slot_getsomeattrs(row, attno);
+	return old->tts_isnull[attno - 1] != row->tts_isnull[attno - 1] ||
+		(!row->tts_isnull[attno - 1] &&
+		 !datum_image_eq(old->tts_values[attno - 1], row->tts_values[attno - 1], att->attbyval,
+						 att->attlen));
+}
+
+/* Return the row's event time, or the present if it has none */
+static TimestampTz
+event_time(const RaStreamRow *stream, TupleTableSlot *row)
+{
+	TupleDesc	desc = row->tts_tupleDescriptor;
+	int			attno = SPI_fnumber(desc, stream->event_time);
+	bool		isnull = true;
+	Datum		value = attno > 0 ? slot_getattr(row, attno, &isnull) : 0;
+	int64		time;
+
+	if (isnull ||
+		!ra_time_value(&(RaFeatureSet) {.time_type = getBaseType(SPI_gettypeid(desc, attno))},
+					   value, &time))
+		return GetCurrentTimestamp();
+	return time;
+}
+
+/*
+ * Call _begin_review().  Returns true if the new review replaces an earlier one.  With reviews off,
+ * call this only for a waiting row; its deadline is kept.
+ */
+static bool
+begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, TimestampTz time,
+			 bool is_update, bool unscored_change)
+{
+	static SPIPlanPtr plan = NULL;
+	static SPIPlanPtr continuing = NULL;
+	const char *on_timeout = options->on_review_timeout ? options->on_review_timeout : "deny";
+	Oid			types[] = {INT4OID, TEXTOID, TIMESTAMPTZOID, INTERVALOID, TEXTOID, BOOLOID,
+		BOOLOID};
+	Datum		values[] = {Int32GetDatum(stream_id), CStringGetTextDatum(key),
+							TimestampTzGetDatum(time), PointerGetDatum(&options->review_within),
+							CStringGetTextDatum(on_timeout),
+							BoolGetDatum(is_update), BoolGetDatum(unscored_change)};
+	RaReview   *earlier = ra_review_of_key(stream_id, key);
+	bool		replaces;
+
+	if (earlier != NULL && earlier->state == RA_DENIED && earlier->of_attempt)
+		retire_review(stream_id, earlier);
+	replaces = ra_review_call(&plan,
+							  "SELECT risk_alert_internal._begin_review($1, $2, $3, $4, $5, $6, $7)",
+							  lengthof(types), types, values);
+	return replaces || (ra_key_has_retired(stream_id, key) &&
+						ra_review_call(&continuing, "SELECT risk_alert_internal._continue_review($1, $2)",
+									   2, types, values));
+}
+
+bool
+ra_review_call(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values)
+{
+	RaIdentity	caller;
+	bool		isnull;
+	bool		result;
+
+	ra_become(ra_owner_of(ra_extension_relid("review")), &caller);
+	SPI_connect();
+	if (SPI_execute_plan(ra_kept_plan(plan, sql, n, types), values, NULL, false, 0) !=
+		SPI_OK_SELECT)
+		elog(ERROR, "could not execute %s", sql);
+	result = DatumGetBool(SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull));
+	SPI_finish();
+	ra_unbecome(&caller);
+	return result;
+}

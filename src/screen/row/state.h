@@ -1,0 +1,118 @@
+/*
+ * state.h
+ *	  What the trigger screen() knows about the row that it has fired for.
+ */
+#ifndef RA_SCREEN_STATE_H
+#define RA_SCREEN_STATE_H
+
+#include "postgres.h"
+
+#include "rules/newrow/session_windows.h"
+#include "rules/score/lifecycle.h"
+#include "screen/row/entities.h"
+#include "screen/row/options.h"
+#include "screen/row/row.h"
+#include "screen/row/statements.h"
+
+/* The fields are grouped by when they are set.  Each row begins with a copy of the first two groups. */
+typedef struct RaScreen
+{
+	/* The trigger and its table */
+	RaScreenOptions options;
+	int32		stream_id;
+	Relation	rel;
+	bool		has_limits;		/* true if the stream has limits; valid even without the rules */
+	bool		noted;			/* true if capture records each change of the table in unapplied.c */
+
+	/* The statement */
+	MemoryContext cxt;			/* lasts as long as the statement */
+	SubTransactionId subxact;	/* the subtransaction that runs it */
+	int		   *patience;		/* ms that its rows may still spend waiting for reserved rows */
+	RaStatementRows *rows;		/* counters of its rows, over all partitions */
+	List	   *detached;		/* former partitions that the transaction uses */
+	bool		partial;		/* true if it may store rows that were not scored, or change afterwards */
+	bool		cascade;		/* true if it is the action of a foreign key, so no row may be skipped */
+
+	/* The row, and what kind of row it is; set before it is evaluated */
+	HeapTuple	tuple;
+	TupleTableSlot *slot;		/* the same row */
+	TupleTableSlot *replaced;	/* the old row of an UPDATE, or NULL */
+	TupleTableSlot *overwritten;	/* when limits are checked after an UPDATE: its old row */
+	const List *sources;		/* tables that a deleted or detached row may come back from */
+	RaTransition transition;	/* the change of the payment's state, if has_lifecycle */
+	bool		has_lifecycle;	/* true if the stream has a life cycle */
+	bool		takes_deleted;	/* true if the row may have the key of a row from "sources" */
+	bool		likely_duplicate;	/* true if ON CONFLICT will apply, unless a later trigger changes the row */
+	bool		baseline;		/* true for a stored row, scored only for comparison with its update */
+	bool		dry_run;		/* true if payable() only asks, so that no refusal is recorded */
+	const char *changed_detail; /* a column that an approval covers and that has another value now; see details.c */
+	bool		would_mark;		/* true if on_deny=mark, but the new row is already stored, so a denial refuses it
+								 * and raises an alert */
+
+	/* The rules, and the row's columns in the form that they read */
+	RaRuleSet  *rs;				/* NULL if the rules could not be loaded */
+	RaRow		row;
+	RaRow		old_row;		/* from "replaced" */
+	RaRow		overwritten_row;	/* from "overwritten" */
+	RaRow		marked_row;		/* "row" with the assumed result; see RaQuestion.marked */
+	RaDecision	assumed_decision;
+	int			assumed_score;
+	uint32		stamp;			/* ra_outdated_stamp() before the row was measured */
+	bool		readable;		/* true if the rules are loaded, and "row" is complete */
+	bool		identified;		/* in an UPDATE: true if row.key is set */
+
+	/* Locks and waits */
+	RaScreenEntities entities;	/* the entities to lock */
+	bool		locking;		/* true while waiting for these locks; stays set after a timeout */
+	bool		no_wait;		/* true if a rule must fail rather than wait for a locked table */
+	bool		unguarded;		/* true if the score may have missed concurrent rows */
+
+	/* The evaluation */
+	RaQuestion	question;
+	RaAnswer	answer;
+	RaScore		score;
+	bool		scored;			/* true if "score" is valid; it may be partial */
+
+	/* What has gone wrong */
+	char	   *failure;		/* why scoring or a rule failed, or NULL */
+	int			errcode;		/* SQLSTATE of the failure */
+	bool		timed_out;		/* true if the failure is the screen's timeout */
+	bool		checked_later;	/* true if the AFTER trigger will check the limits despite the failure */
+	bool		overdue;		/* true if on_failure decided, since this node's rules may be outdated */
+
+	/* The decision, and what follows from it */
+	RaDecision	decision;
+	RaRulingAlert excuse;		/* RA_RULING_APPROVED or _PASSED if the row passes despite its score */
+	bool		held;			/* true if it needs a review, but cannot be stored while it waits */
+	char	   *review_key;		/* the key of the earlier attempt whose review decides, or NULL */
+	RaAlertDraft *draft;		/* its alert, or NULL */
+	Jsonb	   *logged_reasons; /* the reasons as recorded with its refusal, or NULL */
+	char	   *reasons;		/* the same as text, for the error message */
+	char	   *result;			/* the final decision as JSON; see result.c */
+} RaScreen;
+
+/* Has the row been scored in the normal way, so that all of RaScreen.answer is filled in? */
+static inline bool
+ra_screen_is_complete(const RaScreen *screen)
+{
+	return screen->scored && !screen->score.partial;
+}
+
+/* Is the row denied, and is it then not stored? */
+static inline bool
+ra_screen_refuses(const RaScreen *screen)
+{
+	return screen->decision == RA_DENY && screen->options.on_deny != RA_DENY_MARK;
+}
+
+#ifdef USE_ASSERT_CHECKING
+/* Does the row hold the locks that its option concurrency calls for, or is it known not to? */
+static inline bool
+ra_screen_locks_suffice(const RaScreen *screen)
+{
+	return screen->options.concurrency == RA_CONCURRENCY_COMMITTED || screen->unguarded ||
+		ra_screen_is_locked(&screen->entities);
+}
+#endif
+
+#endif							/* RA_SCREEN_STATE_H */

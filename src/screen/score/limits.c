@@ -1,0 +1,250 @@
+/*
+ * limits.c
+ *	  Makes limits hold whatever a screen's options are, and for rows that no screen has checked.
+ *
+ * The screen evaluates a limit together with the other rules.  It counts concurrent payments even
+ * if its option is concurrency=committed, and denies the row if a limit is unknown.
+ *
+ * A screen sees neither plain updates nor what later triggers make of a row.  So, like a
+ * constraint, limits are also checked after a row is stored (ra_screen_stored() in screen.c), which
+ * can only fail the statement.  That check reads the table, and most rows do not need it: the screen
+ * remembers a hash of the values that it has checked, and a stored row with these values passes.
+ */
+#include "postgres.h"
+
+#include "executor/tuptable.h"
+#include "lib/ilist.h"
+#include "utils/hsearch.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "base/citus.h"
+#include "features/define/effect.h"
+#include "rules/score/unknown.h"
+#include "screen/row/mark.h"
+#include "screen/score/limits.h"
+
+/*
+ * The hashes of the rows that a statement has passed, and has not stored yet.  They end with the
+ * statement: a row that was not stored after all may no longer fit when it comes again.
+ */
+typedef struct Passed
+{
+	MemoryContext cxt;			/* the statement's memory, which holds this struct */
+	MemoryContextCallback ended;
+	uint64		latest;			/* hash of the row that passed last, or 0 */
+	int32		exposed_stream; /* that row's stream, if other triggers run before it is stored; or 0 */
+	HTAB	   *earlier;		/* hashes of earlier rows, or NULL */
+	dlist_node	node;
+} Passed;
+
+static dlist_head statements = DLIST_STATIC_INIT(statements);
+
+static Passed *find_passed(MemoryContext cxt);
+static void forget_passed(void *arg);
+static bool take_passed(Passed *passed, uint64 hash);
+
+/* Return the number of the entity whose windows a limit reads */
+static inline int
+entity_of(const RaFeatureSet *fs, const RaRule *rule)
+{
+	return fs->lookups[rule->limit.feature->lookup].entity;
+}
+
+/* Does the row count for a limit?  "measures" is by entity. */
+static inline bool
+counts_for(const RaFeatureSet *fs, const RaRule *rule, RaValue *const *measures)
+{
+	return ra_value_counts(&measures[entity_of(fs, rule)][rule->limit.feature->measure]);
+}
+
+/*
+ * Change concurrency=committed to pending, which adds no waits or deadlocks to the application.  For a limit on a
+ * shared entity, change serial too, since only pending works across nodes.
+ */
+void
+ra_limits_strengthen(RaScreen *screen)
+{
+	const RaRuleSet *rs = screen->rs;
+
+	if (screen->question.at_payout && screen->question.limits != RA_LIMITS_ONLY)
+		return;
+	for (const RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit &&
+			(screen->options.concurrency == RA_CONCURRENCY_COMMITTED ||
+			 (rule->limit.feature != NULL && rs->fs.entities[entity_of(&rs->fs, rule)].shared)))
+			screen->options.concurrency = RA_CONCURRENCY_PENDING;
+	}
+}
+
+/*
+ * Return true if limits have fired, and all can be left to the check of the stored row.  With on_deny=error they can,
+ * since that check has the same effect.  Otherwise a limit is postponed only if the row lacks its entity or amount,
+ * which a later trigger may fill in.
+ */
+bool
+ra_limits_postpone(const RaScreen *screen)
+{
+	const RaFeatureSet *fs = &screen->rs->fs;
+	bool		any = false;
+
+	for (int i = 0; i < screen->score.nfired; i++)
+	{
+		const RaRule *rule = ra_score_fired(screen->rs, &screen->score, i);
+
+		if (!rule->is_limit)
+			continue;
+		if (screen->options.on_deny != RA_DENY_ERROR && rule->limit.feature != NULL &&
+			screen->answer.ids[entity_of(fs, rule)].present &&
+			counts_for(fs, rule, screen->answer.own_measures))
+			return false;
+		any = true;
+	}
+	return any;
+}
+
+bool
+ra_limits_apply(const RaScreen *screen)
+{
+	RaRuleSet  *rs = screen->rs;
+
+	ra_row_store(&rs->fs, &screen->row);
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit && (rule->idle || ra_gate_is_open(rs, rule)))
+			return true;
+	}
+	return false;
+}
+
+const char *
+ra_limits_refusing(const RaScreen *screen)
+{
+	const RaRule *unchecked = screen->scored ? ra_unknown_limit(screen->rs, &screen->score) : NULL;
+
+	for (int i = 0; screen->scored && i < screen->score.nfired; i++)
+	{
+		if (ra_score_fired(screen->rs, &screen->score, i)->is_limit)
+			return ra_score_fired(screen->rs, &screen->score, i)->expr.name;
+	}
+	return unchecked != NULL ? unchecked->expr.name : NULL;
+}
+
+/* Switch to on_deny=error, since marking the row as denied would stop the limit from counting a payment already made */
+void
+ra_limits_keep_stored(RaScreen *screen, const Trigger *trigger)
+{
+	if (screen->decision == RA_DENY && screen->options.on_deny == RA_DENY_MARK &&
+		(!screen->scored || ra_limits_refusing(screen) != NULL) &&
+		!ra_is_marked(screen->rel, trigger, screen->replaced, RA_DENY))
+		screen->options.on_deny = RA_DENY_ERROR;
+}
+
+bool
+ra_limits_are_settled(const RaScreen *screen)
+{
+	const RaRuleSet *rs = screen->rs;
+
+	if (!screen->readable)
+		return false;
+
+	/* a denied row may be stored only if it says that it is denied */
+	if (screen->decision == RA_DENY)
+		return ra_screen_marks(&screen->options);
+	if (!ra_screen_is_complete(screen) || screen->question.limits != RA_LIMITS_TOO)
+		return false;
+
+	/* a filter may let the row in only once it has its decision */
+	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
+	{
+		if (rule->is_limit && rule->limit.feature != NULL &&
+			counts_for(&rs->fs, rule, screen->answer.measures) &&
+			!counts_for(&rs->fs, rule, screen->answer.own_measures))
+			return false;
+	}
+	return true;
+}
+
+void
+ra_limits_pass(const RaScreen *screen, HeapTuple tuple)
+{
+	const RaRuleSet *rs = screen->rs;
+	RaRow		row = screen->row;
+	Passed	   *passed = find_passed(screen->cxt);
+
+	if (ra_screen_reads(screen->rel, &rs->fs, ra_marked_columns(screen)))
+		row = ra_screen_marked_row(screen->rel, &rs->fs, &row, ra_marked_columns(screen), tuple);
+	if (passed->latest != 0)
+	{
+		if (passed->earlier == NULL)
+			passed->earlier = hash_create("risk_alert passed rows", 64,
+										  &(HASHCTL) {.keysize = sizeof(uint64),
+													  .entrysize = sizeof(uint64),
+													  .hcxt = passed->cxt},
+										  HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+		(void) hash_search(passed->earlier, &passed->latest, HASH_ENTER, NULL);
+	}
+	passed->latest = ra_screen_fingerprint_of(&rs->fs, &row, rs->limit_columns);
+	passed->exposed_stream = screen->partial && screen->decision != RA_DENY ? screen->stream_id : 0;
+}
+
+/* Return the passed rows of the statement that has this memory; create them if necessary */
+static Passed *
+find_passed(MemoryContext cxt)
+{
+	Passed	   *passed;
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &statements)
+	{
+		passed = dlist_container(Passed, node, iter.cur);
+		if (passed->cxt == cxt)
+			return passed;
+	}
+	passed = MemoryContextAlloc(cxt, sizeof(Passed));
+	*passed = (Passed) {cxt, {.func = forget_passed, .arg = passed}};
+	MemoryContextRegisterResetCallback(cxt, &passed->ended);
+	dlist_push_head(&statements, &passed->node);
+	return passed;
+}
+
+/* Unlink a statement's passed rows when its memory is reset */
+static void
+forget_passed(void *arg)
+{
+	dlist_delete(&((Passed *) arg)->node);
+}
+
+bool
+ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row)
+{
+	uint64		hash = ra_screen_fingerprint_of(&rs->fs, row, rs->limit_columns);
+	bool		found = false;
+	dlist_iter	iter;
+
+	dlist_foreach(iter, &statements)
+	{
+		Passed	   *passed = dlist_container(Passed, node, iter.cur);
+
+		if (!found && take_passed(passed, hash))
+			found = true;
+		else if (passed->exposed_stream == rs->fs.stream_id)
+		{
+			/* a trigger of that statement's last row may have stored this one, uncounted; so check that row again */
+			passed->latest = 0;
+		}
+	}
+	return found;
+}
+
+/* Remove a hash from a statement's passed rows; false if it is not among them */
+static bool
+take_passed(Passed *passed, uint64 hash)
+{
+	if (hash != passed->latest)
+		return passed->earlier != NULL && hash_search(passed->earlier, &hash, HASH_REMOVE, NULL);
+	passed->latest = 0;
+	return true;
+}
