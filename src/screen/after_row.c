@@ -52,6 +52,7 @@
 #include "screen/review/review.h"
 #include "screen/row/mark.h"
 #include "screen/row/row.h"
+#include "screen/row/setup.h"
 #include "screen/row/statements.h"
 #include "screen/score/limits.h"
 #include "screen/screen.h"
@@ -61,6 +62,7 @@
 #include "screen/stored/reinsert.h"
 #include "screen/stored/retry.h"
 #include "screen/stored/updates.h"
+#include "screen/timeout/expired.h"
 
 /* A transaction's deletions are recorded individually up to this number of rows */
 #define MAX_DELETED 10000
@@ -99,10 +101,6 @@ typedef struct Alert
 	RaAlertDraft *draft;
 	RaRuling	ruling;
 } Alert;
-
-/* The stream whose screen has timed out last in this transaction, or 0, and its timeout in ms */
-static int32 limited_stream = 0;
-static int	limit_ms;
 
 /* The latest command of this transaction whose new rows have been reported */
 static CommandId latest_command = FirstCommandId;
@@ -151,24 +149,11 @@ ra_screen_note_init(void)
 }
 
 void
-ra_after_row_limit(int32 stream_id, int ms)
-{
-	limited_stream = stream_id;
-	limit_ms = ms;
-}
-
-bool
-ra_after_row_is_limited(int32 stream_id)
-{
-	return stream_id == limited_stream;
-}
-
-void
 ra_after_row_xact(XactEvent event)
 {
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 	{
-		limited_stream = 0;
+		ra_timeout_forget();
 		latest_command = FirstCommandId;
 		if (ra_recent_overlapped())
 			ra_waking_hurry();
@@ -202,7 +187,12 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	old = op == RA_OP_UPDATE ? row : ra_moved_take(rel);
 	if (ra_has_lifecycle(stream_id))
 	{
-		found = ra_payment_stored(stream_id, rel, old, op == RA_OP_UPDATE ? new_row : row);
+		TupleTableSlot *stored = op == RA_OP_UPDATE ? new_row : row;
+		const Trigger *judge_with = NULL;
+
+		found = ra_payment_stored(stream_id, rel, old, stored, &judge_with);
+		if (judge_with != NULL)
+			ra_screen_judge_stored(stream_id, rel, judge_with, stored, &found);
 		transition = &found;
 	}
 	if (ra_capture_has_limits(RelationGetRelid(rel)) &&
@@ -435,7 +425,7 @@ announce_unscreened(Change *change)
 	change->subxact = GetCurrentSubTransactionId();
 	if (!any)
 		return;
-	ra_nodes_limit(change->stream_id == limited_stream ? limit_ms : 0);
+	ra_nodes_limit(ra_timeout_expired_ms(change->stream_id));
 	PG_TRY();
 	{
 		(void) ra_attempt(GetUserId(), announce, change);
@@ -573,7 +563,7 @@ measure(Change *change)
 	}
 
 	/* after a timeout of the screen, apply its limit here too: a feature may have been the cause */
-	if (!ra_run_watched(change->stream_id, change->stream_id == limited_stream ? limit_ms : 0,
+	if (!ra_run_watched(change->stream_id, ra_timeout_expired_ms(change->stream_id),
 						attempt_measuring, change))
 		change->measured = false;
 	return change->measured;

@@ -32,9 +32,10 @@
 #include "rules/api/assess.h"
 #include "rules/newrow/assumed.h"
 #include "screen/json/store.h"
-#include "screen/refusal/refused.h"
+#include "screen/row/errcodes.h"
 #include "screen/row/options.h"
 #include "screen/row/row.h"
+#include "screen/row/setup.h"
 #include "screen/screen.h"
 
 /* The most combinations of values that are tried to make a row paid */

@@ -50,23 +50,25 @@
 #include "rules/newrow/owners.h"
 #include "rules/score/unknown.h"
 #include "runtime/warm_start.h"
-#include "screen/after_row.h"
-#include "screen/json/store.h"
 #include "screen/payment/payment.h"
 #include "screen/payment/payout.h"
 #include "screen/refusal/outcome.h"
 #include "screen/review/passes.h"
 #include "screen/review/review.h"
+#include "screen/review/verdict.h"
 #include "screen/row/mark.h"
+#include "screen/row/setup.h"
 #include "screen/score/decide.h"
 #include "screen/score/limits.h"
 #include "screen/score/reserve.h"
 #include "screen/score/result.h"
 #include "screen/screen.h"
+#include "screen/screening.h"
 #include "screen/stats/counters.h"
 #include "screen/stored/reinsert.h"
 #include "screen/stored/updates.h"
 #include "screen/stored/upsert.h"
+#include "screen/timeout/expired.h"
 
 /* How often a row is scored again because shards have moved or a table was rewritten */
 #define MAX_RELOADS 3
@@ -231,31 +233,6 @@ judge(Row *row, const Trigger *trigger)
 		row->kind = ROW_PAID;
 }
 
-/* Is the trigger enabled in this session? */
-static inline bool
-fires(const Trigger *trigger)
-{
-	return trigger->tgenabled != TRIGGER_DISABLED &&
-		trigger->tgenabled != (SessionReplicationRole == SESSION_REPLICATION_ROLE_REPLICA ?
-							   TRIGGER_FIRES_ON_ORIGIN : TRIGGER_FIRES_ON_REPLICA);
-}
-
-const Trigger *
-ra_screen_trigger(Relation rel)
-{
-	Oid			function = ra_screen_function();
-
-	/* the source has committed a replicated row, so refusing it would only stop the subscription */
-	for (int i = 0; i < rel->trigdesc->numtriggers && !ra_replicated_is_settled(); i++)
-	{
-		Trigger    *trigger = &rel->trigdesc->triggers[i];
-
-		if (trigger->tgfoid == function && TRIGGER_FOR_INSERT(trigger->tgtype) && fires(trigger))
-			return CopyTriggerDesc(&(TriggerDesc) {.triggers = trigger, .numtriggers = 1})->triggers;
-	}
-	return NULL;
-}
-
 const char *
 ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 				 TupleTableSlot *stored, const RaTransition *transition)
@@ -353,7 +330,7 @@ check_stored(RaScreen *stored, const Trigger *trigger)
 	screen->rows = &rows;
 	screen->replaced = screen->slot;
 	screen->would_mark = screen->overwritten == NULL && given.on_deny == RA_DENY_MARK;
-	screen->no_wait = ra_after_row_is_limited(screen->stream_id);
+	screen->no_wait = ra_timeout_has_expired(screen->stream_id);
 	if (screen->has_lifecycle && screen->question.at_payout)
 		ra_payout_begin(screen);
 	decide(&row);
@@ -752,7 +729,7 @@ can_check_stored(const RaScreen *screen)
 	{
 		const Trigger *trigger = &screen->rel->trigdesc->triggers[i];
 
-		if (fires(trigger) && trigger->tgqual == NULL && ra_is_capture_trigger(trigger))
+		if (ra_trigger_fires(trigger) && trigger->tgqual == NULL && ra_is_capture_trigger(trigger))
 			return true;
 	}
 	return false;

@@ -15,12 +15,6 @@
 #include "rules/score/lifecycle.h"
 
 /*
- * Return the trigger that screens the table's new rows in this session, or NULL.  It is a copy in
- * the current memory context, since any lock or catalog lookup can free rel->trigdesc.
- */
-extern const Trigger *ra_screen_trigger(Relation rel);
-
-/*
  * Raise an error if a row that was just stored is over a limit, or cannot be checked.  "old" is the
  * version that an UPDATE has overwritten, or NULL, and "transition" is NULL without a life cycle.  A forced row raises no error, and the result
  * is the reason for an alert instead.  In all other cases the result is NULL.

@@ -18,6 +18,7 @@
 #include "features/overlay/statement_rows.h"
 #include "features/reference/reference.h"
 #include "screen/row/mark.h"
+#include "screen/row/setup.h"
 #include "screen/score/decide.h"
 #include "screen/screening.h"
 #include "screen/stored/detached.h"
@@ -108,33 +109,6 @@ is_capture_deferred(Relation rel)
 		const Trigger *trigger = &rel->trigdesc->triggers[i];
 
 		if (trigger->tgdeferrable && ra_is_capture_trigger(trigger))
-			return true;
-	}
-	return false;
-}
-
-bool
-ra_is_capture_trigger(const Trigger *trigger)
-{
-	Oid			function = trigger->tgfoid;
-
-	return !trigger->tgisinternal && TRIGGER_FOR_ROW(trigger->tgtype) &&
-		strcmp(get_func_name(function), "capture") == 0 &&
-		strcmp(get_namespace_name(get_func_namespace(function)), RA_EXTENSION) == 0;
-}
-
-bool
-ra_has_later_triggers(const TriggerData *call, int16 event)
-{
-	const TriggerDesc *desc = call->tg_relation->trigdesc;
-	int			i = 0;
-
-	while (i < desc->numtriggers && desc->triggers[i].tgoid != call->tg_trigger->tgoid)
-		i++;
-	for (i++; i < desc->numtriggers; i++)
-	{
-		if (TRIGGER_TYPE_MATCHES(desc->triggers[i].tgtype, TRIGGER_TYPE_ROW, TRIGGER_TYPE_BEFORE,
-								 event))
 			return true;
 	}
 	return false;

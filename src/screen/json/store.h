@@ -11,14 +11,6 @@
 #include "fmgr.h"
 #include "utils/relcache.h"
 
-#include "rules/load/catalog/config.h"
-
-/* In a trigger: was it fired directly by the UPDATE that writes the verdict of a review? */
-extern bool ra_is_writing_verdict(int32 stream_id);
-
-/* Return the key of a row of the stream's table, or of a partition, as alerts show it */
-extern char *ra_stored_key(const RaStreamRow *stream, TupleTableSlot *row);
-
 /*
  * Return the row of a stream's table that has this key, or NULL.  It is read with the caller's privileges.  "stream" is
  * the first argument of the function that fcinfo describes.

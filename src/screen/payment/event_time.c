@@ -26,7 +26,7 @@
 #include "features/load/table_rows.h"
 #include "screen/payment/event_time.h"
 #include "screen/refusal/outcome.h"
-#include "screen/refusal/refused.h"
+#include "screen/row/errcodes.h"
 
 /* How far a time that counts as the present may be from the server's clock */
 #define CLOCK_TOLERANCE (5 * USECS_PER_MINUTE)

@@ -21,19 +21,18 @@
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
 #include "rules/ddl/depend.h"
-#include "screen/json/store.h"
 #include "screen/payment/event_time.h"
 #include "screen/payment/payment.h"
 #include "screen/payment/payout.h"
 #include "screen/refusal/outcome.h"
-#include "screen/refusal/refused.h"
 #include "screen/review/details.h"
 #include "screen/review/held.h"
 #include "screen/review/identity.h"
 #include "screen/review/review.h"
+#include "screen/review/verdict.h"
 #include "screen/row/mark.h"
+#include "screen/row/setup.h"
 #include "screen/score/decide.h"
-#include "screen/screen.h"
 
 /* How many judged rows with one hash have yet to be stored */
 typedef struct Judged
@@ -67,14 +66,6 @@ static inline RaTransition
 unknown_transition(const TupleTableSlot *old)
 {
 	return (RaTransition) {old != NULL ? RA_OPEN : RA_ABSENT, RA_UNCLEAR, RA_PAY, false, true};
-}
-
-bool
-ra_has_lifecycle(int32 stream_id)
-{
-	const RaRuleSet *rs = ra_assess_ruleset_ready(stream_id);
-
-	return rs != NULL ? rs->lifecycle.declared : ra_read_options(stream_id, NULL).has_lifecycle;
 }
 
 bool
@@ -268,7 +259,8 @@ forget_judged(void *arg)
 }
 
 RaTransition
-ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row)
+ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row,
+				  const Trigger **judge_with)
 {
 	RaRuleSet  *rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS);
 	const Trigger *trigger;
@@ -302,6 +294,6 @@ ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTable
 	if (old != NULL && transition.from != RA_PAID && moves_money(&transition))
 		ra_refuse_fraud(&rs->fs, old, &rows[0]);
 	if (hold == RA_APPROVE && (ra_is_judged(&transition) || ra_payout_is_checked(rs, &transition)))
-		ra_screen_judge_stored(stream_id, rel, trigger, row, &transition);
+		*judge_with = trigger;
 	return transition;
 }

@@ -9,9 +9,6 @@
 
 #include "screen/row/state.h"
 
-/* Has set_lifecycle() said what the states of the stream's rows mean? */
-extern bool ra_has_lifecycle(int32 stream_id);
-
 /*
  * Classify the change that the trigger has fired for, and give the row its event time.  Returns
  * true if the rules must judge it.  Otherwise screen->tuple has the decision that it keeps.  Raises
@@ -30,9 +27,9 @@ extern void ra_payment_pass(const RaScreen *screen);
 
 /*
  * Check a row of a stream with a life cycle after it is stored, and return its transition.  "old" is
- * the row before an UPDATE, or NULL.
+ * the row before an UPDATE, or NULL.  If the rules have yet to judge the row, *judge_with is set to the screen's trigger, and the caller must pass that to ra_screen_judge_stored().  Otherwise it is left alone.
  */
 extern RaTransition ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
-									  TupleTableSlot *row);
+									  TupleTableSlot *row, const Trigger **judge_with);
 
 #endif							/* RA_SCREEN_PAYMENT_H */

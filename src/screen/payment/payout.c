@@ -21,9 +21,9 @@
 #include "rules/score/unknown.h"
 #include "screen/payment/payout.h"
 #include "screen/refusal/outcome.h"
-#include "screen/refusal/refused.h"
 #include "screen/review/held.h"
 #include "screen/review/passes.h"
+#include "screen/row/errcodes.h"
 
 static bool needs_review(const RaScreen *screen);
 

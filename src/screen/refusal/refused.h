@@ -16,12 +16,6 @@
 #include "rules/score/lifecycle.h"
 #include "runtime/shmem.h"
 
-/* The SQLSTATE by which applications recognize a refused row */
-#define RA_ERRCODE_REFUSED MAKE_SQLSTATE('R', 'A', '0', '0', '1')
-
-/* The SQLSTATE of a payment that cannot be paid before it has a verdict */
-#define RA_ERRCODE_HELD MAKE_SQLSTATE('R', 'A', '0', '0', '3')
-
 struct RaScore;
 
 typedef struct RaRefusal

@@ -21,12 +21,12 @@
 #include "features/define/computed.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
-#include "screen/json/store.h"
-#include "screen/payment/payment.h"
 #include "screen/review/fed_rows.h"
 #include "screen/review/review.h"
+#include "screen/row/key.h"
 #include "screen/row/mark.h"
 #include "screen/row/row.h"
+#include "screen/row/setup.h"
 
 typedef struct Classifying
 {

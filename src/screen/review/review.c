@@ -32,13 +32,14 @@
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
 #include "rules/api/assess.h"
-#include "screen/json/store.h"
 #include "screen/review/fed_rows.h"
 #include "screen/review/identity.h"
 #include "screen/review/review.h"
+#include "screen/review/verdict.h"
+#include "screen/row/key.h"
 #include "screen/row/mark.h"
+#include "screen/row/setup.h"
 #include "screen/row/statements.h"
-#include "screen/screen.h"
 
 /* The column of table review that begins its primary key */
 #define REVIEW_STREAM_ID 1
@@ -71,12 +72,6 @@ static bool has_review(int32 stream_id, TupleTableSlot *row, const char *state);
 static bool repeat_verdict(int32 stream_id, const char *key);
 static bool changes_amount(const RaOptionsRow *options, TupleTableSlot *old, TupleTableSlot *row,
 						   bool raises_number);
-
-bool
-ra_has_reviews(int32 stream_id)
-{
-	return ra_read_options(stream_id, NULL).on_review_timeout != NULL;
-}
 
 void
 ra_review_expect(void)

@@ -14,9 +14,6 @@
 #include "capture/ruling.h"
 #include "rules/score/lifecycle.h"
 
-/* Do the stream's rows wait for a verdict if they are marked for review? */
-extern bool ra_has_reviews(int32 stream_id);
-
 /* Note that a screen has marked a row of this transaction for review, and owes it an alert */
 extern void ra_review_expect(void);
 

@@ -13,13 +13,13 @@
 
 #include "rules/score/unknown.h"
 #include "screen/row/mark.h"
-#include "screen/score/result.h"
 
 /* Score, decision, skipped rules and result */
 #define MOST_COLUMNS 4
 
 static char *column_text(const RaScreen *screen, AttrNumber attno);
 static bool is_adverse(const char *text);
+static char *assumed_result(const RaScreen *screen);
 static void set_column(const RaScreen *screen, AttrNumber attno, char *text, int *n, int *attnos,
 					   Datum *values, bool *nulls);
 
@@ -47,7 +47,7 @@ ra_mark(const RaScreen *screen)
 				   values, nulls);
 	if (screen->options.result_attno != InvalidAttrNumber)
 		set_column(screen, screen->options.result_attno,
-				   screen->result != NULL ? screen->result : ra_result_assumed(screen), &n, attnos,
+				   screen->result != NULL ? screen->result : assumed_result(screen), &n, attnos,
 				   values, nulls);
 	return n == 0 ? screen->tuple : heap_modify_tuple_by_cols(screen->tuple,
 															  RelationGetDescr(screen->rel), n,
@@ -113,7 +113,7 @@ ra_mark_reset(const RaScreen *screen)
 		set_column(screen, options->skipped_attno, NULL, &n, attnos, values, nulls);
 	if (column_text(screen, options->result_attno) != NULL)
 		set_column(screen, options->result_attno,
-				   ra_result_assumed(&(RaScreen) {.decision = RA_APPROVE}), &n, attnos, values,
+				   assumed_result(&(RaScreen) {.decision = RA_APPROVE}), &n, attnos, values,
 				   nulls);
 	if (n == 0)
 		return screen->slot;
@@ -247,4 +247,12 @@ set_column(const RaScreen *screen, AttrNumber attno, char *text, int *n, int *at
 	nulls[*n] = text == NULL;
 	values[*n] = ra_screen_value(screen->rel, attno, text);
 	(*n)++;
+}
+
+/* Return a JSON result with only the decision and score, for feature filters that read these */
+static char *
+assumed_result(const RaScreen *screen)
+{
+	return psprintf("{\"decision\": \"%s\", \"score\": %d}", ra_decision_names[screen->decision],
+					screen->score.score);
 }

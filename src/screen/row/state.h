@@ -91,6 +91,25 @@ typedef struct RaScreen
 	char	   *result;			/* the final decision as JSON; see result.c */
 } RaScreen;
 
+/* State of the trigger for one statement and table */
+typedef struct RaScreening
+{
+	RaScreen	screen;			/* the initial state of each row */
+	RaStatementTarget target;
+	MemoryContextCallback ended;	/* runs when the statement's memory is freed */
+	int			proposals;		/* ra_proposed_count() when the statement began */
+	bool		nested;			/* true if it runs inside a statement that had already reserved rows */
+	int			patience;		/* what RaScreen.patience points to */
+	bool		restoring;		/* true if it loads the rows of a dump, which are not screened */
+	bool		told_unguarded; /* true once it has warned that concurrent rows may be missed */
+	bool		later_triggers; /* true if other BEFORE INSERT triggers fire after this one */
+	Bitmapset  *unsettled;		/* with later_triggers: the result of unsettled_columns(); NULL until
+								 * needed */
+	bool		guarded;		/* true once ra_retry_guard() has been called */
+	HeapTuple	upserted;		/* the latest update of an upsert that was screened, with the stored
+								 * row's TID; or NULL */
+} RaScreening;
+
 /* Has the row been scored in the normal way, so that all of RaScreen.answer is filled in? */
 static inline bool
 ra_screen_is_complete(const RaScreen *screen)

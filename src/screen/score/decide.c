@@ -36,10 +36,9 @@
 #include "rules/score/basis.h"
 #include "rules/score/unknown.h"
 #include "runtime/shmem.h"
-#include "screen/after_row.h"
-#include "screen/review/review.h"
 #include "screen/row/mark.h"
 #include "screen/row/row.h"
+#include "screen/row/setup.h"
 #include "screen/row/statements.h"
 #include "screen/score/decide.h"
 #include "screen/score/limits.h"
@@ -47,6 +46,7 @@
 #include "screen/stats/counters.h"
 #include "screen/stats/stalls.h"
 #include "screen/timeout/deadline.h"
+#include "screen/timeout/expired.h"
 
 /* For this long after a change of rules, a row with shared entities gets several timeouts */
 #define LOADING_MS 1000
@@ -120,7 +120,7 @@ note_result(RaScreen *screen, bool in_time)
 		screen->failure = psprintf("it took longer than %d ms", screen->options.timeout);
 		screen->errcode = ERRCODE_QUERY_CANCELED;
 		ra_screen_count(screen->stream_id, RA_SCREEN_TIMED_OUT);
-		ra_after_row_limit(screen->stream_id, screen->options.timeout);
+		ra_timeout_note(screen->stream_id, screen->options.timeout);
 	}
 	screen->scored = screen->failure == NULL;
 }

@@ -101,13 +101,6 @@ ra_screen_hides_values(const RaScreen *screen)
 	return false;
 }
 
-char *
-ra_result_assumed(const RaScreen *screen)
-{
-	return psprintf("{\"decision\": \"%s\", \"score\": %d}", ra_decision_names[screen->decision],
-					screen->score.score);
-}
-
 /* Return the reasons as JSON.  They lack their values if these are hidden, or one cannot be written. */
 static char *
 reasons_text(const RaScreen *screen)

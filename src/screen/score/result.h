@@ -31,9 +31,6 @@ extern void ra_result_record(RaScreen *screen);
 /* Does row-level security restrict the writer?  Reasons could then show sums of rows that it may not see. */
 extern bool ra_screen_hides_values(const RaScreen *screen);
 
-/* Return a result with only the decision and score, for filters that read these */
-extern char *ra_result_assumed(const RaScreen *screen);
-
 /* Give decide() the result of a row that is about to be refused or held.  "key" may be NULL. */
 extern void ra_result_record_refusal(RaScreen *screen, const char *key);
 

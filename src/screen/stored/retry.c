@@ -29,7 +29,7 @@
 
 #include "base/compat.h"
 #include "features/eval/identity.h"
-#include "screen/refusal/refused.h"
+#include "screen/row/errcodes.h"
 #include "screen/row/row.h"
 #include "screen/stored/retry.h"
 

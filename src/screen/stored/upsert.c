@@ -18,6 +18,7 @@
 #include "utils/rel.h"
 
 #include "screen/row/mark.h"
+#include "screen/row/setup.h"
 #include "screen/score/decide.h"
 #include "screen/score/reserve.h"
 #include "screen/stored/updates.h"

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "screen/screening.h"
+#include "screen/row/state.h"
 #include "screen/stored/retry.h"
 
 /*
