@@ -4,13 +4,15 @@
  *
  * The capture trigger reports each change here after it has happened.  The change is recorded in
  * shared memory, so that the next row to be scored counts it (features/overlay/unapplied.c).  A
- * change that cannot be recorded makes screens read the table for a while (overlay/outdated.c).
- * Only retry.c, and the checks of limits, payments and reviews, raise an error here.
+ * change that cannot be recorded makes screens read the table for a while (overlay/outdated.c).  A
+ * failure to record it does not fail the statement.  Only the checks of duplicates
+ * (stored/retry.c), limits, payments and reviews do that.
  *
  * If the screen's decision calls for an alert, the alert is written here, in the same transaction,
- * and the row's event in the queue carries a ruling that says so.  Where writing it could fail
- * the transaction or slow it down, the ruling carries the alert, and the worker writes it.  The
- * worker scores a row again if it is not the row that was scored; see also worker/rulings.c.
+ * and the row's event in the queue carries a ruling (capture/ruling.h) that says so.  Where writing
+ * the alert could fail the transaction or slow it down, the ruling carries the alert, and the
+ * worker writes it.  The worker scores a row again if it is not the row that was scored; see also
+ * worker/rulings.c.
  */
 #include "postgres.h"
 
@@ -68,8 +70,8 @@
 #define MAX_DELETED 10000
 
 /*
- * A transaction adds this many events to open alerts, and leaves the rest to the worker.  Each one
- * makes another version of the alert's row, which all later ones have to step over.
+ * A transaction adds at most this many events to open alerts, and leaves the rest to the worker.
+ * Each addition creates another version of the alert's row, which later additions must skip.
  */
 #define MAX_FOLDED 100
 
@@ -81,15 +83,20 @@ typedef struct Change
 	TupleTableSlot *slots[2];	/* the row, and the new one of an UPDATE */
 	RaRuleSet  *rs;
 	RaRow		rows[2];
-	RaEntityId *ids[2];			/* by entity */
+	RaEntityId *ids[2];			/* indexed by entity, like "measures" */
 	RaValue   **measures[2];
 	bool		measured;		/* true if rs, rows, ids and measures are valid */
-	bool		as_scored;		/* true if the row is stored as it was scored; see take_recorded() */
+	bool		as_scored;		/* true if the row is stored as it was scored; see
+								 * take_recorded() */
 	bool		raises_limit;	/* true if an UPDATE may exceed a limit */
-	const RaRule *raises_past;	/* a limit whose window the row has left, and for which the UPDATE raises its amount */
-	bool		raises_rule;	/* true if it may make another rule deny or hold the row */
-	bool		moves_maximum;	/* true if it changes what the maximum of a limit reads */
-	bool		raises_number;	/* true if it also changes a number that such a rule reads */
+	const RaRule *raises_past;	/* a limit for which the UPDATE raises the amount of a row that
+								 * is older than its window */
+	bool		raises_rule;	/* true if an UPDATE may make a rule other than a limit deny or
+								 * hold the row */
+	bool		moves_maximum;	/* true if an UPDATE changes a column that a limit's maximum
+								 * reads */
+	bool		raises_number;	/* true if raises_rule, and that rule reads a changed numeric
+								 * column */
 	RaAlertDraft *draft;		/* for identify_alert() */
 	RaEntityId *announced;		/* these two are for announce() */
 	SubTransactionId subxact;
@@ -203,7 +210,10 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 			check_time(&change, old, transition, decided);
 			(void) check_limits(&change, op, old, transition);
 
-			/* a row that could not be measured, as during a lock, has now passed the limits */
+			/*
+			 * The row has passed the limits by now.  If it could not be measured, for example
+			 * because a table was locked, tell the worker that.
+			 */
 			within_limits = !change.measured && (op == RA_OP_UPDATE || old == NULL) &&
 				(trigger = ra_screen_trigger(rel)) != NULL &&
 				!ra_is_marked(rel, trigger, op == RA_OP_UPDATE ? new_row : row, RA_DENY);
@@ -224,7 +234,10 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	raised = op == RA_OP_UPDATE && (change.raises_rule || !change.measured) &&
 		(trigger = ra_screen_trigger(rel)) != NULL && !ra_is_marked(rel, trigger, new_row, RA_DENY);
 
-	/* a forced or replicated UPDATE cannot be refused, so the worker must compare it with the limits */
+	/*
+	 * a forced or replicated UPDATE cannot be refused, so the worker must compare it with the
+	 * limits
+	 */
 	raised |= change.raises_limit &&
 		(ra_replicated_is_settled() || (transition != NULL && transition->forced));
 	raises_number = raised && (change.raises_number || !change.measured);
@@ -232,7 +245,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
 	ruling = judge_update(&change, raised);
 
-	/* the screen leaves out a limit to which an update adds nothing */
+	/* the screen skips a limit to which an UPDATE adds nothing, so the worker must check it */
 	if (moves_maximum)
 		ruling.rescore = ruling.raised = true;
 	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, transition, &ruling);
@@ -241,7 +254,10 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	return pack_if_needed(&ruling, ruling_len);
 }
 
-/* Check the event time of a row that is stored under a limit.  The repetition of an approved attempt has its old time. */
+/*
+ * Check the event time of a stored row in a stream with limits.  A row that an approval or a pass
+ * has let through is exempt, since it repeats an earlier attempt with that attempt's time.
+ */
 static void
 check_time(const Change *change, TupleTableSlot *old, const RaTransition *transition, const RaDecided *decided)
 {
@@ -256,7 +272,10 @@ check_time(const Change *change, TupleTableSlot *old, const RaTransition *transi
 						transition != NULL && !ra_may_be_paid(transition->from));
 }
 
-/* Call ra_screen_stored() and return its result, or return NULL if the stored row cannot exceed a limit */
+/*
+ * Check a stored row against the limits, and return the result of ra_screen_stored().  Returns NULL
+ * without a check if the row cannot exceed a limit.
+ */
 static const char *
 check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransition *transition)
 {
@@ -271,7 +290,10 @@ check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransit
 							 (op == RA_OP_UPDATE && !change->raises_limit)) && !pays_joined)
 		return NULL;
 
-	/* measuring may have failed because of another rule, so compare just the columns that limits read */
+	/*
+	 * measuring may have failed because of another rule, so compare just the columns that limits
+	 * read
+	 */
 	if (!change->measured && op == RA_OP_UPDATE && change->rs != NULL && !change->rs->stale &&
 		change->rs->has_limits && !ra_screen_computes(change->rel) && !pays_joined &&
 		leaves_limits_alone(change))
@@ -282,8 +304,9 @@ check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransit
 }
 
 /*
- * Return true if a forced row must be checked here.  The worker cannot compare shared entities with later payments
- * (worker/protection/late_rows.c), so updated or backdated rows of such streams are checked now.
+ * Must a forced row be compared with the limits here, rather than by the worker?  The worker cannot
+ * compare a shared entity's row with later payments (worker/protection/late_rows.c).  So in a
+ * stream with shared entities, updated and backdated rows are checked now.
  */
 static bool
 may_exceed_shared(const Change *change, const RaTransition *transition)
@@ -321,7 +344,7 @@ record_rows(Change *change, char op, void **decided)
 	uint32		stamp = ra_outdated_stamp(change->stream_id);
 	RaMeasured	versions[2];
 
-	/* our transaction may have changed the features, so its records may be of no use to others */
+	/* if this transaction has changed the features, other sessions cannot use its records */
 	if (ra_stream_invalidated())
 		skip_recording(change->stream_id, NULL);
 	if (op == RA_OP_DELETE && are_many_deleted())
@@ -340,7 +363,10 @@ record_rows(Change *change, char op, void **decided)
 		return false;
 	}
 
-	/* the row may be in further windows: of an entity that has failed, or of a newer rule set */
+	/*
+	 * The row may also belong to windows that we have missed, because measuring an entity has
+	 * failed or because there is a newer rule set.
+	 */
 	if (ra_values_incomplete)
 		ra_recent_keep_reservations();
 	for (int s = 0; s <= stored && (ra_values_incomplete || change->rs->stale); s++)
@@ -357,7 +383,10 @@ record_rows(Change *change, char op, void **decided)
 	if (op == RA_OP_DELETE)
 		ra_deleted_remember(change->rel, change->slots[0], &change->rs->fs, &change->rows[0]);
 
-	/* a deleted row that has come back must not come back again once its key is free */
+	/*
+	 * An UPDATE of the key frees the old key.  A deleted row that was already put back under that
+	 * key must not pass unscreened a second time (stored/reinsert.c).
+	 */
 	if (op == RA_OP_UPDATE && change->rows[0].key != change->rows[1].key &&
 		ra_statements_deleted_from(change->stream_id) != NIL)
 		ra_reinsert_admitted(&change->rs->fs, change->ids[0]);
@@ -373,8 +402,9 @@ record_rows(Change *change, char op, void **decided)
 }
 
 /*
- * If the screen has recorded the inserted row already, return its decision.  Only the row of the
- * change is then filled in, and not its entities and measures.
+ * Return the decision of an inserted row that the screen has already recorded in shared memory, or
+ * else NULL. For such a row, change->rows[0] is filled in, but change->ids and change->measures are
+ * not.
  */
 static RaDecided *
 take_recorded(Change *change)
@@ -395,8 +425,8 @@ take_recorded(Change *change)
 }
 
 /*
- * With concurrency=pending, every uncommitted row counts for other payments.  So reserve one that
- * has passed no screen at the owners of the shared entities whose windows it changes.
+ * Reserve an unscreened row at the nodes that own its shared entities, if it changes their windows.
+ * With concurrency=pending, other payments must count every uncommitted row, screened or not.
  */
 static void
 announce_unscreened(Change *change)
@@ -437,7 +467,10 @@ announce_unscreened(Change *change)
 	PG_END_TRY();
 }
 
-/* Reserve the row at the owners of its shared entities; announce_unscreened() runs this in ra_attempt() */
+/*
+ * Reserve the row at the owners of its shared entities; announce_unscreened() runs this in
+ * ra_attempt()
+ */
 static void
 announce(void *arg)
 {
@@ -451,8 +484,8 @@ announce(void *arg)
 }
 
 /*
- * Instead of recording a change, mark the cached windows as outdated: at the event time of the deleted row, or at all
- * times if "deleted" is NULL or its time is unknown.
+ * Instead of recording a change, mark the cached windows as outdated: at the event time of the
+ * deleted row, or at all times if "deleted" is NULL or its time is unknown.
  */
 static void
 skip_recording(int32 stream_id, const Change *deleted)
@@ -477,8 +510,9 @@ skip_recording(int32 stream_id, const Change *deleted)
 }
 
 /*
- * Return true if this version of a row may be recorded only as the row's first change (RaMeasured.first).  Also
- * advances latest_command.
+ * Return the value of RaMeasured.first for a row version: true if it may be recorded only if no
+ * other change of the row has been.  That applies if triggers may report the row's changes out of
+ * order.  "old" is true for the version that is replaced or deleted.  Also advances latest_command.
  */
 static bool
 must_be_first(TupleTableSlot *slot, bool old)
@@ -495,7 +529,10 @@ must_be_first(TupleTableSlot *slot, bool old)
 	return superseded;
 }
 
-/* May our transaction have changed rows of a source that the capture trigger has yet to see? */
+/*
+ * May this transaction have changed rows of the stream "source" that the capture trigger has not
+ * reported yet?
+ */
 static bool
 is_changing(const RaFeatureSet *source)
 {
@@ -527,8 +564,8 @@ identify_alert(void *arg)
 }
 
 /*
- * Count a deleted row, and return whether the transaction has reached MAX_DELETED.  A purge deletes
- * many rows of all entities; recording each would take time, and memory away from the windows.
+ * Count a deleted row, and return whether the transaction has reached MAX_DELETED. A purge deletes
+ * many rows of all entities.  Recording each would be slow, and would take memory from the windows.
  */
 static bool
 are_many_deleted(void)
@@ -562,7 +599,7 @@ measure(Change *change)
 		return change->measured = true;
 	}
 
-	/* after a timeout of the screen, apply its limit here too: a feature may have been the cause */
+	/* if the screen has timed out, limit the time here too, since a feature may be the cause */
 	if (!ra_run_watched(change->stream_id, ra_timeout_expired_ms(change->stream_id),
 						attempt_measuring, change))
 		change->measured = false;
@@ -570,9 +607,10 @@ measure(Change *change)
 }
 
 /*
- * Return the stale rule set that has screened the running statement's rows, or NULL.  Loading a new
- * one would have to wait for a migration of any table that it reads.  But if measuring reads such a
- * table, that may have changed, and the old rule set cannot be used.
+ * Return the rule set that has screened the running statement's rows, although it may be stale by
+ * now.  Loading a new one would have to wait for a migration of any table that it reads.  Returns
+ * NULL if there is no such rule set, or if measuring reads a referenced table, whose definition may
+ * have changed.
  */
 static RaRuleSet *
 screen_ruleset(int32 stream_id)
@@ -596,7 +634,10 @@ attempt_measuring(void *arg)
 	((Change *) arg)->measured = ra_attempt(GetUserId(), try_to_measure, arg) == NULL;
 }
 
-/* Measure under a trial (features/eval/trial.h), so that a failing expression is not counted */
+/*
+ * Lock the referenced tables and measure the rows.  This runs in a trial (features/eval/trial.h),
+ * which confines the error of a user's expression.
+ */
 static void
 try_to_measure(void *arg)
 {
@@ -604,7 +645,7 @@ try_to_measure(void *arg)
 	RaTrial		trial;
 	int			level;
 
-	/* the screen's timeout has ended, so we must not wait for a referenced table */
+	/* the screen's timer has stopped, so we must not wait for a referenced table */
 	ra_check_version();
 	if (change->rs == NULL && ra_referenced_lock_screened(change->stream_id))
 		change->rs = ra_assess_ruleset(change->stream_id, RA_FOR_SCREENS, NULL);
@@ -628,7 +669,11 @@ try_to_measure(void *arg)
 	ra_settings_leave(level);
 }
 
-/* Measure the rows as stored: triggers, including screen(), may have changed them since scoring */
+/*
+ * Compute the entities and measures of the stored rows, and find out which rules an UPDATE may
+ * affect.  The screen's values cannot be reused, since triggers, including screen(), may have
+ * changed the row.
+ */
 static void
 measure_rows(Change *change)
 {
@@ -663,7 +708,8 @@ measure_rows(Change *change)
 			change->raises_number |= !rule->is_limit && reads_number(rs, rule, changed);
 		}
 		else if (rule->is_limit && bms_overlap(rule->limit.maximum_columns, changed))
-			change->raises_rule = change->moves_maximum = true; /* it adds nothing, so it can only raise an alert */
+			/* the UPDATE adds nothing to the limit, so it can only cause an alert */
+			change->raises_rule = change->moves_maximum = true;
 	}
 }
 
@@ -724,11 +770,10 @@ judge_insert(const Change *change, const RaDecided *decided)
 }
 
 /*
- * Write the alert, or leave it deferred.  The worker sends the notification later, because a
- * transaction that has used NOTIFY cannot be prepared.
- *
- * Adding an event to an open alert updates that alert.  Under REPEATABLE READ this fails if another
- * transaction has just done the same.
+ * Write the alert, or leave it to the worker.  The worker always sends the notification, because a
+ * transaction that has used NOTIFY cannot be prepared.  Adding an event to an open alert updates
+ * that alert.  Under REPEATABLE READ that fails if another transaction has just done the same, so
+ * only new alerts are written at that level.
  */
 static void
 write_alert(void *arg)
@@ -755,7 +800,10 @@ write_alert(void *arg)
 	alert->ruling.alert = ra_alert_raised(alert->draft) ? RA_RULING_RAISED : RA_RULING_FOLDED;
 }
 
-/* Lock the tables for writing an alert.  Returns false instead of waiting, as for VACUUM FULL. */
+/*
+ * Lock the tables that an alert is written to.  Returns false instead of waiting if one is locked,
+ * for example by VACUUM FULL.
+ */
 static bool
 lock_alert_tables(void)
 {
@@ -784,8 +832,8 @@ judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSl
 }
 
 /*
- * Return the ruling for the new version of a row.  "raised" says that the update may make a
- * rule deny or hold a row that is not denied.
+ * Return the ruling for the new version of an updated row.  "raised" is true if the row is not
+ * marked as denied, and the UPDATE may make a rule deny or hold it.
  */
 static RaRuling
 judge_update(Change *change, bool raised)

@@ -2,12 +2,13 @@
  * payable.c
  *	  risk_alert.payable(): tells a payment run which of its rows would pass.
  *
- * For each key, the screen tries the UPDATE that would pay the row, in a subtransaction that is rolled back.  The table is
- * not written, so none of the application's triggers fires.  A row that passes is assumed to be paid for the keys that
- * follow (rules/newrow/assumed.c).
+ * For each key, the screen tries the UPDATE that would pay the row, in a subtransaction that is
+ * rolled back.  The table is not written, so none of the application's triggers fires.  A row that
+ * passes is assumed to be paid for the keys that follow (rules/newrow/assumed.c).
  *
- * The life cycle has only a condition for paid rows, and not the values that the application would write.  These are
- * found by trying the constants of that condition in its columns.
+ * The life cycle gives a condition for paid rows, but not the values that the application would
+ * write to pay one.  We find such values by trying the condition's constants in the columns that it
+ * reads.
  */
 #include "postgres.h"
 
@@ -55,11 +56,12 @@ typedef struct Run
 	Relation	rel;
 	const Trigger *trigger;
 	HTAB	   *assumed;
-	Bitmapset  *columns;		/* those that the condition "paid" reads */
-	List	   *candidates;		/* texts to try in them, and NULL */
-	int			combination;	/* the one that has made the latest row paid; see try_combination() */
+	Bitmapset  *columns;		/* the columns that the condition "paid" reads */
+	List	   *candidates;		/* values to try in these columns, as texts or NULL */
+	int			combination;	/* the choice of values that made the previous row paid; see
+								 * try_combination() */
 
-	/* the present key */
+	/* The row that is being tried */
 	TupleTableSlot *stored;
 	TupleTableSlot *paid;		/* NULL if the combination does not make it paid */
 } Run;
@@ -75,7 +77,7 @@ static void make_paid(Run *run);
 static void try_combination(void *arg);
 static void describe_refusal(const ErrorData *error, char **answer);
 
-/* payable(stream, event_keys) */
+/* payable(stream, event_keys): return for each key whether its row could be paid now */
 Datum
 ra_payable(PG_FUNCTION_ARGS)
 {
@@ -244,7 +246,10 @@ state_of(const Run *run, TupleTableSlot *slot, bool *forced)
 	return state;
 }
 
-/* Set run->paid to a paid version of the stored row, beginning with the values that have served for the last one */
+/*
+ * Set run->paid to a paid version of the stored row.  The values that worked for the previous row
+ * are tried first.
+ */
 static void
 make_paid(Run *run)
 {
@@ -262,8 +267,9 @@ make_paid(Run *run)
 }
 
 /*
- * A step of ra_attempt(): set run->paid if run->combination makes the stored row paid, but not forced.  That number has a
- * digit for each column, which chooses a candidate or, if it is 0, the stored value.
+ * Set run->paid if run->combination makes the stored row paid without making it forced.  The
+ * combination is a number with one digit for each column.  Digit 0 keeps the stored value, and the
+ * others choose a candidate.  This runs in ra_attempt().
  */
 static void
 try_combination(void *arg)
@@ -293,7 +299,9 @@ try_combination(void *arg)
 		run->paid = slot;
 }
 
-/* Fill in the answer from the error that the payment would get, without the line that names the row */
+/*
+ * Fill in the answer from the error that the payment would get, without the line that names the row
+ */
 static void
 describe_refusal(const ErrorData *error, char **answer)
 {

@@ -7,25 +7,26 @@
  *
  * 1. classify() finds out what kind of row it is.  An INSERT trigger also fires for rows that are
  *	  already stored, and these keep their decision (stored/).  In a stream with a life cycle, the
- *	  change of the row's state says whether it is judged (payment.c).
- * 2. decide() scores it.  That is a loop over the steps of decide.c, which choose_step() orders.  An
- *	  ordinary payment takes one step.  A row that only becomes paid gets some of the rules (payout.c).
- * 3. carry_out() refuses the row (outcome.c), or fills in its columns (mark.c).  The alert is
- *	  written once the row is stored (after_row.c).
+ *	  change of the row's state says whether it is judged (payment/payment.c).
+ * 2. decide() scores it.  It runs the steps of score/decide.c in the order that choose_step()
+ *	  picks.  An ordinary payment takes one step.  A row that only becomes paid is checked by the
+ *	  rules that read no window (payment/payout.c).
+ * 3. carry_out() refuses the row (refusal/outcome.c), or fills in its columns (row/mark.c).  The
+ *	  alert is written once the row is stored (after_row.c).
  *
  * A stored row that the screen has not checked against the limits, such as that of a plain UPDATE,
- * goes through phase 2 afterwards (ra_screen_stored(), and limits.c).
+ * goes through phase 2 afterwards (ra_screen_stored(), and score/limits.c).
  *
  * Features count the rows that are committed when the row is scored, plus the transaction's own
  * changes, regardless of the isolation level and of the worker's lag
  * (features/overlay/unapplied.h).  Concurrent payments do not see each other unless entity locks
- * serialize them (entities.c).
+ * serialize them (row/entities.c).
  *
- * For that, the session replays the changes that the worker has not applied yet on the cached
- * windows.  Where these are not all known, it reads the window, or its later part, from the table
- * (rules/newrow/cache_trust.c).  A row that arrives out of order must also fit the windows of later
- * rows (rules/newrow/later_windows.c).  With concurrency=pending, an accepted row is reserved until
- * it is stored (reserve.c).
+ * To count them, the session takes the cached windows and adds the changes that the worker has not
+ * applied yet.  If it does not know all of these changes, it reads the window, or its later part,
+ * from the table (rules/newrow/cache_trust.c).  A row that arrives out of order must also fit the
+ * windows of later rows (rules/newrow/later_windows.c).  With concurrency=pending, an accepted row
+ * is reserved until it is stored (score/reserve.c).
  *
  * The queued event carries the decision (capture/ruling.c).  If the row, the rules or a window
  * differs from what the screen saw, the worker scores the row again (worker/rulings.c).  A refused
@@ -70,7 +71,10 @@
 #include "screen/stored/upsert.h"
 #include "screen/timeout/expired.h"
 
-/* How often a row is scored again because shards have moved or a table was rewritten */
+/*
+ * The maximum number of times that a row is scored again because shards have moved or a table was
+ * rewritten
+ */
 #define MAX_RELOADS 3
 
 /* What the trigger has fired for.  Only the first two kinds get a decision of their own. */
@@ -78,21 +82,24 @@ typedef enum RowKind
 {
 	ROW_NEW,
 	ROW_CHANGED,				/* the new version of an updated row */
-	ROW_SETTLED,				/* an UPDATE moves it to another partition or changes nothing for
-								 * the rules, or an earlier trigger or a review has decided it */
+	ROW_SETTLED,				/* it is not judged: it only moves to another partition, changes
+								 * nothing that the rules read, or was decided by an earlier
+								 * trigger or a review */
 	ROW_RETURNING,				/* the transaction has deleted it, and puts it back */
 	ROW_DUPLICATE,				/* a unique index has it already; see Row.duplicate */
-	ROW_RETRY,					/* an update that repeats the stored row, or is no worse */
-	ROW_PAID					/* it becomes paid with the decision that it has, and has passed payout.c */
+	ROW_RETRY,					/* an UPDATE that repeats the stored row, or scores no worse */
+	ROW_PAID					/* it becomes paid, has passed the payout check, and keeps its
+								 * decision */
 } RowKind;
 
 typedef enum Step
 {
 	STEP_EVALUATE,				/* load the rules, read the row, lock its entities, and score it */
 	STEP_ASK_AGAIN,				/* score it under another assumption, in the time that is left */
-	STEP_SALVAGE,				/* after a failure, evaluate the rules that still can be */
+	STEP_SALVAGE,				/* after a failure, evaluate the rules that it does not affect */
 	STEP_AWAIT_NODES,			/* wait for rows that other nodes have reserved */
-	STEP_AWAIT_STATEMENTS,		/* the same for running statements of this node */
+	STEP_AWAIT_STATEMENTS,		/* wait for rows that running statements of this node have
+								 * reserved */
 	STEP_AWAIT_UNCOUNTED,		/* wait for a transaction whose rows cannot be counted */
 	STEP_AWAIT_DUPLICATE,		/* wait for the transaction that stores a row with the same key */
 	STEP_COMPARE,				/* score the stored version of an updated row */
@@ -181,7 +188,7 @@ ra_screen(PG_FUNCTION_ARGS)
 	row.kind = classify(&row);
 	judge(&row, call->tg_trigger);
 
-	/* only a verdict releases a payment that waits for one */
+	/* a payment that waits for a verdict keeps waiting, even if the rules would now approve it */
 	if (row.kind == ROW_CHANGED && row.screen.decision < RA_REVIEW &&
 		keeps_reviewed(&row, RA_REVIEW))
 		row.kind = ROW_SETTLED;
@@ -189,7 +196,7 @@ ra_screen(PG_FUNCTION_ARGS)
 	if (row.kind == ROW_CHANGED && judges_only_change(&row) && keeps_stricter(&row))
 		row.kind = ROW_SETTLED;
 
-	/* recording an outcome does not make an approved payment wait again */
+	/* an approved payment needs no second review if the UPDATE only records its outcome */
 	if (row.kind == ROW_CHANGED && row.screen.decision == RA_REVIEW && !row.screen.has_lifecycle &&
 		records_outcome(&row) && keeps_reviewed(&row, RA_APPROVE))
 		row.kind = ROW_SETTLED;
@@ -205,7 +212,10 @@ ra_screen(PG_FUNCTION_ARGS)
 	return PointerGetDatum(result);
 }
 
-/* Give a classified row its decision.  A row that becomes paid without one is checked against today's data. */
+/*
+ * Give a classified row its decision.  A row that becomes paid and needs no new decision gets the
+ * payout check instead (payment/payout.c).
+ */
 static void
 judge(Row *row, const Trigger *trigger)
 {
@@ -285,7 +295,10 @@ ra_screen_try_update(int32 stream_id, Relation rel, const Trigger *trigger, Tupl
 	if (ra_owner_hooks != NULL)
 		ra_owner_hooks->settle(false);
 
-	/* as after the UPDATE, check the limits that the row enters or that read a referenced table */
+	/*
+	 * Check the limits as after_row.c would after the real UPDATE. A paid row may enter further
+	 * limits, and a referenced table may have changed its amount.
+	 */
 	if (screen->has_limits && screen->transition.action == RA_PAY && !screen->transition.forced)
 		(void) check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true, .slot = screen->slot,
 										 .overwritten = old, .dry_run = true, .question.limits = RA_LIMITS_ONLY,
@@ -304,9 +317,10 @@ stop_if_due(RaScreen *screen, RaScreening *statement)
 }
 
 /*
- * Score a stored row like an update that replaces it by itself, and raise an error unless it
- * passes.  The trigger's columns and its option on_deny do not apply.  A forced row is never refused.
- * Returns the reason for an alert if a forced row exceeds a limit or cannot be checked, or else NULL.
+ * Score a row that is already stored, and raise an error unless it passes.  It is scored like an
+ * UPDATE that replaces the row by itself, so that it counts only once.  The screen's columns are
+ * not written, and on_deny does not apply.  A forced row is never refused.  Returns the reason for
+ * an alert if a forced row exceeds a limit or cannot be checked, and otherwise NULL.
  */
 static const char *
 check_stored(RaScreen *stored, const Trigger *trigger)
@@ -410,7 +424,10 @@ classify(Row *row)
 	return row->duplicate != RA_RETRY_NONE ? ROW_DUPLICATE : ROW_NEW;
 }
 
-/* If its review has given an updated row this decision, let the new version keep its marks */
+/*
+ * If a review has given the old version of an updated row this decision, copy its score and
+ * decision to the new version, and return true.
+ */
 static bool
 keeps_reviewed(Row *row, RaDecision decision)
 {
@@ -424,8 +441,9 @@ keeps_reviewed(Row *row, RaDecision decision)
 }
 
 /*
- * Is an updated row judged by what the update changes?  Otherwise the trigger is the user's own, and each UPDATE that it
- * fires for is judged like a new row.  Its condition may mean that a draft has become a payment.
+ * Is an updated row judged only by what the UPDATE changes?  If not, the user has created the
+ * trigger by hand, and each UPDATE that it fires for is judged like a new row.  The trigger's WHEN
+ * condition may then mean that a draft has become a payment.
  */
 static bool
 judges_only_change(const Row *row)
@@ -434,9 +452,11 @@ judges_only_change(const Row *row)
 }
 
 /*
- * If the stored row has a stricter decision than its new version, let that keep its marks.  A denied row that the
- * application cancels may fire no rule any more, but has not been approved.  Only new terms earn a milder decision, or
- * without a life cycle, another number or an upsert.
+ * If the old version of an updated row has a stricter decision than the new one, keep the old score
+ * and decision, and return true.  For example, a denied row that the application cancels may no
+ * longer fire any rule, but that must not approve it.  With a life cycle, only a release or new
+ * terms can lead to a milder decision.  Without one, only an upsert or a change of a numeric input
+ * can.
  */
 static bool
 keeps_stricter(Row *row)
@@ -464,8 +484,9 @@ keeps_stricter(Row *row)
 }
 
 /*
- * Does an update leave alone all that active rules read?  The screen's own columns do not count,
- * and neither do outcomes that no rule stops a row for: recording one must not reopen the decision.
+ * Does an UPDATE change no column that active rules read?  The screen's own columns are ignored.
+ * So are those of ra_screen_outcomes(), since recording a payment's outcome must not change its
+ * decision.
  */
 static bool
 changes_no_input(RaScreen *screen, const TriggerData *call)
@@ -482,8 +503,9 @@ changes_no_input(RaScreen *screen, const TriggerData *call)
 }
 
 /*
- * Does an update change a column that is set later, and nothing else that active rules read?  It
- * must also leave the row approved, and all rules must be known.
+ * Does an UPDATE only record the payment's outcome?  It must change a column that the stream
+ * declares as set later, and no other that active rules read.  The new version must be marked as
+ * approved, and its score must be complete.
  */
 static bool
 records_outcome(Row *row)
@@ -503,7 +525,9 @@ records_outcome(Row *row)
 		ra_screen_same(screen->rel, others, call->tg_newslot, screen->replaced);
 }
 
-/* If the transaction puts back a row that it has deleted, return that */
+/*
+ * If the transaction is putting back a row that it has deleted, return the deleted row, else NULL
+ */
 static TupleTableSlot *
 find_original(RaScreen *screen, const TriggerData *call)
 {
@@ -588,11 +612,14 @@ choose_step(Row *row, Step last)
 	if (row->kind == ROW_RETRY)
 		return STEP_DONE;
 
-	/* score the row again: a wait outdates the score, and STEP_COMPARE overwrites the rule set's feature values */
+	/*
+	 * score the row again: a wait outdates the score, and STEP_COMPARE overwrites the rule set's
+	 * feature values
+	 */
 	if (last != STEP_EVALUATE && last != STEP_ASK_AGAIN && last != STEP_SALVAGE)
 		return STEP_EVALUATE;
 
-	/* Is the score as good as it can be? */
+	/* First see whether the row must be scored again, or a failure be handled */
 	if (last != STEP_SALVAGE)
 	{
 		if (needs_all_owners(screen))
@@ -616,7 +643,10 @@ choose_step(Row *row, Step last)
 	}
 	ra_screen_conclude(screen);
 
-	/* Does the decision depend on reserved rows?  Then wait: they may never be stored, or be this row's duplicate. */
+	/*
+	 * If the decision depends on reserved rows, wait for them.  They may never be stored, or one
+	 * may be a duplicate of this row.
+	 */
 	if (*screen->patience > 0 && !row->awaited_statements)
 	{
 		if (awaits_other_nodes(screen, row->node_waits == 0))
@@ -625,7 +655,7 @@ choose_step(Row *row, Step last)
 			return STEP_AWAIT_STATEMENTS;
 	}
 
-	/* Is the row stored already?  Then it must not be refused for counting twice. */
+	/* a retry of a stored row has been counted twice, and must not be refused for that */
 	if (row->kind == ROW_NEW)
 	{
 		row->duplicate = examine_duplicate(row);
@@ -643,8 +673,9 @@ choose_step(Row *row, Step last)
 }
 
 /*
- * Return the step that follows a failure.  Limits are left to the AFTER trigger, so that another
- * rule's failure does not make them refuse the row.  That trigger retries once without waiting for locks.
+ * Return the step that follows a failure.  The limits are left to the check of the stored row, so
+ * that another rule's failure does not make them refuse the row.  If that check fails itself, it is
+ * repeated once without waiting for locks.
  */
 static Step
 choose_after_failure(RaScreen *screen)
@@ -661,8 +692,8 @@ choose_after_failure(RaScreen *screen)
 }
 
 /*
- * May a denial have been missed because a simultaneous row came first at one owner and second at
- * another?
+ * May a denial have been missed because this row and a simultaneous one reached the owners of two
+ * shared entities in opposite orders?
  */
 static bool
 needs_all_owners(const RaScreen *screen)
@@ -673,10 +704,11 @@ needs_all_owners(const RaScreen *screen)
 }
 
 /*
- * Change the result that the row is assumed to be stored with, and return true if it must be scored again.  A feature's
- * filter may read the columns that the screen fills in.  How the row counts for later and concurrent rows then depends
- * on its own result.  So it is first assumed to be approved with a score of 0, and is scored again if it passes with
- * another result.  The higher score counts.
+ * Change the result that the row is assumed to be stored with, and return true if the row must be
+ * scored again.  A feature's filter may read the columns that the screen fills in, so the row's own
+ * result can determine how it counts for later and concurrent rows.  The row is first assumed to be
+ * approved with a score of 0.  If it then gets another result and is not denied, it is scored again
+ * with that result.  The higher score counts.
  */
 static bool
 assumes_other_result(Row *row)
@@ -695,7 +727,9 @@ assumes_other_result(Row *row)
 		return true;
 	}
 
-	/* the rule set must be left with the values of the higher score */
+	/*
+	 * the first score was higher, so compute it again to restore its feature values in the rule set
+	 */
 	if (row->assumption == ASSUME_OWN_RESULT && rank < row->approved_rank)
 	{
 		row->assumption = ASSUME_SETTLED;
@@ -736,9 +770,9 @@ can_check_stored(const RaScreen *screen)
 }
 
 /*
- * Could rows not be read, with rules that have changed since?  A partition may have been rewritten
- * while the row waited for its lock, Citus may have moved and dropped a shard that the rule set
- * names, or the owners may have new features.
+ * Has scoring missed rows because the rule set is outdated?  A partition may have been rewritten
+ * while the row waited for its lock.  Citus may have moved and dropped a shard that the rule set
+ * names, or the owners of shared entities may have new features.
  */
 static bool
 has_outdated_rules(const RaScreen *screen)
@@ -767,8 +801,8 @@ awaits_other_nodes(const RaScreen *screen, bool first)
 }
 
 /*
- * Find out whether a scored row is a duplicate, unless it is approved.  An upsert asks for approved
- * rows too, since EXCLUDED must not bring a new decision to a retry.
+ * Find out whether a scored row is a duplicate of a stored one.  That is skipped for an approved
+ * row, except in an upsert, where EXCLUDED must not give a retry a new decision.
  */
 static RaRetryKind
 examine_duplicate(Row *row)
@@ -787,8 +821,9 @@ examine_duplicate(Row *row)
 }
 
 /*
- * Score the stored version of an updated row that is not approved.  The row keeps its decision if the stored version
- * fires the same rules.  Only committed rows count for that, since others may only seem to exceed a limit.
+ * Score the old version of an updated row whose new version is not approved.  The row keeps its
+ * decision if the old version fires the same rules.  Only committed rows are counted for the old
+ * version, since uncommitted ones could make it seem to exceed a limit.
  */
 static void
 compare_with_stored(Row *row)
@@ -858,12 +893,15 @@ carry_out(Row *row)
 	if (row->duplicate == RA_RETRY_UPDATE)
 		return pass_unscored(row, ra_mark_as_stored(screen, conflict->stored));
 
-	/* a duplicate that is not refused goes on if it might be stored after all */
+	/* treat a duplicate that is not refused like a new row if it might be stored after all */
 	if (!ra_screen_refuses(screen) && (statement->later_triggers || conflict->deferrable))
 		return apply_decision(row);
 	if (row->duplicate == RA_RETRY_VIOLATION)
 	{
-		/* a later trigger may skip the duplicate; if not, the unique index or ra_retry_check_stored() rejects it */
+		/*
+		 * a later trigger may skip the duplicate; if not, the unique index or
+		 * ra_retry_check_stored() rejects it
+		 */
 		if (statement->later_triggers && !conflict->deferrable && ra_screening_guard(statement))
 			return pass_unscored(row, ra_mark_as_approved(screen));
 		ra_unique_violation(screen->rel, conflict, row->retry.row);
@@ -886,7 +924,10 @@ needs_no_check(const Row *row)
 	return row->kind != ROW_SETTLED && row->kind != ROW_PAID && ra_limits_are_settled(&row->screen);
 }
 
-/* Return the tuple without a new decision, and note that the statement's further rows must find it in the table */
+/*
+ * Return the tuple without a new decision.  The row is not registered, so note that the statement's
+ * later rows must look for it in the table.
+ */
 static HeapTuple
 pass_unscored(Row *row, HeapTuple tuple)
 {
@@ -894,7 +935,10 @@ pass_unscored(Row *row, HeapTuple tuple)
 	return tuple;
 }
 
-/* Refuse a scored row, or make it known to the rows that follow and return it with its result */
+/*
+ * Refuse a scored row, or else return it with its result filled in, and register it so that later
+ * rows count it.
+ */
 static HeapTuple
 apply_decision(Row *row)
 {
@@ -943,9 +987,9 @@ apply_decision(Row *row)
 }
 
 /*
- * The server checks row-level security and a view's CHECK OPTION after the triggers, and so never for a
- * row that we refuse.  If one of them would reject the row, raise that error, so that the attempt is
- * neither answered nor counted.
+ * Raise the error of row-level security or of a view's CHECK OPTION, if one would reject the row.
+ * The server checks these after the triggers, and so never for a row that we refuse.  Without this
+ * check, a forbidden attempt would learn the screen's decision, and would count as a refusal.
  */
 static void
 check_policies(const Row *row)

@@ -15,21 +15,25 @@
 #include "rules/score/lifecycle.h"
 
 /*
- * Raise an error if a row that was just stored is over a limit, or cannot be checked.  "old" is the
- * version that an UPDATE has overwritten, or NULL, and "transition" is NULL without a life cycle.  A forced row raises no error, and the result
- * is the reason for an alert instead.  In all other cases the result is NULL.
+ * Raise an error if a row that was just stored exceeds a limit, or cannot be checked.  "old" is the
+ * version that an UPDATE has overwritten, or NULL. "transition" is NULL unless the stream has a
+ * life cycle.  For a forced row, this returns the reason for an alert instead of raising the error.
+ * In all other cases it returns NULL.
  */
 extern const char *ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger,
 									TupleTableSlot *old, TupleTableSlot *stored, const RaTransition *transition);
 
-/* Raise an error unless the other rules approve a payment that was stored without being judged */
+/*
+ * Judge a stored payment that the screen has not judged in this form, and raise an error if the
+ * rules stop it.  Limits are left to ra_screen_stored().
+ */
 extern void ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger,
 								   TupleTableSlot *stored, const RaTransition *transition);
 
 /*
- * Raise the error that an UPDATE from "old" to "new" would get, without storing or recording anything.  If there is none,
- * add the new row to "assumed" (rules/newrow/assumed.h).  The caller must roll back a subtransaction afterwards, since the
- * row may have used an approval or a pass.
+ * Raise the error that an UPDATE from "old" to "new" would get, without storing or recording
+ * anything.  If there is none, add the new row to "assumed" (rules/newrow/assumed.h).  The caller
+ * must roll back a subtransaction afterwards, since the row may have used an approval or a pass.
  */
 extern void ra_screen_try_update(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 								 TupleTableSlot *new, HTAB *assumed);

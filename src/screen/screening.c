@@ -89,7 +89,7 @@ ra_screening_patience(const RaScreenOptions *options)
 	return options->timeout > 0 ? Min(options->timeout, DeadlockTimeout) : DeadlockTimeout;
 }
 
-/* Forget the statement's proposed rows, and let its reservations expire */
+/* Forget the rows of ra_screening_propose(), and let the statement's reservations expire */
 static void
 statement_ended(void *arg)
 {
@@ -153,7 +153,7 @@ is_certain(const RaScreening *statement, const RaScreen *screen)
 		(node != NULL && ((const ModifyTable *) node->ps.plan)->onConflictAction != ONCONFLICT_NONE))
 		return false;
 
-	/* the statement's other triggers may yet store the row that gives it an entity */
+	/* an entity may come from a referenced row, which another trigger may yet store */
 	for (int r = 0; r < fs->nreferences; r++)
 	{
 		if (fs->references[r].in_entity)
@@ -165,7 +165,10 @@ is_certain(const RaScreening *statement, const RaScreen *screen)
 		!ra_screen_reads(screen->rel, fs, ra_marked_columns(screen));
 }
 
-/* Return the root table's columns that may change after scoring: key, event time and the screen's own columns */
+/*
+ * Return the root table's columns that may change after scoring: key, event time and the screen's
+ * own columns
+ */
 static Bitmapset *
 unsettled_columns(const RaScreen *screen)
 {

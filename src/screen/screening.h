@@ -10,8 +10,8 @@
 #include "screen/row/state.h"
 
 /*
- * Set up the state at the trigger's first call, and store it in fn_extra.  Its memory is freed with
- * the statement, after all row triggers have fired.
+ * Set up the statement's state at the trigger's first call, and store it in fn_extra.  It is freed
+ * with the statement, after all row triggers have fired.
  */
 extern RaScreening *ra_screening_begin(FunctionCallInfo fcinfo);
 
@@ -19,12 +19,15 @@ extern RaScreening *ra_screening_begin(FunctionCallInfo fcinfo);
 extern int	ra_screening_patience(const RaScreenOptions *options);
 
 /*
- * Make sure that no later trigger turns a duplicate into a new row that should have been refused.
- * Returns false if that would go unnoticed.
+ * Make the statement fail if a later trigger turns a duplicate into a new row, which would then
+ * bypass the screen.  Returns false if such a change cannot be detected.
  */
 extern bool ra_screening_guard(RaScreening *statement);
 
-/* Register a new row that is going to be stored, until the end of the statement */
+/*
+ * Register a scored new row and its decision until the statement ends.  The statement's later rows
+ * then count it, and after_row.c finds the decision.
+ */
 extern void ra_screening_propose(RaScreening *statement, RaScreen *screen);
 
 #endif							/* RA_SCREENING_H */

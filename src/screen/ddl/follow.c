@@ -42,7 +42,7 @@
 typedef struct Change
 {
 	const char *column;
-	const char *new_name;		/* NULL: it is dropped */
+	const char *new_name;		/* NULL if the column is dropped */
 	bool		named;			/* out: true if the trigger's arguments name the column */
 } Change;
 
@@ -129,7 +129,10 @@ each_trigger(const RangeVar *relation, Change change)
 	Relation	triggers;
 	ListCell   *lc;
 
-	/* skip a user who does not own the table: the command will fail, and our error must not reveal triggers */
+	/*
+	 * skip a user who does not own the table: the command will fail, and our error must not reveal
+	 * triggers
+	 */
 	if (!OidIsValid(relid) || !OidIsValid(screen) || !ra_owns_relation(relid, GetUserId()))
 		return;
 	triggers = table_open(TriggerRelationId, RowExclusiveLock);

@@ -1,10 +1,11 @@
 /*
  * store.c
- *	  decide(), ingest() and update_event(): write events that are given as JSON to a stream's table.
+ *	  decide(), ingest() and update_event(): write events that are given as JSON to a stream's
+ *	  table.
  *
  * Each runs ordinary statements with the caller's rights, so defaults, triggers, constraints and
- * row-level security apply.  The stream's key makes a repeated call harmless: ON CONFLICT leaves the
- * stored row alone, and waits for a transaction that is still inserting it.
+ * row-level security apply.  The stream's key makes a repeated call harmless: ON CONFLICT leaves
+ * the stored row alone, and waits for a transaction that is still inserting it.
  */
 #include "postgres.h"
 
@@ -40,10 +41,13 @@
 #include "screen/row/key.h"
 #include "screen/score/result.h"
 
-/* For this long, events with the same unknown fields do not wait for another check of the source */
+/*
+ * After a check of the source has not helped, events with the same unknown fields do not wait for
+ * another check for this long
+ */
 #define UNFIT_PAUSE_MS 10000
 
-/* How often decide() tries to insert a row whose duplicate it then cannot find */
+/* How many times decide() tries an INSERT that conflicts with a row which it then cannot find */
 #define ATTEMPTS 3
 
 /*
@@ -88,7 +92,9 @@ static HeapTuple make_answer(const RaTarget *target, TupleDesc desc, const char 
 static char *key_text(const RaTarget *target);
 static void name_event(void *number);
 
-/* decide(stream, event): store an event and return its decision; a retry gets the stored decision */
+/*
+ * decide(stream, event): store an event and return its decision; a retry gets the stored decision
+ */
 Datum
 ra_decide_event(PG_FUNCTION_ARGS)
 {
@@ -184,7 +190,10 @@ insert_event(const RaTarget *target, const RaTargetSql *insert, RaAwaitedResult 
 	return inserted;
 }
 
-/* Has the source of a table with reservations stored the event as a draft? */
+/*
+ * Is the event already stored as a draft?  That is checked only for a replicated table with
+ * reservations, whose drafts come from the source database.
+ */
 static bool
 is_stored_draft(const RaTarget *target, List *fields)
 {
@@ -200,8 +209,8 @@ is_stored_draft(const RaTarget *target, List *fields)
 }
 
 /*
- * Does this column only say whether the source has a draft?  A reservation keeps the source's value
- * there, so that it can become the draft again.
+ * Does this column serve only to tell drafts from payments?  A reservation keeps the source
+ * database's value in such a column, so that the row can become a draft again.
  */
 static bool
 marks_draft(const RaTarget *target, AttrNumber attno)
@@ -216,7 +225,9 @@ marks_draft(const RaTarget *target, AttrNumber attno)
 	return draft != NULL && bms_is_member(attno, draft->columns) && !bms_is_member(attno, rs->lifecycle.term_columns);
 }
 
-/* Turn a stored draft into a reservation with the event's values; return true if a row was stored */
+/*
+ * Turn a stored draft into a reservation with the event's values; return true if a row was stored
+ */
 static bool
 release_draft(const RaTarget *target, List *fields, RaAwaitedResult *awaited)
 {
@@ -238,7 +249,7 @@ release_draft(const RaTarget *target, List *fields, RaAwaitedResult *awaited)
 	return insert_event(target, &update, awaited);
 }
 
-/* ingest(stream, events): the number of rows stored */
+/* ingest(stream, events): store an array of events, and return the number of new rows */
 Datum
 ra_ingest(PG_FUNCTION_ARGS)
 {
@@ -258,7 +269,10 @@ ra_ingest(PG_FUNCTION_ARGS)
 				 errmsg("events must be a JSON array of objects"),
 				 errhint("Put a single event in brackets too.")));
 
-	/* two batches would lock entities in different orders, and wait for each other until denied */
+	/*
+	 * Store one batch at a time.  Two batches would lock entities in different orders, and wait for
+	 * each other until their rows are denied.
+	 */
 	SET_LOCKTAG_ADVISORY(tag, MyDatabaseId, target.stream_id, 0, INGEST_LOCK_KIND);
 	if (target.locks && JB_ROOT_COUNT(events) > 1)
 		(void) LockAcquire(&tag, ExclusiveLock, false, false);
@@ -282,7 +296,7 @@ ra_ingest(PG_FUNCTION_ARGS)
 	PG_RETURN_INT64((int64) stored);
 }
 
-/* update_event(stream, event_key, changes): was there such a row? */
+/* update_event(stream, event_key, changes): update a row, and return whether it exists */
 Datum
 ra_update_event(PG_FUNCTION_ARGS)
 {
@@ -320,8 +334,8 @@ ra_update_event(PG_FUNCTION_ARGS)
 }
 
 /*
- * _stored_decision(stream, event_key): the key, decision, score, reasons and event time of a row, or
- * NULL.  The time is NULL if the caller may not read it.
+ * _stored_decision(stream, event_key): the key, decision, score, reasons and event time of a row,
+ * or NULL.  The time is NULL if the caller may not read it.
  */
 Datum
 ra_stored_decision(PG_FUNCTION_ARGS)
@@ -409,7 +423,10 @@ ra_select_event(FunctionCallInfo fcinfo, Relation rel, char *key)
 	return found ? row : NULL;
 }
 
-/* check_events(stream, events, need_keys): raise an error for an invalid event, else return the events unchanged */
+/*
+ * check_events(stream, events, need_keys): raise an error for an invalid event, else return the
+ * events unchanged
+ */
 Datum
 ra_check_events(PG_FUNCTION_ARGS)
 {
@@ -444,13 +461,18 @@ ra_check_events(PG_FUNCTION_ARGS)
 }
 
 /*
- * Like ra_target_open(), for the events in an argument.  If they do not fit a followed table, its source
- * may have been migrated.  So wait for a check of that, without the lock that would hinder it.
+ * Like ra_target_open(), for a function whose argument number "events" holds events.  If the table
+ * is replicated and the events do not fit it, its source may have been migrated.  In that case, ask
+ * for a check of the source and wait for it (capture/bypass/migrations.h).  The table is unlocked
+ * meanwhile, since our lock would hinder that check.
  */
 static RaTarget
 open_target_for(FunctionCallInfo fcinfo, int events)
 {
-	/* hash of the field names for which waiting last failed to help, so that a faulty client does not wait each time */
+	/*
+	 * Hash of the field names for which waiting last did not help.  It keeps a faulty client from
+	 * waiting on every call.
+	 */
 	static uint32 unfit_fields = 0;
 	static TimestampTz unfit_at = 0;
 	RaTarget	target = ra_target_open(fcinfo);
@@ -491,8 +513,9 @@ hash_field_names(Jsonb *events)
 }
 
 /*
- * Raise an error unless the table's screen stores every row with its decision, which lets a retry get the first answer.
- * With a life cycle, on_deny=error will do: a refused row is judged again, or meets its review.
+ * Raise an error unless the table's screen stores every row with its decision, so that a retry gets
+ * the same answer.  With a life cycle, on_deny=error is accepted too, since the retry of a refused
+ * row is judged again or decided by its review.
  */
 static void
 require_marking_screen(const RaTarget *target)
@@ -517,7 +540,10 @@ require_marking_screen(const RaTarget *target)
 					 quote_literal_cstr(target->name))));
 }
 
-/* Return the RaEventFields of a new event: also the columns that are generated from a payload */
+/*
+ * Return the RaEventFields of a new event.  For a stream with a payload column, these are the
+ * payload and the columns that are generated from it.
+ */
 static List *
 read_event(const RaTarget *target, Jsonb *event)
 {
@@ -531,7 +557,10 @@ read_event(const RaTarget *target, Jsonb *event)
 	return fields;
 }
 
-/* Return the RaEventFields of a JSON object.  The screen's columns are refused, so no decision can be forged. */
+/*
+ * Return the RaEventFields of a JSON object.  The screen's columns are refused, so no decision can
+ * be forged.
+ */
 static List *
 read_fields(const RaTarget *target, Jsonb *event)
 {
@@ -571,7 +600,10 @@ check_time(const RaTarget *target, List *fields)
 	}
 }
 
-/* Return false for NULL, infinity, or the zero time that some languages send for a time that is not set */
+/*
+ * Return false for NULL, infinity, or the zero time that some languages send for a time that is not
+ * set
+ */
 static bool
 is_real_time(Form_pg_attribute att, const RaEventField *field)
 {
@@ -716,8 +748,8 @@ is_same_value(Form_pg_attribute att, Datum a, Datum b)
 }
 
 /*
- * Build the row of decide() from that of the latest statement.  "result" is the screen's, or NULL;
- * it serves if the table has no result_column.
+ * Build the result row of decide() from the row that the latest statement has returned.  "result"
+ * is the screen's JSON result, or NULL. It is used if the row has no result of its own.
  */
 static HeapTuple
 make_answer(const RaTarget *target, TupleDesc desc, const char *result, bool duplicate)
@@ -738,7 +770,7 @@ make_answer(const RaTarget *target, TupleDesc desc, const char *result, bool dup
 		read_result(json, texts);
 	texts[OUT_KEY] = key_text(target);
 
-	/* a screen that fails open leaves its decision column NULL; any other NULL is no approval */
+	/* a screen that fails open leaves its decision column NULL; only then does NULL mean approve */
 	if (texts[OUT_DECISION] == NULL && target->screen.result_attno == 0 &&
 		target->screen.on_failure == RA_FAIL_OPEN)
 		texts[OUT_DECISION] = "approve";

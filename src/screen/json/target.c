@@ -246,8 +246,9 @@ ra_target_run(const RaTarget *target, const RaTargetSql *statement)
 }
 
 /*
- * Prepare a statement of the table's owner without the table's policies.  They are added during
- * parsing, which is not repeated for a plan that is not kept, so triggers are not affected.
+ * Prepare a statement of the table's owner without the table's row-level security policies.
+ * Policies are added while the statement is prepared, and that is not repeated for a plan that is
+ * not kept.  So triggers are still subject to them.
  */
 static SPIPlanPtr
 prepare_unforced(const char *sql, int n, Oid *types)
@@ -261,7 +262,9 @@ prepare_unforced(const char *sql, int n, Oid *types)
 	return plan;
 }
 
-/* Throw the current error again, with the column's name if it is of a CHECK on only one column */
+/*
+ * Rethrow the current error.  If it comes from a CHECK on a single column, add that column's name.
+ */
 static void
 rethrow_with_column(const RaTarget *target)
 {
@@ -294,7 +297,7 @@ ra_target_key_desc(const RaTarget *target)
 	{
 		Form_pg_attribute att = ra_target_column(target, list_nth_int(target->key, k));
 
-		/* without the type's modifier, which could round or cut a key to that of another row */
+		/* omit the type modifier, which could round or truncate a key into that of another row */
 		TupleDescInitEntry(desc, (AttrNumber) (k + 1), NameStr(att->attname),
 						   getBaseType(att->atttypid), -1, 0);
 	}

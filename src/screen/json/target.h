@@ -16,7 +16,10 @@
 #include "rules/api/event.h"
 #include "screen/row/options.h"
 
-/* Positions of the columns that ra_target_append_answer() selects; the key's columns start at RA_STORED_KEY */
+/*
+ * Positions of the columns that ra_target_append_answer() selects.  The key's columns start at
+ * RA_STORED_KEY.
+ */
 enum
 {
 	RA_STORED_RESULT = 1, RA_STORED_DECISION, RA_STORED_SCORE, RA_STORED_KEY
@@ -31,7 +34,7 @@ typedef struct RaTarget
 	char	   *table;			/* quoted and qualified */
 	List	   *key;			/* attribute numbers */
 	AttrNumber	time;			/* the event time */
-	char	   *payload;		/* the column that takes a whole new event, or NULL */
+	char	   *payload;		/* the column that stores a new event's whole JSON, or NULL */
 	Bitmapset  *marked;			/* the columns that screens and reservations fill in */
 	RaScreenOptions screen;		/* options of the last INSERT screen that records its decision */
 	bool		screened;		/* true if the table has a screen of any kind */
@@ -40,7 +43,8 @@ typedef struct RaTarget
 	bool		skips;			/* true if an INSERT screen has on_deny=skip */
 	AttrNumber	reserved;		/* the column that holds a reservation's expiry, or 0 */
 	char	   *draft;			/* the life cycle's SQL condition for drafts, or NULL */
-	bool		has_lifecycle;	/* if true, a payment may be refused or held whatever the screen's options */
+	bool		has_lifecycle;	/* if true, a payment may be refused or held whatever the
+								 * screen's options */
 } RaTarget;
 
 /* A statement that is being built */
@@ -76,22 +80,28 @@ ra_target_add_argument(RaTargetSql *statement, RaEventField *field)
 /* Find the stream that the first argument names, and lock its table */
 extern RaTarget ra_target_open(FunctionCallInfo fcinfo);
 
-/* Fill in the fields of the target that describe the table's screens */
+/*
+ * Fill in the target's fields that describe the table's screens.  Disabled screens decide nothing,
+ * unless disabled_too is set.
+ */
 extern void ra_target_find_screens(RaTarget *target, bool disabled_too);
 
-/* Select the columns from RA_STORED_RESULT on; false if no row has this key */
+/*
+ * Select the result, decision, score and key of the row with this key, and return false if there is
+ * none.  "locking" is appended to the WHERE clause.
+ */
 extern bool ra_target_select_answer(const RaTarget *target, List *key, const char *locking);
 
 /* Return the event time of the row with this key, or DT_NOBEGIN if it has none */
 extern TimestampTz ra_target_select_time(const RaTarget *target, List *key);
 
-/* Return the decision of the latest statement's row, or NULL */
+/* Return the decision in the row that the latest statement has returned, or NULL */
 extern char *ra_target_decision(void);
 
 /* Return a field of a screen's result as text, or NULL */
 extern char *ra_target_result_field(Datum result, const char *name);
 
-/* Append the columns from RA_STORED_RESULT on */
+/* Append a select list of the row's result, decision, score and key */
 extern void ra_target_append_answer(const RaTarget *target, RaTargetSql *statement);
 
 /* Append the WHERE clause for the row with these key fields */
@@ -100,10 +110,10 @@ extern void ra_target_append_where(const RaTarget *target, RaTargetSql *statemen
 /* Run a statement, and return the number of its rows */
 extern uint64 ra_target_run(const RaTarget *target, const RaTargetSql *statement);
 
-/* Describe the key as a record */
+/* Return a blessed descriptor of the key's columns */
 extern TupleDesc ra_target_key_desc(const RaTarget *target);
 
-/* The reverse of key_text(): return the key's RaEventFields */
+/* Parse a key in the form that alerts show, and return its RaEventFields */
 extern List *ra_target_parse_key(const RaTarget *target, char *text);
 
 #endif							/* RA_SCREEN_TARGET_H */

@@ -1,14 +1,15 @@
 /*
  * event_time.c
- *	  Gives a payment its event time, and keeps a writer from choosing the window of a limit.
+ *	  Sets and checks event times, so that a client cannot evade a limit by choosing the time.
  *
- * A payment counts towards a limit at its event time.  So new money must have the present time, and a row that takes
- * room must keep it.  In a stream with a life cycle, the screen writes such a time before it judges the row.  What it
- * has not put right is refused once the row is stored.
+ * A payment counts towards a limit at its event time.  So a new or raised amount must have the
+ * present time, and a row that counts towards a limit must keep its time.  In a stream with a life
+ * cycle, the screen writes such a time before it judges the row.  A time that is still wrong is
+ * refused once the row is stored.
  *
  * The table's owner may give a new row any time, as when it loads history.  An application's role
- * may write a row late, while it still takes room under every limit.  An end user must give the
- * present: that is a role under row-level security, or the holder of an API key.
+ * may give a past time that is still within the window of every limit.  An end user, which is a
+ * role under row-level security or the holder of an API key, must give the present time.
  */
 #include "postgres.h"
 
@@ -74,7 +75,8 @@ ra_set_event_time(RaScreen *screen, RaRow rows[2])
 	else if (transition->from >= RA_OPEN && transition->to != RA_DRAFT && timed[0] &&
 			 (isnull || times[1] == proposed ||
 			  (times[1] < times[0] && (has_drafts || (!transition->forced && takes_room(screen->rs, times[0]))))))
-		time = times[0];		/* the application saves a copy from before the time was filled in */
+		time = times[0];		/* keep the stored time, since the application may be saving a
+								 * stale copy */
 	else if (timed[1])
 		time = times[1];
 	else
@@ -90,9 +92,11 @@ ra_set_event_time(RaScreen *screen, RaRow rows[2])
 }
 
 /*
- * Return the event time for a stored row that is judged again.  If it brings new money under a limit whose window it
- * has left, that is the present.  So it is whenever an end user reopens a row.  The row is refused instead if its time
- * belongs to the key, or if it was paid so long ago that the UPDATE must be a correction of history.
+ * Return the event time for a stored row that is judged again.  That is the present if the UPDATE
+ * adds money under a limit whose window the row has left, or if an end user reopens a void row.
+ * Otherwise it is "time".  The time cannot be changed if it is part of the key in a stream without
+ * drafts, or if the row was paid so long ago that the UPDATE must be a correction of history.
+ * refuse_if_old() then decides.
  */
 static int64
 time_within_limits(const RaScreen *screen, RaRow rows[2], int64 time)
@@ -125,7 +129,10 @@ ra_check_old_rise(const RaRuleSet *rs, const RaRule *limit, TupleTableSlot *row,
 		refuse_if_old(rs, limit, row, time, "has a larger amount");
 }
 
-/* Refuse new money in a row that has left a limit's window.  A day is allowed, or a limit per minute would refuse most retries. */
+/*
+ * Refuse an UPDATE that adds money to a row which has left a limit's window.  Rows of the last day
+ * are accepted, since a limit per minute would otherwise refuse most retries.
+ */
 static void
 refuse_if_old(const RaRuleSet *rs, const RaRule *limit, TupleTableSlot *row, int64 time, const char *change)
 {
@@ -245,7 +252,10 @@ takes_room(const RaRuleSet *rs, int64 time)
 	return false;
 }
 
-/* Set *time to the event time of a stored row, which may be in a partition.  Returns false if it has none. */
+/*
+ * Set *time to the event time of a stored row, which may be in a partition.  Returns false if it
+ * has none.
+ */
 static bool
 read_time(const RaFeatureSet *fs, TupleTableSlot *slot, int64 *time)
 {
@@ -257,7 +267,10 @@ read_time(const RaFeatureSet *fs, TupleTableSlot *slot, int64 *time)
 	return !isnull && ra_time_value(fs, value, time);
 }
 
-/* Does the statement come from an end user?  The time in a provider's payload is the provider's, even over the API. */
+/*
+ * Does the statement come from an end user?  An API request to a stream with a payload column does
+ * not count as one, since the payment provider has set the time in the payload.
+ */
 static bool
 is_end_user(const RaFeatureSet *fs)
 {

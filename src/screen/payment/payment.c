@@ -2,13 +2,15 @@
  * payment.c
  *	  Enforces a stream's life cycle for the rows of a screened table.
  *
- * rules/score/lifecycle.c classifies a change.  The screen judges a row that is released or gets new terms.  It also
- * judges an unpaid row in which a rule's input changes, which keeps its decision unless the new one is worse.  Any other
- * change keeps the decision of the stored row, whatever the statement has written to the screen's columns.  A row whose
- * decision is review or deny cannot become paid, and payout.c checks the others once more.
+ * rules/score/lifecycle.c classifies a change.  The screen judges a row that is released or gets
+ * new terms.  Its terms are what an approval is given for, such as the amount and the parties.  The
+ * screen also judges an unpaid row in which a rule's input changes, but that row keeps its decision
+ * unless the new one is worse.  Any other change keeps the decision of the stored row, whatever the
+ * statement has written to the screen's columns.  A row whose decision is review or deny cannot
+ * become paid, and payout.c checks the others once more.
  *
  * Later BEFORE triggers may still change the row, so like a constraint, it is checked again once it
- * is stored.  The screen leaves a hash of the state and terms that it has judged.  A stored row
+ * is stored.  The screen remembers a hash of the state and terms that it has judged.  A stored row
  * that should have been judged, and has no such hash, is judged then.
  */
 #include "postgres.h"
@@ -34,14 +36,17 @@
 #include "screen/row/setup.h"
 #include "screen/score/decide.h"
 
-/* How many judged rows with one hash have yet to be stored */
+/* The number of judged rows with this hash that are not stored yet */
 typedef struct Judged
 {
 	uint64		hash;			/* hash key */
 	int64		rows;
 } Judged;
 
-/* The judged rows; kept in the transaction's memory, since a cascade is captured after its statement has ended */
+/*
+ * Hash table of Judged.  It is in the transaction's memory, since the rows of a foreign key's
+ * cascade are captured after their own statement has ended.
+ */
 static HTAB *judged = NULL;
 
 static void load_rules(void *screen);
@@ -61,7 +66,10 @@ moves_money(const RaTransition *transition)
 		(transition->action != RA_STAY || transition->new_terms);
 }
 
-/* Return the transition to assume if the row's states are unknown: the strictest one, a payout with new terms */
+/*
+ * Return the transition to assume if the row's states are unknown: the strictest one, a payout with
+ * new terms
+ */
 static inline RaTransition
 unknown_transition(const TupleTableSlot *old)
 {
@@ -91,7 +99,10 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	/* the source has committed a replicated row, so refusing it would only stop the subscription */
 	transition->forced |= ra_replicated_is_settled();
 
-	/* the payee of a paid row can change without being judged, so its approval may no longer cover it */
+	/*
+	 * Judge a paid row that is reopened as if it had new terms.  Its payee can change without a
+	 * check while it is paid, so its approval may no longer cover it.
+	 */
 	if (transition->from == RA_PAID && transition->to == RA_OPEN && screen->rs->has_reviews)
 		transition->new_terms = true;
 	if (screen->rs != NULL)
@@ -114,13 +125,19 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 		(ra_is_judged(transition) || transition->action == RA_PAY))
 		ra_refuse_fraud(&screen->rs->fs, old, &rows[0]);
 
-	/* a row that was marked before reviews were switched on has no review; judge it again, so that it gets one */
+	/*
+	 * a row that was marked before reviews were switched on has no review; judge it again, so that
+	 * it gets one
+	 */
 	if (hold == RA_REVIEW && !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_REVIEW))
 		return transition->new_terms = true;
 	if (hold != RA_APPROVE && moves_money(transition))
 		ra_refuse_payout(screen->stream_id, screen->rel, old, hold);
 
-	/* a referenced row may have changed the terms, and only a review records what they were */
+	/*
+	 * Terms that come from a referenced table can change without an UPDATE of this row.  Only a
+	 * review records their earlier values.
+	 */
 	if (transition->action == RA_PAY && !transition->new_terms && screen->rs->lifecycle.joins_terms)
 		transition->new_terms = ra_review_has_other_parties(screen->rs, &rows[1], old) ||
 			(screen->rs->lifecycle.joins_amount &&
@@ -133,7 +150,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	return false;
 }
 
-/* A step of ra_screen_describe(): load the rules, which are left NULL if that fails */
+/* Load the rules, and leave screen->rs NULL if that fails; runs in ra_screen_describe() */
 static void
 load_rules(void *screen)
 {
@@ -157,7 +174,10 @@ find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old, TupleTab
 	return transition;
 }
 
-/* Give a row that is not judged the decision that it had.  A forced payment without one is approved. */
+/*
+ * Give a row that is not judged the decision that it had.  A forced payment without one is
+ * approved.
+ */
 static void
 keep_decision(RaScreen *screen, const Trigger *trigger)
 {
@@ -179,7 +199,9 @@ find_hold(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot 
 	if (mark != NULL && ra_names_decision(mark, RA_DENY))
 		return RA_DENY;
 
-	/* without reviews, that decision only raises an alert, and nobody could approve the row */
+	/*
+	 * if reviews are off, the decision review does not stop a payout, since nobody could approve it
+	 */
 	return mark != NULL && ra_names_decision(mark, RA_REVIEW) &&
 		(ra_has_reviews(stream_id) || ra_review_holds(stream_id, rel, trigger, row, RA_REVIEW)) ?
 		RA_REVIEW : RA_APPROVE;
@@ -200,7 +222,7 @@ ra_payment_conclude(RaScreen *screen, const Trigger *trigger)
 		screen->decision = screen->readable ? RA_REVIEW : RA_DENY;
 	}
 
-	/* fail instead of marking the row if it is paid at once, or waits for a verdict */
+	/* fail instead of marking the row as denied if it becomes paid now, or waits for a verdict */
 	if (screen->decision == RA_DENY && screen->question.at_payout)
 		screen->options.on_deny = RA_DENY_ERROR;
 	if (screen->decision == RA_DENY && screen->options.on_deny == RA_DENY_MARK &&
@@ -232,7 +254,10 @@ ra_payment_pass(const RaScreen *screen)
 	entry->rows = found ? entry->rows + 1 : 1;
 }
 
-/* Hash the columns that decide a row's state and terms, and at its payout those that are checked then */
+/*
+ * Hash the columns that determine a row's state and terms.  For a row that becomes paid, hash the
+ * columns that the payout check reads.
+ */
 static uint64
 hash_payment(const RaRuleSet *rs, const RaRow *row, const RaTransition *transition)
 {
@@ -240,7 +265,7 @@ hash_payment(const RaRuleSet *rs, const RaRow *row, const RaTransition *transiti
 									rs->lifecycle.columns) + rs->fs.stream_id;
 }
 
-/* Has the screen judged a row with this hash?  Each call of ra_payment_pass() counts once. */
+/* Has the screen judged a row with this hash?  Each call of ra_payment_pass() exempts one row. */
 static bool
 take_judged(uint64 hash)
 {
@@ -268,7 +293,10 @@ ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTable
 	RaDecision	hold;
 	RaRow		rows[2];
 
-	/* a replicated row cannot be refused, and the screen has applied on_failure if the rules are unusable */
+	/*
+	 * a replicated row cannot be refused, and the screen has applied on_failure if the rules are
+	 * unusable
+	 */
 	if (ra_replicated_is_settled() || (rs != NULL && rs->broken != NULL && !rs->stale))
 		return unknown_transition(old);
 

@@ -11,23 +11,29 @@
 
 /*
  * Classify the change that the trigger has fired for, and give the row its event time.  Returns
- * true if the rules must judge it.  Otherwise screen->tuple has the decision that it keeps.  Raises
- * an error if a row that waits or is denied would become paid.
+ * true if the rules must judge the row.  Otherwise the row keeps its earlier decision, which is
+ * written to screen->tuple.  Raises an error if a row that is denied or waits for a verdict would
+ * become paid.
  */
 extern bool ra_payment_prepare(RaScreen *screen, const Trigger *trigger);
 
 /*
- * Adjust a judged row's decision: apply an earlier review, and hold or refuse the row if it cannot be stored with the
- * decision review or deny.
+ * Adjust the decision of a judged row.  An earlier review of the payment is applied first.  If the
+ * row then has the decision review or deny but cannot be stored with it, it is held or refused.
  */
 extern void ra_payment_conclude(RaScreen *screen, const Trigger *trigger);
 
-/* Remember that the screen's row need not be judged again, if it is stored with this state and terms */
+/*
+ * Remember that the screen's row need not be judged again, if it is stored with this state and
+ * terms
+ */
 extern void ra_payment_pass(const RaScreen *screen);
 
 /*
- * Check a row of a stream with a life cycle after it is stored, and return its transition.  "old" is
- * the row before an UPDATE, or NULL.  If the rules have yet to judge the row, *judge_with is set to the screen's trigger, and the caller must pass that to ra_screen_judge_stored().  Otherwise it is left alone.
+ * Check a row of a stream with a life cycle after it is stored, and return its transition.  "old"
+ * is the row before an UPDATE, or NULL.  If the rules have yet to judge the row, *judge_with is set
+ * to the screen's trigger, and the caller must pass that to ra_screen_judge_stored().  Otherwise it
+ * is left alone.
  */
 extern RaTransition ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
 									  TupleTableSlot *row, const Trigger **judge_with);

@@ -2,13 +2,15 @@
  * payout.c
  *	  Checks a payment against today's data when it becomes paid.
  *
- * Hours or days can pass between a payment's acceptance and its payout.  Meanwhile its payee may be sanctioned, put on
- * a list, blocked, or renamed in a referenced table.  So the rules that read no window run again.  They stop the payout
- * if they deny the row, or find a hit on a list that no approval of the row covers.  Any other review was due when the
- * payment was accepted, and is not asked for again.
+ * Hours or days can pass between a payment's acceptance and its payout.  Meanwhile its payee may be
+ * sanctioned, put on a list, blocked, or renamed in a referenced table.  So the rules that read no
+ * window run again.  They stop the payout if they deny the row, or find a hit on a list that no
+ * approval of the row covers.  Any other reason for a review already existed when the payment was
+ * accepted, so it causes no second review.
  *
- * Rules on windows do not run, so this takes no locks, and a payment is never refused for its successors.  Limits that
- * read a referenced table are checked again once the row is stored (after_row.c).
+ * Rules on windows do not run, so this takes no locks, and a payment is never refused because of
+ * later payments.  Limits that read a referenced table are checked again once the row is stored
+ * (after_row.c).
  */
 #include "postgres.h"
 
@@ -58,7 +60,10 @@ needs_review(const RaScreen *screen)
 			return true;
 	}
 
-	/* a rule that fails on the row's own values has failed before, and an approval has accepted that */
+	/*
+	 * A rule that could deny the row is unknown.  If it fails because of the row's own values, it
+	 * has failed before too, and an approval has accepted that.
+	 */
 	if (ra_worst_decision(rs, score) == RA_DENY)
 		return score->failed < 0 || !ra_is_caused_by_values(score->errcode) || !ra_approval_covers(screen);
 	for (int i = 0; i < score->nfired; i++)

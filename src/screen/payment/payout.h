@@ -9,7 +9,10 @@
 
 #include "screen/row/state.h"
 
-/* Does the row become paid, and could a rule stop it then?  Rules that could not be loaded, and are NULL, could. */
+/*
+ * Does the row become paid, and could a rule stop the payout?  "rs" is NULL if the rules could not
+ * be loaded, in which case we assume that one could.
+ */
 static inline bool
 ra_payout_is_checked(const RaRuleSet *rs, const RaTransition *transition)
 {
@@ -19,10 +22,13 @@ ra_payout_is_checked(const RaRuleSet *rs, const RaTransition *transition)
 /* Prepare the screen to evaluate only the rules of a payout */
 extern void ra_payout_begin(RaScreen *screen);
 
-/* Set the decision to approve, unless the rules have found something that no analyst has seen and accepted */
+/* Approve the payout, unless the rules have found something that no analyst has accepted yet */
 extern void ra_payout_conclude(RaScreen *screen);
 
-/* Raise an error if the stored row, which an UPDATE would pay or give new terms, is a confirmed fraud */
+/*
+ * Raise an error if the stored row, which an UPDATE would pay or give new terms, is a confirmed
+ * fraud
+ */
 extern void ra_refuse_fraud(RaFeatureSet *fs, TupleTableSlot *slot, const RaRow *stored);
 
 #endif							/* RA_SCREEN_PAYOUT_H */

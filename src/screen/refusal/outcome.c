@@ -1,9 +1,9 @@
 /*
  * outcome.c
- *	  Tells the client of a screened row that could not be scored, is refused or is held.
+ *	  Reports to the client that a screened row is refused, is held, or could not be scored.
  *
- * As with PostgreSQL's own constraints, a role sees values only if it may read them.  The server's log gets none of
- * the values in reasons.
+ * As with PostgreSQL's own constraints, a role sees values only if it may read them.  The server's
+ * log gets the reasons without their values.
  */
 #include "postgres.h"
 
@@ -134,7 +134,7 @@ ra_screen_report_failure(RaScreen *screen, bool *told_once)
 	}
 }
 
-/* The table to name in messages: the watched one, rather than the row's partition or shard */
+/* Return the table to name in messages: the watched one, not the row's partition or shard */
 static const char *
 table_name(const RaScreen *screen)
 {
@@ -277,7 +277,10 @@ key_of(const RaScreen *screen)
 	return key;
 }
 
-/* Raise the error for a row that waits for a verdict.  Applications parse the detail, so keep its form. */
+/*
+ * Raise the error for a row that waits for a verdict.  Applications parse the detail, so keep its
+ * form.
+ */
 static void
 raise_held(int32 stream_id, const char *table, const char *key, const char *then)
 {
@@ -327,7 +330,7 @@ describe_reasons(void *arg)
 	ra_screen_describe(arg, write_reasons, arg);
 }
 
-/* Could the row stand for one that the transaction has removed, so that skipping it loses data? */
+/* Could skipping the row lose data, because it replaces a row that the transaction has removed? */
 static bool
 may_lose_row(const RaScreen *screen)
 {
@@ -339,7 +342,9 @@ may_lose_row(const RaScreen *screen)
 	if (screen->takes_deleted || ra_untriggered_reduced(screen->stream_id))
 		return true;
 
-	/* rows that a running statement has yet to delete, or of a detached partition, may be missed */
+	/*
+	 * we cannot recognize rows of a detached partition, or those that a statement has yet to delete
+	 */
 	if (ra_statements_deleting(screen->stream_id) || screen->detached != NIL)
 		return true;
 	if (screen->sources == NIL || screen->replaced != NULL)
@@ -405,7 +410,10 @@ format_reasons(const RaScreen *screen, Jsonb *reasons)
 	return lines.data;
 }
 
-/* May the client see the values that rules read?  The caller of a SECURITY DEFINER function sees its errors too. */
+/*
+ * May the client see the values that rules read?  The caller of a SECURITY DEFINER function sees
+ * its errors too.
+ */
 static bool
 may_see_values(const RaScreen *screen)
 {

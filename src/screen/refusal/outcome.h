@@ -1,6 +1,6 @@
 /*
  * outcome.h
- *	  Tells the client of a screened row that could not be scored, is refused or is held.
+ *	  Reports to the client that a screened row is refused, is held, or could not be scored.
  */
 #ifndef RA_SCREEN_OUTCOME_H
 #define RA_SCREEN_OUTCOME_H
@@ -19,7 +19,7 @@ extern void ra_screen_report_failure(RaScreen *screen, bool *told_once);
 /* Record the refusal; then raise an error, or return if the row is to be skipped */
 extern void ra_screen_refuse(RaScreen *screen);
 
-/* Have a review opened for a row that is held, unless it has one, and raise an error */
+/* Raise the error for a held row, and make the worker open a review unless the row has one */
 pg_noreturn extern void ra_screen_hold(RaScreen *screen);
 
 /* Raise the error for a stored row with the decision review or deny that would become paid */
@@ -27,8 +27,9 @@ pg_noreturn extern void ra_refuse_payout(int32 stream_id, Relation rel, TupleTab
 										 RaDecision decision);
 
 /*
- * Return the line with which the detail of a refusal ends, including its line break.  It names the row, as the error for a
- * held one does.  The key of a row that is already stored is shown only to a role that may read it.
+ * Return the last line of a refusal's error detail, "Event: key", with its leading line break.  The
+ * error for a held row has the same line.  The key of a row that is already stored is shown only to
+ * a role that may read it.
  */
 extern char *ra_name_row(int32 stream_id, TupleTableSlot *row, bool is_stored);
 

@@ -7,11 +7,12 @@
  * microseconds since 2000.  An unfinished or damaged file has a suffix.  check_refusals.sql reads
  * the names too.
  *
- * A file can outlive its processing: after a crash, and in every standby or base backup that was
- * taken while it waited.  So the transaction that processes a file also adds its number to table
- * refusal_progress.  Each worker's files are numbered consecutively, in a series that lasts until
- * the server stops.  The processed numbers therefore merge into one range, with gaps for the files
- * that are still being written or have failed.  Neither the order of files nor the clock matters.
+ * A file can still exist after it was processed.  That happens after a crash, and in a standby or
+ * base backup that was taken while the file was waiting.  So the transaction that processes a file
+ * also adds its number to table refusal_progress.  Each worker's files are numbered consecutively,
+ * in a series that lasts until the server stops.  The processed numbers therefore merge into one
+ * range, with gaps for the files that are still being written or have failed.  Neither the order of
+ * files nor the clock matters.
  *
  * Version 0.6 named its files "database.stream.time.pid".  They form a series of their own, in
  * which the update marks all numbers as processed except those of the files that it finds.
@@ -157,7 +158,9 @@ ra_refusal_file_read(const char *path)
 	StringInfo	data = palloc(sizeof(StringInfoData));
 	RaFileResult result = ra_file_read(path, is_old_refusal, data, NULL);
 
-	/* do not use an I/O error code: ra_attempt() would rethrow that, and so hold up the other files */
+	/*
+	 * do not use an I/O error code: ra_attempt() would rethrow that, and so hold up the other files
+	 */
 	if (result == RA_FILE_UNREADABLE)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

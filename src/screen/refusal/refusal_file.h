@@ -17,7 +17,7 @@ typedef struct RaRefusalId
 	int64		number;			/* unique in its series */
 } RaRefusalId;
 
-/* What the name of a file says */
+/* A refusal file, as described by its name */
 typedef struct RaRefusalFile
 {
 	RaRefusalId id;
@@ -31,7 +31,10 @@ typedef struct RaRefusalFile
 /* Write a file and flush it to disk.  Logs the error and returns false if that fails. */
 extern bool ra_refusal_file_write(int32 stream_id, RaRefusalId id, const StringInfoData *data);
 
-/* Return this database's files as RaRefusalFile, oldest first, but those of odd series last */
+/*
+ * Return this database's files as a list of RaRefusalFile, oldest first.  Files of odd series come
+ * last; these hold the repeated attempts during a backlog (see refused.c).
+ */
 extern List *ra_refusal_file_list(void);
 
 /* Has a committed transaction processed this file?  The caller must be connected to SPI. */

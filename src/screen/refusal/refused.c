@@ -6,18 +6,19 @@
  * wrote to a table.  So the session leaves a note in shared memory, and a worker of its database
  * inserts that in a transaction of its own.  Pending notes are lost in a crash.  So a refusal that
  * raises an alert goes to a file instead (refusal_file.c), as a note followed by the packed alert.
- * That of a held payment has its terms between the two (held.c).
+ * The file of a held payment has the payment's terms between the two (review/held.c).
  *
  * The memory is divided into fixed-size blocks, and a note takes as many as it needs.  Each worker
- * has a list of notes, oldest first.  A list may grow only as long as it is no larger than the free
- * space.  So one list whose worker is not running leaves half of the blocks to the others, two
+ * has a list of notes, oldest first.  A list may grow only while it is no larger than the remaining
+ * free space.  So one list whose worker is not running leaves half of the blocks to the others, two
  * leave a third, and so on.  A note that does not fit is only counted (counters.c).
  *
  * The table gets long texts in clipped form.  For the worker's shadow rules, a note also has the
  * whole row if that fits and the list is short.
  *
- * Many sessions can write files faster than one worker processes them.  In such a backlog, an
- * entity's repeated attempts get a series of their own, which waits for all other files.
+ * Many sessions can write files faster than one worker processes them.  During such a backlog, an
+ * entity's repeated attempts are numbered in a second series of files, which the worker processes
+ * last.  So one entity cannot delay the alerts of the others.
  *
  * One lock protects everything.  It is held to copy one note or one list, and nothing under it can
  * throw.  Only the worker removes notes, after it has committed them.
@@ -67,30 +68,35 @@
 #define NOTE_MAX (32 * BLOCK_ROOM)
 #define NONE (-1)
 
-/* A list with more blocks takes no whole rows, which would crowd out other notes */
+/*
+ * Once a list has more blocks than this, new notes omit the unclipped row, to leave room for others
+ */
 #define WHOLE_BLOCKS (BLOCKS / 16)
 
 /* Delay between attempts to write notes after an error, and the number of attempts */
 #define RETRY_MS 1000
 #define MAX_TRIES 5
 
-/* One transaction processes at most this many files, since the queue's events wait meanwhile */
+/* One transaction processes at most this many files, since queued events must wait meanwhile */
 #define MAX_FILES 256
 
-/* The worker looks for newer files whenever it has processed this part of a backlog */
+/* The worker looks for newer files after it has processed 1/BACKLOG_PARTS of a backlog */
 #define BACKLOG_PARTS 16
 
-/* Delay before a file is tried again that has failed for another reason than a lock */
+/* Delay before a failed file is tried again, unless it failed because of a lock */
 #define FILE_RETRY_MS 10000
 
-/* The columns of refused_event that a note fills in; the last ones are left out if the note gets too large */
+/*
+ * The columns of refused_event that a note fills in; the last ones are left out if the note gets
+ * too large
+ */
 typedef enum Column
 {
 	STREAM_ID, REFUSED_AT, EVENT_TIME, SCORE, VERSION,
 	STREAM, ROLE, APPLICATION, EVENT_KEY, ENTITY, RULES, ERROR_TEXT, REASONS, EVENT, FEATURES,
 	HITS,						/* must be last: the table of version 0.3 lacks it */
 	COLUMNS,
-	FIRED = COLUMNS,			/* not in the table: numbers of the rules, for their statistics */
+	FIRED = COLUMNS,			/* not in the table: IDs of the fired rules, for their statistics */
 	WHOLE,						/* not in the table: the unclipped row; must be last in a note */
 	FIELDS
 } Column;
@@ -128,7 +134,8 @@ typedef struct Note
 {
 	uint32		size;			/* including the varlena values */
 	bool		read;			/* see RaRefusal */
-	uint8		held;			/* 0 unless RaRefusal.held; else 1, plus the number of details in the terms */
+	uint8		held;			/* 0 unless RaRefusal.held; else 1, plus the number of details in
+								 * the terms */
 	int			text_max;		/* see RaRefusedEvent */
 	bool		isnull[FIELDS];
 	Datum		values[FIELDS]; /* for a varlena, its offset in the note */
@@ -154,8 +161,8 @@ typedef struct Description
 typedef struct Portion
 {
 	List	   *files;
-	List	   *done;			/* those that may be removed after the commit */
-	List	   *notes;			/* the notes of those that have not been processed before */
+	List	   *done;			/* the files that may be removed after the commit */
+	List	   *notes;			/* the notes of the files that had not been processed before */
 } Portion;
 
 /* The files that the worker has found in the directory */
@@ -172,7 +179,8 @@ typedef struct Failures
 {
 	HTAB	   *files;			/* set of RaRefusalId; NULL if there are none */
 	TimestampTz since;			/* when the first of them failed */
-	bool		locked;			/* true if one has met a lock, so that drain() must wait */
+	bool		locked;			/* true if one has failed because of a lock, so that drain() must
+								 * wait */
 } Failures;
 
 typedef struct NoteBlock
@@ -188,8 +196,9 @@ typedef struct NoteList
 	int			first;
 	int			last;
 	int			nblocks;
-	int64		series;			/* the first of this worker's two series of files */
-	int64		nfiles[2];		/* how many files each has */
+	int64		series;			/* ID of this worker's even series of files; the odd one follows
+								 * it */
+	int64		nfiles[2];		/* number of files in each of the two series */
 } NoteList;
 
 typedef struct Notes
@@ -198,7 +207,7 @@ typedef struct Notes
 	int			nfree;
 	int			free;			/* head of the list of freed blocks */
 	int			untouched;		/* first block that has never been used */
-	uint32		entities[1024]; /* hashes of entities that have had a file lately */
+	uint32		entities[1024]; /* hashes of the entities of recent files */
 	NoteList	lists[RA_MAX_DATABASES][RA_MAX_WORKERS];
 	NoteBlock	blocks[BLOCKS];
 } Notes;
@@ -216,7 +225,10 @@ static Notes *notes = NULL;
 /* In the worker: refusals not yet added to the rules' counters, in TopMemoryContext */
 static List *uncounted = NIL;
 
-/* A new worker looks at once, since files may have failed for its predecessor */
+/*
+ * The initial value makes a new worker list the files at once, since its predecessor may have left
+ * some
+ */
 static Listing listing = {.refused = PG_UINT64_MAX};
 static Failures failures = {NULL};
 
@@ -319,7 +331,10 @@ ra_refused_note(const RaRefusal *refusal)
 	return (Jsonb *) ((char *) description.note + description.note->values[REASONS]);
 }
 
-/* Does the next attempt depend on the worker, to count this one or to find its windows cached? */
+/*
+ * Should the worker be woken at once for the sake of the client's next attempt?  It should if
+ * features count refused rows, or if the worker has to load this row's windows into the cache.
+ */
 static bool
 retry_needs_worker(const RaRefusal *refusal)
 {
@@ -380,7 +395,9 @@ describe(void *arg)
 	description->note = note;
 }
 
-/* Would the rules that have fired raise an alert without the quiet ones, such as limits? */
+/*
+ * Do the fired rules call for an alert?  Rules that refuse quietly, such as limits, do not count.
+ */
 static bool
 deserves_alert(const RaRuleSet *rs, const RaScore *score)
 {
@@ -473,7 +490,10 @@ next_file(RaDatabase *db, const Note *note)
 	RaRefusalId id;
 	bool		yields;
 
-	/* without a worker, the file is a series of its own, which another session may begin too */
+	/*
+	 * Without a worker, start a new series.  Another session may start the same one, so the PID
+	 * serves as the file's number.
+	 */
 	if (db == NULL)
 		return (RaRefusalId) {new_series(0), MyProcPid};
 	LWLockAcquire(notes->lock, LW_EXCLUSIVE);
@@ -519,7 +539,10 @@ put_score(Note *note, const RaRefusal *refusal, bool plain)
 	}
 }
 
-/* Add the IDs of the rules that fired, also outside their rollout */
+/*
+ * Add the IDs of the rules that fired, including those that do not count because the row is outside
+ * their rollout
+ */
 static void
 put_fired(Note *note, const RaRuleSet *rs, const RaScore *score)
 {
@@ -562,8 +585,8 @@ put_text(Note *note, Column column, const char *text)
 }
 
 /*
- * Append the note to its worker's list; false if there is no room.  Sets *is_long if the list is so long that the
- * worker should be woken at once.
+ * Append the note to its worker's list; false if there is no room.  Sets *is_long if the list is so
+ * long that the worker should be woken at once.
  */
 static bool
 keep(RaDatabase *db, Note *note, bool *is_long)
@@ -601,9 +624,7 @@ keep(RaDatabase *db, Note *note, bool *is_long)
 }
 
 
-/*
- * Lists and blocks; the caller has the lock
- */
+/* The following functions manage lists and blocks.  The caller must hold the lock. */
 
 static NoteList *
 find_list(const RaDatabase *db, int share)
@@ -693,8 +714,9 @@ ra_refused_divide(RaDatabase *db)
 		return;
 
 	/*
-	 * Count each waiting file and note for its new worker, also the files from before a restart.
-	 * The old workers' counts stay unanswered until drain() has noticed the new division.
+	 * Count each waiting file and note for its new worker, including files from before a restart.
+	 * The counts of the former workers are never marked as written, so drain() keeps waiting until
+	 * it notices the new division.
 	 */
 	files = ra_refusal_file_list();
 	foreach(lc, files)
@@ -762,7 +784,10 @@ ra_refused_write(void)
 
 	Assert(ra_is_worker() && !IsTransactionState());
 
-	/* skip a new worker's first call: the hook needs state that the worker's first batch sets up afterwards */
+	/*
+	 * skip a new worker's first call: the hook needs state that the worker's first batch sets up
+	 * afterwards
+	 */
 	if (!started)
 	{
 		started = true;
@@ -836,7 +861,9 @@ ra_refused_write(void)
 	done = list_copy(done);
 	SPI_finish();
 
-	/* lets a backtest find the transactions that are open now, and may see these rows */
+	/*
+	 * record the commit order, so that a backtest knows which open transactions may see these rows
+	 */
 	if (nwritten > 0)
 		ra_commit_order_note(GetTopTransactionId());
 
@@ -861,7 +888,10 @@ ra_refused_write(void)
 	MemoryContextReset(written_cxt);
 	pg_atomic_fetch_add_u64(&db->refused_changes, 1);
 
-	/* a call that has only worked on a backlog may have used up the wake-up for newer files */
+	/*
+	 * Come back at once if there is more to do.  A call that continued a backlog may have consumed
+	 * the wake-up for newer files.
+	 */
 	if (continues || end < list_length(listing.files))
 		SetLatch(MyLatch);
 	if (end == list_length(listing.files) && !failures.locked)
@@ -897,7 +927,10 @@ note_failure(const RaRefusalFile *file, bool locked)
 	(void) hash_search(failures.files, &file->id, HASH_ENTER, NULL);
 }
 
-/* Replace the listing.  "refused" must have been read before, so that it counts no later file. */
+/*
+ * List the worker's files again.  The caller must have read "refused" before this call, so that it
+ * counts no file that the listing misses.
+ */
 static void
 list_files(const RaDatabase *db, uint64 refused)
 {
@@ -1067,7 +1100,10 @@ insert_notes(const List *pending)
 	return ids;
 }
 
-/* Return the element type of the array in which a column is passed.  RULES goes as text, since arrays cannot nest. */
+/*
+ * Return the element type of the array in which a column is passed.  RULES goes as text, since
+ * arrays cannot nest.
+ */
 static inline Oid
 passed_type(Column column)
 {
@@ -1111,7 +1147,10 @@ copy_for_hook(const Note *note, int64 id, MemoryContext cxt, RaRefusedEvent *ref
 	MemoryContextSwitchTo(old);
 }
 
-/* Keep the fired rules until the next batch, which can load the stream's current rule set */
+/*
+ * Keep the fired rules for ra_refused_count().  That runs in the next batch, which can load the
+ * stream's current rule set.
+ */
 static void
 keep_for_counting(const Note *note)
 {

@@ -27,7 +27,7 @@ typedef struct RaRefusal
 	TupleTableSlot *slot;		/* the same row with all its columns, or NULL */
 	const struct RaScore *score;	/* NULL if the row could not be scored */
 	bool		read;			/* true if some of its windows were not in the cache */
-	bool		alerts;			/* raise an alert even without alert_on_refusal */
+	bool		alerts;			/* true to raise an alert even without alert_on_refusal */
 	bool		held;			/* true to open a review of the row; rs must be set */
 	Datum		terms;			/* what identifies a retry, if "held" is set; see ra_held_terms() */
 	bool		repeated;		/* true if an earlier attempt has a review, so raise no alert */
@@ -38,12 +38,13 @@ extern const RaShmemArea ra_refused_shmem;
 
 /*
  * Hand a refusal to the worker.  It is recorded even if the transaction rolls back.  Returns the
- * result of ra_score_reasons(), or NULL if that is not at hand.
+ * reasons with their values, as from ra_score_reasons(), or NULL if they were not recorded.
  */
 extern Jsonb *ra_refused_note(const RaRefusal *refusal);
 
 /*
- * Redistribute pending refusals after streams were reassigned to workers; no worker may be running
+ * Redistribute the pending refusals after streams were reassigned to workers.  No other worker of
+ * the database may be running.
  */
 extern void ra_refused_divide(RaDatabase *db);
 

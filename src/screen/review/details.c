@@ -1,15 +1,18 @@
 /*
  * details.c
- *	  What an approval covers besides a payment's terms.
+ *	  Compares the columns that an approval covers in addition to a payment's terms.
  *
  * In a stream that does not declare its parties, any column could name the payee.  So an approval
  * covers the *details* of a payment: the columns in RaLifecycle.details that had a value.  A column
  * that is filled in later, such as the provider's reference, does not matter.  Details are read
- * from the row itself, since rules need not read them.  A stored row is judged again if one changes.
+ * from the row itself, since rules need not read them.  A stored row is judged again if one
+ * changes.
  *
- * A review has an item for each detail behind the digest of the terms: four bytes for the column's
- * name, and eight for its value, which are zero if it has none.  A list test that was true
- * (rules/load/rules/list_tests.c) has an item there too, with zeros for its name.
+ * A review stores the digest of the payment's terms, followed by one item for each detail.  An item
+ * has four bytes of a hash of the column's name, and eight bytes of a hash of its value, or zeros
+ * if it has no value.  A list test is a call in a rule that looks a value up in a list
+ * (rules/load/rules/list_tests.c).  Each that was true has an item too, with zeros in place of the
+ * name.
  */
 #include "postgres.h"
 
@@ -63,7 +66,7 @@ ra_changed_detail(const RaScreen *screen)
 	return NULL;
 }
 
-/* Has the column had a value, and has the screened UPDATE given it another? */
+/* Did the column have a value, and does the screened UPDATE change it? */
 static bool
 has_changed(const RaScreen *screen, const RaDetail *detail, int attno)
 {
@@ -73,7 +76,7 @@ has_changed(const RaScreen *screen, const RaDetail *detail, int attno)
 	Datum		before = slot_getattr(screen->replaced, attno, &was_null);
 	Datum		after = slot_getattr(screen->slot, attno, &is_null);
 
-	/* identical bytes are the common case, and spare reading a toasted value */
+	/* identical bytes are the common case, and comparing them avoids detoasting */
 	if (was_null || (!is_null && datumIsEqual(before, after, att->attbyval, att->attlen)))
 		return false;
 	return !is_blank(detail, screen->replaced, attno) &&
@@ -111,7 +114,9 @@ ra_append_details(const RaScreen *screen, Datum earlier, StringInfo terms)
 	terms->len = Min(terms->len, RA_TERMS_SIZE + RA_MOST_DETAILS * RA_DETAIL_SIZE);
 }
 
-/* Digest a value together with the terms, so that the same value gives another digest in each payment */
+/*
+ * Hash a value together with the terms, so that equal values of different payments hash differently
+ */
 static const char *
 value_digest(TupleTableSlot *row, int attno, const StringInfoData *terms)
 {
@@ -135,7 +140,10 @@ ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, c
 	{
 		const char *item = VARDATA_ANY(wanted) + w;
 
-		/* an item that is no detail, as after the parties were declared, may differ */
+		/*
+		 * an item may differ if its column is no longer a detail, as when parties were declared
+		 * since
+		 */
 		foreach(lc, has_item(given, item) ? NIL : screen->rs->lifecycle.details)
 		{
 			const RaDetail *detail = lfirst(lc);
@@ -175,7 +183,7 @@ detail_attno(const RaScreen *screen, const RaDetail *detail)
 	return attno > 0 && !bms_is_member(attno, ra_marked_columns(screen)) ? attno : 0;
 }
 
-/* Does the row lack a value for the detail?  Frameworks store '' or 0 for that. */
+/* Does the row lack a value for the detail?  Frameworks often store '' or 0 instead of NULL. */
 static bool
 is_blank(const RaDetail *detail, TupleTableSlot *row, int attno)
 {
@@ -197,7 +205,10 @@ has_item(const bytea *terms, const char *item)
 	return false;
 }
 
-/* Return an item for each list test that speaks against the screened row, or that fails */
+/*
+ * Return an item for each of the rule's list tests that is true for the screened row or raises an
+ * error.  Returns NIL for a rule that does not count against the row.
+ */
 static List *
 true_list_tests(const RaScreen *screen, RaRule *rule)
 {

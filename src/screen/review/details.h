@@ -1,6 +1,6 @@
 /*
  * details.h
- *	  What an approval covers besides a payment's terms.
+ *	  Compares the columns that an approval covers in addition to a payment's terms.
  */
 #ifndef RA_SCREEN_DETAILS_H
 #define RA_SCREEN_DETAILS_H
@@ -12,7 +12,7 @@
 #include "screen/review/review_table.h"
 #include "screen/row/state.h"
 
-/* The bytes of one detail in the terms of a review, and how many details these can have */
+/* The size of one item in a review's terms, and the maximum number of items */
 #define RA_DETAIL_SIZE 12
 #define RA_MOST_DETAILS 200
 
@@ -20,18 +20,23 @@
 extern const char *ra_changed_detail(const RaScreen *screen);
 
 /*
- * Append an item for each detail of the screened row, and for each list test that is true.  "terms"
- * must hold the digest of its terms.  If "earlier" is not 0, the list tests are taken from there.
+ * Append to "terms" an item for each detail of the screened row, and for each list test that is
+ * true.  "terms" must already hold the digest of the row's terms.  If "earlier" is not 0, the items
+ * of the list tests are copied from it instead of being computed.
  */
 extern void ra_append_details(const RaScreen *screen, Datum earlier, StringInfo terms);
 
 /*
- * Does an attempt repeat the one whose review has the terms "reviewed"?  Both are bytea from ra_append_details() with
- * the same beginning.  If not, *differing is set to the name of a column that differs, if that is known.
+ * Does an attempt have the details that were reviewed?  "reviewed" and "attempt" are bytea values
+ * from ra_append_details() that begin with the same digest.  If the result is false, *differing is
+ * set to the name of a column that differs.
  */
 extern bool ra_has_reviewed_details(const RaScreen *screen, Datum reviewed, Datum attempt, const char **differing);
 
-/* Is a list test of a fired rule true that is missing in "reviewed", which may be 0? */
+/*
+ * Does a fired rule have a true list test that the review's terms do not record?  "reviewed" is 0
+ * if there are no such terms.
+ */
 extern bool ra_has_new_listing(const RaScreen *screen, Datum reviewed);
 
 #endif							/* RA_SCREEN_DETAILS_H */

@@ -1,12 +1,13 @@
 /*
  * fed_rows.c
- *	  Lets reservations and reviews follow what the source does with a payment.
+ *	  Updates the reservation and the review of a payment that replication changes.
  *
- * The source has committed a replicated change, so nothing can be refused.  What the screen would
- * have refused raises an alert: paying a row that waits or is denied, and writing "approve" to it.
- * An approval ends when the payment is released again or gets new terms.
- * The trigger confirm() calls us before the row is stored, and review.c raises the alert afterwards.
- * sql/install/feeds/reservations.sql changes the review.
+ * The source database has already committed a replicated change, so it cannot be refused.  A change
+ * that the screen would have refused raises an alert instead.  That applies if the source pays a
+ * row that is denied or waits for a verdict, or writes "approve" to such a row.  An approval ends
+ * when the payment is released again or gets new terms.  The trigger confirm() calls us before the
+ * row is stored, and review.c raises the alert afterwards.  sql/install/feeds/reservations.sql
+ * changes the review.
  */
 #include "postgres.h"
 
@@ -85,21 +86,27 @@ ra_fed_row_changes(RaReplicatedChange *change)
 			c.transition = (RaTransition) {RA_OPEN, RA_OPEN, RA_STAY};
 
 		/*
-		 * Clear the decision: a paid row must count for limits despite a denial, and an approval does not cover a new
-		 * release or new terms.
+		 * Clear the decision: a paid row must count for limits despite a denial, and an approval
+		 * does not cover a new release or new terms.
 		 */
 		if (denied ? transition->to == RA_PAID : !stopped && (transition->action == RA_RELEASE || transition->new_terms))
 			change->decision = NULL;
 	}
 	else
 	{
-		/* the row's arrival is the payment, unless the row says that it was stopped */
+		/*
+		 * without a life cycle, a reserved row that arrives has been paid, unless its own decision
+		 * is deny or review
+		 */
 		pays = denied && change->is_reserved && !names(change->claimed, RA_DENY) && !names(change->claimed, RA_REVIEW);
 		if (denied && (pays || overrules))
 			change->decision = NULL;
 	}
 
-	/* saving a stale copy can undo the payout and the verdict, and another "approve" would have it paid twice */
+	/*
+	 * Saving a stale copy of the row can undo both its payout and its verdict.  If we approved it
+	 * again, it would be paid twice.
+	 */
 	reopens = transition->from == RA_PAID && transition->to == RA_OPEN && !names(change->claimed, RA_APPROVE);
 	key = ra_stored_key(stream, ra_screen_slot(change->rel, change->old));
 	change->has_review = has_review(c.stream_id, key);
@@ -131,8 +138,8 @@ ra_fed_change_take(void)
 }
 
 /*
- * Classify the change; return false if the rules are unusable, which must not stop replication.  The change then counts
- * as new terms, which no approval covers.
+ * Classify the change.  Returns false if the rules are unusable, which must not stop replication.
+ * The change is then treated as one of the terms, so no approval covers it.
  */
 static bool
 try_to_classify(Classifying *c)
@@ -163,7 +170,7 @@ classify(void *arg)
 	c->transition = ra_transition(rs, &rows[0], &rows[1]);
 	c->is_history = ra_is_history(rs, &rows[0]);
 
-	/* a default of the source that fills a value which decide() did not get is no change */
+	/* it is no change if the source fills in a default for a column that decide() left NULL */
 	if (c->change->is_reserved)
 		ra_screen_row(rel, rs, ra_screen_slot(rel, fill_nulls(RelationGetDescr(rel), c->change->old, c->change->new)),
 					  true, &rows[0]);
@@ -191,7 +198,7 @@ fill_nulls(TupleDesc desc, HeapTuple row, HeapTuple from)
 	return heap_form_tuple(desc, values, nulls);
 }
 
-/* Has the row a review, in any state? */
+/* Does the row have a review, in any state? */
 static bool
 has_review(int32 stream_id, const char *key)
 {

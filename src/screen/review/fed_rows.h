@@ -1,6 +1,6 @@
 /*
  * fed_rows.h
- *	  Lets reservations and reviews follow what the source does with a payment.
+ *	  Updates the reservation and the review of a payment that replication changes.
  */
 #ifndef RA_SCREEN_FED_ROWS_H
 #define RA_SCREEN_FED_ROWS_H
@@ -9,14 +9,17 @@
 
 #include "capture/bypass/replicated.h"
 
-/* What the change that is being applied calls for */
+/* What review.c must do after a replicated change has been stored */
 typedef struct RaFedChange
 {
 	const char *reason;			/* reason of the alert to raise, or NULL */
 	bool		new_terms;		/* true if the row must be scored again */
 } RaFedChange;
 
-/* Adjust the decision, reservation and review of a row that replication changes (ra_replicated_change_hook) */
+/*
+ * Adjust the decision, reservation and review of a row that replication changes
+ * (ra_replicated_change_hook)
+ */
 extern void ra_fed_row_changes(RaReplicatedChange *change);
 
 /* Return and clear the result of the latest ra_fed_row_changes() */

@@ -1,14 +1,16 @@
 /*
  * held.c
- *	  Reviews of payments that cannot wait in their rows.
+ *	  Reviews of payments that are not stored while they wait for a verdict.
  *
- * A payment that needs a review and is paid at once fails with RA003.  Its transaction rolls back,
- * so the refusal reaches the worker in a file, like any refusal with an alert (refused.c).  The file
- * also has a digest of the payment's terms, with which the worker opens the review.
+ * A payment that needs a review and would be paid at once is "held": its statement fails with
+ * SQLSTATE RA003.  Its transaction rolls back, so the refusal reaches the worker in a file, like
+ * any refusal with an alert (refused.c).  The file also has a digest of the payment's terms, with
+ * which the worker opens the review.
  *
- * Each later attempt with these terms meets that review: it is held while the review waits, and
- * refused if it was denied.  After an approval, one attempt passes, and uses it up in its own
- * transaction.  A verdict lasts for as long as the payment could have waited.
+ * That review decides about each later attempt with the same terms.  The attempt is held while the
+ * review is open, and refused if the verdict is deny.  After an approval, one attempt passes, and
+ * uses the approval up in its own transaction.  A verdict stays in force for as long as the payment
+ * could have waited for it.
  *
  * identity.c finds the review of a payment.
  */
@@ -30,13 +32,17 @@
 #include "screen/review/identity.h"
 #include "screen/review/review.h"
 
-/* The hits that a screen has found.  An approval covers them if its alert has these rules and pairs. */
+/*
+ * The list hits that a screen has found.  An approval covers them if its alert has the same rules
+ * and pairs.
+ */
 typedef struct Hits
 {
 	const RaScreen *screen;
 	Datum		rules;			/* text[]: the names of the rules that the analyst must have seen */
 	Datum		pairs;			/* text[]: see RaHits */
-	bool		coverable;		/* false if they could not be read, or a list test has a new one */
+	bool		coverable;		/* false if the hits could not be read, or a list test is true
+								 * that was not at the review */
 } Hits;
 
 static bool use_approval(const RaScreen *screen, const RaReview *approval);
@@ -62,7 +68,10 @@ ra_held_apply_review(RaScreen *screen)
 		return;
 	}
 
-	/* the retry of a payment that has failed needs a new review for any further rule */
+	/*
+	 * An approval that is no longer in force applies only to the retry of a failed payment, and
+	 * only if no further rule counts against the row.
+	 */
 	if (review->in_force || review->node != NULL)
 		lifts = use_approval(screen, review);
 	else
@@ -123,7 +132,7 @@ ra_approval_covers(const RaScreen *screen)
 	return review != NULL && review->state == RA_APPROVED && has_seen(screen, review, false);
 }
 
-/* Has the analyst who approved a stored row seen its present hits?  See find_hits(). */
+/* Did the analyst who approved a stored row see the hits that it has now?  See find_hits(). */
 static bool
 has_seen(const RaScreen *screen, const RaReview *approval, bool all_rules)
 {
@@ -138,8 +147,8 @@ has_seen(const RaScreen *screen, const RaReview *approval, bool all_rules)
 }
 
 /*
- * Return the screened row's hits on lists, to compare them with the review that has these terms.
- * With "all_rules", each rule that speaks against the row counts as a hit.
+ * Return the screened row's list hits, for comparison with a review whose terms are "terms".  With
+ * all_rules, every fired rule that counts against the row is treated as a hit.
  */
 static Hits
 find_hits(const RaScreen *screen, Datum terms, bool all_rules)
@@ -200,7 +209,7 @@ ra_held_open_review(RaAlertDraft *draft, const char *terms, int len, TimestampTz
 	static SPIPlanPtr plan = NULL;
 	RaReview	attempt = {.terms = PointerGetDatum(cstring_to_text_with_len(terms, len))};
 
-	/* an unchanged retry is the same event, whose earlier alert may be resolved */
+	/* an unchanged retry is the same event, whose alert may be resolved; so treat it as new */
 	ra_alert_renew(draft);
 	return ra_review_call(&plan, "SELECT risk_alert_internal._review_refused($1, $2, $3, $4, $5, $6, $7, $8, $9)", 9,
 						  (Oid[]) {INT4OID, TEXTOID, TIMESTAMPTZOID, INT8OID, BYTEAOID, TIMESTAMPTZOID, TEXTARRAYOID,

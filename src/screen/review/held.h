@@ -1,6 +1,6 @@
 /*
  * held.h
- *	  Reviews of payments that cannot wait in their rows.
+ *	  Reviews of payments that are not stored while they wait for a verdict.
  */
 #ifndef RA_SCREEN_HELD_H
 #define RA_SCREEN_HELD_H
@@ -9,16 +9,25 @@
 
 #include "screen/row/state.h"
 
-/* Has the stored row an approval, and has its analyst seen all hits that the screen has found now? */
+/* Is the stored row approved, and did the analyst see all list hits that the screen finds now? */
 extern bool ra_approval_covers(const RaScreen *screen);
 
-/* If an earlier attempt with the row's terms, or to update the same row, has a review, let that decide */
+/*
+ * Apply the review of an earlier attempt to the row's decision.  The attempt must have had the same
+ * terms, or have updated the same row.
+ */
 extern void ra_held_apply_review(RaScreen *screen);
 
-/* Call when using up another node's approval or pass, so that this transaction commits together with that branch */
+/*
+ * Call this when using up an approval or a pass on another node.  It makes this transaction commit
+ * atomically with its branch on that node.
+ */
 extern void ra_held_note_branch(void);
 
-/* In the worker: has an analyst approved what this alert would say, when the payment was held? */
+/*
+ * Did an analyst already approve the findings of this alert while the payment was held?  Called in
+ * the worker.
+ */
 extern bool ra_held_was_approved(const RaAlertDraft *draft);
 
 /*

@@ -2,20 +2,21 @@
  * identity.c
  *	  Says which payment a review belongs to.
  *
- * A stored payment is known by its key, from its INSERT on.  A key can come again, as after DELETE
- * or TRUNCATE.  The INSERT then retires the review of the earlier payment, which keeps its verdict
- * under another generation.  Alerts and labels tell such payments apart by their event times.
+ * A stored payment is identified by its key.  A key can be used again, for example after DELETE or
+ * TRUNCATE. The new INSERT then retires the review of the earlier payment: the review keeps its
+ * verdict, but gets another value in its column "generation".  Alerts and labels tell such payments
+ * apart by their event times.
  *
- * A payment that was held has no row, and is known by a digest of its terms and details.  That
- * includes the key columns that the application chooses, since a retry has the same, but neither
- * the event time nor what the table generates.
+ * A payment that was held has no row, and is identified by a digest of its terms and details.  The
+ * digest includes the key columns that the application chooses, since a retry repeats them.  It
+ * includes neither the event time nor values that the table generates.
  *
- * If the held statement is an UPDATE of a committed row, as when a draft is paid, the review is tied
- * to that row: it holds or denies the row whatever the new terms are, and no other row can use its
- * approval.
+ * If the held statement is an UPDATE of a committed row, as when a draft is paid, the review is
+ * tied to that row: it holds or denies the row whatever the new terms are, and no other row can use
+ * its approval.
  *
- * In a stream over several nodes, a payment that the rules send to review and that has none here
- * may have one on another node; see sql/install/scale/retries.sql.
+ * In a stream over several nodes, a payment that needs a review may already have one on another
+ * node; see sql/install/scale/retries.sql.
  */
 #include "postgres.h"
 
@@ -30,7 +31,7 @@
 #include "screen/review/identity.h"
 #include "screen/row/mark.h"
 
-/* The last item in the terms of a held UPDATE of a committed row */
+/* This last item in a review's terms marks the review as tied to a committed row */
 static const char tie[RA_DETAIL_SIZE] = "\0\0\0\0its row";
 
 /* The latest transaction that has called ra_note_insert() */
@@ -87,7 +88,10 @@ terms_of(const RaScreen *screen, RaTermsKind kind, Datum earlier, bool tied)
 	return PointerGetDatum(cstring_to_text_with_len(terms.data, terms.len));
 }
 
-/* Is a retry of the screened row known by the row's key? */
+/*
+ * Return how a retry of the screened row is recognized: as an UPDATE of the same committed row, or
+ * by the terms of the attempt
+ */
 static RaTermsKind
 terms_kind(const RaScreen *screen)
 {
@@ -99,7 +103,9 @@ terms_kind(const RaScreen *screen)
 	if (!FullTransactionIdEquals(inserting, GetTopFullTransactionId()))
 		return RA_TERMS_OF_ROW;
 
-	/* this transaction may have inserted the row, which then comes again with another key */
+	/*
+	 * if this transaction has inserted the row, a retry inserts it again, perhaps with another key
+	 */
 	return old == screen->slot || !TTS_IS_BUFFERTUPLE(old) ||
 		TransactionIdIsCurrentTransactionId(DatumGetTransactionId(
 			slot_getsysattr(old, MinTransactionIdAttributeNumber, &isnull))) ?
@@ -140,15 +146,16 @@ ra_review_of_payment(RaScreen *screen)
 	if (own != NULL && is_retry(screen, own))
 		return own;
 
-	/* on plain nodes, the same key on another node is another row, whose own review does not count here */
+	/* without Citus, the same key on another node is another row, so its review does not apply */
 	if (placement == NULL || (kind == RA_TERMS_OF_ROW && placement->citus == NULL))
 		return NULL;
 	return best_fit(screen, kind, ra_reviews_elsewhere(screen->rs->fs.name, digest_of(screen, kind)));
 }
 
 /*
- * Does the review under a row's key hold or deny any UPDATE that is judged?  The denial of a payout
- * does not lapse.  The event time tells it from that of an earlier attempt with the same key.
+ * Does the review under a row's key hold or deny every UPDATE of the row that is judged?  The
+ * denial of a payout does not expire.  Its event time distinguishes it from the denial of an
+ * earlier attempt with the same key.
  */
 static bool
 stops_row(const RaReview *review, const RaScreen *screen)
@@ -159,7 +166,7 @@ stops_row(const RaReview *review, const RaScreen *screen)
 		screen->old_row.timed && screen->old_row.time == review->event_time;
 }
 
-/* Is the row a payment that was approved as it is now, and is tried again after it has failed? */
+/* Is the row the retry of a failed payment that was approved with the same terms and details? */
 static bool
 is_retry(RaScreen *screen, RaReview *approval)
 {
@@ -174,8 +181,8 @@ is_retry(RaScreen *screen, RaReview *approval)
 }
 
 /*
- * Return the review with the screened row's details, or NULL.  Of several, a denial comes first, and
- * then the latest approval, whose analyst has seen the most hits.
+ * Return the review with the screened row's details, or NULL.  Of several, a denial comes first,
+ * and then the latest approval, whose analyst has seen the most hits.
  */
 static RaReview *
 best_fit(RaScreen *screen, RaTermsKind kind, const List *reviews)
@@ -208,11 +215,11 @@ ra_is_of_earlier_payment(const RaReview *review, bool is_payment, const char *ma
 	if (review->is_used)
 		return !review->is_ours;
 
-	/* a draft may be about to repeat the attempt, and must then meet its approval or wait */
+	/* a draft may be about to repeat the held attempt, so keep a review that is open or approved */
 	if (!is_payment)
 		return review->state == RA_DENIED;
 
-	/* a screen that marks stores the repetition of a denied attempt, as denied */
+	/* a row that is marked as denied repeats the denied attempt, so it is the same payment */
 	return mark == NULL || !ra_names_decision(mark, RA_DENY);
 }
 

@@ -13,12 +13,12 @@
 /* Record that this transaction inserts a payment */
 extern void ra_note_insert(void);
 
-/* Return what identifies a retry of the screened row, as a bytea */
+/* Return the terms by which a retry of the screened row is recognized, as a bytea */
 extern Datum ra_held_terms(const RaScreen *screen);
 
 /*
- * Return what a review records of a stored row, as a bytea.  It keeps the list tests of "earlier",
- * unless that is 0.
+ * Return the terms that a review records for a stored row, as a bytea.  If "earlier" is not 0, the
+ * results of list tests are copied from these earlier terms.
  */
 extern Datum ra_stored_terms(const RaScreen *stored, Datum earlier);
 
@@ -26,14 +26,15 @@ extern Datum ra_stored_terms(const RaScreen *stored, Datum earlier);
 extern char *ra_replaced_key(const RaScreen *screen);
 
 /*
- * Return the review that decides about the screened row, or NULL.  If one differs only in a detail,
- * screen->changed_detail names that.
+ * Return the review that decides about the screened row, or NULL. If a review differs from the row
+ * only in a detail, screen->changed_detail is set to that column's name.
  */
 extern RaReview *ra_review_of_payment(RaScreen *screen);
 
 /*
- * Does a review belong to an earlier payment than the row that has just been inserted with its key?
- * "mark" is the row's decision, or NULL.
+ * A row has just been inserted with the key of a review.  Does that review belong to an earlier
+ * payment with the same key?  is_payment is false for a draft or void row, and "mark" is the row's
+ * decision, or NULL.
  */
 extern bool ra_is_of_earlier_payment(const RaReview *review, bool is_payment, const char *mark);
 

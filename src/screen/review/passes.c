@@ -2,10 +2,11 @@
  * passes.c
  *	  Lets the retry of a refused payment pass once.
  *
- * pass_once() stores the values that the rules read of the refused row, except its key and its
- * times.  The next row with these values uses the pass, in its own transaction, so a rollback gives
- * the pass back.  Only rows that would be stopped look for one.  A used pass records the row and the rules that it
- * has lifted, so that these do not stop the same row at its payout.  The pass may be on another node
+ * An analyst grants a pass with pass_once().  That stores the values that the rules read of the
+ * refused row, except its key and its times.  The next row with these values uses the pass, in its
+ * own transaction, so a rollback gives the pass back.  Passes are looked up only for rows that
+ * would be stopped.  A used pass records the row and the rules that it has lifted, so that these do
+ * not stop the same row at its payout.  The pass may be on another node
  * (sql/install/scale/retries.sql).
  */
 #include "postgres.h"
@@ -61,7 +62,10 @@ ra_apply_pass(RaScreen *screen)
 	screen->held = false;
 	screen->review_key = NULL;
 
-	/* a denied row is not compared with later rows, so check the limits again once it is stored */
+	/*
+	 * scoring has not compared the denied row with later rows, so check the limits once it is
+	 * stored
+	 */
 	screen->question.limits = RA_LIMITS_LATER;
 }
 
@@ -76,7 +80,10 @@ ra_pass_has_covered(const RaScreen *screen)
 					   (Datum[]) {CStringGetTextDatum(screen->rs->fs.name), lifted_rules(screen)});
 }
 
-/* Return a text[] with the row's key, followed by the rules that speak against the row, each with its inputs */
+/*
+ * Return a text[] with the row's key, followed by each fired rule that counts against the row,
+ * together with the values that the rule has read
+ */
 static Datum
 lifted_rules(const RaScreen *screen)
 {

@@ -105,8 +105,10 @@ ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judg
 		return;
 
 	/*
-	 * A row from the feed may be the payment of a held attempt.  But if the review had a row or a
-	 * reservation, that is gone, or this would be an UPDATE.  A row that is put back keeps its review.
+	 * A replicated row may be the payment of a held attempt, and then keeps that review.  But if
+	 * the review had a row or a reservation, that must have been deleted, or this would be an
+	 * UPDATE. The review is then retired, unless the transaction may be putting the deleted row
+	 * back.
 	 */
 	if (ra_replicated_is_settled())
 	{
@@ -125,7 +127,10 @@ ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judg
 		retire_review(stream_id, review);
 }
 
-/* Free the key of a review.  Unless it is tied to a row, its verdict still decides about its terms. */
+/*
+ * Retire a review, so that a new payment can use its key.  Unless the review is tied to a row, its
+ * verdict still applies to attempts with the same terms.
+ */
 static void
 retire_review(int32 stream_id, const RaReview *review)
 {
@@ -161,7 +166,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	if (transition != NULL && transition->limit_alert != NULL)
 		renew_alert(stream_id, row, "limit", transition->limit_alert, screened);
 
-	/* besides the screen, an UPDATE can set the mark, or change a row that has it */
+	/* only the screen or an UPDATE can mark a row for review, or change a marked row */
 	if ((!expected && old == NULL) || (trigger = ra_screen_trigger(rel)) == NULL)
 		return;
 	if (transition != NULL)
@@ -173,7 +178,10 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		judged |= expected && old != NULL && !ra_is_marked(rel, trigger, old, RA_REVIEW);
 		if (!follow_transition(stream_id, rel, trigger, old, row, transition, screened) && !judged)
 		{
-			/* its amount may have fallen, or a detail been filled in */
+			/*
+			 * update the review's terms, since the amount may have fallen or a detail been filled
+			 * in
+			 */
 			if (old != NULL && ra_review_holds(stream_id, rel, trigger, row, RA_REVIEW))
 				note_terms(stream_id, rel, trigger, row, false);
 			return;
@@ -203,7 +211,10 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	waits = options.on_review_timeout != NULL ||
 		(old != NULL && has_review(stream_id, row, "waiting"));
 
-	/* with reviews off, the screen heeds a snooze, which must not hide a change to a waiting row */
+	/*
+	 * Add an alert if the ruling has none.  With reviews off, the screen also respects a snooze,
+	 * but that must not hide a change to a row that still waits for a verdict.
+	 */
 	if (screened->alert == RA_RULING_NONE ||
 		(screened->alert == RA_RULING_SNOOZED && waits && options.on_review_timeout == NULL))
 	{
@@ -231,8 +242,9 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 }
 
 /*
- * Let a review follow the change of a row in a stream with a life cycle.  Returns true if the row may
- * need a new review or alert.  The screen has kept the row's decision, so the review needs no guard.
+ * Update a row's review after a change in a stream with a life cycle.  Returns true if the row may
+ * need a new review or alert.  guard_review() is not needed here, since the screen has kept the
+ * row's decision.
  */
 static bool
 follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
@@ -263,7 +275,10 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 	if (transition->from == RA_PAID && transition->to == RA_DRAFT)
 		renew_alert(stream_id, old, "draft", "a paid row has become a draft again, which frees its room", screened);
 
-	/* a party may be filled in without being judged, so these two steps could replace it */
+	/*
+	 * Filling in a missing party is not judged.  So clearing an approved party and then filling in
+	 * another would replace it unnoticed.
+	 */
 	if (transition->loses_party && (stream = ra_read_stream(stream_id, NULL)) != NULL &&
 		(review = ra_review_of_key(stream_id, ra_stored_key(stream, row))) != NULL &&
 		review->state == RA_APPROVED)
@@ -276,8 +291,9 @@ follow_transition(int32 stream_id, Relation rel, const Trigger *trigger, TupleTa
 }
 
 /*
- * Record what the analyst will see: the row's terms and details, and also its parties alone if they
- * can change without an UPDATE of the row.  These are recorded only when the review "begins".
+ * Record the row's terms and details in its review.  If "begins" is set and the parties come from a
+ * referenced table, also record a digest of the parties alone, since they can change without an
+ * UPDATE of the row.
  */
 static void
 note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row, bool begins)
@@ -329,8 +345,8 @@ parties_digest(const RaRuleSet *rs, const RaRow *row)
 }
 
 /*
- * Keep the review of a row that is not approved in force through an UPDATE, which may be the save
- * of a stale copy.  Returns true if the review has moved to another key.
+ * Make sure that an UPDATE of an unapproved row does not bypass its review, as when the application
+ * saves a stale copy.  Returns true if the review has moved to another key.
  */
 static bool
 guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
@@ -350,7 +366,10 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 		refuse_if_stopped(stream_id, rel, row);
 	else if (ra_is_marked(rel, trigger, old, RA_DENY))
 	{
-		/* if the UPDATE has cleared a review's denial, have a background process write the denial again */
+		/*
+		 * if the UPDATE has cleared a review's denial, have a background process write the denial
+		 * again
+		 */
 		if (!ra_is_marked(rel, trigger, row, RA_DENY) && has_review(stream_id, row, "denied"))
 			(void) repeat_verdict(stream_id, key);
 	}
@@ -358,13 +377,19 @@ guard_review(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSl
 			 changes_amount(&options, old, row, raises_number) &&
 			 has_review(stream_id, row, "waiting"))
 	{
-		/* without its mark, a row with another amount must not be approved by default either */
+		/*
+		 * the UPDATE has changed both the mark and the amount, so a timeout must not approve the
+		 * row
+		 */
 		(void) begin_review(stream_id, &options, key, event_time(stream, row), true, true);
 	}
 	return has_moved;
 }
 
-/* Does an UPDATE change deny to approve or NULL?  Not if guard_review() restores the denial. */
+/*
+ * Does an UPDATE change the decision from deny to approve or NULL? Returns false if a review has
+ * denied the row, since guard_review() then restores the denial.
+ */
 static bool
 lifts_denial(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 			 TupleTableSlot *row)
@@ -399,7 +424,7 @@ refuse_if_stopped(int32 stream_id, Relation rel, TupleTableSlot *row)
 						 "An analyst can call risk_alert.approve_event()."), errtable(rel)));
 }
 
-/* Call _move_review() if the keys differ.  Returns true if a review has moved. */
+/* Move a review to the row's new key, if that differs.  Returns true if a review has moved. */
 static bool
 move_review(int32 stream_id, const char *former_key, const char *key)
 {
@@ -413,8 +438,8 @@ move_review(int32 stream_id, const char *former_key, const char *key)
 }
 
 /*
- * An approval was given for one amount.  If an unscreened UPDATE changes that, renew the alert,
- * which the worker would leave resolved because the score is the same.
+ * Renew the alert of an approved row if an unscreened UPDATE changes its amount.  The approval was
+ * for the old amount, and the worker would leave the alert resolved if the score is the same.
  */
 static void
 alert_if_amount_changed(int32 stream_id, TupleTableSlot *old, TupleTableSlot *row,
@@ -451,7 +476,7 @@ defer_alert(RaRuling *screened, RaAlertDraft *draft)
 	screened->draft = ra_alert_pack(draft, &screened->draft_len);
 }
 
-/* Are reviews switched on, or has the stream any from the time when they were? */
+/* Are reviews switched on, or does the stream still have reviews from when they were? */
 static bool
 may_have_review(int32 stream_id)
 {
@@ -491,7 +516,7 @@ has_review(int32 stream_id, TupleTableSlot *row, const char *state)
 								   CStringGetTextDatum(state)});
 }
 
-/* Call _repeat_verdict().  Returns false if the key has no verdict. */
+/* Have the verdict written to the row again.  Returns false if the key has no verdict. */
 static bool
 repeat_verdict(int32 stream_id, const char *key)
 {
@@ -541,8 +566,8 @@ event_time(const RaStreamRow *stream, TupleTableSlot *row)
 }
 
 /*
- * Call _begin_review().  Returns true if the new review replaces an earlier one.  With reviews off,
- * call this only for a waiting row; its deadline is kept.
+ * Begin a review of the row.  Returns true if it replaces an earlier one.  With reviews off, call
+ * this only for a row that waits for a verdict; its deadline is kept.
  */
 static bool
 begin_review(int32 stream_id, const RaOptionsRow *options, const char *key, TimestampTz time,

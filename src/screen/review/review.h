@@ -14,7 +14,7 @@
 #include "capture/ruling.h"
 #include "rules/score/lifecycle.h"
 
-/* Note that a screen has marked a row of this transaction for review, and owes it an alert */
+/* Note that a screen has marked a row of this transaction for review, so the row needs an alert */
 extern void ra_review_expect(void);
 
 /* Is a stored row marked with this decision, and is its review in the matching state? */
@@ -22,10 +22,10 @@ extern bool ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigge
 							TupleTableSlot *row, RaDecision decision);
 
 /*
- * If a stored row is marked for review, start its review, and add an alert to the screen's result
- * if that has none.  "old" is the row before an UPDATE, or NULL.  "raises_number" says that the
- * UPDATE changes a numeric column that a holding or denying rule reads.  "transition" is NULL unless
- * the stream has a life cycle.
+ * Start the review of a stored row that is marked for review, and add an alert to the ruling
+ * "screened" if that has none.  "old" is the row before an UPDATE, or NULL. raises_number is true
+ * if the UPDATE changes a numeric column that a holding or denying rule reads.  "transition" is
+ * NULL unless the stream has a life cycle.
  */
 extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
 							 TupleTableSlot *row, bool raises_number, const RaTransition *transition,
@@ -34,12 +34,15 @@ extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
 /* Does a stored row have a review that was begun for other parties than those in "values"? */
 extern bool ra_review_has_other_parties(const RaRuleSet *rs, const RaRow *values, TupleTableSlot *row);
 
-/* Run a query for one boolean as the extension's owner, with a kept plan.  An error fails the payment. */
+/*
+ * Run a query that returns one boolean, as the extension's owner.  Its plan is kept in *plan.  An
+ * error is not caught, and so fails the payment.
+ */
 extern bool ra_review_call(SPIPlanPtr *plan, const char *sql, int n, Oid *types, Datum *values);
 
 /*
- * If the key of a row that has just been inserted has the review of an earlier payment, retire that.
- * "judged" says that the screen has decided about the row.
+ * If an earlier payment has left a review under the key of a newly inserted row, retire that review
+ * (see identity.c).  "judged" is true if the screen has decided about the row.
  */
 extern void ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judged,
 							   const RaTransition *transition);

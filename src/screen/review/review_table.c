@@ -1,6 +1,6 @@
 /*
  * review_table.c
- *	  Reads table review for screens.
+ *	  Looks up a payment's review in the table risk_alert.review.
  *
  * The scans use SnapshotSelf.  So they see the latest commits at any isolation level, and take no
  * predicate locks.
@@ -48,7 +48,10 @@ ra_key_has_retired(int32 stream_id, const char *key)
 	return find_by_key(stream_id, key, BTGreaterStrategyNumber, F_INT4GT) != NULL;
 }
 
-/* Return a review under this key whose generation compares with 0 as given, or NULL */
+/*
+ * Return a review under this key, or NULL. The strategy and operator compare its generation with 0,
+ * which is the generation of a review that is not retired.
+ */
 static RaReview *
 find_by_key(int32 stream_id, const char *key, StrategyNumber strategy, RegProcedure comparison)
 {

@@ -48,10 +48,10 @@ PG_FUNCTION_INFO_V1(ra_deny_unpaid);
 static void update_decision(void *arg);
 
 /*
- * _write_verdict(stream, event_key, decision): lock a row, and give it the decision if it is marked
- * for review or not at all.  Returns the decision that it has then, or NULL if the row is
- * gone.  Any value of the application's other than approve, such as "cancelled", counts as deny.
- * With the decision "review", the row is only locked.
+ * _write_verdict(stream, event_key, decision): lock a row, and write the decision to it if it is
+ * marked for review or has no decision.  Returns the decision that the row has afterwards, or NULL
+ * if it is gone.  If the application has written a value other than approve, such as "cancelled",
+ * that is returned as deny.  With the decision "review", the row is only locked.
  */
 Datum
 ra_write_verdict(PG_FUNCTION_ARGS)
@@ -65,7 +65,7 @@ ra_write_verdict(PG_FUNCTION_ARGS)
 	if (target.screen.decision_attno == 0 && target.screen.result_attno == 0)
 		ra_target_find_screens(&target, true);
 
-	/* during a restore, the reviews are there before the triggers */
+	/* a restore loads the reviews before it creates the triggers */
 	if (target.screen.decision_attno == 0 && target.screen.result_attno == 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -140,7 +140,10 @@ update_decision(void *arg)
 	Writing		outer = writing;
 	volatile bool updated = false;
 
-	/* no policy may hide the payment itself, but the actions of a rewrite rule must obey theirs */
+	/*
+	 * Bypass row-level security, so that no policy hides the payment.  That is not done if the
+	 * table has rewrite rules, whose actions must obey their own policies.
+	 */
 	update.unforced = target->rel->rd_rules == NULL;
 	SPI_connect();
 	initStringInfo(&update.sql);
@@ -154,7 +157,10 @@ update_decision(void *arg)
 						 "%s = COALESCE(%s::pg_catalog.jsonb, '{}') OPERATOR(pg_catalog.||)"
 						 " '{\"decision\": \"%s\", \"reviewed\": true}'", result, result, decision);
 
-	/* restart the reservation's expiry, so that the application has the full time to make the payment */
+	/*
+	 * restart the reservation's expiry, so that the application has the full time to make the
+	 * payment
+	 */
 	if (target->reserved != 0 && ra_target_column(target, target->reserved)->atthasdef)
 		appendStringInfo(&update.sql, ", %1$s = CASE WHEN %1$s IS NOT NULL THEN %2$s END", ra_target_quote(target, target->reserved),
 						 deparse_expression(build_column_default(target->rel, target->reserved), NIL, false, false));

@@ -4,9 +4,10 @@
  *
  * With concurrency=serial a lock is held until commit.  With pending it is held only until the row
  * has been scored and reserved (reserve.c).  These are advisory locks, so the server detects
- * deadlocks, and a prepared transaction keeps its locks through a crash.  The short lock is a
- * session lock, which we must release on every path.  The long lock belongs to the transaction's
- * resource owner, not to the portal's, since that is where a subtransaction leaves its locks.
+ * deadlocks, and a prepared transaction keeps its locks through a crash.  The lock of pending is a
+ * session lock, which we must release on every path.  The lock of serial belongs to the
+ * transaction's resource owner, not to the portal's, since that is where a subtransaction leaves
+ * its locks.
  *
  * The server's lock table has room for some thousand locks, shared by all sessions.  A COPY with
  * more entities would fail, and make other sessions' statements fail too.  So a transaction uses
@@ -30,7 +31,7 @@
 #include "rules/score/score.h"
 #include "screen/row/entities.h"
 
-/* How pg_locks tells these advisory locks from others, in objsubid */
+/* Distinguishes our advisory locks from others; pg_locks shows it as objsubid */
 #define SCREEN_LOCK_CLASS 21059
 
 typedef struct Held
@@ -64,11 +65,11 @@ static void make_room(HeldLocks *held);
 static int	taken_before(const HeldLocks *held, int level);
 
 /*
- * Compute the keys that a row must lock: those of the entities whose windows the rules read, and those of the entities
- * to whose windows it adds, so that readers and writers of a window wait for each other.  Only rules that can deny or hold
- * are considered or, if entities are chosen, all rules with points.  Windows of refused rows need no lock, because storing
- * a row does not change them, and neither do those of other streams.  The entities of limits are locked whether or not
- * they are chosen.
+ * Compute the keys that a row must lock.  It locks the entities whose windows the rules read, and
+ * the entities to whose windows it adds, so that the readers and writers of a window wait for each
+ * other.  Only rules that can deny or hold a row are considered.  If entities are chosen, all rules
+ * with points are.  The entities of limits are locked whether or not they are chosen.  Windows of
+ * refused rows and of other streams need no lock, because storing this row does not change them.
  */
 void
 ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pending,
@@ -118,9 +119,11 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 }
 
 /*
- * Return true if the rules that can deny read several shared entities, and one such rule on a shared entity has fired
- * or has negative points.  That test suffices: the row that reaches an owner last gets the points of that owner's
- * rules, so among simultaneous rows it catches the one that a single server would deny.
+ * Simultaneous rows can reach the owners of two shared entities in different orders, so that
+ * neither row gets the points of both.  Return true if the rules that can deny read several shared
+ * entities, and one of them on a shared entity has fired or has negative points.  That test
+ * suffices, because the row that reaches an owner last gets the points of that owner's rules.  So
+ * it catches the row that a single server would deny.
  */
 bool
 ra_screen_sums_owners(RaRuleSet *rs, const RaScore *score)
@@ -281,8 +284,8 @@ join_names(const List *names)
 }
 
 /*
- * Add the lock key of an entity.  The key must be the same in all processes, and after a restart,
- * which the lock of a prepared transaction survives.
+ * Add the lock key of an entity.  The key must be the same in all processes.  It must also be the
+ * same after a restart, since a prepared transaction keeps its locks.
  */
 static void
 add_key(RaScreenEntities *entities, const RaFeatureSet *fs, const RaEntity *entity,

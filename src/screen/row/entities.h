@@ -17,7 +17,8 @@ typedef struct RaScreenEntities
 {
 	int			n;
 	uint64	   *keys;			/* ascending */
-	bool		reserved;		/* true if owner nodes order the rows of a shared entity, instead of a lock */
+	bool		reserved;		/* true if owner nodes order the rows of a shared entity, instead
+								 * of a lock */
 	bool		combined;		/* the value for RaQuestion.combined */
 } RaScreenEntities;
 
@@ -29,7 +30,10 @@ typedef struct RaScreenEntities
 extern void ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pending,
 							   RaScreenEntities *entities);
 
-/* May this score have missed a denial, because it adds points that different owners have found? */
+/*
+ * May this score have missed a denial, because it adds up points from shared entities that
+ * different nodes own?
+ */
 extern bool ra_screen_sums_owners(RaRuleSet *rs, const RaScore *score);
 
 /*
@@ -52,11 +56,17 @@ extern bool ra_screen_is_locked(const RaScreenEntities *entities);
 extern int	ra_screen_locks(void);
 extern void ra_screen_unlock(int n);
 
-/* The same for the locks that are held until commit; these may be released only before the row is scored */
+/*
+ * These two do the same for the locks that are held until commit.  Such locks may be released only
+ * before the row is scored.
+ */
 extern int	ra_screen_long_locks(void);
 extern void ra_screen_unlock_long(int n);
 
-/* Release or hand on the entity locks of a transaction or subtransaction that ends */
+/*
+ * Release the entity locks when a transaction ends.  A subtransaction that commits passes them to
+ * its parent.
+ */
 extern void ra_screen_entities_xact(XactEvent event);
 extern void ra_screen_entities_subxact(SubXactEvent event);
 

@@ -14,7 +14,7 @@
 #include "rules/score/unknown.h"
 #include "screen/row/mark.h"
 
-/* Score, decision, skipped rules and result */
+/* A screen fills in at most the score, the decision, the skipped rules and the result */
 #define MOST_COLUMNS 4
 
 static char *column_text(const RaScreen *screen, AttrNumber attno);
@@ -140,7 +140,7 @@ ra_stored_mark(Relation rel, const Trigger *trigger, TupleTableSlot *row)
 	Datum		value;
 	bool		isnull;
 
-	/* every UPDATE asks this several times, so the other options are read only if necessary */
+	/* this runs several times for each UPDATE, so parse the options only if necessary */
 	if (trigger->tgnargs >= 2 &&
 		(attno = SPI_fnumber(RelationGetDescr(rel), trigger->tgargs[1])) > 0)
 		return column_text(&screen, attno);
@@ -184,7 +184,7 @@ is_adverse(const char *text)
 	return false;
 }
 
-/* Is the text this decision?  A column of type char(n) pads it with spaces. */
+/* A column of type char(n) pads the decision with spaces */
 bool
 ra_names_decision(const char *text, RaDecision decision)
 {
@@ -205,10 +205,7 @@ ra_marked_columns(const RaScreen *screen)
 	return bms_del_member(columns, InvalidAttrNumber);
 }
 
-/*
- * Return the names of what was skipped.  The error message is left out, since it may contain values that the row's
- * readers must not see.
- */
+/* The error message is left out, since it may contain values that the row's readers must not see */
 char *
 ra_screen_skipped(const RaScreen *screen)
 {

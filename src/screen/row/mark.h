@@ -12,42 +12,47 @@
 /* Return the row with the screen's columns filled in */
 extern HeapTuple ra_mark(const RaScreen *screen);
 
-/* Return what a stored row shows as its decision, in a column of the trigger's screen; or NULL */
+/* Return the decision that a stored row has in the screen's decision or result column, or NULL */
 extern char *ra_stored_mark(Relation rel, const Trigger *trigger, TupleTableSlot *row);
 
 /* Does a stored row show this decision in the screen's columns? */
 extern bool ra_is_marked(Relation rel, const Trigger *trigger, TupleTableSlot *row,
 						 RaDecision decision);
 
-/* Is the text of a decision column this decision, perhaps padded with spaces? */
+/* Does the text of a decision column name this decision?  Trailing spaces are ignored. */
 extern bool ra_names_decision(const char *text, RaDecision decision);
 
 /*
- * Compute the generated columns of an updated row, which may depend on the decision.  The server
- * does that itself if the catalog has a trigger for the update.
+ * Compute the generated columns of an updated row, since they may depend on the decision.  If the
+ * catalog has a BEFORE UPDATE trigger for the table, the server does that, and the tuple is
+ * returned unchanged.
  */
 extern HeapTuple ra_mark_generated(const RaScreen *screen, HeapTuple tuple);
 
 /*
- * Return the row with the screen's columns set to approve and a score of 0. This form is looked up in unique indexes,
- * whose predicates may read the decision.
+ * Return the row with the screen's columns set to approve and a score of 0. This form is looked up
+ * in unique indexes, whose predicates may read the decision.
  */
 extern HeapTuple ra_mark_as_approved(const RaScreen *screen);
 
 /*
- * Give the row the score and decision of a stored one, which may be of another partition.  A
- * restored row keeps them that way, and so does a retry whose DO UPDATE writes them back.
+ * Return the row with the score and decision of a stored row, which may be in another partition.
+ * This lets a row keep its decision when it is deleted and put back, or when an UPDATE is not
+ * judged.
  */
 extern HeapTuple ra_mark_as_stored(const RaScreen *screen, TupleTableSlot *stored);
 
 /*
- * Return the row to be scored.  If it brings the result of an earlier screening along, that is
- * replaced by approval with a score of 0.  Otherwise a feature that leaves out denied rows would
- * leave out this one, and let it pass.
+ * Return the row to be scored.  If the statement has supplied the result of an earlier screening,
+ * that is replaced by approve with a score of 0.  Otherwise a feature that excludes denied rows
+ * would exclude this one too, and the row would pass.
  */
 extern TupleTableSlot *ra_mark_reset(const RaScreen *screen);
 
-/* Return what was skipped in scoring the row, as for skipped_column; NULL if nothing was */
+/*
+ * Return the value for skipped_column, which names the rules that were not evaluated.  Returns NULL
+ * if nothing was skipped.
+ */
 extern char *ra_screen_skipped(const RaScreen *screen);
 
 /* The columns that the screen fills in */

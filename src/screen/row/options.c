@@ -124,7 +124,10 @@ find_column(Relation rel, const char *name, const char *type)
 	return attno;
 }
 
-/* Return, for a hint, an ALTER TABLE that adds the column; a number is appended to a name that is taken */
+/*
+ * Return, for a hint, an ALTER TABLE that adds the column; a number is appended to a name that is
+ * taken
+ */
 static char *
 add_column(Relation rel, const char *name, const char *type)
 {
@@ -242,8 +245,8 @@ ra_screen_value(Relation rel, AttrNumber attno, char *text)
 
 
 /*
- * risk_alert_internal._check_screen(relation regclass, arguments text[]): raise an error if the arguments are invalid,
- * or a column cannot hold what the screen writes.
+ * risk_alert_internal._check_screen(relation regclass, arguments text[]): raise an error if the
+ * arguments are invalid, or a column cannot hold what the screen writes.
  */
 Datum
 ra_check_screen(PG_FUNCTION_ARGS)
@@ -276,8 +279,8 @@ ra_check_screen(PG_FUNCTION_ARGS)
 }
 
 /*
- * Raise an error unless the column can hold these values.  If null_for is given, the column must accept NULL too; that
- * text describes the rows that get NULL, for the message.
+ * Raise an error unless the column can hold these values.  If null_for is given, the column must
+ * accept NULL too; that text describes the rows that get NULL, for the message.
  */
 static void
 check_column(Relation rel, AttrNumber attno, const char *remedy, const char *const *values,

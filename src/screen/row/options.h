@@ -22,7 +22,8 @@ typedef enum RaConcurrency
 
 typedef struct RaScreenOptions
 {
-	AttrNumber	score_attno;	/* the columns that the screen fills in; 0 if there is no such column */
+	AttrNumber	score_attno;	/* the columns that the screen fills in; 0 if there is no such
+								 * column */
 	AttrNumber	decision_attno;
 	AttrNumber	skipped_attno;
 	AttrNumber	result_attno;
@@ -31,8 +32,9 @@ typedef struct RaScreenOptions
 	List	   *entities;		/* the entities to lock, each a list of column names; NIL for those
 								 * of all rules that can deny or hold */
 	int			timeout;		/* in ms; 0 for no limit */
-	int			updates;		/* if 1, stop an update only if it makes the decision worse; -1 if not
-								 * given, which means 1 for the trigger of add_screen() and else 0 */
+	int			updates;		/* 1 to stop an UPDATE only if it makes the decision worse. -1 if
+								 * not given, which means 1 for the trigger of add_screen(), and
+								 * 0 for others */
 	int			on_failure;		/* RaOnFailure */
 } RaScreenOptions;
 
@@ -48,7 +50,7 @@ ra_screen_marks(const RaScreenOptions *options)
 
 /* Prefix of the option that names the column for what could not be evaluated */
 #define RA_SCREEN_SKIPPED_COLUMN "skipped_column="
-#define RA_SCREEN_SKIPPED_MAX 200	/* bytes of its value */
+#define RA_SCREEN_SKIPPED_MAX 200	/* maximum length of its value, in bytes */
 
 /* Prefix of the option that names the column for the whole result */
 #define RA_SCREEN_RESULT_COLUMN "result_column="
@@ -64,7 +66,10 @@ ra_screen_output(int n, const char *argument)
 		strchr(argument, '=') + 1 : NULL;
 }
 
-/* Parse a trigger's n arguments into *found, in the current context.  Raises an error for a wrong one. */
+/*
+ * Parse a trigger's n arguments into *found, in the current context.  Raises an error for a wrong
+ * one.
+ */
 extern void ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found);
 
 /* Convert a text, which may be NULL, to the type of a column */

@@ -72,7 +72,7 @@ ra_screen_row(Relation rel, const RaRuleSet *rs, TupleTableSlot *slot, bool stor
 			row->values[i] = slot_getattr(slot, attno, &row->nulls[i]);
 	}
 
-	/* generated columns come last: if one fails, the refusal still shows the others */
+	/* compute generated columns last, so that the refusal still shows the others if one fails */
 	for (int i = 0; i < n && any_left; i++)
 	{
 		AttrNumber	attno = attno_in(rel, &rs->fs, i);
@@ -85,7 +85,10 @@ ra_screen_row(Relation rel, const RaRuleSet *rs, TupleTableSlot *slot, bool stor
 	}
 }
 
-/* Compute a generated column.  The server does that only after BEFORE triggers, or when a virtual one is read. */
+/*
+ * Compute a generated column.  The server does that only after BEFORE triggers, or when a virtual
+ * one is read.
+ */
 static Datum
 generated_value(Relation rel, TupleTableSlot *slot, AttrNumber attno, bool *isnull)
 {
@@ -269,7 +272,10 @@ ra_screen_same(Relation rel, const Bitmapset *columns, TupleTableSlot *row, Tupl
 	return true;
 }
 
-/* Are two values the same?  They must be identical, except that numeric and jsonb ignore scale: 900 is 900.0. */
+/*
+ * Are two values the same?  They must be identical, except that numeric and jsonb ignore scale: 900
+ * is 900.0.
+ */
 static bool
 same_value(Form_pg_attribute att, Datum a, Datum b)
 {

@@ -27,42 +27,47 @@ extern void ra_screen_row(Relation rel, const RaRuleSet *rs, TupleTableSlot *slo
 /* Does the table have generated columns?  If so, ra_screen_row() can fail. */
 extern bool ra_screen_computes(Relation rel);
 
-/* A slot that holds the tuple.  It needs no cleanup but that of the current context. */
+/*
+ * Return a slot that holds the tuple.  It is freed with the current context, and need not be
+ * dropped.
+ */
 extern TupleTableSlot *ra_screen_slot(Relation rel, HeapTuple tuple);
 
-/* The same for a new row, with its stored generated columns computed; that can fail */
+/* Like ra_screen_slot(), but also compute the stored generated columns, which can raise an error */
 extern TupleTableSlot *ra_screen_complete(Relation rel, HeapTuple tuple);
 
 /* Do rules or features read one of these columns of rel, or a column generated from it? */
 extern bool ra_screen_reads(Relation rel, const RaFeatureSet *fs, const Bitmapset *columns);
 
 /*
- * The columns of the trigger's table on which its decision depends: key, event time, and what
- * rules, features and the trigger's condition read.  A generated column is represented by the
- * columns that it is computed from.  All columns if fs is NULL.
+ * Return the columns of the trigger's table on which its decision depends: the key, the event time,
+ * and those that rules, features and the trigger's WHEN condition read.  A generated column is
+ * represented by the columns that it is computed from.  Returns all columns if fs is NULL.
  */
 extern Bitmapset *ra_screen_inputs(const TriggerData *call, const RaFeatureSet *fs);
 
-/* The same without the columns that no active rule depends on */
+/* Like ra_screen_inputs(), but without the columns that no active rule depends on */
 extern Bitmapset *ra_screen_active_inputs(const TriggerData *call, const RaRuleSet *rs);
 
-/* Return the columns of rel that are set later or make the label, and that no rule that denies or holds names */
+/*
+ * Return the columns of rel that record a payment's outcome: its label, and those that the stream
+ * declares as set later.  Columns that an active denying or holding rule reads are left out.
+ */
 extern Bitmapset *ra_screen_outcomes(Relation rel, const RaRuleSet *rs);
 
-/* Return all columns of rel that are set later, except the stream's amount */
+/* Return all columns of rel that the stream declares as set later, except its amount */
 extern Bitmapset *ra_screen_late_columns(Relation rel, const RaRuleSet *rs);
 
 /*
- * Are these columns of a row of rel identical in the other row?  That one may be of another
- * partition.
+ * Do two rows have the same values in these columns of rel?  "other" may be in another partition.
  */
 extern bool ra_screen_same(Relation rel, const Bitmapset *columns, TupleTableSlot *row,
 						   TupleTableSlot *other);
 
-/* A hash of all captured columns, to tell whether a row was stored as it was scored */
+/* Hash all captured columns, to tell later whether a row was stored as it was scored */
 extern uint64 ra_screen_fingerprint(const RaFeatureSet *fs, const RaRow *row);
 
-/* The same for some of the captured columns */
+/* Like ra_screen_fingerprint(), but for some of the captured columns */
 extern uint64 ra_screen_fingerprint_of(const RaFeatureSet *fs, const RaRow *row,
 									   const Bitmapset *columns);
 
@@ -77,10 +82,11 @@ typedef struct RaDecided
 	uint64		fingerprint;	/* ra_screen_fingerprint() of the row as it was scored */
 	bool		reserved;		/* true if the owners of its shared entities have reserved it */
 	bool		denied;			/* true if it is denied, but stored */
-	RaRulingAlert excuse;		/* why it passes despite its score, if it does */
-	const struct RaBasis *basis;	/* lets the worker confirm the score; or NULL */
+	RaRulingAlert excuse;		/* set if an approval or a pass lets it through despite its score */
+	const struct RaBasis *basis;	/* lets the worker confirm the score (rules/score/basis.h);
+									 * or NULL */
 	int			nfired;
-	int32		fired[FLEXIBLE_ARRAY_MEMBER];	/* rules, by rule_id */
+	int32		fired[FLEXIBLE_ARRAY_MEMBER];	/* rule_id of each fired rule */
 } RaDecided;
 
 #endif							/* RA_SCREEN_ROW_H */

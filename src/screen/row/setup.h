@@ -31,10 +31,10 @@ extern bool ra_has_later_triggers(const TriggerData *call, int16 event);
 /* Is this a row trigger with the function capture()?  The lookup can free rel->trigdesc. */
 extern bool ra_is_capture_trigger(const Trigger *trigger);
 
-/* Has set_lifecycle() said what the states of the stream's rows mean? */
+/* Does the stream have a life cycle, declared with set_lifecycle()? */
 extern bool ra_has_lifecycle(int32 stream_id);
 
-/* Do the stream's rows wait for a verdict if they are marked for review? */
+/* Are reviews switched on, so that a row that is marked for review waits for a verdict? */
 extern bool ra_has_reviews(int32 stream_id);
 
 #endif							/* RA_SCREEN_SETUP_H */

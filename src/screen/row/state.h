@@ -14,7 +14,10 @@
 #include "screen/row/row.h"
 #include "screen/row/statements.h"
 
-/* The fields are grouped by when they are set.  Each row begins with a copy of the first two groups. */
+/*
+ * The state of screening one row.  The fields are grouped by when they are set.  Each row begins
+ * with a copy of the first two groups from RaScreening.screen.
+ */
 typedef struct RaScreen
 {
 	/* The trigger and its table */
@@ -22,32 +25,40 @@ typedef struct RaScreen
 	int32		stream_id;
 	Relation	rel;
 	bool		has_limits;		/* true if the stream has limits; valid even without the rules */
-	bool		noted;			/* true if capture records each change of the table in unapplied.c */
+	bool		noted;			/* true if the capture trigger records each change of the table
+								 * in shared memory (features/overlay/unapplied.c) */
 
 	/* The statement */
 	MemoryContext cxt;			/* lasts as long as the statement */
 	SubTransactionId subxact;	/* the subtransaction that runs it */
-	int		   *patience;		/* ms that its rows may still spend waiting for reserved rows */
+	int		   *patience;		/* milliseconds that the statement may still wait for reserved
+								 * rows */
 	RaStatementRows *rows;		/* counters of its rows, over all partitions */
 	List	   *detached;		/* former partitions that the transaction uses */
-	bool		partial;		/* true if it may store rows that were not scored, or change afterwards */
-	bool		cascade;		/* true if it is the action of a foreign key, so no row may be skipped */
+	bool		partial;		/* true if the statement may store rows that were not scored, or
+								 * that change after scoring */
+	bool		cascade;		/* true if it is the action of a foreign key, so no row may be
+								 * skipped */
 
 	/* The row, and what kind of row it is; set before it is evaluated */
 	HeapTuple	tuple;
 	TupleTableSlot *slot;		/* the same row */
 	TupleTableSlot *replaced;	/* the old row of an UPDATE, or NULL */
-	TupleTableSlot *overwritten;	/* when limits are checked after an UPDATE: its old row */
+	TupleTableSlot *overwritten;	/* the old row, if limits are checked after an UPDATE */
 	const List *sources;		/* tables that a deleted or detached row may come back from */
 	RaTransition transition;	/* the change of the payment's state, if has_lifecycle */
 	bool		has_lifecycle;	/* true if the stream has a life cycle */
 	bool		takes_deleted;	/* true if the row may have the key of a row from "sources" */
-	bool		likely_duplicate;	/* true if ON CONFLICT will apply, unless a later trigger changes the row */
-	bool		baseline;		/* true for a stored row, scored only for comparison with its update */
-	bool		dry_run;		/* true if payable() only asks, so that no refusal is recorded */
-	const char *changed_detail; /* a column that an approval covers and that has another value now; see details.c */
-	bool		would_mark;		/* true if on_deny=mark, but the new row is already stored, so a denial refuses it
-								 * and raises an alert */
+	bool		likely_duplicate;	/* true if ON CONFLICT will apply, unless a later trigger
+									 * changes the row */
+	bool		baseline;		/* true for a stored row, scored only for comparison with its
+								 * update */
+	bool		dry_run;		/* true in payable(), which records no refusal */
+	const char *changed_detail; /* name of a changed column that an approval covers, or NULL; see
+								 * review/details.c */
+	bool		would_mark;		/* true if on_deny=mark cannot apply because the new row is
+								 * already stored.  A denial then refuses the row and raises an
+								 * alert. */
 
 	/* The rules, and the row's columns in the form that they read */
 	RaRuleSet  *rs;				/* NULL if the rules could not be loaded */
@@ -77,17 +88,20 @@ typedef struct RaScreen
 	char	   *failure;		/* why scoring or a rule failed, or NULL */
 	int			errcode;		/* SQLSTATE of the failure */
 	bool		timed_out;		/* true if the failure is the screen's timeout */
-	bool		checked_later;	/* true if the AFTER trigger will check the limits despite the failure */
-	bool		overdue;		/* true if on_failure decided, since this node's rules may be outdated */
+	bool		checked_later;	/* true if the AFTER trigger will check the limits despite the
+								 * failure */
+	bool		overdue;		/* true if on_failure decided, since this node's rules may be
+								 * outdated */
 
 	/* The decision, and what follows from it */
 	RaDecision	decision;
-	RaRulingAlert excuse;		/* RA_RULING_APPROVED or _PASSED if the row passes despite its score */
+	RaRulingAlert excuse;		/* RA_RULING_APPROVED or _PASSED if the row passes despite its
+								 * score */
 	bool		held;			/* true if it needs a review, but cannot be stored while it waits */
 	char	   *review_key;		/* the key of the earlier attempt whose review decides, or NULL */
 	RaAlertDraft *draft;		/* its alert, or NULL */
 	Jsonb	   *logged_reasons; /* the reasons as recorded with its refusal, or NULL */
-	char	   *reasons;		/* the same as text, for the error message */
+	char	   *reasons;		/* the reasons as text, for the error message */
 	char	   *result;			/* the final decision as JSON; see result.c */
 } RaScreen;
 
@@ -98,16 +112,17 @@ typedef struct RaScreening
 	RaStatementTarget target;
 	MemoryContextCallback ended;	/* runs when the statement's memory is freed */
 	int			proposals;		/* ra_proposed_count() when the statement began */
-	bool		nested;			/* true if it runs inside a statement that had already reserved rows */
+	bool		nested;			/* true if it runs inside a statement that had already reserved
+								 * rows */
 	int			patience;		/* what RaScreen.patience points to */
 	bool		restoring;		/* true if it loads the rows of a dump, which are not screened */
 	bool		told_unguarded; /* true once it has warned that concurrent rows may be missed */
 	bool		later_triggers; /* true if other BEFORE INSERT triggers fire after this one */
-	Bitmapset  *unsettled;		/* with later_triggers: the result of unsettled_columns(); NULL until
-								 * needed */
+	Bitmapset  *unsettled;		/* columns that later triggers may change, from
+								 * unsettled_columns(); NULL until needed */
 	bool		guarded;		/* true once ra_retry_guard() has been called */
-	HeapTuple	upserted;		/* the latest update of an upsert that was screened, with the stored
-								 * row's TID; or NULL */
+	HeapTuple	upserted;		/* the latest screened update of an upsert, with the stored row's
+								 * TID; or NULL */
 } RaScreening;
 
 /* Has the row been scored in the normal way, so that all of RaScreen.answer is filled in? */
@@ -117,7 +132,7 @@ ra_screen_is_complete(const RaScreen *screen)
 	return screen->scored && !screen->score.partial;
 }
 
-/* Is the row denied, and is it then not stored? */
+/* Is the row denied, and does on_deny keep it from being stored? */
 static inline bool
 ra_screen_refuses(const RaScreen *screen)
 {
@@ -125,7 +140,10 @@ ra_screen_refuses(const RaScreen *screen)
 }
 
 #ifdef USE_ASSERT_CHECKING
-/* Does the row hold the locks that its option concurrency calls for, or is it known not to? */
+/*
+ * Does the session hold the locks that the option concurrency calls for, or is the row flagged as
+ * "unguarded"?
+ */
 static inline bool
 ra_screen_locks_suffice(const RaScreen *screen)
 {

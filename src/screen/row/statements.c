@@ -173,7 +173,9 @@ statement_ended(void *arg)
 	dlist_delete(&((Running *) arg)->node);
 }
 
-/* Note the cascade's table in the statement that will fire its AFTER triggers */
+/*
+ * Record a cascade's table in the enclosing statement, which will fire the cascade's AFTER triggers
+ */
 static void
 note_cascade(const Running *cascade)
 {
@@ -457,8 +459,9 @@ ra_statement_is_upsert(RaStatementTarget target)
 }
 
 /*
- * Add UPDATE to the trigger's events, in the statement's own copy of the table's triggers.  A real trigger for UPDATE
- * would make every other update of the table lock and copy its row first, and existing screens lack one.
+ * Add UPDATE to the trigger's events, in the statement's own copy of the table's triggers.  A real
+ * trigger for UPDATE would make every other update of the table lock and copy its row first, and
+ * not every screen has one.
  */
 void
 ra_statement_screen_upserts(RaStatementTarget target, Trigger *trigger)
@@ -489,7 +492,10 @@ ra_statements_deleted_from(int32 stream_id)
 	return tables;
 }
 
-/* Statements that have deleted nothing yet count too: a DELETE in WITH may run only after the main statement */
+/*
+ * Statements that have deleted nothing yet count too: a DELETE in WITH may run only after the main
+ * statement
+ */
 bool
 ra_statements_deleting(int32 stream_id)
 {

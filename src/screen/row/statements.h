@@ -30,9 +30,9 @@ extern bool ra_statements_copying(int32 stream_id);
 
 /*
  * May a running statement have updated or deleted rows of the stream?  AFTER triggers report such
- * changes only when the statement ends.  If "inserted" is set, rows inserted by statements other
- * than the caller's count too; cxt is the query context of the caller's statement, and
- * "unchanged" the number of its updates that do not count.
+ * changes only when the statement ends.  If "inserted" is set, rows that statements other than the
+ * caller's have inserted count too.  cxt is the query context of the caller's statement, and
+ * "unchanged" is the number of its updates that are known to have changed nothing.
  */
 extern bool ra_statements_change(int32 stream_id, bool inserted, MemoryContext cxt,
 								 uint64 unchanged);
@@ -40,13 +40,14 @@ extern bool ra_statements_change(int32 stream_id, bool inserted, MemoryContext c
 /* The rows that a statement inserts through one screening trigger, into all partitions */
 typedef struct RaStatementRows
 {
-	uint64		found;			/* how many were found again in the table; see ra_proposed_add() */
+	uint64		found;			/* number of rows that were found again in the table; see
+								 * ra_proposed_add() */
 	uint64		unchanged;		/* updates of an upsert that changed no captured column */
 } RaStatementRows;
 
 /*
- * Return the statement's row counters.  Call this when the trigger first fires for a table; cxt is the statement's
- * memory context.
+ * Return the statement's row counters.  Call this when the trigger first fires for a table; cxt is
+ * the statement's memory context.
  */
 extern RaStatementRows *ra_statement_rows(const TriggerData *call, MemoryContext cxt);
 
@@ -69,8 +70,8 @@ extern bool ra_statement_is_upsert(RaStatementTarget target);
 extern void ra_statement_screen_upserts(RaStatementTarget target, Trigger *trigger);
 
 /*
- * The tables of the stream from which the current transaction may have deleted rows, as a new list
- * of OIDs
+ * Return a new list with the OIDs of the stream's tables from which this transaction may have
+ * deleted rows
  */
 extern List *ra_statements_deleted_from(int32 stream_id);
 

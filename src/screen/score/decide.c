@@ -1,11 +1,11 @@
 /*
  * decide.c
- *	  The steps that score the row that the trigger screen() has fired for; screen.c chooses them.
+ *	  The steps of scoring a screened row; screen.c chooses their order.
  *
  * An error in scoring must not fail the payment by itself.  So everything that can fail, except
  * locking, runs in a subtransaction.  After an error or a timeout, the rules that it does not
- * concern are still evaluated (rules/newrow/salvage.c).  The option on_failure applies if the
- * others could have changed the decision (rules/score/unknown.c).
+ * affect are still evaluated (rules/newrow/salvage.c).  The option on_failure applies if the
+ * remaining rules could have changed the decision (rules/score/unknown.c).
  */
 #include "postgres.h"
 
@@ -48,11 +48,17 @@
 #include "screen/timeout/deadline.h"
 #include "screen/timeout/expired.h"
 
-/* For this long after a change of rules, a row with shared entities gets several timeouts */
+/*
+ * For LOADING_MS after a change of rules, a row with shared entities gets LOADING_PERIODS times its
+ * timeout, since the nodes that own these entities must load the rules too.
+ */
 #define LOADING_MS 1000
 #define LOADING_PERIODS 3
 
-/* The longest pause of a row that waits for reserved rows starts at 1 ms, and is doubled this many times */
+/*
+ * A row that waits for reserved rows pauses between its attempts.  The upper bound of the pause
+ * starts at 1 ms, and is doubled at most this many times.
+ */
 #define MOST_DOUBLINGS 6
 
 static void note_result(RaScreen *screen, bool in_time);
@@ -110,7 +116,7 @@ ra_screen_ask_again(RaScreen *screen)
 	note_result(screen, ra_run_watched(screen->stream_id, ms, ask_rules, screen));
 }
 
-/* After an evaluation, turn a timeout into the row's failure, and note whether the row has a score */
+/* Set screen->scored after an evaluation, and record a timeout as the row's failure */
 static void
 note_result(RaScreen *screen, bool in_time)
 {
@@ -158,7 +164,10 @@ attempt_reading(void *screen)
 	((RaScreen *) screen)->failure = attempt(screen, read_row);
 }
 
-/* Read the row and lock its entities.  If the rules change during the wait and need other entities, start over. */
+/*
+ * Read the row and lock its entities.  If the rules change during the wait and need other entities,
+ * start over.
+ */
 static void
 read_and_lock(void *arg)
 {
@@ -208,7 +217,10 @@ pose_question(RaScreen *screen)
 	question->subxact = screen->subxact;
 	question->combined = screen->entities.combined;
 
-	/* a deleted row that comes back must also fit beside the rows that have taken its place */
+	/*
+	 * Also check the windows of later rows.  That matters for a deleted row that is put back too,
+	 * since later rows may have used its room under a limit.
+	 */
 	question->later_too = screen->options.concurrency != RA_CONCURRENCY_COMMITTED ||
 		screen->takes_deleted || screen->baseline;
 	question->marked = question->later_too && !screen->baseline &&
@@ -230,7 +242,10 @@ has_unreported_rows(const RaScreen *screen)
 								screen->rows->unchanged);
 }
 
-/* Put screen->question to the rules, for a row that is stored with the assumed decision and score */
+/*
+ * Evaluate the rules, assuming that the row is stored with screen->assumed_decision and
+ * screen->assumed_score
+ */
 static void
 ask_rules(void *arg)
 {
@@ -257,7 +272,10 @@ ask_rules(void *arg)
 	screen->unguarded |= screen->answer.open_missing;
 }
 
-/* Write the assumed result into the row, and extract it into screen->row; a domain or generated column can fail */
+/*
+ * Write the assumed result into the row, and extract its columns into screen->row.  A domain's
+ * constraint or a generated column can raise an error here.
+ */
 static void
 read_marked(void *arg)
 {
@@ -273,7 +291,10 @@ ra_screen_salvage(RaScreen *screen)
 	bool		timed_out = screen->timed_out;
 	RaSalvage  *state;
 
-	/* a session that is loading the rules may have waited for a table that one of them reads */
+	/*
+	 * Loading the rules may have failed because a table that one of them reads is locked.  Load
+	 * them again without that table.
+	 */
 	if (!screen->readable && (timed_out || screen->errcode == ERRCODE_LOCK_NOT_AVAILABLE))
 	{
 		(void) ra_run_watched(screen->stream_id, screen->options.timeout, read_without_waiting,
@@ -329,7 +350,7 @@ ra_screen_conclude(RaScreen *screen)
 	if (screen->overdue)
 		screen->decision = decide_unscored(screen);
 
-	/* a row without a complete score has a failure to report, and no other row has one yet */
+	/* at this point, screen->failure is set exactly if the score is incomplete */
 	Assert(ra_screen_is_complete(screen) == (screen->failure == NULL));
 	Assert(!screen->scored || (screen->readable && is_valid_score(screen->rs, &screen->score)));
 	Assert(is_valid_decision(screen));
@@ -348,7 +369,7 @@ has_sanctions_list(void)
 	return found;
 }
 
-/* Make the rules unknown that have compared the row with sanctions lists although there are none */
+/* Mark the rules that read sanctions lists as unknown, because no such list is loaded */
 static void
 note_missing_lists(RaScreen *screen)
 {
@@ -357,14 +378,17 @@ note_missing_lists(RaScreen *screen)
 						"no sanctions list is loaded");
 }
 
-/* Return the decision of on_failure for a row about which the rules have said nothing that can be trusted */
+/* Return the decision that on_failure gives to a row without a reliable score */
 static RaDecision
 decide_unscored(const RaScreen *screen)
 {
 	RaDecision	worst = RA_DENY;
 	bool		can_hold = screen->has_lifecycle || ra_screen_marks(&screen->options);
 
-	/* a table without a stream has no rules, and after a salvage it is known which ones might have fired */
+	/*
+	 * Find the worst decision that the rules could have made.  A table without a stream has no
+	 * rules.  If the row could be read, we know which rules might have fired.
+	 */
 	if (screen->stream_id == 0)
 		worst = RA_APPROVE;
 	else if (screen->readable && !screen->scored)
@@ -374,8 +398,9 @@ decide_unscored(const RaScreen *screen)
 }
 
 /*
- * Must a row without a score be denied?  An update passes here, and is checked once it is stored.
- * So does a row without a time that the filters of all limits leave out.
+ * Must a row without a score be denied because its limits could not be checked?  An UPDATE need
+ * not, since it is checked again once it is stored.  Neither must a row that has no event time and
+ * that the filters of all limits exclude.
  */
 static bool
 misses_limits(const RaScreen *screen)
@@ -393,7 +418,10 @@ ra_screen_await_nodes(RaScreen *screen, int waits)
 	int			most = 1 << Min(waits, MOST_DOUBLINGS);
 	int			pause = most / 4;
 
-	/* those rows may be waiting for this one at another owner, so withdraw its reservation */
+	/*
+	 * The rows that we wait for may be waiting for this one at another owner node.  Withdraw our
+	 * reservation, and pause for a random time.
+	 */
 	if (shared->undecided && (!shared->blocked || screen->question.combined))
 	{
 		ra_owner_hooks->settle(false);
@@ -488,7 +516,7 @@ attempt(RaScreen *screen, void (*step) (void *arg))
 	return failure;
 }
 
-/* Have the rules just changed?  Then the owners of shared entities have to load them too. */
+/* Have the rules just changed, so that the owners of shared entities may still be loading them? */
 static bool
 owners_may_be_loading(void)
 {
@@ -564,7 +592,10 @@ ra_screen_decided(RaScreen *screen)
 	decided->excuse = screen->excuse;
 	decided->basis = NULL;
 
-	/* keep no basis if this transaction has changed the rules: all its changes share one version number */
+	/*
+	 * The basis lets the worker confirm the score without computing it.  Keep none if this
+	 * transaction has changed the rules, since all its changes have the same version number.
+	 */
 	if (basis != NULL && bms_is_empty(score->unknown) && !ra_has_shared(&screen->rs->fs) &&
 		!ra_stream_invalidated())
 	{
@@ -614,7 +645,10 @@ needs_alert(const RaScreen *screen)
 		(screen->decision == RA_REVIEW && ra_screen_owes_alert(screen));
 }
 
-/* Have the row scored again if a list, source or reference may change before the commit */
+/*
+ * Make the worker score the row again if this transaction goes on to change a list, a model,
+ * another stream or a referenced table that the rules read.
+ */
 static void
 watch_inputs(const RaRuleSet *rs)
 {
@@ -630,8 +664,8 @@ watch_inputs(const RaRuleSet *rs)
 }
 
 /*
- * Return the memory context for the row's decision.  That of a new row must last as long as the statement; that of an
- * update is copied by updates.c.
+ * Return the memory context for the row's decision.  A new row's decision must last as long as the
+ * statement.  An updated row's need not, since stored/updates.c copies it.
  */
 static MemoryContext
 decided_context(const RaScreen *screen)
@@ -646,7 +680,10 @@ draft_alert(void *arg)
 	ra_screen_describe(arg, make_draft, arg);
 }
 
-/* Build screen->draft, the row's alert.  If no rule calls for an alert, say in it why the row is reviewed. */
+/*
+ * Build screen->draft, the row's alert.  If no rule calls for an alert, say in it why the row is
+ * reviewed.
+ */
 static void
 make_draft(void *arg)
 {
@@ -674,8 +711,8 @@ make_draft(void *arg)
 
 #ifdef USE_ASSERT_CHECKING
 /*
- * Have only active rules counted, and is the score the sum of their points?  The worth of a rule
- * that a model grades changes if a user's function scores another row.
+ * Are all fired rules active, and is the score the sum of their points?  The sum is not checked if
+ * a model sets a rule's points, since these change when a user's function scores another row.
  */
 static bool
 is_valid_score(const RaRuleSet *rs, const RaScore *score)
@@ -697,8 +734,8 @@ is_valid_score(const RaRuleSet *rs, const RaScore *score)
 }
 
 /*
- * Is the decision that of the score, or that of on_failure?  The latter applies to a row without a
- * score, and can make the decision stricter if a rule is unknown or may be outdated.
+ * Does the decision follow from the score or from on_failure?  on_failure decides about a row
+ * without a score.  It can also make the decision stricter if a rule is unknown or may be outdated.
  */
 static bool
 is_valid_decision(const RaScreen *screen)

@@ -18,19 +18,25 @@ extern bool ra_screen_read(RaScreen *screen);
  */
 extern void ra_screen_evaluate(RaScreen *screen);
 
-/* Ask the rules again after the question or the assumed result has changed, in the time that is left */
+/*
+ * Evaluate the rules again, after screen->question or the assumed result has changed.  This gets
+ * only the time that the previous evaluation has left.
+ */
 extern void ra_screen_ask_again(RaScreen *screen);
 
-/* After a failure, evaluate the rules that still can be, and set screen->scored if there are any */
+/*
+ * After an error or a timeout, evaluate the rules that it does not affect.  Sets screen->scored if
+ * there are any.
+ */
 extern void ra_screen_salvage(RaScreen *screen);
 
-/* Set the decision from the score, the unknown rules and the option on_failure */
+/* Set the decision from the score, the rules whose result is unknown, and the option on_failure */
 extern void ra_screen_conclude(RaScreen *screen);
 
 /*
- * Pause, then make the nodes with open rows report their state to the owners of shared entities.
- * The time taken is subtracted from RaScreen.patience.  "waits" is the number of earlier calls for
- * the row.
+ * Wait for rows that other nodes have reserved.  After a pause, this makes those nodes tell the
+ * owners of the shared entities which of the rows are committed or rolled back.  The time taken is
+ * subtracted from RaScreen.patience.  "waits" is the number of earlier calls for the row.
  */
 extern void ra_screen_await_nodes(RaScreen *screen, int waits);
 
@@ -38,25 +44,29 @@ extern void ra_screen_await_nodes(RaScreen *screen, int waits);
 extern void ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored);
 
 /*
- * Collect the row's fired rules and the draft of its alert.  Returns NULL if a rule has failed.
- * The row is then left to the worker, which counts the error.
+ * Return the row's decision, with its fired rules and the draft of its alert.  Returns NULL if a
+ * rule or the drafting has failed.  The worker then scores the row again, and counts the error.
  */
 extern RaDecided *ra_screen_decided(RaScreen *screen);
 
 /*
- * Run a step that describes the result, as for reasons or an alert.  It may read a table that scoring has not needed.
- * The screen's timer has stopped by now, so the step does not wait for locks if the screen has a timeout or the score
- * is partial.
+ * Run a step that builds the reasons or the alert of a result.  Such a step may read a table that
+ * scoring did not need, and the screen's timer is not running.  So if the screen has a timeout or
+ * the score is partial, the step fails instead of waiting for a lock.
  */
 extern void ra_screen_describe(const RaScreen *screen, void (*step) (void *arg), void *arg);
 
 /*
- * Must the screen itself raise the alert of a stored row, instead of leaving that to the worker?  It must if the row
- * may wait for a verdict, or if scoring has failed, since the worker's score can differ.
+ * Must the screen itself raise the alert of a stored row, instead of leaving that to the worker?
+ * It must if the row may wait for a verdict, or if scoring has failed, since the worker's score can
+ * differ.
  */
 extern bool ra_screen_owes_alert(const RaScreen *screen);
 
-/* For an incompletely scored row with ra_screen_owes_alert(), build just the alert; NULL if it needs none */
+/*
+ * Build only the alert of an incompletely scored row.  Returns NULL unless ra_screen_owes_alert()
+ * is true and the row needs an alert.
+ */
 extern RaDecided *ra_screen_alert_only(RaScreen *screen);
 
 /*

@@ -1,14 +1,15 @@
 /*
  * limits.c
- *	  Makes limits hold whatever a screen's options are, and for rows that no screen has checked.
+ *	  Enforces limits regardless of a screen's options, also for rows that it has not checked.
  *
  * The screen evaluates a limit together with the other rules.  It counts concurrent payments even
- * if its option is concurrency=committed, and denies the row if a limit is unknown.
+ * if its option is concurrency=committed, and denies the row if a limit cannot be evaluated.
  *
  * A screen sees neither plain updates nor what later triggers make of a row.  So, like a
  * constraint, limits are also checked after a row is stored (ra_screen_stored() in screen.c), which
- * can only fail the statement.  That check reads the table, and most rows do not need it: the screen
- * remembers a hash of the values that it has checked, and a stored row with these values passes.
+ * can only fail the statement.  That check reads the table, and most rows do not need it: the
+ * screen remembers a hash of the values that it has checked, and a stored row with these values
+ * passes.
  */
 #include "postgres.h"
 
@@ -26,15 +27,17 @@
 #include "screen/score/limits.h"
 
 /*
- * The hashes of the rows that a statement has passed, and has not stored yet.  They end with the
- * statement: a row that was not stored after all may no longer fit when it comes again.
+ * The hashes of a statement's rows that have passed the limits and are not stored yet.  They are
+ * forgotten when the statement ends, since a row that was not stored after all may exceed a limit
+ * when it is tried again.
  */
 typedef struct Passed
 {
 	MemoryContext cxt;			/* the statement's memory, which holds this struct */
 	MemoryContextCallback ended;
 	uint64		latest;			/* hash of the row that passed last, or 0 */
-	int32		exposed_stream; /* that row's stream, if other triggers run before it is stored; or 0 */
+	int32		exposed_stream; /* that row's stream, if other triggers run before it is stored;
+								 * or 0 */
 	HTAB	   *earlier;		/* hashes of earlier rows, or NULL */
 	dlist_node	node;
 } Passed;
@@ -52,7 +55,7 @@ entity_of(const RaFeatureSet *fs, const RaRule *rule)
 	return fs->lookups[rule->limit.feature->lookup].entity;
 }
 
-/* Does the row count for a limit?  "measures" is by entity. */
+/* Does the row count towards a limit?  "measures" is indexed by entity. */
 static inline bool
 counts_for(const RaFeatureSet *fs, const RaRule *rule, RaValue *const *measures)
 {
@@ -60,8 +63,8 @@ counts_for(const RaFeatureSet *fs, const RaRule *rule, RaValue *const *measures)
 }
 
 /*
- * Change concurrency=committed to pending, which adds no waits or deadlocks to the application.  For a limit on a
- * shared entity, change serial too, since only pending works across nodes.
+ * Change concurrency=committed to pending, which adds no waits or deadlocks to the application.
+ * For a limit on a shared entity, change serial too, since only pending works across nodes.
  */
 void
 ra_limits_strengthen(RaScreen *screen)
@@ -80,9 +83,9 @@ ra_limits_strengthen(RaScreen *screen)
 }
 
 /*
- * Return true if limits have fired, and all can be left to the check of the stored row.  With on_deny=error they can,
- * since that check has the same effect.  Otherwise a limit is postponed only if the row lacks its entity or amount,
- * which a later trigger may fill in.
+ * Return true if limits have fired, and all of them can be left to the check of the stored row.
+ * With on_deny=error they always can, since that check fails the statement too.  Otherwise a limit
+ * is postponed only if the row lacks its entity or amount, which a later trigger may fill in.
  */
 bool
 ra_limits_postpone(const RaScreen *screen)
@@ -132,7 +135,10 @@ ra_limits_refusing(const RaScreen *screen)
 	return unchecked != NULL ? unchecked->expr.name : NULL;
 }
 
-/* Switch to on_deny=error, since marking the row as denied would stop the limit from counting a payment already made */
+/*
+ * Switch to on_deny=error.  If the row were marked as denied, the limit would no longer count a
+ * payment that has already been made.
+ */
 void
 ra_limits_keep_stored(RaScreen *screen, const Trigger *trigger)
 {
@@ -156,7 +162,7 @@ ra_limits_are_settled(const RaScreen *screen)
 	if (!ra_screen_is_complete(screen) || screen->question.limits != RA_LIMITS_TOO)
 		return false;
 
-	/* a filter may let the row in only once it has its decision */
+	/* a limit's filter may include the row only after the decision has been written to it */
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
 		if (rule->is_limit && rule->limit.feature != NULL &&
@@ -190,7 +196,7 @@ ra_limits_pass(const RaScreen *screen, HeapTuple tuple)
 	passed->exposed_stream = screen->partial && screen->decision != RA_DENY ? screen->stream_id : 0;
 }
 
-/* Return the passed rows of the statement that has this memory; create them if necessary */
+/* Find or create the Passed of the statement whose memory context is cxt */
 static Passed *
 find_passed(MemoryContext cxt)
 {
@@ -232,7 +238,10 @@ ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row)
 			found = true;
 		else if (passed->exposed_stream == rs->fs.stream_id)
 		{
-			/* a trigger of that statement's last row may have stored this one, uncounted; so check that row again */
+			/*
+			 * A trigger that fired for that statement's latest row may have stored this one.  The
+			 * screen did not count it then, so that latest row must be checked again.
+			 */
 			passed->latest = 0;
 		}
 	}

@@ -1,6 +1,6 @@
 /*
  * limits.h
- *	  Makes limits hold whatever a screen's options are, and for rows that no screen has checked.
+ *	  Enforces limits regardless of a screen's options, also for rows that it has not checked.
  */
 #ifndef RA_SCREEN_LIMITS_H
 #define RA_SCREEN_LIMITS_H
@@ -9,28 +9,36 @@
 
 #include "screen/row/state.h"
 
-/* Give a screen whose rules are loaded the concurrency that its limits need */
+/* Change the screen's option concurrency to what its limits need.  The rules must be loaded. */
 extern void ra_limits_strengthen(RaScreen *screen);
 
 /* Should the limits that have fired be checked again after the triggers that follow the screen? */
 extern bool ra_limits_postpone(const RaScreen *screen);
 
-/* May a limit concern the row, judging by its own columns?  The screen must have read it. */
+/* May a limit apply to the row, judging by its own columns?  The screen must have read the row. */
 extern bool ra_limits_apply(const RaScreen *screen);
 
 /* Return the name of a limit that denies the row, or that could not be checked for it; or NULL */
 extern const char *ra_limits_refusing(const RaScreen *screen);
 
-/* Refuse an update that a limit denies, instead of marking a row that was not denied before */
+/*
+ * If a limit denies an UPDATE of a row that was not denied before, make the statement fail instead
+ * of marking the row
+ */
 extern void ra_limits_keep_stored(RaScreen *screen, const Trigger *trigger);
 
-/* Has the screen settled the limits for its row, so that the stored row needs no check? */
+/* Has the screen fully checked the limits for its row, so that the stored row needs no check? */
 extern bool ra_limits_are_settled(const RaScreen *screen);
 
-/* Remember that the screen's row needs no check, if it is stored as this tuple */
+/*
+ * Remember that the row needs no check of the limits after it is stored, provided that it is stored
+ * with the values of "tuple"
+ */
 extern void ra_limits_pass(const RaScreen *screen, HeapTuple tuple);
 
-/* Has ra_limits_pass() exempted this stored row from the check?  Each of its calls exempts one row. */
+/*
+ * Has ra_limits_pass() exempted this stored row from the check?  Each of its calls exempts one row.
+ */
 extern bool ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row);
 
 #endif							/* RA_SCREEN_LIMITS_H */

@@ -21,8 +21,8 @@ ra_reserve(const RaFeatureSet *fs, const RaRow *row, const RaAnswer *answer, boo
 {
 
 	/*
-	 * An UPDATE keeps its reservation until the transaction ends.  If it is a cascade, it is
-	 * recorded only after the outer statement, and if it is large, not at all.
+	 * An UPDATE keeps its reservation until the transaction ends.  The rows of a cascade are
+	 * recorded only after the outer statement, and those of a large UPDATE are not recorded at all.
 	 */
 	RaStatementId statement = recorded && !replaces ? ra_running_begin() : 0;
 

@@ -12,13 +12,15 @@
 #include "rules/newrow/session_windows.h"
 
 /*
- * Make other transactions count a scored row from now on.  "recorded" says that the capture trigger
- * records the row when the statement ends.
+ * Make other transactions count a scored row from now on.  "replaces" is true for an UPDATE.
+ * "recorded" is true if the capture trigger will record the row when the statement ends.
  */
 extern void ra_reserve(const RaFeatureSet *fs, const RaRow *row, const RaAnswer *answer,
 					   bool replaces, bool recorded);
 
-/* At the end of a transaction, end the reservations of the statement that is still registered as running */
+/*
+ * At the end of a transaction, end the reservations of a statement that has not ended them itself
+ */
 extern void ra_reserve_xact(XactEvent event);
 
 #endif							/* RA_RESERVE_H */

@@ -93,7 +93,9 @@ ra_screen_hides_values(const RaScreen *screen)
 
 	foreach(lc, lappend_oid(ra_joined_tables(&screen->rs->fs), screen->rs->fs.relid))
 	{
-		/* check the outer user too, since the caller of a SECURITY DEFINER function sees its errors */
+		/*
+		 * check the outer user too, since the caller of a SECURITY DEFINER function sees its errors
+		 */
 		if (check_enable_rls(lfirst_oid(lc), InvalidOid, true) == RLS_ENABLED ||
 			(GetOuterUserId() != GetUserId() && check_enable_rls(lfirst_oid(lc), GetOuterUserId(), true) == RLS_ENABLED))
 			return true;
@@ -101,7 +103,10 @@ ra_screen_hides_values(const RaScreen *screen)
 	return false;
 }
 
-/* Return the reasons as JSON.  They lack their values if these are hidden, or one cannot be written. */
+/*
+ * Return the reasons as JSON. Their values are omitted if the role may not see them, or if
+ * formatting one fails.
+ */
 static char *
 reasons_text(const RaScreen *screen)
 {
@@ -121,7 +126,7 @@ describe_reasons(void *arg)
 	ra_screen_describe(((Describing *) arg)->screen, write_reasons, arg);
 }
 
-/* Build the reasons under the fixed settings */
+/* Build the reasons with their values, under the fixed settings that scoring uses */
 static void
 write_reasons(void *arg)
 {

@@ -9,7 +9,10 @@
 
 #include "screen/row/state.h"
 
-/* A caller that wants the result of the next row of a stream, whether or not a column gets it */
+/*
+ * A request by decide() for the result of the stream's next row.  It gets that result even if the
+ * table has no result column.
+ */
 typedef struct RaAwaitedResult
 {
 	int32		stream_id;
@@ -28,7 +31,10 @@ extern bool ra_result_is_wanted(const RaScreen *screen);
 /* Set screen->result if it is wanted, once the decision is final */
 extern void ra_result_record(RaScreen *screen);
 
-/* Does row-level security restrict the writer?  Reasons could then show sums of rows that it may not see. */
+/*
+ * Must the reasons omit their values?  They must if row-level security restricts the writing role,
+ * since they could show sums of rows that it may not see.
+ */
 extern bool ra_screen_hides_values(const RaScreen *screen);
 
 /* Give decide() the result of a row that is about to be refused or held.  "key" may be NULL. */

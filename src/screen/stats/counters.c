@@ -33,14 +33,15 @@
 /* A series of large reads ends after a pause of this length */
 #define SERIES_MS 60000
 
-/* An error is a repetition if it follows another within this time */
+/* An error counts as repeated if it follows another within this time */
 #define REPEAT_MS 600000
 
 typedef struct Place
 {
-	Oid			dboid;			/* 0: free */
+	Oid			dboid;			/* 0 if the slot is free */
 	int32		stream_id;
-	TimestampTz last_at;		/* accessed without the lock, like the counters below */
+	TimestampTz last_at;		/* when a row was last screened; accessed without the lock, like
+								 * the counters below */
 	pg_atomic_uint64 counts[RA_SCREEN_COUNTS];
 	pg_atomic_uint64 time;		/* total screening time, in microseconds */
 	pg_atomic_uint64 max_time;
@@ -48,8 +49,8 @@ typedef struct Place
 	TimestampTz error_at;		/* time of the last error; 0 if there was none */
 	int			errcode;
 	char		error[256];
-	TimestampTz mattered_at;	/* the last error that could have changed a decision ... */
-	TimestampTz repeated_at;	/* ... and the last that came soon after another such error */
+	TimestampTz mattered_at;	/* time of the last error that could have changed a decision */
+	TimestampTz repeated_at;	/* time of the last such error within REPEAT_MS of another */
 
 	/* the latest series of large reads, all for one object and one version of the rule set */
 	int64		large_version;
@@ -136,7 +137,7 @@ ra_screen_error(int32 stream_id, const char *error, int sqlerrcode, bool matters
 	len = pg_mbcliplen(error, strlen(error), sizeof(place->error) - 1);
 	LWLockAcquire(shared->lock, LW_EXCLUSIVE);
 
-	/* find_place() looked without the lock; another database must not get to read this text */
+	/* check the slot's owner under the lock, so that no other database can read this text */
 	if (place->dboid == MyDatabaseId && place->stream_id == stream_id)
 	{
 		memcpy(place->error, error, len);
@@ -239,7 +240,10 @@ ra_screen_status(PG_FUNCTION_ARGS)
 		int			n = 0;
 		Place	   *live = &shared->places[i];
 
-		/* copy the fields that the lock protects; the counters are read from "live", since a copy may be torn */
+		/*
+		 * Copy the fields that the lock protects.  The counters are read from "live", since they
+		 * change without the lock and their copies may be torn.
+		 */
 		LWLockAcquire(shared->lock, LW_SHARED);
 		*place = *live;
 		LWLockRelease(shared->lock);
@@ -264,8 +268,8 @@ ra_screen_status(PG_FUNCTION_ARGS)
 }
 
 /*
- * risk_alert_internal._screen_failed_again(stream_id int): when an error that could have changed a decision last came
- * within REPEAT_MS of another, or NULL.
+ * risk_alert_internal._screen_failed_again(stream_id int): return the latest time at which an error
+ * followed another within REPEAT_MS, or NULL. Only errors that could have changed a decision count.
  */
 Datum
 ra_screen_failed_again(PG_FUNCTION_ARGS)
@@ -288,7 +292,8 @@ ra_screen_failed_again(PG_FUNCTION_ARGS)
 }
 
 /*
- * risk_alert_internal._large_reads(): the series of large reads that go on in this database
+ * risk_alert_internal._large_reads(): one row for each stream of this database that has had a large
+ * read within SERIES_MS
  */
 Datum
 ra_list_large_reads(PG_FUNCTION_ARGS)

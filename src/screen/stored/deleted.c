@@ -39,7 +39,7 @@ typedef struct Deleted
 	TransactionId xid;			/* the subtransaction that deleted the row */
 	int64		version;		/* of the rule set, which determines the captured columns */
 	int64		time;			/* event time; the minimum if the row has none */
-	uint32	   *hashes;			/* by captured column */
+	uint32	   *hashes;			/* one for each captured column */
 	List	   *unique;			/* see hash_unique_keys() */
 } Deleted;
 
@@ -194,7 +194,10 @@ hash_value(Form_pg_attribute att, Datum value)
 	return DatumGetUInt32(FunctionCall1Coll(&type->hash_proc_finfo, att->attcollation, value));
 }
 
-/* Sort the captured columns into those of the key and the others, without the event time and "outputs" */
+/*
+ * Sort the captured columns into those of the key and the others, without the event time and
+ * "outputs"
+ */
 static void
 classify_columns(Relation rel, const RaFeatureSet *fs, const Bitmapset *outputs, Bitmapset **key,
 				 Bitmapset **others)

@@ -13,8 +13,8 @@
 extern void ra_detached_note(const AlterTableStmt *stmt);
 
 /*
- * The OIDs of the stream's former partitions that the current transaction has read or changed, as a
- * new list
+ * Return a new list with the OIDs of the stream's former partitions that this transaction has read
+ * or changed
  */
 extern List *ra_detached_in_use(int32 stream_id);
 

@@ -13,7 +13,10 @@
 /* Remember a deleted row if an UPDATE is moving it to another partition */
 extern void ra_moved_remember(Relation rel, TupleTableSlot *slot);
 
-/* If an UPDATE has moved the inserted row here, return its old version with the columns of rel; else NULL */
+/*
+ * If an UPDATE has moved the inserted row here, return its old version with the columns of rel;
+ * else NULL
+ */
 extern TupleTableSlot *ra_moved_take(Relation rel);
 
 #endif							/* RA_MOVED_H */

@@ -43,7 +43,10 @@ typedef struct Search
 	TupleTableSlot *original;	/* the best match so far */
 } Search;
 
-/* The entities of condition 3, by entity_key(); in the transaction's memory, NULL if none */
+/*
+ * The set of entities that have had a row admitted since rows were deleted, as entity_key() values.
+ * It is in the transaction's memory, and NULL while it is empty.
+ */
 static HTAB *admitted = NULL;
 
 static bool compare_version(TupleTableSlot *version, void *arg);
@@ -82,8 +85,8 @@ ra_reinsert_origin(const TriggerData *call, const List *sources, const RaFeature
 }
 
 /*
- * Keep a deleted version whose screened columns equal the new row's.  Returns true, which ends the search, if its
- * decision is the same too.
+ * Keep a deleted version whose screened columns equal the new row's.  Returns true, which ends the
+ * search, if its decision is the same too.
  */
 static bool
 compare_version(TupleTableSlot *version, void *arg)
@@ -171,7 +174,7 @@ is_displaced(const RaFeatureSet *fs, const RaRow *row)
 	return false;
 }
 
-/* Identify an entity, in a way that a change of the stream's features does not affect */
+/* Return a hash of an entity that stays the same when the stream's features change */
 static uint64
 entity_key(const RaFeatureSet *fs, const RaEntity *entity, RaEntityHash hash)
 {

@@ -28,7 +28,10 @@ extern RaOrigin ra_reinsert_origin(const TriggerData *call, const List *sources,
 								   const RaFeatureSet *fs, const RaRow *row,
 								   const Bitmapset *outputs, TupleTableSlot **original);
 
-/* Record that a row has passed the screen after others were deleted; ids are by entity */
+/*
+ * Record that a row has passed the screen after the transaction deleted other rows.  Deleted rows
+ * of the same entities must then be screened if they are put back.  "ids" is indexed by entity.
+ */
 extern void ra_reinsert_admitted(const RaFeatureSet *fs, const RaEntityId *ids);
 
 #endif							/* RA_REINSERT_H */

@@ -7,11 +7,11 @@
  * INSERT would do with the row.  With ON CONFLICT, it asks before scoring too.
  *
  * The answer could be out of date when the server checks the index: the stored row may be deleted
- * meanwhile, or a later trigger may change the key.  So a denied duplicate is never handed on in
- * the hope that the index stops it.  The screen itself leaves it out (DO NOTHING) or raises the
- * index's error.  Only DO UPDATE needs the row.  Then the stored row is locked first, and a guard
- * fails the statement if a later trigger makes a new row of the duplicate.  The update itself is
- * screened when the server makes it (ra_statement_screen_upserts()).
+ * meanwhile, or a later trigger may change the key.  So the screen does not rely on the index to
+ * stop a denied duplicate.  The screen itself leaves it out (DO NOTHING) or raises the index's
+ * error.  Only DO UPDATE needs the row.  Then the stored row is locked first, and a guard fails the
+ * statement if a later trigger makes a new row of the duplicate.  The update itself is screened
+ * when the server makes it (ra_statement_screen_upserts()).
  *
  * DO SELECT (version 19) needs the row too, and is treated like DO UPDATE.  If it asks for no lock,
  * a share lock is taken: without one, the duplicate might be stored unscored.
@@ -41,7 +41,9 @@ typedef struct Search
 	bool		found;
 } Search;
 
-/* A statement that has handed a duplicate on to DO UPDATE; in that statement's memory */
+/*
+ * Marks a statement that has let a duplicate through to later triggers; in the statement's memory
+ */
 typedef struct Guard
 {
 	dlist_node	node;
@@ -172,7 +174,10 @@ lock_stored(RaRetry *retry, LockWaitPolicy wait)
 	return result;
 }
 
-/* Raise a serialization failure, as DO NOTHING does under REPEATABLE READ, if the stored row is not visible */
+/*
+ * Raise a serialization failure, as DO NOTHING does under REPEATABLE READ, if the stored row is not
+ * visible
+ */
 static void
 check_visible(const RaRetry *retry)
 {

@@ -30,7 +30,7 @@ typedef struct RaRetry
 	HeapTuple	tuple;			/* the row as it would be stored if approved */
 
 	/* out */
-	TupleTableSlot *row;		/* the same, with its generated columns */
+	TupleTableSlot *row;		/* "tuple" with its generated columns computed */
 	RaConflict	conflict;
 } RaRetry;
 
@@ -43,15 +43,19 @@ extern bool ra_retry_is_expected(const RaRetry *retry);
  */
 extern RaRetryKind ra_retry_examine(RaRetry *retry, bool lock);
 
-/* Check NOT NULL and CHECK constraints, as the server does even for a row that DO NOTHING leaves out */
+/*
+ * Check NOT NULL and CHECK constraints, as the server does even for a row that DO NOTHING leaves
+ * out
+ */
 extern void ra_retry_check_constraints(const RaRetry *retry);
 
 /* Wait for the transaction on which an undecided row depends */
 extern void ra_retry_wait(RaRetry *retry);
 
 /*
- * Until the statement whose memory is cxt ends, the stream must store no row that was not scored as
- * a new one.  ra_retry_check_stored() raises an error for such a row.
+ * ra_retry_guard() forbids the stream to store a row that was not scored as a new row, until the
+ * statement whose memory context is cxt ends.  ra_retry_check_stored() is called for each such row,
+ * and raises an error if a guard is in place.
  */
 extern void ra_retry_guard(int32 stream_id, MemoryContext cxt);
 extern void ra_retry_check_stored(int32 stream_id, Relation rel);

@@ -73,7 +73,10 @@ ra_unique_wait(Relation rel, RaConflict *conflict)
 		XactLockTableWait(conflict->writer, rel, &conflict->tid, XLTW_InsertIndex);
 }
 
-/* Raise a unique violation in the server's own form, since applications parse it for the constraint and the key */
+/*
+ * Raise a unique violation in the server's own form, since applications parse it for the constraint
+ * and the key
+ */
 void
 ra_unique_violation(Relation rel, const RaConflict *conflict, TupleTableSlot *row)
 {
@@ -112,7 +115,10 @@ ra_unique_versions(Relation rel, const RaFeatureSet *fs, const RaRow *row, bool 
 	return done;
 }
 
-/* Is this a unique B-tree that rejects duplicates?  One that is built concurrently does so once it is ready. */
+/*
+ * Is this a unique B-tree that rejects duplicates?  An index that is being built concurrently does
+ * so once indisready is set.
+ */
 static bool
 is_unique_btree(Relation index)
 {
@@ -120,7 +126,10 @@ is_unique_btree(Relation index)
 		index->rd_rel->relam == BTREE_AM_OID;
 }
 
-/* Compute the row's index entry; false if it has none, or one that is distinct from all others */
+/*
+ * Compute the row's index entry.  Returns false if the row cannot conflict, because a partial index
+ * excludes it or the entry has a NULL that is distinct from others.
+ */
 static bool
 form_key(Relation index, TupleTableSlot *row, EState *estate, IndexKey *key)
 {

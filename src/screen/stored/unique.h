@@ -37,8 +37,9 @@ extern void ra_unique_wait(Relation rel, RaConflict *conflict);
 extern void ra_unique_violation(Relation rel, const RaConflict *conflict, TupleTableSlot *row);
 
 /*
- * Call visit() for the rows with that row's key that the current transaction has deleted from rel
- * and, with live_too, for those that are still there.  Returns true as soon as visit() does.
+ * Call visit() for each row of rel that has the key of "row" and that this transaction has deleted.
+ * With live_too, also call it for live rows.  Stops and returns true as soon as visit() returns
+ * true.
  */
 typedef bool (*RaVersionVisitor) (TupleTableSlot *version, void *arg);
 extern bool ra_unique_versions(Relation rel, const RaFeatureSet *fs, const RaRow *row,

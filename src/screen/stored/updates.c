@@ -6,7 +6,7 @@
  * A session does not write that alert itself: the worker may be writing one for the same row at
  * this moment, and would then have to wait for the session's transaction.
  *
- * The alert of a new row that could be scored only in part takes the same way.
+ * The alert of a new row that could be scored only in part is passed to the worker in the same way.
  *
  * The capture trigger of a cascaded update fires after its statement has ended, so the decisions
  * are kept in the transaction's memory.

@@ -10,15 +10,17 @@
 #include "capture/ruling.h"
 #include "screen/row/row.h"
 
-/* Remember the decision about the new version of a row; NULL if the worker must score it */
+/*
+ * Remember the decision about a row's new version.  "decided" is NULL if the worker must score it.
+ */
 extern void ra_updates_remember(const RaFeatureSet *fs, const RaRow *row, const RaDecided *decided);
 
 /* Are there remembered decisions that ra_updates_take() has not taken yet? */
 extern bool ra_updates_waiting(void);
 
 /*
- * Take the decision about a row that has been stored, and make a ruling of it.  Returns false if
- * there is none, or nothing for the worker to do.
+ * Remove the remembered decision about a stored row, and turn it into *ruling.  Returns false if
+ * there is none, or if its subtransaction was rolled back.
  */
 extern bool ra_updates_take(const RaFeatureSet *fs, const RaRow *row, RaRuling *ruling);
 

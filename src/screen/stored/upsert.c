@@ -2,13 +2,14 @@
  * upsert.c
  *	  Tells the retry of an INSERT ... ON CONFLICT, and other harmless updates, from a new payment.
  *
- * If ON CONFLICT DO UPDATE changes a stored row, that change is screened as an update, by an INSERT
- * trigger too.  It is a retry, and keeps its decision, if it changes nothing that active rules
- * read, or only brings a new event time or key that does no harm.  If further screens fire for the
- * update, each accepts the decision of an earlier one that is at least as strict.
+ * If ON CONFLICT DO UPDATE changes a stored row, that change is screened as an update, even if the
+ * trigger is declared only for INSERT.  It is a retry, and keeps its decision, if it changes
+ * nothing that active rules read, or only brings a new event time or key that does no harm.  If
+ * further screens fire for the update, each accepts the decision of an earlier one that is at least
+ * as strict.
  *
- * Any update that the rules would stop keeps its decision too, if they would stop the stored row for the same reasons,
- * and the update adds nothing to these.
+ * Any other update also keeps its decision if the rules would stop the stored row for the same
+ * reasons as the new version, and the update makes none of these reasons worse.
  */
 #include "postgres.h"
 
@@ -47,7 +48,10 @@ ra_upsert_find_duplicate(RaScreen *screen, const RaScreening *statement, RaRetry
 			return RA_RETRY_NONE;
 		}
 
-		/* lock the entities before the row, since a transaction that holds them may want this row next */
+		/*
+		 * lock the entities before the row, since a transaction that holds them may want this row
+		 * next
+		 */
 		if (kind == RA_RETRY_UPDATE)
 		{
 			ra_screen_lock_stored(screen, retry->conflict.stored);
@@ -202,7 +206,9 @@ ra_update_may_be_no_worse(const RaScreen *screen)
 			(rule->points > 0 || rule->decision != RA_APPROVE))
 			return false;
 
-		/* the row may owe its decision to an approval that no longer covers it */
+		/*
+		 * the row may have passed only through an approval, which does not cover the changed detail
+		 */
 		if (screen->changed_detail != NULL && !ra_rule_denies(screen->rs, rule) && ra_rule_accuses(rule))
 			return false;
 	}
@@ -230,7 +236,10 @@ ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored)
 	return attempts && screen->score.failed < 0 && bms_equal(fired, before);
 }
 
-/* The rules that fired, except for those over refused attempts; *attempts is set if there is one */
+/*
+ * Return the fired rules, except those that read only refused attempts.  Sets *attempts if such a
+ * rule has fired.
+ */
 static Bitmapset *
 fired_rules(const RaScreen *screen, bool *attempts)
 {

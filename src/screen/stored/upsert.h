@@ -11,9 +11,9 @@
 #include "screen/stored/retry.h"
 
 /*
- * Find out, before a row is scored, whether ON CONFLICT applies to it.  Scoring a duplicate would take time, and would
- * lock entities that the statement does not change.  If later triggers can change the key, this returns RA_RETRY_NONE,
- * so that even a likely duplicate is scored.
+ * Find out, before a row is scored, whether ON CONFLICT applies to it.  Scoring a duplicate would
+ * take time, and would lock entities that the statement does not change.  If later triggers can
+ * change the key, this returns RA_RETRY_NONE, so that even a likely duplicate is scored.
  */
 extern RaRetryKind ra_upsert_find_duplicate(RaScreen *screen, const RaScreening *statement,
 											RaRetry *retry);
@@ -31,12 +31,15 @@ extern void ra_upsert_remember(RaScreening *statement, const TriggerData *call, 
  */
 extern bool ra_upsert_is_unchanged(RaScreen *screen, const TriggerData *call);
 
-/* Is a scored update not approved, although it adds nothing to what speaks against it? */
+/*
+ * Might a scored UPDATE that is not approved be no worse than the stored row?  That requires that
+ * it adds nothing to the rules that count against it.
+ */
 extern bool ra_update_may_be_no_worse(const RaScreen *screen);
 
 /*
- * Is the result of such an update no worse than that of the stored row?  Rules over refused
- * attempts are left out: the retry of a stored payment is no further attempt, however many were made since.
+ * Is the result of an UPDATE no worse than that of the stored row?  Rules that read only refused
+ * attempts are ignored, since the retry of a stored payment is not another attempt.
  */
 extern bool ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored);
 

@@ -7,12 +7,13 @@
  * the statement continues.
  *
  * The server has a single flag for a pending cancellation, so ours could hide one that must end the
- * statement.  All others, statement_timeout included, arrive as SIGINT, and ours does not.  A
- * handler in front of the server's therefore tells them apart.
+ * statement.  All other cancellations, statement_timeout included, arrive as SIGINT, and ours does
+ * not.  To tell them apart, we install a SIGINT handler that runs before the server's.
  *
- * No public interface says who has requested a cancellation.  Without the handler, a cancel would
- * be lost if it met the timeout, and the statement would go on.  risk_alert.use_server_internals
- * keeps new sessions from installing it, and 134_server_internals.pl tests it.
+ * No public interface says who has requested a cancellation.  Without the handler, a cancel request
+ * that coincides with the timeout would be lost, and the statement would go on.  If
+ * risk_alert.use_server_internals is off, new sessions do not install the handler;
+ * 134_server_internals.pl tests that.
  */
 #include "postgres.h"
 
@@ -34,11 +35,13 @@
 
 static volatile sig_atomic_t running = false;	/* a step is running and may be cancelled */
 static volatile sig_atomic_t late = false;
-static volatile sig_atomic_t cancelled = false; /* true if a real cancel request arrived during the step */
+static volatile sig_atomic_t cancelled = false; /* true if a real cancel request arrived during
+												 * the step */
 
 /*
- * The timeout is suspended while ra_names_preparing is set, for at most this long.  "excusable" is the number of timer
- * periods that are left of that allowance.
+ * The timeout is suspended for at most this long while the session does one-time work for name
+ * matching (ra_names_preparing).  "excusable" is the number of timer periods that are left of that
+ * allowance.
  */
 #define MAX_PREPARING_MS 10000
 static volatile sig_atomic_t excusable = 0;
@@ -52,7 +55,10 @@ static TimestampTz ends_at;
 
 static struct sigaction server_action;
 
-/* SIGINT handler.  lock_timeout sends the signal too, but fails only the wait for the lock. */
+/*
+ * SIGINT handler: note the cancel request, and call the server's handler.  lock_timeout sends the
+ * signal too, but is not noted, since it should fail only the wait for the lock.
+ */
 static void
 note_cancel(int signo, siginfo_t *info, void *context)
 {
@@ -107,8 +113,8 @@ ra_deadline_subxact(SubXactEvent event)
 }
 
 /*
- * Start the timer with "periods" times the step's limit.  Waits for other nodes end a quarter of a period earlier,
- * which leaves time to decide without them.
+ * Start the timer with "periods" times the step's limit.  Waits for other nodes end a quarter of a
+ * period earlier, which leaves time to decide without them.
  */
 static void
 start_timer(int periods)
@@ -203,9 +209,10 @@ ra_within_time(int ms, void (*step) (void *arg), void *arg)
 		CurrentResourceOwner = owner;
 
 		/*
-		 * Our cancellation may still be pending, and must not hit later work.  A signal that is
-		 * lost by clearing the flag has set "cancelled".  Report that signal now, unless the step's
-		 * error already does.  A statement timeout whose indicator is set has not been reported.
+		 * Clear our own cancellation, which may still be pending and must not hit later work.  That
+		 * would also clear a real cancel request, so raise such a request first, unless the step's
+		 * error already reports it.  A statement timeout has not been reported if its indicator is
+		 * still set.
 		 */
 		if (cancelled && (finished || error->sqlerrcode != ERRCODE_QUERY_CANCELED ||
 						  get_timeout_indicator(STATEMENT_TIMEOUT, false)))

@@ -15,13 +15,22 @@
  */
 extern bool ra_within_time(int ms, void (*step) (void *arg), void *arg);
 
-/* Restart the running step's timer with "periods" times its limit, to allow for one-time work such as loading */
+/*
+ * Restart the running step's timer with "periods" times its limit.  This leaves time for work that
+ * is done only once, such as loading the rules.
+ */
 extern void ra_deadline_restart(int periods);
 
-/* After ra_within_time() has returned true: the ms that the step has not used, and at least 1 */
+/*
+ * Return the milliseconds that the latest step has left, but at least 1.  Call this only after
+ * ra_within_time() has returned true.
+ */
 extern int	ra_deadline_left(void);
 
-/* After ra_within_time() has returned false: the expression that was running then, or NULL */
+/*
+ * Return the expression that was running when time ran out, or NULL. Call this only after
+ * ra_within_time() has returned false.
+ */
 extern const RaExpression *ra_interrupted_expression(void);
 
 /* Cancel the step again if a function has caught its cancellation */
