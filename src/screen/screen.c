@@ -22,11 +22,11 @@
  * (features/overlay/unapplied.h).  Concurrent payments do not see each other unless entity locks
  * serialize them (row/entities.c).
  *
- * To count them, the session takes the cached windows and adds the changes that the worker has not
- * applied yet.  If it does not know all of these changes, it reads the window, or its later part,
- * from the table (rules/newrow/cache_trust.c).  A row that arrives out of order must also fit the
- * windows of later rows (rules/newrow/later_windows.c).  With concurrency=pending, an accepted row
- * is reserved until it is stored (score/reserve.c).
+ * To compute a feature, the session takes the cached windows and adds the changes that the worker
+ * has not applied yet.  If it does not know all of these changes, it reads the window, or its later
+ * part, from the table (rules/newrow/cache_trust.c).  A row that arrives out of order must also fit
+ * the windows of later rows (rules/newrow/later_windows.c).  With concurrency=pending, an accepted
+ * row is reserved until it is stored (score/reserve.c).
  *
  * The queued event carries the decision (capture/ruling.c).  If the row, the rules or a window
  * differs from what the screen saw, the worker scores the row again (worker/rulings.c).  A refused

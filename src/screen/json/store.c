@@ -70,7 +70,8 @@ PG_FUNCTION_INFO_V1(ra_update_event);
 PG_FUNCTION_INFO_V1(ra_stored_decision);
 PG_FUNCTION_INFO_V1(ra_canonical_key);
 
-static bool insert_event(const RaTarget *target, const RaTargetSql *insert, RaAwaitedResult *awaited);
+static bool insert_event(const RaTarget *target, const RaTargetSql *insert,
+						 RaAwaitedResult *awaited);
 static bool is_stored_draft(const RaTarget *target, List *fields);
 static bool marks_draft(const RaTarget *target, AttrNumber attno);
 static bool release_draft(const RaTarget *target, List *fields, RaAwaitedResult *awaited);
@@ -235,13 +236,15 @@ release_draft(const RaTarget *target, List *fields, RaAwaitedResult *awaited)
 	ListCell   *lc;
 
 	initStringInfo(&update.sql);
-	appendStringInfo(&update.sql, "UPDATE %s SET %s = DEFAULT", target->table, ra_target_quote(target, target->reserved));
+	appendStringInfo(&update.sql, "UPDATE %s SET %s = DEFAULT", target->table,
+					 ra_target_quote(target, target->reserved));
 	foreach(lc, fields)
 	{
 		RaEventField *field = lfirst(lc);
 
 		if (!list_member_int(target->key, field->attno) && !marks_draft(target, field->attno))
-			appendStringInfo(&update.sql, ", %s = $%d", ra_target_quote(target, field->attno), ra_target_add_argument(&update, field));
+			appendStringInfo(&update.sql, ", %s = $%d", ra_target_quote(target, field->attno),
+							 ra_target_add_argument(&update, field));
 	}
 	ra_target_append_where(target, &update, key_of(target, fields));
 	appendStringInfo(&update.sql, " AND (%s) RETURNING ", target->draft);
@@ -593,7 +596,8 @@ check_time(const RaTarget *target, List *fields)
 	{
 		const RaEventField *field = lfirst(lc);
 
-		if (field->attno == target->time && !is_real_time(ra_target_column(target, target->time), field))
+		if (field->attno == target->time &&
+			!is_real_time(ra_target_column(target, target->time), field))
 			refuse_column(target, target->time, ERRCODE_DATETIME_VALUE_OUT_OF_RANGE,
 						  "An event time cannot be null, infinite, the year 1 or "
 						  "1970-01-01T00:00Z.");
@@ -651,7 +655,8 @@ refuse_column(const RaTarget *target, AttrNumber attno, int code, const char *pr
 			(errcode(code),
 			 errmsg(code == ERRCODE_NOT_NULL_VIOLATION ? "field \"%s\" must have a value" :
 					code == ERRCODE_DATETIME_VALUE_OUT_OF_RANGE ? "field \"%s\" has no real time" :
-					"field \"%s\" must be left out", NameStr(ra_target_column(target, attno)->attname)),
+					"field \"%s\" must be left out",
+					NameStr(ra_target_column(target, attno)->attname)),
 			 errdetail("%s", problem),
 			 errtablecol(target->rel, attno)));
 }
@@ -706,7 +711,8 @@ find_stored(const RaTarget *target, List *fields)
 	appendStringInfoString(&select.sql, "SELECT ");
 	ra_target_append_answer(target, &select);
 	foreach(lc, fields)
-		appendStringInfo(&select.sql, ", %s", ra_target_quote(target, ((RaEventField *) lfirst(lc))->attno));
+		appendStringInfo(&select.sql, ", %s",
+						 ra_target_quote(target, ((RaEventField *) lfirst(lc))->attno));
 	appendStringInfo(&select.sql, " FROM %s", target->table);
 	ra_target_append_where(target, &select, key);
 	if (key == NIL || ra_target_run(target, &select) == 0)
@@ -806,7 +812,8 @@ key_text(const RaTarget *target)
 	bool	   *nulls = palloc(desc->natts * sizeof(bool));
 
 	heap_deform_tuple(SPI_tuptable->vals[0], desc, values, nulls);
-	return ra_format_key(ra_target_key_desc(target), values + RA_STORED_KEY - 1, nulls + RA_STORED_KEY - 1);
+	return ra_format_key(ra_target_key_desc(target), values + RA_STORED_KEY - 1,
+						 nulls + RA_STORED_KEY - 1);
 }
 
 /* Error context callback: name the event of ingest() by its index */

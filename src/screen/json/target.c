@@ -133,14 +133,16 @@ ra_target_select_answer(const RaTarget *target, List *key, const char *locking)
 TimestampTz
 ra_target_select_time(const RaTarget *target, List *key)
 {
-	RaFeatureSet types = {.time_type = getBaseType(ra_target_column(target, target->time)->atttypid)};
+	RaFeatureSet types = {.time_type =
+		getBaseType(ra_target_column(target, target->time)->atttypid)};
 	RaTargetSql select = {0};
 	bool		isnull = true;
 	Datum		value = (Datum) 0;
 	int64		time;
 
 	initStringInfo(&select.sql);
-	appendStringInfo(&select.sql, "SELECT %s FROM %s", ra_target_quote(target, target->time), target->table);
+	appendStringInfo(&select.sql, "SELECT %s FROM %s", ra_target_quote(target, target->time),
+					 target->table);
 	ra_target_append_where(target, &select, key);
 	if (ra_target_run(target, &select) > 0)
 		value = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
@@ -153,7 +155,8 @@ ra_target_decision(void)
 	char	   *decision = SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc,
 										RA_STORED_DECISION);
 	bool		isnull;
-	Datum		result = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, RA_STORED_RESULT,
+	Datum		result = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc,
+									   RA_STORED_RESULT,
 									   &isnull);
 
 	return decision != NULL || isnull ? decision : ra_target_result_field(result, "decision");

@@ -66,7 +66,8 @@ ra_target_column(const RaTarget *target, int attno)
 static inline const char *
 ra_target_quote(const RaTarget *target, int attno)
 {
-	return attno != 0 ? quote_identifier(NameStr(ra_target_column(target, attno)->attname)) : "NULL";
+	return attno != 0 ?
+		quote_identifier(NameStr(ra_target_column(target, attno)->attname)) : "NULL";
 }
 
 /* Add a field to a statement's arguments, and return its number */

@@ -115,7 +115,8 @@ ra_deny_unpaid(PG_FUNCTION_ARGS)
 		ra_owner_become(target.rel->rd_rel->relowner, &caller);
 		key = ra_target_parse_key(&target, text_to_cstring(PG_GETARG_TEXT_PP(1)));
 		SPI_connect();
-		writes = ra_target_select_answer(&target, key, psprintf(" AND NOT (%s) FOR NO KEY UPDATE", paid)) &&
+		writes = ra_target_select_answer(&target, key,
+										 psprintf(" AND NOT (%s) FOR NO KEY UPDATE", paid)) &&
 			ra_target_decision() != NULL && ra_names_decision(ra_target_decision(), RA_APPROVE);
 		writes = writes && ra_target_select_time(&target, key) == PG_GETARG_TIMESTAMPTZ(2);
 		SPI_finish();
@@ -162,7 +163,8 @@ update_decision(void *arg)
 	 * payment
 	 */
 	if (target->reserved != 0 && ra_target_column(target, target->reserved)->atthasdef)
-		appendStringInfo(&update.sql, ", %1$s = CASE WHEN %1$s IS NOT NULL THEN %2$s END", ra_target_quote(target, target->reserved),
+		appendStringInfo(&update.sql, ", %1$s = CASE WHEN %1$s IS NOT NULL THEN %2$s END",
+						 ra_target_quote(target, target->reserved),
 						 deparse_expression(build_column_default(target->rel, target->reserved), NIL, false, false));
 	ra_target_append_where(target, &update, verdict->key);
 	appendStringInfoString(&update.sql, " RETURNING ");

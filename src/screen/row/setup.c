@@ -25,7 +25,8 @@ ra_screen_trigger(Relation rel)
 	{
 		Trigger    *trigger = &rel->trigdesc->triggers[i];
 
-		if (trigger->tgfoid == function && TRIGGER_FOR_INSERT(trigger->tgtype) && ra_trigger_fires(trigger))
+		if (trigger->tgfoid == function && TRIGGER_FOR_INSERT(trigger->tgtype) &&
+			ra_trigger_fires(trigger))
 			return CopyTriggerDesc(&(TriggerDesc) {.triggers = trigger, .numtriggers = 1})->triggers;
 	}
 	return NULL;
