@@ -17,8 +17,9 @@
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
 #include "features/reference/reference.h"
-#include "screen/decide.h"
-#include "screen/mark.h"
+#include "screen/row/mark.h"
+#include "screen/row/setup.h"
+#include "screen/score/decide.h"
 #include "screen/screening.h"
 #include "screen/stored/detached.h"
 #include "screen/stored/retry.h"
@@ -88,7 +89,7 @@ ra_screening_patience(const RaScreenOptions *options)
 	return options->timeout > 0 ? Min(options->timeout, DeadlockTimeout) : DeadlockTimeout;
 }
 
-/* Forget the statement's proposed rows, and let its reservations expire */
+/* Forget the rows of ra_screening_propose(), and let the statement's reservations expire */
 static void
 statement_ended(void *arg)
 {
@@ -108,33 +109,6 @@ is_capture_deferred(Relation rel)
 		const Trigger *trigger = &rel->trigdesc->triggers[i];
 
 		if (trigger->tgdeferrable && ra_is_capture_trigger(trigger))
-			return true;
-	}
-	return false;
-}
-
-bool
-ra_is_capture_trigger(const Trigger *trigger)
-{
-	Oid			function = trigger->tgfoid;
-
-	return !trigger->tgisinternal && TRIGGER_FOR_ROW(trigger->tgtype) &&
-		strcmp(get_func_name(function), "capture") == 0 &&
-		strcmp(get_namespace_name(get_func_namespace(function)), RA_EXTENSION) == 0;
-}
-
-bool
-ra_has_later_triggers(const TriggerData *call, int16 event)
-{
-	const TriggerDesc *desc = call->tg_relation->trigdesc;
-	int			i = 0;
-
-	while (i < desc->numtriggers && desc->triggers[i].tgoid != call->tg_trigger->tgoid)
-		i++;
-	for (i++; i < desc->numtriggers; i++)
-	{
-		if (TRIGGER_TYPE_MATCHES(desc->triggers[i].tgtype, TRIGGER_TYPE_ROW, TRIGGER_TYPE_BEFORE,
-								 event))
 			return true;
 	}
 	return false;
@@ -179,7 +153,7 @@ is_certain(const RaScreening *statement, const RaScreen *screen)
 		(node != NULL && ((const ModifyTable *) node->ps.plan)->onConflictAction != ONCONFLICT_NONE))
 		return false;
 
-	/* the statement's other triggers may yet store the row that gives it an entity */
+	/* an entity may come from a referenced row, which another trigger may yet store */
 	for (int r = 0; r < fs->nreferences; r++)
 	{
 		if (fs->references[r].in_entity)
@@ -191,7 +165,10 @@ is_certain(const RaScreening *statement, const RaScreen *screen)
 		!ra_screen_reads(screen->rel, fs, ra_marked_columns(screen));
 }
 
-/* Return the root table's columns that may change after scoring: key, event time and the screen's own columns */
+/*
+ * Return the root table's columns that may change after scoring: key, event time and the screen's
+ * own columns
+ */
 static Bitmapset *
 unsettled_columns(const RaScreen *screen)
 {

@@ -24,7 +24,7 @@
 
 #include "base/compat.h"
 #include "base/guc.h"
-#include "screen/stalls.h"
+#include "screen/stats/stalls.h"
 #include "worker/protection/rounds.h"
 #include "worker/state/extension_lock.h"
 

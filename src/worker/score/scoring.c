@@ -37,7 +37,7 @@
 #include "rules/score/decision.h"
 #include "rules/score/guard.h"
 #include "rules/score/lifecycle.h"
-#include "screen/refusal/held.h"
+#include "screen/review/held.h"
 #include "worker/score/events.h"
 #include "worker/score/late_rows.h"
 #include "worker/score/outcomes.h"
