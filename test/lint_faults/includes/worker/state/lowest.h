@@ -1,0 +1,1 @@
+#include "worker/upper.h"		/* fault: from the lowest layer to the highest */
