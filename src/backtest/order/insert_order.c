@@ -119,7 +119,10 @@ read_signs(const RaArrivals *arrivals, const RaStoredRow *rows, Size n)
 			continue;
 		zero_follows |= command == FirstCommandId;
 
-		/* on an undisturbed page, command numbers can decrease only if one of the two was overwritten */
+		/*
+		 * This row has a lower command number than the row before it.  On a page whose rows have not
+		 * moved, that means that the number of one of these rows has been overwritten.
+		 */
 		signs.commands_lost |= same_page && (command == FirstCommandId || !signs.moved);
 	}
 

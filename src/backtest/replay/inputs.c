@@ -34,7 +34,7 @@
 #include "rules/load/features/models.h"
 #include "rules/load/loader.h"
 
-/* The parameter that stands for the clock */
+/* The parameter that replaces now() and similar calls in expressions, so that a replay can set the time */
 static ParamExecData clock_param;
 
 /* Context of find_calls() */

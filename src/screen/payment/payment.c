@@ -222,7 +222,7 @@ ra_payment_conclude(RaScreen *screen, const Trigger *trigger)
 		screen->decision = screen->readable ? RA_REVIEW : RA_DENY;
 	}
 
-	/* fail instead of marking the row as denied if it becomes paid now, or waits for a verdict */
+	/* fail if a denied row becomes paid now, cannot be marked, or already waits for a verdict */
 	if (screen->decision == RA_DENY && screen->question.at_payout)
 		screen->options.on_deny = RA_DENY_ERROR;
 	if (screen->decision == RA_DENY && screen->options.on_deny == RA_DENY_MARK &&

@@ -85,7 +85,8 @@ ra_limits_strengthen(RaScreen *screen)
 /*
  * Return true if limits have fired, and all of them can be left to the check of the stored row.
  * With on_deny=error they always can, since that check fails the statement too.  Otherwise a limit
- * is postponed only if the row lacks its entity or amount, which a later trigger may fill in.
+ * is postponed only if the row lacks its entity or amount, which a later trigger may fill in, or
+ * if the limit's feature is not loaded.
  */
 bool
 ra_limits_postpone(const RaScreen *screen)

@@ -26,8 +26,8 @@ extern bool ra_upsert_is_screened(RaScreen *screen, const RaScreening *statement
 extern void ra_upsert_remember(RaScreening *statement, const TriggerData *call, HeapTuple tuple);
 
 /*
- * Does the update of an upsert change nothing that active rules read?  If it only brings a new
- * event time or key, this sets RaQuestion.check_move and returns false.
+ * Return true if the update of an upsert keeps all values that active rules read.  If only the event
+ * time or the key changes, set RaQuestion.check_move and return false.
  */
 extern bool ra_upsert_is_unchanged(RaScreen *screen, const TriggerData *call);
 

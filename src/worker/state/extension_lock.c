@@ -37,7 +37,7 @@ ra_worker_lock_extension(void)
 		ScanKeyData key;
 		bool		found;
 
-		/* leave the flag set, so that the main loop in worker.c looks the extension up again */
+		/* ra_worker_extension_stale stays set, so that worker.c looks the extension up again */
 		ScanKeyInit(&key, Anum_pg_extension_oid, BTEqualStrategyNumber, F_OIDEQ,
 					ObjectIdGetDatum(ra_worker_extension));
 		scan = systable_beginscan(rel, ExtensionOidIndexId, true, NULL, 1, &key);
