@@ -16,7 +16,6 @@ use feature 'state';
 
 use ControlFile ();
 use Exporter 'import';
-use File::Copy;
 use JSON::PP;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -55,14 +54,27 @@ sub is_since
 	return $version ge $first;
 }
 
-# Functions in C that the library no longer has are created all the same, as pg_upgrade does it.
+# PostgreSQL does not create a function whose symbol the library lacks.  So such a function is created with another
+# symbol, and gets its own afterwards.
 sub create_released
 {
 	my ($node, $version, $db) = @_;
 	my $scripts = `pg_config --sharedir` =~ s/\n//r . '/extension';
+	my $library = slurp_file(`pg_config --pkglibdir` =~ s/\n//r . '/risk_alert.so');
+	my %has = map { $_ => 1 } $library =~ /pg_finfo_(\w+)\0/g;
+	my @statements = split(/^(?=CREATE FUNCTION )/m, slurp_file("sql/released/risk_alert--$version.sql"));
+	my $repairs = '';
+
+	foreach (@statements)
+	{
+		my ($name, $symbol) = /\ACREATE FUNCTION \w+\.(\w+)[^;]*'MODULE_PATHNAME',\s*'(\w+)'/ or next;
+		next if $has{$symbol};
+		s/'$symbol'/'ra_capture'/;
+		$repairs .= "UPDATE pg_proc SET prosrc = '$symbol' WHERE (proname, prosrc) = ('$name', 'ra_capture');\n";
+	}
 
 	# other tests may be reading the script
-	copy("sql/released/risk_alert--$version.sql", "$scripts/new.$$") or die "could not copy the script of $version: $!";
+	append_to_file("$scripts/new.$$", join('', @statements, $repairs));
 	rename("$scripts/new.$$", "$scripts/risk_alert--$version.sql") or die "could not install the script of $version: $!";
 	$node->safe_psql($db // 'postgres', "SET check_function_bodies = off; CREATE EXTENSION risk_alert VERSION '$version'");
 	return;
