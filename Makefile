@@ -14,7 +14,6 @@
 # console, dist, reference and site do not need it either.
 
 THIS = 0.7
-RELEASED = 0.6
 
 # The source tree.  In a VPATH build it is not the current directory.
 top := $(or $(VPATH),$(patsubst %/,%,$(dir $(firstword $(MAKEFILE_LIST)))))
@@ -66,12 +65,9 @@ else
 
 EXTENSION = risk_alert
 MODULE_big = risk_alert
-# The frozen upgrade scripts, each from one release to the next
-DATA = $(patsubst $(top)/%,%,$(sort $(wildcard $(top)/sql/released/risk_alert--*--*.sql)))
-upgrades_from = $(word 2,$(subst --, ,$(notdir $(1))))
 # Each released version has a script that leads directly to this one
-DATA_built = sql/risk_alert--$(THIS).sql \
-	$(foreach version,$(foreach step,$(DATA),$(call upgrades_from,$(step))) $(RELEASED),sql/risk_alert--$(version)--$(THIS).sql)
+RELEASES = $(patsubst $(top)/sql/released/risk_alert--%.sql,%,$(sort $(wildcard $(top)/sql/released/*.sql)))
+DATA_built = sql/risk_alert--$(THIS).sql $(RELEASES:%=sql/risk_alert--%--$(THIS).sql)
 PGFILEDESC = "risk_alert - real-time risk control"
 
 # The objects of some folders of src/
@@ -317,19 +313,16 @@ sql/risk_alert--$(THIS).sql: $(install_order) $(INSTALL_SQL)
 	mv $@.tmp $@
 
 # See sql/README.md
-upgrade_sql = $(top)/sql/upgrade/$(RELEASED)--$(THIS).sql
-released_sql = $(top)/sql/released/risk_alert--$(RELEASED).sql
+upgrade = $(top)/sql/upgrade
+steps_from = $(foreach step,$(sort $(wildcard $(upgrade)/*--*.sql)),\
+	$(if $(filter $(upgrade)/$(1),$(firstword $(sort $(upgrade)/$(1) $(step)))),$(step)))
 
-sql/risk_alert--%--$(THIS).sql: $(wildcard $(top)/sql/upgrade/* $(top)/sql/released/*) $(install_order) $(INSTALL_SQL)
-	@$(call ascii_only,$(wildcard $(top)/sql/upgrade/*.sql))
-	awk -f $(top)/sql/upgrade/assemble.awk part=released $(released_sql) \
-		part=upgrade $(top)/sql/upgrade/begin.sql part=install $(firstword $(INSTALL_SQL)) \
-		part=upgrade $(upgrade_sql) \
-		part=install $(wordlist 2,999,$(INSTALL_SQL)) > $@.step.tmp
-	awk -f $(top)/sql/upgrade/chain.awk from=$* $(top)/sql/upgrade/before.sql \
-		$(foreach step,$(DATA),step=$(call upgrades_from,$(step)) $(top)/$(step)) \
-		step=$(RELEASED) $@.step.tmp $(top)/sql/upgrade/end.sql step= $(top)/sql/upgrade/after.sql > $@.tmp
-	rm $@.step.tmp
+sql/risk_alert--%--$(THIS).sql: $(top)/sql/released/risk_alert--%.sql $(wildcard $(upgrade)/*) $(install_order) $(INSTALL_SQL)
+	@$(call ascii_only,$(wildcard $(upgrade)/*.sql))
+	awk -f $(upgrade)/assemble.awk from=$* part=released $< \
+		part=upgrade $(addprefix $(upgrade)/,begin.sql retire.sql locks.sql) part=install $(firstword $(INSTALL_SQL)) \
+		part=upgrade $(call steps_from,$*) part=install $(wordlist 2,999,$(INSTALL_SQL)) \
+		part=upgrade $(upgrade)/end.sql > $@.tmp
 	mv $@.tmp $@
 
 endif

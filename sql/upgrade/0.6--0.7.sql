@@ -1,45 +1,8 @@
--- From 0.6 to 0.7: changes to the tables, types, indexes and triggers that 0.6 has.
--- New objects, functions, views, comments and rights are taken from sql/install/ automatically.
+-- From 0.6 to 0.7: changes to tables and indexes.  See sql/README.md.
 
--- Take all locks that conflict with applications now, or none.  Waiting for one while holding
--- another could deadlock with a transaction that uses both objects, and roll back its payment.
-DO $locks$
-DECLARE
-    before text := pg_catalog.current_setting('lock_timeout');
-    view regclass;
-BEGIN
-    LOOP
-        BEGIN
-            PERFORM pg_catalog.set_config('lock_timeout', '20ms', true);
-            LOCK TABLE risk_alert.stream, risk_alert.list_change IN SHARE ROW EXCLUSIVE MODE;
-
-            -- this changes nothing; LOCK TABLE would also lock the tables below the view
-            FOR view IN SELECT c.oid FROM pg_catalog.pg_class c
-                          JOIN pg_catalog.pg_depend d ON d.objid = c.oid AND d.deptype = 'e'
-                           AND d.classid = 'pg_catalog.pg_class'::regclass
-                          JOIN pg_catalog.pg_extension e ON e.oid = d.refobjid
-                         WHERE e.extname = 'risk_alert' AND c.relkind = 'v'
-            LOOP
-                EXECUTE pg_catalog.format('ALTER VIEW %s RESET (check_option)', view);
-            END LOOP;
-            LOCK TABLE risk_alert.queue_lane, risk_alert.feature, risk_alert.rule, risk_alert.alert,
-                       risk_alert.alert_event, risk_alert.alert_change, risk_alert.proposal, risk_alert.snooze,
-                       risk_alert.stream_option, risk_alert.clearance, risk_alert.followed, risk_alert.review,
-                       risk_alert.refused_event, risk_alert.cluster_stream, risk_alert.sanctioned_names, risk_alert.reference,
-                       risk_alert.stream_stat, risk_alert.party_action, risk_alert.dropped_screen,
-                       risk_alert.destination;
-            EXIT;
-        EXCEPTION WHEN lock_not_available THEN
-            PERFORM pg_catalog.pg_sleep(0.2);
-        END;
-    END LOOP;
-    PERFORM pg_catalog.set_config('lock_timeout', before, true);
-END
-$locks$;
-
-ALTER TABLE risk_alert.stream_option ADD COLUMN reads_decision bool;
-ALTER TABLE risk_alert.party_action ADD COLUMN lifted bytea[];
-ALTER TABLE risk_alert.destination ALTER COLUMN retry_for DROP NOT NULL;
+ALTER TABLE IF EXISTS risk_alert.stream_option ADD COLUMN reads_decision bool;
+ALTER TABLE IF EXISTS risk_alert.party_action ADD COLUMN lifted bytea[];
+ALTER TABLE IF EXISTS risk_alert.destination ALTER COLUMN retry_for DROP NOT NULL;
 
 -- name_score(a, b) now means the latest version of the score.  Users' indexes, generated columns, constraints and views
 -- that call it keep version 1: the function that they depend on gets another name, and leaves the extension.
@@ -76,12 +39,11 @@ BEGIN
     END LOOP;
 END
 $names$;
-ALTER TABLE risk_alert.dropped_screen ADD COLUMN decision text;
-ALTER TABLE risk_alert.review ADD COLUMN claimed_revision int;
+ALTER TABLE IF EXISTS risk_alert.dropped_screen ADD COLUMN decision text;
+ALTER TABLE IF EXISTS risk_alert.review ADD COLUMN claimed_revision int;
 
--- Its parsed body uses the row type, which forbids a new column with a default.  It is created again below.
-SELECT risk_alert_upgrade.retire('risk_alert_internal._rules_deny(risk_alert.review)', '0.6');
-ALTER TABLE risk_alert.review ADD COLUMN generation int NOT NULL DEFAULT 0, ADD COLUMN used_by bytea,
+-- The parsed body of this function uses the row type, which forbids a new column with a default
+DROP FUNCTION IF EXISTS risk_alert_internal._rules_deny;
+ALTER TABLE IF EXISTS risk_alert.review ADD COLUMN generation int NOT NULL DEFAULT 0, ADD COLUMN used_by bytea,
     DROP CONSTRAINT review_pkey, ADD PRIMARY KEY (stream_id, event_id, generation);
-DROP INDEX risk_alert.alert_change_alert;
-CREATE INDEX alert_change_alert ON risk_alert.alert_change (alert_id, changed_at);
+DROP INDEX IF EXISTS risk_alert.alert_change_alert;

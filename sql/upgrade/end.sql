@@ -25,6 +25,14 @@ SELECT DISTINCT n.dbid, n.classoid, n.objoid, n.objsubid, 'pg_authid'::regclass:
                     WHERE s.dbid = n.dbid AND s.classid = n.classoid AND s.objid = n.objoid
                       AND s.objsubid = n.objsubid AND s.deptype = 'i' AND s.refobjid = a.grantee);
 
+DROP FUNCTION risk_alert_upgrade.retire_view, risk_alert_upgrade.retire, risk_alert_upgrade.wrap,
+              risk_alert_upgrade.removal, risk_alert_upgrade.copy_privileges, risk_alert_upgrade.result_columns;
+DROP SCHEMA risk_alert_upgrade;
+
 -- See begin.sql
 SELECT set_config('role', current_setting('risk_alert_upgrade.role'), true) IS NULL AS failed
  WHERE current_setting('role') <> current_setting('risk_alert_upgrade.role');
+
+-- Do not wait for a user's table: a payment that has locked it may be waiting for this transaction.  The worker
+-- converts such a stream after the update.
+SELECT risk_alert_internal._migrate('1ms');

@@ -41,12 +41,6 @@ SELECT format('CREATE VIEW mine.%1$s WITH (security_barrier) AS SELECT %2$s;
                CREATE FUNCTION mine.%1$s() RETURNS SETOF mine.%1$s BEGIN ATOMIC SELECT %2$s; END', name, query)
   FROM query \gexec
 
--- functions whose result or whose query follows the view's columns
-SELECT format('CREATE FUNCTION mine.%1$s_atomic() RETURNS SETOF risk_alert.%1$s BEGIN ATOMIC SELECT %2$s; END;
-               CREATE FUNCTION mine.%1$s_string() RETURNS SETOF mine.%1$s LANGUAGE sql AS %3$L',
-              name, query, 'SELECT ' || query)
-  FROM query WHERE name !~ '^f\d' \gexec
-
 CREATE VIEW scored AS SELECT p.id, a.* FROM pay p, risk_alert.risk_assess(p) WITH ORDINALITY a;
 CREATE VIEW asked AS SELECT to_jsonb(a) - 'epoch' AS answer FROM risk_alert.risk_assess('pay', '{"amount": 11}') a;
 CREATE FUNCTION add_rule() RETURNS void BEGIN ATOMIC SELECT risk_alert.create_rule('pay', 'large', 'amount > 10'); END;
@@ -56,6 +50,7 @@ SQL
 
 my $since_0_2 = <<'SQL';
 CREATE VIEW tested AS SELECT b.rule, b.ordinality FROM risk_alert.backtest('pay') WITH ORDINALITY b;
+CREATE VIEW impact AS SELECT fired FROM risk_alert.rule_impact('pay', 'true');
 CREATE MATERIALIZED VIEW quality AS SELECT * FROM risk_alert.rule_quality('pay') WITH NO DATA;
 SQL
 
@@ -68,6 +63,10 @@ SELECT has_function_privilege('clerk', 'risk_alert.create_rule'::regproc, 'EXECU
        has_function_privilege('risk_alert_admin', 'risk_alert.alter_rule'::regproc, 'EXECUTE');
 SQL
 
+# What has no successor, with the first release that had it
+my %removed = ('recheck()' => '0.2', 'resolve()' => '0.1', rule_firings => '0.3', 'rule_impact()' => '0.2',
+	rule_performance => '0.1');
+
 foreach my $version (sampled_versions('0.2'))
 {
 	my ($db, $copy) = map { $_ . $version =~ tr/./_/r } 'from_', 'copy_';
@@ -79,7 +78,10 @@ foreach my $version (sampled_versions('0.2'))
 	cmp_ok(scalar(split(/\n/, $before)), '>', 300, "$version: a user has objects on each function and view");
 
 	my ($rc, $out, $err) = $node->psql($db, 'ALTER EXTENSION risk_alert UPDATE');
-	is($err, '', '  the update succeeds without a warning');
+	is($rc, 0, '  the update succeeds') or diag($err);
+	is(join(' ', sort $err =~ /WARNING:  (.*)/g) =~ s/risk_alert\.| has been removed//gr,
+		join(' ', grep { is_since($version, $removed{$_}) } sort keys %removed), '  and warns only of what is removed');
+	like($err, qr/DETAIL: .*view mine\.rule_performance\b/, '  naming the objects that use it');
 	$node->safe_psql($db, q{INSERT INTO pay VALUES (1, 11, '2026-01-01'); SELECT risk_alert.watch('pay', 'at'); SELECT add_rule()});
 	check($db, $version, $before);
 
@@ -96,47 +98,6 @@ like(($node->psql('from_0_2', 'SET ROLE clerk; TABLE tested'))[2], qr/permission
 is($node->safe_psql('from_0_2', q{SET client_min_messages = warning; DROP EXTENSION risk_alert CASCADE; SELECT count(*) FROM pg_proc WHERE proname ~ '_0_2$'}),
 	0, 'wrappers are dropped with the extension');
 
-# Functions with a body in a string: those named warn_* get a warning, and the others still work
-$node->safe_psql('postgres', 'CREATE DATABASE unusual');
-create_released($node, '0.2', 'unusual');
-$node->safe_psql('unusual', <<'SQL');
-CREATE TABLE kept AS SELECT * FROM risk_alert.rules;
-CREATE TABLE tested AS SELECT * FROM risk_alert.backtest('pay') WITH NO DATA;
-CREATE TABLE alerts (id int);
-CREATE FUNCTION warn_query() RETURNS SETOF kept LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT * FROM risk_alert.rules; END';
-CREATE PROCEDURE warn_insert() LANGUAGE sql AS 'INSERT INTO kept SELECT * FROM "risk_alert"."rules"';
-CREATE FUNCTION warn_table() RETURNS void LANGUAGE sql AS 'INSERT INTO kept TABLE risk_alert.rules';
-CREATE FUNCTION warn_execute() RETURNS void LANGUAGE plpgsql AS $$BEGIN EXECUTE 'INSERT INTO kept SELECT * FROM risk_alert.rules'; END$$;
-CREATE FUNCTION warn_call() RETURNS SETOF tested LANGUAGE sql AS $$SELECT (risk_alert.backtest('pay')).*$$;
-CREATE FUNCTION warn_join() RETURNS SETOF kept LANGUAGE sql AS 'SELECT r.* FROM alerts, risk_alert.rules r';
-CREATE FUNCTION warn_distinct() RETURNS SETOF kept LANGUAGE sql AS 'SELECT DISTINCT ON (rule) * FROM risk_alert.rules';
-CREATE FUNCTION warn_path() RETURNS SETOF kept LANGUAGE sql SET search_path = risk_alert AS 'select * from rules';
-CREATE FUNCTION warn_session_path() RETURNS SETOF kept LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT * FROM rules; END';
-CREATE FUNCTION warn_result() RETURNS SETOF risk_alert.rules LANGUAGE sql AS 'SELECT * FROM kept';
-SELECT format('CREATE FUNCTION warn_listed() RETURNS SETOF risk_alert.rules LANGUAGE sql AS %L',
-              'SELECT ' || string_agg(quote_ident(attname), ', ' ORDER BY attnum) || ' FROM risk_alert.rules')
-  FROM pg_attribute WHERE attrelid = 'kept'::regclass AND attnum > 0 \gexec
-CREATE FUNCTION warn_half_adjusted() RETURNS SETOF kept LANGUAGE sql
-    AS 'SELECT * FROM risk_alert.rules UNION ALL (SELECT * FROM risk_alert.rules)';
-CREATE FUNCTION fine_adjusted() RETURNS SETOF kept LANGUAGE sql AS 'SELECT r.* FROM risk_alert.rules r JOIN kept k ON true';
-CREATE FUNCTION fine_result() RETURNS SETOF risk_alert.rules LANGUAGE sql AS 'SELECT * FROM risk_alert.rules';
-CREATE FUNCTION fine_next() RETURNS SETOF risk_alert.alerts LANGUAGE sql AS 'SELECT * FROM risk_alert.next_alert() WHERE false';
-CREATE FUNCTION fine_count() RETURNS bigint LANGUAGE sql
-    AS 'SELECT count(*) * 2 + count(r.*) /* not SELECT *, but */ FROM risk_alert.rules r -- SELECT * FROM';
-CREATE FUNCTION fine_exists() RETURNS bool LANGUAGE sql AS 'SELECT EXISTS (SELECT * FROM risk_alert.rules)';
-CREATE FUNCTION fine_own_table() RETURNS SETOF alerts LANGUAGE sql AS 'SELECT a.* FROM alerts a';
-CREATE FUNCTION fine_other_star() RETURNS SETOF kept LANGUAGE sql AS 'SELECT * FROM kept WHERE rule IN (SELECT rule FROM risk_alert.rules)';
-CREATE FUNCTION fine_record() RETURNS void LANGUAGE plpgsql
-    AS 'DECLARE r record; BEGIN SELECT * INTO r FROM risk_alert.rules; FOR r IN SELECT * FROM risk_alert.rules LOOP END LOOP; END';
-SQL
-my $warnings = ($node->psql('unusual', 'ALTER EXTENSION risk_alert UPDATE'))[2];
-is(join("\n", sort $warnings =~ /WARNING:  function public\.(\w+)\(\) may no longer work/g),
-	$node->safe_psql('unusual', q{SELECT proname FROM pg_proc WHERE proname ~ '^warn_' ORDER BY 1}),
-	'the update names the functions that it cannot adjust, and no others');
-like($warnings, qr/warn_call.*\nDETAIL:  There are new columns at the end of risk_alert\.backtest\./, '  and what has grown');
-is(($node->psql('unusual', q{SELECT format('SELECT %s()', proname) FROM pg_proc WHERE proname ~ '^fine_' \gexec}))[2],
-	'', '  the others work');
-
 $node->stop;
 done_testing();
 
@@ -151,7 +112,10 @@ sub check
 		'', '    the query of each function and wrapper matches its result');
 	is($node->safe_psql($db, q{SELECT id, score, decision, ordinality, answer ->> 'score' FROM scored, asked}),
 		'1|50|review|1|50', '    views on risk_assess() score');
+	like(($node->psql($db, 'TABLE mine.rule_performance_above'))[2], qr/rule_performance has been removed/,
+		'    a view on a removed view says so');
 	return if $version eq '0.1';
+	like(($node->psql($db, 'TABLE impact'))[2], qr/rule_impact\(\) has been removed/, '    as does one on a removed function');
 	is($node->safe_psql($db, q{REFRESH MATERIALIZED VIEW quality; SELECT t.rule, t.ordinality > 0 FROM tested t JOIN quality USING (rule)}),
 		'large|t', '    views on backtest() and rule_quality() have their rows');
 	return;

@@ -1,5 +1,4 @@
--- BEGIN once: helpers that keep users' views and functions working.  after.sql drops them.
-SET LOCAL search_path TO pg_catalog, pg_temp;
+-- Removes the functions and views of the old version, without breaking users' objects.  end.sql drops these helpers.
 
 CREATE SCHEMA risk_alert_upgrade;
 
@@ -15,23 +14,6 @@ AS $$
                        FROM unnest(f.proargmodes, f.proargnames) WITH ORDINALITY a (mode, name, n)
                       WHERE a.mode IN ('o', 'b', 't') AND f.prorettype = 'record'::regtype))
 $$;
-
--- Returns the columns of the public views and functions.  Only a view has a row type.
-CREATE FUNCTION risk_alert_upgrade.public_columns() RETURNS TABLE (name name, row_type oid, columns text[])
-    LANGUAGE sql STABLE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT c.relname, c.reltype, array_agg(quote_ident(a.attname) ORDER BY a.attnum)
-      FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0
-     WHERE c.relnamespace = 'risk_alert'::regnamespace AND c.relkind = 'v'
-     GROUP BY 1, 2
-    UNION
-    SELECT p.proname, 0, risk_alert_upgrade.result_columns(p)
-      FROM pg_proc p WHERE p.pronamespace = 'risk_alert'::regnamespace
-$$;
-
-SELECT set_config('risk_alert_upgrade.columns', jsonb_agg(c)::text, true) IS NULL AS failed
-  FROM risk_alert_upgrade.public_columns() c;
 
 -- Repeats on a new function what users have granted and revoked on the old one, as begin.sql has
 -- recorded it.
@@ -61,7 +43,24 @@ BEGIN
 END
 $$;
 
--- Turns an old function into a wrapper that calls the new one and returns the old columns.
+-- Warns that users' objects depend on something that has no successor, and returns the body of a function that says so
+CREATE FUNCTION risk_alert_upgrade.removal(name text, catalog regclass, object oid) RETURNS text
+    LANGUAGE plpgsql
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    message CONSTANT text := format('risk_alert.%s has been removed', name);
+    hint CONSTANT text := 'The changelog of risk_alert names what replaces it.';
+BEGIN
+    RAISE WARNING USING MESSAGE = message, HINT = hint, DETAIL = format('These will fail until you change them: %s.', (
+        SELECT string_agg(DISTINCT pg_describe_object(d.classid, d.objid, 0), ', ') FROM pg_depend d
+         WHERE (d.refclassid, d.refobjid, d.deptype) = (catalog, object, 'n')));
+    RETURN format('BEGIN RAISE feature_not_supported USING MESSAGE = %L, HINT = %L; END', message, hint);
+END
+$$;
+
+-- Turns an old function into a wrapper that calls the new one and returns the old columns.  If "new" is NULL, the
+-- wrapper raises an error.
 --
 -- The wrapper keeps the OID, so the views, materialized views, functions, policies and defaults that
 -- use it need no change.  It leaves the extension, so that pg_dump includes it.  Everybody may call
@@ -72,14 +71,15 @@ CREATE FUNCTION risk_alert_upgrade.wrap(old pg_proc, new pg_proc, version text) 
 AS $$
 DECLARE
     wrapper regprocedure := old.oid;
-    wrapper_name text := new.proname || '_' || replace(version, '.', '_');
+    old_name text := regexp_replace(old.proname, '_before$', '');
+    wrapper_name text := old_name || '_' || replace(version, '.', '_');
     columns text[] := risk_alert_upgrade.result_columns(old);
     language text := 'sql';
     call text;
     body text;
     role text;
 BEGIN
-    SELECT format('risk_alert.%I(%s)', new.proname,
+    SELECT format('risk_alert.%I(%s)', old_name,
                   string_agg(CASE WHEN n = old.pronargs AND old.provariadic <> 0 THEN 'VARIADIC $' ELSE '$' END || n,
                              ', ' ORDER BY n))
       INTO call FROM generate_series(1, old.pronargs) n;
@@ -87,8 +87,11 @@ BEGIN
                  THEN format('SELECT r.%s FROM %s r', array_to_string(columns, ', r.'), call)
                  ELSE 'SELECT ' || call END;
 
-    -- a function in SQL cannot take an argument of type record
-    IF 'record'::regtype = ANY (old.proargtypes) THEN
+    IF new.oid IS NULL THEN
+        language := 'plpgsql';
+        body := risk_alert_upgrade.removal(old_name || '()', 'pg_proc', old.oid);
+    ELSIF 'record'::regtype = ANY (old.proargtypes) THEN
+        -- a function in SQL cannot take an argument of type record
         language := 'plpgsql';
         body := format('BEGIN %s; END',
                        CASE WHEN old.proretset THEN 'RETURN QUERY ' || body
@@ -104,7 +107,7 @@ BEGIN
                    CASE new.proparallel WHEN 's' THEN 'SAFE' WHEN 'r' THEN 'RESTRICTED' ELSE 'UNSAFE' END, body);
     EXECUTE format('COMMENT ON FUNCTION %s IS %L', wrapper,
                    format('%s() with the arguments and columns of version %s, for objects that were created then; '
-                          'can be dropped when none of them is left', new.proname, version));
+                          'can be dropped when none of them is left', old_name, version));
     FOR role IN SELECT DISTINCT a.grantee::regrole FROM aclexplode(old.proacl) a WHERE a.grantee NOT IN (0, old.proowner)
     LOOP
         EXECUTE format('REVOKE ALL ON FUNCTION %s FROM %s CASCADE', wrapper, role);
@@ -127,11 +130,11 @@ DECLARE
 BEGIN
     SELECT * INTO old FROM pg_proc p WHERE p.oid = function;
 
-    -- assemble.awk appends _before to the name of a function whose argument types stay the same
+    -- assemble.awk has appended _before to the old function's name
     SELECT p.* INTO new
       FROM pg_proc p
       JOIN pg_depend d ON d.classid = 'pg_proc'::regclass AND d.objid = p.oid AND d.deptype = 'e'
-     WHERE p.pronamespace = old.pronamespace AND old.proname IN (p.proname, p.proname || '_before') AND p.oid <> old.oid
+     WHERE p.pronamespace = old.pronamespace AND old.proname = p.proname || '_before'
        AND (old.pronamespace <> 'risk_alert'::regnamespace OR old.pronargs = 0
             OR starts_with(p.proargtypes::text || ' ', old.proargtypes::text || ' '))
      ORDER BY p.pronargs
@@ -143,11 +146,37 @@ BEGIN
     BEGIN
         EXECUTE format('DROP FUNCTION %s', function);
     EXCEPTION WHEN dependent_objects_still_exist THEN
-        IF new.pronamespace IS DISTINCT FROM 'risk_alert'::regnamespace THEN
+        IF old.pronamespace <> 'risk_alert'::regnamespace THEN
             RAISE;
         END IF;
         PERFORM risk_alert_upgrade.wrap(old, new, version);
     END;
 END
 $$;
--- END once
+
+-- Drops a view.  If users' objects depend on a public one, it leaves the extension instead, and raises an error when it
+-- is read.
+CREATE FUNCTION risk_alert_upgrade.retire_view(view regclass, version text) RETURNS void
+    LANGUAGE plpgsql
+    SET search_path = pg_catalog, pg_temp
+AS $$
+DECLARE
+    old CONSTANT pg_class := (SELECT c FROM pg_class c WHERE c.oid = view);
+    stub CONSTANT text := old.relname || '_' || replace(version, '.', '_');
+BEGIN
+    EXECUTE format('DROP VIEW %s', view);
+EXCEPTION WHEN dependent_objects_still_exist THEN
+    IF old.relnamespace <> 'risk_alert'::regnamespace THEN
+        RAISE;
+    END IF;
+    EXECUTE format('CREATE FUNCTION risk_alert.%I(%s) RETURNS SETOF record LANGUAGE plpgsql AS %L', stub,
+                   (SELECT string_agg(format('OUT %I %s', a.attname, a.atttypid::regtype), ', ' ORDER BY a.attnum)
+                      FROM pg_attribute a WHERE a.attrelid = view),
+                   risk_alert_upgrade.removal(old.relname, 'pg_class', view));
+    EXECUTE format('CREATE OR REPLACE VIEW %s AS SELECT * FROM risk_alert.%I()', view, stub);
+    EXECUTE format('ALTER VIEW %s RENAME TO %I', view, stub);
+    EXECUTE format('ALTER EXTENSION risk_alert DROP VIEW %s', view);
+    EXECUTE format('ALTER EXTENSION risk_alert DROP FUNCTION risk_alert.%I()', stub);
+    EXECUTE format('ALTER FUNCTION risk_alert.%I() DEPENDS ON EXTENSION risk_alert', stub);
+END
+$$;
