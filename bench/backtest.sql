@@ -59,10 +59,10 @@ BEGIN
 END
 $$;
 
--- Events per second of a first rule_impact(), including keep_features(), and of one with another threshold
+-- Events per second of a first rule_variants(), including keep_features(), and of one with another threshold
 CREATE FUNCTION bench.time_kept(OUT first_run float8, OUT changed float8) LANGUAGE plpgsql AS $$
 DECLARE
-    impact text := $q$SELECT * FROM risk_alert.rule_impact('payments', 'card_sum_1d > %s', kept => %L)$q$;
+    impact text := $q$SELECT * FROM risk_alert.rule_variants('payments', ARRAY['card_sum_1d > %s'], kept => %L)$q$;
     keeping float8 := bench.rate('kept', $q$SELECT risk_alert.keep_features('payments', 'bench')$q$);
 BEGIN
     first_run := 1 / (1 / keeping + 1 / bench.rate('first_rule', format(impact, 500, 'bench')));

@@ -23,9 +23,9 @@ GROUP BY rule ORDER BY rule;
 
 -- route: read rule_firings(stream, days)
 SELECT rule, hour::date AS day, sum(fired) AS fired
-FROM risk_alert.on_all_nodes(format('SELECT * FROM risk_alert.rule_firings WHERE stream = %L AND hour >= %L',
+FROM risk_alert.on_all_nodes(format('SELECT * FROM risk_alert_internal._rule_firings WHERE stream = %L AND hour >= %L',
                                     $1::text, to_jsonb((current_date + 1 - $2::int)::timestamptz) #>> '{}')),
-     jsonb_populate_record(NULL::risk_alert.rule_firings, result)
+     jsonb_populate_record(NULL::risk_alert_internal._rule_firings, result)
 GROUP BY 1, 2 ORDER BY 1, 2;
 
 -- route: slow rule_overlap(stream, days)

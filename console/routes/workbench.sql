@@ -26,7 +26,7 @@ SELECT 'list', list, 'list', NULL, NULL FROM risk_alert.stat_lists;
 
 -- An empty period has no events, so this only reports mistakes.
 -- route: read check_condition(stream, condition)
-SELECT events FROM risk_alert.rule_impact($1, $2, 'infinity', 'infinity');
+SELECT events FROM risk_alert.rule_variants($1, ARRAY[$2::text], 'infinity', 'infinity');
 
 -- Each user has one set of kept features for a stream.  New payments would make it stale at once, so its period ends
 -- at the present, or on a busy stream before the payments that are still being committed, but after the alert in view.
@@ -60,7 +60,7 @@ SELECT * FROM risk_alert.rule_variants($1::text, ARRAY(SELECT jsonb_array_elemen
 -- Does a condition hold for the events of one moment?
 -- route: slow test_moment(stream, condition, event_time)
 SELECT events, fired
-FROM risk_alert.rule_impact($1, $2, $3::timestamptz, $3::timestamptz + interval '1 microsecond');
+FROM risk_alert.rule_variants($1, ARRAY[$2::text], $3::timestamptz, $3::timestamptz + interval '1 microsecond');
 
 -- route: write propose_rule(stream, rule, is_new, fields, note, from_time, to_time)
 SELECT risk_alert.propose_changes($1::text,

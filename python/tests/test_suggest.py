@@ -83,7 +83,7 @@ class Suggesting(Case):
             (expected,) = query(
                 'SELECT fired, true_positives, "precision", recall, fired / 10.0::float8,'
                 " new_alerts / 10.0::float8, new_true_positives"
-                " FROM risk_alert.rule_impact('odd', %s, '2020-02-01Z', '2020-02-11Z')",
+                " FROM risk_alert.rule_variants('odd', ARRAY[%s], '2020-02-01Z', '2020-02-11Z')",
                 condition,
             )
             printed = re.findall(f"^{name} +(.*)", report, re.MULTILINE)[0].split()

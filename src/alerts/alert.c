@@ -96,8 +96,6 @@ typedef struct DraftEntry
 	Draft	   *latest;
 } DraftEntry;
 
-uint64		ra_alerts_raised = 0;
-
 PG_FUNCTION_INFO_V1(ra_event_id_fn);
 PG_FUNCTION_INFO_V1(ra_alert_fits_fn);
 
@@ -337,7 +335,6 @@ write_drafts(bool search, bool notify)
 		else if (draft->raises && !draft->sample)
 		{
 			draft->counters->alerts++;
-			ra_alerts_raised++;
 		}
 		else if (!draft->sample && !draft->counted)
 			draft->counters->folded++;

@@ -85,7 +85,4 @@ extern char *ra_alert_notification(const RaAlertDraft *draft);
 extern bool ra_alert_raised(const RaAlertDraft *draft);
 extern void ra_alert_notify(const char *notification);
 
-/* How many this process has raised, those of transactions that failed included */
-extern uint64 ra_alerts_raised;
-
 #endif							/* RA_ALERT_H */

@@ -39,7 +39,7 @@
 #include "features/eval/trial.h"
 #include "rules/api/assess.h"
 #include "rules/api/nearest.h"
-#include "rules/api/recheck.h"
+#include "rules/api/stored_event.h"
 #include "rules/api/visible.h"
 #include "rules/list/list.h"
 #include "rules/load/catalog/config.h"
@@ -257,6 +257,10 @@ explain_alert(Explanation *explanation, char *key, const RaVersion *version, int
 
 	if (wait != 0)
 		ra_assess_waited(explanation->rs, &row, wait, &score);
+
+	/* if no rule has this wait, it is the row's age in a rescan(), which uses the rules without one */
+	if (wait != 0 && ra_next_wait(explanation->rs, wait - 1) != wait)
+		wait = 0;
 	error = ra_attempt(GetUserId(), restore_features, explanation);
 	if (error != NULL)
 		ereport(WARNING,

@@ -1,9 +1,9 @@
 /*
  * score_again.c
- *	  Scores one stored event again, for recheck().
+ *	  Scores one stored event again, before its review ends.
  *
- * recheck() shows what has changed, so this uses the present windows and lists.  In other respects
- * it reproduces the original scoring: the clock is set to the time of the alert, rows of the same
+ * A verdict must see what has changed, so this uses the present windows and lists.  In other
+ * respects it reproduces the original scoring: the clock is set to the given time, rows of the same
  * event time that arrived later do not count (backtest/order/ties.c), and the row is also scored as
  * screen() saw it.
  */
@@ -15,45 +15,38 @@
 #include "funcapi.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
-#include "utils/jsonb.h"
-#include "utils/regproc.h"
 #include "utils/timestamp.h"
 
 #include "alerts/hits.h"
 #include "backtest/order/ties.h"
-#include "backtest/order/timeline.h"
 #include "backtest/replay/hidden.h"
 #include "backtest/replay/inputs.h"
 #include "capture/stream.h"
-#include "features/define/json.h"
 #include "features/define/placement.h"
 #include "features/eval/identity.h"
 #include "features/eval/trial.h"
 #include "rules/api/assess.h"
-#include "rules/api/recheck.h"
+#include "rules/api/stored_event.h"
 #include "rules/api/visible.h"
 #include "rules/load/catalog/version.h"
 #include "rules/newrow/session_windows.h"
 #include "rules/score/unknown.h"
 #include "rules/score/waited.h"
 
-#define VALUE_MAX 10000			/* longest text shown, in bytes */
-#define RESULT_COLUMNS 9
+#define RESULT_COLUMNS 5
 
 PG_FUNCTION_INFO_V1(ra_score_again);
 
 static void assess_afresh(RaRuleSet *rs, RaRow *row, RaRow *screened, RaScore *score);
 static char *describe_obstacle(const RaRuleSet *rs, const RaScore *score);
-static Datum function_names(const List *calls);
 
 
 /*
  * risk_alert_internal._score_again(stream text, event_key text, version bigint, clock timestamptz,
- * wait bigint, OUT score int, OUT rules text[], OUT features jsonb, OUT event jsonb,
- * OUT functions text, OUT restored xid, OUT pairs text[], OUT unknown text[], OUT obstacle text)
+ * wait bigint, OUT score int, OUT rules text[], OUT pairs text[], OUT unknown text[],
+ * OUT obstacle text)
  *
- * Score the event as of its own time.  Returns NULL if the event no longer exists.  If the stream
- * comes from a dump, "restored" is the transaction that created its trigger, after all the rows.
+ * Score the event as of its own time.  Returns NULL if the event no longer exists.
  * "unknown" lists the rules that could not be evaluated; for "obstacle", see describe_obstacle().
  */
 Datum
@@ -74,7 +67,6 @@ ra_score_again(PG_FUNCTION_ARGS)
 	Datum		values[RESULT_COLUMNS];
 	bool		nulls[RESULT_COLUMNS] = {false};
 	Datum	   *names;
-	uint64		restored = PG_UINT64_MAX;
 	char	   *obstacle;
 	ErrorContextCallback notice = {error_context_stack, ra_notice_lock_timeout};
 	int			level;
@@ -116,30 +108,18 @@ ra_score_again(PG_FUNCTION_ARGS)
 	error_context_stack = notice.previous;
 
 	level = ra_settings_enter();
-	values[6] = ra_hits(rs, &score, RA_MAX_HITS).pairs;
-	nulls[6] = values[6] == (Datum) 0;
+	values[2] = ra_hits(rs, &score, RA_MAX_HITS).pairs;
+	nulls[2] = values[2] == (Datum) 0;
 	names = palloc(Max(score.nfired, 1) * sizeof(Datum));
 	for (int i = 0; i < score.nfired; i++)
 		names[i] = CStringGetTextDatum(rs->rules[score.fired[i]].expr.name);
 	values[0] = Int32GetDatum(score.score);
 	values[1] = PointerGetDatum(construct_array(names, score.nfired, TEXTOID, -1, false,
 												TYPALIGN_INT));
-	values[2] = JsonbPGetDatum(ra_score_features(rs, false));
-	values[3] = JsonbPGetDatum(ra_row_json(&rs->fs, &row, VALUE_MAX));
-	values[4] = function_names(inputs.calls);
-	nulls[4] = inputs.calls == NIL;
-	if (ra_stream_start(stream_id).restored)
-	{
-		const RaArrivals *arrivals = ra_arrivals(stream_id, rs->fs.relid, PG_UINT64_MAX);
-
-		restored = Max(arrivals->triggered, arrivals->ready);
-	}
-	values[5] = TransactionIdGetDatum((TransactionId) restored);
-	nulls[5] = restored == PG_UINT64_MAX;
-	values[7] = PointerGetDatum(strlist_to_textarray(ra_rule_names(rs, score.unknown)));
+	values[3] = PointerGetDatum(strlist_to_textarray(ra_rule_names(rs, score.unknown)));
 	obstacle = describe_obstacle(rs, &score);
-	values[8] = obstacle != NULL ? CStringGetTextDatum(obstacle) : (Datum) 0;
-	nulls[8] = obstacle == NULL;
+	values[4] = obstacle != NULL ? CStringGetTextDatum(obstacle) : (Datum) 0;
+	nulls[4] = obstacle == NULL;
 	ra_settings_leave(level);
 	return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), values, nulls));
 }
@@ -188,24 +168,4 @@ describe_obstacle(const RaRuleSet *rs, const RaScore *score)
 	if (ra_missing_nodes(&rs->fs) != NULL)
 		return psprintf("no answer came from %s", ra_missing_nodes(&rs->fs));
 	return ra_values_incomplete || score->lacking != NULL ? "a feature cannot be computed now" : NULL;
-}
-
-/* Return the distinct functions in a list of RaStableCalls, as comma-separated text */
-static Datum
-function_names(const List *calls)
-{
-	StringInfoData text;
-	List	   *seen = NIL;
-	ListCell   *lc;
-
-	initStringInfo(&text);
-	foreach(lc, calls)
-	{
-		Oid			function = ((const RaStableCall *) lfirst(lc))->function;
-
-		if (!list_member_oid(seen, function))
-			appendStringInfo(&text, "%s%s", seen != NIL ? ", " : "", format_procedure(function));
-		seen = lappend_oid(seen, function);
-	}
-	return CStringGetTextDatum(text.data);
 }

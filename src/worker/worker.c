@@ -564,8 +564,6 @@ run_batch(void)
 		RESUME_INTERRUPTS();
 	}
 	PG_END_TRY();
-	if (error_pause == 0 && ra_my_share == 0 && ra_alert_count())
-		more = true;
 
 	/* what it declines to report now, it will after the next poll */
 	(void) pgstat_report_stat(false);

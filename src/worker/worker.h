@@ -7,8 +7,6 @@
 
 #include "postgres.h"
 
-#include "worker/state/extension_lock.h"
-
 /*
  * For long work within a transaction: has somebody asked this worker to get out
  * of its database (DROP DATABASE and the like)?  Ending the batch early is a
@@ -17,11 +15,5 @@
 extern bool ra_worker_must_leave(void);
 
 extern PGDLLEXPORT void ra_worker_main(Datum main_arg);
-
-/*
- * Between batches: have the latest alerts counted by rule, if there are enough of them.  True: call
- * it again soon.
- */
-extern bool ra_alert_count(void);
 
 #endif							/* RA_WORKER_H */

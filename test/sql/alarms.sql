@@ -127,7 +127,7 @@ SELECT breached FROM judge();
 SELECT count(*) FROM al_alerts;
 
 -- claim: these alerts count for no rule
-SELECT sum(alerts) FROM risk_alert.rule_performance WHERE stream = 'al_pay';
+SELECT sum(alerts) FROM risk_alert.rule_quality('al_pay');
 
 -- claim: an alarm outlives its rule or list, and can be taken off
 SELECT risk_alert.create_rule('al_pay', 'short', 'amount > 5', points => 0), risk_alert.create_list('al_short');

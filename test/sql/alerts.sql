@@ -57,9 +57,9 @@ SELECT stream, changed_by, action, old_status, new_status, assignee, outcome, no
        changed_at >= lag(changed_at, 1, changed_at) OVER () AS in_order
   FROM risk_alert.alert_history WHERE alert_id = :often;
 
--- claim: rule_performance counts outcomes
-SELECT rule, status, fired, alerts, true_positives, false_positives, precision
-  FROM risk_alert.rule_performance WHERE stream = 'al_pay' ORDER BY rule;
+-- claim: rule_quality() counts outcomes
+SELECT rule, alerts, true_positives, false_positives, precision
+  FROM risk_alert.rule_quality('al_pay') ORDER BY rule;
 
 -- claim: what makes no sense is refused and changes nothing
 SELECT risk_alert.acknowledge(0);
@@ -143,15 +143,11 @@ SELECT * FROM al_worse_now;
 SELECT a.event_key AS alert, h.action, h.event_key, h.old_status, h.new_status, h.changed_by, h.old_score, h.new_score,
        h.old_decision, h.new_decision, h.old_severity, h.new_severity
   FROM risk_alert.alert_history h JOIN risk_alert.alerts a USING (alert_id) WHERE h.stream = 'al_worse' ORDER BY alert_id, h.changed_at;
--- claim: rule_performance goes on counting by the first event, also when alerts are deleted
-SELECT rule, alerts FROM risk_alert.rule_performance WHERE stream = 'al_worse' ORDER BY rule;
-SELECT risk_alert_internal._count_alerts(1) IS NOT NULL AS counted;
-SELECT risk_alert.resolve(alert_id, 'true_positive') FROM risk_alert.alerts WHERE stream = 'al_worse' AND event_key = '1';
-SELECT rule, alerts, true_positives FROM risk_alert.rule_performance WHERE stream = 'al_worse' ORDER BY rule;
+-- claim: rule_quality() goes on counting by the first event
+SELECT rule, alerts FROM risk_alert.rule_quality('al_worse') ORDER BY rule;
 DROP VIEW al_worse_now;
 SELECT risk_alert.unwatch('al_worse');
 DELETE FROM risk_alert.alert WHERE stream = 'al_worse';
-SELECT rule, alerts FROM risk_alert.rule_performance WHERE stream = 'al_worse';
 DROP TABLE al_worse;
 
 -- claim: parts of suppress may be of opposite signs and each beyond what a time can be: their sum counts (eight days)
@@ -202,7 +198,6 @@ DROP TABLE al_fold;
 -- claim: alerts outlive their stream, and a dropped role its deeds
 SELECT risk_alert.unwatch('al_pay');
 SELECT count(*) FROM risk_alert.alerts WHERE stream = 'al_pay';
-SELECT rule, status, alerts FROM risk_alert.rule_performance WHERE stream = 'al_pay' ORDER BY rule;
 DROP ROLE ra_alerts_ann, "ra_alerts Bob", ra_alerts_eve;
 SELECT DISTINCT NULLIF(changed_by, current_user) AS changed_by FROM risk_alert.alert_history WHERE alert_id = :often ORDER BY 1;
 

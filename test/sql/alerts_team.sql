@@ -109,8 +109,8 @@ SELECT pg_temp.refused('SELECT risk_alert.unassign(0)'), pg_temp.refused('SELECT
 SELECT risk_alert.resolve(:first, 'false_positive'), risk_alert.resolve(:third, 'inconclusive', 'no answer');
 SELECT event_key, status, outcome FROM risk_alert.alerts WHERE alert_id = :third;
 SELECT outcome, note FROM risk_alert.alert_history WHERE alert_id = :third AND action = 'resolved';
-SELECT alerts, true_positives, false_positives, precision FROM risk_alert.rule_performance
- WHERE stream = 'tm_pay' AND rule = 'paid';
+SELECT alerts, true_positives, false_positives, precision FROM risk_alert.rule_quality('tm_pay')
+ WHERE rule = 'paid';
 
 -- claim: resolve_alerts() closes what is open of the alerts, each once, and leaves alone what is resolved
 SELECT array_agg(alert_id ORDER BY alert_id DESC) AS all_alerts FROM risk_alert.alerts WHERE stream = 'tm_pay' \gset
@@ -125,8 +125,8 @@ SELECT a.event_key, a.outcome, h.old_status, h.changed_by, h.note
  WHERE a.stream = 'tm_pay' AND h.new_status = 'resolved' AND h.changed_at >= (SELECT max(changed_at) FROM risk_alert.alert_history
                                                                               WHERE alert_id = :third)
  ORDER BY a.event_key;
-SELECT alerts, true_positives, false_positives, precision FROM risk_alert.rule_performance
- WHERE stream = 'tm_pay' AND rule = 'paid';
+SELECT alerts, true_positives, false_positives, precision FROM risk_alert.rule_quality('tm_pay')
+ WHERE rule = 'paid';
 
 -- claim: alerts say who resolved them last, and when; those that are open again do not
 SET ROLE ra_team_bob;

@@ -35,7 +35,8 @@ SELECT s.stream, count(*) = (SELECT count(*) FROM should) AS as_many, count(*) F
 -- claim: they are the last ones to be worked on, are about nobody, and do not count as alerts, of the stream or of a rule
 SELECT DISTINCT severity, lead_rule, rules, entity, events, reasons, features ? 'n' AS features FROM samples ORDER BY features;
 SELECT stream, alerts + folded AS alerts FROM risk_alert.stat_streams WHERE stream LIKE 'au%' ORDER BY 1;
-SELECT stream, rule, alerts FROM risk_alert.rule_performance WHERE stream LIKE 'au%' ORDER BY 1, 2;
+SELECT s.stream, q.rule, q.alerts FROM risk_alert.streams s, risk_alert.rule_quality(s.stream) q
+ WHERE s.stream LIKE 'au%' ORDER BY 1, 2;
 SET ROLE ra_audit_analyst;
 SELECT lead_rule FROM risk_alert.next_alert('au_pay');
 RESET ROLE;

@@ -28,7 +28,7 @@ FROM fired GROUP BY rule ORDER BY rule NULLS FIRST;
 
 -- claim: the same for a condition that is no rule; new is what the rules approve
 SELECT events, fired, new_alerts, true_positives, false_positives, new_true_positives, round("precision"::numeric, 4) AS "precision", errors
-FROM risk_alert.rule_impact('bt_pay', 'amount > 5 AND total < 178', '2026-01-03', '2026-01-05', label => 'is_fraud');
+FROM risk_alert.rule_variants('bt_pay', ARRAY['amount > 5 AND total < 178'], '2026-01-03', '2026-01-05', label => 'is_fraud');
 WITH scored AS (
     SELECT *, sum(amount) OVER (PARTITION BY card ORDER BY at RANGE BETWEEN interval '23:59:59.999999' PRECEDING AND CURRENT ROW) AS total FROM bt_pay)
 SELECT count(*) AS events, count(*) FILTER (WHERE fires) AS fired, count(*) FILTER (WHERE fires AND approved) AS new_alerts,
@@ -41,14 +41,14 @@ WHERE at >= '2026-01-03' AND at < '2026-01-05';
 -- claim: what was saved is the sum over the frauds that were found; an amount that is NULL adds nothing
 SELECT rule, true_positives, amount_caught FROM risk_alert.backtest('bt_pay', '2026-01-03', '2026-01-05', label => 'is_fraud', amount => 'nullif(amount, 10) * 1.05');
 SELECT count(*) AS true_positives, sum(nullif(amount, 10) * 1.05) AS amount_caught FROM bt_pay WHERE at >= '2026-01-03' AND at < '2026-01-05' AND amount > 8 AND is_fraud;
-SELECT true_positives, amount_caught FROM risk_alert.rule_impact('bt_pay', 'amount > 8', '2026-01-03', '2026-01-05', label => 'is_fraud', amount => 'amount');
+SELECT true_positives, amount_caught FROM risk_alert.rule_variants('bt_pay', ARRAY['amount > 8'], '2026-01-03', '2026-01-05', label => 'is_fraud', amount => 'amount');
 SELECT sum(amount) AS amount_caught FROM bt_pay WHERE at >= '2026-01-03' AND at < '2026-01-05' AND amount > 8 AND is_fraud;
-SELECT amount_caught FROM risk_alert.rule_impact('bt_pay', 'amount > 100', label => 'is_fraud', amount => 'amount::float8');
-SELECT amount_caught FROM risk_alert.rule_impact('bt_pay', 'amount > 8', label => 'is_fraud');
-SELECT amount_caught FROM risk_alert.rule_impact('bt_pay', 'amount > 8', label => 'is_fraud', amount => 'at');
+SELECT amount_caught FROM risk_alert.rule_variants('bt_pay', ARRAY['amount > 100'], label => 'is_fraud', amount => 'amount::float8');
+SELECT amount_caught FROM risk_alert.rule_variants('bt_pay', ARRAY['amount > 8'], label => 'is_fraud');
+SELECT amount_caught FROM risk_alert.rule_variants('bt_pay', ARRAY['amount > 8'], label => 'is_fraud', amount => 'at');
 
 -- claim: a condition that fails does not fire, and that is counted
-SELECT fired, errors FROM risk_alert.rule_impact('bt_pay', '10 / (amount - 5) = 10', '2026-01-03', '2026-01-05');
+SELECT fired, errors FROM risk_alert.rule_variants('bt_pay', ARRAY['10 / (amount - 5) = 10'], '2026-01-03', '2026-01-05');
 SELECT count(*) FILTER (WHERE amount = 6) AS fired, count(*) FILTER (WHERE amount = 5) AS errors FROM bt_pay WHERE at >= '2026-01-03' AND at < '2026-01-05';
 
 -- claim: a feature over frauds knows those of which the bank knew at the time, and no later ones
@@ -62,14 +62,14 @@ SELECT count(*) AS fired, count(*) FILTER (WHERE is_fraud) AS true_positives FRO
     AND 6 <= (SELECT count(*) FROM bt_pay q WHERE q.card = p.card AND q.is_fraud AND q.at > p.at - interval '2 days' AND q.at <= p.at);
 
 -- claim: nor does a condition that is tried, whether rules use the column or not
-SELECT fired FROM risk_alert.rule_impact('bt_pay', 'is_fraud IS NOT NULL', '2026-01-03', '2026-01-07', label => 'is_fraud', label_delay => '1 day');
-SELECT fired, true_positives FROM risk_alert.rule_impact('bt_pay', 'is_fraud IS NULL AND amount = 12', '2026-01-03', '2026-01-07', label => 'is_fraud', label_delay => '1 day');
+SELECT fired FROM risk_alert.rule_variants('bt_pay', ARRAY['is_fraud IS NOT NULL'], '2026-01-03', '2026-01-07', label => 'is_fraud', label_delay => '1 day');
+SELECT fired, true_positives FROM risk_alert.rule_variants('bt_pay', ARRAY['is_fraud IS NULL AND amount = 12'], '2026-01-03', '2026-01-07', label => 'is_fraud', label_delay => '1 day');
 SELECT count(*) AS fired, count(*) FILTER (WHERE is_fraud) AS true_positives FROM bt_pay WHERE at >= '2026-01-03' AND at < '2026-01-07' AND amount = 12;
 ALTER TABLE bt_pay ADD reported bool DEFAULT false;
 UPDATE bt_pay SET reported = is_fraud;
-SELECT fired FROM risk_alert.rule_impact('bt_pay', 'event.reported', '2026-01-03', '2026-01-07', label => 'reported', label_delay => '1 day');
-SELECT fired, true_positives FROM risk_alert.rule_impact('bt_pay', 'NOT event.reported AND amount = 12', '2026-01-03', '2026-01-07', label => 'reported', label_delay => '1 day');
-SELECT fired > 0 AS sees_it FROM risk_alert.rule_impact('bt_pay', 'event.reported', '2026-01-03', '2026-01-07', label => 'reported');
+SELECT fired FROM risk_alert.rule_variants('bt_pay', ARRAY['event.reported'], '2026-01-03', '2026-01-07', label => 'reported', label_delay => '1 day');
+SELECT fired, true_positives FROM risk_alert.rule_variants('bt_pay', ARRAY['NOT event.reported AND amount = 12'], '2026-01-03', '2026-01-07', label => 'reported', label_delay => '1 day');
+SELECT fired > 0 AS sees_it FROM risk_alert.rule_variants('bt_pay', ARRAY['event.reported'], '2026-01-03', '2026-01-07', label => 'reported');
 ALTER TABLE bt_pay DROP reported;
 
 -- claim: what a row cannot have got later than its other columns is known at once
@@ -151,7 +151,7 @@ INSERT INTO bt_day VALUES ('2026-01-04', '2026-01-04 20:00');
 SELECT risk_alert.watch('bt_day', event_time => 'at');
 SET timezone = 'Asia/Tokyo';
 SET datestyle = 'German';
-SELECT fired FROM risk_alert.rule_impact('bt_pay', 'extract(day FROM at) = 7');
+SELECT fired FROM risk_alert.rule_variants('bt_pay', ARRAY['extract(day FROM at) = 7']);
 SELECT count(*) AS fired FROM bt_pay WHERE extract(day FROM at AT TIME ZONE 'UTC') = 7;
 SELECT event_key FROM risk_alert.backtest_events('bt_day');
 RESET datestyle;
@@ -162,7 +162,7 @@ DROP TABLE bt_day;
 -- claim: a function that scores an event fails, as in a rule, and does not replace the event at hand
 CREATE FUNCTION bt_again(int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS
     $$ BEGIN RETURN risk_alert.risk_score('bt_pay', '{"id": 1, "card": 1, "amount": 9, "at": "2026-01-03"}'); END $$;
-SELECT events, fired, errors FROM risk_alert.rule_impact('bt_pay', 'amount = 5 AND bt_again(amount) > 0');
+SELECT events, fired, errors FROM risk_alert.rule_variants('bt_pay', ARRAY['amount = 5 AND bt_again(amount) > 0']);
 SELECT fired FROM risk_alert.backtest('bt_pay', label => 'bt_again(id) > 0');
 SELECT risk_alert.create_rule('bt_pay', 'again', 'bt_again(amount) > 0', points => 1);
 SELECT holds, error FROM risk_alert.explain_event('bt_pay', '400') WHERE rule = 'again';
@@ -191,18 +191,18 @@ CREATE ROLE bt_analyst IN ROLE risk_alert_analyst;
 SET ROLE bt_analyst;
 SELECT rule, fired FROM risk_alert.backtest('bt_pay', '2026-01-03', '2026-01-05');
 SELECT rule, fired FROM risk_alert.backtest('bt_pay', '2026-01-03', '2026-01-05', label => 'is_fraud');
-SELECT fired FROM risk_alert.rule_impact('bt_pay', 'total > 180', '2026-01-03', '2026-01-05');
-SELECT fired FROM risk_alert.rule_impact('bt_pay', 'amount > 180', '2026-01-03', '2026-01-05');
+SELECT fired FROM risk_alert.rule_variants('bt_pay', ARRAY['total > 180'], '2026-01-03', '2026-01-05');
+SELECT fired FROM risk_alert.rule_variants('bt_pay', ARRAY['amount > 180'], '2026-01-03', '2026-01-05');
 RESET ROLE;
 GRANT SELECT ON bt_pay TO bt_analyst;
 ALTER TABLE bt_pay ENABLE ROW LEVEL SECURITY;
 SET ROLE bt_analyst;
 SELECT rule, fired FROM risk_alert.backtest('bt_pay', '2026-01-03', '2026-01-05', label => 'is_fraud');
-SELECT fired FROM risk_alert.rule_impact('bt_pay', 'amount > 11', '2026-01-03', '2026-01-05');
+SELECT fired FROM risk_alert.rule_variants('bt_pay', ARRAY['amount > 11'], '2026-01-03', '2026-01-05');
 RESET ROLE;
 ALTER ROLE bt_analyst BYPASSRLS;
 SET ROLE bt_analyst;
-SELECT fired FROM risk_alert.rule_impact('bt_pay', 'amount > 11', '2026-01-03', '2026-01-05');
+SELECT fired FROM risk_alert.rule_variants('bt_pay', ARRAY['amount > 11'], '2026-01-03', '2026-01-05');
 RESET ROLE;
 
 -- claim: a rule that fails does not fire, and the others are counted

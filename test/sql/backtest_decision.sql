@@ -1,6 +1,6 @@
 --
 -- If a feature reads the decision column, the screen and the worker score a row differently.  Its
--- alert has the higher score, and so do backtests, recheck() and explain_event().
+-- alert has the higher score, and so do backtests, _score_again() and explain_event().
 --
 \set SHOW_CONTEXT never
 CREATE TABLE bd_pay (id int PRIMARY KEY, card int, amount int, points int, verdict text, at timestamptz DEFAULT now());
@@ -27,8 +27,8 @@ SELECT risk_alert.drain();
 SELECT p.id, p.points AS screen, e.score AS alert, b.score AS backtest, b.features
 FROM bd_pay p JOIN risk_alert.backtest_events('bd_pay') b ON b.event_key = p.id::text
 LEFT JOIN risk_alert.alert_events e ON e.stream = 'bd_pay' AND e.event_key = b.event_key ORDER BY p.id;
-SELECT a.event_key, bool_and(r.same) AS same FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
-WHERE a.stream = 'bd_pay' GROUP BY 1 ORDER BY 1;
+SELECT a.event_key, (risk_alert_internal._score_again(a.stream, a.event_key, a.rule_set_version, a.raised_at, 0)).score = e.score AS same
+FROM risk_alert.alerts a JOIN risk_alert.alert_events e USING (alert_id, event_key) WHERE a.stream = 'bd_pay' ORDER BY 1;
 SELECT p.id, array_agg(e.rule ORDER BY e.rule) FILTER (WHERE e.holds) AS explained
 FROM bd_pay p, risk_alert.explain_event('bd_pay', p.id::text) e WHERE e.part = '' GROUP BY 1 ORDER BY 1;
 

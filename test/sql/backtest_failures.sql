@@ -57,9 +57,9 @@ SELECT risk_alert.drop_rule('bf_pay', 'listed'), risk_alert.drop_list('bf_cards'
 
 -- claim: a feature that fails for the 5 amounts of 0 causes a warning, also once it has been kept
 SELECT risk_alert.create_feature('bf_pay', 'inverse', 'card', 'max(12 / amount)', '1 minute');
-SELECT fired, errors FROM risk_alert.rule_impact('bf_pay', 'inverse > 0');
+SELECT fired, errors FROM risk_alert.rule_variants('bf_pay', ARRAY['inverse > 0']);
 SELECT risk_alert.keep_features('bf_pay', 'all');
-SELECT fired, errors FROM risk_alert.rule_impact('bf_pay', 'inverse > 0', kept => 'all');
+SELECT fired, errors FROM risk_alert.rule_variants('bf_pay', ARRAY['inverse > 0'], kept => 'all');
 SELECT risk_alert.drop_feature('bf_pay', 'inverse');
 
 -- claim: a feature whose function is broken cannot be kept
@@ -88,7 +88,7 @@ SELECT risk_alert.create_feature('bf_transfer', 'late', 'card', 'count(*)', '9 d
                                  delay => '7 days');
 SELECT risk_alert.create_feature('bf_transfer', 'spent', 'card', 'sum(amount)', '9 days', source => 'bf_pay');
 SELECT risk_alert.create_feature('bf_transfer', 'after', 'card', 'count(*)', '9 days', since => 'fraud', source => 'bf_pay');
-SELECT fired FROM risk_alert.rule_impact('bf_transfer', 'early > 0');
+SELECT fired FROM risk_alert.rule_variants('bf_transfer', ARRAY['early > 0']);
 
 SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('bf_transfer'), risk_alert.unwatch('bf_pay');

@@ -5,7 +5,7 @@ CREATE TABLE bd_pay (id int PRIMARY KEY, card int, at timestamptz, fraud bool);
 SELECT risk_alert.watch('bd_pay', event_time => 'at');
 SELECT risk_alert.create_list('bd_cards');
 CREATE FUNCTION pg_temp.fired() RETURNS bigint LANGUAGE sql
-    RETURN (SELECT fired FROM risk_alert.rule_impact('bd_pay', 'in_list(''bd_cards'', card)'));
+    RETURN (SELECT fired FROM risk_alert.rule_variants('bd_pay', ARRAY['in_list(''bd_cards'', card)']));
 INSERT INTO bd_pay SELECT n, n, now() + interval '1 day' FROM generate_series(1, 3) n;
 SELECT risk_alert.list_add('bd_cards', '1');
 

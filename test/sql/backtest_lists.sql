@@ -27,7 +27,7 @@ SELECT count(*) FILTER (WHERE card = 0) AS "0",
   FROM bl_pay;
 
 -- claim: so does a condition that is no rule
-SELECT fired FROM risk_alert.rule_impact('bl_pay', 'in_list(''bl_cards'', card::text) AND card > 0');
+SELECT fired FROM risk_alert.rule_variants('bl_pay', ARRAY['in_list(''bl_cards'', card::text) AND card > 0']);
 
 -- claim: all other look-ups find what is there now, also after a backtest that has failed
 SELECT risk_alert.in_list('bl_cards', 0) AS "0", risk_alert.in_list('bl_cards', 1) AS "1", risk_alert.in_list('bl_cards', 2) AS "2", risk_alert.in_list('bl_cards', 3) AS "3";

@@ -53,18 +53,15 @@ SELECT * FROM lv_compare('lv_clock');
 SET client_min_messages = error;
 SELECT clock, fired
   FROM unnest('{now(),transaction_timestamp(),statement_timestamp(),CURRENT_TIMESTAMP,LOCALTIMESTAMP}'::text[]) clock,
-       risk_alert.rule_impact('lv_clock', format('%s BETWEEN %L AND %L', clock, :'before', :'after'), :'before');
+       risk_alert.rule_variants('lv_clock', ARRAY[format('%s BETWEEN %L AND %L', clock, :'before', :'after')], :'before');
 RESET client_min_messages;
 
--- claim: for recheck(), it is the time of the alert; for history, the event time
-UPDATE risk_alert.alert SET raised_at = '2001-01-02' WHERE stream = 'lv_clock';
-SELECT r.alerted, r.now FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
- WHERE a.stream = 'lv_clock' AND a.event_key = '2' AND r.item = 'rules';
+-- claim: for history, it is the event time
 CREATE TABLE lv_old (id int PRIMARY KEY, opened date, at timestamptz);
 INSERT INTO lv_old VALUES (1, '2001-01-01', '2001-01-03'), (2, '2001-01-01', '2001-03-01');
 SELECT lv_watch('lv_old') \gset
 SET risk_alert.backtest_by_time = on;
-SELECT fired FROM risk_alert.rule_impact('lv_old', 'opened > CURRENT_DATE - 7');
+SELECT fired FROM risk_alert.rule_variants('lv_old', ARRAY['opened > CURRENT_DATE - 7']);
 RESET risk_alert.backtest_by_time;
 
 -- claim: an event sees the attempts that were refused before it arrived, and no others
@@ -91,16 +88,6 @@ CALL lv_steps($$INSERT INTO lv_tried VALUES (2, 1, 2, '2026-01-02')$$);
 CALL lv_refuse('2026-01-01');
 CALL lv_steps($$INSERT INTO lv_tried VALUES (3, 1, 4, '2026-01-03')$$);
 SELECT * FROM lv_compare('lv_tried');
-SELECT r.item, r.alerted, r.now, r.why FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
- WHERE a.stream = 'lv_tried' AND a.event_key = '1' AND r.item = 'feature refused';
-
--- claim: recheck() also serves a role that may not read the refused rows
-BEGIN;
-REVOKE SELECT ON risk_alert.refused_events FROM risk_alert_analyst;
-SET LOCAL ROLE risk_alert_analyst;
-SELECT r.item, r.why FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
- WHERE a.stream = 'lv_tried' AND a.event_key = '1' AND r.item = 'feature refused';
-ROLLBACK;
 
 -- claim: a screened row is scored without its own decision, and counts for others with it
 CREATE TABLE lv_marked (id int PRIMARY KEY, card int, amount int, at timestamptz, verdict text DEFAULT 'new');
@@ -113,7 +100,8 @@ CALL lv_steps($$INSERT INTO lv_marked VALUES (1, 1, 7, '2026-01-01 10:00')$$,
               $$INSERT INTO lv_marked VALUES (2, 1, 7, '2026-01-01 11:00')$$,
               $$INSERT INTO lv_marked VALUES (3, 1, 2, '2026-01-01 12:00')$$);
 SELECT * FROM lv_compare('lv_marked');
-SELECT bool_and(r.same) FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r WHERE a.stream = 'lv_marked';
+SELECT bool_and((risk_alert_internal._score_again(a.stream, a.event_key, a.rule_set_version, a.raised_at, 0)).score = a.score)
+  FROM risk_alert.alerts a WHERE a.stream = 'lv_marked';
 
 -- claim: amounts too long for a window count in the order of arrival, too; and their labels come late
 CREATE TABLE lv_long (id int PRIMARY KEY, card int, amount numeric, at date, fraud bool NOT NULL);
@@ -127,7 +115,7 @@ CALL lv_steps($$INSERT INTO lv_long VALUES (2, 1, 1.000000000000000000000001, '2
               $$INSERT INTO lv_long VALUES (4, 1, 4000, '2026-01-08', false)$$);
 SELECT * FROM lv_compare('lv_long');
 SELECT delay, fired FROM unnest('{3 days,4 days}'::interval[]) delay,
-       risk_alert.rule_impact('lv_long', 'lost > 0', label => 'fraud', label_delay => delay);
+       risk_alert.rule_variants('lv_long', ARRAY['lost > 0'], label => 'fraud', label_delay => delay);
 
 -- claim: the order survives updates, moves, maintenance and switching the trigger off and on
 CREATE TABLE lv_moved (id int, state text DEFAULT 'new', card int DEFAULT 1, note text, at date, PRIMARY KEY (id, state))

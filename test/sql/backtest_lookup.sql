@@ -8,7 +8,7 @@ SELECT risk_alert.watch('bk_wire', event_time => 'day');
 SELECT risk_alert.create_feature('bk_wire', 'received', entity => 'receiver', lookup => 'sender',
                                  aggregate => 'count(*)', within => '3 days');
 CREATE FUNCTION pg_temp.fired(day date) RETURNS bigint LANGUAGE sql
-    RETURN (SELECT fired FROM risk_alert.rule_impact('bk_wire', 'received > 0', day, day + 5));
+    RETURN (SELECT fired FROM risk_alert.rule_variants('bk_wire', ARRAY['received > 0'], day, day + 5));
 
 -- claim: no warning if the rows were inserted in key order, or if only the readers were not
 INSERT INTO bk_wire VALUES (1, 10, 11, '2025-01-01'), (3, 11, 12, '2025-01-01'), (2, 11, 13, '2025-01-01');

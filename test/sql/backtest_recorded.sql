@@ -145,10 +145,10 @@ SELECT fired FROM risk_alert.backtest('br_again') WHERE rule IS NULL;
 CALL br_watch('br_impact', 'amount > 25');
 INSERT INTO br_impact VALUES (1, 1, 10, 'old');
 SELECT risk_alert.drain();
-SELECT fired FROM risk_alert.rule_impact('br_impact', $$at < 'Tomorrow'::text::timestamptz$$);
-SELECT fired FROM risk_alert.rule_impact('br_impact', $$at > '2001-01-01'::text::timestamptz$$);
+SELECT fired FROM risk_alert.rule_variants('br_impact', ARRAY[$$at < 'Tomorrow'::text::timestamptz$$]);
+SELECT fired FROM risk_alert.rule_variants('br_impact', ARRAY[$$at > '2001-01-01'::text::timestamptz$$]);
 ALTER TABLE br_impact ALTER memo TYPE varchar(9) USING 'new';
-SELECT fired FROM risk_alert.rule_impact('br_impact', $$memo = 'new'$$);
+SELECT fired FROM risk_alert.rule_variants('br_impact', ARRAY[$$memo = 'new'$$]);
 
 SELECT count(risk_alert.unwatch(stream)) FROM risk_alert.streams WHERE stream LIKE 'br\_%';
 SELECT risk_alert.drop_list('br_cards') \gset

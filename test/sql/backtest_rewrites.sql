@@ -18,7 +18,7 @@ BEGIN
     COMMIT;
     PERFORM risk_alert.drain();
 END $$;
-PREPARE rw_test AS SELECT fired FROM risk_alert.rule_impact('rw', 'spent > 5');
+PREPARE rw_test AS SELECT fired FROM risk_alert.rule_variants('rw', ARRAY['spent > 5']);
 
 -- claim: a change that rewrites nothing gives no warning
 CALL rw_fill();

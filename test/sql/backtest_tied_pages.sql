@@ -12,7 +12,7 @@ SELECT FROM unnest('{tp_given,tp_serial}'::text[]) t,
 -- claim: a lower key on a later page gives a warning
 INSERT INTO tp_given SELECT 900, 0 UNION ALL SELECT g, g FROM generate_series(2, 500) g
 UNION ALL SELECT 1, 0;
-SELECT fired FROM risk_alert.rule_impact('tp_given', 'n = 2');
+SELECT fired FROM risk_alert.rule_variants('tp_given', ARRAY['n = 2']);
 
 -- claim: keys from a sequence give none, in whatever order the pages were filled
 INSERT INTO tp_serial (card) SELECT -g FROM generate_series(1, 600) g;
@@ -20,7 +20,7 @@ SELECT risk_alert.drain();
 DELETE FROM tp_serial WHERE id <= 300;
 VACUUM tp_serial;
 INSERT INTO tp_serial (card) SELECT 0 FROM generate_series(1, 600);
-SELECT fired FROM risk_alert.rule_impact('tp_serial', 'n = 600');
+SELECT fired FROM risk_alert.rule_variants('tp_serial', ARRAY['n = 600']);
 
 SELECT risk_alert.drain();
 SELECT FROM risk_alert.unwatch('tp_given'), risk_alert.unwatch('tp_serial') u;

@@ -12,7 +12,7 @@ PREPARE bw_events(timestamptz) AS SELECT count(*) FROM risk_alert.backtest_event
 -- claim: an UPDATE matters if it changes a column that is used, in a row that is read
 UPDATE bw_pay SET memo = 'other', amount = amount, card = card;
 EXECUTE bw_events(NULL);
-SELECT fired FROM risk_alert.rule_impact('bw_pay', $$memo = 'other'$$);
+SELECT fired FROM risk_alert.rule_variants('bw_pay', ARRAY[$$memo = 'other'$$]);
 BEGIN;
 UPDATE bw_pay SET amount = 0 WHERE id = 2;
 EXECUTE bw_events(NULL);
@@ -59,14 +59,13 @@ EXECUTE bw_events('2026-05-01');
 INSERT INTO bw_pay VALUES (27, 1, 1, 'memo', '2026-06-01');
 CREATE FUNCTION bw_known(int) RETURNS bool LANGUAGE sql STABLE RETURN EXISTS (SELECT FROM public.bw_pay WHERE id = $1);
 CREATE FUNCTION bw_odd(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN $1 % 2 = 1; END';
-SELECT fired FROM risk_alert.rule_impact('bw_pay', 'bw_odd(id)', '2026-06-01');
-SELECT fired FROM risk_alert.rule_impact('bw_pay', 'bw_known(id) AND now() IS NOT NULL', '2026-06-01');
+SELECT fired FROM risk_alert.rule_variants('bw_pay', ARRAY['bw_odd(id)'], '2026-06-01');
+SELECT fired FROM risk_alert.rule_variants('bw_pay', ARRAY['bw_known(id) AND now() IS NOT NULL'], '2026-06-01');
 SELECT risk_alert.create_rule('bw_pay', 'known', 'bw_known(25)', 60) \gset
 INSERT INTO bw_pay VALUES (28, 1, 1, 'memo', '2026-07-01');
 SELECT risk_alert.drain();
 DELETE FROM bw_pay WHERE id = 25;
 EXECUTE bw_events('2026-07-01');
-SELECT r.* FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r WHERE a.stream = 'bw_pay' AND a.event_key = '28';
 SELECT risk_alert.drop_rule('bw_pay', 'known') \gset
 
 -- claim: a list entry that has expired, if event times do not tell when rows arrived
@@ -76,8 +75,8 @@ SELECT risk_alert.watch('bw_day', 'at'), risk_alert.create_list('bw_cards') \gse
 SELECT risk_alert.list_add('bw_cards', '1') \gset
 UPDATE risk_alert.list_entry SET expires = now() + interval '1 microsecond' WHERE value = '1';
 INSERT INTO bw_day VALUES (1, 1, '2026-01-02');
-SELECT events FROM risk_alert.rule_impact('bw_day', $$in_list('bw_cards', card + 1)$$);
-SELECT events FROM risk_alert.rule_impact('bw_day', $$in_list('bw_cards', card)$$);
+SELECT events FROM risk_alert.rule_variants('bw_day', ARRAY[$$in_list('bw_cards', card + 1)$$]);
+SELECT events FROM risk_alert.rule_variants('bw_day', ARRAY[$$in_list('bw_cards', card)$$]);
 
 -- claim: first_seen, if the first event came late
 SELECT risk_alert.create_feature('bw_day', 'known_since', 'card', 'first_seen()') \gset
@@ -133,7 +132,7 @@ CREATE OR REPLACE FUNCTION bw_limit() RETURNS int LANGUAGE sql IMMUTABLE RETURN 
 INSERT INTO bw_alter VALUES (3, 1, 1, 1, '2026-03-01');
 EXECUTE bw_alter('2026-02-01');
 EXECUTE bw_alter('2026-03-01');
-SELECT fired FROM risk_alert.rule_impact('bw_alter', $$current_setting('bw.mode', true) = 'strict'$$, '2026-03-01');
+SELECT fired FROM risk_alert.rule_variants('bw_alter', ARRAY[$$current_setting('bw.mode', true) = 'strict'$$], '2026-03-01');
 
 -- claim: CLUSTER hides the order in which one transaction has inserted rows of equal time
 SELECT risk_alert.create_feature('bw_alter', 'n', 'card', 'count(*)', '1 day') \gset
@@ -149,7 +148,7 @@ CREATE TABLE bw_label (id int PRIMARY KEY, card int, at date, flag int NOT NULL,
 INSERT INTO bw_label VALUES (1, 1, '2026-01-01', 1, 'fraud', true, '2026-01-05');
 SELECT risk_alert.watch('bw_label', 'at') \gset
 PREPARE bw_label(text, text) AS
-    SELECT fired, true_positives FROM risk_alert.rule_impact('bw_label', $1, label => $2, label_delay => '1 day');
+    SELECT fired, true_positives FROM risk_alert.rule_variants('bw_label', ARRAY[$1], label => $2, label_delay => '1 day');
 EXECUTE bw_label('flag = 1', 'flag = 1');
 EXECUTE bw_label($$state = 'fraud'$$, $$state = 'fraud'$$);
 EXECUTE bw_label('disputed', 'bad');

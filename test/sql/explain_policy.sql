@@ -25,11 +25,6 @@ SELECT * FROM risk_alert.explain_event('ep_pay', '5');
 -- claim: a visible row is explained, with its features if all rows of its entities are visible
 SELECT part, holds, "values", error FROM risk_alert.explain_event('ep_pay', '2');
 SELECT * FROM risk_alert.explain_event('ep_pay', '4');
--- claim: nor does the function behind recheck() return such a row
-RESET ROLE;
-SELECT max(version) AS version FROM risk_alert.rule_set_history WHERE stream = 'ep_pay' \gset
-SET ROLE regress_ep_north;
-SELECT * FROM risk_alert_internal._score_again('ep_pay', '3', :version, now(), 0);
 RESET ROLE;
 
 -- claim: a refused attempt counts as hidden, since no policy can be applied to what is kept of it

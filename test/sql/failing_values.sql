@@ -38,9 +38,9 @@ SELECT count(*), bool_and(b.features @> x.features)
 SELECT count(*), bool_and(e."values" @> x.features)
   FROM fv_expected x, risk_alert.explain_event('fv', x.key) e WHERE e.rule = 'much' AND e.part = '';
 
--- claim: recheck() and check_feature() find no difference
-SELECT count(*) > 0, bool_and(r.same) FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
- WHERE a.stream = 'fv';
+-- claim: _score_again() and check_feature() find no difference
+SELECT count(*) > 0, bool_and((risk_alert_internal._score_again(a.stream, a.event_key, a.rule_set_version, a.raised_at, 0)).score = a.score)
+  FROM risk_alert.alerts a WHERE a.stream = 'fv';
 SELECT count(*) FROM unnest('{spent,odd,previous}'::text[]) f, risk_alert.check_feature('fv', f);
 
 -- claim: so they do after updates and deletions of such rows
@@ -50,12 +50,6 @@ SELECT risk_alert.drain();
 SELECT count(*), bool_and((risk_alert.risk_assess(fv)).features @> jsonb_strip_nulls(x.features))
   FROM fv JOIN fv_expected x ON x.key = fv.id::text;
 SELECT count(*) FROM unnest('{spent,odd,previous}'::text[]) f, risk_alert.check_feature('fv', f);
-
--- claim: recheck() tells why a late row has the alert of a later window
-INSERT INTO fv VALUES (31, 3, 20, 1, '1', '2026-03-01 12:00'), (32, 3, 20, 1, '1', '2026-03-01 11:00');
-SELECT risk_alert.drain();
-SELECT r.* FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
- WHERE a.stream = 'fv' AND a.event_key = '32' AND r.item = 'feature spent';
 
 DROP VIEW fv_expected;
 SELECT FROM risk_alert.unwatch('fv');

@@ -21,10 +21,10 @@ SELECT risk_alert.feature_sql('fd', 'ids') || ' ORDER BY 1' \gexec
 SELECT risk_alert.drain();
 SELECT value, expected FROM risk_alert.check_feature('fd', 'ids', all_compared => true);
 
--- claim: recheck() looks into that window
+-- claim: a late change enters that window
 UPDATE fd SET bad = true WHERE id IN (2, 5);
 SELECT risk_alert.drain();
-SELECT r.* FROM risk_alert.alerts, risk_alert.recheck(alert_id) r WHERE stream = 'fd' AND event_key = '6';
+SELECT value, expected FROM risk_alert.check_feature('fd', 'ids', all_compared => true);
 
 -- claim: it is a part of the definition
 SELECT risk_alert.export_rules('fd') AS exported, version FROM risk_alert.streams WHERE stream = 'fd' \gset

@@ -34,7 +34,7 @@ SELECT treatment, split_part(t, ':', 1) AS relname, attname
         rule_stat: last_error_plain; stream_stat: problem last_skip_plain problem_plain'),
     ('exempt: errors that are kept only while work waits', 'queue_lane: reason; review: obstacle error'),
     ('exempt: names of objects and roles', 'alarm: rule list; destination: name streams rules;
-        alert: stream lead_rule rules first_rules; alert_count: stream rule; alert_event: rules;
+        alert: stream lead_rule rules first_rules; alert_event: rules;
         case_file: stream; case_alert: node; case_change: detail; case_subject: name; party_action: action stream subject;
         erasure: stream; list: name; list_epoch: name; list_past: list added_by removed_by;
         proposal: stream; refused_event: stream rules role; renamed_column: stream; rule: name;

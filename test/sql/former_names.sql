@@ -54,7 +54,6 @@ ALTER TYPE fn_state RENAME VALUE 'lost' TO 'gone';
 ALTER TYPE fn_state ADD VALUE 'lost';
 
 SELECT rule, condition, holds, "values", error FROM risk_alert.explain_alert(:alert_id) WHERE part <> '';
-SELECT * FROM risk_alert.recheck(:alert_id);
 SELECT count(*) FROM risk_alert.backtest_events('fn_pay', version => :old) WHERE score = 60;
 
 -- the old version is the present one under other names, and so are all those in between
@@ -96,7 +95,6 @@ SELECT alert_id, rule_set_version AS old FROM risk_alert.alerts WHERE stream = '
 ALTER TABLE fn_order RENAME payload TO doc;
 ALTER TABLE fn_order RENAME amount TO total;
 ALTER TABLE fn_account RENAME "Limit" TO "Daily Limit";
-SELECT * FROM risk_alert.recheck(:alert_id);
 SELECT condition, holds, "values", error FROM risk_alert.explain_alert(:alert_id);
 SELECT column_name FROM risk_alert.alert_row(:alert_id) WHERE used;
 SELECT count(*) FROM risk_alert.backtest_events('fn_order', version => :old) WHERE score = 50;
@@ -104,10 +102,6 @@ ALTER TABLE fn_account RENAME country TO nation;
 SELECT risk_alert.drop_rule('fn_order', 'over');
 SELECT risk_alert.restore_rule_set('fn_order', :old) > :old AS restored;
 SELECT entity_sql, reason FROM risk_alert.rules WHERE stream = 'fn_order';
-
--- a referenced value that has really changed is still reported
-UPDATE fn_account SET "Daily Limit" = 200;
-SELECT * FROM risk_alert.recheck(:alert_id);
 
 SELECT risk_alert.drain() AS drained \gset
 SELECT risk_alert.unwatch('fn_order');

@@ -534,9 +534,9 @@ SELECT risk_alert.global_outcome(regexp_replace(:'one', ':[0-9a-f]+:7fffffff', '
 SELECT risk_alert.global_outcome(regexp_replace(:'one', ':[0-9a-f]+$', ':0'));
 SELECT risk_alert.global_outcome('mine');
 SELECT risk_alert.global_outcome('ra:other:node_a:l:5:1:1:1');
-SELECT risk_alert.resolve(:'one');
+SELECT risk_alert.resolve_global(:'one');
 SELECT risk_alert.resolve_global(:'one', 'perhaps');
-SELECT risk_alert.resolve(NULL::text);
+SELECT risk_alert.resolve_global(NULL::text);
 
 -- claim: recovery leaves alone what is not its own, and finishes what is
 BEGIN;
@@ -569,7 +569,7 @@ SET ROLE regress_nobody;
 SELECT risk_alert.global_execute('node_a', 'SELECT 1');
 SELECT risk_alert.global_execute_all('{node_a}', '{SELECT 1}');
 SELECT risk_alert.global_outcome('x');
-SELECT risk_alert.resolve('x');
+SELECT risk_alert.resolve_global('x');
 SELECT count(*) FROM risk_alert.global_transactions;
 RESET ROLE;
 GRANT risk_alert_admin TO regress_nobody;

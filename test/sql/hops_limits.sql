@@ -65,9 +65,6 @@ SELECT risk_alert.drain();
 SELECT rule, fired FROM risk_alert.stat_rules WHERE stream = 'moves' AND rule IN ('r1', 'no_cycle') ORDER BY 1;
 SELECT event_key, reasons -> 0 ->> 'text' AS reason, features FROM risk_alert.alerts
  WHERE stream = 'moves' AND event_time > '2026-02-01' ORDER BY 1;
-SET client_min_messages = warning;
-SELECT c.* FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) c WHERE a.stream = 'moves' AND a.event_key = '35';
-RESET client_min_messages;
 SELECT risk_alert.drop_model('moves', 'm');
 SELECT risk_alert.alter_feature('moves', 'cy', filter => 'amount > 0');
 

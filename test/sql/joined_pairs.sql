@@ -49,7 +49,7 @@ SELECT risk_alert.create_rule('jp', 'weekend', 'spent > 500 AND extract(isodow F
 SELECT detail FROM risk_alert.check_setup() WHERE description LIKE 'a backdated row%';
 SELECT risk_alert.drop_rule('jp', 'changing'), risk_alert.drop_reference('jp', 'last');
 
--- claim: recheck() reads no source or reference that a policy restricts
+-- claim: explain_alert() reads no source or reference that a policy restricts
 SELECT risk_alert.create_reference('jp', 'account', 'account', 'account.id = event.payer');
 SELECT risk_alert.create_rule('jp', 'large', 'amount > COALESCE(account.most, 200)');
 INSERT INTO pay (payer, amount, at) VALUES (4, 300, hour(14));
@@ -59,16 +59,16 @@ CREATE ROLE regress_jp IN ROLE risk_alert_analyst;
 GRANT USAGE ON SCHEMA jp TO regress_jp;
 GRANT SELECT ON pay, deposit, account TO regress_jp;
 SET ROLE regress_jp;
-SELECT bool_and(same) FROM risk_alert.recheck(:alert_id);
+SELECT holds, error FROM risk_alert.explain_alert(:alert_id) WHERE (rule, part) = ('large', '');
 RESET ROLE;
 ALTER TABLE deposit ENABLE ROW LEVEL SECURITY;
 SET ROLE regress_jp;
-SELECT bool_and(same) FROM risk_alert.recheck(:alert_id);
+SELECT holds, error FROM risk_alert.explain_alert(:alert_id) WHERE (rule, part) = ('large', '');
 RESET ROLE;
 ALTER TABLE deposit DISABLE ROW LEVEL SECURITY;
 ALTER TABLE account ENABLE ROW LEVEL SECURITY;
 SET ROLE regress_jp;
-SELECT bool_and(same) FROM risk_alert.recheck(:alert_id);
+SELECT holds, error FROM risk_alert.explain_alert(:alert_id) WHERE (rule, part) = ('large', '');
 RESET ROLE;
 
 -- claim: forget() finds a short number in a nested feature and in a reference to the same table, but not in an amount

@@ -41,19 +41,17 @@ SELECT rule, condition, holds, "values" FROM risk_alert.explain_event('jpay', '2
 INSERT INTO chargebacks VALUES (3);
 SELECT rule, fired, true_positives, overrode FROM risk_alert.backtest('jpay', label => 'back.payment IS NOT NULL');
 
--- claim: a corrected rate changes the window, and recheck() shows that: 10 * 5 + 10 * 3
+-- claim: a corrected rate changes the window: 10 * 5 + 10 * 3
 UPDATE rates SET usd = 5 WHERE usd = 2;
 SELECT risk_alert.drain();
 SELECT skipped FROM risk_alert.stat_streams WHERE stream = 'jpay';
 SELECT (risk_alert.risk_assess(pay)).features -> 'total' FROM pay WHERE id = 2;
-SELECT item, alerted, now FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) WHERE stream = 'jpay' AND NOT same
- ORDER BY event_key, item;
 
 -- claim: a table with one row can hold thresholds
 CREATE TABLE limits AS SELECT 5 AS most;
 SELECT risk_alert.create_reference('jpay', 'bank', 'limits', 'true');
 SELECT risk_alert.create_reference('jpay', 'bank', 'limits', 'bank.most IS NOT NULL');
-SELECT fired FROM risk_alert.rule_impact('jpay', 'amount > bank.most');
+SELECT fired FROM risk_alert.rule_variants('jpay', ARRAY['amount > bank.most']);
 SELECT risk_alert.drop_reference('jpay', 'bank');
 
 -- What is refused

@@ -157,14 +157,6 @@ SELECT inputs FROM risk_alert.models WHERE model = 'written';
 SELECT features -> 'written' AS one_half FROM risk_alert.risk_assess('mv', '{"x": -100, "X": 2, "the sum": 3}');
 ROLLBACK;
 
--- claim: recheck() tells a model from a feature
-INSERT INTO mv (id, x) VALUES (2000, 0);
-SELECT risk_alert.drain();
-BEGIN;      -- the worker would score a committed change, and revise the alert
-UPDATE mv SET x = 40 WHERE id = 2000;
-SELECT r.* FROM risk_alert.alerts, risk_alert.recheck(alert_id) r WHERE stream = 'mv' AND event_key = '2000';
-
-ROLLBACK;
 DROP VIEW mv_now;
 DROP TABLE mv;
 SELECT count(*) FROM risk_alert.model_performance;

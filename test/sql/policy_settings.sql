@@ -28,7 +28,6 @@ EXECUTE ps_both;
 SET timezone = 'Asia/Tokyo';
 EXECUTE ps_both;
 SELECT event_key FROM risk_alert.entity_alerts('ps_pay', 'card', '2');
-SELECT item, now, why FROM risk_alert.recheck(:alert_id) WHERE NOT same;
 
 -- claim: values are still parsed and formatted in the same way for every session
 SET datestyle = 'German, DMY';
@@ -46,7 +45,6 @@ ALTER POLICY june ON ps_pay USING (ps_open(due));
 SET ROLE regress_ps_analyst;
 EXECUTE ps_both;
 SELECT event_key FROM risk_alert.entity_alerts('ps_pay', 'card', '2');
-SELECT item, now, why FROM risk_alert.recheck(:alert_id) WHERE NOT same;
 SELECT "values" FROM risk_alert.explain_event('ps_pay', '5') WHERE part = '1';
 RESET ROLE;
 

@@ -265,7 +265,7 @@ SET client_min_messages = error;
 SELECT true_positives FROM risk_alert.backtest('rpay', label => 'back.payment IS NOT NULL', version => :version)
  WHERE rule = 'second';
 RESET client_min_messages;
-SELECT true_positives FROM risk_alert.rule_impact('rpay', 'account = 2', from_time => '2026-03-01',
+SELECT true_positives FROM risk_alert.rule_variants('rpay', ARRAY['account = 2'], from_time => '2026-03-01',
                                                   label => 'known.payment IS NOT NULL', label_delay => '1 day');
 
 -- claim: check_setup() reports a feature whose source has lost a reference

@@ -76,11 +76,11 @@ SELECT FROM risk_alert.alerts, risk_alert.resolve(alert_id, 'false_positive', sn
 EXECUTE review('2020-02-01');
 SELECT event_key, status, events FROM risk_alert.alerts WHERE stream = 'rs_customers' ORDER BY 1;
 
--- The alert of an active rule can be checked again, as of the review
+-- The alert of an active rule can be explained, as of the review
 SELECT FROM risk_alert.create_rule('rs_customers', 'busy', 'payments_1d > 5', points => 60);
 SELECT raised FROM risk_alert.rescan('rs_customers', as_of => '2020-01-03');
-SELECT DISTINCT r.item, r.same FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
- WHERE stream = 'rs_customers' AND 'busy' = ANY (a.rules) ORDER BY 1;
+SELECT DISTINCT e.holds, e.error FROM risk_alert.alerts a, risk_alert.explain_alert(a.alert_id) e
+ WHERE a.stream = 'rs_customers' AND 'busy' = ANY (a.rules) AND (e.rule, e.part) = ('busy', '');
 
 -- A value that is listed after its rows counts only on request, and a warning says how
 CREATE TABLE rs_sales (id int PRIMARY KEY, shop text, at timestamptz DEFAULT now());

@@ -1,13 +1,10 @@
 --
--- resolve() with untyped arguments closes an alert, and remains the former name of resolve_global()
+-- resolve() with untyped arguments closes an alert
 --
 \set SHOW_CONTEXT never
 \pset format unaligned
 \pset tuples_only on
 CREATE ROLE regress_ru_analyst IN ROLE risk_alert_analyst;
-CREATE ROLE regress_ru_admin IN ROLE risk_alert_admin;
-CREATE ROLE regress_ru_operator;
-GRANT EXECUTE ON FUNCTION risk_alert.resolve(text, text), risk_alert_internal._resolve_branches(text, text) TO regress_ru_operator;
 CREATE TABLE ru_pay (id int PRIMARY KEY, at timestamptz DEFAULT now());
 SELECT FROM risk_alert.watch('ru_pay', 'at', suppress => '0');
 SELECT FROM risk_alert.create_rule('ru_pay', 'each', 'id > 0', points => 60);
@@ -18,18 +15,8 @@ SELECT ids[1] AS a, ids[2] AS b, ids[3] AS c, ids[4] AS d
 PREPARE two AS SELECT risk_alert.resolve($1, $2);
 PREPARE three AS SELECT risk_alert.resolve($1, $2, $3);
 
--- claim: the roles that could finish global transactions still get as far as the identifier, and close no alert
-SET ROLE regress_ru_admin;
-EXECUTE two('mine', 'commit');
-SELECT risk_alert.resolve_global('mine', 'commit');
-EXECUTE two(:'a', 'true_positive');
-SET ROLE regress_ru_operator;
-SELECT risk_alert.resolve(gid => 'mine');
-SELECT risk_alert.resolve('mine', d) FROM unnest(ARRAY['abort']) d;
-
 -- claim: an analyst closes alerts, and finishes no global transaction
 SET ROLE regress_ru_analyst;
-EXECUTE two('mine', 'commit');
 SELECT risk_alert.resolve_global('mine', 'commit');
 EXECUTE two(:'a', 'fraud');
 EXECUTE two(:'a', 'true_positive');
@@ -41,5 +28,4 @@ RESET ROLE;
 SELECT FROM risk_alert.unwatch('ru_pay');
 DELETE FROM risk_alert.alert WHERE stream = 'ru_pay';
 DROP TABLE ru_pay;
-DROP OWNED BY regress_ru_operator;
-DROP ROLE regress_ru_analyst, regress_ru_admin, regress_ru_operator;
+DROP ROLE regress_ru_analyst;

@@ -210,7 +210,7 @@ SELECT c, pg_temp.try(c) FROM (VALUES
     ('SELECT * FROM risk_alert.open_alerts'), ('SELECT * FROM risk_alert.alerts'), ('SELECT * FROM risk_alert.alert_history'),
     ('SELECT * FROM risk_alert.alert_events'), ('SELECT * FROM risk_alert.rules'), ('SELECT * FROM risk_alert.features'),
     ('SELECT * FROM risk_alert.lists'), ('SELECT * FROM risk_alert.list_entries'),
-    ('SELECT * FROM risk_alert.rule_performance'), ('SELECT * FROM risk_alert.rule_set_history'),
+    ('SELECT * FROM risk_alert.rule_set_history'),
     ('SELECT * FROM risk_alert.streams'), ('SELECT * FROM risk_alert.stat_rules'), ('SELECT * FROM risk_alert.check_setup()'),
     ('SELECT risk_alert.in_list(''ro_list'', ''a'')'),
     ('SELECT risk_alert.acknowledge(0)'), ('SELECT risk_alert.assign(0, ''ra_roles_analyst'')'), ('SELECT risk_alert.add_note(0, ''n'')'),
@@ -302,8 +302,6 @@ SELECT role, f.proname AS function, c.proname AS lacks
   FROM unnest('{risk_alert_admin,risk_alert_analyst,risk_alert_monitor,risk_alert_locker,risk_alert_scorer,risk_alert_transactor,risk_alert_reader,risk_alert_delivery}'::text[]) role,
        calls JOIN ours f ON f.oid = caller JOIN ours c ON c.proname = callee
  WHERE NOT f.prosecdef AND has_function_privilege(role, f.oid, 'EXECUTE') AND NOT has_function_privilege(role, c.oid, 'EXECUTE')
-   -- these are meant to fail for a caller who may not
-   AND f.proname NOT IN ('_resolve_as_alert', '_resolve_as_global')
    -- these check first whether the caller may
    AND f.proname <> '_reviews_of_workers'
    AND (f.proname, c.proname) NOT IN (('_publish_entries', '_publish_list'), ('_try_statements', 'drop_rule'),

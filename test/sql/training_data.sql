@@ -43,7 +43,7 @@ SELECT count(*), bool_and(t.inputs = b.inputs) AS same, bool_and(t.categories IS
 
 -- The functions of rules need no schema
 SELECT inputs FROM risk_alert.training_data('sale', '{"round(distance_km(0, 0, 0, card))"}') WHERE event_key = '1';
-SELECT fired FROM risk_alert.rule_impact('sale', 'distance_km(0, 0, 0, card) < 1');
+SELECT fired FROM risk_alert.rule_variants('sale', ARRAY['distance_km(0, 0, 0, card) < 1']);
 
 -- A period, in order of time; the label itself is hidden from the inputs
 SELECT event_key, label, inputs

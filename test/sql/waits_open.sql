@@ -45,7 +45,6 @@ SELECT count(*), count(*) FILTER (WHERE a.features = e.features)
 -- claim: backtests, explanations and rechecks agree
 SELECT count(*), count(*) FILTER (WHERE b.features = e.features)
   FROM backtest_events('wo_pay') b JOIN wo_expected e USING (event_key) WHERE 'every' = ANY (b.rules);
-SELECT count(*) FILTER (WHERE NOT r.same) FROM alerts a, recheck(a.alert_id) r WHERE a.stream = 'wo_pay';
 SELECT count(*) FROM wo_expected e
  WHERE EXISTS (SELECT FROM explain_event('wo_pay', e.event_key) x
                 WHERE x.values @> jsonb_build_object('later', e.features -> 'later', 'captures', e.features -> 'captures'));

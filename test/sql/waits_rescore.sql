@@ -47,8 +47,6 @@ SELECT count(resolve(alert_id, 'false_positive')) FROM alerts WHERE stream = 'wr
 UPDATE wr_moves SET note = CASE id WHEN 2 THEN 'most' ELSE 'more' END;
 SELECT drain();
 SELECT event_key, score, decision, status, events FROM alerts WHERE stream = 'wr_moves' ORDER BY 1, 2;
-SELECT a.event_key, r.* FROM alerts a, recheck(a.alert_id) r
- WHERE a.stream = 'wr_moves' AND a.status = 'resolved' ORDER BY 1, 2;
 
 -- claim: a screen denies a row exactly if a window of the last three rows that contains it is over the limit
 CREATE FUNCTION wrong_decisions(name text, concurrency text, condition text, with_row bool, OUT denied bool, OUT wrong int)

@@ -231,92 +231,6 @@ CREATE FUNCTION risk_alert.add_note(alert_id bigint, note text) RETURNS void
 COMMENT ON FUNCTION risk_alert.add_note(bigint, text) IS 'adds a note to an alert''s history';
 REVOKE ALL ON FUNCTION risk_alert.add_note(bigint, text) FROM PUBLIC;
 
--- Have alert_count know that the alerts have got (by: 1) or lost (-1) this outcome.  Mostly it is one
--- alert, and to plan anew for each array would take longer than all else.
-CREATE FUNCTION risk_alert_internal._count_outcomes(alert_ids bigint[], result text, by int) RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-    SET plan_cache_mode = force_generic_plan
-AS $$
-DECLARE
-    counted bigint := risk_alert_internal._counted_through();
-BEGIN
-    INSERT INTO risk_alert.alert_count (stream_id, stream, rule, alerts, true_positives, false_positives)
-        SELECT a.stream_id, a.stream, r.rule, 0,
-               CASE WHEN result = 'true_positive' THEN by * pg_catalog.count(*) ELSE 0 END,
-               CASE WHEN result = 'false_positive' THEN by * pg_catalog.count(*) ELSE 0 END
-          FROM risk_alert.alert a
-         CROSS JOIN LATERAL pg_catalog.unnest(COALESCE(a.first_rules, a.rules)) r (rule)
-         WHERE a.alert_id = ANY (alert_ids) AND a.alert_id <= counted
-         GROUP BY a.stream_id, a.stream, r.rule;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._count_outcomes(bigint[], text, int) IS
-    'internal: counts alerts that are resolved or reopened';
-
--- Called by the worker between its batches: bring alert_count up to date if that is worth it, by some alerts
--- at a time.  True: there are more.  It waits for nobody; while somebody changes alerts, a later call does it.
---
--- A transaction that inserts into a screened table raises alerts of its own, whose numbers are known before it
--- commits.  So only those are counted below which none can appear any more.
-CREATE FUNCTION risk_alert_internal._count_alerts(at_a_time int) RETURNS bool
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    counted risk_alert.alert_counted;
-    latest bigint;
-    snapshot pg_snapshot;
-    oldest xid8;
-    upto bigint;
-BEGIN
-    -- mostly there is nothing to do, and then nothing is written
-    IF pg_catalog.pg_relation_size('risk_alert.alert_count') < 1000000
-       AND NOT EXISTS (SELECT FROM risk_alert.alert a
-                        WHERE a.alert_id > (SELECT c.through FROM risk_alert.alert_counted c)
-                        ORDER BY a.alert_id OFFSET at_a_time - 1) THEN
-        RETURN false;
-    END IF;
-    SELECT * INTO counted FROM risk_alert.alert_counted c FOR UPDATE SKIP LOCKED;
-    IF NOT FOUND THEN
-        RETURN false;
-    END IF;
-
-    -- in this order: who has a number up to the latest one is in the snapshot, or has ended
-    SELECT s.last_value INTO latest FROM risk_alert.alert_alert_id_seq s;
-    snapshot := pg_catalog.pg_current_snapshot();
-    SELECT pg_catalog.min(x.xid) INTO oldest FROM pg_catalog.pg_snapshot_xip(snapshot) x (xid);
-    IF oldest IS NULL THEN
-        counted.settled := latest;
-    ELSIF oldest >= counted.settles_at THEN
-        counted.settled := counted.settling;
-        counted.settling := latest;
-        counted.settles_at := pg_catalog.pg_snapshot_xmax(snapshot);
-    END IF;
-    SELECT a.alert_id INTO upto FROM risk_alert.alert a
-     WHERE a.alert_id > counted.through AND a.alert_id <= counted.settled
-     ORDER BY a.alert_id OFFSET at_a_time - 1 LIMIT 1;
-
-    WITH before AS (DELETE FROM risk_alert.alert_count RETURNING *)
-    INSERT INTO risk_alert.alert_count (stream_id, stream, rule, alerts, true_positives, false_positives)
-        SELECT u.stream_id, u.stream, u.rule, pg_catalog.sum(u.alerts), pg_catalog.sum(u.true_positives),
-               pg_catalog.sum(u.false_positives)
-          FROM (SELECT b.stream_id, b.stream, b.rule, b.alerts, b.true_positives, b.false_positives FROM before b
-                 UNION ALL
-                SELECT a.stream_id, a.stream, r.rule, 1, (a.outcome IS NOT DISTINCT FROM 'true_positive')::int,
-                       (a.outcome IS NOT DISTINCT FROM 'false_positive')::int
-                  FROM risk_alert.alert a
-                 CROSS JOIN LATERAL pg_catalog.unnest(COALESCE(a.first_rules, a.rules)) r (rule)
-                 WHERE a.alert_id > counted.through AND a.alert_id <= upto) u
-         GROUP BY u.stream_id, u.stream, u.rule
-        HAVING pg_catalog.sum(u.alerts) <> 0;
-    UPDATE risk_alert.alert_counted SET through = COALESCE(upto, counted.through), settled = counted.settled,
-                                        settling = counted.settling, settles_at = counted.settles_at;
-    RETURN upto IS NOT NULL;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._count_alerts(int) IS 'internal: counts the latest alerts in alert_count; are there more?';
-
 CREATE FUNCTION risk_alert_internal._check_outcome(result text) RETURNS void
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -383,7 +297,6 @@ BEGIN
           FROM risk_alert.alert a WHERE a.alert_id = ANY (alert_ids);
     UPDATE risk_alert.alert SET status = 'resolved', outcome = result
      WHERE alert_id = ANY (alert_ids);
-    PERFORM risk_alert_internal._count_outcomes(alert_ids, result, 1);
     PERFORM risk_alert_internal._confirm_events(alert_ids, result = 'true_positive') WHERE result <> 'inconclusive';
     PERFORM risk_alert_internal._warn_of_reviews(alert_ids);
     PERFORM risk_alert_internal._announce_change(alert_ids, 'resolved', caller);
@@ -589,7 +502,6 @@ BEGIN
             DETAIL = pg_catalog.format('Its status is %s.', a.status);
     END IF;
     UPDATE risk_alert.alert SET status = 'open', outcome = NULL, assignee = NULL WHERE alert_id = a.alert_id;
-    PERFORM risk_alert_internal._count_outcomes(ARRAY[a.alert_id], a.outcome, -1);
     PERFORM risk_alert_internal._confirm_events(ARRAY[a.alert_id], NULL) WHERE a.outcome <> 'inconclusive';
     INSERT INTO risk_alert.alert_change (alert_id, changed_by, action, note, old_status, new_status)
         VALUES (a.alert_id, pg_catalog.pg_get_userbyid(caller), 'reopened', remark, a.status, 'open');

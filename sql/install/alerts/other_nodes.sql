@@ -101,7 +101,7 @@ CREATE FUNCTION risk_alert_internal._call_as_analyst(node text, action text, arg
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF action NOT IN ('recheck', 'entity_events', 'entity_alerts', 'alert_details', 'alert_row', 'explain_alert')
+    IF action NOT IN ('entity_events', 'entity_alerts', 'alert_details', 'alert_row', 'explain_alert')
        AND current_setting('transaction_read_only')::bool THEN
         RAISE read_only_sql_transaction USING
             MESSAGE = format('cannot execute %s() in a read-only transaction', action),

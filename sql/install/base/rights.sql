@@ -91,7 +91,7 @@ DECLARE
     -- score; conditions call in_list() and the like with the rights of their owner
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_scorer', 'risk_score() risk_assess() limit_left() limit_status() payable()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'limits check_limits() _limit_queries() _copy_for_limits()'],
-    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() backtest() backtest_events() rule_impact() explain_event()
+    ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'in_list() backtest() backtest_events() explain_event()
       explain_name_score() name_score_version() match_names()
       rule_variants() training_data() backtest_proposal() _proposed_rule_set()
       check_feature() _feature_check() backtest_models() compare_models() _stability_index() model_performance'],
@@ -102,14 +102,14 @@ DECLARE
       features rules lists list_history list_page() latest_list_changes()
       rule_set_history _aggregate() _aggregate_parts() feature_sql()
       stream_references export_rules() rule_set_diff() proposals proposal_diff()
-      alerts open_alerts alert_events alert_history rule_performance refused_events
+      alerts open_alerts alert_events alert_history refused_events
       rule_quality() _rule_quality() rule_overlap() missed_estimate()
       alerts_since() alerts_cursor() snoozes deadlines
       report() _html() _html_number() _html_share() _html_span() _html_bars() _html_table() _html_row()
       _report_page() _report_figures() _report_delay() _report_times() _report_scores() _report_rules() _report_entities() _report_changes()
       _report_change() _report_periods() _report_sample() _period_figures() _has_label() _html_amount() _html_money()
       _report_payments() _report_analysts()
-      rule_firings daily_alerts() daily_frauds() analyst_activity() _daily_alerts() _daily_frauds() _list_frauds()
+      _rule_firings daily_alerts() daily_frauds() analyst_activity() _daily_alerts() _daily_frauds() _list_frauds()
       _alerted() _resolutions() list_grants may_change_list() _not_null()
       cluster_alerts cluster_rule_sets _cluster_alerts() _cluster_rule_sets()'],
 
@@ -123,9 +123,8 @@ DECLARE
     -- look at alerts in other ways
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alerts_export _cell() entity_events() entity_alerts() _equals()
-      recheck() _score_again() _alert_xid() _event_of_alert() _widen_xid() _written_since()
+      _alert_xid() _event_of_alert() _widen_xid()
       _lists_used() _list_arguments()
-      _recheck() _require_recheckable() _recheck_features() _recheck_cause()
       _entity_events() _entity_alert_ids() _fixed_input() _fixed_output()
       _column_base_type() _equals_text() _compares_time()
       _spans_nodes() _is_forwarded() _serves_node() _is_distributed()
@@ -165,7 +164,7 @@ DECLARE
 
     -- work on alerts: who writes the rules does not label the alerts, unless granted both roles
     ['risk_alert_analyst',
-     'next_alert() acknowledge() assign() unassign() add_note() resolve(bigint,text,text,interval,boolean,bigint)
+     'next_alert() acknowledge() assign() unassign() add_note() resolve()
       resolve_alerts() reopen() snooze() unsnooze() _snooze() _unsnooze()
       _next_alert() _acknowledge() _assign() _unassign() _add_note() _resolve()
       _resolve_alerts() _reopen() _lock_alerts() _refuse_grown() unchanged_alerts() _in_open_cases()'],
@@ -259,9 +258,6 @@ DECLARE
     ['risk_alert_admin risk_alert_transactor', 'global_execute() global_execute_all()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader risk_alert_monitor risk_alert_transactor',
      'global_outcome() _global_outcome()'],
-    ['risk_alert_admin risk_alert_analyst', 'resolve(text,text)'],
-    -- these run with the caller's privileges, and roles that users have granted resolve() need them
-    ['PUBLIC', '_resolve_as_alert() _resolve_as_global()'],
     ['risk_alert_admin',
      'resolve_global() _resolve_branches() _local_outcome() _coordinator_alive()
       _branch_fate() _hear_by_hand() settle_lost_part() _parts_with() _part_committed()

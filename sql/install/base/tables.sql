@@ -643,7 +643,7 @@ COMMENT ON COLUMN risk_alert.alert.lead_rule IS
     'the rule that decided, or else the fired rule with the most points; alerts are deduplicated by it';
 COMMENT ON COLUMN risk_alert.alert.epoch IS 'the publication that the rule set is of; NULL: none';
 COMMENT ON COLUMN risk_alert.alert.magnitude IS 'how many events it has, about: 0 for 1, 1 from 2 on, 2 from 5 on, 3 from 10 on and so forth';
-COMMENT ON COLUMN risk_alert.alert.first_rules IS 'rules that fired for the first event, if it is another one; view rule_performance counts these';
+COMMENT ON COLUMN risk_alert.alert.first_rules IS 'rules that fired for the first event, if it is another one; rule_quality() counts these';
 COMMENT ON COLUMN risk_alert.alert.feed_position IS 'where alerts_since() has it; 0: raised by version 0.1';
 COMMENT ON COLUMN risk_alert.alert.amount IS 'sum of the amounts of its events';
 COMMENT ON COLUMN risk_alert.alert.entity_hash IS 'the same for all spellings of the entity; NULL if its types have only one';
@@ -802,58 +802,11 @@ COMMENT ON INDEX risk_alert.alert_change_escalated IS 'finds escalations that ar
 COMMENT ON INDEX risk_alert.alert_change_feed_position IS 'finds all changes that are new to it';
 COMMENT ON INDEX risk_alert.alert_change_alert IS 'finds the changes of an alert';
 
--- How many alerts each rule has raised, for view rule_performance: of the alerts up to alert_counted.through.
--- A row is a sum or a change of it; to read is to add up.  So whoever resolves alerts waits for nobody.
--- Neither table is dumped: what alerts were restored is counted anew.
-CREATE TABLE risk_alert.alert_count (
-    stream_id   int NOT NULL,
-    stream      text NOT NULL,
-    rule        text NOT NULL,
-    alerts      bigint NOT NULL,
-    true_positives bigint NOT NULL,
-    false_positives bigint NOT NULL
-);
-ALTER TABLE risk_alert.alert_count REPLICA IDENTITY FULL;
-COMMENT ON TABLE risk_alert.alert_count IS 'alerts by rule, to be added up; see view rule_performance';
-COMMENT ON COLUMN risk_alert.alert_count.stream_id IS 'number of the stream, which may be gone';
-COMMENT ON COLUMN risk_alert.alert_count.stream IS 'its name then';
-COMMENT ON COLUMN risk_alert.alert_count.rule IS 'name of the rule, which may be gone';
-COMMENT ON COLUMN risk_alert.alert_count.alerts IS 'alerts whose first event it fired for';
-COMMENT ON COLUMN risk_alert.alert_count.true_positives IS 'of these, those that were resolved as such';
-COMMENT ON COLUMN risk_alert.alert_count.false_positives IS 'and those that were resolved as false positives';
-
-CREATE TABLE risk_alert.alert_counted (
-    singleton   bool PRIMARY KEY DEFAULT true CHECK (singleton),
-    through     bigint NOT NULL DEFAULT 0,
-    settled     bigint NOT NULL DEFAULT 0,
-    settling    bigint NOT NULL DEFAULT 0,
-    settles_at  xid8 NOT NULL DEFAULT '0'
-);
-INSERT INTO risk_alert.alert_counted DEFAULT VALUES;
-COMMENT ON TABLE risk_alert.alert_counted IS 'which alerts alert_count has';
-COMMENT ON COLUMN risk_alert.alert_counted.singleton IS 'true: there is one row';
-COMMENT ON COLUMN risk_alert.alert_counted.through IS 'the latest of them';
-COMMENT ON COLUMN risk_alert.alert_counted.settled IS 'no open transaction can have an alert up to this one ...';
-COMMENT ON COLUMN risk_alert.alert_counted.settling IS '... nor up to this one, as soon as ...';
-COMMENT ON COLUMN risk_alert.alert_counted.settles_at IS '... all transactions before this one have ended';
-
--- Up to which alert alert_count has to be changed with the alerts.  The lock, which lasts until the
--- transaction ends, keeps _count_alerts() from counting them meanwhile.
-CREATE FUNCTION risk_alert_internal._counted_through() RETURNS bigint
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    SELECT c.through FROM risk_alert.alert_counted c FOR SHARE
-$$;
-COMMENT ON FUNCTION risk_alert_internal._counted_through() IS 'internal: the latest alert that is counted in alert_count';
-
 -- What belongs to a deleted row goes with it
 CREATE FUNCTION risk_alert_internal._delete_dependents() RETURNS trigger
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-DECLARE
-    counted bigint;
 BEGIN
     CASE TG_TABLE_NAME || ' ' || TG_OP
         WHEN 'stream DELETE' THEN
@@ -889,15 +842,6 @@ BEGIN
              WHERE (r.stream_id, r.event_id, r.event_time, r.wait) = (e.stream_id, e.event_id, e.event_time, e.wait)
                AND r.state NOT IN ('waiting', 'denied');        -- these still stop their payments
             DELETE FROM risk_alert.alert_change c USING gone g WHERE c.alert_id = g.alert_id;
-            counted := risk_alert_internal._counted_through();
-            INSERT INTO risk_alert.alert_count (stream_id, stream, rule, alerts, true_positives, false_positives)
-                SELECT g.stream_id, g.stream, r.rule, -pg_catalog.count(*),
-                       -pg_catalog.count(*) FILTER (WHERE g.outcome = 'true_positive'),
-                       -pg_catalog.count(*) FILTER (WHERE g.outcome = 'false_positive')
-                  FROM gone g
-                 CROSS JOIN LATERAL pg_catalog.unnest(COALESCE(g.first_rules, g.rules)) r (rule)
-                 WHERE g.alert_id <= counted
-                 GROUP BY g.stream_id, g.stream, r.rule;
         WHEN 'stream TRUNCATE' THEN
             TRUNCATE risk_alert.rule, risk_alert.feature, risk_alert.audit_sample, risk_alert.snooze,
                      risk_alert.alarm, risk_alert.alarm_state, risk_alert.model, risk_alert.model_file,
@@ -908,9 +852,8 @@ BEGIN
         WHEN 'list TRUNCATE' THEN
             TRUNCATE risk_alert.list_entry, risk_alert.list_deletion;
         WHEN 'alert TRUNCATE' THEN
-            TRUNCATE risk_alert.alert_event, risk_alert.alert_change, risk_alert.alert_count;
+            TRUNCATE risk_alert.alert_event, risk_alert.alert_change;
             DELETE FROM risk_alert.review r WHERE r.state NOT IN ('waiting', 'denied');
-            UPDATE risk_alert.alert_counted SET through = 0;
     END CASE;
     RETURN NULL;
 END

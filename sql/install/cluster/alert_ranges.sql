@@ -2,7 +2,7 @@
 --
 -- Range n has the ids from (n + 1) * 10^12 on.  Smaller ids are from before a node had a range.  The last range ends
 -- below 2^53, so ids are exact in JavaScript.  A node uses the range that its sequence is in, and the sequence only
--- moves forward, as alerts_since() and alert_count require.
+-- moves forward, as alerts_since() requires.
 --
 -- Table alert_range only grows, and _number_nodes() merges the copies of all nodes.  New ranges go to nodes in name
 -- order, and are reserved for unreachable nodes too.  So concurrent callers agree without a lock if they know the same

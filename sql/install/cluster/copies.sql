@@ -126,8 +126,7 @@ BEGIN
     DELETE FROM risk_alert.alert a USING unnest(copied) c (alert_id)
      WHERE a.alert_id = c.alert_id AND NOT EXISTS (SELECT FROM risk_alert.alert_event e WHERE e.alert_id = a.alert_id);
 
-    -- Give each remaining alert a new id if the original uses, or may yet use, the old one.  This is not done by
-    -- UPDATE, which would make alert_count wrong.
+    -- Give each remaining alert a new id if the original uses, or may yet use, the old one.
     its_range := risk_alert_internal._node_step(original, $q$risk_alert_internal._alert_ranges() ->> 'uses'$q$);
     FOR own IN SELECT a.* FROM risk_alert.alert a
                  LEFT JOIN risk_alert.on_node(original, 'SELECT alert_id FROM risk_alert.alert') o (id bigint)

@@ -254,27 +254,3 @@ COMMENT ON FUNCTION risk_alert.resolve_global(text, text) IS
     'and returns their number. It follows the decision register, which `decision` (commit or abort) must not '
     'contradict. Only if the register is unreachable does `decision` apply, as a heuristic decision';
 REVOKE ALL ON FUNCTION risk_alert.resolve_global(text, text) FROM PUBLIC;
-
--- PostgreSQL chooses resolve(text, text) for any two untyped arguments, so it serves alerts too.  A caller needs the
--- privileges for every branch of a CASE.  These two functions, which their SET keeps from being inlined, delay that check.
-CREATE FUNCTION risk_alert_internal._resolve_as_alert(alert_id text, outcome text) RETURNS bigint
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-    RETURN (SELECT pg_catalog.count(*) FROM risk_alert.resolve(alert_id::bigint, outcome));
-COMMENT ON FUNCTION risk_alert_internal._resolve_as_alert(text, text) IS 'internal: resolve(text, text) for an alert';
-
-CREATE FUNCTION risk_alert_internal._resolve_as_global(gid text, decision text) RETURNS bigint
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-    RETURN risk_alert_internal._resolve_branches(gid, decision);
-COMMENT ON FUNCTION risk_alert_internal._resolve_as_global(text, text) IS 'internal: resolve(text, text) for a global transaction';
-
-CREATE FUNCTION risk_alert.resolve(gid text, decision text DEFAULT NULL) RETURNS bigint
-    LANGUAGE sql VOLATILE PARALLEL UNSAFE
-    RETURN CASE WHEN gid ~ '^[-+ ]*[0-9]+ *$' OR decision IN ('true_positive', 'false_positive', 'inconclusive')
-                THEN risk_alert_internal._resolve_as_alert(gid, decision)
-                ELSE risk_alert_internal._resolve_as_global(gid, decision) END;
-COMMENT ON FUNCTION risk_alert.resolve(text, text) IS
-    'with an alert''s identifier as text and an outcome, closes that alert and returns 1. Otherwise it is the former name '
-    'of resolve_global(). The caller needs the privileges for the one or the other. Superseded by resolve_global()';
-REVOKE ALL ON FUNCTION risk_alert.resolve(text, text) FROM PUBLIC;

@@ -21,19 +21,6 @@ COMMENT ON FUNCTION risk_alert.backtest_events(text, timestamptz, timestamptz, b
     'decision, rules and features, in order of event time';
 REVOKE ALL ON FUNCTION risk_alert.backtest_events(text, timestamptz, timestamptz, bigint) FROM PUBLIC;
 
-CREATE FUNCTION risk_alert.rule_impact(stream text, condition text, from_time timestamptz DEFAULT NULL,
-                                       to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
-                                       label_delay interval DEFAULT NULL, amount text DEFAULT NULL,
-                                       kept text DEFAULT NULL, new_columns bool DEFAULT true)
-    RETURNS TABLE (events bigint, fired bigint, new_alerts bigint, true_positives bigint, false_positives bigint,
-                   new_true_positives bigint, "precision" float8, recall float8, errors bigint,
-                   amount_caught numeric)
-    LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_rule_impact';
-COMMENT ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text, bool) IS
-    'returns the result of rule_variants() for one condition. Superseded by rule_variants()';
-REVOKE ALL ON FUNCTION risk_alert.rule_impact(text, text, timestamptz, timestamptz, text, interval, text, text, bool)
-    FROM PUBLIC;
-
 CREATE FUNCTION risk_alert.rule_variants(stream text, conditions text[], from_time timestamptz DEFAULT NULL,
                                          to_time timestamptz DEFAULT NULL, label text DEFAULT NULL,
                                          label_delay interval DEFAULT NULL, amount text DEFAULT NULL,

@@ -2,14 +2,10 @@
 --
 -- Days are those of the session's time zone.  Alerts about a rule itself and audit samples are left out.
 
-CREATE VIEW risk_alert.rule_firings AS
+CREATE VIEW risk_alert_internal._rule_firings AS
     SELECT h.stream, h.rule, h.hour, h.fired FROM risk_alert.rule_hour h;
-COMMENT ON VIEW risk_alert.rule_firings IS
-    'how often each rule has fired on this node, by hour, for 400 days. Superseded by rule_quality()';
-COMMENT ON COLUMN risk_alert.rule_firings.stream IS 'name of the stream';
-COMMENT ON COLUMN risk_alert.rule_firings.rule IS 'name of the rule, which may have been dropped';
-COMMENT ON COLUMN risk_alert.rule_firings.hour IS 'start of the hour in which the events were scored';
-COMMENT ON COLUMN risk_alert.rule_firings.fired IS 'number of events for which the rule fired';
+COMMENT ON VIEW risk_alert_internal._rule_firings IS
+    'internal: how often each rule has fired on this node, by hour, for the console';
 
 -- Counts this node's alerts by day.  An alert is on time if it was resolved before its deadline, and late if it was
 -- resolved afterwards or is overdue.  It is also late if the review of one of its payments has timed out.

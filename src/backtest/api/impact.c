@@ -1,6 +1,6 @@
 /*
  * impact.c
- *	  rule_impact() and rule_variants(): backtests of conditions that are not rules yet.
+ *	  rule_variants(): backtests of conditions that are not rules yet.
  *
  * One pass over the events serves all conditions.  Only those that may hold are evaluated.
  * A few go through the sieve (sieve.c).  Many have a predicate index of their own
@@ -23,7 +23,7 @@
 #include "rules/load/rules/condition.h"
 #include "rules/score/guard.h"
 
-#define COLUMNS 11				/* result columns of rule_variants(); rule_impact() lacks the first */
+#define COLUMNS 11				/* result columns of rule_variants() */
 #define MAX_VARIANTS 200
 
 /* With more conditions than this, the predicate index is used instead of the sieve */
@@ -55,7 +55,6 @@ typedef struct Impact
 	int			fired[MAX_VARIANTS];	/* indexes of the candidates that hold for the event */
 } Impact;
 
-PG_FUNCTION_INFO_V1(ra_rule_impact);
 PG_FUNCTION_INFO_V1(ra_rule_variants);
 
 static void run(FunctionCallInfo fcinfo, const Datum *conditions, const bool *missing, int n);
@@ -67,17 +66,9 @@ static void put_candidate(const Impact *impact, const Candidate *candidate, Datu
 
 
 /*
- * rule_impact(stream text, condition text, from_time timestamptz, to_time timestamptz, label text,
- * label_delay interval, amount text, kept text, new_columns boolean)
+ * rule_variants(stream text, conditions text[], from_time timestamptz, to_time timestamptz,
+ * label text, label_delay interval, amount text, kept text, new_columns boolean)
  */
-Datum
-ra_rule_impact(PG_FUNCTION_ARGS)
-{
-	run(fcinfo, &PG_GETARG_DATUM(1), &PG_ARGISNULL(1), 1);
-	PG_RETURN_NULL();
-}
-
-/* rule_variants(): the same with conditions text[] */
 Datum
 ra_rule_variants(PG_FUNCTION_ARGS)
 {
@@ -111,7 +102,7 @@ run(FunctionCallInfo fcinfo, const Datum *conditions, const bool *missing, int n
 	ra_backtest_begin(test, fcinfo, ra_backtest_stream(fcinfo), 2);
 	ra_backtest_use_kept(test, fcinfo, 2, 7);
 	ra_backtest_read_label(test, fcinfo, 4);
-	if (PG_NARGS() > 8 && !PG_ARGISNULL(8) && !PG_GETARG_BOOL(8))
+	if (!PG_ARGISNULL(8) && !PG_GETARG_BOOL(8))
 		ra_backtest_use_no_rules(test);
 	ra_backtest_prepare(test);
 	for (int i = 0; i < n; i++)
@@ -257,7 +248,6 @@ put_candidate(const Impact *impact, const Candidate *candidate, Datum condition)
 {
 	const RaBacktest *test = &impact->test;
 	const RaTally *fired = &candidate->fired;
-	int			first = COLUMNS - test->result->setDesc->natts;
 	Datum		values[COLUMNS] = {condition};
 	bool		nulls[COLUMNS] = {false};
 
@@ -274,6 +264,5 @@ put_candidate(const Impact *impact, const Candidate *candidate, Datum condition)
 	values[8] = ra_share(fired->frauds, impact->all.frauds, &nulls[8]);
 	values[9] = Int64GetDatum(candidate->errors);
 	values[10] = ra_tally_amount(test, fired, &nulls[10]);
-	tuplestore_putvalues(test->result->setResult, test->result->setDesc, values + first,
-						 nulls + first);
+	tuplestore_putvalues(test->result->setResult, test->result->setDesc, values, nulls);
 }

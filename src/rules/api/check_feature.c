@@ -187,8 +187,8 @@ find_feature(const RaRuleSet *rs, const char *name)
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					 errmsg("feature \"%s\" cannot be checked this way", name),
 					 errdetail("Its entity is shared: the windows have rows of several nodes."),
-					 errhint("Call recheck() for a recent alert. It computes the features again "
-							 "from the tables of all nodes.")));
+					 errhint("Compare an alert's features with those of backtest_events(), which "
+							 "reads the tables of all nodes.")));
 		return f;
 	}
 	ereport(ERROR,

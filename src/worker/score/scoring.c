@@ -258,7 +258,6 @@ take_screened_alerts(RaStream *stream)
 				break;
 			case RA_RULING_RAISED:
 				stream->batch.alerts++;
-				ra_alerts_raised++;
 				written++;
 				break;
 			case RA_RULING_FOLDED:

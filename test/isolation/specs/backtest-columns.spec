@@ -17,7 +17,7 @@ teardown
 session analyst
 step before	{ SELECT rule, events, fired FROM risk_alert.backtest('iso'); }
 step label	{ SELECT rule, fired, true_positives FROM risk_alert.backtest('iso', label => 'c20 AND amount > 7'); }
-step impact	{ SELECT events, fired FROM risk_alert.rule_impact('iso', 'c20 AND amount < 3'); }
+step impact	{ SELECT events, fired FROM risk_alert.rule_variants('iso', ARRAY['c20 AND amount < 3']); }
 
 session dba
 setup		{ BEGIN; }

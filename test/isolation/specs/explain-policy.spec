@@ -1,4 +1,4 @@
-# Rows that a policy hides never count in explain_event() or recheck(), even if the worker's cached
+# Rows that a policy hides never count in explain_event(), even if the worker's cached
 # windows and the caller's snapshot disagree about them.
 
 setup
@@ -32,7 +32,6 @@ setup			{ SET ROLE regress_iso_analyst; }
 step snapshot	{ BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM pay; }
 step explain	{ SELECT "values", error FROM risk_alert.explain_event('iso', '1'); }
 step slow		{ SELECT "values", error FROM risk_alert.explain_event('iso', wait_for_writer()); }
-step recheck	{ SELECT r.item, r.now FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r WHERE a.stream = 'iso'; }
 step commit		{ COMMIT; }
 teardown		{ RESET ROLE; }
 
@@ -42,7 +41,7 @@ step hidden		{ INSERT INTO pay VALUES (2, 4, 9, 'south', '2026-03-01 09:00Z'); }
 step drain		{ SELECT risk_alert.drain(); }
 step unlock		{ SELECT pg_advisory_unlock(1); }
 
-permutation snapshot hidden drain explain recheck commit explain
+permutation snapshot hidden drain explain commit explain
 
 # under READ COMMITTED, the hidden row arrives while the statement runs
 permutation lock slow hidden drain unlock explain

@@ -68,7 +68,7 @@ is("@found", $all, 'the value is in many places');
 
 my $facts = q{
 SELECT event_key, lead_rule, score, decision, severity, rules, outcome, events FROM risk_alert.alerts ORDER BY alert_id;
-SELECT rule, fired, alerts, false_positives FROM risk_alert.rule_performance ORDER BY rule};
+SELECT rule, alerts, false_positives FROM risk_alert.rule_quality('orders') ORDER BY rule};
 my (undef, undef, $error) = $node->psql('postgres', "SELECT risk_alert.forget('orders', 'customer', '$ann')");
 like($error, qr/2 alerts about it are not resolved/, 'nobody can work on alerts without data: they must be resolved');
 my ($hint) = $error =~ /HINT:\s+(SELECT .*)/;

@@ -32,7 +32,7 @@ foreach my $end ('pg_cancel_backend', 'pg_terminate_backend')
 	my $session = $node->background_psql('postgres', on_error_stop => 0);
 	my $pid = $session->query_safe('SELECT pg_backend_pid()');
 
-	$session->query_until(qr/started/, qq{\\echo started\nSELECT * FROM risk_alert.rule_impact('payments', 'slow(id)');\n});
+	$session->query_until(qr/started/, qq{\\echo started\nSELECT * FROM risk_alert.rule_variants('payments', ARRAY['slow(id)']);\n});
 	ok(wait_until($node, qq{
 SELECT pid = $pid AND stream = 'payments' AND phase = 'evaluating rules'
 	AND events_read BETWEEN 13340 AND 19999 AND events = 20000
@@ -70,7 +70,7 @@ foreach my $end ('pg_advisory_unlock(1)', 'pg_cancel_backend(pid)', 'pg_terminat
 	my $session = $node->background_psql('postgres', on_error_stop => 0);
 
 	$holder->query_safe('SELECT pg_advisory_lock(1)');
-	$session->query_until(qr/started/, qq{\\echo started\nSELECT FROM risk_alert.rule_impact('wide', 'held(note)');\n});
+	$session->query_until(qr/started/, qq{\\echo started\nSELECT FROM risk_alert.rule_variants('wide', ARRAY['held(note)']);\n});
 	wait_until($node, "SELECT count(*) = 1 $waiter") or die 'the backtest does not wait';
 	open(my $rows, '<', (glob($node->data_dir . '/base/pgsql_tmp/*/rows0'))[0]) or die "no file of rows: $!";
 	$holder->query_safe("SELECT $end $waiter");

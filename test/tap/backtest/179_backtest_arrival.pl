@@ -51,7 +51,7 @@ is($node->safe_psql('postgres', sprintf $counted, 'savepoint'), "savepoint, firs
 is($node->safe_psql('postgres', sprintf $counted, 'simple'), "simple, first|1\nsimple, second|1", '  and of others each one by itself');
 is($node->safe_psql('postgres', $differs), '', '  as the worker has it');
 
-my $clock = q{SELECT fired FROM risk_alert.rule_impact('pay', $$what = 'clock' AND now() > '%s' AND now() < '%s'$$)};
+my $clock = q{SELECT fired FROM risk_alert.rule_variants('pay', ARRAY[$$what = 'clock' AND now() > '%s' AND now() < '%s'$$])};
 my $before = $node->safe_psql('postgres', 'SELECT clock_timestamp()');
 step(q{INSERT INTO pay VALUES ('clock', 5, '2001-01-01')});
 my $after = $node->safe_psql('postgres', 'SELECT clock_timestamp()');
@@ -74,10 +74,7 @@ $node->safe_psql('postgres', 'CREATE DATABASE restored');
 $node->command_ok([ 'psql', '-X', '-q', '-v', 'ON_ERROR_STOP=1', '-f', $dump, $node->connstr('restored') ], '  and restored');
 is($node->safe_psql('restored', sprintf $counted, 'simple'), "simple, first|1\nsimple, second|2", '  then nobody knows what came late');
 
-my $why = q{SELECT r.why FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
-WHERE a.event_key = 'simple, second' AND r.item = 'feature n'};
 my $activity = q{SELECT description FROM risk_alert.check_setup() WHERE name = 'activity'};
-is($node->safe_psql('restored', $why), 'not known: the alert was restored from a dump', '  as recheck() says');
 wait_for_worker($node, 'restored');
 drain($node, 'restored');
 is($node->safe_psql('restored', $activity), 'no row has been inserted since the restore', '  and check_setup() knows of the dump');

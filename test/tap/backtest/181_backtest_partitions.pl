@@ -132,7 +132,7 @@ BEGIN
 	RAISE NOTICE 'measured';
 	RETURN amount;
 END $$;});
-same_both_ways(q{SELECT * FROM risk_alert.rule_impact('payments', 'many(n)')},
+same_both_ways(q{SELECT * FROM risk_alert.rule_variants('payments', ARRAY['many(n)'])},
 	'a function in a condition');
 same_both_ways(q{SELECT * FROM risk_alert.backtest('payments', label => 'many(id)')},
 	'a function in the label');
@@ -141,7 +141,7 @@ same_both_ways(q{SELECT * FROM risk_alert.backtest_events('payments', to_time =>
 same_both_ways(q{
 BEGIN;
 SELECT FROM risk_alert.create_feature('payments', 'frauds', 'card', 'count(*) FILTER (WHERE fraud)', '2 days');
-SELECT * FROM risk_alert.rule_impact('payments', 'frauds > 1', label => 'fraud', label_delay => '1 day');
+SELECT * FROM risk_alert.rule_variants('payments', ARRAY['frauds > 1'], label => 'fraud', label_delay => '1 day');
 ROLLBACK}, 'a feature over the delayed label');
 
 foreach my $case ([ 'n > 0', 0 ], [ 'loud > 0', 9 ])
@@ -150,7 +150,7 @@ foreach my $case ([ 'n > 0', 0 ], [ 'loud > 0', 9 ])
 	my $output = same_both_ways(qq{
 BEGIN;
 SELECT FROM risk_alert.create_feature('payments', 'loud', 'shop', 'sum(noisy(amount))', '1 hour');
-SELECT * FROM risk_alert.rule_impact('payments', '$condition', to_time => '2026-01-01 00:10');
+SELECT * FROM risk_alert.rule_variants('payments', ARRAY['$condition'], to_time => '2026-01-01 00:10');
 ROLLBACK}, "a function in a feature, $condition");
 
 	is(scalar(() = $output =~ /NOTICE:  measured/g), $times, "$condition computes the feature $times times");
@@ -243,13 +243,13 @@ SELECT risk_alert.watch('visits', event_time => 'at');
 SELECT risk_alert.create_feature('visits', 'n', 'card', 'count(*)', '30 seconds');});
 is_same_data(
 	same_both_ways(q{SET risk_alert.backtest_memory = '2MB';
-SELECT fired FROM risk_alert.rule_impact('visits', 'n = LEAST((id + 2) / 3, 10)')}, 'large partitions'),
+SELECT fired FROM risk_alert.rule_variants('visits', ARRAY['n = LEAST((id + 2) / 3, 10)'])}, 'large partitions'),
 	30000, '  give the right counts');
 
 # Labels that are known only after their events have left the window take no memory
 is(same_both_ways(q{SET risk_alert.backtest_memory = '2MB'; BEGIN;
 SELECT FROM risk_alert.create_feature('visits', 'known', '', 'count(*) FILTER (WHERE ok)', '1 minute');
-SELECT fired FROM risk_alert.rule_impact('visits', 'known = 0', label => 'ok', label_delay => '30 days'); ROLLBACK},
+SELECT fired FROM risk_alert.rule_variants('visits', ARRAY['known = 0'], label => 'ok', label_delay => '30 days'); ROLLBACK},
 	'a long label delay'), 30010, '  hides all labels');
 
 # More refused rows than are read at a time

@@ -16,7 +16,7 @@ sub outcome
 {
 	my ($day, $condition, $settings) = @_;
 	my (undef, $stdout, $stderr) = $node->psql('postgres', ($settings // '') . sprintf
-		q{SELECT fired FROM risk_alert.rule_impact('pay', '%s', day(%d), day(%d))},
+		q{SELECT fired FROM risk_alert.rule_variants('pay', ARRAY['%s'], day(%d), day(%d))},
 		$condition // 'amount * fx.usd > 100', $day, $day + 1);
 
 	return join '|', $stdout, $stderr =~ /(?:WARNING|ERROR):  (.*)/g;
@@ -130,7 +130,7 @@ sql(sprintf q{SELECT risk_alert.add_node('node_a', 'host=%s port=%d');
 	$node->host, $node->port);
 sql(q{INSERT INTO rate VALUES ('CHF', now(), 1)});
 sql(q{INSERT INTO pay (currency, at) VALUES ('CHF', now())});
-my $swiss = q{SELECT fired FROM risk_alert.rule_impact('pay', 'fx.usd > 1', (SELECT at FROM pay WHERE currency = 'CHF'), day(2))};
+my $swiss = q{SELECT fired FROM risk_alert.rule_variants('pay', ARRAY['fx.usd > 1'], (SELECT at FROM pay WHERE currency = 'CHF'), day(2))};
 is(join('|', ($node->psql('postgres', $swiss))[ 1, 2 ]), '0|', 'in a cluster, commit timestamps are compared with event times');
 sql(q{INSERT INTO rate SELECT 'CHF', at, 2 FROM pay WHERE currency = 'CHF'});
 like(join('|', ($node->psql('postgres', $swiss))[ 1, 2 ]), qr/^1\|.*$late/, '  and show a late rate');

@@ -81,7 +81,7 @@ drain($node);
 
 my $period = q{from_time => day(2), to_time => day(7), label => 'fraud', label_delay => '12 hours'};
 my $keep = "SELECT risk_alert.keep_features('pay', 'days', $period)";
-my $impact = "SELECT * FROM risk_alert.rule_impact('pay', 'n > 3 AND frauds > 0', $period, KEPT)";
+my $impact = "SELECT * FROM risk_alert.rule_variants('pay', ARRAY['n > 3 AND frauds > 0'], $period, KEPT)";
 my $inputs = q{'{n,spent,last_shop,frauds,undecided,coded,shops::text,busiest,attempts,logins,memo,spent::text}'};
 my $training = "SELECT count(*), md5(string_agg(t::text, '')) FROM risk_alert.training_data('pay', $inputs, $period, KEPT) t";
 my $stale = q{SELECT stale FROM risk_alert.kept_features WHERE name = 'days'};
@@ -96,7 +96,7 @@ my $warnings = same($training, 'training_data() gets the same values, for late a
 like($warnings, qr/$_/, "  with the warning that $_")
   for 'rows of stream "login" have been updated', 'column "amount" was updated', 'screened before or after a refused',
   'rows of reference "fx" may have been stored after';
-same($impact, 'so does rule_impact()');
+same($impact, 'so does rule_variants()');
 like(same("SELECT * FROM risk_alert.rule_variants('pay', '{cycle > 0,1 / (n - 2) > 0,score IS NULL,memo > ''memo 2'' AND n > 1}', $period, KEPT)",
 		'  and rule_variants(), also for hops(), errors and columns that no feature reads'), qr/exceeded its budget/, '  with its warning');
 same(changes(q{alter_rule('pay', 'busy', 'n > 2 AND busiest > 3', points => 55)}), '  and backtest_changes()');
@@ -173,7 +173,7 @@ like(outcome("SET ROLE rita; $keep"), qr/permission denied for function/, '  but
 like(outcome("SET ROLE ann; $_"), qr/"days" belong to role/, "an analyst cannot replace or drop another role's set")
   for $keep, q{SELECT risk_alert.drop_kept_features('pay', 'days')};
 like(outcome("SET ROLE bob; $_"), qr/ERROR:  permission denied/, 'columns still take privileges')
-  for $keep =~ s/days/bob/r, q{SELECT * FROM risk_alert.rule_impact('pay', 'memo > ''''', kept => 'days')};
+  for $keep =~ s/days/bob/r, q{SELECT * FROM risk_alert.rule_variants('pay', ARRAY['memo > '''''], kept => 'days')};
 like(outcome("SET ROLE ann; TABLE risk_alert.$_"), qr/permission denied/, "table $_ is private") for qw(kept_set kept_chunk);
 like(outcome("BEGIN; ALTER TABLE $_->[0] ENABLE ROW LEVEL SECURITY; SET ROLE ann; $_->[1]"), qr/row-level security/,
 	"row-level security of $_->[0] applies")
@@ -212,10 +212,10 @@ pass('  and the worker deletes that afterwards');
 
 # Features that read no label, on rows that cause no warning
 is(sql(q{SELECT risk_alert.keep_features('login', 'days', day(0), day(1)) > 0;
-	SELECT fired FROM risk_alert.rule_impact('login', 'card = 1', kept => 'days')}), "t\n1", 'a stream need not have features');
+	SELECT fired FROM risk_alert.rule_variants('login', ARRAY['card = 1'], kept => 'days')}), "t\n1", 'a stream need not have features');
 sql(q{SELECT risk_alert.create_feature('login', 'n', 'card', 'count(*)', '3 days');
 	SELECT risk_alert.keep_features('login', 'days', day(8), day(10)); ALTER TABLE login ADD bad bool DEFAULT false});
-same(q{SELECT * FROM risk_alert.rule_impact('login', 'n > 1', day(8), day(10), 'bad', '1 day', KEPT)},
+same(q{SELECT * FROM risk_alert.rule_variants('login', ARRAY['n > 1'], day(8), day(10), 'bad', '1 day', KEPT)},
 	'a label that features do not read can be any');
 sql("$keep; SELECT risk_alert.drop_kept_features('login', 'days'); SET client_min_messages = error; DROP TABLE pay CASCADE");
 pruned();

@@ -111,8 +111,8 @@ same_both_ways('late rows and extreme amounts');
 ask(q{SELECT risk_alert.keep_features('pay', 'all')});
 my $variants = q{SELECT * FROM risk_alert.rule_variants('pay', '{mean_b > amount, n_a > 4 AND novel_a}'};
 is(ask("$variants, kept => 'all')"), ask("SET risk_alert.debug_backtest_by_row = on; $variants)"), 'kept features');
-is(ask(q{SELECT fired, new_alerts IS NULL FROM risk_alert.rule_impact('pay', 'n_a > 4', new_columns => false)}),
-	ask(q{SELECT fired, true FROM risk_alert.rule_impact('pay', 'n_a > 4')}), 'the new_ columns can be left out');
+is(ask(q{SELECT fired, new_alerts IS NULL FROM risk_alert.rule_variants('pay', ARRAY['n_a > 4'], new_columns => false)}),
+	ask(q{SELECT fired, true FROM risk_alert.rule_variants('pay', ARRAY['n_a > 4'])}), 'the new_ columns can be left out');
 
 # Returns how often a statement scans the reference and the source
 sub scans
@@ -126,7 +126,7 @@ sub scans
 }
 
 like(scans(q{risk_alert.backtest('pay')}), qr/^\d\d? 1$/, 'references and sources are not queried for each event');
-like(scans(q{risk_alert.rule_impact('pay', 'n_a > 4', new_columns => false)}), qr/^\d 0$/, 'an unread source is not scanned');
+like(scans(q{risk_alert.rule_variants('pay', ARRAY['n_a > 4'], new_columns => false)}), qr/^\d 0$/, 'an unread source is not scanned');
 
 # ---- columns that are set later ----
 
@@ -163,9 +163,9 @@ SELECT risk_alert.watch('wires', 'at');
 SELECT risk_alert.install_pack('wires', 'card_payments');
 INSERT INTO wires VALUES (1, DEFAULT, 1, 5, true, 'new');
 UPDATE wires SET status = 'failed'});
-is(ask(q{SELECT fired FROM risk_alert.rule_impact('wires', 'declined')}), 1, '  but not one that is inserted with the row');
+is(ask(q{SELECT fired FROM risk_alert.rule_variants('wires', ARRAY['declined'])}), 1, '  but not one that is inserted with the row');
 ask(q{SELECT risk_alert.alter_stream('wires', set_later => 'status')});
-like(with_messages('', q{SELECT fired, recall FROM risk_alert.rule_impact('wires', $$status = 'failed'$$, label => $$status > ''$$)}),
+like(with_messages('', q{SELECT fired, recall FROM risk_alert.rule_variants('wires', ARRAY[$$status = 'failed'$$], label => $$status > ''$$)}),
 	qr/^0\|0\n.*not known which value column "status" has until it is set/s,
 	'a column that only a new condition reads is hidden too, but not from the label');
 like(($node->psql('postgres', q{SELECT risk_alert.backtest_changes('wires',

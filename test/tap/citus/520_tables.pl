@@ -109,8 +109,6 @@ run($coordinator, qq{CREATE ROLE ana LOGIN IN ROLE risk_alert_analyst; GRANT SEL
 	ALTER TABLE $long ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY p ON $long USING (id <> 3)});
 my $explain = q{SET ROLE ana; SELECT e FROM risk_alert.explain_event('payments', '(a,%d)') e};
 like(errors($coordinator, sprintf $explain, 3), qr/has no event/, 'explain_event obeys a policy that binds the owner');
-like(errors($coordinator, q{SET ROLE ana; SELECT risk_alert.recheck(min(alert_id)) FROM risk_alert.cluster_alerts}),
-	qr/42501.*another node under row-level security/, 'recheck does not leave the session whose settings a policy may read');
 
 # A node that cannot fetch a stream accepts no rows
 run($_, q{ALTER SYSTEM SET risk_alert.node_timeout = 100; SELECT pg_reload_conf()}) foreach $one, $two;

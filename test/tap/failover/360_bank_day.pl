@@ -381,7 +381,7 @@ FROM generate_series(1, 4000) i}, 60);
 			map { on($_, give(1)) } 'node_b', 'node_c'));
 	},
 	'by hand' => sub {
-		return try_once(q{SELECT risk_alert.resolve(gid) FROM risk_alert.global_transactions LIMIT 1});
+		return try_once(q{SELECT risk_alert.resolve_global(gid) FROM risk_alert.global_transactions LIMIT 1});
 	},
 	clock => sub {
 		my $offset = any(-1, 1) * (5 + int(rand(15)));

@@ -130,7 +130,7 @@ foreach my $death (sort keys %deaths)
 	go();
 	ok(wait_until($node_b, q{SELECT waiting, last_error LIKE '%could not connect to node "node_a"%' FROM risk_alert.stat_recovery}, '1|t'), 'recovery waits for the coordinator');
 	is($node_b->safe_psql('postgres', qq{SELECT risk_alert.global_outcome('$gid')}), 'unknown', 'nobody knows the outcome');
-	($rc, $out, $err) = $node_b->psql('postgres', qq{\\set VERBOSITY verbose\nSELECT risk_alert.resolve('$gid')});
+	($rc, $out, $err) = $node_b->psql('postgres', qq{\\set VERBOSITY verbose\nSELECT risk_alert.resolve_global('$gid')});
 	like($err, qr/ERROR:  08007:.*could not connect to node "node_a"/s, 'resolve() does not guess');
 	($rc, $out, $err) = $node_b->psql('postgres', qq{\\set VERBOSITY verbose\nSET lock_timeout = '10ms'; } . give($id));
 	like($err, qr/55P03/, 'the branch holds its locks');
@@ -167,9 +167,9 @@ foreach my $death (sort keys %deaths)
 	$node_a->start;
 	ok(wait_until($node_b, q{SELECT waiting, last_error LIKE '%no memory%' FROM risk_alert.stat_recovery}, '1|t'), 'a restored coordinator does not vote');
 	is($node_a->safe_psql('postgres', qq{SELECT risk_alert.global_outcome('$gid')}), 'unknown', 'and says so');
-	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve('$gid', 'perhaps')});
+	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve_global('$gid', 'perhaps')});
 	like($err, qr/decision must be/, 'an operator has to decide');
-	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve('$gid', 'commit')});
+	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve_global('$gid', 'commit')});
 	is($out, 1, 'an operator decides');
 	like($err, qr/WARNING:  the register of global transaction .* could not be asked/, 'with a warning');
 	ok(settled(), 'the other node sees that one has committed, and follows');
@@ -190,7 +190,7 @@ foreach my $death (sort keys %deaths)
 	$_->append_conf('postgresql.conf', "risk_alert.recovery_interval = '1h'\n"), $_->restart foreach $node_b, $node_c;
 	commit_until($session, 'commit 1', on('node_b', take($id)), on('node_c', give($id)));
 	$gid = $node_b->safe_psql('postgres', q{SELECT gid FROM risk_alert.global_transactions});
-	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve('$gid')});
+	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve_global('$gid')});
 	like($err, qr/is in progress.*Its coordinator, node "node_a", may still commit it/s, 'resolve() leaves a transaction that is alive alone');
 	$node_a->stop('immediate');
 	eval { $session->quit };
@@ -199,11 +199,11 @@ foreach my $death (sort keys %deaths)
 
 	# a coordinator answers only once it has recorded its new run
 	wait_until($node_a, "SELECT risk_alert.global_outcome('$gid')", 'committed');
-	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve('$gid', 'abort')});
+	($rc, $out, $err) = $node_b->psql('postgres', qq{SELECT risk_alert.resolve_global('$gid', 'abort')});
 	like($err, qr/has committed.*Its register says so/s, 'resolve() does not contradict the register');
-	is($node_b->safe_psql('postgres', qq{SELECT risk_alert.resolve('$gid', 'commit')}), 1, 'resolve() with the right decision');
-	is($node_c->safe_psql('postgres', qq{SELECT risk_alert.resolve('$gid')}), 1, 'resolve() with none');
-	is($node_c->safe_psql('postgres', qq{SELECT risk_alert.resolve('$gid')}), 0, 'resolve() when nothing is left');
+	is($node_b->safe_psql('postgres', qq{SELECT risk_alert.resolve_global('$gid', 'commit')}), 1, 'resolve() with the right decision');
+	is($node_c->safe_psql('postgres', qq{SELECT risk_alert.resolve_global('$gid')}), 1, 'resolve() with none');
+	is($node_c->safe_psql('postgres', qq{SELECT risk_alert.resolve_global('$gid')}), 0, 'resolve() when nothing is left');
 	is(balances($id), '1000 990 1010', 'resolve() has committed');
 	$_->append_conf('postgresql.conf', "risk_alert.recovery_interval = '200ms'\n"), $_->reload foreach $node_b, $node_c;
 }

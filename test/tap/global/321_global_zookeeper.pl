@@ -142,7 +142,7 @@ register_scenario('zookeeper', sub { $zookeeper->stop }, sub { $zookeeper->start
 	$node_b->append_conf('postgresql.conf', "risk_alert.decision_retention = '1s'\n");
 	$node_b->start;
 	ok(wait_until($node_b, q{SELECT waiting, last_error LIKE '%older than decisions are kept%' FROM risk_alert.stat_recovery}, '1|t'), 'zookeeper: a participant is restored then: it does not guess');
-	is($node_b->safe_psql('postgres', "SELECT risk_alert.resolve('$gid', 'commit')"), 1, 'zookeeper: an operator decides');
+	is($node_b->safe_psql('postgres', "SELECT risk_alert.resolve_global('$gid', 'commit')"), 1, 'zookeeper: an operator decides');
 	is(balances(101), '1000 990 1010', 'zookeeper: as the others have');
 }
 

@@ -54,7 +54,7 @@ ok(wait_until($node_a, 'SELECT count(*) FROM risk_alert.global_commit', 0), 'the
 is($node_a->safe_psql('postgres', "SELECT risk_alert.global_outcome('$gid')"), 'unknown', 'then it is not known');
 restore();
 ok(wait_until($node_b, q{SELECT waiting, last_error LIKE '%older than risk_alert.decision_retention%' FROM risk_alert.stat_recovery}, '1|t'), 'a participant is restored then: it does not guess');
-is($node_b->safe_psql('postgres', "SELECT risk_alert.resolve('$gid', 'commit')"), 1, 'an operator decides');
+is($node_b->safe_psql('postgres', "SELECT risk_alert.resolve_global('$gid', 'commit')"), 1, 'an operator decides');
 is(balances(1), '1000 990 1010', 'as the others have');
 
 # one that has aborted later is known to have

@@ -27,7 +27,7 @@ $_->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)') foreac
 	wait_until($node_a, 'SHOW risk_alert.commit_timeout', '1s');
 	commit_until($session, 'decide', on('node_b', take(1)), on('node_c', give(1)));
 	$gid = $node_b->safe_psql('postgres', 'SELECT gid FROM risk_alert.global_transactions');
-	$_->safe_psql('postgres', "SELECT risk_alert.resolve('$gid', 'abort')") foreach $node_b, $node_c;
+	$_->safe_psql('postgres', "SELECT risk_alert.resolve_global('$gid', 'abort')") foreach $node_b, $node_c;
 	$_->safe_psql('postgres', "DELETE FROM risk_alert.paxos_acceptor WHERE gid = '$gid'") foreach @nodes;
 	ok(wait_until($node_a, q{SELECT query_start < clock_timestamp() - interval '1.1 s' FROM pg_stat_activity WHERE query LIKE 'COMMIT%' AND state = 'active'}), 'its time goes by');
 	go();
@@ -54,13 +54,13 @@ $_->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)') foreac
 	$node_a->stop('immediate');
 	eval { $session->quit };
 	go();
-	($rc, $out, $err) = $node_b->psql('postgres', "SELECT risk_alert.resolve('$gid', 'abort')");
+	($rc, $out, $err) = $node_b->psql('postgres', "SELECT risk_alert.resolve_global('$gid', 'abort')");
 	like($err, qr/global transaction "\Q$gid\E" has committed\nDETAIL:  Its register says so/, 'resolve() does not contradict the register');
-	is($_->safe_psql('postgres', "SELECT risk_alert.resolve('$gid', 'commit')"), 1, 'resolve() with the right decision: ' . $_->name) foreach $node_b, $node_c;
+	is($_->safe_psql('postgres', "SELECT risk_alert.resolve_global('$gid', 'commit')"), 1, 'resolve() with the right decision: ' . $_->name) foreach $node_b, $node_c;
 	$node_a->start;
 	is(balances(2), '1000 990 1010', 'all nodes agree');
-	is($node_b->safe_psql('postgres', "SELECT risk_alert.resolve('$gid', 'commit')"), 0, 'what is left in the register is no branch');
-	($rc, $out, $err) = $node_b->psql('postgres', "SELECT risk_alert.resolve('$gid', 'abort')");
+	is($node_b->safe_psql('postgres', "SELECT risk_alert.resolve_global('$gid', 'commit')"), 0, 'what is left in the register is no branch');
+	($rc, $out, $err) = $node_b->psql('postgres', "SELECT risk_alert.resolve_global('$gid', 'abort')");
 	like($err, qr/has committed/, 'and can\'t be undone');
 	foreach my $node ($node_b, $node_c)
 	{
@@ -106,9 +106,9 @@ $_->safe_psql('postgres', 'SELECT risk_alert.paxos_admit(force => true)') foreac
 	like($node_b->safe_psql('postgres', q{SELECT level, object, detail, remediation FROM risk_alert.check_setup() WHERE name = 'global_transaction'}),
 		qr/^warning\|\Q${gid}2\E:1\|Node node_a coordinates it; .*older than decisions are kept.*\|.*resolve_global\('\Q${gid}2\E', 'commit'\)/, 'so does check_setup(), with what to do');
 	ok(wait_for_logged($node_b, "WARNING:  branch \"${gid}2:1\" of a global transaction is prepared for longer than risk_alert.prepared_warning", 1), 'and the log');
-	($rc, $out, $err) = $node_b->psql('postgres', "\\set VERBOSITY verbose\nSELECT risk_alert.resolve('${gid}2')");
+	($rc, $out, $err) = $node_b->psql('postgres', "\\set VERBOSITY verbose\nSELECT risk_alert.resolve_global('${gid}2')");
 	like($err, qr/ERROR:  08007:.*older than decisions are kept/s, 'resolve() does not guess either');
-	($rc, $out, $err) = $node_b->psql('postgres', "SELECT risk_alert.resolve('${gid}2', 'commit')");
+	($rc, $out, $err) = $node_b->psql('postgres', "SELECT risk_alert.resolve_global('${gid}2', 'commit')");
 	is($out, 1, 'an operator decides');
 	like($err, qr/WARNING:  the register of global transaction .* could not be asked\nDETAIL:  It knows nothing of it, but may have known/, 'and is warned');
 	is($node_b->safe_psql('postgres', 'SELECT balance FROM account WHERE id = 3'), 990, 'as he says');

@@ -214,7 +214,7 @@ sub register_scenario
 	$id++;
 	commit_until($session, 'decide', on('node_b', take($id)), on('node_c', give($id)));
 	$gid = $node_b->safe_psql('postgres', 'SELECT gid FROM risk_alert.global_transactions');
-	is($node_b->safe_psql('postgres', "SELECT risk_alert.resolve('$gid', 'abort')"), 1, "$register: somebody aborts before it is decided");
+	is($node_b->safe_psql('postgres', "SELECT risk_alert.resolve_global('$gid', 'abort')"), 1, "$register: somebody aborts before it is decided");
 	go();
 	like(outcome($session), qr/ERROR:  40001: the transaction has been aborted by another node/, "$register: then it can't commit");
 	ok(settled(), "$register: nothing stays prepared");

@@ -109,7 +109,7 @@ wait_until($node, $histories, 'raised high, escalated critical, resolved');
 is(ask(q{SELECT note, changed_by FROM risk_alert.alert_history WHERE action = 'resolved'}), 'it is over|',
 	'it is resolved when all causes are over');
 ok(wait_until($node, sprintf($deliveries, 'raised escalated resolved')), 'each step is delivered');
-is(ask(q{SELECT (SELECT sum(alerts) FROM risk_alert.rule_performance),
+is(ask(q{SELECT (SELECT sum(alerts) FROM risk_alert.rule_quality('payments')),
                 (SELECT count(*) FROM risk_alert.analyst_activity('payments', '-infinity', 'infinity')),
                 (SELECT COALESCE(sum(alerts), 0) FROM risk_alert.daily_alerts('payments', now() - interval '1 day', now()))}),
 	'0|0|0', 'figures of rules and analysts do not count it');

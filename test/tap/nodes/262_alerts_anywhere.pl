@@ -86,7 +86,6 @@ is( run($node_b, "SELECT changed_by, string_agg(action, ' ' ORDER BY change_id),
 		FROM alert_change WHERE alert_id = $id_b GROUP BY 1"),
 	q{anna|acknowledged assigned unassigned noted snoozed resolved snoozed reopened|it's "odd" \\}, 'she is recorded');
 is(run($node_b, 'SELECT max(until)::date FROM snoozes'), '2099-02-01', 'her date style does not matter');
-is(anna("SELECT now, same FROM recheck($id_c) WHERE item = 'score'"), '90|t', 'recheck');
 like(anna("SELECT acknowledge($_)"), qr/alert $_ does not exist/, "an unknown id: $_")
   foreach $id_a + 9, $id_b + 9, "9$id_a";
 

@@ -44,7 +44,7 @@ $node->stop;
 
 my $superseded = join('|', ($printed =~ /^## Superseded\n(.*)/ms)[0] =~ /^### (.*)$/mg);
 my @guides = grep { !m{^doc/(?:exact/|reference)} } @pages;
-like('rule_impact', qr/^(?:$superseded)$/, 'the reference keeps superseded objects apart');
+like('configure', qr/^(?:$superseded)$/, 'the reference keeps superseded objects apart');
 is(join(' ', grep { slurp_file($_) =~ /(?:`|risk_alert\.)(?:$superseded)\b/ } @guides), '', '  and no guide leads to them');
 
 # ---- findings ----

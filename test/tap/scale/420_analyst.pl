@@ -66,10 +66,6 @@ drain($node_a);
 run($node_a, 'ALTER SYSTEM RESET risk_alert.node_timeout; SELECT pg_reload_conf()');
 $node_b->start;
 await_nodes([$node_a]);
-is( run($node_a, q{SELECT r.* FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
-		WHERE a.event_key = '3' AND NOT r.same}),
-	'feature of_shop|2|4|f|the alert was raised without the rows of node_b',
-	'recheck() names the outage as the cause');
 
 run($node_a, q{SELECT risk_alert.create_rule('p', 'later', 'of_card > 9', wait => '1 day');
 SELECT risk_alert.publish_cluster('p')});

@@ -64,7 +64,6 @@ my $alerts = q{SELECT string_agg(entity || ':' || events, ' ' ORDER BY entity) F
 is(run($node_c, $alerts), 'card=1:1 card=12:1', 'the copy keeps only the alerts of its own payments');
 is(run($node_c, q{SELECT a.entity FROM risk_alert.alert_history h JOIN risk_alert.alerts a USING (alert_id)
 	WHERE h.note = 'mine'}), 'card=12', '  with their notes');
-is(run($node_c, q{SELECT alerts FROM risk_alert.rule_performance WHERE rule = 'large'}), 2, '  and counts these');
 is(run($node_b, $alerts), 'card=1:1 card=13:1 card=2:1 card=3:1 card=4:1 card=5:1 card=6:1', 'the original keeps all');
 is(total(\@nodes, 'SELECT count(*) FROM risk_alert.refused_events'), 1, 'the refused row is there once');
 is(run($node_a, q{SELECT count(*), count(DISTINCT alert_id) FROM risk_alert.cluster_alerts WHERE stream = 'p'}), '9|9',

@@ -37,7 +37,7 @@ my %helpers = (
 	# Views and check_setup() call them, which users may have granted to others; see base/rights.sql.
 	public => [ qw(_check_setup _go_live _citus_kind _distribution_column _event_id _parties _expression_terms
 		  _limit_maximum _currencies _alert_amount _claims_since _rule_kind
-		  _currency_of _proposal_conflict _queued _resolve_as_alert _resolve_as_global _reviews_of_workers _sees_values _ticket) ]);
+		  _currency_of _proposal_conflict _queued _reviews_of_workers _sees_values _ticket) ]);
 
 my @groups = qw(risk_alert_admin risk_alert_analyst risk_alert_monitor risk_alert_locker
   risk_alert_scorer risk_alert_transactor risk_alert_reader risk_alert_delivery);
@@ -180,9 +180,6 @@ foreach my $role ('public', @groups)
 		{
 			my $kind = $object{$used}{kind};
 
-			# these fail for a caller who lacks the privilege
-			next if $o->{name} =~ /^_resolve_as_/;
-
 			# this one asks other nodes only for members of a role that may
 			next if $o->{name} eq '_reviews_of_workers';
 
@@ -265,9 +262,7 @@ foreach my $role ('public', @groups)
 	}
 	is("@refused", join(' ', map { $_->{name} } grep { !$needs{$role}{ $_->{oid} } } @tried),
 		"$role: may call and read that");
-
-	# an analyst may call resolve(text, text) for an alert, but not for a global transaction
-	is("@helpers", $role eq 'risk_alert_analyst' ? 'resolve: _resolve_branches' : '', '  with the helpers that it takes');
+	is("@helpers", '', '  with the helpers that it takes');
 }
 
 # ---- the roles are the same in all databases ----

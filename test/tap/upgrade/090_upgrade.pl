@@ -45,7 +45,6 @@ sub upgrade_from
 		'SELECT * FROM risk_alert.alerts ORDER BY alert_id',
 		'SELECT * FROM risk_alert.alert_events ORDER BY event_key',
 		'SELECT * FROM risk_alert.alert_history',
-		'SELECT * FROM risk_alert.rule_performance ORDER BY stream, rule',
 		'SELECT stream, processed, scored, alerts, folded FROM risk_alert.stat_streams ORDER BY stream',
 		'SELECT * FROM risk_alert.fence',
 		'SELECT * FROM risk_alert.list_epoch');

@@ -29,7 +29,6 @@ my @changed_defaults = (
 	[ 'add_screen', 'on_deny', "'mark'::text", 'NULL::text' ],
 	[ 'add_screen', 'on_failure', "'open'::text", "'safe'::text" ],
 	[ 'add_screen', 'updates', 'false', 'true' ],
-	[ 'create_rule', 'points', '50', 'NULL::integer' ],
 	(map { [ $_, 'cluster', 'false', 'NULL::boolean' ] } qw(drop_list list_add list_remove replace_list)),
 	[ 'match_names', 'version', '1', '3' ],
 	[ 'name_score_version', 'version', '1', '3' ],
@@ -45,6 +44,9 @@ foreach my $change (@changed_defaults)
 
 	$applied{$change} = 1 if $released =~ s/("name": "\Q$name\E"${place}[^}\n]*"default": )"\Q$old\E"/$1"$new"/g;
 }
+# The changelog must name each of these, with its successor
+$released =~ s/^.*"name": "$_", "columns".*\n//m or die "$version has no $_" foreach qw(recheck rule_firings rule_impact rule_performance);
+$released =~ s/^.*"name": "resolve", .*"name": "gid".*\n//m or die "$version has no resolve(gid)";
 is(join("\n", incompatibilities($released, $today)), '', "the interface is compatible with that of $version");
 is(join(' ', map { $_->[0] } grep { !$applied{$_} } @changed_defaults), '', 'each changed default is that of the release');
 

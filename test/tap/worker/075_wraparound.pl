@@ -78,11 +78,6 @@ advance_to(1_500_000_000);
 advance_to(3_000_000_000);
 is(sql("SELECT age('$old_xid'::xid) < 0"), 't', 'after 2^31 transactions old rows seem to lie in the future');
 is(counts_after_backlog(2), '4 4', '  the worker counts them');
-is( sql(q{
-SELECT r.why FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
-WHERE a.event_key = (SELECT id::text FROM pay WHERE card = 2 AND at = '2026-01-01 12:00') AND r.item = 'feature n'}),
-	'rows that counted are gone, or others have the same event time',
-	'  recheck() does not take them for written after the alert');
 
 sql(q{INSERT INTO pay (card, at) VALUES (5, '2026-01-01 10:00')});
 drain($node);

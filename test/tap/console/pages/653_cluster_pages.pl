@@ -53,7 +53,7 @@ sub last_row
 
 is(last_row('rule_quality', 'payments', qw(rule alerts open)), 'large 32 32', 'the quality of rules covers both nodes');
 is(last_row('rule_overlap', 'payments', qw(rule alerts share)), 'large 32 1.0000', 'so does their overlap');
-wait_until($_, q{SELECT sum(fired) FROM risk_alert.rule_firings WHERE rule = 'large'}, 16) foreach @nodes;
+wait_until($_, q{SELECT sum(fired) FROM risk_alert_internal._rule_firings WHERE rule = 'large'}, 16) foreach @nodes;
 is(List::Util::sum(map { $_->{fired} } @{ $ann->call('rule_firings', { stream => 'payments', days => 7 })->{rows} }),
 	32, 'and their firings');
 is(last_row('missed_estimate', 'visits', qw(sampled resolved missed at_least at_most)), '4 3 2 0.207660 0.938508',

@@ -1,9 +1,9 @@
 /*
- * recheck.h
+ * stored_event.h
  *	  Finds a stored event by the key recorded in an alert.
  */
-#ifndef RA_RECHECK_H
-#define RA_RECHECK_H
+#ifndef RA_STORED_EVENT_H
+#define RA_STORED_EVENT_H
 
 #include "postgres.h"
 
@@ -16,4 +16,4 @@
  */
 extern bool ra_stored_event(RaFeatureSet *fs, char *key, RaRow *row);
 
-#endif							/* RA_RECHECK_H */
+#endif							/* RA_STORED_EVENT_H */

@@ -1,5 +1,5 @@
 /*
- * recheck.c
+ * stored_event.c
  *	  Finds a stored event by the key recorded in an alert.
  */
 #include "postgres.h"
@@ -17,7 +17,7 @@
 #include "features/eval/identity.h"
 #include "features/load/rebuild.h"
 #include "features/load/table_rows.h"
-#include "rules/api/recheck.h"
+#include "rules/api/stored_event.h"
 #include "rules/load/catalog/version.h"
 
 

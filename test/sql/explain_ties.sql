@@ -1,5 +1,5 @@
 --
--- recheck() and explain_event() count the rows that the event counted
+-- explain_event() counts the rows that the event counted
 --
 \set SHOW_CONTEXT never
 \pset format unaligned
@@ -14,8 +14,7 @@ SELECT risk_alert.watch('rv_pay', event_time => 'at', review_at => 1, suppress =
        risk_alert.create_rule('rv_pay', 'seen', 'spent > 0 AND payee_n >= 0', 10) \g /dev/null
 CREATE VIEW re_event AS
     SELECT a.event_key, a.features AS live, a.features = b.features AS as_backtest,
-           a.features = e."values" AS as_explained,
-           (SELECT bool_and(r.same) FROM risk_alert.recheck(a.alert_id) r) AS rechecked
+           a.features = e."values" AS as_explained
       FROM risk_alert.alerts a
       JOIN risk_alert.backtest_events('rv_pay') b USING (event_key)
       JOIN LATERAL risk_alert.explain_event('rv_pay', a.event_key) e ON e.part = ''
@@ -31,14 +30,6 @@ INSERT INTO rv_pay VALUES (3, 2, NULL, 2, '2026-05-01');
 INSERT INTO rv_pay VALUES (5, 3, 9, 1e-30, '2026-05-01'), (6, 3, 9, 1e30, '2026-05-01');
 SELECT risk_alert.drain();
 SELECT * FROM re_event;
-
--- claim: an earlier row of the same time is missed when it is gone, whatever came later
-INSERT INTO rv_pay VALUES (7, 1, 9, 40, '2026-05-01');
-SELECT risk_alert.drain();
-DELETE FROM rv_pay WHERE id = 1;
-SELECT risk_alert.drain();
-SELECT r.* FROM risk_alert.alerts a, risk_alert.recheck(a.alert_id) r
- WHERE a.stream = 'rv_pay' AND a.event_key = '2' AND NOT r.same;
 
 -- claim: where one statement's keys were not in order, explain_event() follows the rows on the page
 INSERT INTO rv_pay VALUES (9, 4, 9, 1, '2026-05-01'), (8, 4, 9, 2, '2026-05-01');
@@ -61,29 +52,3 @@ SELECT k, e."values" FROM unnest('{10,12}'::text[]) k, risk_alert.explain_event(
 SELECT risk_alert.unwatch('rv_pay') \g /dev/null
 DROP VIEW re_event;
 DROP TABLE rv_pay;
-
--- claim: of an escalated alert nothing differs, also if the rules changed between its events
-CREATE TABLE re_order (id int PRIMARY KEY, buyer int, amount int, at timestamptz);
-CREATE INDEX ON re_order (buyer, at);
-SELECT risk_alert.watch('re_order', event_time => 'at', suppress => '1 day'),
-       risk_alert.create_feature('re_order', 'spent', 'buyer', 'sum(amount)', '1 day'),
-       risk_alert.create_rule('re_order', 'much', 'spent > 100', 55),
-       risk_alert.create_rule('re_order', 'large', 'amount > 400', 10) \g /dev/null
-INSERT INTO re_order VALUES (1, 1, 50, '2026-05-01 09:00'), (2, 1, 70, '2026-05-01 10:00');
-SELECT risk_alert.drain();
-SELECT risk_alert.alter_rule('re_order', 'much', points => 60) \g /dev/null
-INSERT INTO re_order VALUES (3, 1, 500, '2026-05-01 11:00'), (4, 1, 600, '2026-05-01 12:00');
-SELECT risk_alert.drain();
-SELECT alert_id AS alert FROM risk_alert.alerts WHERE stream = 're_order' \gset
-SELECT event_key, score, features FROM risk_alert.alerts WHERE alert_id = :alert;
-SELECT * FROM risk_alert.recheck(:alert);
-
--- claim: its features are compared with those of the event that they belong to
-DELETE FROM re_order WHERE id = 1;
-SELECT risk_alert.drain();
-SELECT * FROM risk_alert.recheck(:alert);
-DELETE FROM re_order WHERE id = 3;
-SELECT risk_alert.drain();
-SELECT * FROM risk_alert.recheck(:alert);
-SELECT risk_alert.unwatch('re_order') \g /dev/null
-DROP TABLE re_order;
