@@ -27,7 +27,7 @@ BEGIN
                        risk_alert.stream_option, risk_alert.clearance, risk_alert.followed, risk_alert.review,
                        risk_alert.refused_event, risk_alert.cluster_stream, risk_alert.sanctioned_names, risk_alert.reference,
                        risk_alert.stream_stat, risk_alert.party_action, risk_alert.dropped_screen,
-                       risk_alert.destination;
+                       risk_alert.destination, risk_alert.sanctions_list;
             EXIT;
         EXCEPTION WHEN lock_not_available THEN
             PERFORM pg_catalog.pg_sleep(0.2);
@@ -38,6 +38,7 @@ END
 $locks$;
 
 ALTER TABLE risk_alert.stream_option ADD COLUMN reads_decision bool;
+ALTER TABLE risk_alert.sanctions_list ADD COLUMN words_found bool;
 ALTER TABLE risk_alert.party_action ADD COLUMN lifted bytea[];
 ALTER TABLE risk_alert.destination ALTER COLUMN retry_for DROP NOT NULL;
 

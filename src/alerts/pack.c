@@ -4,8 +4,8 @@
  *
  * A packed draft is a header followed by its values, without padding.  It waits in the queue as a
  * part of a ruling, so a change of this layout needs a new format number in capture/ruling.c.
- * The amount and the entity's hash are the exception.  They come last and may be missing, as they
- * are in drafts that version 0.2 has queued.  Hits follow if there are any.
+ * The amount and the entity's hash come last, followed by the hits if there are any.  The reader
+ * also accepts a stored format: a draft that version 0.2 has queued ends before the amount.
  */
 #include "postgres.h"
 

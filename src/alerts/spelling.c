@@ -8,8 +8,9 @@
  * equal values.  Before drafts are written, each takes the text of an open alert with its hash.
  * From there on, deduplication compares texts, and analysts see one entity under one name.
  *
- * Rows without a hash, which version 0.2 has stored, still match their own spelling.  The same
- * holds if a new version of a collation library changes the hashes.
+ * Alerts and snoozes always match their own spelling too.  That covers a change of the hashes by a
+ * collation library, and a stored format: rows of versions 0.1 and 0.2 have no hash.  _migrate()
+ * cannot add one, since the rows have only the entity's text, and a snooze must not grow.
  */
 #include "postgres.h"
 

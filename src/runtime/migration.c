@@ -1,6 +1,6 @@
 /*
  * migration.c
- *	  Tells when the streams of an earlier version's dump can be converted.
+ *	  Tells when an earlier version's dump can be converted.
  *
  * The conversion, _migrate(), needs all of a dump: our tables, the triggers and the privileges.  A parallel restore
  * creates these in no fixed order, and no statement marks its end.  So each session of a restore holds a lock for as

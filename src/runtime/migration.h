@@ -1,6 +1,6 @@
 /*
  * migration.h
- *	  Tells when the streams of an earlier version's dump can be converted.
+ *	  Tells when an earlier version's dump can be converted.
  */
 #ifndef RA_MIGRATION_H
 #define RA_MIGRATION_H

@@ -39,13 +39,25 @@ SELECT state_of(4);
 
 -- claim: the approved payment of a true positive is no fraud, neither after an update nor after a withdrawn report
 SELECT settle_review('jd_pay', '5', 'approve'), settle_review('jd_pay', '6', 'deny');
-SELECT risk_alert_internal._confirm_past(stream_id) FROM stream WHERE name = 'jd_pay';
+SELECT risk_alert_internal._migrate_derived(ARRAY[stream_id]) FROM stream WHERE name = 'jd_pay';
 SELECT frauds(), state_of(5);
 SELECT report_fraud('jd_pay', '5', 'a chargeback'), report_fraud('jd_pay', '5', 'a mistake', withdraw => true), frauds();
 
 -- claim: nor does its amount count as confirmed
 SELECT sum(amount_confirmed) FROM daily_alerts('jd_pay');
 SELECT amount_caught FROM rule_quality('jd_pay') WHERE rule = 'large';
+
+-- claim: the true positives of an old stream are confirmed even if its table is gone, and its alerts are read only once
+BEGIN;
+SELECT stream_id AS old FROM stream WHERE name = 'jd_pay' \gset
+DROP TABLE jd_pay;
+DELETE FROM migrated_stream WHERE stream_id = :old;
+DELETE FROM confirmed_event WHERE stream_id = :old;
+SELECT risk_alert_internal._migrate();
+DELETE FROM confirmed_event WHERE stream_id = :old RETURNING key_digest = risk_alert_internal._key_digest('6');
+SELECT risk_alert_internal._migrate();
+SELECT count(*) FROM confirmed_event WHERE stream_id = :old;
+ROLLBACK;
 
 -- claim: neither resolve() nor a verdict closes a colleague's alert, or one in a colleague's case, without take_over
 INSERT INTO jd_pay (id, shop, card, amount) SELECT n, n, n, 600 FROM generate_series(11, 13) n;

@@ -240,7 +240,7 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._identifier(text, text) IS 'internal: reads and checks the name of a feature';
 
--- Names that users choose from now on.  Version 0.1 had others, which go on working.
+-- Checks the name of a new object.  Stored names are not checked again.
 CREATE FUNCTION risk_alert_internal._check_new_name(kind text, name text) RETURNS void
     LANGUAGE plpgsql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
@@ -422,7 +422,7 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._take_feature(text, risk_alert.feature) IS
     'internal: the statement by which a feature becomes the caller''s';
 
--- Options are left out unless they are used, since nodes compare definitions with those of earlier versions
+-- Options are left out unless they are used, so that a new option leaves a definition equal to its stored copies
 CREATE FUNCTION risk_alert_internal._feature_definition(f risk_alert.feature) RETURNS jsonb
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

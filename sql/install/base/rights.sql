@@ -16,8 +16,8 @@ DECLARE
 
     -- these only compute, and a reference may call them as the owner of its table
     ['PUBLIC', 'distance_km() speed_kmh() name_score() name_score_in_text() reference_span() over_limit()'],
-    -- Views and check_setup() call them.  In 0.1 they did not, and roles that were given what these
-    -- took then go on using them.  This alone lets nobody call them: they may not use their schema.
+    -- Views and check_setup() call these, so a role that users have granted a view needs them too.  This alone
+    -- lets nobody call them directly, which needs USAGE on their schema.
     ['PUBLIC', '_queued() _sees_values() _ticket() _check_setup() _go_live() _citus_kind() _distribution_column()
                 _proposal_conflict() _event_id() _parties() _expression_terms() _currency_of() _reviews_of_workers()
                 _rule_kind() _limit_maximum() _currencies() _alert_amount() _claims_since()'],
@@ -60,7 +60,7 @@ DECLARE
       _certain_hit() _add_embargo_rules() _uncoded_countries() _only_lists() _named_lists() _sanctions_format()
       _add_cause_reference() _add_script_rule() _notice_unless_held() _upgrade_reference() _warn_of_screen()
       _rescore_checked_columns() _status_beside() _add_text_rules() _is_hit() _strong_alias()
-      _add_part_rules() _add_part_rule() _add_country_rules() _add_missing_rare_words()
+      _add_part_rules() _add_part_rule() _add_country_rules()
       _sanctions_parts _without_lists()'],
     ['PUBLIC', 'birth_date_agrees() country_agrees() country_code() identifier_key() identifier_forms() '
                'part_of_hit() rescan_on_load() at_least() fixed_thresholds() iban_country() bic_country() name_grade() name_part() address_part() rare_words() identifiers_in() countries_in() '

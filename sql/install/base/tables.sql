@@ -644,7 +644,7 @@ COMMENT ON COLUMN risk_alert.alert.lead_rule IS
 COMMENT ON COLUMN risk_alert.alert.epoch IS 'the publication that the rule set is of; NULL: none';
 COMMENT ON COLUMN risk_alert.alert.magnitude IS 'how many events it has, about: 0 for 1, 1 from 2 on, 2 from 5 on, 3 from 10 on and so forth';
 COMMENT ON COLUMN risk_alert.alert.first_rules IS 'rules that fired for the first event, if it is another one; view rule_performance counts these';
-COMMENT ON COLUMN risk_alert.alert.feed_position IS 'where alerts_since() has it; 0: raised by version 0.1';
+COMMENT ON COLUMN risk_alert.alert.feed_position IS 'where alerts_since() has it; those with 0 come first';
 COMMENT ON COLUMN risk_alert.alert.amount IS 'sum of the amounts of its events';
 COMMENT ON COLUMN risk_alert.alert.entity_hash IS 'the same for all spellings of the entity; NULL if its types have only one';
 COMMENT ON COLUMN risk_alert.alert.hits IS 'the listed entries that its first event has matched by name; see view hits';
@@ -722,7 +722,7 @@ COMMENT ON COLUMN risk_alert.alert_event.score IS 'its score';
 COMMENT ON COLUMN risk_alert.alert_event.rules IS 'rules that fired for it';
 COMMENT ON COLUMN risk_alert.alert_event.event_id IS 'event_key, or a digest of a long one';
 COMMENT ON COLUMN risk_alert.alert_event.wait IS 'wait of the rules that scored it, in microseconds; negative for a refused row';
-COMMENT ON COLUMN risk_alert.alert_event.decision IS 'its decision; NULL if it was stored before version 0.3';
+COMMENT ON COLUMN risk_alert.alert_event.decision IS 'its decision; NULL if unknown, see view alert_events';
 COMMENT ON COLUMN risk_alert.alert_event.amount IS 'its amount when it was scored';
 COMMENT ON COLUMN risk_alert.alert_event.pairs IS 'digests of all hits that it has had';
 COMMENT ON COLUMN risk_alert.alert_event.replica_id IS 'tells an alert''s events apart in logical replication';

@@ -578,7 +578,9 @@ BEGIN
 END
 $$;
 
--- Version 0.2 stored no decision with an event.  There, it followed from the score.
+-- Reads a stored format: the events of versions 0.1 and 0.2 have no decision, so it is estimated from the alert.  The
+-- estimate can be wrong if the alert has several events.  _migrate() therefore does not store it, and reviews and
+-- forget() treat such a decision as unknown.
 CREATE VIEW risk_alert.alert_events AS
     SELECT e.alert_id, a.stream, e.event_key, e.event_time, e.score, e.rules,
            NULLIF(GREATEST(e.wait, 0), 0) * interval '1 microsecond' AS wait,

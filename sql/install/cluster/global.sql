@@ -19,7 +19,8 @@ COMMENT ON COLUMN risk_alert.global_commit.number IS 'of the transaction in that
 COMMENT ON COLUMN risk_alert.global_commit.gid IS 'name of the transaction';
 COMMENT ON COLUMN risk_alert.global_commit.participants IS 'nodes that have prepared a branch, separated by commas';
 COMMENT ON COLUMN risk_alert.global_commit.decided_at IS 'when its commit began';
-COMMENT ON COLUMN risk_alert.global_commit.parts IS 'the participants as they call themselves: node/OID of the database; NULL: decided by version 0.1';
+COMMENT ON COLUMN risk_alert.global_commit.parts IS
+    'the participants as they call themselves: node/OID of the database; NULL if not recorded';
 REVOKE ALL ON risk_alert.global_commit FROM PUBLIC;
 
 CREATE TABLE risk_alert.global_finished (

@@ -57,8 +57,8 @@ DECLARE
     latest timestamptz := 'infinity';
     prepared text[];
 BEGIN
-    -- Ignore decisions from when this node ran version 0.1, which did not record its parts.  Its runs have no
-    -- timeline.
+    -- This reads a stored format: the runs of version 0.1 have no timeline, and their parts were not recorded.  So
+    -- ignore the decisions from that time.
     IF EXISTS (SELECT FROM risk_alert.global_epoch e WHERE e.timeline IS NULL) THEN
         SELECT GREATEST(remembered, COALESCE(min(e.began_at), now()) + margin) INTO remembered
           FROM risk_alert.global_epoch e WHERE e.timeline IS NOT NULL;

@@ -257,7 +257,7 @@ BEGIN
         END IF;
     END LOOP;
 
-    -- what an earlier version has published without a scope counts the rows of one node
+    -- this reads a stored format: a publication without a scope, of 0.6 or before, counts the rows of one node
     PERFORM risk_alert_internal._change_scope(s, 'node', NULL)
       WHERE expected IS NULL AND NOT wanted ? 'scope' AND risk_alert_internal._citus_kind(s.relation) IS NULL
         AND NOT risk_alert_internal._is_spread(s);

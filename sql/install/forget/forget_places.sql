@@ -96,8 +96,11 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._versions(int[]) IS 'internal: all versions of the rule set of a stream';
 
--- Infers earlier names of the column that table renamed_column lacks, since version 0.2 did not record them.  A
--- name is inferred if two versions of a feature differ only in having it in place of the present name.
+-- Infers earlier names of the column that table renamed_column lacks.  A name is inferred if two versions of a feature
+-- differ only in having it in place of the present name.
+--
+-- This reads a stored format: versions 0.1 and 0.2 did not record renames.  _migrate() must not store the result, since
+-- a feature may also have been moved to another column, and rules are translated by table renamed_column.
 CREATE FUNCTION risk_alert_internal._former_names(who risk_alert_internal._subject) RETURNS SETOF text
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp

@@ -8,20 +8,6 @@ CREATE TABLE risk_alert.refusal_progress (
 ) WITH (fillfactor = 10);
 COMMENT ON TABLE risk_alert.refusal_progress IS 'the numbers of the processed files of refused rows, for each series';
 
--- Of the files that version 0.6 has written, only those that are here now remain to be processed.  A standby or a backup
--- may have further ones, which are processed already.
-DO $$
-BEGIN
-    INSERT INTO risk_alert.refusal_progress
-        SELECT 0, '{(,)}'::int8multirange - COALESCE(range_agg(int8range(x.number, x.number, '[]')), '{}')
-          FROM pg_ls_dir('risk_alert_refusals', true, false) f,
-               regexp_match(f, '^([0-9]+)[.][0-9]+[.]([0-9]{1,18})[.]([0-9]{1,10})$') n,
-               LATERAL (SELECT n[2]::bigint # (n[3]::bigint << 40)) x (number), pg_database d
-         WHERE d.datname = current_database() AND n[1] = d.oid::text
-        ON CONFLICT DO NOTHING;
-END
-$$;
-
 CREATE FUNCTION risk_alert_internal._refusal_problems() RETURNS SETOF risk_alert_internal._problem
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

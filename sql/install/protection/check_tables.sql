@@ -243,7 +243,8 @@ BEGIN
                'Its screen may be missing, or may not check updates. The worker tries again every minute.',
                'SELECT risk_alert_internal._migrate() -- as a superuser; its warning says what is in the way'
           FROM risk_alert.stream s
-         WHERE NOT EXISTS (SELECT FROM risk_alert.migrated_stream m WHERE m.stream_id = s.stream_id)
+         WHERE NOT EXISTS (SELECT FROM risk_alert.migrated_stream m
+                            WHERE m.stream_id = s.stream_id AND m.format IS NOT NULL)
            AND risk_alert_internal._table_exists(s.relation);
 END
 $$;

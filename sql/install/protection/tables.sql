@@ -261,10 +261,3 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_tables(int[]) IS
     'internal: records the names, rows, keys and screens of the tables that these streams read';
-
--- Fill known_table for the streams that exist at an upgrade.
-DO $$
-BEGIN
-    PERFORM risk_alert_internal._note_tables(ARRAY(SELECT s.stream_id FROM risk_alert.stream s));
-END
-$$;

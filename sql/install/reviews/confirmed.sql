@@ -74,28 +74,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._confirm_events(bigint[], bool, text, timestamptz) IS
     'internal: confirms the events of alerts as frauds, or takes that back';
 
--- Adds the missing confirmations for alerts that are resolved as true positives.  Called by an upgrade, and when a
--- stream begins to use verdicts, since its alerts may come from an older dump.
-CREATE FUNCTION risk_alert_internal._confirm_past(of_stream int) RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-BEGIN
-    INSERT INTO risk_alert.confirmed_event
-        SELECT e.stream_id, e.event_time, digest,
-               COALESCE((SELECT max(c.changed_at) FROM risk_alert.alert_change c
-                          WHERE c.alert_id = a.alert_id AND c.action = 'resolved'), a.raised_at)
-          FROM risk_alert.alert a JOIN risk_alert_internal._judgements e USING (alert_id),
-               risk_alert_internal._key_digest(e.event_key) digest
-         WHERE a.outcome = 'true_positive' AND e.is_fraud AND (a.stream_id = of_stream) IS NOT FALSE AND e.wait >= 0
-           AND NOT EXISTS (SELECT FROM risk_alert.confirmed_event c
-                            WHERE (c.stream_id, c.event_time, c.key_digest) = (e.stream_id, e.event_time, digest));
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._confirm_past(int) IS
-    'internal: confirms the events of true positives from before version 0.5; NULL stands for all streams';
-DO $$ BEGIN PERFORM risk_alert_internal._confirm_past(NULL); END $$;
-
 CREATE FUNCTION risk_alert.confirmed() RETURNS bool
     LANGUAGE c STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_confirmed';
 COMMENT ON FUNCTION risk_alert.confirmed() IS

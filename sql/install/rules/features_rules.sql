@@ -178,7 +178,6 @@ BEGIN
     new.feature_id := nextval('risk_alert.feature_feature_id_seq');
     new.created_at := now();
     INSERT INTO risk_alert.feature VALUES (new.*);
-    PERFORM risk_alert_internal._confirm_past(s.stream_id) WHERE new.counts = 'confirmed';
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_feature(risk_alert.stream, jsonb, text, regrole) IS 'internal: makes a feature';

@@ -1,7 +1,7 @@
 -- Records what a rule or a reference is, in the columns rule.kind and reference.comparison.  Read those, not the texts.
 --
 -- The columns are derived here when a definition is stored.  No caller could pass them instead: exports, versions,
--- proposals, publications and the dumps of 0.4 and 0.5 have only the text, and users may edit that.
+-- proposals and publications have only the text, and users may edit that.
 
 CREATE FUNCTION risk_alert_internal._rule_kind(condition text) RETURNS text
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
@@ -56,13 +56,10 @@ CREATE TRIGGER record_kind BEFORE INSERT OR UPDATE OF name, match, order_by ON r
 COMMENT ON TRIGGER record_kind ON risk_alert.rule IS 'sets column kind';
 COMMENT ON TRIGGER record_kind ON risk_alert.reference IS 'sets column comparison';
 
--- Enable the triggers ALWAYS, since a restore may run with session_replication_role = replica.  The no-op updates
--- fill the columns for the rows that exist at an upgrade.
+-- Enable the triggers ALWAYS, since a restore may run with session_replication_role = replica.
 DO $$
 BEGIN
     ALTER TABLE risk_alert.rule ENABLE ALWAYS TRIGGER record_kind;
     ALTER TABLE risk_alert.reference ENABLE ALWAYS TRIGGER record_kind;
-    UPDATE risk_alert.rule SET condition = condition;
-    UPDATE risk_alert.reference SET match = match;
 END
 $$;

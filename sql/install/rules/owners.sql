@@ -128,10 +128,3 @@ CREATE FUNCTION risk_alert_internal._load_problems(stream_id int)
     LANGUAGE c VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'ra_load_problems';
 COMMENT ON FUNCTION risk_alert_internal._load_problems(int) IS
     'internal: the references, features, models and rules of a stream that cannot be loaded, and why';
-
--- Record the owners of the streams that exist at an upgrade.
-DO $$
-BEGIN
-    PERFORM risk_alert_internal._rules_run_as_this_role(s.stream_id) FROM risk_alert.stream s;
-END
-$$;

@@ -393,7 +393,8 @@ BEGIN
     INSERT INTO risk_alert.sanctions_list AS l
         VALUES (of_list, entries, names, CASE WHEN added + changed + delisted > 0 THEN this_edition ELSE before.edition END,
                 published, CASE WHEN added + changed + delisted > 0 THEN moment ELSE COALESCE(before.changed_at, moment) END,
-                moment, pg_get_userbyid(caller), ARRAY(SELECT e.entry FROM pg_temp.sanctions_entry e ORDER BY e.number DESC LIMIT 3))
+                moment, pg_get_userbyid(caller),
+                ARRAY(SELECT e.entry FROM pg_temp.sanctions_entry e ORDER BY e.number DESC LIMIT 3), DEFAULT, DEFAULT, true)
         ON CONFLICT (list) DO UPDATE
            SET (entries, names, edition, published_at, changed_at, loaded_at, loaded_by, last_entries) =
                (excluded.entries, excluded.names, excluded.edition, excluded.published_at, excluded.changed_at, excluded.loaded_at,

@@ -28,22 +28,6 @@ AS $$
 $$;
 COMMENT ON FUNCTION risk_alert_internal._find_rare_words(text, bigint) IS 'internal: sets sanctioned_names.rare_words for a list';
 
-CREATE FUNCTION risk_alert_internal._add_missing_rare_words() RETURNS void
-    LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
-    SET search_path = pg_catalog, pg_temp
-AS $$
-DECLARE
-    lacking CONSTANT text[] := ARRAY(SELECT l.list FROM risk_alert.sanctions_lists l WHERE NOT EXISTS (
-        SELECT FROM risk_alert.sanctioned_names n WHERE n.list = l.list AND n.rare_words IS NOT NULL));
-BEGIN
-    IF lacking <> '{}' THEN
-        LOCK TABLE risk_alert.sanctions_list IN SHARE ROW EXCLUSIVE MODE;       -- as a load does
-        PERFORM risk_alert_internal._find_rare_words(l, NULL) FROM unnest(lacking) l;
-    END IF;
-END
-$$;
-COMMENT ON FUNCTION risk_alert_internal._add_missing_rare_words() IS 'internal: finds the rare words of lists that an earlier version has loaded';
-
 -- A field that a check compares.  "id" names its reference and rule, and "kind" is name, address or text.  "listed" is the
 -- condition on the entries, in which @ stands for the reference.  "path" is the search_path for "operand".
 CREATE TYPE risk_alert_internal._checked_field AS (
@@ -86,7 +70,6 @@ DECLARE
     words CONSTANT text := CASE f.kind WHEN 'name' THEN 'risk_alert.rare_words(#1)' ELSE 'risk_alert.rare_words(#1, true)' END;
     nothing_yet text := format('%I.entry IS NULL', f.id);
 BEGIN
-    PERFORM risk_alert_internal._add_missing_rare_words();
     IF splits THEN
         RETURN QUERY SELECT * FROM risk_alert_internal._add_part_rule(f, '_part',
             format('%s >= %s AND %s AND (%s) AND %s', score, f.threshold, f.listed,

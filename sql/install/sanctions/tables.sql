@@ -99,7 +99,8 @@ CREATE TABLE risk_alert.sanctions_list (
     loaded_by   name NOT NULL,
     last_entries text[] NOT NULL,
     stale_after interval NOT NULL DEFAULT '4 days',
-    unchanged_after interval NOT NULL DEFAULT '90 days'
+    unchanged_after interval NOT NULL DEFAULT '90 days',
+    words_found bool            -- true if the list's rare_words are set; otherwise _migrate() sets them
 );
 COMMENT ON TABLE risk_alert.sanctions_list IS 'the latest load of each list, see view sanctions_lists; loads lock it';
 SELECT pg_catalog.pg_extension_config_dump('risk_alert.sanctions_list', '');

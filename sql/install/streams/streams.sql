@@ -629,7 +629,6 @@ BEGIN
         o.label_delay := NULL;
     ELSIF label IS NOT NULL THEN
         o.label := risk_alert_internal._check_label(s.stream_id, label, search_path, caller);
-        PERFORM risk_alert_internal._confirm_past(s.stream_id) WHERE strpos(o.label, 'risk_alert.confirmed()') > 0;
     END IF;
     o.label_delay := NULLIF(COALESCE(label_delay, o.label_delay), '0');
 

@@ -11,6 +11,7 @@
  *
  * Users rely on the scores of a released version staying the same for ASCII names.  A change of
  * any, also by a new entry in the tables of name_phrases.c or name_spelling.c, needs a new version.
+ * Each version is a stored format: rules name it, and users' indexes and columns hold its scores.
  */
 #ifndef RA_NAME_H
 #define RA_NAME_H

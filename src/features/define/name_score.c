@@ -72,7 +72,10 @@ most_bytes(RaNameMethod method)
 		MAX_MULTIBYTE_CHAR_LEN;
 }
 
-/* Return the scoring method of a call, given by its optional version in argument number n */
+/*
+ * Return the scoring method of a call, given by its optional version in argument number n.  A call
+ * without it reads a stored format: a user's index or column, until the extension is updated.
+ */
 static inline RaNameMethod
 method_of_call(FunctionCallInfo fcinfo, int n)
 {

@@ -182,7 +182,8 @@ hold_timers(void)
 static void
 note_old_streams(void)
 {
-	if (select_streams(TRIGGERED_STREAMS " EXCEPT SELECT stream_id FROM risk_alert.migrated_stream") != NIL)
+	if (select_streams(TRIGGERED_STREAMS " EXCEPT SELECT stream_id FROM risk_alert.migrated_stream"
+					   " WHERE format IS NOT NULL") != NIL)
 		ra_migration_set_due(true);
 }
 

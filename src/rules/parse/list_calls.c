@@ -8,9 +8,10 @@
  * relabel.  So the implicit cast is removed, and the call goes to in_list(text, anyelement), which
  * compares by the type of its argument.
  *
- * Version 0.2 stored the parser's cast: risk_alert.in_list('l'::text, (mail)::text).  In a call of
- * that form, with a cast on the list's name too, the cast counts as the parser's.  A cast that the user wrote is stored
- * with a further cast to varchar, so that it is not mistaken for the parser's cast.
+ * This file also reads a stored format.  Rules of version 0.2, also those in exported files, have
+ * the parser's cast: risk_alert.in_list('l'::text, (mail)::text).  In a call of that form, with a
+ * cast on the list's name too, the cast counts as the parser's.  A cast that the user wrote is
+ * stored with a further cast to varchar, so that it is not mistaken for the parser's cast.
  */
 #include "postgres.h"
 

@@ -165,7 +165,9 @@ SELECT create_reference('moved', 'sanctions_text', 'sanctioned_names',
     'name_score_in_text(event.purpose::text, sanctions_text.name) >= 0.7 AND sanctions_text.delisted_at IS NULL AND NOT sanctions_text.weak');
 SELECT create_rule('moved', 'sanctions_text', 'sanctions_text.entry IS NOT NULL AND at_least()', 0, decision => 'review', priority => 1000);
 SELECT create_rule('moved', 'sanctions_embargo', $$in_list('embargoed', iban_country(iban))$$, 100, decision => 'deny', priority => 1000);
-UPDATE sanctioned_names SET rare_words = NULL});
+UPDATE sanctioned_names SET rare_words = NULL;
+UPDATE sanctions_list SET words_found = NULL;
+SELECT risk_alert_internal._migrate('1min')});
 is(query(q{INSERT INTO moved (payee, purpose) VALUES ('Veltoc', NULL), ('Anna Berg', 'a direct debit') RETURNING decision}),
 	"approve\nreview", 'a set-up of 0.5 behaves as before');
 query(q{SET ROLE ann; SELECT upgrade_sanctions_rules('moved'); SELECT create_sanctions_rules('moved', address => 'address')});

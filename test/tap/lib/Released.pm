@@ -22,7 +22,8 @@ use PostgreSQL::Test::Utils;
 use RiskAlert;
 use Test::More;
 
-our @EXPORT = qw(released_versions sampled_versions is_since create_released released_node restore catalog same_catalog same_rows);
+our @EXPORT = qw(released_versions sampled_versions is_since create_released released_node restore catalog same_catalog same_rows
+  has_derived_data);
 
 # What _migrate() changes on purpose in the views of the released data: "view stream column".  The stream or
 # the column can be *.  If it is the column, the rows of that stream are not compared at all.
@@ -154,6 +155,18 @@ sub same_rows
 	my @found = map { $normalize->($_) } split(/\n/, $found);
 
 	return is_deeply([ sort @found ], [ sort @expected ], $name);
+}
+
+# has_derived_data(node, db, version): tests that _migrate() has computed what that version did not store
+sub has_derived_data
+{
+	my ($node, $db, $version) = @_;
+
+	is($node->safe_psql($db, q{SELECT count(*) FROM risk_alert.confirmed_event JOIN risk_alert.stream USING (stream_id)
+		WHERE name = 'logins'}), 1, "the true positive of $version is a confirmed fraud, once");
+	is($node->safe_psql($db, 'SELECT rare_words FROM risk_alert.sanctioned_names WHERE rare_words IS NOT NULL ORDER BY 1'),
+		"{marnoku}\n{odvarsk}", '  and its listed companies have their rare words') if is_since($version, '0.4');
+	return;
 }
 
 sub _is_converted

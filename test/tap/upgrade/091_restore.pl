@@ -48,6 +48,7 @@ is($node->safe_psql('bank', q{SELECT (SELECT count(*) FROM risk_alert.streams), 
 	(SELECT count(*) FROM risk_alert.list_entries), (SELECT count(*) FROM risk_alert.rule_set_history), (SELECT count(*) FROM risk_alert.alerts),
 	(SELECT count(*) FROM risk_alert.alert_events), (SELECT count(*) FROM risk_alert.alert_history)}), '2|4|5|3|13|5|6|9', 'a dump of 0.1 restores, with all that it holds');
 is($node->safe_psql('bank', q{SELECT string_agg(state, ' ') FROM risk_alert.stat_streams}), 'running running', '  without a step by hand');
+has_derived_data($node, 'bank', '0.1');
 is($node->safe_psql('bank', q{SELECT string_agg(concat_ws(' ', name, object, description), '; ') FROM risk_alert.check_setup() WHERE level IN ('error', 'warning')}),
 	'', '  and check_setup() finds nothing wrong');
 $node->safe_psql('bank', q{INSERT INTO payments VALUES (103, 1, 'x', 2000, '2026-01-01 10:05Z')});
@@ -66,10 +67,11 @@ foreach my $version (grep { $_ ne '0.1' } sampled_versions('0.2', '0.5'))
 {
 	$node->safe_psql('postgres', 'CREATE DATABASE bank2');
 	restore($node, 'bank2', "test/released/$version.dump.sql");
-	is($node->safe_psql('bank2', 'SELECT stream_id FROM risk_alert.stream EXCEPT SELECT stream_id FROM risk_alert.migrated_stream'),
+	is($node->safe_psql('bank2', 'SELECT stream_id FROM risk_alert.stream EXCEPT SELECT stream_id FROM risk_alert.migrated_stream WHERE format = 7'),
 		'', "the first connection after the restore finds the streams of $version converted");
 	same_rows($node->safe_psql('bank2', slurp_file('test/tap/fixtures/shown.sql')), $version, "a dump of $version restores, with all that it holds");
 	is($node->safe_psql('bank2', q{SELECT DISTINCT state FROM queue}), 'running', '  without a step by hand');
+	has_derived_data($node, 'bank2', $version);
 	is($node->safe_psql('bank2', qq{SELECT string_agg(concat_ws(' ', name, object, description), '; ') FROM risk_alert.check_setup()
 		WHERE level IN ('error', 'warning') AND ((name, object) IN ($intended)) IS NOT TRUE}),
 		'', '  and check_setup() finds nothing else wrong');

@@ -74,6 +74,7 @@ sub upgrade_from
 	# in one transaction, so that the worker adds nothing before we have looked
 	same_rows(bank('BEGIN; ALTER EXTENSION risk_alert UPDATE;' . slurp_file('test/tap/fixtures/shown.sql') . 'COMMIT'),
 		$version, "the update keeps all rows that $version has shown");
+	has_derived_data($node, 'bank', $version);
 	drain($node, 'bank');
 	is(bank($queued), '', 'updated: the queue is processed');
 	is(bank(q{SELECT stream, processed, scored, skipped FROM queue WHERE stream IN ('sales', 'withdrawals') ORDER BY 1}),
