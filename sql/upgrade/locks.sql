@@ -6,7 +6,8 @@ DECLARE
     written CONSTANT name[] := '{stream,list_change,rule_set,list_entry,list_past,erasure}';
     altered CONSTANT name[] := '{queue_lane,feature,rule,alert,alert_event,alert_change,proposal,snooze,stream_option,'
                                'clearance,followed,review,refused_event,cluster_stream,sanctioned_names,reference,'
-                               'stream_stat,party_action,dropped_screen,destination,delivery,alert_count,alert_counted}';
+                               'stream_stat,party_action,dropped_screen,destination,delivery,sanctions_list,'
+                               'alert_count,alert_counted}';
     before CONSTANT text := current_setting('lock_timeout');
     command text;
 BEGIN
