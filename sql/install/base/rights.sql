@@ -118,13 +118,13 @@ DECLARE
     -- erase what is stored of somebody, which also takes SELECT on the table
     ['risk_alert_admin', 'forget() _forget() _forget_rows() _referenced_column() _forget_elsewhere() _stored_text()'],
     ['risk_alert_admin risk_alert_analyst', '_check_snapshot()'],
+    ['risk_alert_admin', '_lists_used() _list_arguments()'],
     ['risk_alert_admin risk_alert_analyst risk_alert_reader', 'erasures'],
 
     -- look at alerts in other ways
     ['risk_alert_admin risk_alert_analyst risk_alert_reader',
      'alerts_export _cell() entity_events() entity_alerts() _equals()
-      _alert_xid() _event_of_alert() _widen_xid()
-      _lists_used() _list_arguments()
+      _alert_xid() _event_of_alert()
       _entity_events() _entity_alert_ids() _fixed_input() _fixed_output()
       _column_base_type() _equals_text() _compares_time()
       _spans_nodes() _is_forwarded() _serves_node() _is_distributed()

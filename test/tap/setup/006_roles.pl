@@ -15,7 +15,8 @@ use Test::More;
 # These are the others:
 my @backtest = qw(_aggregate_parts _feature_check _proposed_rule_set
   _judged_anywhere _refused_anywhere _judged_events _refused_payments _key_digest _shared_actions
-  _search_all _node_of_row _event_outcome _held_status);	# the queries of backtests, figures(), searches and checks call them
+  _search_all _node_of_row _event_outcome _held_status
+  _rule_firings);	# the queries of backtests, figures(), searches, checks and the console use them
 my %helpers = (
 	# Recovery, the Paxos register, nodes that catch up (src/cluster/), src/scale/ and run_once() call them on
 	# other nodes, as a member of that role.
@@ -165,7 +166,7 @@ foreach my $role ('public', @groups)
 	my @todo = grep {
 		my $o = $object{$_};
 		my $may = $o->{is_public} ? readme($o->{name}, $o->{argument}) // {} : {};
-		$may->{$role} || $may->{public} || $o->{kind} eq 'function' && $helper{ $o->{name} }
+		$may->{$role} || $may->{public} || $o->{kind} =~ /function|view/ && $helper{ $o->{name} }
 	} keys %object;
 
 	while (defined(my $oid = shift @todo))

@@ -108,9 +108,9 @@ sub upgrade_from
 
 	if (is_since($version, '0.4'))
 	{
-		my $impact = q{SET client_min_messages = error; SELECT fired FROM risk_alert.rule_variants('orders', ARRAY['spent_1d > 800'};
+		my $impact = q{SET client_min_messages = error; SELECT fired FROM risk_alert.rule_variants('orders', ARRAY['spent_1d > 800']};
 
-		# The set is stale], since its rows were restored.  So the features are computed again.
+		# The set is stale, since its rows were restored.  So the features are computed again.
 		is_same_data(bank("$impact, kept => 'tuning')"), bank("$impact)"), "a backtest can name the features that $version has kept");
 		data_of_0_4_works($node, 'bank');
 	}
