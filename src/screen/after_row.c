@@ -114,7 +114,10 @@ static CommandId latest_command = FirstCommandId;
 
 static char *record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row,
 						   TupleTableSlot *new_row, Size *ruling_len);
-static void check_time(const Change *change, TupleTableSlot *old, const RaTransition *transition, const RaDecided *decided);
+static RaRowChange classify_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
+								   TupleTableSlot *row);
+static void check_time(const Change *change, TupleTableSlot *old, const RaRowChange *classified,
+					   const RaDecided *decided);
 static const char *check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransition *transition);
 static bool may_exceed_shared(const Change *change, const RaTransition *transition);
 static bool leaves_limits_alone(const Change *change);
@@ -180,8 +183,8 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	bool		raises_number;
 	bool		moves_maximum;
 	bool		within_limits = false;
-	RaTransition found;
-	const RaTransition *transition = NULL;
+	RaRowChange classified;
+	RaTransition *transition = &classified.transition;
 	RaRuling	ruling;
 
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
@@ -192,41 +195,31 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		return NULL;
 
 	old = op == RA_OP_UPDATE ? row : ra_moved_take(rel);
-	if (ra_has_lifecycle(stream_id))
+	classified = classify_stored(stream_id, rel, old, op == RA_OP_UPDATE ? new_row : row);
+	if (ra_capture_has_limits(RelationGetRelid(rel)) && transition->to >= RA_OPEN)
 	{
-		TupleTableSlot *stored = op == RA_OP_UPDATE ? new_row : row;
-		const Trigger *judge_with = NULL;
-
-		found = ra_payment_stored(stream_id, rel, old, stored, &judge_with);
-		if (judge_with != NULL)
-			ra_screen_judge_stored(stream_id, rel, judge_with, stored, &found);
-		transition = &found;
-	}
-	if (ra_capture_has_limits(RelationGetRelid(rel)) &&
-		(transition == NULL || transition->to >= RA_OPEN))
-	{
-		if (transition == NULL || !transition->forced)
+		if (!transition->forced)
 		{
-			check_time(&change, old, transition, decided);
+			check_time(&change, old, &classified, decided);
 			(void) check_limits(&change, op, old, transition);
 
 			/*
-			 * The row has passed the limits by now.  If it could not be measured, for example
+			 * The row is within the limits by now.  If it could not be measured, for example
 			 * because a table was locked, tell the worker that.
 			 */
 			within_limits = !change.measured && (op == RA_OP_UPDATE || old == NULL) &&
 				(trigger = ra_screen_trigger(rel)) != NULL &&
 				!ra_is_marked(rel, trigger, op == RA_OP_UPDATE ? new_row : row, RA_DENY);
 		}
-		else if (found.limit_alert == NULL && may_exceed_shared(&change, transition))
-			found.limit_alert = check_limits(&change, op, old, transition);
+		else if (transition->limit_alert == NULL && may_exceed_shared(&change, transition))
+			transition->limit_alert = check_limits(&change, op, old, transition);
 	}
 	if (old == NULL)
 		ra_review_take_key(stream_id, rel, row, decided != NULL, transition);
 	if (decided != NULL)
 	{
 		ruling = judge_insert(&change, decided);
-		ra_review_stored(stream_id, rel, old, row, false, transition, &ruling);
+		ra_review_stored(stream_id, rel, old, row, false, &classified, &ruling);
 		return ra_ruling_pack(&ruling, ruling_len);
 	}
 
@@ -238,8 +231,7 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	 * a forced or replicated UPDATE cannot be refused, so the worker must compare it with the
 	 * limits
 	 */
-	raised |= change.raises_limit &&
-		(ra_replicated_is_settled() || (transition != NULL && transition->forced));
+	raised |= change.raises_limit && (ra_replicated_is_settled() || transition->forced);
 	raises_number = raised && (change.raises_number || !change.measured);
 	moves_maximum = raised && change.moves_maximum;
 	change = (Change) {stream_id, rel, {op == RA_OP_UPDATE ? new_row : row}};
@@ -248,10 +240,28 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	/* the screen skips a limit to which an UPDATE adds nothing, so the worker must check it */
 	if (moves_maximum)
 		ruling.rescore = ruling.raised = true;
-	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, transition, &ruling);
+	ra_review_stored(stream_id, rel, old, change.slots[0], raises_number, &classified, &ruling);
 	ruling.within_limits = within_limits && ruling.raised;
 	ruling.rescore |= ruling.within_limits;
 	return pack_if_needed(&ruling, ruling_len);
+}
+
+/* Classify the change of a stored row, and judge it if the screen has not done so in this form */
+static RaRowChange
+classify_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row)
+{
+	RaWrite		write = old != NULL ? RA_WRITE_UPDATE : RA_WRITE_INSERT;
+	const Trigger *judge_with = NULL;
+	RaTransition declared;
+	RaRowChange classified;
+
+	if (!ra_has_lifecycle(stream_id))
+		return ra_classify_change(write, NULL);
+	declared = ra_payment_stored(stream_id, rel, old, row, &judge_with);
+	classified = ra_classify_change(write, &declared);
+	if (judge_with != NULL)
+		ra_screen_judge_stored(stream_id, rel, judge_with, row, &classified);
+	return classified;
 }
 
 /*
@@ -259,17 +269,19 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
  * has let through is exempt, since it repeats an earlier attempt with that attempt's time.
  */
 static void
-check_time(const Change *change, TupleTableSlot *old, const RaTransition *transition, const RaDecided *decided)
+check_time(const Change *change, TupleTableSlot *old, const RaRowChange *classified,
+		   const RaDecided *decided)
 {
 	const RaRuleSet *rs = change->rs != NULL ? change->rs : ra_ruleset_known(change->stream_id, RA_FOR_SCREENS);
 	TupleTableSlot *row = change->slots[change->slots[1] != NULL];
+	RaPaymentState from = classified->transition.from;
 
 	if (rs == NULL || rs->broken != NULL || ra_replicated_is_settled() || (decided != NULL && decided->excuse != RA_RULING_NONE))
 		return;
-	if (transition == NULL && change->raises_past != NULL)
+	if (!classified->sets_time && change->raises_past != NULL)
 		ra_check_old_rise(rs, change->raises_past, row, change->rows[1].time);
-	ra_check_event_time(rs, transition == NULL || transition->from >= RA_OPEN ? old : NULL, row,
-						transition != NULL && !ra_may_be_paid(transition->from));
+	ra_check_event_time(rs, from >= RA_OPEN ? old : NULL, row,
+						classified->sets_time && !ra_may_be_paid(from));
 }
 
 /*
@@ -283,10 +295,10 @@ check_limits(const Change *change, char op, TupleTableSlot *old, const RaTransit
 	const Trigger *trigger;
 
 	/* a referenced row may have changed what the payment adds to a limit since it was accepted */
-	bool		pays_joined = transition != NULL && transition->action == RA_PAY && !transition->forced &&
+	bool		pays_joined = transition->action == RA_PAY && !transition->forced &&
 		(change->rs == NULL || change->rs->lifecycle.joins_limits);
 
-	if (change->measured && (ra_limits_have_passed(change->rs, &change->rows[stored]) ||
+	if (change->measured && (ra_limits_were_checked(change->rs, &change->rows[stored]) ||
 							 (op == RA_OP_UPDATE && !change->raises_limit)) && !pays_joined)
 		return NULL;
 
@@ -385,7 +397,7 @@ record_rows(Change *change, char op, void **decided)
 
 	/*
 	 * An UPDATE of the key frees the old key.  A deleted row that was already put back under that
-	 * key must not pass unscreened a second time (stored/reinsert.c).
+	 * key must not go unscreened a second time (stored/reinsert.c).
 	 */
 	if (op == RA_OP_UPDATE && change->rows[0].key != change->rows[1].key &&
 		ra_statements_deleted_from(change->stream_id) != NIL)
@@ -826,8 +838,11 @@ judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSl
 	RaRuling	ruling = judge_update(&change, false);
 
 	/* the columns that decide a payment's state are captured, so the state is the same */
-	ra_review_stored(stream_id, rel, old, row, false,
-					 ra_has_lifecycle(stream_id) ? &(RaTransition) {.action = RA_STAY} : NULL, &ruling);
+	RaTransition same = {.action = RA_STAY};
+	RaRowChange classified = ra_classify_change(RA_WRITE_UPDATE,
+												ra_has_lifecycle(stream_id) ? &same : NULL);
+
+	ra_review_stored(stream_id, rel, old, row, false, &classified, &ruling);
 	return pack_if_needed(&ruling, ruling_len);
 }
 

@@ -6,8 +6,8 @@
  * it can also skip the row or fail the statement.  A row goes through three phases:
  *
  * 1. classify() finds out what kind of row it is.  An INSERT trigger also fires for rows that are
- *	  already stored, and these keep their decision (stored/).  In a stream with a life cycle, the
- *	  change of the row's state says whether it is judged (payment/payment.c).
+ *	  already stored, and these keep their decision (stored/).  For all others, row/change.c says
+ *	  how the change is treated, with or without a life cycle.
  * 2. decide() scores it.  It runs the steps of score/decide.c in the order that choose_step()
  *	  picks.  An ordinary payment takes one step.  A row that only becomes paid is checked by the
  *	  rules that read no window (payment/payout.c).
@@ -30,7 +30,7 @@
  *
  * The queued event carries the decision (capture/ruling.c).  If the row, the rules or a window
  * differs from what the screen saw, the worker scores the row again (worker/score/rulings.c).  A refused
- * row never reaches the queue.  It passes through shared memory to the worker (refusal/refused.c),
+ * row never reaches the queue.  It goes through shared memory to the worker (refusal/refused.c),
  * which also adds it to the windows that count refusals (worker/attempts.c).
  */
 #include "postgres.h"
@@ -88,8 +88,8 @@ typedef enum RowKind
 	ROW_RETURNING,				/* the transaction has deleted it, and puts it back */
 	ROW_DUPLICATE,				/* a unique index has it already; see Row.duplicate */
 	ROW_RETRY,					/* an UPDATE that repeats the stored row, or scores no worse */
-	ROW_PAID					/* it becomes paid, has passed the payout check, and keeps its
-								 * decision */
+	ROW_PAID					/* it becomes paid, the payout check has accepted it, and it keeps
+								 * its decision */
 } RowKind;
 
 typedef enum Step
@@ -142,8 +142,10 @@ static void judge(Row *row, const Trigger *trigger);
 static void stop_if_due(RaScreen *screen, RaScreening *statement);
 static const char *check_stored(RaScreen *screen, const Trigger *trigger);
 static RowKind classify(Row *row);
+static RowKind classify_change(Row *row);
+static void keep_mark(RaScreen *screen, const Trigger *trigger);
+static bool keeps_old_decision(Row *row);
 static bool keeps_reviewed(Row *row, RaDecision decision);
-static bool judges_only_change(const Row *row);
 static bool keeps_stricter(Row *row);
 static bool changes_no_input(RaScreen *screen, const TriggerData *call);
 static bool records_outcome(Row *row);
@@ -162,7 +164,7 @@ static void compare_with_stored(Row *row);
 static void start_over(Row *row);
 static HeapTuple carry_out(Row *row);
 static bool needs_no_check(const Row *row);
-static HeapTuple pass_unscored(Row *row, HeapTuple tuple);
+static HeapTuple admit_unscored(Row *row, HeapTuple tuple);
 static HeapTuple apply_decision(Row *row);
 static void check_policies(const Row *row);
 static void hand_over(Row *row);
@@ -187,24 +189,13 @@ ra_screen(PG_FUNCTION_ARGS)
 
 	row.kind = classify(&row);
 	judge(&row, call->tg_trigger);
-
-	/* a payment that waits for a verdict keeps waiting, even if the rules would now approve it */
-	if (row.kind == ROW_CHANGED && row.screen.decision < RA_REVIEW &&
-		keeps_reviewed(&row, RA_REVIEW))
-		row.kind = ROW_SETTLED;
-
-	if (row.kind == ROW_CHANGED && judges_only_change(&row) && keeps_stricter(&row))
-		row.kind = ROW_SETTLED;
-
-	/* an approved payment needs no second review if the UPDATE only records its outcome */
-	if (row.kind == ROW_CHANGED && row.screen.decision == RA_REVIEW && !row.screen.has_lifecycle &&
-		records_outcome(&row) && keeps_reviewed(&row, RA_APPROVE))
+	if (row.kind == ROW_CHANGED && keeps_old_decision(&row))
 		row.kind = ROW_SETTLED;
 	result = carry_out(&row);
 	if (result != NULL && row.screen.has_limits && needs_no_check(&row))
-		ra_limits_pass(&row.screen, result);
+		ra_limits_remember(&row.screen, result);
 	if (result != NULL && row.kind != ROW_SETTLED && row.kind != ROW_DUPLICATE)
-		ra_payment_pass(&row.screen);
+		ra_payment_remember(&row.screen);
 
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
@@ -223,21 +214,20 @@ judge(Row *row, const Trigger *trigger)
 
 	if (row->kind == ROW_NEW || row->kind == ROW_CHANGED)
 		decide(row);
-	if ((row->kind == ROW_SETTLED || row->kind == ROW_RETRY) && screen->has_lifecycle &&
-		ra_payout_is_checked(screen->rs, &screen->transition))
+	if ((row->kind == ROW_SETTLED || row->kind == ROW_RETRY) &&
+		ra_payout_is_checked(screen->rs, &screen->change.transition))
 	{
 		start_over(row);
 		row->kind = ROW_CHANGED;
 		ra_payout_begin(screen);
 		decide(row);
+		ra_payout_conclude(screen);
 	}
 	if (row->kind != ROW_NEW && row->kind != ROW_CHANGED)
 		return;
-	if (screen->question.at_payout)
-		ra_payout_conclude(screen);
-	if (screen->has_lifecycle)
+	if (screen->change.guards_payout)
 		ra_payment_conclude(screen, trigger);
-	if (row->kind == ROW_NEW || screen->has_lifecycle)
+	if (screen->change.may_use_pass)
 		ra_apply_pass(screen);
 	if (screen->question.at_payout && screen->decision == RA_APPROVE)
 		row->kind = ROW_PAID;
@@ -247,23 +237,25 @@ const char *
 ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *old,
 				 TupleTableSlot *stored, const RaTransition *transition)
 {
-	bool		forced = transition != NULL && transition->forced;
+	bool		pays = transition->action == RA_PAY && !transition->forced;
 
 	return check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true,
 									 .slot = stored, .overwritten = old,
-									 .question.limits = RA_LIMITS_ONLY,
-									 .question.at_payout = transition != NULL && transition->action == RA_PAY && !forced,
-									 .transition.forced = forced}, trigger);
+									 .question.limits = RA_LIMITS_ONLY, .question.at_payout = pays,
+									 .change.transition.forced = transition->forced}, trigger);
 }
 
 void
 ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *stored,
-					   const RaTransition *transition)
+					   const RaRowChange *change)
 {
-	(void) check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .slot = stored,
-									 .has_lifecycle = true, .transition = *transition,
-									 .question.limits = RA_LIMITS_LATER,
-									 .question.at_payout = !ra_is_judged(transition)}, trigger);
+	RaScreen	screen = {.stream_id = stream_id, .rel = rel, .slot = stored, .change = *change,
+	.question.limits = RA_LIMITS_LATER};
+
+	/* only a release or new terms are scored again, and it is too late to use a pass */
+	screen.change.scored = ra_is_judged(&change->transition) ? RA_SCORED_ALWAYS : RA_SCORED_NEVER;
+	screen.change.may_use_pass = false;
+	(void) check_stored(&screen, trigger);
 }
 
 void
@@ -272,8 +264,10 @@ ra_screen_try_update(int32 stream_id, Relation rel, const Trigger *trigger, Tupl
 {
 	RaScreening statement = {0};
 	RaStatementRows rows = {0};
-	Row			row = {.statement = &statement, .locks = ra_screen_locks()};
+	TriggerData call = {.tg_relation = rel, .tg_trigger = unconstify(Trigger *, trigger)};
+	Row			row = {.statement = &statement, .call = &call, .locks = ra_screen_locks()};
 	RaScreen   *screen = &row.screen;
+	const RaTransition *transition = &screen->change.transition;
 
 	statement.screen = (RaScreen) {
 		.stream_id = stream_id, .rel = rel, .has_limits = ra_capture_has_limits(RelationGetRelid(rel)),
@@ -281,11 +275,11 @@ ra_screen_try_update(int32 stream_id, Relation rel, const Trigger *trigger, Tupl
 		.rows = &rows, .tuple = ExecCopySlotHeapTuple(new), .slot = new, .replaced = old, .dry_run = true,
 		.question.assumed = assumed
 	};
-	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &statement.screen.options);
-	statement.screen.options.on_deny = RA_DENY_ERROR;
+	ra_screen_configure(&statement.screen, trigger);
+	statement.screen.on_deny = RA_DENY_ERROR;
 	statement.patience = ra_screening_patience(&statement.screen.options);
 	*screen = statement.screen;
-	row.kind = ra_payment_prepare(screen, trigger) ? ROW_CHANGED : ROW_SETTLED;
+	row.kind = classify_change(&row);
 	judge(&row, trigger);
 	if (row.kind == ROW_CHANGED)
 		stop_if_due(screen, &statement);
@@ -299,7 +293,7 @@ ra_screen_try_update(int32 stream_id, Relation rel, const Trigger *trigger, Tupl
 	 * Check the limits as after_row.c would after the real UPDATE. A paid row may enter further
 	 * limits, and a referenced table may have changed its amount.
 	 */
-	if (screen->has_limits && screen->transition.action == RA_PAY && !screen->transition.forced)
+	if (screen->has_limits && transition->action == RA_PAY && !transition->forced)
 		(void) check_stored(&(RaScreen) {.stream_id = stream_id, .rel = rel, .has_limits = true, .slot = screen->slot,
 										 .overwritten = old, .dry_run = true, .question.limits = RA_LIMITS_ONLY,
 										 .question.at_payout = true, .question.assumed = assumed}, trigger);
@@ -317,57 +311,56 @@ stop_if_due(RaScreen *screen, RaScreening *statement)
 }
 
 /*
- * Score a row that is already stored, and raise an error unless it passes.  It is scored like an
- * UPDATE that replaces the row by itself, so that it counts only once.  The screen's columns are
- * not written, and on_deny does not apply.  A forced row is never refused.  Returns the reason for
- * an alert if a forced row exceeds a limit or cannot be checked, and otherwise NULL.
+ * Score a row that is already stored, and raise an error if it is stopped.  It is scored like an
+ * UPDATE that replaces the row by itself, so that it counts only once.  A forced row is never
+ * refused.  Returns the reason for an alert if a forced row exceeds a limit or cannot be checked,
+ * and otherwise NULL.
  */
 static const char *
 check_stored(RaScreen *stored, const Trigger *trigger)
 {
 	RaScreening statement = {0};
 	RaStatementRows rows = {0};
-	Row			row = {*stored, &statement, .kind = ROW_CHANGED, .locks = ra_screen_locks()};
+	Row			row = {*stored, &statement, .locks = ra_screen_locks()};
 	RaScreen   *screen = &row.screen;
-	RaScreenOptions given;
+	RaScreenOptions *options = &screen->options;
+	bool		forced = screen->change.transition.forced;
+	bool		limits_only = screen->question.limits == RA_LIMITS_ONLY;
 	const char *limit;
 
-	ra_screen_options(screen->rel, trigger->tgnargs, trigger->tgargs, &given);
-	statement.patience = ra_screening_patience(&given);
-	screen->options = (RaScreenOptions) {
-		.on_deny = RA_DENY_ERROR, .concurrency = given.concurrency, .entities = given.entities,
-		.timeout = given.timeout, .on_failure = screen->has_limits ? 0 : given.on_failure
-	};
+	/* it is too late to mark or skip the row */
+	ra_screen_configure(screen, trigger);
+	options->score_attno = options->decision_attno = InvalidAttrNumber;
+	options->skipped_attno = options->result_attno = InvalidAttrNumber;
+	screen->on_deny = RA_DENY_ERROR;
+	screen->would_mark = screen->overwritten == NULL && options->on_deny == RA_DENY_MARK;
+	if (limits_only)
+		screen->on_failure = RA_FAIL_OPEN;
+	statement.patience = ra_screening_patience(options);
 	screen->cxt = CurrentMemoryContext;
 	screen->subxact = GetCurrentSubTransactionId();
 	screen->patience = &statement.patience;
 	screen->rows = &rows;
 	screen->replaced = screen->slot;
-	screen->would_mark = screen->overwritten == NULL && given.on_deny == RA_DENY_MARK;
 	screen->no_wait = ra_timeout_has_expired(screen->stream_id);
-	if (screen->has_lifecycle && screen->question.at_payout)
-		ra_payout_begin(screen);
-	decide(&row);
-	if (screen->has_lifecycle && screen->question.at_payout)
-		ra_payout_conclude(screen);
-	if (screen->has_lifecycle)
-		ra_payment_conclude(screen, trigger);
+	statement.screen = *screen;
+	row.kind = screen->change.scored == RA_SCORED_NEVER ? ROW_SETTLED : ROW_CHANGED;
+	judge(&row, trigger);
 
 	/* the limits may have been dropped since the statement began */
-	if (!screen->transition.forced &&
-		(screen->rs == NULL || screen->rs->has_limits || screen->has_lifecycle))
+	if (!forced && (!limits_only || screen->rs == NULL || screen->rs->has_limits))
 	{
 		stop_if_due(screen, &statement);
 		if (screen->dry_run && ra_screen_is_complete(screen))
 			ra_assume_stored(screen->question.assumed, &screen->rs->fs, &screen->row, &screen->answer);
 		else if (screen->has_limits && ra_screen_is_complete(screen) &&
-				 screen->options.concurrency == RA_CONCURRENCY_PENDING)
+				 screen->concurrency == RA_CONCURRENCY_PENDING)
 			ra_reserve(&screen->rs->fs, &screen->row, &screen->answer, true, false);
 	}
 	ra_screen_unlock(row.locks);
 	if (ra_owner_hooks != NULL)
 		ra_owner_hooks->settle(!screen->dry_run);
-	if (!screen->transition.forced)
+	if (!forced)
 		return NULL;
 	if (screen->failure != NULL ||
 		(screen->scored && ra_unknown_limit(screen->rs, &screen->score) != NULL))
@@ -396,18 +389,10 @@ classify(Row *row)
 		screen->replaced = call->tg_trigslot;
 		screen->slot = call->tg_newslot;
 		screen->tuple = call->tg_newtuple;
-		if (ra_is_writing_verdict(screen->stream_id))
+		if (ra_is_writing_verdict(screen->stream_id) ||
+			ra_upsert_is_screened(screen, statement, call))
 			return ROW_SETTLED;
-		if (ra_upsert_is_screened(screen, statement, call))
-			return ROW_SETTLED;
-		if (ra_has_lifecycle(screen->stream_id))
-			return ra_payment_prepare(screen, call->tg_trigger) ? ROW_CHANGED : ROW_SETTLED;
-		if (ra_statement_is_upsert(statement->target) && ra_upsert_is_unchanged(screen, call))
-			return ROW_RETRY;
-		if (screen->options.updates && !ra_statement_is_upsert(statement->target) &&
-			changes_no_input(screen, call))
-			return ROW_SETTLED;
-		return keeps_reviewed(row, RA_DENY) ? ROW_SETTLED : ROW_CHANGED;
+		return classify_change(row);
 	}
 
 	screen->slot = call->tg_trigslot;
@@ -416,12 +401,75 @@ classify(Row *row)
 		return ROW_SETTLED;
 	if ((row->original = find_original(screen, call)) != NULL)
 		return ROW_RETURNING;
-	if (ra_has_lifecycle(screen->stream_id) && !ra_payment_prepare(screen, call->tg_trigger))
+	if (classify_change(row) == ROW_SETTLED)
 		return ROW_SETTLED;
 	row->retry.target = statement->target;
 	if (ra_retry_is_expected(&row->retry))
 		row->duplicate = ra_upsert_find_duplicate(screen, statement, &row->retry);
 	return row->duplicate != RA_RETRY_NONE ? ROW_DUPLICATE : ROW_NEW;
+}
+
+/* Set screen->change, and find out from it whether the row must be scored */
+static RowKind
+classify_change(Row *row)
+{
+	RaScreen   *screen = &row->screen;
+	const TriggerData *call = row->call;
+	RaWrite		write = screen->replaced == NULL ? RA_WRITE_INSERT :
+		ra_statement_is_upsert(row->statement->target) ? RA_WRITE_UPSERT :
+		screen->options.updates ? RA_WRITE_UPDATE : RA_WRITE_UPDATE_AS_NEW;
+
+	screen->change = ra_classify_change(write, ra_payment_prepare(screen, call->tg_trigger));
+	switch (screen->change.scored)
+	{
+		case RA_SCORED_ALWAYS:
+			break;
+		case RA_SCORED_IF_NEW_INPUT:
+			if (changes_no_input(screen, call))
+				return ROW_SETTLED;
+			break;
+		case RA_SCORED_UNLESS_RETRY:
+			if (ra_upsert_is_unchanged(screen, call))
+				return ROW_RETRY;
+			break;
+		case RA_SCORED_NEVER:
+			keep_mark(screen, call->tg_trigger);
+			return ROW_SETTLED;
+	}
+	if (write == RA_WRITE_INSERT)
+		return ROW_NEW;
+	return keeps_reviewed(row, RA_DENY) ? ROW_SETTLED : ROW_CHANGED;
+}
+
+/* Give a row that is not scored the mark that it had.  A forced payment without one is approved. */
+static void
+keep_mark(RaScreen *screen, const Trigger *trigger)
+{
+	const RaTransition *transition = &screen->change.transition;
+	TupleTableSlot *old = screen->replaced;
+
+	if (transition->action == RA_RELEASE && transition->forced &&
+		(old == NULL || ra_stored_mark(screen->rel, trigger, old) == NULL))
+		screen->tuple = ra_mark_as_approved(screen);
+	else if (old != NULL)
+		screen->tuple = ra_mark_as_stored(screen, old);
+}
+
+/* If a scored UPDATE must keep the decision of the old version, copy that, and return true */
+static bool
+keeps_old_decision(Row *row)
+{
+	const RaScreen *screen = &row->screen;
+
+	/* a payment that waits for a verdict keeps waiting, even if the rules would now approve it */
+	if (screen->decision < RA_REVIEW && keeps_reviewed(row, RA_REVIEW))
+		return true;
+	if (screen->change.milder != RA_MILDER_ALWAYS && keeps_stricter(row))
+		return true;
+
+	/* an approved payment needs no second review if the UPDATE only records its outcome */
+	return screen->decision == RA_REVIEW && screen->change.may_record_outcome &&
+		records_outcome(row) && keeps_reviewed(row, RA_APPROVE);
 }
 
 /*
@@ -441,22 +489,9 @@ keeps_reviewed(Row *row, RaDecision decision)
 }
 
 /*
- * Is an updated row judged only by what the UPDATE changes?  If not, the user has created the
- * trigger by hand, and each UPDATE that it fires for is judged like a new row.  The trigger's WHEN
- * condition may then mean that a draft has become a payment.
- */
-static bool
-judges_only_change(const Row *row)
-{
-	return row->screen.options.updates || row->screen.has_lifecycle || ra_statement_is_upsert(row->statement->target);
-}
-
-/*
- * If the old version of an updated row has a stricter decision than the new one, keep the old score
- * and decision, and return true.  For example, a denied row that the application cancels may no
- * longer fire any rule, but that must not approve it.  With a life cycle, only a release or new
- * terms can lead to a milder decision.  Without one, only an upsert or a change of a numeric input
- * can.
+ * If the old version of an updated row has a stricter decision than the new one, and
+ * RaRowChange.milder does not let this UPDATE lift it, keep the old score and decision, and return
+ * true.
  */
 static bool
 keeps_stricter(Row *row)
@@ -475,9 +510,9 @@ keeps_stricter(Row *row)
 		return false;
 	fs = &screen->rs->fs;
 	changed = bms_intersect(ra_changed_columns(fs, &screen->old_row, &screen->row), screen->rs->active_columns);
-	if (screen->has_lifecycle ? ra_is_judged(&screen->transition) :
-		ra_statement_is_upsert(row->statement->target) || ra_any_number_rises(fs, &screen->old_row, &screen->row, changed) ||
-		ra_any_number_rises(fs, &screen->row, &screen->old_row, changed))
+	if (screen->change.milder == RA_MILDER_IF_NEW_NUMBER &&
+		(ra_any_number_rises(fs, &screen->old_row, &screen->row, changed) ||
+		 ra_any_number_rises(fs, &screen->row, &screen->old_row, changed)))
 		return false;
 	screen->tuple = ra_mark_as_stored(screen, screen->replaced);
 	return true;
@@ -664,10 +699,10 @@ choose_step(Row *row, Step last)
 		if (row->duplicate != RA_RETRY_NONE)
 			row->kind = ROW_DUPLICATE;
 	}
-	else if (!row->compared && judges_only_change(row) && ra_update_may_be_no_worse(screen))
+	else if (!row->compared && screen->change.compares && ra_update_may_be_no_worse(screen))
 		return STEP_COMPARE;
-	else if (screen->decision == RA_APPROVE && screen->rs == NULL && !screen->has_lifecycle &&
-			 ra_statement_is_upsert(row->statement->target))
+	else if (screen->decision == RA_APPROVE && screen->rs == NULL &&
+			 screen->change.scored == RA_SCORED_UNLESS_RETRY)
 		row->kind = ROW_RETRY;	/* it may be a retry, so fail-open keeps the stored decision */
 	return STEP_DONE;
 }
@@ -853,8 +888,7 @@ start_over(Row *row)
 	fresh.replaced = row->screen.replaced;
 	fresh.sources = row->screen.sources;
 	fresh.takes_deleted = row->screen.takes_deleted;
-	fresh.has_lifecycle = row->screen.has_lifecycle;
-	fresh.transition = row->screen.transition;
+	fresh.change = row->screen.change;
 	fresh.changed_detail = row->screen.changed_detail;
 	row->screen = fresh;
 	row->reloads = row->node_waits = 0;
@@ -880,18 +914,19 @@ carry_out(Row *row)
 		case ROW_CHANGED:
 			return apply_decision(row);
 		case ROW_SETTLED:
-			return pass_unscored(row, screen->tuple);
+			return admit_unscored(row, screen->tuple);
 		case ROW_PAID:
-			return pass_unscored(row, ra_mark_generated(screen, ra_mark_as_stored(screen, screen->replaced)));
+			return admit_unscored(row, ra_mark_generated(screen,
+								  ra_mark_as_stored(screen, screen->replaced)));
 		case ROW_RETURNING:
-			return pass_unscored(row, ra_mark_as_stored(screen, row->original));
+			return admit_unscored(row, ra_mark_as_stored(screen, row->original));
 		case ROW_RETRY:
-			return pass_unscored(row, ra_upsert_pass_retry(screen, statement, row->call));
+			return admit_unscored(row, ra_upsert_admit_retry(screen, statement, row->call));
 		case ROW_DUPLICATE:
 			break;
 	}
 	if (row->duplicate == RA_RETRY_UPDATE)
-		return pass_unscored(row, ra_mark_as_stored(screen, conflict->stored));
+		return admit_unscored(row, ra_mark_as_stored(screen, conflict->stored));
 
 	/* treat a duplicate that is not refused like a new row if it might be stored after all */
 	if (!ra_screen_refuses(screen) && (statement->later_triggers || conflict->deferrable))
@@ -903,7 +938,7 @@ carry_out(Row *row)
 		 * ra_retry_check_stored() rejects it
 		 */
 		if (statement->later_triggers && !conflict->deferrable && ra_screening_guard(statement))
-			return pass_unscored(row, ra_mark_as_approved(screen));
+			return admit_unscored(row, ra_mark_as_approved(screen));
 		ra_unique_violation(screen->rel, conflict, row->retry.row);
 	}
 	if (!statement->later_triggers)
@@ -929,7 +964,7 @@ needs_no_check(const Row *row)
  * later rows must look for it in the table.
  */
 static HeapTuple
-pass_unscored(Row *row, HeapTuple tuple)
+admit_unscored(Row *row, HeapTuple tuple)
 {
 	row->statement->screen.partial = true;
 	return tuple;
@@ -956,7 +991,8 @@ apply_decision(Row *row)
 		ra_screen_time(screen->stream_id, row->start);
 		ra_screen_count(screen->stream_id, RA_SCREEN_APPROVED + screen->decision);
 	}
-	if (screen->has_limits && screen->replaced != NULL && screen->transition.action != RA_RELEASE)
+	if (screen->has_limits && screen->replaced != NULL &&
+		screen->change.transition.action != RA_RELEASE)
 		ra_limits_keep_stored(screen, row->call->tg_trigger);
 	if (screen->held)
 		ra_screen_hold(screen);
@@ -969,7 +1005,7 @@ apply_decision(Row *row)
 
 	/* the next row of the entity must not be scored before this one is reserved */
 	Assert(!complete || ra_screen_locks_suffice(screen));
-	if (complete && screen->options.concurrency == RA_CONCURRENCY_PENDING)
+	if (complete && screen->concurrency == RA_CONCURRENCY_PENDING)
 		ra_reserve(&screen->rs->fs, &screen->row, &screen->answer, screen->replaced != NULL,
 				   screen->noted);
 	if (complete && screen->sources != NIL)
@@ -1005,7 +1041,7 @@ check_policies(const Row *row)
 	ExecWithCheckOptions(WCO_VIEW_CHECK, target.table, slot, target.node->ps.state);
 }
 
-/* Pass the alert of an updated or partly scored row to after_row.c */
+/* Hand the alert of an updated or partly scored row to after_row.c */
 static void
 hand_over(Row *row)
 {

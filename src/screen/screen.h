@@ -12,13 +12,12 @@
 #include "utils/reltrigger.h"
 #include "utils/relcache.h"
 
-#include "rules/score/lifecycle.h"
+#include "screen/row/change.h"
 
 /*
  * Raise an error if a row that was just stored exceeds a limit, or cannot be checked.  "old" is the
- * version that an UPDATE has overwritten, or NULL. "transition" is NULL unless the stream has a
- * life cycle.  For a forced row, this returns the reason for an alert instead of raising the error.
- * In all other cases it returns NULL.
+ * version that an UPDATE has overwritten, or NULL.  For a forced row, this returns the reason for
+ * an alert instead of raising the error.  In all other cases it returns NULL.
  */
 extern const char *ra_screen_stored(int32 stream_id, Relation rel, const Trigger *trigger,
 									TupleTableSlot *old, TupleTableSlot *stored, const RaTransition *transition);
@@ -28,7 +27,7 @@ extern const char *ra_screen_stored(int32 stream_id, Relation rel, const Trigger
  * rules stop it.  Limits are left to ra_screen_stored().
  */
 extern void ra_screen_judge_stored(int32 stream_id, Relation rel, const Trigger *trigger,
-								   TupleTableSlot *stored, const RaTransition *transition);
+								   TupleTableSlot *stored, const RaRowChange *change);
 
 /*
  * Raise the error that an UPDATE from "old" to "new" would get, without storing or recording

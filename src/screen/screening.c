@@ -49,10 +49,7 @@ ra_screening_begin(FunctionCallInfo fcinfo)
 	statement->screen.cxt = fcinfo->flinfo->fn_mcxt;
 	statement->screen.subxact = GetCurrentSubTransactionId();
 	old = MemoryContextSwitchTo(fcinfo->flinfo->fn_mcxt);
-	ra_screen_options(call->tg_relation, call->tg_trigger->tgnargs, call->tg_trigger->tgargs,
-						&statement->screen.options);
-	if (statement->screen.options.updates < 0)
-		statement->screen.options.updates = strcmp(call->tg_trigger->tgname, "risk_alert_screen") == 0;
+	ra_screen_configure(&statement->screen, call->tg_trigger);
 	statement->screen.stream_id = ra_capture_stream(RelationGetRelid(call->tg_relation),
 													&statement->screen.noted);
 	statement->screen.has_limits = ra_capture_has_limits(RelationGetRelid(call->tg_relation));
@@ -119,7 +116,7 @@ ra_screening_guard(RaScreening *statement)
 {
 	const RaScreen *screen = &statement->screen;
 
-	if (!statement->later_triggers || screen->options.on_deny == RA_DENY_MARK || statement->guarded)
+	if (!statement->later_triggers || screen->on_deny == RA_DENY_MARK || statement->guarded)
 		return true;
 	if (!screen->noted)
 		return false;

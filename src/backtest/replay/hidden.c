@@ -33,15 +33,14 @@
 #include "capture/history/change_log.h"
 #include "features/define/owner.h"
 #include "rules/load/catalog/config.h"
-#include "screen/row/options.h"
+#include "rules/load/catalog/screen_arguments.h"
 
 static bool evaluate_default(Relation rel, AttrNumber attno, Datum *value, bool *isnull);
 static bool neutral_value(Oid type, Datum *value);
 static Bitmapset *named_among(const RaFeatureSet *fs, const List *names, const Bitmapset *used);
 static Bitmapset *maybe_updated(const RaFeatureSet *fs, Bitmapset *columns);
 static List *screen_arguments(Oid root, bool of_new_rows);
-static List *trigger_arguments(Relation triggers, HeapTuple tuple);
-static Bitmapset *add_outputs(Bitmapset *columns, Oid root, const List *arguments);
+static Bitmapset *add_outputs(Bitmapset *columns, Oid root, const RaScreenArguments *arguments);
 
 
 RaHidden
@@ -266,7 +265,7 @@ ra_scorer_of(Oid root)
 
 	foreach(lc, screens)
 	{
-		if (!list_member(lfirst(lc), makeString("concurrency=serial")))
+		if (((RaScreenArguments *) lfirst(lc))->concurrency != RA_CONCURRENCY_SERIAL)
 			return RA_SCORER_SCREEN;
 	}
 	return screens != NIL ? RA_SCORER_SERIAL_SCREEN : RA_SCORER_WORKER;
@@ -279,15 +278,15 @@ ra_screen_checks_later(Oid root)
 
 	foreach(lc, screen_arguments(root, true))
 	{
-		if (!list_member(lfirst(lc), makeString("concurrency=committed")))
+		if (((RaScreenArguments *) lfirst(lc))->concurrency != RA_CONCURRENCY_COMMITTED)
 			return true;
 	}
 	return false;
 }
 
 /*
- * Return the arguments of the screen() triggers on the table and its partitions, as one List of
- * Strings per trigger.  If "of_new_rows" is true, consider only enabled INSERT triggers.
+ * Return the arguments of the screen() triggers on the table and its partitions, as a List of
+ * RaScreenArguments.  If "of_new_rows" is true, consider only enabled INSERT triggers.
  */
 static List *
 screen_arguments(Oid root, bool of_new_rows)
@@ -318,7 +317,12 @@ screen_arguments(Oid root, bool of_new_rows)
 				(!TRIGGER_FOR_INSERT(form->tgtype) || form->tgenabled == TRIGGER_DISABLED))
 				continue;
 			if (form->tgfoid == screen)
-				screens = lappend(screens, trigger_arguments(triggers, tuple));
+			{
+				RaScreenArguments *parsed = palloc(sizeof(RaScreenArguments));
+
+				*parsed = ra_parse_screen_row(tuple, RelationGetDescr(triggers));
+				screens = lappend(screens, parsed);
+			}
 		}
 		systable_endscan(scan);
 	}
@@ -326,27 +330,13 @@ screen_arguments(Oid root, bool of_new_rows)
 	return screens;
 }
 
-static List *
-trigger_arguments(Relation triggers, HeapTuple tuple)
-{
-	bool		isnull;
-	Datum		args = heap_getattr(tuple, Anum_pg_trigger_tgargs, RelationGetDescr(triggers),
-									&isnull);
-	const char *arg = VARDATA_ANY(DatumGetByteaPP(args));
-	List	   *arguments = NIL;
-
-	for (int i = 0; i < ((Form_pg_trigger) GETSTRUCT(tuple))->tgnargs; i++, arg += strlen(arg) + 1)
-		arguments = lappend(arguments, makeString(pstrdup(arg)));
-	return arguments;
-}
-
 /* Add the root table's columns that a screen with these arguments fills in */
 static Bitmapset *
-add_outputs(Bitmapset *columns, Oid root, const List *arguments)
+add_outputs(Bitmapset *columns, Oid root, const RaScreenArguments *arguments)
 {
-	for (int i = 0; i < list_length(arguments); i++)
+	for (int i = 0; i < RA_SCREEN_COLUMNS; i++)
 	{
-		const char *name = ra_screen_output(i, strVal(list_nth(arguments, i)));
+		const char *name = arguments->given[i];
 		AttrNumber	attno = name != NULL ? get_attnum(root, name) : InvalidAttrNumber;
 
 		if (attno > 0)

@@ -34,8 +34,8 @@
 #include "base/compat.h"
 #include "base/extension.h"
 #include "capture/bypass/replicated.h"
+#include "rules/load/catalog/screen_arguments.h"
 #include "screen/ddl/follow.h"
-#include "screen/row/options.h"
 #include "screen/stored/detached.h"
 
 /* The renaming or dropping of a column */
@@ -51,7 +51,7 @@ static void invalidate_root(const RangeVar *table);
 static void each_trigger(const RangeVar *relation, Change change);
 static void look_at_triggers(Relation triggers, Oid relid, Oid screen, Change *change);
 static bytea *new_arguments(bytea *old, int n, bool all_columns, Change *change);
-static char *new_entity(const char *argument, Change *change);
+static char *new_entity(const char *columns, Change *change);
 static const char *new_column(const char *name, Change *change);
 
 void
@@ -194,32 +194,32 @@ new_arguments(bytea *old, int n, bool all_columns, Change *change)
 	initStringInfo(&new);
 	for (int i = 0; i < n; i++)
 	{
-		const char *text = argument;
-		const char *column = all_columns ? argument : ra_screen_output(i, argument);
+		const char *value = argument;
+		RaScreenArgument which = all_columns ? RA_ARG_UNKNOWN :
+			ra_screen_argument(i, argument, &value);
 
-		if (column != NULL)
-			text = psprintf("%.*s%s", (int) (column - argument), argument,
-							new_column(column, change));
-		else if (strncmp(argument, RA_SCREEN_ENTITY, strlen(RA_SCREEN_ENTITY)) == 0)
-			text = new_entity(argument, change);
-		appendBinaryStringInfo(&new, text, strlen(text) + 1);
+		appendBinaryStringInfo(&new, argument, (int) (value - argument));
+		if (all_columns || which < RA_SCREEN_COLUMNS)
+			value = new_column(value, change);
+		else if (which == RA_ARG_ENTITY)
+			value = new_entity(value, change);
+		appendBinaryStringInfo(&new, value, strlen(value) + 1);
 		argument += strlen(argument) + 1;
 	}
 	return DatumGetByteaPP(PointerGetDatum(cstring_to_text_with_len(new.data, new.len)));
 }
 
+/* Apply the change to an entity's list of columns */
 static char *
-new_entity(const char *argument, Change *change)
+new_entity(const char *columns, Change *change)
 {
-	char	   *columns = pstrdup(argument + strlen(RA_SCREEN_ENTITY));
 	List	   *names;
 	StringInfoData new;
 	ListCell   *lc;
 
 	initStringInfo(&new);
-	appendStringInfoString(&new, RA_SCREEN_ENTITY);
-	if (!SplitIdentifierString(columns, ',', &names))
-		return pstrdup(argument);
+	if (!SplitIdentifierString(pstrdup(columns), ',', &names))
+		return pstrdup(columns);
 	foreach(lc, names)
 		appendStringInfo(&new, "%s%s", foreach_current_index(lc) > 0 ? ", " : "",
 						 quote_identifier(new_column(lfirst(lc), change)));

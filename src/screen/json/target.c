@@ -100,7 +100,7 @@ ra_target_find_screens(RaTarget *target, bool disabled_too)
 		}
 		if (trigger->tgfoid != ra_screen_function())
 			continue;
-		ra_screen_options(target->rel, trigger->tgnargs, trigger->tgargs, &options);
+		ra_screen_options(target->rel, trigger, &options);
 		target->screened = true;
 		target->marked = bms_join(target->marked,
 								  ra_marked_columns(&(RaScreen) {.options = options}));

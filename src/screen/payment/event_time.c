@@ -49,7 +49,7 @@ ra_set_event_time(RaScreen *screen, RaRow rows[2])
 	/* the time given to the last new row, which ON CONFLICT DO UPDATE may copy from EXCLUDED */
 	static int64 proposed = DT_NOBEGIN;
 	const RaFeatureSet *fs = &screen->rs->fs;
-	const RaTransition *transition = &screen->transition;
+	const RaTransition *transition = &screen->change.transition;
 	bool		has_drafts = screen->rs->lifecycle.conditions[RA_IF_DRAFT] != 0;
 	bool		begins = transition->action == RA_RELEASE ||
 		(transition->from == RA_ABSENT && transition->to == RA_VOID);
@@ -102,10 +102,11 @@ static int64
 time_within_limits(const RaScreen *screen, RaRow rows[2], int64 time)
 {
 	const RaRuleSet *rs = screen->rs;
-	bool		is_paid = ra_may_be_paid(screen->transition.from);
+	bool		is_paid = ra_may_be_paid(screen->change.transition.from);
 	TimestampTz now = GetCurrentTimestamp();
 	bool		in_key = false;
-	bool		is_retry = screen->transition.from == RA_VOID && time < now - CLOCK_TOLERANCE && is_end_user(&rs->fs);
+	bool		is_retry = screen->change.transition.from == RA_VOID &&
+		time < now - CLOCK_TOLERANCE && is_end_user(&rs->fs);
 
 	for (int k = 0; k < rs->fs.key.n; k++)
 		in_key |= rs->fs.key.attnos[k] == rs->fs.time_attno;
@@ -117,7 +118,8 @@ time_within_limits(const RaScreen *screen, RaRow rows[2], int64 time)
 		if ((!in_key || rs->lifecycle.conditions[RA_IF_DRAFT] != 0) && !(is_paid && time <= now - LONGEST_AUTHORIZATION))
 			return now;
 
-		refuse_if_old(rs, rule, screen->replaced, time, screen->transition.new_terms ? "has new terms" : "was void");
+		refuse_if_old(rs, rule, screen->replaced, time,
+					  screen->change.transition.new_terms ? "has new terms" : "was void");
 	}
 	return time;
 }

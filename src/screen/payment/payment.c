@@ -2,20 +2,17 @@
  * payment.c
  *	  Enforces a stream's life cycle for the rows of a screened table.
  *
- * rules/score/lifecycle.c classifies a change.  The screen judges a row that is released or gets
- * new terms.  Its terms are what an approval is given for, such as the amount and the parties.  The
- * screen also judges an unpaid row in which a rule's input changes, but that row keeps its decision
- * unless the new one is worse.  Any other change keeps the decision of the stored row, whatever the
- * statement has written to the screen's columns.  A row whose decision is review or deny cannot
- * become paid, and payout.c checks the others once more.
+ * rules/score/lifecycle.c finds a change's transition, and this file adds what only the screen
+ * knows, such as the row's review.  row/change.c then classifies the change.  The screen judges a
+ * row that is released or gets new terms.  Its terms are what an approval is given for, such as the
+ * amount and the parties.  A row whose decision is review or deny cannot become paid, and payout.c
+ * checks the others once more.
  *
- * Later BEFORE triggers may still change the row, so like a constraint, it is checked again once it
- * is stored.  The screen remembers a hash of the state and terms that it has judged.  A stored row
- * that should have been judged, and has no such hash, is judged then.
+ * A stored row that should have been judged is judged then, unless it has the state and terms that
+ * the screen has seen (row/checked.c).
  */
 #include "postgres.h"
 
-#include "utils/hsearch.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
@@ -32,31 +29,16 @@
 #include "screen/review/identity.h"
 #include "screen/review/review.h"
 #include "screen/review/verdict.h"
+#include "screen/row/checked.h"
 #include "screen/row/mark.h"
 #include "screen/row/setup.h"
 #include "screen/score/decide.h"
 
-/* The number of judged rows with this hash that are not stored yet */
-typedef struct Judged
-{
-	uint64		hash;			/* hash key */
-	int64		rows;
-} Judged;
-
-/*
- * Hash table of Judged.  It is in the transaction's memory, since the rows of a foreign key's
- * cascade are captured after their own statement has ended.
- */
-static HTAB *judged = NULL;
-
 static void load_rules(void *screen);
 static RaTransition find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old,
 									TupleTableSlot *slot, bool stored, RaRow rows[2]);
-static void keep_decision(RaScreen *screen, const Trigger *trigger);
 static RaDecision find_hold(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row);
 static uint64 hash_payment(const RaRuleSet *rs, const RaRow *row, const RaTransition *transition);
-static bool take_judged(uint64 hash);
-static void forget_judged(void *arg);
 
 /* Does the row become paid, or is a paid row judged again? */
 static inline bool
@@ -76,15 +58,16 @@ unknown_transition(const TupleTableSlot *old)
 	return (RaTransition) {old != NULL ? RA_OPEN : RA_ABSENT, RA_UNCLEAR, RA_PAY, false, true};
 }
 
-bool
+const RaTransition *
 ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 {
-	RaTransition *transition = &screen->transition;
+	RaTransition *transition = &screen->change.transition;
 	TupleTableSlot *old = screen->replaced;
 	RaDecision	hold = RA_APPROVE;
 	RaRow		rows[2];
 
-	screen->has_lifecycle = true;
+	if (!ra_has_lifecycle(screen->stream_id))
+		return NULL;
 	if (old == NULL)
 		ra_note_insert();
 	if ((screen->rs = ra_assess_ruleset_ready(screen->stream_id)) == NULL)
@@ -130,7 +113,10 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 	 * it gets one
 	 */
 	if (hold == RA_REVIEW && !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_REVIEW))
-		return transition->new_terms = true;
+	{
+		transition->new_terms = true;
+		return transition;
+	}
 	if (hold != RA_APPROVE && moves_money(transition))
 		ra_refuse_payout(screen->stream_id, screen->rel, old, hold);
 
@@ -142,12 +128,7 @@ ra_payment_prepare(RaScreen *screen, const Trigger *trigger)
 		transition->new_terms = ra_review_has_other_parties(screen->rs, &rows[1], old) ||
 			(screen->rs->lifecycle.joins_amount &&
 			 !ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_APPROVE));
-
-	if ((ra_is_judged(transition) || transition->new_inputs) &&
-		!(hold == RA_DENY && ra_review_holds(screen->stream_id, screen->rel, trigger, old, RA_DENY)))
-		return true;
-	keep_decision(screen, trigger);
-	return false;
+	return transition;
 }
 
 /* Load the rules, and leave screen->rs NULL if that fails; runs in ra_screen_describe() */
@@ -174,22 +155,6 @@ find_transition(const RaRuleSet *rs, Relation rel, TupleTableSlot *old, TupleTab
 	return transition;
 }
 
-/*
- * Give a row that is not judged the decision that it had.  A forced payment without one is
- * approved.
- */
-static void
-keep_decision(RaScreen *screen, const Trigger *trigger)
-{
-	TupleTableSlot *old = screen->replaced;
-
-	if (screen->transition.action == RA_RELEASE && screen->transition.forced &&
-		(old == NULL || ra_stored_mark(screen->rel, trigger, old) == NULL))
-		screen->tuple = ra_mark_as_approved(screen);
-	else if (old != NULL)
-		screen->tuple = ra_mark_as_stored(screen, old);
-}
-
 /* Return deny or review if the row's decision keeps it from being paid, else approve */
 static RaDecision
 find_hold(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot *row)
@@ -211,7 +176,8 @@ void
 ra_payment_conclude(RaScreen *screen, const Trigger *trigger)
 {
 	bool		has_reviews = screen->readable ? screen->rs->has_reviews : ra_has_reviews(screen->stream_id);
-	bool		can_wait = !ra_may_be_paid(screen->transition.to) && ra_screen_marks(&screen->options);
+	bool		can_wait = !ra_may_be_paid(screen->change.transition.to) &&
+		ra_screen_marks(&screen->options);
 
 	if (has_reviews && screen->readable && screen->decision != RA_DENY)
 		ra_held_apply_review(screen);
@@ -224,34 +190,23 @@ ra_payment_conclude(RaScreen *screen, const Trigger *trigger)
 
 	/* fail if a denied row becomes paid now, cannot be marked, or already waits for a verdict */
 	if (screen->decision == RA_DENY && screen->question.at_payout)
-		screen->options.on_deny = RA_DENY_ERROR;
-	if (screen->decision == RA_DENY && screen->options.on_deny == RA_DENY_MARK &&
+		screen->on_deny = RA_DENY_ERROR;
+	if (screen->decision == RA_DENY && screen->on_deny == RA_DENY_MARK &&
 		(!can_wait || (screen->replaced != NULL &&
 					   ra_review_holds(screen->stream_id, screen->rel, trigger, screen->replaced, RA_REVIEW))))
-		screen->options.on_deny = RA_DENY_ERROR;
+		screen->on_deny = RA_DENY_ERROR;
 }
 
+/*
+ * The hash lasts as long as the transaction, since the rows of a foreign key's cascade are captured
+ * after their own statement has ended.
+ */
 void
-ra_payment_pass(const RaScreen *screen)
+ra_payment_remember(const RaScreen *screen)
 {
-	static MemoryContextCallback ended = {.func = forget_judged};
-	uint64		hash;
-	Judged	   *entry;
-	bool		found;
-
-	if (!screen->readable || !screen->rs->lifecycle.declared)
-		return;
-	if (judged == NULL)
-	{
-		judged = hash_create("risk_alert judged payments", 8,
-							 &(HASHCTL) {.keysize = sizeof(uint64), .entrysize = sizeof(Judged),
-										 .hcxt = TopTransactionContext},
-							 HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-		MemoryContextRegisterResetCallback(TopTransactionContext, &ended);
-	}
-	hash = hash_payment(screen->rs, &screen->row, &screen->transition);
-	entry = hash_search(judged, &hash, HASH_ENTER, &found);
-	entry->rows = found ? entry->rows + 1 : 1;
+	if (screen->readable && screen->rs->lifecycle.declared)
+		ra_checked_remember(RA_CHECKED_PAYMENT, TopTransactionContext,
+							hash_payment(screen->rs, &screen->row, &screen->change.transition), 0);
 }
 
 /*
@@ -263,24 +218,6 @@ hash_payment(const RaRuleSet *rs, const RaRow *row, const RaTransition *transiti
 {
 	return ra_screen_fingerprint_of(&rs->fs, row, transition->action == RA_PAY ? rs->lifecycle.payout_columns :
 									rs->lifecycle.columns) + rs->fs.stream_id;
-}
-
-/* Has the screen judged a row with this hash?  Each call of ra_payment_pass() exempts one row. */
-static bool
-take_judged(uint64 hash)
-{
-	Judged	   *entry = judged != NULL ? hash_search(judged, &hash, HASH_FIND, NULL) : NULL;
-
-	if (entry != NULL && --entry->rows == 0)
-		(void) hash_search(judged, &hash, HASH_REMOVE, NULL);
-	return entry != NULL;
-}
-
-/* Forget the judged rows when the transaction's memory is reset */
-static void
-forget_judged(void *arg)
-{
-	judged = NULL;
 }
 
 RaTransition
@@ -311,7 +248,8 @@ ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTable
 	if (transition.forced && transition.from >= RA_OPEN && transition.new_terms && ra_rises_too_late(rs, rows))
 		transition.limit_alert = "the amount of a payment that has left the window of a limit was raised";
 	if ((!ra_is_judged(&transition) && !moves_money(&transition)) ||
-		take_judged(hash_payment(rs, &rows[1], &transition)) || (trigger = ra_screen_trigger(rel)) == NULL)
+		ra_checked_take(RA_CHECKED_PAYMENT, stream_id, hash_payment(rs, &rows[1], &transition)) ||
+		(trigger = ra_screen_trigger(rel)) == NULL)
 		return transition;
 
 	hold = find_hold(stream_id, rel, trigger, row);

@@ -10,12 +10,11 @@
 #include "screen/row/state.h"
 
 /*
- * Classify the change that the trigger has fired for, and give the row its event time.  Returns
- * true if the rules must judge the row.  Otherwise the row keeps its earlier decision, which is
- * written to screen->tuple.  Raises an error if a row that is denied or waits for a verdict would
- * become paid.
+ * Return the transition of the change that the trigger has fired for, and give the row its event
+ * time.  Raises an error if a row that is denied or waits for a verdict would become paid.  Returns
+ * NULL and does nothing if the stream has no life cycle.
  */
-extern bool ra_payment_prepare(RaScreen *screen, const Trigger *trigger);
+extern const RaTransition *ra_payment_prepare(RaScreen *screen, const Trigger *trigger);
 
 /*
  * Adjust the decision of a judged row.  An earlier review of the payment is applied first.  If the
@@ -27,12 +26,12 @@ extern void ra_payment_conclude(RaScreen *screen, const Trigger *trigger);
  * Remember that the screen's row need not be judged again, if it is stored with this state and
  * terms
  */
-extern void ra_payment_pass(const RaScreen *screen);
+extern void ra_payment_remember(const RaScreen *screen);
 
 /*
  * Check a row of a stream with a life cycle after it is stored, and return its transition.  "old"
  * is the row before an UPDATE, or NULL.  If the rules have yet to judge the row, *judge_with is set
- * to the screen's trigger, and the caller must pass that to ra_screen_judge_stored().  Otherwise it
+ * to the screen's trigger, and the caller must hand that to ra_screen_judge_stored().  Otherwise it
  * is left alone.
  */
 extern RaTransition ra_payment_stored(int32 stream_id, Relation rel, TupleTableSlot *old,

@@ -34,7 +34,7 @@ ra_payout_begin(RaScreen *screen)
 {
 	screen->question.at_payout = true;
 	screen->question.limits = RA_LIMITS_LATER;
-	screen->options.concurrency = RA_CONCURRENCY_COMMITTED;
+	screen->concurrency = RA_CONCURRENCY_COMMITTED;
 }
 
 void

@@ -175,7 +175,7 @@ count_failure(RaScreen *screen)
 void
 ra_screen_refuse(RaScreen *screen)
 {
-	bool		skip = screen->options.on_deny == RA_DENY_SKIP && !may_lose_row(screen);
+	bool		skip = screen->on_deny == RA_DENY_SKIP && !may_lose_row(screen);
 	const char *remedy = find_remedy(screen);
 	const char *limit = ra_limits_refusing(screen);
 	const char *for_log = NULL;
@@ -208,7 +208,7 @@ ra_screen_refuse(RaScreen *screen)
 			 errdetail("%s%s", screen->reasons, ra_name_row(screen->stream_id, screen->slot, screen->replaced != NULL)),
 			 for_log != NULL ? errdetail_log("%s", for_log) : 0,
 			 limit != NULL ? err_generic_string(PG_DIAG_CONSTRAINT_NAME, limit) : 0,
-			 screen->options.on_deny != RA_DENY_SKIP ?
+			 screen->on_deny != RA_DENY_SKIP ?
 			 (screen->scored ? 0 : errhint("%s", remedy)) :
 			 screen->cascade ? errhint("Skipping its update would break a foreign key.") :
 			 errhint("Skipping it could lose a row that this transaction has removed. To move "

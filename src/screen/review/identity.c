@@ -162,15 +162,16 @@ stops_row(const RaReview *review, const RaScreen *screen)
 {
 	if (review->in_force)
 		return review->state != RA_APPROVED;
-	return review->of_attempt && review->state == RA_DENIED && screen->transition.from != RA_PAID &&
-		screen->old_row.timed && screen->old_row.time == review->event_time;
+	return review->of_attempt && review->state == RA_DENIED &&
+		screen->change.transition.from != RA_PAID && screen->old_row.timed &&
+		screen->old_row.time == review->event_time;
 }
 
 /* Is the row the retry of a failed payment that was approved with the same terms and details? */
 static bool
 is_retry(RaScreen *screen, RaReview *approval)
 {
-	const RaTransition *change = &screen->transition;
+	const RaTransition *change = &screen->change.transition;
 
 	return (change->from == RA_VOID || (change->from == RA_PAID && change->to == RA_OPEN)) &&
 		approval->state == RA_APPROVED && (approval->is_used || !approval->of_attempt) &&

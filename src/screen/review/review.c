@@ -122,7 +122,7 @@ ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judg
 	if (!judged && (ra_is_restore_session() || ra_statements_deleted_from(stream_id) != NIL))
 		return;
 	if ((trigger = ra_screen_trigger(rel)) != NULL &&
-		ra_is_of_earlier_payment(review, transition == NULL || transition->to >= RA_OPEN,
+		ra_is_of_earlier_payment(review, transition->to >= RA_OPEN,
 								 ra_stored_mark(rel, trigger, row)))
 		retire_review(stream_id, review);
 }
@@ -144,8 +144,9 @@ retire_review(int32 stream_id, const RaReview *review)
 
 void
 ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSlot *row,
-				 bool raises_number, const RaTransition *transition, RaRuling *screened)
+				 bool raises_number, const RaRowChange *change, RaRuling *screened)
 {
+	const RaTransition *transition = &change->transition;
 	bool		expected = FullTransactionIdEquals(expecting, GetTopFullTransactionId());
 	const Trigger *trigger;
 	const RaStreamRow *stream;
@@ -163,13 +164,13 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 		renew_alert(stream_id, row, "source", fed.reason, screened);
 	else if (fed.new_terms)
 		screened->rescore = screened->raised = true;
-	if (transition != NULL && transition->limit_alert != NULL)
+	if (transition->limit_alert != NULL)
 		renew_alert(stream_id, row, "limit", transition->limit_alert, screened);
 
 	/* only the screen or an UPDATE can mark a row for review, or change a marked row */
 	if ((!expected && old == NULL) || (trigger = ra_screen_trigger(rel)) == NULL)
 		return;
-	if (transition != NULL)
+	if (change->has_terms)
 	{
 		if (ra_is_writing_verdict(stream_id))
 			return;
@@ -207,7 +208,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	time = event_time(stream, row);
 	options = ra_read_options(stream_id, NULL);
 	was_marked = old != NULL && ra_is_marked(rel, trigger, old, RA_REVIEW) &&
-		(transition == NULL || transition->action != RA_RELEASE);
+		transition->action != RA_RELEASE;
 	waits = options.on_review_timeout != NULL ||
 		(old != NULL && has_review(stream_id, row, "waiting"));
 
@@ -220,7 +221,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	{
 		bool		by_screen = expected && !was_marked;
 
-		unscored_change = transition != NULL ? transition->new_terms && was_marked :
+		unscored_change = change->has_terms ? transition->new_terms && was_marked :
 			old != NULL && changes_amount(&options, old, row, raises_number);
 		if (!by_screen && !unscored_change &&
 			((was_marked && !has_moved) || repeat_verdict(stream_id, key)))
@@ -237,7 +238,7 @@ ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableS
 	if (waits)
 		screened->renews = begin_review(stream_id, &options, key, time, old != NULL,
 										unscored_change);
-	if (waits && transition != NULL)
+	if (waits && change->has_terms)
 		note_terms(stream_id, rel, trigger, row, true);
 }
 
@@ -307,7 +308,7 @@ note_terms(int32 stream_id, Relation rel, const Trigger *trigger, TupleTableSlot
 
 	if ((stored.rs = ra_ruleset_known(stream_id, RA_FOR_SCREENS)) == NULL || stored.rs->broken != NULL)
 		return;
-	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &stored.options);
+	ra_screen_configure(&stored, trigger);
 	ra_screen_row(rel, stored.rs, row, true, &stored.row);
 	terms = ra_stored_terms(&stored, earlier);
 	if (earlier != (Datum) 0 && datumIsEqual(terms, earlier, false, -1))

@@ -12,7 +12,7 @@
 #include "utils/relcache.h"
 
 #include "capture/ruling.h"
-#include "rules/score/lifecycle.h"
+#include "screen/row/change.h"
 
 /* Note that a screen has marked a row of this transaction for review, so the row needs an alert */
 extern void ra_review_expect(void);
@@ -24,11 +24,10 @@ extern bool ra_review_holds(int32 stream_id, Relation rel, const Trigger *trigge
 /*
  * Start the review of a stored row that is marked for review, and add an alert to the ruling
  * "screened" if that has none.  "old" is the row before an UPDATE, or NULL. raises_number is true
- * if the UPDATE changes a numeric column that a holding or denying rule reads.  "transition" is
- * NULL unless the stream has a life cycle.
+ * if the UPDATE changes a numeric column that a holding or denying rule reads.
  */
 extern void ra_review_stored(int32 stream_id, Relation rel, TupleTableSlot *old,
-							 TupleTableSlot *row, bool raises_number, const RaTransition *transition,
+							 TupleTableSlot *row, bool raises_number, const RaRowChange *change,
 							 RaRuling *screened);
 
 /* Does a stored row have a review that was begun for other parties than those in "values"? */

@@ -14,9 +14,6 @@
 #include "rules/score/unknown.h"
 #include "screen/row/mark.h"
 
-/* A screen fills in at most the score, the decision, the skipped rules and the result */
-#define MOST_COLUMNS 4
-
 static char *column_text(const RaScreen *screen, AttrNumber attno);
 static bool is_adverse(const char *text);
 static char *assumed_result(const RaScreen *screen);
@@ -27,12 +24,12 @@ HeapTuple
 ra_mark(const RaScreen *screen)
 {
 	int			n = 0;
-	int			attnos[MOST_COLUMNS];
-	Datum		values[MOST_COLUMNS];
-	bool		nulls[MOST_COLUMNS];
+	int			attnos[RA_SCREEN_COLUMNS];
+	Datum		values[RA_SCREEN_COLUMNS];
+	bool		nulls[RA_SCREEN_COLUMNS];
 
 	/* a denied row is stored only with on_deny=mark */
-	Assert(screen->decision != RA_DENY || screen->options.on_deny == RA_DENY_MARK);
+	Assert(screen->decision != RA_DENY || screen->on_deny == RA_DENY_MARK);
 
 	if (screen->options.score_attno != InvalidAttrNumber)
 		set_column(screen, screen->options.score_attno,
@@ -40,7 +37,8 @@ ra_mark(const RaScreen *screen)
 				   nulls);
 	if (screen->options.decision_attno != InvalidAttrNumber)
 		set_column(screen, screen->options.decision_attno,
-				   screen->scored || screen->decision != RA_APPROVE || screen->options.on_failure != RA_FAIL_OPEN ?
+				   screen->scored || screen->decision != RA_APPROVE ||
+				   screen->on_failure != RA_FAIL_OPEN ?
 				   pstrdup(ra_decision_names[screen->decision]) : NULL, &n, attnos, values, nulls);
 	if (screen->options.skipped_attno != InvalidAttrNumber)
 		set_column(screen, screen->options.skipped_attno, ra_screen_skipped(screen), &n, attnos,
@@ -78,9 +76,9 @@ ra_mark_as_stored(const RaScreen *screen, TupleTableSlot *stored)
 	TupleDesc	desc = RelationGetDescr(screen->rel);
 	Bitmapset  *columns = ra_marked_columns(screen);
 	int			n = 0;
-	int			attnos[MOST_COLUMNS];
-	Datum		values[MOST_COLUMNS];
-	bool		nulls[MOST_COLUMNS];
+	int			attnos[RA_SCREEN_COLUMNS];
+	Datum		values[RA_SCREEN_COLUMNS];
+	bool		nulls[RA_SCREEN_COLUMNS];
 
 	for (int attno = -1; (attno = bms_next_member(columns, attno)) >= 0; n++)
 	{
@@ -98,9 +96,9 @@ ra_mark_reset(const RaScreen *screen)
 {
 	const RaScreenOptions *options = &screen->options;
 	int			n = 0;
-	int			attnos[MOST_COLUMNS];
-	Datum		values[MOST_COLUMNS];
-	bool		nulls[MOST_COLUMNS];
+	int			attnos[RA_SCREEN_COLUMNS];
+	Datum		values[RA_SCREEN_COLUMNS];
+	bool		nulls[RA_SCREEN_COLUMNS];
 	const char *decision = column_text(screen, options->decision_attno);
 	const char *score = column_text(screen, options->score_attno);
 
@@ -141,10 +139,10 @@ ra_stored_mark(Relation rel, const Trigger *trigger, TupleTableSlot *row)
 	bool		isnull;
 
 	/* this runs several times for each UPDATE, so parse the options only if necessary */
-	if (trigger->tgnargs >= 2 &&
-		(attno = SPI_fnumber(RelationGetDescr(rel), trigger->tgargs[1])) > 0)
+	if (trigger->tgnargs > RA_ARG_DECISION_COLUMN &&
+		(attno = SPI_fnumber(RelationGetDescr(rel), trigger->tgargs[RA_ARG_DECISION_COLUMN])) > 0)
 		return column_text(&screen, attno);
-	ra_screen_options(rel, trigger->tgnargs, trigger->tgargs, &screen.options);
+	ra_screen_options(rel, trigger, &screen.options);
 	if (screen.options.result_attno == InvalidAttrNumber)
 		return NULL;
 	value = slot_getattr(row, screen.options.result_attno, &isnull);

@@ -1,6 +1,6 @@
 /*
  * options.c
- *	  The arguments of a trigger with risk_alert.screen().
+ *	  A screen's options, with the columns that they name looked up in its table.
  *
  * For a trigger made with CREATE TRIGGER, invalid arguments are reported when it first fires.
  * add_screen() validates them before it creates the trigger, and also checks that the columns can
@@ -12,7 +12,6 @@
 #include "catalog/pg_type.h"
 #include "fmgr.h"
 #include "utils/builtins.h"
-#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/varlena.h"
@@ -20,28 +19,7 @@
 #include "base/arguments.h"
 #include "features/eval/identity.h"
 #include "rules/parse/expr.h"
-#include "rules/score/score.h"
 #include "screen/row/options.h"
-
-typedef struct Option
-{
-	const char *name;
-	size_t		offset;			/* of its field in RaScreenOptions */
-	const char *const *values;	/* the allowed values; NULL if the value is a duration */
-} Option;
-
-static const char *const deny_values[] = {"mark", "skip", "error", NULL};
-static const char *const concurrency_values[] = {"committed", "pending", "serial", NULL};
-static const char *const failure_values[] = {"open", "review", "safe", "closed", NULL};
-static const char *const boolean_values[] = {"false", "true", NULL};
-
-static const Option options[] = {
-	{"on_deny", offsetof(RaScreenOptions, on_deny), deny_values},
-	{"concurrency", offsetof(RaScreenOptions, concurrency), concurrency_values},
-	{"timeout", offsetof(RaScreenOptions, timeout), NULL},
-	{"on_failure", offsetof(RaScreenOptions, on_failure), failure_values},
-	{"updates", offsetof(RaScreenOptions, updates), boolean_values}
-};
 
 /* The values that hold_values() tries to convert to a column's type */
 typedef struct Trial
@@ -54,10 +32,10 @@ typedef struct Trial
 
 PG_FUNCTION_INFO_V1(ra_check_screen);
 
+static void resolve_options(Relation rel, int n, char **given, bool by_add_screen,
+							RaScreenOptions *found);
 static AttrNumber find_column(Relation rel, const char *name, const char *type);
-static void read_option(Relation rel, const char *argument, RaScreenOptions *found);
 static List *read_entity(Relation rel, const char *columns);
-static bool read_value(const Option *option, const char *value, int *result);
 static char *add_column(Relation rel, const char *name, const char *type);
 static char *full_name(Relation rel);
 static void check_column(Relation rel, AttrNumber attno, const char *remedy,
@@ -66,10 +44,24 @@ static void hold_values(void *arg);
 
 
 void
-ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found)
+ra_screen_options(Relation rel, const Trigger *trigger, RaScreenOptions *found)
 {
-	*found = (RaScreenOptions) {.on_deny = -1, .concurrency = RA_CONCURRENCY_PENDING, .updates = -1,
-								.on_failure = RA_FAIL_SAFE};
+	resolve_options(rel, trigger->tgnargs, trigger->tgargs,
+					strcmp(trigger->tgname, "risk_alert_screen") == 0, found);
+}
+
+/* Parse and validate n arguments.  by_add_screen is true for the trigger of add_screen(). */
+static void
+resolve_options(Relation rel, int n, char **given, bool by_add_screen, RaScreenOptions *found)
+{
+	RaScreenArguments parsed = ra_parse_screen(n, given);
+	ListCell   *lc;
+
+	*found = (RaScreenOptions) {
+		.on_deny = parsed.on_deny, .concurrency = parsed.concurrency, .timeout = parsed.timeout,
+		.updates = parsed.given[RA_ARG_UPDATES] != NULL ? parsed.updates : by_add_screen,
+		.on_failure = parsed.on_failure
+	};
 	if (n < 2)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -77,12 +69,19 @@ ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found)
 						"decision"),
 				 errhint("Either may be '': EXECUTE FUNCTION risk_alert.screen('risk_score', "
 						 "'')")));
-	found->score_attno = find_column(rel, given[0], "int");
-	found->decision_attno = find_column(rel, given[1], "text");
-	for (int i = 2; i < n; i++)
-		read_option(rel, given[i], found);
-	if (found->on_deny < 0)
-		found->on_deny = ra_screen_marks(found) ? RA_DENY_MARK : RA_DENY_ERROR;
+	found->score_attno = find_column(rel, parsed.given[RA_ARG_SCORE_COLUMN], "int");
+	found->decision_attno = find_column(rel, parsed.given[RA_ARG_DECISION_COLUMN], "text");
+	if (parsed.invalid != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("risk_alert.screen() has no option \"%s\"", parsed.invalid),
+				 errhint("There are on_deny=mark|skip|error, concurrency=committed|pending|serial, "
+						 "entity=card_id, timeout=50ms, on_failure=safe|open|review|closed, "
+						 "updates=true, skipped_column=risk_skipped and result_column=risk.")));
+	foreach(lc, parsed.entities)
+		found->entities = lappend(found->entities, read_entity(rel, lfirst(lc)));
+	found->skipped_attno = find_column(rel, parsed.given[RA_ARG_SKIPPED_COLUMN], "text");
+	found->result_attno = find_column(rel, parsed.given[RA_ARG_RESULT_COLUMN], "jsonb");
 	if (found->skipped_attno != InvalidAttrNumber &&
 		(found->skipped_attno == found->score_attno ||
 		 found->skipped_attno == found->decision_attno))
@@ -112,7 +111,7 @@ find_column(Relation rel, const char *name, const char *type)
 {
 	AttrNumber	attno;
 
-	if (name[0] == '\0')
+	if (name == NULL)
 		return InvalidAttrNumber;
 	attno = get_attnum(RelationGetRelid(rel), name);
 	if (attno <= 0)
@@ -146,46 +145,6 @@ full_name(Relation rel)
 									  RelationGetRelationName(rel));
 }
 
-static void
-read_option(Relation rel, const char *argument, RaScreenOptions *found)
-{
-	const char *equals = strchr(argument, '=');
-
-	if (strncmp(argument, RA_SCREEN_ENTITY, strlen(RA_SCREEN_ENTITY)) == 0)
-	{
-		found->entities = lappend(found->entities, read_entity(rel, equals + 1));
-		return;
-	}
-
-	if (strncmp(argument, RA_SCREEN_SKIPPED_COLUMN, strlen(RA_SCREEN_SKIPPED_COLUMN)) == 0)
-	{
-		found->skipped_attno = find_column(rel, equals + 1, "text");
-		return;
-	}
-
-	if (strncmp(argument, RA_SCREEN_RESULT_COLUMN, strlen(RA_SCREEN_RESULT_COLUMN)) == 0)
-	{
-		found->result_attno = find_column(rel, equals + 1, "jsonb");
-		return;
-	}
-
-	for (int o = 0; equals != NULL && o < lengthof(options); o++)
-	{
-		const Option *option = &options[o];
-
-		if (strlen(option->name) == equals - argument &&
-			strncmp(option->name, argument, equals - argument) == 0 &&
-			read_value(option, equals + 1, (int *) ((char *) found + option->offset)))
-			return;
-	}
-	ereport(ERROR,
-			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-			 errmsg("risk_alert.screen() has no option \"%s\"", argument),
-			 errhint("There are on_deny=mark|skip|error, concurrency=committed|pending|serial, "
-					 "entity=card_id, timeout=50ms, on_failure=safe|open|review|closed, "
-					 "updates=true, skipped_column=risk_skipped and result_column=risk.")));
-}
-
 /* Parse the option "entity", a list of columns as in create_feature(), into a list of names */
 static List *
 read_entity(Relation rel, const char *columns)
@@ -214,22 +173,6 @@ read_entity(Relation rel, const char *columns)
 		}
 	}
 	return names;
-}
-
-static bool
-read_value(const Option *option, const char *value, int *result)
-{
-	if (option->values == NULL)
-		return parse_int(value, result, GUC_UNIT_MS, NULL) && *result >= 0;
-	for (int v = 0; option->values[v] != NULL; v++)
-	{
-		if (strcmp(option->values[v], value) == 0)
-		{
-			*result = v;
-			return true;
-		}
-	}
-	return false;
 }
 
 Datum
@@ -265,7 +208,7 @@ ra_check_screen(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_TABLE),
 				 errmsg("relation with OID %u does not exist", PG_GETARG_OID(0))));
-	ra_screen_options(rel, n, given, &found);
+	resolve_options(rel, n, given, true, &found);
 	check_column(rel, found.score_attno, add_column(rel, "risk_score", "int"), scores,
 				 "cannot be scored");
 	check_column(rel, found.decision_attno, add_column(rel, "risk_decision", "text"), decisions,

@@ -1,6 +1,6 @@
 /*
  * options.h
- *	  The arguments of a trigger with risk_alert.screen().
+ *	  A screen's options, with the columns that they name looked up in its table.
  */
 #ifndef RA_SCREEN_OPTIONS_H
 #define RA_SCREEN_OPTIONS_H
@@ -9,16 +9,9 @@
 
 #include "nodes/pg_list.h"
 #include "utils/relcache.h"
+#include "utils/reltrigger.h"
 
-typedef enum RaOnDeny
-{
-	RA_DENY_MARK, RA_DENY_SKIP, RA_DENY_ERROR
-} RaOnDeny;
-
-typedef enum RaConcurrency
-{
-	RA_CONCURRENCY_COMMITTED, RA_CONCURRENCY_PENDING, RA_CONCURRENCY_SERIAL
-} RaConcurrency;
+#include "rules/load/catalog/screen_arguments.h"
 
 typedef struct RaScreenOptions
 {
@@ -27,15 +20,14 @@ typedef struct RaScreenOptions
 	AttrNumber	decision_attno;
 	AttrNumber	skipped_attno;
 	AttrNumber	result_attno;
-	int			on_deny;		/* RaOnDeny */
-	int			concurrency;	/* RaConcurrency */
+	RaOnDeny	on_deny;
+	RaConcurrency concurrency;
 	List	   *entities;		/* the entities to lock, each a list of column names; NIL for those
 								 * of all rules that can deny or hold */
 	int			timeout;		/* in ms; 0 for no limit */
-	int			updates;		/* 1 to stop an UPDATE only if it makes the decision worse. -1 if
-								 * not given, which means 1 for the trigger of add_screen(), and
-								 * 0 for others */
-	int			on_failure;		/* RaOnFailure */
+	bool		updates;		/* true to stop an UPDATE only if it makes the decision worse; by
+								 * default true only for the trigger of add_screen() */
+	RaOnFailure on_failure;
 } RaScreenOptions;
 
 /* Does the screen write its decision into the row? */
@@ -45,32 +37,11 @@ ra_screen_marks(const RaScreenOptions *options)
 	return options->decision_attno != InvalidAttrNumber || options->result_attno != InvalidAttrNumber;
 }
 
-/* Prefix of the option that chooses an entity to lock; the entity's columns follow */
-#define RA_SCREEN_ENTITY "entity="
+/* The maximum length of a value in skipped_column, in bytes */
+#define RA_SCREEN_SKIPPED_MAX 200
 
-/* Prefix of the option that names the column for what could not be evaluated */
-#define RA_SCREEN_SKIPPED_COLUMN "skipped_column="
-#define RA_SCREEN_SKIPPED_MAX 200	/* maximum length of its value, in bytes */
-
-/* Prefix of the option that names the column for the whole result */
-#define RA_SCREEN_RESULT_COLUMN "result_column="
-
-/* If a trigger's argument number n names a column that the screen fills in, return that name */
-static inline const char *
-ra_screen_output(int n, const char *argument)
-{
-	if (n < 2)
-		return argument;
-	return strncmp(argument, RA_SCREEN_SKIPPED_COLUMN, strlen(RA_SCREEN_SKIPPED_COLUMN)) == 0 ||
-		strncmp(argument, RA_SCREEN_RESULT_COLUMN, strlen(RA_SCREEN_RESULT_COLUMN)) == 0 ?
-		strchr(argument, '=') + 1 : NULL;
-}
-
-/*
- * Parse a trigger's n arguments into *found, in the current context.  Raises an error for a wrong
- * one.
- */
-extern void ra_screen_options(Relation rel, int n, char **given, RaScreenOptions *found);
+/* Read a trigger's options into *found, in the current context; raises an error for a wrong one */
+extern void ra_screen_options(Relation rel, const Trigger *trigger, RaScreenOptions *found);
 
 /* Convert a text, which may be NULL, to the type of a column */
 extern Datum ra_screen_value(Relation rel, AttrNumber attno, char *text);

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "rules/newrow/session_windows.h"
-#include "rules/score/lifecycle.h"
+#include "screen/row/change.h"
 #include "screen/row/entities.h"
 #include "screen/row/options.h"
 #include "screen/row/row.h"
@@ -16,12 +16,12 @@
 
 /*
  * The state of screening one row.  The fields are grouped by when they are set.  Each row begins
- * with a copy of the first two groups from RaScreening.screen.
+ * with a copy of the first three groups from RaScreening.screen.
  */
 typedef struct RaScreen
 {
 	/* The trigger and its table */
-	RaScreenOptions options;
+	RaScreenOptions options;	/* as the user has set them */
 	int32		stream_id;
 	Relation	rel;
 	bool		has_limits;		/* true if the stream has limits; valid even without the rules */
@@ -40,14 +40,18 @@ typedef struct RaScreen
 	bool		cascade;		/* true if it is the action of a foreign key, so no row may be
 								 * skipped */
 
+	/* What applies to this row.  These begin as the options of the same names. */
+	RaOnDeny	on_deny;		/* becomes RA_DENY_ERROR if a mark would not stop the payment */
+	RaConcurrency concurrency;	/* limits raise it, and the payout check lowers it */
+	RaOnFailure on_failure;		/* RA_FAIL_OPEN while only limits are checked */
+
 	/* The row, and what kind of row it is; set before it is evaluated */
 	HeapTuple	tuple;
 	TupleTableSlot *slot;		/* the same row */
 	TupleTableSlot *replaced;	/* the old row of an UPDATE, or NULL */
 	TupleTableSlot *overwritten;	/* the old row, if limits are checked after an UPDATE */
 	const List *sources;		/* tables that a deleted or detached row may come back from */
-	RaTransition transition;	/* the change of the payment's state, if has_lifecycle */
-	bool		has_lifecycle;	/* true if the stream has a life cycle */
+	RaRowChange change;			/* how it is treated; see row/change.c */
 	bool		takes_deleted;	/* true if the row may have the key of a row from "sources" */
 	bool		likely_duplicate;	/* true if ON CONFLICT will apply, unless a later trigger
 									 * changes the row */
@@ -95,8 +99,8 @@ typedef struct RaScreen
 
 	/* The decision, and what follows from it */
 	RaDecision	decision;
-	RaRulingAlert excuse;		/* RA_RULING_APPROVED or _PASSED if the row passes despite its
-								 * score */
+	RaRulingAlert excuse;		/* RA_RULING_APPROVED or _PASSED if the row is approved despite
+								 * its score */
 	bool		held;			/* true if it needs a review, but cannot be stored while it waits */
 	char	   *review_key;		/* the key of the earlier attempt whose review decides, or NULL */
 	RaAlertDraft *draft;		/* its alert, or NULL */
@@ -125,6 +129,16 @@ typedef struct RaScreening
 								 * TID; or NULL */
 } RaScreening;
 
+/* Parse the trigger's options, and make them apply to the row.  screen->rel must be set. */
+static inline void
+ra_screen_configure(RaScreen *screen, const Trigger *trigger)
+{
+	ra_screen_options(screen->rel, trigger, &screen->options);
+	screen->on_deny = screen->options.on_deny;
+	screen->concurrency = screen->options.concurrency;
+	screen->on_failure = screen->options.on_failure;
+}
+
 /* Has the row been scored in the normal way, so that all of RaScreen.answer is filled in? */
 static inline bool
 ra_screen_is_complete(const RaScreen *screen)
@@ -136,18 +150,18 @@ ra_screen_is_complete(const RaScreen *screen)
 static inline bool
 ra_screen_refuses(const RaScreen *screen)
 {
-	return screen->decision == RA_DENY && screen->options.on_deny != RA_DENY_MARK;
+	return screen->decision == RA_DENY && screen->on_deny != RA_DENY_MARK;
 }
 
 #ifdef USE_ASSERT_CHECKING
 /*
- * Does the session hold the locks that the option concurrency calls for, or is the row flagged as
+ * Does the session hold the locks that screen->concurrency calls for, or is the row flagged as
  * "unguarded"?
  */
 static inline bool
 ra_screen_locks_suffice(const RaScreen *screen)
 {
-	return screen->options.concurrency == RA_CONCURRENCY_COMMITTED || screen->unguarded ||
+	return screen->concurrency == RA_CONCURRENCY_COMMITTED || screen->unguarded ||
 		ra_screen_is_locked(&screen->entities);
 }
 #endif

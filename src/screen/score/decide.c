@@ -176,13 +176,13 @@ read_and_lock(void *arg)
 	int			long_locks = ra_screen_long_locks();
 
 	read_or_note_failure(screen);
-	while (screen->failure == NULL && screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
+	while (screen->failure == NULL && screen->concurrency != RA_CONCURRENCY_COMMITTED)
 	{
 		RaScreenEntities locked = screen->entities;
 
 		screen->locking = true;
 		screen->unguarded = !ra_screen_lock(&locked,
-											screen->options.concurrency == RA_CONCURRENCY_SERIAL);
+											screen->concurrency == RA_CONCURRENCY_SERIAL);
 		screen->locking = false;
 		if (!screen->rs->stale)
 			return;
@@ -210,7 +210,7 @@ pose_question(RaScreen *screen)
 		ra_statement_stored(screen->rows) : 0;
 	question->found = &screen->rows->found;
 	question->all_features = screen->unguarded || ra_result_is_wanted(screen);
-	question->pending = screen->options.concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
+	question->pending = screen->concurrency == RA_CONCURRENCY_PENDING && !screen->baseline;
 	question->as_new = screen->baseline || question->limits == RA_LIMITS_ONLY;
 	question->zone = session_timezone;
 	question->reserves = question->pending && screen->entities.reserved;
@@ -221,7 +221,7 @@ pose_question(RaScreen *screen)
 	 * Also check the windows of later rows.  That matters for a deleted row that is put back too,
 	 * since later rows may have used its room under a limit.
 	 */
-	question->later_too = screen->options.concurrency != RA_CONCURRENCY_COMMITTED ||
+	question->later_too = screen->concurrency != RA_CONCURRENCY_COMMITTED ||
 		screen->takes_deleted || screen->baseline;
 	question->marked = question->later_too && !screen->baseline &&
 		ra_screen_reads(screen->rel, &screen->rs->fs, ra_marked_columns(screen)) ?
@@ -310,7 +310,7 @@ ra_screen_salvage(RaScreen *screen)
 	screen->scored = ra_salvage_end(state, screen->errcode, screen->failure);
 
 	/* the locks of the row's entities may have been released, or never taken */
-	screen->unguarded |= screen->scored && screen->options.concurrency != RA_CONCURRENCY_COMMITTED;
+	screen->unguarded |= screen->scored && screen->concurrency != RA_CONCURRENCY_COMMITTED;
 }
 
 /* Read the row with a rule set that leaves out the locked tables */
@@ -342,11 +342,11 @@ ra_screen_conclude(RaScreen *screen)
 	if (screen->scored && screen->rs->sanctions_rules != NULL && !has_sanctions_list())
 		note_missing_lists(screen);
 	if (screen->scored)
-		screen->decision = ra_decision_or(screen->rs, &screen->score, screen->options.on_failure);
+		screen->decision = ra_decision_or(screen->rs, &screen->score, screen->on_failure);
 	else
 		screen->decision = misses_limits(screen) ? RA_DENY : decide_unscored(screen);
-	screen->overdue = screen->scored && screen->options.on_failure != RA_FAIL_OPEN && ra_rules_are_overdue(screen->rs) &&
-		screen->decision < decide_unscored(screen);
+	screen->overdue = screen->scored && screen->on_failure != RA_FAIL_OPEN &&
+		ra_rules_are_overdue(screen->rs) && screen->decision < decide_unscored(screen);
 	if (screen->overdue)
 		screen->decision = decide_unscored(screen);
 
@@ -383,7 +383,7 @@ static RaDecision
 decide_unscored(const RaScreen *screen)
 {
 	RaDecision	worst = RA_DENY;
-	bool		can_hold = screen->has_lifecycle || ra_screen_marks(&screen->options);
+	bool		can_hold = screen->change.guards_payout || ra_screen_marks(&screen->options);
 
 	/*
 	 * Find the worst decision that the rules could have made.  A table without a stream has no
@@ -393,7 +393,7 @@ decide_unscored(const RaScreen *screen)
 		worst = RA_APPROVE;
 	else if (screen->readable && !screen->scored)
 		worst = ra_worst_decision(screen->rs, &screen->score);
-	return ra_failure_decision(screen->options.on_failure, worst,
+	return ra_failure_decision(screen->on_failure, worst,
 							   worst == RA_DENY && can_hold && ra_has_reviews(screen->stream_id));
 }
 
@@ -486,7 +486,7 @@ ra_screen_lock_stored(const RaScreen *screen, TupleTableSlot *stored)
 {
 	RaScreen	other = *screen;
 
-	if (screen->options.concurrency != RA_CONCURRENCY_SERIAL)
+	if (screen->concurrency != RA_CONCURRENCY_SERIAL)
 		return;
 	other.slot = stored;
 	(void) ra_run_watched(screen->stream_id, screen->options.timeout, read_and_lock, &other);
@@ -564,9 +564,9 @@ read_row(void *arg)
 	rs->fs.busy_lookup = -1;
 	ra_idle_reset(rs, &screen->question);
 	ra_limits_strengthen(screen);
-	if (screen->options.concurrency != RA_CONCURRENCY_COMMITTED)
+	if (screen->concurrency != RA_CONCURRENCY_COMMITTED)
 		ra_screen_entities(rs, &screen->row, screen->options.entities,
-						   screen->options.concurrency == RA_CONCURRENCY_PENDING,
+						   screen->concurrency == RA_CONCURRENCY_PENDING,
 						   &screen->entities);
 }
 
@@ -745,7 +745,7 @@ is_valid_decision(const RaScreen *screen)
 	if (ra_unknown_limit(screen->rs, &screen->score) != NULL)
 		return screen->decision == RA_DENY;
 	return screen->decision == screen->score.decision ||
-		(screen->options.on_failure != RA_FAIL_OPEN && screen->decision > screen->score.decision &&
+		(screen->on_failure != RA_FAIL_OPEN && screen->decision > screen->score.decision &&
 		 (screen->overdue || !bms_is_empty(screen->score.unknown)));
 }
 #endif

@@ -7,46 +7,21 @@
  *
  * A screen sees neither plain updates nor what later triggers make of a row.  So, like a
  * constraint, limits are also checked after a row is stored (ra_screen_stored() in screen.c), which
- * can only fail the statement.  That check reads the table, and most rows do not need it: the
- * screen remembers a hash of the values that it has checked, and a stored row with these values
- * passes.
+ * can only fail the statement.  That check reads the table, and is skipped for a row that is stored
+ * with the values that the screen has checked (row/checked.c).
  */
 #include "postgres.h"
 
 #include "executor/tuptable.h"
-#include "lib/ilist.h"
-#include "utils/hsearch.h"
 #include "utils/lsyscache.h"
-#include "utils/memutils.h"
 #include "utils/rel.h"
 
 #include "base/citus.h"
 #include "features/define/effect.h"
 #include "rules/score/unknown.h"
+#include "screen/row/checked.h"
 #include "screen/row/mark.h"
 #include "screen/score/limits.h"
-
-/*
- * The hashes of a statement's rows that have passed the limits and are not stored yet.  They are
- * forgotten when the statement ends, since a row that was not stored after all may exceed a limit
- * when it is tried again.
- */
-typedef struct Passed
-{
-	MemoryContext cxt;			/* the statement's memory, which holds this struct */
-	MemoryContextCallback ended;
-	uint64		latest;			/* hash of the row that passed last, or 0 */
-	int32		exposed_stream; /* that row's stream, if other triggers run before it is stored;
-								 * or 0 */
-	HTAB	   *earlier;		/* hashes of earlier rows, or NULL */
-	dlist_node	node;
-} Passed;
-
-static dlist_head statements = DLIST_STATIC_INIT(statements);
-
-static Passed *find_passed(MemoryContext cxt);
-static void forget_passed(void *arg);
-static bool take_passed(Passed *passed, uint64 hash);
 
 /* Return the number of the entity whose windows a limit reads */
 static inline int
@@ -76,9 +51,9 @@ ra_limits_strengthen(RaScreen *screen)
 	for (const RaRule *rule = rs->rules; rs->has_limits && rule < rs->rules + rs->nrules; rule++)
 	{
 		if (rule->is_limit &&
-			(screen->options.concurrency == RA_CONCURRENCY_COMMITTED ||
+			(screen->concurrency == RA_CONCURRENCY_COMMITTED ||
 			 (rule->limit.feature != NULL && rs->fs.entities[entity_of(&rs->fs, rule)].shared)))
-			screen->options.concurrency = RA_CONCURRENCY_PENDING;
+			screen->concurrency = RA_CONCURRENCY_PENDING;
 	}
 }
 
@@ -100,7 +75,7 @@ ra_limits_postpone(const RaScreen *screen)
 
 		if (!rule->is_limit)
 			continue;
-		if (screen->options.on_deny != RA_DENY_ERROR && rule->limit.feature != NULL &&
+		if (screen->on_deny != RA_DENY_ERROR && rule->limit.feature != NULL &&
 			screen->answer.ids[entity_of(fs, rule)].present &&
 			counts_for(fs, rule, screen->answer.own_measures))
 			return false;
@@ -137,16 +112,16 @@ ra_limits_refusing(const RaScreen *screen)
 }
 
 /*
- * Switch to on_deny=error.  If the row were marked as denied, the limit would no longer count a
- * payment that has already been made.
+ * Refuse the row with an error.  If the row were marked as denied, the limit would no longer
+ * count a payment that has already been made.
  */
 void
 ra_limits_keep_stored(RaScreen *screen, const Trigger *trigger)
 {
-	if (screen->decision == RA_DENY && screen->options.on_deny == RA_DENY_MARK &&
+	if (screen->decision == RA_DENY && screen->on_deny == RA_DENY_MARK &&
 		(!screen->scored || ra_limits_refusing(screen) != NULL) &&
 		!ra_is_marked(screen->rel, trigger, screen->replaced, RA_DENY))
-		screen->options.on_deny = RA_DENY_ERROR;
+		screen->on_deny = RA_DENY_ERROR;
 }
 
 bool
@@ -174,87 +149,26 @@ ra_limits_are_settled(const RaScreen *screen)
 	return true;
 }
 
+/*
+ * The hash is forgotten when the statement ends, since a row that was not stored after all may
+ * exceed a limit when it is tried again.
+ */
 void
-ra_limits_pass(const RaScreen *screen, HeapTuple tuple)
+ra_limits_remember(const RaScreen *screen, HeapTuple tuple)
 {
 	const RaRuleSet *rs = screen->rs;
 	RaRow		row = screen->row;
-	Passed	   *passed = find_passed(screen->cxt);
 
 	if (ra_screen_reads(screen->rel, &rs->fs, ra_marked_columns(screen)))
 		row = ra_screen_marked_row(screen->rel, &rs->fs, &row, ra_marked_columns(screen), tuple);
-	if (passed->latest != 0)
-	{
-		if (passed->earlier == NULL)
-			passed->earlier = hash_create("risk_alert passed rows", 64,
-										  &(HASHCTL) {.keysize = sizeof(uint64),
-													  .entrysize = sizeof(uint64),
-													  .hcxt = passed->cxt},
-										  HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-		(void) hash_search(passed->earlier, &passed->latest, HASH_ENTER, NULL);
-	}
-	passed->latest = ra_screen_fingerprint_of(&rs->fs, &row, rs->limit_columns);
-	passed->exposed_stream = screen->partial && screen->decision != RA_DENY ? screen->stream_id : 0;
-}
-
-/* Find or create the Passed of the statement whose memory context is cxt */
-static Passed *
-find_passed(MemoryContext cxt)
-{
-	Passed	   *passed;
-	dlist_iter	iter;
-
-	dlist_foreach(iter, &statements)
-	{
-		passed = dlist_container(Passed, node, iter.cur);
-		if (passed->cxt == cxt)
-			return passed;
-	}
-	passed = MemoryContextAlloc(cxt, sizeof(Passed));
-	*passed = (Passed) {cxt, {.func = forget_passed, .arg = passed}};
-	MemoryContextRegisterResetCallback(cxt, &passed->ended);
-	dlist_push_head(&statements, &passed->node);
-	return passed;
-}
-
-/* Unlink a statement's passed rows when its memory is reset */
-static void
-forget_passed(void *arg)
-{
-	dlist_delete(&((Passed *) arg)->node);
+	ra_checked_remember(RA_CHECKED_LIMITS, screen->cxt,
+						ra_screen_fingerprint_of(&rs->fs, &row, rs->limit_columns),
+						screen->partial && screen->decision != RA_DENY ? screen->stream_id : 0);
 }
 
 bool
-ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row)
+ra_limits_were_checked(const RaRuleSet *rs, const RaRow *row)
 {
-	uint64		hash = ra_screen_fingerprint_of(&rs->fs, row, rs->limit_columns);
-	bool		found = false;
-	dlist_iter	iter;
-
-	dlist_foreach(iter, &statements)
-	{
-		Passed	   *passed = dlist_container(Passed, node, iter.cur);
-
-		if (!found && take_passed(passed, hash))
-			found = true;
-		else if (passed->exposed_stream == rs->fs.stream_id)
-		{
-			/*
-			 * A trigger that fired for that statement's latest row may have stored this one.  The
-			 * screen did not count it then, so that latest row must be checked again.
-			 */
-			passed->latest = 0;
-		}
-	}
-	return found;
-}
-
-/* Remove a hash from a statement's passed rows; false if it is not among them */
-static bool
-take_passed(Passed *passed, uint64 hash)
-{
-	if (hash != passed->latest)
-		return passed->earlier != NULL && hash_search(passed->earlier, &hash, HASH_REMOVE, NULL);
-	passed->latest = 0;
-	return true;
+	return ra_checked_take(RA_CHECKED_LIMITS, rs->fs.stream_id,
+						   ra_screen_fingerprint_of(&rs->fs, row, rs->limit_columns));
 }

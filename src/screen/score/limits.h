@@ -9,7 +9,7 @@
 
 #include "screen/row/state.h"
 
-/* Change the screen's option concurrency to what its limits need.  The rules must be loaded. */
+/* Set screen->concurrency to what the limits need.  The rules must be loaded. */
 extern void ra_limits_strengthen(RaScreen *screen);
 
 /* Should the limits that have fired be checked again after the triggers that follow the screen? */
@@ -34,11 +34,9 @@ extern bool ra_limits_are_settled(const RaScreen *screen);
  * Remember that the row needs no check of the limits after it is stored, provided that it is stored
  * with the values of "tuple"
  */
-extern void ra_limits_pass(const RaScreen *screen, HeapTuple tuple);
+extern void ra_limits_remember(const RaScreen *screen, HeapTuple tuple);
 
-/*
- * Has ra_limits_pass() exempted this stored row from the check?  Each of its calls exempts one row.
- */
-extern bool ra_limits_have_passed(const RaRuleSet *rs, const RaRow *row);
+/* Has a call of ra_limits_remember() exempted this stored row?  That uses the exemption up. */
+extern bool ra_limits_were_checked(const RaRuleSet *rs, const RaRow *row);
 
 #endif							/* RA_SCREEN_LIMITS_H */

@@ -36,7 +36,8 @@ static inline bool
 is_awaited(const RaScreen *screen)
 {
 	return ra_awaited_result != NULL && ra_awaited_result->stream_id == screen->stream_id &&
-		ra_awaited_result->result == NULL && (screen->replaced == NULL || screen->transition.from == RA_DRAFT);
+		ra_awaited_result->result == NULL &&
+		(screen->replaced == NULL || screen->change.transition.from == RA_DRAFT);
 }
 
 bool

@@ -25,7 +25,7 @@
 #include "screen/stored/updates.h"
 #include "screen/stored/upsert.h"
 
-static bool is_as_strict(const RaScreenOptions *a, const RaScreenOptions *b);
+static bool is_as_strict(const RaScreen *earlier, const RaScreen *later);
 static bool same_entities(const List *a, const List *b);
 static bool blanks_result(const RaScreen *screen);
 static Bitmapset *identifying_columns(const RaScreen *screen);
@@ -80,7 +80,7 @@ ra_upsert_is_screened(RaScreen *screen, const RaScreening *statement, const Trig
 		if (table->ri_TrigDesc->triggers[i].tgfoid != call->tg_trigger->tgfoid || other == NULL ||
 			other->upserted == NULL ||
 			!ItemPointerEquals(&other->upserted->t_self, &call->tg_trigslot->tts_tid) ||
-			!is_as_strict(&other->screen.options, &screen->options))
+			!is_as_strict(&other->screen, screen))
 			continue;
 
 		/* a trigger in between may have changed the row */
@@ -92,14 +92,18 @@ ra_upsert_is_screened(RaScreen *screen, const RaScreening *statement, const Trig
 	return false;
 }
 
-/* Does a screen with the options a enforce and record everything that one with b would? */
+/* Does the earlier screen enforce and record everything that the later one would? */
 static bool
-is_as_strict(const RaScreenOptions *a, const RaScreenOptions *b)
+is_as_strict(const RaScreen *earlier, const RaScreen *later)
 {
-	return a->on_deny >= b->on_deny && (a->on_failure == b->on_failure || a->on_failure == RA_FAIL_CLOSED ||
-										b->on_failure == RA_FAIL_OPEN) &&
-		(b->concurrency == RA_CONCURRENCY_COMMITTED ||
-		 (a->concurrency == b->concurrency && same_entities(a->entities, b->entities))) &&
+	const RaScreenOptions *a = &earlier->options;
+	const RaScreenOptions *b = &later->options;
+
+	return a->on_deny >= b->on_deny &&
+		(a->on_failure == b->on_failure || a->on_failure == RA_FAIL_CLOSED ||
+		 b->on_failure == RA_FAIL_OPEN) &&
+		(later->concurrency == RA_CONCURRENCY_COMMITTED ||
+		 (earlier->concurrency == later->concurrency && same_entities(a->entities, b->entities))) &&
 		(b->score_attno == 0 || a->score_attno == b->score_attno) &&
 		(b->decision_attno == 0 || a->decision_attno == b->decision_attno) &&
 		(b->skipped_attno == 0 || a->skipped_attno == b->skipped_attno) &&
@@ -193,8 +197,7 @@ ra_update_may_be_no_worse(const RaScreen *screen)
 	const RaScore *score = &screen->score;
 
 	if (screen->decision == RA_APPROVE || screen->unguarded || !ra_screen_is_complete(screen) ||
-		screen->slot == screen->replaced || screen->question.at_payout ||
-		(screen->has_lifecycle && ra_is_judged(&screen->transition)))
+		screen->slot == screen->replaced || screen->question.at_payout)
 		return false;
 	if (screen->answer.adds_nothing)
 		return true;
@@ -268,9 +271,9 @@ reads_only_attempts(const RaFeatureSet *fs, const RaRule *rule)
 }
 
 HeapTuple
-ra_upsert_pass_retry(RaScreen *screen, const RaScreening *statement, const TriggerData *call)
+ra_upsert_admit_retry(RaScreen *screen, const RaScreening *statement, const TriggerData *call)
 {
-	if (screen->has_lifecycle || blanks_result(screen))
+	if (screen->change.restores_mark || blanks_result(screen))
 	{
 		screen->tuple = ra_mark_generated(screen, ra_mark_as_stored(screen, screen->replaced));
 		screen->slot = ra_screen_slot(screen->rel, screen->tuple);
@@ -279,7 +282,7 @@ ra_upsert_pass_retry(RaScreen *screen, const RaScreening *statement, const Trigg
 	Assert(!ra_screen_is_complete(screen) || ra_screen_locks_suffice(screen));
 
 	/* other transactions must count the row at its new time */
-	if (ra_screen_is_complete(screen) && screen->options.concurrency == RA_CONCURRENCY_PENDING)
+	if (ra_screen_is_complete(screen) && screen->concurrency == RA_CONCURRENCY_PENDING)
 		ra_reserve(&screen->rs->fs, &screen->row, &screen->answer, true, screen->noted);
 	if (screen->identified && ra_has_later_triggers(call, TRIGGER_TYPE_UPDATE))
 	{

@@ -44,7 +44,7 @@ extern bool ra_update_may_be_no_worse(const RaScreen *screen);
 extern bool ra_upsert_is_no_worse(const RaScreen *screen, const RaScreen *stored);
 
 /* Return the row to store for a retry.  The worker scores it if a later trigger changes it. */
-extern HeapTuple ra_upsert_pass_retry(RaScreen *screen, const RaScreening *statement,
-									  const TriggerData *call);
+extern HeapTuple ra_upsert_admit_retry(RaScreen *screen, const RaScreening *statement,
+									   const TriggerData *call);
 
 #endif							/* RA_UPSERT_H */

@@ -28,6 +28,7 @@
 #include "base/citus.h"
 #include "capture/capture.h"
 #include "capture/layout.h"
+#include "rules/load/catalog/screen_arguments.h"
 #include "rules/load/rules/screened.h"
 #include "rules/text/scanner.h"
 
@@ -36,7 +37,6 @@ static void mark_name(RaVersion *config, const char *name);
 static void mark_model(RaVersion *config, RaModelRow *model);
 static void mark_feature(RaVersion *config, RaFeatureRow *feature);
 static void mark_reference(RaVersion *config, RaReferenceDefinition *reference);
-static void note_options(RaRuleSet *rs, HeapTuple trigger, TupleDesc desc);
 
 void
 ra_mark_screened(RaVersion *config, const RaOptionsRow *options)
@@ -193,6 +193,7 @@ ra_find_screens(Relation rel, RaRuleSet *rs)
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
 		Form_pg_trigger trigger = (Form_pg_trigger) GETSTRUCT(tuple);
+		RaScreenArguments parsed;
 
 		if (trigger->tgfoid != screen ||
 			(trigger->tgrelid != RelationGetRelid(rel) &&
@@ -200,40 +201,14 @@ ra_find_screens(Relation rel, RaRuleSet *rs)
 			  ra_root_table(trigger->tgrelid) != RelationGetRelid(rel))))
 			continue;
 		found = true;
-		note_options(rs, tuple, RelationGetDescr(triggers));
+		parsed = ra_parse_screen_row(tuple, RelationGetDescr(triggers));
+		rs->marks |= parsed.marks;
+		rs->pending |= parsed.concurrency == RA_CONCURRENCY_PENDING;
+		rs->on_failure = Max(rs->on_failure, parsed.on_failure);
 	}
 	systable_endscan(scan);
 	table_close(triggers, AccessShareLock);
 	return found;
-}
-
-/* Add what a screen's options say to the rule set.  Options follow the first two arguments, which name columns. */
-static void
-note_options(RaRuleSet *rs, HeapTuple trigger, TupleDesc desc)
-{
-	bool		isnull;
-	Datum		arguments = heap_getattr(trigger, Anum_pg_trigger_tgargs, desc, &isnull);
-	const char *argument = VARDATA_ANY(DatumGetByteaPP(arguments));
-	RaOnFailure on_failure = RA_FAIL_SAFE;
-	bool		pending = true;
-
-	for (int a = 0; a < ((Form_pg_trigger) GETSTRUCT(trigger))->tgnargs; a++, argument += strlen(argument) + 1)
-	{
-		if (a < 2)
-			rs->marks |= a == 1 && argument[0] != '\0';
-		else if (strncmp(argument, "result_column=", strlen("result_column=")) == 0)
-			rs->marks = true;
-		else if (strcmp(argument, "concurrency=committed") == 0 || strcmp(argument, "concurrency=serial") == 0)
-			pending = false;
-		else if (strcmp(argument, "on_failure=open") == 0)
-			on_failure = RA_FAIL_OPEN;
-		else if (strcmp(argument, "on_failure=review") == 0)
-			on_failure = RA_FAIL_REVIEW;
-		else if (strcmp(argument, "on_failure=closed") == 0)
-			on_failure = RA_FAIL_CLOSED;
-	}
-	rs->on_failure = Max(rs->on_failure, on_failure);
-	rs->pending |= pending;
 }
 
 Bitmapset *
