@@ -26,8 +26,9 @@ SELECT s.stream, s.table_name, s.key, s.event_time, s.review_at, s.deny_at, s.ve
                  JOIN pg_attribute a ON a.attrelid = c.oid JOIN pg_type t ON t.oid = a.atttypid
                 WHERE format('%I.%I', n.nspname, c.relname) = s.table_name AND a.attname = s.event_time
                   AND t.typoutput = 'date_out'::regproc) AS dated,
-       (SELECT max(CASE WHEN encode(g.tgargs, 'escape') ~ 'on_deny=(error|skip)' THEN 'refuses' ELSE 'marks' END)
-        FROM pg_trigger g JOIN pg_class c ON c.oid = g.tgrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+       (SELECT max(CASE o.on_deny WHEN 'mark' THEN 'marks' ELSE 'refuses' END)
+        FROM pg_trigger g JOIN pg_class c ON c.oid = g.tgrelid JOIN pg_namespace n ON n.oid = c.relnamespace,
+             risk_alert_internal._parse_screen(risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) o
         WHERE g.tgfoid = 'risk_alert.screen()'::regprocedure AND g.tgenabled IN ('O', 'A')
           AND format('%I.%I', n.nspname, c.relname) = s.table_name) AS screen,
        least((SELECT t.last_event_time FROM risk_alert.stat_streams t

@@ -8,8 +8,7 @@ COMMENT ON FUNCTION risk_alert.check_events(text, jsonb, bool) IS
 REVOKE ALL ON FUNCTION risk_alert.check_events(text, jsonb, bool) FROM PUBLIC;
 
 -- The view leaves out the columns that triggers fill.  They are found in the triggers' arguments: for screen(), the
--- first two (score and decision) and its options, and for confirm(), the first (the end of a reservation).
--- pg_trigger stores the arguments as bytes, each followed by a zero, so they are compared in that form.
+-- score, the decision and the like, and for confirm(), the first (the end of a reservation).
 CREATE VIEW risk_alert.stream_fields AS
     SELECT s.name AS stream, a.attname AS field, a.atttypid::regtype AS type, a.attname = ANY (s.key) AS is_key,
            a.attnotnull OR a.attname = s.event_time AS not_null,
@@ -17,17 +16,17 @@ CREATE VIEW risk_alert.stream_fields AS
            pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'INSERT') AS may_insert,
            pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'UPDATE') AS may_update,
            EXISTS (SELECT FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id AND o.payload = a.attname) AS is_payload
-      FROM risk_alert.stream s JOIN pg_catalog.pg_attribute a ON a.attrelid = s.relation,
-           pg_catalog.decode('00', 'hex') zero,
-           pg_catalog.convert_to(a.attname, pg_catalog.getdatabaseencoding()) bytes
+      FROM risk_alert.stream s
+     CROSS JOIN LATERAL (SELECT ARRAY(
+                SELECT pg_catalog.unnest(CASE WHEN t.tgfoid = pg_catalog.to_regproc('risk_alert.confirm') THEN g[1:1]
+                                              ELSE (risk_alert_internal._parse_screen(g)).columns END)
+                  FROM pg_catalog.pg_trigger t, risk_alert_internal._trigger_arguments(t.tgrelid, t.tgname) g
+                 WHERE t.tgrelid = s.relation AND t.tgfoid IN (pg_catalog.to_regproc('risk_alert.screen'),
+                                                               pg_catalog.to_regproc('risk_alert.confirm')))
+                OFFSET 0) f (filled)
+      JOIN pg_catalog.pg_attribute a ON a.attrelid = s.relation
      WHERE a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = '' AND a.attidentity <> 'a'
-       AND NOT EXISTS (SELECT FROM pg_catalog.pg_trigger t
-                        WHERE t.tgrelid = a.attrelid
-                          AND (t.tgfoid = pg_catalog.to_regproc('risk_alert.screen')
-                               AND (position(zero || bytes || zero IN zero || t.tgargs) > 0
-                                    OR position('_column=' || bytes || zero IN t.tgargs) > 0)
-                               OR t.tgfoid = pg_catalog.to_regproc('risk_alert.confirm')
-                               AND position(bytes || zero IN t.tgargs) = 1));
+       AND a.attname <> ALL (f.filled);
 COMMENT ON VIEW risk_alert.stream_fields IS
     'the fields that an event can have: the columns of its table that are neither generated nor filled in by risk_alert';
 COMMENT ON COLUMN risk_alert.stream_fields.stream IS 'name of the stream';

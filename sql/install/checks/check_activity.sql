@@ -167,7 +167,7 @@ AS $$
        AND NOT (e.shared AND risk_alert_internal._citus_kind(s.relation) IS NOT NULL)
        AND (NOT l.screened
             OR EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
-                        WHERE t.definition ~ 'concurrency=committed'))
+                        WHERE (risk_alert_internal._parse_screen(t.arguments)).concurrency = 'committed'))
      GROUP BY l.entity, e.shared
      ORDER BY l.entity
 $$;

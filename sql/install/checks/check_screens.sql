@@ -1,7 +1,6 @@
 -- check_setup(): do a stream's screens and limits fit its features, rules and rows?
 
--- A trigger with screen() may name an entity whose features are gone: see src/screen/row/entities.c.  Its arguments
--- end with a zero byte each.
+-- A trigger with screen() may name an entity whose features are gone: see src/screen/row/entities.c.
 CREATE FUNCTION risk_alert_internal._check_screens(s risk_alert.stream)
     RETURNS SETOF risk_alert_internal._finding
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -12,15 +11,8 @@ DECLARE
     known bool;
 BEGIN
     FOR r IN
-        SELECT t.on_table, t.trigger,
-               pg_catalog.convert_from(pg_catalog.decode(a.entity, 'escape'),
-                                       pg_catalog.getdatabaseencoding()) AS entity
-          FROM risk_alert_internal._screens(s.relation) t
-          JOIN pg_catalog.pg_trigger g ON g.tgrelid = t.on_table AND g.tgname = t.trigger
-         CROSS JOIN LATERAL pg_catalog.regexp_split_to_table(
-                   pg_catalog.encode(g.tgargs, 'escape'), E'\\\\000') arg
-         CROSS JOIN LATERAL pg_catalog.substring(arg, '^entity=(.*)') a (entity)
-         WHERE a.entity IS NOT NULL
+        SELECT t.on_table, t.trigger, unnest(o.entities) AS entity
+          FROM risk_alert_internal._screens(s.relation) t, risk_alert_internal._parse_screen(t.arguments) o
     LOOP
         BEGIN
             known := risk_alert_internal._is_entity(
@@ -44,7 +36,7 @@ BEGIN
           FROM risk_alert.feature f
          WHERE f.stream_id = s.stream_id AND f.counts IN ('refused', 'all')
            AND NOT EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
-                            WHERE t.definition ~ 'on_deny=(error|skip)')
+                            WHERE (risk_alert_internal._parse_screen(t.arguments)).on_deny <> 'mark')
         HAVING pg_catalog.count(*) > 0
     LOOP
         RETURN NEXT ROW('screen', 'warning', s.name,
@@ -71,7 +63,7 @@ BEGIN
                           AND (GREATEST(u.points, u.former_points) >= s.deny_at OR u.decision = 'deny')
                           AND quote_ident(f.name) = ANY (risk_alert_internal._expression_names(u.condition, u.former_condition)))
            AND EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
-                        WHERE t.definition !~ 'concurrency=committed')
+                        WHERE (risk_alert_internal._parse_screen(t.arguments)).concurrency <> 'committed')
         HAVING count(*) > 0;
 
     RETURN QUERY
@@ -90,7 +82,7 @@ BEGIN
                                 WHERE f.stream_id = s.stream_id AND f.source_id IS NULL
                                   AND f.function IN ('sum', 'count', 'count_distinct', 'count_same'))
            AND EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) t
-                        WHERE t.definition !~ 'concurrency=committed')
+                        WHERE (risk_alert_internal._parse_screen(t.arguments)).concurrency <> 'committed')
         HAVING count(*) > 0;
 END
 $$;

@@ -10,18 +10,18 @@ DECLARE
     changes text[];
 BEGIN
     FOR screen IN
-        SELECT c.on_table, c.trigger, a.arguments, count(*) OVER () > 1 AS has_others,
+        SELECT c.on_table, c.trigger, c.arguments, o.given, count(*) OVER () > 1 AS has_others,
                (c.on_table, c.trigger, g.tgtype, g.tgenabled) = (s.relation, 'risk_alert_screen', 7, 'O') AND g.tgqual IS NULL
-               AND 'updates=false' <> ALL (a.arguments) AS lacks_updates,
-               a.arguments[2] = '' AND array_to_string(a.arguments[3:], ' ') !~ '(^| )(on_deny|result_column)=' AS refuses_now
+               AND o.updates AS lacks_updates,
+               o.on_deny = 'error' AND 'on_deny' <> ALL (o.given) AS refuses_now
           FROM risk_alert_internal._screens(s.relation) c
-         CROSS JOIN risk_alert_internal._trigger_arguments(c.on_table, c.trigger) a (arguments)
+         CROSS JOIN risk_alert_internal._parse_screen(c.arguments) o
           JOIN pg_trigger g ON (g.tgrelid, g.tgname) = (c.on_table, c.trigger)
     LOOP
         changes := array_remove(ARRAY[
             CASE WHEN screen.refuses_now THEN 'on_deny => ''mark''' END,
-            CASE WHEN array_to_string(screen.arguments[3:], ' ') !~ '(^| )concurrency=' THEN 'concurrency => ''committed''' END,
-            CASE WHEN array_to_string(screen.arguments[3:], ' ') !~ '(^| )on_failure=' THEN 'on_failure => ''open''' END,
+            CASE WHEN 'concurrency' <> ALL (screen.given) THEN 'concurrency => ''committed''' END,
+            CASE WHEN 'on_failure' <> ALL (screen.given) THEN 'on_failure => ''open''' END,
             CASE WHEN screen.lacks_updates AND NOT screen.has_others THEN 'updates => false' END], NULL);
         IF screen.lacks_updates THEN
             PERFORM risk_alert_internal._write_screen(s, array_remove(

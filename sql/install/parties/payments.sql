@@ -12,8 +12,8 @@ DECLARE
     state CONSTANT text[] := (SELECT risk_alert_internal._expression_names(concat_ws(', ', o.draft, o.paid, o.void, o.forced))
                                 FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id AND num_nonnulls(o.draft, o.paid, o.void, o.forced) > 0);
     marks CONSTANT text[] := ARRAY(
-        SELECT regexp_replace(g.argument, '^\w+_column=', '') FROM risk_alert_internal._screens(s.relation) t,
-               unnest(risk_alert_internal._trigger_arguments(t.on_table, t.trigger)) g (argument));
+        SELECT unnest(o.columns)
+          FROM risk_alert_internal._screens(s.relation) t, risk_alert_internal._parse_screen(t.arguments) o);
     binding record;
     terms jsonb;
 BEGIN

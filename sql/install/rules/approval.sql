@@ -224,14 +224,14 @@ CREATE FUNCTION risk_alert_internal._screen_list(s risk_alert.stream) RETURNS js
 AS $$
     SELECT to_jsonb(ARRAY(
         SELECT jsonb_build_object(
-                   'arguments', a.arguments,
+                   'arguments', c.arguments,
                    'other', CASE WHEN c.on_table <> s.relation OR c.trigger <> 'risk_alert_screen'
                                       -- tgtype 7 is BEFORE INSERT FOR EACH ROW, and 23 adds OR UPDATE
-                                      OR g.tgtype <> CASE WHEN 'updates=false' = ANY (a.arguments[3:]) THEN 7 ELSE 23 END
+                                      OR g.tgtype <> CASE WHEN o.updates THEN 23 ELSE 7 END
                                       OR g.tgqual IS NOT NULL OR g.tgenabled NOT IN ('O', 'A')
                                  THEN c.definition END)
           FROM risk_alert_internal._screens(s.relation) c
-         CROSS JOIN risk_alert_internal._trigger_arguments(c.on_table, c.trigger) a (arguments)
+         CROSS JOIN risk_alert_internal._parse_screen(c.arguments) o
           JOIN pg_trigger g ON (g.tgrelid, g.tgname) = (c.on_table, c.trigger) ORDER BY c.on_table, c.trigger))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_list(risk_alert.stream) IS

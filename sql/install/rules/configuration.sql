@@ -6,7 +6,6 @@ CREATE FUNCTION risk_alert_internal._screen_options(s risk_alert.stream) RETURNS
 AS $$
 DECLARE
     screens jsonb := risk_alert_internal._screen_list(s);
-    arguments text[] := ARRAY(SELECT jsonb_array_elements_text(screens -> 0 -> 'arguments'));
 BEGIN
     IF screens = '[]' THEN
         RETURN NULL;
@@ -15,15 +14,15 @@ BEGIN
                       WHERE g.tgrelid = s.relation AND g.tgname = 'risk_alert_screen' AND g.tgenabled <> 'O') THEN
         RETURN jsonb_build_object('trigger', risk_alert_internal._screen_text(screens));
     END IF;
-    arguments := ARRAY['score_column=' || arguments[1], 'decision_column=' || arguments[2],
-                       'on_deny=' || CASE WHEN (risk_alert_internal._denial_marks(s)).decision IS NULL THEN 'error' ELSE 'mark' END,
-                       'concurrency=pending', 'on_failure=safe', 'updates=true'] || arguments[3:];
-    RETURN (SELECT jsonb_object_agg(key, CASE WHEN key ~ '_column$' THEN quote_ident(NULLIF(value, ''))
-                                              WHEN key = 'timeout' AND value !~ '[a-z] *$' THEN value || 'ms'
-                                              ELSE value END ORDER BY a.n) - 'entity'
-                   || jsonb_build_object('entities', (array_agg(value ORDER BY a.n) FILTER (WHERE key = 'entity'))::text)
-              FROM unnest(arguments) WITH ORDINALITY a (argument, n),
-                   split_part(a.argument, '=', 1) key, substr(a.argument, length(key) + 2) value);
+    RETURN (SELECT jsonb_build_object('score_column', quote_ident(o.score_column),
+                                      'decision_column', quote_ident(o.decision_column), 'on_deny', o.on_deny,
+                                      'concurrency', o.concurrency, 'on_failure', o.on_failure,
+                                      'updates', o.updates::text, 'entities', NULLIF(o.entities, '{}')::text)
+                   || jsonb_strip_nulls(jsonb_build_object(
+                          'skipped_column', quote_ident(o.skipped_column),
+                          'result_column', quote_ident(o.result_column),
+                          'timeout', o.timeout || CASE WHEN o.timeout ~ '[a-z] *$' THEN '' ELSE 'ms' END))
+              FROM risk_alert_internal._screens(s.relation) c, risk_alert_internal._parse_screen(c.arguments) o);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._screen_options(risk_alert.stream) IS

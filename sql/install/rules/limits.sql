@@ -107,9 +107,9 @@ CREATE FUNCTION risk_alert_internal._denial_marks(s risk_alert.stream, OUT colum
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT array_remove(ARRAY[c.decision, c.result], NULL), COALESCE(c.decision, c.result || ' ->> ''decision''')
-      FROM pg_trigger g, risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname) a (arguments),
-           LATERAL (SELECT quote_ident(NULLIF(a.arguments[2], '')), quote_ident(min(substring(o, '^result_column=(.*)')))
-                      FROM unnest(a.arguments[3:]) o) c (decision, result)
+      FROM pg_trigger g,
+           risk_alert_internal._parse_screen(risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)) o,
+           LATERAL (SELECT quote_ident(o.decision_column), quote_ident(o.result_column)) c (decision, result)
      WHERE g.tgrelid = s.relation AND g.tgfoid = 'risk_alert.screen()'::regprocedure
        AND g.tgtype & 4 <> 0    -- for INSERT
      ORDER BY g.tgname LIMIT 1

@@ -40,21 +40,6 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._shared_features(risk_alert.stream) IS
     'internal: the features whose windows have rows of several nodes, as in src/rules/load/catalog/spread.c';
 
-CREATE FUNCTION risk_alert_internal._trigger_arguments(relation regclass, trigger name) RETURNS text[]
-    LANGUAGE sql STABLE PARALLEL SAFE
-    SET search_path = pg_catalog, pg_temp
-AS $$
-    WITH RECURSIVE a (n, argument, rest) AS (
-        SELECT 0, NULL::bytea, g.tgargs FROM pg_trigger g WHERE g.tgrelid = relation AND g.tgname = trigger
-         UNION ALL
-        SELECT a.n + 1, substr(a.rest, 1, z.at - 1), substr(a.rest, z.at + 1)
-          FROM a, position(decode('00', 'hex') IN a.rest) z (at) WHERE z.at > 0
-    )
-    SELECT ARRAY(SELECT convert_from(a.argument, getdatabaseencoding()) FROM a WHERE a.n > 0 ORDER BY a.n)
-$$;
-COMMENT ON FUNCTION risk_alert_internal._trigger_arguments(regclass, name) IS
-    'internal: the arguments of a trigger';
-
 CREATE FUNCTION risk_alert_internal._spread_problem(
         s risk_alert.stream, OUT message text, OUT detail text, OUT hint text)
     RETURNS record
@@ -87,17 +72,15 @@ BEGIN
         hint := 'Define the feature on a stream over such a table.';
         RETURN;
     END IF;
-    SELECT f.name, a.arguments && '{concurrency=serial}' INTO feature, serial
-      FROM risk_alert_internal._screens(s.relation) c
-     CROSS JOIN risk_alert_internal._trigger_arguments(c.on_table, c.trigger) a (arguments)
-     CROSS JOIN risk_alert_internal._shared_features(s) f
-     WHERE (a.arguments && '{concurrency=serial}'
-            OR (NOT a.arguments && '{concurrency=committed}'
+    SELECT f.name, a.concurrency = 'serial' INTO feature, serial
+      FROM risk_alert_internal._screens(s.relation) c, risk_alert_internal._parse_screen(c.arguments) a,
+           risk_alert_internal._shared_features(s) f
+     WHERE (a.concurrency = 'serial'
+            OR (a.concurrency <> 'committed'
                 AND EXISTS (SELECT FROM risk_alert.feature o
                              WHERE o.stream_id = s.stream_id AND risk_alert_internal._feature_uses_feature(f, o))))
        AND (SELECT bool_or(f.entity <@ n.columns AND f.entity @> n.columns) IS NOT FALSE
-              FROM (SELECT risk_alert_internal._columns(s.relation, substr(o, length('entity=') + 1))
-                      FROM unnest(a.arguments) o WHERE starts_with(o, 'entity=')) n (columns));
+              FROM (SELECT risk_alert_internal._columns(s.relation, e) FROM unnest(a.entities) e) n (columns));
     IF FOUND THEN
         message := format('a screen cannot enforce a strict limit on feature "%s"', feature);
         detail := CASE WHEN serial THEN 'Concurrency serial works within one node, but the feature has rows of several.'

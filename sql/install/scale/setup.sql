@@ -29,8 +29,7 @@ AS $$
                           WHERE a.attrelid = s.relation AND a.attnum > 0 AND NOT a.attisdropped
                             AND risk_alert_internal._is_spread(s)),
                'screens', ARRAY(
-                   SELECT jsonb_build_object('definition', c.definition, 'arguments',
-                                             risk_alert_internal._trigger_arguments(c.on_table, c.trigger)::text)
+                   SELECT jsonb_build_object('definition', c.definition, 'arguments', c.arguments::text)
                      FROM risk_alert_internal._screens(s.relation) c WHERE c.on_table = s.relation))
       FROM risk_alert_internal._find_stream(stream_name) s
 $$;

@@ -46,14 +46,14 @@ CREATE FUNCTION risk_alert_internal._screen_columns(relation regclass, reader na
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    SELECT min(c.sql) FILTER (WHERE g.n = 1), min(c.sql) FILTER (WHERE g.n = 2),
-           min(c.sql) FILTER (WHERE g.argument ^@ 'skipped_column='), min(c.sql) FILTER (WHERE g.argument ^@ 'result_column=')
+    SELECT min(c.sql) FILTER (WHERE a.attname = o.score_column),
+           min(c.sql) FILTER (WHERE a.attname = o.decision_column),
+           min(c.sql) FILTER (WHERE a.attname = o.skipped_column), min(c.sql) FILTER (WHERE a.attname = o.result_column)
       INTO score, decision, skipped, result
       FROM (SELECT * FROM risk_alert_internal._screens(relation) LIMIT 1) s,
-           unnest(risk_alert_internal._trigger_arguments(s.on_table, s.trigger)) WITH ORDINALITY g (argument, n),
-           pg_attribute a, format('t.%I', a.attname) c (sql)
-     WHERE a.attrelid = relation AND has_column_privilege(reader, relation, a.attnum, 'SELECT')
-       AND a.attname = CASE WHEN g.n > 2 THEN substring(g.argument, '=(.*)') ELSE g.argument END;
+           risk_alert_internal._parse_screen(s.arguments) o, pg_attribute a, format('t.%I', a.attname) c (sql)
+     WHERE a.attrelid = relation AND a.attname = ANY (o.columns)
+       AND has_column_privilege(reader, relation, a.attnum, 'SELECT');
     decision := decision || '::pg_catalog.text';
     IF score IS NOT NULL AND decision IS NOT NULL THEN
         decision := format('CASE WHEN %s IS NOT NULL OR %s OPERATOR(pg_catalog.<>) ''approve'' THEN %2$s END', score, decision);

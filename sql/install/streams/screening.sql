@@ -1,13 +1,39 @@
 -- Screening: the trigger that scores a row before it is stored, see src/screen/screen.c.
 
+CREATE FUNCTION risk_alert_internal._trigger_arguments(relation regclass, trigger name) RETURNS text[]
+    LANGUAGE sql STABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    WITH RECURSIVE a (n, argument, rest) AS (
+        SELECT 0, NULL::bytea, g.tgargs FROM pg_trigger g WHERE g.tgrelid = relation AND g.tgname = trigger
+         UNION ALL
+        SELECT a.n + 1, substr(a.rest, 1, z.at - 1), substr(a.rest, z.at + 1)
+          FROM a, position(decode('00', 'hex') IN a.rest) z (at) WHERE z.at > 0
+    )
+    SELECT ARRAY(SELECT convert_from(a.argument, getdatabaseencoding()) FROM a WHERE a.n > 0 ORDER BY a.n)
+$$;
+COMMENT ON FUNCTION risk_alert_internal._trigger_arguments(regclass, name) IS
+    'internal: the arguments of a trigger';
+
+-- Options that are not given have their defaults.  "columns" has all columns that the screen fills in, and "given" the
+-- names of the options that are among the arguments.  See src/rules/load/catalog/screen_arguments.c.
+CREATE FUNCTION risk_alert_internal._parse_screen(
+        arguments text[], OUT score_column text, OUT decision_column text, OUT skipped_column text,
+        OUT result_column text, OUT on_deny text, OUT concurrency text, OUT on_failure text, OUT timeout text,
+        OUT updates bool, OUT entities text[], OUT columns text[], OUT given text[])
+    LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_parse_screen_fn';
+COMMENT ON FUNCTION risk_alert_internal._parse_screen(text[]) IS
+    'internal: the options of a trigger with screen() that has these arguments';
+
 -- Returns the screen triggers on a table and its partitions, whether add_screen() or a user has created them.
 CREATE FUNCTION risk_alert_internal._screens(
-        relation regclass, OUT on_table regclass, OUT trigger name, OUT definition text)
+        relation regclass, OUT on_table regclass, OUT trigger name, OUT definition text, OUT arguments text[])
     RETURNS SETOF record
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT g.tgrelid::regclass, g.tgname, pg_catalog.pg_get_triggerdef(g.oid)
+    SELECT g.tgrelid::regclass, g.tgname, pg_catalog.pg_get_triggerdef(g.oid),
+           risk_alert_internal._trigger_arguments(g.tgrelid, g.tgname)
       FROM risk_alert_internal._partitions(relation) tree
      CROSS JOIN LATERAL (
             SELECT * FROM pg_catalog.pg_trigger x WHERE x.tgrelid = tree.relid OFFSET 0) g
@@ -29,8 +55,7 @@ BEGIN
     SELECT a.attname, t.oid::regtype AS type, t.typtype = 'e' AS is_enum INTO narrow
       FROM risk_alert_internal._screens(s.relation) c
       JOIN pg_attribute a ON a.attrelid = s.relation
-                         AND (regexp_match(c.definition, 'screen[(]''[^'']*'', ''([^'']*)'''))[1]
-                             IN (a.attname, quote_ident(a.attname))
+                         AND a.attname = (risk_alert_internal._parse_screen(c.arguments)).decision_column
       JOIN pg_type t ON t.oid = a.atttypid
      WHERE CASE t.typtype
            WHEN 'e' THEN NOT EXISTS (SELECT FROM pg_enum e WHERE e.enumtypid = t.oid AND e.enumlabel = 'challenge')
@@ -170,7 +195,7 @@ DECLARE
 BEGIN
     EXECUTE pg_catalog.format(
         'CREATE OR REPLACE TRIGGER risk_alert_screen BEFORE INSERT%s ON %s FOR EACH ROW EXECUTE FUNCTION risk_alert.screen(%s)',
-        CASE WHEN 'updates=false' <> ALL (arguments[3:]) THEN ' OR UPDATE' END, fullname,
+        CASE WHEN (risk_alert_internal._parse_screen(arguments)).updates THEN ' OR UPDATE' END, fullname,
         (SELECT pg_catalog.string_agg(pg_catalog.quote_literal(a.argument), ', ' ORDER BY a.n)
            FROM pg_catalog.unnest(arguments) WITH ORDINALITY a (argument, n)));
     EXECUTE pg_catalog.format('COMMENT ON TRIGGER risk_alert_screen ON %s IS %L', fullname,
@@ -186,7 +211,8 @@ CREATE FUNCTION risk_alert_internal._create_screen(s risk_alert.stream, argument
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF 'updates=false' = ANY (arguments[3:]) AND risk_alert_internal._has_lifecycle(s.stream_id) THEN
+    IF NOT (risk_alert_internal._parse_screen(arguments)).updates
+       AND risk_alert_internal._has_lifecycle(s.stream_id) THEN
         RAISE invalid_parameter_value USING
             MESSAGE = format('the screen of stream "%s" must see updates', s.name),
             DETAIL = 'The stream has a life cycle, and payments change their state by UPDATE.',
