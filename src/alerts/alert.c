@@ -67,6 +67,7 @@
 #include "alerts/rows.h"
 #include "alerts/snooze.h"
 #include "alerts/spelling.h"
+#include "alerts/stopped.h"
 #include "base/compat.h"
 #include "base/extension.h"
 
@@ -538,8 +539,8 @@ look_up_pairs(void)
 	ra_rows_by_index(&rows, &plan, "SELECT d.n, e.* FROM unnest($1) AS d (n int, stream_id int,"
 					 " event_id text, event_time timestamptz, wait bigint, pairs text[],"
 					 " rules text[]), LATERAL (SELECT count(*) FILTER (WHERE e.wait <> d.wait"
-					 " AND LEAST(e.wait, d.wait) >= 0 AND d.pairs <@ e.pairs"
-					 " AND d.rules <@ e.rules) > 0, count(*) FILTER"
+					 " AND NOT " RA_IS_REFUSED_SQL("LEAST(e.wait, d.wait)")
+					 " AND d.pairs <@ e.pairs AND d.rules <@ e.rules) > 0, count(*) FILTER"
 					 " (WHERE e.wait = d.wait AND (d.pairs <@ e.pairs) IS NOT TRUE) > 0"
 					 " FROM risk_alert.alert_event e WHERE e.stream_id = d.stream_id"
 					 " AND e.event_id = d.event_id AND e.event_time = d.event_time) e",

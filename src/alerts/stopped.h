@@ -16,6 +16,16 @@
  */
 extern void ra_alert_of_refusal(RaAlertDraft *draft, Datum event);
 
+/* Is an event or review with this "wait" that of a refused row?  In SQL, use _is_refused(). */
+static inline bool
+ra_is_refused(int64 wait)
+{
+	return wait < 0;
+}
+
+/* The same test as text, for queries that C code runs */
+#define RA_IS_REFUSED_SQL(wait) "(" wait " < 0)"
+
 /* Treat the event of a draft as new, even if it has had an alert */
 extern void ra_alert_renew(RaAlertDraft *draft);
 

@@ -171,7 +171,7 @@ BEGIN
     s := risk_alert_internal._table_of_alert(risk_alert_internal._shown_alert(wanted));
     relation := s.table_name;
     shown := risk_alert_internal._event_of_alert(wanted, true);
-    IF shown.wait < 0 THEN
+    IF risk_alert_internal._is_refused(shown.wait) THEN
         RETURN QUERY
             SELECT c.attname, format_type(c.atttypid, c.atttypmod), r.event ->> c.attname, true
               FROM (SELECT * FROM risk_alert_internal._refused_events(

@@ -663,6 +663,14 @@ CREATE FUNCTION risk_alert_internal._event_id(event_key text) RETURNS text
 COMMENT ON FUNCTION risk_alert_internal._event_id(text) IS
     'internal: the key itself up to 63 bytes, else the 64 digits of its SHA-256';
 
+-- A refused row has no wait, so its column "wait" holds a negative hash of the row; see src/alerts/stopped.h.  The
+-- planner inlines this function, so it costs nothing and can use indexes.
+CREATE FUNCTION risk_alert_internal._is_refused(wait bigint) RETURNS bool
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    RETURN wait < 0;
+COMMENT ON FUNCTION risk_alert_internal._is_refused(bigint) IS
+    'internal: whether an event or review with this wait is that of a refused row';
+
 CREATE FUNCTION risk_alert_internal._key_digest(event_key text) RETURNS bytea
     LANGUAGE sql STABLE STRICT PARALLEL SAFE
     RETURN pg_catalog.sha256(pg_catalog.convert_to(event_key, pg_catalog.getdatabaseencoding()));

@@ -588,7 +588,7 @@ CREATE VIEW risk_alert.alert_events AS
                 WHEN e.score >= (SELECT (v.definition ->> 'deny_at')::int FROM risk_alert.rule_set v
                                   WHERE v.stream_id = a.stream_id AND v.version = a.rule_set_version) THEN 'deny'
                 ELSE 'review' END AS decision,
-           e.wait < 0 AS refused
+           risk_alert_internal._is_refused(e.wait) AS refused
       FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id);
 COMMENT ON VIEW risk_alert.alert_events IS
     'the events of each alert: the one that raised it and those deduplicated into it';

@@ -111,9 +111,11 @@ BEGIN
           FROM risk_alert.refused_event f
          CROSS JOIN LATERAL (SELECT COALESCE(f.event_time, f.refused_at), risk_alert_internal._event_id(f.event_key)) t (at, id)
           LEFT JOIN LATERAL (SELECT v.state, v.decided_by FROM risk_alert.review v
-                              WHERE (v.stream_id, v.event_id) = (s.stream_id, t.id) AND v.wait < 0 ORDER BY v.generation LIMIT 1) r ON true
+                              WHERE (v.stream_id, v.event_id) = (s.stream_id, t.id)
+                                AND risk_alert_internal._is_refused(v.wait) ORDER BY v.generation LIMIT 1) r ON true
           LEFT JOIN LATERAL (SELECT v.amount, a.events, a.outcome FROM risk_alert.alert_event v JOIN risk_alert.alert a USING (alert_id)
-                              WHERE (v.stream_id, v.event_id) = (s.stream_id, t.id) AND v.wait < 0
+                              WHERE (v.stream_id, v.event_id) = (s.stream_id, t.id)
+                                AND risk_alert_internal._is_refused(v.wait)
                               ORDER BY v.event_time DESC LIMIT 1) e ON true
          WHERE f.stream = s.name AND t.at >= from_time AND t.at < to_time
            AND (keys IS NULL OR hashtextextended(f.event_key, 0) = ANY (ARRAY(SELECT hashtextextended(unnest(keys), 0))))

@@ -32,7 +32,8 @@ CREATE VIEW risk_alert_internal._judgements AS
       FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
       LEFT JOIN LATERAL (SELECT t.state FROM risk_alert.review t
                           WHERE t.stream_id = e.stream_id AND t.event_id = e.event_id AND t.event_time = e.event_time
-                            AND (e.wait >= 0 OR e.wait = t.wait) AND t.decided_by IS NOT NULL
+                            AND (NOT risk_alert_internal._is_refused(e.wait) OR e.wait = t.wait)
+                            AND t.decided_by IS NOT NULL
                           ORDER BY t.generation LIMIT 1) r ON true;
 COMMENT ON VIEW risk_alert_internal._judgements IS 'internal: whether analysts take each event of an alert for a fraud';
 
@@ -52,10 +53,11 @@ BEGIN
     WITH judged AS (
         SELECT j.*, risk_alert_internal._key_digest(j.event_key) AS key_digest FROM (
             SELECT v.stream_id, v.event_time, v.event_key, v.is_fraud IS TRUE FROM risk_alert_internal._judgements v
-             WHERE only_key IS NULL AND v.alert_id = ANY (alert_ids) AND v.wait >= 0
+             WHERE only_key IS NULL AND v.alert_id = ANY (alert_ids) AND NOT risk_alert_internal._is_refused(v.wait)
             UNION       -- "+ 0" has the event found by its key, and not among all events of the alert
             SELECT e.stream_id, e.event_time, e.event_key, $2 FROM risk_alert.alert a, risk_alert.alert_event e
-             WHERE a.alert_id = ANY (alert_ids) AND e.alert_id + 0 = a.alert_id AND e.wait >= 0
+             WHERE a.alert_id = ANY (alert_ids) AND e.alert_id + 0 = a.alert_id
+               AND NOT risk_alert_internal._is_refused(e.wait)
                AND (e.stream_id, e.event_id, e.event_time) = (a.stream_id, risk_alert_internal._event_id(only_key), only_time)
         ) j (stream_id, event_time, event_key, confirmed)
     ), withdrawn AS (
@@ -87,7 +89,8 @@ BEGIN
                           WHERE c.alert_id = a.alert_id AND c.action = 'resolved'), a.raised_at)
           FROM risk_alert.alert a JOIN risk_alert_internal._judgements e USING (alert_id),
                risk_alert_internal._key_digest(e.event_key) digest
-         WHERE a.outcome = 'true_positive' AND e.is_fraud AND (a.stream_id = of_stream) IS NOT FALSE AND e.wait >= 0
+         WHERE a.outcome = 'true_positive' AND e.is_fraud AND (a.stream_id = of_stream) IS NOT FALSE
+           AND NOT risk_alert_internal._is_refused(e.wait)
            AND NOT EXISTS (SELECT FROM risk_alert.confirmed_event c
                             WHERE (c.stream_id, c.event_time, c.key_digest) = (e.stream_id, e.event_time, digest));
 END

@@ -38,7 +38,7 @@ BEGIN
     END IF;
     PERFORM risk_alert_internal._retire_review(of_stream, held_key, false) FROM risk_alert.review r
       WHERE (r.stream_id, r.event_id, r.generation) = (of_stream, risk_alert_internal._event_id(held_key), 0)
-        AND CASE WHEN r.state = 'denied' THEN r.wait < 0 OR r.waiting_since < refused_at
+        AND CASE WHEN r.state = 'denied' THEN risk_alert_internal._is_refused(r.wait) OR r.waiting_since < refused_at
                  ELSE NOT of_row AND r.waiting_since < refused_at
                       AND (r.wait = 0 OR risk_alert_internal._chosen_key(of_stream) IS NULL) END;
     INSERT INTO risk_alert.review AS t (stream_id, event_id, event_key, event_time, state, waiting_since, deadline, on_timeout, due_at,
@@ -53,7 +53,8 @@ BEGIN
                (at, 'waiting', now(), excluded.deadline, excluded.on_timeout, excluded.due_at, event, digest, 'infinity'),
                (revision, decided_by, decided_at, change_id, unfinished, obstacle, error, used_by) =
                (t.revision + 1, NULL, NULL, NULL, 0, NULL, NULL, NULL)
-         WHERE t.state <> 'waiting' AND (t.wait < 0 OR t.waiting_since < refused_at);     -- keep a later review of the stored row
+         -- keep a later review of the stored row
+         WHERE t.state <> 'waiting' AND (risk_alert_internal._is_refused(t.wait) OR t.waiting_since < refused_at);
     PERFORM risk_alert_internal._continue_review(of_stream, held_key);
     RETURN true;
 END
@@ -130,7 +131,8 @@ BEGIN
                     LATERAL (SELECT * FROM risk_alert.alert_event t
                               WHERE (t.stream_id, t.event_id, t.event_time, t.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
                              OFFSET 0) e
-         WHERE (r.stream_id + 0, r.state, r.generation) = (of_stream, 'approved', 0) AND r.wait < 0
+         WHERE (r.stream_id + 0, r.state, r.generation) = (of_stream, 'approved', 0)
+           AND risk_alert_internal._is_refused(r.wait)
            AND $3 <@ e.rules AND $4 <@ COALESCE(e.pairs, '{}') AND (abs($5) > abs(e.amount)) IS NOT TRUE);
 END
 $$;

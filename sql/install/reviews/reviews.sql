@@ -92,7 +92,8 @@ COMMENT ON FUNCTION risk_alert_internal._claims_since(timestamptz) IS 'internal:
 
 CREATE VIEW risk_alert_internal._own_reviews AS
     SELECT s.name AS stream, r.event_key, e.alert_id, r.state, r.deadline, r.decided_by, r.decided_at, c.note,
-           r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount, r.wait < 0 AS refused,
+           r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount,
+           risk_alert_internal._is_refused(r.wait) AS refused,
            CASE WHEN r.state = 'waiting' AND r.claimed_at > risk_alert_internal._claims_since(r.deadline) THEN r.claimed_by END AS claimed_by,
            r.revision
       FROM risk_alert.review r
@@ -161,7 +162,7 @@ BEGIN
                              'That takes a screen with a decision_column or a result_column.',
                              'Give it one with risk_alert.add_screen() or risk_alert.alter_screen().');
     ELSIF (SELECT count(*) >= 3 AND bool_and(num_nulls(r.terms, r.in_force_until) = 0) FROM risk_alert.review r
-            WHERE r.stream_id = s.stream_id AND r.wait < 0 AND r.state = 'approved') THEN
+            WHERE r.stream_id = s.stream_id AND risk_alert_internal._is_refused(r.wait) AND r.state = 'approved') THEN
         RETURN QUERY VALUES (format('no approved payment of stream "%s" has been repeated', s.name),
                              'A payment that failed with RA003 is made only if the application repeats it with the same key and terms.',
                              'If each attempt gets a new key, give the key column a default, and call risk_alert.set_lifecycle() again.');
@@ -427,10 +428,11 @@ BEGIN
                 WHEN bool_or(e.pairs <> '{}' AND a.outcome IS DISTINCT FROM 'false_positive') THEN 'it has a hit on a list'
                 WHEN bool_or(e.decision = 'deny') THEN 'the rules deny it' END INTO objection
       FROM risk_alert.alert_event e JOIN risk_alert.alert a USING (alert_id)
-     WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time) AND (e.wait >= 0 OR e.wait = r.wait);
+     WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time)
+       AND (NOT risk_alert_internal._is_refused(e.wait) OR e.wait = r.wait);
 
-    -- a payment that was not stored (wait < 0) needs no scoring here, since its retry is screened by all rules
-    IF objection IS NOT NULL OR r.wait < 0 THEN
+    -- a payment that was not stored needs no scoring here, since its retry is screened by all rules
+    IF objection IS NOT NULL OR risk_alert_internal._is_refused(r.wait) THEN
         RETURN objection;
     END IF;
 
@@ -477,7 +479,7 @@ CREATE FUNCTION risk_alert_internal._rules_deny(r risk_alert.review) RETURNS boo
 AS $$
     SELECT EXISTS (SELECT FROM risk_alert.alert_event e
                     WHERE e.stream_id = r.stream_id AND e.event_id = r.event_id AND e.event_time = r.event_time
-                      AND e.wait >= 0 AND e.decision = 'deny')
+                      AND NOT risk_alert_internal._is_refused(e.wait) AND e.decision = 'deny')
 $$;
 COMMENT ON FUNCTION risk_alert_internal._rules_deny(risk_alert.review) IS
     'internal: whether the worker has scored a waiting payment again and denied it, as after an UPDATE';
@@ -501,16 +503,18 @@ DECLARE
 BEGIN
     PERFORM risk_alert_internal._await_alert(s, id) WHERE analyst IS NOT NULL;
     SELECT * INTO r FROM risk_alert.review t WHERE (t.stream_id, t.event_id, t.generation) = (s.stream_id, id, 0);
-    IF r.state = 'waiting' AND r.wait >= 0 AND risk_alert_internal._node_of_shard(s.name, key, NULL) IS NOT NULL THEN
+    IF r.state = 'waiting' AND NOT risk_alert_internal._is_refused(r.wait)
+       AND risk_alert_internal._node_of_shard(s.name, key, NULL) IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('the shard of event "%s" has moved while it waited for its verdict', left(key, 100)),
             DETAIL = format('Its review is on node "%s".', current_setting('risk_alert.node_name')),
             HINT = 'Move the shard back, and give the verdicts before you move it again.';
     ELSIF r.state = 'waiting' THEN
         seen := r.revision;
-        written := CASE WHEN r.wait < 0 THEN wanted ELSE risk_alert_internal._write_verdict(s.name, key, wanted) END;
+        written := CASE WHEN risk_alert_internal._is_refused(r.wait) THEN wanted
+                        ELSE risk_alert_internal._write_verdict(s.name, key, wanted) END;
         -- Free the room of a payout that is denied.  Its review stops it anyway, so that must not fail the verdict.
-        IF r.wait < 0 AND wanted = 'deny' THEN
+        IF risk_alert_internal._is_refused(r.wait) AND wanted = 'deny' THEN
             BEGIN
                 PERFORM risk_alert_internal._deny_unpaid(s.name, key, r.event_time);
             EXCEPTION WHEN OTHERS THEN
@@ -569,7 +573,8 @@ BEGIN
     UPDATE risk_alert.review t
        SET (state, due_at, decided_by, decided_at, change_id) = (verdict.state, NULL, analyst, verdict.decided_at, r.change_id),
            (unfinished, obstacle, error) = (0, CASE WHEN is_gone THEN 'The row is gone' END, NULL),
-           in_force_until = CASE WHEN t.wait < 0 THEN verdict.decided_at + (t.deadline - t.waiting_since) END,
+           in_force_until = CASE WHEN risk_alert_internal._is_refused(t.wait)
+                                 THEN verdict.decided_at + (t.deadline - t.waiting_since) END,
            send_at = CASE WHEN t.wait = 0 THEN risk_alert_internal._send_time(s.stream_id) END
      WHERE (t.stream_id, t.event_id, t.generation) = (s.stream_id, id, 0);
     RETURN true;
@@ -620,7 +625,8 @@ DECLARE
     trouble text := 'A row cannot be locked';
     is_brief bool;
 BEGIN
-    SELECT CASE WHEN t.wait < 0 THEN 'review' ELSE risk_alert_internal._write_verdict(m.name, t.event_key, 'review') END INTO written
+    SELECT CASE WHEN risk_alert_internal._is_refused(t.wait) THEN 'review'
+                ELSE risk_alert_internal._write_verdict(m.name, t.event_key, 'review') END INTO written
        FROM risk_alert.review t JOIN risk_alert.stream m USING (stream_id) WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, id, 0);
 
     -- this finds nothing if a verdict was given since _claim_review(), because a verdict resets "unfinished"
@@ -791,7 +797,8 @@ AS $$
                           WHERE (t.stream_id, t.event_id, t.generation) = (s.stream_id, id, 0) OFFSET 0) r ON true
       LEFT JOIN LATERAL (SELECT t.* FROM risk_alert.alert_event e JOIN risk_alert.alert t USING (alert_id)
                           WHERE (e.stream_id, e.event_id) = (s.stream_id, id) AND t.decision <> 'approve'
-                            AND (e.wait >= 0 OR e.wait = r.wait) AND ($3 IS NULL OR e.event_time IN ($3, r.event_time))
+                            AND (NOT risk_alert_internal._is_refused(e.wait) OR e.wait = r.wait)
+                            AND ($3 IS NULL OR e.event_time IN ($3, r.event_time))
                           ORDER BY e.event_time DESC, e.wait LIMIT 1) a ON true
      WHERE s.name = $1 AND $2 IS NOT NULL
 $$;
@@ -809,7 +816,8 @@ AS $$
      WHERE r.refused AND r.stream = $1 AND r.event_key = COALESCE((
                SELECT CASE WHEN a.generation > 0 THEN (
                           SELECT t.event_key FROM risk_alert.review t
-                           WHERE t.terms = a.terms AND t.stream_id + 0 = a.stream_id AND t.wait < 0 AND t.waiting_since <= a.waiting_since
+                           WHERE t.terms = a.terms AND t.stream_id + 0 = a.stream_id
+                             AND risk_alert_internal._is_refused(t.wait) AND t.waiting_since <= a.waiting_since
                            ORDER BY t.waiting_since DESC LIMIT 1) END
                  FROM risk_alert.review a
                 WHERE (a.stream_id, a.event_id) = ((SELECT s.stream_id FROM risk_alert.stream s WHERE s.name = $1), risk_alert_internal._event_id($2))

@@ -161,7 +161,8 @@ AS $$
         SELECT k.key, k.at,
                (SELECT e.alert_id FROM risk_alert.alert_event e
                  WHERE (e.stream_id, e.event_id, e.event_time) = (s.stream_id, risk_alert_internal._event_id(k.key), k.at)
-                   AND e.wait >= 0 AND e.decision IS DISTINCT FROM 'approve' ORDER BY e.wait LIMIT 1),
+                   AND NOT risk_alert_internal._is_refused(e.wait) AND e.decision IS DISTINCT FROM 'approve'
+                 ORDER BY e.wait LIMIT 1),
                (SELECT true FROM risk_alert.confirmed_event c
                  WHERE (c.stream_id, c.event_time) = (s.stream_id, k.at) AND c.withdrawn_at IS NULL
                    AND c.key_digest = risk_alert_internal._key_digest(k.key) LIMIT 1)

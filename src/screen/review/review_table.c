@@ -147,7 +147,7 @@ read_review(HeapTuple tuple, TupleDesc desc)
 
 	review->event_time = DatumGetTimestampTz(value_of(tuple, desc, "event_time"));
 	review->decided_at = DatumGetTimestampTz(value_of(tuple, desc, "decided_at"));
-	review->of_attempt = DatumGetInt64(value_of(tuple, desc, "wait")) < 0;
+	review->of_attempt = ra_is_refused(DatumGetInt64(value_of(tuple, desc, "wait")));
 	review->is_used = review->of_attempt && review->state == RA_APPROVED &&
 		(until == (Datum) 0 || review->terms == (Datum) 0);
 	review->in_force = review->terms != (Datum) 0 &&
