@@ -702,7 +702,7 @@ BEGIN
     END IF;
 
     -- Ask again under the lock, since another sender may just have sent the group.
-    FOR pass IN 1..2 LOOP
+    FOR round IN 1..2 LOOP
         served := NULL;
         IF NOT risk_alert_internal._group_is_due(d) THEN
             SELECT o.reached INTO served FROM risk_alert.delivery o
@@ -713,7 +713,7 @@ BEGIN
                 RETURN;
             END IF;
         END IF;
-        EXIT WHEN pass = 2;
+        EXIT WHEN round = 2;
         SELECT * INTO d FROM risk_alert.destination t WHERE t.destination_id = d.destination_id FOR UPDATE SKIP LOCKED;
         IF NOT FOUND THEN
             RETURN;

@@ -143,7 +143,7 @@ DECLARE
     usable CONSTANT bool := NOT (answer -> 'unpublished')::bool AND (final = present OR risk_alert_internal._is_free_name(final));
     t risk_alert.source_table;
     same bool;
-    passed bool;
+    reached bool;
     wanted text[];
     c record;
 BEGIN
@@ -161,8 +161,8 @@ BEGIN
         -- reaches.  The result is still inside the migration's commit record, which is longer than that.
         t.shape_lsn := (answer ->> 'lsn')::pg_lsn - 40;
     END IF;
-    passed := risk_alert_internal._await_feed(subid, t.shape_lsn, '0');
-    wanted := CASE WHEN usable AND (passed OR asked[1] = array_to_string(final, '.')) THEN final
+    reached := risk_alert_internal._await_feed(subid, t.shape_lsn, '0');
+    wanted := CASE WHEN usable AND (reached OR asked[1] = array_to_string(final, '.')) THEN final
                    WHEN asked[1] = array_to_string(known, '.') THEN known END;
 
     -- both names are aliases from now on, whether or not the column can be renamed yet
@@ -177,9 +177,9 @@ BEGIN
         END IF;
         PERFORM risk_alert_internal._rename_followed_column(of_table, p.attname, p.source_name)
            FROM risk_alert_internal._pair_columns(of_table, names, t.attnums) p
-          WHERE same AND p.source_name <> p.attname AND (passed OR p.source_name = ANY (asked[2:]));
+          WHERE same AND p.source_name <> p.attname AND (reached OR p.source_name = ANY (asked[2:]));
         FOR c IN SELECT a.attname FROM risk_alert.column_alias x JOIN pg_attribute a ON (a.attrelid, a.attname) = (x.relation, x.alias)
-                  WHERE x.relation = of_table AND x.attnum NOT IN (0, a.attnum) AND passed AND array_position(names, x.alias) IS NULL
+                  WHERE x.relation = of_table AND x.attnum NOT IN (0, a.attnum) AND reached AND array_position(names, x.alias) IS NULL
                     AND col_description(a.attrelid, a.attnum) = 'added by risk_alert'
         LOOP
             EXECUTE format('ALTER TABLE %s DROP %I', risk_alert_internal._qualified(of_table), c.attname);

@@ -119,7 +119,7 @@ BEGIN
           FROM (SELECT x.stream_id, min(x.first_at) FROM risk_alert.gap x GROUP BY 1) g (stream_id, first_at)
           JOIN risk_alert.stream s USING (stream_id)
          UNION ALL
-        -- the numbers -4 and -5 are RA_OUTCOME_PASSED and RA_OUTCOME_APPROVED in src/worker/stats/inputs.h
+        -- the numbers -4 and -5 are RA_OUTCOME_UNDENIED and RA_OUTCOME_APPROVED in src/worker/stats/inputs.h
         SELECT c.stream_id, 'passed', NULL, 'degraded', 'warning', 'rows are stored that the rules deny',
                'A later trigger or an UPDATE changes them, concurrent rows do not see each other, or the rules were stale. '
                'Each has an alert.',

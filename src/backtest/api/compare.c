@@ -77,7 +77,7 @@ static void warn_of_refusals(const char *stream, const RaHistory *history);
 static void warn_of_changed_lists(const Comparison *comparison, Datum definition);
 static int64 count_denied_with_present_lists(const RaBacktest *test);
 static void count_only(const RaRow *row, const RaScore *score, void *arg);
-static void run_pass(Comparison *comparison, RaReplayed count);
+static void replay_period(Comparison *comparison, RaReplayed count);
 static bool count_decision(Comparison *comparison, Line item, const RaScore *score);
 static Hit describe_hit(const RaBacktest *test, const RaRow *row, const RaScore *score);
 static void keep_hit(const RaBacktest *test, Hit *hit);
@@ -214,9 +214,9 @@ compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int perio
 	ra_backtest_use_definition(&changed, definition);
 
 	warn_of_refusals(stream, &test->history);
-	run_pass(&comparison, count_present);
+	replay_period(&comparison, count_present);
 	*test = changed;
-	run_pass(&comparison, count_changed);
+	replay_period(&comparison, count_changed);
 	if (comparison.earliest != DT_NOEND && !ra_backtest_present_lists)
 		warn_of_changed_lists(&comparison, definition);
 
@@ -322,7 +322,7 @@ count_only(const RaRow *row, const RaScore *score, void *arg)
 }
 
 static void
-run_pass(Comparison *comparison, RaReplayed count)
+replay_period(Comparison *comparison, RaReplayed count)
 {
 	RaBacktest *test = &comparison->test;
 

@@ -158,7 +158,7 @@ ra_chunks_flush(RaChunks *chunks)
 }
 
 void
-ra_chunks_pass(RaChunks *chunks, const RaStoredRow *stored)
+ra_chunks_next(RaChunks *chunks, const RaStoredRow *stored)
 {
 	const StringInfoData *chunk = &chunks->chunk;
 	const Record *record;

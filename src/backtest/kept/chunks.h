@@ -29,7 +29,7 @@ extern void ra_chunks_add(RaChunks *chunks, const RaStoredRow *stored, bool scre
 extern void ra_chunks_flush(RaChunks *chunks);
 
 /* Advance to the record of the period's next row.  Raises an error if it is not for "stored". */
-extern void ra_chunks_pass(RaChunks *chunks, const RaStoredRow *stored);
+extern void ra_chunks_next(RaChunks *chunks, const RaStoredRow *stored);
 
 /* Store the current row and its kept features in the feature set's slots */
 extern void ra_chunks_store(RaChunks *chunks, const RaRow *row, bool screened);

@@ -100,7 +100,7 @@ static void replay_rows(Replay *replay);
 static void replay_kept(Replay *replay, MemoryContext row_cxt);
 static void report_doubts(Replay *replay);
 static void score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row_cxt);
-static void pass_kept(Replay *replay);
+static void advance_kept(Replay *replay);
 static void score_row(Replay *replay, const RaRow *now);
 static void keep_features(Replay *replay, const RaRow *row, const RaRow *screened);
 static void set_moment(Replay *replay);
@@ -312,9 +312,9 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 			if (i % PROGRESS_ROWS == 0)
 				ra_progress_add(replay->progress, Min(n - i, PROGRESS_ROWS));
 			if (replay->features != NULL)
-				ra_past_features_pass(replay->features, &rows[i], &now);
+				ra_past_features_next(replay->features, &rows[i], &now);
 			else
-				pass_kept(replay);
+				advance_kept(replay);
 			if (now.time >= replay->history->from)
 				score_row(replay, &now);
 		}
@@ -332,13 +332,13 @@ score_portion(Replay *replay, const RaStoredRow *rows, Size n, MemoryContext row
 
 /* Advance the reader of kept features to the current row.  Rows before the tested period have no kept features. */
 static void
-pass_kept(Replay *replay)
+advance_kept(Replay *replay)
 {
 	const RaStoredRow *stored = replay->stored;
 
 	ra_doubts_row(&replay->doubts, &stored->arrival, stored->kind, replay->needed.span);
 	if (replay->time >= replay->history->from)
-		ra_chunks_pass(replay->chunks, stored);
+		ra_chunks_next(replay->chunks, stored);
 }
 
 /* Score the current row, which has the present values "now", and call the callbacks */

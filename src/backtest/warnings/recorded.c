@@ -61,7 +61,7 @@ struct RaRecorded
 	HTAB	   *records;		/* the Records that have not been matched with an event */
 	int64	   *times;			/* event times of the records read, ascending */
 	Size		ntimes;
-	Size		passed;			/* number of elements of "times" that precede the current event */
+	Size		behind;			/* number of elements of "times" that precede the current event */
 
 	int64		counted;		/* number of events that have alerted, according to the stream's counters */
 	int64		excused;		/* number of events that were snoozed, skipped or repeated, or are queued */
@@ -210,10 +210,10 @@ ra_recorded_advance(RaRecorded *recorded, int64 time)
 	while (recorded->read_until <= time)
 	{
 		SPI_cursor_fetch(recorded->portal, true, PORTION);
-		recorded->ntimes -= recorded->passed;
-		memmove(recorded->times, recorded->times + recorded->passed,
+		recorded->ntimes -= recorded->behind;
+		memmove(recorded->times, recorded->times + recorded->behind,
 				recorded->ntimes * sizeof(int64));
-		recorded->passed = 0;
+		recorded->behind = 0;
 		recorded->times = repalloc_huge(recorded->times,
 										(recorded->ntimes + PORTION) * sizeof(int64));
 		for (uint64 i = 0; i < SPI_processed; i++)
@@ -276,9 +276,9 @@ ra_recorded_compare(RaRecorded *recorded, const RaStoredRow *stored, const RaRow
 static bool
 has_record_at(RaRecorded *recorded, int64 time)
 {
-	while (recorded->passed < recorded->ntimes && recorded->times[recorded->passed] < time)
-		recorded->passed++;
-	return recorded->passed < recorded->ntimes && recorded->times[recorded->passed] == time;
+	while (recorded->behind < recorded->ntimes && recorded->times[recorded->behind] < time)
+		recorded->behind++;
+	return recorded->behind < recorded->ntimes && recorded->times[recorded->behind] == time;
 }
 
 /* Did the row arrive while the replayed rules were live?  If in doubt, its event time decides. */

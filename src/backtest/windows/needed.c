@@ -19,7 +19,7 @@
 #include "features/compute/last.h"
 
 /* Maximum number of rows that the second pass hands to the third, per feature and event */
-#define MOST_PASSED_ROWS 100
+#define MOST_HANDED_ROWS 100
 
 static void add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f);
 static bool is_scanned(const RaFeatureSet *source, const RaEntity *entity,
@@ -67,7 +67,7 @@ add_feature(RaNeeded *needed, const RaFeatureSet *fs, int f)
 	needed->features[f] = true;
 	if (!ra_entity_has_windows(entity) || (source != NULL && !is_scanned(source, entity, feature)))
 		needed->in_session[f] = true;
-	else if (last != NULL && (last->test.filter != NULL || last->n > MOST_PASSED_ROWS))
+	else if (last != NULL && (last->test.filter != NULL || last->n > MOST_HANDED_ROWS))
 		needed->in_session[f] = of_entity->resident = true;
 	else
 		needed->in_partitions[f] = of_entity->partitioned = true;

@@ -285,7 +285,7 @@ drop_if_too_large(MemoryContext *cxt, const char *stream)
 }
 
 void
-ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *stored, const RaRow *now)
+ra_past_features_next(RaPastFeatures *past, const RaStoredRow *stored, const RaRow *now)
 {
 	const RaFeatureSet *fs = past->job.fs;
 

@@ -19,7 +19,7 @@ typedef struct RaPastFeatures RaPastFeatures;
 /*
  * Run the first two passes: read the rows that doubts->history needs, and compute most of the
  * needed features.  Sets *reader to the reader to use with ra_stored_row().  *doubts is complete
- * only after ra_past_features_pass() has been called for all rows.  The caller must be connected to
+ * only after ra_past_features_next() has been called for all rows.  The caller must be connected to
  * SPI.
  */
 extern RaPastFeatures *ra_past_features(RaDoubts *doubts, const RaNeeded *needed,
@@ -34,7 +34,7 @@ extern const RaStoredRow *ra_past_features_rows(RaPastFeatures *past, Size *n);
  * tested period.  "now" has its present values.  Its features are allocated in the current memory
  * context.
  */
-extern void ra_past_features_pass(RaPastFeatures *past, const RaStoredRow *stored,
+extern void ra_past_features_next(RaPastFeatures *past, const RaStoredRow *stored,
 								  const RaRow *now);
 
 /*

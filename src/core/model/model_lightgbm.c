@@ -360,8 +360,8 @@ read_text_set(const RaModelReader *r, const char **fields, int32_t *nsets, int32
 		end - *nwords > INT32_MAX / 32)
 		return ra_read_wrong(r, name, ends);
 
-	/* the first pass counts the codes, and the second stores them */
-	for (int pass = 0; pass < 2; pass++)
+	/* the first round counts the codes, and the second stores them */
+	for (int round = 0; round < 2; round++)
 	{
 		size_t		n = 0;
 

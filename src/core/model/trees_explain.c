@@ -30,11 +30,11 @@ typedef struct Lanes
 } Lanes;
 
 /* State of an input on the path to the current node, as long as o is 1 */
-typedef struct Passed
+typedef struct OnPath
 {
 	double		z;
 	Lanes		inverse;		/* 1 / f for each quadrature point; the file header defines f */
-} Passed;
+} OnPath;
 
 typedef struct Explanation
 {
@@ -46,7 +46,7 @@ typedef struct Explanation
 	Lanes		p;
 	Lanes		left_behind;	/* the value of (o - z) / f for an input whose o is 0; see the file header */
 	uint16_t	row[2 * RA_TREES_MAX_INPUTS];
-	const Passed *passed[RA_TREES_MAX_INPUTS];	/* by input, its state on the path; NULL if its o is 0 */
+	const OnPath *on_path[RA_TREES_MAX_INPUTS];	/* by input, its state on the path; NULL if its o is 0 */
 } Explanation;
 
 static void explain_split(Explanation *e, const Node *node, Lanes *product);
@@ -99,7 +99,7 @@ explain_node(Explanation *e, uint32_t at, Lanes *product)
 void
 ra_trees_explain(const RaTrees *t, const double *inputs, double *contributions)
 {
-	static const Passed not_asked = {1, {{1, 1, 1, 1}}};
+	static const OnPath not_asked = {1, {{1, 1, 1, 1}}};
 	Explanation e;
 
 	e.with_sets = t->has_sets ? t : NULL;
@@ -111,7 +111,7 @@ ra_trees_explain(const RaTrees *t, const double *inputs, double *contributions)
 	for (uint32_t i = 0; i < t->ninputs; i++)
 	{
 		contributions[i] = 0;
-		e.passed[i] = &not_asked;
+		e.on_path[i] = &not_asked;
 	}
 	for (uint32_t first = 0; first < t->npoints; first += LANES)
 	{
@@ -138,8 +138,8 @@ explain_split(Explanation *e, const Node *node, Lanes *product)
 		node->rank < e->row[node->column] : goes_right(e->with_sets, node, e->row);
 	double		taken_share = e->shares[node->left + right];
 	double		other_share = e->shares[node->left + !right];
-	const Passed *before = e->passed[input];
-	Passed		after;
+	const OnPath *before = e->on_path[input];
+	OnPath		after;
 	Lanes		taken;
 	Lanes		other;
 	Lanes		credit;
@@ -164,12 +164,12 @@ explain_split(Explanation *e, const Node *node, Lanes *product)
 			taken.at[k] = rest * f;
 			other.at[k] = rest * (before->z * other_share) * (1 - e->p.at[k]);
 		}
-		e->passed[input] = &after;
+		e->on_path[input] = &after;
 	}
 	explain_node(e, node->left + right, &taken);
-	e->passed[input] = NULL;
+	e->on_path[input] = NULL;
 	explain_node(e, node->left + !right, &other);
-	e->passed[input] = before;
+	e->on_path[input] = before;
 
 	for (int k = 0; k < LANES; k++)
 		product->at[k] = taken.at[k] + other.at[k];

@@ -92,7 +92,7 @@ is_sign_test(const RaThreshold *threshold)
 
 /* Does a rule's event number n pass all thresholds other than number "except"?  With -1, all are tested. */
 static inline bool
-passes(const RaFitRule *rule, size_t n, int except)
+meets(const RaFitRule *rule, size_t n, int except)
 {
 	for (int t = 0; t < rule->nthresholds; t++)
 	{
@@ -200,7 +200,7 @@ begin_fitting(RaFit *fit)
 		for (int t = 0; t < rule->nthresholds; t++)
 			rule->thresholds[t].level = rule->thresholds[t].original;
 		for (size_t n = 0; n < rule->nevents; n++)
-			rule->fired_before += passes(rule, n, -1) ? fit->events[rule->events[n]].weight : 0;
+			rule->fired_before += meets(rule, n, -1) ? fit->events[rule->events[n]].weight : 0;
 	}
 	return fitting;
 }
@@ -213,7 +213,7 @@ switch_rule(Fitting *fitting, RaFitRule *rule, bool on)
 	{
 		RaFitEvent *event = &fitting->fit->events[rule->events[n]];
 
-		if (passes(rule, n, -1) && (on ? event->fired++ : --event->fired) == 0)
+		if (meets(rule, n, -1) && (on ? event->fired++ : --event->fired) == 0)
 			add_event(&fitting->alerts, event, on ? 1 : -1);
 	}
 	rule->on = on;
@@ -232,7 +232,7 @@ fill_histogram(Fitting *fitting, const RaFitRule *rule, int threshold, bool only
 	{
 		const RaFitEvent *event = &fitting->fit->events[rule->events[n]];
 
-		if ((!only_new || event->fired == 0) && passes(rule, n, threshold))
+		if ((!only_new || event->fired == 0) && meets(rule, n, threshold))
 			add_event(&fitting->histogram.at[rule->nthresholds == 0 ? 1 :
 											 rule->levels[n * rule->nthresholds + threshold]], event, 1);
 	}

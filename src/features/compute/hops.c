@@ -52,7 +52,7 @@ typedef struct Search
 	List	   *improved;		/* accounts whose rows the next round reads */
 	bool		is_last;		/* true if no round follows the current one */
 	int			read;			/* number of rows read */
-	int			passed;			/* those of them that passed the filter */
+	int			matched;			/* those of them that passed the filter */
 	bool		found;
 } Search;
 
@@ -62,7 +62,7 @@ static void run_round(Search *search, Snapshot snapshot);
 static void follow_table(Search *search, const RaRebuild *ranges, int n, Snapshot snapshot);
 static bool follow_row(const RaRow *row, void *arg);
 static bool is_over_budget(const Search *search);
-static bool passes(Search *search, RaMeasure *test, const RaRow *row);
+static bool matches(Search *search, RaMeasure *test, const RaRow *row);
 static void arrive(Search *search, RaEntityHash hash, Datum value, int64 time);
 
 
@@ -107,7 +107,7 @@ find_chain(Search *search, Datum start, int64 lower)
 		store_event(search->fs, look->row, hops->event);
 
 	/* if the event alone makes the filter fail, no row can pass it */
-	if (passes(search, &hops->event_test, look->row))
+	if (matches(search, &hops->event_test, look->row))
 	{
 		search->cxt = ctl.hcxt = AllocSetContextCreate(caller, "risk_alert hops",
 													   ALLOCSET_DEFAULT_SIZES);
@@ -202,9 +202,9 @@ follow_row(const RaRow *row, void *arg)
 
 	CHECK_FOR_INTERRUPTS();
 	search->read++;
-	if (passes(search, &hops->test, row))
+	if (matches(search, &hops->test, row))
 	{
-		search->passed++;
+		search->matched++;
 		next = ra_row_value(search->fs, row, hops->next, &isnull);
 	}
 	if (!isnull)
@@ -224,12 +224,12 @@ is_over_budget(const Search *search)
 {
 	int			budget = search->entity->hops->limits.budget;
 
-	return search->passed > budget || search->read > RA_HOPS_READ_FACTOR * budget;
+	return search->matched > budget || search->read > RA_HOPS_READ_FACTOR * budget;
 }
 
 /* Evaluate the filter, or a part of it, for a row.  An error counts as false. */
 static bool
-passes(Search *search, RaMeasure *test, const RaRow *row)
+matches(Search *search, RaMeasure *test, const RaRow *row)
 {
 	Datum		unused;
 	bool		isnull;

@@ -56,7 +56,7 @@ typedef struct Building
 	RaReference *reference;
 	ExprContext *econtext;
 	const RaSpans *base;		/* for a supplement, the entries of the main index; else NULL */
-	int			passed;			/* number of entries of "base" that the scan has passed */
+	int			behind;			/* number of entries of "base" that the scan has passed */
 	int			removed;		/* number of passed entries whose row version no longer exists */
 } Building;
 
@@ -185,13 +185,13 @@ add_table(Building *building, Oid relid)
 static bool
 is_in_base(Building *building, const RaSpan *version)
 {
-	while (building->passed < building->base->n)
+	while (building->behind < building->base->n)
 	{
-		const RaSpan *entry = &building->base->entries[building->passed];
+		const RaSpan *entry = &building->base->entries[building->behind];
 
 		if (entry->low != version->low || entry->row > version->row)
 			break;
-		building->passed++;
+		building->behind++;
 		if (entry->row == version->row && entry->high == version->high && version->high != 0)
 			return true;
 		building->removed++;

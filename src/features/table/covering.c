@@ -41,7 +41,7 @@ typedef struct Mark
 	uint64		next_xid;
 } Mark;
 
-static Mark passed;				/* the latest mark that the worker has passed */
+static Mark reached;				/* the latest mark that the worker has passed */
 static Mark ahead;				/* the mark that the worker has yet to pass */
 static uint64 processed_before; /* rows of transactions before this one are treated like frozen rows */
 
@@ -152,7 +152,7 @@ ra_page_is_processed(Relation rel, BlockNumber block, Buffer *map)
 {
 	XLogRecPtr	lsn;
 
-	if (passed.next_xid > processed_before || !VM_ALL_VISIBLE(rel, block, map))
+	if (reached.next_xid > processed_before || !VM_ALL_VISIBLE(rel, block, map))
 		return false;
 
 	/* VACUUM sets the bit first and then the LSN, both under this lock */
@@ -161,7 +161,7 @@ ra_page_is_processed(Relation rel, BlockNumber block, Buffer *map)
 	LockBuffer(*map, BUFFER_LOCK_UNLOCK);
 
 	/* the map of an unlogged table has no LSNs */
-	return lsn != InvalidXLogRecPtr && lsn <= passed.lsn;
+	return lsn != InvalidXLogRecPtr && lsn <= reached.lsn;
 }
 
 /* Take a new mark only when the previous one is passed, or a worker that lags would pass none */
@@ -171,7 +171,7 @@ ra_note_processed_before(uint64 xid)
 	processed_before = xid;
 	if (ahead.next_xid > xid)
 		return;
-	passed = ahead;
+	reached = ahead;
 	ahead.lsn = GetXLogInsertRecPtr();
 	ahead.next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
 }

@@ -167,14 +167,14 @@ evaluate_all(void *arg)
 	RaSalvage  *salvage = arg;
 	RaRuleSet  *rs = salvage->rs;
 
-	for (int pass = 0; pass < 2 * TURN_NEVER; pass++)
+	for (int round = 0; round < 2 * TURN_NEVER; round++)
 	{
 		for (int r = 0; r < rs->nrules; r++)
 		{
 			const RaRule *rule = &rs->rules[r];
 			int			errcode;
 
-			if (2 * (int) salvage->turns[r] + (ra_rule_weight(rule) < rs->deny_at) != pass ||
+			if (2 * (int) salvage->turns[r] + (ra_rule_weight(rule) < rs->deny_at) != round ||
 				bms_overlap(rule->lookups, salvage->unusable))
 				continue;
 			salvage->rule = r;

@@ -51,7 +51,8 @@ typedef struct Making
 	RaReading  *reading;
 	bool	   *wide;			/* by lookup: true if the numbers did not fit a window; or NULL */
 	bool		charged;		/* true if the last score counts, and was not excused */
-	bool		may_pass;		/* true if the row passes in some way that concurrent transactions can end */
+	bool		may_fit;		/* true if some way for concurrent transactions to end
+								 * lets the row through */
 	int64		recent;			/* the latest time as of which delayed features are computed */
 	RaCacheTrust trust;			/* zero unless the row is about to be stored */
 	const RaKnownFeatures *shared;	/* for such a row, from the owners; NULL until asked */
@@ -71,7 +72,7 @@ static RaWindowAccess begin_look(RaRuleSet *rs, const RaRow *row, const RaEntity
 static void choose_sources(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void find_worst_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score);
 static void try_outcome(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score);
-static bool seeks_pass(const Making *making, const RaNewRow *new);
+static bool seeks_fit(const Making *making, const RaNewRow *new);
 static const RaKnownFeatures *ask_owners(const RaWindowAccess *look);
 static void consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new);
 static void note_uncounted(const RaRuleSet *rs, const RaRecent *recent, RaAnswer *answer);
@@ -148,7 +149,7 @@ ra_session_answer(RaRuleSet *rs, RaRow *row, RaNewRow *new, RaReading *reading, 
 	score->fired = palloc(Max(rs->nrules, 1) * sizeof(int));
 	find_worst_outcome(rs, &look, new, score);
 	new->answer->shared.decisive = new->answer->shared.reserving != NIL &&
-		score->decision == RA_DENY && making.may_pass;
+		score->decision == RA_DENY && making.may_fit;
 }
 
 void
@@ -296,7 +297,7 @@ consult_owners(RaFeatureSet *fs, RaWindowAccess *look, RaNewRow *new)
 /*
  * Score a row that is about to be stored.  If its windows have uncommitted rows, it gets the
  * highest score of their possible outcomes (outcomes.c).  Scoring stops at the first denial, except
- * as seeks_pass() says.
+ * as seeks_fit() says.
  */
 static void
 find_worst_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *score)
@@ -313,7 +314,7 @@ find_worst_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *
 	new->answer->excused = false;
 	try_outcome(rs, *look, new, score);
 	if (making->trust.uncertain == NULL ||
-		(making->charged && score->decision == RA_DENY && !seeks_pass(making, new)))
+		(making->charged && score->decision == RA_DENY && !seeks_fit(making, new)))
 		return;
 
 	if (making->charged)
@@ -323,7 +324,7 @@ find_worst_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *
 	{
 		bool		denied = highest.rank >= ra_rank(RA_DENY, 0);
 
-		if ((denied && !seeks_pass(making, new)) ||
+		if ((denied && !seeks_fit(making, new)) ||
 			!ra_outcomes_next(&outcomes, new->answer->excused, denied, &new->outcome))
 			break;
 
@@ -347,9 +348,9 @@ find_worst_outcome(RaRuleSet *rs, RaWindowAccess *look, RaNewRow *new, RaScore *
  * has the owners brought up to date, and scores it again.
  */
 static bool
-seeks_pass(const Making *making, const RaNewRow *new)
+seeks_fit(const Making *making, const RaNewRow *new)
 {
-	return new->answer->shared.reserving != NIL && !making->may_pass;
+	return new->answer->shared.reserving != NIL && !making->may_fit;
 }
 
 /* Note if the decision may depend on uncommitted rows that cannot be counted.  "recent" is by lookup. */
@@ -434,7 +435,7 @@ try_outcome(RaRuleSet *rs, RaWindowAccess look, RaNewRow *new, RaScore *score)
 		watch_windows(fs, &look, new->answer->used);
 
 	/* a combination that the owner has failed to answer must not put a denial in doubt */
-	making->may_pass |= score->decision != RA_DENY &&
+	making->may_fit |= score->decision != RA_DENY &&
 		!(new->outcome.as_committed && ra_missing_nodes(fs) != NULL);
 }
 

@@ -362,9 +362,9 @@ find_model(const char *stream, const char *name)
 
 	if (!SplitIdentifierString(pstrdup(name), ',', &read) || list_length(read) != 1)
 		read = list_make1(pstrdup(name));
-	for (int pass = 0; pass < 2; pass++)
+	for (int round = 0; round < 2; round++)
 	{
-		const char *wanted = pass == 0 ? name : linitial(read);
+		const char *wanted = round == 0 ? name : linitial(read);
 
 		for (const RaModel *model = rs->models; model < rs->models + rs->nmodels; model++)
 			if (strcmp(model->expr.name, wanted) == 0 ||

@@ -54,7 +54,7 @@ typedef struct Answered
 	List	   *requests;
 } Answered;
 
-static void pass_barrier(RaInquiry *inquiry, List *nodes, int flags);
+static void cross_barrier(RaInquiry *inquiry, List *nodes, int flags);
 static List *make_parcels(Asking *asking, List *requests);
 static RaChannel channel_for(const RaInquiry *inquiry, const RaRequest *request);
 static void send_parcels(Asking *asking, List *parcels);
@@ -165,7 +165,7 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 	asking.origin = ra_origin(inquiry->fs->stream_id, inquiry->apart);
 	inquiry->fs->placement->asked = true;
 	if (inquiry->barrier)
-		pass_barrier(inquiry, NIL, flags);
+		cross_barrier(inquiry, NIL, flags);
 	inquiry->barrier = false;
 
 	while ((parcels = make_parcels(&asking, requests)) != NIL)
@@ -177,7 +177,7 @@ ra_inquire(RaInquiry *inquiry, List *requests)
 			ra_back_off(&pause);
 		if (asking.verify || asking.behind != NIL)
 		{
-			pass_barrier(inquiry, asking.verify ? NIL : asking.behind,
+			cross_barrier(inquiry, asking.verify ? NIL : asking.behind,
 						 flags | (asking.verify ? RA_BARRIER_VERIFY : 0));
 			inquiry->careful = false;
 		}
@@ -220,7 +220,7 @@ ra_call_barrier(const RaFeatureSet *fs, const RaRouting *routing, List *nodes, i
  * are out of sync.  For a reserved row, the owners are asked even if a node has failed.
  */
 static void
-pass_barrier(RaInquiry *inquiry, List *nodes, int flags)
+cross_barrier(RaInquiry *inquiry, List *nodes, int flags)
 {
 	List	   *calls = ra_call_barrier(inquiry->fs, ra_routing(inquiry->fs, inquiry->apart), nodes,
 										flags);

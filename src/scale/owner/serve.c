@@ -62,7 +62,7 @@ PG_FUNCTION_INFO_V1(ra_answer_requests);
 static void serve_message(void *arg);
 static void agree(Serving *serving);
 static void require_trigger_privilege(const RaFeatureSet *fs);
-static void pass_barrier(Serving *serving);
+static void cross_barrier(Serving *serving);
 static void await_prepared(void);
 static void serve_as_owner(void *arg);
 static void take_changes(Serving *serving);
@@ -145,7 +145,7 @@ serve_message(void *arg)
 	agree(serving);
 	if (serving->message.kind == RA_MESSAGE_BARRIER)
 	{
-		pass_barrier(serving);
+		cross_barrier(serving);
 		return;
 	}
 	ra_trial_begin(&trial);
@@ -212,7 +212,7 @@ require_trigger_privilege(const RaFeatureSet *fs)
 
 /* Serve a barrier: have this node's changes sent, and reply with the owners that may still lack some */
 static void
-pass_barrier(Serving *serving)
+cross_barrier(Serving *serving)
 {
 	int64		flags = ra_message_number(&serving->message);
 	const RaFeatureSet *fs = serving->owned.fs;

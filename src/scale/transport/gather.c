@@ -61,7 +61,7 @@ static void read_in_turn(Gathering *gathering);
 static void check_own_lock(const RaFeatureSet *fs);
 static void read_at_once(Gathering *gathering);
 static void decode_rows(void *arg);
-static void pass_rows(Gathering *gathering, const char *node);
+static void emit_rows(Gathering *gathering, const char *node);
 static bool awaits_lock(const RaFeatureSet *fs, const RaCall *call);
 static void take_rows(Gathering *gathering, const RaCall *call);
 
@@ -171,7 +171,7 @@ read_in_turn(Gathering *gathering)
 				for (int c = 0; c < natts; c++)
 					gathering->texts[c] = PQgetisnull(rows, r, c) ? NULL : PQgetvalue(rows, r, c);
 				decode_rows(gathering);
-				pass_rows(gathering, call->node);
+				emit_rows(gathering, call->node);
 			}
 		}
 		ra_conn_release(conn);
@@ -266,7 +266,7 @@ take_rows(Gathering *gathering, const RaCall *call)
 			last = PG_INT64_MAX - 1;
 		*query->cut = Min(*query->cut, last);
 	}
-	pass_rows(gathering, call->node);
+	emit_rows(gathering, call->node);
 }
 
 /* Convert gathering->texts to gathering->values */
@@ -295,7 +295,7 @@ decode_rows(void *arg)
 
 /* Pass the decoded rows of a node to the receiver */
 static void
-pass_rows(Gathering *gathering, const char *node)
+emit_rows(Gathering *gathering, const char *node)
 {
 	TupleTableSlot *slot = gathering->slot;
 	Oid			salt = ra_node_salt(gathering->fs, node);

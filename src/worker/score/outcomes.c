@@ -39,8 +39,8 @@
  * Report a problem if, within a minute, at least this many rows and this fraction of all rows were
  * accepted but should have been denied.
  */
-#define PASSED_ROWS 3
-#define PASSED_SHARE 0.01
+#define UNDENIED_ROWS 3
+#define UNDENIED_SHARE 0.01
 
 /*
  * Report a problem if allow rules approve at least this many rows and this fraction of all rows.  A
@@ -98,7 +98,7 @@ ra_outcomes_count(RaStream *stream, const RaBatchEvent *event, const RaScore *sc
 	RaOutcomeCounts *counts = &stream->outcomes;
 
 	counts->scored++;
-	counts->passed += score != NULL && score->decision == RA_DENY && event->ruling != NULL &&
+	counts->undenied += score != NULL && score->decision == RA_DENY && event->ruling != NULL &&
 		!event->ruling->denied && !event->ruling->confirms && !event->limits_only &&
 		event->ruling->alert != RA_RULING_PASSED;
 	counts->weight++;
@@ -194,7 +194,7 @@ ra_outcomes_begin(RaStream *stream)
 	if (now < counts->minute || now > counts->minute + USECS_PER_MINUTE)
 	{
 		counts->minute = now;
-		counts->scored = counts->passed = counts->reported = 0;
+		counts->scored = counts->undenied = counts->reported = 0;
 	}
 	if (counts->version != stream->rs->fs.version)
 		decay = 0;
@@ -209,11 +209,11 @@ ra_outcomes_end(RaStream *stream)
 {
 	RaOutcomeCounts *counts = &stream->outcomes;
 
-	if (counts->passed > counts->reported && counts->passed >= PASSED_ROWS &&
-		(double) counts->passed >= PASSED_SHARE * (double) counts->scored)
+	if (counts->undenied > counts->reported && counts->undenied >= UNDENIED_ROWS &&
+		(double) counts->undenied >= UNDENIED_SHARE * (double) counts->scored)
 	{
-		ra_inputs_note_outcome(stream->stream_id, RA_OUTCOME_PASSED, true);
-		counts->reported = counts->passed;
+		ra_inputs_note_outcome(stream->stream_id, RA_OUTCOME_UNDENIED, true);
+		counts->reported = counts->undenied;
 	}
 	ra_inputs_note_outcome(stream->stream_id, RA_OUTCOME_APPROVED,
 						   rint(counts->approved) >= APPROVED_ROWS &&

@@ -147,7 +147,7 @@ static SPITupleTable *run(SPIPlanPtr *plan, const char *sql, int32 stream_id, co
 static void cover_portion(RaRuleSet *rs, TimestampTz horizon, Snapshot snapshot);
 static List *take_requests(int32 stream_id);
 static int	cover_portion_size(const RaFeatureSet *fs);
-static int64 wait_passed(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon);
+static int64 elapsed_wait(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon);
 static void insert_missing_timers(const RaRows *rows);
 static int	fire_stage(RaStream *stream, Stage *stage, TimestampTz horizon, Snapshot snapshot);
 static bool read_row(RaFeatureSet *fs, Datum key, Snapshot snapshot, RaRow *row);
@@ -690,7 +690,7 @@ cover_portion(RaRuleSet *rs, TimestampTz horizon, Snapshot snapshot)
 			const RaRow *row = list_nth(rows, i);
 
 			if (row->timed)
-				add_timer(&timers, fs, row, wait_passed(rs, requests, row->time, horizon));
+				add_timer(&timers, fs, row, elapsed_wait(rs, requests, row->time, horizon));
 		}
 		insert_missing_timers(&timers);
 	}
@@ -758,10 +758,10 @@ cover_portion_size(const RaFeatureSet *fs)
  * from evaluating the event a second time.
  */
 static int64
-wait_passed(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon)
+elapsed_wait(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon)
 {
 	int64		requested = PG_INT64_MAX;
-	int64		passed = 0;
+	int64		elapsed = 0;
 	ListCell   *lc;
 
 	foreach(lc, requests)
@@ -774,9 +774,9 @@ wait_passed(const RaRuleSet *rs, List *requests, int64 time, TimestampTz horizon
 	for (int i = 0; i < rs->nstages; i++)
 	{
 		if (rs->stages[i] < requested && due_at(time, rs->stages[i]) <= horizon)
-			passed = rs->stages[i];
+			elapsed = rs->stages[i];
 	}
-	return passed;
+	return elapsed;
 }
 
 /* Insert the timers of one stream, except for events that already have a timer */

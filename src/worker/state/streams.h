@@ -42,8 +42,8 @@ typedef struct RaOutcomeCounts
 	/* counts of the current minute */
 	TimestampTz minute;			/* start of that minute */
 	int64		scored;
-	int64		passed;			/* screened rows that should have been denied */
-	int64		reported;		/* value of "passed" when the problem was last reported */
+	int64		undenied;		/* screened rows that should have been denied */
+	int64		reported;		/* value of "undenied" when the problem was last reported */
 
 	/* counts under one version of the rules, in which older events weigh less */
 	int64		version;

@@ -59,7 +59,7 @@ extern void ra_inputs_count_for_limit(const RaFeatureSet *fs, int32 rule_id, RaL
  */
 typedef enum RaOutcome
 {
-	RA_OUTCOME_PASSED = -4,		/* rows are stored although a denying rule fires for them */
+	RA_OUTCOME_UNDENIED = -4,	/* rows are stored although a denying rule fires for them */
 	RA_OUTCOME_APPROVED = -5	/* an approving rule overrides the others for nearly all rows */
 } RaOutcome;
 
