@@ -248,7 +248,7 @@ BEGIN
     PERFORM risk_alert_internal._warn_of_owner(s.stream_id);
     PERFORM risk_alert_internal._warn_of_pack_indexes(s, ARRAY(SELECT f.value FROM jsonb_each_text(features) f), caller);
 EXCEPTION WHEN OTHERS THEN
-    IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN
+    IF what IS NULL OR NOT risk_alert_internal._blames_definition(SQLSTATE) THEN
         RAISE;
     END IF;
     GET STACKED DIAGNOSTICS message = MESSAGE_TEXT, detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;

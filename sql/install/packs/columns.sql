@@ -74,7 +74,7 @@ BEGIN
         PERFORM risk_alert_internal._note_integer_amount(column_name, expression, columns);
     END IF;
 EXCEPTION WHEN OTHERS THEN
-    IF NOT risk_alert_internal._is_refusal(SQLSTATE) THEN
+    IF NOT risk_alert_internal._blames_definition(SQLSTATE) THEN
         RAISE;
     END IF;
     GET STACKED DIAGNOSTICS message = MESSAGE_TEXT, detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;

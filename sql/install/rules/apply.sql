@@ -4,13 +4,13 @@
 -- Unchanged objects keep their windows, statistics and owners.
 
 -- Does this SQLSTATE mean that a definition is invalid, as opposed to a transient error such as a deadlock?
-CREATE FUNCTION risk_alert_internal._is_refusal(state text) RETURNS bool
+CREATE FUNCTION risk_alert_internal._blames_definition(state text) RETURNS bool
     LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT state ~ '^(0A|22|42|54|P0)'
 $$;
-COMMENT ON FUNCTION risk_alert_internal._is_refusal(text) IS
+COMMENT ON FUNCTION risk_alert_internal._blames_definition(text) IS
     'internal: is an error of this SQLSTATE that of a definition?';
 
 -- Raises an error about a definition again, with the name of the object that caused it, since a definition may have
@@ -327,7 +327,7 @@ BEGIN
     PERFORM risk_alert_internal._resume_rules(s, new_models);
     PERFORM risk_alert_internal._apply_settings(s, wanted);
 EXCEPTION WHEN OTHERS THEN
-    IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN
+    IF what IS NULL OR NOT risk_alert_internal._blames_definition(SQLSTATE) THEN
         RAISE;
     END IF;
     GET STACKED DIAGNOSTICS

@@ -327,7 +327,7 @@ BEGIN
                                                        quote_ident(w.valid_from), 'pg_catalog, pg_temp', caller);
             PERFORM risk_alert_internal._replace_reference(s, w.name);
         EXCEPTION WHEN OTHERS THEN
-            IF NOT risk_alert_internal._is_refusal(SQLSTATE) THEN
+            IF NOT risk_alert_internal._blames_definition(SQLSTATE) THEN
                 RAISE;
             END IF;
             GET STACKED DIAGNOSTICS message = MESSAGE_TEXT, detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;

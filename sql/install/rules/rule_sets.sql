@@ -364,7 +364,7 @@ BEGIN
                  - '{parties,draft,paid,void,forced,reads_decision}'::text[]) || rules
            || jsonb_build_object('features', to_jsonb(features), 'rules', to_jsonb(conditions));
 EXCEPTION WHEN OTHERS THEN
-    IF what IS NULL OR NOT risk_alert_internal._is_refusal(SQLSTATE) THEN
+    IF what IS NULL OR NOT risk_alert_internal._blames_definition(SQLSTATE) THEN
         RAISE;
     END IF;
     GET STACKED DIAGNOSTICS
