@@ -24,7 +24,7 @@ CREATE FUNCTION risk_alert_internal._refuse_refused(alert_id bigint, wait bigint
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    IF wait < 0 THEN
+    IF risk_alert_internal._is_refused(wait) THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = format('the row of alert %s was refused', alert_id), DETAIL = 'Only a stored row can be scored again.',
             HINT = format('SELECT * FROM risk_alert.alert_row(%s)', alert_id);

@@ -19,7 +19,8 @@ BEGIN
                           WHERE c.alert_id = a.alert_id AND c.action = 'resolved'), a.raised_at)
           FROM risk_alert.alert a JOIN risk_alert_internal._judgements e USING (alert_id),
                risk_alert_internal._key_digest(e.event_key) digest
-         WHERE a.outcome = 'true_positive' AND e.is_fraud AND a.stream_id = ANY (streams) AND e.wait >= 0
+         WHERE a.outcome = 'true_positive' AND e.is_fraud AND a.stream_id = ANY (streams)
+           AND NOT risk_alert_internal._is_refused(e.wait)
            AND NOT EXISTS (SELECT FROM risk_alert.confirmed_event c
                             WHERE (c.stream_id, c.event_time, c.key_digest) = (e.stream_id, e.event_time, digest))
            FOR SHARE OF a;

@@ -49,7 +49,7 @@ typedef struct Impact
 	/* the current event */
 	const uint64 *possible;		/* bitmap of the candidates that may hold for the event */
 	int			nwords;
-	uint64		passed;			/* storage for "possible", if the sieve has computed it */
+	uint64		sieved_bits;	/* storage for "possible", if the sieve has computed it */
 	int			current;		/* index of the candidate that is being evaluated */
 	int			nfired;
 	int			fired[MAX_VARIANTS];	/* indexes of the candidates that hold for the event */
@@ -160,9 +160,9 @@ try_conditions(const RaRow *row, const RaScore *score, void *arg)
 		impact->possible = ra_guard_all(&impact->index, &impact->nwords);
 	else if (impact->sieved != NIL)
 	{
-		impact->passed = ra_sieve_candidates(impact->sieved);
-		impact->possible = &impact->passed;
-		done = impact->passed == 0;
+		impact->sieved_bits = ra_sieve_candidates(impact->sieved);
+		impact->possible = &impact->sieved_bits;
+		done = impact->sieved_bits == 0;
 	}
 	else
 		ra_deferred_store_all(impact->test.history.deferred);
