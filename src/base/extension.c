@@ -1,6 +1,16 @@
 /*
  * extension.c
- *	  Looks up the extension in the current database: its OID, version and tables.
+ *	  Looks up the extension in the current database, and is the gate for other versions of it.
+ *
+ * The library works only with the catalog of its own version.  From a restart with a new library
+ * until ALTER EXTENSION UPDATE, the two differ, and then:
+ *
+ *	- capture queues rows as usual.  It reads only tables and columns that every version has;
+ *	- screens cannot score, so on_failure decides and limits refuse (screen/row/gate.c);
+ *	- the worker waits, or runs the update (worker/update.c);
+ *	- everything else calls ra_check_version() before it uses our tables, or arguments that a
+ *	  function has not always had.  Loading a rule set and checking an expression do that, which
+ *	  covers most functions.
  */
 #include "postgres.h"
 
@@ -19,7 +29,7 @@
 #include "base/extension.h"
 #include "base/invalidate.h"
 
-/* Set once ra_check_version() has found that library and extension have the same version */
+/* Set once ra_version_differs() has found that library and extension have the same version */
 static bool version_checked = false;
 static Oid	version_marker = InvalidOid;
 
@@ -116,14 +126,15 @@ ra_version_fits(void)
 	return version_checked || creating_extension;
 }
 
-void
-ra_check_version(void)
+bool
+ra_version_differs(void)
 {
 	static bool registered = false;
 	char	   *version;
+	bool		differs;
 
 	if (ra_version_fits())
-		return;
+		return false;
 
 	if (!registered)
 	{
@@ -135,24 +146,38 @@ ra_check_version(void)
 	version_marker = ra_extension_marker();
 	version_checked = OidIsValid(version_marker);
 	if (!OidIsValid(ra_extension_oid(&version)))
-	{
-		version_checked = false;
+		return version_checked = false;
+	differs = strcmp(version, RA_VERSION) != 0;
+	version_checked &= !differs;
+	pfree(version);
+	return differs;
+}
+
+void
+ra_check_version(void)
+{
+	char	   *version;
+
+	if (!ra_version_differs() && ra_version_fits())
+		return;
+	if (!OidIsValid(ra_extension_oid(&version)))
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("extension \"%s\" does not exist in this database", RA_EXTENSION),
 				 errhint("Run CREATE EXTENSION risk_alert.")));
-	}
 	if (strcmp(version, RA_VERSION) != 0)
-	{
-		version_checked = false;
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("extension \"%s\" has version %s here, but the server has loaded its "
 						"library of version %s", RA_EXTENSION, version, RA_VERSION),
 				 ra_extension_is_older() ? errhint(RA_UPDATE_HINT) :
 				 errhint("Install the newer library, and restart the server.")));
-	}
-	pfree(version);
+}
+
+bool
+ra_extension_usable(void)
+{
+	return ra_extension_concerned() && !ra_version_differs();
 }
 
 static void

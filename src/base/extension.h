@@ -12,6 +12,9 @@
 /* The extension version that this library goes with */
 #define RA_VERSION "0.7"
 
+/* The previous release.  Nodes of older versions are refused (cluster/net/greeting.c). */
+#define RA_PREVIOUS_VERSION "0.6"
+
 /*
  * The extension's OID in this database, or InvalidOid; *version, if wanted: the
  * installed version, palloc'd.  Reads the catalog: not for every row.
@@ -23,6 +26,9 @@ extern Oid	ra_extension_oid(char **version);
  * after the first time.
  */
 extern void ra_check_version(void);
+
+/* Is the extension installed in another version than the library's?  Cheap if it is not. */
+extern bool ra_version_differs(void);
 
 /* Is the extension installed here, in a version before the library's?  Reads the catalog. */
 extern bool ra_extension_is_older(void);
@@ -50,5 +56,8 @@ extern Oid	ra_extension_relid(const char *name);
  * first look is at a cache.
  */
 extern bool ra_extension_concerned(void);
+
+/* Like ra_extension_concerned(), but also false while the versions differ */
+extern bool ra_extension_usable(void);
 
 #endif							/* RA_EXTENSION_H */

@@ -30,10 +30,9 @@
 #define RULE_STREAM_ID		2
 #define RULE_CONDITION		4
 #define RULE_STATUS			8
-#define RULE_KIND			28
 
-/* Until ALTER EXTENSION UPDATE adds rule.kind, only the start of its condition marks a limit */
-#define LIMIT_OF_0_5 "risk_alert.over_limit("
+/* How the stored condition of a limit begins.  Every version has that, but not column "kind". */
+#define LIMIT_CONDITION "risk_alert.over_limit("
 
 static int32 read_stream_column(ScanKey key, AttrNumber column);
 
@@ -100,20 +99,6 @@ ra_stream_relation(int32 stream_id)
 }
 
 bool
-ra_rules_have_kinds(void)
-{
-	return get_attnum(ra_extension_relid("rule"), "kind") != InvalidAttrNumber;
-}
-
-bool
-ra_is_limit(const char *kind, const char *condition)
-{
-	if (!ra_rules_have_kinds())
-		return strncmp(condition, LIMIT_OF_0_5, strlen(LIMIT_OF_0_5)) == 0;
-	return kind != NULL && strcmp(kind, "limit") == 0;
-}
-
-bool
 ra_stream_has_limits(int32 stream_id)
 {
 	Relation	rel = table_open(ra_extension_relid("rule"), AccessShareLock);
@@ -124,12 +109,8 @@ ra_stream_has_limits(int32 stream_id)
 	ScanKeyInit(&keys[0], RULE_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], RULE_STATUS, BTEqualStrategyNumber, F_TEXTEQ,
 				CStringGetTextDatum("active"));
-	if (ra_rules_have_kinds())
-		ScanKeyInit(&keys[2], RULE_KIND, BTEqualStrategyNumber, F_TEXTEQ,
-					CStringGetTextDatum("limit"));
-	else
-		ScanKeyInit(&keys[2], RULE_CONDITION, InvalidStrategy, F_STARTS_WITH,
-					CStringGetTextDatum(LIMIT_OF_0_5));
+	ScanKeyInit(&keys[2], RULE_CONDITION, InvalidStrategy, F_STARTS_WITH,
+				CStringGetTextDatum(LIMIT_CONDITION));
 	scan = systable_beginscan(rel, InvalidOid, false, NULL, lengthof(keys), keys);
 	found = HeapTupleIsValid(systable_getnext(scan));
 	systable_endscan(scan);

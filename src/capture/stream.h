@@ -27,12 +27,6 @@ extern int32 ra_stream_layout(int32 stream_id);
 /* The low 32 bits of the version of the stream's rule set */
 extern int32 ra_stream_version(int32 stream_id);
 
-/* Does the table "rule" have the column "kind"?  It does not until the tables of 0.5 are updated. */
-extern bool ra_rules_have_kinds(void);
-
-/* Is a rule a limit?  The arguments are its columns; the condition matters only in tables of 0.5. */
-extern bool ra_is_limit(const char *kind, const char *condition);
-
 /* Has the stream an active limit?  This is known even if its rules cannot be loaded. */
 extern bool ra_stream_has_limits(int32 stream_id);
 

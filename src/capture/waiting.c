@@ -118,6 +118,7 @@ ra_waiting(PG_FUNCTION_ARGS)
 	int			t;
 	ListCell   *lc;
 
+	ra_check_version();
 	InitMaterializedSRF(fcinfo, 0);
 	read_position(snapshot, &position);
 	for (t = 0; t < RA_QUEUE_TABLES; t++)
@@ -244,9 +245,7 @@ read_position(Snapshot snapshot, QueuePosition *position)
 			lane->share = DatumGetInt32(heap_getattr(tuple, Anum_lane_share, desc, &isnull));
 			value = heap_getattr(tuple, Anum_lane_done_through, desc, &isnull);
 			lane->done_through = isnull ? DT_NOBEGIN : DatumGetTimestampTz(value);
-
-			/* between the restart and ALTER EXTENSION UPDATE, the table lacks this column */
-			lane->done_by_time = desc->natts < Anum_lane_done_by_time ? 0 :
+			lane->done_by_time =
 				DatumGetInt64(heap_getattr(tuple, Anum_lane_done_by_time, desc, &isnull));
 			position->transactions = lappend(position->transactions, lane);
 		}

@@ -31,6 +31,7 @@
 #include "common/file_perm.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
+#include "replication/logicalworker.h"
 #include "storage/latch.h"
 #include "utils/guc.h"
 #include "utils/inval.h"
@@ -137,8 +138,8 @@ ra_warm_start_xact(XactEvent event)
 void
 ra_await_update(void)
 {
-	if (!ra_version_fits() && MyBackendType == B_BACKEND && first_connection != NULL &&
-		!RecoveryInProgress())
+	if (ra_version_differs() && (MyBackendType == B_BACKEND || IsLogicalWorker()) &&
+		first_connection != NULL && !RecoveryInProgress())
 		(void) await_update(PAYMENT_WAIT_MS);
 }
 

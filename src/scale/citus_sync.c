@@ -39,7 +39,7 @@ PG_FUNCTION_INFO_V1(ra_citus_kind);
 static void table_changed(Oid relid);
 static bool run_step(const char *sql);
 static bool has_locked(const char *catalog, LOCKMODE mode);
-static void call_if_exists(const char *function);
+static void call_internal(const char *function);
 static bool run_as_owner(const char *sql);
 
 static inline bool
@@ -100,7 +100,7 @@ run_step(const char *sql)
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	if (ra_citus_installed() && ra_extension_concerned())
+	if (ra_citus_installed() && ra_extension_usable())
 		result = run_as_owner(sql);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
@@ -125,7 +125,7 @@ ra_citus_command(RaCommand *command)
 
 	if (IsA(statement, CreateTrigStmt) && list_length(statement->funcname) == 2 &&
 		strcmp(strVal(linitial(statement->funcname)), RA_EXTENSION) == 0 && ra_citus_installed() &&
-		OidIsValid(ra_extension_relid("cluster_stream")))
+		ra_extension_usable())
 		table = copyObject(statement->relation);
 	ra_command_run(command);
 	if (table != NULL)
@@ -149,9 +149,9 @@ ra_citus_xact(XactEvent event)
 		!TransactionIdIsValid(GetTopTransactionIdIfAny()) || !OidIsValid(MyDatabaseId) || !is_citus_loaded())
 		return;
 	if (has_locked("pg_dist_placement", RowExclusiveLock))
-		call_if_exists("_refuse_moved_reviews");
+		call_internal("_refuse_moved_reviews");
 	if (event == XACT_EVENT_PRE_COMMIT && has_locked("pg_dist_node", ExclusiveLock) && ra_citus_own_group() == 0)
-		call_if_exists("_release_citus_nodes");
+		call_internal("_release_citus_nodes");
 }
 
 /* Does this transaction have such a lock on a catalog of Citus, in a database with our extension? */
@@ -164,13 +164,13 @@ has_locked(const char *catalog, LOCKMODE mode)
 	return ra_lock_held_by_me(&tag, mode) && ra_extension_concerned();
 }
 
-/* Call an internal function, which is missing until the extension has been updated */
+/* Call an internal function without arguments */
 static void
-call_if_exists(const char *function)
+call_internal(const char *function)
 {
+	ra_check_version();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	if (run_as_owner(psprintf("SELECT WHERE pg_catalog.to_regproc('risk_alert_internal.%s') IS NOT NULL", function)))
-		run_as_owner(psprintf("SELECT risk_alert_internal.%s()", function));
+	run_as_owner(psprintf("SELECT risk_alert_internal.%s()", function));
 	PopActiveSnapshot();
 }
 

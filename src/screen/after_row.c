@@ -47,11 +47,13 @@
 #include "rules/load/catalog/locks.h"
 #include "rules/newrow/owners.h"
 #include "rules/newrow/raised.h"
+#include "runtime/warm_start.h"
 #include "screen/after_row.h"
 #include "screen/payment/event_time.h"
 #include "screen/payment/payment.h"
 #include "screen/review/fed_rows.h"
 #include "screen/review/review.h"
+#include "screen/row/gate.h"
 #include "screen/row/mark.h"
 #include "screen/row/row.h"
 #include "screen/row/setup.h"
@@ -184,6 +186,9 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 	const RaTransition *transition = NULL;
 	RaRuling	ruling;
 
+	/* the screen has not waited for the extension's update if it fires only for INSERT */
+	if (op == RA_OP_UPDATE)
+		ra_await_update();
 	if (!record_rows(&change, op, &decided) && op == RA_OP_INSERT)
 		ra_retry_check_stored(stream_id, rel);
 	if (op == RA_OP_DELETE)
@@ -192,6 +197,8 @@ record_change(int32 stream_id, Relation rel, char op, TupleTableSlot *row, Tuple
 		return NULL;
 
 	old = op == RA_OP_UPDATE ? row : ra_moved_take(rel);
+	if (!change.measured && ra_version_differs())
+		ra_gate_stored(stream_id, rel, old);
 	if (ra_has_lifecycle(stream_id))
 	{
 		TupleTableSlot *stored = op == RA_OP_UPDATE ? new_row : row;
@@ -823,7 +830,12 @@ judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSl
 				Size *ruling_len)
 {
 	Change		change = {stream_id, rel, {row}};
-	RaRuling	ruling = judge_update(&change, false);
+	RaRuling	ruling;
+
+	ra_await_update();
+	if (ra_version_differs())
+		ra_gate_stored(stream_id, rel, old);
+	ruling = judge_update(&change, false);
 
 	/* the columns that decide a payment's state are captured, so the state is the same */
 	ra_review_stored(stream_id, rel, old, row, false,

@@ -17,6 +17,7 @@
 #include "features/overlay/running.h"
 #include "features/overlay/statement_rows.h"
 #include "features/reference/reference.h"
+#include "screen/row/gate.h"
 #include "screen/row/mark.h"
 #include "screen/row/setup.h"
 #include "screen/score/decide.h"
@@ -62,7 +63,12 @@ ra_screening_begin(FunctionCallInfo fcinfo)
 		(ra_restoring(RelationGetRelid(call->tg_relation)) ||
 		 (statement->screen.stream_id == 0 && ra_is_restore_session()));
 	statement->screen.noted &= !is_capture_deferred(call->tg_relation);
-	if (call->tg_relation->rd_rel->relispartition)
+	if (ra_version_differs())
+	{
+		if (!statement->restoring)
+			ra_gate_statement(&statement->screen);
+	}
+	else if (call->tg_relation->rd_rel->relispartition)
 		statement->screen.detached = ra_detached_in_use(statement->screen.stream_id);
 	MemoryContextSwitchTo(old);
 	statement->target = ra_statement_target(fcinfo->flinfo);

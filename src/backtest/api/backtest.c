@@ -114,7 +114,7 @@ ra_backtest_models(PG_FUNCTION_ARGS)
 
 	InitMaterializedSRF(fcinfo, 0);
 	ra_backtest_begin(&test, fcinfo, ra_backtest_stream(fcinfo), 1);
-	ra_backtest_read_label(&test, fcinfo, 3);
+	ra_backtest_read_label_only(&test, fcinfo, 3);
 	ra_backtest_prepare(&test);
 	ra_backtest_compile_label(&test);
 	if (test.history.rs->nmodels > 0)

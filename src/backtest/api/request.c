@@ -89,7 +89,7 @@ ra_backtest_begin(RaBacktest *test, FunctionCallInfo fcinfo, const char *stream,
 void
 ra_backtest_read_label(RaBacktest *test, FunctionCallInfo fcinfo, int label)
 {
-	if (label + 2 < PG_NARGS() && !PG_ARGISNULL(label + 2))
+	if (!PG_ARGISNULL(label + 2))
 		test->amount_text = text_to_cstring(PG_GETARG_TEXT_PP(label + 2));
 	ra_backtest_read_label_only(test, fcinfo, label);
 }

@@ -140,7 +140,7 @@ store_set(const RaKept *kept, Datum expires)
 void
 ra_backtest_use_kept(RaBacktest *test, FunctionCallInfo fcinfo, int period, int name)
 {
-	if (name >= PG_NARGS() || PG_ARGISNULL(name))
+	if (PG_ARGISNULL(name))
 		return;
 	test->history.kept = find_set(test, text_to_cstring(PG_GETARG_TEXT_PP(name)));
 	if (PG_ARGISNULL(period))

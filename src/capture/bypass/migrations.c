@@ -70,7 +70,7 @@ ra_migrations_aliases(Oid relid)
 	List	   *aliases = NIL;
 	HeapTuple	tuple;
 
-	while (scan != NULL && (tuple = systable_getnext(scan)) != NULL)
+	while ((tuple = systable_getnext(scan)) != NULL)
 	{
 		TupleDesc	desc = RelationGetDescr(scan->heap_rel);
 		RaAlias    *alias = palloc(sizeof(RaAlias));
@@ -92,38 +92,31 @@ ra_migrations_subscription(Oid relid)
 	HeapTuple	tuple;
 	bool		isnull;
 
-	if (scan != NULL && (tuple = systable_getnext(scan)) != NULL)
+	if ((tuple = systable_getnext(scan)) != NULL)
 		subscription = DatumGetObjectId(heap_getattr(tuple, SOURCE_SUBSCRIPTION,
 													 RelationGetDescr(scan->heap_rel), &isnull));
 	end_scan(scan);
 	return subscription;
 }
 
-/*
- * Begin a scan of the latest committed rows about "relid" in one of our tables.  Returns NULL if that table is missing,
- * as it is until the extension is updated from 0.5.
- */
+/* Begin a scan of the latest committed rows about "relid" in one of our tables */
 static SysScanDesc
 begin_scan(const char *table, Oid relid)
 {
-	Oid			ours = ra_extension_relid(table);
 	ScanKeyData key;
 
-	if (!OidIsValid(ours))
-		return NULL;
+	ra_check_version();
 	ScanKeyInit(&key, 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(relid));
-	return systable_beginscan(table_open(ours, AccessShareLock), InvalidOid, false, NULL, 1, &key);
+	return systable_beginscan(table_open(ra_extension_relid(table), AccessShareLock), InvalidOid,
+							  false, NULL, 1, &key);
 }
 
-/* End a scan from begin_scan(), which may be NULL, and close its table */
+/* End a scan from begin_scan(), and close its table */
 static void
 end_scan(SysScanDesc scan)
 {
-	Relation	rel;
+	Relation	rel = scan->heap_rel;
 
-	if (scan == NULL)
-		return;
-	rel = scan->heap_rel;
 	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
 }

@@ -55,6 +55,7 @@
 #include "base/kept_plan.h"
 #include "capture/bypass/migrations.h"
 #include "capture/bypass/replicated.h"
+#include "runtime/warm_start.h"
 
 /* The table in which confirm() is running its UPDATE, if any */
 static Oid	confirming = InvalidOid;
@@ -123,8 +124,8 @@ read_followed(Oid root, TimestampTz *since)
 	int			context;
 	bool		isnull;
 
-	if (!OidIsValid(ra_extension_relid("followed")))
-		return NULL;
+	ra_await_update();
+	ra_check_version();
 
 	/* read our tables as superuser: since PostgreSQL 16, the copy runs as the table's owner */
 	GetUserIdAndSecContext(&user, &context);
@@ -206,6 +207,12 @@ ra_confirm(PG_FUNCTION_ARGS)
 				 errmsg("risk_alert.confirm() must be called by a trigger BEFORE INSERT [OR UPDATE] "
 						"... FOR EACH ROW, with the names of at least two columns")));
 
+	/* after an error, the subscription repeats the transaction, so the change is not lost */
+	if (IsLogicalWorker())
+	{
+		ra_await_update();
+		ra_check_version();
+	}
 	if (TRIGGER_FIRED_BY_UPDATE(call->tg_event))
 		return PointerGetDatum(IsLogicalWorker() || ra_repairing_feed ? follow_change(call) : call->tg_newtuple);
 
@@ -326,7 +333,7 @@ follow_change(const TriggerData *call)
 		if (attno > 0 && !is_time(desc, attno) && (!arrives || a == 1))
 			change.new = with_value(change.new, desc, attno, change.old);
 	}
-	if (reserved <= 0 || decision <= 0 || (!ra_version_fits() && ra_extension_is_older()))
+	if (reserved <= 0 || decision <= 0)
 		return change.new;
 	change.decision = decided = SPI_getvalue(change.old, desc, decision);
 	change.claimed = read_claim(call, arrives ? arriving : call->tg_newtuple);

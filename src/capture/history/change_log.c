@@ -634,7 +634,7 @@ ra_change_log_xact(XactEvent event)
 	if (event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE)
 		return;
 
-	/* the table is missing until the extension is updated, and after it was dropped */
+	/* capture also runs while the versions differ, and the extension may have been dropped */
 	if (ended == NIL || !OidIsValid(ra_extension_relid("row_change")))
 		return;
 	foreach(lc, ended)

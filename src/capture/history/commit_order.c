@@ -174,7 +174,7 @@ write_records(RaCommitRecord *record, const uint64 *xids, int n)
 	bool		nulls[Natts_commit_order] = {false};
 	Relation	rel;
 
-	/* the table is missing until the extension is updated, and after it was dropped */
+	/* capture also runs while the versions differ, and the extension may have been dropped */
 	if (!OidIsValid(relid) || !ConditionalLockRelationOid(relid, RowExclusiveLock) ||
 		(rel = try_table_open(relid, NoLock)) == NULL)
 		return;

@@ -96,7 +96,6 @@ static void read_portion(RaRefusedReader *reader);
 static Datum entity_json(const RaEntity *entity, const Datum *values, bool *any);
 static RaEntityId wanted_id(const RaFeatureSet *fs, const RaEntity *entity, const Datum *values);
 static ArrayType *weeks_since(int64 time);
-static bool has_renames(void);
 static char *with_renames(int stream_param, const char *query);
 static SPIPlanPtr prepare_read(void);
 
@@ -163,8 +162,7 @@ RaRefusedReader *
 ra_refused_rows_find(const RaFeatureSet *fs, const RaEntity *entity, int n,
 					 const RaRebuild *rebuilds, int64 lower, int64 upper, Snapshot snapshot)
 {
-	static SPIPlanPtr plans[2];	/* indexed by has_renames() */
-	bool		renames = has_renames();
+	static SPIPlanPtr plan = NULL;
 	RaRefusedReader *reader = make_reader(fs);
 	Datum	   *wanted = palloc(n * sizeof(Datum));
 	Datum		args[7];
@@ -188,10 +186,10 @@ ra_refused_rows_find(const RaFeatureSet *fs, const RaEntity *entity, int n,
 	args[6] = CStringGetTextDatum(fs->name);
 
 	become_reader(&save);
-	if (plans[renames] == NULL)
-		plans[renames] = prepare_read();
+	if (plan == NULL)
+		plan = prepare_read();
 	if (!(n == 1 && rebuilds->events > 0 && read_bucket(fs, rebuilds, upper, snapshot)) &&
-		SPI_execute_snapshot(plans[renames], args, NULL, snapshot, InvalidSnapshot, true, false,
+		SPI_execute_snapshot(plan, args, NULL, snapshot, InvalidSnapshot, true, false,
 							 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read refused rows of stream \"%s\"", fs->name);
 	ra_unbecome(&save);
@@ -205,12 +203,12 @@ ra_refused_rows_find(const RaFeatureSet *fs, const RaEntity *entity, int n,
 static bool
 read_bucket(const RaFeatureSet *fs, const RaRebuild *bucket, int64 upper, Snapshot snapshot)
 {
-	static SPIPlanPtr plans[2];	/* indexed by has_renames() */
+	static SPIPlanPtr kept = NULL;
 	long		limit = (long) bucket->events * ROWS_PER_EVENT;
 	Oid			types[] = {INT4OID, TIMESTAMPTZOID, TIMESTAMPTZOID, TEXTOID};
 	Datum		args[] = {Int32GetDatum(fs->stream_id), TimestampTzGetDatum(bucket->lower),
 	TimestampTzGetDatum(upper), CStringGetTextDatum(fs->name)};
-	SPIPlanPtr	plan = ra_kept_plan(&plans[has_renames()], with_renames(4, BY_TIME), 4, types);
+	SPIPlanPtr	plan = ra_kept_plan(&kept, with_renames(4, BY_TIME), 4, types);
 
 	if (SPI_execute_snapshot(plan, args, NULL, snapshot, InvalidSnapshot, true, false,
 							 limit) != SPI_OK_SELECT)
@@ -401,21 +399,10 @@ weeks_since(int64 time)
 						   TYPALIGN_DOUBLE);
 }
 
-/* Does table renamed_column exist?  It is missing until the extension is updated from 0.2. */
-static bool
-has_renames(void)
-{
-	return OidIsValid(get_relname_relid("renamed_column", get_namespace_oid("risk_alert", false)));
-}
-
 /* Prefix a query with the CTE "renamed", which has the column renames of the stream named by a parameter */
 static char *
 with_renames(int stream_param, const char *query)
 {
-	if (!has_renames())
-		return psprintf("WITH renamed (former_name, column_name, renamed_at) AS"
-						" (SELECT NULL::name, NULL::name, NULL::timestamptz WHERE false) %s",
-						query);
 	return psprintf("WITH renamed AS"
 					" (SELECT * FROM risk_alert.renamed_column WHERE stream = $%d) %s",
 					stream_param, query);

@@ -256,8 +256,7 @@ ra_check_reason(PG_FUNCTION_ARGS)
 	pieces = ra_reason_parse(&check.names, text_to_cstring(PG_GETARG_TEXT_PP(1)),
 							 PG_GETARG_OID(2));
 	ra_check_reason_expressions(PG_GETARG_INT32(0), pieces,
-								PG_NARGS() > 3 ? text_to_cstring(PG_GETARG_TEXT_PP(3)) : "pg_catalog",
-								PG_GETARG_OID(2));
+								text_to_cstring(PG_GETARG_TEXT_PP(3)), PG_GETARG_OID(2));
 	result = cstring_to_text(ra_reason_print(&check.names, pieces));
 	relation_close(check.names.rel, NoLock);
 	PG_RETURN_TEXT_P(result);

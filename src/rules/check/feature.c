@@ -14,6 +14,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "base/extension.h"
 #include "features/compute/last.h"
 #include "rules/check/checks.h"
 #include "rules/check/entity.h"
@@ -71,9 +72,7 @@ ra_check_feature(PG_FUNCTION_ARGS)
 	int64		span;
 	int32		span_months;
 
-	/* an older SQL declaration, in use until ALTER EXTENSION UPDATE, allows no source, "last" or computed entity */
-	bool		released = PG_NARGS() == ARG_SOURCE;
-
+	ra_check_version();
 	for (int i = 0; i < ARG_SOURCE; i++)
 	{
 		if (PG_ARGISNULL(i) && i != ARG_LOOKUP && i != ARG_FILTER)
@@ -83,13 +82,12 @@ ra_check_feature(PG_FUNCTION_ARGS)
 							i + 1)));
 	}
 	if (get_call_result_type(fcinfo, NULL, &desc) != TYPEFUNC_COMPOSITE ||
-		desc->natts != (released ? OUT_ENTITY_SQL : OUT_COLUMNS) ||
-		(!released && PG_NARGS() != ARGUMENTS))
+		desc->natts != OUT_COLUMNS || PG_NARGS() != ARGUMENTS)
 		elog(ERROR, "risk_alert_internal._check_feature does not fit the library");
 	feature.owner = PG_GETARG_OID(ARG_OWNER);
-	feature.has_source = !released && !PG_ARGISNULL(ARG_SOURCE);
-	feature.last = released || PG_ARGISNULL(ARG_LAST) ? 0 : PG_GETARG_INT32(ARG_LAST);
-	if (!released && !PG_ARGISNULL(ARG_LAST) && (feature.last < 1 || feature.last > RA_MAX_LAST))
+	feature.has_source = !PG_ARGISNULL(ARG_SOURCE);
+	feature.last = PG_ARGISNULL(ARG_LAST) ? 0 : PG_GETARG_INT32(ARG_LAST);
+	if (!PG_ARGISNULL(ARG_LAST) && (feature.last < 1 || feature.last > RA_MAX_LAST))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("last must be between 1 and %d", RA_MAX_LAST),
@@ -124,16 +122,6 @@ ra_check_feature(PG_FUNCTION_ARGS)
 		relation_close(feature.window.rel, NoLock);
 	}
 	ra_check_end(&check);
-	if (released && !(feature.nulls[OUT_ENTITY_SQL] && feature.nulls[OUT_LOOKUP_SQL]))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("the installed version of risk_alert has no computed entities"),
-				 errhint("ALTER EXTENSION risk_alert UPDATE")));
-	if (released && ra_hops_read(TextDatumGetCString(feature.values[OUT_FUNCTION]), NULL))
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("the installed version of risk_alert has no hops()"),
-				 errhint("ALTER EXTENSION risk_alert UPDATE")));
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), feature.values,
 													  feature.nulls)));
 }

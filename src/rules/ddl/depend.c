@@ -131,6 +131,7 @@ ra_refresh_rule(PG_FUNCTION_ARGS)
 {
 	int32		stream_id;
 
+	ra_check_version();
 	ra_refuse_null(fcinfo, 0, "stream_id");
 	stream_id = PG_GETARG_INT32(0);
 	if (!PG_ARGISNULL(1))
@@ -146,7 +147,7 @@ ra_refresh_rule(PG_FUNCTION_ARGS)
 		rule.condition = text_to_cstring(PG_GETARG_TEXT_PP(1));
 		rule.reason = text_to_cstring(PG_GETARG_TEXT_PP(2));
 		rule.owner = PG_GETARG_OID(4);
-		if (PG_NARGS() > 5 && !PG_ARGISNULL(5))
+		if (!PG_ARGISNULL(5))
 			rule.entity = text_to_cstring(PG_GETARG_TEXT_PP(5));
 		if (rule.stream == NULL ||
 			!add_rule(&rule, strcmp(status, "shadow") == 0 || strcmp(status, "active") == 0))

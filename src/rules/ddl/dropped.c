@@ -4,7 +4,7 @@
  *
  * The stream outlives its table.  A dump then has the dropped table's OID as a plain number, and the server that
  * restores it may give that OID to any table.  So the OID is replaced with one from the very end of the range, which a
- * new server does not reach.  The upgrade from 0.2 does the same.
+ * new server does not reach.
  */
 #include "postgres.h"
 

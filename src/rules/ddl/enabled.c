@@ -26,7 +26,7 @@ ra_enabled_command(RaCommand *command)
 	RangeVar   *table = NULL;
 
 	/* copy the table's name, since the command may free the statement */
-	if (enables_all(statement) && ra_extension_concerned())
+	if (enables_all(statement) && ra_extension_usable())
 		table = copyObject(((const AlterTableStmt *) statement)->relation);
 	ra_command_run(command);
 	if (table != NULL)
@@ -49,18 +49,13 @@ enables_all(const Node *statement)
 	return false;
 }
 
-/*
- * Call _repair_triggers() as the extension's owner.  Does nothing while ALTER EXTENSION UPDATE is pending, since the
- * function may be missing.
- */
+/* Call _repair_triggers() as the extension's owner */
 static void
 repair_triggers(Oid relid)
 {
-	char	   *version;
 	RaIdentity	caller;
 
-	if (!OidIsValid(relid) || !OidIsValid(ra_extension_oid(&version)) ||
-		strcmp(version, RA_VERSION) != 0)
+	if (!OidIsValid(relid))
 		return;
 	ra_become(ra_owner_of(ra_extension_relid("stream")), &caller);
 	SPI_connect();

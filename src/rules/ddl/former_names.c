@@ -23,7 +23,6 @@
 #include "features/eval/identity.h"
 #include "rules/ddl/former_names.h"
 
-static bool has_record_table(void);
 static void record_name(Oid type, const char *former_name, const char *new_name);
 
 void
@@ -33,7 +32,8 @@ ra_former_names_command(RaCommand *command)
 
 	ra_command_run(command);
 
-	if (IsA(stmt, AlterEnumStmt) && ((AlterEnumStmt *) stmt)->oldVal != NULL && has_record_table())
+	if (IsA(stmt, AlterEnumStmt) && ((AlterEnumStmt *) stmt)->oldVal != NULL &&
+		ra_extension_concerned())
 	{
 		AlterEnumStmt *alter = (AlterEnumStmt *) stmt;
 
@@ -41,7 +41,7 @@ ra_former_names_command(RaCommand *command)
 					alter->newVal);
 	}
 	else if (IsA(stmt, RenameStmt) && ((RenameStmt *) stmt)->renameType == OBJECT_COLUMN &&
-			 has_record_table())
+			 ra_extension_concerned())
 	{
 		RenameStmt *alter = (RenameStmt *) stmt;
 		Oid			relid = RangeVarGetRelid(alter->relation, NoLock, true);
@@ -55,13 +55,6 @@ ra_former_names_command(RaCommand *command)
 	}
 }
 
-/* Does table renamed_member exist?  It is missing before the update to 0.4. */
-static bool
-has_record_table(void)
-{
-	return ra_extension_concerned() && OidIsValid(ra_extension_relid("renamed_member"));
-}
-
 /* Record a renamed label of an enum type, or a renamed column of the table with this row type */
 static void
 record_name(Oid type, const char *former_name, const char *new_name)
@@ -71,6 +64,7 @@ record_name(Oid type, const char *former_name, const char *new_name)
 	CStringGetTextDatum(new_name)};
 	RaIdentity	caller;
 
+	ra_check_version();
 	ra_become(BOOTSTRAP_SUPERUSERID, &caller);
 	(void) ra_settings_enter(); /* safe search_path, until ra_unbecome() */
 	SPI_connect();

@@ -260,7 +260,6 @@ note_problems(Node *stmt, const List *columns)
 	Oid			relid = InvalidOid;
 	List	   *streams = NIL;
 	List	   *known = NIL;
-	char	   *version;
 	ListCell   *lc;
 
 	foreach(lc, columns != NIL && IsA(stmt, AlterTableStmt) ? ((AlterTableStmt *) stmt)->cmds : NIL)
@@ -275,9 +274,9 @@ note_problems(Node *stmt, const List *columns)
 		if (use->relid == relid)
 			streams = list_append_unique_int(streams, use->stream_id);
 	}
-	if (streams == NIL || !OidIsValid(ra_extension_oid(&version)) ||
-		strcmp(version, RA_VERSION) != 0)
+	if (streams == NIL)
 		return NIL;
+	ra_check_version();
 
 	/*
 	 * Take ALTER TABLE's lock now.  Loading a rule set would take a weak lock on the referenced table, and upgrading

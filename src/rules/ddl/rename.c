@@ -219,6 +219,7 @@ begin_retype(AlterTableStmt *stmt)
 		Relation	rel = relation_open(lfirst_oid(lc), NoLock);
 		TupleDesc	desc = RelationGetDescr(rel);
 
+		ra_check_version();
 		stream->stream_id = ra_stream_by_relid(lfirst_oid(lc));
 		stream->old.natts = desc->natts;
 		stream->old.types = palloc(desc->natts * sizeof(Oid));
@@ -444,6 +445,8 @@ rename_begin(List *rows)
 	int			nestlevel;
 	ListCell   *lc;
 
+	if (rows != NIL)
+		ra_check_version();
 	nestlevel = ra_settings_enter();
 	foreach(lc, rows)
 	{
@@ -482,10 +485,7 @@ rename_end(List *streams)
 	ra_settings_leave(nestlevel);
 }
 
-/*
- * Record a column's former name for forget() and refused rows, even if no present rule uses it.
- * Until the extension is updated from 0.2, there is no table for that.
- */
+/* Record a column's former name for forget() and refused rows, even if no present rule uses it */
 static void
 record_column_name(List *streams, const RenameStmt *stmt)
 {
@@ -497,8 +497,6 @@ record_column_name(List *streams, const RenameStmt *stmt)
 	RaIdentity	identity;
 	ListCell   *lc;
 
-	if (!OidIsValid(get_relname_relid("renamed_column", get_namespace_oid("risk_alert", false))))
-		return;
 	ra_become(BOOTSTRAP_SUPERUSERID, &identity);
 	(void) ra_settings_enter(); /* safe search_path, until ra_unbecome() */
 	SPI_connect();

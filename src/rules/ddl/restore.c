@@ -64,7 +64,6 @@ static void note_old_streams(void);
 static bool is_grant(const Node *statement);
 static void granted(const GrantStmt *grant);
 static List *select_streams(const char *query);
-static bool is_up_to_date(void);
 static void refresh_all(List *streams);
 static void try_refresh(int32 stream_id, const char *table);
 static void refresh(void *stream_id);
@@ -82,16 +81,15 @@ ra_restore_command(RaCommand *command)
 	if (top_level && IsA(statement, CreateTrigStmt) && ra_extension_concerned())
 		create_trigger(command);
 	else if (top_level && is_grant(statement) && ra_is_restore_session() &&
-			 ra_extension_concerned())
+			 ra_extension_usable())
 	{
 		GrantStmt  *grant = copyObject((GrantStmt *) statement);
 
 		ra_command_run(command);
-		if (is_up_to_date())
-			granted(grant);
+		granted(grant);
 	}
 	else if (top_level && loads_our_table(statement) && ra_is_restore_session() &&
-			 is_up_to_date())
+			 ra_extension_usable())
 	{
 		ra_command_run(command);
 		take_turn();
@@ -122,7 +120,7 @@ create_trigger(RaCommand *command)
 	if (!OidIsValid(relid))
 		return;
 	stream_id = ra_stream_by_relid(relid);
-	if (stream_id == 0 || ra_stream_layout(stream_id) != 0 || !is_up_to_date())
+	if (stream_id == 0 || ra_stream_layout(stream_id) != 0 || !ra_extension_usable())
 		return;
 	if (restored)
 	{
@@ -256,15 +254,6 @@ select_streams(const char *query)
 	}
 	SPI_finish();
 	return streams;
-}
-
-/* Is the extension installed in the version of this library? */
-static bool
-is_up_to_date(void)
-{
-	char	   *version;
-
-	return OidIsValid(ra_extension_oid(&version)) && strcmp(version, RA_VERSION) == 0;
 }
 
 void

@@ -24,7 +24,6 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "base/extension.h"
 #include "features/eval/identity.h"
 #include "rules/ddl/retype.h"
 #include "rules/load/catalog/config.h"
@@ -274,7 +273,7 @@ ra_check_retyped_key(int32 stream_id, const RaOldTypes *old)
 		respelled |= attno > 0 && attno <= old->natts &&
 			TypeCategory(old->types[attno - 1]) != TypeCategory(get_atttype(stream->relid, attno));
 	}
-	if (!respelled || !OidIsValid(ra_extension_relid("review")))
+	if (!respelled)
 		return;
 	ra_become(BOOTSTRAP_SUPERUSERID, &caller);
 	SPI_connect();

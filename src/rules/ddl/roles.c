@@ -53,7 +53,7 @@ ra_pin_roles(int32 stream_id, const List *roles)
 	ListCell   *lc;
 
 	if (!OidIsValid(function))
-		return;
+		return;					/* an update script has yet to create it */
 	foreach(lc, roles)
 		members[n++] = lfirst_oid(lc);
 	if (OidIsValid(marker) && !list_member_oid(roles, marker) && OidIsValid(ra_stream_relation(stream_id)))
@@ -82,7 +82,7 @@ ra_repin_roles(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
-/* Return the function to which our pg_shdepend rows refer; InvalidOid before the extension is updated to 0.4 */
+/* Return the function to which our pg_shdepend rows refer */
 static Oid
 pinning_function(void)
 {
@@ -100,8 +100,7 @@ ra_roles_command(RaCommand *command)
 	Node	   *stmt = command->pstmt->utilityStmt;
 	Datum		args[3];
 
-	if (!(IsA(stmt, DropRoleStmt) || IsA(stmt, ReassignOwnedStmt)) || !ra_extension_concerned() ||
-		!OidIsValid(pinning_function()))
+	if (!(IsA(stmt, DropRoleStmt) || IsA(stmt, ReassignOwnedStmt)) || !ra_extension_concerned())
 	{
 		ra_command_run(command);
 		return;
@@ -111,12 +110,14 @@ ra_roles_command(RaCommand *command)
 	if (IsA(stmt, DropRoleStmt))
 	{
 		args[0] = role_array(((DropRoleStmt *) stmt)->roles);
-		if (has_createrole_privilege(GetUserId()))
+		if (has_createrole_privilege(GetUserId()) && !ra_version_differs())
 			run_as_superuser("SELECT risk_alert_internal._check_roles_unused($1)", 1,
 							 (Oid[]) {OIDARRAYOID}, args);
 		ra_command_run(command);
 		return;
 	}
+
+	ra_check_version();
 
 	/* the command comes first, since it checks the caller's privileges */
 	args[0] = role_array(((ReassignOwnedStmt *) stmt)->roles);

@@ -17,6 +17,7 @@
 #include "utils/builtins.h"
 
 #include "base/compat.h"
+#include "base/extension.h"
 
 #define UTF8_MARK "\xEF\xBB\xBF"
 
@@ -35,12 +36,14 @@ static char *convert_to_utf8(bytea *file, const char *encoding, bool *complete);
 Datum
 ra_file_lines(PG_FUNCTION_ARGS)
 {
-	/* before the extension is updated, the function has one argument */
-	const char *encoding = PG_NARGS() > 1 ? text_to_cstring(PG_GETARG_TEXT_PP(1)) : "UTF-8";
+	const char *encoding;
 	bool		complete;
-	char	   *s = convert_to_utf8(PG_GETARG_BYTEA_PP(0), encoding, &complete);
+	char	   *s;
 	ArrayBuildState *lines = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 
+	ra_check_version();
+	encoding = text_to_cstring(PG_GETARG_TEXT_PP(1));
+	s = convert_to_utf8(PG_GETARG_BYTEA_PP(0), encoding, &complete);
 	if (strncmp(s, UTF8_MARK, strlen(UTF8_MARK)) == 0)
 		s += strlen(UTF8_MARK);
 	for (int row = 1; *s != '\0' || !complete; row++)

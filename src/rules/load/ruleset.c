@@ -40,6 +40,7 @@
 #include "utils/typcache.h"
 
 #include "base/compat.h"
+#include "base/extension.h"
 #include "base/readers.h"
 #include "features/compute/last.h"
 #include "features/define/calendar.h"
@@ -139,6 +140,7 @@ ra_ruleset_load_as(int32 stream_id, RaRuleSetKind kind, MemoryContext parent, Ra
 	loader.stream = ra_read_stream(stream_id, NULL);
 	if (loader.stream != NULL)
 	{
+		ra_check_version();
 		loader.names.rel = try_relation_open(loader.stream->relid, AccessShareLock);
 		loader.snapshot = ra_config_snapshot();
 		loader.stream = loader.snapshot ? ra_read_stream(stream_id, loader.snapshot) : NULL;

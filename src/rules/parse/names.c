@@ -15,6 +15,7 @@
 #include "utils/varlena.h"
 
 #include "base/compat.h"
+#include "base/extension.h"
 #include "features/compute/hops.h"
 #include "rules/check/collations.h"
 #include "rules/load/load.h"
@@ -279,6 +280,7 @@ ra_names_load(const RaStreamRow *stream, List *feature_rows, RaNames *names)
 {
 	ListCell   *lc;
 
+	ra_check_version();
 	names->rel = try_relation_open(stream->relid, AccessShareLock);
 	if (names->rel == NULL)
 		ereport(ERROR,

@@ -30,11 +30,9 @@ ra_screen_audit_command(RaCommand *command)
 	RangeVar   *table = table_of(command->pstmt->utilityStmt);
 	Oid			relid = InvalidOid;
 	int32		stream_id = 0;
-	char	   *version;
 	char	   *before = NULL;
 
-	if (table != NULL && ra_extension_concerned() && !ra_is_restore_session() &&
-		OidIsValid(ra_extension_oid(&version)) && strcmp(version, RA_VERSION) == 0)
+	if (table != NULL && ra_extension_usable() && !ra_is_restore_session())
 		relid = RangeVarGetRelid(table, NoLock, true);
 	if (OidIsValid(relid) && (stream_id = ra_stream_by_relid(ra_root_table(relid))) != 0)
 		before = ask(psprintf("SELECT risk_alert_internal._screen_state('%u')", relid));

@@ -149,7 +149,7 @@ find_remedy(const RaScreen *screen)
 
 	if (screen->scored)
 		return CHECK_SETUP;
-	if (!ra_version_fits() && ra_extension_is_older())
+	if (ra_version_differs() && ra_extension_is_older())
 		return RA_UPDATE_HINT;
 	if (screen->stream_id != 0 || (trigger = ra_screen_trigger(screen->rel)) == NULL)
 		return CHECK_SETUP;

@@ -94,7 +94,7 @@ typedef enum Column
 {
 	STREAM_ID, REFUSED_AT, EVENT_TIME, SCORE, VERSION,
 	STREAM, ROLE, APPLICATION, EVENT_KEY, ENTITY, RULES, ERROR_TEXT, REASONS, EVENT, FEATURES,
-	HITS,						/* must be last: the table of version 0.3 lacks it */
+	HITS,
 	COLUMNS,
 	FIRED = COLUMNS,			/* not in the table: IDs of the fired rules, for their statistics */
 	WHOLE,						/* not in the table: the unclipped row; must be last in a note */
@@ -283,7 +283,7 @@ static int64 *insert_notes(const List *pending);
 static Datum column_array(const List *pending, Column column);
 static void copy_for_hook(const Note *note, int64 id, MemoryContext cxt, RaRefusedEvent *refused);
 static void keep_for_counting(const Note *note);
-static SPIPlanPtr prepare_insert(int ncolumns);
+static SPIPlanPtr prepare_insert(void);
 
 
 static void
@@ -1067,20 +1067,17 @@ copy_notes(const NoteList *list, int nblocks)
 static int64 *
 insert_notes(const List *pending)
 {
-	static SPIPlanPtr plans[2];
+	static SPIPlanPtr plan = NULL;
 	int64	   *ids = palloc0(list_length(pending) * sizeof(int64));
 	Datum		arrays[COLUMNS];
-	int			ncolumns = HITS;
 	uint64		row = 0;
 	ListCell   *lc;
 
-	foreach(lc, pending)
-		ncolumns = ((const Note *) lfirst(lc))->isnull[HITS] ? ncolumns : COLUMNS;
-	if (plans[ncolumns - HITS] == NULL)
-		plans[ncolumns - HITS] = prepare_insert(ncolumns);
-	for (int c = 0; c < ncolumns; c++)
+	if (plan == NULL)
+		plan = prepare_insert();
+	for (int c = 0; c < COLUMNS; c++)
 		arrays[c] = column_array(pending, c);
-	if (SPI_execute_plan(plans[ncolumns - HITS], arrays, NULL, false, 0) != SPI_OK_INSERT_RETURNING)
+	if (SPI_execute_plan(plan, arrays, NULL, false, 0) != SPI_OK_INSERT_RETURNING)
 		elog(ERROR, "could not write what was refused");
 	foreach(lc, pending)
 	{
@@ -1192,7 +1189,7 @@ ra_refused_count(bool (*rules_of) (int32 stream_id, RaRuleSet **rs))
 
 /* Prepare the INSERT of the first ncolumns columns */
 static SPIPlanPtr
-prepare_insert(int ncolumns)
+prepare_insert(void)
 {
 	Oid			types[COLUMNS];
 	StringInfoData names;
@@ -1201,7 +1198,7 @@ prepare_insert(int ncolumns)
 
 	initStringInfo(&names);
 	initStringInfo(&params);
-	for (int c = 0; c < ncolumns; c++)
+	for (int c = 0; c < COLUMNS; c++)
 	{
 		types[c] = get_array_type(passed_type(c));
 		appendStringInfo(&names, "%s%s", c > 0 ? ", " : "", columns[c].name);
@@ -1210,7 +1207,7 @@ prepare_insert(int ncolumns)
 	}
 	plan = SPI_prepare_cursor(psprintf("INSERT INTO risk_alert.refused_event (%s) SELECT %s"
 									   " RETURNING refused_id, refused_at", names.data, params.data),
-							  ncolumns, types, CURSOR_OPT_GENERIC_PLAN);
+							  COLUMNS, types, CURSOR_OPT_GENERIC_PLAN);
 	if (plan == NULL)
 		elog(ERROR, "could not prepare a statement: %s", SPI_result_code_string(SPI_result));
 	SPI_keepplan(plan);

@@ -99,7 +99,7 @@ ra_review_take_key(int32 stream_id, Relation rel, TupleTableSlot *row, bool judg
 	char	   *key;
 
 	if ((rs != NULL && rs->broken == NULL ? !rs->has_reviews : !ra_has_reviews(stream_id)) ||
-		(stream = ra_read_stream(stream_id, NULL)) == NULL ||
+		ra_version_differs() || (stream = ra_read_stream(stream_id, NULL)) == NULL ||
 		(key = ra_stored_key(stream, row)) == NULL ||
 		(review = ra_review_of_key(stream_id, key)) == NULL)
 		return;
@@ -480,18 +480,17 @@ defer_alert(RaRuling *screened, RaAlertDraft *draft)
 static bool
 may_have_review(int32 stream_id)
 {
-	Oid			relid = ra_extension_relid("review");
 	Relation	rel;
 	ScanKeyData key;
 	SysScanDesc scan;
 	bool		found;
 
-	/* the table is missing until the extension has been updated from 0.4 */
-	if (!OidIsValid(relid))
+	/* row/gate.c lets no change pass that a review could concern */
+	if (ra_version_differs())
 		return false;
 	if (ra_has_reviews(stream_id))
 		return true;
-	rel = table_open(relid, AccessShareLock);
+	rel = table_open(ra_extension_relid("review"), AccessShareLock);
 	ScanKeyInit(&key, REVIEW_STREAM_ID, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(stream_id));
 	scan = systable_beginscan(rel, ra_primary_key_index(rel), true, NULL, 1, &key);
 	found = systable_getnext(scan) != NULL;

@@ -64,12 +64,7 @@ find_by_key(int32 stream_id, const char *key, StrategyNumber strategy, RegProced
 	HeapTuple	tuple;
 	RaReview   *review;
 
-	/* the column is missing until the extension has been updated */
-	if (generation <= 0)
-	{
-		table_close(rel, AccessShareLock);
-		return NULL;
-	}
+	ra_check_version();
 	ScanKeyInit(&keys[0], (AttrNumber) SPI_fnumber(desc, "stream_id"), BTEqualStrategyNumber,
 				F_INT4EQ, Int32GetDatum(stream_id));
 	ScanKeyInit(&keys[1], id, BTEqualStrategyNumber, F_TEXTEQ,

@@ -23,6 +23,7 @@
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
+#include "base/extension.h"
 #include "base/readers.h"
 #include "features/table/large_reads.h"
 #include "screen/stats/counters.h"
@@ -232,6 +233,7 @@ ra_screen_status(PG_FUNCTION_ARGS)
 	ReturnSetInfo *rsinfo = (ReturnSetInfo *) fcinfo->resultinfo;
 	Place	   *place = palloc(sizeof(Place));
 
+	ra_check_version();
 	InitMaterializedSRF(fcinfo, 0);
 	for (int i = 0; shared != NULL && i < PLACES; i++)
 	{
@@ -251,11 +253,7 @@ ra_screen_status(PG_FUNCTION_ARGS)
 			continue;
 		values[n++] = Int32GetDatum(place->stream_id);
 		for (int c = 0; c < RA_SCREEN_COUNTS; c++)
-		{
-			/* until ALTER EXTENSION UPDATE, the function has the columns of version 0.2 */
-			if (c != RA_SCREEN_CHALLENGED || rsinfo->setDesc->natts == STATUS_COLUMNS)
-				values[n++] = Int64GetDatum((int64) pg_atomic_read_u64(&live->counts[c]));
-		}
+			values[n++] = Int64GetDatum((int64) pg_atomic_read_u64(&live->counts[c]));
 		values[n++] = Int64GetDatum((int64) pg_atomic_read_u64(&live->time));
 		values[n++] = Int64GetDatum((int64) pg_atomic_read_u64(&live->max_time));
 		nulls[n] = nulls[n + 1] = nulls[n + 2] = place->error_at == 0;

@@ -57,12 +57,12 @@ ra_detached_note(const AlterTableStmt *stmt)
 	Detached	row = {RangeVarGetRelid(castNode(PartitionCmd, cmd->def)->name, NoLock, true)};
 	bool		screened;
 
-	/* the table is missing until the extension has been updated */
-	if (!OidIsValid(table) || !OidIsValid(parent) || !OidIsValid(row.relid))
+	if (!OidIsValid(parent) || !OidIsValid(row.relid))
 		return;
 	row.stream_id = ra_capture_stream(parent, &screened);
 	if (!screened)
 		return;
+	ra_check_version();
 
 	/* there is no snapshot after DETACH CONCURRENTLY */
 	PushActiveSnapshot(GetTransactionSnapshot());
@@ -117,7 +117,9 @@ load_detached(void)
 {
 	static bool registered = false;
 	uint64		before = invalidations;
-	Oid			table;
+	Relation	rel;
+	SysScanDesc scan;
+	HeapTuple	tuple;
 
 	if (!registered)
 		ra_on_relcache(invalidate);
@@ -125,24 +127,18 @@ load_detached(void)
 	list_free_deep(detached);
 	detached = NIL;
 
-	table = ra_extension_relid("detached_partition");
-	if (OidIsValid(table))
+	rel = table_open(ra_extension_relid("detached_partition"), AccessShareLock);
+	scan = systable_beginscan(rel, InvalidOid, false, NULL, 0, NULL);
+	while ((tuple = systable_getnext(scan)) != NULL)
 	{
-		Relation	rel = table_open(table, AccessShareLock);
-		SysScanDesc scan = systable_beginscan(rel, InvalidOid, false, NULL, 0, NULL);
-		HeapTuple	tuple;
+		MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
 
-		while ((tuple = systable_getnext(scan)) != NULL)
-		{
-			MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
-
-			detached = lappend(detached, memcpy(palloc(sizeof(Detached)), GETSTRUCT(tuple),
-												sizeof(Detached)));
-			MemoryContextSwitchTo(caller);
-		}
-		systable_endscan(scan);
-		table_close(rel, AccessShareLock);
+		detached = lappend(detached, memcpy(palloc(sizeof(Detached)), GETSTRUCT(tuple),
+											sizeof(Detached)));
+		MemoryContextSwitchTo(caller);
 	}
+	systable_endscan(scan);
+	table_close(rel, AccessShareLock);
 	valid = invalidations == before;
 }
 

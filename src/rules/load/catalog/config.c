@@ -364,7 +364,7 @@ read_rows(const char *table, Snapshot snapshot, int nkeys, ScanKey keys, int nco
 		return NIL;
 	rel = table_open(relid, AccessShareLock);
 
-	/* before ALTER EXTENSION UPDATE, the latest columns may be missing: they are NULL */
+	/* the gate reads the options of any version; columns that a version lacks are NULL */
 	ncolumns = Max(ncolumns, RelationGetDescr(rel)->natts);
 	values = (Datum *) palloc0((ncolumns + 1) * sizeof(Datum)) - ROW_XMIN;
 	nulls = palloc(ncolumns * sizeof(bool));
@@ -576,7 +576,7 @@ read_rule_row(const Datum *values, const bool *nulls)
 	row->rule_id = DatumGetInt32(values[RULE_ID - 1]);
 	row->name = text_value(values, nulls, RULE_NAME);
 	row->condition = text_value(values, nulls, RULE_CONDITION);
-	row->is_limit = ra_is_limit(text_value(values, nulls, RULE_KIND), row->condition);
+	row->is_limit = ra_is_limit(text_value(values, nulls, RULE_KIND));
 	row->points = DatumGetInt32(values[RULE_POINTS - 1]);
 	row->severity = text_value(values, nulls, RULE_SEVERITY);
 	row->reason = text_value(values, nulls, RULE_REASON);

@@ -204,4 +204,11 @@ extern List *ra_read_null_alarms(int32 stream_id, Snapshot snapshot);
 /* Has any list ever been changed on all nodes? */
 extern bool ra_has_published_lists(void);
 
+/* Is this value of column rule.kind, which may be NULL, that of a limit? */
+static inline bool
+ra_is_limit(const char *kind)
+{
+	return kind != NULL && strcmp(kind, "limit") == 0;
+}
+
 #endif							/* RA_CONFIG_H */

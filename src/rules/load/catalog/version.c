@@ -105,7 +105,8 @@ static const char rules_query[] =
 " (risk_alert_internal._missing_lists(concat_ws(' ', r.condition, r.former_condition)))[1],"
 " COALESCE(r.rollout, 100), r.decision, COALESCE(r.priority, 0), COALESCE(r.wait, '0'),"
 " r.entity, r.former_condition, r.former_points,"
-" (SELECT u.oid FROM pg_catalog.pg_roles u WHERE u.rolname = r.former_owner), %s"
+" (SELECT u.oid FROM pg_catalog.pg_roles u WHERE u.rolname = r.former_owner),"
+" risk_alert_internal._rule_kind(r.condition)"
 DEFINITION
 " CROSS JOIN LATERAL pg_catalog.jsonb_to_recordset(v.definition -> 'rules') r"
 " (name text, condition text, points int, severity text, status text, rollout int, owner text,"
@@ -380,8 +381,7 @@ read_version(const RaRuleSet *present, const Source *source, RaVersion *version)
 	read_models(source, version, &user);
 	MemoryContextSwitchTo(spi);
 
-	run_query(present, source, psprintf(rules_query, ra_rules_have_kinds() ?
-										"risk_alert_internal._rule_kind(r.condition)" : "NULL"));
+	run_query(present, source, rules_query);
 	spi = MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
@@ -396,7 +396,7 @@ read_version(const RaRuleSet *present, const Source *source, RaVersion *version)
 					 errmsg("%s cannot be used", source->name),
 					 errdetail("rule \"%s\": list \"%s\" does not exist", row->name, missing)));
 		row->condition = text_at(i, 3);
-		row->is_limit = ra_is_limit(text_at(i, 18), row->condition);
+		row->is_limit = ra_is_limit(text_at(i, 18));
 		row->points = DatumGetInt32(value_at(i, 4));
 		row->severity = text_at(i, 5);
 		row->reason = "";

@@ -125,6 +125,20 @@ is_same_data(sql(q{SELECT card, (features ->> 'spent')::numeric(8, 2)
 	FROM (SELECT DISTINCT card FROM payments) c, risk_alert.risk_assess('payments', jsonb_build_object('card', card, 'amount', 0))
 	ORDER BY 1}), at_source('SELECT card, sum(amount) FROM payments GROUP BY card ORDER BY 1'), 'features count each payment once');
 
+# A payment arrives between a restart with a new library and the extension's update
+sub set_version { my ($version) = @_; return sql("UPDATE pg_extension SET extversion = '$version' WHERE extname = 'risk_alert'"); }
+my $version = sql('SELECT risk_alert_internal._library_version()');
+sql(q{SELECT risk_alert.decide('payments', '{"id": -1, "card": -1, "amount": 1}')});
+set_version('0.0.1');
+my $offset = -s $risk->logfile;
+$risk->restart;
+at_source('INSERT INTO payments VALUES (-1, now(), -1, 1)');
+$risk->wait_for_log(qr/ERROR: .* has version 0\.0\.1 here.*\n.*HINT: .*\n.*CONTEXT: .*processing remote data/, $offset);
+set_version($version);
+caught_up($source, $risk);
+is(sql('SELECT risk_decision, risk_reserved_until FROM payments WHERE id = -1'), 'approve|',
+	'while the versions differ, a payment stays at the source, and replaces its reservation afterwards');
+
 $api->stop;
 $_->stop foreach $risk, $source;
 done_testing();
