@@ -92,17 +92,10 @@ dl_outbox_nodes(DlOutbox *outbox, DlNode **nodes)
 	PGresult   *rows;
 	int			count;
 
-	/* Version 0.3 lacks the function, and its own alerts must be delivered all the same. */
 	*nodes = NULL;
-	text_append(&sql, "SELECT WHERE pg_catalog.to_regproc('risk_alert.delivery_nodes') IS NOT NULL");
+	begin_call(&sql, outbox, "delivery_nodes");
+	text_append(&sql, ")");
 	rows = run(outbox, &sql);
-	if (PQntuples(rows) > 0)
-	{
-		PQclear(rows);
-		begin_call(&sql, outbox, "delivery_nodes");
-		text_append(&sql, ")");
-		rows = run(outbox, &sql);
-	}
 	if (rows == NULL)
 		return -1;
 

@@ -5,8 +5,8 @@
 -- their event times are less than "suppress" after the first one's, and they were open at the same time.
 --
 -- Items are not stored.  They are computed from the nodes that answer, so an alert is only ever represented by another
--- one that the caller has just seen.  The alerts of a node with version 0.3 are items of their own.
--- So are alerts with hits, which must not be resolved unseen.
+-- one that the caller has just seen.  Alerts with hits are items of their own, since they must not be resolved
+-- unseen.
 
 -- Returns the streams that span several nodes.  local_labels has the name of the distribution column if all alerts
 -- of an entity with that column are on one node, which holds unless a feature looks the entity up by another column.

@@ -4,7 +4,7 @@
 -- beginnings of the selected groups, and a count reads only the index.  filters.sql has the other filters, and max_scan.
 --
 -- Each row has a sort key, an array of integers that nodes can compare.  Its text is the cursor.  Decision and
--- score make one integer, the urgency, so that the keys of nodes with version 0.3 have the same form.
+-- score make one integer, the urgency.
 --
 -- Each node pages and counts its own alerts.  The node that asks then takes out those that repeat an item (items.sql).
 
@@ -309,8 +309,7 @@ BEGIN
     max_rows := COALESCE(max_rows, 50);
     PERFORM risk_alert_internal._check_queue(queue, severity, search);
     PERFORM risk_alert_internal._check_page(max_rows, NULL);
-    -- Pass no filters if there is only max_scan: these queues need no scan limit, and nodes with version 0.3 accept
-    -- no filters
+    -- Pass no filters if there is only max_scan, since these queues need no scan limit
     IF queue IN ('open', 'unassigned') AND search IS NULL AND filters - 'max_scan' = '{}' THEN
         filters := NULL;
     END IF;
@@ -326,8 +325,8 @@ BEGIN
           INTO answers, others
           FROM risk_alert_internal._gather(others, format(
                    'SELECT COALESCE(pg_catalog.jsonb_agg(p.*), ''[]'') AS page'
-                   ' FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true%s) p',
-                   queue, stream, severity, rule, search, key, max_rows, analyst, ', ' || quote_literal(filters)),
+                   ' FROM risk_alert_internal._queue_page(%L, %L, %L, %L, %L, %L, %L, %L, true, %L) p',
+                   queue, stream, severity, rule, search, key, max_rows, analyst, filters),
                    'alerts of node "%s" are missing') n;
         page := ARRAY(
             SELECT ROW(p.node, p.alert_id, p.stream, p.severity, p.score, p.decision, p.entity, p.amount, p.reason,
@@ -467,8 +466,8 @@ BEGIN
         WITH answer AS (
             SELECT * FROM risk_alert_internal._gather(nodes,
                 format('SELECT COALESCE(pg_catalog.jsonb_agg(c.*), ''[]'') AS counts'
-                       ' FROM risk_alert_internal._group_counts(%L, %L, true%s) c',
-                       search, analyst, ', ' || quote_literal(filters)),
+                       ' FROM risk_alert_internal._group_counts(%L, %L, true, %L) c',
+                       search, analyst, filters),
                 'alerts of node "%s" are missing')
         ), counted AS (
             SELECT * FROM risk_alert_internal._group_counts(search, analyst, false, filters)

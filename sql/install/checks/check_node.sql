@@ -79,7 +79,9 @@ BEGIN
         ELSE
             RETURN NEXT ROW('cluster_name', 'ok', node, pg_catalog.format('cluster "%s"', f.cluster_name), NULL, NULL)::risk_alert_internal._finding;
         END IF;
-        IF f.passive AND message IS NOT NULL THEN
+        IF message LIKE '% has too old a version of risk_alert' THEN
+            RETURN NEXT ROW('extension', 'error', node, message, more, hint)::risk_alert_internal._finding;
+        ELSIF f.passive AND message IS NOT NULL THEN
             RETURN NEXT ROW('passive', 'error', node, message, more, hint)::risk_alert_internal._finding;
         ELSIF f.node_name = node AND f.cluster_name = local_cluster AND message IS NOT NULL THEN
             RETURN NEXT ROW('system_identifier', 'error', node, message, more, hint)::risk_alert_internal._finding;

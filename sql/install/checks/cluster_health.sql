@@ -1,9 +1,8 @@
 -- cluster_health: check_setup() of all nodes, plus the problems that only a comparison reveals.
 --
--- Each node gets one query and answers in JSON.  The query uses only objects that exist in 0.1;
--- whatever an older node omits produces no rows here.  Intervals are sent as seconds, since their
--- text form depends on settings.  Nodes that answer get further queries, about lists and
--- destinations, which fail on older versions.
+-- Each node gets one query and answers in JSON.  Intervals are sent as seconds, since their text
+-- form depends on settings.  Nodes that answer get further queries, about lists and destinations,
+-- so that an error there leaves the other findings.
 --
 -- A queried node must not query others in turn, or the recursion would never end.  So the query
 -- names the asking node in a transaction-local setting, which check_setup() respects
@@ -36,7 +35,7 @@ SELECT pg_catalog.jsonb_build_object(
                             'gid', g.gid, 'age', pg_catalog.date_part('epoch', g.age)))
                    FROM risk_alert.global_transactions g WHERE g.state OPERATOR(pg_catalog.=) 'in doubt'),
     'rule_sets', (SELECT pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object('stream', s.stream, 'epoch', s.epoch,
-                             'scope', pg_catalog.to_jsonb(s) OPERATOR(pg_catalog.->) 'scope', 'screens', (
+                             'scope', s.scope, 'screens', (
                       SELECT pg_catalog.array_agg(pg_catalog.concat(g.tgtype, pg_catalog.md5(g.tgargs)) ORDER BY g.tgname)
                         FROM pg_catalog.pg_trigger g
                        WHERE g.tgfoid OPERATOR(pg_catalog.=) pg_catalog.to_regprocedure('risk_alert.screen()')

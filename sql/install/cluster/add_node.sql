@@ -303,8 +303,7 @@ COMMENT ON FUNCTION risk_alert.add_node_user(text, text) IS
     'exist on all nodes';
 REVOKE ALL ON FUNCTION risk_alert.add_node_user(text, text) FROM PUBLIC;
 
--- Warns of the alerts, queued events and waits that a leaving node takes with it.  The query runs on that node,
--- which may have an earlier version of the extension, so it must not rely on newer functions.
+-- Warns of the alerts, queued events and waits that a leaving node takes with it.
 CREATE FUNCTION risk_alert_internal._warn_of_removal(node text) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

@@ -5,8 +5,7 @@
 -- repeated, and a copy keeps what it has found in rows of its own.
 
 -- Returns the streams that "node" has copied from another node, recognized by an equal creation time.  Citus gives
--- all nodes the same creation time, so there the system identifier must be equal too.  The remote query must also
--- work on version 0.3.
+-- all nodes the same creation time, so there the system identifier must be equal too.
 CREATE FUNCTION risk_alert_internal._copied_streams(node text, others text[], OUT original text, OUT stream jsonb)
     RETURNS SETOF record
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
@@ -171,11 +170,6 @@ BEGIN
         END IF;
     END LOOP;
     PERFORM risk_alert_internal._node_step(node, format('risk_alert_internal.%I(%L)', step, original));
-EXCEPTION WHEN undefined_function THEN
-    RAISE object_not_in_prerequisite_state USING
-        MESSAGE = format('node "%s" cannot drop its copies of the alerts of node "%s"', node, original),
-        DETAIL = 'It has an earlier version of risk_alert.',
-        HINT = format('ALTER EXTENSION risk_alert UPDATE -- on node %s, with the new library', node);
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._drop_copies(text, text, text) IS

@@ -12,8 +12,8 @@ COMMENT ON FUNCTION risk_alert_internal._ask_nodes(text[], text, int, int) IS
     'internal: asks nodes at the same time, with the caller''s rights there; the first value of what each says, or why it does not (denied: the role there that lacks a right); within connect_ms and then answer_ms';
 
 -- Returns the other nodes to include: all if "cluster" is true, none if it is false, and by default those of add_node()
--- and Citus.  Servers from a plain CREATE SERVER are not included by default, because programs written for 0.2 have
--- such servers and expect only local alerts.
+-- and Citus.  Servers from a plain CREATE SERVER are not included by default, because they can lead to any
+-- database.
 CREATE FUNCTION risk_alert_internal._other_nodes(cluster bool) RETURNS text[]
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp

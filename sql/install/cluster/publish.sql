@@ -519,16 +519,23 @@ END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._note_list_epoch(text, bigint, bool, bool, bigint) IS 'internal: notes a change of a list on all nodes';
 
--- A change of a list on this node that all others make too; with the caller's rights
-CREATE FUNCTION risk_alert_internal._list_apply(list text, epoch bigint, action text, value text, expires timestamptz, note text) RETURNS void
+-- Makes a change of a list on this node that all others make too, with the caller's rights.  "change" has what the
+-- publisher has determined for all nodes.  Its time and author reach the list's triggers as settings, and hold for the
+-- rest of the transaction.
+CREATE FUNCTION risk_alert_internal._list_apply(list text, epoch bigint, action text, value text, change jsonb)
+    RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     modified bool := (SELECT l.modified IS TRUE FROM risk_alert.stat_lists l WHERE l.list = _list_apply.list);
-    spellings text[] := NULLIF(current_setting('risk_alert_list.spellings', true), '');
-    checksum numeric := NULLIF(current_setting('risk_alert_list.checksum', true), '');
+    expires timestamptz := change ->> 'expires';
+    note text := change ->> 'note';
+    spellings text[] := change ->> 'spellings';
+    checksum numeric := change ->> 'checksum';
 BEGIN
+    PERFORM set_config('risk_alert_list.time', change ->> 'time', true),
+            set_config('risk_alert_list.author', COALESCE(change ->> 'author', ''), true);
     IF action IN ('add', 'remove', 'replace', 'extend') AND modified IS NULL THEN
         RAISE undefined_object USING
             MESSAGE = format('list "%s" does not exist', list),
@@ -557,7 +564,8 @@ BEGIN
     PERFORM risk_alert_internal._note_list_epoch(list, epoch, action = 'drop', modified AND action IN ('add', 'remove', 'extend'), risk_alert_internal._ticket());
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._list_apply(text, bigint, text, text, timestamptz, text) IS 'internal: one node''s share of a change of a list on all nodes';
+COMMENT ON FUNCTION risk_alert_internal._list_apply(text, bigint, text, text, jsonb) IS
+    'internal: one node''s share of a change of a list on all nodes';
 
 -- A node that has missed earlier changes (it has not caught up yet, or is new) gets the whole list first
 CREATE FUNCTION risk_alert_internal._publish_list(action text, list text, value text, expires timestamptz, note text) RETURNS bool
@@ -576,7 +584,7 @@ DECLARE
     contents jsonb;
     spellings text[];
     was_there bool;
-    apply text;
+    change jsonb;
 BEGIN
     PERFORM risk_alert_internal._not_null('list', list);
     IF action IN ('add', 'remove', 'replace', 'extend') THEN
@@ -616,26 +624,22 @@ BEGIN
     was_there := EXISTS (SELECT FROM risk_alert.list_entries e
                           WHERE e.list = _publish_list.list AND e.value = ANY (spellings));
 
-    -- What makes the change the same everywhere goes into settings, which nodes of version 0.2 ignore.  The time is
-    -- taken under the lock, so that it grows from change to change, and holds for the rest of the transaction.
-    apply := format(
-        'SELECT risk_alert_internal._list_apply($1, $2::bigint, $3, $4, $5::timestamptz, $6)'
-        '  FROM pg_catalog.set_config(''risk_alert_list.time'', %L, true) t,'
-        '       pg_catalog.set_config(''risk_alert_list.spellings'', %L, true) s,'
-        '       pg_catalog.set_config(''risk_alert_list.checksum'', %L, true) c,'
-        '       pg_catalog.set_config(''risk_alert_list.author'', %L, true) a',
-        COALESCE(NULLIF(current_setting('risk_alert_list.time', true), ''), to_jsonb(clock_timestamp()) #>> '{}'),
-        CASE WHEN action = 'remove' THEN spellings::text ELSE '' END,
-        CASE WHEN latest = 0 THEN risk_alert_internal._list_checksum(list)::text ELSE '' END,
-        COALESCE(current_setting('risk_alert_list.author', true), ''));
+    -- The time is taken under the lock, so that it grows from change to change
+    change := jsonb_build_object(
+        'expires', expires, 'note', note, 'author', current_setting('risk_alert_list.author', true),
+        'time', COALESCE(NULLIF(current_setting('risk_alert_list.time', true), ''),
+                         to_jsonb(clock_timestamp()) #>> '{}'),
+        'spellings', CASE WHEN action = 'remove' THEN spellings::text END,
+        'checksum', CASE WHEN latest = 0 THEN risk_alert_internal._list_checksum(list) END);
     FOR i IN 1 .. cardinality(nodes) LOOP
         IF epochs[i] < latest THEN
             PERFORM risk_alert_internal._publish_run(nodes[i], 'SELECT risk_alert_internal._adopt_list($1, $2::bigint, $3::bool, $4::jsonb)',
                                             list, latest::text, gone::text, contents::text);
         END IF;
         CONTINUE WHEN action = 'catch up';
-        PERFORM risk_alert_internal._publish_run(nodes[i], apply, list, (latest + 1)::text, action, value,
-                                                 to_jsonb(expires) #>> '{}', note);
+        PERFORM risk_alert_internal._publish_run(
+            nodes[i], 'SELECT risk_alert_internal._list_apply($1, $2::bigint, $3, $4, $5::jsonb)',
+            list, (latest + 1)::text, action, value, change::text);
     END LOOP;
     RETURN was_there = (action = 'remove');
 END

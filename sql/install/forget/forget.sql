@@ -443,9 +443,9 @@ $$;
 COMMENT ON FUNCTION risk_alert_internal._forget_rows(text, text, text, text, text, text[]) IS
     'internal: see forget()';
 
--- Runs forget() on the other nodes, each of which commits at once.  The remote query must also work on version 0.3.
--- It applies the caller's settings before the value is read, and marks the call as forwarded.  It sets a lock_timeout,
--- because no node would detect a deadlock between two callers that forget the same value.
+-- Runs forget() on the other nodes, each of which commits at once.  The remote query applies the caller's settings
+-- before the value is read, and marks the call as forwarded.  It sets a lock_timeout, because no node would detect a
+-- deadlock between two callers that forget the same value.
 CREATE FUNCTION risk_alert_internal._forget_elsewhere(stream text, column_name text, value text, lists text[],
                                                       OUT kind text, OUT removed bigint)
     RETURNS SETOF record

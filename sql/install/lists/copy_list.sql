@@ -1,26 +1,21 @@
 -- Copying a whole list, with its history, to other nodes.  Single changes are published by cluster/publish.sql.
 --
--- A copy is a JSON array of the list's entries.  Its first element also carries the history, under keys that nodes of
--- version 0.2 ignore.  An empty list gets one expired dummy entry to carry the history.
+-- A copy is a JSON object with the list's "entries", their "past" versions, and the time "since" which those are known.
 
 CREATE FUNCTION risk_alert_internal._list_contents(list_name text) RETURNS jsonb
     LANGUAGE sql VOLATILE STRICT PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
     SET timezone = 'UTC'
 AS $$
-    SELECT CASE WHEN h.past IS NULL AND c.entries IS NULL THEN '[]'
-                ELSE jsonb_set(e.entries, '{0}', e.entries -> 0 || jsonb_build_object(
-                         'past', COALESCE(h.past, '[]'),
-                         'since', (SELECT min(n.since) FROM risk_alert.list_past_since n))) END
+    SELECT jsonb_build_object('entries', COALESCE(c.entries, '[]'), 'past', COALESCE(h.past, '[]'),
+                              'since', (SELECT min(n.since) FROM risk_alert.list_past_since n))
       FROM (SELECT jsonb_agg(jsonb_build_object('value', e.value, 'expires', e.expires, 'note', e.note,
                                                 'added_by', e.added_by, 'added_at', e.added_at))
               FROM risk_alert.list l JOIN risk_alert.list_entry e USING (list_id)
              WHERE l.name = list_name) c (entries),
            (SELECT jsonb_agg(to_jsonb(p) - 'list')
               FROM (SELECT * FROM risk_alert.list_past p WHERE p.list = list_name
-                     ORDER BY p.ended_at DESC LIMIT 100000) p) h (past),
-           COALESCE(c.entries, '[{"placeholder": true, "value": "", "expires": "-infinity", "added_by": "",
-                                  "added_at": "epoch"}]') e (entries)
+                     ORDER BY p.ended_at DESC LIMIT 100000) p) h (past)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._list_contents(text) IS
     'internal: a copy of a list: its entries, and the latest 100,000 of their earlier versions';
@@ -37,9 +32,15 @@ CREATE FUNCTION risk_alert_internal._set_list(list_name text, contents jsonb, ca
 AS $$
 DECLARE
     id int;
-    past jsonb := COALESCE(contents #> '{0,past}', '[]');
-    entries jsonb := CASE WHEN contents -> 0 ? 'placeholder' THEN '[]' ELSE contents END;
+    past jsonb := contents -> 'past';
+    entries jsonb := contents -> 'entries';
 BEGIN
+    IF entries IS NULL THEN
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = format('the copy of list "%s" comes from another version of risk_alert', list_name),
+            DETAIL = 'Publishing needs the same version on all nodes.',
+            HINT = 'SELECT * FROM risk_alert.cluster_health';
+    END IF;
     INSERT INTO risk_alert.list (name, owner) VALUES (risk_alert_internal._label('list', list_name), caller)
         ON CONFLICT (name) DO NOTHING;
     id := risk_alert_internal._find_list(list_name);
@@ -78,8 +79,8 @@ BEGIN
     -- Adopt the source's start of history if it is earlier, because an entry from before that start counts as
     -- always listed
     INSERT INTO risk_alert.list_past_since
-        SELECT (contents #>> '{0,since}')::timestamptz
-         WHERE (contents #>> '{0,since}')::timestamptz < (SELECT min(n.since) FROM risk_alert.list_past_since n)
+        SELECT (contents ->> 'since')::timestamptz
+         WHERE (contents ->> 'since')::timestamptz < (SELECT min(n.since) FROM risk_alert.list_past_since n)
         ON CONFLICT DO NOTHING;
 END
 $$;
@@ -178,7 +179,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._status_on(text, text, text) IS
-    'internal: _list_status() on a node; NULL if the node cannot tell, as with version 0.2';
+    'internal: _list_status() on a node; NULL if the node does not answer';
 
 CREATE FUNCTION risk_alert_internal._losing_nodes(list text, source text, nodes text[]) RETURNS text
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE

@@ -21,6 +21,9 @@
  *	- A copy of the node passes all three checks, but knows that it is passive (identity.c) and
  *	  reports that.  A standby is not passive, and can be read.
  *
+ * The greeting also refuses a node whose extension is older than the previous release, so that no
+ * other code needs to allow for what such a node lacks.
+ *
  * In plain SQL, a failing cast is the only way to raise an error with our own text.  The error also
  * appears in the node's log.
  */
@@ -33,6 +36,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "base/extension.h"
 #include "base/guc.h"
 #include "cluster/lock/locktable.h"
 #include "cluster/member/members.h"
@@ -42,6 +46,14 @@
 
 #define MARK "risk_alert: this is node "
 #define MARK_PASSIVE "risk_alert: this server is passive, and not node "
+#define MARK_OLD "risk_alert: this node is too old, with version "
+
+/* The remote query for the extension's version; it returns NULL unless that is too old */
+#define OLD_VERSION \
+	"SELECT e.extversion FROM pg_catalog.pg_extension e" \
+	" WHERE CASE WHEN e.extname OPERATOR(pg_catalog.=) '" RA_EXTENSION "' THEN" \
+	" pg_catalog.string_to_array(e.extversion, '.')::pg_catalog.int4[] OPERATOR(pg_catalog.<)" \
+	" pg_catalog.string_to_array('" RA_PREVIOUS_VERSION "', '.')::pg_catalog.int4[] END"
 
 /* Stands for an empty name; valid names contain no parentheses */
 #define NOBODY "(none)"
@@ -155,6 +167,8 @@ ra_greeting_make(RaGreeting *greeting, ForeignServer *server, const char *settin
 							   " pg_catalog.current_setting('risk_alert.passive', true)"
 							   " OPERATOR(pg_catalog.=) 'on' THEN"
 							   " pg_catalog.concat('" MARK_PASSIVE "', i.node)::pg_catalog.int4"
+							   " WHEN i.node OPERATOR(pg_catalog.<>) '' AND i.old IS NOT NULL THEN"
+							   " pg_catalog.concat('" MARK_OLD "', i.old)::pg_catalog.int4"
 							   " END");
 		appendStringInfo(&sql, " ELSE pg_catalog.format('" MARK "%%s of cluster %%s"
 						 " with system identifier %%s, not node %%s',"
@@ -164,6 +178,7 @@ ra_greeting_make(RaGreeting *greeting, ForeignServer *server, const char *settin
 						 " FROM (SELECT"
 						 " COALESCE(pg_catalog.current_setting('risk_alert.node_name', true), '') AS node,"
 						 " COALESCE(pg_catalog.current_setting('risk_alert.cluster_name', true), '') AS cluster,"
+						 " (" OLD_VERSION ") AS old,"
 						 " (SELECT c.system_identifier::pg_catalog.text"
 						 "    FROM pg_catalog.pg_control_system() c) AS system) i)",
 						 quote_literal_cstr(name));
@@ -186,6 +201,7 @@ ra_greeting_refused(const RaGreeting *greeting, const char *node, const PGresult
 {
 	const char *message = greeting->sql ? PQresultErrorField(res, PG_DIAG_MESSAGE_PRIMARY) : NULL;
 	const char *said = message ? strstr(message, MARK) : NULL;
+	const char *old;
 	char		name[NAMEDATALEN];
 	char		cluster[NAMEDATALEN];
 	char		system[24];
@@ -197,6 +213,16 @@ ra_greeting_refused(const RaGreeting *greeting, const char *node, const PGresult
 		why->detail = pstrdup("It is a copy of the node, or was promoted and is no member yet.");
 		why->hint = pstrdup("After a failover, try again. Otherwise correct host and port of the "
 							"server.");
+		return true;
+	}
+	if (message && (old = strstr(message, MARK_OLD)) != NULL)
+	{
+		old += strlen(MARK_OLD);
+		why->message = psprintf("node \"%s\" has too old a version of risk_alert", node);
+		why->detail = psprintf("It has %.*s, and this server works only with %s or later.",
+							   (int) strspn(old, "0123456789."), old, RA_PREVIOUS_VERSION);
+		why->hint = pstrdup("ALTER EXTENSION risk_alert UPDATE -- on that node, after installing "
+							"the new version and restarting");
 		return true;
 	}
 	if (said == NULL ||

@@ -12,9 +12,9 @@
  *	1. Each branch records its transaction in table global_part before it is prepared, and so does a
  *	   coordinator with writes of its own.  This record ("note") becomes visible with the part, so
  *	   it proves that the part committed.  It also lists the participants, which the coordinator
- *	   sends in a comment after PREPARE TRANSACTION. (Older versions ignore the comment.) If more
- *	   nodes join later, which prepare => true allows, the coordinator sends the list again before
- *	   it decides, after a no-op statement.  That list goes to table global_part_later.
+ *	   sends in a comment after PREPARE TRANSACTION.  If more nodes join later, which
+ *	   prepare => true allows, the coordinator sends the list again before it decides, after a no-op
+ *	   statement.  That list goes to table global_part_later.
  *	   The note's xmin is the part's transaction ID; subtransactions go to global_part_subxids.
  *	2. A server whose timeline differs from that of its previous run was promoted or restored.  It
  *	   asks every other node for the transactions that committed there and that it took part in, and
@@ -140,7 +140,7 @@ note_branch(const char *branch, const char *query)
 		strcmp(gid.cluster, ra_cluster_name) != 0)
 		return;
 
-	/* a coordinator of an older version does not check that this server is the active node, so check here */
+	/* this server may have become passive since the coordinator's greeting */
 	ra_refuse_passive();
 	gid.branch = 0;
 	if (!ra_gid_format(&gid, name))
@@ -231,7 +231,7 @@ write_note(const char *table, const char *gid, Datum content, TimestampTz at)
 	bool		nulls[PART_COLUMNS] = {false};
 
 	if (!OidIsValid(relid))
-		return;					/* no extension, or an older one */
+		return;					/* this database does not have the extension */
 
 	/* a long list may be stored out of line, which requires an active snapshot */
 	PushActiveSnapshot(GetTransactionSnapshot());

@@ -175,13 +175,23 @@ my $watcher = session($node_a, 'watcher');
 }
 $watcher->quit;
 
-# A node of version 0.1 tells what it knows
+# The previous release tells what it knows, and an older one is refused
+foreach my $version ((released_versions())[ -1, -2 ])
 {
 	$node_b->safe_psql('postgres', 'DROP EXTENSION risk_alert CASCADE');
-	create_released($node_b, '0.1');
+	create_released($node_b, $version);
 	$node_b->safe_psql('postgres', 'GRANT risk_alert_monitor TO remote');
 	my $session = session($node_a, 'operator');
-	like(findings($session, q{node = 'node_b'}), qr/node_b:connection:ok.* node_b:extension:warning:node_b .*node_b:version:error/, 'an older node tells what it knows');
+	if ($version eq (released_versions())[-1])
+	{
+		is(answer($session, q{SELECT one FROM risk_alert.on_node('node_b', 'SELECT 1') t (one int)}), 1,
+			'a node of the previous release is greeted');
+	}
+	else
+	{
+		like(answer($session, q{SELECT detail, remediation FROM risk_alert.cluster_health WHERE (node, name) = ('node_b', 'connection')}),
+			qr/too old a version.*ALTER EXTENSION risk_alert UPDATE/s, 'an older node is refused');
+	}
 	$session->quit;
 }
 

@@ -292,7 +292,11 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER alias;});
 	like($node_a->safe_psql('postgres', q{SELECT remediation FROM risk_alert.check_node('alias') WHERE name = 'node_name'}), qr/ALTER SERVER alias RENAME TO node_c/, 'and how to put the name right');
 
 	$node_c->safe_psql('postgres', q{UPDATE pg_extension SET extversion = '0.0.1' WHERE extname = 'risk_alert'});
-	is($findings->('node_c'), 'warning extension, info remote_role', 'another version is found');
+	is($findings->('node_c'), 'warning extension, error extension, info remote_role', 'a version that is too old is found');
+	like(($node_a->psql('postgres', on('node_c', 'SELECT 1', 'x int')))[2],
+		qr/too old a version of risk_alert\nDETAIL:  It has 0\.0\.1, .*\nHINT:  ALTER EXTENSION risk_alert UPDATE/, '  and refused');
+	$node_c->safe_psql('postgres', q{UPDATE pg_extension SET extversion = '0.10' WHERE extname = 'risk_alert'});
+	is($findings->('node_c'), 'warning extension, info remote_role', 'a later version is only reported');
 	$node_c->safe_psql('postgres', q{UPDATE pg_extension SET extversion = (SELECT default_version FROM pg_available_extensions WHERE name = 'risk_alert') WHERE extname = 'risk_alert'});
 
 	$node_c->append_conf('postgresql.conf', "max_prepared_transactions = 0\nrisk_alert.cluster_name = 'other'\nrisk_alert.node_name = ''\n");

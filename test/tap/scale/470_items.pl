@@ -56,10 +56,10 @@ $node_c->stop;
 like(errors($node_a, $firings), qr/WARNING.*node "node_c" is left out/, 'and names one that is down');
 $node_c->start;
 
-# Version 0.3 has the functions for pages and counts, but not this one
+# A node answers for pages and counts, but fails when it is asked for its items
 run($node_c, 'ALTER FUNCTION risk_alert_internal._shared_alerts RENAME TO missing');
 pay_on_all('pay', 50);
-is(run($node_a, $events) . errors($node_a, $events), '{1,2}', 'the alert of a node that knows no items is listed alone');
+is(run($node_a, $events) . errors($node_a, $events), '{1,2}', 'the alert of a node that cannot tell its items is listed alone');
 like(errors($node_a, $resolve), qr/WARNING.*node "node_c" has for this entity are left out/, 'resolve() names that node');
 is(run($node_a, $events), '{1}', 'whose alert stays in the queue');
 

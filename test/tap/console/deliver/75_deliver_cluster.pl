@@ -37,8 +37,6 @@ like((run_deliver(database_section($node_a) . "all_nodes = no\n$hook", '--check'
 	qr/node b: not served by this section/, 'or names those that the file leaves out');
 like((run_deliver($config . database_section($node_b) =~ s/postgres\]/b]/r, '--check'))[1],
 	qr/node b: not served by this section.*node a: not served/s, 'a file with a section for each node serves each once');
-run($node_c, 'ALTER FUNCTION risk_alert.delivery_nodes RENAME TO missing');
-is((run_deliver(database_section($node_c) . $hook, '--check'))[0], 0, 'a database that cannot name its nodes, as in 0.3, is served');
 run($node_b, 'ALTER ROLE sender NOLOGIN');
 like(join(' ', run_deliver($config, '--check')), qr/^1 .*node b: .*not permitted to log in/s, 'a node that refuses it is an error');
 
