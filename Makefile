@@ -84,7 +84,7 @@ with_subfolders = $(foreach folder,$(1),$(folder) \
 CORE_FOLDERS := $(call with_subfolders,src/core)
 # The modules that run inside the server, in the order of src/README.md
 SERVER_FOLDERS := src $(call with_subfolders,\
-	$(addprefix src/,base runtime capture features models rules alerts screen backtest explain worker cluster scale))
+	$(addprefix src/,base convert runtime capture features models rules alerts screen backtest explain worker cluster scale))
 
 CORE_OBJS := $(call objects,$(CORE_FOLDERS))
 OBJS := $(call objects,$(SERVER_FOLDERS)) $(CORE_OBJS)

@@ -38,6 +38,7 @@
 #include "cluster/node/stale_rules.h"
 #include "cluster/recovery/recovery.h"
 #include "cluster/twophase/globalstate.h"
+#include "convert/files.h"
 #include "features/cache/cache.h"
 #include "features/define/name_score.h"
 #include "features/eval/settings.h"
@@ -830,6 +831,7 @@ shmem_startup(void)
 {
 	if (prev_shmem_startup)
 		prev_shmem_startup();
+	ra_convert_server_files();
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
 	for (int i = 0; i < lengthof(areas); i++)
 	{

@@ -85,3 +85,23 @@ ALTER TABLE risk_alert.review ADD COLUMN generation int NOT NULL DEFAULT 0, ADD 
     DROP CONSTRAINT review_pkey, ADD PRIMARY KEY (stream_id, event_id, generation);
 DROP INDEX risk_alert.alert_change_alert;
 CREATE INDEX alert_change_alert ON risk_alert.alert_change (alert_id, changed_at);
+
+-- Version 0.1 could stop in the middle of a batch, and then stored in columns high and done_through which of its events
+-- were processed.  Delete these events, so that column low alone says what is left.
+DO $batch$
+DECLARE
+    queue regclass;
+BEGIN
+    IF EXISTS (SELECT FROM risk_alert.queue_position p WHERE p.high IS NOT NULL) THEN
+        FOREACH queue IN ARRAY '{risk_alert.queue_0, risk_alert.queue_1, risk_alert.queue_2}'::regclass[] LOOP
+            -- a publication of all tables forbids DELETE without a replica identity
+            EXECUTE format('ALTER TABLE %1$s REPLICA IDENTITY FULL;'
+                           ' DELETE FROM %1$s q USING risk_alert.queue_position p'
+                           '  WHERE pg_visible_in_snapshot(q.xid, p.high) AND q.arrived <= p.done_through'
+                           '    AND NOT pg_visible_in_snapshot(q.xid, p.low);'
+                           ' ALTER TABLE %1$s REPLICA IDENTITY DEFAULT', queue);
+        END LOOP;
+        UPDATE risk_alert.queue_position SET high = NULL, done_through = NULL;
+    END IF;
+END
+$batch$;

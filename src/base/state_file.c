@@ -3,8 +3,7 @@
  *	  Writes and reads our files in the data directory, with a format version and a checksum.
  *
  * A file's first line has the format version and the CRC-32C of the rest.  A reader does not parse
- * that line, but compares it with the one that it would write itself.  Files of version 0.5 and
- * older have no such line, so the caller supplies a check of their structure.
+ * that line, but compares it with the one that it would write itself.
  *
  * A file that fails the check is renamed to NAME.damaged, where check_setup() finds it.  Until an
  * administrator removes that file, readers can tell a lost file from one that never existed.
@@ -18,13 +17,11 @@
 
 #include "base/state_file.h"
 
-#define MAGIC "#risk_alert "
-#define HEADER MAGIC "1 %08x\n"
-#define HEADER_LEN ((int) sizeof(MAGIC "1 12345678\n") - 1)
+#define HEADER RA_FILE_MAGIC "1 %08x\n"
+#define HEADER_LEN ((int) sizeof(RA_FILE_MAGIC "1 12345678\n") - 1)
 
 static bool give_up(RaFileWriter *writer);
-static RaFileResult verify_file(const char *path, FILE *file, RaOldFileCheck is_old,
-								StringInfo content);
+static RaFileResult verify_file(const char *path, FILE *file, StringInfo content);
 static RaFileResult report_unreadable(const char *path);
 
 bool
@@ -113,14 +110,14 @@ give_up(RaFileWriter *writer)
 }
 
 RaFileResult
-ra_file_read(const char *path, RaOldFileCheck is_old, StringInfo content, struct stat *st)
+ra_file_read(const char *path, StringInfo content, struct stat *st)
 {
 	FILE	   *file;
 	RaFileResult result;
 
 	initStringInfo(content);
 	file = AllocateFile(path, PG_BINARY_R);
-	result = verify_file(path, file, is_old, content);
+	result = verify_file(path, file, content);
 	if (result == RA_FILE_OK && st != NULL && fstat(fileno(file), st) != 0)
 		result = report_unreadable(path);
 	if (file != NULL)
@@ -133,7 +130,7 @@ ra_file_open(const char *path)
 {
 	FILE	   *file = AllocateFile(path, PG_BINARY_R);
 
-	if (verify_file(path, file, NULL, NULL) == RA_FILE_OK && fseek(file, HEADER_LEN, SEEK_SET) == 0)
+	if (verify_file(path, file, NULL) == RA_FILE_OK && fseek(file, HEADER_LEN, SEEK_SET) == 0)
 		return file;
 	if (file != NULL)
 		FreeFile(file);
@@ -142,17 +139,16 @@ ra_file_open(const char *path)
 
 /*
  * Read a file to its end and verify it.  A damaged file is renamed to NAME.damaged.  "file" is NULL if opening it
- * has just failed.  is_old and content may both be NULL.
+ * has just failed.  "content" may be NULL.
  */
 static RaFileResult
-verify_file(const char *path, FILE *file, RaOldFileCheck is_old, StringInfo content)
+verify_file(const char *path, FILE *file, StringInfo content)
 {
 	char		aside[MAXPGPATH];
-	char		header[HEADER_LEN + 1] = "";
+	char		header[HEADER_LEN + 1];
 	char		buffer[BLCKSZ];
 	pg_crc32c	crc;
 	size_t		n;
-	bool		old;
 
 	if (file == NULL && errno != ENOENT)
 		return report_unreadable(path);
@@ -160,10 +156,7 @@ verify_file(const char *path, FILE *file, RaOldFileCheck is_old, StringInfo cont
 	if (file == NULL)
 		return access(aside, F_OK) != 0 && errno == ENOENT ? RA_FILE_MISSING : RA_FILE_DAMAGED;
 
-	n = fread(header, 1, HEADER_LEN, file);
-	old = is_old != NULL && strncmp(header, MAGIC, strlen(MAGIC)) != 0;
-	if (old)
-		appendBinaryStringInfo(content, header, (int) n);
+	header[fread(header, 1, HEADER_LEN, file)] = '\0';
 	INIT_CRC32C(crc);
 	while ((n = fread(buffer, 1, sizeof(buffer), file)) > 0)
 	{
@@ -175,7 +168,7 @@ verify_file(const char *path, FILE *file, RaOldFileCheck is_old, StringInfo cont
 		return report_unreadable(path);
 	FIN_CRC32C(crc);
 	snprintf(buffer, sizeof(buffer), HEADER, crc);
-	if (old ? is_old(content->data, content->len) : strcmp(header, buffer) == 0)
+	if (strcmp(header, buffer) == 0)
 		return RA_FILE_OK;
 
 	/* the rename needs no fsync: if a crash undoes it, the next reader renames the file again */

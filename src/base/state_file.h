@@ -14,6 +14,7 @@
 #include "lib/stringinfo.h"
 #include "port/pg_crc32c.h"
 
+#define RA_FILE_MAGIC "#risk_alert "
 #define RA_DAMAGED_SUFFIX ".damaged"
 
 typedef struct RaFileWriter
@@ -33,9 +34,6 @@ typedef enum RaFileResult
 	RA_FILE_UNREADABLE			/* a system call has failed; a later attempt may succeed */
 } RaFileResult;
 
-/* Is this the content of a file that version 0.5 or older has written?  See core/old_files.h. */
-typedef bool (*RaOldFileCheck) (const char *data, size_t len);
-
 /*
  * Write a file in parts.  ra_file_finish() replaces the old file atomically, and with "flush" also durably.  It
  * returns false if any step has failed, so the result of ra_file_create() may be ignored.
@@ -47,8 +45,7 @@ extern bool ra_file_finish(RaFileWriter *writer, bool flush);
 extern void ra_file_abandon(RaFileWriter *writer);
 
 /* Read a file into "content", which is initialized here and has MAXALIGNed data.  "st" may be NULL. */
-extern RaFileResult ra_file_read(const char *path, RaOldFileCheck is_old, StringInfo content,
-								 struct stat *st);
+extern RaFileResult ra_file_read(const char *path, StringInfo content, struct stat *st);
 
 /* Verify a large file, and return it positioned at its content, or return NULL.  Close it with FreeFile(). */
 extern FILE *ra_file_open(const char *path);

@@ -792,9 +792,6 @@ page_collect(Collection *c, int t, BlockNumber block)
 			waits_for = row->xid;
 			continue;
 		}
-		if (range->partial && ra_xidset_ended(range->partial, row->xid) &&
-			row->arrived <= range->partial_through)
-			continue;
 		if (row->xid >= range->cut)
 		{
 			left = Min(left, row->xid);

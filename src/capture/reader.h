@@ -48,8 +48,6 @@ typedef struct RaQueueRange
 {
 	const RaXidSet *low;		/* transactions that are already processed */
 	RaXidSet   *now;			/* ended transactions; the call removes the large ones from this set */
-	const RaXidSet *partial;	/* transactions that are partly processed, or NULL */
-	int64		partial_through;	/* their events are processed up to this arrival time */
 	int32		stream_id;		/* the stream; 0 for all streams of this worker */
 	uint64		exchanged;		/* in the exchange process: the wanted streams, as RA_STREAM_BITs */
 	uint64		before;			/* if not 0, collect only transactions before this one */

@@ -34,8 +34,6 @@
 
 /* columns of risk_alert.queue_position */
 #define Anum_position_low			3
-#define Anum_position_high			4
-#define Anum_position_done_through	5
 
 /* columns of risk_alert.queue_lane */
 #define Anum_lane_stream			1
@@ -72,8 +70,6 @@ typedef struct QueuePosition
 {
 	RaXidSet   *low[RA_MAX_WORKERS];	/* by share */
 	uint8		share_of[RA_STREAM_GROUPS];
-	RaXidSet   *high;
-	int64		done_through;
 	StreamLane *streams;		/* by stream_id: there may be many */
 	int			nstreams;
 	List	   *transactions;	/* of TransactionLane */
@@ -191,12 +187,7 @@ read_position(Snapshot snapshot, QueuePosition *position)
 
 	memset(position, 0, sizeof(QueuePosition));
 	while ((tuple = heap_getnext(scan, ForwardScanDirection)) != NULL)
-	{
 		position->low[0] = snapshot_value(tuple, Anum_position_low, desc);
-		position->high = snapshot_value(tuple, Anum_position_high, desc);
-		value = heap_getattr(tuple, Anum_position_done_through, desc, &isnull);
-		position->done_through = isnull ? DT_NOBEGIN : DatumGetTimestampTz(value);
-	}
 	table_endscan(scan);
 	relation_close(rel, AccessShareLock);
 
@@ -283,13 +274,7 @@ processed_through(const QueuePosition *position, uint64 xid, int32 stream_id)
 					   compare_streams);
 	if (held != NULL)
 		return ra_xidset_ended(held->low, xid) ? DT_NOEND : DT_NOBEGIN;
-	if (low == NULL)
-		return DT_NOBEGIN;
-	if (ra_xidset_ended(low, xid))
-		return DT_NOEND;
-	if (share == 0 && position->high != NULL && ra_xidset_ended(position->high, xid))
-		return position->done_through;
-	return DT_NOBEGIN;
+	return low != NULL && ra_xidset_ended(low, xid) ? DT_NOEND : DT_NOBEGIN;
 }
 
 static void

@@ -356,7 +356,6 @@ step_main(Step *step)
 	{
 		if (!ra_timers_left() && !ra_timers_postponed(tick_began))
 			drained = Max(drained, lane->tick.drain);
-		ra_lane_partial = NULL;
 		ticked_until = tick_began;
 		tick_number++;
 	}

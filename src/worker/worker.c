@@ -63,6 +63,7 @@
 #include "base/extension.h"
 #include "base/guc.h"
 #include "base/invalidate.h"
+#include "convert/files.h"
 #include "features/eval/budget.h"
 #include "rules/ddl/restore.h"
 #include "runtime/launcher.h"
@@ -577,7 +578,10 @@ static void
 initialize(void)
 {
 	if (ra_my_share == 0)
+	{
+		ra_convert_refusal_files();
 		ra_shares_open(my_slot);
+	}
 	StartTransactionCommand();
 	ra_batch_init();
 	CommitTransactionCommand();

@@ -20,8 +20,7 @@ CREATE VIEW qc_wrong AS
       FULL JOIN (SELECT q.stream_id, count(*) AS events, min(q.arrived) AS oldest
                    FROM (SELECT * FROM risk_alert.queue_0 UNION ALL SELECT * FROM risk_alert.queue_1
                          UNION ALL SELECT * FROM risk_alert.queue_2) q, risk_alert.queue_position p
-                  WHERE NOT (pg_visible_in_snapshot(q.xid, p.low)
-                             OR COALESCE(pg_visible_in_snapshot(q.xid, p.high) AND q.arrived <= p.done_through, false))
+                  WHERE NOT pg_visible_in_snapshot(q.xid, p.low)
                   GROUP BY q.stream_id) s ON f = s
      WHERE f.stream_id IS NULL OR s.stream_id IS NULL;
 CREATE VIEW qc_queued AS
@@ -39,14 +38,6 @@ ROLLBACK TO s;
 DELETE FROM qc_a WHERE id <= 7;
 SELECT * FROM qc_queued;
 SELECT * FROM qc_wrong;
--- the transaction is covered, but for what arrived later than its half
-UPDATE risk_alert.queue_position
-   SET high = (pg_current_xact_id()::text::bigint + 1 || ':' || pg_current_xact_id()::text::bigint + 1 || ':')::pg_snapshot,
-       done_through = (SELECT arrived FROM (SELECT * FROM risk_alert.queue_0 UNION ALL SELECT * FROM risk_alert.queue_1
-                                            UNION ALL SELECT * FROM risk_alert.queue_2) q
-                        WHERE xid = pg_current_xact_id() ORDER BY arrived OFFSET 250 LIMIT 1);
-SELECT sum(queued) BETWEEN 1 AND 286 AS fewer FROM qc_queued;
-SELECT * FROM qc_wrong;
 \echo '-- a large transaction is processed in portions'
 INSERT INTO risk_alert.queue_lane (stream_id, xid, done_through)
     SELECT 0, pg_current_xact_id(), max(arrived) - interval '1 microsecond'
@@ -55,7 +46,8 @@ INSERT INTO risk_alert.queue_lane (stream_id, xid, done_through)
 SELECT sum(queued) BETWEEN 1 AND 100 AS few FROM qc_queued;
 DELETE FROM risk_alert.queue_lane;
 \echo '-- all is processed'
-UPDATE risk_alert.queue_position SET low = high, high = NULL;
+UPDATE risk_alert.queue_position
+   SET low = (pg_current_xact_id()::text::bigint + 1 || ':' || pg_current_xact_id()::text::bigint + 1 || ':')::pg_snapshot;
 SELECT * FROM qc_queued;
 \echo '-- but of the stream that was held up'
 INSERT INTO risk_alert.queue_lane (stream_id, low)

@@ -351,10 +351,10 @@ INSERT INTO risk_alert.queue_position (database, low)
     WHERE d.datname OPERATOR(pg_catalog.=) pg_catalog.current_database();
 COMMENT ON TABLE risk_alert.queue_position IS 'which captured events are processed';
 COMMENT ON COLUMN risk_alert.queue_position.singleton IS 'true: there is one row at most';
-COMMENT ON COLUMN risk_alert.queue_position.done_through IS 'up to which time events of the transactions visible in high are processed';
+COMMENT ON COLUMN risk_alert.queue_position.done_through IS 'not used';
 COMMENT ON COLUMN risk_alert.queue_position.database IS 'OID of the database it is about; a copy made from a template differs';
 COMMENT ON COLUMN risk_alert.queue_position.low IS 'events of transactions visible in it are processed';
-COMMENT ON COLUMN risk_alert.queue_position.high IS 'events visible in it are processed if they arrived up to done_through';
+COMMENT ON COLUMN risk_alert.queue_position.high IS 'not used';
 
 -- Streams that are not the first worker's, and how far their workers have come: queue_position says
 -- nothing of them, nor do other rows of this table.

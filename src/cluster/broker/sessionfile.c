@@ -14,7 +14,6 @@
 #include "base/state_file.h"
 #include "cluster/broker/sessionfile.h"
 #include "cluster/member/place.h"
-#include "core/old_files.h"
 #include "provider/provider.h"
 
 /*
@@ -56,7 +55,7 @@ ra_session_file_read(void)
 	StringInfoData text;
 	struct stat st;
 
-	if (ra_file_read(SESSION_FILE, ra_is_old_session, &text, &st) == RA_FILE_OK)
+	if (ra_file_read(SESSION_FILE, &text, &st) == RA_FILE_OK)
 	{
 		char	   *end = strchr(text.data, '\n');
 

@@ -57,7 +57,6 @@
 #include "cluster/decision/acceptor.h"
 #include "cluster/net/options.h"
 #include "cluster/twophase/globalstate.h"
-#include "core/old_files.h"
 #include "runtime/shmem.h"
 
 #define ADMISSION_FILE "pg_stat_tmp/risk_alert.acceptor"
@@ -490,7 +489,7 @@ read_file(Admission *admission, bool *copied)
 	struct stat st;
 	unsigned long long system;
 	unsigned long long inode;
-	RaFileResult result = ra_file_read(ADMISSION_FILE, ra_is_old_admission, &text, &st);
+	RaFileResult result = ra_file_read(ADMISSION_FILE, &text, &st);
 
 	if (result == RA_FILE_MISSING)
 		return "It is a copy of the server that was admitted, restored from a backup or promoted.";

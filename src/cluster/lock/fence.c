@@ -22,7 +22,6 @@
 
 #include "base/state_file.h"
 #include "cluster/lock/fence.h"
-#include "core/old_files.h"
 
 #define GENERATION_FILE "risk_alert.generation"
 
@@ -85,7 +84,7 @@ static bool
 generation_read(uint64 *generation)
 {
 	StringInfoData text;
-	RaFileResult result = ra_file_read(GENERATION_FILE, ra_is_old_generation, &text, NULL);
+	RaFileResult result = ra_file_read(GENERATION_FILE, &text, NULL);
 
 	*generation = strtoull(text.data, NULL, 10);
 	pfree(text.data);

@@ -21,7 +21,6 @@
 #include "base/guc.h"
 #include "base/state_file.h"
 #include "cluster/member/place.h"
-#include "core/old_files.h"
 
 #define PLACE_FILE "risk_alert.place"
 #define PLACE_SIZE 384
@@ -54,7 +53,7 @@ read_file(char *node, char *noted, char *actual)
 {
 	StringInfoData text;
 	struct stat st;
-	RaFileResult result = ra_file_read(PLACE_FILE, ra_is_old_place, &text, &st);
+	RaFileResult result = ra_file_read(PLACE_FILE, &text, &st);
 
 	if (result == RA_FILE_OK && sscanf(text.data, "%63s %383s", node, noted) != 2)
 		result = RA_FILE_DAMAGED;

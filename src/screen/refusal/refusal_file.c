@@ -22,7 +22,6 @@
 #include "catalog/pg_type.h"
 #include "common/file_perm.h"
 #include "executor/spi.h"
-#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
 #include "utils/array.h"
@@ -30,7 +29,6 @@
 
 #include "base/kept_plan.h"
 #include "base/state_file.h"
-#include "core/old_files.h"
 #include "screen/refusal/refusal_file.h"
 
 /* In the data directory */
@@ -38,8 +36,6 @@
 
 static bool parse_name(const char *name, RaRefusalFile *file);
 static int	compare_files(const ListCell *a, const ListCell *b);
-static bool is_old_refusal(const char *data, size_t len);
-static bool is_text(const char *data, size_t len);
 
 bool
 ra_refusal_file_write(int32 stream_id, RaRefusalId id, const StringInfoData *data)
@@ -156,7 +152,7 @@ StringInfo
 ra_refusal_file_read(const char *path)
 {
 	StringInfo	data = palloc(sizeof(StringInfoData));
-	RaFileResult result = ra_file_read(path, is_old_refusal, data, NULL);
+	RaFileResult result = ra_file_read(path, data, NULL);
 
 	/*
 	 * do not use an I/O error code: ra_attempt() would rethrow that, and so hold up the other files
@@ -166,16 +162,4 @@ ra_refusal_file_read(const char *path)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("could not read file \"%s\"", path)));
 	return result == RA_FILE_OK ? data : NULL;
-}
-
-static bool
-is_old_refusal(const char *data, size_t len)
-{
-	return ra_is_old_refusal(data, len, is_text);
-}
-
-static bool
-is_text(const char *data, size_t len)
-{
-	return pg_verifymbstr(data, (int) len, true);
 }

@@ -85,8 +85,7 @@ ra_divide(int wanted, RaDivision *division)
 /*
  * Read the stored positions.  Returns false if the streams cannot be divided yet, so that a single
  * worker must process them all: the position may belong to the database that this one was copied
- * from, or it may be in the format of version 0.1, which could store a partial batch.  One scan of
- * the queue resolves either case.
+ * from.  One scan of the queue resolves that.
  */
 static bool
 read_positions(Stored *stored)
@@ -97,7 +96,7 @@ read_positions(Stored *stored)
 	int			share = 0;
 
 	memset(stored, 0, sizeof(Stored));
-	if (SPI_execute("SELECT database, high::text, low::text FROM risk_alert.queue_position",
+	if (SPI_execute("SELECT database, low::text FROM risk_alert.queue_position",
 					false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not read table risk_alert.queue_position");
 	if (SPI_processed != 1)
@@ -109,10 +108,9 @@ read_positions(Stored *stored)
 	{
 		execute("DELETE FROM risk_alert.queue_share", SPI_OK_DELETE);
 		execute("DELETE FROM risk_alert.queue_lane WHERE share > 0", SPI_OK_DELETE);
-	}
-	if (is_copy || SPI_getvalue(rows->vals[0], rows->tupdesc, 2) != NULL)
 		return false;
-	stored->low[0] = ra_xidset_from_text(SPI_getvalue(rows->vals[0], rows->tupdesc, 3),
+	}
+	stored->low[0] = ra_xidset_from_text(SPI_getvalue(rows->vals[0], rows->tupdesc, 2),
 										 CurrentMemoryContext);
 
 	if (SPI_execute("SELECT streams, low::text FROM risk_alert.queue_share ORDER BY share", false,

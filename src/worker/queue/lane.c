@@ -37,8 +37,6 @@
 
 RaLane	   *ra_main_lane;
 List	   *ra_side_lanes = NIL;
-RaXidSet   *ra_lane_partial;
-int64		ra_lane_partial_through;
 
 static MemoryContext lanes_cxt;
 static ItemPointerData place;	/* TID of the main lane's row */
@@ -60,7 +58,6 @@ ra_lanes_load(MemoryContext cxt)
 
 	lanes_cxt = AllocSetContextCreate(cxt, "risk_alert lanes", ALLOCSET_SMALL_SIZES);
 	ra_side_lanes = NIL;
-	ra_lane_partial = NULL;
 	ra_main_lane = make_lane(RA_LANE_MAIN);
 	nstored = 0;
 	ItemPointerSetInvalid(&place);
@@ -68,9 +65,8 @@ ra_lanes_load(MemoryContext cxt)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	SPI_connect();
 	if (SPI_execute(ra_my_share == 0 ?
-					"SELECT database, low::text, high::text, done_through"
-					" FROM risk_alert.queue_position" :
-					psprintf("SELECT p.database, s.low::text, NULL::text, NULL::timestamptz"
+					"SELECT database, low::text FROM risk_alert.queue_position" :
+					psprintf("SELECT p.database, s.low::text"
 							 " FROM risk_alert.queue_position p, risk_alert.queue_share s"
 							 " WHERE s.share = %d", ra_my_share),
 					true, 1) != SPI_OK_SELECT || SPI_processed != 1)
@@ -84,14 +80,6 @@ ra_lanes_load(MemoryContext cxt)
 	{
 		ra_main_lane->low = ra_xidset_from_text(SPI_getvalue(rows->vals[0], rows->tupdesc, 2),
 												lanes_cxt);
-		text = SPI_getvalue(rows->vals[0], rows->tupdesc, 3);
-		d = SPI_getbinval(rows->vals[0], rows->tupdesc, 4, &isnull);
-		if (text != NULL && !isnull)
-		{
-			ra_lane_partial = ra_xidset_from_text(text, lanes_cxt);
-			ra_lane_partial_through = DatumGetTimestampTz(d);
-		}
-
 		if (SPI_execute(psprintf("SELECT stream_id, xid::text::int8, low::text, done_through,"
 								 " denied, done_by_time FROM risk_alert.queue_lane WHERE share = %d"
 								 " ORDER BY done_through NULLS LAST, xid", ra_my_share),
@@ -175,16 +163,14 @@ ra_lanes_store(const RaLane *lane, const RaXidSet *low, bool gone)
 	static SPIPlanPtr update = NULL;
 	static SPIPlanPtr clear = NULL;
 	static SPIPlanPtr insert = NULL;
-	Oid			types[5] = {OIDOID, TEXTOID, TEXTOID, TIMESTAMPTZOID, TIDOID};
+	Oid			types[3] = {OIDOID, TEXTOID, TIDOID};
 	const char *sql = ra_my_share == 0 ?
-		"UPDATE risk_alert.queue_position SET database = $1, low = $2::pg_snapshot,"
-		" high = $3::pg_snapshot, done_through = $4 WHERE true" :
+		"UPDATE risk_alert.queue_position SET database = $1, low = $2::pg_snapshot WHERE true" :
 		psprintf("UPDATE risk_alert.queue_share SET low = $2::pg_snapshot WHERE share = %d",
 				 ra_my_share);
 	RaXidSet   *reached = ra_xidset_copy(lane->kind == RA_LANE_MAIN ? low : ra_main_lane->low,
 										 CurrentMemoryContext);
-	Datum		values[5];
-	char		nulls[6] = "     ";
+	Datum		values[3];
 	bool		found = false;
 	ListCell   *lc;
 
@@ -192,30 +178,23 @@ ra_lanes_store(const RaLane *lane, const RaXidSet *low, bool gone)
 		ra_xidset_include(reached, lane->xid);
 	values[0] = ObjectIdGetDatum(MyDatabaseId);
 	values[1] = CStringGetTextDatum(ra_xidset_to_text(reached));
-	if (ra_lane_partial)
-	{
-		values[2] = CStringGetTextDatum(ra_xidset_to_text(ra_lane_partial));
-		values[3] = TimestampTzGetDatum(ra_lane_partial_through);
-	}
-	else
-		nulls[2] = nulls[3] = 'n';
-	values[4] = PointerGetDatum(&place);
+	values[2] = PointerGetDatum(&place);
 
 	SPI_connect();
 	new_place = place;
 	if (ItemPointerIsValid(&place))
 		found = ra_update_at(&new_place,
 							 ra_kept_plan(&by_place,
-										  psprintf("%s AND ctid = $5 RETURNING ctid", sql),
-										  5, types), values, nulls);
+										  psprintf("%s AND ctid = $3 RETURNING ctid", sql),
+										  3, types), values, NULL);
 
 	/*
 	 * The row is not at the remembered TID, perhaps after VACUUM FULL, so update it without the
 	 * TID.
 	 */
 	if (!found && !ra_update_at(&new_place,
-								ra_kept_plan(&update, psprintf("%s RETURNING ctid", sql), 4, types),
-								values, nulls))
+								ra_kept_plan(&update, psprintf("%s RETURNING ctid", sql), 2, types),
+								values, NULL))
 		elog(ERROR, "could not store the queue position");
 
 	/* the side lanes rarely change when the main lane advances, so rewrite them only if one has */

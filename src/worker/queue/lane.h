@@ -117,13 +117,6 @@ typedef struct RaLane
 extern RaLane *ra_main_lane;
 extern List *ra_side_lanes;
 
-/*
- * queue_position.high and done_through.  Only the format of version 0.1 sets them, to describe a
- * partly processed batch.  Otherwise ra_lane_partial is NULL.
- */
-extern RaXidSet *ra_lane_partial;
-extern int64 ra_lane_partial_through;
-
 /* Load the positions that the previous worker stored.  Call in a transaction. */
 extern void ra_lanes_load(MemoryContext cxt);
 

@@ -157,7 +157,7 @@ workers_wanted(RaDatabase *db)
 bool
 ra_shares_due(RaDatabase *db)
 {
-	return workers_wanted(db) != ra_share_count(db) && ra_lane_partial == NULL;
+	return workers_wanted(db) != ra_share_count(db);
 }
 
 /* Wait for our predecessor's workers to finish their batches and exit; terminate slow ones */

@@ -130,8 +130,6 @@ ra_tick_begin(RaLane *lane, RaQueueReader *reader, Snapshot snapshot, uint64 dra
 				ra_xidset_exclude(tick->now, ((RaLane *) lfirst(lc))->xid, tick->cxt);
 		}
 		range.large = (uint64) ra_batch_size * LARGE_BATCHES;
-		range.partial = ra_lane_partial;
-		range.partial_through = ra_lane_partial_through;
 	}
 	range.now = tick->now;
 	tick->items = ra_queue_collect(reader, snapshot, &range, &tick->nitems);

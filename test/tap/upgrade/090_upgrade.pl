@@ -58,6 +58,10 @@ sub upgrade_from
 	my $stored = join(";\n", map { "SELECT '  as before: $_'; SELECT $columns{$_} FROM ($_) q" } @kept);
 	my @before = split(/^(?=  as before: )/m, $node->safe_psql('bank', $stored));
 
+	# 0.1 has stopped in a batch, after this event.  It would raise an alert if it were scored again.
+	$node->safe_psql('bank', q{INSERT INTO payments VALUES (100, 13, 'x', 5, '2026-02-01Z');
+	UPDATE risk_alert.queue_position SET high = pg_current_snapshot(), done_through = clock_timestamp()}) if $version eq '0.1';
+
 	is($node->psql('bank', q{INSERT INTO payments VALUES (101, 13, 'x', 5, '2026-02-01Z'), (102, 3, 'x', 5, '2026-02-01Z')}), 0,
 		'between restart and UPDATE: watched tables take rows');
 	is($node->psql('bank', q{UPDATE payments SET amount = 7 WHERE payment_id = 102; DELETE FROM payments WHERE payment_id = 102;

@@ -127,6 +127,11 @@ ask('SELECT risk_alert.paxos_admit(force => true)');
 my $token = ask($lock);
 change_files(\&as_of_0_5, $generation, $place, $admission);
 is(ask("$lock > $token; SHOW risk_alert.passive; $vote IS NULL; $findings"), "t\noff\nt", 'the files of 0.5 are read');
+is(scalar(grep { slurp_file($_) =~ /\A#risk_alert 1 / } $generation, $place, $admission), 3, '  and have a checksum now');
+
+# The server has crashed while it was overwriting the file
+change_files(sub { write_file("$admission.converted", $_[0]); return substr($_[0], 0, 30); }, $admission);
+ok(ask("$vote IS NULL; $findings") eq 't' && !-e "$admission.converted", 'an interrupted conversion is repeated');
 
 change_files(sub { zero_from($_[0], 40) }, $admission);
 like(ask($vote), qr/is damaged/, 'a damaged admission gives no vote');
