@@ -24,15 +24,16 @@ sub data_of_0_5_is_guarded
 {
 	($node, $db) = @_;
 
-	is(_bank('INSERT INTO spendings (id, card, amount) VALUES (10, 1, 401) RETURNING id'), '', 'before the update, no row passes a limit');
-	like(_error('INSERT INTO payouts (id, account, amount) VALUES (10, 1, 201)'), $refused, '  and none is stored as denied');
+	my $outdated = qr/ERROR: .*\nHINT:  ALTER EXTENSION risk_alert UPDATE/;
+
+	like(_error('INSERT INTO spendings (id, card, amount) VALUES (10, 1, 401)'), $refused,
+		'before the update, no row passes a limit, and none is skipped');
+	like(_error('INSERT INTO payouts (id, account, amount) VALUES (10, 1, 201)'), $outdated, '  no review begins');
 	like(_error('UPDATE spendings SET amount = 1001 WHERE id = 1'), $refused, '  an UPDATE is refused too');
-	is(_bank(q{BEGIN; UPDATE payouts SET decision = 'approve' WHERE id = 3 RETURNING decision; ROLLBACK}),
-		'review', '  the application cannot approve a waiting payment');
-	like(_error(q{SELECT risk_alert.approve_event('payouts', '3')}), qr/ERROR: .*\nHINT:  ALTER EXTENSION risk_alert UPDATE/,
-		'  a verdict asks for the update');
-	is(_bank(q{BEGIN; UPDATE remittances SET decision = 'review' WHERE id = 1;
-		SELECT state FROM risk_alert.reviews WHERE stream = 'remittances'; ROLLBACK}), 'waiting', '  a review can begin');
+	like(_error("UPDATE $_->[0] SET decision = 'approve' WHERE id = $_->[1]"), $outdated, "  the application cannot approve $_->[2]")
+	  foreach [ 'payouts', 3, 'a waiting payment' ], [ 'payouts', 6, 'a denied one' ],
+	  [ 'remittances', 1, 'one whose screen does not fire for UPDATE' ];
+	like(_error(q{SELECT risk_alert.approve_event('payouts', '3')}), $outdated, '  a verdict asks for the update');
 	return;
 }
 

@@ -24,8 +24,10 @@ sub data_of_0_6_is_guarded
 {
 	($node, $db) = @_;
 
-	like(_error(q{UPDATE wages SET status = 'sent' WHERE id = 1}), qr/ERROR: .* (is refused|waits for a verdict)/,
-		'before the update, a waiting payment cannot be paid');
+	my $outdated = qr/ERROR: .*\nHINT:  ALTER EXTENSION risk_alert UPDATE/;
+
+	like(_error(q{UPDATE wages SET status = 'sent' WHERE id = 1}), $outdated, 'before the update, a waiting payment cannot be paid');
+	like(_error(q{UPDATE taps SET decision = 'approve' WHERE id = 2}), $outdated, '  nor a denied one approved');
 	is(_bank('BEGIN; INSERT INTO taps VALUES (10, 10, 5000) RETURNING decision; ROLLBACK'), 'deny',
 		'  a screen with the defaults lets no unscored row pass');
 	is(_bank(q{BEGIN; UPDATE guests SET name = name RETURNING likeness >= 0.7; ROLLBACK}), "t\nf",

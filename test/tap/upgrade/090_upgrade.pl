@@ -46,7 +46,7 @@ sub upgrade_from
 		'SELECT * FROM risk_alert.alert_events ORDER BY event_key',
 		'SELECT * FROM risk_alert.alert_history',
 		'SELECT * FROM risk_alert.rule_performance ORDER BY stream, rule',
-		'SELECT stream, processed, scored, alerts, folded FROM risk_alert.stat_streams ORDER BY stream',
+		'SELECT stream_id, processed, scored, alerts, folded FROM risk_alert.stream_stat ORDER BY stream_id',
 		'SELECT * FROM risk_alert.fence',
 		'SELECT * FROM risk_alert.list_epoch');
 	# (views may have more columns afterwards, and the default of alert_on_refusal has changed)
@@ -66,11 +66,8 @@ sub upgrade_from
 		'between restart and UPDATE: watched tables take rows');
 	is($node->psql('bank', q{UPDATE payments SET amount = 7 WHERE payment_id = 102; DELETE FROM payments WHERE payment_id = 102;
 	INSERT INTO logins VALUES ('d2', '2026-02-01', true)}), 0, '  and changes');
-	ok(wait_until($node, qq{SELECT string_agg(stream || ': ' || state, ', ' ORDER BY stream) FROM $streams},
-		'logins: worker waiting for ALTER EXTENSION risk_alert UPDATE, payments: worker waiting for ALTER EXTENSION risk_alert UPDATE', 'bank'),
-		'  stat_streams says what events wait for');
-	is($node->safe_psql('bank', qq{SELECT stream, queued FROM $streams ORDER BY 1}), "logins|1\npayments|4", '  and how many do');
-	foreach my $call (q{risk_alert.drain()}, q{risk_alert.risk_score(p) FROM payments p}, q{risk_alert.in_list('stolen cards', 13)})
+	foreach my $call (q{risk_alert.drain()}, q{risk_alert.risk_score(p) FROM payments p}, q{risk_alert.in_list('stolen cards', 13)},
+		q{risk_alert.alter_rule('payments', 'large', condition => 'amount > 1')})
 	{
 		($rc, $out, $err) = $node->psql('bank', "SELECT $call");
 		like($err, qr/ERROR: .* has version \Q$version\E here.*HINT: .*ALTER EXTENSION risk_alert UPDATE/s, "  what needs both versions to agree says so: $call");
@@ -88,7 +85,6 @@ sub upgrade_from
 	UNION SELECT format('GRANT EXECUTE ON FUNCTION %s TO watcher', oid::regprocedure) FROM pg_proc WHERE proname = '_qualified' \gexec
 	CREATE FUNCTION risk_alert._own() RETURNS int LANGUAGE sql RETURN 1;
 	CREATE VIEW risk_alert._own_view AS SELECT risk_alert._own()});
-	is($node->safe_psql('bank', "SET ROLE watcher; SELECT count(*) FROM $streams"), 2, 'before: a role with rights of its own reads stat_streams');
 
 	# Somebody has written to a watched table, and does not commit.  The upgrade from 0.1 alters the
 	# queue's tables, so it waits; others can write.
@@ -147,7 +143,7 @@ sub upgrade_from
 	is($node->safe_psql('bank', q{SET ROLE bank; SELECT risk_alert.alter_stream(stream) FROM risk_alert.streams WHERE stream <> 'sales'; SELECT risk_alert.alter_rule('payments', 'large', points => 61);
 	SELECT version FROM risk_alert.streams WHERE stream = 'payments'}) =~ s/.*\n//sr, 11, 'the configuration can be changed');
 
-	is($node->safe_psql('bank', "SET ROLE watcher; SELECT count(*) FROM $streams"), 2, 'a role with rights of its own reads stat_streams as before');
+	is($node->safe_psql('bank', "SET ROLE watcher; SELECT count(*) FROM $streams"), 2, 'a role with rights of its own reads stat_streams');
 	is($node->safe_psql('bank', 'SELECT _own, risk_alert._own() FROM risk_alert._own_view'), '1|1', 'users\' own objects in our schema stay there');
 	$node->safe_psql('bank', 'DROP VIEW risk_alert._own_view; DROP FUNCTION risk_alert._own(); DROP OWNED BY watcher');
 

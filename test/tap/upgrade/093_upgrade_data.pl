@@ -1,5 +1,5 @@
 # The upgrade from 0.2 and later with what the real library has stored: waiting events, a large
-# window, models, refused rows and timers, files of refusals, and what Data_0_*.pm test.  And what screens do
+# window, models, refused rows and timers, files of refusals, and what Data_0_*.pm test.  And what the gate does
 # between the restart and ALTER EXTENSION UPDATE.
 
 use strict;
@@ -33,8 +33,13 @@ sub upgrade_from
 
 	# ---- between the restart and the update ----
 
-	wait_until($node, 'SELECT DISTINCT state FROM queue', 'worker waiting for ALTER EXTENSION risk_alert UPDATE', 'bank');
-	is(bank($queued), "sales|4\nwithdrawals|1", "the events that $version has captured wait");
+	my $outdated = qr/ERROR: .* has version \Q$version\E here.*HINT: .*ALTER EXTENSION risk_alert UPDATE/s;
+
+	like(($node->psql('bank', $_))[2], $outdated, "asks for the update: $_")
+	  foreach $queued, 'TABLE risk_alert.stat_screen', 'ALTER TABLE withdrawals RENAME amount TO sum',
+	  'ALTER TABLE withdrawals ALTER account TYPE bigint', 'REASSIGN OWNED BY auditor TO bank';
+	is(($node->psql('bank', 'CREATE TABLE other (a int); ALTER TABLE other ALTER a TYPE bigint; DROP TABLE other'))[2], '',
+		'other tables can be changed');
 	$node->command_ok([ 'pg_dump', '-f', $node->basedir . '/between.sql', $node->connstr('bank') ], 'pg_dump works');
 
 	# No row can be scored, so on_failure decides
@@ -45,8 +50,6 @@ sub upgrade_from
 	is($out, '4||', 'on_failure open: a row over the limit is stored without a score');
 	like($err, qr/WARNING: .* could not be scored\nDETAIL: .* has version \Q$version\E here/, '  with a warning that says why');
 
-	is(bank(q{SELECT failed FROM risk_alert.stat_screen WHERE stream = 'withdrawals'}), 1, '  and stat_screen counts it');
-
 	my $upsert = 'INSERT INTO withdrawals SELECT * FROM withdrawals WHERE id = 1 ON CONFLICT (id) DO UPDATE SET id = 1';
 	is(bank("$upsert RETURNING score, decision"), '0|approve', '  a retry keeps its score and decision');
 
@@ -55,12 +58,9 @@ sub upgrade_from
 	($rc, $out, $err) = $node->psql('bank', q{INSERT INTO withdrawals VALUES (5, 5, 1, '2026-01-01 12:00Z')});
 	like($err, qr/ERROR: .* is refused\nDETAIL:  It could not be scored/, 'on_failure closed: every row is refused');
 	bank('DROP TRIGGER closed ON withdrawals');
-	is(bank($queued), "sales|4\nwithdrawals|2", 'the stored row waits for the worker');
 
 	if (is_since($version, '0.4'))
 	{
-		my $outdated = qr/ERROR: .* has version \Q$version\E here.*HINT: .*ALTER EXTENSION risk_alert UPDATE/s;
-
 		like(($node->psql('bank', q{SELECT risk_alert.decide('orders', '{"id": "early", "card": 1, "amount": 1}')}))[2],
 			$outdated, 'decide() asks for the update');
 		like(($node->psql('bank', q{CREATE ROLE early IN ROLE risk_alert_api; SET SESSION AUTHORIZATION early;
@@ -76,6 +76,7 @@ sub upgrade_from
 		$version, "the update keeps all rows that $version has shown");
 	drain($node, 'bank');
 	is(bank($queued), '', 'updated: the queue is processed');
+	is(bank(q{SELECT failed FROM risk_alert.stat_screen WHERE stream = 'withdrawals'}), 2, '  stat_screen has the unscored rows');
 	is(bank(q{SELECT stream, processed, scored, skipped FROM queue WHERE stream IN ('sales', 'withdrawals') ORDER BY 1}),
 		"sales|7|5|0\nwithdrawals|3|3|0", '  each event once');
 	is(bank(q{SELECT event_key, rules FROM risk_alert.alerts WHERE stream = 'withdrawals' AND event_key <> '2'}),

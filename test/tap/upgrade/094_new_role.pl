@@ -12,13 +12,12 @@ use Test::More;
 
 my $node = new_node('new_role', extension => 0);
 
-# payments in a released version, and somebody who has logged in to score them
+# a database with a released version
 sub bank
 {
 	my ($db) = @_;
 	$node->safe_psql('postgres', "CREATE DATABASE $db");
 	create_released($node, '0.1', $db);
-	create_payments($node, $db);
 	return;
 }
 
@@ -35,6 +34,7 @@ is($node->safe_psql('postgres', q{SELECT to_regrole('risk_alert_scorer') IS NULL
 $node->safe_psql('old', q{ALTER EXTENSION risk_alert UPDATE;
 CREATE ROLE app LOGIN IN ROLE risk_alert_scorer;
 CREATE ROLE other LOGIN});
+create_payments($node, 'old');
 is(score('old', 'app'), 60, '  the upgrade makes it, and its members score');
 is(score('old', 'other'), 'permission denied for function risk_score', '  others do not');
 is($node->safe_psql('old', q{SELECT has_function_privilege('risk_alert_transactor', 'risk_alert.global_execute(text, text, text[])', 'EXECUTE')}),
@@ -58,6 +58,7 @@ $node->safe_psql('early', q{
 GRANT EXECUTE ON FUNCTION risk_alert.risk_score(text, jsonb) TO risk_alert_scorer WITH GRANT OPTION;
 GRANT SELECT ON risk_alert.alerts TO risk_alert_scorer});
 $node->safe_psql('early', 'ALTER EXTENSION risk_alert UPDATE');
+create_payments($node, 'early');
 is(score('early', 'risk_alert_scorer'), 60, 'a role of that name that was there goes on');
 is($node->safe_psql('early', q{SELECT has_table_privilege('risk_alert_scorer', 'risk_alert.alerts', 'SELECT'),
 	has_function_privilege('risk_alert_scorer', 'risk_alert.risk_score(text, jsonb)', 'EXECUTE WITH GRANT OPTION'),
