@@ -98,8 +98,7 @@ BEGIN
             EXECUTE format('ALTER TABLE %1$s REPLICA IDENTITY FULL;'
                            ' DELETE FROM %1$s q USING risk_alert.queue_position p'
                            '  WHERE pg_visible_in_snapshot(q.xid, p.high) AND q.arrived <= p.done_through'
-                           '    AND NOT pg_visible_in_snapshot(q.xid, p.low);'
-                           ' ALTER TABLE %1$s REPLICA IDENTITY DEFAULT', queue);
+                           '    AND NOT pg_visible_in_snapshot(q.xid, p.low)', queue);
         END LOOP;
         UPDATE risk_alert.queue_position SET high = NULL, done_through = NULL;
     END IF;

@@ -30,6 +30,12 @@ BEGIN
                     UNION ALL SELECT * FROM risk_alert_internal._check_files()
                     UNION ALL SELECT * FROM risk_alert_internal._check_cluster()
                     UNION ALL SELECT * FROM risk_alert_internal._check_parts()) f;
+
+        -- _check_server() has reported this, and the other checks would fail
+        IF (SELECT e.extversion FROM pg_extension e WHERE e.extname = 'risk_alert')
+           <> risk_alert_internal._library_version() THEN
+            RETURN;
+        END IF;
     END IF;
     RETURN QUERY SELECT * FROM risk_alert_internal._table_problems(thorough);
     RETURN QUERY SELECT * FROM risk_alert_internal._capture_problems();

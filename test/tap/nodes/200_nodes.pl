@@ -292,7 +292,7 @@ CREATE USER MAPPING FOR CURRENT_USER SERVER alias;});
 	like($node_a->safe_psql('postgres', q{SELECT remediation FROM risk_alert.check_node('alias') WHERE name = 'node_name'}), qr/ALTER SERVER alias RENAME TO node_c/, 'and how to put the name right');
 
 	$node_c->safe_psql('postgres', q{UPDATE pg_extension SET extversion = '0.0.1' WHERE extname = 'risk_alert'});
-	is($findings->('node_c'), 'warning extension, error extension, info remote_role', 'a version that is too old is found');
+	is($findings->('node_c'), 'error extension, warning extension, info remote_role', 'a version that is too old is found');
 	like(($node_a->psql('postgres', on('node_c', 'SELECT 1', 'x int')))[2],
 		qr/too old a version of risk_alert\nDETAIL:  It has 0\.0\.1, .*\nHINT:  ALTER EXTENSION risk_alert UPDATE/, '  and refused');
 	$node_c->safe_psql('postgres', q{UPDATE pg_extension SET extversion = '0.10' WHERE extname = 'risk_alert'});
