@@ -44,7 +44,6 @@ PG_FUNCTION_INFO_V1(ra_on_node);
 PG_FUNCTION_INFO_V1(ra_look_at_node);
 PG_FUNCTION_INFO_V1(ra_members_fn);
 PG_FUNCTION_INFO_V1(ra_is_leader);
-PG_FUNCTION_INFO_V1(ra_cluster_alerts);
 
 static void run_there(FunctionCallInfo fcinfo, RaConnPurpose purpose);
 static void ask(Request *request);
@@ -284,16 +283,4 @@ ra_is_leader(PG_FUNCTION_ARGS)
 		}
 	}
 	PG_RETURN_BOOL(false);
-}
-
-/*
- * The scripts of versions 0.1 to 0.4 name this function.  It can be called only before the
- * extension is updated, and then says so.
- */
-Datum
-ra_cluster_alerts(PG_FUNCTION_ARGS)
-{
-	ra_check_version();
-	elog(ERROR, "_cluster_alerts() is no longer a C function");
-	PG_RETURN_NULL();
 }

@@ -43,10 +43,9 @@ PG_FUNCTION_INFO_V1(ra_check_input);
 PG_FUNCTION_INFO_V1(ra_check_input_types);
 PG_FUNCTION_INFO_V1(ra_check_reason);
 PG_FUNCTION_INFO_V1(ra_uses_feature);
-PG_FUNCTION_INFO_V1(ra_uses_column);
 PG_FUNCTION_INFO_V1(ra_entity_index);
 
-/* Does a rule's stored condition or reason use a feature or column? */
+/* Does a rule's stored condition or reason use a feature? */
 typedef struct RaUse
 {
 	int32		stream_id;
@@ -70,7 +69,6 @@ static char *fetch_content(void *arg);
 static Datum check_expression(FunctionCallInfo fcinfo, RaExprKind kind);
 static void take_sample(void *arg);
 static void find_use(void *arg);
-static void find_column(void *arg);
 static bool mentions(const RaUse *use);
 static void open_names(RaChecking *check, int32 stream_id);
 static void planning_context(void *arg);
@@ -312,43 +310,6 @@ find_use(void *arg)
 	}
 	relation_close(check.names.rel, NoLock);
 	use->used = used;
-}
-
-/*
- * risk_alert_internal._uses_column(stream_id int, column_name name, condition text, owner oid)
- *
- * Does a stored condition read the column of its own row?  False if it cannot be parsed now.
- * Only the scripts of released versions name this function.
- */
-Datum
-ra_uses_column(PG_FUNCTION_ARGS)
-{
-	RaUse use = {0};
-	int			nestlevel = ra_settings_enter();
-
-	use.stream_id = PG_GETARG_INT32(0);
-	use.name = NameStr(*PG_GETARG_NAME(1));
-	use.condition = text_to_cstring(PG_GETARG_TEXT_PP(2));
-	use.owner = PG_GETARG_OID(3);
-	(void) ra_attempt_stored(&use.stored, use.owner, find_column, &use);
-	ra_settings_leave(nestlevel);
-	PG_RETURN_BOOL(use.used);
-}
-
-/* A step of ra_attempt() */
-static void
-find_column(void *arg)
-{
-	RaUse *use = arg;
-	RaChecking	check;
-	Node	   *condition;
-
-	open_names(&check, use->stream_id);
-	check.names.stored = &use->stored;
-	condition = ra_expr_parse(&check.names, use->condition, RA_EXPR_CONDITION, use->owner);
-	use->used = bms_is_member(ra_column_by_name(check.names.rel, use->name),
-							  ra_expr_columns(condition, NULL));
-	relation_close(check.names.rel, NoLock);
 }
 
 /* Is the name an identifier of the condition or the reason? */

@@ -52,8 +52,6 @@ ra_pin_roles(int32 stream_id, const List *roles)
 	int			n = 0;
 	ListCell   *lc;
 
-	if (!OidIsValid(function))
-		return;					/* an update script has yet to create it */
 	foreach(lc, roles)
 		members[n++] = lfirst_oid(lc);
 	if (OidIsValid(marker) && !list_member_oid(roles, marker) && OidIsValid(ra_stream_relation(stream_id)))

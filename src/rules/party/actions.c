@@ -406,15 +406,11 @@ invalidate_filter(Oid relid)
 List *
 ra_action_subjects(const char *action, Snapshot snapshot)
 {
-	Oid			relid = ra_extension_relid("party_action");
 	List	   *subjects = NIL;
 	Relation	rel;
 	Relation	index;
 
-	/* the table is missing before the update to 0.6 */
-	if (!OidIsValid(relid))
-		return NIL;
-	rel = table_open(relid, AccessShareLock);
+	rel = table_open(ra_extension_relid("party_action"), AccessShareLock);
 	index = index_open(ra_extension_relid("party_action_subject"), AccessShareLock);
 
 	/* each scan skips to the next subject */

@@ -51,14 +51,6 @@ typedef struct Serving
 
 PG_FUNCTION_INFO_V1(ra_serve);
 
-/*
- * Stubs for functions that the scripts of version 0.3 name.  They return NULL, so a node of that version reads the
- * tables instead.
- */
-PG_FUNCTION_INFO_V1(ra_send_changes);
-PG_FUNCTION_INFO_V1(ra_take_changes);
-PG_FUNCTION_INFO_V1(ra_answer_requests);
-
 static void serve_message(void *arg);
 static void agree(Serving *serving);
 static void require_trigger_privilege(const RaFeatureSet *fs);
@@ -74,24 +66,6 @@ static void answer_group(RaOwned *owned, RaRequestGroup *group, bool lacking);
 static void write_features(const RaRouting *routing, RaRequest *request);
 static List *requests_of_kind(List *requests, const char *kinds);
 static List *peer_names(const RaRouting *routing, const Bitmapset *peers);
-
-Datum
-ra_send_changes(PG_FUNCTION_ARGS)
-{
-	PG_RETURN_NULL();
-}
-
-Datum
-ra_take_changes(PG_FUNCTION_ARGS)
-{
-	PG_RETURN_NULL();
-}
-
-Datum
-ra_answer_requests(PG_FUNCTION_ARGS)
-{
-	PG_RETURN_NULL();
-}
 
 /* _serve(VARIADIC messages): return one reply for each message */
 Datum

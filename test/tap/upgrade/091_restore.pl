@@ -88,18 +88,16 @@ $node->safe_psql('postgres', 'CREATE ROLE landlord LOGIN; ALTER DATABASE postgre
 $node->command_ok([ 'pg_dump', '-U', 'landlord', '-f', $node->basedir . '/rented.sql', $node->connstr('postgres') ], 'pg_dump by the owner of the database');
 $node->safe_psql('postgres', 'ALTER DATABASE postgres OWNER TO postgres');
 
-# pg_upgrade (to the same version of PostgreSQL, since there is no other): a database in use, and others
-# whose extension has not been updated before
+# pg_upgrade (to the same version of PostgreSQL, since there is no other): a database in use, and one
+# that has been updated from the last release
 {
 	my $bindir = `pg_config --bindir` =~ s/\n//r;
 	my $here = `pwd` =~ s/\n//r;
 	my $new = new_node('upgraded', start => 0);
 
-	foreach my $version (sampled_versions('0.1'))
-	{
-		$node->safe_psql('postgres', qq{CREATE DATABASE "old$version"});
-		create_released($node, $version, "old$version");
-	}
+	$node->safe_psql('postgres', 'CREATE DATABASE updated');
+	create_released($node, (released_versions())[-1], 'updated');
+	$node->safe_psql('updated', 'ALTER EXTENSION risk_alert UPDATE');
 	my $pid = stop_worker($node, 'bank');
 	$node->safe_psql('bank', q{INSERT INTO payments VALUES (104, 13, 'x', 1, '2026-01-01 10:06Z')});
 	kill('KILL', $pid);
@@ -115,11 +113,7 @@ $node->safe_psql('postgres', 'ALTER DATABASE postgres OWNER TO postgres');
 	is($new->safe_psql('bank', q{SELECT event_key, rules FROM risk_alert.alerts WHERE event_key IN ('103', '104') ORDER BY 1}),
 		"103|{large,velocity}\n104|{stolen}", '  everything goes on');
 	same_catalog($new, 'postgres', $fresh, '  the catalogs say the same as before');
-	foreach my $version (sampled_versions('0.1'))
-	{
-		$new->safe_psql("old$version", 'ALTER EXTENSION risk_alert UPDATE');
-		same_catalog($new, "old$version", $fresh, "  and so they do where $version is updated afterwards");
-	}
+	same_catalog($new, 'updated', $fresh, '  also where the extension was updated first');
 	$new->stop;
 }
 done_testing();
