@@ -15,7 +15,7 @@ COMMENT ON SCHEMA risk_alert_internal IS 'internal: helpers of the functions and
 
 -- The server has put the extension into the first schema of the creator's search_path, with which it
 -- would be dropped, although nothing of it is there.  pg_catalog can't be dropped.  It is not named in
--- the control file because dumps of version 0.1 say WITH SCHEMA public, which would then be refused.
+-- the control file because a stored dump can say WITH SCHEMA public, which would then be refused.
 DELETE FROM pg_catalog.pg_depend d
  USING pg_catalog.pg_extension e
  WHERE e.extname OPERATOR(pg_catalog.=) 'risk_alert'

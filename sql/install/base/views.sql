@@ -578,7 +578,9 @@ BEGIN
 END
 $$;
 
--- Version 0.2 stored no decision with an event.  There, it followed from the score.
+-- Reads a stored format: the events of versions 0.1 and 0.2 have no decision, so it is estimated from the alert.  The
+-- estimate can be wrong if the alert has several events.  _migrate() therefore does not store it, and reviews and
+-- forget() treat such a decision as unknown.
 CREATE VIEW risk_alert.alert_events AS
     SELECT e.alert_id, a.stream, e.event_key, e.event_time, e.score, e.rules,
            NULLIF(GREATEST(e.wait, 0), 0) * interval '1 microsecond' AS wait,
@@ -679,56 +681,6 @@ COMMENT ON COLUMN risk_alert.refused_events.error IS
 COMMENT ON COLUMN risk_alert.refused_events.role IS 'role that the session logged in as';
 COMMENT ON COLUMN risk_alert.refused_events.application_name IS 'application_name of the session';
 COMMENT ON COLUMN risk_alert.refused_events.rule_set_version IS 'version of the rule set, see rule_set_history';
-
--- Alerts by rule: those that alert_count has, and the latest ones, which are counted here.  The second
--- bound excludes nothing; it tells the planner that they are few.
-CREATE VIEW risk_alert_internal._alert_counts AS
-    SELECT u.stream_id, u.stream, u.rule,
-           pg_catalog.sum(u.alerts)::bigint AS alerts,
-           pg_catalog.sum(u.true_positives)::bigint AS true_positives,
-           pg_catalog.sum(u.false_positives)::bigint AS false_positives
-      FROM (SELECT k.stream_id, k.stream, k.rule, k.alerts, k.true_positives, k.false_positives
-              FROM risk_alert.alert_count k
-             UNION ALL
-            SELECT a.stream_id, a.stream, r.rule, 1,
-                   CASE WHEN a.outcome = 'true_positive' THEN 1 ELSE 0 END,
-                   CASE WHEN a.outcome = 'false_positive' THEN 1 ELSE 0 END
-              FROM risk_alert.alert a
-             CROSS JOIN LATERAL pg_catalog.unnest(COALESCE(a.first_rules, a.rules)) r (rule)
-             WHERE a.alert_id > (SELECT c.through FROM risk_alert.alert_counted c)
-               AND a.alert_id <= 9223372036854775807) u
-     GROUP BY u.stream_id, u.stream, u.rule
-    HAVING pg_catalog.sum(u.alerts) > 0;
-COMMENT ON VIEW risk_alert_internal._alert_counts IS 'internal: how many alerts each rule has raised, and what became of them';
-
-CREATE VIEW risk_alert.rule_performance AS
-    SELECT COALESCE(s.name, p.stream) AS stream,
-           COALESCE(r.name, p.rule) AS rule,
-           COALESCE(r.status, 'dropped') AS status,
-           COALESCE(st.fired, 0) AS fired,
-           COALESCE(p.alerts, 0) AS alerts,
-           COALESCE(p.true_positives, 0) AS true_positives,
-           COALESCE(p.false_positives, 0) AS false_positives,
-           pg_catalog.round(p.true_positives::numeric
-                            / NULLIF(p.true_positives + p.false_positives, 0), 4) AS precision
-      FROM (risk_alert.rule r JOIN risk_alert.stream s USING (stream_id))
-      FULL JOIN risk_alert_internal._alert_counts p
-             ON p.stream_id = r.stream_id AND p.rule = r.name
-      LEFT JOIN risk_alert.rule_stat st ON st.rule_id = r.rule_id;
-COMMENT ON VIEW risk_alert.rule_performance IS
-    'the precision of each rule, based on the alerts that analysts have resolved. Superseded by rule_quality()';
-COMMENT ON COLUMN risk_alert.rule_performance.stream IS 'name of the stream';
-COMMENT ON COLUMN risk_alert.rule_performance.rule IS 'name of the rule';
-COMMENT ON COLUMN risk_alert.rule_performance.status IS 'status of the rule; NULL if it was dropped';
-COMMENT ON COLUMN risk_alert.rule_performance.true_positives IS
-    'number of its alerts that were resolved as true positives';
-COMMENT ON COLUMN risk_alert.rule_performance.false_positives IS
-    'number of its alerts that were resolved as false positives';
-COMMENT ON COLUMN risk_alert.rule_performance.fired IS
-    'number of events for which the rule fired, with or without an alert';
-COMMENT ON COLUMN risk_alert.rule_performance.alerts IS 'number of alerts for whose first event the rule fired';
-COMMENT ON COLUMN risk_alert.rule_performance.precision IS
-    'true positives divided by true and false positives; inconclusive alerts do not count';
 
 -- Statistics
 

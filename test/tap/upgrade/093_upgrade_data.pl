@@ -74,6 +74,7 @@ sub upgrade_from
 	# in one transaction, so that the worker adds nothing before we have looked
 	same_rows(bank('BEGIN; ALTER EXTENSION risk_alert UPDATE;' . slurp_file('test/tap/fixtures/shown.sql') . 'COMMIT'),
 		$version, "the update keeps all rows that $version has shown");
+	has_derived_data($node, 'bank', $version);
 	drain($node, 'bank');
 	is(bank($queued), '', 'updated: the queue is processed');
 	is(bank(q{SELECT failed FROM risk_alert.stat_screen WHERE stream = 'withdrawals'}), 2, '  stat_screen has the unscored rows');
@@ -108,7 +109,7 @@ sub upgrade_from
 
 	if (is_since($version, '0.4'))
 	{
-		my $impact = q{SET client_min_messages = error; SELECT fired FROM risk_alert.rule_impact('orders', 'spent_1d > 800'};
+		my $impact = q{SET client_min_messages = error; SELECT fired FROM risk_alert.rule_variants('orders', ARRAY['spent_1d > 800']};
 
 		# The set is stale, since its rows were restored.  So the features are computed again.
 		is_same_data(bank("$impact, kept => 'tuning')"), bank("$impact)"), "a backtest can name the features that $version has kept");
