@@ -48,22 +48,3 @@ DROP FUNCTION IF EXISTS risk_alert_internal._rules_deny;
 ALTER TABLE IF EXISTS risk_alert.review ADD COLUMN generation int NOT NULL DEFAULT 0, ADD COLUMN used_by bytea,
     DROP CONSTRAINT review_pkey, ADD PRIMARY KEY (stream_id, event_id, generation);
 DROP INDEX IF EXISTS risk_alert.alert_change_alert;
-
--- Version 0.1 could stop in the middle of a batch, and then stored in columns high and done_through which of its events
--- were processed.  Delete these events, so that column low alone says what is left.
-DO $batch$
-DECLARE
-    queue regclass;
-BEGIN
-    IF EXISTS (SELECT FROM risk_alert.queue_position p WHERE p.high IS NOT NULL) THEN
-        FOREACH queue IN ARRAY '{risk_alert.queue_0, risk_alert.queue_1, risk_alert.queue_2}'::regclass[] LOOP
-            -- a publication of all tables forbids DELETE without a replica identity
-            EXECUTE format('ALTER TABLE %1$s REPLICA IDENTITY FULL;'
-                           ' DELETE FROM %1$s q USING risk_alert.queue_position p'
-                           '  WHERE pg_visible_in_snapshot(q.xid, p.high) AND q.arrived <= p.done_through'
-                           '    AND NOT pg_visible_in_snapshot(q.xid, p.low)', queue);
-        END LOOP;
-        UPDATE risk_alert.queue_position SET high = NULL, done_through = NULL;
-    END IF;
-END
-$batch$;
