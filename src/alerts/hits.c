@@ -441,8 +441,6 @@ cleared_versions(RaRuleSet *rs, RaReference *reference)
 	IndexScanDesc scan;
 	ScanKeyData key;
 
-	if (!OidIsValid(index_relid))
-		return NIL;
 	for (const RaRule *rule = rs->rules; rule < rs->rules + rs->nrules; rule++)
 	{
 		if ((rule->hit_references & bit) != 0)

@@ -159,30 +159,16 @@ static void
 scan_snoozes(Search *search, const char *index_name, Datum hash)
 {
 	Relation	table = table_open(ra_extension_relid("snooze"), AccessShareLock);
-	Oid			index_relid = ra_extension_relid(index_name);
-	Relation	index = OidIsValid(index_relid) ? index_open(index_relid, AccessShareLock) : NULL;
+	Relation	index = index_open(ra_extension_relid(index_name), AccessShareLock);
 	TupleTableSlot *slot = table_slot_create(table, NULL);
+	IndexScanDesc scan = ra_index_beginscan(table, index, SnapshotSelf, 2, 0);
 	TimestampTz now = GetCurrentTimestamp();
-	IndexScanDesc by_index = NULL;
-	TableScanDesc by_table = NULL;
+	ScanKeyData keys[2];
 
-	/* the index is missing until the extension is updated from 0.2 */
-	if (index != NULL)
-	{
-		ScanKeyData keys[2];
-
-		ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_INT8EQ, hash);
-		ScanKeyInit(&keys[1], 2, BTGreaterStrategyNumber, F_TIMESTAMPTZ_GT,
-					TimestampTzGetDatum(now));
-		by_index = ra_index_beginscan(table, index, SnapshotSelf, lengthof(keys), 0);
-		index_rescan(by_index, keys, lengthof(keys), NULL, 0);
-	}
-	else
-		by_table = ra_table_beginscan(table, SnapshotSelf, 0, NULL);
-
-	while (!is_covered(search) &&
-		   (index != NULL ? index_getnext_slot(by_index, ForwardScanDirection, slot) :
-			table_scan_getnextslot(by_table, ForwardScanDirection, slot)))
+	ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_INT8EQ, hash);
+	ScanKeyInit(&keys[1], 2, BTGreaterStrategyNumber, F_TIMESTAMPTZ_GT, TimestampTzGetDatum(now));
+	index_rescan(scan, keys, lengthof(keys), NULL, 0);
+	while (!is_covered(search) && index_getnext_slot(scan, ForwardScanDirection, slot))
 	{
 		slot_getallattrs(slot);
 		if (DatumGetTimestampTz(slot->tts_values[Anum_until - 1]) > now && is_about(search, slot))
@@ -190,17 +176,12 @@ scan_snoozes(Search *search, const char *index_name, Datum hash)
 	}
 
 	ExecDropSingleTupleTableSlot(slot);
-	if (index != NULL)
-	{
-		index_endscan(by_index);
-		index_close(index, AccessShareLock);
-	}
-	else
-		table_endscan(by_table);
+	index_endscan(scan);
+	index_close(index, AccessShareLock);
 	table_close(table, AccessShareLock);
 }
 
-/* Is the snooze in the slot about the entity, in any spelling?  The table of 0.2 has no hashes. */
+/* Is the snooze in the slot about the entity, in any spelling?  Old snoozes have no hash. */
 static bool
 is_about(const Search *search, TupleTableSlot *slot)
 {
@@ -208,7 +189,7 @@ is_about(const Search *search, TupleTableSlot *slot)
 
 	if (DatumGetInt32(values[Anum_stream_id - 1]) != search->rs->fs.stream_id)
 		return false;
-	if (slot->tts_nvalid >= Anum_entity_hash && !slot->tts_isnull[Anum_entity_hash - 1] &&
+	if (!slot->tts_isnull[Anum_entity_hash - 1] &&
 		DatumGetInt64(values[Anum_entity_hash - 1]) == search->hash)
 		return true;
 	return DatumGetBool(DirectFunctionCall2Coll(texteq, C_COLLATION_OID, values[Anum_entity - 1],

@@ -144,33 +144,27 @@ static Datum
 open_spelling(const RaAlertDraft *draft)
 {
 	Relation	table = table_open(ra_extension_relid("alert"), AccessShareLock);
-	Oid			index_relid = ra_extension_relid("alert_spelling");
+	Relation	index = index_open(ra_extension_relid("alert_spelling"), AccessShareLock);
+	TupleTableSlot *slot = table_slot_create(table, NULL);
+	IndexScanDesc scan = ra_index_beginscan(table, index, SnapshotSelf, 2, 0);
 	Datum		text = draft->entity;
+	ScanKeyData keys[2];
 
-	if (OidIsValid(index_relid))
+	ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(draft->stream_id));
+	ScanKeyInit(&keys[1], 2, BTEqualStrategyNumber, F_INT8EQ, Int64GetDatum(draft->entity_hash));
+	index_rescan(scan, keys, lengthof(keys), NULL, 0);
+	if (index_getnext_slot(scan, ForwardScanDirection, slot))
 	{
-		Relation	index = index_open(index_relid, AccessShareLock);
-		TupleTableSlot *slot = table_slot_create(table, NULL);
-		IndexScanDesc scan = ra_index_beginscan(table, index, SnapshotSelf, 2, 0);
-		ScanKeyData keys[2];
+		bool		isnull;
+		Datum		stored = slot_getattr(slot, get_attnum(RelationGetRelid(table), "entity"),
+										  &isnull);
 
-		ScanKeyInit(&keys[0], 1, BTEqualStrategyNumber, F_INT4EQ, Int32GetDatum(draft->stream_id));
-		ScanKeyInit(&keys[1], 2, BTEqualStrategyNumber, F_INT8EQ,
-					Int64GetDatum(draft->entity_hash));
-		index_rescan(scan, keys, lengthof(keys), NULL, 0);
-		if (index_getnext_slot(scan, ForwardScanDirection, slot))
-		{
-			bool		isnull;
-			Datum		stored = slot_getattr(slot, get_attnum(RelationGetRelid(table), "entity"),
-											  &isnull);
-
-			if (!isnull)
-				text = PointerGetDatum(PG_DETOAST_DATUM_COPY(stored));
-		}
-		index_endscan(scan);
-		ExecDropSingleTupleTableSlot(slot);
-		index_close(index, NoLock);
+		if (!isnull)
+			text = PointerGetDatum(PG_DETOAST_DATUM_COPY(stored));
 	}
+	index_endscan(scan);
+	ExecDropSingleTupleTableSlot(slot);
+	index_close(index, NoLock);
 	table_close(table, NoLock);
 	return text;
 }
