@@ -80,9 +80,9 @@ or among all [functions](#functions), [views](#views) and [settings](#settings).
 [superseded objects](#superseded) are kept apart. All are in the schema `risk_alert`, and [Roles](roles.md) says who may
 use them.
 
-These functions, views and settings are the interface, and keep working in later versions. **The extension's tables, and
-the schema `risk_alert_internal`, are private** and can change with any update. Use a table only in the statements that
-this manual shows, such as those for [pruning](operations.md#what-grows).
+These functions, views and settings are the interface. The changelog names each change that can break a program.
+**The extension's tables, and the schema `risk_alert_internal`, are private** and can change with any update. Use a
+table only in the statements that this manual shows, such as those for [pruning](operations.md#what-grows).
 
 psql shows the same descriptions: `\df+ risk_alert.*`, `\d+ risk_alert.alerts`. This page is generated from the catalog
 by `make reference`; do not edit it.

@@ -843,17 +843,16 @@ judge_unchanged(int32 stream_id, Relation rel, TupleTableSlot *old, TupleTableSl
 {
 	Change		change = {stream_id, rel, {row}};
 	RaRuling	ruling;
+	RaRowChange classified;
+
+	/* the columns that decide a payment's state are captured, so the state is the same */
+	RaTransition same = {.action = RA_STAY};
 
 	ra_await_update();
 	if (ra_version_differs())
 		ra_gate_stored(stream_id, rel, old);
 	ruling = judge_update(&change, false);
-
-	/* the columns that decide a payment's state are captured, so the state is the same */
-	RaTransition same = {.action = RA_STAY};
-	RaRowChange classified = ra_classify_change(RA_WRITE_UPDATE,
-												ra_has_lifecycle(stream_id) ? &same : NULL);
-
+	classified = ra_classify_change(RA_WRITE_UPDATE, ra_has_lifecycle(stream_id) ? &same : NULL);
 	ra_review_stored(stream_id, rel, old, row, false, &classified, &ruling);
 	return pack_if_needed(&ruling, ruling_len);
 }
