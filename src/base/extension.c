@@ -5,7 +5,8 @@
  * The library works only with the catalog of its own version.  From a restart with a new library
  * until ALTER EXTENSION UPDATE, the two differ, and then:
  *
- *	- capture queues rows as usual.  It reads only tables and columns that every version has;
+ *	- capture queues rows as usual.  It reads only columns that every version has, and skips
+ *	  the records for backtests if their tables are missing;
  *	- screens cannot score, so on_failure decides and limits refuse (screen/row/gate.c);
  *	- the worker waits, or runs the update (worker/update.c);
  *	- everything else calls ra_check_version() before it uses our tables, or arguments that a

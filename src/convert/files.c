@@ -67,7 +67,10 @@ ra_convert_refusal_files(void)
 	FreeDir(directory);
 }
 
-/* Convert a file, and keep its inode.  Errors are only logged, so that the server can start. */
+/*
+ * Convert a file, and keep its inode.  If that fails, the server must not start, since it would take
+ * the intact file for damaged, and lose its votes or fencing tokens.
+ */
 static void
 convert_in_place(const char *path, FormatCheck is_old)
 {
@@ -76,16 +79,20 @@ convert_in_place(const char *path, FormatCheck is_old)
 	struct stat st;
 	int			fd;
 
-	if (!convert(path, converted, is_old) || !read_whole(converted, &content, &st))
+	if (!convert(path, converted, is_old))
+		ereport(FATAL,
+				(errcode_for_file_access(), errmsg("could not write file \"%s\": %m", converted)));
+	if (!read_whole(converted, &content, &st))
 		return;
 	fd = OpenTransientFile(path, O_WRONLY | PG_BINARY);
-	if (fd < 0 || write(fd, content.data, content.len) != content.len || pg_fsync(fd) != 0)
-		ereport(LOG, (errcode_for_file_access(), errmsg("could not write file \"%s\": %m", path)));
+	if (fd < 0 ? errno != ENOENT :
+		write(fd, content.data, content.len) != content.len || pg_fsync(fd) != 0)
+		ereport(FATAL, (errcode_for_file_access(), errmsg("could not write file \"%s\": %m", path)));
 	if (fd >= 0)
 		CloseTransientFile(fd);
 
-	/* remove it after an error too, or the next start would overwrite a newer file with it */
-	(void) durable_unlink(converted, LOG);
+	/* if it stayed, the next start would overwrite a newer file with it */
+	(void) durable_unlink(converted, FATAL);
 }
 
 /* If file "from" has the old format, write it with a checksum as "to".  False if writing fails. */

@@ -336,8 +336,7 @@ COMMENT ON TABLE risk_alert.queue_1 IS 'captured events, second of three tables 
 COMMENT ON TABLE risk_alert.queue_2 IS 'captured events, third of three tables in rotation';
 
 -- How far the worker has come: all events of transactions visible in low are
--- processed; if high is not NULL, so are those visible in high that arrived up
--- to done_through.
+-- processed.  Only the update reads high and done_through (migrate/queue.sql).
 CREATE TABLE risk_alert.queue_position (
     singleton   bool PRIMARY KEY DEFAULT true CHECK (singleton),
     database    oid NOT NULL,        -- a copy made from a template differs here

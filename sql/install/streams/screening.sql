@@ -23,7 +23,7 @@ CREATE FUNCTION risk_alert_internal._parse_screen(
         OUT updates bool, OUT entities text[], OUT columns text[], OUT given text[])
     LANGUAGE c IMMUTABLE STRICT PARALLEL SAFE AS 'MODULE_PATHNAME', 'ra_parse_screen_fn';
 COMMENT ON FUNCTION risk_alert_internal._parse_screen(text[]) IS
-    'internal: the options of a trigger with screen() that has these arguments';
+    'internal: the options of a screen with these arguments; updates has the default of add_screen()';
 
 -- Returns the screen triggers on a table and its partitions, whether add_screen() or a user has created them.
 CREATE FUNCTION risk_alert_internal._screens(

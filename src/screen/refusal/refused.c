@@ -1187,7 +1187,7 @@ ra_refused_count(bool (*rules_of) (int32 stream_id, RaRuleSet **rs))
 	}
 }
 
-/* Prepare the INSERT of the first ncolumns columns */
+/* Prepare the INSERT of a refused row */
 static SPIPlanPtr
 prepare_insert(void)
 {

@@ -8,7 +8,7 @@
  *
  *	- every INSERT and UPDATE in a stream with a life cycle;
  *	- in a stream with reviews, every UPDATE, and an INSERT that on_failure would have reviewed;
- *	- an UPDATE of a row that has a decision column and is not approved.
+ *	- an UPDATE of a row whose stored decision is not approve.
  *
  * A replicated row is only captured, since its source has committed it.
  */
@@ -41,12 +41,13 @@ void
 ra_gate_stored(int32 stream_id, Relation rel, TupleTableSlot *old)
 {
 	const Trigger *trigger = ra_screen_trigger(rel);
+	const char *mark;
 
 	if (trigger == NULL)
 		return;
 	if (ra_has_lifecycle(stream_id) || (old != NULL && ra_has_reviews(stream_id)))
 		ra_check_version();
-	if (old != NULL && trigger->tgnargs > 1 && trigger->tgargs[1][0] != '\0' &&
-		!ra_is_marked(rel, trigger, old, RA_APPROVE))
+	if (old != NULL && (mark = ra_stored_mark(rel, trigger, old)) != NULL &&
+		!ra_names_decision(mark, RA_APPROVE))
 		ra_check_version();
 }

@@ -50,6 +50,15 @@ sub upgrade_from
 	is($out, '4||', 'on_failure open: a row over the limit is stored without a score');
 	like($err, qr/WARNING: .* could not be scored\nDETAIL: .* has version \Q$version\E here/, '  with a warning that says why');
 
+	my $set = sub { return map { "UPDATE withdrawals SET $_ WHERE id = 4;" } @_ };
+	is(($node->psql('bank', join ' ', 'BEGIN;', $set->('amount = 1999'), 'ROLLBACK'))[2], '', '  and can be updated');
+	like(($node->psql('bank', join ' ', 'BEGIN;', $set->(q{decision = 'deny'}, 'amount = 1')))[2], $outdated,
+		'  unlike a denied row');
+	like(($node->psql('bank', join ' ', q{BEGIN; ALTER TABLE withdrawals ADD result jsonb;
+		CREATE OR REPLACE TRIGGER risk_alert_screen BEFORE INSERT ON withdrawals FOR EACH ROW
+		EXECUTE FUNCTION risk_alert.screen('', '', 'result_column=result', 'on_failure=open');},
+		$set->(q{result = '{"decision": "deny"}'}, 'amount = 1')))[2], $outdated, '  also if only its result says so');
+
 	my $upsert = 'INSERT INTO withdrawals SELECT * FROM withdrawals WHERE id = 1 ON CONFLICT (id) DO UPDATE SET id = 1';
 	is(bank("$upsert RETURNING score, decision"), '0|approve', '  a retry keeps its score and decision');
 
