@@ -9,17 +9,20 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/xact.h"
 #include "executor/spi.h"
 #include "fmgr.h"
 #include "rewrite/rewriteHandler.h"
 #include "utils/builtins.h"
 #include "utils/ruleutils.h"
+#include "utils/snapmgr.h"
 #include "utils/timestamp.h"
 
 #include "base/trigger_depth.h"
 #include "features/define/owner.h"
 #include "features/eval/identity.h"
 #include "features/eval/owner_session.h"
+#include "features/table/rewritten.h"
 #include "rules/load/catalog/config.h"
 #include "screen/json/target.h"
 #include "screen/review/verdict.h"
@@ -85,6 +88,14 @@ ra_write_verdict(PG_FUNCTION_ARGS)
 		else
 			writes = !ra_names_decision(decision, RA_REVIEW);
 	}
+	else if (IsolationUsesXactSnapshot() &&
+			 ra_rewritten_after(RelationGetRelid(target.rel), GetTransactionSnapshot()))
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("could not serialize access due to a concurrent change of table %s",
+						target.table),
+				 errdetail("A table that has been rewritten looks empty to an older snapshot."),
+				 errhint("Repeat the transaction.")));
 	else
 		decision = NULL;
 	SPI_finish();
