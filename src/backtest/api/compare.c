@@ -208,7 +208,8 @@ compare(FunctionCallInfo fcinfo, const char *stream, Datum definition, int perio
 
 	/* load the changed rules first, so that an error in them is raised before any replay */
 	ra_backtest_begin(test, fcinfo, stream, period);
-	ra_backtest_use_kept(test, fcinfo, period, period + 5);
+	if (period + 5 < PG_NARGS())	/* backtest_proposal() has no argument "kept" */
+		ra_backtest_use_kept(test, fcinfo, period, period + 5);
 	ra_backtest_read_label(test, fcinfo, period + 2);
 	changed = *test;
 	ra_backtest_use_definition(&changed, definition);

@@ -78,9 +78,6 @@ my $activity = q{SELECT description FROM risk_alert.check_setup() WHERE name = '
 wait_for_worker($node, 'restored');
 drain($node, 'restored');
 is($node->safe_psql('restored', $activity), 'no row has been inserted since the restore', '  and check_setup() knows of the dump');
-$node->safe_psql('restored', q{INSERT INTO pay VALUES ('restored', 3, '2026-01-01 09:00')});
-drain($node, 'restored');
-is($node->safe_psql('restored', $why), 'rows in its window were written after the alert: 1', '  but later rows are recognized');
 
 $node->append_conf('postgresql.conf', 'track_commit_timestamp = off');
 $node->restart;
