@@ -160,7 +160,7 @@ $node->backup('copy');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($node, 'copy', has_streaming => 1);
 $standby->start;
-like(outcome($impact =~ s/KEPT/kept => 'days'/r, $standby), qr/^\d+\|.*not used: a standby/s, 'a standby computes the features');
+like(outcome($impact =~ s/KEPT/kept => 'days'/r, $standby), qr/^n > 3 AND frauds > 0\|\d+\|.*not used: a standby/s, 'a standby computes the features');
 like(outcome($keep, $standby), qr/features cannot be kept on a standby/, '  and cannot keep them');
 $standby->stop;
 $node->stop('immediate');
