@@ -106,6 +106,9 @@ DECLARE
     readable text;
     source text;
     query text;
+    keys text[];
+    event_times timestamptz[];
+    events jsonb[];
 BEGIN
     IF max_rows < 0 THEN
         RAISE invalid_parameter_value USING
@@ -163,28 +166,34 @@ BEGIN
                                     max_rows);
     END IF;
 
-    query := pg_catalog.format(
-        'SELECT f.event_key, f.event_time, e.score, e.decision, e.alert_id, e.rules, a.outcome,'
-        '       f.event'
-        '  FROM (SELECT o.* FROM (%s) t'
-        '         CROSS JOIN risk_alert_internal._fixed_output(%s, t.%I,'
-        '                                                      (SELECT r.*::record FROM (SELECT %s) r)) o'
-        '        %s) f'
-        '  LEFT JOIN risk_alert.alert_events e'
-        '    ON e.stream OPERATOR(pg_catalog.=) $3'
-        '   AND e.event_key OPERATOR(pg_catalog.=) f.event_key'
-        '   AND e.event_time OPERATOR(pg_catalog.=) f.event_time'
-        '  LEFT JOIN risk_alert.alerts a ON a.alert_id OPERATOR(pg_catalog.=) e.alert_id'
-        ' ORDER BY f.event_time, f.event_key',
+    source := pg_catalog.format(
+        'SELECT o.* FROM (SELECT * FROM (%s) t OFFSET 0) t'
+        ' CROSS JOIN risk_alert_internal._fixed_output(%s, t.%I, (SELECT r.*::record FROM (SELECT %s) r)) o %s',
         source, key_text, s.event_time, readable,
         'ORDER BY o.event_time DESC, o.event_key DESC LIMIT ' || max_rows);
+    query := 'SELECT f.event_key, f.event_time, e.score, e.decision, e.alert_id, e.rules, a.outcome, f.event'
+             '  FROM %s f (event_key, event_time, event)'
+             '  LEFT JOIN risk_alert.alert_events e'
+             '    ON e.stream OPERATOR(pg_catalog.=) $3'
+             '   AND e.event_key OPERATOR(pg_catalog.=) f.event_key'
+             '   AND e.event_time OPERATOR(pg_catalog.=) f.event_time'
+             '  LEFT JOIN risk_alert.alerts a ON a.alert_id OPERATOR(pg_catalog.=) e.alert_id'
+             ' ORDER BY f.event_time, f.event_key';
     PERFORM pg_catalog.set_config('search_path', caller_path, true);
     IF risk_alert_internal._citus_kind(relation) IS NULL THEN
-        RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream, times;
+        RETURN QUERY EXECUTE pg_catalog.format(query, pg_catalog.concat('(', source, ')'))
+            USING value, COALESCE(since, '-infinity'), s.stream, times;
         RETURN;
     END IF;
+
+    -- In a query with a distributed table, Citus would demand the privilege to read the tables behind our views
     BEGIN
-        RETURN QUERY EXECUTE query USING value, COALESCE(since, '-infinity'), s.stream, times;
+        EXECUTE pg_catalog.format('SELECT pg_catalog.array_agg(f.event_key), pg_catalog.array_agg(f.event_time),'
+                                  '       pg_catalog.array_agg(f.event) FROM (%s) f', source)
+           INTO keys, event_times, events USING value, COALESCE(since, '-infinity'), s.stream, times;
+        RETURN QUERY EXECUTE pg_catalog.format(
+            query, 'ROWS FROM (pg_catalog.unnest($1), pg_catalog.unnest($2), pg_catalog.unnest($4))')
+            USING keys, event_times, s.stream, events;
     EXCEPTION WHEN connection_exception THEN
         RAISE connection_failure USING
             MESSAGE = pg_catalog.format('cannot read the events of stream "%s" while a node does not answer', s.stream),
