@@ -169,16 +169,12 @@ BEGIN
     source := pg_catalog.format(
         'SELECT o.* FROM (SELECT * FROM (%s) t OFFSET 0) t'
         ' CROSS JOIN risk_alert_internal._fixed_output(%s, t.%I, (SELECT r.*::record FROM (SELECT %s) r)) o %s',
-        source, key_text, s.event_time, readable,
-        'ORDER BY o.event_time DESC, o.event_key DESC LIMIT ' || max_rows);
+        source, key_text, s.event_time, readable, 'ORDER BY o.event_time DESC, o.event_key DESC LIMIT ' || max_rows);
     query := 'SELECT f.event_key, f.event_time, e.score, e.decision, e.alert_id, e.rules, a.outcome, f.event'
              '  FROM %s f (event_key, event_time, event)'
-             '  LEFT JOIN risk_alert.alert_events e'
-             '    ON e.stream OPERATOR(pg_catalog.=) $3'
-             '   AND e.event_key OPERATOR(pg_catalog.=) f.event_key'
-             '   AND e.event_time OPERATOR(pg_catalog.=) f.event_time'
-             '  LEFT JOIN risk_alert.alerts a ON a.alert_id OPERATOR(pg_catalog.=) e.alert_id'
-             ' ORDER BY f.event_time, f.event_key';
+             '  LEFT JOIN risk_alert.alert_events e ON e.stream OPERATOR(pg_catalog.=) $3'
+             '   AND e.event_key OPERATOR(pg_catalog.=) f.event_key AND e.event_time OPERATOR(pg_catalog.=) f.event_time'
+             '  LEFT JOIN risk_alert.alerts a ON a.alert_id OPERATOR(pg_catalog.=) e.alert_id ORDER BY 2, 1';
     PERFORM pg_catalog.set_config('search_path', caller_path, true);
     IF risk_alert_internal._citus_kind(relation) IS NULL THEN
         RETURN QUERY EXECUTE pg_catalog.format(query, pg_catalog.concat('(', source, ')'))
