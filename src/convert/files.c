@@ -68,8 +68,8 @@ ra_convert_refusal_files(void)
 }
 
 /*
- * Convert a file, and keep its inode.  If that fails, the server must not start, since it would take
- * the intact file for damaged, and lose its votes or fencing tokens.
+ * Convert a file, and keep its inode.  If that fails, the server must not start, since it would
+ * take the intact file for damaged, and lose its votes or fencing tokens.
  */
 static void
 convert_in_place(const char *path, FormatCheck is_old)
