@@ -132,11 +132,14 @@ await run({
          SELECT risk_alert.drain('3 minutes')`);
     await checkScreen(`/alerts/${sql('SELECT max(alert_id) FROM risk_alert.hits')}`);
 
-    const [own, listed] = await panel(ann, 'Hits').locator('.pair > div').all();
+    const sides = panel(ann, 'Hits').locator('.pair > div');
+    const [own, listed] = await sides.all();
+    // Measure both in one step, since a banner may appear above them at any moment
+    const tops = await sides.evaluateAll((all) => all.map((side) => side.getBoundingClientRect().top));
 
     assert.match((await own?.innerText()) ?? '', /Timur Weldanow/);
     assert.match((await listed?.innerText()) ?? '', /VELDANOV, Timur.*1961-03-04, 1962.*RU, KZ.*CYBER2/s);
-    assert.equal((await own?.boundingBox())?.y, (await listed?.boundingBox())?.y);
+    assert.equal(tops[0], tops[1]);
   },
 
   'an analyst clears one hit with a reason, another approves, and the first withdraws that': async () => {

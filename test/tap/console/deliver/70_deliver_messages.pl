@@ -56,7 +56,9 @@ pay($node, 1, 'low');
 pay($node, 1, 'high');
 sql('INSERT INTO logins (account) VALUES (4711)');
 events_of('all', 3);
-events_of('by_rule', 1);
+
+# A route by rule sees the rules that have fired when it reads an event, so let it read "raised" before the next login
+wait_until($node, 'SELECT count(*) FROM risk_alert.destination d, risk_alert.alerts_since(d.feed_cursor, 1)', '0');
 sql(q{INSERT INTO logins (account) VALUES (4711); SELECT risk_alert.drain();
 SELECT risk_alert.add_note(2, 'not delivered'); SELECT risk_alert.resolve(2, 'false_positive')});
 
