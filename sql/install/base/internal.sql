@@ -516,6 +516,7 @@ AS $$
                                 'review_within', o.review_within::text, 'on_review_timeout', o.on_review_timeout,
                                 'reads_decision', o.reads_decision))
                        FROM risk_alert.stream_option o WHERE o.stream_id = s.stream_id), '{}')
+        || risk_alert_internal._declarations(s.stream_id)
         || COALESCE((SELECT pg_catalog.jsonb_build_object('audit_share', a.share)
                        FROM risk_alert.audit_sample a WHERE a.stream_id = s.stream_id), '{}')
         || (SELECT pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object('models', pg_catalog.jsonb_agg(

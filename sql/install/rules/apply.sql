@@ -324,6 +324,7 @@ BEGIN
     PERFORM risk_alert_internal._apply_options(s, here, wanted, caller);
     what := NULL;
 
+    PERFORM risk_alert_internal._store_declarations(s.stream_id, wanted, caller);
     PERFORM risk_alert_internal._resume_rules(s, new_models);
     PERFORM risk_alert_internal._apply_settings(s, wanted);
 EXCEPTION WHEN OTHERS THEN

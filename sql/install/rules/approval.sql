@@ -81,7 +81,8 @@ AS $$
         UNION ALL
         SELECT r ->> 'name', concat(r ->> 'match', ' ', r ->> 'order_by') FROM jsonb_array_elements(definition -> 'references') r
     )
-    SELECT (definition - '{features,models,rules,references,table,stream,audit_share,amount,label,label_delay,reads_decision}'::text[])
+    SELECT (definition - '{features,models,rules,references,limits,sanctions}'::text[]
+                       - '{table,stream,audit_share,amount,label,label_delay,reads_decision}'::text[])
            || jsonb_build_object(
                -- include the amount only with a life cycle, where a changed amount has a payment screened again
                'amount', CASE WHEN definition ?| '{draft,paid,void,forced}' THEN definition -> 'amount' END,

@@ -176,8 +176,10 @@ BEGIN
                        WHEN 'rules' THEN risk_alert_internal._translate_attributes(
                            risk_alert_internal._translate_attributes(o, '{entity}', plain, labels),
                            '{condition,former_condition,reason}', with_features, labels)
-                       ELSE risk_alert_internal._translate_feature(o, s, refs, since, features, labels) END ORDER BY n) AS objects
-              FROM unnest('{references,features,models,rules}'::text[]) kind,
+                       WHEN 'features' THEN risk_alert_internal._translate_feature(o, s, refs, since, features, labels)
+                       ELSE risk_alert_internal._translate_attributes(o, risk_alert_internal._expression_arguments(kind), plain, labels)
+                       END ORDER BY n) AS objects
+              FROM unnest('{references,features,models,rules,limits,sanctions}'::text[]) kind,
                    jsonb_array_elements(v.definition -> kind) WITH ORDINALITY e (o, n)
              GROUP BY kind) k;
     RETURN risk_alert_internal._translate_attributes(v.definition, '{entity,amount,label,rescore,distributed_by,draft,paid,void,forced}',

@@ -9,11 +9,11 @@ CREATE FUNCTION risk_alert_internal._objects(definition jsonb)
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT 'setting', s.key, '', 0, s.value, s.value
-      FROM jsonb_each(definition - '{references,features,models,rules,files}'::text[]) s
+      FROM jsonb_each(definition - '{references,features,models,rules,limits,sanctions,files}'::text[]) s
     UNION ALL
     SELECT k.kind, o.object ->> 'name', CASE k.kind WHEN 'model' THEN o.object ->> 'status' ELSE '' END, o.place, o.object,
            o.object - '{owner,former_owner}'::text[]
-      FROM unnest('{reference,feature,model,rule}'::text[]) k (kind),
+      FROM unnest('{reference,feature,model,rule,limit,sanction}'::text[]) k (kind),
            jsonb_array_elements(definition -> (k.kind || 's')) WITH ORDINALITY o (object, place)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._objects(jsonb) IS
@@ -56,7 +56,7 @@ AS $$
                          'former_condition', 'reason', 'order_by')
     ), merged AS (
         SELECT u.kind, u.name, u.place,
-               CASE WHEN NOT u.ours THEN u.present WHEN u.kind = 'setting' THEN u.proposed
+               CASE WHEN NOT u.ours THEN u.present WHEN u.kind IN ('setting', 'limit', 'sanction') THEN u.proposed
                     ELSE risk_alert_internal._with_owners(u.proposed, u.present, proposer) END AS object
           FROM unit u
     )

@@ -42,7 +42,8 @@ AS $$
         || (SELECT jsonb_strip_nulls(jsonb_build_object('rescore', definition -> 'rescore',
                                                         'references', jsonb_agg(r - 'owner' ORDER BY n)))
               FROM jsonb_array_elements(definition -> 'references') WITH ORDINALITY x (r, n))
-        || jsonb_strip_nulls(jsonb_build_object('entity', definition -> 'entity', 'amount', definition -> 'amount',
+        || jsonb_strip_nulls(jsonb_build_object('limits', definition -> 'limits', 'sanctions', definition -> 'sanctions',
+                                                'entity', definition -> 'entity', 'amount', definition -> 'amount',
                                                 'label', definition -> 'label', 'label_delay', definition -> 'label_delay',
                                                 -- say that reviews are off, since they are on by default
                                                 'review_within', COALESCE(definition ->> 'review_within',

@@ -118,6 +118,7 @@ static void check_new_name(const RaRenameStream *stream, const RenameStmt *stmt,
 static List *add_referring(List *rows, RangeVar *relation);
 static List *lock_streams(RangeVar *relation);
 static void add_options(RaRenameStream *stream);
+static void add_declarations(RaRenameStream *stream);
 static void add_references(RaRenameStream *stream);
 static RaRenameText *add_feature(RaRenameStream *stream, const RaFeatureRow *f);
 static List *rename_begin(List *rows);
@@ -572,6 +573,7 @@ prepare(RaStreamRow *row, const RaOldTypes *old)
 					list_make1(scope->distributed_by));
 	add_references(stream);
 	add_options(stream);
+	add_declarations(stream);
 	foreach(lc, features)
 	{
 		RaFeatureRow *f = lfirst(lc);
@@ -692,6 +694,46 @@ add_options(RaRenameStream *stream)
 	for (int i = 0; i < RA_LIFE_CONDITIONS; i++)
 		add_text(stream, "stream_option", ra_life_conditions[i], id, BOOTSTRAP_SUPERUSERID,
 				 options.lifecycle[i], false, RA_EXPR_FILTER, NULL);
+}
+
+/* Add the arguments of the stream's limits and sanctions checks */
+static void
+add_declarations(RaRenameStream *stream)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	Oid			type = INT4OID;
+	Datum		id = Int32GetDatum(stream->row->stream_id);
+	Oid			user;
+	int			sec_context;
+	SPITupleTable *rows;
+
+	SPI_connect();
+	GetUserIdAndSecContext(&user, &sec_context);
+	SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID, sec_context | SECURITY_LOCAL_USERID_CHANGE);
+	if (SPI_execute_with_args("SELECT * FROM risk_alert_internal._declared_expressions($1)", 1, &type,
+							  &id, NULL, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not read the declarations of stream \"%s\"", stream->row->name);
+	SetUserIdAndSecContext(user, sec_context);
+
+	rows = SPI_tuptable;
+	MemoryContextSwitchTo(caller);
+	for (uint64 i = 0; i < rows->numvals; i++)
+	{
+		HeapTuple	row = rows->vals[i];
+		bool		isnull;
+		const char *argument = SPI_getvalue(row, rows->tupdesc, 3);
+		RaExprKind	kind = RA_EXPR_VALUE;
+
+		if (strcmp(argument, "entity") == 0)
+			kind = RA_EXPR_ENTITY;
+		else if (strcmp(argument, "filter") == 0 || strcmp(argument, "since") == 0)
+			kind = RA_EXPR_FILTER;
+		add_text(stream, "declaration", psprintf("arguments['%s']", argument),
+				 DatumGetInt32(SPI_getbinval(row, rows->tupdesc, 1, &isnull)),
+				 DatumGetObjectId(SPI_getbinval(row, rows->tupdesc, 2, &isnull)),
+				 SPI_getvalue(row, rows->tupdesc, 4), false, kind, NULL);
+	}
+	SPI_finish();
 }
 
 /* Each reference's texts are parsed without the references that follow it */
@@ -968,8 +1010,9 @@ update(const char *table, const char *column, int32 id, Oid type, Datum value)
 	Datum		values[2] = {Int32GetDatum(id), value};
 	bool		by_stream = strcmp(table, "rescore") == 0 || strcmp(table, "cluster_stream") == 0 ||
 		strcmp(table, "stream_option") == 0;
-	char	   *query = psprintf("UPDATE risk_alert.%s SET %s = $2 WHERE %s_id = $1",
-								 table, column, by_stream ? "stream" : table);
+	const char *new_value = strcmp(table, "declaration") == 0 ? "pg_catalog.to_jsonb($2)" : "$2";
+	char	   *query = psprintf("UPDATE risk_alert.%s SET %s = %s WHERE %s_id = $1",
+								 table, column, new_value, by_stream ? "stream" : table);
 
 	if (SPI_execute_with_args(query, 2, types, values, NULL, false, 0) != SPI_OK_UPDATE)
 		elog(ERROR, "could not update risk_alert.%s", table);
