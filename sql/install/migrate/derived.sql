@@ -10,6 +10,7 @@ BEGIN
     -- have trigger record_kind set rule.kind and reference.comparison
     UPDATE risk_alert.rule SET condition = condition WHERE stream_id = ANY (streams);
     UPDATE risk_alert.reference SET match = match WHERE stream_id = ANY (streams);
+    PERFORM risk_alert_internal._migrate_limits(s) FROM risk_alert.stream s WHERE s.stream_id = ANY (streams);
 
     -- Before version 0.5, a true positive did not confirm its events.  Locking the alert keeps it from being reopened,
     -- which could not withdraw a confirmation that is not committed yet.

@@ -69,7 +69,7 @@ COMMENT ON FUNCTION risk_alert_internal._put_former(risk_alert.stream, text, ris
 
 -- Applies the stream options that differ between "here" and "wanted".  Unchanged ones are skipped, so that they
 -- need no privileges, but the label is checked again if references have changed.
-CREATE FUNCTION risk_alert_internal._apply_options(s risk_alert.stream, here jsonb, wanted jsonb, caller regrole)
+CREATE FUNCTION risk_alert_internal._apply_options(s risk_alert.stream, here jsonb, wanted jsonb, path text, caller regrole)
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -83,13 +83,13 @@ BEGIN
                          OR risk_alert_internal._portable(wanted) -> 'references'
                             IS DISTINCT FROM risk_alert_internal._portable(here) -> 'references'
                     THEN COALESCE(wanted ->> 'label', '') END,
-               COALESCE(wanted ->> 'label_delay', '0')::interval, 'pg_catalog, pg_temp', caller)
+               COALESCE(wanted ->> 'label_delay', '0')::interval, path, caller)
      WHERE (here || wanted) ?| '{entity,amount,label,label_delay}';
     IF wanted -> 'parties' IS DISTINCT FROM here -> 'parties' THEN
         PERFORM risk_alert_internal._change_parties(s, COALESCE(NULLIF(wanted -> 'parties', 'null'), '{}'), caller);
     END IF;
     IF EXISTS (SELECT FROM unnest('{draft,paid,void,forced}'::text[]) k WHERE wanted ->> k IS DISTINCT FROM here ->> k) THEN
-        PERFORM risk_alert_internal._change_lifecycle(s, wanted, 'pg_catalog, pg_temp', caller);
+        PERFORM risk_alert_internal._change_lifecycle(s, wanted, path, caller);
     END IF;
     IF EXISTS (SELECT FROM unnest('{review_within,on_review_timeout,reads_decision}'::text[]) k
                 WHERE wanted ->> k IS DISTINCT FROM here ->> k) THEN
@@ -98,7 +98,7 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._apply_options(risk_alert.stream, jsonb, jsonb, regrole) IS
+COMMENT ON FUNCTION risk_alert_internal._apply_options(risk_alert.stream, jsonb, jsonb, text, regrole) IS
     'internal: makes a stream''s optional settings those of a definition';
 
 -- Deletes the features and retires the models that differ in the wanted definition, and returns whether there
@@ -232,9 +232,9 @@ COMMENT ON FUNCTION risk_alert_internal._apply_settings(risk_alert.stream, jsonb
 
 -- Makes a stream's configuration equal to a definition, as a step in changing the stream.  The SET clauses are
 -- those under which definitions are written.  Anything that cannot be applied here, such as a missing or unreadable
--- column, is an error.
+-- column, is an error.  "path" is the search_path for expressions that are not in canonical form.
 CREATE FUNCTION risk_alert_internal._apply_definition(s risk_alert.stream, wanted jsonb,
-                                                      caller regrole)
+                                                      caller regrole, path text DEFAULT 'pg_catalog, pg_temp')
     RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -245,7 +245,6 @@ CREATE FUNCTION risk_alert_internal._apply_definition(s risk_alert.stream, wante
     SET transform_null_equals = off
 AS $$
 DECLARE
-    path CONSTANT text := 'pg_catalog, pg_temp';    -- all names in it are qualified
     problem record;
     here jsonb := risk_alert_internal._definition(s.stream_id);
     former risk_alert.feature[] := ARRAY(SELECT f FROM risk_alert.feature f WHERE f.stream_id = s.stream_id);
@@ -257,19 +256,24 @@ DECLARE
     detail text;
     hint text;
 BEGIN
-    wanted := risk_alert_internal._take_files(s.stream_id, wanted);
+    wanted := risk_alert_internal._declare_limits(risk_alert_internal._take_files(s.stream_id, wanted));
+    features_changed := risk_alert_internal._apply_references(s, wanted -> 'references', path, caller);
+    what := 'an option';
+    PERFORM risk_alert_internal._apply_options(s, here, wanted, path, caller);
+    FOR w IN
+        SELECT l FROM jsonb_array_elements(wanted -> 'limits') l WHERE risk_alert_internal._named(wanted -> 'features', l ->> 'name') IS NULL
+    LOOP
+        what := format('limit "%s"', w.l ->> 'name');
+        wanted := risk_alert_internal._with_limit(s, here, wanted, w.l, path, caller);
+    END LOOP;
+    what := NULL;
+
     DELETE FROM risk_alert.rule u
-     WHERE u.stream_id = s.stream_id
-       AND NOT EXISTS (SELECT FROM jsonb_array_elements(wanted -> 'rules') x
-                       WHERE x ->> 'name' = u.name);
-
+     WHERE u.stream_id = s.stream_id AND u.name NOT IN (SELECT x ->> 'name' FROM jsonb_array_elements(wanted -> 'rules') x);
     PERFORM risk_alert_internal._end_overrides(s.name, ARRAY(
-        SELECT x ->> 'name' FROM jsonb_array_elements(here -> 'features') x
-         WHERE NOT wanted @> jsonb_build_object('rules', jsonb_build_array(jsonb_build_object('name', x -> 'name')))
-            OR x -> 'entity' IS DISTINCT FROM jsonb_path_query_first(wanted, '$.features[*] ? (@.name == $name).entity', x)),
+        SELECT l ->> 'name' FROM jsonb_array_elements(here -> 'limits') l
+         WHERE l -> 'entity' IS DISTINCT FROM risk_alert_internal._named(wanted -> 'limits', l ->> 'name') -> 'entity'),
         pg_get_userbyid(caller));
-
-    features_changed := risk_alert_internal._apply_references(s, wanted -> 'references', caller);
 
     features_changed := risk_alert_internal._remove_changed(s, here, wanted, former) OR features_changed;
     FOR w IN
@@ -320,11 +324,10 @@ BEGIN
         what := format('rule "%s"', problem.name);
         RAISE USING ERRCODE = problem.code, MESSAGE = problem.message, HINT = problem.hint;
     END LOOP;
-    what := 'an option';
-    PERFORM risk_alert_internal._apply_options(s, here, wanted, caller);
     what := NULL;
 
     PERFORM risk_alert_internal._store_declarations(s.stream_id, wanted, caller);
+    PERFORM risk_alert_internal._store_limit_contexts(s, true);
     PERFORM risk_alert_internal._resume_rules(s, new_models);
     PERFORM risk_alert_internal._apply_settings(s, wanted);
 EXCEPTION WHEN OTHERS THEN
@@ -336,5 +339,5 @@ EXCEPTION WHEN OTHERS THEN
     PERFORM risk_alert_internal._refuse(s.name, what, SQLSTATE, message, detail, hint);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._apply_definition(risk_alert.stream, jsonb, regrole) IS
+COMMENT ON FUNCTION risk_alert_internal._apply_definition(risk_alert.stream, jsonb, regrole, text) IS
     'internal: makes a stream''s thresholds, features and rules those of a definition';

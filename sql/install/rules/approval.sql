@@ -200,7 +200,8 @@ CREATE FUNCTION risk_alert_internal._end_renaming(of_stream int) RETURNS void
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
-    PERFORM risk_alert_internal._approve_itself(s, risk_alert_internal._definition(of_stream), 'something was renamed that rules use')
+    PERFORM risk_alert_internal._store_limit_contexts(s, false),
+            risk_alert_internal._approve_itself(s, risk_alert_internal._definition(of_stream), 'something was renamed that rules use')
        FROM risk_alert.stream s WHERE s.stream_id = of_stream;
     PERFORM risk_alert_internal._end_change(of_stream);
 END

@@ -63,7 +63,21 @@ CREATE FUNCTION risk_alert_internal._declared_expressions(of_stream int)
 AS $$
     SELECT d.declaration_id, d.owner::oid, a, d.arguments ->> a
       FROM risk_alert.declaration d, unnest(risk_alert_internal._expression_arguments(d.member)) a
-     WHERE d.stream_id = of_stream AND d.arguments ->> a <> ''
+     WHERE d.stream_id = of_stream AND jsonb_typeof(d.arguments -> a) = 'string' AND d.arguments ->> a <> ''
        AND (a <> 'since' OR risk_alert_internal._calendar_length(d.arguments ->> a) IS NULL)
 $$;
 COMMENT ON FUNCTION risk_alert_internal._declared_expressions(int) IS 'internal: the expressions in a stream''s declarations, for renames';
+
+CREATE FUNCTION risk_alert_internal._named(objects jsonb, name text) RETURNS jsonb
+    LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE
+    RETURN pg_catalog.jsonb_path_query_first(objects, '$[*] ? (@.name == $name)', pg_catalog.jsonb_build_object('name', name));
+COMMENT ON FUNCTION risk_alert_internal._named(jsonb, text) IS 'internal: the object of this name in an array, or NULL';
+
+CREATE FUNCTION risk_alert_internal._except(objects jsonb, names text[]) RETURNS jsonb
+    LANGUAGE sql IMMUTABLE PARALLEL SAFE
+    SET search_path = pg_catalog, pg_temp
+AS $$
+    SELECT COALESCE(jsonb_agg(o.object ORDER BY o.n), '[]') FROM jsonb_array_elements(objects) WITH ORDINALITY o (object, n)
+     WHERE (o.object ->> 'name' = ANY (names)) IS NOT TRUE
+$$;
+COMMENT ON FUNCTION risk_alert_internal._except(jsonb, text[]) IS 'internal: an array without the objects of these names';

@@ -827,6 +827,8 @@ BEGIN
     PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
     PERFORM risk_alert_internal._change_refusal(s, rule_name, alerts) WHERE alerts IS NOT NULL;
     PERFORM risk_alert_internal._keep_former(before, rule_rollout IS NOT NULL);
+    UPDATE risk_alert.declaration d SET arguments = d.arguments || '{"has_reason": true}'
+     WHERE (d.stream_id, d.member, d.name) = (s.stream_id, 'limits', rule_name) AND reason_text <> before.reason;
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
     PERFORM risk_alert_internal._complete_stream(s, caller);
 END

@@ -136,7 +136,7 @@ AS $$
                                       ORDER BY e.n)
                        FROM jsonb_array_elements_text(a.value) WITH ORDINALITY e (item, n)) END), '{}')
       FROM jsonb_each(object) a
-     WHERE a.key = ANY (attributes) AND a.value NOT IN ('null', '""', '[]')
+     WHERE a.key = ANY (attributes) AND a.value NOT IN ('null', '""', '[]') AND jsonb_typeof(a.value) <> 'number'
 $$;
 COMMENT ON FUNCTION risk_alert_internal._translate_attributes(jsonb, text[], jsonb, jsonb) IS
     'internal: replaces the names of columns and labels in some attributes of a definition''s object';

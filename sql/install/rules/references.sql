@@ -269,7 +269,7 @@ COMMENT ON FUNCTION risk_alert_internal._reference_definition(risk_alert.referen
 -- appended.  One that keeps only its name and position is replaced there, and other streams' features go on using
 -- it.  The stream's own features that use a replaced or dropped reference are dropped, for the caller to create
 -- again.
-CREATE FUNCTION risk_alert_internal._apply_references(s risk_alert.stream, wanted jsonb, caller regrole)
+CREATE FUNCTION risk_alert_internal._apply_references(s risk_alert.stream, wanted jsonb, path text, caller regrole)
     RETURNS bool
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
@@ -324,7 +324,7 @@ BEGIN
         BEGIN
             UPDATE risk_alert.reference t SET name = '' WHERE t.stream_id = s.stream_id AND t.name = w.name AND w.ordinality <= kept;
             PERFORM risk_alert_internal._add_reference(s, w.name, w."table"::regclass, w.match, w.order_by,
-                                                       quote_ident(w.valid_from), 'pg_catalog, pg_temp', caller);
+                                                       quote_ident(w.valid_from), path, caller);
             PERFORM risk_alert_internal._replace_reference(s, w.name);
         EXCEPTION WHEN OTHERS THEN
             IF NOT risk_alert_internal._blames_definition(SQLSTATE) THEN
@@ -342,7 +342,7 @@ BEGIN
     RETURN cardinality(dropped) > 0 OR kept < COALESCE(jsonb_array_length(wanted), 0);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._apply_references(risk_alert.stream, jsonb, regrole) IS
+COMMENT ON FUNCTION risk_alert_internal._apply_references(risk_alert.stream, jsonb, text, regrole) IS
     'internal: makes a stream''s references those of a definition';
 
 CREATE FUNCTION risk_alert_internal._create_reference(stream_name text, reference_name text, table_name regclass,

@@ -70,25 +70,37 @@ COMMENT ON FUNCTION risk_alert_internal._differs_from(jsonb, jsonb) IS
     'internal: would applying a definition change more of the base than its owners?';
 
 -- Applies a definition to a stream as one new version, unless nothing would change.  Returns the resulting version.
-CREATE FUNCTION risk_alert_internal._put_definition(stream_name text, wanted jsonb, caller regrole)
+--
+-- A definition that is written differently may still mean the same.  That shows only when it has been applied, which is then
+-- rolled back.
+CREATE FUNCTION risk_alert_internal._put_definition(stream_name text, wanted jsonb, caller regrole,
+                                                    path text DEFAULT 'pg_catalog, pg_temp')
     RETURNS bigint
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 DECLARE
     s risk_alert.stream := risk_alert_internal._find_stream(stream_name);
+    version CONSTANT bigint := s.version;
+    before CONSTANT jsonb := risk_alert_internal._definition(s.stream_id);
 BEGIN
-    IF risk_alert_internal._differs_from(wanted, risk_alert_internal._definition(s.stream_id)) THEN
+    IF risk_alert_internal._differs_from(wanted, before) THEN
         s := risk_alert_internal._begin_change(stream_name, caller);
         PERFORM risk_alert_internal._check_table_exists(s);
-        PERFORM risk_alert_internal._apply_definition(s, wanted, caller);
+        PERFORM risk_alert_internal._apply_definition(
+            s, risk_alert_internal._without_limit_parts(risk_alert_internal._declare_limits(wanted)), caller, path);
+        IF NOT risk_alert_internal._differs_from(risk_alert_internal._definition(s.stream_id), before) THEN
+            RAISE EXCEPTION USING ERRCODE = 'RA002', MESSAGE = 'the definition is tried, and rolled back';
+        END IF;
         PERFORM risk_alert_internal._end_change(s.stream_id);
         PERFORM risk_alert_internal._warn_of_owner(s.stream_id);
     END IF;
     RETURN s.version;
+EXCEPTION WHEN SQLSTATE 'RA002' THEN
+    RETURN version;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._put_definition(text, jsonb, regrole) IS
+COMMENT ON FUNCTION risk_alert_internal._put_definition(text, jsonb, regrole, text) IS
     'internal: makes a stream''s configuration that of a definition, and returns its version';
 
 CREATE FUNCTION risk_alert_internal._binding_rules(of_stream int) RETURNS text[]
@@ -129,11 +141,6 @@ BEGIN
                                              ', ')
                              FROM unnest(lost) n));
     END IF;
-    PERFORM risk_alert_internal._renew_limit(s, f, caller)
-       FROM risk_alert_internal._limits l JOIN risk_alert.feature f ON (f.stream_id, f.name::text) = (l.stream_id, l.name)
-      WHERE l.stream_id = s.stream_id
-        AND (f.feature_id <> ALL (features) OR states <> risk_alert_internal._state_conditions(s.stream_id)::text)
-      ORDER BY l.name;
     PERFORM risk_alert_internal._complete_stream(s, caller);
     RETURN (risk_alert_internal._find_stream(s.name)).version;
 END

@@ -149,12 +149,13 @@ COMMENT ON FUNCTION risk_alert_internal._refuse_idle_decision(risk_alert.stream)
     'internal: refuses reviews that hold no money, and challenges that nobody can see';
 
 -- Completes or refuses a change.  Call it last in a function that can change a rule's status or decision, the life
--- cycle, the reviews or the screen.
+-- cycle, the amount, the reviews or the screen.
 CREATE FUNCTION risk_alert_internal._complete_stream(s risk_alert.stream, caller regrole) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
 BEGIN
+    PERFORM risk_alert_internal._renew_limits(s, caller);
     IF NOT EXISTS (SELECT FROM risk_alert.dropped_screen d WHERE d.stream_id = s.stream_id) THEN
         PERFORM risk_alert_internal._add_needed_screen(s, caller);
         PERFORM risk_alert_internal._refuse_idle_decision(s);

@@ -194,7 +194,6 @@ AS $$
 DECLARE
     caller CONSTANT regrole := risk_alert_internal._caller(ticket);
     s CONSTANT risk_alert.stream := risk_alert_internal._begin_change(stream_name, caller);
-    limit_name text;
 BEGIN
     PERFORM risk_alert_internal._check_table_exists(s);
     given := risk_alert_internal._merge_lifecycle(
@@ -202,9 +201,6 @@ BEGIN
         COALESCE(NULLIF(jsonb_strip_nulls(given), '{}'), '{"draft": "", "paid": "", "void": "", "forced": ""}'));
     PERFORM risk_alert_internal._change_lifecycle(s, given, search_path, caller);
     PERFORM risk_alert_internal._change_reviews(s, COALESCE(given ->> 'review_within', '0')::interval, NULL, NULL);
-    FOR limit_name IN SELECT l.name FROM risk_alert_internal._limits l WHERE l.stream_id = s.stream_id ORDER BY l.name LOOP
-        PERFORM risk_alert_internal._put_limit(s, risk_alert_internal._find_limit(s, limit_name), 'pg_catalog, pg_temp', caller);
-    END LOOP;
     PERFORM risk_alert_internal._end_change(s.stream_id);
     PERFORM risk_alert_internal._complete_stream(s, caller);
 END

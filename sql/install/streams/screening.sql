@@ -249,7 +249,6 @@ BEGIN
         || ('skipped_column=' || (parse_ident(given ->> 'skipped_column'))[1])
         || ('result_column=' || (parse_ident(given ->> 'result_column'))[1])
         || CASE WHEN given ->> 'updates' = 'false' THEN 'updates=false' END, NULL));
-    PERFORM risk_alert_internal._renew_limits(s, caller);
     IF given ->> 'has_marked' IS NULL AND EXISTS (SELECT FROM risk_alert_internal._sums_with_denied(s)) THEN
         PERFORM risk_alert_internal._leave_out_denied(risk_alert_internal._begin_change(s.name, caller), NULL, caller);
         PERFORM risk_alert_internal._end_change(s.stream_id);

@@ -851,6 +851,7 @@ BEGIN
     DELETE FROM risk_alert.reference WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.rescore WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.declaration WHERE stream_id = s.stream_id;
+    DELETE FROM risk_alert.spelling WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.stream_option WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.rule WHERE stream_id = s.stream_id;
     DELETE FROM risk_alert.model WHERE stream_id = s.stream_id;
