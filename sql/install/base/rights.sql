@@ -188,12 +188,12 @@ DECLARE
      'party_actions party_columns() _party_columns() _party_value() _usual_spelling() _as_type() _limit_entity() _action_key()
       search() party_payments() party_limits() _search_all() _equality_links() _values_leading_to() _name_condition() _events_of()
       _unique_columns()
-      _party_values() _with_fates() _party_payments() _limit_parts_of() _party_limits()
+      _party_values() _with_fates() _party_payments() _limit_parts_of() _limit_part() _part_inputs() _party_limits()
       payment_fates() figures() _payment_fates() _fate_query() _fate_groups() _sum_fates() _run_query() _judged_events()
       _judged_anywhere() _refused_anywhere() _fate_groups_elsewhere() _refused_payments() _key_digest()'],
     ['risk_alert_admin risk_alert_analyst',
      'block_party() unblock_party() trust_party() add_party_note() override_limit() approve_action() reject_action()
-      _act_on_party() _take_action() _record_action() _nodes_of_action() _decide_action() _decide_everywhere()'],
+      _computed_part() _act_on_party() _take_action() _record_action() _nodes_of_action() _decide_action() _decide_everywhere()'],
     ['risk_alert_analyst', 'pass_once() _latest_event() _give_pass() _pass_terms() report_fraud() _report_fraud()'],
     ['pg_database_owner', 'party_action'],
 

@@ -284,11 +284,12 @@ AS $$
 DECLARE
     parts jsonb := '{}';
     part text;
+    type regtype;
     link record;
     value text;
 BEGIN
-    FOR part IN SELECT e.part FROM risk_alert_internal._limit_entity(stream, name) e LOOP
-        value := event ->> part;
+    FOR part, type IN SELECT * FROM risk_alert_internal._limit_entity(stream, name) LOOP
+        value := CASE WHEN type IS NULL THEN risk_alert_internal._limit_part(stream, name, event, part) ELSE event ->> part END;
         FOR link IN
             WITH RECURSIVE chain AS (
                 SELECT l.*, split_part(part, '.', 2)::name COLLATE "C" AS wanted, 1 AS n FROM risk_alert_internal._equality_links(stream) l
@@ -309,7 +310,7 @@ BEGIN
 END
 $$;
 COMMENT ON FUNCTION risk_alert_internal._limit_parts_of(text, text, jsonb, text) IS
-    'internal: the entity of a row under a limit, as override_limit() takes it; a part that is an expression is null';
+    'internal: the entity of a row under a limit, as override_limit() takes it';
 
 -- Returns the state of the limits that concern a party: those whose entity includes the party's column, or a column
 -- that is reached from it through a reference.  The entity's other parts, such as the currency, are taken from the
@@ -347,7 +348,13 @@ BEGIN
     LOOP
         BEGIN
             RETURN QUERY
-                SELECT l.stream, l.name, l.entity, s.*, a.maximum IS NOT NULL, CASE WHEN a.maximum IS NOT NULL THEN a.until END
+                -- without payments in the window, override_limit() needs the inputs of an expression
+                SELECT l.stream, l.name, l.entity || (
+                           SELECT COALESCE(jsonb_object_agg(i.key, i.value), '{}')
+                             FROM risk_alert_internal._limit_entity(l.stream, l.name) e,
+                                  jsonb_each(risk_alert_internal._part_inputs(l.stream, l.name, e.part, l.event)) i
+                            WHERE e.type IS NULL AND s.used = 0),
+                       s.*, a.maximum IS NOT NULL, CASE WHEN a.maximum IS NOT NULL THEN a.until END
                   FROM risk_alert.limit_status(l.stream, l.name, l.event) s
                   LEFT JOIN risk_alert.party_actions a
                     ON (a.action, a.stream, a.name, a.state) = ('limit', l.stream, l.name, 'active')

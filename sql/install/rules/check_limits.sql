@@ -22,8 +22,8 @@ BEGIN
         f := risk_alert_internal._find_feature(s, quote_ident(l.name));
         name := l.name;
         maximum := COALESCE((SELECT format('COALESCE(risk_alert.overridden_maximum(%L, %L, %I::timestamptz, %s), %s)',
-                                           s.name, l.name, s.event_time, v.entity, l.maximum)
-                               FROM risk_alert.limits v WHERE (v.stream, v.name) = (s.name, l.name) AND v.entity <> '' AND EXISTS (
+                                           s.name, l.name, s.event_time, COALESCE(NULLIF(v.entity, ''), '''''::text'), l.maximum)
+                               FROM risk_alert.limits v WHERE (v.stream, v.name) = (s.name, l.name) AND EXISTS (
                                    SELECT FROM risk_alert.party_action a WHERE (a.action, a.subject, a.stream) = ('limit', l.name, s.name))),
                             l.maximum);
         query := format(

@@ -57,6 +57,8 @@ typedef struct Inquiry
 	const RaColumns *entity;
 	RaRow		row;
 	Datum	   *values;			/* values of the entity's parts; NULL if one of them is missing */
+	int			part;			/* the part that compute_part() evaluates */
+	char	   *printed;		/* its value as text, or NULL */
 	bool		is_direct;		/* true if the caller gave "values" directly, not as columns of the row */
 	List	   *counted;		/* Counted rows in time order, from the start of the current window */
 	Datum		result[OUT_COLUMNS];
@@ -65,7 +67,9 @@ typedef struct Inquiry
 
 PG_FUNCTION_INFO_V1(ra_limit_left);
 PG_FUNCTION_INFO_V1(ra_limit_status);
+PG_FUNCTION_INFO_V1(ra_limit_part);
 
+static void compute_part(RaReading *reading, void *arg);
 static Inquiry inquire(FunctionCallInfo fcinfo);
 static const RaRule *find_limit(const RaRuleSet *rs, const char *name);
 static bool read_parts(Inquiry *inquiry, Jsonb *event);
@@ -113,6 +117,53 @@ ra_limit_status(PG_FUNCTION_ARGS)
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(desc), inquiry.result, inquiry.nulls)));
 }
 
+/* risk_alert_internal._limit_part(stream text, name text, event jsonb, part text) */
+Datum
+ra_limit_part(PG_FUNCTION_ARGS)
+{
+	char	   *stream = text_to_cstring(PG_GETARG_TEXT_PP(0));
+	Jsonb	   *event = PG_GETARG_JSONB_P(2);
+	char	   *part = text_to_cstring(PG_GETARG_TEXT_PP(3));
+	Inquiry		inquiry = {ra_assess_ruleset_locked(ra_assess_stream(stream, event), RA_COMPLETE,
+													stream)};
+	RaFeatureSet *fs = &inquiry.rs->fs;
+	int			sqlstate;
+
+	inquiry.rule = find_limit(inquiry.rs, text_to_cstring(PG_GETARG_TEXT_PP(1)));
+	inquiry.entity = &fs->entities[fs->lookups[inquiry.rule->limit.feature->lookup].entity].columns;
+	ra_event_row(fs, event, &inquiry.row);
+	for (; inquiry.part < inquiry.entity->n; inquiry.part++)
+	{
+		if (strncmp(inquiry.entity->names[inquiry.part], part, NAMEDATALEN - 1) == 0 &&
+			ra_assess_step(inquiry.rs, compute_part, &inquiry, &sqlstate) == NULL &&
+			inquiry.printed != NULL)
+			PG_RETURN_TEXT_P(cstring_to_text(inquiry.printed));
+	}
+	PG_RETURN_NULL();
+}
+
+/* Evaluate one part of the entity for the row; a callback of ra_assess_step() */
+static void
+compute_part(RaReading *reading, void *arg)
+{
+	Inquiry    *inquiry = arg;
+	RaFeatureSet *fs = &inquiry->rs->fs;
+	Datum		value;
+	bool		isnull;
+	Oid			output;
+	bool		varlena;
+	int			level;
+
+	reading->snapshot = RegisterSnapshotOnOwner(GetLatestSnapshot(), reading->owner);
+	ra_reading_try(reading);
+	ra_row_identify(fs, &inquiry->row);
+	value = ra_row_value(fs, &inquiry->row, inquiry->entity->attnos[inquiry->part], &isnull);
+	getTypeOutputInfo(inquiry->entity->types[inquiry->part], &output, &varlena);
+	level = ra_settings_enter();
+	inquiry->printed = isnull ? NULL : OidOutputFunctionCall(output, value);
+	ra_settings_leave(level);
+}
+
 /* Compute all columns of limit_status() except frees_at, or raise an error */
 static Inquiry
 inquire(FunctionCallInfo fcinfo)
@@ -131,7 +182,7 @@ inquire(FunctionCallInfo fcinfo)
 	entity = &fs->entities[fs->lookups[inquiry.rule->limit.feature->lookup].entity];
 	inquiry.entity = &entity->columns;
 	ra_event_row(fs, event, &inquiry.row);
-	inquiry.is_direct = entity->references != 0 && read_parts(&inquiry, event);
+	inquiry.is_direct = entity->columns.computed && read_parts(&inquiry, event);
 	failure = ra_assess_step(inquiry.rs, compute_status, &inquiry, &sqlstate);
 	if (failure == NULL && ra_missing_nodes(fs) != NULL)
 	{
@@ -264,7 +315,10 @@ find_override(const Inquiry *inquiry)
 
 	for (int i = 0; i < entity->n; i++)
 		parts[i] = (RaPartyValue) {inquiry->values[i], getBaseType(entity->types[i]), entity->collations[i]};
-	return ra_limit_override(inquiry->rs->fs.name, inquiry->rule->expr.name, entity->n, parts);
+	if (entity->n == 0)
+		parts[0] = (RaPartyValue) {CStringGetTextDatum(""), TEXTOID};
+	return ra_limit_override(inquiry->rs->fs.name, inquiry->rule->expr.name, Max(entity->n, 1),
+							 parts);
 }
 
 /*

@@ -274,7 +274,7 @@ ra_override_maximum(RaLoader *loader, const RaRule *limit, Node *maximum, Oid ow
 	return (Node *) either;
 }
 
-/* Return the named feature's entity as a comma-separated SQL list, or NULL if it has no entity */
+/* Return the named feature's entity as an SQL list, or NULL if there is no such feature */
 static char *
 entity_text(const RaLoader *loader, const char *feature)
 {
@@ -289,7 +289,9 @@ entity_text(const RaLoader *loader, const char *feature)
 		foreach(lc, row->entity)
 			text = psprintf("%s%s%s", text != NULL ? text : "", text != NULL ? ", " : "",
 							quote_identifier(lfirst(lc)));
-		return row->entity_sql != NULL ? row->entity_sql : text;
+
+		/* the override of a limit for all rows together has one empty part */
+		return row->entity_sql != NULL ? row->entity_sql : text != NULL ? text : "''::text";
 	}
 	return NULL;
 }
