@@ -72,7 +72,7 @@ BEGIN
                       'with valid_from are still its own.', string_agg(u.name, ', ' ORDER BY u.name)),
                'Move a condition on the time into the filter of the feature, or do not backdate rows.'
           FROM risk_alert.rule u, risk_alert_internal._expression_tokens(concat_ws(' ', u.condition, u.former_condition)) tokens
-         WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.wait IS NULL
+         WHERE u.stream_id = s.stream_id AND u.status = 'active' AND u.wait IS NULL AND u.kind IS DISTINCT FROM 'limit'
            AND (GREATEST(u.points, u.former_points) >= s.deny_at OR u.decision = 'deny')
            AND (tokens && ARRAY[quote_ident(s.event_time), 'event.' || quote_ident(s.event_time)]
                 OR EXISTS (SELECT FROM risk_alert.reference t, unnest(tokens) token
