@@ -72,6 +72,21 @@ BEGIN
         hint := 'Define the feature on a stream over such a table.';
         RETURN;
     END IF;
+    SELECT f.name INTO feature FROM risk_alert.feature f
+     WHERE f.stream_id = s.stream_id AND f.function IN ('sum', 'count') AND f.source_id <> s.stream_id
+       AND EXISTS (SELECT FROM risk_alert.feature o
+                    WHERE (o.stream_id, o.source_id) = (f.source_id, s.stream_id) AND o.function IN ('sum', 'count'))
+       AND EXISTS (SELECT FROM risk_alert.rule r
+                    WHERE (r.stream_id, r.status) = (s.stream_id, 'active') AND (r.decision = 'deny' OR r.points >= s.deny_at)
+                      AND quote_ident(f.name) = ANY (risk_alert_internal._expression_names(r.condition)))
+       AND EXISTS (SELECT FROM risk_alert_internal._screens(s.relation) c, risk_alert_internal._parse_screen(c.arguments) a
+                    WHERE a.concurrency <> 'committed');
+    IF FOUND THEN
+        message := format('a screen cannot enforce a maximum over two tables with feature "%s" on several nodes', feature);
+        detail := 'Concurrent payments in the two tables wait for each other only within one node.';
+        hint := 'Store both kinds of payment in one table and create a limit, or give the screen concurrency => ''committed''.';
+        RETURN;
+    END IF;
     SELECT f.name, a.concurrency = 'serial' INTO feature, serial
       FROM risk_alert_internal._screens(s.relation) c, risk_alert_internal._parse_screen(c.arguments) a,
            risk_alert_internal._shared_features(s) f

@@ -249,10 +249,7 @@ BEGIN
         || ('skipped_column=' || (parse_ident(given ->> 'skipped_column'))[1])
         || ('result_column=' || (parse_ident(given ->> 'result_column'))[1])
         || CASE WHEN given ->> 'updates' = 'false' THEN 'updates=false' END, NULL));
-    IF given ->> 'has_marked' IS NULL AND EXISTS (SELECT FROM risk_alert_internal._sums_with_denied(s)) THEN
-        PERFORM risk_alert_internal._leave_out_denied(risk_alert_internal._begin_change(s.name, caller), NULL, caller);
-        PERFORM risk_alert_internal._end_change(s.stream_id);
-    END IF;
+    PERFORM risk_alert_internal._leave_out_marked(s, caller) WHERE given ->> 'has_marked' IS NULL;
     PERFORM risk_alert_internal._complete_stream(s, caller);
     RETURN (SELECT c.definition FROM risk_alert_internal._screens(s.relation) c
              WHERE (c.on_table, c.trigger) = (s.relation, 'risk_alert_screen'));

@@ -343,10 +343,26 @@ ra_source_compute(RaFeatureSet *fs, const RaWindowAccess *outer, int lookup_no, 
 		.foreign = true,
 		.closed_at = outer->closed_at
 	};
+	RaLaterEvents later;
 
 	if (look.given != NULL)
 		lookups[l] = ra_entity_id_of(&source->lookups[l].columns, look.given);
+
+	/* the source's later rows were accepted without this row, so it must fit their windows too */
+	if (source->mutual && outer->later != NULL)
+	{
+		later = (RaLaterEvents) {
+			.until = outer->later->until,
+			.next = palloc(source->nlookups * sizeof(int64)),
+			.resets = palloc0(source->nlookups * sizeof(uint64)),
+			.windows = palloc0(source->nlookups * sizeof(RaWindow *))
+		};
+		later.next[l] = PG_INT64_MAX;
+		look.later = &later;
+	}
 	ra_lookup_compute(source, &look, l, ra_feature_results(source));
+	if (look.later != NULL)
+		outer->later->next[lookup_no] = later.next[l];
 	for (int i = 0; i < lookup->nfeatures; i++)
 	{
 		int			f = lookup->features[i];
@@ -379,7 +395,8 @@ load_window(RaFeatureSet *fs, const RaWindowAccess *look, int lookup, int64 need
 	if (fs->confirmed)
 		return read_confirmed(look, lookup, needed);
 	if (windows == NULL)
-		return complete_window(look, lookup, needed, (RaRebuild) {.lower = needed}, time);
+		return complete_window(look, lookup, needed, (RaRebuild) {.lower = needed},
+							   look->later != NULL ? ra_look_upper(look, entity) : time);
 	kept = ra_private_find(windows->kept, entity, look->lookups[lookup].hash,
 						   place_of(windows, reading->own_no));
 	reading->kept = kept;

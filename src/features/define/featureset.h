@@ -230,6 +230,7 @@ typedef struct RaFeatureSet
 	List	   *computed;		/* RaComputeds; see computed.h */
 	List	   *sources;		/* RaFeatureSets of other streams that features read */
 	bool		confirmed;		/* true if this set is a source that has only confirmed frauds (confirmed.c) */
+	bool		mutual;			/* true for a source that is screened, and sums its reader too */
 	Bitmapset  *hops;			/* indexes of the features with hops() */
 	uint64		row_serial;		/* number that changes whenever another row is stored in "row" */
 	int			busy_lookup;	/* index of the lookup that is being computed, or -1 */

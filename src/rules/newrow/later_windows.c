@@ -461,7 +461,7 @@ advance(Walk *walk)
 
 /*
  * Must the features with the choice EACH be scored at this step?  They are scored at the events of the row's own
- * entities, as long as the row still changes one of them.
+ * entities and of mutual sources, as long as the row still changes one of them.
  */
 static bool
 must_score_now(const Walk *walk)
@@ -476,7 +476,8 @@ must_score_now(const Walk *walk)
 		if (walk->choices[f] != EACH)
 			continue;
 		at_event |= walk->look->later->next[feature->lookup] == walk->time &&
-			ra_look_is_own(walk->fs, walk->look, feature->lookup);
+			(ra_look_is_own(walk->fs, walk->look, feature->lookup) ||
+			 source_of(walk->fs, feature->lookup) != NULL);
 		changed |= is_changed(walk, feature) && may_contain_row(walk, feature) &&
 			!is_cut_off(walk, feature);
 	}

@@ -9,6 +9,10 @@
  * transaction's resource owner, not to the portal's, since that is where a subtransaction leaves
  * its locks.
  *
+ * Two tables whose rules sum each other's rows have a lock in common for each entity.  A source is
+ * read from its table, where reservations do not show, so that lock is always held until commit.
+ * It is taken first, so that no row waits for a commit while it holds a lock of pending.
+ *
  * The server's lock table has room for some thousand locks, shared by all sessions.  A COPY with
  * more entities would fail, and make other sessions' statements fail too.  So a transaction uses
  * only a part of the table.
@@ -33,6 +37,9 @@
 
 /* Distinguishes our advisory locks from others; pg_locks shows it as objsubid */
 #define SCREEN_LOCK_CLASS 21059
+
+/* This bit is set in all keys except those that two tables have in common */
+#define OF_ONE_TABLE (UINT64CONST(1) << 63)
 
 typedef struct Held
 {
@@ -60,6 +67,8 @@ static char *known_entities(const RaRuleSet *rs);
 static char *join_names(const List *names);
 static void add_key(RaScreenEntities *entities, const RaFeatureSet *fs, const RaEntity *entity,
 					const RaColumns *columns, const RaRow *row);
+static void add_common_key(RaScreenEntities *entities, const RaFeatureSet *fs,
+						   const RaLookup *lookup, const RaRow *row);
 static int	compare_keys(const void *a, const void *b);
 static void make_room(HeldLocks *held);
 static int	taken_before(const HeldLocks *held, int level);
@@ -69,7 +78,8 @@ static int	taken_before(const HeldLocks *held, int level);
  * the entities to whose windows it adds, so that the readers and writers of a window wait for each
  * other.  Only rules that can deny or hold a row are considered.  If entities are chosen, all rules
  * with points are.  The entities of limits are locked whether or not they are chosen.  Windows of
- * refused rows and of other streams need no lock, because storing this row does not change them.
+ * refused rows and of other streams need no lock, because storing this row does not change them,
+ * unless the other stream reads ours too.
  */
 void
 ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pending,
@@ -105,6 +115,8 @@ ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chosen, bool pen
 		const RaEntity *entity = &rs->fs.entities[lookup->entity];
 
 		entities->reserved |= entity->shared && pending && bms_is_member(l, limited);
+		if (entity->source != NULL && entity->source->mutual)
+			add_common_key(entities, &rs->fs, lookup, row);
 		if (entity->counts == RA_COUNTS_REFUSED || !ra_entity_has_windows(entity) ||
 			!(is_chosen(entity, chosen) || bms_is_member(l, limited)) || (entity->shared && pending))
 			continue;
@@ -305,7 +317,29 @@ add_key(RaScreenEntities *entities, const RaFeatureSet *fs, const RaEntity *enti
 																   columns->collations[c], value,
 																   Int64GetDatum(0))));
 	}
-	entities->keys[entities->n++] = key;
+	entities->keys[entities->n++] = key | OF_ONE_TABLE;
+}
+
+/*
+ * Add the lock key for a lookup in a mutual source.  The source's screen must arrive at the same
+ * key, so it depends on neither the names nor the order of the streams and columns.
+ */
+static void
+add_common_key(RaScreenEntities *entities, const RaFeatureSet *fs, const RaLookup *lookup,
+			   const RaRow *row)
+{
+	const RaColumns *columns = &lookup->columns;
+	Datum	   *values = ra_lookup_values(fs, columns, row);
+	uint64		key = hash_bytes_uint32_extended(fs->stream_id, 0) +
+		hash_bytes_uint32_extended(fs->entities[lookup->entity].source->stream_id, 0);
+
+	if (values == NULL)
+		return;
+	for (int c = 0; c < columns->n; c++)
+		key += DatumGetUInt64(FunctionCall2Coll((FmgrInfo *) &columns->hash[c],
+												columns->collations[c], values[c],
+												Int64GetDatum(0)));
+	entities->keys[entities->n++] = key & ~OF_ONE_TABLE;
 }
 
 static int
@@ -318,22 +352,22 @@ compare_keys(const void *a, const void *b)
 }
 
 bool
-ra_screen_lock(const RaScreenEntities *entities, bool until_commit)
+ra_screen_lock(const RaScreenEntities *entities, bool serial)
 {
-	HeldLocks  *held = until_commit ? &of_transaction : &of_rows;
 	ResourceOwner caller = CurrentResourceOwner;
 	bool		all = true;
 
 	Assert(ra_holds_no_lock());
 
-	/* taken_before() needs the levels in ascending order */
-	Assert(held->n == 0 || held->locks[held->n - 1].level <= GetCurrentTransactionNestLevel());
-
 	CurrentResourceOwner = CurTransactionResourceOwner;
 	for (int i = 0; i < entities->n; i++)
 	{
+		bool		until_commit = serial || (entities->keys[i] & OF_ONE_TABLE) == 0;
+		HeldLocks  *held = until_commit ? &of_transaction : &of_rows;
 		LOCKTAG		tag;
 
+		/* taken_before() needs the levels in ascending order */
+		Assert(held->n == 0 || held->locks[held->n - 1].level <= GetCurrentTransactionNestLevel());
 		Assert(i == 0 || entities->keys[i - 1] <= entities->keys[i]);
 		if (i > 0 && entities->keys[i - 1] == entities->keys[i])
 			continue;

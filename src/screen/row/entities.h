@@ -16,7 +16,7 @@
 typedef struct RaScreenEntities
 {
 	int			n;
-	uint64	   *keys;			/* ascending */
+	uint64	   *keys;			/* ascending, so those that two tables have in common are first */
 	bool		reserved;		/* true if owner nodes order the rows of a shared entity, instead
 								 * of a lock */
 	bool		combined;		/* the value for RaQuestion.combined */
@@ -37,11 +37,11 @@ extern void ra_screen_entities(RaRuleSet *rs, const RaRow *row, const List *chos
 extern bool ra_screen_sums_owners(RaRuleSet *rs, const RaScore *score);
 
 /*
- * Lock the entities until the end of the transaction (until_commit), or until ra_screen_unlock().
+ * Lock the entities until the end of the transaction (serial), or until ra_screen_unlock().
  * Returns false if some were not locked because the transaction already holds
  * ra_screen_most_locks() locks.
  */
-extern bool ra_screen_lock(const RaScreenEntities *entities, bool until_commit);
+extern bool ra_screen_lock(const RaScreenEntities *entities, bool serial);
 extern int64 ra_screen_most_locks(void);
 
 #ifdef USE_ASSERT_CHECKING

@@ -14,9 +14,11 @@
 #include "features/define/computed.h"
 #include "rules/check/entity.h"
 #include "rules/load/loader.h"
+#include "rules/load/rules/screened.h"
 #include "rules/parse/references.h"
 
 static RaRuleSet *load_source(RaLoader *loader, int32 stream_id, List *rows);
+static bool is_mutual(const RaLoader *loader, const RaFeatureSet *source);
 static Node *without_columns(Node *node, void *context);
 static int	find_source_feature(const RaLoader *loader, const RaFeatureRow *row, RaRuleSet **source);
 static List *fitted_lookup(RaLoader *loader, const RaFeatureRow *row, const RaFeatureSet *source,
@@ -42,6 +44,7 @@ ra_load_sources(RaLoader *loader, List *rows)
 		if (source == NULL || source->broken != NULL)
 			continue;
 		source->fs.confirmed = source->fs.stream_id == fs->stream_id;
+		source->fs.mutual = !source->fs.confirmed && is_mutual(loader, &source->fs);
 		old = MemoryContextSwitchTo(fs->cxt);
 		fs->sources = lappend(fs->sources, &source->fs);
 		loader->rs->inval_items = list_concat(loader->rs->inval_items, source->inval_items);
@@ -88,6 +91,29 @@ load_source(RaLoader *loader, int32 stream_id, List *rows)
 			loader->uses->excess = uses.excess;
 	}
 	return source;
+}
+
+/* Does the source have a screen, and a sum or count over the stream that is being loaded? */
+static bool
+is_mutual(const RaLoader *loader, const RaFeatureSet *source)
+{
+	bool		mutual = false;
+	Relation	rel;
+	ListCell   *lc;
+
+	foreach(lc, ra_read_features(source->stream_id, loader->snapshot))
+	{
+		const RaFeatureRow *row = lfirst(lc);
+
+		mutual |= row->source_id == loader->rs->fs.stream_id &&
+			(strcmp(row->function, "sum") == 0 || strcmp(row->function, "count") == 0);
+	}
+	if (!mutual)
+		return false;
+	rel = relation_open(source->relid, AccessShareLock);
+	mutual = ra_find_screens(rel, palloc0(sizeof(RaRuleSet)));
+	relation_close(rel, AccessShareLock);
+	return mutual;
 }
 
 /* Tree mutator: replace each Var by a NULL constant */
