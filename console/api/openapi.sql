@@ -135,6 +135,7 @@ SELECT json_build_object(
     "Review": {"type": "object", "required": ["state", "deadline"], "properties": {
         "state": {"type": "string", "enum": ["waiting", "approved", "denied"]}, "event_key": {"type": "string"},
         "deadline": {"type": "string", "format": "date-time"}, "timed_out": {"type": "boolean"},
+        "first_approved_at": {"type": "string", "format": "date-time"},
         "decided_at": {"type": ["string", "null"], "format": "date-time"}}},
     "EventStatus": {"type": "object", "required": ["event_key"], "properties": {
         "event_key": {"type": "string"}, "decision": {"type": ["string", "null"]}, "score": {"type": ["integer", "null"]},

@@ -3,6 +3,7 @@
 -- Those of all nodes, by deadline.  `waiting` also counts the payments beyond `max_rows`.
 -- route: read waiting_payments(stream, alert_ids, max_rows)
 SELECT w.stream, w.event_key, w.alert_id, w.deadline, w.on_timeout, w.event_amount AS amount, w.entity, w.claimed_by, w.revision,
+       w.approvals, w.first_approver,
        sum(w.total) FILTER (WHERE w.place = 1) OVER () AS waiting
 FROM risk_alert.on_all_nodes(format(
          $$SELECT r.*, (SELECT a.entity FROM risk_alert.alerts a WHERE a.alert_id = r.alert_id)
@@ -14,7 +15,7 @@ FROM risk_alert.on_all_nodes(format(
          $1::text, CASE WHEN $2::jsonb IS NOT NULL THEN ARRAY(SELECT jsonb_array_elements_text($2)::bigint) END, $3::int)),
      jsonb_to_record(result) w (stream text, event_key text, alert_id bigint, deadline timestamptz, on_timeout text,
                                 event_amount numeric, entity text, claimed_by text, revision int,
-                                total bigint, place bigint)
+                                approvals int, first_approver text, total bigint, place bigint)
 ORDER BY w.deadline, w.event_key LIMIT $3::int;
 
 -- route: write next_review(stream)

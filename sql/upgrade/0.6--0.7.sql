@@ -48,3 +48,6 @@ DROP FUNCTION IF EXISTS risk_alert_internal._rules_deny;
 ALTER TABLE IF EXISTS risk_alert.review ADD COLUMN generation int NOT NULL DEFAULT 0, ADD COLUMN used_by bytea,
     DROP CONSTRAINT review_pkey, ADD PRIMARY KEY (stream_id, event_id, generation);
 DROP INDEX IF EXISTS risk_alert.alert_change_alert;
+ALTER TABLE IF EXISTS risk_alert.rule ADD COLUMN approvals int;
+ALTER TABLE IF EXISTS risk_alert.review ADD COLUMN first_approver name, ADD COLUMN first_login name,
+    ADD COLUMN first_approved_at timestamptz, ADD COLUMN first_revision int;

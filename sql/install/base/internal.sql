@@ -489,7 +489,7 @@ AS $$
                        || pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object(
                               'decision', r.decision, 'priority', NULLIF(r.priority, 0), 'wait', r.wait::text,
                               'entity', COALESCE(r.entity_sql, risk_alert_internal._column_list(r.entity)),
-                              'alert_on_refusal', r.alert_on_refusal,
+                              'alert_on_refusal', r.alert_on_refusal, 'approvals', r.approvals,
                               'former_condition', r.former_condition, 'former_points', r.former_points,
                               'former_owner', pg_catalog.pg_get_userbyid(r.former_owner)))
                    ORDER BY r.name)
@@ -699,6 +699,8 @@ BEGIN
     IF r.former_condition IS NOT NULL THEN
         PERFORM risk_alert_internal._refresh_rule(of_stream, r.former_condition, '', r.status, r.former_owner, NULL);
     END IF;
+    PERFORM risk_alert_internal._check_spread(of_stream)
+      WHERE r.status = 'active' AND EXISTS (SELECT FROM risk_alert.feature f WHERE f.stream_id = of_stream AND f.source_id <> of_stream);
     PERFORM risk_alert_internal._renew_definition(of_stream);
 END
 $$;

@@ -198,6 +198,7 @@ CREATE TABLE risk_alert.rule (
     entity_sql  text,
     alert_on_refusal bool,
     kind        text,
+    approvals   int,
     UNIQUE (stream_id, name)
 );
 COMMENT ON TABLE risk_alert.rule IS 'conditions with their points; see view rules';
@@ -222,6 +223,7 @@ COMMENT ON COLUMN risk_alert.rule.decision IS 'what it decides when it fires; NU
 COMMENT ON COLUMN risk_alert.rule.priority IS 'of its decision; the highest wins';
 COMMENT ON COLUMN risk_alert.rule.alert_on_refusal IS 'whether its refusals raise alerts; NULL: unless it is a limit';
 COMMENT ON COLUMN risk_alert.rule.kind IS 'limit; certain hit, if it fires only for certain hits of a sanctions check; or NULL';
+COMMENT ON COLUMN risk_alert.rule.approvals IS 'how many analysts must approve a payment that it holds for review; NULL: one';
 COMMENT ON COLUMN risk_alert.rule.wait IS 'it is evaluated so long after the event; NULL: at once';
 COMMENT ON COLUMN risk_alert.rule.rollout IS 'for how many percent of the entities it counts; see src/rules/score/rollout.c';
 COMMENT ON COLUMN risk_alert.rule.entity IS 'columns that its alerts are about; NULL: those of its first feature, or the stream''s';

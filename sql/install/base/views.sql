@@ -238,7 +238,8 @@ CREATE VIEW risk_alert.rules AS
            r.former_points,
            r.entity_sql,
            COALESCE(r.alert_on_refusal, r.kind IS DISTINCT FROM 'limit') AS alert_on_refusal,
-           r.kind
+           r.kind,
+           COALESCE(r.approvals, 1) AS approvals
       FROM risk_alert.rule r JOIN risk_alert.stream s USING (stream_id);
 COMMENT ON VIEW risk_alert.rules IS 'the rules of all streams';
 COMMENT ON COLUMN risk_alert.rules.stream IS 'name of the stream';
@@ -264,6 +265,7 @@ COMMENT ON COLUMN risk_alert.rules.owner IS
 COMMENT ON COLUMN risk_alert.rules.decision IS 'what the rule decides when it fires; NULL if it only has points';
 COMMENT ON COLUMN risk_alert.rules.priority IS 'priority of its decision; the highest wins';
 COMMENT ON COLUMN risk_alert.rules.alert_on_refusal IS 'whether a refused row for which it fires raises an alert';
+COMMENT ON COLUMN risk_alert.rules.approvals IS 'how many different analysts must approve a payment that it holds for review: 1 or 2';
 COMMENT ON COLUMN risk_alert.rules.wait IS 'how long after the event it is evaluated; NULL if at once';
 COMMENT ON COLUMN risk_alert.rules.entity IS
     'columns that its alerts are about; NULL if they are those of `entity_sql`, its first feature, or else the stream''s';

@@ -115,6 +115,7 @@ BEGIN
     PERFORM risk_alert_internal._change_effect(s, rule_name, given ->> 'decision', (given ->> 'priority')::int,
                                                (given ->> 'wait')::interval);
     PERFORM risk_alert_internal._change_refusal(s, rule_name, (given ->> 'alert_on_refusal')::bool) WHERE given ? 'alert_on_refusal';
+    PERFORM risk_alert_internal._change_approvals(s, rule_name, (given ->> 'approvals')::int) WHERE given ? 'approvals';
     PERFORM risk_alert_internal._change_entity(s, rule_name, given ->> 'entity',
                                                risk_alert_internal._pack_search_path(s.relation), caller);
 END

@@ -27,7 +27,8 @@ DECLARE
         "rule": {"name": "STRING", "condition": "STRING", "points": "number", "severity": "string", "reason": "string",
                  "status": "string", "breaker": "number", "rollout": "number", "decision": "string",
                  "priority": "number", "wait": "string", "entity": "string", "former_condition": "string",
-                 "former_points": "number", "alert_on_refusal": "boolean", "description": "string", "source": "string"}}';
+                 "former_points": "number", "alert_on_refusal": "boolean", "approvals": "number",
+                 "description": "string", "source": "string"}}';
     most CONSTANT jsonb := '{"column": 1600, "reference": 32, "feature": 1000, "rule": 10000}';
     pack jsonb;
     kind text;

@@ -17,15 +17,16 @@ DECLARE
     binding record;
     terms jsonb;
 BEGIN
-    SELECT n AS name, r.rule_id, r.kind = 'limit' AS is_limit INTO binding
+    SELECT n AS name, r.rule_id, r.kind = 'limit' AS is_limit, r.approvals INTO binding
       FROM unnest(rules) n LEFT JOIN risk_alert.rule r ON (r.stream_id, r.name) = (s.stream_id, n)
-     WHERE n = 'blocked_party' OR r.kind = 'limit' OR EXISTS (
+     WHERE n = 'blocked_party' OR r.kind = 'limit' OR r.approvals = 2 OR EXISTS (
                SELECT FROM risk_alert.reference f
                 WHERE f.stream_id = s.stream_id AND risk_alert_internal._is_sanctions_table(f.relation)
                   AND risk_alert_internal._mentions_reference(f.name, r.condition));
     IF FOUND THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('no pass lifts rule "%s"', binding.name),
             HINT = CASE WHEN binding.is_limit THEN 'Raise the customer''s limit with risk_alert.override_limit().'
+                        WHEN binding.approvals = 2 THEN 'The payment needs the approvals of two analysts.'
                         WHEN binding.rule_id IS NOT NULL THEN 'Clear the hit with risk_alert.clear_hits().'
                         ELSE 'End the block with risk_alert.unblock_party().' END;
     END IF;

@@ -37,6 +37,10 @@ CREATE TABLE risk_alert.review (
     claimed_revision int,
     generation    int NOT NULL DEFAULT 0,
     used_by       bytea,
+    first_approver name,
+    first_login   name,
+    first_approved_at timestamptz,
+    first_revision int,
     PRIMARY KEY (stream_id, event_id, generation)
 );
 CREATE INDEX review_due ON risk_alert.review (due_at) WHERE due_at IS NOT NULL;
@@ -76,6 +80,10 @@ COMMENT ON COLUMN risk_alert.review.send_at IS 'when to write the verdict to the
 COMMENT ON COLUMN risk_alert.review.claimed_revision IS 'its revision when it was taken last; NULL after an analyst''s verdict';
 COMMENT ON COLUMN risk_alert.review.generation IS '0 for the latest review under its key; those of earlier payments count up from 1';
 COMMENT ON COLUMN risk_alert.review.used_by IS 'a digest of the key of the row that has used the approval of an attempt';
+COMMENT ON COLUMN risk_alert.review.first_approver IS 'the analyst who has given the first of two approvals';
+COMMENT ON COLUMN risk_alert.review.first_login IS 'as whom that session was logged in';
+COMMENT ON COLUMN risk_alert.review.first_approved_at IS 'when that was';
+COMMENT ON COLUMN risk_alert.review.first_revision IS 'the revision that was approved; the approval counts for no other';
 COMMENT ON INDEX risk_alert.review_used IS 'finds the approval that a row has used';
 COMMENT ON INDEX risk_alert.review_unsent IS 'finds the verdicts to write to a source';
 COMMENT ON INDEX risk_alert.review_terms IS 'finds the review of a retry';
@@ -92,16 +100,21 @@ COMMENT ON FUNCTION risk_alert_internal._claims_since(timestamptz) IS 'internal:
 
 CREATE VIEW risk_alert_internal._own_reviews AS
     SELECT s.name AS stream, r.event_key, e.alert_id, r.state, r.deadline, r.decided_by, r.decided_at, c.note,
-           r.on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount,
+           CASE WHEN n.approvals = 1 THEN r.on_timeout ELSE 'deny' END AS on_timeout, r.waiting_since, r.event_time, e.score, e.rules, e.amount AS event_amount,
            risk_alert_internal._is_refused(r.wait) AS refused,
            CASE WHEN r.state = 'waiting' AND r.claimed_at > risk_alert_internal._claims_since(r.deadline) THEN r.claimed_by END AS claimed_by,
-           r.revision
+           r.revision, n.approvals, CASE WHEN r.first_revision = r.revision THEN r.first_approver END AS first_approver,
+           CASE WHEN r.first_revision = r.revision THEN r.first_approved_at END AS first_approved_at
       FROM risk_alert.review r
       -- Without statistics, the planner would look for a key among all reviews of its stream.  "+ 0" prevents that.
       JOIN risk_alert.stream s ON s.stream_id = r.stream_id + 0
       LEFT JOIN risk_alert.alert_event e
         ON (e.stream_id, e.event_id, e.event_time, e.wait) = (r.stream_id, r.event_id, r.event_time, r.wait)
       LEFT JOIN risk_alert.alert_change c USING (change_id)
+     CROSS JOIN LATERAL (
+           SELECT CASE WHEN r.first_revision = r.revision OR r.state = 'waiting' AND EXISTS (
+                           SELECT FROM risk_alert.rule t WHERE t.stream_id = r.stream_id AND t.name = ANY (e.rules) AND t.approvals = 2)
+                       THEN 2 ELSE 1 END) n (approvals)
      WHERE r.generation = 0;
 COMMENT ON VIEW risk_alert_internal._own_reviews IS 'internal: this node''s part of view reviews';
 
@@ -147,6 +160,9 @@ COMMENT ON COLUMN risk_alert.reviews.rules IS 'the rules that fired for it';
 COMMENT ON COLUMN risk_alert.reviews.event_amount IS 'its amount, if the stream has one';
 COMMENT ON COLUMN risk_alert.reviews.refused IS 'true if the payment could not wait in its row, so that the application must repeat it';
 COMMENT ON COLUMN risk_alert.reviews.revision IS 'grows when the payment gets another amount or party; for settle_review()';
+COMMENT ON COLUMN risk_alert.reviews.approvals IS 'how many different analysts must approve it: 1 or 2';
+COMMENT ON COLUMN risk_alert.reviews.first_approver IS 'the analyst who has given the first of two approvals; NULL again if the payment changes';
+COMMENT ON COLUMN risk_alert.reviews.first_approved_at IS 'when the first approval was given';
 COMMENT ON COLUMN risk_alert.reviews.claimed_by IS 'the analyst who is working on it, or NULL';
 
 CREATE FUNCTION risk_alert_internal._check_holds(s risk_alert.stream, OUT description text, OUT detail text, OUT remedy text)
@@ -333,7 +349,8 @@ CREATE FUNCTION risk_alert_internal._note_terms(of_stream int, key text, of_term
 AS $$
 BEGIN
     INSERT INTO risk_alert.review AS t VALUES (of_stream, risk_alert_internal._event_id(key), key, now(), 'voided', now(), now(), 'deny')
-        ON CONFLICT (stream_id, event_id, generation) DO UPDATE SET (terms, parties) = (of_terms, COALESCE(of_parties, t.parties));
+        ON CONFLICT (stream_id, event_id, generation) DO UPDATE
+           SET (terms, parties, first_revision) = (of_terms, COALESCE(of_parties, t.parties), NULL);
     RETURN FOUND;
 END
 $$;
@@ -431,6 +448,10 @@ BEGIN
      WHERE (e.stream_id, e.event_id, e.event_time) = (r.stream_id, r.event_id, r.event_time)
        AND (NOT risk_alert_internal._is_refused(e.wait) OR e.wait = r.wait);
 
+    IF objection IS NULL AND risk_alert_internal._needs_two(s, r) THEN
+        RETURN 'it needs two approvals';
+    END IF;
+
     -- a payment that was not stored needs no scoring here, since its retry is screened by all rules
     IF objection IS NOT NULL OR risk_alert_internal._is_refused(r.wait) THEN
         RETURN objection;
@@ -511,6 +532,11 @@ BEGIN
             HINT = 'Move the shard back, and give the verdicts before you move it again.';
     ELSIF r.state = 'waiting' THEN
         seen := r.revision;
+        IF wanted = 'approve' AND analyst IS NOT NULL AND risk_alert_internal._needs_two(s, r) THEN
+            IF risk_alert_internal._approve_first(s, r, analyst::name, remark) THEN
+                RETURN true;
+            END IF;
+        END IF;
         written := CASE WHEN risk_alert_internal._is_refused(r.wait) THEN wanted
                         ELSE risk_alert_internal._write_verdict(s.name, key, wanted) END;
         -- Free the room of a payout that is denied.  Its review stops it anyway, so that must not fail the verdict.
@@ -741,7 +767,7 @@ CREATE FUNCTION risk_alert.approve_event(stream text, event_key text, note text 
     RETURN risk_alert_internal._give_verdict(stream, event_key, 'approve', note);
 COMMENT ON FUNCTION risk_alert.approve_event(text, text, text) IS
     'approves a payment that waits for a verdict, and writes that to its row. Returns false if it has been approved '
-    'already, and raises an error if it has been denied. See doc/reviews.md';
+    'already, and raises an error if it has been denied. After the first of two approvals, it keeps waiting. See doc/reviews.md';
 REVOKE ALL ON FUNCTION risk_alert.approve_event(text, text, text) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert.deny_event(stream text, event_key text, note text DEFAULT NULL) RETURNS bool
@@ -790,6 +816,8 @@ AS $$
     SELECT jsonb_build_object('alert_id', a.alert_id::text, 'outcome', a.outcome, 'review', (
                SELECT jsonb_build_object('state', r.state, 'deadline', r.deadline, 'decided_at', r.decided_at,
                                          'timed_out', r.state IN ('approved', 'denied') AND r.decided_by IS NULL)
+                      || jsonb_strip_nulls(jsonb_build_object(
+                             'first_approved_at', CASE WHEN r.first_revision = r.revision THEN r.first_approved_at END))
                 WHERE r.state IS NOT NULL))
       FROM risk_alert.stream s
      CROSS JOIN risk_alert_internal._event_id($2) id

@@ -25,15 +25,20 @@ COMMENT ON FUNCTION risk_alert_internal._review_holder(risk_alert.review) IS
 CREATE FUNCTION risk_alert_internal._has_skipped(analyst name, r risk_alert.review) RETURNS bool
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
-AS $$ SELECT (analyst = ANY (r.skipped_by) AND r.skipped_at > now() - interval '10 minutes') IS TRUE $$;
-COMMENT ON FUNCTION risk_alert_internal._has_skipped(name, risk_alert.review) IS 'internal: whether an analyst has just skipped a payment';
+AS $$
+    SELECT (analyst = ANY (r.skipped_by) AND r.skipped_at > now() - interval '10 minutes'
+            OR (r.first_approver, r.first_revision) = (analyst, r.revision)) IS TRUE
+$$;
+COMMENT ON FUNCTION risk_alert_internal._has_skipped(name, risk_alert.review) IS
+    'internal: whether an analyst has just skipped a payment, or has given the first of its two approvals';
 
 CREATE FUNCTION risk_alert_internal._skipped_alerts(analyst name) RETURNS bigint[]
     LANGUAGE sql STABLE PARALLEL SAFE
     SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT ARRAY(SELECT e.alert_id FROM risk_alert.review r JOIN risk_alert.alert_event e USING (stream_id, event_id, event_time, wait)
-                  WHERE r.state = 'waiting' AND r.skipped_at IS NOT NULL AND risk_alert_internal._has_skipped(analyst, r))
+                  WHERE r.state = 'waiting' AND num_nonnulls(r.skipped_at, r.first_revision) > 0
+                    AND risk_alert_internal._has_skipped(analyst, r))
 $$;
 COMMENT ON FUNCTION risk_alert_internal._skipped_alerts(name) IS 'internal: the alerts of the payments that an analyst has just skipped';
 
@@ -147,7 +152,7 @@ BEGIN
          WHERE (t.stream_id, t.event_id, t.generation) = (of_stream, r.event_id, 0);
         PERFORM risk_alert_internal._release_alert(a, caller) FROM risk_alert_internal._own_reviews v JOIN risk_alert.alert a USING (alert_id)
           WHERE (v.stream, v.event_key) = (stream_name, key) AND a.assignee::oid = caller AND a.status <> 'resolved' FOR NO KEY UPDATE OF a;
-    ELSIF (holder = me) IS NOT FALSE THEN
+    ELSIF (holder = me) IS NOT FALSE AND (r.first_approver, r.first_revision) IS DISTINCT FROM (me, r.revision) THEN
         PERFORM risk_alert_internal._take_review(r, caller);
     END IF;
     RETURN COALESCE(holder, me);
@@ -262,7 +267,7 @@ DECLARE
          WHERE (t.stream_id, t.event_id, t.generation)
                = ((risk_alert_internal._find_stream(stream_name)).stream_id, risk_alert_internal._event_id(key), 0));
 BEGIN
-    IF r.revision <> COALESCE(seen, CASE WHEN (r.state, r.claimed_by) = ('approved', pg_get_userbyid(caller)) THEN r.claimed_revision END) THEN
+    IF r.revision <> COALESCE(seen, CASE WHEN r.state <> 'denied' AND r.claimed_by = pg_get_userbyid(caller) THEN r.claimed_revision END) THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('event "%s" has changed since it was shown', left(key, 100)),
             DETAIL = 'It has another amount or party now. Nothing was decided.',
             HINT = CASE WHEN seen IS NOT NULL THEN 'Look at it again.'
@@ -302,7 +307,8 @@ BEGIN
     PERFORM risk_alert_internal._check_revision(stream_name, key, seen, caller) WHERE changed;
     SELECT e.alert_id, e.pairs INTO alert_id, own_pairs
       FROM risk_alert.review r JOIN risk_alert.alert_event e USING (stream_id, event_id, event_time, wait)
-     WHERE (r.stream_id, r.event_id, r.generation) = (of_stream, risk_alert_internal._event_id(key), 0);
+     WHERE (r.stream_id, r.event_id, r.generation) = (of_stream, risk_alert_internal._event_id(key), 0)
+       AND r.state <> 'waiting';        -- the first of two approvals clears and resolves nothing
     IF changed AND decision = 'approve' AND own_pairs <> '{}' THEN
         IF (remark ~ '[^[:space:]]') IS NOT TRUE THEN
             RAISE invalid_parameter_value USING MESSAGE = format('approving event "%s" needs a note', left(key, 100)),
@@ -337,7 +343,7 @@ DECLARE
     settled CONSTANT jsonb := risk_alert_internal._call_on(risk_alert_internal._node_of_review(stream, event_key), '_settle_review',
                                                            stream, event_key, decision, note, take_over::text, if_revision::text);
 BEGIN
-    PERFORM risk_alert.clear_hits((settled -> 'alert_id')::bigint, note, hit::int)
+    PERFORM risk_alert.clear_hits((settled ->> 'alert_id')::bigint, note, hit::int)
        FROM jsonb_array_elements(NULLIF(settled -> 'hits', 'null')) hit;
     RETURN (settled -> 'changed')::bool;
 END

@@ -172,6 +172,9 @@ BEGIN
             s, w.name, new_condition, w.points, w.severity, NULLIF(w.reason, r.reason),
             NULLIF(w.status, r.status), w.rollout, path, caller);
     END IF;
+    IF num_nonnulls(w.approvals, r.approvals) > 0 THEN
+        PERFORM risk_alert_internal._change_approvals(s, w.name, COALESCE(w.approvals, 1));
+    END IF;
     IF num_nonnulls(w.former_condition, w.former_points, r.former_condition) > 0 THEN
         PERFORM risk_alert_internal._put_former(s, w.name, r, w.former_condition, w.former_points, caller);
     END IF;
@@ -310,7 +313,7 @@ BEGIN
           FROM jsonb_to_recordset(wanted -> 'rules')
                x (name text, condition text, points int, severity text, reason text, status text,
                   rollout int, decision text, priority int, wait interval, entity text, former_condition text,
-                  former_points int, alert_on_refusal bool)
+                  former_points int, alert_on_refusal bool, approvals int)
          ORDER BY x.name
     LOOP
         what := format('rule "%s"', w.name);

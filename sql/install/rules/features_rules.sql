@@ -621,7 +621,7 @@ COMMENT ON FUNCTION risk_alert_internal._change_entity(risk_alert.stream, text, 
 CREATE FUNCTION risk_alert_internal._create_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                         rule_severity text, reason_text text, rule_status text, rule_rollout int,
                                         rule_decision text, rule_priority int, rule_wait interval, rule_entity text,
-                                        alerts bool, search_path text, ticket bigint) RETURNS void
+                                        alerts bool, rule_approvals int, search_path text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -655,6 +655,7 @@ BEGIN
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);
     PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
     PERFORM risk_alert_internal._change_refusal(s, rule_name, alerts) WHERE alerts IS NOT NULL;
+    PERFORM risk_alert_internal._change_approvals(s, rule_name, rule_approvals);
     PERFORM risk_alert_internal._end_change(s.stream_id, rule_name);
     PERFORM risk_alert_internal._complete_stream(s, caller);
     IF rule_decision = 'approve' THEN
@@ -662,19 +663,19 @@ BEGIN
     END IF;
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool, text, bigint) IS 'internal: see create_rule()';
+COMMENT ON FUNCTION risk_alert_internal._create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool, int, text, bigint) IS 'internal: see create_rule()';
 
 CREATE FUNCTION risk_alert.create_rule(stream text, name text, condition text, points int DEFAULT NULL,
                                        severity text DEFAULT 'medium', reason text DEFAULT NULL,
                                        status text DEFAULT 'active', rollout int DEFAULT 100,
                                        decision text DEFAULT NULL, priority int DEFAULT 0, wait interval DEFAULT NULL,
-                                       entity text DEFAULT NULL, alert_on_refusal bool DEFAULT NULL)
+                                       entity text DEFAULT NULL, alert_on_refusal bool DEFAULT NULL, approvals int DEFAULT 1)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._create_rule(stream, name, condition, points, severity, reason, status, rollout,
-                                   decision, priority, wait, entity, alert_on_refusal, pg_catalog.current_setting('search_path'),
-                                   risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool) IS
+                                   decision, priority, wait, entity, alert_on_refusal, approvals,
+                                   pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
+COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool, int) IS
     'creates a rule, which adds its points to the score of every event for which the condition is true. The condition '
     'is a boolean expression over columns, features, models and lists. `severity` is low, medium, high or critical. '
     '`reason` is the text for alerts, in which {name} stands for a column, feature or expression; it defaults to the '
@@ -683,8 +684,8 @@ COMMENT ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, te
     '`priority` wins. `points` defaults to 50, or to 0 with a decision. With `wait`, the rule is evaluated that long '
     'after the event. `entity` has the columns or expressions that its alerts are about, by default those of its first '
     'feature or else the stream''s. A refused row for which it fires raises an alert, unless `alert_on_refusal` '
-    'is false. See doc/rules.md';
-REVOKE ALL ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool) FROM PUBLIC;
+    'is false. With `approvals => 2`, a payment that it holds for review needs the approvals of two analysts. See doc/rules.md';
+REVOKE ALL ON FUNCTION risk_alert.create_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bool, int) FROM PUBLIC;
 
 -- Who writes a condition owns the rule from then on: nobody gains another's
 -- rights by altering a rule.  A suspended rule gets a new chance when its condition or
@@ -800,7 +801,7 @@ COMMENT ON FUNCTION risk_alert_internal._refuse_changed_rule(text, text, bigint)
 CREATE FUNCTION risk_alert_internal._alter_rule(stream_name text, rule_name text, condition_text text, rule_points int,
                                        rule_severity text, reason_text text, rule_status text, rule_rollout int,
                                        rule_decision text, rule_priority int, rule_wait interval, rule_entity text,
-                                       unchanged_since bigint, alerts bool, search_path text, ticket bigint) RETURNS void
+                                       unchanged_since bigint, alerts bool, rule_approvals int, search_path text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
 AS $$
@@ -826,6 +827,7 @@ BEGIN
     PERFORM risk_alert_internal._change_effect(s, rule_name, rule_decision, rule_priority, rule_wait);
     PERFORM risk_alert_internal._change_entity(s, rule_name, rule_entity, search_path, caller);
     PERFORM risk_alert_internal._change_refusal(s, rule_name, alerts) WHERE alerts IS NOT NULL;
+    PERFORM risk_alert_internal._change_approvals(s, rule_name, rule_approvals);
     PERFORM risk_alert_internal._keep_former(before, rule_rollout IS NOT NULL);
     UPDATE risk_alert.declaration d SET arguments = d.arguments || '{"has_reason": true}'
      WHERE (d.stream_id, d.member, d.name) = (s.stream_id, 'limits', rule_name) AND reason_text <> before.reason;
@@ -833,26 +835,26 @@ BEGIN
     PERFORM risk_alert_internal._complete_stream(s, caller);
 END
 $$;
-COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool, text, bigint) IS 'internal: see alter_rule()';
+COMMENT ON FUNCTION risk_alert_internal._alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool, int, text, bigint) IS 'internal: see alter_rule()';
 
 CREATE FUNCTION risk_alert.alter_rule(stream text, name text, condition text DEFAULT NULL, points int DEFAULT NULL,
                                       severity text DEFAULT NULL, reason text DEFAULT NULL,
                                       status text DEFAULT NULL, rollout int DEFAULT NULL,
                                       decision text DEFAULT NULL, priority int DEFAULT NULL, wait interval DEFAULT NULL,
                                       entity text DEFAULT NULL, unchanged_since bigint DEFAULT NULL,
-                                      alert_on_refusal bool DEFAULT NULL)
+                                      alert_on_refusal bool DEFAULT NULL, approvals int DEFAULT NULL)
     RETURNS void
     LANGUAGE sql VOLATILE PARALLEL UNSAFE
     RETURN risk_alert_internal._alter_rule(stream, name, condition, points, severity, reason, status, rollout,
-                                  decision, priority, wait, entity, unchanged_since, alert_on_refusal,
+                                  decision, priority, wait, entity, unchanged_since, alert_on_refusal, approvals,
                                   pg_catalog.current_setting('search_path'), risk_alert_internal._ticket());
-COMMENT ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool) IS
+COMMENT ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool, int) IS
     'changes a rule. The arguments are those of create_rule(); omitted ones keep their values. A caller who sets the '
     'condition becomes the rule''s owner. `status => ''active''` also resumes a suspended rule. '
     '`decision => ''''`, `entity => ''''` and `wait => ''0''` remove these options. If an active rule gets another '
     'condition or other points together with a `rollout` below 100, the remaining entities keep the former ones. '
     'With `unchanged_since`, the call is refused if the rule differs from what it was in that version of the rule set';
-REVOKE ALL ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool) FROM PUBLIC;
+REVOKE ALL ON FUNCTION risk_alert.alter_rule(text, text, text, int, text, text, text, int, text, int, interval, text, bigint, bool, int) FROM PUBLIC;
 
 CREATE FUNCTION risk_alert_internal._drop_rule(stream_name text, rule_name text, ticket bigint) RETURNS void
     LANGUAGE plpgsql VOLATILE PARALLEL UNSAFE SECURITY DEFINER

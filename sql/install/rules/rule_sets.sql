@@ -341,7 +341,8 @@ BEGIN
             '{"name": "STRING", "condition": "STRING", "points": "number", "severity": "string",
               "reason": "string", "status": "string", "breaker": "number", "rollout": "number",
               "decision": "string", "priority": "number", "wait": "string", "entity": "string",
-              "former_condition": "string", "former_points": "number", "alert_on_refusal": "boolean"}');
+              "former_condition": "string", "former_points": "number", "alert_on_refusal": "boolean",
+              "approvals": "number"}');
         what := format('rule "%s"', x ->> 'name');
         PERFORM risk_alert_internal._check_new_name('rule', x ->> 'name');
         PERFORM risk_alert_internal._check_length('condition', x ->> 'condition');

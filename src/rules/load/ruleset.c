@@ -1121,6 +1121,7 @@ load_rule(void *arg)
 		draft->rule.alert_on_refusal = row->alerts_by_default ?
 			ra_reads_sanctions(&rs->fs, condition) : row->alert_on_refusal;
 		draft->rule.is_binding = by_name != 0 || ra_reads_sanctions(&rs->fs, condition);
+		draft->rule.needs_two = row->needs_two;
 		draft->rule.refuses_quietly = row->alerts_by_default ? draft->rule.is_limit : !row->alert_on_refusal;
 		draft->rule.shown_names = ra_readable_names(&rs->fs, by_name, draft->reason_owner);
 

@@ -114,6 +114,7 @@ typedef struct RaRule
 	bool		is_limit;
 	RaLimit		limit;
 	bool		is_binding;		/* a limit, block or check of names: no trust or pass lifts it */
+	bool		needs_two;		/* its reviews need two approvals: no trust or pass lifts it */
 	bool		stops;			/* its own decision keeps a payment from going on, or overrules one that does */
 	bool		trusts;			/* it is the built-in rule trusted_party */
 	bool		idle;			/* a screen leaves it out for the row at hand; see raised.c */

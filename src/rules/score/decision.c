@@ -65,7 +65,9 @@ ra_is_binding(const RaRuleSet *rs, const RaScore *score)
 {
 	for (int i = 0; i < score->nfired; i++)
 	{
-		if (rs->rules[score->fired[i]].is_binding && ra_rule_accuses(&rs->rules[score->fired[i]]))
+		const RaRule *rule = &rs->rules[score->fired[i]];
+
+		if ((rule->is_binding || rule->needs_two) && ra_rule_accuses(rule))
 			return true;
 	}
 	return false;

@@ -148,7 +148,8 @@ has_seen(const RaScreen *screen, const RaReview *approval, bool all_rules)
 
 /*
  * Return the screened row's list hits, for comparison with a review whose terms are "terms".  With
- * all_rules, every fired rule that counts against the row is treated as a hit.
+ * all_rules, every fired rule that counts against the row is treated as a hit.  A rule that needs
+ * two approvals always is, since a review that did not show it needed only one.
  */
 static Hits
 find_hits(const RaScreen *screen, Datum terms, bool all_rules)
@@ -160,7 +161,7 @@ find_hits(const RaScreen *screen, Datum terms, bool all_rules)
 	{
 		const RaRule *rule = ra_score_fired(screen->rs, &screen->score, i);
 
-		if (ra_rule_finds_hits(rule) || (all_rules && ra_rule_accuses(rule)))
+		if (ra_rule_finds_hits(rule) || rule->needs_two || (all_rules && ra_rule_accuses(rule)))
 			(void) accumArrayResult(rules, CStringGetTextDatum(rule->expr.name), false, TEXTOID, CurrentMemoryContext);
 	}
 	hits.coverable = rules->nelems == 0 ||

@@ -11,6 +11,8 @@ export interface Payment {
   deadline: string;
   on_timeout: Verdict;
   revision: Num;
+  approvals: Num;
+  first_approver: string | null;
 }
 
 export interface Review extends Payment {

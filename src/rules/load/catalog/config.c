@@ -72,8 +72,8 @@ enum
 	RULE_SEVERITY, RULE_REASON, RULE_STATUS, RULE_OWNER, RULE_SUSPENDED_AT,
 	RULE_ROLLOUT = 17, RULE_DECISION, RULE_PRIORITY, RULE_WAIT, RULE_ENTITY,
 	RULE_FORMER_CONDITION, RULE_FORMER_POINTS, RULE_FORMER_OWNER, RULE_FORMER_SUSPENDED,
-	RULE_ENTITY_SQL, RULE_ALERT_ON_REFUSAL, RULE_KIND,
-	RULE_COLUMNS = RULE_KIND
+	RULE_ENTITY_SQL, RULE_ALERT_ON_REFUSAL, RULE_KIND, RULE_APPROVALS,
+	RULE_COLUMNS = RULE_APPROVALS
 };
 
 enum
@@ -592,6 +592,7 @@ read_rule_row(const Datum *values, const bool *nulls)
 	row->alert_on_refusal = !nulls[RULE_ALERT_ON_REFUSAL - 1] &&
 		DatumGetBool(values[RULE_ALERT_ON_REFUSAL - 1]);
 	row->alerts_by_default = nulls[RULE_ALERT_ON_REFUSAL - 1];
+	row->needs_two = !nulls[RULE_APPROVALS - 1] && DatumGetInt32(values[RULE_APPROVALS - 1]) > 1;
 	row->former_condition = text_value(values, nulls, RULE_FORMER_CONDITION);
 	if (row->former_condition != NULL)
 	{

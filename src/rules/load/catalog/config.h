@@ -127,6 +127,7 @@ typedef struct RaRuleRow
 	Oid			former_owner;
 	bool		alert_on_refusal;
 	bool		alerts_by_default;	/* alert_on_refusal is NULL: all rules but limits alert */
+	bool		needs_two;		/* its reviews need two approvals */
 	bool		former_suspended;	/* the former condition is suspended too */
 } RaRuleRow;
 

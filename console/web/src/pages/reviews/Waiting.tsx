@@ -35,6 +35,7 @@ function WaitingRow({ row, current }: { row: Waiting; current: boolean }) {
         <span className="line">
           <strong className="clip">{row.entity ? entityText(row.entity) : row.stream}</strong>
           {row.claimed_by && row.claimed_by !== user && <Badge tone="accent">{row.claimed_by}</Badge>}
+          {row.first_approver && <Badge tone="accent">1 of 2 approvals</Badge>}
           <strong className="end">{row.amount && amountText(row.amount)}</strong>
         </span>
         <span className="line muted">

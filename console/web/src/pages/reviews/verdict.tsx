@@ -95,6 +95,7 @@ export function Decision({ payment, note = null, hasHits, isLoading, onDecided, 
   const denied = cannotWork(viewer);
   const holder = useClaim(payment);
   const { stream, event_key, revision } = payment;
+  const needsTwo = Number(payment.approvals) > 1;
   const [isSeen, setSeen] = useState(false);
 
   useEffect(() => {
@@ -114,9 +115,14 @@ export function Decision({ payment, note = null, hasHits, isLoading, onDecided, 
         if_revision: revision,
       });
 
+      const result =
+        decision === 'approve' && needsTwo && !payment.first_approver
+          ? 'has the first of two approvals'
+          : `is ${PAST[decision]}${rows[0]?.decided ? '' : ' already'}`;
+
       claimed = undefined;
       toast({
-        message: `${capitalise(paymentText(payment))} is ${PAST[decision]}${rows[0]?.decided ? '' : ' already'}.`,
+        message: `${capitalise(paymentText(payment))} ${result}.`,
         notices,
         sql,
       });
@@ -182,6 +188,11 @@ export function Decision({ payment, note = null, hasHits, isLoading, onDecided, 
         <Button hotkey="s" denied={denied} onPress={() => skip().catch(toastError)}>
           Skip
         </Button>
+      )}
+      {needsTwo && (
+        <Badge tone="accent">
+          {payment.first_approver ? `Approved by ${payment.first_approver}; needs one more` : 'Needs two approvals'}
+        </Badge>
       )}
       {holder && holder !== viewer.user && <Badge tone="warn">{holder} is working on it</Badge>}
     </span>
