@@ -104,10 +104,10 @@ RESET ROLE;
 -- claim: the internal halves of functions cannot be called as somebody else
 SET ROLE ra_roles_admin;
 SELECT c, pg_temp.try(c) FROM (VALUES
-    ('SELECT risk_alert_internal._create_rule(''pay'', ''x'', ''true'', 1, ''low'', NULL, ''active'', 100, NULL, 0, NULL, NULL, NULL, ''public'', 0)'),
-    ('SELECT risk_alert_internal._create_rule(''pay'', ''x'', ''true'', 1, ''low'', NULL, ''active'', 100, NULL, 0, NULL, NULL, NULL, ''public'', NULL)'),
-    ('SELECT risk_alert_internal._create_rule(''pay'', ''x'', ''true'', 1, ''low'', NULL, ''active'', 100, NULL, 0, NULL, NULL, NULL, ''public'', 42)')) v (c);
-SELECT risk_alert_internal._create_rule('pay', 'mine', 'true', 1, 'low', NULL, 'draft', 100, NULL, 0, NULL, NULL, NULL, 'public', risk_alert_internal._ticket());
+    ('SELECT risk_alert_internal._create_rule(''pay'', ''x'', ''true'', 1, ''low'', NULL, ''active'', 100, NULL, 0, NULL, NULL, NULL, 1, ''public'', 0)'),
+    ('SELECT risk_alert_internal._create_rule(''pay'', ''x'', ''true'', 1, ''low'', NULL, ''active'', 100, NULL, 0, NULL, NULL, NULL, 1, ''public'', NULL)'),
+    ('SELECT risk_alert_internal._create_rule(''pay'', ''x'', ''true'', 1, ''low'', NULL, ''active'', 100, NULL, 0, NULL, NULL, NULL, 1, ''public'', 42)')) v (c);
+SELECT risk_alert_internal._create_rule('pay', 'mine', 'true', 1, 'low', NULL, 'draft', 100, NULL, 0, NULL, NULL, NULL, 1, 'public', risk_alert_internal._ticket());
 RESET ROLE;
 SELECT rule, owner FROM risk_alert.rules WHERE stream = 'pay' AND rule = 'mine';
 
