@@ -81,7 +81,7 @@ AS $$
                                        CASE decision WHEN 'review' THEN 'risk_alert.at_least()' END),
                CASE decision WHEN 'deny' THEN 100 ELSE 0 END, severity,
                format(reason, format('{%1$s.name}, entry {%1$s.entry} of list {%1$s.list}', reference)), status, 100, decision,
-               1000, NULL, entity, CASE WHEN reference IS NULL THEN true END, path, risk_alert_internal._ticket());
+               1000, NULL, entity, CASE WHEN reference IS NULL THEN true END, 1, path, risk_alert_internal._ticket());
     SELECT name
 $$;
 COMMENT ON FUNCTION risk_alert_internal._add_sanctions_rule(text, text, text, text, text, text, text, text, text, text) IS
